@@ -36,6 +36,8 @@ type Config struct {
 	Home func(dir string) (Home, error)
 	// Notify, if set, receives a Notice when the client changes servers. It runs on the goroutine that made the call.
 	Notify func(Notice)
+	// BeforeChange, if set, runs before each call that may change the cluster, on the goroutine that made the call.
+	BeforeChange func(context.Context)
 }
 
 // Client sends requests to one cluster. It is safe for concurrent use.

@@ -107,6 +107,9 @@ func (c *Client) Do(ctx context.Context, method, path string, body any, opts ...
 	if err != nil {
 		return nil, err
 	}
+	if r.isChange() && c.cfg.BeforeChange != nil {
+		c.cfg.BeforeChange(ctx)
+	}
 	resp, err := c.send(ctx, r)
 	for waited := time.Duration(0); err == nil && resp.Status == http.StatusTooManyRequests && !c.cfg.Direct; {
 		waited += resp.retryAfter

@@ -17,13 +17,14 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/config"
+	"roundtable/internal/instance"
 	"roundtable/security"
 )
 
 func attachCommand() *cobra.Command {
 	var l setup.Options
 	var o attach.Options
-	dry := false
+	var dry, sharedUser bool
 	c := interactive(&cobra.Command{
 		Use:   "attach",
 		Short: "Add a running local nodeos to a cluster, keeping its data and production",
@@ -35,10 +36,14 @@ The command succeeds once the cluster has signed a block or, if your next window
 ready to sign. Otherwise it returns to the old setup. It is safe to rerun if interrupted. To undo
 it, run "roundtable detach".`,
 		Example: "roundtable attach --cluster prod --dry-run\n" +
-			"roundtable attach --cluster prod --advertise bp1.example.org\nroundtable attach --join - --unit nodeos",
+			"roundtable attach --cluster prod --advertise bp1.example.org\nroundtable attach --join - --unit nodeos\n" +
+			"roundtable attach --instance testnet --cluster test --unit nodeos-testnet",
 		Args: cobra.NoArgs,
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
-		return explainAttach(runAttach(cmd.Context(), con, l, o, dry))
+		if err := placeInstance(cmd, &l); err != nil {
+			return err
+		}
+		return explainAttach(runAttach(cmd.Context(), con, l, o, dry, sharedUser))
 	})
 	d := config.Default()
 	f := withYes(c).Flags()
@@ -60,13 +65,15 @@ it, run "roundtable detach".`,
 	f.StringVar(&l.Raft, "raft", allInterfaces(d.Manager.Raft), "`HOST:PORT` that raft listens on")
 	f.StringVar(&l.Gossip, "gossip", allInterfaces(d.Manager.Gossip), "`HOST:PORT` that gossip listens on, TCP and UDP")
 	f.StringVar(&o.ManagerStart, "manager-start", "",
-		"`COMMAND` that starts the manager and returns (default: systemctl enable --now roundtable)")
+		"`COMMAND` that starts the manager and returns (default: the instance's systemd unit)")
 	f.StringVar(&o.ManagerStop, "manager-stop", "", "`COMMAND` that stops the manager")
+	f.BoolVar(&sharedUser, "allow-shared-user", false,
+		"attach even if nodeos runs as root or as the user of another instance, whose keys it could then read")
 	f.BoolVar(&dry, "dry-run", false, "only show what would change")
 	return c
 }
 
-func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Options, dry bool) error {
+func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Options, dry, sharedUser bool) error {
 	home, err := filepath.Abs(l.Home)
 	if err != nil {
 		return err
@@ -82,6 +89,7 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 			con.printf("An attach was interrupted at the step %q; run without --dry-run to resume it.", r.Step)
 			return nil
 		}
+		printClusterOf(con.machine, home)
 		return exclusively(ctx, steps, func(ctx context.Context) error {
 			if r, err = attach.ReadRecord(home); err != nil { // another run may have changed it before the lock
 				return err
@@ -98,6 +106,7 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 	if err := checkAttach(&l, &o); err != nil {
 		return err
 	}
+	cluster := l.Cluster
 	if l.Join != "" { // stdin can be read only once
 		if l.Join, err = setup.ReadJoinString(con.setupHost(), l.Join); err != nil {
 			return err
@@ -106,13 +115,19 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 		if err != nil {
 			return exit.Usagef("copy the whole string that roundtable members add printed", "%v", err)
 		}
-		o.Member = join.Member
+		o.Member, cluster = join.Member, "the one at "+strings.Join(join.APIs, ", ")
 	}
 	plan, err := attach.Look(ctx, steps.System, o)
 	if err != nil {
 		return err
 	}
-	text := "- " + strings.Join(plan.Lines(), "\n- ")
+	if o.ManagerStart == "" && !sharedUser {
+		if err := checkIsolated(con.machine, home, plan.Node.UID); err != nil {
+			return err
+		}
+	}
+	printCluster(con.err, cluster, home)
+	text := "- " + strings.Join(append(plan.Lines(), "ports: "+l.Ports()), "\n- ")
 	if dry || con.yes {
 		con.printf("%s", text)
 	}
@@ -134,7 +149,7 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 		})
 	}, home, plan.Node.DataDir)
 	if err == nil {
-		con.printf("nodeos belongs to the cluster now: roundtable status. To undo it: roundtable detach")
+		con.printf("nodeos belongs to the cluster now: roundtable status%s. To undo it: roundtable detach%[1]s", instance.Flag(home))
 	}
 	return err
 }

@@ -59,7 +59,7 @@ func stateOf(o wire.Overview) attach.State {
 		Members: len(o.Members), Round: attach.Round{Schedule: o.Round.Schedule, Ours: o.Producers},
 		Finalizers: map[string][]string{}, Lease: &attach.Lease{Signed: newestSigned(o.Round)},
 	}
-	if l := o.Lease; l.Epoch > 0 && !l.Released && l.SlotsLeft >= 0 {
+	if l := o.Lease; isHeld(l) {
 		s.Lease.Holder = l.Holder
 	}
 	if y := o.Lease.Yielded; y != nil {

@@ -149,7 +149,8 @@ func TestManyBackups(t *testing.T) {
 	code, out, errs := command("backup", "unpin", otherID, gone, exampleID, "--server", f.URL)
 	want := "backup " + otherID + " is no longer pinned\nbackup " + exampleID + " is no longer pinned\n"
 	if code != exit.Failed || out != want ||
-		errs != "error: no such backup: \""+gone+"\" [backup.unknown]\nhint: list them with: roundtable backup list\n" {
+		errs != "cluster: demo\nerror: no such backup: \""+gone+
+			"\" [backup.unknown]\nhint: list them with: roundtable backup list\n" {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
 	if took := time.Since(begun); tries != 3 || took < 2*time.Second {
@@ -232,7 +233,7 @@ func TestRestorePrompt(t *testing.T) {
 			": data of block 412345678, made ") || !strings.Contains(shown, "moved aside. [y/N]") {
 			t.Errorf("%q: exit %d: %q", typed, got, shown)
 		}
-		if posted := len(f.requests) == 2; posted != (code == exit.OK) {
+		if posted := f.changed(); posted != (code == exit.OK) {
 			t.Errorf("%q: the restore was requested: %v", typed, posted)
 		}
 	}

@@ -38,6 +38,7 @@ signed its certificate. Clients (--ca FILE) need the new ca.pem after step 1.`,
 			if err != nil {
 				return err
 			}
+			printCluster(con.err, c.Cluster.Name, c.Manager.Home)
 			return do(con, manager.Files(c), c.Cluster.Name)
 		})
 	}

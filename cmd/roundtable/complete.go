@@ -30,6 +30,9 @@ func oneOf(words ...string) cobra.CompletionFunc {
 func fromCluster[T any](fetch func(*client.Client, context.Context, ...client.Option) (T, error),
 	words func(T) []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+		if selectInstance(cmd) != nil {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
 		cl, err := connect(cmd, client.Config{})
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp

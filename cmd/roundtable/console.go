@@ -25,6 +25,8 @@ type console struct {
 	format   string // table, json or yaml
 	out, err *term.Printer
 	yes      bool
+
+	beforePrompt func() // may be nil
 }
 
 // newConsole validates the output flags. A command without them prints for people.
@@ -160,6 +162,9 @@ func (con *console) confirm(what string, question func() (string, error)) error 
 	}
 	if term.Columns(con.stdin) == 0 {
 		return exit.Usagef("add --yes", "cannot %s without confirmation, and there is no terminal", what)
+	}
+	if con.beforePrompt != nil {
+		con.beforePrompt()
 	}
 	text, err := question()
 	if err != nil {

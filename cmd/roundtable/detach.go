@@ -59,7 +59,7 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 	r, err := attach.ReadRecord(home)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		hint := "for another home: roundtable detach --home DIR"
+		hint := "for another home: roundtable detach --home DIR, or --instance NAME"
 		if setup.IsComplete(home) {
 			hint = "its manager was set up by roundtable init; to take it out of its cluster: roundtable members remove ID; " +
 				"to go back to plain nodeos, see \"Go back to plain nodeos\" in the manual"

@@ -16,10 +16,12 @@ import (
 
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/neighbor"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/config"
 	"roundtable/node"
+	"roundtable/node/running"
 )
 
 const (
@@ -57,6 +59,12 @@ not be made.`,
 			}
 			defer o.ChainAPI.Close()
 		}
+		// Only root sees the other instances and their nodes.
+		if o.Neighbors, err = neighbor.Find(con.root, o.Home); err != nil {
+			return err
+		}
+		nodes, hidden, nodesErr := o.Host.Nodes()
+		o.Host.Nodes = func() ([]running.Node, int, error) { return nodes, hidden, nodesErr }
 		if err := becomeOwner(o.Home); err != nil {
 			return exit.New(exit.Failed, fmt.Sprintf("cannot switch to the owner of %s: %v", o.Home, err),
 				"run roundtable doctor as that user")
@@ -67,7 +75,11 @@ not be made.`,
 		if ctx.Err() != nil {
 			return exit.New(exit.Failed, "interrupted before all checks were made", "")
 		}
-		return showReport(con, report, strict, quiet)
+		err = showReport(con, report, strict, quiet)
+		if con.human() && report.Failed+report.Warnings > 0 {
+			fmt.Fprint(con.out, instanceNote(cmd, con.machine))
+		}
+		return err
 	})
 	f := cmd.Flags()
 	f.StringVar(&chainAPI, "chain-api", "", "`URL` of an API of the chain, to check keys while the node is not in sync")
@@ -118,8 +130,12 @@ func becomeOwner(home string) error {
 			}
 		}
 	}
-	return errors.Join(os.Chdir("/"), os.Setenv("HOME", dir), // as in the service
+	err = errors.Join(os.Setenv("HOME", dir), // as in the service
 		syscall.Setgroups(groups), syscall.Setgid(gid), syscall.Setuid(int(owner.Uid)))
+	if _, closed := os.Stat("."); closed != nil { // such as /root
+		err = errors.Join(err, os.Chdir("/"))
+	}
+	return err
 }
 
 // diagnoseRepository is backup check for one repository.

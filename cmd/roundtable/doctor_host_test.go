@@ -19,6 +19,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/doctor"
+	"roundtable/cmd/roundtable/internal/neighbor"
 	"roundtable/node"
 	"roundtable/node/k1"
 	"roundtable/node/running"
@@ -27,6 +28,8 @@ import (
 
 // patient is a home made by init on a good host. The machine's clock, disk and network are replaced by fixed answers.
 type patient struct {
+	neighbors []neighbor.Neighbor
+
 	t             *testing.T
 	home          string
 	key           *k1.PrivateKey
@@ -67,7 +70,7 @@ func newPatient(t *testing.T) *patient {
 	p.host = doctor.ThisHost()
 	p.host.Now = func() time.Time { return testNow }
 	p.host.Synced = func() (bool, error) { return true, nil }
-	p.host.Unit = func(context.Context) (attach.Unit, error) { return nil, nil }
+	p.host.Unit = func(context.Context, string) (attach.Unit, error) { return nil, nil }
 	p.host.Nodes = func() ([]running.Node, int, error) { return nil, 0, nil }
 	p.host.Mount = func(string) (string, bool) { return "/", false }
 	p.host.CheckGate = func(context.Context, node.Program) error { return nil }
@@ -118,10 +121,17 @@ func (p *patient) connect(d time.Duration, err error) {
 }
 
 func (p *patient) service(properties string) {
-	p.host.Unit = func(context.Context) (attach.Unit, error) {
+	p.host.Unit = func(context.Context, string) (attach.Unit, error) {
 		return attach.ParseUnit(fmt.Sprintf("ExecStart={ argv[]=roundtable run --home %s ; }\nUser=%d\n%s",
 			p.home, os.Geteuid(), properties)), nil
 	}
+}
+
+// twin adds an instance with a copy of this one's configuration, and the same user.
+func (p *patient) twin() {
+	c, err := loadConfig(p.home)
+	must(p.t, err)
+	p.neighbors = []neighbor.Neighbor{{Name: "testnet", UID: os.Geteuid(), Config: c}}
 }
 
 func (p *patient) schedule(account string, key *k1.PrivateKey) {
@@ -183,7 +193,7 @@ func (p *patient) examine() doctor.Report {
 	must(p.t, err)
 	defer api.Close()
 	return doctor.Examine(p.t.Context(), doctor.Options{
-		Home: p.home, Host: p.host, ChainAPI: api, Repository: diagnoseRepository,
+		Home: p.home, Host: p.host, ChainAPI: api, Repository: diagnoseRepository, Neighbors: p.neighbors,
 	})
 }
 

@@ -60,12 +60,28 @@ func TestDoctorNamesMistakes(t *testing.T) {
 			p.edit(`"nodeos.ini"`, `"/home/rt-test/config.ini"`)
 			p.service("ProtectHome=yes")
 		}},
-		"data that the service may not write": {failed, "service", "ReadWritePaths=/srv/rt-test", func(p *patient) {
+		"data that the service may not write": {failed, "service", "ReadWritePaths=-/srv/rt-test", func(p *patient) {
 			p.edit("\n[node]\n", "\n[node]\ndata_dir = \"/srv/rt-test\"\n")
 			p.service("ProtectSystem=strict\nReadWritePaths=-" + p.home)
 		}},
-		"a full disk": {failed, "disk space", "nodeos wants 100", func(p *patient) { p.free(50) }},
-		"a slow disk": {warning, "fsync", "median 25.0 ms", func(p *patient) { p.fsync(25 * time.Millisecond) }},
+		"a unit that fails": {failed, "service", "status 226", func(p *patient) {
+			p.service("ActiveState=activating\nSubState=auto-restart\nResult=exit-code\nExecMainStatus=226")
+		}},
+		"a share that is not mounted": {failed, "service", "cannot start while /mnt/rt-test is missing", func(p *patient) {
+			p.service("ReadWritePaths=/mnt/rt-test")
+		}},
+		"a share that the unit requires": {warning, "service", "production does not need it", func(p *patient) {
+			p.service("ReadWritePaths=" + p.t.TempDir())
+		}},
+		"a file that the unit hides": {failed, "service", "the unit hides", func(p *patient) {
+			p.service("InaccessiblePaths=-" + p.home + "/keys")
+		}},
+		"another instance's port": {failed, "instances", "also the manager.raft of roundtable@testnet", (*patient).twin},
+		"another instance's data": {failed, "instances", "also holds the data of", (*patient).twin},
+		"another instance's user": {warning, "instances", "can read its keys", (*patient).twin},
+		"another instance's name": {warning, "instances", "is also called", (*patient).twin},
+		"a full disk":             {failed, "disk space", "nodeos wants 100", func(p *patient) { p.free(50) }},
+		"a slow disk":             {warning, "fsync", "median 25.0 ms", func(p *patient) { p.fsync(25 * time.Millisecond) }},
 		"no NTP": {warning, "clock", "chrony", func(p *patient) {
 			p.host.Synced = func() (bool, error) { return false, nil }
 		}},

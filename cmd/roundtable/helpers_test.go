@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -72,7 +73,15 @@ func newFakeAPI(t *testing.T) *fakeAPI {
 		_ = json.NewEncoder(w).Encode(body)
 	}))
 	t.Cleanup(f.Close)
+	f.on("GET /cluster", `{"cluster":"demo"}`)
 	return f
+}
+
+// changed reports whether the server got a request other than a read.
+func (f *fakeAPI) changed() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.ContainsFunc(f.requests, func(r *http.Request) bool { return r.Method != http.MethodGet })
 }
 
 func (f *fakeAPI) on(request string, bodies ...any) {
@@ -136,7 +145,7 @@ func TestMain(m *testing.M) {
 	if err != nil {
 		panic(err)
 	}
-	for _, name := range []string{"SERVER", "HOME", "CA", "TOKEN", "TOKEN_FILE", "CONTEXT"} {
+	for _, name := range []string{"SERVER", "HOME", "CA", "TOKEN", "TOKEN_FILE", "CONTEXT", "INSTANCE"} {
 		_ = os.Unsetenv("ROUNDTABLE_" + name) // cannot fail for a valid name
 	}
 	_ = os.Setenv("XDG_CONFIG_HOME", home)

@@ -1,13 +1,14 @@
 package main
 
 import (
-	"path/filepath"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/config"
+	"roundtable/internal/instance"
 )
 
 func initCommand() *cobra.Command {
@@ -27,7 +28,10 @@ Create all members at once, for containers. A rerun adds what is missing:
   roundtable init --dir DIR --members m1=host1,m2=host2,m3=host3 --cluster NAME --producers ACCOUNT
 
 Copy one of those homes into place, for example from a Kubernetes Secret:
-  roundtable init --home DIR --from DIR`,
+  roundtable init --home DIR --from DIR
+
+With --instance NAME in place of --home, the member gets ports that no other instance has, and root
+creates the files as the instance's user.`,
 		Example: "roundtable init --home /var/lib/roundtable --id m1 --cluster prod --producers mybp " +
 			"--advertise bp1.example.org --nodeos /usr/bin/nodeos\n" +
 			"roundtable init --home /var/lib/roundtable --join - --advertise bp2.example.org\n" +
@@ -35,6 +39,14 @@ Copy one of those homes into place, for example from a Kubernetes Secret:
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			l.NodeosGiven = cmd.Flags().Changed("nodeos")
+			if err := placeInstance(cmd, &l); err != nil {
+				return err
+			}
+			if instance.Of(l.Home) != instance.Default {
+				if err := becomeOwner(l.Home); err != nil {
+					return fmt.Errorf("switch to the owner of %s: %w", l.Home, err)
+				}
+			}
 			return setup.Run(cmd.Context(), machineOf(cmd).setupHost(), l)
 		},
 	}
@@ -91,7 +103,6 @@ func allInterfaces(addr string) string { return strings.Replace(addr, "127.0.0.1
 // setupHost returns what package setup needs of the machine.
 func (m machine) setupHost() setup.Host {
 	return setup.Host{
-		Stdin: m.stdin, Stdout: m.stdout, Stderr: m.stderr, Now: m.now, DefaultHome: filepath.Dir(m.socket),
-		Client: memberClient,
+		Stdin: m.stdin, Stdout: m.stdout, Stderr: m.stderr, Now: m.now, Client: memberClient,
 	}
 }

@@ -196,7 +196,7 @@ func TestWorkerToken(t *testing.T) {
 	f := newFakeAPI(t)
 	f.answer("POST /cluster/tokens", http.StatusCreated, `{"id":"abc","name":"w1","role":"worker","token":"rt1_abc_x"}`)
 	if out := mustRun(t, "token", "create", "w1", "--role", "worker", "--server", f.URL); out != "rt1_abc_x\n" ||
-		!strings.Contains(f.bodies[0], `"role":"worker"`) {
+		!strings.Contains(f.bodies[len(f.bodies)-1], `"role":"worker"`) {
 		t.Errorf("sent %q, printed %q", f.bodies, out)
 	}
 }

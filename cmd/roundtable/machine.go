@@ -12,10 +12,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/clock"
+	"roundtable/internal/instance"
 )
 
 // localSocket is the manager's socket in the default home of the packages and images.
-const localSocket = "/var/lib/roundtable/api.sock"
+const localSocket = instance.DefaultHome + "/api.sock"
 
 // machine is the process environment of a command. Tests replace it.
 type machine struct {
@@ -25,12 +26,13 @@ type machine struct {
 	now            func() time.Time
 	synced         func() (bool, error) // whether the kernel reports the clock as synchronized
 	socket         string               // the default server, if it exists
+	root           string               // of the file system with the instances
 	result         *document            // for stdout; set by run
 }
 
 func thisMachine() machine {
 	return machine{stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, environ: os.Getenv, now: time.Now,
-		synced: clock.Synchronised, socket: localSocket}
+		synced: clock.Synchronised, socket: localSocket, root: "/"}
 }
 
 type machineKey struct{}

@@ -8,6 +8,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -38,8 +39,12 @@ func run(args []string, m machine) int {
 	root.SetIn(m.stdin)
 	root.SetOut(m.stdout)
 	root.SetErr(m.stderr)
-	root.PersistentPreRun = func(*cobra.Command, []string) { started = true }
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		started = true
+		return selectInstance(cmd)
+	}
 	root.SetArgs(args)
+	root.SetFlagErrorFunc(commandBeforeFlags(args))
 	cmd, err := root.ExecuteContextC(context.WithValue(context.Background(), machineKey{}, m))
 	var f *exit.Error
 	if err != nil && !started && !errors.As(err, &f) { // cobra rejected the command line
@@ -50,7 +55,11 @@ func run(args []string, m machine) int {
 			err = notWritten(failed)
 		}
 	}
-	return report(err, m.stderr)
+	code := report(err, m.stderr)
+	if err != nil {
+		fmt.Fprint(m.stderr, noteAfterError(cmd, m, failures(err)[0]))
+	}
+	return code
 }
 
 func rootCommand() *cobra.Command {
@@ -66,20 +75,20 @@ func rootCommand() *cobra.Command {
 	root.SetHelpFunc(printHelp)
 	root.AddGroup(groups...)
 	for group, commands := range map[string][]*cobra.Command{
+		"daily": {statusCommand(), handoffCommand(), historyCommand(), logsCommand(), doctorCommand(), maintenanceCommand()},
 		"inspect": {
-			statusCommand(), watchNodeCommand(), dashboardCommand(), membersCommand(), leaseCommand(), roundCommand(),
-			raftCommand(), operationsCommand(), historyCommand(), eventsCommand(), blockCommand(),
-			logsCommand(), supportCommand(),
+			clustersCommand(), watchNodeCommand(), dashboardCommand(), membersCommand(), leaseCommand(), roundCommand(),
+			raftCommand(), operationsCommand(), eventsCommand(), blockCommand(), supportCommand(),
 		},
 		"change": {
-			handoffCommand(), takeoverCommand(), yieldCommand(), restartCommand(), upgradeCommand(), rolloutCommand(),
-			backupCommand(), planCommand(), maintenanceCommand(), leaderCommand(), configCommand(), finalizerCommand(),
+			takeoverCommand(), yieldCommand(), restartCommand(), upgradeCommand(), rolloutCommand(),
+			backupCommand(), planCommand(), leaderCommand(), configCommand(), finalizerCommand(),
 			jobCommand(), tokenCommand(), clusterVersionCommand(),
 		},
 		"run": {
-			initCommand(), attachCommand(), detachCommand(), runCommand(), certificateCommand(), healthcheckCommand(),
-			notifyCommand(), recoverCommand(), readerCommand(),
-			doctorCommand(), reloadCommand(),
+			initCommand(), attachCommand(), changesHome(detachCommand()), runCommand(), certificateCommand(),
+			healthcheckCommand(), notifyCommand(), changesHome(recoverCommand()), readerCommand(),
+			instanceCommand(), changesHome(reloadCommand()),
 		},
 		"try":  {sandboxCommand(), drillCommand()},
 		"self": {contextCommand(), versionCommand()},
@@ -90,6 +99,7 @@ func rootCommand() *cobra.Command {
 		}
 	}
 	root.AddCommand(manageCommand(), workerCommand(), readerWorkerCommand(), manPagesCommand())
+	addInstanceFlags(root)
 	root.SetHelpCommandGroupID("self")
 	root.SetCompletionCommandGroupID("self")
 	return root

@@ -12,6 +12,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/instance"
 )
 
 func membersCommand() *cobra.Command {
@@ -62,7 +63,12 @@ expires after --ttl. --wait waits until the member has joined and is a voter. Ne
 			func(w *term.Printer, v wire.Invited) {
 				w.Line("%s is invited until %s (%s). On its machine:", v.ID, view.DateTime(v.Expires), view.Relative(v.Expires, con.now()))
 				w.Line("")
-				w.Raw("    ", "runuser -u roundtable -- roundtable init --home /var/lib/roundtable --join - --advertise HOST")
+				if name := instance.Of(localHome(cl)); name != instance.Default {
+					w.Raw("    ", "roundtable instance add "+name.String())
+					w.Raw("    ", "roundtable init --instance "+name.String()+" --join - --advertise HOST")
+				} else {
+					w.Raw("    ", "runuser -u roundtable -- roundtable init --home /var/lib/roundtable --join - --advertise HOST")
+				}
 				w.Line("")
 				w.Line("Paste this string into that command, then press Enter. It is a secret, and works once:")
 				w.Line("")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -13,7 +14,13 @@ import (
 // remote completes a command that sends requests: it adds the output and connection flags and runs f with a client.
 func remote(cmd *cobra.Command, f func(*cobra.Command, []string, *console, *client.Client) error) *cobra.Command {
 	return local(withConnection(cmd), func(cmd *cobra.Command, args []string, con *console) error {
-		cl, err := connect(cmd, client.Config{Notify: printNotices(con.err)})
+		var cl *client.Client
+		var once sync.Once
+		nameCluster := func(ctx context.Context) {
+			once.Do(func() { printCluster(con.err, askClusterName(ctx, cl), localHome(cl)) })
+		}
+		con.beforePrompt = func() { nameCluster(cmd.Context()) }
+		cl, err := connect(cmd, client.Config{Notify: printNotices(con.err), BeforeChange: nameCluster})
 		if err != nil {
 			return err
 		}

@@ -59,7 +59,7 @@ func TestFrozenServers(t *testing.T) {
 		t.Errorf("exit %d in %s: %s%s", code, took, out, errs)
 	}
 	servers := "--server=" + one + "," + f.URL
-	trying := "no answer from " + one + " yet, trying " + f.URL + " ...\n"
+	trying := "cluster: demo\nno answer from " + one + " yet, trying " + f.URL + " ...\n"
 	f.answer("POST /cluster/handoff", http.StatusServiceUnavailable,
 		`{"error":{"code":"no_leader","message":"no leader","hint":"a majority"}}`)
 	if code, _, errs, took := timed("handoff", servers); code != exit.Failed ||
@@ -74,10 +74,10 @@ func TestFrozenServers(t *testing.T) {
 		t.Errorf("exit %d in %s: %s%s", code, took, out, errs)
 	}
 	for _, wait := range []string{"--wait", "--wait=false"} {
-		code, _, errs, took := timed("handoff", wait, "--timeout", "700ms", "--server", one+","+two)
+		code, _, errs, took := timed("handoff", wait, "--timeout", "1500ms", "--server", one+","+two)
 		if code != exit.Timeout || !strings.Contains(errs, "no manager answered in time") ||
-			!strings.Contains(errs, "hint: check with") || !strings.HasPrefix(errs, "no answer from "+one+" yet, trying "+two) ||
-			took > readTimeout {
+			!strings.Contains(errs, "hint: check with") ||
+			!strings.HasPrefix(errs, "cluster: unknown\nno answer from "+one+" yet, trying "+two) || took > readTimeout {
 			t.Errorf("exit %d in %s: %s", code, took, errs)
 		}
 	}

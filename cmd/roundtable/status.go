@@ -15,6 +15,8 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/hint"
+	"roundtable/internal/instance"
 )
 
 func statusCommand() *cobra.Command {
@@ -56,7 +58,10 @@ With --output json, --check prints the alerts: code, severity, member, since, te
 		}
 		defer cl.Close()
 		return explain(get(cmd.Context(), con, cl.Overview, func(w *term.Printer, o wire.Overview) {
-			view.Status(w, o, alertsOf(o, cl.Servers()[0].Local()))
+			view.Status(w, o, alertsOf(o, localHome(cl)))
+			if len(o.Alerts) > 0 {
+				fmt.Fprint(w, instanceNote(cmd, con.machine))
+			}
 		}))
 	})
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
@@ -64,29 +69,32 @@ With --output json, --check prints the alerts: code, severity, member, since, te
 	return cmd
 }
 
-// alertsOf returns the alerts of an overview. If it came from the local manager, that is also compared with the
-// installed version.
-func alertsOf(o wire.Overview, local bool) []wire.Alert {
+// alertsOf returns the alerts of an overview. If it came from the manager of a local home, that is also compared
+// with the installed version.
+func alertsOf(o wire.Overview, home string) []wire.Alert {
 	list := slices.Clone(o.Alerts)
 	if len(list) == 0 { // an older manager sends only texts
 		for _, text := range o.Alarms {
 			list = append(list, wire.Alert{Code: "alarm", Severity: wire.Warning, Text: text})
 		}
 	}
-	if l := o.Lease; len(list) == 0 && (l.Epoch == 0 || l.Released || l.SlotsLeft < 0) {
+	if len(list) == 0 && !isHeld(o.Lease) {
 		list = append(list, wire.Alert{Code: wire.AlertNoHolder, Severity: wire.Critical, Text: "no member may sign"})
 	}
 	for _, m := range o.Members {
-		if local && version != "dev" && m.ID == o.Member && m.Version != "" && m.Version != version {
+		if home != "" && version != "dev" && m.ID == o.Member && m.Version != "" && m.Version != version {
 			list = append(list, wire.Alert{
 				Code: "old_version", Severity: wire.Info, Member: m.ID,
 				Text: fmt.Sprintf("%s still runs roundtable %s, but %s is installed", m.ID, m.Version, version),
-				Hint: "systemctl restart roundtable, on one host after another",
+				Hint: "systemctl reload " + instance.Of(home).Service() + ", on one host after another",
 			})
 		}
 	}
 	return list
 }
+
+// isHeld reports whether a member may sign now.
+func isHeld(l wire.Lease) bool { return l.Epoch > 0 && !l.Released && l.SlotsLeft >= 0 }
 
 // nagios maps a severity to the exit code and status word of a Nagios plugin.
 var nagios = map[string]struct {
@@ -105,16 +113,24 @@ func checkStatus(cmd *cobra.Command, con *console) error {
 	if err != nil {
 		return reportUnknown(con, err)
 	}
-	list := alertsOf(o, cl.Servers()[0].Local())
+	list := alertsOf(o, localHome(cl))
 	if len(list) == 0 {
 		return reportCheck(con, "", "holder "+o.Lease.Holder+"; "+view.RoundLine(o.Round)+"; missed: "+view.MissedLine(o.Round), nil)
 	}
-	worst := slices.MaxFunc(list, func(a, b wire.Alert) int { return nagios[a.Severity].code - nagios[b.Severity].code })
-	text := worst.Text
-	if more := len(list) - 1; more > 0 {
-		text += fmt.Sprintf(" (and %d more)", more)
+	severity, text := worstAlert(list)
+	return reportCheck(con, severity, text, list)
+}
+
+// worstAlert sums alerts up in one line. Without alerts, both results are empty.
+func worstAlert(list []wire.Alert) (severity, text string) {
+	if len(list) == 0 {
+		return "", ""
 	}
-	return reportCheck(con, worst.Severity, text, list)
+	worst := slices.MaxFunc(list, func(a, b wire.Alert) int { return nagios[a.Severity].code - nagios[b.Severity].code })
+	if more := len(list) - 1; more > 0 {
+		worst.Text += fmt.Sprintf(" (and %d more)", more)
+	}
+	return worst.Severity, worst.Text
 }
 
 // reportUnknown reports that the cluster could not be checked. Programs get the error, since an empty list of alerts
@@ -130,6 +146,9 @@ func reportUnknown(con *console, err error) error {
 // reportCheck prints a Nagios status line, or the alerts for programs, and returns the severity's exit code.
 func reportCheck(con *console, severity, text string, list []wire.Alert) error {
 	result := nagios[severity]
+	if result.code >= nagios[wire.Critical].code {
+		text += "; " + hint.Runbook
+	}
 	text = strings.NewReplacer("|", "/", "\n", " ").Replace(exit.Scrub(text)) // Nagios reads performance data after a |
 	err := con.showValue(append([]wire.Alert{}, list...), func(w *term.Printer) { w.Raw("", "ROUNDTABLE "+result.word+" - "+text) })
 	if err != nil || result.code == exit.OK {
@@ -166,7 +185,7 @@ func watchStatus(cmd *cobra.Command, con *console) error {
 		case seen.IsZero():
 			return err
 		}
-		alerts := alertsOf(last, cl.Servers()[0].Local())
+		alerts := alertsOf(last, localHome(cl))
 		if err != nil { // an alert, so that the stale page does not report "ok"
 			text := fmt.Sprintf("this is %s old: %v", view.Age(con.now().Sub(seen)), err)
 			alerts, notice = slices.Insert(alerts, 0, wire.Alert{Severity: wire.Critical, Text: text}), ""

@@ -12,6 +12,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/hint"
 )
 
 // TestCheck: status --check prints exactly one line and exits like a Nagios plugin.
@@ -39,9 +40,9 @@ func TestCheck(t *testing.T) {
 			"ROUNDTABLE OK - holder a; ours: 7 of 12 signed so far; next window in 2:03 (12:02:06 UTC); missed: 4 of 8,228 slots in the last 24 h"},
 		"info":            {with(info), 0, "ROUNDTABLE OK - maintenance is on"},
 		"warning":         {with(info, warning), 1, "ROUNDTABLE WARNING - c / is not alive (and 1 more)"},
-		"critical":        {with(critical, warning, info), 2, "ROUNDTABLE CRITICAL - no member may sign (and 2 more)"},
+		"critical":        {with(critical, warning, info), 2, "ROUNDTABLE CRITICAL - no member may sign (and 2 more); " + hint.Runbook},
 		"an older member": {old, 1, "ROUNDTABLE WARNING - member c is not alive"},
-		"no holder":       {noHolder, 2, "ROUNDTABLE CRITICAL - no member may sign"},
+		"no holder":       {noHolder, 2, "ROUNDTABLE CRITICAL - no member may sign; " + hint.Runbook},
 	} {
 		f.on("GET /cluster", tc.o)
 		code, out, errs := command("status", "--check", "--server", f.URL)
@@ -93,11 +94,11 @@ func TestInstalledButNotRunning(t *testing.T) {
 	defer func(v string) { version = v }(version)
 	for now, want := range map[string]int{"dev": 0, "v0.1.0": 0, "v0.2.0": 1} {
 		version = now
-		if list := alertsOf(o, true); len(list) != want {
+		if list := alertsOf(o, "/var/lib/roundtable"); len(list) != want {
 			t.Errorf("%s: %v", now, list)
 		}
 	}
-	if list := alertsOf(o, false); len(list) != 0 {
+	if list := alertsOf(o, ""); len(list) != 0 {
 		t.Errorf("%v", list)
 	}
 }

@@ -177,7 +177,7 @@ func TestConfirm(t *testing.T) {
 		if code != tc.code || !strings.Contains(shown, tc.want) {
 			t.Errorf("%q: exit %d: %q", tc.typed, code, shown)
 		}
-		if deleted := len(f.requests) == 2; deleted != (tc.code == exit.OK) {
+		if deleted := f.changed(); deleted != (tc.code == exit.OK) {
 			t.Errorf("%q: it was deleted: %v", tc.typed, deleted)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/fsm"
+	"roundtable/internal/instance"
 )
 
 // version is set by the linker: -X main.version=v1.2.3. Otherwise it is the tag or commit that the go command recorded.
@@ -86,7 +87,7 @@ reachable.`,
 				w.Line("server    %s", versionLine(*v.Server))
 				if v.Server.Version != v.Client.Version && len(cl.Servers()) == 1 && cl.Servers()[0].Local() {
 					w.Para("", "          ", "This machine's manager runs a different version from this command. "+
-						"Restart it, one member after another: systemctl restart roundtable")
+						"Reload it, one member after another: systemctl reload "+instance.Of(localHome(cl)).Service())
 				}
 			case v.Error != "":
 				w.Para("", "server    ", v.Error)

@@ -186,7 +186,7 @@ func TestUpgradePrompt(t *testing.T) {
 	} {
 		tty := newTerminal(t, 24, 200).typed(t, "n\n")
 		code, shown := tty.run(nil, append(strings.Fields("upgrade v1.3.0 "+args), "--server", f.URL)...)
-		if code != exit.Failed || !strings.Contains(shown, want) || !strings.Contains(shown, "nothing was changed") || len(f.requests) != 1 {
+		if code != exit.Failed || !strings.Contains(shown, want) || !strings.Contains(shown, "nothing was changed") || f.changed() {
 			t.Errorf("%s: exit %d, %d requests: %s", args, code, len(f.requests), shown)
 		}
 		f.requests = nil
@@ -207,7 +207,7 @@ func TestInterrupted(t *testing.T) {
 		return http.StatusOK, exampleOperation()
 	}
 	code, out, errs := command("handoff", "--wait", "--server", f.URL)
-	want := "12:00:00.000Z  validate  (leader)\n12:00:00.004Z  await window  a\n12:00:01.204Z  stop  a\n" +
+	want := "cluster: demo\n12:00:00.000Z  validate  (leader)\n12:00:00.004Z  await window  a\n12:00:01.204Z  stop  a\n" +
 		"handoff 123 continues; check with: roundtable operations 123\nto stop it: roundtable operations cancel 123\n"
 	if code != exit.Timeout || out != "operation 123 started\n" || errs != want {
 		t.Errorf("exit %d: %q %q", code, out, errs)
@@ -232,7 +232,7 @@ func TestProgress(t *testing.T) {
 	for _, l := range strings.Split(strings.TrimSuffix(shown, "\n"), "\n") {
 		left = append(left, escapes.ReplaceAllString(l[strings.LastIndex(l, "\r")+1:], ""))
 	}
-	want := "operation 123 started\n12:00:00.000Z  validate  (leader)\n12:00:00.004Z  await window  a\n" +
+	want := "cluster: demo\noperation 123 started\n12:00:00.000Z  validate  (leader)\n12:00:00.004Z  await window  a\n" +
 		"12:00:01.204Z  stop  a\nhandoff 123 done: a -> b in 1.25 s"
 	if got := strings.Join(left, "\n"); got != want {
 		t.Errorf("left is:\n%s\nwant:\n%s", got, want)

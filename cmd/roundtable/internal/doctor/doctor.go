@@ -17,6 +17,7 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/neighbor"
 	"roundtable/config"
 	"roundtable/manager"
 	"roundtable/manager/nodebackup"
@@ -26,9 +27,10 @@ import (
 
 // Options says what to examine.
 type Options struct {
-	Home     string       // absolute
-	ChainAPI *node.Client // stands in for the member's node while that is not in sync; may be nil
-	Host     Host
+	Home      string       // absolute
+	ChainAPI  *node.Client // stands in for the member's node while that is not in sync; may be nil
+	Host      Host
+	Neighbors []neighbor.Neighbor
 	// Repository tests a backup repository and returns a Check without a name.
 	Repository func(ctx context.Context, name string, r config.Repository) Check
 }
@@ -76,6 +78,7 @@ func Examine(ctx context.Context, o Options) Report {
 	e.checkCertificate()
 	e.checkPermissions()
 	e.checkService(ctx)
+	e.checkNeighbors()
 	e.checkSpace()
 	e.checkFsync(ctx)
 	e.checkClock()

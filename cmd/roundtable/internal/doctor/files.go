@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,7 +16,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/fsutil"
-	"roundtable/manager"
 )
 
 // writes returns the folders that the manager and its node write to. They need not exist yet.
@@ -145,41 +143,3 @@ func (e *exam) accessFix(who string, denied []string) string {
 }
 
 func within(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
-
-// checkService compares the paths with the sandbox of roundtable.service, in which these checks do not run.
-func (e *exam) checkService(ctx context.Context) {
-	l := e.about("service", "")
-	unit, err := e.Host.Unit(ctx)
-	if err != nil {
-		l.unknown("systemctl show roundtable.service: %v", err)
-		return
-	}
-	if !unit.Runs(e.cfg.Manager.Home) {
-		return
-	}
-	before := len(e.checks)
-	if u := unit.User(); u != userName() && u != strconv.Itoa(os.Geteuid()) {
-		l.warn(fmt.Sprintf("chown -R %s: %s, and run this again as root", u, e.cfg.Manager.Home),
-			"it runs as user %s, but these checks ran as %s", u, userName())
-	}
-	jobReads, jobWrites := manager.JobPaths(e.cfg)
-	writes := append(e.writes(), jobWrites...)
-	for _, name := range e.cfg.Backup.RepositoryNames() {
-		if dir := localPath(e.cfg.Backup.Repositories[name].URL, "file"); dir != "" {
-			writes = append(writes, dir)
-		}
-	}
-	var denied []string
-	for i, path := range slices.Concat(writes, e.reads(), jobReads) {
-		if slices.ContainsFunc(denied, func(dir string) bool { return within(path, dir) }) {
-			continue
-		}
-		if err := unit.Denies(path, i < len(writes)); err != nil {
-			denied = append(denied, path)
-			l.failWith(err, "")
-		}
-	}
-	if len(e.checks) == before {
-		l.ok("the sandbox of roundtable.service allows the paths in config.toml and in the job files")
-	}
-}

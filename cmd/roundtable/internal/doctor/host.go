@@ -30,8 +30,8 @@ type Host struct {
 	// Connect returns how long a TCP connection took to be accepted or refused.
 	Connect    func(ctx context.Context, address string) (time.Duration, error)
 	Advertised func(bind, advertise string) (ip, note string, err error)
-	// Unit returns roundtable.service; nil without systemd.
-	Unit  func(ctx context.Context) (attach.Unit, error)
+	// Unit returns a unit by name; nil without systemd.
+	Unit  func(ctx context.Context, name string) (attach.Unit, error)
 	Nodes func() (all []running.Node, hidden int, err error)
 	Mount func(path string) (point string, volatile bool)
 
@@ -118,12 +118,12 @@ func timeConnect(ctx context.Context, address string) (time.Duration, error) {
 	return took, err
 }
 
-func showUnit(ctx context.Context) (attach.Unit, error) {
+func showUnit(ctx context.Context, name string) (attach.Unit, error) {
 	if _, err := os.Stat("/run/systemd/system"); errors.Is(err, os.ErrNotExist) {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	shown, err := exec.CommandContext(ctx, "systemctl", "show", "roundtable.service").Output()
+	shown, err := exec.CommandContext(ctx, "systemctl", "show", name).Output()
 	return attach.ParseUnit(string(shown)), err
 }

@@ -217,7 +217,7 @@ func (e *exam) checkOtherNodes() {
 		names := n.All("producer-name")
 		i := slices.IndexFunc(names, func(name string) bool { return slices.Contains(e.cfg.Cluster.Producers, name) })
 		if i >= 0 && !n.Managed {
-			l.warn("before the cluster takes over, stop it; or bring it into the cluster with roundtable attach",
+			l.warn("if it is on the same chain, stop it before the cluster takes over, or bring it in with roundtable attach",
 				"process %d on this host is set up to produce for %s", n.PID, names[i])
 		}
 	}

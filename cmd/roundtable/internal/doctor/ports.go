@@ -8,7 +8,7 @@ import (
 	"strings"
 	"syscall"
 
-	"roundtable/node/options"
+	"roundtable/cmd/roundtable/internal/neighbor"
 )
 
 func hostOf(address string) string {
@@ -34,7 +34,8 @@ func (e *exam) checkAddress() {
 	remote := slices.IndexFunc(m.Join, func(address string) bool {
 		return net.ParseIP(hostOf(address)) != nil && !isLoopback(hostOf(address))
 	})
-	private := slices.IndexFunc(e.listeners()[:3], func(p listener) bool { return isLoopback(hostOf(p.address)) })
+	shared := neighbor.Listeners(e.cfg)[:3]
+	private := slices.IndexFunc(shared, func(p neighbor.Listener) bool { return isLoopback(hostOf(p.Address)) })
 	switch {
 	case err != nil:
 		l.failWith(err, fix)
@@ -44,7 +45,7 @@ func (e *exam) checkAddress() {
 		l.fail(fix, "this member advertises %s, which %s cannot reach", ip, hostOf(m.Join[remote]))
 	case !isLoopback(ip) && private >= 0:
 		l.fail("listen on 0.0.0.0", "this member advertises %s, but %s listens on loopback only",
-			ip, e.listeners()[private].key)
+			ip, shared[private].Key)
 	case ip == hostOf(e.cfg.GossipAddr()):
 		l.ok("this member advertises %s", ip)
 	default:
@@ -52,43 +53,15 @@ func (e *exam) checkAddress() {
 	}
 }
 
-// listener is an address that config.toml has this member listen on.
-type listener struct {
-	key, address string
-	ofNode       bool // nodeos opens it
-}
-
-// listeners begins with the three that the other managers use.
-func (e *exam) listeners() []listener {
-	c := e.cfg
-	all := []listener{
-		{key: "manager.gossip", address: c.Manager.Gossip}, {key: "manager.raft", address: c.Manager.Raft},
-		{key: "manager.api", address: c.Manager.API},
-	}
-	if c.Manager.AgentCheck != "" {
-		all = append(all, listener{key: "manager.agent_check", address: c.Manager.AgentCheck})
-	}
-	if c.PublicAPI.Listen != "" {
-		all = append(all, listener{key: "public_api.listen", address: c.PublicAPI.Listen})
-	}
-	if c.Manager.Reader {
-		all = append(all, listener{key: "reader.listen", address: c.Reader.Listen})
-	}
-	if c.HasNode() {
-		all = append(all, listener{"node.http", c.Node.HTTP, true}, listener{"node.p2p", options.HostPort(c.Node.P2P), true})
-	}
-	return all
-}
-
 func (e *exam) checkPorts(ctx context.Context) {
 	var good []string
-	for _, p := range e.listeners() {
-		l := e.about("ports", p.key)
-		if e.blocked(l, p.key) {
+	for _, p := range neighbor.Listeners(e.cfg) {
+		l := e.about("ports", p.Key)
+		if e.blocked(l, p.Key) {
 			continue
 		}
 		if e.running && e.checkOpen(ctx, l, p) || !e.running && checkFree(ctx, l, p) {
-			good = append(good, portOf(p.address))
+			good = append(good, portOf(p.Address))
 		}
 	}
 	switch l := e.about("ports", ""); {
@@ -101,46 +74,46 @@ func (e *exam) checkPorts(ctx context.Context) {
 }
 
 // checkFree binds an address for a moment.
-func checkFree(ctx context.Context, l line, p listener) bool {
+func checkFree(ctx context.Context, l line, p neighbor.Listener) bool {
 	var network net.ListenConfig
-	tcp, err := network.Listen(ctx, "tcp", p.address)
+	tcp, err := network.Listen(ctx, "tcp", p.Address)
 	if err == nil {
 		tcp.Close()
 	}
-	if err == nil && p.key == "manager.gossip" {
+	if err == nil && p.Key == "manager.gossip" {
 		var udp net.PacketConn
-		if udp, err = network.ListenPacket(ctx, "udp", p.address); err == nil {
+		if udp, err = network.ListenPacket(ctx, "udp", p.Address); err == nil {
 			_ = udp.Close() // nothing was sent
 		}
 	}
 	switch {
 	case err == nil:
 	case errors.Is(err, syscall.EADDRINUSE):
-		l.fail(takenFix(p), "%s is in use by another program", p.address)
+		l.fail(takenFix(p), "%s is in use by another program", p.Address)
 	case errors.Is(err, syscall.EACCES):
 		l.warn("choose a port above 1023, unless the service has CAP_NET_BIND_SERVICE",
-			"user %s may not listen on %s", userName(), p.address)
+			"user %s may not listen on %s", userName(), p.Address)
 	default:
 		l.fail("use 0.0.0.0 or an address of this host", "%v", err)
 	}
 	return err == nil
 }
 
-func takenFix(p listener) string {
-	return "stop it, or choose another port; this shows it: ss -tulpn 'sport = :" + portOf(p.address) + "'"
+func takenFix(p neighbor.Listener) string {
+	return "stop it, or choose another port; this shows it: ss -tulpn 'sport = :" + portOf(p.Address) + "'"
 }
 
 // checkOpen connects to an address. Binding it could take it from a node that restarts.
-func (e *exam) checkOpen(ctx context.Context, l line, p listener) bool {
+func (e *exam) checkOpen(ctx context.Context, l line, p neighbor.Listener) bool {
 	self, _ := e.self()
-	if p.key == "node.p2p" && !e.nodeIsDown() { // nodeos exits without this port, and would log a probe as an error
+	if p.Key == "node.p2p" && !e.nodeIsDown() { // nodeos exits without this port, and would log a probe as an error
 		return self.Node == "running"
 	}
-	_, err := e.Host.Connect(ctx, p.address)
+	_, err := e.Host.Connect(ctx, p.Address)
 	switch {
-	case p.ofNode && err == nil && e.nodeIsDown():
-		l.fail(takenFix(p), "%s is in use, although this member's node is down", p.address)
-	case p.ofNode && self.Node != "running":
+	case p.OfNode && err == nil && e.nodeIsDown():
+		l.fail(takenFix(p), "%s is in use, although this member's node is down", p.Address)
+	case p.OfNode && self.Node != "running":
 		l.unknown("the node is not running")
 	case err != nil:
 		l.warn("if config.toml has changed, restart the manager; otherwise read its log", "%v", err)

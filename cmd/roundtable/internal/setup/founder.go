@@ -8,6 +8,7 @@ import (
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/instance"
 	"roundtable/manager"
 	"roundtable/security"
 )
@@ -51,11 +52,7 @@ func Found(host Host, opts Options) error {
 		return nil
 	}
 	printNextSteps(host, m)
-	add := "roundtable members add ID"
-	if home != host.DefaultHome {
-		add += " --home " + home
-	}
-	host.printf("  For each further member: %s", add)
+	host.printf("  For each further member: roundtable members add ID%s", instance.Flag(home))
 	return nil
 }
 
@@ -120,8 +117,12 @@ func printNextSteps(host Host, m homeSpec) {
 			}
 		}
 	}
-	if _, err := os.Stat("/run/systemd/system"); err == nil && m.home == host.DefaultHome {
-		host.printf("  Start it: systemctl enable --now roundtable")
+	name := instance.Of(m.home)
+	if name != instance.Default {
+		host.printf("  Open this instance's ports to the other members: %s", m.Ports())
+	}
+	if _, err := os.Stat("/run/systemd/system"); err == nil && m.home == name.Home() {
+		host.printf("  Start it: systemctl enable --now %s", name.Service())
 		return
 	}
 	host.printf("  Start it: roundtable run --home %s", m.home)

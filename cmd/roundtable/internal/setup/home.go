@@ -17,6 +17,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/durable"
+	"roundtable/internal/instance"
 	"roundtable/manager/nodeupdate"
 )
 
@@ -67,6 +68,11 @@ func (m homeSpec) check() error {
 		if !slices.Contains(createdLater, p.Key) {
 			p.File = "init"
 			bad = append(bad, p)
+		}
+	}
+	if len(bad) == 0 {
+		for _, n := range m.Neighbors {
+			bad = append(bad, n.Conflicts(c)...)
 		}
 	}
 	return errors.Join(bad...)
@@ -176,7 +182,7 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	}
 	p("")
 	if m.reader {
-		renderReader(p)
+		m.renderReader(p)
 	} else {
 		m.renderSigner(p)
 	}
@@ -191,7 +197,7 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	p("# The chain snapshot that the node starts from. A file is used once, so this may stay.")
 	comment := commentUnless(m.Start.Snapshot != "")
 	p("%s[bootstrap]", comment)
-	p("%ssnapshot = %q", comment, cmp.Or(m.Start.Snapshot, "/var/lib/roundtable/snapshot.bin"))
+	p("%ssnapshot = %q", comment, cmp.Or(m.Start.Snapshot, instance.Of(m.home).Home()+"/snapshot.bin"))
 	p("")
 	p("# Where roundtable upgrade TAG downloads nodeos. Without this, put versions/TAG, with its run.toml and")
 	p("# binaries, on each member yourself.")
@@ -218,9 +224,12 @@ func (m homeSpec) renderSigner(p func(format string, args ...any)) {
 	}
 }
 
-func renderReader(p func(format string, args ...any)) {
+func (m homeSpec) renderReader(p func(format string, args ...any)) {
 	p("# By default the files go to reader/store, and gRPC listens on port 10015 with TLS and tokens.")
 	p("[reader]")
+	if m.ReaderListen != "" {
+		p("listen = %q", m.ReaderListen)
+	}
 	p("console = false              # with what contracts print, any account can stop the node")
 	p("# store = \"s3://bucket/prefix?region=eu-central-1\"")
 	p("# env_file = \"store.env\"     # the store's credentials, mode 0600")
@@ -263,7 +272,7 @@ func CheckUnused(home string) error {
 	switch _, err := os.Stat(filepath.Join(home, "config.toml")); {
 	case err == nil:
 		return exit.New(exit.Failed, home+" is a manager's home already: nothing was changed",
-			"start it with: roundtable run --home "+home+"; or choose another folder")
+			"start it with: roundtable run --home "+home+"; or choose another folder, or another --instance")
 	case !errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("check %s: %w", home, err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/neighbor"
 	"roundtable/node/gate"
 	"roundtable/security"
 )
@@ -39,6 +40,9 @@ type Options struct {
 	NodeosGiven bool
 	Start       StartOptions
 	Attached    *attach.Plan // set if the node is already running
+
+	ReaderListen string              // "": the default
+	Neighbors    []neighbor.Neighbor // the other instances, whose ports are taken
 }
 
 // Check validates the flags and fills in defaults, before anything is written.
@@ -145,4 +149,13 @@ func (opts Options) memberList() ([][2]string, error) {
 		}
 	}
 	return list, nil
+}
+
+// Ports describes the addresses that the other members must reach.
+func (opts Options) Ports() string {
+	text := "API " + opts.API + ", raft " + opts.Raft + ", gossip " + opts.Gossip + " (TCP and UDP)"
+	if opts.P2P != "" && !opts.Witness {
+		text += ", p2p " + opts.P2P
+	}
+	return text
 }

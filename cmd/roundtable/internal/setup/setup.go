@@ -21,7 +21,6 @@ type Host struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 	Now            func() time.Time
-	DefaultHome    string // of the packages and images
 	// Client returns the client for a request to join a cluster.
 	Client func(*tls.Config) *http.Client
 }

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/internal/instance"
+)
+
+// addInstanceFlags adds --instance to every command that has --home.
+func addInstanceFlags(cmd *cobra.Command) {
+	for _, sub := range cmd.Commands() {
+		addInstanceFlags(sub)
+	}
+	if cmd.Flag("home") == nil || cmd.Hidden {
+		return
+	}
+	cmd.Flags().String("instance", "", "use the home of the local instance `NAME` (env: ROUNDTABLE_INSTANCE)")
+	cmd.Flag("instance").Annotations = cmd.Flag("home").Annotations
+	completeFlag(cmd, "instance", func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+		return machineOf(cmd).instanceNames(), cobra.ShellCompDirectiveNoFileComp
+	})
+}
+
+// selectInstance turns --instance or ROUNDTABLE_INSTANCE into --home. Flags win over the environment, and two choices of
+// the same rank are refused.
+func selectInstance(cmd *cobra.Command) error {
+	flag, m := cmd.Flag("instance"), machineOf(cmd)
+	if flag == nil {
+		return nil
+	}
+	text := flag.Value.String()
+	switch rival := rivalFlag(cmd); {
+	case flag.Changed && rival != "":
+		return exit.Usagef("use only one", "--instance and --%s are both given", rival)
+	case flag.Changed:
+	case rival != "" || m.environ("ROUNDTABLE_INSTANCE") == "":
+		return nil
+	default:
+		text = m.environ("ROUNDTABLE_INSTANCE")
+		for _, variable := range []string{"ROUNDTABLE_HOME", "ROUNDTABLE_SERVER", "ROUNDTABLE_CONTEXT"} {
+			if m.environ(variable) != "" {
+				return exit.Usagef("unset one, or choose with a flag", "ROUNDTABLE_INSTANCE and %s are both set", variable)
+			}
+		}
+	}
+	name, err := instance.Parse(text)
+	if err != nil {
+		return exit.From(exit.Usage, err)
+	}
+	home := filepath.Join(m.root, name.ConfiguredHome(filepath.Join(m.root, "etc")))
+	if _, err := os.Stat(home); errors.Is(err, fs.ErrNotExist) && cmd.Name() != "attach" { // attach creates the folder
+		return exit.Usagef("roundtable clusters lists them; to create it: roundtable instance add "+text,
+			"this host has no instance %q", text)
+	}
+	return cmd.Flags().Set("home", home)
+}
+
+// rivalFlag returns a given flag that also selects a home or a cluster, or "".
+func rivalFlag(cmd *cobra.Command) string {
+	rivals := []string{"home", "context"}
+	if cmd.Flag("ca") != nil { // elsewhere, --server is whom a command asks on behalf of a home
+		rivals = append(rivals, "server")
+	}
+	if cmd.Name() == "init" {
+		rivals = append(rivals, "dir")
+	}
+	for _, name := range rivals {
+		if cmd.Flags().Changed(name) {
+			return name
+		}
+	}
+	return ""
+}
+
+// instanceNames returns the instances of this host, for hints and completion.
+func (m machine) instanceNames() (names []string) {
+	installed, _ := instance.List(m.root)
+	for _, i := range installed {
+		names = append(names, i.Name.String())
+	}
+	return names
+}
+
+// instanceNote returns the line to add below a hint about a named instance, or "". The commands in hints name no
+// instance, so pasting one would act on the default cluster.
+func instanceNote(cmd *cobra.Command, m machine) string {
+	name := instance.Of(stringFlag(cmd, "home"))
+	if name == instance.Default || m.environ("ROUNDTABLE_INSTANCE") == name.String() {
+		return ""
+	}
+	return fmt.Sprintf("note: for this cluster, commands need --instance %s, and the unit is %s\n", name, name.Service())
+}
+
+// noteAfterError is instanceNote for a command that failed. If it named no cluster and found no manager, the note lists
+// the instances instead.
+func noteAfterError(cmd *cobra.Command, m machine, f *exit.Error) string {
+	if f.Code == exit.Unreachable && cmd.Flag("instance") != nil && rivalFlag(cmd) == "" {
+		if names := strings.Join(m.instanceNames(), ", "); names != "" && names != instance.Default.String() {
+			return "note: choose one of this host's instances with --instance: " + names + "\n"
+		}
+	}
+	if !strings.Contains(f.Hint, "roundtable") {
+		return ""
+	}
+	return instanceNote(cmd, m)
+}

@@ -1,0 +1,97 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"roundtable/attach"
+	"roundtable/internal/instance"
+	"roundtable/manager"
+)
+
+// checkService checks that the unit starts, and compares the paths with its sandbox, in which these checks do not run.
+func (e *exam) checkService(ctx context.Context) {
+	l, name := e.about("service", ""), instance.Of(e.Home)
+	unit, err := e.Host.Unit(ctx, name.Unit())
+	if err != nil {
+		l.unknown("systemctl show %s: %v", name.Unit(), err)
+		return
+	}
+	if !unit.Runs(e.cfg.Manager.Home) {
+		return
+	}
+	before := len(e.checks)
+	e.checkUnitStarts(l, name, unit)
+	if u := unit.User(); u != userName() && u != strconv.Itoa(os.Geteuid()) {
+		l.warn(fmt.Sprintf("chown -R %s: %s, and run this again as root", u, e.cfg.Manager.Home),
+			"it runs as user %s, but these checks ran as %s", u, userName())
+	}
+	jobReads, jobWrites := manager.JobPaths(e.cfg)
+	writes := append(e.writes(), jobWrites...)
+	for _, repository := range e.cfg.Backup.RepositoryNames() {
+		if dir := localPath(e.cfg.Backup.Repositories[repository].URL, "file"); dir != "" {
+			writes = append(writes, dir)
+		}
+	}
+	var denied []string
+	for i, path := range slices.Concat(writes, e.reads(), jobReads) {
+		if slices.ContainsFunc(denied, func(dir string) bool { return within(path, dir) }) {
+			continue
+		}
+		if err := unit.Denies(path, i < len(writes)); err != nil {
+			denied = append(denied, path)
+			l.failWith(err, "")
+		}
+	}
+	if len(e.checks) == before {
+		l.ok("the sandbox of %s allows the paths in config.toml and in the job files", name.Unit())
+	}
+}
+
+// checkUnitStarts reports a unit that fails, and the folders whose absence would make it fail.
+func (e *exam) checkUnitStarts(l line, name instance.Name, unit attach.Unit) {
+	if unit["ActiveState"] == "failed" || strings.HasPrefix(unit["SubState"], "auto-restart") {
+		l.fail("read its log: journalctl -u "+name.Service()+" -n 20", "%s has failed (%s, status %s)",
+			name.Unit(), unit["Result"], unit["ExecMainStatus"])
+	}
+	for _, dir := range unit.RequiredPaths() {
+		fix := fmt.Sprintf("make it optional with a dash, as in ReadWritePaths=-%s; to find the line: systemctl cat %s",
+			dir, name.Service())
+		_, err := os.Stat(dir)
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			l.fail(fix, "%s cannot start while %s is missing", name.Unit(), dir)
+		case dir == "/tmp", dir == "/var/tmp":
+		case !slices.ContainsFunc(e.writes(), func(needed string) bool { return within(needed, dir) }):
+			l.warn(fix, "%s would not start without %s, although production does not need it", name.Unit(), dir)
+		}
+	}
+}
+
+// checkNeighbors compares this instance with the others on the host, including those that are stopped.
+func (e *exam) checkNeighbors() {
+	for _, n := range e.Neighbors {
+		l, before := e.about("instances", n.Name.String()), len(e.checks)
+		for _, err := range n.Conflicts(e.cfg) {
+			l.failWith(err, "")
+		}
+		if n.ExposedTo(os.Geteuid()) {
+			l.warn("run each instance as a user of its own", "user %s, who runs this manager, can read its keys", userName())
+		}
+		switch {
+		case n.Config == nil:
+			l.unknown("its config.toml cannot be read; run this as root")
+		case n.Config.Cluster.Name == e.cfg.Cluster.Name:
+			l.warn("give each cluster its own name, and each member of a cluster its own host",
+				"its cluster is also called %s, so their alerts look alike", e.cfg.Cluster.Name)
+		case len(e.checks) == before:
+			l.ok("its user, ports and data are separate from this manager's")
+		}
+	}
+}

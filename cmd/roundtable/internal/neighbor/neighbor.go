@@ -1,0 +1,64 @@
+// Package neighbor finds what a manager would share with the other instances on its host: ports, data or a user.
+package neighbor
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"roundtable/config"
+	"roundtable/internal/hint"
+	"roundtable/internal/instance"
+	"roundtable/internal/nodedirs"
+)
+
+// Neighbor is another instance on this host, running or not.
+type Neighbor struct {
+	Name   instance.Name
+	UID    int            // of its home's owner
+	Config *config.Config // nil if it cannot be read, which usually takes root
+}
+
+// Find returns the instances of the file system at root, except the one in home.
+func Find(root, home string) ([]Neighbor, error) {
+	installed, err := instance.List(root)
+	if err != nil {
+		return nil, err
+	}
+	var all []Neighbor
+	for _, other := range installed {
+		if nodedirs.Resolve(other.Home) == nodedirs.Resolve(home) {
+			continue
+		}
+		n := Neighbor{Name: other.Name, UID: -1}
+		if info, err := os.Stat(other.Home); err == nil {
+			n.UID = int(info.Sys().(*syscall.Stat_t).Uid)
+		}
+		n.Config, _ = config.Load(filepath.Join(other.Home, "config.toml"), nil, nil) // an invalid one has ports too
+		all = append(all, n)
+	}
+	return all, nil
+}
+
+// ExposedTo reports whether a service of this user could get at the neighbor's keys. The units hide the homes from each
+// other, but a process can look into others of its user through /proc, and root can ask systemd for anything.
+func (n Neighbor) ExposedTo(uid int) bool { return uid == 0 || uid == n.UID }
+
+// Conflicts returns an error for each port and folder that both c and the neighbor use.
+func (n Neighbor) Conflicts(c *config.Config) (all []error) {
+	if n.Config == nil {
+		return nil
+	}
+	for _, l := range Listeners(c) {
+		if key, taken := n.listensOn(l.Address); taken {
+			all = append(all, hint.With(fmt.Errorf("%s: %s is also the %s of %s", l.Key, l.Address, key, n.Name.Unit()),
+				"give each instance its own ports"))
+		}
+	}
+	if c.HasNode() && n.Config.HasNode() && nodedirs.Resolve(c.Node.DataDir) == nodedirs.Resolve(n.Config.Node.DataDir) {
+		all = append(all, hint.With(fmt.Errorf("node.data_dir: %s also holds the data of %s", c.Node.DataDir, n.Name.Unit()),
+			"give each instance its own data folder"))
+	}
+	return all
+}

@@ -1,0 +1,91 @@
+package neighbor
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strconv"
+
+	"roundtable/config"
+	"roundtable/internal/hint"
+	"roundtable/node/options"
+)
+
+// Listener is an address that config.toml has a member listen on.
+type Listener struct {
+	Key, Address string
+	OfNode       bool // nodeos opens it
+}
+
+// Listeners returns a member's addresses, beginning with the three that the other managers use.
+func Listeners(c *config.Config) []Listener {
+	all := []Listener{
+		{Key: "manager.gossip", Address: c.Manager.Gossip}, {Key: "manager.raft", Address: c.Manager.Raft},
+		{Key: "manager.api", Address: c.Manager.API},
+	}
+	if c.Manager.AgentCheck != "" {
+		all = append(all, Listener{Key: "manager.agent_check", Address: c.Manager.AgentCheck})
+	}
+	if c.PublicAPI.Listen != "" {
+		all = append(all, Listener{Key: "public_api.listen", Address: c.PublicAPI.Listen})
+	}
+	if c.Manager.Reader {
+		all = append(all, Listener{Key: "reader.listen", Address: c.Reader.Listen})
+	}
+	if c.HasNode() {
+		all = append(all, Listener{"node.http", c.Node.HTTP, true}, Listener{"node.p2p", options.HostPort(c.Node.P2P), true})
+	}
+	return all
+}
+
+// listensOn returns the key of the neighbor's setting that takes an address.
+func (n Neighbor) listensOn(address string) (key string, taken bool) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil || n.Config == nil {
+		return "", false
+	}
+	everywhere := func(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
+	for _, l := range Listeners(n.Config) {
+		otherHost, otherPort, _ := net.SplitHostPort(l.Address)
+		if port == otherPort && (host == otherHost || everywhere(host) || everywhere(otherHost)) {
+			return l.Key, true
+		}
+	}
+	return "", false
+}
+
+// maxOffset keeps the default ports of gossip, raft and the API, which are 10 apart, from running into each other.
+const maxOffset = 9
+
+// ShiftPorts raises the ports of all addresses by the lowest offset at which neither a neighbor nor a running program
+// has any of them. Offset 0 is left to the default instance.
+func ShiftPorts(ctx context.Context, neighbors []Neighbor, addresses []*string) error {
+	for offset := 1; offset <= maxOffset; offset++ {
+		if slices.ContainsFunc(addresses, func(a *string) bool { return !isFree(ctx, neighbors, shifted(*a, offset)) }) {
+			continue
+		}
+		for _, a := range addresses {
+			*a = shifted(*a, offset)
+		}
+		return nil
+	}
+	return hint.With(errors.New("there are no free ports next to the default ones"),
+		"choose the ports with --api, --raft and --gossip, and for init also --http and --p2p")
+}
+
+func shifted(address string, offset int) string {
+	host, port, _ := net.SplitHostPort(address) // a default, and so valid
+	number, _ := strconv.Atoi(port)
+	return net.JoinHostPort(host, strconv.Itoa(number+offset))
+}
+
+func isFree(ctx context.Context, neighbors []Neighbor, address string) bool {
+	for _, n := range neighbors {
+		if _, taken := n.listensOn(address); taken {
+			return false
+		}
+	}
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	return err == nil && l.Close() == nil
+}
