@@ -57,9 +57,10 @@ func TestChangeCommands(t *testing.T) {
 
 	f.on("POST /cluster/maintenance", wire.MaintenanceSet{Index: 82, On: true}, wire.MaintenanceSet{Index: 83},
 		wire.MaintenanceSet{Index: 84, On: true, Member: "d"}, wire.MaintenanceSet{Index: 85, Member: "d"})
-	f.on("GET /cluster", wire.Overview{Members: []wire.Member{{ID: "d", Maintenance: true}}}, wire.Overview{Maintenance: true})
+	f.on("GET /cluster", wire.Overview{Cluster: "demo", Members: []wire.Member{{ID: "d", Maintenance: true}}})
 	s.run("maintenance on")
 	s.run("maintenance off")
+	f.on("GET /cluster", wire.Overview{Cluster: "demo", Maintenance: true})
 	s.run("maintenance on --member d")
 	s.run("maintenance off --member d")
 	s.run("maintenance perhaps")

@@ -150,7 +150,7 @@ func TestExitCodes(t *testing.T) {
 			if code != tc.code || !strings.Contains(errs, tc.message) || !strings.Contains(errs, tc.hint) {
 				t.Errorf("exit %d, want %d; %q and hint %q in %q", code, tc.code, tc.message, tc.hint, errs)
 			}
-			errs = strings.TrimPrefix(errs, "cluster: demo\n")
+			errs = strings.TrimPrefix(errs, "cluster: unknown\n") // this server refuses GET /cluster
 			if tc.code != exit.OK && (out != "" || !strings.HasPrefix(errs, "error: ")) {
 				t.Errorf("stdout %q, stderr %q", out, errs)
 			}
