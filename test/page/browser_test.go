@@ -285,6 +285,7 @@ type screen struct {
 var (
 	phone  = screen{"phone", 360, 740}
 	laptop = screen{"laptop", 1440, 900}
+	small  = screen{"small-laptop", 1366, 768}
 	wall   = screen{"4k", 3840, 2160}
 )
 

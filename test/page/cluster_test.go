@@ -183,7 +183,7 @@ func testLogin(t *testing.T, b *browser, c *box.Box) {
 	logIn("rt1_aaaaaaaa_aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")
 	b.awaitText("login-why", "Login failed: ")
 	logIn(c.Token("read"))
-	b.awaitText("cluster", "on "+c.View().Cluster)
+	b.awaitText("cluster", c.View().Cluster)
 	b.awaitText("logout", "Log out") // the role is known from here on
 	b.expectNone("a read-only user has buttons",
 		`return [...document.querySelectorAll('.card button')].filter(b => b.checkVisibility()).map(b => b.textContent)`)

@@ -47,7 +47,7 @@ func TestViews(t *testing.T) {
 			[]string{"token:ana", "41 s", "77%, replaying block"},
 		},
 		{"job", "oracle", "Job oracle", []string{
-			"8,809 done, 3 failed", "could not resolve", "fetching\nno such host\ufffd\n", "The output on m1 is unknown: timeout.",
+			"8,809 done, 3 failed", "could not resolve", "fetching\nno such host \n", "The output on m1 is unknown: timeout.",
 		}},
 		{"backup", "data 3 h ago", "Backup " + backupID, []string{"418,182,517", "37.0 GiB", "Verifiednever"}},
 		{"backups", "Backups", "Backups", []string{backupID}},

@@ -57,7 +57,17 @@ func TestAreWeProducing(t *testing.T) {
 			*o = *lostQuorum()
 			missLastWindow(o)
 			o.Lease.Last = o.Round.Windows[0].First - 1
-		}, stopped, "No member holds the lease.", "critical"},
+		}, stopped, "Member m1 cannot reach a majority of the members.", "critical"},
+		{func(o *wire.Overview) { o.Lease.SlotsLeft, o.Leader = -20, "" },
+			stopped, "The members have not elected a raft leader.", "critical"},
+		{func(o *wire.Overview) { o.Lease.SlotsLeft, o.Maintenance = -20, true },
+			stopped, "The cluster is in maintenance, so no member takes over.", "critical"},
+		{func(o *wire.Overview) {
+			o.Lease.SlotsLeft = -20
+			for i := range o.Members {
+				o.Members[i].Fit = false
+			}
+		}, stopped, "No member is fit to sign.", "critical"},
 	} {
 		o := healthy(21, 100)
 		tc.change(o)

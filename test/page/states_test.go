@@ -28,16 +28,16 @@ func TestStates(t *testing.T) {
 		name, headline, summary, title string
 		state                          *wire.Overview
 	}{
-		{"between", calm, fine, "● 1:", healthy(21, 100)},
+		{"between", calm, fine, "● eos · 1:", healthy(21, 100)},
 		{"signing", calm, fine, "/12 Producing on m1 · mybp", healthy(21, 4)},
 		{"alone", calm, fine, "/12 Producing", healthy(1, 4)},
 		{"three", calm, fine, "mybp", healthy(3, 14)},
 		{"several", calm, fine, "mybp, oak", healthy(21, 30, "oak")},
 		{"restart", calm, "", "mybp", restarting()},
-		{"unfit", still, "Standby m2 is not fit.", "▲ Still producing, on m1: standby m2 is not fit", unfitStandby()},
+		{"unfit", still, "Standby m2 is not fit.", "▲ eos · Still producing, on m1: standby m2 is not fit", unfitStandby()},
 		{"warning", still, "Member m3 is not alive.", "member m3 is not alive", lostMember()},
-		{"critical", unknown, "Member m1 cannot reach a majority of the members.", "▲ Production unknown", lostQuorum()},
-		{"new", stopped, "No member holds the lease.", "▲ Not producing", unconfigured()},
+		{"critical", unknown, "Member m1 cannot reach a majority of the members.", "▲ eos · Production unknown", lostQuorum()},
+		{"new", stopped, "The cluster has no configuration yet.", "▲ Not producing", unconfigured()},
 	} {
 		s := newFakeServer(t, tc.state)
 		s.set("timeline", timeline(tc.state))
@@ -168,6 +168,23 @@ func TestTextStaysText(t *testing.T) {
 	b.picture("hostile", laptop, "dark")
 }
 
+func TestControlCharactersAreRemoved(t *testing.T) {
+	const raw = "\x1b[1;31mred\x1b[0m\u202eabc\a\x1b]8;;file:///x\x1b\\link\x1b]8;;\a\x1b[K"
+	const clean = "red abc link"
+	o, jobs := withWork(healthy(21, 100)), someJobs()
+	o.Alerts = []wire.Alert{newAlert(wire.Warning, "", "first "+raw, ": 1 "+raw), newAlert(wire.Warning, "", "second", ": "+raw)}
+	o.Round.Schedule[3], jobs.Jobs[2].Results[0].Message = raw, raw
+	s, b := newFakeServer(t, o), openBrowser(t)
+	s.set("jobs", jobs)
+	s.set("timeline", []wire.TimelineEntry{{At: ago(0), Text: raw}})
+	b.open(s.URL)
+	for id := range strings.FieldsSeq("summary detail alerts round timeline job-list") {
+		b.awaitText(id, clean)
+	}
+	b.expectNone("in a text, an attribute or the title",
+		`return document.documentElement.outerHTML.match(/.{0,40}[\x07\x1b\u202e]/g) ?? []`)
+}
+
 // TestStaleAndLoggedOut: the page shows prominently that its data is stale or its session invalid, and recovers from
 // both.
 func TestStaleAndLoggedOut(t *testing.T) {
@@ -186,7 +203,10 @@ func TestStaleAndLoggedOut(t *testing.T) {
 	s.state.Store(nil)
 	b.awaitText("headline", unknown)
 	b.awaitText("summary", "No contact for ")
-	b.expectNone("the title is not marked", `return document.title.startsWith('? ') ? [] : [document.title]`)
+	b.expectNone("the title is not marked", `return document.title.startsWith('? eos') ? [] : [document.title]`)
+	b.awaitText("runbook", "Open the runbook")
+	b.awaitScript("the runbook of another member", `const {href} = document.getElementById('runbook')
+		return href === 'https://m2.example.org:9080/page/manual.html?runbook.md' ? '' : href`)
 	b.picture("old", laptop, "dark")
 	b.picture("old", laptop, "light")
 	s.state.Store(o)

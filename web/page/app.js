@@ -1,5 +1,5 @@
 // The page's main loop: it polls the cluster once a second and renders the result.
-import {$, make, setText, syncRows, setAttr, setVisible} from './dom.js'
+import {$, make, manualURL, setText, syncRows, setAttr, setVisible} from './dom.js'
 import {pageVersion, request} from './request.js'
 import {formatTime, now, syncClock} from './clock.js'
 import {producers} from './production.js'
@@ -88,8 +88,8 @@ function show() {
   if (!document.hidden) viewTitle = details.show(o)
   showLive()
   if (document.hidden) return
-  setText($('producer'), producers(o))
-  setText($('cluster'), o.cluster && `on ${o.cluster}`)
+  setText($('producer'), o.cluster ? o.producers.join(', ') : producers(o))
+  setText($('cluster'), o.cluster)
   setText($('seen'), `as seen by ${o.member}`)
   if (details.isOpen()) return
   setVisible($('maintenance'), mayAct())
@@ -101,10 +101,11 @@ function show() {
   jobs.show(o)
 }
 
-// offerOtherMembers links to the pages of the other members: the one that serves this page may be down.
+// offerOtherMembers links to the pages of the other members, and to their runbook: the one that serves this page may be down.
 function offerOtherMembers(offer) {
   const others = overview.members.filter(m => offer && m.id !== overview.member && m.alive && /^https:\/\/[^/]/.test(m.api))
   setVisible($('elsewhere'), others.length)
+  setAttr($('runbook'), 'href', (others.length ? `${others[0].api}/` : '') + manualURL('runbook.md'))
   syncRows($('others'), others, m => m.id, () => make('a'), (a, m) => {
     setText(a, m.id)
     setAttr(a, 'href', m.api)

@@ -2,10 +2,20 @@
 
 export const $ = id => document.getElementById(id)
 
+// A terminal's sequences for colors and the cursor, and those for titles and links.
+const escapes = /(?:\x1b\[|\x9b)[0-?]*[ -\/]*[@-~]|\x1b\][^\x07\x1b]*(?:\x07|\x1b\\)|\x1b\(B/g
+
+// printable removes escape sequences. Other control characters, including those that change the writing direction, become
+// spaces, as in the terminal. Newlines and tabs stay.
+export const printable = text =>
+  text.replace(escapes, '').replaceAll('\r\n', '\n').replace(/[^\P{Cc}\n\t]|\p{Bidi_Control}/gu, ' ')
+
 // setText and setAttr skip unchanged values, to avoid a new layout.
 export function setText(node, text) {
   text = String(text ?? '')
-  if (node.lastText !== text) node.textContent = node.lastText = text
+  if (node.lastText === text) return
+  node.lastText = text
+  node.textContent = printable(text)
 }
 
 export const formatCount = new Intl.NumberFormat('en').format // 8,228
@@ -28,9 +38,10 @@ export const setVisible = (node, visible) => node.toggleAttribute('hidden', !vis
 export function setAttr(node, name, value) {
   if (value === null || value === undefined || value === false) {
     if (node.hasAttribute(name)) node.removeAttribute(name)
-  } else if (node.getAttribute(name) !== String(value)) {
-    node.setAttribute(name, value)
+    return
   }
+  const text = printable(String(value))
+  if (node.getAttribute(name) !== text) node.setAttribute(name, text)
 }
 
 // make builds an element with named parts inside: make('li', 'row', {name: 'b', state: 'span'}).
@@ -97,6 +108,7 @@ export function setFacts(node, facts) {
   const build = () => make('div', '', {name: 'dt', value: 'dd'})
   syncRows(node, Object.entries(facts), ([name]) => name, build, (row, [name, value]) => {
     setText(row.parts.name, name)
+    setAttr(row, 'data-fact', name)
     setContent(row.parts.value, value)
   })
 }

@@ -91,9 +91,6 @@ const resultRow = (o, r) => ({
   }
 })
 
-// printable removes a terminal's color codes, and replaces the other control characters.
-const printable = text => text.replace(/\x1b\[[\d;]*m|\r(?=\n)/g, '').replace(/[^\P{Cc}\n\t]|\p{Bidi_Control}/gu, '\uFFFD')
-
 // output returns what the job's program printed in its newest attempt.
 function output(id) {
   if (!roleKnown()) return {}
@@ -104,6 +101,6 @@ function output(id) {
   const source = newest && `Firing ${newest.firing} on ${newest.member}${newest.text ? '.' : ' printed nothing.'}`
   return {
     note: [problemOf(feed), source, ...gaps].filter(Boolean).join(' ') || 'No output yet.',
-    output: newest && printable(newest.text)
+    output: newest?.text
   }
 }

@@ -66,7 +66,8 @@ export function show(o) {
   const feed = readJobs(o), list = feed.data ?? {jobs: [], refused: []}
   setText($('jobs-problem'), problemOf(feed))
   setVisible($('jobs-problem'), feed.error)
-  syncRows($('job-list'), list.jobs, j => j.id, build, (row, j) => {
+  const troubled = j => stateOf(j)[0] === 'bad' // these come first: a long list does not fit on the screen
+  syncRows($('job-list'), list.jobs.toSorted((a, b) => troubled(b) - troubled(a)), j => j.id, build, (row, j) => {
     const [tone, words] = stateOf(j), why = reason(j)
     row.dataset.tone = tone
     setText(row.parts.id, j.id)

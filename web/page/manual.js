@@ -86,7 +86,10 @@ function show(text) {
   while (lines.length) {
     const l = lines[0], heading = /^(#{1,6})\s+(.*)$/.exec(l)
     if (!l.trim()) lines.shift()
-    else if (fence.test(l)) {
+    else if (l.trim().startsWith('<!--')) {
+      take(next => !next.includes('-->'))
+      lines.shift()
+    } else if (fence.test(l)) {
       const indent = /^\s*/.exec(lines.shift())[0].length
       const code = make('code'), pre = make('pre')
       setText(code, take(next => !fence.test(next)).map(line => line.slice(indent)).join('\n'))

@@ -59,7 +59,7 @@ export function show(o) {
     const bare = !facts.childElementCount
     row.classList.toggle('busy', !!job)
     row.classList.toggle('bare', bare)
-    row.classList.toggle('long', !bare && words.length > 14)
+    row.classList.toggle('long', !bare && words.length > 8)
     setVisible(facts, !bare)
     setVisible(bar, job)
     if (job) setAttr(bar, 'value', job.percent)

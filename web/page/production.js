@@ -44,13 +44,23 @@ function withoutHolder(o) {
   if (o.lease.yielded) return {...no('production was yielded to a node outside the cluster', 'warning'), elsewhere: true}
   // The other members may have gone on without this one, unless the chain shows that they have not.
   if (!o.leader && !seesMajority(o) && !missedInARow(o.round, o.lease.last + 1)) {
-    return unknown(`member ${o.member} cannot reach a majority of the members`, 'critical')
+    return unknown(noMajority(o), 'critical')
   }
   if (o.lease.outdated && !missedInARow(o.round, o.lease.last + 1)) {
     return unknown(`member ${o.member} is cut off from the cluster's log`, 'critical')
   }
   const planned = o.alerts?.some(a => a.code === 'no_holder' && a.severity === 'info') // the next grant is on its way
-  return no('no member holds the lease', planned ? 'warning' : 'critical')
+  return planned ? no('the lease is passing to another member', 'warning') : no(whyNoHolder(o))
+}
+
+const noMajority = o => `member ${o.member} cannot reach a majority of the members`
+
+// whyNoHolder names the cause in one clause. The alert no_holder has the details and the advice.
+function whyNoHolder(o) {
+  if (!o.leader) return seesMajority(o) ? 'the members have not elected a raft leader' : noMajority(o)
+  if (o.maintenance) return 'the cluster is in maintenance, so no member takes over'
+  if (o.members.length && !o.members.some(m => m.fit)) return 'no member is fit to sign'
+  return o.lease.reason?.split(/[;:] | \(/)[0] || 'no member holds the lease'
 }
 
 function withHolder(o, holder) {

@@ -25,7 +25,7 @@ function build(svg, schedule, ours) {
     seat.append(makeSVG('circle', {r}))
     const left = angle > 90 && angle < 270
     const text = makeSVG('text', {x: left ? -(r + 7) : r + 7, dy: '.35em', class: left ? 'left' : 'right', transform: left ? 'rotate(180)' : 'rotate(0)'})
-    text.textContent = name
+    setText(text, name)
     seat.append(text)
     return svg.appendChild(seat)
   })

@@ -22,7 +22,7 @@ function readTimeline(o) {
 
 const keyOf = e => `${e.at} ${e.text}`
 
-// show renders the overview's card. Long texts are cut off there, so each entry links to a view that has all of it.
+// show renders the overview's card.
 export function show(o) {
   const feed = readTimeline(o), entries = feed.data?.slice(0, onOverview) ?? []
   syncRows($('timeline'), entries, keyOf, () => make('li', 'entry', {time: 'time', text: 'a'}), (row, e) => {

@@ -1,7 +1,7 @@
 // The overall state of the cluster: the headline, the alerts, the page's color and the tab's title.
-import {$, make, manualURL, sentence, setText, syncRows, setAttr, setVisible} from './dom.js'
+import {$, make, manualURL, printable, sentence, setContent, setText, syncRows, setAttr, setVisible} from './dom.js'
 import {formatCountdown, formatDuration, formatMoment, formatTime, now} from './clock.js'
-import {producers, productionOf} from './production.js'
+import {productionOf} from './production.js'
 
 const maxAlerts = 3 // until the user asks for all
 const staleAfter = 3000 // ms without a response
@@ -28,7 +28,7 @@ function verdictOf(o, age, error) {
   if (age > staleAfter) {
     const silence = `no contact for ${formatDuration(age)}`
     return {
-      tone: 'old', headline: 'Production unknown.', summary: sentence(silence), title: `? ${silence}`, rest: [],
+      tone: 'old', headline: 'Production unknown.', summary: sentence(silence), mark: '?', title: silence, rest: [],
       detail: `${sentence(error || 'no response')} Retrying.`
     }
   }
@@ -39,19 +39,19 @@ function verdictOf(o, age, error) {
   const tone = tones.findLast(t => t === production.tone || t === worst?.severity || t === 'warning' && topics)
   const headline = headlineOf(production, worst), answer = headline.slice(0, -1), mark = tone === 'calm' ? '●' : '▲'
   if (production.answer !== 'yes') {
-    return {tone, headline, summary: sentence(production.why), detail: '', title: `${mark} ${answer}`, rest: alerts}
+    return {tone, headline, summary: sentence(production.why), detail: '', mark, title: answer, rest: alerts}
   }
   if (worst) {
     const what = worst.summary || worst.text // older members send no summary
     const detail = sentence(worst.text.slice(what.length).replace(/^[:;,\s]+/, ''))
     return {
-      tone, headline, summary: sentence(what), detail, title: `${mark} ${answer}: ${what}`, worst,
+      tone, headline, summary: sentence(what), detail, mark, title: `${answer}: ${what}`, worst,
       rest: alerts.filter(a => a !== worst)
     }
   }
   const summary = topics ? `Check the ${topics}.` : alerts.length ? '' : 'Nothing is wrong.'
-  const title = topics ? `${mark} ${answer}: check the ${topics}` : `${mark} ${turn.short} ${answer}`
-  return {tone, headline, summary, detail: turn.text, title, rest: alerts}
+  const title = topics ? `${answer}: check the ${topics}` : `${turn.short} ${answer}`.trim()
+  return {tone, headline, summary, detail: turn.text, mark, title, rest: alerts}
 }
 
 // windowStatus describes the progress of our current window, or the time until the next one.
@@ -78,12 +78,14 @@ export function showVerdict(o, age, error, view) {
     root.dataset.tone = v.tone
     $('icon').href = `page/${tones.includes(v.tone) ? v.tone : 'wait'}.svg`
   }
-  const title = [v.title, view, producers(o)].filter(Boolean).join(' · ')
+  // A narrow tab shows only the start of its title.
+  const title = printable(`${v.mark} ${[o.cluster, v.title, view, o.producers.join(', ')].filter(Boolean).join(' · ')}`)
   if (document.title !== title) document.title = title
   setText($('headline'), v.headline)
   setAttr($('headline'), 'data-long', v.headline.length > 17 ? '' : null)
   setText($('summary'), v.summary)
   setText($('detail'), v.detail)
+  setVisible($('runbook'), v.tone === 'critical' || v.tone === 'old')
   const list = v.worst ? [v.worst, ...v.rest] : v.rest
   if (list.length <= maxAlerts) allAlerts = false
   const alerts = allAlerts ? list : list.slice(0, maxAlerts), more = list.length - alerts.length
@@ -103,13 +105,14 @@ function announce(v) {
 }
 
 const alertKey = a => `${a.code} ${a.member} ${a.subject}`
-const buildAlert = () => make('li', 'alert', {text: 'span', more: 'span'})
+const buildAlert = () => make('li', 'alert', {text: 'p', more: 'span'})
 
 function fillAlert(row, a, worst) {
   row.dataset.severity = a.severity
   const {text, more} = row.parts
   setVisible(text, !worst)
-  setText(text, worst ? '' : sentence(a.text))
+  const whole = sentence(a.text), end = (a.summary || whole).length
+  setContent(text, worst ? '' : [{text: whole.slice(0, end), tone: 'strong'}, whole.slice(end)])
   if (!more.parts.since) {
     more.parts = {since: make('span', 'since'), hint: make('code'), link: make('a')}
     more.append(...Object.values(more.parts))

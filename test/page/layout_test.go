@@ -1,0 +1,59 @@
+package page_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"roundtable/api/wire"
+)
+
+// withWork adds a reader, and the summary of someJobs.
+func withWork(o *wire.Overview) *wire.Overview {
+	m := healthy(21, 100).Members[2]
+	m.ID, m.Role, m.Fit, m.Suffrage, m.Firehose = "r1", wire.RoleReader, false, "nonvoter", "r1.example.org:10015"
+	m.Reader = &wire.ReaderSummary{State: wire.ReaderRunning, Head: 418204113, Final: 418204111, LastUploaded: 418204099, Streams: 12}
+	o.Members, o.Jobs = append(o.Members, m), &wire.JobSummary{Total: 4}
+	return o
+}
+
+// TestFirstScreen: a small laptop shows the cause, the jobs and the readers without scrolling, whatever the alerts.
+func TestFirstScreen(t *testing.T) {
+	const incident = "nobody could sign from 2026-12-28 05:06:48 to 05:06:51 UTC: there was no raft leader, which needs a majority"
+	missed := healthy(21, 100)
+	missed.Alerts = []wire.Alert{newAlert(wire.Warning, "", "6 of the last 189 slots were missed: there was no raft leader", "; "+incident)}
+	b := openBrowser(t)
+	for _, tc := range []struct {
+		name    string
+		state   *wire.Overview
+		jobs    *wire.JobList
+		runbook bool
+	}{
+		{"healthy", healthy(21, 100), &wire.JobList{Jobs: someJobs().Jobs[:2], Refused: []wire.RefusedJobFile{}}, false},
+		{"missed", missed, someJobs(), false},
+		{"outage", lostQuorum(), someJobs(), true},
+	} {
+		s := newFakeServer(t, withWork(tc.state))
+		s.set("jobs", tc.jobs)
+		s.set("timeline", slices.Insert(timeline(tc.state), 0, wire.TimelineEntry{At: ago(time.Minute), Text: incident, Incident: true}))
+		b.open(s.URL)
+		b.awaitText("logout", "Log out")
+		b.awaitText("job-list", "claim")
+		b.awaitText("timeline", incident)
+		b.use(small, "light")
+		b.expectNone(tc.name+": below the fold", `return [...document.querySelectorAll('#summary, .job, .reader')]
+			.filter(e => !e.checkVisibility() || e.getBoundingClientRect().bottom > innerHeight).map(e => e.textContent)`)
+		var links []string
+		b.eval(`return [...document.querySelectorAll('a[href$="?runbook.md"]')].filter(a => a.checkVisibility()).map(a => a.text)`, &links)
+		if !slices.Contains(links, "Runbook") || slices.Contains(links, "Open the runbook") != tc.runbook {
+			t.Errorf("%s: the links to the runbook are %q", tc.name, links)
+		}
+		for _, on := range []screen{phone, {"narrow-laptop", 1280, 720}, small, laptop} {
+			b.use(on, "light")
+			b.expectNone(tc.name+", "+on.name, faultsScript)
+			b.expectNone(tc.name+", "+on.name+": cut off", `return [...document.querySelectorAll('.entry a')]
+				.filter(a => a.scrollWidth > a.clientWidth || a.scrollHeight > a.clientHeight).map(a => a.text)`)
+			b.picture(tc.name, on, "light")
+		}
+	}
+}
