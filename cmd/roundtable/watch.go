@@ -45,7 +45,11 @@ and once a minute. --output json prints one object per second.
   0  nothing is wrong
   1  there is a warning
   2  production is at risk, or the node does not answer
-  3  the command could not tell which node to watch`,
+  3  the command could not tell which node to watch
+
+--chain-api asks a public API instead, once, whether the chain has the blocks of your last window.
+It exits with 0 for all of them, 1 for some or an account that is not in the schedule, 2 for none,
+and 3 if it cannot tell.`,
 		Example: "roundtable watch\nroundtable watch --node http://127.0.0.1:8888 --producers mybp --listen 127.0.0.1:9099\n" +
 			"roundtable watch --once",
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
@@ -54,10 +58,14 @@ and once a minute. --output json prints one object per second.
 		}
 		ctx, stop := interruptible(cmd)
 		defer stop()
+		if cmd.Flags().Changed("chain-api") {
+			return watchChain(ctx, con, o)
+		}
 		return watchNode(ctx, con, o)
 	})
 	f := cmd.Flags()
 	f.StringVar(&o.node, "node", "", "nodeos API `URL`, such as http://127.0.0.1:8888 (default: the local nodeos)")
+	f.StringVar(&o.chainAPI, "chain-api", "", "ask the public API at `URL` whether your last window was signed")
 	f.StringSliceVar(&o.producers, "producers", nil, "producer `ACCOUNT`s to track (default: the node's)")
 	f.StringVar(&o.listen, "listen", "", "serve /metrics for Prometheus and /health at `HOST:PORT`")
 	f.BoolVar(&o.once, "once", false, "print once; the exit code reports health")
@@ -67,6 +75,7 @@ and once a minute. --output json prints one object per second.
 // watchOptions holds the flags of roundtable watch.
 type watchOptions struct {
 	node      string
+	chainAPI  string
 	producers []string
 	listen    string
 	once      bool
@@ -177,7 +186,7 @@ func nodeAddress(text string) (string, error) {
 	case err != nil || u.Hostname() == "" || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "":
 		return "", exit.Usagef(hint, "--node is not a valid nodeos address")
 	case u.Scheme != "http":
-		return "", exit.Usagef(hint, "--node: nodeos speaks http, not %s", u.Scheme)
+		return "", exit.Usagef(hint+"; for a public API, use --chain-api", "--node: nodeos speaks http, not %s", u.Scheme)
 	case u.Port() == "":
 		return net.JoinHostPort(u.Hostname(), "8888"), nil
 	}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/onchain"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/node"
+)
+
+// verdictSeverity has the verdicts that are a problem. A standby producer is never in the schedule.
+var verdictSeverity = map[onchain.Verdict]string{
+	onchain.MissingSlots: wire.Warning, onchain.NotScheduled: wire.Warning, onchain.NotProducing: wire.Critical,
+}
+
+// watchChain is watch --chain-api. Every failure exits as unknown, since the code of a usage error means an outage here.
+func watchChain(ctx context.Context, con *console, o watchOptions) error {
+	const requestTimeout = 5 * time.Second
+	unknown := nagios["unknown"].code
+	misused := func(message, hint string) error {
+		return exit.New(unknown, message, hint).Because(exit.DefaultReason(exit.Usage))
+	}
+	switch {
+	case o.node != "" || o.listen != "":
+		return misused("--chain-api asks once, and watches no node", "leave out --node and --listen")
+	case len(o.producers) == 0:
+		return misused("--chain-api needs your account", "such as --producers mybp")
+	}
+	api, err := node.NewRemoteClient(o.chainAPI, requestTimeout)
+	if err != nil {
+		return misused("--chain-api is not a URL", "such as https://api.example.org")
+	}
+	defer api.Close()
+	r, err := onchain.Ask(ctx, api, o.producers, con.now())
+	if request, ok := errors.AsType[*url.Error](err); ok { // its URL may contain an API key
+		err = request.Err
+	}
+	if err != nil {
+		return exit.New(unknown, "production is unknown: "+err.Error(), "try another API, or a block explorer")
+	}
+	code := exit.OK
+	for _, p := range r.Producers {
+		code = max(code, nagios[verdictSeverity[p.Verdict]].code)
+	}
+	err = con.showValue(r, func(w *term.Printer) {
+		for _, p := range r.Producers {
+			w.Line("%s", p.String())
+		}
+		w.Line("seen at block %d of chain %.16s", r.Head, r.ChainID)
+	})
+	if err != nil || code == exit.OK {
+		return err
+	}
+	return &exit.Error{Code: code}
+}
