@@ -79,6 +79,21 @@ func (i *incident) coverVacancy(released fsm.Event) {
 	}
 }
 
+// headline says in a few words why an incident cost slots.
+func (i *incident) headline() string {
+	switch {
+	case i.Kind == fsm.QuorumLost:
+		return "there was no raft leader"
+	case i.Kind == fsm.ProductionWithheld:
+		return "nodeos did not produce on " + i.Subject
+	case i.blameFrom < i.At-missedBefore: // see coverVacancy
+		return "no member could take over"
+	case i.lost != "":
+		return "the holder " + i.lost + " failed"
+	}
+	return "production moved to " + i.Subject
+}
+
 func (i *incident) view() wire.Event {
 	view := Event(i.Event)
 	switch missed := slotsText(i.missed) + " missed"; {

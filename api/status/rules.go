@@ -43,7 +43,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
 
 // Links and hints that several alert types share.
 const (
-	linkTroubleshooting = "troubleshooting.md#troubleshooting"
+	linkTroubleshooting = "reference/status.md#problems"
 	linkDoubleSigning   = "troubleshooting.md#somebody-else-signs"
 	linkUnfit           = "troubleshooting.md#a-standby-is-not-fit"
 	linkQuorum          = "troubleshooting.md#lost-quorum"
@@ -76,7 +76,7 @@ var builtinTypes = []AlertType{
 	{wire.AlertProductionWithheld, wire.Critical, 5 * time.Second, linkFinality, ""},
 	{wire.AlertNoLeader, wire.Critical, 5 * time.Second, linkQuorum, hintRaft},
 	{wire.AlertProducedOutside, wire.Info, 0, "troubleshooting.md#another-node-produces", "roundtable takeover"},
-	{wire.AlertLeaderFlapping, wire.Warning, 0, "monitoring.md#alert-leaderflapping", hintRaft},
+	{wire.AlertLeaderFlapping, wire.Warning, 0, "reference/alerts.md#alert-leaderflapping", hintRaft},
 	{wire.AlertMembersFarApart, wire.Warning, 0, "troubleshooting.md#members-far-apart", ""},
 	{wire.AlertFinalityStands, wire.Warning, 0, linkFinality, ""},
 	{wire.AlertFinalizerSilent, wire.Warning, 0, linkFinalizerKeys, ""},
@@ -100,7 +100,7 @@ var builtinTypes = []AlertType{
 	{wire.AlertNotRegistered, wire.Warning, 0, linkMissedSlots, ""},
 	{wire.AlertNotScheduled, wire.Warning, 0, linkMissedSlots, hintRound},
 	{wire.AlertSlotsMissed, wire.Warning, 0, linkMissedSlots, hintRound},
-	{wire.AlertSlotsNotCounted, wire.Warning, 0, "monitoring.md#alert-slotsnotcounted", hintRound},
+	{wire.AlertSlotsNotCounted, wire.Warning, 0, "reference/alerts.md#alert-slotsnotcounted", hintRound},
 	{wire.AlertSigningKeyMissing, wire.Warning, 0, linkProducerKey, ""},
 	{wire.AlertSigningKeyRetained, wire.Warning, 0, linkProducerKey, ""},
 	{wire.AlertKeyFileProblem, wire.Warning, 0, linkProducerKey, ""},
@@ -109,10 +109,10 @@ var builtinTypes = []AlertType{
 	{wire.AlertConfigurationFailed, wire.Warning, 0, linkNodeConfig, "roundtable history --kind operation"},
 	{wire.AlertConfigurationWaits, wire.Warning, time.Hour, linkNodeConfig, "roundtable rollout"},
 	{wire.AlertMaintenance, wire.Warning, 2 * time.Hour, "operate.md#maintenance", "roundtable maintenance off"},
-	{wire.AlertNodeWithoutBlocks, wire.Warning, time.Minute, "monitoring.md#alert-nodebehind", ""},
+	{wire.AlertNodeWithoutBlocks, wire.Warning, time.Minute, "reference/alerts.md#alert-nodebehind", ""},
 	{wire.AlertChainStands, wire.Warning, 0, linkFinality, hintMembers},
-	{wire.AlertDiskFull, wire.Critical, 10 * time.Minute, "monitoring.md#alert-diskfull", ""},
-	{wire.AlertStateFull, wire.Critical, 10 * time.Minute, "monitoring.md#alert-statedatabasefull", ""},
+	{wire.AlertDiskFull, wire.Critical, 10 * time.Minute, "reference/alerts.md#alert-diskfull", ""},
+	{wire.AlertStateFull, wire.Critical, 10 * time.Minute, "reference/alerts.md#alert-statedatabasefull", ""},
 	{wire.AlertDataSetAside, wire.Warning, 0, "backups.md#data-that-is-set-aside", ""},
 	{wire.AlertUpgradeUnfinalized, wire.Info, 0, "operate.md#finalize-the-upgrade", ""},
 	{wire.AlertHeartbeatFailed, wire.Warning, time.Minute, "monitoring.md#heartbeat", "roundtable notify test"},

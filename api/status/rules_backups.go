@@ -19,11 +19,11 @@ const planGrace = time.Hour
 func BackupRule() Rule {
 	return Rule{
 		Types: []AlertType{
-			{wire.AlertBackupDamaged, wire.Warning, 0, "monitoring.md#alert-backupdamaged", ""},
-			{wire.AlertBackupFailed, wire.Warning, 0, "monitoring.md#alert-backupfailed", ""},
-			{wire.AlertCatalogueFull, wire.Warning, 0, "monitoring.md#alert-cataloguefull", "roundtable backup list"},
-			{wire.AlertPlanFailed, wire.Warning, 0, "monitoring.md#alert-planmissed", ""},
-			{wire.AlertPlanLate, wire.Warning, 0, "monitoring.md#alert-planmissed", ""},
+			{wire.AlertBackupDamaged, wire.Warning, 0, "reference/alerts.md#alert-backupdamaged", ""},
+			{wire.AlertBackupFailed, wire.Warning, 0, "reference/alerts.md#alert-backupfailed", ""},
+			{wire.AlertCatalogueFull, wire.Warning, 0, "reference/alerts.md#alert-cataloguefull", "roundtable backup list"},
+			{wire.AlertPlanFailed, wire.Warning, 0, "reference/alerts.md#alert-planmissed", ""},
+			{wire.AlertPlanLate, wire.Warning, 0, "reference/alerts.md#alert-planmissed", ""},
 		},
 		Check: func(s *Snapshot, alerts *Alerts) {
 			reported := s.checkBackups(alerts)

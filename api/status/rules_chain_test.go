@@ -84,7 +84,7 @@ func TestMembersAreJudgedByWhatTheyDo(t *testing.T) {
 			first := slotNow.WindowFirst() - 12
 			f.apply(window(first, 9),
 				fsm.NoteIncident{Name: fsm.QuorumLost, Text: "no leader", Since: first.UnixMilli(), Until: now.UnixMilli()})
-			f.want("warning slots_missed: *9 slots lost to this incident: no leader")
+			f.want("warning slots_missed: *missed: there was no raft leader; 9 slots lost to this incident: no leader")
 		},
 	})
 }

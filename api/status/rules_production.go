@@ -83,18 +83,17 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 	if s.outdated() {
 		summary = "this member is cut off; as far as it knows, " + summary
 	}
-	d, l := alerts.Add(wire.AlertNoHolder, "%s", summary), s.State.Lease
+	d, l := alerts.Add(wire.AlertNoHolder, "%s", summary).Detail(": %s", s.leaseReason()), s.State.Lease
 	switch end := (l.Last + 1).UnixMilli(); {
 	case l.Epoch == 0:
-		d.Detail(": there was no lease yet")
+		d.Detail("; there was no lease yet")
 	case l.Fenced(): // after a recovery there is no former holder to name
 	case l.Released: // by a graceful stop; the leader normally grants it again within a slot or two
-		d.Detail(": %s released the lease at slot %d", l.Holder, l.Last).
+		d.Detail("; %s released the lease at %s", l.Holder, timeText(end)).
 			Since(end).Planned(s.slot() < l.Last+regrantSlots && s.hasFitStandby())
 	default:
-		d.Detail(": the lease of %s ended with slot %d (%s)", l.Holder, l.Last, timeText(l.Last.UnixMilli())).Since(end)
+		d.Detail("; the lease of %s ended at %s", l.Holder, timeText(end)).Since(end)
 	}
-	d.Detail(": %s", s.leaseReason())
 }
 
 // checkHolder reports what keeps the holder from signing, or soon will.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/fsm"
@@ -17,6 +18,8 @@ const (
 	missedUrgent = 15 * time.Minute // after the last missed slot, the alert is a warning for this long
 
 	refusalOutOfRange = "out_of_range" // a gate's reason for a slot beyond its lease
+	refusalNoLease    = "no_lease"     // this and the next follow from any change of the holder, and so explain none
+	refusalClosed     = "closed"
 )
 
 // checkRegistration reports the producers that were unregistered, according to any node that is up to date.
@@ -65,8 +68,9 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	if missed == 0 {
 		return
 	}
-	d := alerts.Add(wire.AlertSlotsMissed, "%d of the last %d slots were missed", missed, due).SinceAbout(first)
-	d.optionalDetail("; ", s.explainMisses(missed, first, last))
+	cause, detail := s.explainMisses(missed, first, last)
+	d := alerts.Add(wire.AlertSlotsMissed, "%d of the last %d slots were missed%s", missed, due, format.Prefixed(": ", cause))
+	d.optionalDetail("; ", detail).SinceAbout(first)
 	switch {
 	case burst > burstSlots:
 		d.Severity(wire.Critical)
@@ -76,8 +80,8 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 }
 
 // explainMisses returns the incident that cost the most slots between the starts of two windows, or "". A gate's
-// refusal during the last of them says more than a routine change of the holder.
-func (s *Snapshot) explainMisses(missed int, first, last int64) string {
+// refusal during the last of them says more than a routine change of the holder. cause is short enough for a headline.
+func (s *Snapshot) explainMisses(missed int, first, last int64) (cause, detail string) {
 	worst := &incident{routine: true}
 	for _, i := range incidents(s.State.History, s.Now.UnixMilli()) {
 		if i.blameTo >= first && i.missed > worst.missed {
@@ -87,15 +91,19 @@ func (s *Snapshot) explainMisses(missed int, first, last int64) string {
 	from, until := last-missedAfter, last+chain.WindowSlots*chain.SlotMillis+missedAfter
 	r := s.lastRefusal()
 	refused := worst.routine && r != nil && r.At >= wire.FormatMillis(from) && r.At <= wire.FormatMillis(until)
+	refused = refused && r.Reason != refusalNoLease && r.Reason != refusalClosed
 	switch {
 	case refused && r.Reason != refusalOutOfRange:
-		return r.String()
+		return r.Member + " could not sign", r.String()
 	case !worst.routine || 2*worst.missed >= missed:
-		return fmt.Sprintf("%s lost to this incident: %s", slotsText(worst.missed), worst.text)
-	case refused:
-		return r.Member + " could not extend its lease in time: an election, a disk or the network was slow"
+		if 2*worst.missed >= missed {
+			cause = worst.headline()
+		}
+		return cause, fmt.Sprintf("%s lost to this incident: %s", slotsText(worst.missed), worst.text)
+	case refused && s.Held(): // an outage that lasts has no incident yet, and its own alert names the cause
+		return r.Member + " could not extend its lease in time", "an election, a disk or the network was slow"
 	}
-	return ""
+	return "", ""
 }
 
 func (s *Snapshot) checkCounting(alerts *Alerts) {

@@ -25,6 +25,9 @@ func (s *Snapshot) checkDoubleSigning(alerts *Alerts) {
 func (s *Snapshot) checkGates(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
 		if reason := s.Peers[id].Report.Sealed; reason != "" {
+			if s.Peers[id].Report.Doubled > 0 {
+				reason = "another node has signed with our key, so stop that node first; " + reason
+			}
 			alerts.Add(wire.AlertGateSealed, "the gate of member %s is closed until it is restarted", id).
 				Detail(": %s", reason).Member(id)
 		}

@@ -36,19 +36,23 @@ func TestProductionAlerts(t *testing.T) {
 			f.report(func(r *health.Report) { r.Sealed = "a clock jump" }, "b")
 			f.want("critical gate_sealed: the gate of member b is closed until it is restarted: a clock jump")
 		},
+		"sealed by a second signer": func(f *fixture) {
+			f.report(func(r *health.Report) { r.Sealed, r.Doubled = "block 7", 1 }, "b")
+			f.want("critical *DOUBLED", "critical gate_sealed: *: another node has signed with our key, so stop that node first")
+		},
 		"no lease yet": func(f *fixture) {
 			f.State.Lease = fsm.Lease{}
-			f.want("critical no_holder: no member may sign: there was no lease yet")
+			f.want("critical no_holder: no member may sign: *; there was no lease yet")
 		},
 		"released": func(f *fixture) {
 			f.State.Lease.Released = true
-			f.want("warning no_holder: no member may sign: a released the lease")
+			f.want("warning no_holder: no member may sign: *; a released the lease")
 		},
 		"expired, with no candidate": func(f *fixture) {
 			f.State.Lease.Last = slotNow - 11
 			f.lead("b")
 			f.unfit("is behind", nodes...)
-			f.want("critical no_holder: no member may sign: the lease of a ended with slot",
+			f.want("critical no_holder: no member may sign: no fit candidate; the lease of a ended at",
 				"info member_unfit: member a is not fit: is behind", "info member_unfit: member b", "info *member c")
 			f.wantAge(wire.AlertNoHolder, "", 5*time.Second)
 		},
@@ -361,7 +365,20 @@ func TestRoundAlerts(t *testing.T) {
 				refusal := health.Refusal{Reason: "signer_error", Detail: "locked on " + id, At: now.Add(-age).UnixMilli()}
 				f.report(func(r *health.Report) { r.Signing.Refusal = refusal }, id)
 			}
-			f.want("warning slots_missed: 2 of the last 24 slots were missed; the gate of b *: locked on b; hint")
+			f.want("warning slots_missed: 2 of the last 24 slots were missed: b could not sign; the gate of b *: locked on b; hint")
+		},
+		"the end of a lease explains no missed slot": func(f *fixture) {
+			f.apply(window(slotNow.WindowFirst(), 2))
+			f.State.History = nil
+			refuse := func(reason string) {
+				f.report(func(r *health.Report) { r.Signing.Refusal = health.Refusal{Reason: reason, At: now.UnixMilli()} }, "a")
+			}
+			refuse("no_lease")
+			f.want("warning slots_missed: *were missed; hint")
+			refuse("out_of_range")
+			f.want("warning slots_missed: *were missed: a could not extend its lease in time")
+			f.State.Lease.Last = slotNow - 11
+			f.want("critical no_holder", "warning slots_missed: *were missed; hint")
 		},
 		"missed slots age": func(f *fixture) {
 			miss := func(each int, age time.Duration) {

@@ -7,10 +7,16 @@ import (
 	"roundtable/fsm"
 )
 
-// unfinalizedFeatures lists what needs the newest entry version.
-var unfinalizedFeatures = []string{
-	"failover in one slot", "jobs", "readers", "handoffs without a holder", "recounts of missed slots",
-	"changes of the chain id",
+// featuresByVersion lists what each entry version adds.
+var featuresByVersion = map[uint32][]string{
+	6: {
+		"failover in one slot", "jobs", "readers", "handoffs without a holder", "recounts of missed slots",
+		"changes of the chain id",
+	},
+	7: {
+		"the record of our last final block", "deadlines that move with an operation's progress",
+		"jobs with follows or several actions", "settling jobs after a recovery",
+	},
 }
 
 // ClusterVersion returns the state of an upgrade of Roundtable.
@@ -19,8 +25,8 @@ func (s *Snapshot) ClusterVersion() wire.ClusterVersion {
 		InUse: s.State.VersionInUse(), Newest: fsm.EntryVersion, Finalized: s.finalized(), Ready: !s.finalized(),
 		Unavailable: []string{}, Members: []wire.MemberProgram{},
 	}
-	if !v.Finalized {
-		v.Unavailable = append(v.Unavailable, unfinalizedFeatures...)
+	for version := v.InUse + 1; version <= v.Newest; version++ {
+		v.Unavailable = append(v.Unavailable, featuresByVersion[version]...)
 	}
 	for _, id := range s.State.MemberIDs() {
 		m, p := s.State.Members[id], s.Peers[id]

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"testing"
 
 	"roundtable/cluster/health"
@@ -27,6 +28,18 @@ func TestOnlyMembersThatWereSeenAreReadyToFinalize(t *testing.T) {
 		if v.Finalized || v.InUse != 5 || v.Ready != (obstacles == "") || Obstacles(v) != obstacles ||
 			!f.hasAlert("upgrade_unfinalized") {
 			t.Errorf("want the obstacles %q: %+v", obstacles, v)
+		}
+	}
+}
+
+func TestOnlyNewerFeaturesAreUnavailable(t *testing.T) {
+	for version := uint32(5); version < fsm.EntryVersion; version++ {
+		f := newFixture(t)
+		for _, id := range f.State.MemberIDs() {
+			f.member(id, func(m *fsm.Member) { m.EntryVersion = version })
+		}
+		if list := f.ClusterVersion().Unavailable; len(list) == 0 || slices.Contains(list, "readers") != (version == 5) {
+			t.Errorf("version %d lacks %q", version, list)
 		}
 	}
 }
