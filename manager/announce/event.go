@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"roundtable/api/wire"
+	"roundtable/internal/hint"
 	"roundtable/meter"
 )
 
@@ -85,6 +86,9 @@ func compose(cluster, sender string, now time.Time, events []Event, dropped uint
 		}
 	}
 	footer := fmt.Sprintf("(sent by %s at %s UTC)", m.Teller, now.UTC().Format(time.TimeOnly))
+	if m.Severity == wire.Critical { // in the footer, which a long message keeps
+		footer = hint.Runbook + "\n" + footer
+	}
 	if dropped > 0 {
 		footer = fmt.Sprintf("%d earlier events were dropped: they could not be delivered\n%s", dropped, footer)
 	}

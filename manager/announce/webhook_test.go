@@ -50,10 +50,25 @@ func settings(t *testing.T, format, url string) config.Notify {
 	return n
 }
 
+func TestOnlyCriticalMessagesNameTheRunbook(t *testing.T) {
+	for e, want := range map[Event]int{
+		{State: Begins, Severity: wire.Critical}: 1,
+		{State: Ended, Severity: wire.Critical}:  0,
+		{State: Begins, Severity: wire.Warning}:  0,
+	} {
+		e.Text = strings.Repeat("x", maxLine)
+		text := compose("eos", "m2", time.Now(), slices.Repeat([]Event{e}, 64), 0).Text
+		if strings.Count(text, "runbook.md") != want || len([]rune(text)) > maxText {
+			t.Errorf("%s, %s: %s", e.State, e.Severity, text)
+		}
+	}
+}
+
 func TestText(t *testing.T) {
 	m := message()
 	want := "eos: critical: ``` @everyone <!channel> <https://evil.example|free> [x](https://evil.example) *b* _i_ & [31m gnp.exe 🚨\n" +
-		"  roundtable status (manual: troubleshooting)\nresolved after 4 min: \"member m3 is not alive\"\n(sent by m2 at 18:00:00 UTC)"
+		"  roundtable status (manual: troubleshooting)\nresolved after 4 min: \"member m3 is not alive\"\n" +
+		"runbook: /usr/share/doc/roundtable/runbook.md, or on the web page\n(sent by m2 at 18:00:00 UTC)"
 	if m.Text != want || m.Severity != wire.Critical || len(m.Events) != 2 {
 		t.Errorf("%s\n%q\nnot\n%q", m.Severity, m.Text, want)
 	}

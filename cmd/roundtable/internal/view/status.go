@@ -10,11 +10,16 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/hint"
+	"roundtable/node/gate"
 )
 
 // Status prints the overview on one screen, alerts first.
 func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	Alerts(w, alerts)
+	if slices.ContainsFunc(alerts, func(a wire.Alert) bool { return a.Severity == wire.Critical }) {
+		w.Para("", "    ", hint.Runbook)
+	}
 	w.Line("")
 	w.Para("", "holder    ", holderLine(o))
 	w.Para("", "round     ", RoundLine(o.Round))
@@ -42,7 +47,7 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	w.Para("", "cluster   ", fmt.Sprintf("%s, producing for %s; leader %s; seen by %s at %s", OrDash(o.Cluster),
 		OrDash(strings.Join(o.Producers, ", ")), cmp.Or(o.Leader, "unknown"), OrDash(o.Member), Clock(o.At)))
 	w.Line("")
-	Members(w, o.Members, alerts)
+	Members(w, o.Members, alerts[:min(len(alerts), maxAlerts)])
 }
 
 // holderLine is holder, except that a member without a leader cannot know what happened after the last lease it saw.
@@ -134,13 +139,17 @@ func Alerts(w *term.Printer, list []wire.Alert) {
 	}
 }
 
+// leaseRefusals are a gate's reasons that follow from any outage or change of the holder, and so explain none.
+var leaseRefusals = []string{gate.ReasonNoLease, gate.ReasonClosed, gate.ReasonOutOfRange}
+
 // printSigning prints the gate's last refusal if slots were missed, and a line for each signing key.
 func printSigning(w *term.Printer, o wire.Overview) {
 	s := o.Signing
 	if s == nil { // an older manager
 		return
 	}
-	if r := s.LastRefusal; r != nil && (o.Round.Missed > 0 || o.Round.Current != nil && o.Round.Current.Missed > 0) {
+	missed := o.Round.Missed > 0 || o.Round.Current != nil && o.Round.Current.Missed > 0
+	if r := s.LastRefusal; r != nil && missed && !slices.Contains(leaseRefusals, r.Reason) {
 		w.Para("", "refused   ", "last by the gate of "+r.Member+" at "+Clock(r.At)+": "+r.Detail)
 	}
 	for _, k := range s.Keys {

@@ -1,9 +1,12 @@
 package view
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/term"
 )
 
 func TestJobsLine(t *testing.T) {
@@ -15,6 +18,33 @@ func TestJobsLine(t *testing.T) {
 	} {
 		if got := jobsLine(summary); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestStatusDuringAnOutage(t *testing.T) {
+	refused := func(reason string) wire.Overview {
+		return wire.Overview{Round: wire.Round{Missed: 1}, Signing: &wire.Signing{LastRefusal: &wire.GateRefusal{Reason: reason}}}
+	}
+	for _, c := range []struct {
+		overview wire.Overview
+		text     string
+		shown    bool
+	}{
+		{wire.Overview{Alerts: []wire.Alert{{Severity: wire.Critical}}}, "runbook.md", true},
+		{wire.Overview{Alerts: []wire.Alert{{Severity: wire.Warning}}}, "runbook.md", false},
+		{refused("signer_error"), "refused", true},
+		{refused("no_lease"), "refused", false},
+		{wire.Overview{
+			Alerts:  append(make([]wire.Alert, maxAlerts), wire.Alert{Code: wire.AlertMemberUnfit, Member: "m1"}),
+			Members: []wire.Member{{ID: "m1", Alive: true, Reason: "disk stalled"}},
+		}, "m1 is not fit: disk stalled", true},
+		{refused("out_of_range"), "refused", false},
+	} {
+		var out strings.Builder
+		Status(&term.Printer{Writer: &out, Now: time.Now}, c.overview, c.overview.Alerts)
+		if strings.Contains(out.String(), c.text) != c.shown {
+			t.Errorf("%q should be shown: %t\n%s", c.text, c.shown, &out)
 		}
 	}
 }
