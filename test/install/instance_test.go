@@ -31,7 +31,7 @@ func TestInstancesBesideAnAttachedProducer(t *testing.T) {
 	m.expect(attach+"--instance testnet 2>&1",
 		`(?s)cluster: test \(roundtable@testnet\).*sandbox of roundtable@testnet.service.*API 0.0.0.0:9081.*it signed`)
 	m.expect("roundtable clusters", `--instance default +prod +\w+ +m1.*\n--instance testnet +test +\w+ +m1`)
-	m.expect("roundtable doctor --instance testnet || true", `(?s)ok +service.*ok +instances +default`)
+	m.expect("roundtable doctor --instance testnet || true", `(?s)ok +service.*WARNING +instances +default: it runs as root`)
 	for unit, hidden := range map[string]string{
 		"roundtable": "/var/lib/roundtable-instances/testnet/keys", "roundtable@testnet": "/var/lib/roundtable/keys",
 	} {

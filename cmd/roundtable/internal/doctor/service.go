@@ -81,8 +81,11 @@ func (e *exam) checkNeighbors() {
 		for _, err := range n.Conflicts(e.cfg) {
 			l.failWith(err, "")
 		}
+		const ownUser = "run each instance as a user of its own"
 		if n.ExposedTo(os.Geteuid()) {
-			l.warn("run each instance as a user of its own", "user %s, who runs this manager, can read its keys", userName())
+			l.warn(ownUser, "user %s, who runs this manager, can read its keys", userName())
+		} else if n.UID == 0 {
+			l.warn(ownUser, "it runs as root, and so can read this manager's keys")
 		}
 		switch {
 		case n.Config == nil:
