@@ -1,5 +1,5 @@
 // Package profile has the figures of a main net such as WAX or Vaulta, for the stand-in, the drills and the simulation.
-// docs/measurements.md has their sources.
+// They are assumptions, not measurements.
 package profile
 
 import (
