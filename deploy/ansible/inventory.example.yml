@@ -23,6 +23,9 @@ roundtable:
       p2p-peer-address = peer1.example.net:9876
       p2p-peer-address = peer2.example.net:9876
 
+    # Any API of the chain, to check the key before the nodes have caught up.
+    # roundtable_chain_api: https://api.example.net
+
     # Set this if another nodeos produces for the account today.
     # roundtable_yield: true
 

@@ -1,4 +1,4 @@
-# Installs a cluster on the hosts of the group "roundtable", or brings it up to date. See docs/ansible.md.
+# Installs the clusters on the hosts of the group "roundtable", or brings them up to date. See docs/ansible.md.
 - name: Install and start the members that do not run
   hosts: roundtable
   become: true
@@ -7,7 +7,7 @@
   roles:
     - roundtable
 
-# The first play fills this group, with the holder last.
+# The first play fills this group: one cluster after another, and standbys before their holder.
 - name: Update the members, one at a time
   hosts: roundtable_update_order
   serial: 1

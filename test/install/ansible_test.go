@@ -17,17 +17,15 @@ const plantedSecret = "planted-secret-of-a-file"
 
 // TestAnsible follows docs/ansible.md with the example inventory, on hosts without nodeos.
 func TestAnsible(t *testing.T) {
-	needAnsible(t)
+	programs := needAnsible(t, oldestAnsible)
 	needDebian(t, "v0.0.1", "v0.0.2")
 	first, second := build(t, "v0.0.1"), build(t, "v0.0.2")
-	d := newDeployment(t, first)
+	d := newDeployment(t, programs, first)
 	d.install()
-	d.chain.step("a second run")
-	d.ansible.changesNothing(d.play)
 	d.chain.step("the upgrade")
 	d.upgrade(second)
 	d.chain.step("a run after the upgrade")
-	d.ansible.changesNothing(d.play)
+	d.ansible.changesNothing(d.play, 3)
 	d.hosts[0].until("the next window runs", "roundtable round", `ours: ([6-9]|1\d) of 12`)
 	if signed := d.chain.judge(t); signed < 24 {
 		t.Errorf("the chain has only %d blocks of our producer", signed)
@@ -43,29 +41,34 @@ type deployment struct {
 	play    string // the command that runs the playbook
 }
 
-// newDeployment starts three bare hosts and a chain on which our account has no producing node, and prepares the
-// controller.
-func newDeployment(t *testing.T, r release) *deployment {
+// bareHosts starts the three hosts of the example inventories in a new network of Docker.
+func bareHosts(t *testing.T) (docker string, hosts []*machine) {
 	t.Helper()
-	docker := fmt.Sprintf("rt-ansible-%d", time.Now().UnixNano())
+	docker = fmt.Sprintf("rt-%d-%s", os.Getpid(), t.Name())
 	must(t, "docker", "network", "create", docker)
 	t.Cleanup(func() { must(t, "docker", "network", "rm", docker) })
-	d := &deployment{cluster: cluster{t: t}, guide: read(t, "ansible.md", "## Install")}
 	for i := range 3 {
-		d.hosts = append(d.hosts, boot(t, docker, fmt.Sprintf("bp%d.example.org", i+1)))
+		// As on a host, root can enter the mount namespace of a service.
+		hosts = append(hosts, boot(t, docker, fmt.Sprintf("bp%d.example.org", i+1), "--cap-add", "SYS_PTRACE"))
 	}
+	return docker, hosts
+}
+
+// newDeployment starts three bare hosts and a chain on which our account has no producing node, and prepares the
+// controller.
+func newDeployment(t *testing.T, programs string, r release) *deployment {
+	t.Helper()
+	docker, hosts := bareHosts(t)
+	d := &deployment{cluster: cluster{t: t, hosts: hosts}, guide: read(t, "ansible.md", "## Install")}
 	d.chain = begin(t, docker, r.program)
 	for _, m := range d.hosts {
 		m.up()
 	}
-	a := newController(t, d.chain.key, plantedSecret)
+	a := newController(t, programs, d.chain.key, plantedSecret)
 	a.connect(d.hosts)
 	d.ansible, d.play = a, d.guide.take("", 2, " --ask-vault-pass", "")
 
-	a.write("nodeos/DEBIAN/control", "Package: nodeos\nVersion: 1\nArchitecture: all\nMaintainer: test\nDescription: a stand-in\n")
-	a.write("nodeos/usr/bin/nodeos", d.chain.nodeos)
-	a.run("mkdir -p nodeos/usr/local/bin; cp " + r.program + " nodeos" + standIn +
-		"; chmod -R 755 nodeos; dpkg-deb -Znone --root-owner-group --build nodeos nodeos.deb")
+	a.packNodeos(d.chain)
 	a.write("typed", d.guide.take("", 1, "5K...", d.chain.key)+"\nroundtable_files: {s3.env: "+plantedSecret+"}\n")
 	a.run("export EDITOR='cp typed'\n" + d.guide.take("", 0, "../../bin/release/roundtable_*_amd64.deb", r.deb))
 	must(t, "cp", d.chain.snapshot(t), a.path("snapshot.bin"))
@@ -73,19 +76,25 @@ func newDeployment(t *testing.T, r release) *deployment {
 	return d
 }
 
-// install creates the cluster in two runs: the first one fails after it has created the founder's home.
+// install creates the cluster in three runs. The first two have a wrong key: with an API of the chain, that shows
+// before the founder starts, and without one, once the nodes run.
 func (d *deployment) install() {
 	a, bp1, bp2 := d.ansible, d.hosts[0], d.hosts[1]
 	const verbose = " -vvv --diff"
 	bp2.run(`systemd-run --unit arguments sh -c 'while sleep 0.1; do cat /proc/[0-9]*/cmdline; done > /tmp/arguments'`)
-	a.refuses(d.play+verbose+` -e '{"roundtable_config": {"manager": {"priorty": 1}}}'`, "did you mean manager.priority?")
-	ca := bp1.run("cat /var/lib/roundtable/tls/ca.pem")
+	a.write("wrong.yml", "vault_producer_key: "+newKey(d.t).Export())
+	d.chain.old.run("sed -i '/^producer-name/d; s/127.0.0.1:8888/0.0.0.0:8888/; $a http-validate-host = false' " +
+		"/etc/nodeos/config.ini; systemctl start nodeos")
+	a.refuses(d.play+verbose+" -e @wrong.yml -e roundtable_chain_api=http://old.example.org:8888", "signing key mybp:")
+	d.chain.old.run("systemctl stop nodeos")
+	ca := bp1.run("test ! -e /var/lib/roundtable/raft; cat /var/lib/roundtable/tls/ca.pem")
+	a.refuses(d.play+verbose+" -e @wrong.yml", "is not fit", "signing key mybp:")
 	a.run(d.play + verbose)
 
 	bp1.expect("roundtable raft", `(?s)(voter.*){3}`)
 	bp1.expect("roundtable status --output json", `"holder": "m[123]"`)
 	arguments := bp2.run(`systemctl stop arguments; tr '\0' ' ' < /tmp/arguments`)
-	if !strings.Contains(arguments, "wait.py") {
+	if !strings.Contains(arguments, "roundtable doctor") {
 		d.t.Error("the arguments of Ansible's processes were not recorded")
 	}
 	a.noSecrets("a process's arguments", arguments)
@@ -104,7 +113,7 @@ func (d *deployment) install() {
 	bp1.until("it produces", "roundtable round", `ours: [1-9]\d? of 12`)
 }
 
-var restartedHost = regexp.MustCompile(`Restart the manager.*\nchanged: \[(\S+)\]`)
+var restartedHost = regexp.MustCompile(`restart the manager.*\nchanged: \[(\S+)\]`)
 
 // upgrade tries the upgrade with --check, then on an unhealthy cluster, and then does it.
 func (d *deployment) upgrade(to release) {
@@ -160,12 +169,15 @@ func (d *deployment) wipe() {
 
 // TestAnsibleVariables needs no host: wrong variables stop the role before it connects.
 func TestAnsibleVariables(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs Ansible")
+	for version := range ansibleReleases {
+		t.Run(version, func(t *testing.T) { wrongVariables(t, needAnsible(t, version)) })
 	}
-	needAnsible(t)
+}
+
+func wrongVariables(t *testing.T, programs string) {
+	t.Helper()
 	const key = "5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3"
-	a := newController(t, key, plantedSecret)
+	a := newController(t, programs, key, plantedSecret)
 	a.write("ssh-config", "ProxyCommand false\n")
 	inventory := "roundtable:\n  vars: {roundtable_cluster: c, roundtable_producers: [bp], roundtable_package: site.yml, " +
 		"roundtable_keys: [" + key + "]}\n  hosts:\n"
@@ -178,6 +190,11 @@ func TestAnsibleVariables(t *testing.T) {
 		{"roundtable_package: missing.deb", "`make release` builds it"},
 		{"roundtable_keys: [" + plantedSecret + "]", "roundtable_keys must list the producer's private keys"},
 		{"roundtable_witness: perhaps", "roundtable_witness must be true or false"},
+		{"roundtable_instance: Test.net", "roundtable_instance must be up to 20"},
+		{"roundtable_port_offset: -1", "roundtable_port_offset must be a number"},
+		{"{roundtable_witness: true, roundtable_reader: true}", "only one of roundtable_witness and roundtable_reader"},
+		{"roundtable_chain_api: api.example.org", "roundtable_chain_api must be an http"},
+		{"roundtable_needed_files: [x]", "must list names that roundtable_files has"},
 		{"roundtable_nodeos_ini: signature-provider = EOS1=KEY:" + key, "must not contain a private key"},
 		{"roundtable_files: {../x: " + plantedSecret + "}", "NAME or jobs.d/NAME"},
 		{"roundtable_config: {manager: {join: []}}", "must not set manager.join"},
@@ -188,6 +205,8 @@ func TestAnsibleVariables(t *testing.T) {
 	a.write("inventory.yml", inventory)
 	const play = "ansible-playbook -vvv -i inventory.yml site.yml"
 	a.refuses(play, want...)
-	a.write("host_vars/host0.yml", "roundtable_files: {a: "+plantedSecret+", b: '{{ missing }}'}\n")
-	a.refuses(play+" --limit host0", "variable cannot be evaluated. Check")
+	for _, broken := range []string{"{{ missing }}", "{{ no template"} {
+		a.write("host_vars/host0.yml", "roundtable_files: {a: "+plantedSecret+", b: '"+broken+"'}\n")
+		a.refuses(play+" --limit host0", "variable cannot be evaluated. Check")
+	}
 }

@@ -48,7 +48,14 @@ WantedBy=multi-user.target
 // begin starts the chain.
 func begin(t *testing.T, docker, program string) *network {
 	t.Helper()
-	ours, others := newKey(t), newKey(t)
+	return beginIn(t, docker, program, "example", newKey(t))
+}
+
+// beginIn starts a chain whose machines are in the domains domain.net and domain.org. Chains whose other producers have
+// the same key can share one nodeos.
+func beginIn(t *testing.T, docker, program, domain string, others *k1.PrivateKey) *network {
+	t.Helper()
+	ours, peer, old := newKey(t), "peer1."+domain+".net", "old."+domain+".org"
 	script := "#!/bin/sh\nexec " + standIn + " --sim-schedule " + strings.Join(producers, ",")
 	for _, name := range producers[1:] {
 		script += " --sim-keys " + name + "=" + others.Public().String()
@@ -58,14 +65,14 @@ func begin(t *testing.T, docker, program string) *network {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.peer = boot(t, docker, "peer1.example.net peer2.example.net")
-	n.old = boot(t, docker, "old.example.org", "--cap-add", "SYS_PTRACE") // as root has on a host: attach reads how another user's process was started
+	n.peer = boot(t, docker, peer+" peer2."+domain+".net")
+	n.old = boot(t, docker, old, "--cap-add", "SYS_PTRACE") // as root has on a host: attach reads how another user's process was started
 	for _, host := range []struct {
 		*machine
 		key  *k1.PrivateKey
 		sign []string
 		peer string
-	}{{n.peer, others, producers[1:], "old.example.org"}, {n.old, ours, producers[:1], "peer1.example.net"}} {
+	}{{n.peer, others, producers[1:], old}, {n.old, ours, producers[:1], peer}} {
 		host.up()
 		n.install(host.machine)
 		host.put(program, "/usr/bin/roundtable")

@@ -1,6 +1,7 @@
 package install
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -20,22 +21,49 @@ type controller struct {
 	secrets *regexp.Regexp // what must never be shown
 }
 
-func needAnsible(t *testing.T) {
+// ansibleReleases are the Debian releases that have the oldest and the newest supported ansible-core.
+var ansibleReleases = map[string]string{oldestAnsible: "bookworm", newestAnsible: "trixie"}
+
+const oldestAnsible, newestAnsible = "2.14", "2.19"
+
+// needAnsible returns the folder with the programs of a version of ansible-core, or of the one in
+// ROUNDTABLE_TEST_ANSIBLE. The machine's own Ansible only provides the Python libraries.
+func needAnsible(t *testing.T, version string) string {
 	t.Helper()
-	for _, program := range []string{"ansible-playbook", "ssh"} {
+	if testing.Short() {
+		t.Skip("runs Ansible")
+	}
+	for _, program := range []string{"ansible-playbook", "ssh", "apt-get"} {
 		if _, err := exec.LookPath(program); err == nil {
 			continue
 		}
-		if os.Getenv("CI") == "true" && !testing.Short() {
+		if os.Getenv("CI") == "true" {
 			t.Fatalf("%s is not installed", program)
 		}
 		t.Skipf("skipped: %s is not installed (Debian: apt-get install ansible-core openssh-client)", program)
 	}
+	version = cmp.Or(os.Getenv("ROUNDTABLE_TEST_ANSIBLE"), version)
+	release, known := ansibleReleases[version]
+	if !known {
+		t.Fatalf("ROUNDTABLE_TEST_ANSIBLE must be %s or %s", oldestAnsible, newestAnsible)
+	}
+	dir, err := filepath.Abs(filepath.Join(root, ".tools", "install", "ansible-"+release))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if out, err := command(t, 10*time.Minute, "./ansible.sh", release, dir); err != nil {
+		t.Fatalf("ansible.sh: %v\n%s", err, out)
+	}
+	programs := filepath.Join(dir, "bin")
+	if out := newController(t, programs).run("ansible-playbook --version"); !strings.Contains(out, "core "+version+".") {
+		t.Fatalf("%s does not have ansible-core %s:\n%s", dir, version, out)
+	}
+	return programs
 }
 
-// newController returns a controller that fails the test if Ansible prints one of the secrets, a token, a join string or a
-// PEM key.
-func newController(t *testing.T, secrets ...string) *controller {
+// newController returns a controller that fails the test if Ansible prints one of the secrets, a token, a join string, a
+// PEM key or a deprecation warning.
+func newController(t *testing.T, programs string, secrets ...string) *controller {
 	t.Helper()
 	home, err := os.MkdirTemp("", "rt-ansible-") // short, for the sockets of ssh
 	if err != nil {
@@ -45,14 +73,16 @@ func newController(t *testing.T, secrets ...string) *controller {
 	c := &controller{t: t, dir: filepath.Join(home, "ansible")}
 	c.secrets = regexp.MustCompile(strings.Join(append(secrets, `\brt\w?1_\w{20}`, "PRIVATE KEY-"), "|"))
 	must(t, "mkdir", c.dir)
-	for _, name := range []string{"ansible.cfg", "inventory.example.yml", "roles", "site.yml"} { // not a developer's own inventory
+	for _, name := range []string{ // not a developer's own inventory
+		"ansible.cfg", "inventory.example.yml", "inventory.two-clusters.example.yml", "roles", "site.yml",
+	} {
 		must(t, "cp", "-r", filepath.Join(root, "deploy/ansible", name), c.dir)
 	}
 	c.write("vault-password", "vault password\n")
 	must(t, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", c.path("ssh-key"))
 	c.env = append(os.Environ(), "LC_ALL=C.UTF-8", "ANSIBLE_HOME="+home, "ANSIBLE_SSH_CONTROL_PATH_DIR="+home,
 		"ANSIBLE_CONFIG="+c.path("ansible.cfg"), "ANSIBLE_VAULT_PASSWORD_FILE="+c.path("vault-password"),
-		"ANSIBLE_SSH_COMMON_ARGS=-F "+c.path("ssh-config"), "ANSIBLE_TIMEOUT=120")
+		"ANSIBLE_SSH_COMMON_ARGS=-F "+c.path("ssh-config"), "ANSIBLE_TIMEOUT=120", "PATH="+programs+":"+os.Getenv("PATH"))
 	return c
 }
 
@@ -68,6 +98,15 @@ func (c *controller) connect(hosts []*machine) {
 	}
 	c.write("ssh-config", config+fmt.Sprintf("Host *\nIdentityFile %s\nIdentitiesOnly yes\nIdentityAgent none\n"+
 		"UserKnownHostsFile %s\nStrictHostKeyChecking accept-new\n", c.path("ssh-key"), c.path("known-hosts")))
+}
+
+// packNodeos makes nodeos.deb from a chain's stand-in.
+func (c *controller) packNodeos(n *network) {
+	c.t.Helper()
+	c.write("nodeos/DEBIAN/control", "Package: nodeos\nVersion: 1\nArchitecture: all\nMaintainer: test\nDescription: a stand-in\n")
+	c.write("nodeos/usr/bin/nodeos", n.nodeos)
+	c.run("mkdir -p nodeos/usr/local/bin; cp " + n.program + " nodeos" + standIn +
+		"; chmod -R 755 nodeos; dpkg-deb -Znone --root-owner-group --build nodeos nodeos.deb")
 }
 
 func (c *controller) path(name string) string { return filepath.Join(c.dir, name) }
@@ -93,6 +132,9 @@ func (c *controller) try(script string) (string, error) {
 	out, err := cmd.CombinedOutput()
 	c.t.Logf("%s    (%.0f s)", script, time.Since(began).Seconds())
 	c.noSecrets("the output of "+script, string(out))
+	if _, warning, found := strings.Cut(string(out), "DEPRECATION WARNING"); found {
+		c.t.Errorf("%s uses something deprecated: %.1000s", script, warning)
+	}
 	return string(out), err
 }
 
@@ -119,12 +161,12 @@ func (c *controller) refuses(script string, want ...string) string {
 	return out
 }
 
-var unchangedHost = regexp.MustCompile(`(?m)^bp\d\.example\.org +: ok=\d+ +changed=0 `)
+var unchangedHost = regexp.MustCompile(`(?m)^\S+ +: ok=\d+ +changed=0 `)
 
-// changesNothing runs a playbook that must report no change on any of the three hosts.
-func (c *controller) changesNothing(script string) {
+// changesNothing runs a playbook that must report no change on any of the members.
+func (c *controller) changesNothing(script string, members int) {
 	c.t.Helper()
-	if out := c.run(script); len(unchangedHost.FindAllString(out, -1)) != 3 {
+	if out := c.run(script); len(unchangedHost.FindAllString(out, -1)) != members {
 		c.t.Errorf("%s changed something:\n%s", script, tail(out))
 	}
 }

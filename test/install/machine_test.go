@@ -112,7 +112,7 @@ func boot(t *testing.T, network, names string, options ...string) *machine {
 	t.Cleanup(func() {
 		if t.Failed() {
 			out, err := command(t, time.Minute, "docker", "exec", m.name, "sh", "-c",
-				`journalctl --unit roundtable --unit nodeos --output cat | grep -Ev '(Received|Produced) block ' | tail -n 40`)
+				`journalctl --unit 'roundtable*' --unit nodeos --output cat | grep -Ev '(Received|Produced) block ' | tail -n 40`)
 			t.Logf("the last log lines of %s, without those of blocks (error: %v):\n%s", m.name, err, out)
 		}
 		if out, err := command(t, time.Minute, "docker", "rm", "--force", "--volumes", m.name); err != nil {

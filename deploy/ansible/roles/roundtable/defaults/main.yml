@@ -1,6 +1,7 @@
 # Paths of packages, snapshots and roundtable_secrets_dir are on the machine that runs Ansible.
 
 # The cluster's name and the accounts that it signs for. Both are required, and are stored when the cluster is created.
+# The hosts with the same name form one cluster.
 roundtable_cluster: ""
 roundtable_producers: []
 
@@ -14,8 +15,20 @@ roundtable_package: ""
 roundtable_id: "{{ inventory_hostname_short }}"
 roundtable_address: "{{ inventory_hostname }}"
 
-# A witness votes, but has no nodeos and gets neither the producer's keys nor the settings of a node.
+# For several clusters on one machine: the member runs as roundtable@NAME, with its own user and home.
+# Without a name, it runs as roundtable.service.
+roundtable_instance: ""
+
+# Added to the ports 9060, 9070, 9080, 8888, 9876 and 10015. An address in roundtable_config is used as it is.
+roundtable_port_offset: 0
+
+# A witness votes, but has no nodeos. A reader has a nodeos that never signs, and serves its blocks.
+# Neither gets the producer's keys, or settings and files that it has no use for.
 roundtable_witness: false
+roundtable_reader: false
+
+# The URL of any API of the chain. With it, a wrong key is found before the node has caught up.
+roundtable_chain_api: ""
 
 # A Debian package with nodeos, for hosts that have none. To change versions later, use `roundtable upgrade`.
 roundtable_nodeos_package: ""
@@ -41,7 +54,11 @@ roundtable_config: {}
 # A file that starts with #! is executable. A file that you drop from this list stays on the hosts.
 roundtable_files: {}
 
+# Names in roundtable_files that a witness or reader needs, although none of its settings, jobs or files names them.
+roundtable_needed_files: []
+
 # Folders outside the home that the service may write to. node.data_dir is included automatically.
+# Each is created once. The service also starts if one is missing, unless that is node.data_dir.
 roundtable_writable_paths: []
 
 # Where the API tokens and the CA of a new cluster are saved.

@@ -1,7 +1,7 @@
 - name: Copy the CA key
   vars:
     source: "{{ rt_hosts | selectattr('has_ca_key') | first }}"
-    targets: "{{ rt_homes | rejectattr('has_ca_key') | sort(attribute='has_node', reverse=true) }}"
+    targets: "{{ rt_signers | selectattr('has_home') | rejectattr('has_ca_key') | list }}"
   when: targets | map(attribute='name') | first | default('') == inventory_hostname
   no_log: true
   block:
@@ -15,7 +15,7 @@
       ansible.builtin.copy:
         content: "{{ rt_ca_key.content | b64decode }}"
         dest: "{{ rt_home }}/tls/ca.key"
-        owner: roundtable
-        group: roundtable
+        owner: "{{ rt_user }}"
+        group: "{{ rt_user }}"
         mode: "0600"
       diff: false

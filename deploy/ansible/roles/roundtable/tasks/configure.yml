@@ -2,8 +2,19 @@
   ansible.builtin.file:
     path: "{{ item }}"
     state: directory
-    owner: roundtable
-  loop: "{{ rt_writable_paths + ([rt_home ~ '/jobs.d'] if rt_file_names | select('match', 'jobs\\.d/') | list else []) }}"
+    owner: "{{ rt_user }}"
+  loop: >-
+    {{ ([rt_data_dir] if rt_data_outside else [])
+       + ([rt_home ~ '/jobs.d'] if rt_file_names | select('match', 'jobs[.]d/') | list else []) }}
+
+# Only once: a folder that is missing later is on a share that is not mounted, and must not reappear on the local disk.
+- name: Create the further folders that the service may write to
+  ansible.builtin.file:
+    path: "{{ item }}"
+    state: directory
+    owner: "{{ rt_user }}"
+  loop: "{{ roundtable_writable_paths | reject('in', rt_host.known_paths if rt_host.has_log else []) | list }}"
+  ignore_errors: true
 
 - name: Create the folder for the service's settings
   ansible.builtin.file:
@@ -18,33 +29,38 @@
     mode: "0644"
   register: rt_service_settings
 
+- name: Let systemd read them
+  ansible.builtin.systemd:
+    daemon_reload: true
+  when: rt_service_settings is changed
+
 - name: Write the keys, nodeos.ini and further files
   ansible.builtin.copy:
-    content: "{{ text | string }}"
+    content: "{{ rt_file_text | string }}"
     dest: "{{ rt_home }}/{{ item }}"
-    owner: roundtable
-    group: roundtable
-    mode: "{{ '0700' if text is match('#!') else '0600' }}"
-  vars:
-    text: >-
-      {{ (roundtable_keys | map('trim') | join(newline) ~ newline if item == 'keys' else
-          lookup('template', 'nodeos.ini.j2') if item == 'nodeos.ini' else
-          roundtable_files[item]) | string }}
-    newline: "\n"
+    owner: "{{ rt_user }}"
+    group: "{{ rt_user }}"
+    mode: "{{ '0700' if rt_file_text is match('#!') else '0600' }}"
   loop: "{{ rt_file_names }}"
   register: rt_files
   diff: false
   no_log: true
 
-# The check runs on a copy in the home, because the file's paths are relative to its folder.
+- name: Check config.toml with the files that it names
+  roundtable_validate:
+    host: "{{ inventory_hostname }}"
+    home: "{{ rt_home }}"
+    config: "{{ lookup('template', 'config.toml.j2') }}"
+    texts: "{{ rt_settings | roundtable_text_keys }}"
+    user: "{{ rt_user }}"
+    package: "{{ rt_package }}"
+  when: not ansible_check_mode
+
 - name: Write config.toml
   ansible.builtin.template:
     src: config.toml.j2
     dest: "{{ rt_home }}/config.toml"
-    owner: roundtable
-    group: roundtable
+    owner: "{{ rt_user }}"
+    group: "{{ rt_user }}"
     mode: "0600"
-    validate: >-
-      sh -ec 'cd {{ rt_home }}; trap "rm -f config.toml.new" EXIT; install -o roundtable -m 600 "$0" config.toml.new;
-      {{ rt_as_user }} roundtable config check config.toml.new' %s
   register: rt_config

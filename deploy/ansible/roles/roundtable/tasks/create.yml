@@ -7,9 +7,8 @@
 - name: Create the first member's home
   ansible.builtin.command:
     cmd: >-
-      {{ rt_as_user }} roundtable init --home {{ rt_home }} --id {{ roundtable_id }} --cluster {{ roundtable_cluster }}
-      --producers {{ roundtable_producers | join(',') }} --advertise {{ roundtable_address }}
-      --nodeos {{ rt_nodeos | quote }} --token-dir {{ rt_home }}/first-tokens
+      {{ rt_init }} --id {{ roundtable_id }} --cluster {{ roundtable_cluster }}
+      --producers {{ roundtable_producers | join(',') }} --token-dir {{ rt_home }}/first-tokens
     chdir: "{{ rt_home }}"
 
 - name: Look at the new home

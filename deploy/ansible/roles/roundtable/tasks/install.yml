@@ -17,13 +17,17 @@
       ansible.builtin.script: install-package.sh {{ rt_nodeos_package }}
       when: rt_has_node and not rt_host.has_nodeos
 
+    - name: Create the instance's user
+      ansible.builtin.command: "{{ rt_locked }} roundtable instance add {{ roundtable_instance }}"
+      when: roundtable_instance != ''
+
     # The home may be a disk that was mounted after the package had created the folder.
     - name: Give the home to the service's user
       ansible.builtin.file:
         path: "{{ rt_home }}"
         state: directory
-        owner: roundtable
-        group: roundtable
+        owner: "{{ rt_user }}"
+        group: "{{ rt_user }}"
         mode: "0700"
 
 - name: Fetch the chain snapshot
@@ -33,8 +37,8 @@
       ansible.builtin.copy:
         src: "{{ roundtable_snapshot | realpath }}"
         dest: "{{ rt_home }}/snapshot.bin"
-        owner: roundtable
-        group: roundtable
+        owner: "{{ rt_user }}"
+        group: "{{ rt_user }}"
         mode: "0600"
       when: roundtable_snapshot is not match('https://')
 
@@ -43,8 +47,8 @@
         url: "{{ roundtable_snapshot }}"
         checksum: "{{ 'sha256:' ~ roundtable_snapshot_sha256 if roundtable_snapshot_sha256 else omit }}"
         dest: "{{ rt_home }}/snapshot.bin"
-        owner: roundtable
-        group: roundtable
+        owner: "{{ rt_user }}"
+        group: "{{ rt_user }}"
         mode: "0600"
       when: roundtable_snapshot is match('https://')
 
@@ -52,7 +56,7 @@
 - name: Create the cluster
   ansible.builtin.include_tasks: create.yml
   vars:
-    founder: "{{ (rt_hosts | selectattr('has_ca_key') | list + rt_hosts | selectattr('has_node') | list) | first }}"
+    founder: "{{ (rt_hosts | selectattr('has_ca_key') | list + rt_signers) | first }}"
   when: not rt_homes and founder.name == inventory_hostname
 
 - name: Save the tokens and the CA
@@ -67,13 +71,16 @@
 
 - name: Add the other members
   ansible.builtin.include_tasks: join.yml
-  when: rt_hosts | rejectattr('has_log') | list
+  when: rt_hosts | rejectattr('has_log') | list | length > 0
 
 - name: Wait until the member is in sync
-  ansible.builtin.script:
-    cmd: "{{ rt_wait }} member --timeout {{ roundtable_sync_timeout }}"
-    executable: /usr/bin/python3
-  changed_when: false
+  roundtable_wait:
+    condition: "{{ rt_ready }}"
+    home: "{{ rt_home }}"
+    unit: "{{ rt_unit }}"
+    member: "{{ roundtable_id }}"
+    timeout: "{{ roundtable_sync_timeout }}"
+    chain_api: "{{ roundtable_chain_api }}"
   when: rt_started | default(false)
 
 - name: Look at the hosts again

@@ -1,8 +1,10 @@
 - name: Wait for a raft leader
-  ansible.builtin.script:
-    cmd: "{{ rt_wait }} leader --timeout {{ roundtable_health_timeout }}"
-    executable: /usr/bin/python3
-  changed_when: false
+  roundtable_wait:
+    condition: leader
+    home: "{{ rt_home }}"
+    unit: "{{ rt_unit }}"
+    member: "{{ roundtable_id }}"
+    timeout: "{{ roundtable_health_timeout }}"
   when: rt_host.has_home
 
 - name: Look at the running cluster
@@ -23,7 +25,7 @@
       when: lost_home and roundtable_id not in roundtable_replace.split(',')
 
     - name: Remove the member that lost its home
-      ansible.builtin.command: roundtable members remove {{ roundtable_id }} --yes --wait --home {{ rt_home }}
+      ansible.builtin.command: roundtable members remove {{ roundtable_id }} --yes --wait --home {{ inviter.home }}
       delegate_to: "{{ inviter.name }}"
       throttle: 1
       when: lost_home
@@ -34,7 +36,7 @@
 
     # The join string is a secret. The next task but one shows the errors that no_log hides.
     - name: Invite the member
-      ansible.builtin.command: roundtable members add {{ roundtable_id }} --output json --home {{ rt_home }}
+      ansible.builtin.command: roundtable members add {{ roundtable_id }} --output json --home {{ inviter.home }}
       delegate_to: "{{ inviter.name }}"
       register: rt_invitation
       failed_when: false
@@ -43,9 +45,7 @@
 
     - name: Create the member's home
       ansible.builtin.command:
-        cmd: >-
-          {{ rt_as_user }} roundtable init --home {{ rt_home }} --join - --advertise {{ roundtable_address }}
-          {{ '--nodeos ' ~ rt_nodeos | quote if rt_has_node else '--witness' }}
+        cmd: "{{ rt_init }} --join -"
         stdin: "{{ (rt_invitation.stdout | from_json).join }}"
         chdir: "{{ rt_home }}"
       register: rt_join
@@ -63,4 +63,8 @@
     # The founder restarts with the others' addresses, and may produce from then on.
     - name: Start the new members
       ansible.builtin.include_tasks: start.yml
-      when: not rt_host.has_home or founded_alone
+      when: rt_kind != 'reader' and (not rt_host.has_home or founded_alone)
+
+    - name: Start the new readers, whose failure must not hold up the others
+      ansible.builtin.include_tasks: start.yml
+      when: rt_kind == 'reader' and not rt_host.has_home

@@ -9,13 +9,13 @@
     mode: "0644"
   register: rt_upload
 
-- name: Read the package's version
-  ansible.builtin.include_tasks: survey.yml
-  when: rt_upload is changed
+- name: Check the configuration
+  ansible.builtin.import_tasks: validate.yml
 
+# The running members take part too: another cluster may upgrade their package here.
 - name: Install and start the members that do not run
   ansible.builtin.include_tasks: install.yml
-  when: not ansible_check_mode and rt_hosts | rejectattr('running') | list
+  when: not ansible_check_mode and rt_everyone | rejectattr('running') | list | length > 0
 
 - name: Report the members that do not run
   ansible.builtin.debug:
@@ -27,15 +27,9 @@
   ansible.builtin.include_tasks: ca_key.yml
   when: rt_hosts | selectattr('has_ca_key') | list | length == 1
 
-# Unfit members come first, since the update may be their repair.
-- name: Put the members in order, the holder last
+- name: Put the members in order
   ansible.builtin.add_host:
     name: "{{ item }}"
     groups: roundtable_update_order
-  loop: "{{ (unfit + standbys + running) | map(attribute='name') | unique }}"
-  vars:
-    running: "{{ rt_hosts | selectattr('running') | list }}"
-    view: "{{ running | map(attribute='cluster') | select | first | default({'unfit': [], 'holder': ''}) }}"
-    standbys: "{{ running | rejectattr('id', 'eq', view.holder) | list }}"
-    unfit: "{{ standbys | selectattr('id', 'in', view.unfit) | list }}"
+  loop: "{{ rt_everyone | roundtable_update_order }}"
   changed_when: false

@@ -5,11 +5,12 @@
   when: ansible_play_batch | length > 1
 
 - name: Check that the cluster can spare this member
-  ansible.builtin.script:
-    cmd: "{{ rt_wait }} spare --timeout {{ roundtable_health_timeout }}"
-    executable: /usr/bin/python3
-  check_mode: false
-  changed_when: false
+  roundtable_wait:
+    condition: spare
+    home: "{{ rt_home }}"
+    unit: "{{ rt_unit }}"
+    member: "{{ roundtable_id }}"
+    timeout: "{{ roundtable_health_timeout }}"
 
 - name: Install the new version
   ansible.builtin.script: install-package.sh {{ rt_package }}
@@ -18,42 +19,68 @@
 - name: Configure the member
   ansible.builtin.import_tasks: configure.yml
 
-- name: Find out whether the running and the installed version can both reload
-  ansible.builtin.shell: test -S {{ rt_home }}/run.sock && systemctl show --value --property CanReload roundtable
-  register: rt_can_reload
-  check_mode: false
-  changed_when: false
-  failed_when: false
+# Also if nothing has changed: otherwise, each repeated run would bring a wrong key to one more member.
+- name: Examine the host
+  roundtable_doctor:
+    host: "{{ inventory_hostname }}"
+    home: "{{ rt_home }}"
+    chain_api: "{{ roundtable_chain_api }}"
 
 - name: Apply the changes
   vars:
     changed_files: "{{ rt_files.results | select('changed') | map(attribute='item') | list }}"
-    upgraded: "{{ rt_new_version or rt_host.runs_other_version }}"
-    restart: >-
-      {{ upgraded and rt_can_reload.stdout != 'yes'
-         or rt_host.needs_restart or rt_config is changed or rt_service_settings is changed
+    outdated: >-
+      {{ rt_new_version or rt_host.runs_other_version or rt_host.needs_reload or rt_config is changed
          or changed_files | reject('match', rt_followed_files) | list | length > 0 }}
+    restart: >-
+      {{ rt_host.needs_restart or rt_service_settings is changed or rt_settings | roundtable_differs(rt_host.node_setup)
+         or outdated and rt_can_reload.stdout != 'yes' }}
   block:
-    # A holder hands production over before it stops. A reload leaves nodeos running.
-    - name: Restart the manager if its program or settings have changed
+    - name: Find out whether the running and the installed version can both reload
+      ansible.builtin.shell: test -S {{ rt_home }}/run.sock && systemctl show --value --property CanReload {{ rt_unit }}
+      register: rt_can_reload
+      check_mode: false
+      changed_when: false
+      failed_when: false
+      when: outdated
+
+    - name: Wait for a rollout that the new files have caused
+      roundtable_wait:
+        condition: idle
+        home: "{{ rt_home }}"
+        unit: "{{ rt_unit }}"
+        member: "{{ roundtable_id }}"
+        timeout: "{{ roundtable_sync_timeout }}"
+        settle: 5
+      when: not ansible_check_mode and (changed_files | length > 0 or rt_config is changed)
+
+    # A holder hands production over first. A reload leaves nodeos running.
+    - name: Reload or restart the manager if its program or settings have changed
       ansible.builtin.systemd:
-        name: roundtable
-        state: "{{ 'restarted' if restart else 'reloaded' if upgraded else 'started' }}"
+        name: "{{ rt_unit }}"
+        state: "{{ 'restarted' if restart else 'reloaded' if outdated else 'started' }}"
         enabled: true
         daemon_reload: "{{ restart }}"
 
     - name: Wait until the member is in sync
-      ansible.builtin.script:
-        cmd: >-
-          {{ rt_wait }} member --timeout {{ roundtable_sync_timeout }}
-          {{ '--settle 5' if changed_files or rt_config is changed else '' }}
-        executable: /usr/bin/python3
-      changed_when: false
-      when: restart or upgraded or changed_files | length > 0
+      roundtable_wait:
+        condition: "{{ rt_ready }}"
+        home: "{{ rt_home }}"
+        unit: "{{ rt_unit }}"
+        member: "{{ roundtable_id }}"
+        timeout: "{{ roundtable_sync_timeout }}"
+        chain_api: "{{ roundtable_chain_api }}"
+      when: not ansible_check_mode and (restart or outdated or changed_files | length > 0)
+
+- name: Take back the files that the member does not need
+  ansible.builtin.include_tasks: withdraw.yml
+  loop: "{{ rt_host.unneeded_files }}"
 
 - name: Check that the cluster is healthy
-  ansible.builtin.script:
-    cmd: "{{ rt_wait }} cluster --timeout {{ roundtable_health_timeout }}"
-    executable: /usr/bin/python3
-  changed_when: false
-  when: inventory_hostname == ansible_play_hosts_all | last
+  roundtable_wait:
+    condition: cluster
+    home: "{{ rt_home }}"
+    unit: "{{ rt_unit }}"
+    member: "{{ roundtable_id }}"
+    timeout: "{{ roundtable_health_timeout }}"
+  when: not ansible_check_mode and inventory_hostname == ansible_play_hosts_all | select('in', rt_names) | last

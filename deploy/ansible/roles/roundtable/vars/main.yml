@@ -1,28 +1,47 @@
-# The role's own values. rt_host is what tasks/survey.yml found on a host.
-rt_home: /var/lib/roundtable
+# The role's own values. rt_host is what tasks/survey.yml found on a host, and tasks/check.yml sets further facts.
+rt_user: roundtable{{ '-' ~ roundtable_instance if roundtable_instance else '' }}
+rt_unit: roundtable{{ '@' ~ roundtable_instance if roundtable_instance else '' }}.service
+rt_home: /var/lib/roundtable{{ '-instances/' ~ roundtable_instance if roundtable_instance else '' }}
 rt_package: /var/cache/roundtable.deb
-rt_nodeos_package: /var/cache/roundtable-nodeos.deb
-rt_drop_in: /etc/systemd/system/roundtable.service.d/ansible.conf
+rt_nodeos_package: /var/cache/{{ rt_user }}-nodeos.deb
+rt_drop_in: /etc/systemd/system/{{ rt_unit }}.d/ansible.conf
 rt_header: "# Managed by Ansible. Changes to this file are overwritten."
-rt_as_user: runuser -u roundtable --
-rt_wait: wait.py --home {{ rt_home }} --member {{ rt_host.id }}
+rt_locked: flock /run/roundtable-ansible.lock
 
-rt_hosts: "{{ groups.roundtable | map('extract', hostvars, 'rt_host') | list }}"
+# The members of all clusters in this run, and those of this host's cluster.
+rt_everyone: "{{ ansible_play_batch | map('extract', hostvars, 'rt_host') | list }}"
+rt_hosts: "{{ rt_names | map('extract', hostvars, 'rt_host') | list }}"
 rt_others: "{{ rt_hosts | rejectattr('name', 'eq', inventory_hostname) | list }}"
 rt_homes: "{{ rt_hosts | selectattr('has_home') | list }}"
+rt_signers: "{{ rt_hosts | selectattr('kind', 'eq', 'signer') | list }}"
 
-rt_new_version: >-
-  {{ rt_host.installed_version != rt_host.uploaded_version or ansible_check_mode and rt_upload is changed }}
+rt_new_version: "{{ rt_host.installed_version != rt_validation.version }}"
 
-rt_has_node: "{{ not roundtable_witness | bool }}"
-rt_has_keys: "{{ rt_has_node and roundtable_config.signer.kind | default('file') == 'file' }}"
+rt_has_node: "{{ roundtable_witness | string | lower not in ['true', 'yes'] }}"
+rt_kind: "{{ 'witness' if not rt_has_node else 'reader' if roundtable_reader | string | lower in ['true', 'yes'] else 'signer' }}"
+rt_has_keys: "{{ rt_kind == 'signer' and roundtable_config.signer.kind | default('file') == 'file' }}"
+rt_settings: "{{ roundtable_config | roundtable_settings(rt_kind, roundtable_port_offset | int) }}"
 rt_nodeos: "{{ roundtable_config.node.path | default('/usr/bin/nodeos') }}"
-rt_data_dir: "{{ [rt_home, roundtable_config.node.data_dir | default('node/data')] | path_join }}"
-rt_writable_paths: >-
-  {{ roundtable_writable_paths + ([rt_data_dir] if rt_has_node and not rt_data_dir.startswith(rt_home ~ '/') else []) }}
+rt_data_dir: "{{ [rt_home, rt_settings.node.data_dir | default('node/data') | string] | path_join }}"
+rt_data_outside: "{{ not rt_data_dir.startswith(rt_home ~ '/') }}"
 rt_needs_snapshot: "{{ rt_has_node and roundtable_snapshot != '' and not rt_host.has_log and not rt_host.has_chain }}"
 
-# The manager follows these files by itself. A change of any other file restarts it.
+# A reader's node stays down once it has reached its stop block.
+rt_ready: "{{ 'leader' if rt_settings.reader.stop_block | default(0) else 'member' }}"
+
+rt_init: >-
+  runuser -u {{ rt_user }} -- roundtable init --home {{ rt_home }} --advertise {{ roundtable_address }}
+  --api {{ rt_settings.manager.api }} --raft {{ rt_settings.manager.raft }} --gossip {{ rt_settings.manager.gossip }}
+  {% if rt_has_node %}--nodeos {{ rt_nodeos | quote }} --p2p 0.0.0.0:{{ rt_host.ports['node.p2p'] }}
+  --http 127.0.0.1:{{ rt_host.ports['node.http'] }}{% endif %}
+  {{ '' if rt_kind == 'signer' else '--' ~ rt_kind }}
+
+# The manager follows these files by itself. A change of any other file reloads it.
 rt_followed_files: ^(keys|nodeos\.ini|jobs\.d/.*)$
-rt_file_names: >-
-  {{ (['keys'] if rt_has_keys else []) + (['nodeos.ini'] if rt_has_node else []) + roundtable_files | list }}
+
+# The content of the file that "item" names.
+rt_file_text: >-
+  {{ (roundtable_keys | map('trim') | join(rt_newline) ~ rt_newline if item == 'keys' else
+      lookup('template', 'nodeos.ini.j2') if item == 'nodeos.ini' else
+      roundtable_files[item]) | string }}
+rt_newline: "\n"

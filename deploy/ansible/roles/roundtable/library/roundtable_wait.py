@@ -1,18 +1,22 @@
-"""Waits until the cluster, as this host's manager sees it, meets a condition. Otherwise prints why not and exits with 1.
+#!/usr/bin/python3
+"""Waits until the cluster, as this host's manager sees it, meets a condition. Otherwise it fails and says why.
 
   leader    the cluster has a raft leader
+  idle      no rollout is running
   member    this member is healthy and runs its current configuration
   spare     the cluster can spare this member for a restart
-  cluster   all members are healthy, and one produces or production was yielded
+  cluster   all members but the readers are healthy, and one produces or production was yielded
 """
 
-import argparse
 import json
-import subprocess
-import sys
 import time
+from types import SimpleNamespace
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible.module_utils.roundtable import doctor, run
 
 MAX_LAG = 2  # slots, as for `healthcheck --role synced`
+DOCTOR_FIRST, DOCTOR_EVERY = 10, 60  # seconds; some checks need a node that has loaded its data or caught up
 
 # Alerts that say production is not safe now. Others, such as a failed backup or a missing key, may be just what the
 # operator is about to fix.
@@ -27,7 +31,7 @@ class Failed(Exception):
 
 
 def roundtable(home, *args):
-    return subprocess.run(["roundtable", *args, "--home", home], capture_output=True, text=True, check=False)
+    return run("roundtable", *args, "--home", home)
 
 
 def health_problems(member):
@@ -95,24 +99,28 @@ def problems_now(args):
         return [f"the manager does not answer: {result.stderr.strip() or result.stdout.strip()}"]
     status = json.loads(result.stdout)
     if status["member"] != args.member:
-        return [f"the manager of {args.member} does not answer: see `journalctl -u roundtable`"]
+        return [f"the manager of {args.member} does not answer: see `journalctl -u {args.unit}`"]
     if not status["leader"]:
-        return ["no raft leader is known: see \"Lost quorum\" in troubleshooting.md"]
+        return ["no raft leader is known: see runbook.md"]
     me = next((m for m in status["members"] if m["id"] == args.member), None)
     if me is None:
         return [f"{args.member} has not joined the cluster"]
-    others = [m for m in status["members"] if m is not me]
+    essential = [m for m in status["members"] if m["role"] != "reader"]  # production needs only a reader's vote
+    others = [m for m in essential if m is not me]
+    rollouts = [f"rollout {o['id']} is running" for o in status["operations"] if o["kind"] == "rollout"]
 
     if args.condition == "leader":
         return []
+    if args.condition == "idle":
+        return rollouts
     if args.condition == "spare":
         return spare_problems(status, me, others)
     if args.condition == "cluster":
-        problems = [p for m in status["members"] for p in health_problems(m) + rollout_problems(m)]
+        problems = [p for m in essential for p in health_problems(m) + rollout_problems(m)]
         return problems + production_problems(status)
     problems = health_problems(me) + rollout_problems(me)
     if me["role"] != "witness":
-        problems += [f"rollout {o['id']} is running" for o in status["operations"] if o["kind"] == "rollout"]
+        problems += rollouts
     if (me["node"] == "failed" or rolled_back(me)) and not status["operations"]:
         raise Failed(*problems)
     if not problems and me["role"] != "witness":
@@ -122,24 +130,37 @@ def problems_now(args):
     return problems
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("condition", choices=["leader", "member", "spare", "cluster"])
-    parser.add_argument("--home", required=True)
-    parser.add_argument("--member", required=True)
-    parser.add_argument("--timeout", type=int, required=True, help="seconds")
-    parser.add_argument("--settle", type=int, default=0, help="seconds for the manager to notice changed files")
-    args = parser.parse_args()
-
+def wait(args):
     time.sleep(args.settle)
-    deadline = time.monotonic() + args.timeout
+    deadline, next_doctor = time.monotonic() + args.timeout, time.monotonic() + DOCTOR_FIRST
+    warnings = []
+    while problems := problems_now(args):
+        if time.monotonic() > deadline:
+            raise Failed(f"After {args.timeout} seconds:", *problems, *warnings)
+        if args.condition == "member" and time.monotonic() > next_doctor:
+            failures, warnings = doctor(args.home, args.chain_api)
+            if failures:
+                raise Failed(*problems, *failures)
+            next_doctor = time.monotonic() + DOCTOR_EVERY
+        time.sleep(1)
+
+
+def main():
+    module = AnsibleModule({
+        "condition": {"required": True, "choices": ["leader", "idle", "member", "spare", "cluster"]},
+        "home": {"required": True},
+        "unit": {"required": True},
+        "member": {"required": True},
+        "chain_api": {"default": "", "no_log": True},
+        "timeout": {"type": "int", "required": True},  # seconds
+        "settle": {"type": "int", "default": 0},  # seconds for the manager to notice changed files
+    }, supports_check_mode=True)
     try:
-        while problems := problems_now(args):
-            if time.monotonic() > deadline:
-                sys.exit("\n".join([f"After {args.timeout} seconds:", *problems]))
-            time.sleep(1)
+        wait(SimpleNamespace(**module.params))
     except Failed as failure:
-        sys.exit("\n".join(failure.args))
+        module.fail_json(msg="\n".join(failure.args))
+    module.exit_json(changed=False)
 
 
-main()
+if __name__ == "__main__":
+    main()
