@@ -81,9 +81,12 @@ func (s *Snapshot) yielded() *wire.Yielded {
 // leaseReason explains the state of the lease. The leader reports its own decision; a follower infers it.
 func (s *Snapshot) leaseReason() string {
 	stale := s.LeaseCause == control.LeaseHeld && !s.Held() // a new leader has not decided yet
+	elsewhere := control.Elsewhere(s.State, s.Peers, s.slot())
 	switch {
 	case s.holderSilent():
 		return s.silenceText() + "; " + s.silenceOutlook()
+	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.outdated(): // outlasts what a new leader waits for
+		return elsewhere
 	case s.Leading && s.LeaseCause == control.LeaseNoCandidate:
 		return reasonNoCandidate
 	case s.Leading && s.LeaseReason != "" && !stale:
@@ -96,9 +99,6 @@ func (s *Snapshot) leaseReason() string {
 		return "a new lease needs a quorum; if the other members still reach each other, one of them may be signing"
 	case s.outdated():
 		return "this member's raft log does not advance, so ask another member"
-	}
-	if reason := control.Elsewhere(s.State, s.Peers, s.slot()); reason != "" {
-		return reason
 	}
 	switch fence := control.Fence(s.State, s.Peers, s.slot()); {
 	case s.Leaderless():

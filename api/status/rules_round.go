@@ -69,7 +69,8 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 		return
 	}
 	cause, detail := s.explainMisses(missed, first, last)
-	d := alerts.Add(wire.AlertSlotsMissed, "%d of the last %d slots were missed%s", missed, due, format.Prefixed(": ", cause))
+	d := alerts.Add(wire.AlertSlotsMissed, "%d of the last %d slots were missed%s",
+		missed, due, format.Prefixed(": ", cause))
 	d.optionalDetail("; ", detail).SinceAbout(first)
 	switch {
 	case burst > burstSlots:

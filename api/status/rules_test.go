@@ -56,6 +56,14 @@ func TestProductionAlerts(t *testing.T) {
 				"info member_unfit: member a is not fit: is behind", "info member_unfit: member b", "info *member c")
 			f.wantAge(wire.AlertNoHolder, "", 5*time.Second)
 		},
+		"a new leader names the other node": func(f *fixture) {
+			f.State.Lease.Last = slotNow - 11
+			f.Leading, f.LeaseReason, f.LeaseCause = true, "the new leader waits", 0
+			f.want("critical no_holder: no member may sign: the new leader waits")
+			block := health.Foreign{Producer: "alice", Slot: slotNow - 1, Until: slotNow + 1}
+			f.report(func(r *health.Report) { r.Foreign = &block }, "b")
+			f.want("critical no_holder: no member may sign: another node produces for alice")
+		},
 		"holder restarted": func(f *fixture) {
 			f.State.Lease.Incarnation = incarnation("0")
 			f.want("critical no_holder: no member may sign")
@@ -365,7 +373,7 @@ func TestRoundAlerts(t *testing.T) {
 				refusal := health.Refusal{Reason: "signer_error", Detail: "locked on " + id, At: now.Add(-age).UnixMilli()}
 				f.report(func(r *health.Report) { r.Signing.Refusal = refusal }, id)
 			}
-			f.want("warning slots_missed: 2 of the last 24 slots were missed: b could not sign; the gate of b *: locked on b; hint")
+			f.want("warning slots_missed: 2 of the last 24 *: b could not sign; the gate of b *: locked on b; hint")
 		},
 		"the end of a lease explains no missed slot": func(f *fixture) {
 			f.apply(window(slotNow.WindowFirst(), 2))

@@ -24,7 +24,8 @@ func TestJobsLine(t *testing.T) {
 
 func TestStatusDuringAnOutage(t *testing.T) {
 	refused := func(reason string) wire.Overview {
-		return wire.Overview{Round: wire.Round{Missed: 1}, Signing: &wire.Signing{LastRefusal: &wire.GateRefusal{Reason: reason}}}
+		signing := wire.Signing{LastRefusal: &wire.GateRefusal{Reason: reason}}
+		return wire.Overview{Round: wire.Round{Missed: 1}, Signing: &signing}
 	}
 	for _, c := range []struct {
 		overview wire.Overview
