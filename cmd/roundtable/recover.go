@@ -22,8 +22,8 @@ import (
 )
 
 type recoverOptions struct {
-	lost, off                      []string
-	look, clockChecked, fromReader bool
+	lost, off          []string
+	look, clockChecked bool
 }
 
 func recoverCommand() *cobra.Command {
@@ -77,7 +77,6 @@ manager again. It joins as a new member. For the founder, first set manager.join
 		"confirm that the nodes of `ID,ID` are off, instead of being asked on the terminal")
 	c.Flags().BoolVar(&o.clockChecked, "clock-checked", false,
 		"confirm that an unsynchronized local clock is correct, instead of being asked on the terminal")
-	c.Flags().BoolVar(&o.fromReader, "from-reader", false, "accept a reader as the survivor, although it never signs")
 	c.Flags().BoolVar(&o.look, "look", false, "show what the home contains, and change nothing")
 	return c
 }
@@ -96,10 +95,6 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 	}
 	if err := r.Check(lost); err != nil {
 		return err
-	}
-	if f := r.Found(); f.State.Members[self].Reader && !o.fromReader && !o.look && !f.Unfinished {
-		return exit.Usagef("use a survivor that can sign; if none has as high a last index, add --from-reader",
-			"%s is a reader, so the recovered cluster could not produce until another member joins. Nothing was changed", self)
 	}
 	for range 2 { // check again after the confirmation, which may have taken a while
 		if list := r.Answering(ctx, lost); len(list) > 0 {
@@ -206,9 +201,6 @@ func printSurvivor(con *console, self string, r *manager.Recovery) {
 	for _, o := range s.RunningOperations() {
 		con.out.Line("  running      %s %d, at step %q", o.Kind, o.ID, o.Current().Name)
 	}
-	if why := whyNoSigner(s, self); why != "" {
-		con.out.Line("  %s", term.Yellow.Paint(self+" is "+why+": after a recovery from this home, "+untilJoined))
-	}
 	if f.Unfinished {
 		con.out.Line("  %s", term.Yellow.Paint("a recovery of this home was started earlier and not finished"))
 	}
@@ -230,6 +222,9 @@ func printSurvivor(con *console, self string, r *manager.Recovery) {
 			at = time.UnixMilli(e.At).UTC().Format("15:04:05.000")
 		}
 		con.out.Line("    %d  term %d  %s  %s %s", e.Index, e.Term, at, e.Kind, e.By)
+	}
+	if why := whyNoSigner(s, self); why != "" {
+		con.out.Line("  %s", term.Yellow.Paint(self+" is "+why+": after a recovery from this home, "+untilJoined))
 	}
 }
 

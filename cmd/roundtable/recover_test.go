@@ -162,8 +162,8 @@ func TestRecoverWithoutASigner(t *testing.T) {
 	}{
 		{witness, "--look", exit.OK, "m1 is a witness and has no node: after a recovery"},
 		{reader, "--lost m2,m3 --look", exit.OK, "m1 is a reader and never signs: after a recovery"},
-		{reader, "--lost m2,m3 --confirm-off m2,m3", exit.Usage, "add --from-reader"},
-		{reader, "--lost m2,m3 --confirm-off m2,m3 --from-reader", exit.OK, "Recovered: m1"},
+		{reader, "--lost m2,m3", exit.Usage, "m1 is a reader and never signs: after a recovery"},
+		{reader, "--lost m2,m3 --confirm-off m2,m3", exit.OK, "Recovered: m1"},
 	} {
 		code, out := runRecover("", time.Now, synced, append(strings.Fields(c.args), "--home", c.home)...)
 		if code != c.code || !strings.Contains(out, c.want) {
