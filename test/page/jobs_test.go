@@ -68,6 +68,9 @@ func TestJobs(t *testing.T) {
 		b.picture("jobs", on, "light")
 	}
 
+	s.state.Store(withWork(lostQuorum()))
+	b.awaitText("job-list", "indexunknown without a quorum") // the last record has it running
+
 	s.set("jobs", http.StatusBadGateway)
 	b.awaitText("jobs-problem", "out of date")
 	s.state.Store(healthy(21, 100))

@@ -222,7 +222,7 @@ func TestStaleAndLoggedOut(t *testing.T) {
 }
 
 // TestPicture takes the picture in docs/monitoring.md, of the page that a sandbox serves: start `roundtable sandbox
-// --producers 21`, and after half an hour, with the address that it printed:
+// --producers 21 --readers 1`, add its job, and after a few rounds, with the address that it printed:
 //
 //	ROUNDTABLE_PAGE='http://127.0.0.1:PORT/#key=KEY' ROUNDTABLE_PICTURE=$PWD/docs/images/dashboard.png go test ./test/page -run TestPicture
 func TestPicture(t *testing.T) {

@@ -10,7 +10,7 @@ import {linkTo} from './route.js'
 export function jobView(o, id) {
   const title = `Job ${id}`, feed = readJobs(o), j = feed.data?.jobs.find(j => j.id === id)
   if (!j) return {title, note: problemOf(feed) || whyMissing(feed.data, id)}
-  const [tone, text] = stateOf(j)
+  const [tone, text] = stateOf(o, j)
   return {
     title, state: {text, tone}, note: problemOf(feed) || sentence(j.waits),
     sections: [

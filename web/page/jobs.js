@@ -2,6 +2,7 @@
 import {$, formatCount, make, setAttr, setFacts, setText, setVisible, syncRows} from './dom.js'
 import {formatMoment} from './clock.js'
 import {problemOf, read} from './feed.js'
+import {seesMajority} from './production.js'
 import {addressOf} from './route.js'
 
 // readJobs returns the feed of the jobs. It is fetched early if their summary has changed.
@@ -10,7 +11,8 @@ export const readJobs = o => read('cluster/jobs', 2000, JSON.stringify(o.jobs))
 const failing = j => j.failures > 0 && !j.disabled
 
 // stateOf returns a job's color and status text.
-export function stateOf(j) {
+export function stateOf(o, j) {
+  if (o.lease.outdated || !o.leader && !seesMajority(o)) return ['rest', 'unknown without a quorum']
   if (j.status === 'orphaned') return [j.disabled ? 'rest' : 'bad', 'its file is missing']
   if (failing(j)) return ['bad', 'failing']
   const runners = new Set((j.firing?.running ?? []).map(a => a.worker || a.member))
@@ -66,9 +68,9 @@ export function show(o) {
   const feed = readJobs(o), list = feed.data ?? {jobs: [], refused: []}
   setText($('jobs-problem'), problemOf(feed))
   setVisible($('jobs-problem'), feed.error)
-  const troubled = j => stateOf(j)[0] === 'bad' // these come first: a long list does not fit on the screen
+  const troubled = j => stateOf(o, j)[0] === 'bad' // these come first: a long list does not fit on the screen
   syncRows($('job-list'), list.jobs.toSorted((a, b) => troubled(b) - troubled(a)), j => j.id, build, (row, j) => {
-    const [tone, words] = stateOf(j), why = reason(j)
+    const [tone, words] = stateOf(o, j), why = reason(j)
     row.dataset.tone = tone
     setText(row.parts.id, j.id)
     setAttr(row.parts.id, 'href', addressOf('job', j.id))

@@ -25,7 +25,7 @@ function missedInARow(round, from) {
   return missed
 }
 
-function seesMajority(o) {
+export function seesMajority(o) {
   const voters = o.members.filter(m => m.suffrage !== 'nonvoter' && m.suffrage !== 'none')
   return voters.filter(m => m.alive).length * 2 > voters.length
 }
