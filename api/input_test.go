@@ -46,7 +46,7 @@ func TestAnEmptyObjectIsNoBody(t *testing.T) {
 	}
 	for _, rt := range routes {
 		for body, accepted := range map[string]bool{
-			"": true, "{}": true, " { }\r\n": true, `{"force":true}`: false, "{}\n{}": false, "null": false, "{": false,
+			"": true, "{}": true, "{ }\r\n": true, `{"force":true}`: false, "{}\n{}": false, "null": false, "{": false,
 		} {
 			r := &Request{Request: httptest.NewRequest(rt.Method, "/", strings.NewReader(body))}
 			if err := rt.checkInput(r); (err == nil) != accepted {

@@ -10,7 +10,7 @@ info:
     manager's home directory is an admin, as is every client of a sandbox (loopback only). The history records each change's `actor`: `token:NAME`,
     `member:ID`, `local:UID` or `sandbox`.
 
-    **Roles.** Each request has a minimum role (`x-role`). The page reference/roles.md of the manual describes the roles.
+    **Roles.** Each request has a minimum role (`x-role`). The page docs/reference/roles.md describes the roles.
 
     **Changes** return 200 and their raft log `index` once the responding member has applied them. Changes that take
     longer are operations: they return 202 with an ID and a `Location` header, unless you wait for the result with
