@@ -107,6 +107,11 @@ def needed_files(files, config, kind, member, nodeos_ini, wanted):
     return [name for name in files if name in own]
 
 
+def pick(files, names):
+    """Returns some of the files, decrypted."""
+    return {name: str(files[name]) for name in names}
+
+
 def overlap(one, other):
     one, other = posixpath.normpath(one) + "/", posixpath.normpath(other) + "/"
     return one.startswith(other) or other.startswith(one)
@@ -162,5 +167,5 @@ def cluster_order(members):
 
 class FilterModule:
     def filters(self):
-        public = [settings, ports, differs, text_keys, keys_naming, needed_files, collisions, update_order]
+        public = [settings, ports, differs, text_keys, keys_naming, needed_files, pick, collisions, update_order]
         return {f"roundtable_{f.__name__}": f for f in public}

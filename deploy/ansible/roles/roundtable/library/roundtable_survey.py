@@ -136,6 +136,8 @@ def main():
         "config_id": setting(config, "manager", "id"),
         "config_cluster": setting(config, "cluster", "name"),
         "node_setup": {f"{section}.{key}": setting(config, section, key) for section, key in NODE_SETUP},
+        "config_digest": hashlib.sha256(config.encode()).hexdigest(),
+        "drop_in": text(drop_in),
         "known_paths": writable_paths(drop_in),
         "unneeded_files": [name for name in args["unneeded"] if (home / name).exists()],
         "cas": [hashlib.sha256(c.encode()).hexdigest() for c in certificates],

@@ -59,7 +59,9 @@ def doctor(home, chain_api):
         text = with_hint(f"{title}: {check['detail']}", check.get("fix"))
         if check["status"] == "failed" and check["name"] in ESSENTIAL_CHECKS:
             failures.append(text)
-        elif check["name"] in ("member", "cluster") and not report["running"]:
+        elif check["name"] == "cluster":
+            continue  # the alerts of `roundtable status`, which every member would repeat
+        elif check["name"] == "member" and not report["running"]:
             continue  # the others may be about to start, too
         elif check["status"] in ("failed", "warning"):
             warnings.append(text)

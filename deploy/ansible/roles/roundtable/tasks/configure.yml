@@ -1,11 +1,9 @@
-- name: Create the folders that the service needs
+- name: Create the folder for the node's data
   ansible.builtin.file:
-    path: "{{ item }}"
+    path: "{{ rt_data_dir }}"
     state: directory
     owner: "{{ rt_user }}"
-  loop: >-
-    {{ ([rt_data_dir] if rt_data_outside else [])
-       + ([rt_home ~ '/jobs.d'] if rt_file_names | select('match', 'jobs[.]d/') | list else []) }}
+  when: rt_data_outside
 
 # Only once: a folder that is missing later is on a share that is not mounted, and must not reappear on the local disk.
 - name: Create the further folders that the service may write to
@@ -21,6 +19,7 @@
     path: "{{ rt_drop_in | dirname }}"
     state: directory
     mode: "0755"
+  when: rt_host.drop_in == ''
 
 - name: Write the service's settings
   ansible.builtin.template:
@@ -28,6 +27,7 @@
     dest: "{{ rt_drop_in }}"
     mode: "0644"
   register: rt_service_settings
+  when: rt_host.drop_in != lookup('template', 'drop-in.conf.j2')
 
 - name: Let systemd read them
   ansible.builtin.systemd:
@@ -35,15 +35,11 @@
   when: rt_service_settings is changed
 
 - name: Write the keys, nodeos.ini and further files
-  ansible.builtin.copy:
-    content: "{{ rt_file_text | string }}"
-    dest: "{{ rt_home }}/{{ item }}"
-    owner: "{{ rt_user }}"
-    group: "{{ rt_user }}"
-    mode: "{{ '0700' if rt_file_text is match('#!') else '0600' }}"
-  loop: "{{ rt_file_names }}"
+  roundtable_files:
+    home: "{{ rt_home }}"
+    user: "{{ rt_user }}"
+    files: "{{ rt_file_texts | roundtable_pick(rt_file_names) }}"
   register: rt_files
-  diff: false
   no_log: true
 
 - name: Check config.toml with the files that it names
@@ -54,7 +50,9 @@
     texts: "{{ rt_settings | roundtable_text_keys }}"
     user: "{{ rt_user }}"
     package: "{{ rt_package }}"
-  when: not ansible_check_mode
+  when:
+    - not ansible_check_mode
+    - rt_files is changed or rt_host.config_digest != lookup('template', 'config.toml.j2') | hash('sha256')
 
 - name: Write config.toml
   ansible.builtin.template:

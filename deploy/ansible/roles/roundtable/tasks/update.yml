@@ -28,10 +28,9 @@
 
 - name: Apply the changes
   vars:
-    changed_files: "{{ rt_files.results | select('changed') | map(attribute='item') | list }}"
     outdated: >-
       {{ rt_new_version or rt_host.runs_other_version or rt_host.needs_reload or rt_config is changed
-         or changed_files | reject('match', rt_followed_files) | list | length > 0 }}
+         or rt_files.names | reject('match', rt_followed_files) | list | length > 0 }}
     restart: >-
       {{ rt_host.needs_restart or rt_service_settings is changed or rt_settings | roundtable_differs(rt_host.node_setup)
          or outdated and rt_can_reload.stdout != 'yes' }}
@@ -52,7 +51,7 @@
         member: "{{ roundtable_id }}"
         timeout: "{{ roundtable_sync_timeout }}"
         settle: 5
-      when: not ansible_check_mode and (changed_files | length > 0 or rt_config is changed)
+      when: not ansible_check_mode and (rt_files is changed or rt_config is changed)
 
     # A holder hands production over first. A reload leaves nodeos running.
     - name: Reload or restart the manager if its program or settings have changed
@@ -70,7 +69,7 @@
         member: "{{ roundtable_id }}"
         timeout: "{{ roundtable_sync_timeout }}"
         chain_api: "{{ roundtable_chain_api }}"
-      when: not ansible_check_mode and (restart or outdated or changed_files | length > 0)
+      when: not ansible_check_mode and (restart or outdated or rt_files is changed)
 
 - name: Take back the files that the member does not need
   ansible.builtin.include_tasks: withdraw.yml

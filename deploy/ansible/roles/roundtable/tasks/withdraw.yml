@@ -10,7 +10,7 @@
   ansible.builtin.file:
     path: "{{ rt_home }}/{{ item }}"
     state: absent
-  when: rt_unneeded.stat.checksum | default('') == rt_file_text | string | hash('sha256')
+  when: rt_unneeded.stat.checksum | default('') == rt_file_texts[item] | string | hash('sha256')
   register: rt_withdrawal
 
 - name: Report the file

@@ -39,9 +39,8 @@ rt_init: >-
 # The manager follows these files by itself. A change of any other file reloads it.
 rt_followed_files: ^(keys|nodeos\.ini|jobs\.d/.*)$
 
-# The content of the file that "item" names.
-rt_file_text: >-
-  {{ (roundtable_keys | map('trim') | join(rt_newline) ~ rt_newline if item == 'keys' else
-      lookup('template', 'nodeos.ini.j2') if item == 'nodeos.ini' else
-      roundtable_files[item]) | string }}
+# The content of all files, by name. A member gets those in rt_file_names.
+rt_file_texts: >-
+  {{ roundtable_files | combine({'keys': roundtable_keys | map('trim') | join(rt_newline) ~ rt_newline,
+                                 'nodeos.ini': lookup('template', 'nodeos.ini.j2')}) }}
 rt_newline: "\n"
