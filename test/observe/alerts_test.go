@@ -23,6 +23,7 @@ import (
 var undrilled = map[string]string{
 	"StateDatabaseFull":    "simnodeos has no state",
 	"DiskFull":             "it takes five minutes",
+	"ClusterLabelShared":   "it takes a second cluster",
 	"FinalityStands":       "it takes three minutes",
 	"CertificateExpires":   "certificates last for months",
 	"OperationFailed":      "the members here have one version and one configuration",
