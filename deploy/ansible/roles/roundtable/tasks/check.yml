@@ -1,10 +1,12 @@
 - name: Read the variables
   block:
     # Ansible's own error for a variable that it cannot evaluate shows the value, in 2.19 despite no_log.
+    # There, the error is a "marker" until something uses it.
     - name: Check the variables
       ansible.builtin.set_fact:
         rt_verdict: >-
-          {{ (lookup('template', 'variable-problems.j2', errors='ignore') | default('', true)).splitlines() | select | list }}
+          {% set text = lookup('template', 'variable-problems.j2', errors='ignore') -%}
+          {{ [] if 'Marker' in text | type_debug or not text else text.splitlines() | select | list }}
       failed_when: rt_verdict | default([]) | length == 0
       no_log: true
   rescue:
