@@ -33,9 +33,10 @@ func tree(t *testing.T, words ...string) *command {
 		t.Fatalf("roundtable %v --help: %v", words, err)
 	}
 	c := &command{children: map[string]*command{}}
-	section := "Usage:" // the heading above the line; top-level commands are in groups with their own headings
+	section := "" // the heading above the line; commands may be in groups with their own headings
 	for line := range strings.SplitSeq(string(out), "\n") {
 		switch {
+		case section == "" && line != "Usage:": // the description
 		case strings.HasSuffix(line, ":") && !strings.HasPrefix(line, " "):
 			section = line
 		case section == "Flags:", section == "Common flags:":
@@ -44,7 +45,7 @@ func tree(t *testing.T, words ...string) *command {
 			}
 		case section == "Aliases:":
 			c.names = append(c.names, strings.FieldsFunc(line, func(r rune) bool { return r == ',' || r == ' ' })...)
-		case section == "Commands:", len(words) == 0 && section != "Usage:":
+		case section != "Usage:" && section != "Examples:":
 			if m := helpChild.FindStringSubmatch(line); m != nil {
 				c.children[m[1]] = nil
 			}
