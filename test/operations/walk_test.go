@@ -3,6 +3,7 @@ package operations
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -125,6 +126,10 @@ var walks = []walk{
 
 // failOnHolder installs a version that fails only on the current lease holder, which is switched last.
 func failOnHolder(b *sandbox) {
+	// An earlier kill may have ended a rollback halfway, and an upgrade skips the members that already run its version.
+	if slices.Contains(slices.Collect(maps.Values(b.tags())), failed3) {
+		b.RunOperation(box.Upgrade(wire.UpgradeRequest{Tag: now, Limit: limit}), endTime)
+	}
 	holder := b.View().Holder()
 	b.layAll(failed3, func(m *drill.Member) string {
 		if m.ID == holder {
