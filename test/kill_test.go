@@ -119,7 +119,7 @@ func TestKillAtEveryStep(t *testing.T) {
 // kill performs one cell and returns how long after the restart the cluster had recovered.
 func (b *sandbox) kill(c cell) time.Duration {
 	b.T.Helper()
-	ctx := b.T.Context()
+	ctx, began := b.T.Context(), time.Now()
 	var source, target, leader string
 	var started wire.Started
 	// After the first block that follows a gap, all members seem to lag by the length of the gap, until their next reports.
@@ -132,10 +132,12 @@ func (b *sandbox) kill(c cell) time.Duration {
 		started, err = b.Get(leader).APIClient().Handoff(ctx, wire.HandoffRequest{To: target, When: "now"})
 		return err
 	})
-	if c.moment != "" {
-		b.AwaitHeld(20*time.Second, c.String()+": reaching the step", started.Operation, c.moment)
-	} else {
+	if c.moment == "" {
 		time.Sleep(c.after) // the moment itself is being tested
+	} else if !b.reachMoment(c, started.Operation, began) {
+		b.HoldAll("")
+		b.AwaitHealthy()
+		return b.kill(c) // nothing was killed, so the cell is still untested
 	}
 	victim := b.Get(map[string]string{sourceManager: source, sourceNode: source, targetManager: target, targetNode: target, leaderManager: leader}[c.victim])
 	restarted := b.killAndRestart(c, victim)
@@ -150,6 +152,21 @@ func (b *sandbox) kill(c cell) time.Duration {
 	b.T.Logf("%v: %s -> %s, %s leads: well after %v, the handoff is %s %s", c, source, target, leader, took.Round(time.Millisecond), o.Outcome, o.Reason)
 	b.AwaitHealthy()
 	return took
+}
+
+// reachMoment waits until the handoff is held at the cell's moment. It returns false if a stall of the machine ended the
+// handoff first, which counts as an excuse. Without a stall, that ends the test.
+func (b *sandbox) reachMoment(c cell, operation string, began time.Time) bool {
+	b.T.Helper()
+	_, err := b.AwaitHeldOrEnded(20*time.Second, c.String()+": reaching the step", operation, c.moment)
+	if err == nil {
+		return true
+	}
+	box.ErrorUnlessStalled(b.T, began, "%v", err)
+	if b.T.Failed() {
+		b.T.FailNow()
+	}
+	return false
 }
 
 // killAndRestart kills the cell's victim and returns the time when its process was back. All held steps are released.

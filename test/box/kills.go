@@ -61,7 +61,15 @@ func RunKillMatrix[C fmt.Stringer, B interface {
 }
 
 // AwaitHeld waits until an operation is held at a moment of a step, and returns the member that is held.
-func (b *Box) AwaitHeld(limit time.Duration, what, id, moment string) (at *drill.Member) {
+func (b *Box) AwaitHeld(limit time.Duration, what, id, moment string) *drill.Member {
+	b.T.Helper()
+	at, err := b.AwaitHeldOrEnded(limit, what, id, moment)
+	Must(b.T, err)
+	return at
+}
+
+// AwaitHeldOrEnded is like AwaitHeld, but returns an error if the operation ends before that moment.
+func (b *Box) AwaitHeldOrEnded(limit time.Duration, what, id, moment string) (at *drill.Member, ended error) {
 	b.T.Helper()
 	b.Eventually(limit, what, func(ctx context.Context) error {
 		if i := slices.IndexFunc(b.Members, func(m *drill.Member) bool { return m.Held(moment) }); i >= 0 {
@@ -73,11 +81,12 @@ func (b *Box) AwaitHeld(limit time.Duration, what, id, moment string) (at *drill
 		case err != nil:
 			return err
 		case o.Ended != "":
-			b.T.Fatalf("%s: the operation ended before that step: %s %s", what, o.Outcome, OperationText(o))
+			ended = fmt.Errorf("%s: the operation ended before that step: %s %s", what, o.Outcome, OperationText(o))
+			return nil
 		}
 		return ProgressError(o)
 	})
-	return at
+	return at, ended
 }
 
 // KillAndRestart kills a member's manager or node, releases all held members, and returns the time at which
