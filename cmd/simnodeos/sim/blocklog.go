@@ -33,6 +33,7 @@ type blockLog struct {
 type strideRule struct {
 	stride uint32 // 0: none
 	keep   int    // that many strides stay
+	noLog  bool   // block-log-retain-blocks = 0: no block is written
 }
 
 func (o *options) strides() strideRule {
@@ -40,6 +41,7 @@ func (o *options) strides() strideRule {
 	if o.get("max-retained-block-files") != "" {
 		r.keep = int(o.num("max-retained-block-files"))
 	}
+	r.noLog = o.get("block-log-retain-blocks") == "0"
 	return r
 }
 
@@ -71,6 +73,9 @@ func (l *blockLog) last() uint32 { return l.cur.last }
 
 // openBlockLog opens what there is, nil where there is no log.
 func openBlockLog(f folders, rule strideRule) (*blockLog, error) {
+	if rule.noLog {
+		return nil, errors.Join(removeIfThere(f.log()), removeIfThere(f.index()))
+	}
 	l := &blockLog{dirs: f, rule: rule}
 	paths, err := filepath.Glob(filepath.Join(f.retained, "blocks-*-*.log"))
 	if err != nil {
@@ -112,6 +117,9 @@ var strideName = regexp.MustCompile(`^blocks-(\d+)-(\d+)\.log$`)
 
 // createBlockLog makes an empty log that will begin with block first.
 func createBlockLog(f folders, rule strideRule, genesis json.RawMessage, first uint32) (*blockLog, error) {
+	if rule.noLog {
+		return &blockLog{dirs: f, rule: rule, genesis: genesis, cur: &logFile{first: first, last: first - 1}}, nil
+	}
 	cur, err := createLogFile(f.log(), genesis, first)
 	return &blockLog{dirs: f, rule: rule, genesis: genesis, cur: cur}, err
 }
@@ -198,8 +206,12 @@ func (l *blockLog) append(b *Block) error {
 	if b.Num() != l.cur.last+1 {
 		return fmt.Errorf("blocks.log: block %d after %d", b.Num(), l.cur.last)
 	}
+	if l.rule.noLog {
+		l.cur.first, l.cur.last = b.Num()+1, b.Num()
+		return nil
+	}
 	if err := l.cur.append(b); err != nil {
-		return err
+		return errors.Join(err, l.cur.file.Truncate(l.cur.end))
 	}
 	if l.rule.stride > 0 && b.Num()%l.rule.stride == 0 {
 		return l.split()
@@ -248,7 +260,9 @@ func (l *blockLog) split() error {
 		}
 	}
 	cur, err := createLogFile(l.dirs.log(), l.genesis, full.last+1)
-	l.cur = cur
+	if err == nil {
+		l.cur = cur
+	}
 	return err
 }
 
@@ -296,7 +310,7 @@ func (l *logFile) close() error {
 }
 
 func (l *blockLog) close() error {
-	if l == nil {
+	if l == nil || l.rule.noLog {
 		return nil
 	}
 	var err error

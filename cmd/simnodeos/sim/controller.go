@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -226,7 +227,7 @@ func (c *controller) commit(n *node) {
 	c.head = n
 	votes := c.finalizers.applied(n)
 	if err := errors.Join(c.state.touch(n.id), c.safety.vote(n, votes)); err != nil {
-		panic(err) // nodeos would die of SIGBUS
+		dieOf(syscall.SIGBUS) // as nodeos does when its mapped state meets a full disk
 	}
 	c.voted(votes)
 	_, root := c.forks.heads()
@@ -236,7 +237,8 @@ func (c *controller) commit(n *node) {
 				break
 			}
 			if err := c.store(m.block); err != nil {
-				panic(err) // nodeos would die of a full disk, too
+				c.log.raw(err.Error() + "\n") // the disk is full, so watchSpace ends the process
+				break
 			}
 			c.forks.advance(m)
 			c.lib(m)

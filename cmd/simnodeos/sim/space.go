@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// space is what resource_monitor_plugin compares, in GiB of the file system that holds the data directory.
+// space is what resource_monitor_plugin compares, in bytes of the file system that holds the data directory.
 type space struct{ capacity, available, threshold uint64 }
 
 func (n *Node) space() (s space, ok bool) {
@@ -14,9 +14,9 @@ func (n *Node) space() (s space, ok bool) {
 	if unix.Statfs(n.dirs.data, &st) != nil {
 		return s, false
 	}
-	s.capacity, s.available = st.Blocks*uint64(st.Bsize)>>30, st.Bavail*uint64(st.Bsize)>>30
+	s.capacity, s.available = st.Blocks*uint64(st.Bsize), st.Bavail*uint64(st.Bsize)
 	if size, free, ok := n.opts.pretended("disk"); ok {
-		s.capacity, s.available = size>>10, free>>10
+		s.capacity, s.available = size<<20, free<<20
 	}
 	percent := n.opts.num("resource-monitor-space-threshold")
 	s.threshold = s.capacity * uint64(100-percent) / 100
@@ -29,7 +29,7 @@ func (n *Node) spaceLines() {
 		n.logInfo(site{"file_space_handler.hpp", 123, "add_file_system"}, "%s's file system to be monitored", dir)
 		if i == 0 {
 			n.logInfo(site{"file_space_handler.hpp", 156, "add_file_system"}, "%s's file system monitored. shutdown_available: %d GiB, capacity: %d GiB, threshold: %s%%",
-				dir, s.threshold, s.capacity, n.opts.get("resource-monitor-space-threshold"))
+				dir, s.threshold>>30, s.capacity>>30, n.opts.get("resource-monitor-space-threshold"))
 		}
 	}
 }
@@ -62,7 +62,7 @@ func (n *Node) spaceExceeded(s space) bool {
 	percent := n.opts.num("resource-monitor-space-threshold")
 	if s.available < s.threshold {
 		write(levelError, at(97, "is_threshold_exceeded"), "Space usage warning: %s's file system exceeded threshold %d%%, available: %d GiB, Capacity: %d GiB, shutdown_available: %d GiB",
-			n.dirs.blocks, percent, s.available, s.capacity, s.threshold)
+			n.dirs.blocks, percent, s.available>>30, s.capacity>>30, s.threshold>>30)
 		if n.opts.flag("resource-monitor-not-shutdown-on-threshold-exceeded") {
 			return false
 		}
@@ -71,7 +71,7 @@ func (n *Node) spaceExceeded(s space) bool {
 	}
 	if warning := s.capacity * uint64(100-percent+5) / 100; s.available < warning {
 		write(levelWarn, at(105, "is_threshold_exceeded"), "Space usage warning: %s's file system approaching threshold. available: %d GiB, warning_available: %d GiB",
-			n.dirs.blocks, s.available, warning)
+			n.dirs.blocks, s.available>>30, warning>>30)
 		write(levelWarn, at(108, "is_threshold_exceeded"), "nodeos will shutdown when space usage exceeds threshold %d%%", percent)
 	}
 	return false
