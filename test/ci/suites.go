@@ -74,6 +74,10 @@ var fullTier = []suite{
 			{packages: clusterPackages},
 		}},
 	}},
+	{"episodes", []step{
+		{flags: "-parallel=6", tests: []selection{{packages: "test/episodes", names: "KnownEpisodes"}}},
+		{flags: "-parallel=6", env: freshSeeds, tests: []selection{{packages: "test/episodes"}}},
+	}},
 	{"kill-points", []step{{command: "make -s versitygw", clusters: 8, env: everyMoment, tests: []selection{
 		{packages: "test/operations", names: "KillAtEveryStep", clusters: 6},
 		{packages: "test/backup", names: "KillAtEveryStep", clusters: 2},

@@ -215,6 +215,8 @@ func asioError(err error) string {
 			return "Connection reset by peer"
 		case unix.EPIPE:
 			return "Broken pipe"
+		case unix.EADDRNOTAVAIL:
+			return "Cannot assign requested address"
 		case unix.EADDRINUSE:
 			return "Address already in use"
 		}

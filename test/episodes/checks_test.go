@@ -1,0 +1,120 @@
+package episodes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"roundtable/api/client"
+	"roundtable/drill"
+	"roundtable/fsm"
+	"roundtable/test/box"
+	"roundtable/test/files"
+)
+
+var panicLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |.*a feature has panicked).*`)
+
+// checkSafety checks what must hold even in a cluster that is beyond repair.
+func (c *cluster) checkSafety() {
+	ledger, err := drill.ReadLedgers(c.Ledgers())
+	if err != nil || len(ledger) == 0 {
+		c.T.Errorf("got %d signatures and error %v from the ledgers, want some", len(ledger), err)
+	}
+	for _, double := range drill.Doubles(ledger) {
+		c.complain("signed twice: %+v", double)
+	}
+	for _, h := range c.hosts {
+		if line := panicLine.FindString(files.Read(c.T, h.logFile())); line != "" {
+			c.complain("panic: %s: %s", h.ID, line)
+		}
+	}
+}
+
+// checkTransfers compares the payee's balance with the job's count, between two firings.
+func (c *cluster) checkTransfers() {
+	_, err := box.Await(c.T.Context(), 2*patience, func(ctx context.Context) error {
+		assets := []string{}
+		job, err := c.hosts[0].APIClient().Job(ctx, "pay")
+		err = errors.Join(err, c.askChain("get_currency_balance", `{"code":"eosio.token","account":"alice"}`, &assets))
+		if err != nil {
+			return err
+		}
+		paid, _ := strconv.ParseUint(strings.NewReplacer(".", "", " SYS", "").Replace(strings.Join(assets, "")), 10, 64)
+		if paid == 0 || paid != job.Counts.Done || job.Firing != nil {
+			return fmt.Errorf("alice got %d, but the job counts %+v, with the open firing %+v", paid, job.Counts, job.Firing)
+		}
+		return nil
+	})
+	if err != nil {
+		c.complain("transfers: %v", err)
+	}
+}
+
+// storedBackups returns the ids of the backups that are listed as done.
+func (c *cluster) storedBackups() (ids []string, err error) {
+	list, err := c.working()[0].APIClient().Backups(c.T.Context(), client.BackupFilter{})
+	for _, b := range list {
+		if b.State == fsm.BackupDone {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids, err
+}
+
+func (c *cluster) checkBackups() {
+	ids, err := c.storedBackups()
+	if len(ids) == 0 {
+		c.complain("backup: none is listed as done: %v", err)
+	}
+	for _, id := range ids {
+		out, ok := c.run(nil, commandLimit, fmt.Sprintf("backup verify %s --url file://%s", id, c.Repository()))
+		if still, err := c.storedBackups(); !ok && (err != nil || slices.Contains(still, id)) { // it may have expired
+			c.complain("backup: %s is listed as done: %s", id, out)
+		}
+	}
+}
+
+var temporaryFile = regexp.MustCompile(`/(node/data/(image|restore)|backup/scratch|downloads)/|/snapshots/\.|\.tmp`)
+
+// checkLeaks complains of temporary files and helper processes that have outlasted a whole episode, and of goroutines
+// and descriptors that have doubled since the first.
+func (h *host) checkLeaks() {
+	c, litter := h.cluster, map[string]bool{}
+	c.must(filepath.WalkDir(h.Home, func(path string, entry fs.DirEntry, _ error) error { // files come and go
+		if info, err := entry.Info(); err == nil && !info.IsDir() && temporaryFile.MatchString(path) {
+			litter[fmt.Sprint(path, " of ", info.ModTime().Format(time.TimeOnly))] = true
+		}
+		return nil
+	}))
+	node, expected := h.node(), []string{keeperProcess, managerProcess, "reader"} // one of each
+	for _, pid := range h.processes(anyProcess) {
+		line := commandLine(pid)
+		if i := slices.IndexFunc(expected, func(text string) bool { return strings.Contains(line, text) }); i >= 0 {
+			expected = without(expected, i)
+		} else if groupOf(pid) != node {
+			litter[fmt.Sprintf("process %d: %s", pid, line)] = true
+		}
+	}
+	for item := range litter {
+		if h.litter[item] {
+			c.complain("leak: %s", item)
+		}
+	}
+	h.litter = litter
+	for _, name := range []string{"go_goroutines", "process_open_fds"} {
+		now, err := box.Metric(c.T.Context(), h.Member, name)
+		c.must(err)
+		if first, known := h.usage[name]; !known {
+			h.usage[name] = now
+		} else if now > 2*first {
+			c.complain("leak: %s of %s grew from %.0f to %.0f", name, h.ID, first, now)
+		}
+	}
+}

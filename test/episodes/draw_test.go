@@ -1,0 +1,109 @@
+package episodes
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"roundtable/test/box"
+)
+
+// In these templates, "|" separates the choices for a word. An entry that is repeated is drawn more often.
+var (
+	operations = []struct{ command, phases string }{
+		{"restart all", everyRestart},
+		{"restart WHO", "restart"},
+		{"overlay good", everyRestart},
+		{"overlay good", everyRestart},
+		{"overlay bad", "restart|roll-back"},
+		{"edit all|WHO good", everyRestart},
+		{"edit all|WHO bad", "restart|roll-back"},
+		{"key", everyRestart},
+		{"upgrade good|format", everySwitch},
+		{"upgrade good|format --snapshot|--undo=all", everySwitch},
+		{"upgrade good --hard-fork", "fork"},
+		{"upgrade exits|dies", "switch|roll-back"},
+		{"backup data", "prepare|copy|store"},
+		{"backup data", "copy|store"},
+		{"backup snapshot", "chain-snapshot|store"},
+		{"restore standby", "fetch|replace"},
+		{"restore standby|busy", "fetch|replace"},
+		{"verify", "check"},
+	}
+	shortCommands = []string{
+		"handoff standby|busy|other", "handoff busy", "maintenance WHO|all TIME", "cancel", "cancel", "prune", "leader WHO",
+		"reload WHO", "reload WHO",
+	}
+	faults = []string{
+		"kill node WHO", "kill manager WHO", "kill keeper WHO", "freeze WHO TIME", "stop WHO TIME|0", "power WHO TIME",
+		"power|stop all 2", "cut WHO TIME members|everybody", "full WHO TIME data|both", "full WHO 15 home", "away TIME",
+		"lose busy", "unplug WHO 15", "deaf leader|WHO 15",
+	}
+)
+
+const (
+	everyRestart = "restart|restart#2|restart#3"
+	everySwitch  = "switch|switch#2|switch#3"
+)
+
+func pick[T any](r *rand.Rand, list ...T) T { return list[r.IntN(len(list))] }
+
+// fill makes the choices in a template.
+func fill(r *rand.Rand, template string) string {
+	words := strings.Fields(template)
+	for i, choices := range words {
+		switch words[i] = pick(r, strings.Split(choices, "|")...); words[i] {
+		case "WHO":
+			words[i] = pick(r, "busy", "busy", "busy", "holder", "holder", "leader", "other")
+		case "TIME":
+			words[i] = pick(r, "3", "8", "15")
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// drawEpisode returns one long operation, and two to four commands and faults that fall into it. The first of those is
+// aimed at one of its phases: by the clock alone, it would rarely meet the later ones.
+func drawEpisode(t *testing.T, seed uint64) steps {
+	t.Helper()
+	r := rand.New(rand.NewPCG(seed, 0))
+	command := func(template string) string {
+		return fill(r, template) + pick(r, "", "", "", "", "", " +twice", " +ctrl-c", " +queue", " +queue")
+	}
+	others := []string{fill(r, pick(r, faults...))}
+	for range 1 + r.IntN(3) {
+		switch n := r.IntN(9); {
+		case n < 3:
+			others = append(others, command(pick(r, operations...).command))
+		case n < 7:
+			others = append(others, command(pick(r, shortCommands...)))
+		default:
+			others = append(others, fill(r, pick(r, faults...)))
+		}
+	}
+	r.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	for i := range others {
+		others[i] = fmt.Sprintf("%.1f %s", 4*r.Float64(), others[i])
+	}
+	first := pick(r, operations...)
+	s, err := parseScript(fmt.Sprintf("%s; @%s %s", command(first.command), fill(r, first.phases), strings.Join(others, "; ")))
+	box.Must(t, err)
+	return s.episodes[0]
+}
+
+// drawShape gives a cluster each trait with a probability of one in four.
+func drawShape(seed uint64) (s shape) {
+	r := rand.New(rand.NewPCG(seed, 1))
+	for _, trait := range traits {
+		switch {
+		case r.IntN(4) != 0:
+		case trait == mainNet && realNodeos != "":
+		case trait == noSnapshots && s.has(noBlockLog), trait == mainNet && s.has(noSnapshots):
+			// Such a node has nothing of its own to recover from, which doctor reports.
+		default:
+			s = append(s, trait)
+		}
+	}
+	return s
+}

@@ -1,0 +1,169 @@
+package episodes
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"roundtable/test/box"
+	"roundtable/test/seed"
+)
+
+var (
+	count       = flag.Int("episodes", 24, "the number of random episodes")
+	playLine    = flag.String("play", "", "a script for TestPlay")
+	shrinkWhile = flag.String("shrink", "", "shorten the script of -play while a complaint matches this regular expression")
+)
+
+// episodesPerCluster is more than one, so that leaks and stale memories show.
+const episodesPerCluster = 4
+
+func requireHosts(t *testing.T) {
+	t.Helper()
+	switch {
+	case testing.Short():
+		t.Skip("starts real processes")
+	case os.Geteuid() != 0:
+		t.Skip("only root can mount disks and create networks")
+	case realNodeos != "" && contracts == "":
+		t.Fatal("a real nodeos needs the token contract: set ROUNDTABLE_TEST_CONTRACTS")
+	}
+}
+
+// judge plays an episode, and checks the cluster afterwards.
+func (c *cluster) judge(list steps) outcome {
+	e := &episode{cluster: c}
+	c.T.Cleanup(e.tasks.Wait)
+	c.story.Print("EPISODE ", list)
+	c.badFile = c.badFile || list.badFile()
+	for _, h := range c.hosts {
+		h.faults.Store(0)
+	}
+	e.play(list)
+	result, problems := e.heal()
+	if causedByOperator := list.badFile() || e.canceled.Load(); result != alone && (result != byHints || !causedByOperator) {
+		c.complain("needed help: %s", strings.Join(problems, "; "))
+	}
+	c.checkSafety()
+	if result == never {
+		return result
+	}
+	if !within(30*time.Second, func() bool { return e.running.Load() == 0 }) {
+		c.complain("hang: a command still waits, although the cluster is sound")
+	}
+	c.checkTransfers()
+	c.checkBackups()
+	for _, h := range c.hosts {
+		h.checkLeaks()
+	}
+	return result
+}
+
+// play runs a script on a new cluster, up to the first episode with complaints.
+func play(t *testing.T, s script) (outcomes []outcome, complaints []string) {
+	c := startCluster(t, s.shape)
+	for _, list := range s.episodes {
+		began := time.Now()
+		result := c.judge(list)
+		t.Logf("%s in %.0f s: %s", result, time.Since(began).Seconds(), script{s.shape, []steps{list}})
+		c.mu.Lock()
+		outcomes, complaints = append(outcomes, result), slices.Clone(c.complaints)
+		c.mu.Unlock()
+		if len(complaints) > 0 {
+			break
+		}
+	}
+	return outcomes, complaints
+}
+
+// check is play that fails the test for complaints.
+func check(t *testing.T, s script) []outcome {
+	outcomes, complaints := play(t, s)
+	if len(complaints) > 0 {
+		t.Errorf("%s\nreplay: go test ./test/episodes -v -run Play -play '%s'",
+			strings.Join(complaints, "\n"), script{s.shape, s.episodes[:len(outcomes)]})
+	}
+	return outcomes
+}
+
+// TestRandomEpisodes plays the episodes of consecutive seeds. A seed fixes the steps, but not how they interleave.
+func TestRandomEpisodes(t *testing.T) {
+	requireHosts(t)
+	var mu sync.Mutex
+	tally := map[string]map[outcome]int{"stand-in": {}, "main-net profile": {}, "real nodeos": {}}
+	t.Cleanup(func() { t.Logf("outcomes: %v", tally) })
+	first := seed.Get(t)
+	end := first + uint64(*count)
+	for from := first; from < end; from += episodesPerCluster {
+		t.Run(fmt.Sprint(from), func(t *testing.T) {
+			t.Parallel()
+			s, row := script{shape: drawShape(from)}, "stand-in"
+			for n := from; n < min(from+episodesPerCluster, end); n++ {
+				s.episodes = append(s.episodes, drawEpisode(t, n))
+			}
+			if realNodeos != "" {
+				row = "real nodeos"
+			} else if s.shape.has(mainNet) {
+				row = "main-net profile"
+			}
+			outcomes := check(t, s)
+			mu.Lock()
+			defer mu.Unlock()
+			for _, result := range outcomes {
+				tally[row][result]++
+			}
+		})
+	}
+}
+
+func TestPlay(t *testing.T) {
+	if *playLine == "" {
+		t.Skip("needs a script: -play")
+	}
+	requireHosts(t)
+	s, err := parseScript(*playLine)
+	box.Must(t, err)
+	if *shrinkWhile == "" {
+		check(t, s)
+		return
+	}
+	pattern, err := regexp.Compile(*shrinkWhile)
+	box.Must(t, err)
+	fails := func(s script) bool {
+		var complaints []string
+		t.Run("attempt", func(t *testing.T) { _, complaints = play(t, s) })
+		return slices.ContainsFunc(complaints, pattern.MatchString)
+	}
+	if !fails(s) {
+		t.Fatalf("the whole script gives no complaint that matches %q", pattern)
+	}
+	t.Errorf("the shortest script that still fails: %s", shrink(s, fails))
+}
+
+// TestKnownEpisodes replays faults that show only with whole managers and their nodes.
+func TestKnownEpisodes(t *testing.T) {
+	requireHosts(t)
+	for name, line := range map[string]string{
+		"new managers meet a bad file":   "edit all bad; @roll-back kill manager holder; 0.5 reload other",
+		"a full disk tears the state":    "no-snapshots: full holder 4 data",
+		"a node is killed in a rollout":  "overlay good +must; @restart 4 kill node busy",
+		"an address comes late":          "unplug standby 30",
+		"the leader is deaf":             "witness: leader w1; 2 deaf w1 25; 10 power holder 15",
+		"a stop without a block log":     "no-block-log: stop all 15",
+		"a handoff meets an upload":      "witness: backup data; @store handoff busy",
+		"a restore follows a new format": "backup data; @idle upgrade format; @idle restore standby +must",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, err := parseScript(line)
+			box.Must(t, err)
+			check(t, s)
+		})
+	}
+}

@@ -1,0 +1,122 @@
+package episodes
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"roundtable/api/wire"
+)
+
+// verbs has the commands and faults. A usage is a regular expression for the arguments: see placeholders.
+var verbs = map[string]struct {
+	usage string
+	play  func(*episode, step)
+}{
+	"backup":      {"(data|snapshot)", (*episode).backup},
+	"cancel":      {"", (*episode).cancel},
+	"edit":        {"(WHO|all) (good|bad)", (*episode).edit},
+	"handoff":     {"WHO", (*episode).handoff},
+	"key":         {"", (*episode).toggleKey},
+	"leader":      {"WHO", (*episode).moveLeader},
+	"maintenance": {"(WHO|all) TIME", (*episode).maintenance},
+	"overlay":     {"(good|bad)", (*episode).overlay},
+	"prune":       {"", (*episode).prune},
+	"reload":      {"WHO", (*episode).reload},
+	"restart":     {"(WHO|all)", (*episode).restart},
+	"restore":     {"WHO", (*episode).restore},
+	"upgrade":     {"(good|format|exits|dies)( --.+)?", (*episode).upgrade},
+	"verify":      {"", (*episode).verify},
+
+	"away":   {"TIME", (*episode).hideRepository},
+	"cut":    {"WHO TIME (members|everybody)", (*episode).cut},
+	"deaf":   {"WHO TIME", (*episode).dropGossip},
+	"freeze": {"WHO TIME", (*episode).freeze},
+	"full":   {"WHO TIME (data|home|both)", (*episode).fillDisks},
+	"kill":   {"(node|manager|keeper) WHO", (*episode).kill},
+	"lose":   {"WHO", (*episode).lose},
+	"power":  {"(WHO|all) TIME", func(e *episode, s step) { e.takeDown(s, (*host).powerOff) }},
+	"stop":   {"(WHO|all) TIME", func(e *episode, s step) { e.takeDown(s, (*host).stop) }},
+	"unplug": {"WHO TIME", (*episode).unplug},
+}
+
+// An episode is a few steps that overlap, on a cluster that was sound before.
+type episode struct {
+	*cluster
+	tasks    sync.WaitGroup
+	running  atomic.Int32         // steps that have not ended
+	waiting  atomic.Int32         // those of them that only wait for a command's result
+	same     atomic.Pointer[host] // the last one that a step has chosen
+	canceled atomic.Bool          // the operator has tried to cancel an operation
+}
+
+// play starts the steps, and returns when all faults have ended. Commands may still be waiting for their operations.
+func (e *episode) play(list steps) {
+	e.same.Store(e.hosts[0])
+	for _, s := range list {
+		e.awaitPhase(s)
+		time.Sleep(s.delay)
+		e.story.Print("STEP ", s.text)
+		e.spawn(func() { verbs[s.verb].play(e, s) })
+	}
+	if !within(commandLimit, func() bool { return e.running.Load() == e.waiting.Load() }) {
+		e.complain("hang: the steps have not ended after %s", commandLimit)
+	}
+}
+
+func (e *episode) spawn(f func()) {
+	e.running.Add(1)
+	e.tasks.Go(func() {
+		defer e.running.Add(-1)
+		f()
+	})
+}
+
+// awaitPhase waits until an operation has reached the step's phase, or none will.
+func (e *episode) awaitPhase(s step) {
+	const rolloutDelay = 8 * time.Second // an automatic rollout has begun by then
+	began := time.Now()
+	within(2*time.Minute, func() bool {
+		running := e.view.Load().Operations
+		idle := e.running.Load() == 0 && len(running) == 0 && (s.phase == "idle" || time.Since(began) > rolloutDelay)
+		return s.phase == "" || idle || slices.ContainsFunc(running, func(op wire.Operation) bool {
+			return len(slices.DeleteFunc(slices.Clone(op.Steps), func(at wire.Step) bool { return at.Name != s.phase })) >= s.nth
+		})
+	})
+}
+
+// busy reports whether an operation is working on a host.
+func (c *cluster) busy(h *host) bool {
+	return slices.ContainsFunc(c.view.Load().Operations, func(op wire.Operation) bool {
+		return slices.Contains(assignees(op), h.ID)
+	})
+}
+
+// choose returns the host with a role, or a standby if none has it. "other" is a standby that is not busy.
+func (e *episode) choose(role string) *host {
+	view := e.view.Load()
+	for _, h := range e.hosts {
+		standby := h.hasNode && h.ID != view.Lease.Holder
+		roles := map[string]bool{
+			h.ID: true, "holder": h.ID == view.Lease.Holder, "leader": h.ID == view.Leader, "standby": standby,
+			"busy": e.busy(h), "other": standby && !e.busy(h), "same": h == e.same.Load(),
+		}
+		if roles[role] {
+			e.same.Store(h)
+			return h
+		}
+	}
+	return e.choose("standby")
+}
+
+// chooseAmong is choose for a role that may be "all". The result has only hosts from the list.
+func (e *episode) chooseAmong(list []*host, role string) []*host {
+	if role == "all" {
+		return list
+	}
+	if h := e.choose(role); slices.Contains(list, h) {
+		return []*host{h}
+	}
+	return list[:1]
+}

@@ -1,0 +1,178 @@
+package episodes
+
+import (
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/drill"
+	"roundtable/internal/proc"
+	"roundtable/test/box"
+	"roundtable/test/files"
+)
+
+var (
+	realNodeos = os.Getenv("ROUNDTABLE_TEST_NODEOS")
+	contracts  = os.Getenv("ROUNDTABLE_TEST_CONTRACTS")
+)
+
+// startsFolder has a file for each nodeos that a member has started: see host.runs.
+const startsFolder = "starts"
+
+// startCluster starts a cluster with TLS, finalizer keys, jobs and a backup, on a chain with three producers.
+func startCluster(t *testing.T, s shape) *cluster {
+	t.Helper()
+	o := drill.Options{Nodeos: realNodeos, Secure: true, Namespaces: true, Producers: 3, Savanna: true}
+	if s.has(withWitness) {
+		o.Managers, o.Witnesses = 2, 1
+	}
+	if s.has(withReader) {
+		o.Readers = 1
+	}
+	if s.has(mainNet) {
+		o.Profile = mainNet
+	}
+	c := &cluster{Box: box.New(t, built, o), shape: s}
+	story, err := os.Create(filepath.Join(c.Dir, "story.log"))
+	box.Must(t, err)
+	t.Cleanup(func() { _ = story.Close() })
+	c.story = log.New(story, "", log.Ltime|log.Lmicroseconds|log.LUTC)
+	c.view.Store(new(wire.Overview))
+	c.writeVersions()
+	for _, m := range c.Managers() {
+		h := &host{Member: m, cluster: c, hasNode: slices.Contains(c.Members, m) || slices.Contains(c.Readers, m)}
+		h.usage = map[string]float64{}
+		c.hosts = append(c.hosts, h)
+		// Longer timeouts keep a busy machine from adding elections and failovers of its own.
+		box.EditConfig(t, m, map[string]string{`\[raft\]`: "[lease]\nslots = 8\n[raft]\nheartbeat = \"1s\"\nelection = \"1s\""})
+		if h.hasNode {
+			c.nodes = append(c.nodes, h)
+			c.configureNode(h)
+		}
+		h.mountDisks()
+	}
+	box.Must(t, c.Start())
+	for _, h := range c.hosts {
+		h.network, err = os.Open(proc.Default.Path(h.PID(), "ns/net"))
+		box.Must(t, err)
+		t.Cleanup(func() { h.powerOff(); _ = h.network.Close() })
+	}
+	var background sync.WaitGroup
+	t.Cleanup(background.Wait)
+	background.Go(func() { c.every(300*time.Millisecond, c.observe) })
+	background.Go(func() { c.every(2*time.Second, c.restartServices) })
+	c.requireSound()
+	c.addJobs()
+	if out, ok := c.run(nil, commandLimit, "backup create --kind snapshot --queue 2m --wait"); !ok {
+		t.Fatalf("the first backup failed: %s", out)
+	}
+	c.requireSound()
+	return c
+}
+
+func (c *cluster) requireSound() {
+	c.T.Helper()
+	if problems := c.settle(); len(problems) > 0 {
+		c.T.Fatalf("the cluster %q does not come up: %q", c.shape, problems)
+	}
+}
+
+// writeVersions writes a script for each version of nodeos. A broken one passes the trial on a temporary chain, and
+// fails on a member's data. A real nodeos is the same program under all tags.
+func (c *cluster) writeVersions() {
+	c.tags = map[string]string{}
+	starts := files.Mkdir(c.T, c.Dir, startsFolder)
+	for i, kind := range []string{"first", "good", "format", "exits", "dies"} {
+		tag := fmt.Sprint("v1.2.", 2+i)
+		program := fmt.Sprintf("exec %s/simnodeos --sim-version %s", built, tag)
+		if kind == "format" { // it cannot read the state of the others
+			program += " --sim-build other"
+		}
+		flaw := map[string]string{"exits": "exit 254", "dies": program + ` --sim-exit-after 1s "$@"`}[kind]
+		if realNodeos != "" {
+			version, err := exec.Command(realNodeos, "--version").Output()
+			box.Must(c.T, err)
+			tag, program = strings.TrimSpace(string(version))+"+"+kind, "exec "+realNodeos
+			flaw = map[string]string{"exits": "exit 254", "dies": "kill -ABRT $$"}[kind]
+		}
+		c.tags[kind] = tag
+		files.WriteMode(c.T, filepath.Join(c.Dir, tag), fmt.Sprintf(`#!/bin/sh
+case "$2" in %s/??/node/config)
+	{ echo %s; cat "$2/config.ini"; } > %s/$$
+	%s
+esac
+%s "$@"
+`, c.Dir, tag, starts, flaw, program), 0o755)
+	}
+}
+
+func (c *cluster) configureNode(h *host) {
+	t := c.T
+	snapshots, bandwidth := "2m", "150KiB" // so slow that faults meet a transfer
+	if c.shape.has(noSnapshots) {
+		snapshots = "0s"
+	}
+	if c.shape.has(mainNet) {
+		bandwidth = "15MiB"
+	} else if realNodeos != "" {
+		bandwidth = "500KiB"
+	}
+	changes := map[string]string{
+		`(?m)^path = .*`:    fmt.Sprintf("path = %q", filepath.Join(c.Dir, c.tags["first"])),
+		`crash_budget = .*`: fmt.Sprintf("snapshot_every = %q", snapshots),
+		`\[backup.repositories.default\]`: fmt.Sprintf(
+			"[backup]\nkeep_old = \"1m\"\n$0\nkeep_last = 2\nupload_limit = %q\ndownload_limit = %[1]q", bandwidth),
+	}
+	if realNodeos == "" {
+		speed := `"--sim-slow-stop=2s", "--sim-slow-start=1s", `
+		if c.shape.has(mainNet) {
+			speed = ""
+		}
+		changes[`args = \[`] = `$0"--sim-p2p-reconnect=1s", "--sim-calibration=10ms", ` + speed
+	}
+	h.baseINI = "chain-state-db-size-mb = 512\nconnection-cleanup-period = 2\n"
+	if slices.Contains(c.Readers, h.Member) {
+		changes[`\[node\]`] = fmt.Sprintf("$0\nconfig_template = %q", h.iniFile())
+	} else {
+		h.baseINI += files.Read(t, h.iniFile())
+		if c.shape.has(noBlockLog) {
+			h.baseINI += "block-log-retain-blocks = 0\n"
+		}
+		if c.shape.has(noFinalizer) {
+			changes[`\[finalizer\]\n.*\n.*\n`] = ""
+		}
+	}
+	box.EditConfig(t, h.Member, changes)
+	h.edit.Store("")
+	files.WriteMode(t, h.iniFile(), h.baseINI, 0o600)
+	for _, tag := range c.tags {
+		files.Write(t, filepath.Join(files.Mkdir(t, h.Home, "versions", tag), "run.toml"),
+			fmt.Sprintf("[node]\nbinary = %q\n", filepath.Join(c.Dir, tag)))
+	}
+}
+
+// addJobs adds a command, and a transfer of one unit to alice.
+func (c *cluster) addJobs() {
+	payer := c.Producer
+	if realNodeos != "" {
+		payer = "eosio"
+		box.Must(c.T, c.DeployToken(c.T.Context(), contracts))
+	}
+	files.Write(c.T, filepath.Join(c.JobsDir(), "work.toml"), "every = \"20s\"\n[command]\nrun = [\"sleep\", \"2\"]\n")
+	files.Write(c.T, filepath.Join(c.JobsDir(), "pay.toml"), fmt.Sprintf(`every = "10s"
+[action]
+account = "eosio.token"
+name = "transfer"
+permission = "%s@jobs"
+key_file = "jobs.key"
+data = { from = %[1]q, to = "alice", quantity = "0.0001 SYS", memo = "" }
+`, payer))
+}
