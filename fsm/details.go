@@ -30,6 +30,8 @@ const (
 const (
 	CauseHoldsLease    Cause = "holds_lease"    // it waits until production has moved away
 	CauseNeedsSnapshot Cause = "needs_snapshot" // staging found that the switch will take a chain snapshot
+	CauseRejected      Cause = "rejected"       // nodeos refused to start with the configuration
+	CauseGivenUp       Cause = "given_up"       // the leader ended the part, so the fault says nothing about the node
 )
 
 // Details is the typed content of an Event. Each field names the kinds that set it.

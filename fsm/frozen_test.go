@@ -172,6 +172,15 @@ func TestFreeze(t *testing.T) {
 		start(Extend{g.Epoch, g.Incarnation, g.Last + 1, chain.Block{Slot: g.First, Num: 70, ID: "aa"}})
 		start(Release{Epoch: g.Epoch, Incarnation: g.Incarnation, Signed: g.Last, Final: chain.Block{Slot: g.Last, Num: 73}})
 	}
+	for _, o := range w.live.RunningOperations() {
+		start(CancelOperation{ID: o.ID, EndBy: 1})
+		start(FinishOperation{ID: o.ID, Number: o.Number(), Outcome: Canceled})
+	}
+	start(PutHome{"s", Runs{Tag: "v1.0.0", Config: "c1"}})
+	start(StartOperation{Name: KindRollout, Deadline: int64(w.live.Index+9) * 1000, Roll: &Roll{
+		Members: []string{"s"}, Limit: 60_000, Configs: map[string]string{"s": "c2"}, OnEvidence: true,
+	}}, "restart s")
+	start(CancelOperation{ID: newest(t, w.live).ID, EndBy: 1}, "canceled")
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {

@@ -44,6 +44,7 @@ func (c PutHome) apply(s *State, _ Entry) error {
 	h := s.Homes[c.Member]
 	h.Runs = c.Runs
 	s.Homes = withKey(s.Homes, c.Member, h)
+	s.proveOverlay()
 	return nil
 }
 
@@ -78,7 +79,13 @@ func (s *State) unwant(member, kind string, r Roll) {
 	case KindUpgrade:
 		h.Tag = first(before.Tag, before.Runs.Tag)
 	case KindRollout:
-		h.Config, h.Refused = first(before.Config, before.Runs.Config), r.Configs[member]
+		h.Config = first(before.Config, before.Runs.Config)
+		switch ran := before.Runs.Config; {
+		case !r.OnEvidence:
+			h.Refused = r.Configs[member]
+		case ran != "" && ran != before.Refused: // a restart of the service may have changed it since the last rollout
+			h.Config = ran
+		}
 	}
 	s.Homes = withKey(s.Homes, member, h)
 }
@@ -95,7 +102,7 @@ func (s *State) endHomes(e Entry, o Operation) {
 		if !slices.Contains(r.Members, id) || slices.Contains(r.Done, id) {
 			continue
 		}
-		failed = true
+		failed = !r.OnEvidence || s.judgeConfig(o, id) || failed
 		if r.Upgrade == nil || !r.Upgrade.HardFork || len(r.Done) == 0 {
 			s.unwant(id, o.Kind, *r)
 		}
@@ -109,6 +116,7 @@ func (s *State) endHomes(e Entry, o Operation) {
 		c.Overlay, c.Proven, c.Overlaid = *c.Proven, nil, e.Index
 		s.note(e, "cluster.overlay", c.Name, "taken back: %s %d failed with it", o.Kind, o.ID)
 	}
+	s.proveOverlay()
 }
 
 // forget removes a deleted member from what nodes should run and from the running operations. Its unfinished part fails if

@@ -27,6 +27,7 @@ type Operation struct {
 	Deadline int64    `json:"deadline"`         // of the current step, Unix ms
 	Vacant   bool     `json:"vacant,omitempty"` // as in StartOperation; version 6
 	Strict   bool     `json:"strict,omitempty"` // as in StartOperation; version 7
+	EndBy    int64    `json:"end_by,omitempty"` // as in CancelOperation; version 8
 }
 
 // Outcome is the result of an operation, or Running.
@@ -172,7 +173,7 @@ func (ExpireOperation) Kind() string { return "operation.expire" }
 
 func (c StartOperation) needs() uint32 {
 	return max(sinceIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), sinceIf(4, c.Task != nil), sinceIf(6, c.Vacant),
-		sinceIf(7, c.Strict))
+		sinceIf(7, c.Strict), sinceIf(evidenceSince, c.Roll != nil && c.Roll.OnEvidence))
 }
 
 func (c FinishOperation) needs() uint32 { return sinceIf(3, c.Number != 0) }

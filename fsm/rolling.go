@@ -50,6 +50,8 @@ type Roll struct {
 	Upgrade  *Upgrade          `json:"upgrade,omitempty"`
 	Configs  map[string]string `json:"configs,omitempty"`   // of a rollout: configuration hash for each member
 	TakeOver bool              `json:"take_over,omitempty"` // the member restarted last becomes the producer
+	// OnEvidence makes a rollout refuse a configuration only on evidence against it, not after any failure. Version 8.
+	OnEvidence bool `json:"on_evidence,omitempty"`
 
 	// The state sets the following fields.
 

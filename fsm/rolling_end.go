@@ -21,11 +21,14 @@ type ReportOperation struct {
 	Deadline int64 `json:"deadline,omitempty"` // a later one for the step, since the work advances; version 7
 }
 
-// CancelOperation ends a rolling operation at once if no node is stopped, otherwise after the current member. Refused
-// during a rollback and once a hard fork is armed. Version 3.
+// CancelOperation ends a rolling operation at once if no node is stopped, otherwise after the current member. Without EndBy
+// it is refused during a rollback and once a hard fork is armed. Version 3.
 type CancelOperation struct {
 	ID     uint64 `json:"id"`
 	Reason string `json:"reason,omitempty"`
+	// EndBy is when the leader ends the operation even if a member has not finished, in Unix ms. With it, the cancellation
+	// is accepted at any step. Version 8.
+	EndBy int64 `json:"end_by,omitempty"`
 }
 
 func (ReportOperation) Kind() string { return "operation.report" }
@@ -36,6 +39,8 @@ func (c ReportOperation) needs() uint32 {
 	return max(sinceIf(4, c.Stored != nil || c.Damaged), sinceIf(detailsVersion, c.Summary != "" || c.Cause != ""),
 		sinceIf(7, c.Deadline != 0))
 }
+
+func (c CancelOperation) needs() uint32 { return sinceIf(8, c.EndBy != 0) }
 
 func (c ReportOperation) clipped() Command {
 	c.Text, c.Fault, c.Summary = cut(c.Text, maxSaid), clip(c.Fault), cut(c.Summary, maxSaid)
@@ -139,13 +144,13 @@ func (s *State) Needless(o Operation) bool {
 
 // mayFinish returns the reason why a rolling operation cannot end with this outcome, or nil. Done requires that all
 // members are finished, and for a hard fork the resume step; an upgrade with nothing to do is done, too. Canceled requires
-// that an operator canceled it and that no node is stopped.
+// that an operator canceled it and, without EndBy, that no node is stopped.
 func (s *State) mayFinish(o Operation, c FinishOperation) error {
 	step := o.Current()
 	switch {
 	case c.Number != o.Number():
 		return ErrStep.with("operation %d is at step %d, not %d", o.ID, o.Number(), c.Number)
-	case c.Outcome == Canceled && (!o.Roll.Cancel || step.fails()):
+	case c.Outcome == Canceled && o.EndBy == 0 && (!o.Roll.Cancel || step.fails()):
 		return ErrStep.with("a rolling operation must be canceled with %s", CancelOperation{}.Kind())
 	case c.Outcome != Done, step.Name == StepValidate && s.Needless(o):
 		return nil
@@ -161,6 +166,9 @@ func (c CancelOperation) apply(s *State, e Entry) error {
 	o, err := s.stepped(c.ID, 0)
 	if err != nil {
 		return err
+	}
+	if c.EndBy != 0 {
+		return s.cancelBy(o, c, e)
 	}
 	if o.Task != nil {
 		return s.cancelTask(o, c, e)
@@ -181,5 +189,26 @@ func (c CancelOperation) apply(s *State, e Entry) error {
 		r := *o.Roll
 		r.Cancel = true
 		o.Roll = &r
+	})
+}
+
+// cancelBy cancels an operation at any step. Only one that has a node to bring back gets the time until EndBy.
+func (s *State) cancelBy(o Operation, c CancelOperation, e Entry) error {
+	step := o.Current()
+	switch {
+	case !working(step.Name) || step.Name == StepFork || !step.fails() && step.Name != StepReplace:
+		return s.endOperation(e, c.ID, "", Canceled, c.Reason)
+	case o.EndBy != 0:
+		return nil
+	}
+	s.note(e, "operation.cancel", step.Assignee, "%s %d stops after %s", o.Kind, o.ID, step.Assignee)
+	return s.changeOperation(c.ID, "", func(o *Operation) {
+		if o.EndBy = c.EndBy; o.Roll != nil {
+			o.Roll = new(*o.Roll)
+			o.Roll.Cancel = true
+		} else {
+			o.Task = new(*o.Task)
+			o.Task.Cancel = true
+		}
 	})
 }

@@ -115,6 +115,9 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 		r.Done = but(r.Done, c.Members[0])
 	}
 	s.want(o.Kind, step, &r)
+	if c.Step == StepUndo && r.OnEvidence {
+		s.judgeConfig(o, c.Members[0])
+	}
 	if err := s.changeOperation(c.ID, "", func(o *Operation) {
 		o.Roll = &r
 		o.Steps = append(slices.Clip(slices.Clone(o.Steps)), step)

@@ -65,7 +65,7 @@ func (s *State) mayFinishTask(o Operation, c FinishOperation) error {
 	switch {
 	case c.Number != o.Number():
 		return ErrStep.with("operation %d is at step %d, not %d", o.ID, o.Number(), c.Number)
-	case c.Outcome == Canceled && (!o.Task.Cancel || !step.Over()):
+	case c.Outcome == Canceled && o.EndBy == 0 && (!o.Task.Cancel || !step.Over()):
 		return ErrStep.with("a backup operation must be canceled with %s", CancelOperation{}.Kind())
 	case c.Outcome == Done && (o.NextStep() != "" || step.fails()):
 		return ErrStep.with("step %d, %q, is not the last step, or has not succeeded", o.Number(), step.Name)

@@ -1,11 +1,16 @@
 package test
 
 import (
+	"fmt"
+	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
 	"roundtable/drill"
+	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // beforeFinalBlocks is a commit whose program cannot read entries with our last final block.
@@ -31,5 +36,47 @@ func TestRollsToEntryVersion7(t *testing.T) {
 	}
 	b.finalize()
 	b.AwaitHealthy()
+	b.CheckSlots(false)
+}
+
+// beforeEvidence is the first release with a keeper. Its program cannot read a rollout that needs evidence.
+const beforeEvidence = "21780e7"
+
+// TestRollsToEntryVersion8 replaces the managers below that release's keepers, which must keep their nodes. After a rollout
+// it takes all members back, which an entry of version 8 would prevent.
+func TestRollsToEntryVersion8(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts real processes")
+	}
+	old := buildAt(t, beforeEvidence) // before the parallel tests begin, as in TestRollsFromTheRelease
+	syscall.Sync()
+	t.Parallel()
+	b, current := layOut(t, drill.Options{Savanna: true}), filepath.Join(built, "roundtable")
+	installed := files.WriteMode(t, filepath.Join(t.TempDir(), "roundtable"), files.Read(t, old), 0o755)
+	for _, m := range b.Members {
+		m.Program = installed
+	}
+	b.Up()
+	for i, program := range []string{current, old, current} {
+		nodes := b.NodePIDs()
+		box.Must(t, os.Rename(files.WriteMode(t, installed+".new", files.Read(t, program), 0o755), installed))
+		for _, m := range b.Members {
+			if code, out := command(t, "reload", "--home", m.Home); code != 0 || strings.Contains(out, "has changed") {
+				t.Fatalf("reload of %s: got exit code %d and %q, want success and no change", m.ID, code, out)
+			}
+		}
+		b.AwaitHealthy()
+		if restarted := box.RestartedNodes(nodes, b.NodePIDs()); len(restarted) > 0 {
+			t.Errorf("got new nodes on %v, want the reloads to keep all", restarted)
+		}
+		if i == 2 {
+			b.finalize()
+		}
+		overlay := files.Write(t, filepath.Join(b.Dir, "overlay"), fmt.Sprintf("max-clients = %d\n", 30+i))
+		if code, out := command(t, "config", "set", "--overlay", overlay, "--wait", "--home", b.Members[0].Home); code != 0 {
+			t.Fatal(out)
+		}
+		b.AwaitHealthy()
+	}
 	b.CheckSlots(false)
 }

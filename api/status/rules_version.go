@@ -17,6 +17,7 @@ var featuresByVersion = map[uint32][]string{
 		"the record of our last final block", "deadlines that move with an operation's progress",
 		"jobs with follows or several actions", "settling jobs after a recovery",
 	},
+	8: {"canceling an operation at any step", "retrying a rollout that a fault interrupted"},
 }
 
 // ClusterVersion returns the state of an upgrade of Roundtable.

@@ -1,0 +1,62 @@
+package fsm
+
+import "slices"
+
+// A rollout can fail for many reasons that have nothing to do with its configuration. Refusing that configuration stops
+// all automatic rollouts and discards the overlay, so it takes evidence (Roll.OnEvidence).
+
+// evidenceSince is the entry version that introduced this rule.
+const evidenceSince = 8
+
+// judgeConfig records whether a rollout's configuration is refused on a member that did not get through, and returns
+// that. Either nodeos rejects it and does not reject the previous one, or it has twice failed where that one works.
+func (s *State) judgeConfig(o Operation, member string) (refused bool) {
+	config := o.Roll.Configs[member]
+	failedBefore := slices.ContainsFunc(s.Operations, func(earlier Operation) bool {
+		return earlier.ID < o.ID && earlier.Kind == KindRollout && earlier.Roll.Configs[member] == config &&
+			earlier.curedByRollback(member)
+	})
+	refused = o.partAt(StepRestart, member).Has(CauseRejected) && !o.partAt(StepUndo, member).Has(CauseRejected) ||
+		failedBefore && o.curedByRollback(member)
+	h := s.Homes[member]
+	if refused {
+		h.Refused = config
+	} else if h.Refused == config {
+		h.Refused = ""
+	}
+	s.Homes = withKey(s.Homes, member, h)
+	return refused
+}
+
+// curedByRollback reports whether a member's node failed with a rollout's configuration, and then worked with the
+// previous one.
+func (o Operation) curedByRollback(member string) bool {
+	tried := o.partAt(StepRestart, member)
+	return tried.Ended != 0 && !tried.Has(CauseGivenUp) && slices.Contains(o.Roll.Undone, member)
+}
+
+// partAt returns a member's part in the step of that name; the zero Part if it had none.
+func (o Operation) partAt(name, member string) Part {
+	for _, step := range o.Steps {
+		if part, ok := step.Part(member); ok && step.Name == name {
+			return part
+		}
+	}
+	return Part{}
+}
+
+// proveOverlay forgets the previous overlay once all nodes have the present one, even if no single rollout was done.
+// Otherwise the next mistake in any file would discard it.
+func (s *State) proveOverlay() {
+	lacksIt := func(id string) bool {
+		runs := s.Homes[id].Runs
+		return s.Members[id].HasNode() && (runs.Overlaid != s.Cluster.Overlaid || runs.Offers != "")
+	}
+	passedACheck := func(o Operation) bool {
+		return o.Kind == KindRollout && o.Roll.OnEvidence && o.Roll.Overlaid == s.Cluster.Overlaid && len(o.Roll.Done) > 0
+	}
+	if s.Cluster.Proven != nil && slices.ContainsFunc(s.Operations, passedACheck) &&
+		!slices.ContainsFunc(s.MemberIDs(), lacksIt) && !slices.ContainsFunc(s.RunningOperations(), Operation.Rolling) {
+		s.Cluster.Proven = nil
+	}
+}

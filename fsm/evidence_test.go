@@ -1,0 +1,62 @@
+package fsm
+
+import (
+	"strings"
+	"testing"
+)
+
+// playRollout plays a rollout that needs evidence. The fault of a line "bad MEMBER FAULT" is also its cause.
+func playRollout(t *testing.T, s *State, script string) *State {
+	t.Helper()
+	start := rollout(func(r *Roll) { r.OnEvidence = true })
+	s = must(t, s, start)
+	for line := range strings.SplitSeq(script, ", ") {
+		command := word(t, s, line).Command
+		if report, ok := command.(ReportOperation); ok {
+			report.Cause = Cause(report.Fault)
+			command = report
+		}
+		s = must(t, s, command)
+	}
+	return s
+}
+
+func TestAConfigurationIsRefusedOnlyOnEvidence(t *testing.T) {
+	const (
+		cured    = "restart b, bad b slow, undo b ! x, ok b, failed"
+		notCured = "restart b, bad b slow, undo b ! x, bad b slow, failed"
+		givenUp  = "restart b, bad b given_up, undo b ! x, ok b, failed"
+	)
+	for name, c := range map[string]struct {
+		rollouts []string
+		want     bool
+	}{
+		"nodeos rejects it":                 {[]string{"restart b, bad b rejected, undo b ! x, ok b, failed"}, true},
+		"nodeos rejects the old one too":    {[]string{"restart b, bad b rejected, undo b ! x, bad b rejected, failed"}, false},
+		"one unclear failure":               {[]string{cured}, false},
+		"two that the rollback cures":       {[]string{cured, cured}, true},
+		"two that the rollback cannot cure": {[]string{notCured, notCured}, false},
+		"a member that is silent twice":     {[]string{givenUp, givenUp}, false},
+	} {
+		s := looked(must(t, homed(t), PatchCluster{Overlay: ptr("max-clients = 7")}))
+		for _, script := range c.rollouts {
+			s = playRollout(t, s, script)
+		}
+		if refused, discarded := s.Homes["b"].Refused != "", s.Cluster.Overlay == ""; refused != c.want || discarded != c.want {
+			t.Errorf("%s: got refused %t and overlay discarded %t, want both %t", name, refused, discarded, c.want)
+		}
+	}
+}
+
+func TestAnOverlayOnAllNodesIsProvenWithoutAWholeRollout(t *testing.T) {
+	s := looked(must(t, homed(t), PatchCluster{Overlay: ptr("max-clients = 7")}))
+	runs := Runs{Tag: "v1.0.0", Config: "c1", Offers: "c2", Overlaid: s.Cluster.Overlaid}
+	s = playRollout(t, must(t, s, PutHome{"a", runs}), "restart b, ok b, failed")
+	if s.Cluster.Proven == nil {
+		t.Fatal("got a proven overlay, want it unproven while a lacks it")
+	}
+	runs.Config, runs.Offers = "c2", ""
+	if s = must(t, s, PutHome{"a", runs}, PutHome{"b", runs}, PutHome{"c", runs}); s.Cluster.Proven != nil {
+		t.Errorf("got the way back to %q, want none", *s.Cluster.Proven)
+	}
+}
