@@ -48,7 +48,8 @@ func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now 
 			return l.backup.KeepForUpgrade(ctx, s)
 		},
 		Node: l.Node, Settings: settings, Restorable: func() bool { return l.backup.Restorable() },
-		Raise: raise, Now: now, Log: log.With(logkey.Part, "node"),
+		Successor: link.Succeeds(c.Manager.Home),
+		Raise:     raise, Now: now, Log: log.With(logkey.Part, "node"),
 	})
 	if err != nil {
 		return l, err
@@ -59,15 +60,13 @@ func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now 
 	start := localnode.Start{
 		Program: l.backup.Program, Prepare: l.update.Prepare, Rescue: l.backup.Rescue, Recover: l.backup.Recover(), Down: l.backup.WantsBootstrap(),
 		Peers: l.update.Peers, Finalizers: l.update.Finalizers, Ended: l.update.NoteVotes, Unrecorded: l.update.Unrecorded,
-		Keeper: link,
+		Keeper: link, Adopt: l.update.Adopt,
 	}
 	if reader != nil {
-		start.Admit = func(ctx context.Context) error {
-			if l.Supervisor.Status().PID != 0 {
-				reader.Adopt()
-				return nil
-			}
-			return reader.Admit(ctx)
+		start.Admit = reader.Admit
+		start.Adopt = func(ctx context.Context, k node.Kept) string {
+			reader.Adopt()
+			return l.update.Adopt(ctx, k)
 		}
 		l.backup.KeepSnapshotsFor(reader.Needs)
 	}

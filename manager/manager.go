@@ -110,7 +110,7 @@ func (m *manager) problems() health.Problems {
 	p := health.ConfigInvalid.If(m.reload.invalid.Load()) | health.BackupFileMissing.If(m.reload.lacking.Load()) |
 		health.FeatureStopped.If(len(m.stoppedFeatures()) > 0)
 	if m.local != nil {
-		p |= m.local.update.Problems()
+		p |= m.local.update.Problems() | m.local.Problems()
 	}
 	return p
 }

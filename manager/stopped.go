@@ -38,7 +38,8 @@ func (m *manager) stoppedFeaturesAlert(api.Config) api.Extension {
 	check := func(s *status.Snapshot, alerts *status.Alerts) {
 		add := func(id, which string) {
 			alerts.Add(alertFeatureStopped, "member %s has stopped a feature after a panic", id).Member(id).
-				Detail(": %s", which).Hint("roundtable logs %s --level error", id)
+				Detail(": %s; to start it again, run on that host: roundtable reload", which).
+				Hint("roundtable logs %s --level error", id)
 		}
 		if names := m.stoppedFeatures(); len(names) > 0 {
 			add(s.Self, strings.Join(names, ", "))

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -15,8 +14,15 @@ import (
 	"roundtable/logkey"
 )
 
-// adopt takes over the node of an earlier manager [L10]. If this manager would not start it in the same way, the
-// result says so, and the node is to be stopped.
+// Kept describes the node that an earlier manager left running.
+type Kept struct {
+	Program Program // what a start would run now or, if that is unknown, what is running
+	Moved   bool    // it uses other folders than a start would
+	// StartedWith reports whether it runs Program with this config.ini and logging.json.
+	StartedWith func(config, logging []byte) bool
+}
+
+// adopt takes over the node of an earlier manager as it is, whatever a start would use now [L10].
 func (s *Supervisor) adopt(ctx context.Context, kept *keeper.Process, o order) running {
 	r := running{nodeProcess: kept, args: kept.Node.Args[1:]}
 	s.set(func(st *Status) {
@@ -24,7 +30,7 @@ func (s *Supervisor) adopt(ctx context.Context, kept *keeper.Process, o order) r
 		st.Replaying = nodeargs.Parse(r.args).Has(replayOption)
 	})
 	s.pauseKept(ctx)
-	err := s.checkKept(ctx, kept.Node, o)
+	err := s.keep(ctx, kept.Node, o)
 	var pipes []*os.File
 	switch stdout, stderr, failed := s.cfg.Keeper.Pipes(); {
 	case failed != nil:
@@ -36,12 +42,10 @@ func (s *Supervisor) adopt(ctx context.Context, kept *keeper.Process, o order) r
 		pipes = []*os.File{os.NewFile(uintptr(stderr), "stderr"), os.NewFile(uintptr(stdout), "stdout")}
 	}
 	r.drained = s.drain(pipes)
-	switch {
-	case err == nil:
-		s.log.Info("node adopted", "pid", kept.PID(), "program", s.program.Path, "tag", s.program.Tag)
-	case ctx.Err() == nil: // otherwise the check was cut short, and the next manager decides
-		r.outdated = true
+	if r.unwanted = err != nil; r.unwanted {
 		s.log.Warn("the running node cannot be adopted", "pid", kept.PID(), logkey.Reason, err)
+	} else {
+		s.log.Info("node adopted", "pid", kept.PID(), "program", kept.Node.Path, "tag", s.program.Tag)
 	}
 	return r
 }
@@ -56,30 +60,36 @@ func (s *Supervisor) pauseKept(ctx context.Context) {
 	}
 }
 
-// checkKept returns why a running node must be stopped, or nil.
-func (s *Supervisor) checkKept(ctx context.Context, n keeper.Node, o order) error {
+// keep introduces a running node to the caller, or returns why it must be stopped.
+func (s *Supervisor) keep(ctx context.Context, n keeper.Node, o order) error {
 	switch {
 	case n.Stopping:
 		return errors.New("it is already stopping")
 	case !o.up:
 		return errors.New("it has to wait for other data")
 	}
-	setup, err := s.prepare(ctx)
-	if err == nil && setup != n.Setup {
-		return errors.New("its program or configuration has changed")
+	managed := nodeargs.Managed(s.cfg.ConfigDir, s.cfg.DataDir)
+	own := min(1+len(managed), len(n.Args)) // where the program's own arguments begin
+	if err := s.choose(ctx); err != nil {
+		s.log.Warn("the running node could not be started again now", logkey.Err, err)
+		s.program = Program{Path: n.Path, Args: n.Args[own:], Env: n.Env}
 	}
-	return err
+	s.mu.Lock()
+	s.lastArgs = n.Args[own:]
+	s.mu.Unlock()
+	if s.cfg.Adopt != nil {
+		s.cfg.Adopt(ctx, Kept{
+			Program: s.program, Moved: !slices.Equal(n.Args[1:own], managed),
+			StartedWith: func(config, logging []byte) bool { return s.setupDigest(config, logging) == n.Setup },
+		})
+	}
+	return nil
 }
 
-// setupDigest identifies what nodeos would start with now, apart from the arguments for a single start. If a release
-// computes it differently, a reload to that release restarts the node.
-func (s *Supervisor) setupDigest() (string, error) {
-	config, err := os.ReadFile(filepath.Join(s.cfg.ConfigDir, "config.ini"))
-	if err != nil {
-		return "", fmt.Errorf("no config.ini, and nodeos would make one that listens on 0.0.0.0: %w", err)
-	}
-	logging, _ := os.ReadFile(filepath.Join(s.cfg.ConfigDir, "logging.json")) // optional
+// setupDigest identifies a start with these files, apart from the arguments for a single start. If a release computes
+// it differently, a reload to that release leads to a rollout.
+func (s *Supervisor) setupDigest(config, logging []byte) string {
 	env := slices.Sorted(slices.Values(environment(s.program.Env)))
 	all := fmt.Appendf(nil, "%q %q %q %q %q %q", s.program.Tag, s.program.Path, s.args(plan{}), env, config, logging)
-	return fmt.Sprintf("%x", sha256.Sum256(all)), nil
+	return fmt.Sprintf("%x", sha256.Sum256(all))
 }

@@ -6,10 +6,10 @@ import (
 	"roundtable/internal/backoff"
 )
 
-// Budget limits the restarts of a node that exits on its own.
+// Budget spaces out the restarts of a node that exits on its own.
 type Budget struct {
 	Exits  int           // after this many unexpected exits ...
-	Window time.Duration // ... within this time the node stays down until Start
+	Window time.Duration // ... within this time the node has failed, and is tried at the longest delay
 	Min    time.Duration // delay before the first restart; doubled for each further exit in the window
 	Max    time.Duration // maximum delay
 }
@@ -30,7 +30,7 @@ func (b Budget) withDefaults() Budget {
 	return b
 }
 
-// next adds an exit at now and returns the delay before the next start, or false if the node must stay down.
+// next adds an exit at now and returns the delay before the next start, and false if the budget is used up.
 func (b Budget) next(exits []time.Time, now time.Time) (kept []time.Time, pause time.Duration, ok bool) {
 	for _, t := range exits {
 		if now.Sub(t) < b.Window {
@@ -39,7 +39,20 @@ func (b Budget) next(exits []time.Time, now time.Time) (kept []time.Time, pause 
 	}
 	kept = append(kept, now)
 	if len(kept) >= b.Exits {
-		return kept, 0, false
+		return kept, b.Max, false
 	}
 	return kept, backoff.Delay(b.Min, b.Max, len(kept)-1), true
+}
+
+// longestRebuildDelay is the longest pause between two rebuilds of a node that does not stay up.
+const longestRebuildDelay = 24 * time.Hour
+
+// afterRebuilds returns the delay after n rebuilds in a row that did not last, or 0 within the budget. On a main net one
+// rebuild outlasts Window, so next would never slow such a loop down.
+func (b Budget) afterRebuilds(n int, took time.Duration) time.Duration {
+	allowed := max(b.Exits-1, 1) // the first exit came before any rebuild
+	if n < allowed {
+		return 0
+	}
+	return backoff.Delay(max(b.Max, 2*took), longestRebuildDelay, n-allowed)
 }

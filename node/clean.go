@@ -19,7 +19,7 @@ func (s *Supervisor) Layout() Layout {
 
 // StoppedCleanly returns nil if the node is down and its data may be copied as a whole: it was not killed, no other process has the data
 // open, and the files exist that nodeos writes only at a clean stop and deletes at each start (fact 16). This also works for a node that an
-// earlier manager stopped. The result is valid until the next Start, which the caller must prevent. ErrInUse if another process has the data
+// earlier manager stopped. The result is valid until the next start, which the caller prevents with Stop. ErrInUse if another process has the data
 // open, otherwise ErrNotClean.
 func (s *Supervisor) StoppedCleanly() error {
 	st := s.Status()

@@ -26,6 +26,7 @@ const (
 	CauseManagement     Cause = "management"      // code 5: --print-build-info and the like
 	CauseConfig         Cause = "config_error"    // code 254, any other message
 	CausePortInUse      Cause = "port_in_use"     // code 254
+	CauseNoAddress      Cause = "no_address"      // code 254: the host lacks an address that nodeos is to listen on
 	CauseBadSigner      Cause = "bad_signer"      // code 254: a signature-provider does not parse or match
 	CauseCorruptState   Cause = "corrupt_state"   // code 254: state/shared_memory.bin or state/chain_head.dat
 	CauseOtherBuild     Cause = "other_build"     // code 254: the state was written by a build with another format
@@ -63,8 +64,10 @@ type Exit struct {
 	Suspect bool           `json:"suspect"` // the state on disk is or may be dirty
 	Asked   bool           `json:"asked"`   // requested by Stop, Restart or shutdown
 
-	up   bool       // it had been up
-	held *HeldError // why no process was created
+	up      bool          // it had been up
+	upFor   time.Duration // for how long
+	rebuilt time.Duration // how long it spent on a snapshot or a replay; 0 after a plain start
+	held    *HeldError    // why no process was created
 }
 
 // HeldError is returned by Config.Prepare for a node that must not start yet. The supervisor keeps the node down, which does not use up the
@@ -104,6 +107,26 @@ func (e Exit) AtStart() bool {
 // CauseInUse. A configuration error is code 254 and never dirty.
 func (e Exit) Dirty() bool { return e.Cause == CauseDirty && e.Code == 2 }
 
+// Damaged reports that nodeos cannot load its state, and that another state may cure it. It is the condition of all three
+// repairs: the rebuild from a chain snapshot, the replay and the automatic restore.
+func (e Exit) Damaged() bool {
+	switch e.Cause {
+	case CauseDirty, CauseCorruptState, CauseOtherBuild, CauseReplayRequired, CauseReplayRefused:
+		return true
+	}
+	return e.Cause == CauseStartTimeout && e.Suspect // fact 21
+}
+
+// External reports that the host or somebody on it ended the node or kept it from starting. Such an exit says nothing
+// about the node's version or configuration.
+func (e Exit) External() bool {
+	switch e.Cause {
+	case CauseKilled, CauseTerminated, CauseClean, CauseInUse, CauseNoAddress, CauseSignerAway:
+		return true
+	}
+	return e.forFullDisk()
+}
+
 // Hint is the suggested remedy, "" if none is known.
 func (e Exit) Hint() string { return e.Cause.hint() }
 
@@ -118,6 +141,7 @@ var hints = map[Cause]string{
 	CauseInUse:          "another nodeos uses this data: the node starts when that one ends; never start a replay while it runs",
 	CauseConfig:         "the config template or node.args is wrong: the message names the option",
 	CausePortInUse:      "another process listens there: stop it, or change node.http or node.p2p",
+	CauseNoAddress:      "this host does not have that address: bring its interface or VPN up, or change node.p2p",
 	CauseBadSigner:      "a signature-provider line of the config template is malformed",
 	CauseCorruptState:   "the state is damaged: restore a chain snapshot, or start with --replay-blockchain",
 	CauseOtherBuild:     "this build of nodeos cannot read the state that another one wrote: it has to start from a chain snapshot, which \"roundtable upgrade TAG --snapshot\" makes first; or go back to the former version",
@@ -152,6 +176,7 @@ var exitMarks = []struct {
 	{2, "database dirty flag set", CauseDirty},
 	{2, "Database dirty flag set", CauseDirty}, // printed by appbase, and logged by older versions
 	{254, "Address already in use", CausePortInUse},
+	{254, "bind: Cannot assign requested address", CauseNoAddress},
 	{254, "Malformed signature provider", CauseBadSigner},
 	{254, "without a full block log", CauseReplayRefused},
 	{254, "corrupted finalizer safety persistence file", CauseSafetyFile},

@@ -49,6 +49,14 @@ func (f *follower) follow(ctx context.Context, head Info) error {
 			return nil
 		}
 		b, err := f.get(ctx, f.tip+1)
+		if errors.Is(err, ErrUnknownBlock) && f.tip < head.LIBNum && len(f.seen) > 0 {
+			// An irreversible block does not come back: the node has no block log, or has pruned it.
+			next := min(max(head.Earliest, f.tip+2), head.HeadNum)
+			f.skipped += uint64(next - 1 - f.tip)
+			f.tip = next - 1
+			clear(f.seen)
+			continue
+		}
 		if errors.Is(err, ErrUnknownBlock) {
 			if len(f.seen) == 0 {
 				f.tip = head.HeadNum - 1 // a node started from a chain snapshot has no earlier blocks

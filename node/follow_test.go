@@ -178,3 +178,27 @@ func TestFollowerLooksBack(t *testing.T) {
 		})
 	}
 }
+
+func TestFollowerSkipsBlocksThatAreGone(t *testing.T) {
+	c, newest := &fakeChain{}, uint32(0)
+	info := func() Info { // of a node without a block log
+		i := c.info()
+		i.LIBNum, i.Earliest = i.HeadNum-2, i.HeadNum-1
+		return i
+	}
+	f := &follower{maxGap: 264, report: func(b BlockInfo) { newest = b.Num }}
+	f.get = func(ctx context.Context, num uint32) (BlockInfo, error) {
+		if num < info().Earliest {
+			return BlockInfo{}, ErrUnknownBlock
+		}
+		return c.get(ctx, num)
+	}
+	for range 2 {
+		for range 60 {
+			c.grow()
+		}
+		if err := f.follow(t.Context(), info()); err != nil || newest != info().HeadNum {
+			t.Errorf("got block %d and error %v, want the head %d", newest, err, info().HeadNum)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -23,7 +24,12 @@ type running struct {
 	nodeProcess
 	args     []string
 	drained  chan struct{} // closed when everything it wrote to our pipes has been read
-	outdated bool          // it was adopted only to be stopped
+	unwanted bool          // it was adopted only to be stopped
+}
+
+// rebuilds reports whether it was started to make its state anew.
+func (r running) rebuilds() bool {
+	return nodeargs.Parse(r.args).Has("snapshot", replayOption, hardReplayOption)
 }
 
 // launch adopts the node that the keeper has kept, or else starts one.
@@ -95,6 +101,12 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	}
 	code, signal := c.Exit()
 	exit := Exit{Code: code, Signal: signal, At: s.cfg.Now(), Ran: time.Since(begun), Asked: asked, up: up}
+	if st := s.Status(); st.State == StateRunning {
+		exit.upFor = exit.At.Sub(st.Since)
+	}
+	if c.rebuilds() {
+		exit.rebuilt = max(exit.Ran-exit.upFor, time.Millisecond)
+	}
 	exit.Cause, exit.Detail, exit.Suspect = classify(code, signal, lines)
 	if forced != "" { // a nodeos that still handled SIGTERM has left its data intact
 		exit.Cause, exit.Suspect = forced, signal == syscall.SIGKILL
@@ -116,6 +128,7 @@ func (s *Supervisor) ended(exit Exit) Exit {
 	exit = exit.settled()
 	s.mu.Lock()
 	s.child = nil
+	s.countRebuild(exit)
 	s.mu.Unlock()
 	log := s.log.Warn
 	if (exit.Asked || exit.Cause == CauseStopBlock) && !exit.Suspect {
@@ -149,7 +162,12 @@ func (s *Supervisor) prepare(ctx context.Context) (setup string, err error) {
 			return "", fmt.Errorf("prepare: %w", err)
 		}
 	}
-	return s.setupDigest()
+	config, err := os.ReadFile(filepath.Join(s.cfg.ConfigDir, "config.ini"))
+	if err != nil {
+		return "", fmt.Errorf("no config.ini, and nodeos would make one that listens on 0.0.0.0: %w", err)
+	}
+	logging, _ := os.ReadFile(filepath.Join(s.cfg.ConfigDir, "logging.json")) // optional
+	return s.setupDigest(config, logging), nil
 }
 
 // spawn starts the process.
@@ -258,7 +276,7 @@ func environment(env []string) []string {
 func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint64) (forced Cause, asked, up bool) {
 	t := s.tuned()
 	still := t.StartTimeout
-	if nodeargs.Parse(c.args).Has("snapshot", replayOption, hardReplayOption) {
+	if c.rebuilds() {
 		still = max(still, s.cfg.ReplayTimeout)
 	}
 	readyCtx, cancel := context.WithCancel(context.Background())
@@ -314,7 +332,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 		s.log.Info("the node stops after a delay", "delay", wait)
 		delayed = time.After(wait)
 	}
-	if c.outdated {
+	if c.unwanted {
 		stop()
 	}
 	for {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/logkey"
 )
 
 const (
@@ -23,14 +24,14 @@ const SidecarStop = sidecarPatience + sidecarKilled
 // SidecarStatus is the state of one sidecar.
 type SidecarStatus struct {
 	Name     string `json:"name"`
-	State    State  `json:"state"` // starting, running, backoff, failed (stays down until the node's next start), stopped
+	State    State  `json:"state"` // starting, running, backoff, failed (tried again at the longest delay), stopped
 	PID      int    `json:"pid,omitempty"`
 	Restarts int    `json:"restarts"`
 	Reason   string `json:"reason,omitempty"` // how it last ended
 }
 
 // sidecars are the processes beside one run of the node. They start once the node is up and stop before it gets SIGTERM. One that
-// exits is restarted within the budget and then stays down. A failing sidecar never stops the node.
+// exits is restarted with the delays of the budget. A failing sidecar never stops the node.
 type sidecars struct {
 	stop  context.CancelFunc
 	ended chan struct{} // closed when all have ended, or survived SIGKILL for too long
@@ -85,14 +86,15 @@ func (s *Supervisor) keepSidecar(ctx context.Context, i int, sc Sidecar, env []s
 		var ok bool
 		budget := s.tuned().Budget
 		exits, wait, ok = budget.next(exits, s.cfg.Now())
-		if !ok {
-			log.Error("sidecar stays down until the node's next start", "exits", len(exits), "window", budget.Window, "last", reason)
-			s.setSidecar(i, func(st *SidecarStatus) { st.State, st.PID, st.Reason = StateFailed, 0, reason })
-			<-ctx.Done()
-			return
+		state := StateBackoff
+		if ok {
+			log.Warn("sidecar ended and will be started again", "last", reason, "in", wait, "exits", len(exits))
+		} else {
+			state = StateFailed
+			log.Error("sidecar stays down until the node's next start", logkey.Text, "or until it is tried again",
+				"in", wait, "exits", len(exits), "window", budget.Window, "last", reason)
 		}
-		log.Warn("sidecar ended and will be started again", "last", reason, "in", wait, "exits", len(exits))
-		s.setSidecar(i, func(st *SidecarStatus) { st.State, st.PID, st.Reason = StateBackoff, 0, reason; st.Restarts++ })
+		s.setSidecar(i, func(st *SidecarStatus) { st.State, st.PID, st.Reason = state, 0, reason; st.Restarts++ })
 		_ = clock.Sleep(ctx, wait)
 	}
 }

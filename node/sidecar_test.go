@@ -148,9 +148,9 @@ func TestSidecarsLiveWithTheNode(t *testing.T) {
 	}
 }
 
-// TestSidecarThatEndsByItself: it is restarted until its budget is used up, without any effect on the node or the other sidecars.
+// TestSidecarThatEndsByItself: it is restarted even after its budget is used up, without any effect on the node or the other sidecars.
 func TestSidecarThatEndsByItself(t *testing.T) {
-	r := newSidecarRig(t, nil, "exits", "ok")
+	r := newSidecarRig(t, func(c *Config) { c.Budget.Max = 300 * time.Millisecond }, "exits", "ok")
 	missing := r.sidecar("missing")
 	missing.Path = "/nonexistent/sidecar"
 	p := *r.program.Load()
@@ -164,20 +164,11 @@ func TestSidecarThatEndsByItself(t *testing.T) {
 	if st.State != StateRunning || st.Starts != 1 || st.LastExit != nil {
 		t.Error("the node was touched", st)
 	}
-	if all[0].Reason != "exit code 3" || all[0].Restarts != 4 || all[0].PID != 0 || !strings.Contains(all[2].Reason, "no such file") || all[3].Reason != "no path" || all[1].Restarts != 0 {
+	if all[0].Reason != "exit code 3" || all[0].Restarts < 5 || all[0].PID != 0 || !strings.Contains(all[2].Reason, "no such file") || all[3].Reason != "no path" || all[1].Restarts != 0 {
 		t.Error(st)
 	}
-	if n := strings.Count(r.noted(), "exits up"); n != 5 {
-		t.Errorf("%d starts, the budget has 5 exits", n)
-	}
-	r.choose("exits", "ok")
-	if err := r.Restart(t.Context()); err != nil { // the node's next start resets the budget
-		t.Fatal(err)
-	}
-	r.sidecarsAre(StateFailed, StateRunning)
-	if n := strings.Count(r.noted(), "exits up"); n != 10 {
-		t.Errorf("%d starts", n)
-	}
+	poll.Value(t, time.Minute, "a start beyond the budget of 5", func() int { return strings.Count(r.noted(), "exits up") },
+		func(starts int) bool { return starts > 5 })
 }
 
 // TestStubbornSidecar does not keep the node from stopping.

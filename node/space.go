@@ -120,10 +120,10 @@ func (s *Supervisor) full() string {
 	return ""
 }
 
-// forFullDisk reports whether a full disk caused the exit.
+// forFullDisk reports whether a full disk caused the exit, be it nodeos or the manager that could not write.
 func (e Exit) forFullDisk() bool {
-	return e.Cause == CauseDiskFull || e.Cause == CauseSIGBUS ||
-		slices.ContainsFunc(e.Lines, func(line string) bool { return strings.Contains(line, "No space left on device") })
+	noSpace := func(line string) bool { return strings.Contains(strings.ToLower(line), unix.ENOSPC.Error()) }
+	return e.Cause == CauseDiskFull || e.Cause == CauseSIGBUS || noSpace(e.Detail) || slices.ContainsFunc(e.Lines, noSpace)
 }
 
 // holdLook is how often the reason for holding a node back is checked.

@@ -15,7 +15,7 @@ const (
 	StateRunning  State = "running"  // HTTP answers
 	StateStopping State = "stopping" // SIGTERM was sent
 	StateBackoff  State = "backoff"  // exited unexpectedly; the next start is at Next
-	StateFailed   State = "failed"   // exited too often, or must not be started; stays down until Start
+	StateFailed   State = "failed"   // exited too often, or cannot be repaired; tried again at Next, or at Start if that is zero
 )
 
 // Status is a snapshot of a Supervisor. It is immutable; do not change what LastExit points to.
@@ -32,7 +32,7 @@ type Status struct {
 	LastExit  *Exit     `json:"last_exit,omitempty"`
 	Reason    string    `json:"reason,omitempty"` // why it is down or in backoff
 	Hint      string    `json:"hint,omitempty"`
-	Next      time.Time `json:"next"` // end of the backoff
+	Next      time.Time `json:"next"` // when it is started again
 
 	Sidecars []SidecarStatus `json:"sidecars,omitempty"` // of the current or last run
 

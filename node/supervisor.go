@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/keeper"
-	"roundtable/internal/nodeargs"
 	"roundtable/notify"
 )
 
@@ -26,7 +26,7 @@ var (
 	ErrInUse     = errors.New("data directory is in use by another nodeos")
 )
 
-// Recover is the policy for a dirty database (Exit.Dirty).
+// Recover is the policy for a state that nodeos cannot load (Exit.Damaged).
 type Recover string
 
 // The recovery policies.
@@ -34,8 +34,8 @@ const (
 	// RecoverReplay restarts nodeos once with --replay-blockchain if the blocks are complete from the first one on (fact 19), or if there are
 	// none and the arguments name a genesis. Otherwise a replay would be refused or begin another chain, and RecoverStay applies.
 	RecoverReplay Recover = "replay"
-	// RecoverStay keeps the node down, StateFailed with LastExit.Dirty(), until Start or Restart: the caller chooses between a replay (Start
-	// with --replay-blockchain) and a restore. Another plain start would fail in the same way (fact 10).
+	// RecoverStay leaves the data as it is, in StateFailed with LastExit.Damaged(): the caller chooses between a replay (Start with
+	// --replay-blockchain) and a restore. Plain starts go on at the longest delay, and fail until the data is repaired (fact 10).
 	RecoverStay Recover = "stay"
 	// RecoverNone treats it like any other exit.
 	RecoverNone Recover = "none"
@@ -65,6 +65,8 @@ type Config struct {
 
 	// Keeper starts nodeos, so that it can outlive this process; nil = nodeos is our own child.
 	Keeper *keeper.Link
+	// Adopt is called instead of Prepare for the node that an earlier manager left running; nil = nothing.
+	Adopt func(ctx context.Context, k Kept)
 	// AdoptStdout takes over the reading end of an adopted node's stdout; nil = Pipeline does.
 	AdoptStdout func(fd int)
 
@@ -104,12 +106,13 @@ type Supervisor struct {
 
 	published notify.Value[Status] // the copy of status that Watch returns without a lock
 
-	mu     sync.Mutex
-	order  order
-	status Status
-	child  nodeProcess
-	exits  []time.Time // unexpected exits within the budget's window
-	tuning Tuning
+	mu       sync.Mutex
+	order    order
+	status   Status
+	child    nodeProcess
+	exits    []time.Time // unexpected exits within the budget's window
+	rebuilds int         // consecutive ones after which the node did not stay up for that window
+	tuning   Tuning
 
 	lastArgs []string // arguments of the last program
 
@@ -193,7 +196,7 @@ func (s *Supervisor) Watch() (Status, <-chan struct{}) {
 // ErrExited, ErrFailed, ErrOvertaken, ErrClosed or the context's error; in the last case the start continues. A running node is left alone.
 //
 // If a node with args exits before it is up, it stays down (StateFailed): a plain start after an incomplete --snapshot or a failed
-// --genesis-json would begin another chain.
+// --genesis-json would begin another chain. A replay is the exception.
 func (s *Supervisor) Start(ctx context.Context, args ...string) error {
 	if err := CheckArgs(args); err != nil {
 		return err
@@ -202,7 +205,7 @@ func (s *Supervisor) Start(ctx context.Context, args ...string) error {
 	running := s.order.up && (s.status.State == StateRunning || s.status.State == StateStarting)
 	seq := s.order.seq
 	if !running {
-		s.exits = nil
+		s.exits, s.rebuilds = nil, 0
 		seq = s.put(func(o *order) { o.up, o.args = true, args })
 	}
 	s.mu.Unlock()
@@ -229,7 +232,7 @@ func (s *Supervisor) Restart(ctx context.Context, args ...string) error {
 		return err
 	}
 	s.mu.Lock()
-	s.exits = nil
+	s.exits, s.rebuilds = nil, 0
 	var n uint64
 	s.put(func(o *order) { o.restart++; n = o.restart; o.up, o.args = true, args })
 	s.mu.Unlock()
@@ -374,12 +377,10 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		next, text := s.recovery(p, exit)
 		switch p = next; {
 		case next.replay:
-		case text != "":
-			s.giveUp(ctx, exit, text)
 		case once:
-			s.giveUp(ctx, exit, "it was to be started once with arguments of its own and did not come up")
+			s.giveUp(ctx, exit, cmp.Or(text, "it was to be started once with arguments of its own and did not come up"))
 		default:
-			s.pause(ctx, exit)
+			s.pause(ctx, exit, text)
 		}
 	}
 	return nil
@@ -395,121 +396,6 @@ func (s *Supervisor) reapOrphan(ctx context.Context) error {
 	}
 	_, err := s.lock.Reap(ctx, s.tuned().StopTimeout, s.log)
 	return err
-}
-
-// outside handles exits that neither a replay nor another configuration can fix: a full disk, and data that Rescue replaces. It reports
-// whether the node may start again.
-func (s *Supervisor) outside(ctx context.Context, exit Exit) bool {
-	if exit.forFullDisk() {
-		if s.full() != "" {
-			s.hold(ctx, exit, forRoom(s.full))
-			return true
-		}
-		if exit.Cause == CauseDiskFull {
-			s.backOffFullDisk(ctx, exit)
-			return true
-		}
-	}
-	if s.cfg.Rescue == nil {
-		return false
-	}
-	again, wait := s.cfg.Rescue(exit)
-	if wait != "" {
-		s.hold(ctx, exit, forRoom(func() string {
-			if again, wait = s.cfg.Rescue(exit); again {
-				return ""
-			}
-			return wait
-		}))
-	}
-	return again || wait != ""
-}
-
-// plan is how the next run differs from a plain one.
-type plan struct {
-	args   []string
-	replay bool // chosen by the recovery
-}
-
-// takeArgs moves an order's one-off arguments into the plan.
-func (s *Supervisor) takeArgs(o order, p *plan) {
-	if len(o.args) == 0 {
-		return
-	}
-	*p = plan{args: o.args}
-	s.mu.Lock()
-	if s.order.seq == o.seq {
-		s.order.args = nil
-	}
-	s.mu.Unlock()
-}
-
-// recovery plans the start after an unexpected exit: a plain one, later, or a replay at once; stay is the reason if the node must stay down.
-func (s *Supervisor) recovery(p plan, exit Exit) (next plan, stay string) {
-	switch {
-	case !exit.Dirty() || s.cfg.Recover == RecoverNone:
-		return plan{}, ""
-	case s.cfg.Recover == RecoverStay:
-		return plan{}, "its state is dirty"
-	case p.replay:
-		return plan{}, "its state is dirty after a replay"
-	}
-	c, err := s.Layout().Holds()
-	switch {
-	case err != nil:
-		return plan{}, err.Error()
-	case !c.Replayable() && (c.Log || !namesGenesis(s.program.Args)):
-		return plan{}, "its state is dirty, and the blocks for a replay are not all there"
-	}
-	s.log.Warn("state is dirty, replaying blocks.log; reversible blocks come from peers", "args", replayFlag)
-	return plan{args: []string{replayFlag}, replay: true}, ""
-}
-
-func namesGenesis(args []string) bool {
-	return nodeargs.Parse(args).Has("genesis-json", "genesis-timestamp")
-}
-
-const (
-	replayOption     = "replay-blockchain"
-	hardReplayOption = "hard-replay-blockchain"
-	replayFlag       = "--" + replayOption
-)
-
-// pause counts an exit in the crash budget and waits for the next start, or for an order if the budget is used up.
-func (s *Supervisor) pause(ctx context.Context, exit Exit) {
-	s.mu.Lock()
-	var wait time.Duration
-	var ok bool
-	budget := s.tuning.Budget
-	s.exits, wait, ok = budget.next(s.exits, s.cfg.Now())
-	n, seq := len(s.exits), s.status.served // an order given meanwhile takes effect at once
-	s.mu.Unlock()
-	if !ok {
-		s.log.Error("node stays down until it is told to start", "exits", n, "window", budget.Window, "last", exit.String(), "hint", exit.Hint())
-		s.down(ctx, seq, exit, fmt.Sprintf("%d exits in %s, the last one %s", n, budget.Window, exit))
-		return
-	}
-	s.log.Info("node will be started again", "in", wait, "exits", n)
-	s.set(func(st *Status) {
-		st.State, st.served, st.Hint, st.Next = StateBackoff, seq, exit.Hint(), s.cfg.Now().Add(wait)
-		st.Reason = exit.String()
-	})
-	s.idle(ctx, seq, wait)
-}
-
-// giveUp keeps the node down after one exit.
-func (s *Supervisor) giveUp(ctx context.Context, exit Exit, text string) {
-	s.log.Error("node stays down until it is told to start", "reason", text, "last", exit.String(), "hint", exit.Hint())
-	s.mu.Lock()
-	seq := s.status.served // an order given meanwhile takes effect at once
-	s.mu.Unlock()
-	s.down(ctx, seq, exit, text+": "+exit.String())
-}
-
-// down waits for an order other than seq.
-func (s *Supervisor) down(ctx context.Context, seq uint64, exit Exit, reason string) {
-	s.set(func(st *Status) { st.State, st.served, st.Reason, st.Hint = StateFailed, seq, reason, exit.Hint() })
-	s.idle(ctx, seq, 0)
 }
 
 // idle waits for an order other than seq, for ctx, or for d if it is not 0.

@@ -60,7 +60,7 @@ func newRig(t *testing.T, mode string, change func(*Config)) *rig {
 		Path: os.Args[0], Env: append(os.Environ(), "NODE_TEST_ROLE=nodeos", "JOURNAL_STREAM=8:1234"),
 		ConfigDir: dir + "/config", DataDir: dir + "/data", Pipeline: r.pipe, Client: client,
 		StartTimeout: 10 * time.Second, StopTimeout: 10 * time.Second, TermEvery: 50 * time.Millisecond,
-		Budget: Budget{Min: 10 * time.Millisecond, Max: 20 * time.Millisecond}, Log: slog.New(slog.DiscardHandler),
+		Budget: Budget{Min: 10 * time.Millisecond, Max: time.Minute}, Log: slog.New(slog.DiscardHandler),
 	}
 	if change != nil {
 		change(&cfg)

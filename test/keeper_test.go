@@ -16,8 +16,7 @@ import (
 	"roundtable/test/files"
 )
 
-// TestTheKeeper ends one manager in several ways. Only a change of the node's configuration may cost its process, and
-// nothing its state.
+// TestTheKeeper ends one manager in several ways. Only a rollout may cost the node its process, and nothing its state.
 func TestTheKeeper(t *testing.T) {
 	t.Parallel()
 	b := start(t, drill.Options{Env: []string{"ROUNDTABLE_UPGRADE_ROLLOUT=manual"}})
@@ -57,10 +56,16 @@ func TestTheKeeper(t *testing.T) {
 
 	changed := strings.Replace(good, "args = [", `args = ["--max-clients", "33", `, 1)
 	box.Must(t, os.WriteFile(path, []byte(changed), 0o600))
-	if code, out := command(t, "reload", "--home", m.Home); code != 0 {
+	if code, out := command(t, "reload", "--home", m.Home); code != 0 || !strings.Contains(out, "is waiting") {
+		t.Fatalf("got exit code %d and %q, want a reload that says that a change is waiting", code, out)
+	}
+	expect("a reload with other arguments", true)
+	b.AwaitNewManager(m, func() error { return syscall.Kill(m.PID(), syscall.SIGKILL) })
+	expect("a crash with other arguments", true)
+	if code, out := command(t, "rollout", "--wait", "--home", m.Home); code != 0 {
 		t.Fatal(out)
 	}
-	expect("a reload with other arguments", false)
+	expect("the rollout", false)
 	if strings.Contains(files.Read(t, log), "cause=dirty") {
 		t.Error("the state was dirty")
 	}

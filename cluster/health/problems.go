@@ -11,6 +11,8 @@ const (
 	NodeConfigInvalid                        // the configuration for nodeos was rejected
 	ConfigMapUnreadable                      // the ConfigMap with nodeos' configuration cannot be read
 	FeatureStopped                           // an optional feature has panicked, and is off until the manager restarts
+	NodeOutdated                             // its node runs with settings under which the gate cannot sign for it
+	NodeDamaged                              // its node cannot load its state, and has nothing to rebuild it from
 )
 
 // If returns p if present is true, and the empty set otherwise.

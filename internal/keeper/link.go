@@ -85,6 +85,16 @@ func (l *Link) Kept() *Process {
 	return l.process.Load()
 }
 
+// Succeeds reports whether this manager replaces another one, after a crash or a reload, rather than being the first of
+// its service. Call it before the manager is ready. l may be nil.
+func (l *Link) Succeeds(home string) bool {
+	if l == nil {
+		return false
+	}
+	_, err := Inspect(home)
+	return err == nil || l.Kept() != nil
+}
+
 // Start has the keeper start nodeos, with the writing ends of two pipes.
 func (l *Link) Start(n Node, stdout, stderr *os.File) (*Process, error) {
 	reply, err := l.call(message{Kind: kindStart, Node: &n, fds: []int{int(stdout.Fd()), int(stderr.Fd())}})

@@ -62,6 +62,9 @@ func (n *Node) View() control.NodeView {
 			out.Reason += ": " + st.Reason
 		}
 	}
+	if why := n.distrust.Load(); why != "" {
+		out.Healthy, out.Reason = false, "its nodeos needs a rollout: "+why
+	}
 	w := n.work.Load()
 	out.Started, out.WorkedAt = st.StartedAt, w.at
 	if st.PID != 0 && n.now().Sub(w.at) < workShown {

@@ -44,11 +44,12 @@ type Node struct {
 	passed chan chain.Block // the newest head that the node did not apply, for identify
 	open   atomic.Int64     // the newest start of the process after which it listened for peers
 
-	signing signingKeys
-	halt    halt
-	work    notify.Value[work]
-	program atomic.Pointer[node.Program] // of the last start
-	copied  atomic.Bool                  // it is Leap 5, whose stdout repeats what is on stderr
+	signing  signingKeys
+	halt     halt
+	work     notify.Value[work]
+	program  atomic.Pointer[node.Program] // of the last start
+	distrust notify.Value[string]         // why the adopted process must not sign
+	copied   atomic.Bool                  // it is Leap 5, whose stdout repeats what is on stderr
 
 	mu     sync.Mutex
 	blocks []chain.Block // the newest blocks of the node's chain, ascending without gaps
@@ -61,17 +62,18 @@ type Node struct {
 
 // Start configures the start of the node.
 type Start struct {
-	Program    func(context.Context) (node.Program, error) // called before each start
-	Prepare    func(context.Context, node.Program) error   // writes nodeos' files; called after Program
-	Rescue     func(node.Exit) (again bool, wait string)   // see node.Config
-	Recover    node.Recover                                // see node.Config
-	Down       bool                                        // wait for a start request
-	Peers      func() []string                             // the node's p2p-peer-address entries
-	Finalizers func() []string                             // the node's public BLS keys
-	Ended      func()                                      // see node.Config
-	Admit      func(context.Context) error                 // the last check before a start, after Prepare; nil = none
-	Unrecorded func()                                      // nodeos has no record of its votes; nil = nothing
-	Keeper     *keeper.Link                                // see node.Config
+	Program    func(context.Context) (node.Program, error)        // called before each start
+	Prepare    func(context.Context, node.Program) error          // writes nodeos' files; called after Program
+	Adopt      func(context.Context, node.Kept) (distrust string) // see node.Config; returns why that node must not sign
+	Rescue     func(node.Exit) (again bool, wait string)          // see node.Config
+	Recover    node.Recover                                       // see node.Config
+	Down       bool                                               // wait for a start request
+	Peers      func() []string                                    // the node's p2p-peer-address entries
+	Finalizers func() []string                                    // the node's public BLS keys
+	Ended      func()                                             // see node.Config
+	Admit      func(context.Context) error                        // the last check before a start, after Prepare; nil = none
+	Unrecorded func()                                             // nodeos has no record of its votes; nil = nothing
+	Keeper     *keeper.Link                                       // see node.Config
 }
 
 const (
@@ -175,7 +177,7 @@ func (n *Node) Supervise(s Start) (err error) {
 	n.Supervisor, err = node.New(node.Config{
 		ConfigDir: c.Node.ConfigDir, DataDir: c.Node.DataDir, Program: s.Program, Pipeline: n.Pipeline, Client: n.Client, Prepare: n.prepare,
 		Ended: n.ended, Stdout: stdout, Recover: s.Recover, Rescue: s.Rescue, StartDown: s.Down,
-		Log: log, Now: n.now, Statfs: statfs(disk), Keeper: s.Keeper, AdoptStdout: adoptStdout,
+		Log: log, Now: n.now, Statfs: statfs(disk), Keeper: s.Keeper, Adopt: n.adopt, AdoptStdout: adoptStdout,
 		StopDelay: func() time.Duration {
 			if n.StopDelay == nil {
 				return 0

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/cluster/health"
 	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/node"
@@ -53,12 +54,14 @@ func (n *Node) Answers(ctx context.Context) error {
 	}
 }
 
-// Ended returns node.ErrExited with the reason when a running node exits unexpectedly, or ctx's error.
+// Ended returns node.ErrExited with the reason when the node exits unexpectedly or fails to start, or ctx's error.
 func (n *Node) Ended(ctx context.Context) error {
 	ran, before := false, (*node.Exit)(nil)
 	for {
 		st, changed := n.Supervisor.Watch()
 		switch {
+		case !ran && waitsForRestart(st):
+			return exited("the node did not start", st.LastExit, node.ErrExited)
 		case !ran:
 			ran, before = st.State == node.StateRunning, st.LastExit
 		case st.LastExit != before && !st.LastExit.Asked:
@@ -72,6 +75,34 @@ func (n *Node) Ended(ctx context.Context) error {
 	}
 }
 
+func waitsForRestart(st node.Status) bool {
+	return st.State == node.StateBackoff || st.State == node.StateFailed
+}
+
+// Outlast takes an error of StartNode or Ended. If the host caused it, as by a kill or a full disk, Outlast waits for the
+// node to come back, and returns nil. patience limits the time without a process, and so does not count a rebuild.
+func (n *Node) Outlast(ctx context.Context, err error, patience time.Duration) error {
+	const interval = 100 * time.Millisecond
+	var first *exitError
+	if !errors.As(err, &first) || !first.exit.External() {
+		return err
+	}
+	for patience > 0 && clock.Sleep(ctx, interval) == nil {
+		switch st := n.Supervisor.Status(); {
+		case st.State == node.StateRunning:
+			return nil
+		case st.State == node.StateStopped:
+			return err
+		case !waitsForRestart(st):
+		case st.LastExit.External(), st.LastExit.Damaged() && st.State == node.StateBackoff: // the rebuild waits for room
+			patience -= interval
+		default:
+			return exited("the node did not start", st.LastExit, node.ErrExited)
+		}
+	}
+	return err
+}
+
 // LockSnapshots waits until nodeos is not creating another chain snapshot, and locks Shooting.
 func (n *Node) LockSnapshots(ctx context.Context) error {
 	for !n.Shooting.TryLock() {
@@ -82,12 +113,28 @@ func (n *Node) LockSnapshots(ctx context.Context) error {
 	return nil
 }
 
+// adopt is prepare for the node of an earlier manager.
+func (n *Node) adopt(ctx context.Context, k node.Kept) {
+	if n.start.Adopt != nil {
+		n.distrust.Store(n.start.Adopt(ctx, k))
+	}
+	n.program.Store(&k.Program)
+}
+
+// Problems returns what keeps the node out of service until it is restarted or repaired. It does not block.
+func (n *Node) Problems() health.Problems {
+	st := n.Supervisor.Status()
+	return health.NodeOutdated.If(n.distrust.Load() != "") |
+		health.NodeDamaged.If(st.State == node.StateFailed && st.LastExit != nil && st.LastExit.Damaged())
+}
+
 // flushLimit is how long the gate may take to pass on the last lines of a nodeos that has exited. It is only reached if
 // another process keeps nodeos' stdout open.
 const flushLimit = 2 * time.Second
 
 // ended runs after each exit. It waits for that run's stdout, which would otherwise count as the next run's output.
 func (n *Node) ended() {
+	n.distrust.Store("")
 	if n.start.Ended != nil {
 		n.start.Ended()
 	}
@@ -125,12 +172,13 @@ func exited(text string, exit *node.Exit, err error) error {
 	if lines := lastWords(exit); len(lines) > 0 {
 		text += "; its last lines: " + strings.Join(lines, " | ")
 	}
-	return &exitError{text, summary, err}
+	return &exitError{text, summary, exit, err}
 }
 
 // exitError is an error with its own text.
 type exitError struct {
 	text, summary string
+	exit          *node.Exit
 	err           error
 }
 
@@ -139,6 +187,11 @@ func (e *exitError) Error() string { return e.text }
 
 // Summary returns the text without the hint and the node's output.
 func (e *exitError) Summary() string { return e.summary }
+
+// Rejected reports whether nodeos itself refused its configuration.
+func (e *exitError) Rejected() bool {
+	return (e.exit.Cause == node.CauseConfig || e.exit.Cause == node.CauseBadSigner) && !e.exit.External()
+}
 
 // Unwrap returns the underlying errors.
 func (e *exitError) Unwrap() error { return e.err }

@@ -38,7 +38,6 @@ type backups struct {
 	data          *nodedata.Mover
 	space         diskSpace
 	repos         *repositories
-	replayTried   func() bool                       // see starter.replayTried
 	newestUsable  func() (node.SnapshotFile, error) // see starter.newestUsable
 	alarm         alarmFunc
 	now           func() time.Time

@@ -6,6 +6,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/backoff"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -20,34 +21,30 @@ func (s *starter) recoverPolicy() node.Recover {
 
 // dirtyState is the last known state of a dirty database.
 type dirtyState struct {
-	reason string    // nodeos' own text; "" if the database is not known to be dirty
-	since  time.Time // time of the detection or of the last replay attempt
-	tried  bool      // a replay was attempted
+	reason  string    // nodeos' own text; "" if the database is not known to be dirty
+	since   time.Time // time of the detection or of the last replay attempt
+	replays int       // attempts so far
 }
 
 // restoreWait is how long a node with a dirty database waits for a restore if the policy prefers that to a replay.
-const restoreWait = 10 * time.Minute
-
-// restoreCauses are the exit causes after a dirty database that a restore may fix. Configuration errors are not among
-// them.
-var restoreCauses = []node.Cause{
-	node.CauseDirty, node.CauseReplayRefused, node.CauseReplayRequired, node.CauseCorruptState, node.CauseOtherBuild,
-	node.CauseCorruptBlocks, node.CauseStartTimeout,
-	node.CauseSIGSEGV,
-}
+// It doubles with each replay that does not help.
+const (
+	restoreWait       = 10 * time.Minute
+	longestReplayWait = 24 * time.Hour
+)
 
 // dirtyReason implements Runner.Dirty.
 func (s *starter) dirtyReason() (reason string, restore bool) {
 	st, d := s.node.Supervisor.Status(), s.dirty.Load()
 	down := st.State == node.StateFailed || s.awaitsRestore()
-	if !down || st.LastExit == nil || !slices.Contains(restoreCauses, st.LastExit.Cause) {
+	if !down || st.LastExit == nil || !repairFailed(*st.LastExit) {
 		return "", false
 	}
 	switch {
-	case st.LastExit.Dirty():
-		reason = st.LastExit.String()
-	case d.reason != "":
+	case d.reason != "" && d.reason != st.LastExit.String():
 		reason = d.reason + "; then " + st.LastExit.String()
+	case st.LastExit.Damaged():
+		reason = st.LastExit.String()
 	default:
 		return "", false
 	}
@@ -74,11 +71,11 @@ func (s *starter) untilReplay() time.Duration {
 		switch {
 		case restoring(state, s.cfg().Manager.ID):
 			return restoreCheckInterval
-		case !d.tried && !hasDoneBackup(state):
+		case d.replays == 0 && !hasDoneBackup(state):
 			return 0
 		}
 	}
-	return max(0, restoreWait-s.now().Sub(d.since))
+	return max(0, backoff.Delay(restoreWait, longestReplayWait, d.replays)-s.now().Sub(d.since))
 }
 
 // restoreCheckInterval is the interval between checks whether a restore of this node is still running; no replay starts
@@ -105,14 +102,16 @@ func hasDoneBackup(s *fsm.State) bool {
 // replay has nodeos replay its blocks if they are sufficient and no other operation uses the node.
 func (s *starter) replay() {
 	d := s.dirty.Load()
-	s.dirty.Store(&dirtyState{d.reason, s.now(), true}) // the next attempt follows later
+	s.dirty.Store(&dirtyState{d.reason, s.now(), d.replays + 1}) // the next attempt follows later
 	if s.awaitsRestore() && s.node.Changing.TryLock() {
 		defer s.node.Changing.Unlock()
 		s.node.OrderStart() // it fails again, and is then rescued from a local source
 		return
 	}
 	c, err := s.node.Supervisor.Layout().Holds()
-	if err != nil || !c.Replayable() || !s.node.Changing.TryLock() {
+	// A replay would delete a state that another version can load.
+	otherBuild := s.node.Supervisor.Status().LastExit.Cause == node.CauseOtherBuild
+	if err != nil || !c.Replayable() || otherBuild || !s.node.Changing.TryLock() {
 		s.log.Warn("the node's database is dirty, and its blocks cannot be replayed", logkey.Reason, d.reason,
 			"first", c.First, "last", c.Last)
 		return
@@ -121,6 +120,3 @@ func (s *starter) replay() {
 	s.log.Warn("no restore has come for the node's dirty database: its blocks are replayed", logkey.Reason, d.reason)
 	s.node.OrderStart("--replay-blockchain")
 }
-
-// replayTried reports whether a replay was attempted for the current dirty database.
-func (s *starter) replayTried() bool { return s.dirty.Load().tried }

@@ -25,16 +25,11 @@ const (
 	fromSnapshotFile = "the chain snapshot " // followed by its path
 )
 
-// unloadable are the exit causes that a different state may cure. Port, configuration and memory errors are not among
-// them.
-var unloadable = []node.Cause{
-	node.CauseDirty, node.CauseCorruptState, node.CauseOtherBuild, node.CauseReplayRequired, node.CauseReplayRefused,
-	node.CauseStartTimeout,
+// repairFailed reports whether a start on repaired data failed in a way that another source may cure.
+func repairFailed(e node.Exit) bool {
+	causes := []node.Cause{node.CauseBadSnapshot, node.CauseCorruptBlocks, node.CauseSIGSEGV, node.CauseStartTimeout}
+	return e.Damaged() || slices.Contains(causes, e.Cause)
 }
-
-// badSnapshotCauses are the causes of a failed start from a chain snapshot that another snapshot may cure.
-var badSnapshotCauses = append(
-	[]node.Cause{node.CauseBadSnapshot, node.CauseCorruptBlocks, node.CauseSIGSEGV}, unloadable...)
 
 // unfinished reports a state left by an incomplete first start, which no later start can load (fact 56).
 func unfinished(e node.Exit) bool {
@@ -64,7 +59,7 @@ func (s *starter) rescue(exit node.Exit) (again bool, wait string) {
 		if err = tx.Settle(); err == nil {
 			again, wait, err = s.beginRescue(tx, exit)
 		}
-	case slices.Contains(badSnapshotCauses, exit.Cause):
+	case repairFailed(exit):
 		again, err = s.nextRescue(tx, exit)
 	}
 	if err != nil {
@@ -77,7 +72,7 @@ func (s *starter) rescue(exit node.Exit) (again bool, wait string) {
 // beginRescue replaces a state if there is something to rebuild it from.
 func (s *starter) beginRescue(tx nodedata.Tx, exit node.Exit) (again bool, wait string, err error) {
 	fresh := unfinished(exit)
-	if !fresh && !slices.Contains(unloadable, exit.Cause) || exit.Cause == node.CauseStartTimeout && !exit.Suspect {
+	if !fresh && !exit.Damaged() {
 		return false, "", nil
 	}
 	c, err := s.paths.Contents()
@@ -146,7 +141,7 @@ func (s *starter) nextRescue(tx nodedata.Tx, exit node.Exit) (again bool, err er
 	}
 	if len(left) == 0 {
 		s.log.Error("no chain snapshot restores the node", "tried", next.Tried, logkey.Reason, exit.String())
-		s.failedSnapshots = append(s.failedSnapshots, next.Tried...)
+		s.failedSnapshots.add(s.now(), next.Tried)
 		return false, tx.Revert()
 	}
 	s.log.Warn("the node does not start from a chain snapshot: trying the next one", "failed", next.Snapshot,
@@ -164,7 +159,7 @@ func (s *starter) withoutLog(tx nodedata.Tx, exit node.Exit, tried []string) (ag
 		return false, err
 	}
 	if len(snapshots) == 0 {
-		s.failedSnapshots = append(s.failedSnapshots, tried...)
+		s.failedSnapshots.add(s.now(), tried)
 		return false, nil
 	}
 	s.log.Error("the node's block log cannot be used", "from", snapshots[0].Path, logkey.Reason, exit.String())
@@ -208,7 +203,7 @@ func (s *starter) restorable() bool {
 	return err == nil && len(s.usable(c)) > 0
 }
 
-// snapshots are all local chain snapshots that have not failed, newest first: Roundtable's, the operator's, and those
+// snapshots are all local chain snapshots that have not failed lately, newest first: Roundtable's, the operator's, and those
 // in the configuration. The caller holds s.mu.
 func (s *starter) snapshots() []node.SnapshotFile {
 	layout := s.paths.Layout()
@@ -225,7 +220,7 @@ func (s *starter) snapshots() []node.SnapshotFile {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b node.SnapshotFile) int { return cmp.Compare(b.Num, a.Num) })
-	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool { return slices.Contains(s.failedSnapshots, f.Path) })
+	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool { return s.failedSnapshots.has(s.now(), f.Path) })
 }
 
 // newestUsable returns the newest chain snapshot that fits the block log.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"roundtable/config"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -96,7 +96,7 @@ func TestRescue(t *testing.T) {
 	if got := r.comesBack(pid); got.HeadNum < last || !strings.Contains(r.Said(), "block="+fmt.Sprint(good.Num)) {
 		t.Errorf("#%d, its log had #%d", got.HeadNum, last)
 	}
-	if !slices.Contains(r.runner.starter.failedSnapshots, bad) && !strings.Contains(r.Said(), "failed="+bad) {
+	if !r.runner.starter.failedSnapshots.has(time.Now(), bad) && !strings.Contains(r.Said(), "failed="+bad) {
 		t.Error("the damaged one was not tried, or nobody was told")
 	}
 

@@ -156,7 +156,7 @@ func (b *backups) stillDown(ctx context.Context) error {
 		switch {
 		case st.State == node.StateFailed, st.State == node.StateStopped:
 			return nil
-		case st.State == node.StateRunning, st.State == node.StateStarting && (st.Replaying || b.replayTried()):
+		case st.State == node.StateRunning, st.State == node.StateStarting && st.Replaying:
 			return fmt.Errorf("%w: its data is left as it is", errCameBack)
 		}
 		select {

@@ -110,7 +110,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 	s.dirty.Store(new(dirtyState))
 	b := &backups{
 		node: n, cfg: u.Config, clusterState: u.State, chosenProgram: u.Chosen,
-		paths: paths, data: data, space: space, repos: repos, replayTried: s.replayTried, newestUsable: s.newestUsable,
+		paths: paths, data: data, space: space, repos: repos, newestUsable: s.newestUsable,
 		alarm: alarm, now: sys.now, step: sys.step, log: log, orphans: map[string]bool{},
 	}
 	return &Runner{backups: b, starter: s, data: data}, nil

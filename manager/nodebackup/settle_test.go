@@ -134,7 +134,7 @@ func TestANodeThatCameBack(t *testing.T) {
 	if err := r.Supervisor.Stop(ctx); err != nil {
 		t.Fatal(err)
 	}
-	v.starter.dirty.Store(&dirtyState{reason: "dirty", since: v.now(), tried: true})
+	v.starter.dirty.Store(&dirtyState{reason: "dirty", since: v.now(), replays: 1})
 	r.slowly()
 	starts++
 	untouched("it is being replayed")

@@ -36,11 +36,12 @@ func restoreIsSooner(b fsm.Backup, local uint32) bool {
 }
 
 // preferRestore keeps a node with a dirty state stopped if an automatic restore is sooner than a local rebuild. It does
-// so once: if no restore comes, or it fails, the local source is used after all.
+// so once: if no restore comes, or it fails, the local source is used after all. After a change of versions, the
+// upgrade has made a snapshot and is waiting for the rebuild.
 func (s *starter) preferRestore(exit node.Exit) bool {
 	conf := s.cfg().Backup
 	_, unsettled := s.data.Unsettled()
-	if !exit.Dirty() || unsettled || s.restoreFirst.Load() || conf.AutoRestore == config.RestoreOff {
+	if !exit.Damaged() || exit.Cause == node.CauseOtherBuild || unsettled || s.restoreFirst.Load() || conf.AutoRestore == config.RestoreOff {
 		return false
 	}
 	local, _ := s.newestUsable() // without one, a replay begins at block 1

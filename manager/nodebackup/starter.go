@@ -39,13 +39,13 @@ type starter struct {
 	dirty        atomic.Pointer[dirtyState]
 	restoreFirst atomic.Bool // a restore was preferred for the current dirty state
 
-	mu              sync.Mutex // taken before the lock of data, never after it
-	blocked         string     // why the node may not start yet; "" if it may
-	failedSnapshots []string   // chain snapshots that nodeos could not load
-	failedProgram   string     // the current program, which could not load them
-	lastUp          string     // the last program that the node was up with
-	argSnapshot     string     // the chain snapshot in the program's own arguments
-	replayOrder     string     // the replay that those arguments order
+	mu              sync.Mutex  // taken before the lock of data, never after it
+	blocked         string      // why the node may not start yet; "" if it may
+	failedSnapshots failedFiles // chain snapshots that nodeos could not load
+	failedProgram   string      // the current program, which could not load them
+	lastUp          string      // the last program that the node was up with
+	argSnapshot     string      // the chain snapshot in the program's own arguments
+	replayOrder     string      // the replay that those arguments order
 }
 
 // lock takes s.mu and exclusive access to the node's data, so that neither changes between a decision and its
@@ -114,7 +114,7 @@ func (s *starter) observe(ctx context.Context, st node.Status) {
 		s.restoreFirst.Store(false)
 		s.settleBoot(ctx)
 		s.forgetReplays()
-	case st.LastExit != nil && st.LastExit.Dirty() && d.reason == "":
+	case st.LastExit != nil && st.LastExit.Damaged() && d.reason == "":
 		s.dirty.Store(&dirtyState{reason: st.LastExit.String(), since: s.now()})
 	}
 }

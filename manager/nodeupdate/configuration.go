@@ -36,6 +36,9 @@ type configuration struct {
 	Peers    []string          `json:"peers,omitempty"`    // node.peers
 	Keys     []string          `json:"keys,omitempty"`     // public keys of a signer that is another process: Updater.provided
 
+	// Revision rises when the node needs a restart for something that is not in here, such as node.p2p: see Updater.Adopt.
+	Revision int `json:"revision,omitempty"`
+
 	from string // names the template's source in messages; "" is node.config_template
 }
 
@@ -79,7 +82,10 @@ func (c configuration) encode() []byte {
 func (u *Updater) read(overlay string, former configuration, v version) (here configuration, b built, err error) {
 	c := u.Config()
 	here = configuration{Path: c.Node.Path, Overlay: overlay, Args: slices.Clone(c.Node.Args), Env: maps.Clone(c.Node.Env), Peers: slices.Clone(c.Node.Peers)}
-	here.Keys = u.provided(former)
+	here.Keys, here.Revision = u.provided(former), former.Revision
+	if u.outdated {
+		here.Revision++
+	}
 	if here.Template, here.from, err = u.template(); err != nil {
 		return here, b, err
 	}
@@ -167,6 +173,7 @@ type kept struct {
 	Refused string `json:"refused,omitempty"` // hash of the one that failed here, according to the cluster's state
 	Worked  string `json:"worked,omitempty"`  // hash of the last one with which the node was up
 	Version string `json:"version,omitempty"` // tag of the previous version
+	Started string `json:"started,omitempty"` // tag of the version at the last start
 
 	// From the last known state of the cluster:
 

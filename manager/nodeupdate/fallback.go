@@ -1,7 +1,9 @@
 package nodeupdate
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"roundtable/fsm"
 	"roundtable/logkey"
@@ -15,7 +17,7 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 		return
 	}
 	st, me := u.Node.Supervisor.Status(), u.Config().Manager.ID
-	hash := u.fallbackConfig(st)
+	hash := cmp.Or(u.fallbackConfig(st), u.missedRollback(s, st))
 	if _, busy := s.Working(me); hash == "" || busy || s.Lease.Open() && s.Lease.Holder == me || !u.Node.Changing.TryLock() {
 		return
 	}
@@ -60,6 +62,21 @@ func (u *Updater) fallbackConfig(st node.Status) string {
 	return ""
 }
 
+// missedRollback returns the configuration to go back to if the node cannot start with one that a rollout left behind when
+// it gave this member up; otherwise "".
+func (u *Updater) missedRollback(s *fsm.State, st node.Status) string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	me, k := u.Config().Manager.ID, u.configs.kept
+	broughtIt := func(o fsm.Operation) bool { return o.Kind == fsm.KindRollout && o.Roll.Configs[me] == k.Adopted }
+	if _, known := u.State(); !known || !cannotStart(st) || k.Worked == k.Adopted || s.Homes[me].Config != k.Worked ||
+		!slices.ContainsFunc(s.Operations, broughtIt) {
+		return ""
+	}
+	u.pending = ""
+	return k.Worked
+}
+
 // failsToStart is cannotStart, but also true while the node is being restarted after such an exit.
 func failsToStart(st node.Status) bool {
 	if st.State == node.StateStarting {
@@ -68,8 +85,7 @@ func failsToStart(st node.Status) bool {
 	return cannotStart(st)
 }
 
-// cannotStart reports whether a node is down because of its program or configuration, or will not be restarted. A dirty state is not
-// included: another configuration does not help.
+// cannotStart reports whether a node is down, and another program or configuration may help. That rules out a dirty state.
 func cannotStart(st node.Status) bool {
 	if st.LastExit != nil && st.LastExit.Dirty() {
 		return false

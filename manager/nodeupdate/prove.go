@@ -19,9 +19,24 @@ import (
 // lookPeers is the interval of checks while peers are missing.
 const lookPeers = 250 * time.Millisecond
 
-// Prove returns once the node has recovered; peers reports whether its p2p peers are as required. If a running node exits unexpectedly, Prove
-// fails, even if the node restarts.
+// proveAttempts limits the health checks of a node that is killed again and again, as by the kernel for lack of memory.
+const proveAttempts = 3
+
+// Prove returns once the node has recovered; peers reports whether its p2p peers are as required. If the node exits by its own fault, Prove
+// fails, even if the node restarts. After a fault of the host, the check starts over.
 func (u *Updater) Prove(ctx context.Context, best func() chain.Slot, peers func() bool, say func(percent int, text string)) error {
+	for attempt := 1; ; attempt++ {
+		err := u.proveOneRun(ctx, best, peers, say)
+		if err == nil || attempt == proveAttempts {
+			return err
+		}
+		if err := u.Node.Outlast(ctx, err, hostPatience); err != nil {
+			return err
+		}
+	}
+}
+
+func (u *Updater) proveOneRun(ctx context.Context, best func() chain.Slot, peers func() bool, say func(percent int, text string)) error {
 	watched, ended := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() { ended(u.Node.Ended(watched)) })

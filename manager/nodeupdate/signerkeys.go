@@ -14,13 +14,15 @@ import (
 
 // provided are the keys for which nodeos asks the gate, if the signer is another process: those of the former configuration and those that the
 // signer reports now. None is taken out, because a signer does not report the keys of a locked wallet, and a line too many does no harm. For a key
-// file they are the keys that were added since the manager started: the others are in roundtable's settings.
+// file they are the keys that were added since the manager started: the others are in roundtable's settings. Keys that an earlier
+// manager added stay while the file has them, or a new manager would see a change.
 func (u *Updater) provided(former configuration) []string {
 	keys, remote := u.Node.RemoteKeys()
 	if remote {
 		keys = append(keys, former.Keys...)
 	} else {
-		keys = u.Node.AddedKeys()
+		removed := func(key string) bool { return !slices.Contains(u.Settings.Keys, key) }
+		keys = append(u.Node.AddedKeys(), slices.DeleteFunc(slices.Clone(former.Keys), removed)...)
 	}
 	slices.Sort(keys)
 	return slices.Compact(keys)
@@ -95,19 +97,7 @@ func (u *Updater) adoptFirstKeys() error {
 	if text := why(); text != "" {
 		return &node.HeldError{Cause: node.CauseSignerAway, Text: text, Why: why}
 	}
-	conf, before := u.adopted, u.configs.Adopted
+	conf := u.adopted
 	conf.Keys = u.provided(conf)
-	hash, err := u.configs.put(conf)
-	if err == nil {
-		err = u.configs.adopt(hash)
-	}
-	if err != nil {
-		return err
-	}
-	u.adopted = conf
-	if u.onDisk == before {
-		u.onDisk = hash
-	}
-	u.poke()
-	return nil
+	return u.amend(conf)
 }

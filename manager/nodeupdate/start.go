@@ -22,7 +22,8 @@ import (
 // Program returns what the supervisor starts: the version of `current` with the adopted configuration.
 func (u *Updater) Program(ctx context.Context) (node.Program, error) {
 	u.awaitMap(ctx)
-	v, err := u.version("")
+	u.awaitOverlay(ctx)
+	v, err := u.version(u.inheritedTag())
 	if err != nil {
 		u.mu.Lock()
 		defer u.mu.Unlock()
@@ -66,6 +67,13 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	u.refresh()
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	if u.outdated { // this start brings the node up to date
+		u.outdated = false
+		u.poke()
+	}
+	if err := u.takeFirstOverlay(); err != nil {
+		return err
+	}
 	if err := u.awaitKeys(); err != nil {
 		return err
 	}
@@ -79,9 +87,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 		u.reportNotStarted(err)
 		return err
 	}
-	u.finalizers.Store(&b.BLSKeys)
-	u.peers.Store(&u.adopted.Peers)
-	u.layers.Store(&ownLayers{u.adopted.Template, u.starting.Overlay})
+	u.publishSetup(b)
 	if lines := u.Dropped(u.adopted.Overlay); len(lines) > 0 {
 		u.Log.Warn("an overlay drops entries of a list", "lines", strings.Join(lines, "; "))
 	}
@@ -91,6 +97,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	if err := errors.Join(
 		durable.Write(filepath.Join(u.Config().Node.ConfigDir, "config.ini"), b.Text),
 		durable.Write(filepath.Join(u.Config().Node.ConfigDir, "logging.json"), b.logging),
+		u.configs.note(func(k *kept) { k.Started = u.starting.Tag }),
 	); err != nil {
 		return err
 	}
@@ -100,6 +107,13 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	}
 	u.show(func(v *operations.UpdaterView) { v.Runs, v.Config = u.starting.Tag, u.configs.Adopted })
 	return nil
+}
+
+// publishSetup records what other parts need to know of the node's configuration. The caller holds u.mu.
+func (u *Updater) publishSetup(b built) {
+	u.finalizers.Store(&b.BLSKeys)
+	u.peers.Store(new(u.adopted.Peers))
+	u.layers.Store(&ownLayers{u.adopted.Template, u.starting.Overlay})
 }
 
 // settingsFor completes roundtable's settings with those that depend on how the program was built.

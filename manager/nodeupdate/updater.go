@@ -10,8 +10,10 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
+	"roundtable/clock"
 	"roundtable/cluster/control/operations"
 	"roundtable/cluster/health"
 	"roundtable/config"
@@ -32,6 +34,7 @@ type Updater struct {
 	wake     chan struct{}                 // wakes run
 	clashed  chan struct{}                 // makes run stop a node that must not vote with its key
 	versions *versions.Home
+	opened   time.Time
 
 	votes      *votes
 	unrecorded chan struct{} // makes run check whether nodeos should have a record of its votes
@@ -58,6 +61,7 @@ type Updater struct {
 	adopted  configuration
 	onDisk   string   // hash of the configuration on disk; "" if it is invalid
 	pending  string   // hash of the one written while the node could not start
+	outdated bool     // the node of an earlier manager differs from what the adopted configuration would start now
 	keyTaken bool     // the last start was refused because of another member's key
 	starting version  // chosen by Program for Prepare
 	overlaid uint64   // kept.Overlaid at the last check
@@ -92,17 +96,19 @@ type Options struct {
 	Now        func() time.Time
 	Log        *slog.Logger
 
+	Successor bool // this manager follows a crash or a reload, so changed files wait for a rollout
+
 	// KeepSnapshot makes the chain snapshot before a change of versions. nil: it is left in nodeos' own folder.
 	KeepSnapshot func(context.Context, operations.UpgradeSnapshot) (node.SnapshotFile, error)
 }
 
 // Open adopts the configuration on disk, except for a cluster overlay that has not been rolled out: after a power failure it would take
 // effect on all members at once. If the configuration failed here before, gives no valid config.ini, or has another member's finalizer key,
-// the last adopted one is used instead; if there is none, the error names the problem.
+// the last adopted one is used instead; if there is none, the error names the problem. A successor always keeps that one.
 func Open(c *config.Config, o Options) (*Updater, error) {
 	u := &Updater{wake: make(chan struct{}, 1), clashed: make(chan struct{}, 1), unrecorded: make(chan struct{}, 1), Options: o, step: func(string) {}}
 	u.conf.Store(c)
-	u.finalityWait = finalityWait
+	u.finalityWait, u.opened = finalityWait, time.Now()
 	u.remapped, u.moved, u.answered = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{})
 	u.pod, _ = kube.Here()            // config.toml was refused if it needs one and there is none
 	u.finalizers.Store(new([]string)) // a nil slice, as in the state, not an empty one
@@ -161,6 +167,11 @@ func (u *Updater) poke() {
 func (u *Updater) open() error {
 	former, lost := u.configs.get(u.configs.Adopted)
 	u.adopted = former
+	u.peers.Store(&former.Peers)
+	if u.Successor && lost == nil {
+		u.checkDisk()
+		return nil
+	}
 	overlay := u.configs.Overlay
 	if u.configs.Unproven && lost == nil {
 		overlay = former.Overlay // a rollout brings the new overlay
@@ -289,6 +300,9 @@ func (u *Updater) Become(ctx context.Context, tag, config string, say func(perce
 	return u.become(ctx, tag, config, say)
 }
 
+// hostPatience is how long a change of the node waits for a fault of the host to pass.
+const hostPatience = time.Minute
+
 // become stops the node, switches and starts it. The disk always determines the next start: a process that ends midway comes back with either
 // the old or the new version, and either the old or the new configuration.
 func (u *Updater) become(ctx context.Context, tag, config string, say func(percent int, text string)) error {
@@ -300,11 +314,17 @@ func (u *Updater) become(ctx context.Context, tag, config string, say func(perce
 	if err := u.Node.Supervisor.Stop(ctx); err != nil {
 		return errors.Join(fmt.Errorf("the node was not stopped: %w", err), u.Node.StartNode(ctx))
 	}
-	if err := u.turn(v, conf); err != nil {
+	err = u.turn(v, conf)
+	for until := u.Now().Add(hostPatience); errors.Is(err, syscall.ENOSPC) && u.Now().Before(until); err = u.turn(v, conf) {
+		if say(0, "waits for free space in its home"); clock.Sleep(ctx, time.Second) != nil {
+			break
+		}
+	}
+	if err != nil {
 		return errors.Join(err, u.Node.StartNode(ctx))
 	}
 	say(50, strings.TrimSpace("starting the node "+v.Tag))
-	if err := u.Node.StartNode(ctx); err != nil {
+	if err := u.Node.Outlast(ctx, u.Node.StartNode(ctx), hostPatience); err != nil {
 		return err
 	}
 	say(100, "the node answers")
@@ -361,6 +381,6 @@ func (u *Updater) turn(v version, conf configuration) error {
 		return err
 	}
 	u.step("adopt the configuration")
-	u.adopted = conf
+	u.adopted, u.outdated = conf, false
 	return nil
 }

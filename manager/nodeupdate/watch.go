@@ -18,6 +18,8 @@ import (
 const (
 	settleTime = time.Second // between a file's last change and reading it
 	lookEvery  = time.Second // interval for the cluster's state
+
+	recheckEvery = 10 * time.Second // interval for a configuration that was rejected
 )
 
 // stateView is the part of the cluster that an Updater needs.
@@ -35,6 +37,8 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	defer look.Stop()
 	settled := time.NewTimer(settleTime)
 	defer settled.Stop()
+	again := time.NewTicker(recheckEvery)
+	defer again.Stop()
 	current := false // View shows the current state, not an older one that a restarted member replays
 	for {
 		select {
@@ -66,6 +70,10 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 			u.tidy(s)
 		case <-settled.C:
 			u.checkDisk()
+		case <-again.C:
+			if u.invalid.Load() { // the cause may have been a full disk or a missing mount, which changes no file
+				u.checkDisk()
+			}
 		case <-u.remapped:
 			u.checkDisk()
 		case <-u.clashed:
@@ -109,8 +117,8 @@ func (u *Updater) State() (*fsm.State, bool) {
 
 // refresh follows the current state, if it is known.
 func (u *Updater) refresh() {
-	if s, ok := u.State(); ok {
-		u.follow(s)
+	if s, ok := u.State(); ok && u.follow(s) {
+		u.poke()
 	}
 }
 
@@ -138,6 +146,7 @@ func (u *Updater) checkDisk() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	defer u.show(func(*operations.UpdaterView) {})
+	u.overlayWaitingNode()
 	known, accepted := u.onDisk, u.overlaid
 	u.overlaid = u.configs.Overlaid
 	v, _ := u.version("") // a broken version is not the configuration's fault

@@ -36,6 +36,8 @@ type run struct {
 	lines chan []byte
 
 	delivered chan struct{} // closed when OnLine has received the last line
+
+	adopted bool // an earlier manager started it
 }
 
 // Open creates a packet pipe for a new run of nodeos. The caller passes child to nodeos as stdout and closes its own copy; the gate reads
@@ -61,7 +63,7 @@ func (g *Gate) Open() (child *os.File, err error) {
 // Adopt is Open for a nodeos that already runs. It takes over the non-blocking reading end of its stdout, which nobody
 // else may read from now on. leap5 says whether it is Leap 5.
 func (g *Gate) Adopt(fd int, leap5 bool) {
-	g.begin(&run{fd: fd, frame: midText(leap5), leap: leapLog{active: leap5, step: stepUnread}})
+	g.begin(&run{fd: fd, adopted: true, frame: midText(leap5), leap: leapLog{active: leap5, step: stepUnread}})
 }
 
 // begin completes a run and makes it the current one.
@@ -199,7 +201,7 @@ func (g *Gate) packet(r *run, p []byte) {
 // line handles one trusted line.
 func (g *Gate) line(r *run, text string) {
 	if r.main == nil && hasHead(cutPrefix(text)) {
-		r.main = mainThreads(r.fd)
+		r.main = mainThreads(r.fd, r.adopted)
 	}
 	l, ok := r.leap.read(text, r.main)
 	if !ok {

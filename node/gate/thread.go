@@ -16,14 +16,13 @@ const threadWidth = headFile - 1 - headThread
 
 // mainThreads returns the possible names of nodeos' main thread in a run's log, in the log's format. nodeos names it after its own
 // executable, with links resolved (logger_config.cpp: get_thread_name), so the names are those of the programs that have the run's pipe as
-// stdout: nodeos, and a wrapper script that waits for it. Call it at the run's first line: a wrapper that execs nodeos has done so by then,
-// and the file has not been replaced or renamed yet, which would not change the name in the log. If no such process is accessible, which
-// requires the same user and no file capabilities, the name is "nodeos".
-func mainThreads(pipe int) []string {
+// stdout: nodeos, and a wrapper script that waits for it. Call it at the run's first line: a wrapper that execs nodeos has done so by then.
+// If no such process is accessible, which requires the same user and no file capabilities, the name is "nodeos".
+func mainThreads(pipe int, adopted bool) []string {
 	var names []string
 	var st unix.Stat_t
 	if err := unix.Fstat(pipe, &st); err == nil {
-		names = programsOn(fmt.Sprintf("pipe:[%d]", st.Ino))
+		names = programsOn(fmt.Sprintf("pipe:[%d]", st.Ino), adopted)
 	}
 	if len(names) == 0 {
 		names = []string{"nodeos"}
@@ -40,7 +39,7 @@ func threadField(name string) string {
 }
 
 // programsOn lists the file names of the programs whose stdout is the given file in /proc.
-func programsOn(stdout string) (names []string) {
+func programsOn(stdout string, adopted bool) (names []string) {
 	pids, _ := proc.Default.PIDs()
 	for _, pid := range pids {
 		if target, err := proc.Default.Link(pid, "fd/1"); err != nil || target != stdout {
@@ -51,7 +50,11 @@ func programsOn(stdout string) (names []string) {
 			continue
 		}
 		// The system marks a removed file as deleted. nodeos may have read its name before or after that.
-		for _, name := range []string{filepath.Base(exe), strings.TrimSuffix(filepath.Base(exe), " (deleted)")} {
+		own := []string{filepath.Base(exe), strings.TrimSuffix(filepath.Base(exe), " (deleted)")}
+		if comm, err := proc.Default.Read(pid, "comm"); adopted && err == nil { // its file may have been renamed since
+			own = append(own, strings.TrimSuffix(string(comm), "\n"))
+		}
+		for _, name := range own {
 			if !slices.Contains(names, name) {
 				names = append(names, name)
 			}

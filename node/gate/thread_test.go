@@ -2,13 +2,17 @@ package gate
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"roundtable/test/files"
 )
 
 // speakerEnv makes the test binary run speak.
@@ -133,5 +137,25 @@ func TestNodeosUnderAnyName(t *testing.T) {
 				t.Errorf("after its file was renamed: %q", got)
 			}
 		})
+	}
+}
+
+func TestAnAdoptedNodeKeepsItsNameWhenItsFileIsRenamed(t *testing.T) {
+	program := files.WriteMode(t, filepath.Join(t.TempDir(), "nodeos"), files.Read(t, "/proc/self/exe"), 0o755)
+	cmd := exec.Command(program)
+	cmd.Env = append(os.Environ(), speakerEnv+"=1")
+	in, err1 := cmd.StdinPipe()
+	out, err2 := cmd.StdoutPipe()
+	if err := errors.Join(err1, err2, cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _, _ = in.Close(), cmd.Wait() }()
+	_, err1 = io.WriteString(in, "\n")
+	_, err2 = out.Read(make([]byte, 1)) // it is running
+	if err := errors.Join(err1, err2, os.Rename(program, program+".old")); err != nil {
+		t.Fatal(err)
+	}
+	if got := mainThreads(int(out.(*os.File).Fd()), true); !slices.Contains(got, threadField("nodeos")) {
+		t.Errorf("got the names %q, want nodeos among them", got)
 	}
 }

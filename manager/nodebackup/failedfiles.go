@@ -1,0 +1,47 @@
+package nodebackup
+
+import (
+	"os"
+	"time"
+
+	"roundtable/internal/backoff"
+)
+
+// A chain snapshot may have failed because of the host, so it gets another chance. One attempt can take most of an hour.
+const (
+	firstFileRetry   = time.Hour
+	longestFileRetry = 24 * time.Hour
+)
+
+// failedFiles remembers failures by path, until the file is replaced or its delay has passed.
+type failedFiles map[string]fileFailure
+
+type fileFailure struct {
+	count    int
+	until    time.Time
+	modified time.Time
+}
+
+func (f *failedFiles) add(now time.Time, paths []string) {
+	if *f == nil {
+		*f = failedFiles{}
+	}
+	for _, path := range paths {
+		count := (*f)[path].count
+		(*f)[path] = fileFailure{count + 1, now.Add(backoff.Delay(firstFileRetry, longestFileRetry, count)), modTime(path)}
+	}
+}
+
+func (f *failedFiles) has(now time.Time, path string) bool {
+	failure := (*f)[path]
+	return now.Before(failure.until) && failure.modified.Equal(modTime(path))
+}
+
+// modTime returns the zero time for a file that cannot be seen.
+func modTime(path string) time.Time {
+	info, err := os.Stat(path)
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
+}

@@ -1,0 +1,92 @@
+package nodeupdate
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"roundtable/cluster/control/operations"
+	"roundtable/node"
+)
+
+// inheritedTag returns the version of the node that an earlier manager left running, if the supervisor is adopting that
+// node. Otherwise it returns "", which stands for `current`.
+func (u *Updater) inheritedTag() string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.Node.Supervisor != nil && u.Node.Supervisor.Status().PID != 0 {
+		return u.configs.Started
+	}
+	return ""
+}
+
+// Adopt is Prepare for a node that is already running, and writes none of nodeos' files. A start may differ from that
+// node although the adopted configuration is the same: config.toml, run.toml or Roundtable itself may have changed. The
+// difference is then offered for a rollout. distrust says why the node must not sign until then; "" if it may.
+func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
+	defer u.checkDisk()
+	settings, err := u.settingsFor(ctx, k.Program)
+	if err != nil {
+		settings = u.Settings
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	dir := u.Config().Node.ConfigDir
+	ini, err1 := os.ReadFile(filepath.Join(dir, "config.ini"))
+	logging, err2 := os.ReadFile(filepath.Join(dir, "logging.json"))
+	if leap, err := node.BuildLeapLogging([]byte(u.adopted.Logging)); err == nil && err2 == nil {
+		settings.Leap5 = bytes.Equal(logging, leap) // the program on disk may be another one by now
+	}
+	b, err := u.adopted.build(settings, u.starting)
+	if u.outdated = err != nil || !k.StartedWith(b.Text, b.logging); !u.outdated {
+		ini, logging, err1, err2 = b.Text, b.logging, nil, nil
+	}
+	b.BLSKeys = providedKeys(ini, func(key, _ string) bool { return strings.HasPrefix(key, "PUB_BLS_") })
+	u.publishSetup(b)
+	u.Node.Provide(providedKeys(ini, func(_, provider string) bool { return provider == "KEOSD:unix://"+settings.Socket }))
+	u.Node.IgnoreStdout(settings.Leap5)
+	u.show(func(v *operations.UpdaterView) { v.Runs = cmp.Or(u.starting.Tag, u.configs.Started) })
+	switch {
+	case k.Moved:
+		return "it runs in other folders"
+	case errors.Join(err, err1, err2) != nil:
+		return "its configuration cannot be checked: " + reason(cmp.Or(err, err1, err2))
+	case !bytes.Equal(logging, b.logging):
+		return "it runs with another logging.json"
+	}
+	for _, option := range gateOptions {
+		if !slices.Equal(valuesOf(ini, option), valuesOf(b.Text, option)) {
+			return "it runs with another " + option
+		}
+	}
+	return ""
+}
+
+// gateOptions are the options on which the gate and the control of production rely. Keys are judged by the schedule.
+var gateOptions = []string{"producer-name", "keosd-provider-timeout", "http-server-address", "http-category-address"}
+
+// valuesOf returns the values of an option in a config.ini; none if the file is invalid.
+func valuesOf(ini []byte, option string) (values []string) {
+	all, _ := node.ParseINI(string(ini))
+	for _, s := range all {
+		if s.Key == option {
+			values = append(values, s.Value)
+		}
+	}
+	return values
+}
+
+// providedKeys returns the public keys of those signature providers in a config.ini that match.
+func providedKeys(ini []byte, match func(key, provider string) bool) (keys []string) {
+	for _, value := range valuesOf(ini, "signature-provider") {
+		if key, provider, _ := strings.Cut(value, "="); match(key, provider) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}

@@ -1,0 +1,51 @@
+package nodeupdate
+
+import (
+	"bytes"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"roundtable/node"
+	"roundtable/test/files"
+	"roundtable/test/noderig"
+)
+
+func TestASuccessorKeepsTheNodeAsItFindsIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		change   func(*rig, *node.Settings)
+		offers   bool
+		distrust string
+	}{
+		"nothing":             {func(*rig, *node.Settings) {}, false, ""},
+		"a typo":              {func(r *rig, _ *node.Settings) { r.Template("max-client = 50\n") }, true, ""},
+		"an invalid template": {func(r *rig, _ *node.Settings) { r.Template("logconf = x\n") }, false, ""},
+		"node.p2p":            {func(_ *rig, s *node.Settings) { s.P2P = "127.0.0.1:1" }, true, ""},
+		"node.producers":      {func(_ *rig, s *node.Settings) { s.Producers = []string{"other"} }, true, "producer-name"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			first := noderig.Must[*Updater](t)(r.openHome())
+			runs := noderig.Must[built](t)(first.adopted.build(first.Settings, version{}))
+			ini := files.Write(t, filepath.Join(files.Mkdir(t, r.Cfg.Node.ConfigDir), "config.ini"), runs.Text)
+			files.Write(t, filepath.Join(r.Cfg.Node.ConfigDir, "logging.json"), runs.logging)
+
+			o := r.options()
+			o.Successor = true
+			c.change(r, &o.Settings)
+			u := noderig.Must[*Updater](t)(Open(r.Cfg, o))
+			distrust := u.Adopt(t.Context(), node.Kept{
+				StartedWith: func(config, _ []byte) bool { return bytes.Equal(config, runs.Text) },
+			})
+			if v := u.View(); v.Config != first.View().Config || (v.Offers != "") != c.offers {
+				t.Errorf("got %+v, want the configuration %s and an offer: %t", v, first.View().Config, c.offers)
+			}
+			if (distrust == "") != (c.distrust == "") || !strings.Contains(distrust, c.distrust) {
+				t.Errorf("got the distrust %q, want %q", distrust, c.distrust)
+			}
+			if files.Read(t, ini) != string(runs.Text) {
+				t.Error("the running node's config.ini was overwritten")
+			}
+		})
+	}
+}

@@ -1,0 +1,77 @@
+package nodeupdate
+
+import (
+	"context"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/logkey"
+	"roundtable/node"
+)
+
+// A node that has never been up takes the cluster's overlay without a rollout. It has nothing to lose, and may need the
+// overlay to start at all, as for the size of its state.
+
+// overlayWait is how long the first start of a joining member's node waits for the cluster's state.
+const overlayWait = 10 * time.Second
+
+// awaitOverlay delays that start.
+func (u *Updater) awaitOverlay(ctx context.Context) {
+	u.mu.Lock()
+	first := u.configs.Worked == "" && u.configs.Started == "" && !u.Successor
+	u.mu.Unlock()
+	ctx, cancel := context.WithDeadline(ctx, u.opened.Add(overlayWait))
+	defer cancel()
+	for first && len(u.Config().Manager.Join) > 0 {
+		if _, known := u.State(); known || clock.Sleep(ctx, 50*time.Millisecond) != nil {
+			return
+		}
+	}
+}
+
+// takeFirstOverlay puts the cluster's overlay into the configuration of a node that has never been up, unless a rollout
+// has dealt with that node. The caller holds u.mu, and knows that no process has the adopted configuration.
+func (u *Updater) takeFirstOverlay() error {
+	s, known := u.State()
+	if !known || u.configs.Worked != "" || u.configs.Adopted == "" || u.adopted.Overlay == u.configs.Overlay ||
+		s.Homes[u.Config().Manager.ID].Config != "" && u.configs.Before != "" {
+		return nil
+	}
+	conf := u.adopted
+	conf.Overlay = u.configs.Overlay
+	if _, err := conf.build(u.Settings, u.starting); err != nil {
+		return nil //nolint:nilerr // checkDisk reports it, and the node starts without
+	}
+	return u.amend(conf)
+}
+
+// overlayWaitingNode is takeFirstOverlay for a node that waits for its start, as for the nodeos that attach stops. Without
+// it, a rollout would begin. The caller holds u.mu, which keeps the next start back.
+func (u *Updater) overlayWaitingNode() {
+	if u.Node.Supervisor == nil {
+		return
+	}
+	if st := u.Node.Supervisor.Status(); st.PID == 0 && st.State != node.StateStarting {
+		if err := u.takeFirstOverlay(); err != nil {
+			u.Log.Warn("cannot save the node's first configuration", logkey.Err, err)
+		}
+	}
+}
+
+// amend replaces the adopted configuration of a node that is not running. The caller holds u.mu.
+func (u *Updater) amend(conf configuration) error {
+	before := u.configs.Adopted
+	hash, err := u.configs.put(conf)
+	if err == nil {
+		err = u.configs.adopt(hash)
+	}
+	if err != nil {
+		return err
+	}
+	u.adopted = conf
+	if u.onDisk == before {
+		u.onDisk = hash
+	}
+	u.poke()
+	return nil
+}

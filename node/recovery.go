@@ -1,0 +1,154 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"roundtable/internal/nodeargs"
+	"roundtable/logkey"
+	"roundtable/meter"
+)
+
+// What the supervisor does after an exit that nobody asked for.
+
+// outside handles exits that neither a replay nor another configuration can fix: a full disk, and data that Rescue replaces. It reports
+// whether the node may start again.
+func (s *Supervisor) outside(ctx context.Context, exit Exit) bool {
+	if exit.forFullDisk() {
+		if s.full() != "" {
+			s.hold(ctx, exit, forRoom(s.full))
+			return true
+		}
+		if exit.Cause == CauseDiskFull {
+			s.backOffFullDisk(ctx, exit)
+			return true
+		}
+	}
+	if s.cfg.Rescue == nil {
+		return false
+	}
+	again, wait := s.cfg.Rescue(exit)
+	if wait != "" {
+		s.hold(ctx, exit, forRoom(func() string {
+			if again, wait = s.cfg.Rescue(exit); again {
+				return ""
+			}
+			return wait
+		}))
+	}
+	return again || wait != ""
+}
+
+// plan is how the next run differs from a plain one.
+type plan struct {
+	args   []string
+	replay bool
+}
+
+// takeArgs moves an order's one-off arguments into the plan.
+func (s *Supervisor) takeArgs(o order, p *plan) {
+	if len(o.args) == 0 {
+		return
+	}
+	*p = plan{args: o.args, replay: slices.Equal(o.args, []string{replayFlag})}
+	s.mu.Lock()
+	if s.order.seq == o.seq {
+		s.order.args = nil
+	}
+	s.mu.Unlock()
+}
+
+// recovery plans the start after an unexpected exit: a plain one, later, or a replay at once. failure says why damaged data
+// is not replayed.
+func (s *Supervisor) recovery(p plan, exit Exit) (next plan, failure string) {
+	damage := "its state cannot be loaded"
+	if exit.Dirty() {
+		damage = "its state is dirty"
+	}
+	switch {
+	case !exit.Damaged() || s.cfg.Recover == RecoverNone:
+		return plan{}, ""
+	case s.cfg.Recover == RecoverStay:
+		return plan{}, damage
+	case p.replay:
+		return plan{}, damage + " after a replay"
+	case exit.Cause == CauseOtherBuild:
+		return plan{}, "a replay would delete a state that another version can load"
+	}
+	c, err := s.Layout().Holds()
+	switch {
+	case err != nil:
+		return plan{}, err.Error()
+	case !c.Replayable() && (c.Log || !namesGenesis(s.program.Args)):
+		return plan{}, damage + ", and the blocks for a replay are not all there"
+	}
+	s.log.Warn("state is dirty, replaying blocks.log; reversible blocks come from peers", "args", replayFlag, "cause", exit.Cause)
+	return plan{args: []string{replayFlag}, replay: true}, ""
+}
+
+func namesGenesis(args []string) bool {
+	return nodeargs.Parse(args).Has("genesis-json", "genesis-timestamp")
+}
+
+const (
+	replayOption     = "replay-blockchain"
+	hardReplayOption = "hard-replay-blockchain"
+	replayFlag       = "--" + replayOption
+)
+
+// pause counts an exit in the crash budget and waits for the next start. The node has failed if failure gives a reason, or
+// if the budget is used up. It is started again even then, because most causes pass.
+func (s *Supervisor) pause(ctx context.Context, exit Exit, failure string) {
+	s.mu.Lock()
+	budget := s.tuning.Budget
+	exits, wait, ok := budget.next(s.exits, s.cfg.Now())
+	s.exits = exits
+	rebuilds, seq := s.rebuilds, s.status.served // an order given meanwhile takes effect at once
+	s.mu.Unlock()
+	state, reason := StateFailed, exit.String()
+	switch rest := budget.afterRebuilds(rebuilds, exit.rebuilt); {
+	case exit.rebuilt > 0 && rest > 0:
+		wait, reason = rest, fmt.Sprintf("it did not stay up after %d rebuilds, so the next one waits %s: %s",
+			rebuilds, meter.FormatDuration(rest), exit)
+	case failure != "":
+		wait, reason = budget.Max, failure+": "+reason
+	case !ok:
+		reason = fmt.Sprintf("%d exits in %s, the last one %s", len(exits), budget.Window, exit)
+	default:
+		state = StateBackoff
+	}
+	if state == StateFailed {
+		s.log.Error("node has failed", logkey.Reason, reason, "hint", exit.Hint())
+	}
+	s.log.Info("node will be started again", "in", wait, "exits", len(exits))
+	s.set(func(st *Status) {
+		st.State, st.served, st.Reason, st.Hint, st.Next = state, seq, reason, exit.Hint(), s.cfg.Now().Add(wait)
+	})
+	s.idle(ctx, seq, wait)
+}
+
+// countRebuild keeps count of the rebuilds that did not last. The caller holds s.mu.
+func (s *Supervisor) countRebuild(exit Exit) {
+	switch {
+	case exit.upFor >= s.tuning.Budget.Window:
+		s.rebuilds = 0
+	case exit.rebuilt > 0 && !exit.Asked:
+		s.rebuilds++
+	}
+}
+
+// giveUp keeps the node down after one exit.
+func (s *Supervisor) giveUp(ctx context.Context, exit Exit, text string) {
+	s.log.Error("node stays down until it is told to start", "reason", text, "last", exit.String(), "hint", exit.Hint())
+	s.mu.Lock()
+	seq := s.status.served // an order given meanwhile takes effect at once
+	s.mu.Unlock()
+	s.down(ctx, seq, exit, text+": "+exit.String())
+}
+
+// down waits for an order other than seq.
+func (s *Supervisor) down(ctx context.Context, seq uint64, exit Exit, reason string) {
+	s.set(func(st *Status) { st.State, st.served, st.Reason, st.Hint = StateFailed, seq, reason, exit.Hint() })
+	s.idle(ctx, seq, 0)
+}
