@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
+	"roundtable/internal/nodeformat"
 )
 
 // This file has the backup commands of dfuse's and StreamingFast's node-manager. Each starts an ordinary operation on
@@ -41,7 +43,8 @@ func (b *backups) restoreSelf(kind, parameter string) Handler {
 	}
 }
 
-// findOfKind finds a backup by its id, or the newest good one if id is "latest" or empty.
+// findOfKind finds a backup by its id, or the newest good one if id is "latest" or empty. Those that this member's
+// nodeos is known to read come first.
 func (b *backups) findOfKind(kind, id string) (fsm.Backup, error) {
 	if id != "" && id != "latest" {
 		backup, err := b.find(id)
@@ -50,10 +53,15 @@ func (b *backups) findOfKind(kind, id string) (fsm.Backup, error) {
 		}
 		return backup, err
 	}
-	for _, backup := range status.Catalogue(b.state()) {
-		if backup.State == fsm.BackupDone && backup.Copies == kind && !backup.Suspect {
-			return backup, nil
-		}
+	s := b.state()
+	good := slices.DeleteFunc(status.Catalogue(s), func(backup fsm.Backup) bool {
+		return backup.State != fsm.BackupDone || backup.Copies != kind || backup.Suspect
+	})
+	readable := func(backup fsm.Backup) bool {
+		return nodeformat.Reads(s.Members[b.cfg.Self].Node, kind, backup.Of.Version)
+	}
+	if len(good) > 0 {
+		return good[max(slices.IndexFunc(good, readable), 0)], nil
 	}
 	return fsm.Backup{}, newError(http.StatusNotFound, fsm.ErrNoBackup.Rule,
 		"there is no good backup of kind "+kind, fsm.ErrNoBackup.Hint)

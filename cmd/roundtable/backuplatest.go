@@ -1,19 +1,24 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"roundtable/api/client"
+	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/fsm"
+	"roundtable/internal/nodeformat"
 )
 
 // latestBackup can be given instead of a backup's id.
 const latestBackup = "latest"
 
 // resolveBackup returns id, or for latestBackup the id of the newest good backup of any kind. The command resolves it
-// once, so that the backup that was confirmed is the one that is used.
-func resolveBackup(ctx context.Context, con *console, cl *client.Client, id string) (string, error) {
+// once, so that the backup that was confirmed is the one that is used. If a member is named, backups that its nodeos is
+// known to read come first.
+func resolveBackup(ctx context.Context, con *console, cl *client.Client, id, member string) (string, error) {
 	if id != latestBackup {
 		return id, nil
 	}
@@ -21,14 +26,34 @@ func resolveBackup(ctx context.Context, con *console, cl *client.Client, id stri
 	if err != nil {
 		return "", err
 	}
-	for _, b := range list { // newest first
-		if b.State == fsm.BackupDone && !b.Suspect {
-			con.err.Line("the latest good backup is %s (%s, in repository %s)", b.ID, b.Kind, b.Repository)
-			return b.ID, nil
-		}
+	list = slices.DeleteFunc(list, func(b wire.Backup) bool { return b.State != fsm.BackupDone || b.Suspect })
+	if len(list) == 0 {
+		return "", exit.New(exit.Failed, "the cluster knows no good backup",
+			"see: roundtable backup list; to find those in a repository: roundtable backup scan").Because(fsm.ErrNoBackup.Rule)
 	}
-	return "", exit.New(exit.Failed, "the cluster knows no good backup",
-		"see: roundtable backup list; to find those in a repository: roundtable backup scan").Because(fsm.ErrNoBackup.Rule)
+	b := list[0] // the newest
+	if member != "" {
+		m, err := cl.Member(ctx, member)
+		if err != nil {
+			return "", err
+		}
+		b = newestReadable(con, list, m)
+	}
+	con.err.Line("the latest good backup is %s (%s, in repository %s)", b.ID, b.Kind, b.Repository)
+	return b.ID, nil
+}
+
+// newestReadable returns the first backup that a member's nodeos is known to read, or else the first one with a warning.
+func newestReadable(con *console, list []wire.Backup, m wire.Member) wire.Backup {
+	i := slices.IndexFunc(list, func(b wire.Backup) bool { return nodeformat.Reads(m.NodeVersion, b.Kind, b.NodeVersion) })
+	switch {
+	case i < 0:
+		con.err.Line("warning: the nodeos of %s (%s) is not known to read any of the backups",
+			m.ID, cmp.Or(m.NodeVersion, "version unknown"))
+	case i > 0:
+		con.err.Line("skipping newer backups: nodeos %s on %s may be unable to read them", m.NodeVersion, m.ID)
+	}
+	return list[max(i, 0)]
 }
 
 // errLatestWithURL refuses latestBackup for a repository that is read directly, which may hold several chains.

@@ -38,7 +38,7 @@ With --url, the command reads a repository directly, without a manager.`,
 		if from.url != "" {
 			return verifyDirectly(cmd, con, from, args[0])
 		}
-		id, err := resolveBackup(cmd.Context(), con, cl, args[0])
+		id, err := resolveBackup(cmd.Context(), con, cl, args[0], "")
 		if err != nil {
 			return err
 		}
@@ -61,7 +61,8 @@ checks for free space, then downloads and verifies the backup. It then stops the
 data aside and starts the node from the backup. If the node does not come back, the old data is put
 back. The holder cannot be restored: hand production over first.
 
-The ID "latest" means the newest good backup, of either kind. Needs the operate role. Prints the
+The ID "latest" means the newest good backup that the member's nodeos is known to read: a data backup
+of the same version, or a snapshot of the same or an earlier one. Needs the operate role. Prints the
 operation's ID and returns; --wait waits for the operation to finish.
 
 With --url, the command reads a repository directly, without a manager. It restores to the folder
@@ -83,7 +84,7 @@ named by --to, which a node can then use as its data folder.`,
 		if from.url != "" {
 			return restoreDirectly(cmd, con, from, args[0], folder)
 		}
-		id, err := resolveBackup(cmd.Context(), con, cl, args[0])
+		id, err := resolveBackup(cmd.Context(), con, cl, args[0], req.Member)
 		if err != nil {
 			return err
 		}

@@ -96,11 +96,11 @@ func cancelCommand() *cobra.Command {
 A handoff can be canceled until production starts to move. After that, it ends within seconds
 anyway.
 
-A restart, upgrade or rollout ends at once if no node is stopped, and otherwise after the current
-member. Members that are already done stay as they are.
+Any other operation ends at once if it has no node stopped. Otherwise the member gets 30 seconds to
+bring its node back, and then goes on with that alone. A restore puts the previous data back. Members
+that are already done stay as they are, and the operation's result lists them.
 
-A backup ends at once if no node is stopped, and otherwise when the node is back. A restore can be
-canceled until it starts to replace the node's data.`,
+A hard fork cannot be canceled from 20 blocks before its block until the nodes have switched.`,
 		Example:           "roundtable operations cancel 70",
 		ValidArgsFunction: firstArg(completeOperations),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {

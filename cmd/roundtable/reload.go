@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -11,6 +12,7 @@ import (
 	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/clock"
+	"roundtable/cluster/control/operations"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/cmd/roundtable/internal/term"
@@ -24,6 +26,8 @@ const reloadTime = 110 * time.Second
 // reloadResult is the output of reload for programs.
 type reloadResult struct {
 	Check string `json:"check"` // the strictest health check that passed before and after
+	// Change says what becomes of a changed configuration of the node; omitted if there is none.
+	Change string `json:"change,omitempty"`
 }
 
 func reloadCommand() *cobra.Command {
@@ -31,7 +35,7 @@ func reloadCommand() *cobra.Command {
 		Use: "reload", Short: "Replace the manager, and keep its node running", Args: cobra.NoArgs,
 		Long: `Replaces this host's manager with the installed program, as after an upgrade of Roundtable. It is
 what systemctl reload runs. A holder hands production over first. nodeos keeps following the chain
-and voting, unless its own configuration has changed.
+and voting. A change of its configuration is left to a rollout, and the command says so.
 
 Nothing is stopped if the installed program refuses config.toml. The command returns when the member
 is as healthy as it was before. A change of the service's environment needs a restart instead.
@@ -58,8 +62,39 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 		if err := awaitCheck(ctx, cl, check); err != nil {
 			return err
 		}
-		return con.showValue(reloadResult{check}, func(w *term.Printer) { w.Line("reloaded: the member is %s", check) })
+		result := reloadResult{check, pendingChange(ctx, cl)}
+		return con.showValue(result, func(w *term.Printer) {
+			w.Line("reloaded: the member is %s", check)
+			if result.Change != "" {
+				w.Line("%s", result.Change)
+			}
+		})
 	})
+}
+
+// pendingChange describes a change of this member's node that has not taken effect; "" if there is none.
+func pendingChange(ctx context.Context, cl *client.Client) string {
+	const changed = "nodeos' configuration has changed"
+	status, err1 := cl.Overview(ctx)
+	settings, err2 := cl.Settings(ctx)
+	if err := cmp.Or(err1, err2); err != nil {
+		return fmt.Sprintf("cannot tell whether %s: %v", changed, err)
+	}
+	for _, a := range status.Alerts {
+		if a.Member == status.Member && (a.Code == wire.AlertConfigurationFailed || a.Code == "alarm.config") {
+			return a.Text
+		}
+	}
+	switch r := settings.Rollout; {
+	case r == nil || !slices.Contains(settings.Waiting, status.Member):
+		return ""
+	case r.State == operations.RolloutRunning:
+		return fmt.Sprintf("%s, and is being rolled out: roundtable operations %s", changed, r.Operation)
+	case r.State == operations.RolloutDue:
+		return fmt.Sprintf("%s, and is waiting for its rollout: %s", changed, r.Reason)
+	default:
+		return fmt.Sprintf("%s, and is waiting (%s); to apply it: roundtable rollout", changed, r.Reason)
+	}
 }
 
 // strictestCheck returns the strictest health check that a member passes, apart from those for a role.

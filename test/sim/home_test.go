@@ -35,6 +35,7 @@ type homeDisk struct {
 	config  string // the node's configuration
 	offers  string // the configuration on disk
 	staged  map[string]bool
+	limit   time.Duration // upgrade.step_timeout
 
 	// Formats of the state (rolling_snapshot_test.go).
 
@@ -53,7 +54,7 @@ type homeDisk struct {
 }
 
 func newHomeDisk() *homeDisk {
-	return &homeDisk{current: oldVersion, config: "c1", staged: map[string]bool{oldVersion: true}, fetched: map[string]bool{}}
+	return &homeDisk{current: oldVersion, config: "c1", limit: 20 * time.Second, staged: map[string]bool{oldVersion: true}, fetched: map[string]bool{}}
 }
 
 // How long a node takes to stop, and to answer after its start.
@@ -98,7 +99,7 @@ func (h *home) View() operations.UpdaterView {
 	defer h.disk.mu.Unlock()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	v := operations.UpdaterView{Tag: h.disk.current, Runs: h.runs, Config: h.config, Auto: true, Limit: 20 * time.Second}
+	v := operations.UpdaterView{Tag: h.disk.current, Runs: h.runs, Config: h.config, Auto: true, Limit: h.disk.limit}
 	if h.disk.offers != h.config {
 		v.Offers = h.disk.offers
 	}
@@ -176,7 +177,7 @@ func (h *home) Become(ctx context.Context, tag, config string, say func(int, str
 	say(10, "stopping")
 	pause(ctx, stopTime)
 	if h.isDead() || ctx.Err() != nil {
-		return context.Canceled
+		return h.interrupted(ctx)
 	}
 	h.disk.mu.Lock()
 	if tag != "" {
@@ -185,19 +186,39 @@ func (h *home) Become(ctx context.Context, tag, config string, say func(int, str
 	if config != "" {
 		h.disk.config = config
 	}
-	runs, conf := h.disk.current, h.disk.config
 	h.disk.mu.Unlock()
 	say(50, "starting")
 	pause(ctx, startTime)
 	if h.isDead() || ctx.Err() != nil {
-		return context.Canceled
+		return h.interrupted(ctx)
 	}
+	return h.startFromDisk()
+}
+
+// interrupted ends Become early. The supervisor starts the node anyway if only the step is over.
+func (h *home) interrupted(ctx context.Context) error {
+	if !h.isDead() && errors.Is(context.Cause(ctx), operations.ErrOver) {
+		return errors.Join(context.Canceled, h.startFromDisk())
+	}
+	return context.Canceled
+}
+
+// exitError is a failed start; true if nodeos has rejected its configuration.
+type exitError bool
+
+func (exitError) Error() string    { return "nodeos ended at once: exit code 1" }
+func (e exitError) Rejected() bool { return bool(e) }
+
+func (h *home) startFromDisk() error {
+	h.disk.mu.Lock()
+	runs, conf := h.disk.current, h.disk.config
+	h.disk.mu.Unlock()
 	h.mu.Lock()
 	h.runs, h.config, h.armed = runs, conf, 0
 	h.beat()
 	h.mu.Unlock()
 	if !h.boot() {
-		return errors.New("nodeos ended at once: exit code 1")
+		return exitError(conf == badConfig)
 	}
 	return nil
 }

@@ -34,6 +34,9 @@ func (w *world) unsettled(thoroughly bool) string {
 		if h, v := first.Homes[m.id], m.homeNow.View(); h.Tag != "" && h.Tag != v.Runs {
 			return fmt.Sprintf("%s runs %s, wanted is %s", m.id, v.Runs, h.Tag)
 		}
+		if w.awaitsRollout(first, m) {
+			return m.id + " lacks its configuration"
+		}
 	}
 	if len(first.Members) < len(w.members) {
 		return fmt.Sprintf("%d members", len(first.Members))
@@ -111,7 +114,7 @@ func (w *world) rolls() bool {
 	s, _ := m.cluster.View()
 	outdated := func(m *member) bool {
 		h := s.Homes[m.id]
-		return h.Tag != "" && h.Tag != m.homeNow.View().Runs
+		return h.Tag != "" && h.Tag != m.homeNow.View().Runs || w.awaitsRollout(s, m)
 	}
 	return slices.ContainsFunc(s.RunningOperations(), func(o fsm.Operation) bool { return o.Rolling() || o.Task != nil }) || slices.ContainsFunc(w.members, outdated)
 }

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"time"
 
 	"roundtable/fsm"
 )
@@ -13,8 +16,12 @@ var ErrLate = &fsm.Refusal{
 	Rule: "operation.late", Message: "the operation has gone too far to be canceled", Hint: "wait until it ends or times out, then undo it with another operation",
 }
 
-// Cancel ends an operation if that is safe: before any node is stopped, a rolling operation after the current member, a
-// copy of a node's data once the node is back. Otherwise it returns ErrLate. Repeating it is no error.
+// cancelGrace is how long a canceled operation waits for a member to bring its node back. Afterwards the member does that
+// on its own.
+const cancelGrace = 30 * time.Second
+
+// Cancel ends an operation: at once if it has no node stopped, and otherwise within cancelGrace. It returns ErrLate for a
+// handoff that is moving production and for a hard fork at its block, which it is safer to finish. Repeating it is no error.
 func (m *Coordinator) Cancel(ctx context.Context, id uint64, _ string) (uint64, error) {
 	for {
 		s, _ := m.cluster.View()
@@ -35,11 +42,7 @@ func (m *Coordinator) Cancel(ctx context.Context, id uint64, _ string) (uint64, 
 		case o.Outcome != fsm.Running:
 			return 0, &fsm.Refusal{Rule: fsm.ErrEnded.Rule, Message: fmt.Sprintf("%s: operation %d is %s", fsm.ErrEnded.Message, id, o.Outcome)}
 		case o.Rolling() || o.Task != nil:
-			reason := "by an operator"
-			if o.Rolling() {
-				reason += ", " + through(s, o)
-			}
-			index, err := m.cluster.Propose(ctx, fsm.CancelOperation{ID: id, Reason: reason}, "")
+			index, err := m.cluster.Propose(ctx, m.cancellation(s, o), "")
 			if errors.Is(err, fsm.ErrStep) {
 				return 0, &fsm.Refusal{Rule: ErrLate.Rule, Message: fmt.Sprintf("%s: %s %d is at %q", ErrLate.Message, o.Kind, id, step), Hint: ErrLate.Hint}
 			}
@@ -57,4 +60,42 @@ func (m *Coordinator) Cancel(ctx context.Context, id uint64, _ string) (uint64, 
 			return index, err
 		}
 	}
+}
+
+// cancellation returns the command that cancels a rolling or backup operation. Without EndBy, the state refuses it at the
+// steps that must not be interrupted.
+func (m *Coordinator) cancellation(s *fsm.State, o fsm.Operation) fsm.CancelOperation {
+	c := fsm.CancelOperation{ID: o.ID, Reason: canceledText(s, o), EndBy: m.now().Add(cancelGrace).UnixMilli()}
+	step, head := o.Current().Name, m.headNum(s)
+	atFork := (step == fsm.StepArm || step == fsm.StepFork) && (head == 0 || head+lateBlocks > o.Roll.Upgrade.AtBlock)
+	if atFork || s.Understood(c) != nil {
+		c.EndBy = 0
+	}
+	return c
+}
+
+// cancelIsDue reports whether a canceled operation has used up its grace.
+func (p *look) cancelIsDue() bool { return p.op.EndBy != 0 && p.millis() > p.op.EndBy }
+
+// canceledText says what an operation leaves if it ends now.
+func canceledText(s *fsm.State, o fsm.Operation) string {
+	text, step := "by an operator", o.Current()
+	list := func(prefix string, ids []string) {
+		if len(ids) > 0 {
+			text += prefix + strings.Join(ids, ", ")
+		}
+	}
+	interrupted := (oneByOne(step.Name) || stops(step.Name)) && !step.Over()
+	if r := o.Roll; r != nil {
+		text += fmt.Sprintf(", %d of %d were done", len(r.Done), len(r.Members))
+		list(": ", r.Done)
+		list("; rolled back: ", r.Undone)
+		list("; not done: ", slices.DeleteFunc(s.Left(o), func(id string) bool {
+			return slices.Contains(r.Undone, id) || interrupted && id == step.Assignee
+		}))
+	}
+	if interrupted {
+		text += fmt.Sprintf("; %s was interrupted at %q, and its node is not known to be back", step.Assignee, step.Name)
+	}
+	return text
 }

@@ -11,6 +11,8 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/backoff"
+	"roundtable/internal/nodeformat"
 	"roundtable/logkey"
 )
 
@@ -19,12 +21,14 @@ import (
 type dirtyController struct {
 	*Coordinator
 	next  time.Time // earliest time of the next attempt
+	tries int       // since the node was last running
 	alarm string    // the last alarm
 }
 
 const (
 	dirtyEvery = 2 * time.Second
-	dirtyAgain = 5 * time.Minute // after a request, accepted or not
+	dirtyAgain = 20 * time.Second // after a first request, accepted or not; it doubles with each further one
+	dirtyMost  = 5 * time.Minute
 )
 
 func (*dirtyController) Name() string { return "dirty" }
@@ -33,7 +37,9 @@ func (*dirtyController) Name() string { return "dirty" }
 func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	reason, restore := c.backups.Dirty()
 	if !restore {
-		c.alarm = ""
+		if c.node.View().State == "running" { // not at each attempt to start
+			c.alarm, c.tries = "", 0
+		}
 		return dirtyEvery, nil
 	}
 	if s.Members[c.id].Incarnation != c.incarnation || c.now().Before(c.next) {
@@ -52,7 +58,8 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	case why != "":
 		return dirtyEvery, nil
 	}
-	c.next = c.now().Add(dirtyAgain)
+	c.next = c.now().Add(backoff.Delay(dirtyAgain, dirtyMost, c.tries))
+	c.tries++
 	t := fsm.Task{Member: c.id, Auto: true, Backup: backup.ID, Repository: backup.Repository, Limit: c.taskTime(fsm.KindRestore, 0).Milliseconds()}
 	err := control.Propose(ctx, c.cluster, c.newTask(fsm.KindRestore, t, 0), "")
 	switch {
@@ -89,8 +96,8 @@ func (c *dirtyController) complain(ctx context.Context, reason, why, hint string
 
 // planDirty returns the backup for an automatic restore of a member's node, or the reason to wait. Candidates are done
 // backups of the cluster's chain in the member's repositories. Those whose restore has failed on this member come last, and
-// so do those beyond newest, the newest block that a node has reported. There is no restore while the member holds the lease
-// or another operation works on its node.
+// so do those beyond newest, the newest block that a node has reported, and those that its nodeos may be unable to read.
+// There is no restore while the member holds the lease or another operation works on its node.
 func planDirty(s *fsm.State, member string, repositories []string, newest uint32) (fsm.Backup, string) {
 	if l := s.Lease; l.Open() && l.Holder == member && l.Incarnation == s.Members[member].Incarnation {
 		return fsm.Backup{}, "it holds the lease"
@@ -110,9 +117,16 @@ func planDirty(s *fsm.State, member string, repositories []string, newest uint32
 			failed[o.Task.Backup] = true
 		}
 	}
-	best, ok := BestBackup(s, func(b fsm.Backup) bool {
+	wanted := func(b fsm.Backup) bool {
 		return b.Of.ChainID == s.Cluster.ChainID && slices.Contains(repositories, b.Repository)
-	}, func(b fsm.Backup) bool { return failed[b.ID] || newest != 0 && b.Of.Head > newest })
+	}
+	avoid := func(b fsm.Backup) bool { return failed[b.ID] || newest != 0 && b.Of.Head > newest }
+	best, ok := BestBackup(s, func(b fsm.Backup) bool {
+		return wanted(b) && !avoid(b) && !b.Suspect && nodeformat.Reads(s.Members[member].Node, b.Copies, b.Of.Version)
+	}, avoid)
+	if !ok {
+		best, ok = BestBackup(s, wanted, avoid)
+	}
 	if !ok {
 		return best, noBackup
 	}

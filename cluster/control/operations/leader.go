@@ -93,6 +93,8 @@ func (c *operationLeader) do(ctx context.Context, s *fsm.State, o fsm.Operation,
 	case d.finish != nil:
 		command = *d.finish
 		c.log.Info("operation ends", "operation", o.ID, "kind", o.Kind, "outcome", d.finish.Outcome, logkey.Reason, d.finish.Reason)
+	case d.giveUp != nil:
+		command = *d.giveUp
 	case d.cancel != nil:
 		command = *d.cancel
 		c.log.Warn("operation is canceled", "operation", o.ID, "kind", o.Kind, logkey.Reason, d.cancel.Reason)

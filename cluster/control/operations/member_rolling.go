@@ -172,11 +172,10 @@ func versionName(tag string) string {
 
 // become restarts the node as soon as it may be stopped.
 func (c *rollingMember) become(ctx context.Context, j *stepRun, tag, config string) error {
-	each := func(string) error {
+	each := func() {
 		if j.step == fsm.StepFork {
 			c.giveUpFork(ctx, j)
 		}
-		return nil
 	}
 	return c.alone(ctx, j, each, func() error { return c.updater.Become(ctx, tag, config, j.earlier) })
 }

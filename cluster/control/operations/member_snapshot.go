@@ -10,6 +10,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/backoff"
 	"roundtable/internal/capability"
 	"roundtable/logkey"
 )
@@ -89,11 +90,20 @@ func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, ta
 	if j.step == fsm.StepUndo || c.snapshotReason(ctx, j, tag) == "" {
 		return "", nil
 	}
-	if err := c.free(ctx, j, func(string) error { return nil }); err != nil {
-		return "", err
+	delays := backoff.Backoff{First: 2 * time.Second, Max: time.Minute}
+	for attempt := 1; ; attempt++ {
+		if err := c.free(ctx, j, func() {}); err != nil {
+			return "", err
+		}
+		what, err = c.snapshot(ctx, j, tag)
+		if err == nil || len(j.roll.Done) == 0 || attempt == snapshotAttempts || !control.Sleep(ctx, delays.Next()) {
+			return what, err
+		}
 	}
-	return c.snapshot(ctx, j, tag)
 }
+
+// snapshotAttempts applies once another member has switched, so that a failure would leave the versions mixed.
+const snapshotAttempts = 5
 
 // withinLimit runs work for at most the operation's limit for one member. The step itself may be longer, by the time that
 // the planner allowed for a snapshot.

@@ -20,7 +20,8 @@ import (
 // taskMember does this member's steps of backup operations. They can take hours, so they run in parallel with rolling
 // operations.
 //
-// While this member holds the lease, steps with heavy reads or writes are stopped; they resume afterwards.
+// While this member holds the lease, steps with heavy reads or writes are stopped. They resume if production moves
+// on soon; otherwise the leader fails them (unavailable.go).
 type taskMember struct {
 	*stepRunner
 	keeping *keeping  // the running cleanup; nil: none; only for Reconcile
@@ -57,7 +58,6 @@ func yields(step string) bool {
 // The causes that end a run from outside.
 var (
 	errCanceled = errors.New("canceled by an operator")
-	errClaimed  = errors.New("this member became the holder, so its node cannot be stopped")
 	errTooSlow  = errors.New("the step exceeded its time limit")
 )
 
@@ -213,10 +213,6 @@ func (c *taskMember) snapshot(ctx context.Context, j *stepRun, t BackupTask) err
 	}
 }
 
-// claimTimeout is how long a member waits for the end of its lease before it gives up stopping its node: meanwhile no
-// other node can be stopped.
-const claimTimeout = time.Minute
-
 // limited returns the context for the work while the node is stopped. It leaves time for the steps after it, and ends when
 // an operator cancels the operation.
 func (c *taskMember) limited(ctx context.Context, j *stepRun) (context.Context, context.CancelFunc) {
@@ -230,22 +226,10 @@ func (c *taskMember) stopped(ctx context.Context, j *stepRun, work func() error)
 		return false, errors.New("this manager cannot check its node after a restart, so it does not stop it")
 	}
 	c.pauseAt(ctx, "stop "+j.step)
-	claimed := time.Time{}
-	each := func(reason string) error {
-		switch {
-		case reason != holdsReason:
-			claimed = time.Time{}
-		case claimed.IsZero():
-			claimed = c.now()
-		case c.now().Sub(claimed) > claimTimeout:
-			return errClaimed
-		}
-		return nil
-	}
 	if j.task.Cancel {
 		j.interrupt(errCanceled)
 	}
-	err = c.alone(ctx, j, each, func() error { begun = true; return work() })
+	err = c.alone(ctx, j, func() {}, func() error { begun = true; return work() })
 	return begun, j.withCause(ctx, err)
 }
 

@@ -482,17 +482,13 @@ func TestACopyThatTakesTooLong(t *testing.T) {
 	})
 }
 
-// TestWhoHoldsTheLeaseGivesACopyUp after a while, since the others wait for it.
-func TestWhoHoldsTheLeaseGivesACopyUp(t *testing.T) {
+// The leader gives the step up by this report: see TestAnUnavailableMemberIsGivenUp.
+func TestTheHolderDoesNotBeginACopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, v := worksTask(t, tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b").holder("b"))
-		passes(50 * time.Second)
-		if r := a.last(); r.Ended || r.Text != holdsReason {
-			t.Errorf("reported %+v", r)
-		}
-		passes(20 * time.Second)
-		if r := a.last(); !r.Ended || r.Fault != errClaimed.Error() || len(v.said()) != 0 {
-			t.Errorf("reported %+v, asked %v", r, v.said())
+		passes(70 * time.Second)
+		if r := a.last(); r.Ended || r.Cause != fsm.CauseHoldsLease || len(v.said()) != 0 {
+			t.Errorf("got the report %+v and the calls %v, want it to wait for the lease's end", r, v.said())
 		}
 	})
 }

@@ -49,13 +49,13 @@ func (p *look) firstUp(ids []string) string {
 	return ""
 }
 
-// down reports whether a member's node is down, according to its report.
+// down reports whether a member's node is down or of no use until it is restarted, according to its report.
 func (p *look) down(id string) bool {
 	switch p.peers[id].Report.Node {
 	case "backoff", "failed", "stopped":
 		return true
 	}
-	return false
+	return p.peers[id].Report.Problems&health.NodeOutdated != 0
 }
 
 // notReady waits for the problem that prevents stopping the next node. If the cause is a finished member that has become

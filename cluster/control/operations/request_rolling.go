@@ -162,6 +162,10 @@ func (m *Coordinator) overlayRead(ctx context.Context) *fsm.State {
 func (m *Coordinator) startRolling(
 	ctx context.Context, c fsm.StartOperation, limit, queue time.Duration, key string,
 ) (uint64, error) {
+	s, _ := m.cluster.View()
+	if c.Roll.OnEvidence = c.Name == fsm.KindRollout; s.Understood(c) != nil {
+		c.Roll.OnEvidence = false
+	}
 	c.Queue = queue > 0
 	wait := planTime
 	if c.Queue { // if it need not wait, the state sets the normal deadline

@@ -24,7 +24,6 @@ const (
 const (
 	handOverTries = 3
 	claimTime     = 5 * time.Second  // a member that got production this recently keeps it
-	forkSilence   = 15 * time.Second // a member silent for this long no longer delays a hard fork that others have passed
 	hearTime      = 10 * time.Second // a new leader fails nothing before all members had time to report
 	// armBlocks is how long before a hard fork the nodes get the order to stop at its block. From then on no other
 	// operation starts.
@@ -51,6 +50,9 @@ type rollPlan struct {
 // a node that holds the lease.
 func planRolling(in planInput) decision {
 	p := rollPlan{look: newLook(in), roll: *in.op.Roll}
+	if p.cancelIsDue() {
+		return p.finish(fsm.Canceled, canceledText(p.state, p.op))
+	}
 	if o, ok := p.child(); ok {
 		return p.wait("handoff %d to %s, at %q", o.ID, o.Handoff.To, o.Current().Name)
 	}
@@ -92,7 +94,7 @@ func planRolling(in planInput) decision {
 	case fault != "":
 		return p.undo(fault)
 	case p.roll.Cancel && len(p.state.Left(p.op)) > 0:
-		return p.finish(fsm.Canceled, "by an operator, "+through(in.state, in.op))
+		return p.finish(fsm.Canceled, canceledText(p.state, p.op))
 	}
 	return p.next()
 }
@@ -122,18 +124,6 @@ func (p *rollPlan) turn(step string, deadline time.Duration, fault string, membe
 
 // limit returns how long a member may take from its stop to its health check.
 func (p *rollPlan) limit() time.Duration { return time.Duration(p.roll.Limit) * time.Millisecond }
-
-// through describes the progress of a rolling operation.
-func through(s *fsm.State, o fsm.Operation) string {
-	text := fmt.Sprintf("%d of %d were done", len(o.Roll.Done), len(o.Roll.Members))
-	if len(o.Roll.Done) > 0 {
-		text += ": " + strings.Join(o.Roll.Done, ", ")
-	}
-	if len(o.Roll.Undone) > 0 {
-		text += "; rolled back: " + strings.Join(o.Roll.Undone, ", ")
-	}
-	return text
-}
 
 // queued starts the first step once the operation has nothing to wait for.
 func (p *rollPlan) queued() decision {
@@ -201,6 +191,9 @@ func (p *rollPlan) begin() decision {
 
 // working monitors a step that its members are doing.
 func (p *rollPlan) working() decision {
+	if d, ok := p.giveUp(); ok {
+		return d
+	}
 	var at []string
 	for _, part := range p.step.Parts {
 		if part.Ended == 0 {
@@ -223,35 +216,12 @@ func (p *rollPlan) working() decision {
 		}
 		return p.relieveHolder(p.planBy())
 	}
-	if p.step.Name == fsm.StepSwitch && len(at) == 1 && p.lostAtSnapshot(at[0]) {
-		return p.finish(fsm.Failed,
-			fmt.Sprintf("%s has not reported for %s; its node will be rolled back when it returns", at[0], p.limit()))
-	}
-	// No node is stopped yet, so do not wait for a member that is gone.
-	if p.step.Name == fsm.StepStage || p.step.Name == fsm.StepSnapshot || p.step.Name == fsm.StepArm {
-		for _, id := range at {
-			if p.silentFor(id, planTime) {
-				return p.finish(fsm.Failed, fmt.Sprintf("%s has not reported for %s", id, planTime))
-			}
-		}
-	}
-	// Production is stopped, and a member that is gone would not resume it. Its node is fixed when it returns.
-	gone := func(id string) bool { return p.at.Sub(p.peers[id].Seen) > forkSilence }
-	if p.step.Name == fsm.StepFork && len(p.roll.Done) > 0 && p.at.Sub(p.since) > forkSilence && !slices.ContainsFunc(at, func(id string) bool { return !gone(id) }) {
-		return p.finish(fsm.Failed, fmt.Sprintf("no report for %s from %s; done: %s",
-			forkSilence, strings.Join(at, ", "), strings.Join(p.roll.Done, ", ")))
-	}
 	for i, id := range at {
 		if !p.alive(id) {
 			at[i] += " (not alive)"
 		}
 	}
 	return p.wait("%s: %s", p.step.Name, strings.Join(at, ", "))
-}
-
-// silentFor reports whether this leader has not heard of a member for so long.
-func (p *look) silentFor(id string, d time.Duration) bool {
-	return p.at.Sub(p.peers[id].Seen) > d && p.at.Sub(p.since) > max(d, hearTime)
 }
 
 // oneByOne reports whether a step stops the node of a single member.

@@ -129,6 +129,8 @@ func (w *model) plan() {
 	switch {
 	case d.turn != nil:
 		c = *d.turn
+	case d.giveUp != nil:
+		c = *d.giveUp
 	case d.finish != nil:
 		c = *d.finish
 	case d.handoff != "":

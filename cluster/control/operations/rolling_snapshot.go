@@ -54,12 +54,6 @@ func (p *rollPlan) takesSnapshot(id string) bool {
 	})
 }
 
-// lostAtSnapshot reports whether a switch should fail before its deadline: the time that was added for a snapshot is of
-// no use to a member that is gone. If other members must be rolled back, only the deadline can start that.
-func (p *rollPlan) lostAtSnapshot(id string) bool {
-	return p.takesSnapshot(id) && p.silentFor(id, p.limit()) && (!p.roll.Upgrade.UndoAll || len(p.roll.Done) == 0)
-}
-
 // stepLimit returns the time for a member's restart or switch. Its own limit starts only when its node stops.
 func (p *rollPlan) stepLimit(id string) time.Duration {
 	if p.takesSnapshot(id) {

@@ -178,6 +178,8 @@ func (w *rolled) decide() string {
 			text += ", fault: " + d.turn.Fault
 		}
 		return text
+	case d.giveUp != nil:
+		return "give up " + d.giveUp.Member + ": " + d.giveUp.Fault
 	case d.cancel != nil:
 		return "cancel: " + d.cancel.Reason
 	case d.finish != nil:
@@ -279,7 +281,7 @@ func TestPlanRolling(t *testing.T) {
 		"who was to come and was removed":   {second(restart, fsm.StepRestart).done("b").ended("b", "").with(func(w *rolled) { delete(w.s.Members, "c"); delete(w.peers, "c") }), "turn hand over for 5m0s"},
 		"another operation stops nodes":     {rolls(restart, fsm.StepRestart, "c").ended("c", "").done("c").beside(restart, fsm.StepRestart).with(func(w *rolled) { w.s.Operations[0].Steps[0].Parts = []fsm.Part{{Member: "a"}} }), "wait: the holder a: its node is being restarted: restart 40"},
 		"production came to one to be done": {rolls(restart, fsm.StepRestart, "c").ended("c", "").done("c").holder("b"), "turn restart of a for 1m0s"},
-		"canceled":                          {second(restart, fsm.StepRestart).done("c", "b").ended("b", "").with(func(w *rolled) { w.op.Roll.Cancel = true }), "canceled: by an operator, 2 of 3 were done: c, b"},
+		"canceled":                          {second(restart, fsm.StepRestart).done("c", "b").ended("b", "").with(func(w *rolled) { w.op.Roll.Cancel = true }), "canceled: by an operator, 2 of 3 were done: c, b; not done: a"},
 		"canceled, and it failed":           {failed(func(w *rolled) { w.op.Roll.Cancel = true }), "turn roll back of b for 1m0s, fault: b: exit code 1"},
 		"canceled when all are through":     {rolls(restart, fsm.StepRestart, "a").holder("b").done("c", "b", "a").ended("a", "").with(func(w *rolled) { w.op.Roll.Cancel = true }), "done: "},
 		"all are through":                   {rolls(restart, fsm.StepRestart, "a").holder("b").done("c", "b", "a").ended("a", ""), "done: "},
@@ -352,7 +354,7 @@ func TestPlanRolling(t *testing.T) {
 		"the stage goes on":            {rolls(upgrade, fsm.StepStage, everybody...).ended("a", "no space"), "wait: stage: b, c"},
 		"the stage failed":             {rolls(upgrade, fsm.StepStage, everybody...).ended("a", "no space").ended("b", "").ended("c", "no asset"), "failed: a: no space; c: no asset"},
 		"the stage takes too long":     {rolls(upgrade, fsm.StepStage, everybody...).ended("a", "").ended("b", "no asset").later(planTime), "failed: b: no asset; c did not install the new version within"},
-		"who stages is gone":           {rolls(upgrade, fsm.StepStage, everybody...).with(func(w *rolled) { w.op.Deadline += 3_600_000 }).later(2*time.Minute).report("b", func(p *health.Peer) { p.Seen = p.Seen.Add(-61 * time.Second) }), "failed: b has not reported for 1m0s"},
+		"who stages is gone":           {rolls(upgrade, fsm.StepStage, everybody...).with(func(w *rolled) { w.op.Deadline += 3_600_000 }).later(2*time.Minute).report("b", func(p *health.Peer) { p.Seen = p.Seen.Add(-61 * time.Second) }), "give up b: it has not reported for 1m0s"},
 		"not by a new leader":          {rolls(upgrade, fsm.StepStage, everybody...).with(func(w *rolled) { w.op.Deadline += 3_600_000; w.since = testNow.Add(100 * time.Second) }).later(2*time.Minute).report("b", func(p *health.Peer) { p.Seen = time.Time{} }), "wait: stage: a, b (not alive), c"},
 		"ready":                        {staged(), "turn switch of c for 1m0s"},
 		"ready, but somebody is gone":  {staged().dead("b"), "wait: b is not alive"},
@@ -376,7 +378,7 @@ func TestPlanRolling(t *testing.T) {
 		"after the trigger":            {rolls(upgrade, fsm.StepTrigger, everybody...).ended("b", "").with(snapping), "turn chain snapshot of c for 30m0s"},
 		"it was made":                  {rolls(upgrade, fsm.StepSnapshot, "c").with(snapping).ended("c", ""), "turn switch of c for 1m0s"},
 		"it was not":                   {rolls(upgrade, fsm.StepSnapshot, "c").with(snapping).ended("c", "disk full"), "failed: c: disk full"},
-		"who makes it is gone":         {rolls(upgrade, fsm.StepSnapshot, "c").with(func(w *rolled) { w.op.Deadline += 3_600_000 }).later(2*time.Minute).report("c", func(p *health.Peer) { p.Seen = time.Time{} }), "failed: c has not reported for 1m0s"},
+		"who makes it is gone":         {rolls(upgrade, fsm.StepSnapshot, "c").with(func(w *rolled) { w.op.Deadline += 3_600_000 }).later(2*time.Minute).report("c", func(p *health.Peer) { p.Seen = time.Time{} }), "give up c: it has not reported for 1m0s"},
 
 		// rollback
 		"it is rolled back":                  {failed(), "turn roll back of b for 1m0s, fault: b: exit code 1"},
@@ -426,9 +428,9 @@ func TestPlanRolling(t *testing.T) {
 		"some are not":                     {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").ended("c", "exit"), "failed: c: exit; done: a, b"},
 		"some do not come back":            {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").later(planTime), "failed: c did not bring its node back within"},
 		"one is gone, and none is through": {forking(fsm.StepFork, everybody...).gone("c", forkSilence+time.Second), "wait: fork: a, b, c (not alive)"},
-		"one is gone":                      {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").gone("c", forkSilence+time.Second), "failed: no report for 15s from c; done: a, b"},
+		"one is gone":                      {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").gone("c", forkSilence+time.Second), "give up c: it has not reported for 15s"},
 		"not for long":                     {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").gone("c", forkSilence), "wait: fork: c (not alive)"},
-		"another one is not":               {forking(fsm.StepFork, everybody...).done("a").ended("a", "").gone("c", forkSilence+time.Second), "wait: fork: b, c (not alive)"},
+		"another one is not":               {forking(fsm.StepFork, everybody...).done("a").ended("a", "").ended("c", "given up").gone("c", forkSilence+time.Second), "wait: fork: b"},
 		"a new leader hears them first":    {forking(fsm.StepFork, everybody...).done("a", "b").ended("a", "").ended("b", "").gone("c", time.Hour).with(func(w *rolled) { w.since = w.at.Add(-forkSilence) }), "wait: fork: c (not alive)"},
 		"none is":                          {forking(fsm.StepFork, everybody...).ended("a", "exit").ended("b", "exit").ended("c", "exit"), "turn roll back of c for 1m0s, fault: a, b, c: exit"},
 		"no block behind it yet":           {forking(fsm.StepResume).head(1000), "wait: waiting for the first block after the hard fork"},

@@ -23,8 +23,10 @@ const (
 	wrongTime  = 3 * time.Second
 	wrongAgain = time.Minute
 	wrongMost  = time.Hour
-	// rolloutAgain is the pause after a rollout that failed for a reason other than the configuration.
-	rolloutAgain = 5 * time.Minute
+	// rolloutAgain is the pause after a rollout that failed for a reason other than the configuration. It doubles with
+	// each further one.
+	rolloutAgain = 10 * time.Second
+	rolloutMost  = 10 * time.Minute
 	// manyRollouts automatic rollouts to a member within an hour suggest a generator that writes the current time into the
 	// configuration. From then on there is one per rolloutRest.
 	manyRollouts = 4
@@ -95,11 +97,11 @@ func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[
 }
 
 // RolloutAfter returns when the next automatic rollout to a member is allowed after too many recent ones; zero if there is
-// no limit.
+// no limit. A new overlay is an operator's request, so it is not held back, and the count starts again.
 func RolloutAfter(s *fsm.State, member string) time.Time {
 	var ended []int64 // newest first
-	for _, o := range slices.Backward(s.Operations) {
-		if o.Kind == fsm.KindRollout && o.Actor == "" && o.Outcome != fsm.Running && o.Roll != nil && slices.Contains(o.Roll.Done, member) {
+	for _, o := range rolloutsOfOverlay(s) {
+		if o.Actor == "" && o.Outcome != fsm.Running && slices.Contains(o.Roll.Done, member) {
 			ended = append(ended, o.Ended)
 		}
 	}
@@ -107,6 +109,16 @@ func RolloutAfter(s *fsm.State, member string) time.Time {
 		return time.Time{}
 	}
 	return time.UnixMilli(ended[0]).Add(rolloutRest)
+}
+
+// rolloutsOfOverlay returns the rollouts since the overlay last changed, newest first.
+func rolloutsOfOverlay(s *fsm.State) (list []fsm.Operation) {
+	for _, o := range slices.Backward(s.Operations) {
+		if o.Kind == fsm.KindRollout && o.Roll != nil && o.ID >= s.Cluster.Overlaid {
+			list = append(list, o)
+		}
+	}
+	return list
 }
 
 // failedOffer returns a member whose failed configuration is still on disk or running; "" for none.
@@ -127,11 +139,13 @@ func disrupted(s *fsm.State) bool {
 // postponed reports whether a configuration's last rollout to a member was canceled, or ended too recently for another
 // try.
 func postponed(s *fsm.State, member, config string, now time.Time) bool {
-	o, ok := lastRollout(s, member, config)
-	if o.Outcome == fsm.Done && o.ID < s.Cluster.Overlaid { // a return to an overlay that worked
+	tries := slices.DeleteFunc(rolloutsOfOverlay(s), func(o fsm.Operation) bool { return o.Roll.Configs[member] != config })
+	if len(tries) == 0 {
 		return false
 	}
-	return ok && (o.Outcome == fsm.Canceled || now.Sub(time.UnixMilli(o.Ended)) < rolloutAgain)
+	last := tries[0]
+	return last.Outcome == fsm.Canceled || last.Roll.Cancel && last.Outcome != fsm.Done ||
+		now.Sub(time.UnixMilli(last.Ended)) < backoff.Delay(rolloutAgain, rolloutMost, len(tries)-1)
 }
 
 // lastRollout returns the last rollout of a configuration to a member.

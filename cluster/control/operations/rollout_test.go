@@ -53,11 +53,20 @@ func TestPlanRollout(t *testing.T) {
 			home(s, "c", func(h *fsm.Home) { h.Runs.Overlaid = 9 })
 		}, "c"},
 		"not what was canceled":    {before(fsm.Canceled, "new", time.Hour), "c"},
-		"not what has just failed": {before(fsm.Failed, "new", time.Minute), "c"},
-		"nor what was just done":   {before(fsm.Done, "new", time.Minute), "c"},
-		"but later":                {before(fsm.Expired, "new", 6*time.Minute), "b c"},
-		"and what is another one":  {before(fsm.Canceled, "other", time.Minute), "b c"},
-		"not in maintenance":       {func(s *fsm.State, _ map[string]health.Peer) { s.Cluster.Maintenance = true }, ""},
+		"not what has just failed": {before(fsm.Failed, "new", 9*time.Second), "c"},
+		"nor what was just done":   {before(fsm.Done, "new", 9*time.Second), "c"},
+		"but later":                {before(fsm.Expired, "new", 11*time.Second), "b c"},
+		"later still after a second failure": {func(s *fsm.State, p map[string]health.Peer) {
+			before(fsm.Failed, "new", 19*time.Second)(s, p)
+			s.Operations = append(s.Operations, s.Operations[0])
+		}, "c"},
+		"a cancel ends with its overlay": {func(s *fsm.State, p map[string]health.Peer) {
+			before(fsm.Canceled, "new", time.Second)(s, p)
+			s.Cluster.Overlaid = 9
+			home(s, "b", func(h *fsm.Home) { h.Runs.Overlaid = 9 })
+		}, "b"},
+		"and what is another one": {before(fsm.Canceled, "other", time.Minute), "b c"},
+		"not in maintenance":      {func(s *fsm.State, _ map[string]health.Peer) { s.Cluster.Maintenance = true }, ""},
 		"not while others work": {func(s *fsm.State, _ map[string]health.Peer) {
 			s.Operations = []fsm.Operation{{Kind: fsm.KindHandoff, Handoff: &fsm.Handoff{}, Outcome: fsm.Running, Steps: []fsm.Step{{Name: fsm.StepAwait}}}}
 		}, ""},
@@ -218,9 +227,10 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// TestCancelOfARollingOperation: at once if no node is stopped, otherwise after the current member, and never during a
-// rollback.
+// TestCancelOfARollingOperation: at once if no node is stopped, otherwise after the current member, and never at the
+// block of a hard fork.
 func TestCancelOfARollingOperation(t *testing.T) {
+	forkAt1000 := func(w *rolled) { w.op.Roll.Upgrade.HardFork, w.op.Roll.Upgrade.AtBlock = true, 1000 }
 	for _, c := range []struct {
 		w    *rolled
 		want fsm.Outcome
@@ -230,7 +240,10 @@ func TestCancelOfARollingOperation(t *testing.T) {
 		{rolls(fsm.KindRestart, fsm.StepHandOver).done("c", "b"), fsm.Canceled, nil},
 		{rolls(fsm.KindRestart, fsm.StepRestart, "b").done("c"), fsm.Running, nil},
 		{rolls(fsm.KindUpgrade, fsm.StepArm, "a", "b", "c"), fsm.Running, ErrLate},
-		{rolls(fsm.KindUpgrade, fsm.StepHandOver).done("c", "b").with(func(w *rolled) { w.op.Roll.Fault = "x" }), fsm.Running, ErrLate},
+		{rolls(fsm.KindUpgrade, fsm.StepHandOver).done("c", "b").with(func(w *rolled) { w.op.Roll.Fault = "x" }), fsm.Canceled, nil},
+		{rolls(fsm.KindUpgrade, fsm.StepUndo, "b").with(func(w *rolled) { w.op.Roll.Fault = "x" }), fsm.Running, nil},
+		{rolls(fsm.KindUpgrade, fsm.StepFork, "a", "b", "c").head(900).with(forkAt1000), fsm.Canceled, nil},
+		{rolls(fsm.KindUpgrade, fsm.StepFork, "a", "b", "c").head(990).with(forkAt1000), fsm.Running, ErrLate},
 	} {
 		c.w.s.Operations = append(c.w.s.Operations, c.w.op)
 		g := newGroup(c.w.s, c.w.peers)
@@ -242,7 +255,7 @@ func TestCancelOfARollingOperation(t *testing.T) {
 			}
 		}
 		o, _ := g.State.Operation(rolledID)
-		if o.Outcome != c.want || o.Outcome == fsm.Canceled && o.Reason != fmt.Sprintf("by an operator, %s", through(g.State, o)) {
+		if o.Outcome != c.want || o.Outcome == fsm.Canceled && o.Reason != canceledText(g.State, o) {
 			t.Errorf("at %s: %s: %s", c.w.now().Name, o.Outcome, o.Reason)
 		}
 		if o.Outcome == fsm.Running && c.err == nil && !o.Roll.Cancel {

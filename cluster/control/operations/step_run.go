@@ -114,6 +114,10 @@ func (j *stepRun) ended(ctx context.Context, text string, err error) {
 		if errors.As(err, &long) {
 			j.now.summary = long.Summary()
 		}
+		var exit interface{ Rejected() bool }
+		if errors.As(err, &exit) && exit.Rejected() {
+			j.now.cause = fsm.CauseRejected
+		}
 	}
 	j.now.stored = nil
 }

@@ -173,9 +173,8 @@ func (c *stepRunner) pauseAt(ctx context.Context, moment string) {
 const freeAgain = 200 * time.Millisecond
 
 // alone runs work that stops the node, as soon as that is allowed. Meanwhile this member reports itself unfit and no other
-// work may touch the node: an earlier operation may still be starting it. each is called before each wait; its error ends
-// the wait.
-func (c *stepRunner) alone(ctx context.Context, j *stepRun, each func(reason string) error, work func() error) error {
+// work may touch the node: an earlier operation may still be starting it. each is called before each wait.
+func (c *stepRunner) alone(ctx context.Context, j *stepRun, each func(), work func() error) error {
 	for !c.stops.TryLock() {
 		j.say(0, "waits: an earlier operation is still starting the node")
 		if !control.Sleep(ctx, freeAgain) {
@@ -201,15 +200,13 @@ func (c *stepRunner) alone(ctx context.Context, j *stepRun, each func(reason str
 // free returns once the node may be stopped: everything committed so far is applied here, the step is still current, this
 // member does not hold the lease, and its gate is closed. If this member gets the lease before that, the leader moves
 // production away again.
-func (c *stepRunner) free(ctx context.Context, j *stepRun, each func(reason string) error) error {
+func (c *stepRunner) free(ctx context.Context, j *stepRun, each func()) error {
 	for {
 		reason := c.notFree(ctx, j)
 		if reason == "" {
 			return nil
 		}
-		if err := each(reason); err != nil {
-			return err
-		}
+		each()
 		j.say(0, reason)
 		if !control.Sleep(ctx, freeAgain) {
 			return ctx.Err()

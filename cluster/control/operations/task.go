@@ -15,8 +15,6 @@ import (
 const (
 	// taskPlanTime is how long a backup operation waits for a fit member before it starts.
 	taskPlanTime = 10 * time.Minute
-	// taskSilence is how long a working member may be silent. A restarted manager is back by then.
-	taskSilence = time.Minute
 	// calmSlots is the margin around our windows in which no standby's node is stopped: 10 s.
 	calmSlots = 20
 )
@@ -35,6 +33,9 @@ type taskPlan struct {
 // node that holds the lease.
 func planTask(in planInput) decision {
 	p := taskPlan{look: newLook(in), task: *in.op.Task}
+	if p.cancelIsDue() && !p.step.Over() {
+		return p.finish(fsm.Canceled, canceledText(p.state, p.op))
+	}
 	switch p.step.Name {
 	case fsm.StepQueued:
 		return p.queued()
@@ -47,7 +48,9 @@ func planTask(in planInput) decision {
 	fault := p.fault()
 	next := in.op.NextStep()
 	switch {
-	case p.task.Cancel && p.step.Over():
+	case p.task.Cancel && p.step.Name == fsm.StepReplace && fault != "":
+		return p.finish(fsm.Canceled, fault)
+	case p.task.Cancel && p.step.Name == fsm.StepCopy && p.step.Over():
 		return p.finish(fsm.Canceled, "while its node was stopped")
 	case fault != "":
 		return p.finish(fsm.Failed, fault)
@@ -55,10 +58,31 @@ func planTask(in planInput) decision {
 		return p.finish(fsm.Done, "")
 	case stops(next):
 		if reason := p.stoppable(p.task.Member); reason != "" {
-			return p.waitUntil(p.op.Deadline, reason)
+			return p.awaitMembers(p.op.Deadline, p.step.Parts[0].Ended, reason)
 		}
 	}
 	return p.turn(next, p.task.Member)
+}
+
+// awaitMembers is waitUntil before a step. It ends early if the step's member is unavailable, or the standby that would have
+// to cover for it. since is when the wait began.
+func (p *taskPlan) awaitMembers(deadline, since int64, reason string) decision {
+	own := p.task.Member
+	if own == "" {
+		own, _, _ = p.choose(p.op.Kind, p.task)
+	}
+	if why := p.unavailable(own, since); own != "" && why != "" {
+		return p.finish(fsm.Failed, own+" "+why)
+	}
+	if own != "" && reason != p.withoutStandby(own) {
+		return p.waitUntil(deadline, reason)
+	}
+	for _, id := range p.state.MemberIDs() {
+		if why := p.unavailable(id, 0); why != "" && p.state.Members[id].MaySign() && !slices.ContainsFunc(p.state.MemberIDs(), p.starting) {
+			return p.waitUntil(since+silenceLimit.Milliseconds(), reason)
+		}
+	}
+	return p.waitUntil(deadline, reason)
 }
 
 // stops reports whether a step of a backup operation stops a node.
@@ -96,7 +120,7 @@ func (p *taskPlan) begin() decision {
 		reason = "waiting for another standby to become fit"
 	}
 	if reason != "" {
-		return p.waitUntil(max(p.op.Deadline, p.step.Since+taskPlanTime.Milliseconds()), reason)
+		return p.awaitMembers(max(p.op.Deadline, p.step.Since+taskPlanTime.Milliseconds()), p.step.Since, reason)
 	}
 	d := p.turn(p.op.NextStep(), id)
 	d.turn.Why = why
@@ -218,9 +242,8 @@ func (p *look) occupied(id string) bool {
 func (p *taskPlan) working() decision {
 	part := p.step.Parts[0]
 	id := part.Member
-	heard := max(p.peers[id].Seen.UnixMilli(), p.step.Since, p.since.UnixMilli())
-	if silent := time.Duration(p.millis()-heard) * time.Millisecond; silent > taskSilence {
-		return p.finish(fsm.Failed, fmt.Sprintf("%s has not reported for %s, at step %q", id, taskSilence, p.step.Name))
+	if d, ok := p.giveUp(); ok {
+		return d
 	}
 	if reason := p.away(id); reason != "" {
 		return p.lacks("%s: %s, which %s", p.step.Name, id, reason)

@@ -164,6 +164,9 @@ func Canceled(w *term.Printer, o wire.Operation) {
 	default:
 		w.Line("%s %s stops after the current member: %s", o.Kind, o.ID, Activity(o))
 	}
+	if o.Outcome == fsm.Running {
+		w.Line("to see what it leaves: roundtable operations %s --follow", o.ID)
+	}
 }
 
 // Failure returns the error for an operation that did not succeed. consequence is appended to its reason.

@@ -1,0 +1,63 @@
+package operations
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"roundtable/fsm"
+)
+
+// An operation advances or ends. A step's deadline is for work that is slow, and may be hours away. A member that cannot
+// do the work at all is given up much sooner, in the same way at every step of every operation.
+
+const (
+	// silenceLimit is how long a member may be silent. A restarted manager is back by then.
+	silenceLimit = time.Minute
+	// forkSilence replaces it once others have passed a hard fork, because production waits.
+	forkSilence = 15 * time.Second
+	// holderLimit is how long work may wait for production to leave its member.
+	holderLimit = 30 * time.Second
+)
+
+// unavailable returns why an operation stops waiting for a member, or "". standbySince is when it began to need that member
+// as a standby, in Unix ms; 0 if it does not.
+func (p *look) unavailable(id string, standbySince int64) string {
+	limit := silenceLimit
+	if p.step.Name == fsm.StepFork {
+		limit = forkSilence
+	}
+	if p.at.Sub(p.peers[id].Seen) > limit && p.at.Sub(p.since) > limit {
+		return fmt.Sprintf("has not reported for %s", limit)
+	}
+	if id != p.holder || standbySince == 0 || p.otherSnapshot() != "" { // after a snapshot, production may return
+		return ""
+	}
+	since := max(standbySince, p.state.Lease.First.UnixMilli(), p.afterSnapshots()-fsm.PlanTime)
+	if _, moving := p.state.HandoffOf(id); !moving && p.millis() > since+holderLimit.Milliseconds() {
+		return "has become the holder"
+	}
+	return ""
+}
+
+// giveUp fails the part of an unavailable member. The operation then goes on as after any other failure.
+func (p *look) giveUp() (d decision, ok bool) {
+	ended := func(part fsm.Part) bool { return part.Ended != 0 }
+	if p.step.Name == fsm.StepTrigger || p.step.Name == fsm.StepFork && !slices.ContainsFunc(p.step.Parts, ended) {
+		return d, false // these wait for the chain, not for a member
+	}
+	for _, part := range p.step.Parts {
+		var standbySince int64
+		// Among several members, the holder waits for its turn.
+		if len(p.step.Parts) == 1 && p.step.Name != fsm.StepStage && part.Has(fsm.CauseHoldsLease) {
+			standbySince = p.step.Since
+		}
+		if why := p.unavailable(part.Member, standbySince); why != "" && !ended(part) {
+			return decision{giveUp: &fsm.ReportOperation{
+				ID: p.op.ID, Number: p.op.Number(), Member: part.Member, Incarnation: p.state.Members[part.Member].Incarnation,
+				Percent: part.Percent, Text: part.Text, Ended: true, Fault: "it " + why, Cause: fsm.CauseGivenUp,
+			}}, true
+		}
+	}
+	return d, false
+}

@@ -1,0 +1,34 @@
+// Package nodeformat tells which backups a version of nodeos can read.
+package nodeformat
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"roundtable/fsm"
+)
+
+// Reads reports whether a version of nodeos is known to read a backup of a kind that another version made. The state in
+// a data backup needs the same version, while later versions also read a chain snapshot.
+func Reads(version, kind, madeBy string) bool {
+	if version != "" && version == madeBy {
+		return true
+	}
+	reader, writer := series(version), series(madeBy)
+	return kind == fsm.CopiesSnapshot && reader != nil && writer != nil && slices.Compare(reader, writer) >= 0
+}
+
+// series orders versions by product, major and minor number; nil if the text is no version. Spring began again at 1.0
+// after Leap 3 to 5.
+func series(version string) []int {
+	var major, minor int
+	if _, err := fmt.Sscanf(strings.TrimPrefix(version, "v"), "%d.%d", &major, &minor); err != nil {
+		return nil
+	}
+	const leap, spring = 0, 1
+	if major >= 3 && major <= 5 {
+		return []int{leap, major, minor}
+	}
+	return []int{spring, major, minor}
+}
