@@ -15,10 +15,10 @@ type hosts struct {
 	own    func() ([]net.IP, error) // addresses of this machine's interfaces
 }
 
-func thisHost(n *names) hosts {
+func thisHost(ctx context.Context, n *names) hosts {
 	return hosts{
 		lookup: func(host string) (net.IP, error) {
-			ctx, cancel := context.WithTimeout(context.Background(), ownPatience)
+			ctx, cancel := context.WithTimeout(ctx, ownPatience)
 			defer cancel()
 			if n == nil {
 				return lookupIP(ctx, host)

@@ -26,7 +26,7 @@ func (g *gossip) join(ctx context.Context) {
 			wait = rejoinEvery
 		}
 		for _, t := range targets {
-			n, err := g.list.Join([]string{g.cfg.names.reachable(ctx, t)})
+			n, err := g.list.Load().Join([]string{g.cfg.names.reachable(ctx, t)})
 			if ctx.Err() != nil {
 				return
 			}

@@ -130,10 +130,13 @@ func (c *Cluster) voters() []string {
 // Stalled reports whether this member's disk does not respond. A stall ends with its write, not with guardDisk's next look.
 func (c *Cluster) Stalled() bool { return c.disk.stalled.Load() && c.disk.busy() > c.cfg.StallAfter }
 
-// Publish sends a report about this member to all others, at most four times a second. It sets Member, Incarnation, At
-// and LogProblem. A report is fresh for 2.5 s, so publish one about once a second.
+// Publish sends a report about this member to all others, at most four times a second. It sets Member, Incarnation, At,
+// DeafAt and LogProblem. A report is fresh for 2.5 s, so publish one about once a second.
 func (c *Cluster) Publish(r health.Report) {
 	r.LogProblem = c.logProblem()
+	if c.deaf.Load() {
+		r.DeafAt = c.gossip.address()
+	}
 	c.gossip.setReport(r)
 }
 

@@ -231,7 +231,7 @@ func TestForeignGossip(t *testing.T) {
 	}
 	defer func() { _ = udp.Close() }()
 	at := memberlist.Node{Name: "eve", Addr: net.IPv4(127, 0, 0, 1), Port: uint16(udp.LocalAddr().(*net.UDPAddr).Port)}
-	if err := m1.gossip.list.SendBestEffort(&at, []byte("a report of m1")); err != nil {
+	if err := m1.gossip.list.Load().SendBestEffort(&at, []byte("a report of m1")); err != nil {
 		t.Fatal(err)
 	}
 	packet := make([]byte, 2048)

@@ -80,6 +80,9 @@ func (c *Cluster) firstReady(ctx context.Context, voters []raft.Server) (raft.Se
 
 // readyToLead returns nil once a voter has answered a ping and stored all entries that the log had at that moment.
 func (c *Cluster) readyToLead(ctx context.Context, s raft.Server) error {
+	if p := c.Peers()[string(s.ID)]; p.Alive && p.Report.DeafAt != "" {
+		return fmt.Errorf("%s receives no gossip at %s", s.ID, p.Report.DeafAt)
+	}
 	if !c.answers(ctx, s) {
 		return fmt.Errorf("%s does not answer", s.ID)
 	}

@@ -51,7 +51,7 @@ func planApart(s *fsm.State, peers map[string]health.Peer, self string, now time
 func ableToLead(m fsm.Member, p health.Peer, now time.Time) bool {
 	r := p.Report
 	return p.Alive && now.Sub(p.Seen) <= Fresh && r.Incarnation == m.Incarnation && !r.Stalled && !r.Leaving &&
-		r.LogProblem == "" && abs(r.OffsetMs) <= maxOffset.Milliseconds()
+		r.LogProblem == "" && r.DeafAt == "" && abs(r.OffsetMs) <= maxOffset.Milliseconds()
 }
 
 // apartLeader passes the leadership on while this member holds the lease; it runs only while this member leads.

@@ -51,6 +51,8 @@ type finalizerInput struct {
 func planFinalizer(in finalizerInput) string {
 	v, r := in.node.Votes, in.peer.Report
 	whose := "member " + in.member + ", whose key is active, "
+	// The key of a manager that leaves may go on voting: a reload keeps its node, and detach gives it to a plain nodeos.
+	stops := r.Finality.Stopping && in.peer.Alive || (r.Leaving || r.Finality.Stopping) && in.silent > 0
 	switch {
 	case !in.holds || !in.node.Healthy || in.node.State != "running":
 		return ""
@@ -58,8 +60,7 @@ func planFinalizer(in finalizerInput) string {
 		return ""
 	case in.removed:
 		return whose + "was removed"
-	// The key of a member that has left may still vote: detach gives it back to a plain nodeos.
-	case (r.Leaving || r.Finality.Stopping) && (in.peer.Alive || in.silent > 0) && !slices.Contains(in.node.Finalizers, v.Key):
+	case stops && !slices.Contains(in.node.Finalizers, v.Key):
 		return whose + "is stopping"
 	case in.silent >= awayPatience && in.member != "" && (!in.peer.Alive || r.Node != "running"):
 		return whose + "is down"

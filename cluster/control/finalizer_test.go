@@ -17,7 +17,8 @@ func TestPlanFinalizer(t *testing.T) {
 	report := func(alive bool, r health.Report) health.Peer { return health.Peer{Alive: alive, Report: r} }
 	away := report(false, health.Report{Node: "running"})
 	well := report(true, health.Report{Node: "running"})
-	leaving := report(true, health.Report{Node: "running", Leaving: true})
+	reloading := report(true, health.Report{Node: "running", Leaving: true})
+	leaving := report(true, health.Report{Node: "running", Leaving: true, Finality: health.Finality{Stopping: true}})
 	left := report(false, leaving.Report)
 	stopping := report(true, health.Report{Node: "running", Finality: health.Finality{Stopping: true}})
 	restarting := report(true, health.Report{Node: "starting"})
@@ -30,6 +31,7 @@ func TestPlanFinalizer(t *testing.T) {
 		want   bool
 	}{
 		{"the active key votes", well, 0, nil, false},
+		{"its manager is reloaded", reloading, 0, nil, false},
 		{"its manager stops", leaving, 0, nil, true},
 		{"its node is about to be restarted", stopping, 0, nil, true},
 		{"its member has left", left, time.Second, nil, true},

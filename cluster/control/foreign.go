@@ -69,10 +69,22 @@ func (m *Manager) unsure(s *fsm.State, n NodeView) string {
 	if n.Behind > 0 {
 		return fmt.Sprintf("its node is %d blocks behind its p2p peers", n.Behind)
 	}
-	if from := max(now-min(now, roundOf(n.Schedule)), l.Last+1); n.Unseen >= from {
-		return fmt.Sprintf("its node has not received the chain's last round yet: %d s are missing", (n.Unseen-from+2)/2)
+	if from := m.firstOwnSlot(s, max(now-min(now, roundOf(n.Schedule)), l.Last+1), now); n.Unseen >= from {
+		return fmt.Sprintf("its node has not received the chain's last round yet: our window of %s is missing",
+			chain.Clock(from.WindowFirst().UnixMilli()))
 	}
 	return m.awaitsTurn(s, n, now)
+}
+
+// firstOwnSlot returns the first slot in a span that may have been ours, or the span's end. Only our slots can show that the
+// account produces elsewhere, and a node without a block log cannot look the others up.
+func (m *Manager) firstOwnSlot(s *fsm.State, from, to chain.Slot) chain.Slot {
+	for slot := from; slot < to; slot = slot.WindowLast() + 1 {
+		if name, known := m.sights.owner(slot); !known || s.Cluster.Ours(name) {
+			return slot
+		}
+	}
+	return max(from, to)
 }
 
 // cutFromOthers reports whether a node is connected to none of its peers outside the cluster. The members' nodes connect

@@ -90,12 +90,13 @@ func TestWhoDoesNotKnowTheLastRoundWaits(t *testing.T) {
 		want   string
 	}{
 		{name: "the first lease, all is seen", now: 500},
-		{name: "the first lease, most of the last round is not", now: 500, unseen: 490, want: "14 s are missing"},
+		{name: "the first lease, most of the last round is not", now: 500, unseen: 490, want: "our window of 00:03:54 UTC is missing"},
 		{name: "older blocks do not matter", now: 500, unseen: 463},
 		{name: "the first lease, the node syncs", now: 500, behind: 7, want: "7 blocks behind"},
 		{name: "the first lease, the node met only members", now: 500, alone: true, want: "no p2p peer outside"},
 		{name: "a failover does not wait", lease: held, now: 504, unseen: 500, behind: 7},
-		{name: "all were down", lease: held, now: 505, unseen: 500, want: "missing"},
+		{name: "all were down", lease: held, now: 520, unseen: 504, want: "missing"},
+		{name: "only other producers' windows are unseen", lease: held, now: 520, unseen: 503},
 		{name: "what our lease covers need not be seen", lease: held, now: 505, unseen: 480},
 		{name: "after a recovery", lease: fsm.Lease{Epoch: 5, Last: 360, Released: true}, now: 500, unseen: 499, want: "missing"},
 	} {

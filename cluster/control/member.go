@@ -63,7 +63,8 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	want.EntryVersion = min(want.EntryVersion, s.VersionInUse()) // the way back stays open until an operator finalizes
 	if c.node != nil {
 		n := c.node.View()
-		want.Node, want.Finalizers = n.Version, n.Finalizers
+		// A node that is down keeps its last version, by which a backup is chosen for it.
+		want.Node, want.Finalizers = cmp.Or(n.Version, s.Members[c.id].Node), n.Finalizers
 	}
 	if want.EntryVersion < fsm.Needs(fsm.PutMember{Member: fsm.Member{Producers: want.Producers}}) {
 		want.Producers = nil

@@ -1,0 +1,41 @@
+package control
+
+import (
+	"context"
+	"time"
+
+	"roundtable/fsm"
+	"roundtable/logkey"
+)
+
+// A leader that receives no reports finds no other member fit, so it can neither replace a holder nor plan an operation.
+// If gossip is blocked everywhere, the next leader is no better. So each one stays for a while: long enough to take a
+// vacant lease itself, and much longer while production runs.
+const (
+	deafTenureVacant = (hearSlots + graceSlots) * slotTime
+	deafTenure       = 20 * time.Second
+)
+
+// deafLeader passes the leadership on while this member is deaf; it runs only while this member leads.
+type deafLeader struct {
+	*Manager
+	since time.Time // it began to lead, or last tried to stop
+}
+
+func (*deafLeader) Name() string { return "deaf" }
+
+// Reconcile transfers the leadership to the voter that is ready first.
+func (c *deafLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
+	address, tenure := c.cluster.Peers()[c.id].Report.DeafAt, deafTenure
+	if vacant(s, c.slotNow()) {
+		tenure = deafTenureVacant
+	}
+	if address == "" || c.now().Sub(c.since) < tenure {
+		return 0, nil
+	}
+	c.since = c.now()
+	c.log.Warn("giving the leadership away", logkey.Reason, "no gossip arrives at "+address)
+	ctx, cancel := context.WithTimeout(ctx, proposeTime)
+	defer cancel()
+	return 0, c.cluster.TransferLeadership(ctx, "")
+}

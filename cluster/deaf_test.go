@@ -1,0 +1,46 @@
+package cluster
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"roundtable/cluster/health"
+	"roundtable/test/poll"
+)
+
+// A host starts with a new address, and its name follows later.
+func TestADeafMemberSaysSoAndAnnouncesItsNewAddress(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for gossip's timeouts")
+	}
+	g := newGroup(t, 3)
+	cfg := g.configs["m3"]
+	g.stop("m3")
+	var address atomic.Value
+	address.Store("127.0.0.2")
+	cfg.GossipAdvertise = strings.Replace(cfg.GossipBind, "127.0.0.1", "localhost", 1)
+	cfg.names = newNames(cfg.Dir, slog.New(slog.DiscardHandler))
+	cfg.names.lookup = func(context.Context, string) (net.IP, error) { return net.ParseIP(address.Load().(string)), nil }
+	m3 := g.start(cfg)
+	deafAt := func() string {
+		m3.Publish(health.Report{})
+		return g.members["m1"].Peers()["m3"].Report.DeafAt
+	}
+	poll.Equal(t, time.Minute, "the report of m3", deafAt, strings.Replace(cfg.GossipBind, "127.0.0.1", "127.0.0.2", 1))
+	if err := g.members["m1"].readyToLead(t.Context(), raft.Server{ID: "m3"}); err == nil || !strings.Contains(err.Error(), "no gossip") {
+		t.Errorf("got %v, want m3 to be refused as a leader", err)
+	}
+
+	address.Store("127.0.0.1")
+	poll.Equal(t, time.Minute, "the report of m3", deafAt, "")
+	if got := m3.GossipAddress(); got != cfg.GossipBind {
+		t.Errorf("m3 announces %s, want %s", got, cfg.GossipBind)
+	}
+}
