@@ -100,26 +100,40 @@ func (s *Snapshot) leaseReason() string {
 	case s.outdated():
 		return "this member's raft log does not advance, so ask another member"
 	}
+	return s.inferredReason()
+}
+
+// grantTime is the longest that a grant takes once the lease has ended, including an election.
+const grantTime = 3 * time.Second
+
+// inferredReason explains a vacant lease without the leader's help.
+func (s *Snapshot) inferredReason() string {
+	reason, _, cause := control.ExplainVacancy(s.State, s.Peers, s.Now)
 	switch fence := control.Fence(s.State, s.Peers, s.slot()); {
 	case s.Leaderless():
 		return reasonNoLeader
+	case s.deaf(s.Self):
+		return "this member receives no reports, so ask another member"
 	case fence != "":
 		return fence
-	case slices.ContainsFunc(s.Candidates, func(c control.Candidate) bool { return c.Fit }):
-		return "the leader is about to grant it"
 	case len(s.Candidates) == 0:
 		return "there are no members yet"
-	case s.State.Lease.Epoch == 0 && s.State.Cluster.Name == "":
-		return "the cluster has no configuration yet"
+	case cause == control.LeaseNoCandidate, reason == "" && !s.hasFitStandby():
+		return reasonNoCandidate
+	case reason != "":
+		return reason
+	case s.age(s.State.Lease.Last.UnixMilli()) <= grantTime:
+		return "the leader is about to grant it"
 	}
-	return reasonNoCandidate
+	return "a member looks fit from here, but the leader has not granted it; " +
+		"if that lasts, ask the leader for its reason, or replace it: roundtable leader transfer"
 }
 
 // holderSilent reports whether the lease is held by another member whose reports have stopped.
 func (s *Snapshot) holderSilent() bool {
 	holder := s.State.Lease.Holder
 	seen := s.Peers[holder].Seen
-	return s.Held() && holder != s.Self && (seen.IsZero() || s.Now.Sub(seen) > control.Fresh)
+	return s.Held() && holder != s.Self && !s.deaf(s.Self) && (seen.IsZero() || s.Now.Sub(seen) > control.Fresh)
 }
 
 // silenceText describes for how long the holder has been silent.

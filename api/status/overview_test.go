@@ -18,7 +18,8 @@ func TestLostQuorumNamesWhomToStart(t *testing.T) {
 	f := newFixture(t)
 	f.lead("")
 	f.down(now, "b", "c")
-	const want = "quorum lost: of the voters, this member reaches only a, w; start or reconnect b or c"
+	const want = "quorum lost: of the voters, this member reaches only a, w; start or reconnect b or c; " +
+		"only if the majority is lost for good: roundtable recover"
 	if got := f.alert(wire.AlertNoLeader, "").Text; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

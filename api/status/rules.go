@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/cluster/control/operations"
 )
 
 // recent is how long a one-off event raises an alert. After that it is only in the history.
@@ -21,6 +22,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
 	s.checkFinality(alerts)
 	s.checkFinalizerSetup(alerts)
 	s.checkSigningKeys(alerts)
+	s.checkHearing(alerts)
 	s.checkMembers(alerts)
 	s.checkVoters(alerts)
 	s.checkReplacements(alerts)
@@ -33,9 +35,11 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
 	s.checkFences(alerts)
 	s.checkCertificate(alerts)
 	s.checkHeartbeats(alerts)
-	s.checkRollout(alerts)
+	rollout := operations.StatusOfRollout(s.State, s.Peers, s.Now)
+	s.checkRollout(alerts, rollout)
 	s.checkRemovedMembers(alerts)
-	s.checkNodeConfigs(alerts)
+	s.checkNodeConfigs(alerts, rollout)
+	s.checkNodeVersions(alerts)
 	s.checkMaintenance(alerts)
 	s.checkUpgrade(alerts)
 	s.addSharedAlerts(alerts)
@@ -59,6 +63,7 @@ const (
 	hintHandoff = "roundtable handoff --when now --wait"
 	hintMembers = "roundtable members"
 	hintRaft    = "roundtable raft --all"
+	hintRollout = "roundtable rollout --wait"
 	hintRound   = "roundtable round"
 )
 
@@ -84,6 +89,7 @@ var builtinTypes = []AlertType{
 	{wire.AlertFinalizerKeyExposed, wire.Warning, 0, linkFinalizerKeys, ""},
 	{wire.AlertFinalizerUnchecked, wire.Warning, 10 * time.Minute, linkFinalizerKeys, ""},
 	{wire.AlertMemberDown, wire.Warning, 3 * time.Second, linkMemberDown, ""},
+	{wire.AlertMemberDeaf, wire.Warning, 0, "troubleshooting.md#a-member-receives-no-gossip", ""},
 	{wire.AlertMemberUnfit, wire.Warning, time.Minute, linkUnfit, hintMembers},
 	{wire.AlertNoStandby, wire.Warning, time.Minute, linkUnfit, hintMembers},
 	{wire.AlertLogStuck, wire.Warning, 0, "troubleshooting.md#a-raft-log-does-not-advance", hintRaft},
@@ -108,6 +114,7 @@ var builtinTypes = []AlertType{
 	{wire.AlertCertificateEnds, wire.Warning, 0, "security.md#certificates", ""},
 	{wire.AlertConfigurationFailed, wire.Warning, 0, linkNodeConfig, "roundtable history --kind operation"},
 	{wire.AlertConfigurationWaits, wire.Warning, time.Hour, linkNodeConfig, "roundtable rollout"},
+	{wire.AlertVersionsDiffer, wire.Warning, 0, "operate.md#cancel-an-operation", ""},
 	{wire.AlertMaintenance, wire.Warning, 2 * time.Hour, "operate.md#maintenance", "roundtable maintenance off"},
 	{wire.AlertNodeWithoutBlocks, wire.Warning, time.Minute, "reference/alerts.md#alert-nodebehind", ""},
 	{wire.AlertChainStands, wire.Warning, 0, linkFinality, hintMembers},

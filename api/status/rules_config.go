@@ -41,21 +41,19 @@ func (s *Snapshot) checkCertificate(alerts *Alerts) {
 
 // checkRollout reports a configuration change that did not reach the nodes. A failed configuration that is still on a
 // member's disk is left to checkNodeConfigs.
-func (s *Snapshot) checkRollout(alerts *Alerts) {
-	rollout := operations.StatusOfRollout(s.State, s.Peers, s.Now)
+func (s *Snapshot) checkRollout(alerts *Alerts, rollout operations.RolloutStatus) {
 	if o, ok := s.State.Operation(rollout.Discarded); ok {
 		d := alerts.Add(wire.AlertConfigurationFailed, "the new overlay failed and was rolled back by rollout %d", o.ID).
 			Detail(": %s", o.Summary()).Subject("overlay").Since(o.Ended).Hint("roundtable operations %d", o.ID)
 		if s.age(o.Ended) > day { // the nodes are healthy, and the change may have been abandoned
 			d.Severity(wire.Info)
 		}
-		return
 	}
 	o, ok := s.State.Operation(rollout.Operation)
 	if ok && rollout.State == operations.RolloutFailed && !slices.ContainsFunc(s.State.MemberIDs(), s.offersFailedConfig) {
 		alerts.Add(wire.AlertConfigurationFailed, "a node still waits for a rollout of its configuration").
 			Detail(": rollout %d %s", o.ID, o.Outcome).optionalDetail(": ", o.Summary()).
-			Subject("rollout").Since(o.Ended).Hint("roundtable rollout --wait")
+			Subject("rollout").Since(o.Ended).Hint(hintRollout)
 	}
 }
 
@@ -66,7 +64,7 @@ func (s *Snapshot) offersFailedConfig(id string) bool {
 }
 
 // checkNodeConfigs reports configurations on disk that will not be rolled out right away.
-func (s *Snapshot) checkNodeConfigs(alerts *Alerts) {
+func (s *Snapshot) checkNodeConfigs(alerts *Alerts, rollout operations.RolloutStatus) {
 	for _, id := range s.State.MemberIDs() {
 		runs := s.State.Homes[id].Runs
 		if runs.Offers == "" {
@@ -79,12 +77,15 @@ func (s *Snapshot) checkNodeConfigs(alerts *Alerts) {
 		switch {
 		case s.offersFailedConfig(id):
 			alerts.Add(wire.AlertConfigurationFailed, "the new configuration of member %s failed and was rolled back", id).
-				Detail(": fix it").Member(id)
+				Detail(": fix it, or if the cause lay elsewhere, try it again: roundtable rollout").Member(id)
 		case !runs.Auto || s.Now.Before(postponed):
 			d := alerts.Add(wire.AlertConfigurationWaits, "member %s waits for a rollout of its configuration", id).Member(id)
 			if runs.Auto {
 				d.Detail(" until %s, because it changes so often", timeText(postponed.UnixMilli()))
 			}
+		case rollout.State == operations.RolloutBlocked:
+			alerts.Add(wire.AlertConfigurationWaits, "member %s waits for a rollout of its configuration", id).
+				Detail(": %s", rollout.Reason).Member(id)
 		}
 	}
 }

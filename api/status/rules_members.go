@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/cluster/health"
 )
 
 const (
@@ -17,8 +18,24 @@ const (
 	maxReaderNodeLag = 20 // slots
 )
 
+// deaf reports whether a member says that no gossip reaches it.
+func (s *Snapshot) deaf(id string) bool { return s.Peers[id].Alive && s.Peers[id].Report.DeafAt != "" }
+
+func (s *Snapshot) checkHearing(alerts *Alerts) {
+	for _, id := range s.State.MemberIDs() {
+		if s.deaf(id) {
+			alerts.Add(wire.AlertMemberDeaf, "member %s receives no gossip at %s", id, s.Peers[id].Report.DeafAt).
+				Detail(", so it cannot lead or judge the others").
+				Detail(": open that port for UDP and TCP, or correct manager.advertise").Member(id)
+		}
+	}
+}
+
 // checkMembers reports members that are down or unfit, and what that means for failover and the quorum.
 func (s *Snapshot) checkMembers(alerts *Alerts) {
+	if s.deaf(s.Self) {
+		return // it cannot tell, and checkHearing says so
+	}
 	members := slices.DeleteFunc(s.Members(), func(m wire.Member) bool {
 		return s.State.Unconfirmed(m.ID) && m.API == "" // invited, but never started
 	})
@@ -78,8 +95,8 @@ func (s *Snapshot) checkMargin(alerts *Alerts, members []wire.Member, down []str
 
 func (s *Snapshot) checkFit(alerts *Alerts, m wire.Member, planned bool) {
 	add := func(noun, reason string) {
-		alerts.Add(wire.AlertMemberUnfit, "%s %s is not fit", noun, m.ID).Detail(": %s", reason).
-			Member(m.ID).Planned(planned)
+		s.suggestRepair(m.ID, alerts.Add(wire.AlertMemberUnfit, "%s %s is not fit", noun, m.ID).Detail(": %s", reason).
+			Member(m.ID).Planned(planned))
 	}
 	switch report := s.Peers[m.ID].Report; {
 	case m.Fit || m.Sealed != "" || m.Role == wire.RoleWitness:
@@ -107,8 +124,23 @@ func (s *Snapshot) checkReaderNode(alerts *Alerts, m wire.Member, planned bool) 
 	default:
 		return
 	}
-	alerts.Add(wire.AlertMemberUnfit, "the node of reader %s does not follow the chain", m.ID).
-		optionalDetail(": ", reason).Member(m.ID).Planned(planned)
+	s.suggestRepair(m.ID, alerts.Add(wire.AlertMemberUnfit, "the node of reader %s does not follow the chain", m.ID).
+		optionalDetail(": ", reason).Member(m.ID).Planned(planned))
+}
+
+// suggestRepair gives the alert about an unfit member the command that repairs its node, if there is one.
+func (s *Snapshot) suggestRepair(id string, d *Draft) {
+	const restore = "roundtable backup restore latest --member %s --wait"
+	switch r := s.Peers[id].Report; {
+	case r.Problems&health.NodeOutdated != 0:
+		d.Hint(hintRollout)
+	case r.Problems&health.NodeDamaged != 0:
+		d.Detail("; it needs a backup, or a chain snapshot in its snapshots folder").Hint(restore, id)
+	case r.Forked:
+		d.Hint(restore, id)
+	case r.Node == "failed":
+		d.Hint("roundtable restart %s --wait", id)
+	}
 }
 
 func (s *Snapshot) addMemberDown(alerts *Alerts, m wire.Member) *Draft {

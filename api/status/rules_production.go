@@ -56,6 +56,7 @@ func (s *Snapshot) addQuorumLost(alerts *Alerts) {
 	default:
 		d.Detail("; start or reconnect %d of %s", missing, strings.Join(down, ", "))
 	}
+	d.Detail("; only if the majority is lost for good: roundtable recover")
 }
 
 // addYielded reports that a node outside the cluster produces. It becomes a warning if that node misses our windows.
@@ -84,6 +85,9 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 		summary = "this member is cut off; as far as it knows, " + summary
 	}
 	d, l := alerts.Add(wire.AlertNoHolder, "%s", summary).Detail(": %s", s.leaseReason()), s.State.Lease
+	if _, command, _ := control.ExplainVacancy(s.State, s.Peers, s.Now); command != "" && !s.outdated() && !s.deaf(s.Self) {
+		d.Hint("%s", command)
+	}
 	switch end := (l.Last + 1).UnixMilli(); {
 	case l.Epoch == 0:
 		d.Detail("; there was no lease yet")

@@ -1,0 +1,59 @@
+package status
+
+import (
+	"slices"
+	"strings"
+
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+// configuredTag is the tag of the nodeos that config.toml names. It may be the same program as another tag.
+const configuredTag = "genesis"
+
+// checkNodeVersions reports nodes that run different versions while no operation is changing them.
+func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
+	var last fsm.Operation // the last upgrade that has changed a node
+	for _, o := range s.State.Operations {
+		switch {
+		case o.Kind != fsm.KindUpgrade:
+		case o.Outcome == fsm.Running && o.Disruptive():
+			return
+		case len(o.Roll.Done) > 0:
+			last = o
+		}
+	}
+	unfinished := last.ID != 0 && last.Outcome != fsm.Done
+	var tags, versions, list []string
+	for _, id := range s.State.MemberIDs() {
+		tag, version := s.State.Homes[id].Runs.Tag, s.State.Members[id].Node
+		if tag == "" || version == "" || !s.State.Members[id].HasNode() {
+			continue
+		}
+		tags, versions, list = append(tags, tag), append(versions, version), append(list, id+" "+version)
+		if tag != version && tag != configuredTag {
+			list[len(list)-1] += " (" + tag + ")"
+		}
+	}
+	named := slices.DeleteFunc(slices.Clone(tags), func(tag string) bool { return tag == configuredTag })
+	if !differ(versions) && !differ(named) && (!unfinished || !differ(tags)) {
+		return
+	}
+	d := alerts.Add(wire.AlertVersionsDiffer, "the nodes run different versions of nodeos").
+		Detail(": %s", strings.Join(list, ", ")).Planned(last.Outcome == fsm.Done && len(last.Roll.Members) < len(tags))
+	if unfinished {
+		d.Detail("; upgrade %d %s", last.ID, last.Outcome)
+	}
+	switch {
+	case !differ(tags):
+		d.Detail("; install the same one on every host first").Hint("roundtable restart --rolling --wait")
+	case last.ID != 0 && slices.Contains(tags, last.Roll.Upgrade.Tag):
+		d.Hint("roundtable upgrade %s --yes --wait", last.Roll.Upgrade.Tag)
+	default:
+		d.Hint("roundtable upgrade %s --yes --wait", named[0])
+	}
+}
+
+func differ(list []string) bool {
+	return slices.ContainsFunc(list, func(item string) bool { return item != list[0] })
+}
