@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -59,6 +60,9 @@ type keeper struct {
 	status   Status
 }
 
+// defaultWatchdog is how long a manager may be silent if the service manager sets no limit, as in a container.
+const defaultWatchdog = 2 * time.Minute
+
 // Run runs managers until one is stopped or gives up, and returns the exit code for this process. No node is left then.
 func Run(c Config) (code int, err error) {
 	if _, err := Inspect(c.Home); err == nil { // its manager's lock is free for a moment at each restart
@@ -67,7 +71,10 @@ func Run(c Config) (code int, err error) {
 	k := &keeper{
 		Config: c, requests: make(chan request), delays: backoff.Backoff{First: 250 * time.Millisecond, Max: 2 * time.Second},
 	}
-	k.watchdog, _ = daemon.SdWatchdogEnabled(false) // the manager reports an invalid interval
+	if k.watchdog, err = daemon.SdWatchdogEnabled(false); err != nil {
+		k.Log.Warn("the watchdog's interval is invalid, using the default", logkey.Err, err)
+	}
+	k.watchdog = cmp.Or(k.watchdog, defaultWatchdog)
 	if k.program, err = installedProgram(); err == nil {
 		k.manager, err = k.startManager()
 	}
@@ -181,13 +188,11 @@ func (k *keeper) relay(text string) {
 }
 
 func (k *keeper) expectPing() {
-	switch {
-	case k.watchdog == 0:
-	case !k.manager.ready || k.manager.reloading || k.stopping:
-		k.silence = time.After(k.watchdog + startTime)
-	default:
-		k.silence = time.After(k.watchdog)
+	limit := k.watchdog
+	if !k.manager.ready || k.manager.reloading || k.stopping {
+		limit += startTime
 	}
+	k.silence = time.After(limit)
 }
 
 // managerEnded plans the next manager, or returns the exit code if there will be none.

@@ -42,6 +42,7 @@ func (k *keeper) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
 		return strings.HasPrefix(v, "NOTIFY_SOCKET=") || strings.HasPrefix(v, "WATCHDOG_PID=")
 	})
+	cmd.Env = append(cmd.Env, fmt.Sprint("WATCHDOG_USEC=", k.watchdog.Microseconds()))
 	return cmd
 }
 
