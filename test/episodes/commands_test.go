@@ -169,6 +169,7 @@ func (e *episode) backup(s step) {
 
 func (e *episode) restore(s step) {
 	h := e.choose(s.args[0])
+	h.restored.Store(true)
 	e.command(s, nil, "backup restore latest --yes --wait --member "+h.ID, restarted(h))
 }
 

@@ -78,6 +78,8 @@ func (c *cluster) isRecord(a wire.Alert) bool {
 		return true
 	case wire.AlertConfigurationFailed:
 		return a.Subject == "overlay" && c.badFile
+	case wire.AlertDataSetAside: // the block log that an operator has replaced may be the only copy
+		return slices.ContainsFunc(c.nodes, func(h *host) bool { return h.ID == a.Member && h.restored.Load() })
 	}
 	return false
 }

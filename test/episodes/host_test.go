@@ -31,10 +31,11 @@ type host struct {
 	hasNode bool
 	network *os.File // its namespace
 
-	mu     sync.Mutex   // held during a fault, and to start or stop the service
-	faulty atomic.Bool  // a fault is in progress
-	faults atomic.Int32 // in this episode
-	turns  atomic.Int32 // rises while an operation works on the host
+	mu       sync.Mutex   // held during a fault, and to start or stop the service
+	faulty   atomic.Bool  // a fault is in progress
+	faults   atomic.Int32 // in this episode
+	restored atomic.Bool  // by an operator
+	turns    atomic.Int32 // rises while an operation works on the host
 
 	baseINI string       // nodeos.ini without the operator's edits
 	edit    atomic.Value // string: the last correct line that the operator has added to it
