@@ -120,7 +120,7 @@ var (
 
 	metricNodeUp    = coreMetrics.Gauge("node_up", "1 if the node is running and responding.")
 	metricNodeState = coreMetrics.Gauge("node_state",
-		"1 for the node's current state. The state failed means that the node crashed too often and stays down; "+
+		"1 for the node's current state. The state failed means that the node keeps crashing or cannot start; "+
 			"see the manager's log.", "state")
 	metricNodeHead = coreMetrics.Gauge("node_head", "Head block number.")
 	metricNodeLIB  = coreMetrics.Gauge("node_lib", "Last irreversible block number.")

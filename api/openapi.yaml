@@ -1168,12 +1168,13 @@ paths:
       x-role: operate
       summary: Cancel an operation
       description: |
-        A handoff can be canceled until production starts to move; after that, the response is 409 `operation.late`. A
-        rolling operation ends immediately if no node is stopped, otherwise after the current member (202). Idempotent.
+        A handoff can be canceled until production starts to move; after that, the response is 409 `operation.late`. The
+        same holds for a hard fork at its block. Any other operation ends immediately if no node is stopped, otherwise
+        within 30 seconds (202). Idempotent.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       responses:
         "200": {description: The operation as it ended, content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
-        "202": {description: The operation ends after the current member, content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
+        "202": {description: The operation ends within 30 seconds, content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
@@ -1765,6 +1766,7 @@ components:
         | `finalizer_key_exposed` | warning | `finalizer.key_file` has a key of the account's `owner` or `active` permission |
         | `finalizer_unchecked` | warning | a member could not check its `[finalizer]` section |
         | `member_down` | warning | a member is down |
+        | `member_deaf` | warning | a member receives no gossip |
         | `member_unfit` | warning | a member cannot take over |
         | `no_standby` | warning | no standby is fit |
         | `no_quorum_margin` | warning | one more loss stops the cluster |
@@ -1783,6 +1785,7 @@ components:
         | `certificate_ends` | warning | a certificate was not renewed; critical in its last two days |
         | `configuration_failed` | warning | a new node configuration was rolled back |
         | `configuration_waits` | warning | a rollout has been pending for an hour |
+        | `versions_differ` | warning | the nodes run different versions of nodeos |
         | `maintenance` | warning | the cluster is in maintenance, so automatic failover is off; or a member has been in maintenance for two hours |
         | `backup_damaged` | warning | a backup is damaged |
         | `backup_failed` | warning | the newest backup of a kind failed |

@@ -115,7 +115,7 @@ type Node struct {
 	// intervene when the node receives no blocks, or when its disk or state database is nearly full; false: only raise
 	// an alert
 	Watchdog    bool `toml:"watchdog" change:"live"`
-	CrashBudget int  `toml:"crash_budget" change:"live"` // stop restarting the node after this many crashes within crash_window
+	CrashBudget int  `toml:"crash_budget" change:"live"` // after this many crashes within crash_window, the node has failed and is tried every 30 s
 	// period in which crashes count toward crash_budget
 	CrashWindow Duration          `toml:"crash_window" change:"live"`
 	Env         map[string]string `toml:"env" change:"node"` // extra nodeos environment variables

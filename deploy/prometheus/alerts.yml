@@ -203,7 +203,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.cluster }}: nodeos on {{ $labels.instance }} keeps crashing'
-          description: 'It restarted several times in 15 minutes, or crashed so often that it stays down. Search the manager''s log for "node ended".'
+          description: 'It restarted several times in 15 minutes, or keeps failing to start. Search the manager''s log for "node ended".'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-nodecrashloop
       - alert: NodeBehind
         expr: roundtable_node_lag > 10 and roundtable_node_up == 1 unless on (cluster, instance) (roundtable_reader_replaying == 1 or roundtable_node_standstill == 1)
