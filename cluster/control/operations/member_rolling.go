@@ -31,7 +31,7 @@ func (*rollingMember) Name() string { return "rolling member" }
 // Reconcile starts, reports and ends runs.
 func (c *rollingMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	o, part, ok := c.mine(s)
-	if c.run != nil && (!ok || !c.run.at(o)) && !c.givenUp() {
+	if c.obsolete(o, ok) && !c.givenUp() {
 		return 0, nil
 	}
 	switch {

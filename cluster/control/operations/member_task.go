@@ -64,7 +64,7 @@ var (
 // Reconcile starts, reports and ends runs.
 func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	o, part, ok := c.mine(s)
-	if c.run != nil && (!ok || !c.run.at(o)) && !c.givenUp() {
+	if c.obsolete(o, ok) && !c.givenUp() {
 		return 0, nil
 	}
 	waits := ok && yields(o.Current().Name) && c.lease.Holds(s.Lease)

@@ -482,6 +482,26 @@ func TestACopyThatTakesTooLong(t *testing.T) {
 	})
 }
 
+func TestAStepResumesIfTheLeaseLeavesBeforeItsWorkHasStopped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, v := worksTask(t, tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepStore, "b"), func(_ *atWork, v *fakeVault) {
+			v.block = func(ctx context.Context, _ string, _ says) error {
+				<-ctx.Done()
+				time.Sleep(10 * time.Second)
+				return ctx.Err()
+			}
+		})
+		passes(5 * time.Second)
+		a.group.Set(func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "b", incB })
+		passes(5 * time.Second)
+		a.group.Set(func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "a", incA })
+		passes(15 * time.Second)
+		if got, want := v.said(), []string{"store", "store"}; !slices.Equal(got, want) {
+			t.Errorf("got the calls %v, want %v", got, want)
+		}
+	})
+}
+
 // The leader gives the step up by this report: see TestAnUnavailableMemberIsGivenUp.
 func TestTheHolderDoesNotBeginACopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

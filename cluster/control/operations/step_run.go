@@ -24,6 +24,7 @@ type stepRun struct {
 	until  time.Time     // its first deadline
 
 	began       time.Time
+	canceled    bool      // by the controller; only for Reconcile
 	extends     bool      // progress extends its limits
 	mostPercent int       // only for observe
 	workedAt    time.Time // the same

@@ -59,8 +59,15 @@ func (c *stepRunner) end() {
 	}
 }
 
+// obsolete reports whether there is a run that must end: it is not for this member's step, or it has been canceled. A
+// canceled run reports nothing, even if the reason has passed by the time it ends.
+func (c *stepRunner) obsolete(o fsm.Operation, mine bool) bool {
+	return c.run != nil && (!mine || !c.run.at(o) || c.run.canceled)
+}
+
 // givenUp cancels the run and reports whether it has ended. If not, its end wakes the controller.
 func (c *stepRunner) givenUp() bool {
+	c.run.canceled = true
 	c.run.cancel()
 	select {
 	case <-c.run.done:
