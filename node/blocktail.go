@@ -15,6 +15,10 @@ import (
 // tailBlocks is how many blocks back from the ends the common block may be.
 const tailBlocks = 1000
 
+// cleanTailBlocks replaces it after a clean stop. A full disk interrupts one append, and nodeos then stops in good order
+// (fact 16). Any larger difference is not nodeos' doing.
+const cleanTailBlocks = 2
+
 // JoinBlockLog aligns the ends of blocks.log and blocks.index: it adds positions missing from the index and cuts off an incomplete block,
 // which peers send again. change describes what it did, "" for nothing. Call it only while no nodeos uses the files.
 func (l Layout) JoinBlockLog() (change string, err error) {
@@ -22,8 +26,13 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 	if err != nil || head.last == 0 || head.pruned {
 		return "", nil // no block yet, or a log of an unknown or pruned format
 	}
-	if c, err := l.Holds(); err != nil || c.Clean() {
+	c, err := l.Holds()
+	if err != nil {
 		return "", err
+	}
+	reach := int64(tailBlocks)
+	if c.Clean() {
+		reach = cleanTailBlocks
 	}
 	log, err := os.OpenFile(l.log(), os.O_RDWR, 0)
 	if err != nil {
@@ -35,14 +44,14 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 		return "", fmt.Errorf("node: joining the block log: %w", err)
 	}
 	defer func() { err = errors.Join(err, index.Close()) }()
-	change, err = joinEnds(log, index)
+	change, err = joinEnds(log, index, reach)
 	if err != nil {
 		return "", fmt.Errorf("node: joining the block log: %w", err)
 	}
 	return change, nil
 }
 
-func joinEnds(log, index *os.File) (change string, err error) {
+func joinEnds(log, index *os.File, reach int64) (change string, err error) {
 	size, err := log.Seek(0, io.SeekEnd)
 	if err != nil {
 		return "", err
@@ -59,7 +68,7 @@ func joinEnds(log, index *os.File) (change string, err error) {
 	// Blocks after the last one of the index: from the log's end back to it.
 	var missing []byte
 	end := size
-	for range tailBlocks {
+	for range reach {
 		at, err := position(log, end)
 		if err != nil || at >= end-8 || at < last {
 			break // not the end of a block
@@ -77,12 +86,12 @@ func joinEnds(log, index *os.File) (change string, err error) {
 		end = at
 	}
 
-	if len(missing) == 8*tailBlocks {
+	if int64(len(missing)) == 8*reach {
 		return "", nil // the log is whole, and its index is of an earlier time or another log
 	}
 
 	// The last block is incomplete: truncate the log to the end of the block before it.
-	for n := entries - 1; n >= max(1, entries-tailBlocks); n-- {
+	for n := entries - 1; n >= max(1, entries-reach); n-- {
 		begin, err := position(index, 8*(n+1))
 		if err != nil {
 			return "", err

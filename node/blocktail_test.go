@@ -56,18 +56,26 @@ func TestJoinBlockLog(t *testing.T) {
 		})
 	}
 
-	// Zeros, as left by a power loss, are not positions, and files that nodeos closed are not touched.
+	// Zeros, as left by a power loss, are not positions.
 	l := DefaultLayout(t.TempDir())
 	put(t, l, "blocks/blocks.log", append(log[:ends[4]:ends[4]], make([]byte, 4096)...))
 	put(t, l, "blocks/blocks.index", make([]byte, 40))
 	if change, err := l.JoinBlockLog(); change != "" || err != nil {
 		t.Errorf("zeros: %q, %v", change, err)
 	}
-	put(t, l, "blocks/blocks.index", index[:32])
+
+	// After a clean stop, only what a full disk leaves is repaired.
+	put(t, l, "blocks/blocks.index", index)
 	for _, name := range []string{"state/shared_memory.bin", "state/chain_head.dat", "blocks/reversible/fork_db.dat"} {
 		put(t, l, name, []byte("x"))
 	}
-	if change, err := l.JoinBlockLog(); change != "" || err != nil {
-		t.Errorf("a clean stop: %q, %v", change, err)
+	for _, c := range []struct {
+		log  int
+		want string
+	}{{ends[1] + 3, ""}, {ends[3] + 50, "50 bytes and 1 blocks cut off"}} {
+		put(t, l, "blocks/blocks.log", log[:c.log])
+		if got, err := l.JoinBlockLog(); got != c.want || err != nil {
+			t.Errorf("%d bytes after a clean stop: got %q and error %v, want %q", c.log, got, err, c.want)
+		}
 	}
 }

@@ -107,14 +107,20 @@ func (e Exit) AtStart() bool {
 // CauseInUse. A configuration error is code 254 and never dirty.
 func (e Exit) Dirty() bool { return e.Cause == CauseDirty && e.Code == 2 }
 
-// Damaged reports that nodeos cannot load its state, and that another state may cure it. It is the condition of all three
+// Damaged reports that nodeos cannot load its data, and that other data may cure it. It is the condition of all three
 // repairs: the rebuild from a chain snapshot, the replay and the automatic restore.
 func (e Exit) Damaged() bool {
 	switch e.Cause {
-	case CauseDirty, CauseCorruptState, CauseOtherBuild, CauseReplayRequired, CauseReplayRefused:
+	case CauseDirty, CauseCorruptState, CauseCorruptBlocks, CauseOtherBuild, CauseReplayRequired, CauseReplayRefused:
 		return true
 	}
 	return e.Cause == CauseStartTimeout && e.Suspect // fact 21
+}
+
+// StateMayBeSound reports that the fault lies with the program or the block log. A replay would delete the state, which
+// the other repairs only set aside.
+func (e Exit) StateMayBeSound() bool {
+	return e.Cause == CauseOtherBuild || e.Cause == CauseCorruptBlocks
 }
 
 // External reports that the host or somebody on it ended the node or kept it from starting. Such an exit says nothing

@@ -62,7 +62,7 @@ func (s *Supervisor) takeArgs(o order, p *plan) {
 // recovery plans the start after an unexpected exit: a plain one, later, or a replay at once. failure says why damaged data
 // is not replayed.
 func (s *Supervisor) recovery(p plan, exit Exit) (next plan, failure string) {
-	damage := "its state cannot be loaded"
+	damage := "its data cannot be loaded"
 	if exit.Dirty() {
 		damage = "its state is dirty"
 	}
@@ -73,8 +73,8 @@ func (s *Supervisor) recovery(p plan, exit Exit) (next plan, failure string) {
 		return plan{}, damage
 	case p.replay:
 		return plan{}, damage + " after a replay"
-	case exit.Cause == CauseOtherBuild:
-		return plan{}, "a replay would delete a state that another version can load"
+	case exit.StateMayBeSound():
+		return plan{}, "a replay would delete a state that may be sound"
 	}
 	c, err := s.Layout().Holds()
 	switch {

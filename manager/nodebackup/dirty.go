@@ -109,9 +109,8 @@ func (s *starter) replay() {
 		return
 	}
 	c, err := s.node.Supervisor.Layout().Holds()
-	// A replay would delete a state that another version can load.
-	otherBuild := s.node.Supervisor.Status().LastExit.Cause == node.CauseOtherBuild
-	if err != nil || !c.Replayable() || otherBuild || !s.node.Changing.TryLock() {
+	keep := s.node.Supervisor.Status().LastExit.StateMayBeSound()
+	if err != nil || !c.Replayable() || keep || !s.node.Changing.TryLock() {
 		s.log.Warn("the node's database is dirty, and its blocks cannot be replayed", logkey.Reason, d.reason,
 			"first", c.First, "last", c.Last)
 		return

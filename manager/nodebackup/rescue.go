@@ -27,7 +27,7 @@ const (
 
 // repairFailed reports whether a start on repaired data failed in a way that another source may cure.
 func repairFailed(e node.Exit) bool {
-	causes := []node.Cause{node.CauseBadSnapshot, node.CauseCorruptBlocks, node.CauseSIGSEGV, node.CauseStartTimeout}
+	causes := []node.Cause{node.CauseBadSnapshot, node.CauseSIGSEGV, node.CauseStartTimeout}
 	return e.Damaged() || slices.Contains(causes, e.Cause)
 }
 

@@ -187,6 +187,9 @@ func (b *backups) startSwapped(ctx context.Context, report progressFunc) error {
 // joinsLog reports whether the node's block log can continue a chain snapshot of a block. Its blocks and its state
 // history then stay in place.
 func (b *backups) joinsLog(num uint32) bool {
+	if last := b.node.Supervisor.Status().LastExit; last != nil && last.Cause == node.CauseCorruptBlocks {
+		return false
+	}
 	c, err := b.paths.Contents()
 	return err == nil && !c.Unindexed && c.Last != 0 && num <= c.Last && num+1 >= c.First
 }

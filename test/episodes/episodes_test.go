@@ -150,14 +150,15 @@ func TestPlay(t *testing.T) {
 func TestKnownEpisodes(t *testing.T) {
 	requireHosts(t)
 	for name, line := range map[string]string{
-		"new managers meet a bad file":   "edit all bad; @roll-back kill manager holder; 0.5 reload other",
-		"a full disk tears the state":    "no-snapshots: full holder 4 data",
-		"a node is killed in a rollout":  "overlay good +must; @restart 4 kill node busy",
-		"an address comes late":          "unplug standby 30",
-		"the leader is deaf":             "witness: leader w1; 2 deaf w1 25; 10 power holder 15",
-		"a stop without a block log":     "no-block-log: stop all 15",
-		"a handoff meets an upload":      "witness: backup data; @store handoff busy",
-		"a restore follows a new format": "backup data; @idle upgrade format; @idle restore standby +must",
+		"new managers meet a bad file":    "edit all bad; @roll-back kill manager holder; 0.5 reload other",
+		"a full disk tears the state":     "no-snapshots: full holder 4 data",
+		"a full disk tears the block log": "full standby 4 data // full holder 4 data",
+		"a node is killed in a rollout":   "overlay good +must; @restart 4 kill node busy",
+		"an address comes late":           "unplug standby 30",
+		"the leader is deaf":              "witness: leader w1; 2 deaf w1 25; 10 power holder 15",
+		"a stop without a block log":      "no-block-log: stop all 15",
+		"a handoff meets an upload":       "witness: backup data; @store handoff busy",
+		"a restore follows a new format":  "backup data; @idle upgrade format; @idle restore standby +must",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

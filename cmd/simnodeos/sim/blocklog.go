@@ -27,6 +27,7 @@ type blockLog struct {
 	genesis json.RawMessage
 	old     []*logFile // strides, by their blocks
 	cur     *logFile   // blocks.log
+	failure error      // like nodeos, it appends nothing after a failed write
 }
 
 // strideRule are the options for strides.
@@ -210,8 +211,11 @@ func (l *blockLog) append(b *Block) error {
 		l.cur.first, l.cur.last = b.Num()+1, b.Num()
 		return nil
 	}
-	if err := l.cur.append(b); err != nil {
-		return errors.Join(err, l.cur.file.Truncate(l.cur.end))
+	if l.failure == nil {
+		l.failure = l.cur.append(b)
+	}
+	if l.failure != nil {
+		return l.failure
 	}
 	if l.rule.stride > 0 && b.Num()%l.rule.stride == 0 {
 		return l.split()
@@ -227,10 +231,11 @@ func (l *logFile) append(b *Block) error {
 	buf := binary.LittleEndian.AppendUint32(nil, uint32(len(data)))
 	buf = append(buf, data...)
 	buf = binary.LittleEndian.AppendUint64(buf, uint64(l.end))
-	if _, err := l.file.WriteAt(buf, l.end); err != nil {
+	// In nodeos' order: on a full disk, the index has a block that is torn in the log.
+	if _, err := l.index.Write(binary.LittleEndian.AppendUint64(nil, uint64(l.end))); err != nil {
 		return err
 	}
-	if _, err := l.index.Write(binary.LittleEndian.AppendUint64(nil, uint64(l.end))); err != nil {
+	if _, err := l.file.WriteAt(buf, l.end); err != nil {
 		return err
 	}
 	l.end += int64(len(buf))
