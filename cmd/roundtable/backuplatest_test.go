@@ -16,11 +16,26 @@ func TestLatestIsTheNewestGoodBackup(t *testing.T) {
 	f.on("GET /cluster/backups", bad,
 		append(bad, wire.Backup{ID: "2", State: fsm.BackupDone}, wire.Backup{ID: "1", State: fsm.BackupDone}))
 	f.answer("POST /cluster/backups/2/restore", http.StatusAccepted, wire.Started{Operation: "71"})
+	f.on("GET /cluster/members/b", wire.Member{ID: "b"})
 	line := strings.Fields("backup restore latest --member b --yes --server " + f.URL)
 	if code, _, errs := command(line...); code != exit.Failed || !strings.Contains(errs, "no good backup") {
 		t.Errorf("without a good backup: exit %d: %s", code, errs)
 	}
 	if out := mustRun(t, line...); !strings.Contains(out, "operation 71 started") {
 		t.Error(out)
+	}
+}
+
+func TestLatestSkipsWhatTheNodeCannotRead(t *testing.T) {
+	f := newFakeAPI(t)
+	f.on("GET /cluster/members/b", wire.Member{ID: "b", NodeVersion: "v1.2.2"})
+	f.on("GET /cluster/backups", []wire.Backup{
+		{ID: "2", State: fsm.BackupDone, Kind: fsm.CopiesData, NodeVersion: "v1.1.5"},
+		{ID: "1", State: fsm.BackupDone, Kind: fsm.CopiesSnapshot, NodeVersion: "v1.1.5"},
+	})
+	f.answer("POST /cluster/backups/1/restore", http.StatusAccepted, wire.Started{Operation: "71"})
+	code, _, errs := command(strings.Fields("backup restore latest --member b --yes --server " + f.URL)...)
+	if code != 0 || !strings.Contains(errs, "skipping newer backups") {
+		t.Errorf("got exit code %d and %q, want a restore of the older snapshot", code, errs)
 	}
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"roundtable/fsm"
 )
 
 // Reads reports whether a version of nodeos is known to read a backup of a kind that another version made. The state in
@@ -16,7 +14,7 @@ func Reads(version, kind, madeBy string) bool {
 		return true
 	}
 	reader, writer := series(version), series(madeBy)
-	return kind == fsm.CopiesSnapshot && reader != nil && writer != nil && slices.Compare(reader, writer) >= 0
+	return kind == "snapshot" && reader != nil && writer != nil && slices.Compare(reader, writer) >= 0
 }
 
 // series orders versions by product, major and minor number; nil if the text is no version. Spring began again at 1.0

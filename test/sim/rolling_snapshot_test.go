@@ -165,7 +165,7 @@ func TestKillAroundTheSnapshot(t *testing.T) {
 	}
 }
 
-// TestMemberLostAtItsSnapshot: the upgrade fails after the member's limit, not after the time allowed for the snapshot.
+// TestMemberLostAtItsSnapshot: the upgrade fails after a minute of silence, not after the time allowed for the snapshot.
 func TestMemberLostAtItsSnapshot(t *testing.T) {
 	play(t, 4, func(w *world) error {
 		w.hold.at("snapshot switch")
@@ -179,7 +179,7 @@ func TestMemberLostAtItsSnapshot(t *testing.T) {
 		}
 		err = w.kill(m)
 		w.hold.let()
-		_, late := w.await(id, time.Minute, over)
+		_, late := w.await(id, 70*time.Second, over)
 		return errors.Join(err, late, w.start(m), w.ends(id, fsm.Failed, "has not reported for"), w.runAll(oldVersion))
 	})
 }
