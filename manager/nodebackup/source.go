@@ -81,7 +81,7 @@ func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 		return "the node has no data to recover yet", err
 	}
 	const advice = "roundtable status says why none is made; see also node.snapshot_every"
-	usable := (&starter{cfg: cfg, paths: paths}).usable(data)
+	usable := (&starter{now: time.Now, cfg: cfg, paths: paths}).usable(data)
 	usable = slices.DeleteFunc(usable, func(f node.SnapshotFile) bool { return snapshotfile.Verify(f.Path) != nil })
 	if len(usable) == 0 {
 		text := fmt.Sprintf("there is no chain snapshot: after a crash the node replays all %d blocks", data.Last)
