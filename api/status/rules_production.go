@@ -85,7 +85,8 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 		summary = "this member is cut off; as far as it knows, " + summary
 	}
 	d, l := alerts.Add(wire.AlertNoHolder, "%s", summary).Detail(": %s", s.leaseReason()), s.State.Lease
-	if _, command, _ := control.ExplainVacancy(s.State, s.Peers, s.Now); command != "" && !s.outdated() && !s.deaf(s.Self) {
+	_, command, _ := control.ExplainVacancy(s.State, s.Peers, s.Now)
+	if command != "" && !s.outdated() && !s.deaf(s.Self) {
 		d.Hint("%s", command)
 	}
 	switch end := (l.Last + 1).UnixMilli(); {

@@ -96,11 +96,12 @@ func (c *cluster) settle() []string {
 		if len(problems) == 0 {
 			problems = c.hiddenProblems()
 		}
-		if len(problems) > 0 {
+		switch {
+		case len(problems) > 0:
 			unsound = time.Now()
-		} else if c.lastBlock.Load() < began.UnixMilli() {
+		case c.lastBlock.Load() < began.UnixMilli():
 			problems = []string{"no block of ours reaches the chain"}
-		} else if time.Since(unsound) > steady {
+		case time.Since(unsound) > steady:
 			return nil
 		}
 		for _, p := range problems {
