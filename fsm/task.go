@@ -50,6 +50,8 @@ type Task struct {
 	Avoid      []string `json:"avoid,omitempty"`   // members to choose last: they failed before
 	Keep       int64    `json:"keep,omitempty"`    // of a backup: lifetime in ms after its end; 0: only the retention expires it
 	Limit      int64    `json:"limit"`             // ms that a step may take
+	// Prompt exempts an automatic restore from the hourly limit, unless the member has had several that day. Version 8.
+	Prompt bool `json:"prompt,omitempty"`
 
 	// The state sets the following fields.
 

@@ -90,10 +90,23 @@ func (s *State) mayRead(kind string, t Task, e Entry) error {
 			t.Backup, b.Of.ChainID, s.Cluster.ChainID)
 	case t.Auto && e.By != t.Member:
 		return ErrAsked.with("a member can request an automatic restore only for its own node")
-	case t.Auto && s.restoredLately(t.Member, e.At):
+	case t.Auto && s.restoredLately(t.Member, e.At) && (!t.Prompt || s.restoredOften(t.Member, e.At)):
 		return ErrBackup.with("a restore of the node of %q was already attempted in the last hour", t.Member)
 	}
 	return nil
+}
+
+// restoredOften reports whether a member has used up the automatic restores of a day that need not wait. A second crash
+// soon after a restore is bad luck, but a series suggests that restoring does not help.
+func (s *State) restoredOften(member string, at int64) bool {
+	const allowed, day = 3, 24 * 60 * 60 * 1000
+	count := 0
+	for _, o := range s.Operations {
+		if o.Kind == KindRestore && o.Task.Auto && o.Task.Member == member && at-o.Started < day {
+			count++
+		}
+	}
+	return count >= allowed
 }
 
 // restoredLately reports whether a member's node was restored, or the member tried an automatic restore, within the last

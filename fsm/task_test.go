@@ -169,6 +169,8 @@ var taskStartRules = []rule{
 	{name: "a restore that asks itself, for somebody else", on: kept, do: asks(KindRestore, func(t *Task) { t.Auto = true }), want: ErrAsked},
 	{name: "a restore that asks itself", on: kept, do: asks(KindRestore, by("a"), func(t *Task) { t.Auto = true }), check: is(StepValidate, Running, "b1 done")},
 	{name: "a restore that asks itself again", on: autoTried, do: asks(KindRestore, by("a"), func(t *Task) { t.Auto = true }), want: ErrBackup},
+	{name: "a prompt restore within the hour", on: autoTried, check: is(StepValidate, Running, "b1 done"),
+		do: asks(KindRestore, by("a"), func(t *Task) { t.Auto, t.Prompt = true, true })},
 	{name: "a restore that asks itself again, an hour later", on: autoTried, at: autoRestore + 22_000, do: asks(KindRestore, by("a"), func(t *Task) { t.Auto = true }), check: is(StepValidate, Running, "b1 done")},
 	{name: "a restore that asks itself, after one that an operator asked for", on: then(restored, holding("c")), do: asks(KindRestore, by("a"), func(t *Task) { t.Auto = true }), want: ErrBackup},
 	{name: "a restore that an operator asks for, after another one", on: then(restored, holding("c")), do: asks(KindRestore, by("a")), check: is(StepValidate, Running, "b1 done")},
@@ -491,4 +493,23 @@ var taskEndRules = []rule{
 	{name: "canceled, and the copy failed for it", on: on(makes("b1"), "prepare b", "ok b", "copy b", "cancel", "bad b canceled"), do: finish(3, StepCopy, Canceled), check: is("", Canceled, "b1 failed")},
 	{name: "canceled while the node is stopped", on: on(makes("b1"), "prepare b", "ok b", "copy b", "cancel"), do: finish(3, StepCopy, Canceled), want: ErrStep},
 	{name: "canceled by nobody", on: on(makes("b1"), "prepare b", "ok b"), do: finish(2, StepPrepare, Canceled), want: ErrStep},
+}
+
+func TestOnlyThreeAutomaticRestoresADayArePrompt(t *testing.T) {
+	const minute = 60_000
+	s := &State{Backups: map[string]Backup{"b1": {State: BackupDone}}}
+	task := Task{Member: "a", Backup: "b1", Auto: true, Prompt: true}
+	for _, c := range []struct {
+		minutes int64
+		want    bool
+	}{{1, true}, {2, true}, {3, true}, {4, false}, {64, true}, {65, false}, {1500, true}, {1501, true}} {
+		at := c.minutes * minute
+		err := s.mayRead(KindRestore, task, Entry{At: at, By: "a"})
+		if (err == nil) != c.want {
+			t.Fatalf("after %d minutes: got error %v, want accepted %t", c.minutes, err, c.want)
+		}
+		if err == nil {
+			s.Operations = append(s.Operations, Operation{Kind: KindRestore, Task: &task, Started: at, Ended: at, Outcome: Done})
+		}
+	}
 }

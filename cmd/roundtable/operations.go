@@ -100,7 +100,7 @@ Any other operation ends at once if it has no node stopped. Otherwise the member
 bring its node back, and then goes on with that alone. A restore puts the previous data back. Members
 that are already done stay as they are, and the operation's result lists them.
 
-A hard fork cannot be canceled from 20 blocks before its block until the nodes have switched.`,
+A hard fork cannot be canceled from 20 blocks before its block until a node has switched.`,
 		Example:           "roundtable operations cancel 70",
 		ValidArgsFunction: firstArg(completeOperations),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {

@@ -127,7 +127,7 @@ func TestTheNodeOfAMember(t *testing.T) {
 		t.Error("to take a stop back paused the node")
 	}
 
-	// A node that exits during the proof and restarts automatically.
+	// A node that is killed during the proof gets further chances, but not without end.
 	failed := make(chan error, 1)
 	seen := make(chan struct{})
 	go func() {
@@ -140,8 +140,17 @@ func TestTheNodeOfAMember(t *testing.T) {
 			}
 		})
 	}()
-	<-seen
-	r.Supervisor.Kill()
+	for killed := map[int]bool{0: true}; len(killed) <= proveAttempts; {
+		select {
+		case err := <-failed:
+			t.Fatalf("got %v after %d kills, want %d attempts", err, len(killed)-1, proveAttempts)
+		case <-seen:
+		}
+		if st := r.Supervisor.Status(); st.State == node.StateRunning && !killed[st.PID] {
+			killed[st.PID] = true
+			r.Supervisor.Kill()
+		}
+	}
 	if err := <-failed; err == nil || !strings.Contains(err.Error(), "the node started, and then ended: killed (signal 9") {
 		t.Errorf("a node that died: %v", err)
 	}

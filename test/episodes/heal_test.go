@@ -65,7 +65,7 @@ func (c *cluster) followHints() bool {
 	for _, a := range c.view.Load().Alerts {
 		if m := cures.FindStringSubmatch(a.Hint); m != nil && !done[m[1]] && !c.isRecord(a) {
 			done[m[1]] = true
-			c.run(nil, commandLimit, m[1])
+			c.run(nil, commandLimit, strings.Replace(m[1], "restore", "restore --yes", 1))
 		}
 	}
 	return len(done) > 0

@@ -67,7 +67,8 @@ func (m *Coordinator) Cancel(ctx context.Context, id uint64, _ string) (uint64, 
 func (m *Coordinator) cancellation(s *fsm.State, o fsm.Operation) fsm.CancelOperation {
 	c := fsm.CancelOperation{ID: o.ID, Reason: canceledText(s, o), EndBy: m.now().Add(cancelGrace).UnixMilli()}
 	step, head := o.Current().Name, m.headNum(s)
-	atFork := (step == fsm.StepArm || step == fsm.StepFork) && (head == 0 || head+lateBlocks > o.Roll.Upgrade.AtBlock)
+	atFork := (step == fsm.StepArm || step == fsm.StepFork) && len(o.Roll.Done) == 0 &&
+		(head == 0 || head+lateBlocks > o.Roll.Upgrade.AtBlock)
 	if atFork || s.Understood(c) != nil {
 		c.EndBy = 0
 	}

@@ -61,6 +61,9 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	c.next = c.now().Add(backoff.Delay(dirtyAgain, dirtyMost, c.tries))
 	c.tries++
 	t := fsm.Task{Member: c.id, Auto: true, Backup: backup.ID, Repository: backup.Repository, Limit: c.taskTime(fsm.KindRestore, 0).Milliseconds()}
+	if t.Prompt = true; s.Understood(fsm.StartOperation{Task: &t}) != nil {
+		t.Prompt = false
+	}
 	err := control.Propose(ctx, c.cluster, c.newTask(fsm.KindRestore, t, 0), "")
 	switch {
 	case errors.Is(err, fsm.ErrBusy):

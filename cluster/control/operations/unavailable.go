@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -23,6 +24,9 @@ const (
 // unavailable returns why an operation stops waiting for a member, or "". standbySince is when it began to need that member
 // as a standby, in Unix ms; 0 if it does not.
 func (p *look) unavailable(id string, standbySince int64) string {
+	if p.awaitsRepair(id) {
+		return "has a node that cannot load its data"
+	}
 	limit := silenceLimit
 	if p.step.Name == fsm.StepFork {
 		limit = forkSilence
@@ -40,13 +44,20 @@ func (p *look) unavailable(id string, standbySince int64) string {
 	return ""
 }
 
+// awaitsRepair reports whether a step waits for a node that only a restore can start, which in turn waits for the step.
+func (p *look) awaitsRepair(id string) bool {
+	needsNode := p.step.Name == fsm.StepSnapshot || p.step.Name == fsm.StepArm || p.step.Name == fsm.StepFork
+	return needsNode && p.peers[id].Report.Problems&health.NodeDamaged != 0
+}
+
 // giveUp fails the part of an unavailable member. The operation then goes on as after any other failure.
 func (p *look) giveUp() (d decision, ok bool) {
 	ended := func(part fsm.Part) bool { return part.Ended != 0 }
-	if p.step.Name == fsm.StepTrigger || p.step.Name == fsm.StepFork && !slices.ContainsFunc(p.step.Parts, ended) {
-		return d, false // these wait for the chain, not for a member
-	}
+	awaitsChain := p.step.Name == fsm.StepTrigger || p.step.Name == fsm.StepFork && !slices.ContainsFunc(p.step.Parts, ended)
 	for _, part := range p.step.Parts {
+		if awaitsChain && !p.awaitsRepair(part.Member) {
+			continue
+		}
 		var standbySince int64
 		// Among several members, the holder waits for its turn.
 		if len(p.step.Parts) == 1 && p.step.Name != fsm.StepStage && part.Has(fsm.CauseHoldsLease) {
