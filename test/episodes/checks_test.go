@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -83,11 +84,10 @@ func (c *cluster) checkBackups() {
 
 var temporaryFile = regexp.MustCompile(`/(node/data/(image|restore)|backup/scratch|downloads)/|/snapshots/\.|\.tmp`)
 
-// checkLeaks complains of temporary files and helper processes that have outlasted a whole episode, and of goroutines
-// and descriptors that have doubled since the first.
-func (h *host) checkLeaks() {
-	c, litter := h.cluster, map[string]bool{}
-	c.must(filepath.WalkDir(h.Home, func(path string, entry fs.DirEntry, _ error) error { // files come and go
+// findLitter returns the host's temporary files and helper processes.
+func (h *host) findLitter() map[string]bool {
+	litter := map[string]bool{}
+	h.cluster.must(filepath.WalkDir(h.Home, func(path string, entry fs.DirEntry, _ error) error { // files come and go
 		if info, err := entry.Info(); err == nil && !info.IsDir() && temporaryFile.MatchString(path) {
 			litter[fmt.Sprint(path, " of ", info.ModTime().Format(time.TimeOnly))] = true
 		}
@@ -102,12 +102,20 @@ func (h *host) checkLeaks() {
 			litter[fmt.Sprintf("process %d: %s", pid, line)] = true
 		}
 	}
-	for item := range litter {
-		if h.litter[item] {
-			c.complain("leak: %s", item)
-		}
+	return litter
+}
+
+// checkLeaks complains of litter that has outlasted a whole episode and the manager's next cleanup, and of goroutines
+// and descriptors that have doubled since the first episode.
+func (h *host) checkLeaks() {
+	c, old := h.cluster, slices.Sorted(maps.Keys(h.litter))
+	if !within(patience, func() bool {
+		h.litter = h.findLitter()
+		old = slices.DeleteFunc(old, func(item string) bool { return !h.litter[item] })
+		return len(old) == 0
+	}) {
+		c.complain("leak: %s", strings.Join(old, ", "))
 	}
-	h.litter = litter
 	for _, name := range []string{"go_goroutines", "process_open_fds"} {
 		now, err := box.Metric(c.T.Context(), h.Member, name)
 		c.must(err)

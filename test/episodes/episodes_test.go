@@ -157,7 +157,7 @@ func TestKnownEpisodes(t *testing.T) {
 		"an address comes late":           "unplug standby 30",
 		"the leader is deaf":              "witness: leader w1; 2 deaf w1 25; 10 power holder 15",
 		"a stop without a block log":      "no-block-log: stop all 15",
-		"a hard fork meets a dirty node":  "witness no-snapshots: restore standby // upgrade good --hard-fork; @fork 3 power all 2",
+		"a hard fork meets a dirty node":  "no-block-log no-snapshots: upgrade good --hard-fork; @fork power standby 2",
 		"a handoff meets an upload":       "witness: backup data; @store handoff busy",
 		"a restore follows a new format":  "backup data; @idle upgrade format; @idle restore standby +must",
 	} {
