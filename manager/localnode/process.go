@@ -60,7 +60,7 @@ func (n *Node) Ended(ctx context.Context) error {
 	for {
 		st, changed := n.Supervisor.Watch()
 		switch {
-		case !ran && waitsForRestart(st):
+		case !ran && (waitsForRestart(st) || waitsForData(st)):
 			return exited("the node did not start", st.LastExit, node.ErrExited)
 		case !ran:
 			ran, before = st.State == node.StateRunning, st.LastExit
@@ -77,6 +77,11 @@ func (n *Node) Ended(ctx context.Context) error {
 
 func waitsForRestart(st node.Status) bool {
 	return st.State == node.StateBackoff || st.State == node.StateFailed
+}
+
+// waitsForData reports whether a node is down until its data is replaced. It is stopped if a restore is the faster repair.
+func waitsForData(st node.Status) bool {
+	return (st.State == node.StateFailed || st.State == node.StateStopped) && st.LastExit != nil && st.LastExit.Damaged()
 }
 
 // Outlast takes an error of StartNode or Ended. If the host caused it, as by a kill or a full disk, Outlast waits for the
@@ -123,9 +128,7 @@ func (n *Node) adopt(ctx context.Context, k node.Kept) {
 
 // Problems returns what keeps the node out of service until it is restarted or repaired. It does not block.
 func (n *Node) Problems() health.Problems {
-	st := n.Supervisor.Status()
-	return health.NodeOutdated.If(n.distrust.Load() != "") |
-		health.NodeDamaged.If(st.State == node.StateFailed && st.LastExit != nil && st.LastExit.Damaged())
+	return health.NodeOutdated.If(n.distrust.Load() != "") | health.NodeDamaged.If(waitsForData(n.Supervisor.Status()))
 }
 
 // flushLimit is how long the gate may take to pass on the last lines of a nodeos that has exited. It is only reached if

@@ -158,6 +158,8 @@ func TestKnownEpisodes(t *testing.T) {
 		"the leader is deaf":              "witness: leader w1; 2 deaf w1 25; 10 power holder 15",
 		"a stop without a block log":      "no-block-log: stop all 15",
 		"a hard fork meets a dirty node":  "no-block-log no-snapshots: upgrade good --hard-fork; @fork power standby 2",
+		"an upgrade loses a host":         "upgrade good; @switch#2 power busy 80",
+		"a restart meets a dirty node":    "mainnet: restart all; @restart 0.8 power busy 15",
 		"a handoff meets an upload":       "witness: backup data; @store handoff busy",
 		"a restore follows a new format":  "backup data; @idle upgrade format; @idle restore standby +must",
 	} {

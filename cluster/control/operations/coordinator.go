@@ -132,6 +132,7 @@ func (m *Coordinator) Lead(ctx context.Context, since time.Time) {
 		&sweepController{Coordinator: m},
 		&rolloutController{Coordinator: m},
 		&wrongVersionController{Coordinator: m},
+		&levelingController{Coordinator: m},
 	} {
 		wg.Go(func() { m.lease.Loop(ctx, c) })
 	}
