@@ -45,7 +45,7 @@ func (c *levelingController) Reconcile(ctx context.Context, s *fsm.State) (time.
 
 func (c *levelingController) readyFor(s *fsm.State, members []string) bool {
 	peers := c.cluster.Peers()
-	unready := func(id string) bool { return peers[id].Report.Node != "running" || !s.Homes[id].Runs.Auto }
+	unready := func(id string) bool { return peers[id].Report.Node != "running" }
 	return !s.Cluster.Maintenance && !disrupted(s) && !slices.ContainsFunc(members, unready) && c.cannotRoll(s, members) == ""
 }
 
