@@ -56,7 +56,8 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	s.set(func(st *Status) {
 		st.State, st.served, st.restart, st.Reason, st.Hint = StateStarting, o.seq, o.restart, "", ""
 		st.Starts++
-		st.StartedAt, st.Replaying, st.Next, st.Sidecars = s.cfg.Now(), p.replay, time.Time{}, nil
+		st.StartedAt, st.Next, st.Sidecars = s.cfg.Now(), time.Time{}, nil
+		st.Replaying = slices.Contains(p.args, replayFlag)
 		if again != nil && !again.Asked {
 			st.Restarts++
 		}

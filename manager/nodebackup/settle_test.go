@@ -41,11 +41,11 @@ func restored(t *testing.T) (r *rig, made fsm.Stored, head uint32) {
 func nobody(string) bool { return false }
 
 // slowly keeps the node starting for as long as the test needs.
-func (r *rig) slowly() {
+func (r *rig) slowly(args ...string) {
 	r.T.Helper()
 	ctx, cancel := context.WithCancel(r.T.Context())
 	cancel()
-	_ = r.Supervisor.Start(ctx, "--sim-slow-start", "1h") // the request stands
+	_ = r.Supervisor.Start(ctx, append(args, "--sim-slow-start", "1h")...) // the request stands
 	r.Until("starting", func() bool { return r.Supervisor.Status().State == node.StateStarting })
 }
 
@@ -134,8 +134,7 @@ func TestANodeThatCameBack(t *testing.T) {
 	if err := r.Supervisor.Stop(ctx); err != nil {
 		t.Fatal(err)
 	}
-	v.starter.dirty.Store(&dirtyState{reason: "dirty", since: v.now(), replays: 1})
-	r.slowly()
+	r.slowly("--replay-blockchain")
 	starts++
 	untouched("it is being replayed")
 	if err := r.Supervisor.Stop(ctx); err != nil {

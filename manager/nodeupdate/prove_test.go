@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -127,7 +129,7 @@ func TestTheNodeOfAMember(t *testing.T) {
 		t.Error("to take a stop back paused the node")
 	}
 
-	// A node that is killed during the proof gets further chances, but not without end.
+	// A node that is killed during the proof gets another chance, but not one that crashes.
 	failed := make(chan error, 1)
 	seen := make(chan struct{})
 	go func() {
@@ -140,19 +142,18 @@ func TestTheNodeOfAMember(t *testing.T) {
 			}
 		})
 	}()
-	for killed := map[int]bool{0: true}; len(killed) <= proveAttempts; {
-		select {
-		case err := <-failed:
-			t.Fatalf("got %v after %d kills, want %d attempts", err, len(killed)-1, proveAttempts)
-		case <-seen:
-		}
-		if st := r.Supervisor.Status(); st.State == node.StateRunning && !killed[st.PID] {
-			killed[st.PID] = true
-			r.Supervisor.Kill()
-		}
+	<-seen
+	killed := r.Supervisor.Status().PID
+	r.Supervisor.Kill()
+	r.Until("the node is back", func() bool {
+		st := r.Supervisor.Status()
+		return st.State == node.StateRunning && st.PID != killed
+	})
+	if err := syscall.Kill(r.Supervisor.Status().PID, syscall.SIGABRT); err != nil {
+		t.Fatal(err)
 	}
-	if err := <-failed; err == nil || !strings.Contains(err.Error(), "the node started, and then ended: killed (signal 9") {
-		t.Errorf("a node that died: %v", err)
+	if err := <-failed; !errors.Is(err, node.ErrExited) || strings.Contains(err.Error(), "killed (signal 9") {
+		t.Errorf("got %v, want the crash that followed the kill", err)
 	}
 	if err := h.Arm(ctx, 1<<30); err != nil { // waits until the node answers
 		t.Errorf("a node that is starting again: %v", err)

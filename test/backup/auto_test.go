@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,14 +18,14 @@ import (
 )
 
 // TestAutoRestore: after a SIGKILL the state of a standby's node is dirty and cannot be replayed, because blocks are missing. The cluster
-// restores it from the newest backup, at the member's own request. If it is killed again within an hour, only an operator can restore it; a
+// restores it from the newest backup, at the member's own request, even if it is killed again within the hour. A
 // node that fails to start for another reason is never restored automatically.
 func TestAutoRestore(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{Env: []string{"ROUNDTABLE_NODE_SNAPSHOT_EVERY=0s"}}, inFolder(t)) // otherwise the node recovers without a backup
 	b.Configure(nil, func(*drill.Member) string { return "[bootstrap]\nlatest = true\n" })
 	b.up()
-	whole := b.backup(fsm.CopiesData)
+	b.backup(fsm.CopiesData)
 	b.backup(fsm.CopiesSnapshot)
 	m := b.standby()
 	b.spoil(m)
@@ -43,11 +44,16 @@ func TestAutoRestore(t *testing.T) {
 		t.Fatalf("the restore of %s is %s (automatic: %v): %s", o.Member, o.Outcome, o.Auto, box.OperationText(o))
 	}
 	b.AwaitHealthy()
-	t.Run("not twice within an hour", func(t *testing.T) {
+	t.Run("again within an hour", func(t *testing.T) {
 		b := b.in(t)
 		b.spoil(m)
-		b.staysDown(m, 1)
-		b.restore(whole.ID, m.ID) // an operator may
+		b.Eventually(endTime, "a second restore", func(context.Context) error {
+			list := b.Operations(fsm.KindRestore)
+			if len(list) != 2 || list[0].Outcome != "done" || list[1].Outcome != "done" {
+				return fmt.Errorf("got the restores %+v, want two that are done", list)
+			}
+			return nil
+		})
 		b.AwaitHealthy()
 	})
 	t.Run("not for a mistake in the configuration", func(t *testing.T) {
