@@ -80,9 +80,11 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 }
 
 // alerts uses the last evaluation, which is at most a second old, because a new one could wait for the disk.
-func (c *collector) alerts(out metrics.Writer) {
+func (c *collector) alerts(out metrics.Writer) { collectAlerts(c.server.status.LatestAlerts(), out) }
+
+func collectAlerts(alerts []wire.Alert, out metrics.Writer) {
 	counts := map[[2]string]uint64{}
-	for _, a := range c.server.status.LatestAlerts() {
+	for _, a := range alerts {
 		counts[[2]string{a.Code, a.Severity}]++
 	}
 	for labels, n := range counts {

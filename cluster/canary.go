@@ -13,7 +13,11 @@ import (
 	"roundtable/notify"
 )
 
-const canaryEvery = 500 * time.Millisecond
+const (
+	canaryEvery = 500 * time.Millisecond
+	// deposedPatience is how long a leader that was replaced waits for its disk before it exits.
+	deposedPatience = 5 * time.Second
+)
 
 // disk detects a stalled disk. Raft alone does not: a leader whose writes hang keeps sending heartbeats, so no other
 // member is elected and nothing is committed. Two writes are timed: a canary (one write and sync in the same folder, on
@@ -159,6 +163,9 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 	}
 	if c.disk.busy() < c.cfg.StallAfter {
 		return // the disk responds again
+	}
+	if c.transport.rivalTerm.Load() > c.raft.CurrentTerm() && busy < deposedPatience {
+		return // another member leads already, so this one holds nobody up
 	}
 	if !hangs {
 		c.log.Warn("leadership not transferred, trying again", "err", err)

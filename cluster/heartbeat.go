@@ -13,6 +13,9 @@ func (t *transport) SetHeartbeatHandler(beside func(raft.RPC)) {
 			beside(rpc)
 			return
 		}
+		if ok {
+			t.rivalTerm.Store(req.Term)
+		}
 		select {
 		case t.rpcs <- rpc:
 		case <-t.stop:

@@ -46,6 +46,8 @@ type transport struct {
 	filling func() bool
 	// rejectedBy is a follower whose state says that this member cannot lead (rejected.go); nil: none.
 	rejectedBy atomic.Pointer[raft.ServerID]
+	// rivalTerm is the term of the last heartbeat that went to raft's main loop, which may hang (heartbeat.go).
+	rivalTerm atomic.Uint64
 
 	mu       sync.Mutex
 	commits  map[raft.ServerID]*raft.AppendEntriesRequest // the newest unsent one

@@ -108,7 +108,8 @@ type Node struct {
 	StopTimeout Duration `toml:"stop_timeout" change:"live"` // kill a stopping nodeos after this long without I/O or log activity, leaving its database dirty
 	StopLimit   Duration `toml:"stop_limit" change:"live"`   // kill a stopping nodeos after this long, even if it is still writing state
 	// interval between the local chain snapshots from which the node recovers after a power loss; members take turns,
-	// and the holder hands production over if it must; 0s: never
+	// and the holder hands production over if it must; if not set, 2h for each second that a snapshot takes, up to 24h;
+	// 0s: never
 	SnapshotEvery Duration `toml:"snapshot_every" change:"live"`
 	// number of local chain snapshots to keep
 	SnapshotKeep int `toml:"snapshot_keep" change:"live"`
@@ -241,7 +242,8 @@ func Default() *Config {
 		Node: Node{
 			Path: "nodeos", ConfigMapKey: "config.ini", HTTP: "127.0.0.1:8888", P2P: "127.0.0.1:9876", Fence: "gate",
 			StartTimeout: Duration(time.Minute), StartLimit: Duration(6 * time.Hour), StopTimeout: Duration(2 * time.Minute), StopLimit: Duration(time.Hour),
-			SnapshotEvery: Duration(2 * time.Hour), SnapshotKeep: 3, Watchdog: true, CrashBudget: 5, CrashWindow: Duration(10 * time.Minute),
+			SnapshotEvery: Duration(shortestSnapshotInterval), SnapshotKeep: 3,
+			Watchdog: true, CrashBudget: 5, CrashWindow: Duration(10 * time.Minute),
 		},
 		Signer:    Signer{Kind: "file", Timeout: Duration(300 * time.Millisecond)},
 		Finalizer: Finalizer{Permission: "actfinkey"},

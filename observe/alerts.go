@@ -9,6 +9,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/internal/slotloss"
 	"roundtable/meter"
 	"roundtable/node"
 )
@@ -83,6 +84,7 @@ func checkSync(alerts *status.Alerts, v *node.View, now time.Time) {
 
 func (w *Watcher) checkProduction(alerts *status.Alerts, v *node.View, now time.Time) {
 	var scheduled, unscheduled, missed []string
+	ordinary := true
 	for _, name := range w.cfg.Producers {
 		if slices.Contains(v.Schedule.Names(), name) {
 			scheduled = append(scheduled, name)
@@ -92,6 +94,7 @@ func (w *Watcher) checkProduction(alerts *status.Alerts, v *node.View, now time.
 		i := slices.IndexFunc(w.counted.windows, func(x wire.Window) bool { return x.Producer == name })
 		if i >= 0 && w.counted.windows[i].Missed > 0 {
 			last := w.counted.windows[i]
+			ordinary = ordinary && w.losses(name).Ordinary()
 			missed = append(missed, fmt.Sprintf("%s missed %d of %d slots in its window at %s",
 				name, last.Missed, last.Due, chain.Clock(last.First.UnixMilli())))
 		}
@@ -102,6 +105,8 @@ func (w *Watcher) checkProduction(alerts *status.Alerts, v *node.View, now time.
 		if paused {
 			d.Hint("its production is paused: curl -X POST http://%s/v1/producer/resume, "+
 				"unless another node should produce", w.cfg.Node)
+		} else if ordinary {
+			d.Detail(", as any producer does now and then").Severity(wire.Info)
 		}
 	case paused && len(scheduled) > 0:
 		alerts.Add(alertProductionPaused, "its production is paused").
@@ -130,4 +135,14 @@ func checkHost(alerts *status.Alerts, v *node.View, now time.Time) {
 	if lead := -v.Lag(now); lead > maxHeadLead {
 		alerts.Add(alertClockBehind, "this machine's clock is %s behind the newest block", meter.FormatDuration(lead))
 	}
+}
+
+// losses returns a producer's damaged windows since its last whole one.
+func (w *Watcher) losses(producer string) (series slotloss.Series) {
+	for _, x := range slices.Backward(w.counted.windows) {
+		if x.Producer == producer {
+			series = series.Add(x.Slots, x.Missed)
+		}
+	}
+	return series
 }

@@ -33,10 +33,12 @@ var siblings = map[string]string{
 	"notify": "", "publicapi": "", "pulse": "", "textfile": "", "watch": "",
 	"test/baseline": "", // its results must not depend on the product's code
 
-	"internal":              "chain textfile node/k1",
-	"internal/capability":   "fsm",
-	"internal/snapshotfile": "inflate",
-	"internal/wiring":       "fsm cluster cluster/control cluster/control/operations",
+	"internal":               "chain textfile node/k1",
+	"internal/capability":    "fsm",
+	"internal/jobs":          "chain fsm api/wire cluster/health cluster/control",
+	"internal/snapshotalert": "config fsm api/wire api/status",
+	"internal/snapshotfile":  "inflate",
+	"internal/wiring":        "fsm cluster cluster/control cluster/control/operations",
 
 	// The drills' verdict must not depend on the code that it judges.
 	"drill/internal/checker": "",

@@ -108,11 +108,11 @@ func TestReserve(t *testing.T) {
 	}
 	older := func(m *fsm.Member) { m.EntryVersion = 5 }
 	for want, change := range map[string]func(*fixture){
-		"12 commit: it covers the slowest recent commit of an extension": func(*fixture) {},
-		"0 commit: it covers the slowest recent commit of an extension": func(f *fixture) {
+		"12 commit: it covers the second slowest commit of the last day": func(*fixture) {},
+		"0 commit: it covers the second slowest commit of the last day": func(f *fixture) {
 			reports(f, 0, health.ReserveCommit)
 		},
-		"700 pause: it covers a recent pause of the manager of b": func(f *fixture) {
+		"700 pause: it covers repeated pauses of the manager of b": func(f *fixture) {
 			reports(f, 700, health.ReservePause)
 		},
 		"2000 alone: no other member could take over; this is the limit, lease.slots": func(f *fixture) {

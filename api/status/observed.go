@@ -9,6 +9,7 @@ import (
 
 // ObservedNode is what is known about a node that no manager runs. A nil field is unknown.
 type ObservedNode struct {
+	Alerts  []wire.Alert
 	Now     time.Time
 	Up      bool
 	Head    chain.Block

@@ -49,15 +49,15 @@ func (s *Snapshot) Reserve() wire.Reserve {
 	if r.Ms >= limit {
 		reason += "; this is the limit, lease.slots"
 	}
-	return wire.Reserve{Ms: &r.Ms, LimitMs: limit, Cause: string(r.Cause), Reason: reason}
+	return wire.Reserve{Ms: &r.Ms, LimitMs: limit, Cause: string(r.Cause), Reason: reason, Stalls: r.Stalls}
 }
 
 func (s *Snapshot) reserveReason(holder string, cause health.ReserveCause) string {
 	switch cause {
 	case health.ReserveCommit:
-		return "it covers the slowest recent commit of an extension"
+		return "it covers the second slowest commit of the last day"
 	case health.ReservePause:
-		return "it covers a recent pause of the manager of " + holder
+		return "it covers repeated pauses of the manager of " + holder
 	case health.ReserveUnsteady:
 		stalled := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool { return !s.Peers[id].Report.Unsteady })
 		return cmp.Or(strings.Join(stalled, ", "), "a member") +

@@ -77,7 +77,7 @@ func (s *Snapshot) checkCatalogue(alerts *Alerts) {
 	}
 }
 
-// checkPlans reports plans that are late, or whose last operation failed and is not among those reported already.
+// checkPlans reports plans that are late or were skipped, or whose last operation failed and is not reported already.
 func (s *Snapshot) checkPlans(alerts *Alerts, reported []uint64) {
 	for _, id := range slices.Sorted(maps.Keys(s.State.Plans)) {
 		p := s.State.Plans[id]
@@ -88,7 +88,11 @@ func (s *Snapshot) checkPlans(alerts *Alerts, reported []uint64) {
 				Subject(id).Since(o.Ended).Hint("roundtable operations %d", o.ID)
 		case p.Due != 0 && s.age(p.Due) > planGrace && o.Outcome != fsm.Running:
 			alerts.Add(wire.AlertPlanLate, "plan %s was due at %s and has not started", id, timeText(p.Due)).
-				optionalDetail(": ", p.Why).Subject(id).Since(p.Due).Hint("roundtable plan show %s", id)
+				optionalDetail(": ", cmp.Or(operations.ExplainPlan(s.State, s.Peers, s.Now, p), p.Why)).
+				Subject(id).Since(p.Due).Hint("roundtable plan show %s", id)
+		case p.Name == fsm.KindBackup && p.Why != "" && o.Outcome != fsm.Running && s.age(max(p.Fired, o.Ended)) > planGrace:
+			alerts.Add(wire.AlertPlanLate, "plan %s skipped its last backup", id).Detail(": %s", p.Why).
+				Subject(id).Hint("roundtable plan run %s", id)
 		}
 	}
 }

@@ -8,12 +8,13 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/slotloss"
 )
 
 // Vitals returns whether the cluster is seen to be alive and producing, and otherwise why not. That takes a leader, a
 // fit holder, and more than half of the slots signed in the latest window of each scheduled producer: a failover
-// passes, an outage does not. A producer outside the schedule has no slots, so being ready to sign is enough.
-// Whatever is unknown counts as not producing.
+// or a late neighbor passes, an outage does not. A producer outside the schedule has no slots, so being ready to sign is
+// enough. Whatever is unknown counts as not producing.
 func (s *Snapshot) Vitals() (ok bool, problem string) {
 	holder := s.State.Lease.Holder
 	peer := s.Peers[holder]
@@ -43,11 +44,23 @@ func (s *Snapshot) Vitals() (ok bool, problem string) {
 		switch w, found := s.latestWindow(producer); {
 		case !found:
 			return false, producer + " has not finished a window yet"
-		case 2*w.Signed <= w.Due:
+		case 2*w.Signed <= w.Due && !s.lostToNeighbors(w):
 			return false, fmt.Sprintf("%s missed %d of the %d slots of its last window", producer, w.Missed, w.Due)
 		}
 	}
 	return true, ""
+}
+
+// lostToNeighbors reports whether a producer's latest window has only the losses of an ordinary day.
+func (s *Snapshot) lostToNeighbors(latest fsm.Window) bool {
+	var series slotloss.Series
+	for _, w := range s.windows() {
+		if w.Producer == latest.Producer {
+			series = series.Add(s.besideNeighbors(w), w.Missed)
+		}
+	}
+	first, last := slotloss.AtEdges(s.besideNeighbors(latest))
+	return first+last > 0 && series.Ordinary() && !s.failedDuring(latest, incidents(s.State.History, s.Now.UnixMilli()))
 }
 
 // latestWindow returns a producer's last counted window, unless that is from an earlier time in the schedule. A new

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"roundtable/api/internal/format"
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/fsm"
+	"roundtable/internal/slotloss"
 )
 
 const (
@@ -48,51 +50,98 @@ func (s *Snapshot) checkSchedule(alerts *Alerts) {
 	}
 }
 
+// checkMissedSlots reports the last hour's missed slots. Those of an ordinary day are only a note.
 func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
-	var due, missed, burst int
-	var first, last int64 // starts of windows with missed slots
+	var due, missed, burst, atStart, atEnd int
+	var first, last int64                  // starts of windows with missed slots
+	series := map[string]slotloss.Series{} // by producer
+	history := sync.OnceValue(func() []*incident { return incidents(s.State.History, s.Now.UnixMilli()) })
+	urgent := false
 	for _, w := range s.windows() {
 		at := w.First.UnixMilli()
 		if s.age(at) >= recent {
 			continue
 		}
 		due += w.Due
-		if w.Missed == 0 {
+		if series[w.Producer] = series[w.Producer].Add(s.besideNeighbors(w), w.Missed); w.Missed == 0 {
 			continue
 		}
 		first, last, missed = cmp.Or(first, at), at, missed+w.Missed
 		if s.age(at) < burstPeriod {
 			burst += w.Missed
 		}
+		ownFault := s.failedDuring(w, history())
+		urgent = urgent || s.age(at) <= missedUrgent && (ownFault || !series[w.Producer].Ordinary())
+		if start, end := slotloss.AtEdges(s.besideNeighbors(w)); !ownFault {
+			atStart, atEnd = atStart+start, atEnd+end
+		}
 	}
 	if missed == 0 {
 		return
 	}
-	cause, detail := s.explainMisses(missed, first, last)
+	cause, detail := "all at a change of producers", ""
+	if atStart+atEnd < missed {
+		cause, detail = s.explainMisses(history(), missed, first, last)
+	}
 	d := alerts.Add(wire.AlertSlotsMissed, "%d of the last %d slots were missed%s",
 		missed, due, format.Prefixed(": ", cause))
 	d.optionalDetail("; ", detail).SinceAbout(first)
+	if atStart > 0 {
+		d.Detail("; %d at the start of a window, as when the previous producer is late", atStart)
+	}
+	if atEnd > 0 {
+		d.Detail("; %d at the end of a window, as when the next producer gets our blocks late", atEnd)
+	}
 	switch {
+	case !urgent:
+		d.Severity(wire.Info)
 	case burst > burstSlots:
 		d.Severity(wire.Critical)
-	case s.age(last) > missedUrgent:
-		d.Severity(wire.Info)
 	}
+}
+
+// besideNeighbors returns a window's slots, or "" if the chain has no other producer to explain a loss at its edges.
+func (s *Snapshot) besideNeighbors(w fsm.Window) string {
+	if chain.Gapless(s.State.Round.Schedule, s.State.Cluster.Ours) {
+		return ""
+	}
+	return w.Slots
+}
+
+// failedDuring reports whether the cluster is known to have had a fault of its own during a window.
+func (s *Snapshot) failedDuring(w fsm.Window, history []*incident) bool {
+	for i, mark := range w.Slots {
+		if leased, known := s.State.Signable(w.First + chain.Slot(i)); mark == 'm' && known && !leased {
+			return true
+		}
+	}
+	start := w.First.UnixMilli()
+	cause := blame(history, start, (w.First + chain.WindowSlots).UnixMilli())
+	return cause != nil && !cause.routine || s.refusalDuring(start) != nil
+}
+
+// refusalDuring returns the last refusal of a gate if it can explain misses in the window with that start, or nil.
+func (s *Snapshot) refusalDuring(start int64) *wire.GateRefusal {
+	from, until := start-missedAfter, start+chain.WindowSlots*chain.SlotMillis+missedAfter
+	r := s.lastRefusal()
+	if r == nil || r.At < wire.FormatMillis(from) || r.At > wire.FormatMillis(until) ||
+		r.Reason == refusalNoLease || r.Reason == refusalClosed {
+		return nil
+	}
+	return r
 }
 
 // explainMisses returns the incident that cost the most slots between the starts of two windows, or "". A gate's
 // refusal during the last of them says more than a routine change of the holder. cause is short enough for a headline.
-func (s *Snapshot) explainMisses(missed int, first, last int64) (cause, detail string) {
+func (s *Snapshot) explainMisses(history []*incident, missed int, first, last int64) (cause, detail string) {
 	worst := &incident{routine: true}
-	for _, i := range incidents(s.State.History, s.Now.UnixMilli()) {
+	for _, i := range history {
 		if i.blameTo >= first && i.missed > worst.missed {
 			worst = i
 		}
 	}
-	from, until := last-missedAfter, last+chain.WindowSlots*chain.SlotMillis+missedAfter
-	r := s.lastRefusal()
-	refused := worst.routine && r != nil && r.At >= wire.FormatMillis(from) && r.At <= wire.FormatMillis(until)
-	refused = refused && r.Reason != refusalNoLease && r.Reason != refusalClosed
+	r := s.refusalDuring(last)
+	refused := worst.routine && r != nil
 	switch {
 	case refused && r.Reason != refusalOutOfRange:
 		return r.Member + " could not sign", r.String()

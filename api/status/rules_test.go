@@ -382,7 +382,7 @@ func TestRoundAlerts(t *testing.T) {
 				f.report(func(r *health.Report) { r.Signing.Refusal = health.Refusal{Reason: reason, At: now.UnixMilli()} }, "a")
 			}
 			refuse("no_lease")
-			f.want("warning slots_missed: *were missed; hint")
+			f.want("info slots_missed: *were missed; hint")
 			refuse("out_of_range")
 			f.want("warning slots_missed: *were missed: a could not extend its lease in time")
 			f.State.Lease.Last = slotNow - 11

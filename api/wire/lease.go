@@ -27,13 +27,14 @@ type Reserve struct {
 	Ms      *int64 `json:"ms,omitempty"` // nil: unknown
 	LimitMs int64  `json:"limit_ms"`     // lease.slots
 	Cause   string `json:"cause"`
-	Reason  string `json:"reason"` // the cause in words
+	Reason  string `json:"reason"`           // the cause in words
+	Stalls  int    `json:"stalls,omitempty"` // of the holder, in the last day
 }
 
 // Values of Reserve.Cause. A newer holder may report others.
 const (
-	ReserveCommit      = "commit"       // the slowest recent commit of an extension
-	ReservePause       = "pause"        // a recent pause of the holder's manager
+	ReserveCommit      = "commit"       // slow commits of extensions
+	ReservePause       = "pause"        // pauses of the holder's manager
 	ReserveAlone       = "alone"        // no other member could take over
 	ReserveSwitch      = "switch"       // fixed, by ClusterConfig.FixedLease
 	ReserveOlderMember = "older_member" // fixed, until every member is upgraded and the upgrade is finalized

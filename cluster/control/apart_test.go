@@ -59,18 +59,15 @@ func (g transferring) TransferLeadership(context.Context, string) error { g.tran
 
 func TestAHolderPassesTheLeadershipOn(t *testing.T) {
 	for _, row := range []struct {
-		name, id  string
-		reserveMs int64
-		want      []chain.Slot
+		name, id string
+		want     []chain.Slot
 	}{
-		{"the holder", "a", 999, []chain.Slot{106, 108, 112, 120}},
-		{"a holder whose reserve covers an election", "a", 1000, nil},
-		{"a standby", "b", 0, nil},
+		{"the holder", "a", []chain.Slot{106, 108, 112, 120}},
+		{"a standby", "b", nil},
 	} {
 		s, peers := world()
 		g := newGroup(s, peers)
 		m := newMachine(t, g, row.id, s.Members[row.id].Incarnation)
-		m.reserve.Store(&health.Reserve{Ms: row.reserveMs})
 		var got []chain.Slot
 		m.SetCluster(transferring{g, func() { got = append(got, m.slot) }})
 		c := &apartLeader{Manager: m.Manager}

@@ -66,7 +66,7 @@ func givesBack(t *testing.T, kind string, ahead chain.Slot) {
 		return nil
 	}
 	if kind == "release" {
-		g.DiskStalled = true
+		m.node.view.Healthy = false
 		m.reconcile(t, &releaseController{Manager: m.Manager})
 	} else {
 		m.handoff(t, g, 3, fsm.StepStop)
@@ -120,10 +120,10 @@ func TestALostAnswerIsNoWayBack(t *testing.T) {
 	m := newMachine(t, g, "a", incA)
 	c := &releaseController{Manager: m.Manager}
 	m.permit(t)
-	g.DiskStalled = true
+	m.node.view.Healthy = false
 	g.Before = func(fsm.Command) error { return errLost }
 	m.reconcile(t, c)
-	g.DiskStalled = false // the disk recovers
+	m.node.view.Healthy = true
 	for range 3 {
 		m.permit(t)
 		if m.gate.may(m.slot + 1) {

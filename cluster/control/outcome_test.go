@@ -24,11 +24,12 @@ func TestPlanGiveWay(t *testing.T) {
 		moves         bool
 	}{
 		{"a whole window", "a", []int{0}, 16, false},
-		{"one slot", "a", []int{1}, 16, true},
+		{"a hiccup", "a", []int{3}, 16, false},
+		{"four slots", "a", []int{4}, 16, true},
 		{"just before the next window", "a", []int{6}, 33, false},
 		{"the predecessor's loss", "ba", []int{6, 0}, 16, false},
 		{"one member is untried", "ba", []int{6, 6}, 16, true},
-		{"each has had a fault", "cba", []int{12, 3, 3}, 16, true},
+		{"each has had a fault", "cba", []int{12, 4, 4}, 16, true},
 		{"the first one fails again", "acba", []int{6, 6, 7, 6}, 16, false},
 		{"one did better", "acba", []int{6, 1, 6, 6}, 16, true},
 		{"but not the second time", "cbca", []int{1, 6, 6, 6}, 16, false},
@@ -44,12 +45,40 @@ func TestPlanGiveWay(t *testing.T) {
 				Producer: "us", First: first, Missed: lost, Slots: strings.Repeat("s", 12-lost) + strings.Repeat("m", lost),
 			})
 		}
-		if why := planGiveWay(s, []string{"b", "c"}, first+c.after); (why != "") != c.moves {
+		if why := planGiveWay(s, []string{"b", "c"}, first+c.after, nil); (why != "") != c.moves {
 			t.Errorf("%s: %q", c.name, why)
 		}
 		s.Lease.First, s.Lease.Last = first+21, first+28
-		if c.moves && planGiveWay(s, []string{"b", "c"}, first+26) == "" {
+		if c.moves && planGiveWay(s, []string{"b", "c"}, first+26, nil) == "" {
 			t.Errorf("%s: it stays once it has got the lease back", c.name)
+		}
+	}
+}
+
+func TestAForkWithANeighborIsNotTheHoldersFault(t *testing.T) {
+	for _, c := range []struct {
+		slots           string
+		windows         chain.Slot
+		punctual, moves bool
+	}{
+		{"mmmmmmmsssss", 1, false, false},
+		{"ssssssmmmmmm", 1, true, false},
+		{"sssssssssssm", 9, true, false},
+		{"sssssssssssm", 4, false, true},
+		{"sssmmmmsssss", 1, true, true},
+		{"mmmmmmmmmmmm", 1, true, true},
+	} {
+		s, _ := amongThree()
+		s.Lease.First, s.Lease.Last = 1, 1000
+		var punctual []chain.Slot
+		for first := chain.Slot(36); first <= 36*c.windows; first += 36 {
+			w := fsm.Window{Producer: "us", First: first, Missed: strings.Count(c.slots, "m"), Slots: c.slots}
+			if s.Round.Windows = append(s.Round.Windows, w); c.punctual {
+				punctual = append(punctual, first)
+			}
+		}
+		if got := planGiveWay(s, []string{"b"}, 36*c.windows+16, punctual); (got != "") != c.moves {
+			t.Errorf("got the reason %q, want %+v", got, c)
 		}
 	}
 }

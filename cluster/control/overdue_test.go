@@ -21,8 +21,6 @@ func TestOverdue(t *testing.T) {
 	}{
 		{"the extension may be on its way", 249 * ms, 0, 0, long, false},
 		{"it is missing", 250 * ms, 0, 0, long, true},
-		{"too late to save the next slot", 400 * ms, 0, 0, long, false},
-		{"in time for the one after", 750 * ms, 0, 0, long, true},
 		{"long over", 1450 * ms, 0, 0, long, true},
 		{"a late extension has just come", 750 * ms, 0, 0, 100 * ms, false},
 		{"the leader's clock is ahead", 250 * ms, 100 * ms, 0, long, false},
@@ -92,5 +90,13 @@ func TestTheSuccessorWaitsForTheLastSlot(t *testing.T) {
 		if m.reconcile(t, m.production()); m.node.View().Paused == c.runs {
 			t.Errorf("%s: paused is %v", c.name, c.runs)
 		}
+	}
+}
+
+func TestTheLeaderWaitsForAnExtensionInItsQueue(t *testing.T) {
+	s, _ := world()
+	e := &fsm.Extend{Epoch: s.Lease.Epoch, Last: s.Lease.Last + 2}
+	if !queued(leaseInput{state: s, now: e.Last}, e) || queued(leaseInput{state: s, now: e.Last + 3}, e) {
+		t.Error("want a wait for as long as the extension is of use")
 	}
 }

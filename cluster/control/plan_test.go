@@ -276,11 +276,10 @@ func TestPlanRelease(t *testing.T) {
 		want   string
 	}{
 		{"keeps", func(*releaseInput) {}, ""},
-		{"not ours", func(in *releaseInput) { in.ours = false; in.stalled = true }, ""},
+		{"not ours", func(in *releaseInput) { in.ours = false; in.node.Healthy = false }, ""},
 		{"a handoff is handing it on", func(in *releaseInput) { in.handingOn = true; in.gate.Closed = 3 }, ""},
 		{"closed gate", func(in *releaseInput) { in.gate.Closed = 3 }, "final"},
 		{"sealed", func(in *releaseInput) { in.gate.Sealed = "x" }, "sealed"},
-		{"disk", func(in *releaseInput) { in.stalled = true }, "disk"},
 		{"clock", func(in *releaseInput) { in.clock = -600 * time.Millisecond }, "clock"},
 		{"cut off from the chain", func(in *releaseInput) { in.cutOff = "no p2p peers" }, "p2p"},
 		{"node down", func(in *releaseInput) { in.node = NodeView{State: "failed", Reason: "exit 1"} }, "exit 1"},

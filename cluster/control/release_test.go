@@ -31,8 +31,9 @@ func TestAnEarlyRelease(t *testing.T) {
 		{"with nobody to take over", func(in *releaseInput) { in.relief, in.gate.SignerFailed = false, 102 }, ""},
 		{"some slots ago", func(in *releaseInput) { in.gate = GateView{Given: 103, SignerFailed: 100} }, ""},
 		{"in an earlier epoch", func(in *releaseInput) { in.state.Lease.First, in.gate.SignerFailed = 103, 102 }, ""},
-		{"a stalled disk, and no slot to give back", func(in *releaseInput) {
-			in.stalled, in.gate.Given, in.state.Lease.Last = true, 103, 103
+		{"a stuck node in our window", func(in *releaseInput) { in.node.Healthy = false }, "not healthy"},
+		{"between our windows it gets time", func(in *releaseInput) {
+			in.node.Healthy, in.gate.Given, in.state.Round.Schedule = false, 103, []string{"x", "bp", "y"}
 		}, ""},
 	} {
 		s, _ := world()

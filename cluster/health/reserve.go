@@ -5,6 +5,8 @@ package health
 type Reserve struct {
 	Ms    int64        `json:"m,omitempty"`
 	Cause ReserveCause `json:"c,omitempty"`
+	// Stalls counts the delays of the last day that would have cost slots without a reserve.
+	Stalls int `json:"s,omitempty"`
 }
 
 // ReserveCause names what sets the size of a reserve. A newer program may report one that is not listed here.
@@ -12,8 +14,8 @@ type ReserveCause string
 
 // The causes of a reserve.
 const (
-	ReserveCommit   ReserveCause = "commit"   // the slowest recent extension took this long
-	ReservePause    ReserveCause = "pause"    // this manager was recently held up
+	ReserveCommit   ReserveCause = "commit"   // extensions have repeatedly taken this long
+	ReservePause    ReserveCause = "pause"    // this manager has repeatedly been held up
 	ReserveAlone    ReserveCause = "alone"    // no other member could take over, so the limit is used
-	ReserveUnsteady ReserveCause = "unsteady" // a member has recently stalled, so the limit is used
+	ReserveUnsteady ReserveCause = "unsteady" // from an older program: a member has recently stalled
 )

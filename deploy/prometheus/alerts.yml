@@ -34,7 +34,9 @@ groups:
           runbook_url: file:///usr/share/doc/roundtable/runbook.md
           reference_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-nobodysigns
       - alert: SlotsMissed
-        expr: max by (cluster) (increase(roundtable_slots_missed_total[10m])) > 24.5
+        expr: |
+          max by (cluster) (increase(roundtable_slots_missed_total[10m])) > 24.5
+          and on (cluster) roundtable_alerts{code="slots_missed", severity!="info"} > 0
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.cluster }} keeps missing slots'
@@ -42,7 +44,9 @@ groups:
           runbook_url: file:///usr/share/doc/roundtable/runbook.md
           reference_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-slotsmissed
       - alert: SlotsMissed
-        expr: max by (cluster) (increase(roundtable_slots_missed_total[10m])) > 0.5
+        expr: |
+          max by (cluster) (increase(roundtable_slots_missed_total[10m])) > 0.5
+          and on (cluster) roundtable_alerts{code="slots_missed", severity!="info"} > 0
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.cluster }} missed slots'

@@ -24,7 +24,7 @@ import (
 	"roundtable/node"
 )
 
-// Local chain snapshots: this member's node creates one every node.snapshot_every, and the last node.snapshot_keep stay
+// Local chain snapshots: this member's node creates one per config.SnapshotInterval, and the last node.snapshot_keep stay
 // in Paths.LocalFolder. A node that did not start at block 1 recovers from them after a power loss (rescue.go). nodeos
 // processes no block while it writes one, so package operations decides when.
 
@@ -84,9 +84,9 @@ func (b *backups) collectSnapshot(ctx context.Context) error {
 		err = b.keepOrdered(ctx, order, c.Snapshots[i])
 	}
 	view, _ := b.node.Monitor.View()
+	takes := max(order.Took, time.Duration(view.DB.Used/snapshotRate)*time.Second)
 	state := capability.Snapshots{
-		Every: b.cfg().Node.SnapshotEvery.D(), Pending: slices.ContainsFunc(c.Leftovers, b.unfinished),
-		Takes: max(order.Took, time.Duration(view.DB.Used/snapshotRate)*time.Second),
+		Every: b.cfg().SnapshotInterval(takes), Takes: takes, Pending: slices.ContainsFunc(c.Leftovers, b.unfinished),
 	}
 	if st := b.node.Supervisor.Status(); st.State == node.StateRunning {
 		state.Up = st.Since

@@ -103,7 +103,8 @@ func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 	if (diskSpace{node: new(localnode.Node), paths: paths, free: fsutil.Available}).stateShortage() != "" {
 		text += "; the dirty state is deleted first, for room"
 	}
-	if every := c.Node.SnapshotEvery.D(); every > 0 && age > 2*every {
+	const takes = time.Hour // unknown here, so the longest interval applies
+	if every := c.SnapshotInterval(takes); every > 0 && age > 2*every {
 		return "", hint.With(errors.New(text), advice)
 	}
 	return text, nil

@@ -17,7 +17,7 @@ const clusterPackages = "test test/backup test/balance test/drills test/jobs tes
 	"test/observe test/operations test/public test/reader"
 
 // exhaustivePackages repeat a scenario at every byte, step or seed, which takes too long with the race detector.
-const exhaustivePackages = "attach backup chain/abi manager/internal/jobs/schedule node/reader/internal/child " +
+const exhaustivePackages = "attach backup chain/abi internal/jobs/schedule node/reader/internal/child " +
 	"node/reader/internal/deepmind"
 
 // A cluster takes about a seventh of a CPU, so two CPUs carry this many with room to spare.
@@ -42,6 +42,7 @@ var fastTier = []suite{
 	{"short", []step{{extra: true, flags: "-short -p=4", tests: []selection{{packages: unitPackages}}}}},
 	{"core", []step{
 		{tests: []selection{{packages: "test/sim", names: "Seeds Schedules WhatAFaultCosts WhatNoiseCosts"}}},
+		{tests: []selection{{packages: "test/sim", names: "OrdinaryDay NeighborsMoveNothing OptionalWork.*"}}},
 		{tests: []selection{{packages: "fsm/... test/wiring"}}},
 		{extra: true, flags: "-race -short", env: withRace, tests: []selection{{packages: "cluster/... node/gate"}}},
 	}},

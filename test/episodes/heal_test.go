@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/internal/snapshotalert"
 	"roundtable/test/box"
 )
 
@@ -76,6 +77,8 @@ func (c *cluster) isRecord(a wire.Alert) bool {
 	switch a.Code {
 	case wire.AlertBackupFailed, wire.AlertSlotsMissed, wire.AlertLeaderFlapping:
 		return true
+	case snapshotalert.Type.Code: // the member that votes relies on backups
+		return a.Severity == wire.Info && c.shape.has(noFinalizer)
 	case wire.AlertConfigurationFailed:
 		return a.Subject == "overlay" && c.badFile
 	case wire.AlertDataSetAside: // the block log that an operator has replaced may be the only copy

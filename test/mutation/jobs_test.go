@@ -9,7 +9,7 @@ const (
 	jobNoGap     = "a range has no gap [J5]"
 	jobDoubted   = "a missing record is no proof [J6]"
 
-	jobPlanner = "manager/internal/jobs/schedule"
+	jobPlanner = "internal/jobs/schedule"
 )
 
 var _ = register(

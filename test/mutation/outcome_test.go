@@ -4,7 +4,7 @@ package mutation_test
 const (
 	byOutcome   = "a holder whose blocks are lost gives way [L18]"
 	keepsFinal  = "no lease without our final blocks [L17]"
-	sharedStall = "a stall lengthens the lease of every member [L19]"
+	ordinaryDay = "an ordinary day costs nothing"
 	takesTurns  = "the sides of a recovery take turns"
 	byDeeds     = "members are judged by what they do"
 )
@@ -16,7 +16,7 @@ func caughtIn(pkg, test, guard, name, file, old, changed, world string) mutant {
 
 var _ = register(
 	inControl(byOutcome, "holder: ignores a damaged window", "outcome.go",
-		"if total == 0 {", "if true {", "TestPlanGiveWay", "it loses blocks in every round, beside fit standbys"),
+		"if total <= slotloss.Tolerated {", "if true {", "TestPlanGiveWay", "it loses blocks in every round, beside fit standbys"),
 	inControl(byOutcome, "holder: gives way to a member that did no better", "outcome.go",
 		"lost[id] < lost", "lost[id] <= lost", "TestPlanGiveWay", "a shared fault moves the lease in every round"),
 	inControl(byOutcome, "holder: believes one standby", "outcome.go",
@@ -34,10 +34,13 @@ var _ = register(
 		" && o.Parent == 0", "", "TestNoGrantWithoutTheFinalBlocks", "a rolling restart rolls the chain back"),
 	caughtIn("test/sim", "TestStaleNodesDoNotReplaceFinalBlocks", keepsFinal, "holder: records no final block",
 		"cluster/control/final.go", "|| !recordsFinal(s)", "|| true", "the final blocks of the present window are replaced"),
-	inControl(sharedStall, "member: forgets a stall within a round", "unsteady.go",
-		"< stallMemory", "< time.Minute", "TestAStallIsRememberedAndAnOutageIsNot", "a periodic stall costs slots each time"),
-	inControl(sharedStall, "leader: ignores another member's stall", "overdue.go",
-		" || anyUnsteady(peers)", "", "TestAStallOfAnyMemberLengthensTheLease", "each successor loses its short lease"),
+	inControl(ordinaryDay, "holder: forgets a stall within minutes", "reserve.go",
+		"-24 * time.Hour", "-5 * time.Minute", "TestPlanReserve", "each stall in our window costs slots"),
+	inControl(ordinaryDay, "holder: takes an election for a stall", "extend.go", "if leader == c.leader {", "if true {",
+		"TestSlowCommitsWidenTheReserveAndElectionsDoNot", "a failure costs several slots on calm hosts"),
+	inControl(ordinaryDay, "holder: takes the blame for a microfork", "outcome.go", "if !punctual {", "if true {",
+		"TestAForkWithANeighborIsNotTheHoldersFault", "a late neighbor moves the lease"),
+
 	caughtIn("fsm/model", "TestOnlyOneSideOfARecoveryBegins", takesTurns, "fence: both sides use the same window",
 		"internal/fence/fence.go", "Side(first/c.Round%2) == side && ", "", "both sign the next one"),
 	caughtIn("test/sim", "TestTheFenceWhileVotedOut", takesTurns, "survivor: waits only for a time",

@@ -173,14 +173,24 @@ var ruleCases = []ruleCase{
 	},
 	{
 		name: "a failover", quiet: "55s", end: "1m5s", fires: []string{"SlotsMissed/warning"},
-		turn: func(s series) { s.each("roundtable_slots_missed_total", "", "0x11 5"+forever) },
+		turn: func(s series) {
+			s.each("roundtable_slots_missed_total", "", "0x11 5"+forever)
+			s.each("roundtable_alerts", `code="slots_missed",severity="warning"`, "_x12 1"+forever)
+		},
 	},
 	{
-		name: "a while after a failover", quiet: "55s", end: "12m", turn: func(s series) { s.each("roundtable_slots_missed_total", "", "0x11 5"+forever) },
+		name: "a microfork", quiet: "55s", end: "3m",
+		turn: func(s series) {
+			s.each("roundtable_slots_missed_total", "", "0x11 1"+forever)
+			s.each("roundtable_alerts", `code="slots_missed",severity="info"`, "_x12 1"+forever)
+		},
 	},
 	{
 		name: "misses without an end", quiet: "55s", end: "3m", fires: []string{"SlotsMissed/critical", "SlotsMissed/warning"},
-		turn: func(s series) { s.each("roundtable_slots_missed_total", "", "0x11 0+2"+forever) },
+		turn: func(s series) {
+			s.each("roundtable_slots_missed_total", "", "0x11 0+2"+forever)
+			s.each("roundtable_alerts", `code="slots_missed",severity="critical"`, "_x12 1"+forever)
+		},
 	},
 	{
 		name: "hands change", quiet: "1m20s", end: "2m", fires: []string{"LeaseFlapping/warning"},

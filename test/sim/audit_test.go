@@ -8,6 +8,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/internal/slotloss"
 )
 
 // checkChain checks invariants once a slot while time passes. It also tells the nodes which block the state calls final,
@@ -26,7 +27,7 @@ func (w *world) checkChain() {
 	}
 }
 
-// checkStatus requires that no member says "ok" if the chain lacks our block for a slot.
+// checkStatus requires that every member warns or mentions missed slots if the chain lacks our block for a slot.
 func (w *world) checkStatus(slot chain.Slot) {
 	if w.peers.owner(slot) != producer || uint64(slot) < w.events[0].at {
 		return
@@ -35,8 +36,9 @@ func (w *world) checkStatus(slot chain.Slot) {
 	if blocks, _ := w.peers.nodes[i].Signed(slot, slot); blocks > 0 {
 		return
 	}
+	tells := func(a wire.Alert) bool { return a.Severity != wire.Info || a.Code == wire.AlertSlotsMissed }
 	for _, m := range w.members {
-		if m.up() && !slices.ContainsFunc(w.alerts(m), func(a wire.Alert) bool { return a.Severity != wire.Info }) {
+		if m.up() && !slices.ContainsFunc(w.alerts(m), tells) {
 			w.fail(fmt.Errorf("%s says ok a round after slot %d, which the chain lacks", m.id, slot))
 		}
 	}
@@ -44,9 +46,10 @@ func (w *world) checkStatus(slot chain.Slot) {
 
 // snapshot is the input of a member's status.
 func (m *member) snapshot() *status.Snapshot {
+	raft := m.cluster.Metrics()
 	s := &status.Snapshot{
 		Self: m.id, Now: m.clock.Now(), Uptime: time.Hour, Peers: m.cluster.Peers(), Servers: m.cluster.Raft().Peers,
-		Led: m.cluster.Metrics().Led, Candidates: m.manager.Candidates(), OwnCount: m.manager.OwnCount(),
+		Led: raft.Led, Elections: raft.Recent, Candidates: m.manager.Candidates(), OwnCount: m.manager.OwnCount(),
 		Owner: m.manager.Owner, Marks: m.manager.Marks,
 	}
 	s.State, _ = m.cluster.View()
@@ -64,12 +67,15 @@ func (w *world) alerts(m *member) []wire.Alert {
 	return e.Alerts()
 }
 
-// checkWindows requires that one fault of one member damages at most one window of ours.
+// checkWindows requires that one fault of one member damages at most one window of ours. If it begins so late in a
+// window that it costs no more than a hiccup, it may also reach into the next, for a window's slots in all.
 func (e event) checkWindows() error {
 	if len(e.steps) > 1 || e.steps[0].Who == "" || len(e.missed) == 0 {
 		return nil
 	}
-	if chain.Slot(slices.Min(e.missed)).Window() != chain.Slot(slices.Max(e.missed)).Window() {
+	last := uint64(chain.Slot(slices.Max(e.missed)).WindowFirst())
+	earlier := slices.DeleteFunc(slices.Clone(e.missed), func(slot uint64) bool { return slot >= last })
+	if len(earlier) > slotloss.Tolerated || len(e.missed) > chain.WindowSlots {
 		return fmt.Errorf("%s damaged more than one window", e.kind())
 	}
 	return nil

@@ -177,7 +177,7 @@ func TestWhatNoiseCosts(t *testing.T) {
 		{"processes, up to 1 s", noise("freeze", time.Second), 1, 20},
 		{"processes, up to 2 s", noise("freeze", 2*time.Second), 1, 80},
 		{"disks, up to 1 s", noise("disk-stall", time.Second), 1, 20},
-		{"disks, up to 2 s", noise("disk-stall", 2*time.Second), 1, 20},
+		{"disks, up to 2 s", noise("disk-stall", 2*time.Second), 3, 40}, // each holder learns from its first stalls
 		{"the holder's disk, once", hit("disk-stall", "holder", stall), 1, 20},
 		// What is committed ahead when all disks first stall is exactly what a kill would lose.
 		{"all disks, once", allDisks(stall), 1.5, 20},

@@ -13,6 +13,8 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/jobs/runner"
+	jobschedule "roundtable/internal/jobs/schedule"
 	"roundtable/internal/wiring"
 )
 
@@ -54,6 +56,9 @@ func (w *world) start(m *member) error {
 			ops.StepLimit = config.Default().Backup.StepLimit.D()
 		}
 	}
+	if v := w.peers.voting; v != nil && v.switchable {
+		conf.Finalizer = v
+	}
 	conf.Hold = func(step string) bool { return w.hold.holds(m.id, step) }
 	if m == w.members[0] {
 		conf.First = fsm.Cluster{Name: "sim", Producers: []string{producer}, Slots: fsm.DefaultSlots, FixedLease: w.sched.Fixed}
@@ -78,7 +83,8 @@ func (w *world) start(m *member) error {
 	replicated := group{m.cluster, m.process, m.id, w.history}
 	wiring.SetCluster(m.manager, replicated)
 	ops.Cluster, ops.Lease, ops.Hold = replicated, m.manager, conf.Hold
-	ops.BeforeStop = func(context.Context) {} // the simulated nodes have no finalizer keys
+	lease := m.manager
+	ops.BeforeStop = func(ctx context.Context) { lease.PassKey(ctx, m.id) }
 	if m.operations, err = wiring.NewOperations(ops); err != nil {
 		return err
 	}
@@ -97,6 +103,9 @@ func (w *world) start(m *member) error {
 				var leader sync.WaitGroup
 				leader.Go(func() { manager.Lead(ctx, since) })
 				leader.Go(func() { others.Lead(ctx, since) })
+				if w.jobsDir != "" {
+					jobschedule.Lead(ctx, jobschedule.Config{Cluster: replicated, Clock: manager.Clock, Now: c.Now}, since)
+				}
 				leader.Wait()
 			})
 		})
@@ -104,9 +113,23 @@ func (w *world) start(m *member) error {
 		wg.Go(func() { others.Run(ctx) })
 		wg.Go(func() { w.read(ctx, id, raft, frozen) })
 		wg.Go(func() { watchClock(ctx, frozen, g, c.OnFatal) })
+		if w.jobsDir != "" {
+			runner.New(runner.Config{
+				Member: id, Incarnation: c.Incarnation, Cluster: replicated, Dir: w.jobsDir, Now: c.Now,
+				Executors: map[fsm.JobKind]runner.Executor{fsm.JobCommand: idleCommand{}},
+			}).Run(ctx)
+		}
 		wg.Wait()
 	}()
 	return nil
+}
+
+// idleCommand is a job's program that succeeds after a while.
+type idleCommand struct{}
+
+func (idleCommand) Execute(ctx context.Context, _ runner.Attempt) runner.Result {
+	pause(ctx, 20*time.Second)
+	return runner.Result{End: fsm.EndFinal}
 }
 
 // exits handles a manager's report that it and its node must exit: allowed for a stalled disk and for a clock jump.

@@ -36,7 +36,7 @@ func preparedScenario(t *testing.T, producers int, prepare func(*world), story f
 
 // later does something once that much time has passed.
 func (w *world) later(d time.Duration, do func() error) {
-	w.active = append(w.active, trouble{time.Now().Add(d), "a delay", do})
+	w.active = append(w.active, trouble{time.Now().Add(d), "", do})
 }
 
 func (w *world) startAll(members ...*member) (errs error) {

@@ -18,13 +18,14 @@ type slowNode struct {
 	*node
 	profile profile.Profile
 
-	guard    sync.Mutex
-	phase    string    // "stopping", "starting", writing, catchingUp or ""
-	worked   time.Time // when the last phase ended
-	up       time.Time
-	snapshot time.Time // when the newest local one was finished
-	ofBlock  time.Time // the time of its block
-	rebuilds int
+	guard     sync.Mutex
+	phase     string    // "stopping", "starting", writing, catchingUp or ""
+	worked    time.Time // when the last phase ended
+	up        time.Time
+	snapshot  time.Time // when the newest local one was finished
+	ofBlock   time.Time // the time of its block
+	rebuilds  int
+	snapshots int // local ones
 }
 
 const writing, catchingUp = "writing a snapshot", "catching up"
@@ -69,7 +70,7 @@ func (n *slowNode) write(ctx context.Context, local bool) error {
 	n.deaf(true)
 	defer n.deaf(false)
 	if n.work(ctx, writing, n.profile.Write); local {
-		n.update(func() { n.snapshot, n.ofBlock = time.Now(), began })
+		n.update(func() { n.snapshot, n.ofBlock = time.Now(), began; n.snapshots++ })
 	}
 	n.work(ctx, catchingUp, n.replayTime(began))
 	return ctx.Err()
@@ -150,7 +151,7 @@ func (v slowVault) LocalSnapshots() (s capability.Snapshots) {
 	return s
 }
 
-var snapshotEvery = config.Default().Node.SnapshotEvery.D()
+var snapshotEvery = config.Default().SnapshotInterval(profile.Mainnet.Write)
 
 // Without a profile, members take no local snapshots.
 

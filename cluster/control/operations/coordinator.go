@@ -11,6 +11,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/fsm"
 	"roundtable/internal/capability"
+	"roundtable/notify"
 )
 
 // Lease is the operations' interface to the controllers of the lease; *control.Manager implements it.
@@ -71,6 +72,8 @@ type Coordinator struct {
 	turns     sync.Mutex    // held during this member's turn for a chain snapshot
 	waiting   waits[uint64] // why operations wait
 	plans     waits[string] // why due plans do not fire
+
+	snapshotWait notify.Value[string] // see SnapshotReason
 }
 
 // New returns a Coordinator; it starts nothing.

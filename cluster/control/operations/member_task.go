@@ -198,7 +198,9 @@ func (c *taskMember) upToDate(ctx context.Context) bool {
 // snapshot makes nodeos write a chain snapshot. A restart of the node for another reason loses it, so it is requested
 // again.
 func (c *taskMember) snapshot(ctx context.Context, j *stepRun, t BackupTask) error {
-	c.beforeStop(ctx)
+	if err := c.passKey(ctx, j.scheduled()); err != nil {
+		return err
+	}
 	defer c.awaitCaughtUp(ctx, 0)
 	for {
 		run := c.node.View().Run

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/internal/backoff"
 )
@@ -63,6 +64,12 @@ func planFire(in fireInput) (*fsm.FirePlan, string) {
 	}
 	fire.Start = start
 	return fire, ""
+}
+
+// ExplainPlan returns why a due plan does not fire, or "". Unlike PlanReason, it works on any member.
+func ExplainPlan(s *fsm.State, peers map[string]health.Peer, now time.Time, plan fsm.Plan) string {
+	_, reason := planFire(fireInput{look: newLook(planInput{state: s, peers: peers, at: now}), plan: plan})
+	return reason
 }
 
 // again retries a failed operation.
@@ -129,10 +136,10 @@ func (in fireInput) start(avoid []string) (*fsm.StartOperation, string) {
 	if other, waits := in.state.WaitsFor(fsm.Operation{Kind: p.Name, Task: &t}); waits {
 		return nil, fmt.Sprintf("%s %d must finish first", other.Kind, other.ID)
 	}
-	if p.Blackout > 0 && !calm(in.state, in.slot(), chain.Slot(p.Blackout/chain.SlotMillis), false) {
+	_, _, reason := in.choose(p.Name, t)
+	if reason == "" && p.Blackout > 0 && !calm(in.state, in.slot(), chain.Slot(p.Blackout/chain.SlotMillis), false) {
 		return nil, "too close to the producer's window"
 	}
-	_, _, reason := in.choose(p.Name, t)
 	return start, reason
 }
 

@@ -123,6 +123,7 @@ const (
 type snapshotPlan struct {
 	now     bool
 	handoff string // the member that must take over first
+	blocked string // why it waits, unless that is only for its turn
 }
 
 // snapshotDue reports whether a member wants a new local chain snapshot.
@@ -131,26 +132,29 @@ func snapshotDue(own capability.Snapshots, now time.Time) bool {
 	return own.Every > 0 && settled && !own.Pending && own.Problem == "" && now.Sub(own.Newest) >= own.Every
 }
 
-// planSnapshot decides whether a member takes its turn now. It waits for another standby for at most half an interval:
-// a node that cannot recover is a risk, too.
+// planSnapshot decides whether a member takes its turn now.
 func (p *look) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
-	r, age, brief := p.peers[id].Report, own.Age(p.at), own.Takes < briefSnapshot
-	expected := func(other string) bool { return !brief && (age < own.Every*3/2 || p.starting(other)) }
+	r, brief := p.peers[id].Report, own.Takes < briefSnapshot
 	switch {
-	case !snapshotDue(own, p.at), !r.Fit, r.Head.Slot+currentSlots < p.slot(),
+	case !snapshotDue(own, p.at):
+		return snapshotPlan{}
+	case !brief && p.silencesVote(id) != "":
+		return snapshotPlan{blocked: p.silencesVote(id)}
+	case !r.Fit, r.Head.Slot+currentSlots < p.slot(),
 		p.state.MayStandStill(id, p.millis()) != nil, !p.isNext(id, own.Every), p.nearHardFork(own.Takes):
 		return snapshotPlan{}
 	case id == p.holder && p.untilOurSlot() >= 3*own.Takes+control.PassKeyTime:
 		return snapshotPlan{now: true}
-	case p.expectsStandby(id, expected):
-		return snapshotPlan{}
+	case !brief && p.takesLastStandby(id) != "":
+		return snapshotPlan{blocked: p.takesLastStandby(id)}
 	case id != p.holder:
 		return snapshotPlan{now: true}
-	}
-	// A small state is rebuilt quickly, so its first snapshot is not worth an early handoff.
-	fit := p.standbys(id)
-	if len(fit) == 0 || p.state.Cluster.Maintenance || p.state.Yielded != nil || brief && age < own.Every {
+	case brief && own.Age(p.at) < own.Every: // a small state is rebuilt quickly, so its first snapshot is not worth a handoff
 		return snapshotPlan{}
+	}
+	fit := p.standbys(id)
+	if len(fit) == 0 || p.state.Cluster.Maintenance || p.state.Yielded != nil {
+		return snapshotPlan{blocked: "no other member can produce meanwhile"}
 	}
 	return snapshotPlan{now: true, handoff: fit[0]}
 }

@@ -34,19 +34,23 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 	for control.Sleep(ctx, clock.NextTick(time.Second)) {
 		s, _ := m.cluster.View()
 		own := local.LocalSnapshots()
+		var plan snapshotPlan
 		var err error
 		switch t := s.Standstill; {
 		case s.Members[m.id].Incarnation != m.incarnation || m.clockOff():
 		case t.Member == m.id && t.Active(m.now().UnixMilli()): // an earlier manager began it
 			err = m.inTurn(ctx, t.Halted, func(*turn) error { m.awaitCaughtUp(ctx, backFor); return nil })
 		case snapshotDue(own, m.now()):
-			if plan := m.look(s, fsm.Operation{}).planSnapshot(m.id, own); plan.now {
+			if plan = m.look(s, fsm.Operation{}).planSnapshot(m.id, own); plan.now {
+				m.snapshotWait.Store("")
 				err = m.inTurn(ctx, false, func(t *turn) error { return t.snapshot(ctx, local, plan.handoff) })
 			}
 		default:
 			delays.Reset()
 		}
+		m.snapshotWait.Store(plan.blocked)
 		if err != nil && !control.Refused(err) && ctx.Err() == nil {
+			m.snapshotWait.Store(err.Error())
 			m.log.Warn("no local chain snapshot: after a power loss the node restarts from an older one, "+
 				"or needs a manual restore", logkey.Err, err)
 			control.Sleep(ctx, min(max(delays.Next(), own.Takes), own.Every))
@@ -54,18 +58,21 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 	}
 }
 
+// SnapshotReason returns why this member's local chain snapshot is put off, or "".
+func (m *Coordinator) SnapshotReason() string { return m.snapshotWait.Load() }
+
 // turn is this member's turn to stand still.
 type turn struct {
 	*Coordinator
-	mu     sync.Mutex // orders its entries
-	halted bool
+	proposing chan struct{} // a lock that orders its entries; waiting for a mutex would stop the simulation's clock
+	halted    bool
 }
 
 // inTurn takes a turn, and renews it until work returns. If ctx ends, the turn is left for the next manager.
 func (m *Coordinator) inTurn(ctx context.Context, halted bool, work func(*turn) error) error {
 	m.turns.Lock()
 	defer m.turns.Unlock()
-	t := &turn{Coordinator: m}
+	t := &turn{Coordinator: m, proposing: make(chan struct{}, 1)}
 	if err := t.setHalted(ctx, halted); err != nil {
 		return err
 	}
@@ -73,9 +80,9 @@ func (m *Coordinator) inTurn(ctx context.Context, halted bool, work func(*turn) 
 	var renewing sync.WaitGroup
 	renewing.Go(func() {
 		for control.Sleep(working, renewTurn) {
-			t.mu.Lock()
+			t.proposing <- struct{}{}
 			_ = t.propose(ctx, fsm.SetStandstill{Halted: t.halted}) // a node that writes cannot be called back
-			t.mu.Unlock()
+			<-t.proposing
 		}
 	})
 	err := work(t)
@@ -95,26 +102,29 @@ func (t *turn) propose(ctx context.Context, c fsm.SetStandstill) error {
 }
 
 func (t *turn) setHalted(ctx context.Context, halted bool) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	t.proposing <- struct{}{}
+	defer func() { <-t.proposing }()
 	t.halted = halted
 	return t.propose(ctx, fsm.SetStandstill{Halted: halted})
 }
 
 // snapshot writes a local chain snapshot. If a deputy is named, it produces meanwhile.
 func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, deputy string) error {
+	long := local.LocalSnapshots().Takes >= briefSnapshot
+	if long { // first, so that production does not move in vain
+		if err := t.passKey(ctx, true); err != nil {
+			return err
+		}
+	}
 	if deputy != "" {
 		if err := t.handOver(ctx, deputy); err != nil {
 			return err
 		}
 	}
 	s, _ := t.cluster.View()
-	if local.LocalSnapshots().Takes >= briefSnapshot {
-		t.beforeStop(ctx)
-		if !t.lease.Holds(s.Lease) { // refused if it has got the lease meanwhile
-			if err := t.setHalted(ctx, true); err != nil {
-				return err
-			}
+	if long && !t.lease.Holds(s.Lease) { // refused if it has got the lease meanwhile
+		if err := t.setHalted(ctx, true); err != nil {
+			return err
 		}
 	}
 	err := local.WriteSnapshot(ctx)

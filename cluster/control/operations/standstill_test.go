@@ -12,6 +12,8 @@ import (
 func TestPlanSnapshot(t *testing.T) {
 	type own = capability.Snapshots
 	wait, now := snapshotPlan{}, snapshotPlan{now: true}
+	last := snapshotPlan{blocked: "no fit standby would be left: c is not alive in gossip"}
+	alone := snapshotPlan{blocked: "no other member can produce meanwhile"}
 	ago := func(minutes time.Duration) time.Time { return testNow.Add(-minutes * time.Minute) }
 	longGap := func(w *rolled) { w.s.Round.Schedule = append([]string{"us"}, make([]string, 20)...) }
 	for _, c := range []struct {
@@ -30,13 +32,13 @@ func TestPlanSnapshot(t *testing.T) {
 		{"another's turn", "b", func(w *rolled, _ *own) { w.turnOf("c", 9*time.Second) }, wait},
 		{"next in line", "b", func(w *rolled, _ *own) { w.turnOf("a", -3*time.Second) }, now},
 		{"last in line", "b", func(w *rolled, _ *own) { w.turnOf("b", -3*time.Second) }, wait},
-		{"the last fit standby", "b", func(w *rolled, _ *own) { w.dead("c") }, wait},
-		{"which is overdue", "b", func(w *rolled, o *own) { w.dead("c"); o.Newest = ago(181) }, now},
+		{"the last fit standby", "b", func(w *rolled, _ *own) { w.dead("c") }, last},
+		{"which is overdue", "b", func(w *rolled, o *own) { w.dead("c"); o.Newest = ago(500) }, last},
 		{"two nodes", "b", func(w *rolled, _ *own) { delete(w.s.Members, "c") }, now},
 		{"the holder", "a", func(w *rolled, _ *own) { longGap(w) }, snapshotPlan{now: true, handoff: "b"}},
 		{"the holder of a small state", "a", func(w *rolled, o *own) { longGap(w); o.Takes = time.Second }, now},
-		{"the holder in maintenance", "a", func(w *rolled, _ *own) { w.s.Cluster.Maintenance = true }, wait},
-		{"the holder alone", "a", func(w *rolled, _ *own) { w.dead("b").dead("c") }, wait},
+		{"the holder in maintenance", "a", func(w *rolled, _ *own) { w.s.Cluster.Maintenance = true }, alone},
+		{"the holder alone", "a", func(w *rolled, _ *own) { w.dead("b").dead("c") }, alone},
 	} {
 		w := rolls(fsm.KindRestart, fsm.StepValidate)
 		w.s.Level, w.s.Cluster.Producers = fsm.EntryVersion, []string{"us"}

@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -197,9 +198,8 @@ func (c *stepRunner) alone(ctx context.Context, j *stepRun, each func(), work fu
 	}
 	c.lease.SetNodeBusy(true)
 	defer c.lease.SetNodeBusy(false)
-	c.beforeStop(ctx)
-	if ctx.Err() != nil {
-		return ctx.Err()
+	if err := c.passKey(ctx, j.scheduled()); err != nil || ctx.Err() != nil {
+		return cmp.Or(ctx.Err(), err)
 	}
 	return work()
 }

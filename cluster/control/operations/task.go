@@ -127,8 +127,8 @@ func (p *taskPlan) begin() decision {
 	return d
 }
 
-// halfway reports whether half of the time to begin has passed. From then on a backup matters more than a standby that
-// may never become fit.
+// halfway reports whether half of the time to begin has passed. From then on a backup that an operator requested matters
+// more than a standby that may never become fit.
 func (p *taskPlan) halfway() bool {
 	return p.millis() > max(p.step.Since+taskPlanTime.Milliseconds()/2, p.afterSnapshots()-fsm.PlanTime/2)
 }
@@ -147,6 +147,8 @@ func (p *look) begins(kind string, t fsm.Task, id string) string {
 		return "" // it starts, so that no further turn begins, and waits for this one
 	case t.Copies == fsm.CopiesData:
 		return p.withoutStandby(id)
+	case t.Plan != "":
+		return p.takesLastStandby(id)
 	}
 	return ""
 }
@@ -155,8 +157,9 @@ func (p *look) slot() chain.Slot { return chain.SlotAt(p.millis()) }
 
 // choose returns the member for a task: the requested one or, among those able to do it, the weakest candidate for
 // production, so that the best standby stays ready to take over. Members that failed at this task come last; before them
-// come the holder, those busy with another backup operation, and those whose repositories are unknown. why explains the
-// choice. reason says why the task cannot start now, or is ""; if no member is able, it lists the reason for each.
+// come the holder, the one that votes, those busy with another backup operation, and those whose repositories are
+// unknown. why explains the choice. reason says why the task cannot start now, or is ""; if no member is able, it lists
+// the reason for each.
 func (p *look) choose(kind string, t fsm.Task) (id, why, reason string) {
 	var may, not []string
 	for _, id := range p.weakestFirst(p.state.MemberIDs()) {
@@ -183,6 +186,7 @@ func (p *look) choose(kind string, t fsm.Task) (id, why, reason string) {
 		return cmp.Or(
 			control.CompareBool(slices.Contains(t.Avoid, a), slices.Contains(t.Avoid, b)),
 			control.CompareBool(a == p.holder, b == p.holder),
+			control.CompareBool(p.hasActiveKey(a), p.hasActiveKey(b)),
 			control.CompareBool(p.occupied(a), p.occupied(b)),
 			control.CompareBool(p.peers[a].Report.Repositories == nil, p.peers[b].Report.Repositories == nil),
 		)
@@ -223,6 +227,8 @@ func (p *look) unable(kind string, t fsm.Task, id string) string {
 		return "is in maintenance"
 	case kind == fsm.KindBackup && p.well(id) != "" && !p.hasTurn(id):
 		return p.well(id)
+	case kind == fsm.KindBackup && t.Plan != "" && p.silencesVote(id) != "":
+		return p.silencesVote(id)
 	}
 	if handoff, ok := p.state.HandoffOf(id); ok && t.Copies == fsm.CopiesSnapshot && kind == fsm.KindBackup {
 		return fmt.Sprintf("takes part in handoff %d", handoff.ID)

@@ -177,6 +177,28 @@ func (e *exam) checkClock() {
 	}
 }
 
+// maxStalls is the number of stalls a day from which some cost slots in spite of the reserve.
+const maxStalls = 300
+
+// checkStalls judges the hosts by the delays that the holder has met, which a short measurement would miss.
+func (e *exam) checkStalls() {
+	if e.cluster == nil || e.cluster.Lease.Reserve == nil {
+		return
+	}
+	l, lease := e.about("stalls", ""), e.cluster.Lease
+	const count = "the holder %s was delayed by 0.7 s or more %d times in the last day"
+	switch r := lease.Reserve; {
+	case r.Fixed: // it does not report them
+	case r.Ms == nil:
+		l.unknown("%s", r.Reason)
+	case r.Stalls >= maxStalls:
+		l.warn("give each member dedicated CPU cores and a local SSD for its home, and look for packet loss between them",
+			count+", which costs slots", lease.Holder, r.Stalls)
+	default:
+		l.ok(count+" (limit %d)", lease.Holder, r.Stalls, maxStalls)
+	}
+}
+
 // alive counts the live members.
 func (e *exam) alive() (n int) {
 	for _, m := range e.cluster.Members {

@@ -77,7 +77,7 @@ func (e *exam) checkNodeSpace(s node.Space) {
 	}
 }
 
-// checkFsync measures the disk of the raft log. The median is judged, so that one stall does not condemn a disk.
+// checkFsync measures the disk of the raft log. One slow write does not condemn a disk.
 func (e *exam) checkFsync(ctx context.Context) {
 	const fix = "put the home on a local SSD that nothing else keeps busy"
 	l, dir := e.about("fsync", ""), fsutil.NearestExisting(e.cfg.RaftDir())
@@ -98,6 +98,8 @@ func (e *exam) checkFsync(ctx context.Context) {
 		l.fail(fix, "%s in %s; that is longer than raft.heartbeat", measured, dir)
 	case median >= maxFsync:
 		l.warn(fix, "%s in %s; it should be below %s", measured, dir, maxFsync)
+	case samples[len(samples)*3/4] >= maxFsync:
+		l.warn(fix, "%s in %s; a quarter of the writes take %s or more", measured, dir, maxFsync)
 	default:
 		l.ok("%s of %d writes (limit %d ms)", measured, len(samples), maxFsync.Milliseconds())
 	}

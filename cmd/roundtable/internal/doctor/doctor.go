@@ -81,6 +81,7 @@ func Examine(ctx context.Context, o Options) Report {
 	e.checkNeighbors()
 	e.checkSpace()
 	e.checkFsync(ctx)
+	e.checkStalls()
 	e.checkClock()
 	e.checkAddress()
 	e.checkPorts(ctx)

@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/hint"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"
@@ -52,20 +50,7 @@ func (e *exam) checkNodeos(ctx context.Context, built error) {
 		settings.unknown("it needs a nodeos that works")
 	}
 	e.checkData()
-	e.checkRecovery()
-}
-
-// checkRecovery finds out whether the node could come back from a crash with this host's files.
-func (e *exam) checkRecovery() {
-	l := e.about("recovery", "")
-	text, err := nodebackup.PreviewRecovery(e.cfg, time.Now())
-	if err == nil {
-		l.ok("%s", text)
-	} else if problem, fix := hint.Split(err); fix != "" {
-		l.warn(fix, "%s", problem)
-	} else {
-		l.unknown("%v", err)
-	}
+	e.checkRecovery(ctx)
 }
 
 // mayRun refuses a program that is missing, or that another user could have replaced.

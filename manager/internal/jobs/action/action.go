@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/jobs/runner"
 	"roundtable/manager/internal/blocktime"
-	"roundtable/manager/internal/jobs/runner"
 	"roundtable/node"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/runner"
+	"roundtable/internal/jobs/runner"
 	"roundtable/node"
 )
 

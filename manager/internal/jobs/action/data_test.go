@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/runner"
+	"roundtable/internal/jobs/runner"
 )
 
 func (w *world) prints(output string) {

@@ -22,7 +22,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/runner"
+	"roundtable/internal/jobs/runner"
 	"roundtable/node"
 	"roundtable/node/k1"
 	"roundtable/node/tx"

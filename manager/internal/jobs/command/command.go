@@ -17,7 +17,7 @@ import (
 	"sync"
 
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/runner"
+	"roundtable/internal/jobs/runner"
 	"roundtable/manager/internal/jobs/spec"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/jobs/runner"
 	"roundtable/internal/nodedirs"
-	"roundtable/manager/internal/jobs/runner"
 	"roundtable/test/poll"
 )
 

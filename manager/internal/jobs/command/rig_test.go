@@ -16,8 +16,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/jobs/runner"
 	"roundtable/internal/proc"
-	"roundtable/manager/internal/jobs/runner"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/test/poll"
 )

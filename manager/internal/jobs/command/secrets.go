@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"roundtable/api/wire"
-	"roundtable/manager/internal/jobs/runner"
+	"roundtable/internal/jobs/runner"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/manager/internal/redact"
 )

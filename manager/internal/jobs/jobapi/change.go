@@ -11,8 +11,8 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/jobs/schedule"
 	"roundtable/manager/internal/jobs/action"
-	"roundtable/manager/internal/jobs/schedule"
 	"roundtable/manager/internal/jobs/spec"
 )
 

@@ -15,8 +15,8 @@ import (
 	"roundtable/clock"
 	"roundtable/cluster"
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/runner"
-	"roundtable/manager/internal/jobs/schedule"
+	"roundtable/internal/jobs/runner"
+	"roundtable/internal/jobs/schedule"
 )
 
 const (

@@ -23,7 +23,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/runner"
+	"roundtable/internal/jobs/runner"
 	"roundtable/security"
 )
 

@@ -11,7 +11,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/runner"
+	"roundtable/internal/jobs/runner"
 )
 
 // Config is what the routes need besides the API's own configuration.

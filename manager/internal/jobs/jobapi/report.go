@@ -14,7 +14,7 @@ import (
 	"roundtable/clock"
 	"roundtable/cluster"
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/runner"
+	"roundtable/internal/jobs/runner"
 )
 
 const (

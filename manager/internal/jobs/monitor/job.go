@@ -9,7 +9,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/schedule"
+	"roundtable/internal/jobs/schedule"
 	"roundtable/meter"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"roundtable/api"
 	"roundtable/fsm"
+	"roundtable/internal/jobs/schedule"
 	"roundtable/internal/metrics"
-	"roundtable/manager/internal/jobs/schedule"
 	"roundtable/meter"
 )
 

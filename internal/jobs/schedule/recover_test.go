@@ -13,7 +13,7 @@ import (
 	"roundtable/chain"
 	"roundtable/clock"
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/runner"
+	"roundtable/internal/jobs/runner"
 )
 
 const maxSkew = 5 * time.Second

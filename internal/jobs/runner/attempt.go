@@ -12,9 +12,9 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/jobs/schedule"
 	"roundtable/internal/panics"
 	"roundtable/logkey"
-	"roundtable/manager/internal/jobs/schedule"
 )
 
 const (

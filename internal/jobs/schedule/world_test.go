@@ -13,8 +13,8 @@ import (
 	"roundtable/cluster/control/controltest"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/runner"
-	"roundtable/manager/internal/jobs/schedule"
+	"roundtable/internal/jobs/runner"
+	"roundtable/internal/jobs/schedule"
 )
 
 // world is three members in virtual time, with the real state, leader's loop and runners. Raft is one log: a member

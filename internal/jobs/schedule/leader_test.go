@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/runner"
+	"roundtable/internal/jobs/runner"
 )
 
 func TestTheLeaderFiresOnTimeUnlessItsClockIsOff(t *testing.T) {

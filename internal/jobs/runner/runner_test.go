@@ -15,7 +15,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/schedule"
+	"roundtable/internal/jobs/schedule"
 )
 
 func TestReportsAreMergedAndCommittedOnce(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/clock"
 	"roundtable/fsm"
-	"roundtable/manager/internal/jobs/runner"
+	"roundtable/internal/jobs/runner"
 )
 
 var (

@@ -1,0 +1,80 @@
+package operations
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"roundtable/cluster/control"
+	"roundtable/cluster/health"
+	"roundtable/internal/capability"
+)
+
+// Routine snapshots and scheduled backups are optional: nobody is waiting for them. So they never go ahead at the price of
+// our vote, or of the last fit standby while another one is broken. They wait, or go to another member.
+
+// hasActiveKey reports whether a member's node casts our vote, according to its report.
+func (p *look) hasActiveKey(id string) bool {
+	active := p.peers[id].Report.Finality.Key
+	return slices.ContainsFunc(p.state.Members[id].Finalizers, func(key string) bool { return health.KeyStart(key) == active })
+}
+
+// silencesVote returns why halting a member's node would take our vote away, or "".
+func (p *look) silencesVote(id string) string {
+	if !p.hasActiveKey(id) {
+		return ""
+	}
+	sender := p.peers[id].Report.Finality
+	if sender.Check != health.CheckPassed {
+		sender = p.peers[p.holder].Report.Finality
+	}
+	registered := func(key string) bool { return !sender.Unregistered.Has(key) }
+	canVote := func(other string) bool {
+		runs := p.alive(other) && p.peers[other].Report.Node == "running"
+		return other != id && runs && slices.ContainsFunc(p.state.Members[other].Finalizers, registered)
+	}
+	switch {
+	case sender.Check != health.CheckPassed:
+		return "its finalizer key is the active one, and no working [finalizer] section can switch it"
+	case !slices.ContainsFunc(p.state.MemberIDs(), canVote):
+		return "its finalizer key is the active one, and no other running node has a registered key"
+	}
+	return ""
+}
+
+// takesLastStandby returns a reason if halting a member's node would leave no fit standby because another one is out of
+// service, or "". A cluster of two nodes has chosen to be without one now and then.
+func (p *look) takesLastStandby(id string) string {
+	if !p.expectsStandby(id, func(string) bool { return true }) {
+		return ""
+	}
+	return "no fit standby would be left: " + control.Reasons(control.Rank(p.state, p.peers, p.at, false))
+}
+
+var errKeyStays = errors.New("the active finalizer key could not be passed on, and the chain would lack our vote")
+
+// passKey moves the active finalizer key away before the node halts. For optional work it fails unless the chain shows
+// that the key is elsewhere.
+func (m *Coordinator) passKey(ctx context.Context, optional bool) error {
+	m.beforeStop(ctx)
+	n := m.node.View()
+	if !optional || len(n.Finalizers) == 0 || !n.Savanna || n.State != "running" {
+		return nil
+	}
+	if reader, ok := m.node.(capability.VoteReader[control.Votes]); ok {
+		ctx, cancel := context.WithTimeout(ctx, control.PassKeyTime)
+		defer cancel()
+		var err error
+		if n.Votes, err = reader.ReadVotes(ctx); err != nil {
+			return fmt.Errorf("it is unknown which finalizer key is active: %w", err)
+		}
+	}
+	if slices.Contains(n.Finalizers, n.Votes.Key) || slices.Contains(n.Finalizers, n.Votes.Next) {
+		return errKeyStays
+	}
+	return nil
+}
+
+// scheduled reports whether a plan started the step's operation.
+func (j *stepRun) scheduled() bool { return j.task != nil && j.task.Plan != "" }

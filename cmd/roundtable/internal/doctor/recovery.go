@@ -1,0 +1,55 @@
+package doctor
+
+import (
+	"context"
+	"time"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/config"
+	"roundtable/fsm"
+	"roundtable/internal/hint"
+	"roundtable/manager/nodebackup"
+)
+
+// recentBackup is the age up to which a backup is as good as a local chain snapshot.
+const recentBackup = 48 * time.Hour
+
+// checkRecovery names the way in which the node would come back from a crash.
+func (e *exam) checkRecovery(ctx context.Context) {
+	l := e.about("recovery", "")
+	text, err := nodebackup.PreviewRecovery(e.cfg, time.Now())
+	if err == nil {
+		l.ok("%s", text)
+		return
+	}
+	problem, fix := hint.Split(err)
+	switch backup := e.newestBackup(ctx); {
+	case fix == "":
+		l.unknown("%v", err)
+	case backup.Created < wire.FormatTime(e.Host.Now().Add(-recentBackup)):
+		l.warn("plan daily backups; "+fix, "%s; no recent backup is known, so the quickest way back is to copy a chain "+
+			"snapshot from another member into this node's snapshots folder", problem)
+	case e.cfg.Backup.AutoRestore == config.RestoreOff:
+		l.warn("remove backup.auto_restore from config.toml", "%s; you would have to restore backup %s yourself",
+			problem, backup.ID)
+	default:
+		l.ok("this host has no recent chain snapshot, but the node can restore backup %s from repository %s by itself",
+			backup.ID, backup.Repository)
+	}
+}
+
+// newestBackup returns the newest good backup in this member's repositories; it is zero if none is known.
+func (e *exam) newestBackup(ctx context.Context) (newest wire.Backup) {
+	if e.manager == nil {
+		return newest
+	}
+	list, _ := e.manager.Backups(ctx, client.BackupFilter{State: string(fsm.BackupDone)})
+	for _, b := range list {
+		_, configured := e.cfg.Backup.Repositories[b.Repository]
+		if configured && !b.Suspect && b.ChainID == e.cluster.ChainID && b.Created > newest.Created {
+			newest = b
+		}
+	}
+	return newest
+}

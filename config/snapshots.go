@@ -1,0 +1,17 @@
+package config
+
+import "time"
+
+const (
+	shortestSnapshotInterval = 2 * time.Hour
+	longestSnapshotInterval  = 24 * time.Hour
+)
+
+// SnapshotInterval returns the time between local chain snapshots that halt the node for the given time; 0 for never.
+// Unless node.snapshot_every is set, that is two hours for each second of the halt, up to a day.
+func (c *Config) SnapshotInterval(takes time.Duration) time.Duration {
+	if every := c.Node.SnapshotEvery.D(); c.set["node.snapshot_every"] || every != shortestSnapshotInterval {
+		return every
+	}
+	return min(max(takes/time.Second, 1)*shortestSnapshotInterval, longestSnapshotInterval)
+}

@@ -1,0 +1,44 @@
+// Package slotloss tells the missed slots of an ordinary day from those that need attention. A window is written with
+// one character for each slot: s signed, m missed, . not counted.
+package slotloss
+
+import (
+	"strings"
+
+	"roundtable/chain"
+)
+
+const (
+	// Tolerated is how many slots a hiccup may cost.
+	Tolerated = 3
+	// Forks with a neighbor stop being chance once they have damaged this many windows in a row, or cost more than this
+	// many slots. If they hit three rounds in ten, eight in a row happen about once a month.
+	seriesWindows = 8
+	seriesSlots   = 2 * chain.WindowSlots
+)
+
+// AtEdges returns how many slots are missing at the start and at the end of a window, which is where a fork with the
+// previous or the next producer costs them. A window without any block has no such excuse.
+func AtEdges(slots string) (first, last int) {
+	if !strings.Contains(slots, "s") {
+		return 0, 0
+	}
+	return len(slots) - len(strings.TrimLeft(slots, "m")), len(slots) - len(strings.TrimRight(slots, "m"))
+}
+
+// Series is one producer's damaged windows since its last whole one.
+type Series struct{ windows, missed, atEdges int }
+
+// Add returns the series after the producer's next window. slots is "" if only the number of misses is known.
+func (s Series) Add(slots string, missed int) Series {
+	if missed == 0 {
+		return Series{}
+	}
+	first, last := AtEdges(slots)
+	return Series{s.windows + 1, s.missed + missed, s.atEdges + first + last}
+}
+
+// Ordinary reports whether any producer has such losses now and then.
+func (s Series) Ordinary() bool {
+	return s.windows < seriesWindows && s.missed <= seriesSlots && s.missed-s.atEdges <= Tolerated
+}
