@@ -83,7 +83,7 @@ func TestDoctorNamesMistakes(t *testing.T) {
 		"a full disk":             {failed, "disk space", "nodeos wants 100", func(p *patient) { p.free(50) }},
 		"a slow disk":             {warning, "fsync", "median 25.0 ms", func(p *patient) { p.fsync(25 * time.Millisecond) }},
 		"hosts that stall": {warning, "stalls", "dedicated CPU", func(p *patient) {
-			p.run(func(o *wire.Overview) { o.Lease.Reserve = &wire.Reserve{Ms: new(int64(2000)), Stalls: 900} })
+			p.run(func(o *wire.Overview) { o.Lease.Reserve = &wire.Reserve{Ms: new(int64(2000)), Stalls: 5000} })
 		}},
 		"no NTP": {warning, "clock", "chrony", func(p *patient) {
 			p.host.Synced = func() (bool, error) { return false, nil }

@@ -2,6 +2,7 @@ package operations
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -21,6 +22,8 @@ const (
 	renewTurn = 4 * time.Second
 	// backFor is how long a node must have followed the chain again before its turn ends.
 	backFor = 2 * time.Second
+	// takeBackAttempts outlast a hiccup, or the gap that an absent producer leaves.
+	takeBackAttempts = 5
 )
 
 // look returns this member's own view for a decision.
@@ -143,16 +146,24 @@ func (t *turn) takeBack(ctx context.Context, epoch uint64) error {
 	if err := t.setHalted(ctx, false); err != nil {
 		return err
 	}
-	s, _ := t.cluster.View()
-	if s.Lease.Epoch != epoch || s.Cluster.Maintenance || !slices.Contains(t.look(s, fsm.Operation{}).standbys(""), t.id) {
-		return nil
-	}
-	for _, o := range s.RunningOperations() {
-		if o.Kind == fsm.KindBackup && o.Task.Member == t.id {
-			return fmt.Errorf("backup %d needs this member as a standby", o.ID)
+	for attempt := 1; ; attempt++ {
+		s, _ := t.cluster.View()
+		if s.Lease.Epoch != epoch || s.Cluster.Maintenance {
+			return nil
+		}
+		for _, o := range s.RunningOperations() {
+			if o.Kind == fsm.KindBackup && o.Task.Member == t.id {
+				return fmt.Errorf("backup %d needs this member as a standby", o.ID)
+			}
+		}
+		err := errors.New("this member is not a fit standby")
+		if slices.Contains(t.look(s, fsm.Operation{}).standbys(""), t.id) {
+			err = t.handOver(ctx, t.id)
+		}
+		if err == nil || attempt == takeBackAttempts || !control.Sleep(ctx, backFor) {
+			return err
 		}
 	}
-	return t.handOver(ctx, t.id)
 }
 
 // handOver moves production between two windows, and waits for the outcome.

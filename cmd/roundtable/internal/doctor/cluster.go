@@ -178,7 +178,7 @@ func (e *exam) checkClock() {
 }
 
 // maxStalls is the number of stalls a day from which some cost slots in spite of the reserve.
-const maxStalls = 300
+const maxStalls = 2000
 
 // checkStalls judges the hosts by the delays that the holder has met, which a short measurement would miss.
 func (e *exam) checkStalls() {
