@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/fsm"
 )
@@ -45,7 +46,22 @@ func (s *Server) postMaintenance(r *Request) (Response, error) {
 	}
 	set := wire.MaintenanceSet{Index: index, On: *body.On, Member: body.Member, Until: wire.FormatMillis(until)}
 	if *body.On && body.Member != "" {
-		set.Warning = s.source.snapshot().StopRisk(body.Member)
+		set.Warning = stopWarning(s.source.snapshot(), body.Member)
 	}
 	return Response{Body: set}, err
+}
+
+// stopWarning returns why a member's host must not be stopped for maintenance, or "".
+func stopWarning(s *status.Snapshot, member string) string {
+	if risk := s.StopRisk(member); risk != "" {
+		return risk
+	}
+	for _, loss := range s.HostLosses() {
+		for _, risk := range loss.Risks {
+			if loss.Member == member && risk.Severity == wire.Warning {
+				return "without the host of " + member + ", " + risk.Text
+			}
+		}
+	}
+	return ""
 }

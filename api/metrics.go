@@ -14,6 +14,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/internal/alert"
 	"roundtable/internal/metrics"
 )
 
@@ -83,8 +84,12 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 func (c *collector) alerts(out metrics.Writer) { collectAlerts(c.server.status.LatestAlerts(), out) }
 
 func collectAlerts(alerts []wire.Alert, out metrics.Writer) {
-	counts := map[[2]string]uint64{}
+	counts, rules := map[[2]string]uint64{}, map[string]bool{}
 	for _, a := range alerts {
+		if rule := alert.Of(a.Code).Rule; rule != "" && !rules[a.Code] {
+			rules[a.Code] = true
+			out.Count(metricAlertRule, 1, a.Code, rule)
+		}
 		counts[[2]string{a.Code, a.Severity}]++
 	}
 	for labels, n := range counts {

@@ -1544,6 +1544,7 @@ components:
         members: {type: array, items: {$ref: "#/components/schemas/Member"}}
         operations: {type: array, items: {$ref: "#/components/schemas/Operation"}, description: Running operations}
         backups: {type: array, items: {$ref: "#/components/schemas/BackupStanding"}, description: Status by repository and kind}
+        host_losses: {type: array, items: {$ref: "#/components/schemas/HostLoss"}, description: "By member; absent if the responding member cannot tell"}
         planned_handoffs: {type: array, items: {$ref: "#/components/schemas/Plan"}, description: "Scheduled handoffs, the next one first; absent if there is none"}
         jobs: {$ref: "#/components/schemas/JobSummary"}
         signing: {$ref: "#/components/schemas/Signing"}
@@ -1747,106 +1748,10 @@ components:
         notice. The severity is one level lower while a problem is new and may be transient, or if an operator caused it
         with a restart or stop. `alarm.*` codes are history events. They are shown for as long as the member reports
         their cause, or for an hour if they have no lasting cause.
-
-        | code | severity | |
-        |---|---|---|
-        | `double_signed` | critical | this cluster did not sign one of your on-chain blocks |
-        | `gate_sealed` | critical | a member cannot sign until its manager restarts |
-        | `no_holder` | critical | no member may sign |
-        | `holder_unfit` | critical | the holder's node is unhealthy; lower if a standby is fit |
-        | `holder_paused` | critical | the holder's node is paused |
-        | `production_withheld` | critical | the holder's nodeos paused itself for missing votes |
-        | `no_leader` | critical | no majority is connected |
-        | `no_majority` | critical | too few members are alive |
-        | `holder_silent` | warning | the holder is unreachable; failover follows |
-        | `leader_flapping` | warning | repeated elections |
-        | `members_far_apart` | warning | the network is too slow for raft's timeouts |
-        | `finality_stands` | warning | finality has stalled |
-        | `finalizer_silent` | warning | your finalizer is not voting |
-        | `finalizer_setup` | warning | the cluster could not switch the finalizer key, or not to every member |
-        | `finalizer_key_exposed` | warning | `finalizer.key_file` has a key of the account's `owner` or `active` permission |
-        | `finalizer_unchecked` | warning | a member could not check its `[finalizer]` section |
-        | `member_down` | warning | a member is down |
-        | `member_deaf` | warning | a member receives no gossip |
-        | `member_unfit` | warning | a member cannot take over |
-        | `no_standby` | warning | no standby is fit |
-        | `no_quorum_margin` | warning | one more loss stops the cluster |
-        | `one_member` | warning | only one member |
-        | `two_members` | warning | only two members |
-        | `members_without_vote` | warning | members that should vote do not |
-        | `removed_member_runs` | warning | a removed member is still running |
-        | `not_registered` | warning | a producer was unregistered, according to the chain |
-        | `not_scheduled` | warning | a producer left the schedule; info if unscheduled for the past day |
-        | `signing_key_missing` | warning | a member cannot sign with a key that the chain will want; critical if no member can and the key is in a schedule |
-        | `signing_key_retained` | warning | a key was removed from a key file, and is kept while the chain may need it |
-        | `key_file_problem` | warning | a key file cannot be reloaded, or the copy of a retained key cannot be saved |
-        | `slots_missed` | warning | slots were missed in the last hour; critical above 24 in ten minutes, info after 15 minutes without a miss |
-        | `slots_not_counted` | warning | a window has passed, and neither the cluster nor this member could count it |
-        | `weak_fence` | warning | a member has no signing gate |
-        | `certificate_ends` | warning | a certificate was not renewed; critical in its last two days |
-        | `configuration_failed` | warning | a new node configuration was rolled back |
-        | `configuration_waits` | warning | a rollout has been pending for an hour |
-        | `versions_differ` | warning | the nodes run different versions of nodeos |
-        | `maintenance` | warning | the cluster is in maintenance, so automatic failover is off; or a member has been in maintenance for two hours |
-        | `backup_damaged` | warning | a backup is damaged |
-        | `backup_failed` | warning | the newest backup of a kind failed |
-        | `catalogue_full` | warning | the backup catalog is full or nearly full |
-        | `plan_failed` | warning | a plan's last run failed |
-        | `plan_late` | warning | a plan is an hour overdue |
-        | `chain_lost` | critical | no member's node has recent blocks from enough of the other producers |
-        | `outside_disagrees` | warning | a member's outside APIs lack the blocks of your nodes |
-        | `outside_unusable` | warning | a member can use none of its outside APIs; info for the first 10 minutes |
-        | `log_stuck` | warning | a member's raft log does not advance, so it does not count for the majority |
-        | `rules_differ` | warning | a standby would accept other transactions than the holder, or that cannot be checked; info during a rolling operation |
-        | `producers_differ` | warning | a member's config.toml has other producer accounts than the cluster |
-        | `snapshot_old` | warning | a member's newest local chain snapshot is older than two intervals |
-        | `node_working` | info | a node advances with a long start, stop or chain snapshot, or catches up |
-        | `program_replaced` | warning | the file of a running nodeos was replaced |
-        | `lines_dropped` | warning | an overlay replaces a member's list, such as actor-blacklist, and lacks some of its entries |
-        | `feature_stopped` | warning | an optional feature of a member has panicked, and stays off until its manager restarts |
-        | `last_resort_sent` | critical | this member sent `unregprod`; ends when the producer is registered again |
-        | `last_resort_unready` | warning | the last resort has no usable outside API or key, or its `unregprod` was refused |
-        | `job_failing` | warning | a job's last firing failed |
-        | `job_overdue` | warning | a job is due and cannot start, or its firings are skipped |
-        | `job_in_doubt` | warning | an action may have been sent without a record, and waits for the operator |
-        | `job_stuck` | warning | a firing answers "later", or waits for its transaction, for too long |
-        | `job_behind` | warning | a range is far behind the last irreversible block |
-        | `job_file_refused` | warning | a member refused a file in jobs.d |
-        | `job_files_differ` | warning | members have different versions of a job's file |
-        | `job_file_missing` | warning | no member has a job's file |
-        | `job_events_dropped` | warning | events found a job's queue full |
-        | `job_item_stuck` | warning | an expired item cannot be removed |
-        | `job_items_full` | warning | the list of items is nearly full |
-        | `reader_down` | warning | a reader has failed, is not running, or does not report its state |
-        | `reader_not_listening` | warning | a reader cannot open its gRPC port |
-        | `reader_behind` | warning | a reader is more than 20 blocks behind its node |
-        | `reader_gap` | warning | a reader lacks blocks; info while its node replays them |
-        | `reader_uploads_late` | warning | a file has waited more than 5 minutes for the store |
-        | `reader_conflict` | warning | a file in the store has blocks that differ from the reader's |
-        | `reader_setting` | warning | a reader needs another value of `reader.console` or `reader.one_blocks` |
-        | `reader_node_held` | warning | a reader's node is stopped until its backlog or spool shrinks |
-        | `produced_outside` | info | production was yielded; warning if the external node misses a window |
-        | `node_without_blocks` | warning | a node receives no blocks while others do |
-        | `chain_stands` | warning | no node received a block for 30 minutes |
-        | `disk_full` | critical | nodeos will soon run out of disk; warning if days remain or another member can produce |
-        | `state_full` | critical | nodeos' state database will soon be full; the severity is as for `disk_full` |
-        | `data_set_aside` | warning | a restore or a recovery set data aside that no backup holds; it stays until you remove it |
-        | `upgrade_unfinalized` | info | an upgrade of Roundtable is not finalized: members can be downgraded, and some features are unavailable |
-        | `heartbeat_failed` | warning | a member's last call of the heartbeat URL failed; info for the first minute |
-        | `member_unconfirmed` | info | a member was invited with a token |
-        | `vote_taken` | info | an operator revoked a member's vote |
-        | `alarm.doubled` | critical | a slot was signed twice |
-        | `alarm.superseded` | critical | a member claims the cluster was recovered without the others |
-        | `alarm.backup` | warning | a repository, key or hook is missing |
-        | `alarm.blocks` | warning | a node's block log was damaged |
-        | `alarm.bootstrap` | warning | a node has nothing to start from |
-        | `alarm.config` | warning | a changed configuration was refused |
-        | `alarm.dirty` | warning | a node's database cannot be repaired automatically |
-        | `alarm.join` | warning | an invite was reused or guessed |
-        | `alarm.votes` | warning | a node is kept stopped to prevent conflicting votes |
+        [Messages of status](status.md#codes) lists the codes.
       required: [code, severity, since, text, link]
       properties:
-        code: {type: string, description: See the table; more may be added}
+        code: {type: string, description: More may be added}
         severity: {type: string, enum: [critical, warning, info]}
         member: {type: string, description: The affected member}
         subject: {type: string, description: "The affected backup, plan, producer or job. Together, `code`, `member` and `subject` identify an alert"}
@@ -1855,6 +1760,21 @@ components:
         summary: {type: string, description: "The start of `text`, without the details."}
         hint: {type: string, description: A command to run}
         link: {type: string, description: "Link into the manual, relative to docs/"}
+        cause: {type: string, description: "The code of another current alert, which explains this one"}
+    HostLoss:
+      type: object
+      description: "What the cluster would lack if one member's host died now."
+      required: [member, risks]
+      properties:
+        member: {type: string}
+        risks: {type: array, items: {$ref: "#/components/schemas/Risk"}}
+    Risk:
+      type: object
+      required: [need, severity, text]
+      properties:
+        need: {type: string, description: "`majority`, `standby`, `chain`, `finalizer`, `ca`, `jobs`, `backups` or `notify`"}
+        severity: {type: string, enum: [warning, info, unknown], description: "`warning` if production or a configured failover would stop"}
+        text: {type: string}
     Round:
       type: object
       required: [version, schedule, window, window_first, window_first_at, producers, windows, due, signed, missed, last_24h, last_7d, last_30d]
@@ -2235,6 +2155,7 @@ components:
         running: {type: array, items: {$ref: "#/components/schemas/JobAttempt"}}
         retry: {type: string, description: "Time of the next attempt, during a pause"}
         message: {type: string, description: "The last message or error"}
+        later: {type: boolean, description: "The attempts so far have asked to be repeated later, and none has failed"}
         transaction: {type: string, description: "ID of the transaction that was signed and is not irreversible yet"}
         expires: {type: string, description: "When that transaction expires"}
         doubt: {type: string, description: "Why its action may have taken effect without a record; the firing waits to be settled"}

@@ -84,6 +84,8 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"ReportRequest": wire.ReportRequest{}, "Reported": wire.Reported{}, "Work": wire.Work{},
 		"WorkEvent": wire.WorkEvent{}, "WorkItem": wire.WorkItem{},
 
+		"HostLoss": wire.HostLoss{}, "Risk": wire.Risk{},
+
 		"Reader": wire.Reader{}, "ReaderSpool": wire.ReaderSpool{}, "BlockRange": wire.BlockRange{},
 		"ReaderCounters": wire.ReaderCounters{}, "ReaderSummary": wire.ReaderSummary{},
 	}

@@ -257,6 +257,14 @@ func (c *Cluster) askLeader(ctx context.Context, s leaderState, req request) (ui
 	return resp.Index, errors.New(resp.Text)
 }
 
+// Reaches reports whether a member answers on its raft port.
+func (c *Cluster) Reaches(ctx context.Context, member string) bool {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	s, ok := c.server(member)
+	return ok && c.answers(ctx, s)
+}
+
 // answers reports whether a member answers before ctx ends; any answer counts, including that it does not lead. If the open
 // stream breaks, a new one is tried: it may have led to the member's former process.
 func (c *Cluster) answers(ctx context.Context, s raft.Server) bool {

@@ -10,6 +10,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/internal/capability"
+	"roundtable/internal/instance"
 	"roundtable/logkey"
 	"roundtable/manager/nodeupdate"
 )
@@ -36,6 +37,7 @@ func (m *manager) openAPI(context.Context) (err error) {
 	if m.status, err = api.NewEvaluator(conf); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
+	m.status.NameCluster(instance.Flag(m.cfg.Manager.Home), m.cfg.Node.HTTP)
 	conf.Status = m.status
 	m.hasStatus.Store(true)
 	if m.server, err = api.New(conf); err != nil {

@@ -78,7 +78,7 @@ func (m *manager) listFeatures() []feature {
 		{Name: "backup status", Extension: api.Backups}, m.jobsFeature(), m.blockTime(), m.lastResort(),
 		m.readerStatus(), m.notifications(), m.heartbeatFeature(), {Name: "support", Extension: m.recent.Extension},
 		m.outsideView(), {Name: "overlay", Extension: droppedLinesAlert}, {Name: "node status", Extension: m.nodeStatus},
-		{Name: "feature status", Extension: m.stoppedFeaturesAlert},
+		{Name: "feature status", Extension: m.stoppedFeaturesAlert}, m.reachFeature(), m.crashLoopFeature(),
 	}, m.opts.features)
 	for i := range all {
 		all[i].guard = newGuard(m.onPanic(all[i]))

@@ -3,7 +3,6 @@ package manager
 import (
 	"roundtable/api"
 	"roundtable/api/status"
-	"roundtable/api/wire"
 	"roundtable/internal/snapshotalert"
 )
 
@@ -14,11 +13,7 @@ const (
 
 // nodeStatus reports what only this member knows about its node.
 func (m *manager) nodeStatus(api.Config) api.Extension {
-	return api.Extension{Name: "node", Alerts: status.Rule{Check: m.checkNode, Types: []status.AlertType{
-		snapshotalert.Type,
-		{Code: alertNodeWorking, Severity: wire.Info, Link: "install.md#sizing-for-a-main-net"},
-		{Code: alertProgramReplaced, Severity: wire.Warning, Link: "troubleshooting.md#nodeos-was-replaced"},
-	}}}
+	return api.Extension{Name: "node", Alerts: status.Rule{Check: m.checkNode}}
 }
 
 func (m *manager) checkNode(s *status.Snapshot, alerts *status.Alerts) {

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"roundtable/api"
+	"roundtable/api/status"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
@@ -29,6 +30,14 @@ func (m *manager) notifications() feature {
 			}
 		},
 		Expose: func(c *api.Config, g *guard) { c.Notified = guarded(g, announcer().Counts) },
+		Extension: func(api.Config) api.Extension {
+			return api.Extension{Name: "notifications", Alerts: status.Rule{Check: func(s *status.Snapshot, alerts *status.Alerts) {
+				if problem := announcer().Problem(); problem != "" {
+					alerts.Add("notification_failed", "member %s cannot send notifications", s.Self).
+						Detail(": %s", problem).Member(s.Self).Shared()
+				}
+			}}}
+		},
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/status"
-	"roundtable/api/wire"
 )
 
 const alertLinesDropped = "lines_dropped"
@@ -21,8 +20,5 @@ func droppedLinesAlert(c api.Config) api.Extension {
 				Detail(": %s", strings.Join(lines, "; ")).Member(s.Self).Shared()
 		}
 	}
-	types := []status.AlertType{
-		{Code: alertLinesDropped, Severity: wire.Warning, Link: "operate.md#change-nodeos-configuration"},
-	}
-	return api.Extension{Name: "overlay", Alerts: status.Rule{Types: types, Check: check}}
+	return api.Extension{Name: "overlay", Alerts: status.Rule{Check: check}}
 }

@@ -14,6 +14,7 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/wire"
+	"roundtable/internal/alert"
 )
 
 // These tests compare the references with the routes, alerts and metrics of all features, which package api cannot see.
@@ -107,23 +108,15 @@ func TestOpenAPIMatchesRoutes(t *testing.T) {
 	}
 }
 
-// TestAlertCodes: openapi.yaml lists each code with its severity, and each links to a section of the manual.
+// TestAlertCodes: no feature declares a code of its own, and each code links to a section of the manual.
 func TestAlertCodes(t *testing.T) {
 	evaluator, err := api.NewEvaluator(realAPI(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	types := evaluator.Types()
-	have, want := map[string]string{}, map[string]string{}
-	for _, k := range types {
-		want[k.Code] = k.Severity
-	}
-	rows := regexp.MustCompile("(?m)^\\| `([a-z_.]+)` \\| (critical|warning|info) \\|")
-	for _, m := range rows.FindAllStringSubmatch(document(t).Components.Schemas["Alert"].Value.Description, -1) {
-		have[m[1]] = m[2]
-	}
-	if d := cmp.Diff(want, have); d != "" {
-		t.Errorf("the codes: -program +openapi.yaml\n%s", d)
+	if got, want := len(types), len(alert.Types()); got != want {
+		t.Errorf("got %d types of alerts, want only the %d of alerts.toml", got, want)
 	}
 	for _, k := range types {
 		page, anchor, _ := strings.Cut(k.Link, "#")

@@ -6,7 +6,6 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/status"
-	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/internal/panics"
 )
@@ -38,8 +37,7 @@ func (m *manager) stoppedFeaturesAlert(api.Config) api.Extension {
 	check := func(s *status.Snapshot, alerts *status.Alerts) {
 		add := func(id, which string) {
 			alerts.Add(alertFeatureStopped, "member %s has stopped a feature after a panic", id).Member(id).
-				Detail(": %s; to start it again, run on that host: roundtable reload", which).
-				Hint("roundtable logs %s --level error", id)
+				Detail(": %s; to start it again, run on that host: roundtable reload", which)
 		}
 		if names := m.stoppedFeatures(); len(names) > 0 {
 			add(s.Self, strings.Join(names, ", "))
@@ -50,8 +48,5 @@ func (m *manager) stoppedFeaturesAlert(api.Config) api.Extension {
 			}
 		}
 	}
-	types := []status.AlertType{
-		{Code: alertFeatureStopped, Severity: wire.Warning, Link: "troubleshooting.md#a-feature-has-stopped"},
-	}
-	return api.Extension{Name: "features", Alerts: status.Rule{Types: types, Check: check}}
+	return api.Extension{Name: "features", Alerts: status.Rule{Check: check}}
 }

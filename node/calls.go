@@ -249,6 +249,7 @@ type Connection struct {
 		HeadNum    uint32 `json:"fork_db_head_num"`
 		Generation int    `json:"generation"` // 0: none yet
 	} `json:"last_handshake"`
+	TransactionsOnly bool `json:"is_transactions_only"`
 }
 
 // Connected reports whether the socket is open and the handshake is done.

@@ -58,6 +58,16 @@ func warning(code, hint string) status.AlertType {
 
 // alerts returns the node's problems, the most severe first. The caller holds w.mu.
 func (w *Watcher) alerts(v *node.View, now time.Time) []wire.Alert {
+	list := w.evaluate(v, now)
+	for i, a := range list {
+		if a.Hint != "" { // it is advice: no command can be known for a node that somebody else runs
+			list[i].Text, list[i].Hint = a.Text+"; "+a.Hint, ""
+		}
+	}
+	return list
+}
+
+func (w *Watcher) evaluate(v *node.View, now time.Time) []wire.Alert {
 	return w.tracker.Evaluate(now, func(alerts *status.Alerts) {
 		if !v.Running {
 			alerts.Add(alertNodeSilent, "nodeos does not answer at %s", w.cfg.Node)
@@ -103,8 +113,8 @@ func (w *Watcher) checkProduction(alerts *status.Alerts, v *node.View, now time.
 	case len(missed) > 0:
 		d := alerts.Add(wire.AlertSlotsMissed, "%s", strings.Join(missed, "; "))
 		if paused {
-			d.Hint("its production is paused: curl -X POST http://%s/v1/producer/resume, "+
-				"unless another node should produce", w.cfg.Node)
+			d.Detail("; its production is paused, which is right only if another node should produce").
+				Hint("curl -X POST http://%s/v1/producer/resume", w.cfg.Node)
 		} else if ordinary {
 			d.Detail(", as any producer does now and then").Severity(wire.Info)
 		}

@@ -226,6 +226,19 @@ func TestNewCA(t *testing.T) {
 	}
 }
 
+func TestNewCAWithoutTheOldKey(t *testing.T) {
+	old := must(NewCA("t", time.Now()))(t)
+	f := InHome(t.TempDir())
+	issue(t, f, old, "m2", MemberLife)
+	k := must(Open(Config{Files: f, Member: "m2"}))(t)
+	if err := errors.Join(f.NewCA("t", time.Now()), f.UseCA(), k.Reload(), k.Renew(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	if gone, err := f.ForgetCAs(); err != nil || !slices.Equal(gone, []string{Fingerprint(old.cert)}) {
+		t.Errorf("got %v and error %v, want the old CA forgotten", gone, err)
+	}
+}
+
 func TestOneRenewsAtATime(t *testing.T) {
 	ca := must(NewCA("t", time.Now()))(t)
 	f := founder(t, ca, "m1", MemberLife)

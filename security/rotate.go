@@ -29,11 +29,15 @@ func (f Files) LastCA() string {
 	return f.lastCA()
 }
 
-// NewCA generates the next CA alongside the signing one, and adds it to this member's trusted CAs. It is idempotent.
+// NewCA generates the next CA alongside the signing one, and adds it to this member's trusted CAs. It is idempotent,
+// and does not need the old key, which may be lost.
 func (f Files) NewCA(cluster string, now time.Time) error {
-	_, bundle, err := f.ca()
+	bundle, err := os.ReadFile(f.CA)
 	if err != nil {
-		return err
+		return fmt.Errorf("security: %w", err)
+	}
+	if f.CAKey == "" {
+		return ErrNoCA
 	}
 	text, err := readOrCreate(f.nextCA(), func() ([]byte, error) {
 		key, err := newKey()
@@ -76,11 +80,11 @@ func (f Files) UseCA() error {
 		return err
 	}
 	last, err := os.ReadFile(f.CAKey)
-	if err != nil {
-		return fmt.Errorf("security: %w", err)
+	if err == nil {
+		err = durable.Write(f.lastCA(), last)
 	}
-	if err := durable.Write(f.lastCA(), last); err != nil {
-		return err
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("security: %w", err)
 	}
 	if err := os.Rename(f.nextCA(), f.CAKey); err != nil {
 		return fmt.Errorf("security: %w", err)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -142,4 +143,23 @@ func TestPeopleAreTold(t *testing.T) {
 			t.Errorf("the URL stands in %s", file)
 		}
 	}
+}
+
+func TestCrashLoopsAndDeadChannelsAreReported(t *testing.T) {
+	t.Parallel()
+	o := startOutage(t, drill.Options{})
+	o.chat.Close()
+	standby := o.Other(o.here.ID)
+	for range 3 {
+		box.Must(t, o.KillNode(t.Context(), standby))
+		time.Sleep(2 * time.Second) // until the cluster has noticed
+		box.Must(t, o.Settle(t.Context()))
+	}
+	o.Eventually(2*time.Minute, "both alerts", func(context.Context) error {
+		got := o.runOn(o.here, "status --output json")
+		if !strings.Contains(got, `"crash_loop"`) || !strings.Contains(got, `"notification_failed"`) {
+			return errors.New(o.runOn(o.here, "status"))
+		}
+		return nil
+	})
 }

@@ -34,6 +34,8 @@ var siblings = map[string]string{
 	"test/baseline": "", // its results must not depend on the product's code
 
 	"internal":               "chain textfile node/k1",
+	"internal/alert":         "api/wire",
+	"internal/hostloss":      "chain fsm api/wire cluster/health cluster/control",
 	"internal/capability":    "fsm",
 	"internal/jobs":          "chain fsm api/wire cluster/health cluster/control",
 	"internal/snapshotalert": "config fsm api/wire api/status",

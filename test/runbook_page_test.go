@@ -61,23 +61,23 @@ func readRunbook(t *testing.T) (steps []runbookStep) {
 	return steps
 }
 
-// decide returns the first row that matches any of the outputs, and which output that is.
-func (s runbookStep) decide(names *strings.Replacer, outputs ...string) (row runbookRow, index int) {
+// decide returns the first row that matches any of the outputs.
+func (s runbookStep) decide(names *strings.Replacer, outputs ...string) (row runbookRow) {
 	for _, row = range s.rows {
 		for _, phrase := range row.phrases {
-			for i, output := range outputs {
+			for _, output := range outputs {
 				if strings.Contains(strings.Join(strings.Fields(output), " "), names.Replace(phrase)) {
-					return row, i
+					return row
 				}
 			}
 		}
 	}
-	return row, 0
+	return row
 }
 
 func TestRunbookSamplesMatchTheirTables(t *testing.T) {
 	for i, step := range readRunbook(t) {
-		if row, _ := step.decide(strings.NewReplacer(), step.sample); row.phrases[0] == anythingElse {
+		if row := step.decide(strings.NewReplacer(), step.sample); row.phrases[0] == anythingElse {
 			t.Errorf("no row of step %d matches its output:\n%s", i+1, step.sample)
 		}
 	}

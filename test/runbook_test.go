@@ -10,6 +10,7 @@ import (
 	"roundtable/chain"
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/files"
 	"roundtable/test/stranger"
 )
 
@@ -24,6 +25,18 @@ type outage struct {
 	*sandbox
 	here   *drill.Member            // where the operator starts: the holder before the fault
 	silent map[*drill.Member]string // outOfReach or destroyed
+	chat   *chat
+	told   int // how many of its messages were about earlier faults
+}
+
+func startOutage(t *testing.T, options drill.Options) *outage {
+	b, c := layOut(t, options), newChat(t)
+	b.Configure(nil, func(m *drill.Member) string {
+		files.Write(t, filepath.Join(m.Home, "webhook"), c.URL)
+		return "[notify]\nwebhook_file = \"webhook\"\n"
+	})
+	b.Up()
+	return &outage{sandbox: b, here: b.Get(b.View().Holder()), silent: map[*drill.Member]string{}, chat: c}
 }
 
 var plantedOutages = map[string]func(o *outage){
@@ -31,6 +44,7 @@ var plantedOutages = map[string]func(o *outage){
 		o.expect("is producing", "None of these outages")
 		o.disconnect(o.here, append(o.others(o.here.ID), o.Rest())...)
 		o.expect("is producing", "Only this member is cut off or down")
+		o.wantFirstLine("quorum lost")
 		o.silenceOthers(outOfReach)
 		o.check("is producing", "Hosts are out of reach")
 		clear(o.silent)
@@ -44,6 +58,7 @@ var plantedOutages = map[string]func(o *outage){
 			o.disconnect(m, o.others(m.ID)...)
 		}
 		o.expect("is not producing", "The members run, but cannot elect a leader")
+		o.wantFirstLine("quorum lost")
 		for _, m := range o.others(o.here.ID) {
 			box.Must(o.T, o.KillMember(o.T.Context(), m))
 		}
@@ -61,6 +76,7 @@ var plantedOutages = map[string]func(o *outage){
 			box.Must(o.T, o.KillSigner(m))
 		}
 		o.expect("is not producing", "Nobody is fit")
+		o.wantFirstLine("its signer cannot sign")
 	},
 	"the chain": func(o *outage) {
 		o.disconnect(o.Rest(), o.Members...)
@@ -86,15 +102,14 @@ func TestRunbookFindsPlantedOutages(t *testing.T) {
 	for name, plant := range plantedOutages {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := start(t, drill.Options{Producers: 4, Wire: true, Keosd: true})
-			plant(&outage{b, b.Get(b.View().Holder()), map[*drill.Member]string{}})
+			plant(startOutage(t, drill.Options{Producers: 4, Wire: true, Keosd: true}))
 		})
 	}
 	t.Run("a second signer", func(t *testing.T) {
 		t.Parallel()
-		b := start(t, drill.Options{})
-		stranger.Rogue(t, b.Sandbox, filepath.Join(built, "simnodeos"))
-		(&outage{sandbox: b, here: b.Members[0]}).expect("is producing", "Another node signs with your key")
+		o := startOutage(t, drill.Options{})
+		stranger.Rogue(t, o.Sandbox, filepath.Join(built, "simnodeos"))
+		o.expect("is producing", "Another node signs with your key")
 	})
 }
 
@@ -123,32 +138,60 @@ func (o *outage) expect(verdict, cause string) {
 	o.check(verdict, cause)
 }
 
-// check follows the runbook once. Step 1 must give the verdict, and the last step the cause.
+// check follows the runbook once. The chain must give the verdict, and the last step the cause.
 func (o *outage) check(verdict, cause string) {
 	o.T.Helper()
 	found, transcript := o.follow()
 	o.T.Log(strings.Join(transcript, ""))
-	if verdict == "is producing" && strings.Contains(transcript[0], "is missing slots") {
+	answer := o.runOn(o.here, o.names().Replace(readRunbook(o.T)[1].command))
+	if verdict == "is producing" && strings.Contains(answer, "is missing slots") {
 		verdict = "is missing slots" // other tests count single slots, and excuse a stall of the machine
 	}
-	if found != cause || !strings.Contains(transcript[0], verdict) {
-		o.T.Errorf("the runbook found %q, want %q, and %q in step 1", found, cause, verdict)
+	if found != cause || !strings.Contains(answer, verdict) {
+		o.T.Errorf("got the cause %q and the verdict %q, want %q and %q", found, answer, cause, verdict)
 	}
+	o.checkMessages()
+}
+
+// wantFirstLine is for causes that the table of step 1 does not single out.
+func (o *outage) wantFirstLine(want string) {
+	o.T.Helper()
+	if got, _, _ := strings.Cut(o.runOn(o.here, "status"), "\n"); !strings.Contains(got, want) {
+		o.T.Errorf("got the first line %q, want %q in it", got, want)
+	}
+}
+
+// checkMessages allows each member three messages since the last check.
+func (o *outage) checkMessages() {
+	o.T.Helper()
+	sent := map[string]int{}
+	for _, m := range o.chat.messages()[o.told:] {
+		o.told++
+		o.T.Log(m.Text)
+		if sent[m.Teller]++; sent[m.Teller] > 3 {
+			o.T.Errorf("got %d messages from %s, want at most 3", sent[m.Teller], m.Teller)
+		}
+	}
+}
+
+// names replaces the runbook's examples.
+func (o *outage) names() *strings.Replacer {
+	api := o.Rest()
+	if api == nil { // ours is the only producer
+		api = o.Other(o.here.ID)
+	}
+	return strings.NewReplacer("https://api.example.org", api.NodeHTTP(), "mybp", o.Producer, "m1", o.here.ID)
 }
 
 // follow returns the cause that the runbook arrives at, and the output of each step on the way.
 func (o *outage) follow() (cause string, transcript []string) {
 	o.T.Helper()
-	steps, at, api := readRunbook(o.T), o.here, o.Rest()
-	if api == nil { // ours is the only producer
-		api = o.Other(at.ID)
-	}
-	names := strings.NewReplacer("https://api.example.org", api.NodeHTTP(), "mybp", o.Producer, "m1", o.here.ID)
+	steps, names := readRunbook(o.T), o.names()
 	for step := steps[0]; ; {
-		hosts := []*drill.Member{at}
+		hosts := []*drill.Member{o.here}
 		switch {
 		case strings.Contains(step.text, "on **another** member's host"):
-			hosts[0] = o.Other(at.ID)
+			hosts[0] = o.Other(o.here.ID)
 		case strings.Contains(step.text, "on **every** member's host"):
 			hosts = o.Members
 		}
@@ -158,15 +201,15 @@ func (o *outage) follow() (cause string, transcript []string) {
 			shown += fmt.Sprintf("\n%s# roundtable %s\n%s", m.ID, step.command, outputs[i])
 		}
 		transcript = append(transcript, shown)
-		row, i := step.decide(names, outputs...)
+		if strings.Contains(step.text, "| its first line says |") {
+			outputs[0], _, _ = strings.Cut(outputs[0], "\n")
+		}
+		row := step.decide(names, outputs...)
 		if strings.Contains(row.advice, "recover") && o.majorityHasItsLog() {
 			o.T.Fatalf("the runbook leads to recover while a majority lives:%s", transcript)
 		}
 		if row.cause != "" {
 			return row.cause, transcript
-		}
-		if strings.Contains(row.advice, "Stay on that host") {
-			at = hosts[i]
 		}
 		step = steps[row.next-1]
 	}
@@ -194,7 +237,7 @@ func (o *outage) runOn(m *drill.Member, line string) string {
 	return string(out)
 }
 
-func TestRunbookStep1WithoutAnAnswer(t *testing.T) {
+func TestRunbookWithoutAnAnswerFromTheChain(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}

@@ -2,9 +2,11 @@ package status
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/internal/alert"
 )
 
 // AlertType holds what all alerts with one code have in common.
@@ -17,7 +19,13 @@ type AlertType struct {
 }
 
 // unknownType applies to undeclared codes, such as that of an alarm raised by a newer version.
-var unknownType = AlertType{Severity: wire.Warning, Link: linkTroubleshooting, Hint: hintAlarms}
+var unknownType = AlertType{
+	Severity: wire.Warning, Link: "reference/status.md#problems", Hint: "roundtable history --kind alarm",
+}
+
+func builtinType(t alert.Type) AlertType {
+	return AlertType{Code: t.Code, Severity: t.Severity, Grace: t.Grace.Duration, Link: t.Link, Hint: t.Hint}
+}
 
 // Alerts collects the alerts of one evaluation.
 type Alerts struct {
@@ -30,13 +38,15 @@ type Alerts struct {
 // An undeclared code is a warning.
 func (a *Alerts) Add(code, format string, args ...any) *Draft {
 	t, declared := a.types[code]
-	if !declared {
+	if builtin := alert.Of(code); !declared && builtin.Code != "" {
+		t = builtinType(builtin)
+	} else if !declared {
 		t = unknownType
 	}
 	text := fmt.Sprintf(format, args...)
 	d := &Draft{
 		alert: wire.Alert{Code: code, Severity: t.Severity, Summary: text, Text: text, Hint: t.Hint, Link: t.Link},
-		grace: t.Grace,
+		grace: t.Grace, onHost: alert.Of(code).OnHost,
 	}
 	a.drafts = append(a.drafts, d)
 	return d
@@ -50,6 +60,7 @@ type Draft struct {
 	estimated bool  // start may vary between evaluations
 	planned   bool
 	shared    bool
+	onHost    bool // the hint is for the host of the affected member
 }
 
 // Detail appends to the alert's text, but not to its summary. The format begins with a separator, such as ": ".
@@ -68,7 +79,7 @@ func (d *Draft) optionalDetail(prefix, text string) *Draft {
 
 // Member sets the affected member.
 func (d *Draft) Member(id string) *Draft {
-	d.alert.Member = id
+	d.alert.Member, d.alert.Hint = id, strings.ReplaceAll(d.alert.Hint, "MEMBER", id)
 	return d
 }
 

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"roundtable/api/wire"
 	"roundtable/clock"
+	"roundtable/internal/alert"
+	"roundtable/internal/hint"
 )
 
 const (
@@ -19,7 +22,7 @@ const (
 
 // Rule raises alerts from a Snapshot.
 type Rule struct {
-	// Types declares the codes that Check may add.
+	// Types declares the codes that Check may add, other than those of Roundtable itself.
 	Types []AlertType
 	// Check adds an alert for each current problem. It runs for every status request, possibly concurrently, and must
 	// not block.
@@ -34,6 +37,9 @@ type Evaluator struct {
 	tracker *Tracker
 	latest  atomic.Pointer[[]wire.Alert]
 
+	lastHeard     lastHeard
+	flag, nodeAPI string // see NameCluster
+
 	mu       sync.Mutex
 	cached   []wire.Alert
 	cachedAt time.Time // by the real clock, because Snapshot.Now may be frozen
@@ -46,7 +52,10 @@ func NewEvaluator(read func() *Snapshot, rules ...Rule) (*Evaluator, error) {
 		return nil, errors.New("status: a function that reads snapshots is required")
 	}
 	runs := &nodeRuns{}
-	builtin := Rule{builtinTypes, func(s *Snapshot, alerts *Alerts) { s.checkBuiltin(alerts, runs) }}
+	builtin := Rule{Check: func(s *Snapshot, alerts *Alerts) { s.checkBuiltin(alerts, runs) }}
+	for _, t := range alert.Types() {
+		builtin.Types = append(builtin.Types, builtinType(t))
+	}
 	e := &Evaluator{read: read, rules: append([]Rule{builtin}, rules...)}
 	for _, r := range rules {
 		if r.Check == nil {
@@ -68,6 +77,19 @@ func (e *Evaluator) Types() (types []AlertType) {
 	return types
 }
 
+// NameCluster makes the commands in alerts select this cluster on a host that has several. flag does so for roundtable,
+// and has a leading space; nodeAPI is the address of the local nodeos. Call it before the first evaluation.
+func (e *Evaluator) NameCluster(flag, nodeAPI string) { e.flag, e.nodeAPI = flag, nodeAPI }
+
+func (e *Evaluator) nameCluster(a *wire.Alert) {
+	named := func(args string) string { return args + e.flag }
+	a.Hint, a.Text = hint.EditCommands(a.Hint, named), hint.EditCommands(a.Text, named)
+	const cleosDefault = "127.0.0.1:8888"
+	if args, ok := strings.CutPrefix(a.Hint, "cleos "); ok && e.nodeAPI != "" && e.nodeAPI != cleosDefault {
+		a.Hint = "cleos -u " + hint.Quote("http://"+e.nodeAPI) + " " + args
+	}
+}
+
 // Snapshot reads a new snapshot.
 func (e *Evaluator) Snapshot() *Snapshot { return e.read() }
 
@@ -79,7 +101,12 @@ func (e *Evaluator) evaluate(s *Snapshot) []wire.Alert {
 		for _, r := range e.rules {
 			r.Check(s, alerts)
 		}
+		e.lastHeard.keep(s, alerts)
 	})
+	e.lastHeard.note(s, list)
+	for i := range list {
+		e.nameCluster(&list[i])
+	}
 	e.latest.Store(new(slices.Clone(list)))
 	return list
 }

@@ -114,6 +114,8 @@ func (s *Snapshot) inferredReason() string {
 		return reasonNoLeader
 	case s.deaf(s.Self):
 		return "this member receives no reports, so ask another member"
+	case s.Uptime < time.Minute && s.Peers[s.Self].Report.Incarnation != s.State.Members[s.Self].Incarnation:
+		return "this member has just started, and its log may be out of date"
 	case fence != "":
 		return fence
 	case len(s.Candidates) == 0:

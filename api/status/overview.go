@@ -16,7 +16,7 @@ func (e *Evaluator) Overview(s *Snapshot) wire.Overview {
 		Alarms: []string{}, Operations: []wire.Operation{}, Backups: []wire.BackupStanding{},
 		FinalizerKeys: map[string][]string{}, Finality: new(s.Finality()), Jobs: s.jobSummary(),
 	}
-	o.Handoffs = plannedHandoffs(s.State)
+	o.Handoffs, o.HostLosses = plannedHandoffs(s.State), s.HostLosses()
 	for _, a := range o.Alerts {
 		o.Alarms = append(o.Alarms, a.Text+format.Prefixed("; hint: ", a.Hint))
 	}

@@ -21,7 +21,7 @@ type configProblem struct {
 	hint    string
 }
 
-const hintCheckConfig = "roundtable config check, on that member's host"
+const hintCheckConfig = "roundtable config check"
 
 // configProblems is ordered: an alarm belongs to the first problem that matches.
 var configProblems = []configProblem{
@@ -104,7 +104,7 @@ func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 		d := alerts.Add(e.Kind, "%s at %s", strings.ToUpper(name), timeText(e.At)).
 			Detail(": %s %s", e.Subject, e.Text).Member(key.member).Subject(key.subject).Since(e.At)
 		if problem != nil {
-			d.Hint("%s", problem.hint)
+			d.Hint("%s", problem.hint).onHost = true
 		}
 		if e.Details().Critical { // also if this version does not know the alarm
 			d.Severity(wire.Critical)
@@ -116,7 +116,7 @@ func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 				continue
 			}
 			d := alerts.Add(p.code, "member %s %s", id, p.text).Member(id).Subject(p.subject).Hint("%s", p.hint)
-			if p.hint == "" {
+			if d.onHost = true; p.hint == "" {
 				d.Detail(": see its log")
 			}
 		}

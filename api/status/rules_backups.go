@@ -18,13 +18,6 @@ const planGrace = time.Hour
 // BackupRule returns the rule for damaged and failed backups, a full catalogue, and plans that fail or are late.
 func BackupRule() Rule {
 	return Rule{
-		Types: []AlertType{
-			{wire.AlertBackupDamaged, wire.Warning, 0, "reference/alerts.md#alert-backupdamaged", ""},
-			{wire.AlertBackupFailed, wire.Warning, 0, "reference/alerts.md#alert-backupfailed", ""},
-			{wire.AlertCatalogueFull, wire.Warning, 0, "reference/alerts.md#alert-cataloguefull", "roundtable backup list"},
-			{wire.AlertPlanFailed, wire.Warning, 0, "reference/alerts.md#alert-planmissed", ""},
-			{wire.AlertPlanLate, wire.Warning, 0, "reference/alerts.md#alert-planmissed", ""},
-		},
 		Check: func(s *Snapshot, alerts *Alerts) {
 			reported := s.checkBackups(alerts)
 			s.checkCatalogue(alerts)

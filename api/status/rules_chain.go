@@ -18,11 +18,11 @@ func (s *Snapshot) lostChain() (latest health.Isolation, lost bool) {
 	for id := range s.State.Members {
 		r := s.Peers[id].Report
 		switch {
-		case !s.Peers[id].Alive || s.entryVersion(id) < isolationVersion:
+		case !s.nodeRunning(id) || s.entryVersion(id) < isolationVersion:
 		case s.State.Members[id].Reader: // it may have peers of its own, which do not get our blocks
 		case r.Isolation.Since > latest.Since:
 			latest = r.Isolation
-		case r.Isolation.Absent == 0 && s.nodeRunning(id) && r.Head.Num > 0:
+		case r.Isolation.Absent == 0 && r.Head.Num > 0:
 			return health.Isolation{}, false
 		}
 	}

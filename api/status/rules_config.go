@@ -112,7 +112,7 @@ func (s *Snapshot) checkMaintenance(alerts *Alerts) {
 		if m.Paused {
 			alerts.Add(wire.AlertMaintenance, "member %s is paused", id).Detail(handoffOnly).
 				Member(id).Subject("production").SinceAbout(s.setSince("member.set", id, paused)).
-				Hint("POST /v1/safely_resume_production to the member that should produce")
+				Detail("; to end that, POST /v1/safely_resume_production to the member that should produce").Hint("")
 		}
 	}
 }

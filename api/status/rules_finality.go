@@ -13,6 +13,7 @@ import (
 const (
 	finalizerGraceSeconds = 15  // a restarted node votes again within this time
 	newChainBlocks        = 600 // without instant finality, a new chain may take this long to finalize a block
+	stuckLag              = 6   // slots; a node that is further behind knows nothing about the present
 )
 
 // checkFinality reports that no block becomes final, or that our finalizer does not vote.
@@ -79,18 +80,18 @@ func (s *Snapshot) checkFinalizerSetup(alerts *Alerts) {
 			account := s.finalizerAccount()
 			alerts.Add(wire.AlertFinalizerSetup, "member %s has no registered finalizer key for %s", id, account).
 				Detail(", so it cannot take over our vote").Member(id).
-				Hint(`cleos push action eosio regfinkey '["%[1]s", "%[2]s", "SIG_BLS_..."]' -p %[1]s@active`, account, keys[0])
+				Detail(": register %s with regfinkey and its proof of possession", keys[0])
 		}
 	}
 }
 
-// finality merges the reports of the running nodes. It takes the best values, because a node that is cut off or
-// catching up sees fewer votes than the others. The result is zero if no node is running.
+// finality merges the reports of the nodes that follow the chain. It takes the best values, because a node that is
+// cut off sees fewer votes than the others. The result is zero if no node is running.
 func (s *Snapshot) finality() (merged health.Finality) {
 	first := true
 	for _, id := range s.State.MemberIDs() {
-		if !s.nodeRunning(id) || s.State.Members[id].Reader { // a reader's node does not process votes
-			continue
+		if !s.nodeRunning(id) || s.Lag(s.Peers[id].Report.Head) > stuckLag || s.State.Members[id].Reader {
+			continue // a reader's node does not process votes
 		}
 		f := s.Peers[id].Report.Finality
 		if f.Check == health.CheckFailed && id == s.State.Lease.Holder {

@@ -34,7 +34,7 @@ func TestAVacantLeaseNamesTheCommandThatEndsIt(t *testing.T) {
 			func(f *fixture) { f.report(func(r *health.Report) { r.Unsure = "it is behind" }, "b") },
 			"it is behind", "roundtable takeover",
 		},
-		"no reason is known here": {func(*fixture) {}, "roundtable leader transfer", hintMembers},
+		"no reason is known here": {func(*fixture) {}, "roundtable leader transfer", "roundtable members"},
 	} {
 		f := newFixture(t)
 		f.lead("b")

@@ -1,9 +1,7 @@
 package status
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"roundtable/api/wire"
 )
@@ -37,28 +35,4 @@ func (s *Snapshot) checkLogs(alerts *Alerts) {
 			alerts.Add(wire.AlertLogStuck, "the raft log of member %s does not advance", id).Detail(": %s", problem).Member(id)
 		}
 	}
-}
-
-// StopRisk returns a warning if the other voters that work are no majority without a member, and "" otherwise.
-func (s *Snapshot) StopRisk(member string) string {
-	voters := s.voters()
-	if len(voters) < 2 || !slices.Contains(voters, member) {
-		return ""
-	}
-	var faults []string
-	for _, id := range voters {
-		switch {
-		case id == member:
-		case !s.Peers[id].Alive:
-			faults = append(faults, "; "+id+" is not alive")
-		case s.logProblem(id) != "":
-			faults = append(faults, "; the raft log of "+id+" does not advance")
-		}
-	}
-	working := len(voters) - 1 - len(faults)
-	if working > len(voters)/2 {
-		return ""
-	}
-	return fmt.Sprintf("without the manager of %s, only %d of %d voters work, and production stops%s",
-		member, working, len(voters), strings.Join(faults, ""))
 }

@@ -40,7 +40,7 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 		return s.State.Unconfirmed(m.ID) && m.API == "" // invited, but never started
 	})
 	var down []string
-	var unplannedDown, fitStandby, plannedStandbyOutage bool
+	var unplannedDown, fitStandby, plannedStandbyOutage, brokenStandby bool
 	for _, m := range members {
 		planned := s.plannedOutage(m.ID)
 		switch {
@@ -59,10 +59,11 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 		}
 		if m.Role == wire.RoleStandby {
 			fitStandby, plannedStandbyOutage = fitStandby || m.Fit, plannedStandbyOutage || planned
+			brokenStandby = brokenStandby || !planned && !m.NoFailover
 		}
 	}
 	if len(members) > 1 && !fitStandby && s.Held() {
-		s.addNoStandby(alerts, plannedStandbyOutage)
+		s.addNoStandby(alerts, plannedStandbyOutage && !brokenStandby)
 	}
 	s.checkMargin(alerts, members, down, !unplannedDown)
 }

@@ -85,6 +85,9 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 		summary = "this member is cut off; as far as it knows, " + summary
 	}
 	d, l := alerts.Add(wire.AlertNoHolder, "%s", summary).Detail(": %s", s.leaseReason()), s.State.Lease
+	if s.leaseReason() == reasonNoCandidate {
+		s.explainUnfit(d)
+	}
 	_, command, _ := control.ExplainVacancy(s.State, s.Peers, s.Now)
 	if command != "" && !s.outdated() && !s.deaf(s.Self) {
 		d.Hint("%s", command)
@@ -98,6 +101,16 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 			Since(end).Planned(s.slot() < l.Last+regrantSlots && s.hasFitStandby())
 	default:
 		d.Detail("; the lease of %s ended at %s", l.Holder, timeText(end)).Since(end)
+	}
+}
+
+// explainUnfit adds why one of the live members cannot sign, and how to repair it: one fit member ends the outage.
+func (s *Snapshot) explainUnfit(d *Draft) {
+	for _, c := range s.Candidates {
+		if !c.Fit && s.State.Members[c.ID].MaySign() && s.Peers[c.ID].Alive {
+			s.suggestRepair(c.ID, d.Detail("; %s", control.Explain(c.ID, c.Reason)))
+			return
+		}
 	}
 }
 

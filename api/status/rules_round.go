@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -31,7 +32,7 @@ func (s *Snapshot) checkRegistration(alerts *Alerts) {
 		if slices.ContainsFunc(s.signers(), reports) {
 			alerts.Add(wire.AlertNotRegistered, "producer %s is not registered", name).
 				Detail(": it loses its place in the schedule and its rewards until you send regproducer").
-				Subject(name).Hint("cleos system regproducer %s PUBLIC_KEY URL LOCATION", name)
+				Subject(name)
 		}
 	}
 }
@@ -56,13 +57,14 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	var first, last int64                  // starts of windows with missed slots
 	series := map[string]slotloss.Series{} // by producer
 	history := sync.OnceValue(func() []*incident { return incidents(s.State.History, s.Now.UnixMilli()) })
-	urgent := false
+	urgent, lasts := false, false
 	for _, w := range s.windows() {
 		at := w.First.UnixMilli()
 		if s.age(at) >= recent {
 			continue
 		}
 		due += w.Due
+		lasts = !s.Held() || w.Missed > 0 && !strings.HasSuffix(w.Slots, "s") && s.State.Lease.First <= w.First
 		if series[w.Producer] = series[w.Producer].Add(s.besideNeighbors(w), w.Missed); w.Missed == 0 {
 			continue
 		}
@@ -95,7 +97,7 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	switch {
 	case !urgent:
 		d.Severity(wire.Info)
-	case burst > burstSlots:
+	case burst > burstSlots && lasts:
 		d.Severity(wire.Critical)
 	}
 }

@@ -52,7 +52,7 @@ func TestProductionAlerts(t *testing.T) {
 			f.State.Lease.Last = slotNow - 11
 			f.lead("b")
 			f.unfit("is behind", nodes...)
-			f.want("critical no_holder: no member may sign: no fit candidate; the lease of a ended at",
+			f.want("critical no_holder: no member may sign: no fit candidate; a is behind; the lease of a ended at",
 				"info member_unfit: member a is not fit: is behind", "info member_unfit: member b", "info *member c")
 			f.wantAge(wire.AlertNoHolder, "", 5*time.Second)
 		},
@@ -149,9 +149,10 @@ func TestMemberAlerts(t *testing.T) {
 		"two down": func(f *fixture) {
 			f.down(never, "b", "c")
 			f.Servers[2].Trouble = "no such host"
-			f.want("warning member_down: member b is not alive: no contact",
+			f.want("warning no_majority: 2 of 4 members are alive, which is no majority",
+				"warning member_down: member b is not alive: no contact",
 				"warning member_down: member c is not alive: no contact since this manager started: no such host",
-				"warning no_majority: 2 of 4 members are alive, which is no majority", "info no_standby: no fit standby")
+				"info no_standby: no fit standby")
 		},
 		"just started": func(f *fixture) {
 			f.Peers = map[string]health.Peer{"a": f.Peers["a"]}
@@ -174,7 +175,7 @@ func TestMemberAlerts(t *testing.T) {
 			}}
 			f.unfit("the node is starting", "b", "c")
 			f.keepFor(time.Minute)
-			f.want("warning member_unfit: standby c is not fit: the node is", "info member_unfit: standby b", "info no_standby")
+			f.want("warning member_unfit: standby c is not fit: the node is", "warning no_standby", "info member_unfit: standby b")
 		},
 		"nofailover does not hide a broken node": func(f *fixture) {
 			f.apply(fsm.SetMember{ID: "b", NoFailover: new(true)})
@@ -398,6 +399,8 @@ func TestRoundAlerts(t *testing.T) {
 			miss(3, time.Minute)
 			f.want("warning slots_missed")
 			miss(12, time.Minute)
+			f.want("warning slots_missed") // the lease has moved since
+			f.State.Lease.First = f.State.Round.Windows[0].First
 			f.want("critical slots_missed")
 			miss(12, 20*time.Minute)
 			f.want("info slots_missed")

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/cluster/control"
 	"roundtable/cluster/health"
+	"roundtable/internal/alert"
 	"roundtable/internal/hint"
 )
 
@@ -36,6 +38,8 @@ type Tracker struct {
 // alertKey identifies an alert across evaluations. The text is left out because the numbers in it change.
 type alertKey struct{ code, member, subject string }
 
+func keyOf(a wire.Alert) alertKey { return alertKey{a.Code, a.Member, a.Subject} }
+
 // alertSpan is when an alert started and when it was last raised, in Unix ms.
 type alertSpan struct{ start, last int64 }
 
@@ -57,8 +61,9 @@ func NewTracker(types ...AlertType) (*Tracker, error) {
 	return t, nil
 }
 
-// Evaluate calls check and returns the alerts that it added: the most severe first, otherwise in the order of their
-// addition. The result is never nil. An alert keeps its start time only if Evaluate is called every few seconds.
+// Evaluate calls check and returns the alerts that it added: the most severe first, causes before consequences, otherwise
+// in the order of their addition. The result is never nil. An alert keeps its start time only if Evaluate is called
+// every few seconds.
 func (t *Tracker) Evaluate(now time.Time, check func(*Alerts)) []wire.Alert {
 	alerts := Alerts{types: t.types}
 	check(&alerts)
@@ -75,13 +80,24 @@ func (t *Tracker) Evaluate(now time.Time, check func(*Alerts)) []wire.Alert {
 		if d.planned || at-start < d.grace.Milliseconds() {
 			a.Severity = lessSevere[a.Severity]
 		}
-		list = append(list, a)
 		if d.shared {
 			t.shared = append(t.shared, forGossip(a, start))
 		}
+		if d.onHost && a.Hint != "" {
+			a.Text += "; check it on the host of " + a.Member
+		}
+		list = append(list, a)
+	}
+	for i, root := range alert.Roots(list) {
+		if root != i {
+			list[i].Cause = list[root].Code
+		}
 	}
 	slices.SortStableFunc(list, func(a, b wire.Alert) int {
-		return cmp.Compare(slices.Index(severities, a.Severity), slices.Index(severities, b.Severity))
+		return cmp.Or(
+			cmp.Compare(slices.Index(severities, a.Severity), slices.Index(severities, b.Severity)),
+			control.CompareBool(a.Cause != "", b.Cause != ""),
+		)
 	})
 	return list
 }
@@ -92,7 +108,7 @@ func (t *Tracker) track(d *Draft, now int64) int64 {
 	if start > now { // for example the end of a restarted holder's range
 		start = 0
 	}
-	key := alertKey{d.alert.Code, d.alert.Member, d.alert.Subject}
+	key := keyOf(d.alert)
 	span, known := t.active[key]
 	if !known || start != 0 && !d.estimated {
 		span.start = cmp.Or(start, now)

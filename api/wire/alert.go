@@ -11,6 +11,7 @@ type Alert struct {
 	Hint     string `json:"hint,omitempty"`    // a command to run
 	Link     string `json:"link"`              // to a section of the manual, relative to docs
 	Summary  string `json:"summary,omitempty"` // the start of Text, without the details; omitted by older managers
+	Cause    string `json:"cause,omitempty"`   // the code of another current alert, which explains this one
 }
 
 // Values of Alert.Severity.
@@ -20,8 +21,8 @@ const (
 	Info     = "info"     // no action is needed yet
 )
 
-// Values of Alert.Code, described in openapi.yaml. Programs depend on them, so they never change. An alarm from the
-// history has its event kind as its code, such as alarm.dirty.
+// Values of Alert.Code, described in docs/reference/status.md. Programs depend on them, so they never change. An alarm
+// from the history has its event kind as its code, such as alarm.dirty.
 const (
 	AlertDoubleSigned        = "double_signed"
 	AlertGateSealed          = "gate_sealed"

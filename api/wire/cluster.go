@@ -21,6 +21,8 @@ type Overview struct {
 
 	Handoffs []Plan `json:"planned_handoffs,omitempty"` // the next one first
 
+	HostLosses []HostLoss `json:"host_losses,omitempty"` // by member; omitted if this member cannot tell
+
 	Backups []BackupStanding `json:"backups"` // by repository and kind
 
 	Signing *Signing `json:"signing,omitempty"` // omitted by older managers
@@ -118,7 +120,7 @@ type MaintenanceSet struct {
 	On      bool   `json:"on"`
 	Member  string `json:"member"`
 	Until   string `json:"until,omitempty"`   // when it ends automatically
-	Warning string `json:"warning,omitempty"` // set if stopping the member would take the majority away
+	Warning string `json:"warning,omitempty"` // set if stopping the member would stop production or our vote
 }
 
 // Removed is the response to a DELETE of a member, token or plan.

@@ -123,7 +123,7 @@ func planFinalityAlarm(s *fsm.State, peers map[string]health.Peer) (text, key st
 	stands, lib := 0, uint32(0)
 	for id := range s.Members {
 		p := peers[id]
-		if !p.Alive || p.Report.Node != "running" {
+		if !p.Alive || p.Report.Node != "running" || p.Report.Head.Slot+currentHead < BestHead(s, peers) {
 			continue
 		}
 		if p.Report.Finality.Stands == 0 {

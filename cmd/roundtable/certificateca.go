@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+
 	"github.com/spf13/cobra"
 
 	"roundtable/cmd/roundtable/internal/view"
@@ -26,7 +28,9 @@ open.
        roundtable certificate ca forget --home DIR
 
 Between the steps, "roundtable certificate show" lists the CAs that a member trusts and the one that
-signed its certificate. Clients (--ca FILE) need the new ca.pem after step 1.`,
+signed its certificate. Clients (--ca FILE) need the new ca.pem after step 1.
+
+If the CA key is lost, begin on any member. In place of step 2, copy its tls/ca.pem to the others.`,
 		Example: "roundtable certificate ca new --home /var/lib/roundtable",
 		RunE:    showHelp,
 	}
@@ -48,8 +52,11 @@ signed its certificate. Clients (--ca FILE) need the new ca.pem after step 1.`,
 				if err := f.NewCA(cluster, con.now()); err != nil {
 					return err
 				}
-				con.out.Line("the next CA is in %s alongside the current one; "+
-					"now renew all other members' certificates so that they trust it", f.CA)
+				next := "renew all other members' certificates"
+				if _, err := os.Stat(f.CAKey); err != nil {
+					next = "copy that file to all other members" // a renewal would need the old key
+				}
+				con.out.Line("the next CA is in %s alongside the current one; now %s so that they trust it", f.CA, next)
 				return nil
 			}),
 		step("use", "Sign with the new CA, once every member trusts it",

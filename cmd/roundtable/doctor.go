@@ -75,11 +75,10 @@ not be made.`,
 		if ctx.Err() != nil {
 			return exit.New(exit.Failed, "interrupted before all checks were made", "")
 		}
-		err = showReport(con, report, strict, quiet)
-		if con.human() && report.Failed+report.Warnings > 0 {
-			fmt.Fprint(con.out, instanceNote(cmd, con.machine))
+		for i, c := range report.Checks {
+			report.Checks[i].Fix = clusterNameOf(cmd).inAdvice(c.Fix)
 		}
-		return err
+		return showReport(con, report, strict, quiet)
 	})
 	f := cmd.Flags()
 	f.StringVar(&chainAPI, "chain-api", "", "`URL` of an API of the chain, to check keys while the node is not in sync")

@@ -113,9 +113,13 @@ func frozen(t *testing.T) string {
 // noLeaks checks for leaked goroutines after the test's other cleanups. Call it first.
 func noLeaks(t *testing.T) { t.Cleanup(func() { goleak.VerifyNone(t) }) }
 
+// fakeServerFlag matches how hints name a fake manager, whose port differs in each run.
+var fakeServerFlag = regexp.MustCompile(` --server http://127\.0\.0\.1:\d+`)
+
 // command runs a command line.
 func command(args ...string) (code int, stdout, stderr string) {
-	return commandWithInput("", args...)
+	code, stdout, stderr = commandWithInput("", args...)
+	return code, stdout, fakeServerFlag.ReplaceAllString(stderr, "")
 }
 
 // testNow is the current time for the examples.

@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/neighbor"
@@ -127,11 +125,9 @@ func TestErrorsPointToInstances(t *testing.T) {
 	if _, _, errs := h.run("status"); !strings.Contains(errs, "--instance: default, testnet") {
 		t.Errorf("the instances are not listed: %s", errs)
 	}
-	cmd := &cobra.Command{}
-	cmd.Flags().String("home", instance.Name("testnet").Home(), "")
-	note := noteAfterError(cmd, machine{environ: os.Getenv}, exit.New(exit.Failed, "refused", "run: roundtable takeover"))
-	if !strings.Contains(note, "need --instance testnet") {
-		t.Errorf("the hint would act on the default cluster: %q", note)
+	const want = "roundtable config set --instance testnet slots=6"
+	if _, _, errs := h.run("config set slots --instance testnet"); !strings.Contains(errs, want) {
+		t.Errorf("got %q, want the hint %q", errs, want)
 	}
 }
 

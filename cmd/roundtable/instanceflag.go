@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -89,26 +88,12 @@ func (m machine) instanceNames() (names []string) {
 	return names
 }
 
-// instanceNote returns the line to add below a hint about a named instance, or "". The commands in hints name no
-// instance, so pasting one would act on the default cluster.
-func instanceNote(cmd *cobra.Command, m machine) string {
-	name := instance.Of(stringFlag(cmd, "home"))
-	if name == instance.Default || m.environ("ROUNDTABLE_INSTANCE") == name.String() {
-		return ""
-	}
-	return fmt.Sprintf("note: for this cluster, commands need --instance %s, and the unit is %s\n", name, name.Service())
-}
-
-// noteAfterError is instanceNote for a command that failed. If it named no cluster and found no manager, the note lists
-// the instances instead.
+// noteAfterError lists the instances if a command named no cluster and found no manager.
 func noteAfterError(cmd *cobra.Command, m machine, f *exit.Error) string {
 	if f.Code == exit.Unreachable && cmd.Flag("instance") != nil && rivalFlag(cmd) == "" {
 		if names := strings.Join(m.instanceNames(), ", "); names != "" && names != instance.Default.String() {
 			return "note: choose one of this host's instances with --instance: " + names + "\n"
 		}
 	}
-	if !strings.Contains(f.Hint, "roundtable") {
-		return ""
-	}
-	return instanceNote(cmd, m)
+	return ""
 }

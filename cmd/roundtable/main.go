@@ -55,7 +55,7 @@ func run(args []string, m machine) int {
 			err = notWritten(failed)
 		}
 	}
-	code := report(err, m.stderr)
+	code := report(err, m.stderr, clusterNameOf(cmd))
 	if err != nil {
 		fmt.Fprint(m.stderr, noteAfterError(cmd, m, failures(err)[0]))
 	}

@@ -12,6 +12,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/hostloss"
 	"roundtable/internal/instance"
 )
 
@@ -110,6 +111,7 @@ role.`,
 		ValidArgsFunction: firstArg(completeMembers),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		id := args[0]
+		warnOfRemoval(cmd.Context(), con, cl, id)
 		if err := con.confirm("remove "+id, func() (string, error) { return removalPrompt(cmd.Context(), cl, id) }); err != nil {
 			return err
 		}
@@ -122,6 +124,19 @@ role.`,
 			return suffrageMismatch(ctx, cl, id, "")
 		})
 	}), shortWait))
+}
+
+// warnOfRemoval says what the cluster will lack without a member. The cluster itself protects its majority and its holder.
+func warnOfRemoval(ctx context.Context, con *console, cl *client.Client, id string) {
+	o, _ := cl.Overview(ctx) // the removal reports a cluster that does not answer
+	for _, loss := range o.HostLosses {
+		for _, risk := range loss.Risks {
+			protected := risk.Need == hostloss.Majority || risk.Need == hostloss.Standby
+			if loss.Member == id && !protected && risk.Severity != hostloss.Unknown {
+				con.err.Para(term.Yellow, "warning: ", "without "+id+", "+risk.Text)
+			}
+		}
+	}
 }
 
 // removalPrompt returns the confirmation prompt for removing a member.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -36,7 +37,13 @@ func notifyTestCommand() *cobra.Command {
 responses. The heartbeat is sent even if the cluster is not producing.`,
 		Example: "roundtable notify test --home /var/lib/roundtable",
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
-		home := homeOf(cmd)
+		home, err := filepath.Abs(homeOf(cmd))
+		if err == nil {
+			err = becomeOwner(home)
+		}
+		if err != nil {
+			return fmt.Errorf("cannot switch to the owner of %s: %w", home, err)
+		}
 		if owner, ok := ownerOf(home); ok && owner != os.Geteuid() { // the test must run with the manager's permissions
 			return exit.New(exit.Failed, home+" belongs to another user, which the manager runs as",
 				fmt.Sprintf("sudo -u '#%d' roundtable notify test --home %s", owner, home))

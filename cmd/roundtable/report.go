@@ -19,14 +19,14 @@ import (
 )
 
 // report prints an error with its hint and returns the exit code.
-func report(err error, stderr io.Writer) int {
+func report(err error, stderr io.Writer, name clusterName) int {
 	if err == nil {
 		return exit.OK
 	}
 	list := failures(err)
 	for _, f := range list {
 		if f.Message != "" { // otherwise the exit code is the whole result
-			printError(stderr, f.Message, f.Hint)
+			printError(stderr, f.Message, name.inAdvice(f.Hint))
 		}
 	}
 	return list[0].Code
@@ -88,11 +88,10 @@ func errorForPrograms(err error) *wire.Error {
 
 func printError(w io.Writer, message, hint string) {
 	p := &term.Printer{Writer: w, Width: term.Columns(w)}
-	text := "error: " + message
-	if hint != "" {
-		text += "\nhint: " + hint
-	}
-	for l := range strings.SplitSeq(exit.Scrub(text), "\n") {
+	for l := range strings.SplitSeq(exit.Scrub("error: "+message), "\n") {
 		p.Line("%s", l)
+	}
+	if hint != "" {
+		p.Raw("", exit.Scrub("hint: "+hint)) // a wrapped command could not be pasted
 	}
 }

@@ -123,7 +123,7 @@ func prepareProcess(home string) (*config.Config, error) {
 // exitThrough ends the process with a code, or that of an error. Returning the error would print it directly, and a
 // full pipe would then keep a failed raft leader alive.
 func exitThrough(queue *logQueue, code int, err error) {
-	code = cmp.Or(report(err, queue), code)
+	code = cmp.Or(report(err, queue, clusterName{}), code)
 	queue.flush()
 	os.Exit(code)
 }

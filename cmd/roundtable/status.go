@@ -58,10 +58,7 @@ With --output json, --check prints the alerts: code, severity, member, since, te
 		}
 		defer cl.Close()
 		return explain(get(cmd.Context(), con, cl.Overview, func(w *term.Printer, o wire.Overview) {
-			view.Status(w, o, alertsOf(o, localHome(cl)))
-			if len(o.Alerts) > 0 {
-				fmt.Fprint(w, instanceNote(cmd, con.machine))
-			}
+			view.Status(w, o, clusterNameOf(cmd).inAlerts(alertsOf(o, localHome(cl))))
 		}))
 	})
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
@@ -85,8 +82,9 @@ func alertsOf(o wire.Overview, home string) []wire.Alert {
 		if home != "" && version != "dev" && m.ID == o.Member && m.Version != "" && m.Version != version {
 			list = append(list, wire.Alert{
 				Code: "old_version", Severity: wire.Info, Member: m.ID,
-				Text: fmt.Sprintf("%s still runs roundtable %s, but %s is installed", m.ID, m.Version, version),
-				Hint: "systemctl reload " + instance.Of(home).Service() + ", on one host after another",
+				Text: fmt.Sprintf("%s still runs roundtable %s, but %s is installed; reload one host after another",
+					m.ID, m.Version, version),
+				Hint: "systemctl reload " + instance.Of(home).Service(),
 			})
 		}
 	}
@@ -113,7 +111,7 @@ func checkStatus(cmd *cobra.Command, con *console) error {
 	if err != nil {
 		return reportUnknown(con, err)
 	}
-	list := alertsOf(o, localHome(cl))
+	list := clusterNameOf(cmd).inAlerts(alertsOf(o, localHome(cl)))
 	if len(list) == 0 {
 		return reportCheck(con, "", "holder "+o.Lease.Holder+"; "+view.RoundLine(o.Round)+"; missed: "+view.MissedLine(o.Round), nil)
 	}
@@ -185,7 +183,7 @@ func watchStatus(cmd *cobra.Command, con *console) error {
 		case seen.IsZero():
 			return err
 		}
-		alerts := alertsOf(last, localHome(cl))
+		alerts := clusterNameOf(cmd).inAlerts(alertsOf(last, localHome(cl)))
 		if err != nil { // an alert, so that the stale page does not report "ok"
 			text := fmt.Sprintf("this is %s old: %v", view.Age(con.now().Sub(seen)), err)
 			alerts, notice = slices.Insert(alerts, 0, wire.Alert{Severity: wire.Critical, Text: text}), ""

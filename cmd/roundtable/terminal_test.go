@@ -91,7 +91,7 @@ func TestStatusFitsAScreen(t *testing.T) {
 			t.Errorf("no %q", want)
 		}
 	}
-	golden(t, "status-terminal", strings.ReplaceAll(shown, "\x1b", "ESC"))
+	golden(t, "status-terminal", strings.NewReplacer("\x1b", "ESC", f.URL, "URL").Replace(shown))
 }
 
 // TestColor: color is used only on a terminal, unless flags or the environment decide otherwise.

@@ -36,7 +36,7 @@ groups:
       - alert: SlotsMissed
         expr: |
           max by (cluster) (increase(roundtable_slots_missed_total[10m])) > 24.5
-          and on (cluster) roundtable_alerts{code="slots_missed", severity!="info"} > 0
+          and on (cluster) roundtable_alerts{code="slots_missed", severity="critical"} > 0
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.cluster }} keeps missing slots'
@@ -68,7 +68,9 @@ groups:
           description: 'The holder changed {{ $value | printf "%.0f" }} times in 10 minutes. roundtable history gives each reason. Possible causes are a signer that no member can reach, and hosts that stall.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-leaseflapping
       - alert: NoFitStandby
-        expr: cluster:roundtable_standbys_fit:max < 1 unless on (cluster) roundtable_node_standstill == 1
+        expr: >-
+          cluster:roundtable_standbys_fit:max < 1 unless on (cluster)
+          (roundtable_node_standstill == 1 unless on (cluster) roundtable_alerts{code="no_standby", severity="warning"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -459,3 +461,28 @@ groups:
           summary: '{{ $labels.cluster }}: the {{ $labels.certificate }} certificate of {{ $labels.instance }} was not renewed'
           description: 'It expires in {{ $value | humanizeDuration }} and should have been renewed a month before expiry. Check that a member with the CA key is up.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-certificateexpires
+
+  # Every warning and critical alert of roundtable status, unless a rule above has fired for it.
+  - name: roundtable-status
+    rules:
+      - alert: StatusAlert
+        expr: >-
+          max by (cluster, code) (roundtable_alerts{severity="critical"}) > 0 unless on (cluster, code)
+          (roundtable_alert_rule and on (cluster, alertname) ALERTS{alertstate="firing", severity="critical"})
+        for: 45s
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.cluster }} reports {{ $labels.code }}'
+          description: 'roundtable status has the details, and what to do.'
+          runbook_url: file:///usr/share/doc/roundtable/runbook.md
+          reference_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-statusalert
+      - alert: StatusAlert
+        expr: >-
+          max by (cluster, code) (roundtable_alerts{severity="warning"}) > 0 unless on (cluster, code)
+          (roundtable_alert_rule and on (cluster, alertname) ALERTS{alertstate="firing"})
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.cluster }} reports {{ $labels.code }}'
+          description: 'roundtable status has the details, and what to do.'
+          runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-statusalert

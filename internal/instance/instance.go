@@ -87,7 +87,7 @@ func Flag(home string) string {
 	case name != Default:
 		return " --instance " + string(name)
 	case home != DefaultHome:
-		return " --home " + home
+		return " --home " + hint.Quote(home)
 	}
 	return ""
 }

@@ -31,12 +31,15 @@ type Status struct {
 	Restarts int    `json:"restarts"` // managers that ended without being asked to
 	Exits    []Exit `json:"exits"`    // of the latest of those, oldest first
 	Error    string `json:"error,omitempty"`
+
+	Crashed []time.Time `json:"crashed,omitempty"` // the times of Exits; an older keeper has none
 }
 
 func (s *Status) record(e Exit) {
 	const kept = 64
 	s.Restarts++
 	s.Exits = append(s.Exits[max(0, len(s.Exits)+1-kept):], e)
+	s.Crashed = append(s.Crashed[max(0, len(s.Crashed)+1-kept):], time.Now())
 }
 
 // Inspect returns the status of the keeper of a home. It answers once its first manager has been ready.

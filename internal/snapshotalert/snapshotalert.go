@@ -12,11 +12,6 @@ import (
 	"roundtable/internal/capability"
 )
 
-// Type declares the alert.
-var Type = status.AlertType{
-	Code: "snapshot_old", Severity: wire.Warning, Link: "troubleshooting.md#a-chain-snapshot-is-overdue",
-}
-
 // Member is what a member knows about its own snapshots.
 type Member struct {
 	ID        string
@@ -32,7 +27,7 @@ func (m Member) Check(s *status.Snapshot, alerts *status.Alerts) {
 	if limit == 0 || age <= limit && m.Waits == "" {
 		return
 	}
-	d := alerts.Add(Type.Code, "member %s has no recent chain snapshot to recover from", m.ID).
+	d := alerts.Add("snapshot_old", "member %s has no recent chain snapshot to recover from", m.ID).
 		Detail(": none for %s", age.Round(time.Second)).Member(m.ID).Shared()
 	if reason := cmp.Or(m.Snapshots.Problem, m.Waits); reason != "" {
 		d.Detail("; %s", reason)

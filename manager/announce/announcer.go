@@ -19,12 +19,15 @@ import (
 	"roundtable/internal/panics"
 	"roundtable/logkey"
 	"roundtable/meter"
+	"roundtable/notify"
 )
 
 const (
 	tickInterval   = time.Second
 	startupDelay   = 10 * time.Second // to learn from the peers what was already sent
 	promotionDelay = 3 * time.Second  // a better rank must hold this long: gossip can miss a member briefly
+	rejoinDelay    = time.Minute      // at most, to catch up with the log after a start
+	checkInterval  = 10 * time.Second
 	maxReportedIDs = 16
 	saveInterval   = 10 * time.Minute // the state is also saved after each notification
 )
@@ -47,6 +50,8 @@ type Announcer struct {
 	report atomic.Pointer[peerReport]
 	counts meter.Tally
 	poster *poster
+
+	problem notify.Value[string]
 }
 
 // peerReport is the announcer's part of the member's health report.
@@ -81,6 +86,9 @@ func (a *Announcer) Told() (tells bool, facts []byte) {
 	r := a.report.Load()
 	return r.canSend, r.sentIDs
 }
+
+// Problem returns why this member cannot deliver notifications, or "". It contains no secret, and never blocks.
+func (a *Announcer) Problem() string { return a.problem.Load() }
 
 // Counts returns the totals by outcome: sent (messages), failed (attempts), dropped (events).
 func (a *Announcer) Counts() map[string]uint64 { return a.counts.Read() }
@@ -117,6 +125,8 @@ type loop struct {
 	receivers   []*receiver
 	config      *config.Config // that receivers were built from
 	savedAt     time.Time
+	checkedAt   time.Time // of the receivers' files
+	unusable    error     // the result
 }
 
 func (l *loop) tick(ctx context.Context) {
@@ -124,6 +134,7 @@ func (l *loop) tick(ctx context.Context) {
 	if !c.Notify.Active() {
 		l.tracker, l.receivers, l.config = nil, nil, nil
 		l.report.Store(&peerReport{})
+		l.problem.Store("")
 		return
 	}
 	if l.tracker == nil {
@@ -135,9 +146,32 @@ func (l *loop) tick(ctx context.Context) {
 	for _, r := range l.receivers {
 		r.removeSent(in.sentByPeers)
 		l.counts.Add(countDropped, r.add(list)+r.dropExpired(now))
+		if r.problem != nil && len(r.queue) == 0 { // only a delivery can show that it works again
+			text := "member " + l.cfg.Self + " can send notifications again"
+			r.add([]notification{{at: now, event: Event{State: Trial, Code: "trial", Severity: wire.Info, Text: text}}})
+		}
 		l.start(ctx, r, now)
 	}
+	l.problem.Store(l.findProblem(now))
 	l.publish(now)
+}
+
+// findProblem does not wait for a message to fail if the receivers' files are unusable.
+func (l *loop) findProblem(now time.Time) string {
+	if now.Sub(l.checkedAt) >= checkInterval {
+		own := *l.config
+		own.Notify.HeartbeatFile = "" // it has its own alert
+		l.checkedAt, l.unusable = now, own.CheckReceivers()
+	}
+	if l.unusable != nil {
+		return config.Words(l.unusable, len(l.receivers))
+	}
+	for _, r := range l.receivers {
+		if r.problem != nil {
+			return sanitize(r.name + ": " + r.problem.Error())
+		}
+	}
+	return ""
 }
 
 // configure updates the receivers after a configuration change. Existing ones keep their queues.
@@ -180,6 +214,10 @@ func (l *loop) readInput(now time.Time) input {
 	in := input{
 		now: now, alerts: l.alerts(), history: l.cfg.State().History, sentByPeers: map[eventID]bool{},
 		noLeader: l.cfg.Leader() == "", startingUp: now.Sub(l.started) < startupDelay,
+	}
+	// Until this process has joined, its state may be that from before a power cut.
+	if joined := l.cfg.State().Members[l.cfg.Self].Incarnation == l.cfg.Peers()[l.cfg.Self].Report.Incarnation; !joined {
+		in.startingUp = now.Sub(l.started) < rejoinDelay
 	}
 	rank := 0
 	for id, p := range l.cfg.Peers() {

@@ -288,7 +288,7 @@ func TestSenderCannotDeliver(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		w.want("m2, begins gate_sealed m3")
 		w.change(func() { w.members["m1"].refused = false }, time.Hour)
-		w.want()
+		w.want("m1, trial trial") // only a delivery shows that its channel works again
 	})
 }
 

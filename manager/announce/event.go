@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"roundtable/api/wire"
+	"roundtable/internal/alert"
 	"roundtable/internal/hint"
 	"roundtable/meter"
 )
@@ -31,8 +32,9 @@ type Event struct {
 	Since    string `json:"since,omitempty"`  // RFC 3339, UTC
 	Until    string `json:"until,omitempty"`
 	Text     string `json:"text"`
-	Hint     string `json:"hint,omitempty"` // a command to run
-	Link     string `json:"link,omitempty"` // to the manual, relative to docs/
+	Hint     string `json:"hint,omitempty"`  // a command to run
+	Link     string `json:"link,omitempty"`  // to the manual, relative to docs/
+	Cause    string `json:"cause,omitempty"` // the code of another event in the message, which explains this one
 
 	summary string // Text without the details, for a resolved alert
 }
@@ -71,18 +73,21 @@ func compose(cluster, sender string, now time.Time, events []Event, dropped uint
 		Events: events, Dropped: dropped,
 	}
 	var lines []string
-	for i, e := range events {
+	for _, e := range events {
 		if e.State != Ended && !atLeast(m.Severity, e.Severity) {
 			m.Severity = e.Severity
 		}
+		if slices.ContainsFunc(events, func(cause Event) bool { return e.follows(cause) }) {
+			continue
+		}
 		text := e.line()
-		if i == 0 {
+		if m.Title == "" {
 			m.Title = shorten(m.Cluster+": "+text, maxLine)
 			text = m.Title
 		}
 		lines = append(lines, text)
-		if help := e.help(); help != "" && e.State != Ended {
-			lines = append(lines, "  "+help)
+		if e.State != Ended {
+			lines = append(lines, e.help(events)...)
 		}
 	}
 	footer := fmt.Sprintf("(sent by %s at %s UTC)", m.Teller, now.UTC().Format(time.TimeOnly))
@@ -108,11 +113,14 @@ func compose(cluster, sender string, now time.Time, events []Event, dropped uint
 func sortKey(e Event) int {
 	switch e.State {
 	case Ended:
+		if e.Cause == "" && alert.Of(e.Code).Outage { // its end matters more than the warnings that it leaves
+			return 1
+		}
 		return 10
 	case Happened:
-		return 2*slices.Index(severities, e.Severity) - 1
+		return 3*slices.Index(severities, e.Severity) - 1
 	}
-	return 2 * slices.Index(severities, e.Severity)
+	return 3 * slices.Index(severities, e.Severity)
 }
 
 // line formats the event as one line.
@@ -129,17 +137,25 @@ func (e Event) line() string {
 	return fmt.Sprintf("resolved%s: %q", after, cmp.Or(e.summary, e.Text))
 }
 
-// help returns the hint and the manual's section. It omits the file name, which a chat could mistake for a host name.
-func (e Event) help() string {
-	_, anchor, _ := strings.Cut(e.Link, "#")
-	place := "manual: " + strings.ReplaceAll(anchor, "-", " ")
-	switch {
-	case anchor == "":
-		return e.Hint
-	case e.Hint == "":
-		return "see the " + place
+func (e Event) follows(cause Event) bool {
+	return e.Cause != "" && e.Cause == cause.Code && e.State == cause.State
+}
+
+// help returns the lines below an event: its hint, alone so that it can be pasted, the manual's section, and its
+// consequences. It omits the manual's file name, which a chat could mistake for a host name.
+func (e Event) help(all []Event) (lines []string) {
+	if e.Hint != "" {
+		lines = append(lines, "  "+e.Hint)
 	}
-	return e.Hint + " (" + place + ")"
+	if _, anchor, _ := strings.Cut(e.Link, "#"); anchor != "" {
+		lines = append(lines, "  see the manual: "+strings.ReplaceAll(anchor, "-", " "))
+	}
+	for _, effect := range all {
+		if effect.follows(e) {
+			lines = append(lines, "- "+cmp.Or(effect.summary, effect.Text))
+		}
+	}
+	return lines
 }
 
 // sanitize reduces untrusted text to one line, without control characters or those that reorder or hide other text.

@@ -15,6 +15,9 @@ const (
 	maxLosses  = 3
 	lossWindow = 10 * time.Minute
 
+	// lossQuiet is how long a loss waits if it comes right after another: that may be the start of an outage.
+	lossQuiet = 20 * time.Second
+
 	maxPending = 64 // history events that wait for this member's turn; newer ones replace the oldest
 )
 
@@ -67,7 +70,10 @@ func (t *tracker) readHistory(in input) {
 		event, lost := eventOf(e)
 		h := &historyEvent{event, newEventID("line", e.Kind, e.Subject, wire.FormatTime(at)), in.now, lost != "", false}
 		if h.isLoss {
-			h.dueAt = in.now.Add(t.lossDelay(at, in.now))
+			soonAfter := lost != t.failedMember && at.Sub(t.failoverAt) < lossQuiet
+			if h.dueAt = in.now.Add(t.lossDelay(at, in.now)); soonAfter {
+				h.dueAt = h.dueAt.Add(lossQuiet)
+			}
 		}
 		if h.isLoss && age < failoverWindow {
 			t.failoverAt, t.failedMember, t.failoverOurs = at, lost, false

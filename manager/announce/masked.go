@@ -2,30 +2,47 @@ package announce
 
 import (
 	"slices"
+	"time"
 
 	"roundtable/api/wire"
+	"roundtable/internal/alert"
 )
 
-// Codes of alerts that depend on what can be observed.
-var (
-	memberSilent = []string{wire.AlertMemberDown, wire.AlertHolderSilent}
-	// memberReported alerts are known only from a member's reports.
-	memberReported = []string{
-		wire.AlertMemberUnfit, wire.AlertHolderUnfit, wire.AlertNodeWithoutBlocks,
-		wire.AlertDiskFull, wire.AlertStateFull, wire.AlertLogStuck, wire.AlertRulesDiffer,
-	}
-	outages = []string{wire.AlertNoHolder, wire.AlertNoLeader, wire.AlertNoMajority}
-	// superseded alerts are not raised during an outage, although things have become worse.
-	superseded = []string{
-		wire.AlertNoStandby, wire.AlertNoQuorumMargin, wire.AlertNoMajority, wire.AlertHolderSilent,
-		wire.AlertHolderUnfit, wire.AlertHolderPaused, wire.AlertProductionWithheld, wire.AlertChainLost,
-	}
-)
+// An outage is one message, and one more when it is over. So a consequence is never sent apart from its cause.
 
-// masked reports whether an alert may have disappeared only because another one hides it. It is not resolved then.
+// masked reports whether an alert may have disappeared only because a related one hides it. It is not resolved then.
 func masked(gone wire.Alert, present []wire.Alert) bool {
 	return slices.ContainsFunc(present, func(a wire.Alert) bool {
-		return slices.Contains(memberSilent, a.Code) && a.Member == gone.Member && slices.Contains(memberReported, gone.Code) ||
-			slices.Contains(outages, a.Code) && slices.Contains(superseded, gone.Code)
+		t := alert.Of(a.Code)
+		goesOn := t.Outage && a.Severity == wire.Critical && alert.Explains(gone, a)
+		return goesOn || (t.Silence || t.Outage) && alert.Explains(a, gone)
 	})
+}
+
+// open reports whether the operator has yet to learn that an alert is over. One that flaps waits long for its all-clear,
+// and must not hold others back for all that time.
+func (a *trackedAlert) open(now time.Time) bool {
+	return !a.Closed && !a.endQueued && (a.Gone.IsZero() || now.Sub(a.Gone) < failoverWindow)
+}
+
+// causeOf returns the open alert at the start of the chain that explains another one, or nil.
+func causeOf(effect *trackedAlert, among []*trackedAlert, now time.Time) (cause *trackedAlert) {
+	for range among { // no chain is longer
+		i := slices.IndexFunc(among, func(a *trackedAlert) bool { return a.open(now) && alert.Covers(a.Alert, effect.Alert) })
+		if i < 0 {
+			break
+		}
+		cause, effect = among[i], among[i]
+	}
+	return cause
+}
+
+// inOutage reports whether the operator has been told of an outage that is still open.
+func (t *tracker) inOutage(now time.Time) bool {
+	for _, a := range t.alerts {
+		if !a.unsent() && a.open(now) && alert.Of(a.Alert.Code).Outage {
+			return true
+		}
+	}
+	return false
 }

@@ -25,6 +25,7 @@ type receiver struct {
 	queue    []notification
 	dropped  uint64 // since the last delivered message
 	failures int
+	problem  error     // of the last attempt
 	next     time.Time // earliest time of the next attempt
 	busy     bool
 }
@@ -68,7 +69,7 @@ type result struct {
 
 // done records a result and schedules the retry after a failure.
 func (r *receiver) done(res result, now time.Time) {
-	r.busy = false
+	r.busy, r.problem = false, res.err
 	if res.err == nil {
 		r.failures, r.next = 0, now
 		r.dropped -= min(r.dropped, res.dropped)

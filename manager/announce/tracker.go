@@ -1,7 +1,6 @@
 package announce
 
 import (
-	"cmp"
 	"hash/fnv"
 	"maps"
 	"slices"
@@ -10,7 +9,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/backoff"
+	"roundtable/internal/alert"
 )
 
 const (
@@ -57,7 +56,8 @@ type trackedAlert struct {
 	order       int        // position in the list of alerts, worst first
 	beginQueued bool       // handed to this member's receivers
 	endQueued   bool
-	stale       bool // saved long ago and not seen since, so its end is old news
+	heldAt      time.Time // when its cause last kept it from being sent
+	stale       bool      // saved long ago and not seen since, so its end is old news
 	beginID     eventID
 	endID       eventID
 }
@@ -124,11 +124,11 @@ func (t *tracker) update(in input) []notification {
 // readAlerts records which alerts appeared and disappeared.
 func (t *tracker) readAlerts(in input) {
 	active := map[string]bool{}
-	for order, alert := range in.alerts {
-		if !atLeast(alert.Severity, t.filter.severity) {
+	for order, current := range in.alerts {
+		if !atLeast(current.Severity, t.filter.severity) {
 			continue
 		}
-		key := strings.Join([]string{alert.Code, alert.Member, alert.Subject}, "\x00")
+		key := strings.Join([]string{current.Code, current.Member, current.Subject}, "\x00")
 		active[key] = true
 		a := t.alerts[key]
 		switch {
@@ -146,17 +146,17 @@ func (t *tracker) readAlerts(in input) {
 			}
 			a.Gone = time.Time{}
 		}
-		beginID := beginEventID(key, alert.Severity)
-		if alert.Severity == wire.Critical && beginID != a.beginID { // escalated
+		beginID := beginEventID(key, current.Severity)
+		if current.Severity == wire.Critical && beginID != a.beginID { // escalated
 			a.restart(in.now)
 		}
 		if a.unsent() {
 			a.beginID = beginID
 		}
 		if earlier := a.Alert.Since; earlier != "" { // the status forgets the start when its manager restarts
-			alert.Since = min(alert.Since, earlier)
+			current.Since = min(current.Since, earlier)
 		}
-		a.Alert, a.order, a.stale = alert, order, a.stale && in.startingUp
+		a.Alert, a.order, a.stale = current, order, a.stale && in.startingUp
 	}
 	for key, a := range t.alerts {
 		if active[key] || a.Gone.IsZero() && !a.unsent() && masked(a.Alert, in.alerts) {
@@ -216,87 +216,25 @@ func (t *tracker) isOpen(id eventID) bool {
 	return false
 }
 
-// due returns the notifications that it is this member's turn to send.
-func (t *tracker) due(in input) []notification {
-	if in.startingUp {
-		return nil
-	}
-	delay := time.Duration(0)
-	if in.rank > 0 {
-		delay = backupDelay + time.Duration(in.rank-1)*backupDelayStep
-	}
-	if in.noLeader {
-		delay += noLeaderDelay
-	}
-	list := t.dueAfter(delay, in)
-	if len(list) > 0 && delay > 0 { // put everything pending into the same message
-		list = append(list, t.dueAfter(0, in)...)
-	}
-	return list
-}
-
-// dueAfter returns the notifications that have been pending for at least delay, and marks them as queued.
-func (t *tracker) dueAfter(delay time.Duration, in input) (list []notification) {
-	for _, h := range t.pending {
-		if !h.queued && in.now.Sub(h.dueAt) >= delay {
-			h.queued, t.failoverOurs = true, t.failoverOurs || h.isLoss
-			list = append(list, notification{event: h.event, id: h.id, at: in.now})
-		}
-	}
-	worstFirst := func(a, b *trackedAlert) int {
-		return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(a.beginID, b.beginID))
-	}
-	for _, a := range slices.SortedFunc(maps.Values(t.alerts), worstFirst) {
-		gone, endDelay := !a.Gone.IsZero(), backoff.Delay(resolveDelay, maxResolveDelay, a.Recurrences)
-		if a.BeginSent && !a.Ours {
-			endDelay += backupDelay + time.Duration(in.rank)*backupDelayStep
-		}
-		switch {
-		case a.Closed:
-		case a.unsent() && in.now.Sub(a.Began) < minAlertAge+delay:
-		case !a.BeginSent && t.causedByFailover(a): // the failover's message covers its start, but not its end
-			a.Ours = t.failoverOurs
-			t.markSent(a.beginID, in.now)
-		case gone && a.expires():
-			a.Closed = a.BeginSent
-		case a.unsent() && !gone:
-			a.beginQueued, a.Ours = true, true
-			list = append(list, notification{event: a.event(Begins), id: a.beginID, at: in.now})
-		case gone && !a.endQueued && in.now.Sub(a.Gone) >= endDelay:
-			a.beginQueued, a.endQueued = true, true
-			list = append(list, notification{event: a.event(Ended), id: a.endID, at: in.now, replaces: a.beginID})
-		}
-	}
-	return list
-}
-
-// failoverAlerts are the codes of the alerts that any failover causes.
-var failoverAlerts = []string{wire.AlertNoQuorumMargin, wire.AlertNoStandby, wire.AlertSlotsMissed}
-
-// causedByFailover reports whether an alert is a consequence of the last failover. Critical alerts never count as one.
-func (t *tracker) causedByFailover(a *trackedAlert) bool {
-	return a.Alert.Severity != wire.Critical && a.Began.Sub(t.failoverAt).Abs() < failoverWindow &&
-		(a.Alert.Member == t.failedMember || slices.Contains(failoverAlerts, a.Alert.Code))
-}
-
 func (a *trackedAlert) unsent() bool { return !a.BeginSent && !a.beginQueued }
 
 // restart makes the alert's start due again.
 func (a *trackedAlert) restart(now time.Time) {
 	a.Began, a.BeginSent, a.Ours, a.beginQueued = now, false, false, false
+	a.heldAt = time.Time{}
 }
 
 // expires reports whether the alert is about a past event and disappears with time, so that its end is not sent.
 func (a *trackedAlert) expires() bool {
 	lasting := a.Alert.Member != "" && a.Alert.Subject != "" // a problem that the member reports until it is fixed
-	return a.Alert.Code == wire.AlertSlotsMissed || strings.HasPrefix(a.Alert.Code, "alarm.") && !lasting
+	return alert.Of(a.Alert.Code).Past && !lasting
 }
 
 func (a *trackedAlert) event(state string) Event {
-	alert := a.Alert
+	current := a.Alert
 	e := Event{
-		State: state, Code: alert.Code, Severity: alert.Severity, Member: sanitize(alert.Member), Since: alert.Since,
-		Text: sanitize(alert.Text), Hint: sanitize(alert.Hint), Link: sanitize(alert.Link), summary: sanitize(alert.Summary),
+		State: state, Code: current.Code, Severity: current.Severity, Member: sanitize(current.Member), Since: current.Since,
+		Text: sanitize(current.Text), Hint: sanitize(current.Hint), Link: sanitize(current.Link), summary: sanitize(current.Summary),
 	}
 	if state == Ended {
 		e.Until = wire.FormatTime(a.Gone)

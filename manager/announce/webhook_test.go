@@ -67,7 +67,7 @@ func TestOnlyCriticalMessagesNameTheRunbook(t *testing.T) {
 func TestText(t *testing.T) {
 	m := message()
 	want := "eos: critical: ``` @everyone <!channel> <https://evil.example|free> [x](https://evil.example) *b* _i_ & [31m gnp.exe 🚨\n" +
-		"  roundtable status (manual: troubleshooting)\nresolved after 4 min: \"member m3 is not alive\"\n" +
+		"  roundtable status\n  see the manual: troubleshooting\nresolved after 4 min: \"member m3 is not alive\"\n" +
 		"runbook: /usr/share/doc/roundtable/runbook.md, or on the web page\n(sent by m2 at 18:00:00 UTC)"
 	if m.Text != want || m.Severity != wire.Critical || len(m.Events) != 2 {
 		t.Errorf("%s\n%q\nnot\n%q", m.Severity, m.Text, want)

@@ -17,7 +17,7 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 		return
 	}
 	st, me := u.Node.Supervisor.Status(), u.Config().Manager.ID
-	hash := cmp.Or(u.fallbackConfig(st), u.missedRollback(s, st))
+	hash := cmp.Or(u.fallbackConfig(st), u.missedRollback(s, st), u.withoutNewOverlay(s, st))
 	if _, busy := s.Working(me); hash == "" || busy || s.Lease.Open() && s.Lease.Holder == me || !u.Node.Changing.TryLock() {
 		return
 	}
@@ -75,6 +75,27 @@ func (u *Updater) missedRollback(s *fsm.State, st node.Status) string {
 	}
 	u.pending = ""
 	return k.Worked
+}
+
+// withoutNewOverlay returns the adopted configuration with the previous overlay, if the node took a new overlay while it
+// was down and has never started with it; otherwise "". A rollout then decides about that overlay. Each such
+// configuration is tried once.
+func (u *Updater) withoutNewOverlay(s *fsm.State, st node.Status) string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	conf, k := u.adopted, u.configs.kept
+	if !cannotStart(st) || k.Worked == k.Adopted || s.Cluster.Proven == nil || conf.Overlay != s.Cluster.Overlay {
+		return ""
+	}
+	conf.Overlay = *s.Cluster.Proven
+	if conf.hash() == k.Before || conf.hash() == k.Refused {
+		return ""
+	}
+	hash, err := u.configs.put(conf)
+	if err != nil {
+		return ""
+	}
+	return hash
 }
 
 // failsToStart is cannotStart, but also true while the node is being restarted after such an exit.

@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/reference/api.md anew")
+var rewrite = flag.Bool("rewrite", false, "write the generated pages of docs/reference anew")
 
 const (
 	contract  = "api/openapi.yaml"
@@ -105,19 +105,22 @@ func name(o object) string {
 var methods = []string{"get", "post", "put", "patch", "delete"}
 
 // TestAPIReference compares docs/reference/api.md with the API description.
-func TestAPIReference(t *testing.T) {
-	want := apiText(readSpec(t))
+func TestAPIReference(t *testing.T) { checkGenerated(t, reference, apiText(readSpec(t))) }
+
+// checkGenerated compares a generated page with what it should be, or writes it.
+func checkGenerated(t *testing.T, file, want string) {
+	t.Helper()
 	if *rewrite {
-		if err := os.WriteFile(filepath.Join(root, reference), []byte(want), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(root, file), []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	have, err := os.ReadFile(filepath.Join(root, reference))
+	have, err := os.ReadFile(filepath.Join(root, file))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff(want, string(have)); d != "" {
-		t.Errorf("%s is not what %s says (go test ./test/docs -run APIReference -rewrite):\n%s", reference, contract, d)
+		t.Errorf("%s is out of date (go test ./test/docs -run %s -rewrite):\n%s", file, t.Name(), d)
 	}
 }
 

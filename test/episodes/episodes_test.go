@@ -57,7 +57,9 @@ func (c *cluster) judge(list steps) outcome {
 	if !within(30*time.Second, func() bool { return e.running.Load() == 0 }) {
 		c.complain("hang: a command still waits, although the cluster is sound")
 	}
-	c.checkTransfers()
+	if c.checkTransfers() && result == alone {
+		result = byHints
+	}
 	c.checkBackups()
 	for _, h := range c.hosts {
 		h.checkLeaks()
@@ -151,6 +153,7 @@ func TestKnownEpisodes(t *testing.T) {
 	requireHosts(t)
 	for name, line := range map[string]string{
 		"new managers meet a bad file":    "edit all bad; @roll-back kill manager holder; 0.5 reload other",
+		"failed nodes meet a bad overlay": "power all 2; 2.8 edit all bad; 2.2 overlay bad",
 		"a full disk tears the state":     "no-snapshots: full holder 4 data",
 		"a full disk tears the block log": "full standby 4 data // full holder 4 data",
 		"a node is killed in a rollout":   "overlay good +must; @restart 4 kill node busy",

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/internal/snapshotalert"
 	"roundtable/test/box"
 )
 
@@ -75,12 +74,14 @@ func (c *cluster) followHints() bool {
 // isRecord reports whether an alert tells of the past, and so rightly outlasts an episode.
 func (c *cluster) isRecord(a wire.Alert) bool {
 	switch a.Code {
-	case wire.AlertBackupFailed, wire.AlertSlotsMissed, wire.AlertLeaderFlapping:
+	case wire.AlertBackupFailed, wire.AlertSlotsMissed, wire.AlertLeaderFlapping, "crash_loop":
 		return true
-	case snapshotalert.Type.Code: // the member that votes relies on backups
+	case "snapshot_old": // the member that votes relies on backups
 		return a.Severity == wire.Info && c.shape.has(noFinalizer)
 	case wire.AlertConfigurationFailed:
 		return a.Subject == "overlay" && c.badFile
+	case wire.AlertJobStuck: // left to checkTransfers
+		return c.asksToSettle(a)
 	case wire.AlertDataSetAside: // the block log that an operator has replaced may be the only copy
 		return slices.ContainsFunc(c.nodes, func(h *host) bool { return h.ID == a.Member && h.restored.Load() })
 	}

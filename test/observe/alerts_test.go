@@ -38,6 +38,7 @@ var undrilled = map[string]string{
 	"JobNeedsAttention":    "the members here have no jobs",
 	"ChainLost":            "it takes other producers, as in the drill chain-lost",
 	"MemberDegraded":       "it takes failing writes, as in the drill log-stuck",
+	"StatusAlert":          "TestEveryAlertReachesPrometheus covers it",
 	"FeatureStopped":       "it takes a bug in a manager",
 	"LastResortSent":       "it takes an outside API and a stopped cluster, as in test/lastresort",
 	"LastResortUnready":    "it takes five minutes",

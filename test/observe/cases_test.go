@@ -3,6 +3,8 @@ package observe
 import (
 	"fmt"
 	"strings"
+
+	"roundtable/internal/alert"
 )
 
 // series are samples by name and labels, in promtool's notation: "1x20" is 1 followed by twenty more, "0+2x20" grows.
@@ -32,6 +34,14 @@ func (s series) seen(name string, values func(by, id string) string) {
 		for _, id := range []string{"m1", "m2", "m3"} {
 			s.one(by, name, `id="`+id+`"`, values(by, id))
 		}
+	}
+}
+
+// alert adds the series of an alert that only one member reports.
+func (s series) alert(code, severity, values string) {
+	s.one("m2", "roundtable_alerts", fmt.Sprintf("code=%q,severity=%q", code, severity), values)
+	if rule := alert.Of(code).Rule; rule != "" {
+		s.one("m2", "roundtable_alert_rule", fmt.Sprintf("code=%q,alertname=%q", code, rule), "1"+forever)
 	}
 }
 
@@ -175,21 +185,21 @@ var ruleCases = []ruleCase{
 		name: "a failover", quiet: "55s", end: "1m5s", fires: []string{"SlotsMissed/warning"},
 		turn: func(s series) {
 			s.each("roundtable_slots_missed_total", "", "0x11 5"+forever)
-			s.each("roundtable_alerts", `code="slots_missed",severity="warning"`, "_x12 1"+forever)
+			s.alert("slots_missed", "warning", "_x12 1"+forever)
 		},
 	},
 	{
 		name: "a microfork", quiet: "55s", end: "3m",
 		turn: func(s series) {
 			s.each("roundtable_slots_missed_total", "", "0x11 1"+forever)
-			s.each("roundtable_alerts", `code="slots_missed",severity="info"`, "_x12 1"+forever)
+			s.alert("slots_missed", "info", "_x12 1"+forever)
 		},
 	},
 	{
 		name: "misses without an end", quiet: "55s", end: "3m", fires: []string{"SlotsMissed/critical", "SlotsMissed/warning"},
 		turn: func(s series) {
 			s.each("roundtable_slots_missed_total", "", "0x11 0+2"+forever)
-			s.each("roundtable_alerts", `code="slots_missed",severity="critical"`, "_x12 1"+forever)
+			s.alert("slots_missed", "critical", "_x12 1"+forever)
 		},
 	},
 	{
@@ -305,8 +315,8 @@ var ruleCases = []ruleCase{
 	{
 		name: "a job that is behind", step: "1m", quiet: "4m", end: "8m", fires: []string{"JobNeedsAttention/warning"},
 		turn: func(s series) {
-			s.each("roundtable_alerts", `code="job_behind",severity="info"`, "1x4 stale")
-			s.each("roundtable_alerts", `code="job_behind",severity="warning"`, "_x5 1"+forever)
+			s.alert("job_behind", "info", "1x4 stale")
+			s.alert("job_behind", "warning", "_x5 1"+forever)
 		},
 	},
 	{
@@ -336,32 +346,40 @@ var ruleCases = []ruleCase{
 	{
 		name: "a reader that is behind", step: "1m", quiet: "4m", end: "8m", fires: []string{"ReaderNeedsAttention/warning"},
 		turn: func(s series) {
-			s.each("roundtable_alerts", `code="reader_behind",severity="info"`, "1x4 stale")
-			s.each("roundtable_alerts", `code="reader_behind",severity="warning"`, "_x5 1"+forever)
+			s.alert("reader_behind", "info", "1x4 stale")
+			s.alert("reader_behind", "warning", "_x5 1"+forever)
 		},
 	},
 	{
 		name: "the chain is lost", quiet: "55s", end: "1m20s", fires: []string{"ChainLost/critical"},
 		turn: func(s series) {
-			s.one("m2", "roundtable_alerts", `code="chain_lost",severity="critical"`, "_x12 1"+forever)
+			s.alert("chain_lost", "critical", "_x12 1"+forever)
+		},
+	},
+	{
+		name: "alerts without rules of their own", quiet: "1m30s", end: "5m",
+		fires: []string{"StatusAlert/critical", "StatusAlert/warning"},
+		turn: func(s series) {
+			s.alert("signing_key_missing", "critical", "_x12 1"+forever)
+			s.alert("not_registered", "warning", "_x12 1"+forever)
 		},
 	},
 	{
 		name: "a log is stuck", quiet: "1m55s", end: "2m20s", fires: []string{"MemberDegraded/warning"},
 		turn: func(s series) {
-			s.one("m2", "roundtable_alerts", `code="log_stuck",severity="warning"`, "_x12 1"+forever)
+			s.alert("log_stuck", "warning", "_x12 1"+forever)
 		},
 	},
 	{
 		name: "a feature has panicked", quiet: "55s", end: "1m20s", fires: []string{"FeatureStopped/warning"},
 		turn: func(s series) {
-			s.one("m2", "roundtable_alerts", `code="feature_stopped",severity="warning"`, "_x12 1"+forever)
+			s.alert("feature_stopped", "warning", "_x12 1"+forever)
 		},
 	},
 	{
 		name: "unregprod is sent", quiet: "55s", end: "1m20s", fires: []string{"LastResortSent/critical"},
 		turn: func(s series) {
-			s.one("m2", "roundtable_alerts", `code="last_resort_sent",severity="critical"`, "_x12 1"+forever)
+			s.alert("last_resort_sent", "critical", "_x12 1"+forever)
 		},
 	},
 	{

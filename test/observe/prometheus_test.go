@@ -276,7 +276,7 @@ func (p *prometheus) onlyFired(t *testing.T, names ...string) {
 	fired, err := p.fired(t.Context())
 	box.Must(t, err)
 	for name := range fired {
-		if slices.Contains(names, name) {
+		if slices.Contains(names, name) || name == "StatusAlert" && len(names) > 0 { // it forwards what a fault entails
 			continue
 		}
 		why, err := p.query(t.Context(), `max_over_time(ALERTS{alertstate="firing",alertname="`+name+`"}[1h])`)

@@ -15,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"roundtable/internal/alert"
 	"roundtable/test/box"
 )
 
@@ -94,12 +95,16 @@ func TestAlertsAreWhole(t *testing.T) {
 	}
 }
 
-// exprTest and unit are parts of promtool's format.
+// These types are parts of promtool's format.
 type (
 	exprTest struct {
-		Expr       string           `yaml:"expr"`
-		EvalTime   string           `yaml:"eval_time"`
-		ExpSamples []map[string]any `yaml:"exp_samples"`
+		Expr       string        `yaml:"expr"`
+		EvalTime   string        `yaml:"eval_time"`
+		ExpSamples []sampleValue `yaml:"exp_samples"`
+	}
+	sampleValue struct {
+		Labels string `yaml:"labels,omitempty"`
+		Value  int    `yaml:"value"`
 	}
 	unit struct {
 		Interval string              `yaml:"interval"`
@@ -109,21 +114,25 @@ type (
 	}
 )
 
+func (s series) input() (list []map[string]string) {
+	for _, name := range slices.Sorted(maps.Keys(s)) {
+		list = append(list, map[string]string{"series": name, "values": s[name]})
+	}
+	return list
+}
+
 // unit converts the case for promtool.
 func (c ruleCase) unit() unit {
 	s := healthy()
 	c.turn(s)
-	u := unit{Interval: c.step, Name: c.name}
-	for _, name := range slices.Sorted(maps.Keys(s)) {
-		u.Input = append(u.Input, map[string]string{"series": name, "values": s[name]})
-	}
+	u := unit{Interval: c.step, Name: c.name, Input: s.input()}
 	const firing = `group by (alertname, severity) (ALERTS{alertstate="firing"})`
-	end := exprTest{firing, c.end, []map[string]any{}}
+	end := exprTest{firing, c.end, nil}
 	for _, f := range c.fires {
 		name, severity, _ := strings.Cut(f, "/")
-		end.ExpSamples = append(end.ExpSamples, map[string]any{"labels": fmt.Sprintf("{alertname=%q,severity=%q}", name, severity), "value": 1})
+		end.ExpSamples = append(end.ExpSamples, sampleValue{fmt.Sprintf("{alertname=%q,severity=%q}", name, severity), 1})
 	}
-	u.Exprs = []exprTest{{firing, c.quiet, []map[string]any{}}, end}
+	u.Exprs = []exprTest{{firing, c.quiet, nil}, end}
 	return u
 }
 
@@ -131,10 +140,6 @@ func (c ruleCase) unit() unit {
 func TestAlertRules(t *testing.T) {
 	short(t) // promtool takes half a minute
 	t.Parallel()
-	dir, err := filepath.Abs(filepath.Join(deployed, "prometheus"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	untested := map[string]bool{}
 	for _, a := range alerts(t) {
 		untested[a.Alert+"/"+a.Labels["severity"]] = true
@@ -151,16 +156,44 @@ func TestAlertRules(t *testing.T) {
 		t.Errorf("no case lets these fire: %v", slices.Sorted(maps.Keys(untested)))
 	}
 	for step, units := range byStep {
-		text, err := yaml.Marshal(map[string]any{
-			"rule_files": []string{filepath.Join(dir, "rules.yml"), filepath.Join(dir, "alerts.yml")}, "evaluation_interval": step, "tests": units,
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		cases := filepath.Join(t.TempDir(), "cases.yml")
-		if err := os.WriteFile(cases, text, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		promtool(t, "test", "rules", cases)
+		runUnits(t, step, units)
 	}
+}
+
+func runUnits(t *testing.T, step string, units []unit) {
+	t.Helper()
+	dir, err := filepath.Abs(filepath.Join(deployed, "prometheus"))
+	box.Must(t, err)
+	text, err := yaml.Marshal(struct {
+		Files    []string `yaml:"rule_files"`
+		Interval string   `yaml:"evaluation_interval"`
+		Tests    []unit   `yaml:"tests"`
+	}{[]string{filepath.Join(dir, "rules.yml"), filepath.Join(dir, "alerts.yml")}, step, units})
+	box.Must(t, err)
+	cases := filepath.Join(t.TempDir(), "cases.yml")
+	box.Must(t, os.WriteFile(cases, text, 0o600))
+	promtool(t, "test", "rules", cases)
+}
+
+// A rule may change an alert's severity, so every code is tried with both.
+func TestEveryAlertReachesPrometheus(t *testing.T) {
+	short(t)
+	t.Parallel()
+	rules := map[string]bool{"": true}
+	for _, a := range alerts(t) {
+		rules[a.Alert] = true
+	}
+	var units []unit
+	for _, a := range alert.Types() {
+		if !rules[a.Rule] {
+			t.Errorf("%s names the rule %s, which does not exist", a.Code, a.Rule)
+		}
+		for severity, atLeast := range map[string]string{"critical": "critical", "warning": "warning|critical"} {
+			s := series{}
+			s.alert(a.Code, severity, "1x10")
+			firing := fmt.Sprintf(`group(ALERTS{alertstate="firing",cluster="c",severity=~%q})`, atLeast)
+			units = append(units, unit{"1m", a.Code + " " + severity, s.input(), []exprTest{{firing, "4m", []sampleValue{{Value: 1}}}}})
+		}
+	}
+	runUnits(t, "1m", units)
 }

@@ -31,7 +31,7 @@ func (w *world) openChat(dir string) (*chat, error) {
 	conf.Cluster.Name, conf.Notify.OnEvent = "sim", filepath.Join(dir, "chat")
 	conf.Backup.Repositories = map[string]config.Repository{repository: {}}
 	c := &chat{file: conf.Notify.OnEvent + ".txt", ended: make(chan error, 1)}
-	snapshots := status.Rule{Types: []status.AlertType{snapshotalert.Type}, Check: func(s *status.Snapshot, to *status.Alerts) {
+	snapshots := status.Rule{Check: func(s *status.Snapshot, to *status.Alerts) {
 		for _, o := range w.members {
 			snapshotalert.Member{
 				ID: o.id, Snapshots: slowVault{slow: o.slow}.LocalSnapshots(), Waits: o.operations.SnapshotReason(),

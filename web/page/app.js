@@ -1,6 +1,7 @@
 // The page's main loop: it polls the cluster once a second and renders the result.
 import {$, make, manualURL, setText, syncRows, setAttr, setVisible} from './dom.js'
 import {pageVersion, request} from './request.js'
+import {chainName} from './chains.js'
 import {formatTime, now, syncClock} from './clock.js'
 import {producers} from './production.js'
 import {showAllAlerts, showVerdict, windowStatus} from './verdict.js'
@@ -88,8 +89,10 @@ function show() {
   if (!document.hidden) viewTitle = details.show(o)
   showLive()
   if (document.hidden) return
-  setText($('producer'), o.cluster ? o.producers.join(', ') : producers(o))
+  setText($('producer'), producers(o) === o.cluster ? '' : producers(o))
   setText($('cluster'), o.cluster)
+  setText($('chain'), chainName(o.chain_id))
+  setAttr($('chain'), 'title', o.chain_id)
   setText($('seen'), `as seen by ${o.member}`)
   if (details.isOpen()) return
   setVisible($('maintenance'), mayAct())

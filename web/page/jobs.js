@@ -36,10 +36,11 @@ function factsOf(j) {
   }
 }
 
-// reason explains why a job waits, or why its last firing did not succeed.
+// reason explains why a job waits, or why its last firing did not succeed. The job's own view has every message.
 function reason(j) {
+  if (j.firing?.later) return j.firing.retry ? `Not due yet. Next attempt: ${formatMoment(j.firing.retry)}` : ''
   const last = j.results?.[0]
-  const ended = last && last.outcome !== 'done' ? last.message : ''
+  const ended = last && !['done', 'unneeded'].includes(last.outcome) ? last.message : ''
   return [...new Set([j.waits, j.firing?.message || ended])].filter(Boolean).join(' · ')
 }
 

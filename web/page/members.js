@@ -5,7 +5,7 @@ import {
 import {formatAgo, formatDuration} from './clock.js'
 import {confirmCancel, confirmHandoff, mayAct, mayHandOver} from './actions.js'
 import {finalizerSummary} from './finality.js'
-import {holderOf} from './production.js'
+import {holderOf, productionOf} from './production.js'
 import {addressOf, linkTo} from './route.js'
 
 // stateOf returns a member's color and status text.
@@ -42,6 +42,7 @@ function currentWork(o, id) {
 
 export function show(o) {
   const holder = holderOf(o)
+  setAttr($('list'), 'data-producing', productionOf(o).answer)
   syncRows($('list'), o.members, m => m.id, build, (row, m) => {
     const job = m.alive ? currentWork(o, m.id) : null
     const [tone, words] = job ? ['rest', job.text] : stateOf(m, holder)

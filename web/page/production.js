@@ -37,7 +37,11 @@ const unknown = (why, tone = 'warning') => ({answer: 'unknown', why, tone})
 // the page may have. A lease alone is no proof, since the holder's node may be unable to use it.
 export function productionOf(o) {
   const holder = o.members.find(m => m.id === holderOf(o))
-  return holder ? withHolder(o, holder) : withoutHolder(o)
+  const production = holder ? withHolder(o, holder) : withoutHolder(o)
+  // The rules below see what has stopped, and an alert that explains others knows why.
+  const explains = a => a.severity === 'critical' && !a.cause && o.alerts.some(other => other.cause === a.code)
+  const cause = o.leader && o.alerts?.find(a => explains(a) && a.code !== 'no_holder')
+  return cause && production.why ? {...production, why: cause.summary} : production
 }
 
 function withoutHolder(o) {

@@ -3,7 +3,7 @@ import {$, make, manualURL, printable, sentence, setContent, setText, syncRows, 
 import {formatCountdown, formatDuration, formatMoment, formatTime, now} from './clock.js'
 import {productionOf} from './production.js'
 
-const maxAlerts = 3 // until the user asks for all
+const maxAlerts = 3 // until the user asks for all; an outage shows only its cause
 const staleAfter = 3000 // ms without a response
 const tones = ['calm', 'warning', 'critical']
 
@@ -22,6 +22,9 @@ function headlineOf(production, troubled) {
   return troubled ? `Still producing, on ${production.holder}.` : `Producing on ${production.holder}.`
 }
 
+// detailOf returns an alert's text without a beginning that the summary has already.
+const detailOf = (a, said) => sentence(a.text.slice(a.text.startsWith(said) ? said.length : 0).replace(/^[:;,\s]+/, ''))
+
 // verdictOf summarizes an overview that is age ms old. The headline tells whether we produce, and the summary names the
 // worst problem. rest holds the alerts that the summary does not cover.
 function verdictOf(o, age, error) {
@@ -34,20 +37,21 @@ function verdictOf(o, age, error) {
   }
   const production = productionOf(o), alerts = o.alerts ?? [], turn = windowStatus(o.round)
   const grave = alerts.filter(a => !sideTopic(a))
-  const worst = grave.find(a => a.severity === 'critical') ?? grave.find(a => a.severity === 'warning')
+  const causes = grave.filter(a => !a.cause)
+  const worst = causes.find(a => a.severity === 'critical') ?? causes.find(a => a.severity === 'warning')
   const topics = [...new Set(alerts.filter(a => a.severity === 'warning').map(sideTopic))].sort().join(' and ')
   const tone = tones.findLast(t => t === production.tone || t === worst?.severity || t === 'warning' && topics)
   const headline = headlineOf(production, worst), answer = headline.slice(0, -1), mark = tone === 'calm' ? '●' : '▲'
+  const rest = alerts.filter(a => a !== worst)
   if (production.answer !== 'yes') {
-    return {tone, headline, summary: sentence(production.why), detail: '', mark, title: answer, rest: alerts}
+    const summary = sentence(production.why)
+    if (worst?.severity !== 'critical') return {tone, headline, summary, detail: '', mark, title: answer, rest: alerts}
+    return {tone, headline, summary, detail: detailOf(worst, production.why), mark, title: answer, worst, rest}
   }
   if (worst) {
     const what = worst.summary || worst.text // older members send no summary
-    const detail = sentence(worst.text.slice(what.length).replace(/^[:;,\s]+/, ''))
-    return {
-      tone, headline, summary: sentence(what), detail, mark, title: `${answer}: ${what}`, worst,
-      rest: alerts.filter(a => a !== worst)
-    }
+    const detail = detailOf(worst, what)
+    return {tone, headline, summary: sentence(what), detail, mark, title: `${answer}: ${what}`, worst, rest}
   }
   const summary = topics ? `Check the ${topics}.` : alerts.length ? '' : 'Nothing is wrong.'
   const title = topics ? `${answer}: check the ${topics}` : `${turn.short} ${answer}`.trim()
@@ -85,10 +89,11 @@ export function showVerdict(o, age, error, view) {
   setAttr($('headline'), 'data-long', v.headline.length > 17 ? '' : null)
   setText($('summary'), v.summary)
   setText($('detail'), v.detail)
-  setVisible($('runbook'), v.tone === 'critical' || v.tone === 'old')
+  setVisible($('runbook'), v.tone === 'old' || v.tone === 'critical' && !v.worst?.link)
   const list = v.worst ? [v.worst, ...v.rest] : v.rest
-  if (list.length <= maxAlerts) allAlerts = false
-  const alerts = allAlerts ? list : list.slice(0, maxAlerts), more = list.length - alerts.length
+  const first = list.filter(a => !a.cause).slice(0, v.tone === 'critical' ? 1 : maxAlerts)
+  if (first.length === list.length) allAlerts = false
+  const alerts = allAlerts ? list : first, more = list.length - alerts.length
   syncRows($('alerts'), alerts, alertKey, buildAlert, (row, a) => fillAlert(row, a, a === v.worst))
   setText($('more-alerts'), `Show ${more} more`)
   setVisible($('more-alerts'), more)
@@ -110,6 +115,7 @@ const buildAlert = () => make('li', 'alert', {text: 'p', more: 'span'})
 function fillAlert(row, a, worst) {
   row.dataset.severity = a.severity
   const {text, more} = row.parts
+  setAttr(row, 'data-worst', worst ? '' : null)
   setVisible(text, !worst)
   const whole = sentence(a.text), end = (a.summary || whole).length
   setContent(text, worst ? '' : [{text: whole.slice(0, end), tone: 'strong'}, whole.slice(end)])

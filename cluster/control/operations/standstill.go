@@ -9,6 +9,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/fsm"
 	"roundtable/internal/capability"
+	"roundtable/internal/hostloss"
 )
 
 // Nodes stand still one at a time, whether for a stop, a backup or a local chain snapshot. This file has the decisions;
@@ -38,10 +39,30 @@ func takingTurns(in planInput, d decision) decision {
 			return p.lacks("%s %d must finish first", o.Kind, o.ID)
 		}
 	}
+	if reason := p.cutsChain(id); reason != "" && d.turn.Step != fsm.StepHandOver {
+		return p.waitUntil(min(p.op.Deadline, max(p.step.Since, p.lastReport())+silenceLimit.Milliseconds()), reason)
+	}
 	if p.expectsStandby(id, p.starting) {
 		return p.lacks("waiting for another standby, whose node is starting")
 	}
 	return d
+}
+
+// cutsChain returns a reason if production depends on a member's node as its way to the chain, or "".
+func (p *look) cutsChain(id string) string {
+	c := hostloss.Cluster{State: p.state, Peers: p.peers, Candidates: control.Rank(p.state, p.peers, p.at, false)}
+	if risk := hostloss.Warning(c.Without(id), hostloss.Chain); risk != "" {
+		return fmt.Sprintf("without the node of %s, %s", id, risk)
+	}
+	return ""
+}
+
+// lastReport returns when the last member finished its part of the current step, in Unix ms; 0 if none has.
+func (p *look) lastReport() (at int64) {
+	for _, part := range p.step.Parts {
+		at = max(at, part.Ended)
+	}
+	return at
 }
 
 // hasTurn reports whether it is a member's turn for a local chain snapshot.
@@ -147,6 +168,8 @@ func (p *look) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
 		return snapshotPlan{now: true}
 	case !brief && p.takesLastStandby(id) != "":
 		return snapshotPlan{blocked: p.takesLastStandby(id)}
+	case !brief && p.cutsChain(id) != "":
+		return snapshotPlan{blocked: p.cutsChain(id)}
 	case id != p.holder:
 		return snapshotPlan{now: true}
 	case brief && own.Age(p.at) < own.Every: // a small state is rebuilt quickly, so its first snapshot is not worth a handoff

@@ -229,6 +229,8 @@ func (p *look) unable(kind string, t fsm.Task, id string) string {
 		return p.well(id)
 	case kind == fsm.KindBackup && t.Plan != "" && p.silencesVote(id) != "":
 		return p.silencesVote(id)
+	case kind == fsm.KindBackup && p.cutsChain(id) != "":
+		return "is needed: " + p.cutsChain(id)
 	}
 	if handoff, ok := p.state.HandoffOf(id); ok && t.Copies == fsm.CopiesSnapshot && kind == fsm.KindBackup {
 		return fmt.Sprintf("takes part in handoff %d", handoff.ID)

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	syncSpan    = 1000 // blocks asked for at once (sync-fetch-span)
-	heartbeat   = 60 * time.Second
+	syncSpan    = 1000             // blocks asked for at once (sync-fetch-span)
+	heartbeat   = 30 * time.Second // nodeos checks every 10 s whether a peer has been silent for 20 s
 	knownBlocks = 4096
 )
 

@@ -10,7 +10,6 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/status"
-	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/internal/metrics"
 	"roundtable/logkey"
@@ -64,16 +63,7 @@ func (s *Switch) publish(problem error) {
 
 // Extension returns the switch's alerts and metrics.
 func (s *Switch) Extension() api.Extension {
-	return api.Extension{Name: "last resort", Metrics: collector{&declared, s}, Alerts: status.Rule{
-		Check: s.addAlerts,
-		Types: []status.AlertType{
-			{Code: alertSent, Severity: wire.Critical, Link: "jobs.md#last-resort", Hint: "roundtable status"},
-			{
-				Code: alertUnready, Severity: wire.Warning, Grace: time.Minute, Link: "jobs.md#last-resort",
-				Hint: "roundtable config check",
-			},
-		},
-	}}
+	return api.Extension{Name: "last resort", Metrics: collector{&declared, s}, Alerts: status.Rule{Check: s.addAlerts}}
 }
 
 func (s *Switch) addAlerts(snapshot *status.Snapshot, alerts *status.Alerts) {

@@ -1,9 +1,12 @@
 package outside
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -49,6 +52,15 @@ func TestWhatTheAPIsSay(t *testing.T) {
 		v := w.latest.Load()
 		if v.Outside != c.want || v.lacking != c.lacking || (v.problem != nil) != (c.want == health.Outside{}) {
 			t.Errorf("%s: %+v", name, v)
+		}
+	}
+}
+
+func TestAnErrorHidesTheKeyInAURL(t *testing.T) {
+	const api = "https://api.example.org/s3cr3t"
+	for _, err := range []error{&url.Error{Op: "Post", URL: api, Err: io.EOF}, errors.New("no route /s3cr3t/v1")} {
+		if got := withHostOnly(api, err).Error(); strings.Contains(got, "s3cr3t") || !strings.Contains(got, "example.org") {
+			t.Errorf("got %q, want the host without the path", got)
 		}
 	}
 }

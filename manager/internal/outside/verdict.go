@@ -2,10 +2,8 @@ package outside
 
 import (
 	"slices"
-	"time"
 
 	"roundtable/api/status"
-	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cluster/health"
 )
@@ -43,13 +41,7 @@ func (v verdict) next(answers []answer, sample chain.Block) verdict {
 }
 
 // Rule returns the watcher's alerts.
-func (w *Watcher) Rule() status.Rule {
-	const link = "troubleshooting.md#the-cluster-has-lost-the-chain"
-	return status.Rule{Check: w.check, Types: []status.AlertType{
-		{Code: alertDisagrees, Severity: wire.Warning, Link: link},
-		{Code: alertUnusable, Severity: wire.Warning, Grace: 10 * time.Minute, Link: link},
-	}}
-}
+func (w *Watcher) Rule() status.Rule { return status.Rule{Check: w.check} }
 
 func (w *Watcher) check(s *status.Snapshot, alerts *status.Alerts) {
 	v := w.latest.Load()

@@ -14,6 +14,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/alert"
 	"roundtable/manager"
 	"roundtable/security"
 )
@@ -215,9 +216,9 @@ func (e *exam) checkAlerts() {
 		return
 	}
 	before := len(e.checks)
-	for _, a := range e.cluster.Alerts {
+	for _, a := range alert.Fold(e.cluster.Alerts) {
 		fix := a.Hint
-		if fix == "" {
+		if fix == "" || strings.HasPrefix(fix, "roundtable doctor") {
 			fix = "see " + a.Link + " in the manual"
 		}
 		switch a.Severity {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
@@ -44,12 +45,17 @@ type Report struct {
 	Failed   int     `json:"failed"`
 	Unknown  int     `json:"unknown"`
 	Checks   []Check `json:"checks"`
+
+	HostLosses []wire.HostLoss `json:"host_losses,omitempty"` // omitted unless a member answers and can tell
 }
 
 func (e *exam) report() Report {
 	r := Report{Home: e.Home, Running: e.running, Checks: e.checks}
 	if e.cfg != nil {
 		r.Member = e.cfg.Manager.ID
+	}
+	if e.cluster != nil {
+		r.HostLosses = e.cluster.HostLosses
 	}
 	counts := map[Status]*int{OK: &r.Passed, Warning: &r.Warnings, Failed: &r.Failed, Unknown: &r.Unknown}
 	for _, c := range r.Checks {
@@ -67,6 +73,10 @@ var labels = map[Status]term.Styled{
 func (r Report) Print(w *term.Printer) {
 	for _, c := range r.Checks {
 		c.print(w)
+	}
+	if len(r.HostLosses) > 0 {
+		w.Line("\nWhat would be left if a host died now:")
+		view.HostLosses(w, r.HostLosses)
 	}
 	w.Line("\n%d passed, %s, %d failed, %d not checked", r.Passed, view.Plural(r.Warnings, "warning"), r.Failed, r.Unknown)
 }
@@ -88,7 +98,9 @@ func (c Check) print(w *term.Printer) {
 	if c.Subject != "" {
 		text = c.Subject + ": " + text
 	}
-	if c.Fix != "" {
+	if w.Width > 0 && strings.Contains(c.Fix, "roundtable ") {
+		defer w.Raw("         Fix: ", c.Fix) // a wrapped command could not be pasted
+	} else if c.Fix != "" {
 		text = strings.TrimSuffix(text, ".") + ". Fix: " + c.Fix
 	}
 	w.Para(labels[c.Status].Style, fmt.Sprintf("%-8s %-14s ", labels[c.Status].Text, c.Name), text)

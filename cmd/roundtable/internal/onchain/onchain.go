@@ -64,6 +64,7 @@ func (p Producer) String() string {
 
 // Ask judges the producers. An error means that the answer is unknown.
 func Ask(ctx context.Context, api API, producers []string, now time.Time) (Report, error) {
+	api = patientAPI{api}
 	info, err := api.Info(ctx)
 	if err != nil {
 		return Report{}, err

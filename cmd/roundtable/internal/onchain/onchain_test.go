@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"roundtable/chain"
@@ -84,4 +86,28 @@ func TestDoubtIsNoVerdict(t *testing.T) {
 			t.Errorf("%v, %v; want %q", r, err, want)
 		}
 	}
+}
+
+// limitedAPI answers one request for a block per second.
+type limitedAPI struct {
+	*fakeAPI
+	answered time.Time
+}
+
+func (l *limitedAPI) BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error) {
+	if time.Since(l.answered) < time.Second {
+		return node.BlockInfo{}, &node.APIError{Status: http.StatusTooManyRequests}
+	}
+	l.answered = time.Now()
+	return l.fakeAPI.BlockInfo(ctx, num)
+}
+
+func TestARateLimitOnlyDelaysTheVerdict(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const head = window + 200
+		r, err := Ask(t.Context(), &limitedAPI{fakeAPI: newAPI(head, 0)}, []string{"bp0"}, at(head))
+		if err != nil || r.Producers[0].Verdict != Producing {
+			t.Errorf("got %v and error %v, want that bp0 is producing", r, err)
+		}
+	})
 }

@@ -41,7 +41,7 @@ func sinceWatch(r wire.Round) string {
 
 // Node prints the status of a watched node, alerts first.
 func Node(w *term.Printer, s observe.Status) {
-	Alerts(w, s.Alerts[:min(len(s.Alerts), maxAlerts)])
+	Alerts(w, s.Alerts)
 	w.Line("")
 	w.Para("", "node      ", fmt.Sprintf("nodeos %s at %s; seen at %s", OrDash(s.Version), s.Node, Clock(s.At)))
 	if !s.Answers {

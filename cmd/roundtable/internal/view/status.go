@@ -16,7 +16,7 @@ import (
 
 // Status prints the overview on one screen, alerts first.
 func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
-	Alerts(w, alerts)
+	shown := Alerts(w, alerts)
 	if slices.ContainsFunc(alerts, func(a wire.Alert) bool { return a.Severity == wire.Critical }) {
 		w.Para("", "    ", hint.Runbook)
 	}
@@ -24,6 +24,9 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	w.Para("", "holder    ", holderLine(o))
 	w.Para("", "round     ", RoundLine(o.Round))
 	w.Para("", "missed    ", MissedLine(o.Round))
+	if len(o.HostLosses) > 0 {
+		w.Para("", "failure   ", hostLossLine(o.HostLosses))
+	}
 	printSigning(w, o)
 	printFinality(w, o)
 	for _, b := range o.Backups {
@@ -47,7 +50,7 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	w.Para("", "cluster   ", fmt.Sprintf("%s, producing for %s; leader %s; seen by %s at %s", OrDash(o.Cluster),
 		OrDash(strings.Join(o.Producers, ", ")), cmp.Or(o.Leader, "unknown"), OrDash(o.Member), Clock(o.At)))
 	w.Line("")
-	Members(w, o.Members, alerts[:min(len(alerts), maxAlerts)])
+	Members(w, o.Members, shown)
 }
 
 // holderLine is holder, except that a member without a leader cannot know what happened after the last lease it saw.
@@ -110,33 +113,6 @@ func operationLine(o wire.Operation) string {
 		percent = fmt.Sprintf("%d %%, ", o.Percent)
 	}
 	return fmt.Sprintf("%s %s, %s: %s, %sfor %.1f s", o.Kind, o.ID, Purpose(o), Activity(o), percent, o.Seconds)
-}
-
-const (
-	maxAlerts  = 6 // shown by status
-	longAlerts = 2 // the first ones may wrap; later ones are truncated
-)
-
-// Alerts prints the first alerts with their hints.
-func Alerts(w *term.Printer, list []wire.Alert) {
-	if len(list) == 0 {
-		w.Para(term.ThinGreen, "", "ok: nothing is wrong")
-	}
-	for i, alert := range list {
-		if i == maxAlerts {
-			w.Line("!   and %d more: roundtable status --check --output json", len(list)-i)
-			break
-		}
-		text := alert.Text
-		if alert.Hint != "" {
-			text += "; try: " + alert.Hint
-		}
-		const mark = "!   "
-		if i >= longAlerts && w.Width > 0 {
-			text = truncate(text, w.Width-len(mark))
-		}
-		w.Para(map[string]term.Style{wire.Critical: term.Red, wire.Warning: term.Yellow}[alert.Severity], mark, text)
-	}
 }
 
 // leaseRefusals are a gate's reasons that follow from any outage or change of the holder, and so explain none.

@@ -37,7 +37,7 @@ func TestStatusDuringAnOutage(t *testing.T) {
 		{refused("signer_error"), "refused", true},
 		{refused("no_lease"), "refused", false},
 		{wire.Overview{
-			Alerts:  append(make([]wire.Alert, maxAlerts), wire.Alert{Code: wire.AlertMemberUnfit, Member: "m1"}),
+			Alerts:  append(make([]wire.Alert, maxCauses), wire.Alert{Code: wire.AlertMemberUnfit, Member: "m1"}),
 			Members: []wire.Member{{ID: "m1", Alive: true, Reason: "disk stalled"}},
 		}, "m1 is not fit: disk stalled", true},
 		{refused("out_of_range"), "refused", false},

@@ -147,6 +147,7 @@ func firingView(j fsm.Job) *wire.JobFiring {
 	if f.Tx != nil {
 		v.Transaction, v.Expires = f.Tx.ID, wire.FormatMillis(f.Tx.Expires)
 	}
+	v.Later = len(f.Pieces) == 1 && f.Pieces[0].Laters > 0 && f.Pieces[0].Failures == 0 && !j.Unsettled()
 	for _, p := range f.Pieces {
 		if a := p.Attempt; a != nil {
 			v.Running = append(v.Running, wire.JobAttempt{

@@ -26,9 +26,8 @@ const (
 	finalityPatience = 10 * time.Minute
 	// failedSearches is how many attempts may fail to find an expired transaction: enough for every usual member.
 	failedSearches = 5
-	// A range is behind if it lacks the blocks of its period and of behindBy. It has behindGrace to catch up.
-	behindBy    = 10 * time.Minute
-	behindGrace = 30 * time.Minute
+	// A range is behind if it lacks the blocks of its period and of behindBy.
+	behindBy = 10 * time.Minute
 	// droppedFor is how long a dropped event raises an alert.
 	droppedFor = time.Hour
 )
@@ -76,7 +75,7 @@ func (j job) unresolved() bool {
 }
 
 func (j job) askToSettle(d *status.Draft) {
-	d.Hint("look for it on the chain, then: roundtable job settle %s --done, or --not-done", j.Spec.ID)
+	d.Detail("; look for it on the chain, then answer with --done or --not-done: roundtable job settle %s", j.Spec.ID)
 }
 
 func (j job) checkDoubt() {

@@ -12,28 +12,8 @@ import (
 	"roundtable/meter"
 )
 
-// copyGrace is the time that an operator has to copy a file to all members.
-const copyGrace = 10 * time.Minute
-
 // Rule returns the alert rule for jobs. No alert is critical, because no job affects production.
-func Rule() status.Rule {
-	warning := func(code string, grace time.Duration) status.AlertType {
-		return status.AlertType{Code: code, Severity: wire.Warning, Grace: grace, Link: "troubleshooting.md#jobs"}
-	}
-	return status.Rule{Check: check, Types: []status.AlertType{
-		warning(wire.AlertJobFailing, 0),
-		warning(wire.AlertJobOverdue, startPatience),
-		warning(wire.AlertJobStuck, laterPatience),
-		warning(wire.AlertJobInDoubt, 0),
-		warning(wire.AlertJobBehind, behindGrace),
-		warning(wire.AlertJobFileRefused, 0),
-		warning(wire.AlertJobFilesDiffer, copyGrace),
-		warning(wire.AlertJobFileMissing, copyGrace),
-		warning(wire.AlertJobEventsDropped, 0),
-		warning(wire.AlertJobItemStuck, 0),
-		warning(wire.AlertJobItemsFull, 0),
-	}}
-}
+func Rule() status.Rule { return status.Rule{Check: check} }
 
 func check(s *status.Snapshot, alerts *status.Alerts) {
 	for _, id := range slices.Sorted(maps.Keys(s.State.Jobs)) {

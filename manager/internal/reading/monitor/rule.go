@@ -17,24 +17,7 @@ const (
 )
 
 // rule returns the alert rule for readers. No alert is critical, because no reader affects production.
-func rule() status.Rule {
-	warning := func(code string, grace time.Duration) status.AlertType {
-		return status.AlertType{
-			Code: code, Severity: wire.Warning, Grace: grace,
-			Link: "troubleshooting.md#readers", Hint: "roundtable reader status",
-		}
-	}
-	return status.Rule{Check: check, Types: []status.AlertType{
-		warning(wire.AlertReaderDown, time.Minute),
-		warning(wire.AlertReaderNotListening, 0),
-		warning(wire.AlertReaderBehind, time.Minute),
-		warning(wire.AlertReaderGap, 0),
-		warning(wire.AlertReaderUploads, 0),
-		warning(wire.AlertReaderConflict, 0),
-		warning(wire.AlertReaderHeld, 0),
-		warning(wire.AlertReaderSetting, 0),
-	}}
-}
+func rule() status.Rule { return status.Rule{Check: check} }
 
 func check(s *status.Snapshot, alerts *status.Alerts) {
 	for _, id := range s.State.MemberIDs() {
@@ -106,11 +89,11 @@ func (r reader) checkSettings() {
 	case wire.AdviceNoConsole:
 		r.add(wire.AlertReaderSetting, "the node of reader %s cannot pass a block").
 			Detail(": a contract has printed more than nodeos can write to deep mind").
-			Hint("set console = false under [reader] in its config.toml, and restart its manager")
+			Detail("; set console = false under [reader] in its config.toml, and restart its manager")
 	case wire.AdviceOneBlocks:
 		r.add(wire.AlertReaderSetting, "reader %s serves a relayer without one-block files").
 			Detail(": a relayer that misses blocks for long stops for good").
-			Hint("set one_blocks = true and prune_one_blocks = true under [reader] in its config.toml")
+			Detail("; set one_blocks = true and prune_one_blocks = true under [reader] in its config.toml")
 	}
 }
 

@@ -73,12 +73,14 @@ func TestRule(t *testing.T) {
 		"too much printed": {
 			&health.Reader{State: running, Head: 1000, Advice: wire.AdviceNoConsole}, 0,
 			"warning reader_setting: the node of reader r1 cannot pass a block: " +
-				"a contract has printed more than nodeos can write to deep mind",
+				"a contract has printed more than nodeos can write to deep mind; " +
+				"set console = false under [reader] in its config.toml, and restart its manager",
 		},
 		"a relayer": {
 			&health.Reader{State: running, Head: 1000, Advice: wire.AdviceOneBlocks}, 0,
 			"warning reader_setting: reader r1 serves a relayer without one-block files: " +
-				"a relayer that misses blocks for long stops for good",
+				"a relayer that misses blocks for long stops for good; " +
+				"set one_blocks = true and prune_one_blocks = true under [reader] in its config.toml",
 		},
 		"port in use": {
 			&health.Reader{State: running, Head: 1000, ListenFailed: true}, 0,

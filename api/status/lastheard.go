@@ -1,0 +1,45 @@
+package status
+
+import (
+	"slices"
+	"sync"
+
+	"roundtable/api/wire"
+	"roundtable/internal/alert"
+)
+
+// lastHeard has the problems of each member when it last reported. A member that falls silent has repaired nothing.
+type lastHeard struct {
+	mu     sync.Mutex
+	alerts []wire.Alert
+}
+
+// note replaces the alerts of the members that are alive.
+func (l *lastHeard) note(s *Snapshot, current []wire.Alert) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.alerts = slices.DeleteFunc(l.alerts, func(a wire.Alert) bool { return !s.silent(a.Member) })
+	for _, a := range current {
+		if t := alert.Of(a.Code); s.Peers[a.Member].Alive && a.Severity != wire.Info && !t.Silence && !t.Lapses && !t.Past {
+			l.alerts = append(l.alerts, a)
+		}
+	}
+}
+
+// keep raises the alerts of silent members again. None is critical, since production does not rest on those members.
+func (l *lastHeard) keep(s *Snapshot, alerts *Alerts) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, a := range l.alerts {
+		raised := func(d *Draft) bool { return keyOf(d.alert) == keyOf(a) }
+		if s.silent(a.Member) && !slices.ContainsFunc(alerts.drafts, raised) {
+			alerts.Add(a.Code, "%s", a.Summary).Detail(", as last reported").
+				Member(a.Member).Subject(a.Subject).Severity(wire.Warning).Hint("")
+		}
+	}
+}
+
+func (s *Snapshot) silent(id string) bool {
+	_, member := s.State.Members[id]
+	return member && !s.Peers[id].Alive
+}

@@ -1,0 +1,88 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"roundtable/api/wire"
+	"roundtable/internal/hostloss"
+)
+
+// without returns what the cluster would lack if a member's host died now.
+func (s *Snapshot) without(member string) []wire.Risk {
+	return hostloss.Cluster{State: s.State, Peers: s.Peers, Voters: s.voters(), Candidates: s.Candidates}.Without(member)
+}
+
+// HostLosses returns the risks for each member. It is nil while nobody produces, or this member cannot judge the others.
+func (s *Snapshot) HostLosses() (list []wire.HostLoss) {
+	if !s.Held() || s.outdated() || s.deaf(s.Self) {
+		return nil
+	}
+	for _, id := range s.State.MemberIDs() {
+		list = append(list, wire.HostLoss{Member: id, Risks: s.without(id)})
+	}
+	return list
+}
+
+// StopRisk returns a warning if the other voters that work are no majority without a member, and "" otherwise.
+func (s *Snapshot) StopRisk(member string) string {
+	if risk := hostloss.Warning(s.without(member), hostloss.Majority); risk != "" && len(s.voters()) > 1 {
+		return fmt.Sprintf("without the manager of %s, %s", member, risk)
+	}
+	return ""
+}
+
+// specificAlerts has the codes that say more about a risk than checkHostLosses can.
+var specificAlerts = map[string][]string{
+	hostloss.Majority: {
+		wire.AlertNoQuorumMargin, wire.AlertNoMajority, wire.AlertNoLeader, wire.AlertOneMember, wire.AlertTwoMembers,
+		wire.AlertMembersWithoutVote, wire.AlertMemberDeaf,
+	},
+	hostloss.Standby:   {wire.AlertNoStandby, wire.AlertOneMember, wire.AlertMaintenance},
+	hostloss.Finalizer: {wire.AlertFinalizerSetup},
+}
+
+// checkHostLosses makes sure that there is an alert whenever some host must not die. It runs after the other rules.
+func (s *Snapshot) checkHostLosses(alerts *Alerts) {
+	if s.Uptime < startupGrace {
+		return
+	}
+	losses := s.HostLosses()
+	for _, need := range hostloss.Needs {
+		var hosts []string
+		var detail string
+		for _, loss := range losses {
+			if risk := hostloss.Warning(loss.Risks, need); risk != "" {
+				hosts, detail = append(hosts, loss.Member), cmp.Or(detail, "without "+loss.Member+", "+risk)
+			}
+		}
+		specific := func(d *Draft) bool { return slices.Contains(specificAlerts[need], d.alert.Code) }
+		if len(hosts) > 0 && !slices.ContainsFunc(alerts.drafts, specific) {
+			alerts.Add("single_point_of_failure", "the cluster depends on the host of %s", strings.Join(hosts, ", ")).
+				Detail(": %s", detail).Subject(need).Planned(need != hostloss.Majority && s.onlyPlannedOutages())
+		}
+	}
+}
+
+// onlyPlannedOutages reports whether some nodes are out of service, and all of them on purpose.
+func (s *Snapshot) onlyPlannedOutages() bool {
+	out := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool {
+		return !s.State.Members[id].HasNode() || s.Peers[id].Alive && s.Peers[id].Report.Fit
+	})
+	return len(out) > 0 && !slices.ContainsFunc(out, func(id string) bool { return !s.plannedOutage(id) })
+}
+
+// checkCAKey reports that every member is known to lack the CA key.
+func (s *Snapshot) checkCAKey(alerts *Alerts) {
+	mayHaveIt := func(id string) bool {
+		r := s.Peers[id].Report.Reach
+		invited := s.State.Members[id].API == ""
+		return !invited && (r == nil || r.CAKey == nil || *r.CAKey)
+	}
+	if s.Peers[s.Self].Report.Reach != nil && len(s.State.Members) > 0 && !slices.ContainsFunc(s.State.MemberIDs(), mayHaveIt) {
+		alerts.Add("ca_key_missing", "no member has the CA key").
+			Detail(": nobody can join, and no certificate is renewed; install your copy as tls/ca.key, or replace the CA")
+	}
+}

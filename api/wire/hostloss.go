@@ -1,0 +1,15 @@
+package wire
+
+// HostLoss is what the cluster would lack if one member's host died now.
+type HostLoss struct {
+	Member string `json:"member"`
+	Risks  []Risk `json:"risks"`
+}
+
+// Risk is one thing that would be missing.
+type Risk struct {
+	Need string `json:"need"` // majority, standby, chain, finalizer, ca, jobs, backups or notify
+	// Severity is Warning if production or a configured failover would stop, Info for the rest, or "unknown".
+	Severity string `json:"severity"`
+	Text     string `json:"text"`
+}

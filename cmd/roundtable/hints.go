@@ -1,0 +1,97 @@
+package main
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"roundtable/api/wire"
+	"roundtable/internal/hint"
+	"roundtable/internal/instance"
+)
+
+// A pasted hint must act on the cluster that it is about. So its commands name the cluster as the user did.
+
+// clusterName is how a command line or the environment selects a cluster.
+type clusterName struct {
+	flag    string // such as "instance"; "" if nothing was named
+	words   string // the flags with their values, after a space
+	service string // the systemd service of a named local instance, or ""
+}
+
+func clusterNameOf(cmd *cobra.Command) (n clusterName) {
+	if cmd.Flag("home") == nil {
+		return n
+	}
+	if name := instance.Of(homeOf(cmd)); name != instance.Default {
+		n.service = name.Service()
+	}
+	given := func(flag string) string {
+		if !cmd.Flags().Changed(flag) {
+			return ""
+		}
+		if list, ok := cmd.Flag(flag).Value.(pflag.SliceValue); ok {
+			return strings.Join(list.GetSlice(), ",")
+		}
+		return stringFlag(cmd, flag)
+	}
+	// selectInstance has turned ROUNDTABLE_INSTANCE into --home. The other variables apply to a pasted command too.
+	for _, flag := range []string{"instance", "home", "context", "server"} {
+		if value := given(flag); value != "" && (flag != "server" || cmd.Flag("ca") != nil && !strings.Contains(value, "@")) {
+			n.flag, n.words = flag, " --"+flag+" "+hint.Quote(value)
+			break
+		}
+	}
+	for _, flag := range []string{"ca", "token-file"} {
+		if value := given(flag); value != "" && n.flag == "server" {
+			n.words += " --" + flag + " " + hint.Quote(value)
+		}
+	}
+	return n
+}
+
+var (
+	// managersFlag is how a manager names its own cluster, which holds only on its host.
+	managersFlag = regexp.MustCompile(` --(instance|home) ('.*'|\S+)$`)
+	clusterFlag  = regexp.MustCompile(` --(instance|home|context|server|dir)\b`)
+	serviceName  = regexp.MustCompile(`\b(systemctl [a-z -]+|journalctl -u) roundtable($|[ ,;)])`)
+)
+
+// inAlert replaces the manager's name for the cluster wherever a command can take the user's.
+func (n clusterName) inAlert(text string) string {
+	return hint.EditCommands(text, func(args string) string {
+		cmd, _, err := rootCommand().Find(strings.Fields(args))
+		if err != nil || cmd.Flag(cmp.Or(n.flag, "context")) == nil {
+			return args
+		}
+		return managersFlag.ReplaceAllString(args, "") + n.words
+	})
+}
+
+// mentionedCommand matches a command anywhere in a sentence, up to the end of its clause.
+var mentionedCommand = regexp.MustCompile(`(^|[\s(])roundtable(?: [^\s|;&()]*[^\s|;&(),.:])+`)
+
+// inAdvice names the cluster in the hint of an error or a check, where a sentence may go on after the command.
+func (n clusterName) inAdvice(text string) string {
+	if n.service != "" {
+		text = serviceName.ReplaceAllString(text, "$1 "+n.service+"$2")
+	}
+	return mentionedCommand.ReplaceAllStringFunc(text, func(clause string) string {
+		cmd, rest, err := rootCommand().Find(strings.Fields(clause)[1:])
+		if err != nil || cmd.Flag(n.flag) == nil || clusterFlag.MatchString(clause) || slices.Contains(rest, "--help") {
+			return clause
+		}
+		return strings.Replace(clause, cmd.CommandPath(), cmd.CommandPath()+n.words, 1)
+	})
+}
+
+func (n clusterName) inAlerts(alerts []wire.Alert) []wire.Alert {
+	for i, a := range alerts {
+		alerts[i].Text, alerts[i].Hint = n.inAlert(a.Text), n.inAlert(a.Hint)
+	}
+	return alerts
+}

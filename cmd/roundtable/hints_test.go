@@ -1,0 +1,96 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"roundtable/internal/alert"
+	"roundtable/test/files"
+)
+
+var (
+	// hintLiteral matches the format that a rule passes to Hint, or a command that it assigns to a name first.
+	hintLiteral = regexp.MustCompile(`\bHint\(("(?:[^"\\]|\\.){3,}")|= ("roundtable [^"]*")`)
+	continued   = regexp.MustCompile(`" ?\+\n\s*"`)
+)
+
+// allHints returns the hints of the declarations and of the rules, with sample values.
+func allHints(t *testing.T) (hints []string) {
+	for _, a := range alert.Types() {
+		hints = append(hints, strings.ReplaceAll(a.Hint, "MEMBER", "m1"))
+	}
+	err := filepath.WalkDir("../..", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		source := files.Read(t, path)
+		if !strings.Contains(source, "alerts.Add(") && filepath.Base(path) != "vacancy_reason.go" {
+			return nil
+		}
+		for _, m := range hintLiteral.FindAllStringSubmatch(continued.ReplaceAllString(source, ""), -1) {
+			format, err := strconv.Unquote(m[1] + m[2])
+			if err != nil {
+				return err
+			}
+			hints = append(hints, strings.NewReplacer("%s", "m1", "%d", "7").Replace(format))
+		}
+		return nil
+	})
+	slices.Sort(hints)
+	if hints = slices.Compact(hints); err != nil || len(hints) < 35 {
+		t.Fatalf("got %d hints and error %v, want at least 35", len(hints), err)
+	}
+	return hints
+}
+
+// callsInShell runs a line in a shell whose programs do nothing, and returns the arguments of each call of roundtable.
+func callsInShell(t *testing.T, line string) (calls [][]string) {
+	const stubs = `PATH=; roundtable() { (IFS='|'; echo "$*" >&3); while read -r _; do :; done; }; grep() { :; }; curl() { :; }; exec 3>&1; `
+	var stderr strings.Builder
+	shell := exec.CommandContext(t.Context(), "sh", "-c", stubs+line)
+	shell.Dir, shell.Stderr = t.TempDir(), &stderr
+	out, err := shell.Output()
+	if err != nil || stderr.Len() > 0 {
+		t.Errorf("%s: got %v and %q from the shell, want no error", line, err, &stderr)
+	}
+	for call := range strings.Lines(string(out)) {
+		calls = append(calls, strings.Split(strings.TrimSpace(call), "|"))
+	}
+	return calls
+}
+
+func TestEveryHintCanBePasted(t *testing.T) {
+	hints := allHints(t)
+	for flag, value := range map[string]string{"instance": "testnet", "home": "/srv/bob's chain", "context": "far"} {
+		status, _, err := rootCommand().Find([]string{"status"})
+		if err = errors.Join(err, status.ParseFlags([]string{"--" + flag, value})); err != nil {
+			t.Fatal(err)
+		}
+		status.SetContext(context.WithValue(t.Context(), machineKey{}, machine{environ: os.Getenv}))
+		for _, hint := range hints {
+			line := clusterNameOf(status).inAlert(hint)
+			for _, args := range callsInShell(t, line) {
+				cmd, rest, err := rootCommand().Find(args)
+				cmd.InitDefaultHelpFlag()
+				if err = errors.Join(err, cmd.ParseFlags(rest)); !cmd.Flags().Changed("help") {
+					err = errors.Join(err, cmd.ValidateArgs(cmd.Flags().Args()), cmd.ValidateRequiredFlags())
+				}
+				if err != nil {
+					t.Errorf("%s: got %v, want a valid command", line, err)
+				}
+				if onlyOnHost := flag == "context" && cmd.Flag(flag) == nil; !onlyOnHost && !slices.Contains(args, value) {
+					t.Errorf("got %s, want it with --%s %s", line, flag, value)
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package onchain
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/internal/backoff"
+	"roundtable/node"
+)
+
+// patientAPI repeats the requests that a public API refuses for a moment: because of its rate limit, or because one of
+// its backends is down or behind.
+type patientAPI struct{ API }
+
+const (
+	attempts   = 7
+	firstPause = 250 * time.Millisecond
+	lastPause  = 4 * time.Second
+)
+
+func retry[T any](ctx context.Context, ask func(context.Context) (T, error)) (T, error) {
+	for attempt := 1; ; attempt++ {
+		answer, err := ask(ctx)
+		if !mayPass(err) || attempt == attempts || clock.Sleep(ctx, backoff.Delay(firstPause, lastPause, attempt-1)) != nil {
+			return answer, err
+		}
+	}
+}
+
+func mayPass(err error) bool {
+	refusal, ok := errors.AsType[*node.APIError](err)
+	busy := ok && (refusal.Status == http.StatusTooManyRequests || refusal.Status >= http.StatusBadGateway)
+	return busy || errors.Is(err, node.ErrUnknownBlock)
+}
+
+func (p patientAPI) Info(ctx context.Context) (node.Info, error) { return retry(ctx, p.API.Info) }
+
+func (p patientAPI) Schedule(ctx context.Context) (node.Schedules, error) {
+	return retry(ctx, p.API.Schedule)
+}
+
+func (p patientAPI) BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error) {
+	return retry(ctx, func(ctx context.Context) (node.BlockInfo, error) { return p.API.BlockInfo(ctx, num) })
+}

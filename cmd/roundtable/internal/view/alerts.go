@@ -1,0 +1,65 @@
+package view
+
+import (
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/alert"
+)
+
+const (
+	maxCauses       = 6 // shown by status
+	longCauses      = 2 // the first ones may wrap; later ones are truncated
+	maxConsequences = 4 // below each cause, on a terminal
+)
+
+// Alerts prints the first causes, each with its hint and its consequences, and returns the alerts that it has shown.
+func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
+	if alert.AllWell(list) {
+		w.Para(term.ThinGreen, "", "ok: nothing is wrong")
+	}
+	groups := alert.Fold(list)
+	for i, g := range groups {
+		if i == maxCauses {
+			w.Line("!   and %d more, which --output json lists", len(groups)-i)
+			break
+		}
+		printCause(w, g.Alert, i < longCauses)
+		shown = append(shown, g.Alert)
+		for j, a := range g.Consequences {
+			if j == maxConsequences && w.Width > 0 {
+				w.Line("!     - and %d more", len(g.Consequences)-j)
+				break
+			}
+			const mark = "!     - "
+			w.Para("", mark, fitLine(w, mark, a.Text))
+			shown = append(shown, a)
+		}
+	}
+	return shown
+}
+
+// printCause never wraps or cuts a hint, so that it can be pasted.
+func printCause(w *term.Printer, a wire.Alert, mayWrap bool) {
+	const mark = "!   "
+	style, text := map[string]term.Style{wire.Critical: term.Red, wire.Warning: term.Yellow}[a.Severity], a.Text
+	if !mayWrap {
+		text = fitLine(w, mark, text)
+	}
+	switch whole := text + "; try: " + a.Hint; {
+	case a.Hint == "":
+		w.Para(style, mark, text)
+	case fitLine(w, mark, whole) == whole:
+		w.Para(style, mark, whole)
+	default:
+		w.Para(style, mark, text)
+		w.Raw("    try: ", a.Hint)
+	}
+}
+
+// fitLine truncates a text to the rest of a terminal's line after a mark.
+func fitLine(w *term.Printer, mark, text string) string {
+	if w.Width == 0 {
+		return text
+	}
+	return truncate(text, w.Width-len(mark))
+}

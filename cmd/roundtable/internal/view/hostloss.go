@@ -1,0 +1,59 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/hostloss"
+)
+
+// hostLossLine says whether any one host may die.
+func hostLossLine(losses []wire.HostLoss) string {
+	hosts, first := map[string][]string{}, map[string]wire.Risk{} // by severity
+	for _, loss := range losses {
+		for _, r := range loss.Risks {
+			hosts[r.Severity] = slices.Compact(append(hosts[r.Severity], loss.Member))
+			first[r.Severity] = cmp.Or(first[r.Severity], r)
+		}
+	}
+	switch {
+	case len(hosts[wire.Warning]) > 0:
+		return "the cluster cannot spare " + strings.Join(hosts[wire.Warning], " or ")
+	case len(hosts[hostloss.Unknown]) > 0:
+		return "unknown whether any one host may die: " + first[hostloss.Unknown].Text
+	case len(hosts[wire.Info]) > 0:
+		return "any one host may die; doctor has notes"
+	}
+	return "any one host may die"
+}
+
+// HostLosses prints a table of what the cluster would still have without each host, and then the reasons.
+func HostLosses(w *term.Printer, losses []wire.HostLoss) {
+	cells := map[string]term.Styled{
+		"": {Text: "ok"}, wire.Warning: term.Red.Paint("NO"), wire.Info: {Text: "note"}, hostloss.Unknown: {Text: "?"},
+	}
+	var rows [][]any
+	var reasons []string
+	hosts := map[string][]string{} // by reason
+	for _, loss := range losses {
+		severities := map[string]string{} // by need
+		for _, r := range loss.Risks {
+			if severities[r.Need] = r.Severity; hosts[r.Text] == nil {
+				reasons = append(reasons, r.Text)
+			}
+			hosts[r.Text] = append(hosts[r.Text], loss.Member)
+		}
+		row := []any{loss.Member}
+		for _, need := range hostloss.Needs {
+			row = append(row, cells[severities[need]])
+		}
+		rows = append(rows, row)
+	}
+	w.Table(append([]string{"without"}, hostloss.Needs...), rows)
+	for _, reason := range reasons {
+		w.Line("without %s: %s", strings.Join(hosts[reason], " or "), reason)
+	}
+}

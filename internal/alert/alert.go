@@ -1,0 +1,74 @@
+// Package alert declares every alert of a manager, in alerts.toml. The status, the page, notifications, Prometheus and
+// the reference all follow from that file. A rule that raises an alert only names its code.
+package alert
+
+import (
+	_ "embed"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/pelletier/go-toml/v2"
+)
+
+// Type is what all alerts with one code have in common.
+type Type struct {
+	Code     string // programs depend on it, so it never changes
+	Severity string
+	Meaning  string
+	Grace    Duration // an alert younger than this is one level less severe
+	// Follows has the codes of the alerts that explain this one. Whatever explains an outage also explains what follows it.
+	Follows []string
+
+	Outage  bool // production has stopped, or is unsafe
+	Silence bool // it says that its member is not heard
+	Routine bool // as a note, it is part of an ordinary day
+	Past    bool // it tells of an event, and ends with time rather than by a repair
+	// Lapses is set if the alert can end while its member is silent, because it is about a role that the member loses
+	// then, or comes from the log. Any other alert stays until the member reports again.
+	Lapses bool
+
+	Hint     string    // a shell line, in which MEMBER stands for the affected member; a rule may give a better one
+	OnHost   bool      `toml:"on_host"` // Hint is for the host of the affected member
+	Link     string    // to a section of the manual, relative to docs
+	Rule     string    // the Prometheus alert that tells of the same problem, if there is one
+	Messages []Message `toml:"message"`
+}
+
+// Message is a row of the reference.
+type Message struct {
+	Says   []string // parts of the text, with "..." for a gap
+	Advice string   // in Markdown
+}
+
+// Duration is written like "10m".
+type Duration struct{ time.Duration }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (d *Duration) UnmarshalText(text []byte) (err error) {
+	d.Duration, err = time.ParseDuration(string(text))
+	return err
+}
+
+//go:embed alerts.toml
+var declarations string
+
+// Types returns all declarations. The result must not be modified.
+var Types = sync.OnceValue(func() []Type {
+	var file struct{ Alert []Type }
+	if err := toml.NewDecoder(strings.NewReader(declarations)).DisallowUnknownFields().Decode(&file); err != nil {
+		panic("alerts.toml: " + err.Error())
+	}
+	return file.Alert
+})
+
+var byCode = sync.OnceValue(func() map[string]Type {
+	types := map[string]Type{}
+	for _, t := range Types() {
+		types[t.Code] = t
+	}
+	return types
+})
+
+// Of returns the declaration of a code. It is zero for a code of a newer version, or of another program.
+func Of(code string) Type { return byCode()[code] }

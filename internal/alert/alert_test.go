@@ -1,0 +1,53 @@
+package alert
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"roundtable/api/wire"
+)
+
+func TestDeclarationsAreComplete(t *testing.T) {
+	var walk func(path ...string)
+	walk = func(path ...string) {
+		for _, cause := range Of(path[len(path)-1]).Follows {
+			if Of(cause).Code == "" || slices.Contains(path, cause) {
+				t.Fatalf("got the causes %q, want declared codes without a cycle", append(path, cause))
+			}
+			walk(append(path, cause)...)
+		}
+	}
+	for _, a := range Types() {
+		if walk(a.Code); a.Meaning == "" || a.Link == "" || len(a.Messages) == 0 {
+			t.Errorf("got %+v, want a meaning, a link and a message", a)
+		}
+	}
+}
+
+func TestFold(t *testing.T) {
+	for given, want := range map[string]string{ // severity/code/member
+		"critical/slots_missed/ critical/no_holder/ critical/chain_lost/": "chain_lost+slots_missed+no_holder",
+		"warning/member_unfit/a warning/disk_full/a":                      "disk_full+member_unfit",
+		"warning/member_unfit/a warning/disk_full/b":                      "member_unfit disk_full",
+		"warning/no_standby/ info/member_unfit/a":                         "no_standby member_unfit",
+		"warning/key_file_problem/a warning/member_down/a":                "member_down+key_file_problem",
+		"critical/no_holder/ warning/of_a_newer_version/":                 "no_holder of_a_newer_version",
+	} {
+		var alerts []wire.Alert
+		for word := range strings.FieldsSeq(given) {
+			parts := strings.Split(word, "/")
+			alerts = append(alerts, wire.Alert{Severity: parts[0], Code: parts[1], Member: parts[2]})
+		}
+		got := ""
+		for _, g := range Fold(alerts) {
+			got += " " + g.Code
+			for _, a := range g.Consequences {
+				got += "+" + a.Code
+			}
+		}
+		if got[1:] != want {
+			t.Errorf("%s: got %q, want %q", given, got[1:], want)
+		}
+	}
+}

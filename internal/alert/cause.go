@@ -1,0 +1,76 @@
+package alert
+
+import (
+	"slices"
+
+	"roundtable/api/wire"
+)
+
+// Explains reports whether one alert accounts for another. A member's problem explains none of another member, and a
+// member's silence covers whatever it reported before.
+func Explains(cause, effect wire.Alert) bool {
+	switch t := Of(cause.Code); {
+	case !t.Outage && cause.Member != "" && effect.Member != "" && cause.Member != effect.Member:
+		return false
+	case t.Silence && cause.Member == effect.Member && !Of(effect.Code).Silence:
+		return !follows(cause.Code, effect.Code)
+	}
+	return follows(effect.Code, cause.Code)
+}
+
+func follows(effect, cause string) bool {
+	return slices.ContainsFunc(Of(effect).Follows, func(code string) bool {
+		return code == cause || Of(code).Outage && follows(code, cause)
+	})
+}
+
+// Covers reports whether an alert may be folded under another: nothing is hidden behind a note, or a lesser problem.
+func Covers(cause, effect wire.Alert) bool {
+	asSevere := cause.Severity == wire.Critical || cause.Severity == wire.Warning && effect.Severity != wire.Critical
+	return asSevere && Explains(cause, effect)
+}
+
+// Roots returns for each alert the index of the one at the start of its chain of causes, which may be its own.
+func Roots(alerts []wire.Alert) []int {
+	roots := make([]int, len(alerts))
+	for i := range alerts {
+		roots[i] = i
+		for range alerts { // no chain is longer
+			next := slices.IndexFunc(alerts, func(a wire.Alert) bool { return Covers(a, alerts[roots[i]]) })
+			if next < 0 {
+				break
+			}
+			roots[i] = next
+		}
+	}
+	return roots
+}
+
+// Group is a cause with its consequences.
+type Group struct {
+	wire.Alert
+	Consequences []wire.Alert
+}
+
+// Fold groups alerts by their causes, and keeps their order.
+func Fold(alerts []wire.Alert) (groups []Group) {
+	roots := Roots(alerts)
+	for i, a := range alerts {
+		if roots[i] != i {
+			continue
+		}
+		g := Group{Alert: a}
+		for j, effect := range alerts {
+			if j != i && roots[j] == i {
+				g.Consequences = append(g.Consequences, effect)
+			}
+		}
+		groups = append(groups, g)
+	}
+	return groups
+}
+
+// AllWell reports whether the alerts are at most the notes of an ordinary day.
+func AllWell(alerts []wire.Alert) bool {
+	return !slices.ContainsFunc(alerts, func(a wire.Alert) bool { return a.Severity != wire.Info || !Of(a.Code).Routine })
+}

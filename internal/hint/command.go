@@ -1,0 +1,28 @@
+package hint
+
+import (
+	"regexp"
+	"strings"
+)
+
+// command matches a roundtable command in a shell line, or after a colon or semicolon in a text. Its groups are what
+// comes before it, and its arguments.
+var command = regexp.MustCompile(`(^|\(|[|;:&] )roundtable((?: [^\s|;&()]*[^\s|;&(),.:])+)`)
+
+// EditCommands replaces the arguments of each roundtable command in a text. They are passed with a leading space.
+func EditCommands(text string, edit func(args string) string) string {
+	return command.ReplaceAllStringFunc(text, func(match string) string {
+		parts := command.FindStringSubmatch(match)
+		return parts[1] + "roundtable" + edit(parts[2])
+	})
+}
+
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// Quote returns a text as one word of a shell line.
+func Quote(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}

@@ -1,0 +1,130 @@
+package announce
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/internal/alert"
+	"roundtable/internal/backoff"
+)
+
+// due returns the notifications that it is this member's turn to send.
+func (t *tracker) due(in input) []notification {
+	if in.startingUp {
+		return nil
+	}
+	delay := time.Duration(0)
+	if in.rank > 0 {
+		delay = backupDelay + time.Duration(in.rank-1)*backupDelayStep
+	}
+	if in.noLeader {
+		delay += noLeaderDelay
+	}
+	list := t.dueAfter(delay, in)
+	if len(list) > 0 && delay > 0 { // put everything pending into the same message
+		list = append(list, t.dueAfter(0, in)...)
+	}
+	return list
+}
+
+// dueAfter returns the notifications that have been pending for at least delay, and marks them as queued.
+func (t *tracker) dueAfter(delay time.Duration, in input) []notification {
+	alerts := slices.SortedFunc(maps.Values(t.alerts), func(a, b *trackedAlert) int {
+		return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(a.beginID, b.beginID))
+	})
+	ends := t.dueEnds(alerts, delay, in) // first, so that what outlasts its cause goes into the same message
+	events := t.dueHistory(delay, in.now)
+	return slices.Concat(events, t.dueBegins(alerts, delay, in.now), ends)
+}
+
+// dueHistory holds back the moves of the lease during an outage, until it is over.
+func (t *tracker) dueHistory(delay time.Duration, now time.Time) (list []notification) {
+	outage := t.inOutage(now)
+	for _, h := range t.pending {
+		switch {
+		case h.queued || now.Before(h.dueAt):
+		case h.isLoss && outage:
+			h.dueAt = now
+		case now.Sub(h.dueAt) >= delay:
+			h.queued, t.failoverOurs = true, t.failoverOurs || h.isLoss
+			list = append(list, notification{event: h.event, id: h.id, at: now})
+		}
+	}
+	return list
+}
+
+// dueBegins returns the new causes, each with the consequences that it has so far.
+func (t *tracker) dueBegins(alerts []*trackedAlert, delay time.Duration, now time.Time) (list []notification) {
+	begin := func(a *trackedAlert, cause string) {
+		a.beginQueued, a.Ours = true, true
+		n := notification{event: a.event(Begins), id: a.beginID, at: now}
+		n.event.Cause = cause
+		list = append(list, n)
+	}
+	for _, a := range alerts {
+		switch {
+		case a.Closed || a.BeginSent || a.unsent() && now.Sub(a.Began) < minAlertAge+delay:
+		case t.causedByFailover(a): // the failover's message covers its start, but not its end
+			a.Ours = t.failoverOurs
+			t.markSent(a.beginID, now)
+		case !a.unsent() || !a.Gone.IsZero():
+		case causeOf(a, alerts, now) != nil:
+			a.heldAt = now
+		case now.Sub(a.heldAt) >= delay:
+			begin(a, "")
+			for _, effect := range alerts {
+				if effect.unsent() && effect.Gone.IsZero() && causeOf(effect, alerts, now) == a {
+					begin(effect, a.Alert.Code)
+				}
+			}
+		}
+	}
+	return list
+}
+
+// dueEnds returns the alerts that have been gone for long enough, each with its consequences that are gone too.
+func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input) (list []notification) {
+	causes := map[*trackedAlert]*trackedAlert{}
+	gone := slices.DeleteFunc(slices.Clone(alerts), func(a *trackedAlert) bool { return a.Gone.IsZero() || a.Closed || a.endQueued })
+	for _, a := range gone {
+		causes[a] = causeOf(a, gone, in.now)
+	}
+	end := func(a *trackedAlert, cause string) {
+		a.beginQueued, a.endQueued = true, true
+		n := notification{event: a.event(Ended), id: a.endID, at: in.now, replaces: a.beginID}
+		n.event.Cause = cause
+		list = append(list, n)
+	}
+	for _, a := range gone {
+		endDelay := backoff.Delay(resolveDelay, maxResolveDelay, a.Recurrences)
+		if a.BeginSent && !a.Ours {
+			endDelay += backupDelay + time.Duration(in.rank)*backupDelayStep
+		}
+		switch {
+		case a.unsent() && (causes[a] != nil || !a.heldAt.IsZero()): // its cause has said it all
+			a.Closed = true
+		case a.unsent() && in.now.Sub(a.Began) < minAlertAge+delay:
+		case a.expires():
+			a.Closed = a.BeginSent
+		case causes[a] == nil && in.now.Sub(a.Gone) >= endDelay:
+			end(a, "")
+			for _, effect := range gone {
+				if causes[effect] == a && !effect.unsent() && !effect.expires() {
+					end(effect, a.Alert.Code)
+				}
+			}
+		}
+	}
+	return list
+}
+
+// causedByFailover reports whether an alert is about the member of the last failover, or follows from the moment without
+// a holder. Critical alerts never count.
+func (t *tracker) causedByFailover(a *trackedAlert) bool {
+	follows := a.Alert.Member == "" && a.Alert.Subject == "" && slices.Contains(alert.Of(a.Alert.Code).Follows, wire.AlertNoHolder)
+	return a.Alert.Severity != wire.Critical && a.Began.Sub(t.failoverAt).Abs() < failoverWindow &&
+		(a.Alert.Member == t.failedMember || follows)
+}

@@ -1,0 +1,56 @@
+package manager
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"roundtable/api"
+	"roundtable/api/status"
+	"roundtable/clock"
+	"roundtable/internal/keeper"
+	"roundtable/meter"
+	"roundtable/notify"
+)
+
+const (
+	loopCrashes = 3
+	loopPeriod  = 15 * time.Minute
+	loopEnds    = 5 * time.Minute // after the last crash
+)
+
+// crashLoopFeature reports a manager or a node that keeps crashing. Each is back too soon for any other alert.
+func (m *manager) crashLoopFeature() feature {
+	var ofManager, ofNode notify.Value[[]time.Time]
+	run := func(ctx context.Context) {
+		if m.opts.Keeper != nil {
+			if kept, err := keeper.Inspect(m.cfg.Manager.Home); err == nil {
+				ofManager.Store(kept.Crashed)
+			}
+		}
+		for seen := 0; m.local != nil && clock.Sleep(ctx, clock.NextTick(time.Second)) == nil; {
+			for ; seen < m.local.Supervisor.Status().Restarts; seen++ {
+				ofNode.Store(append(recentCrashes(ofNode.Load(), time.Now()), time.Now()))
+			}
+		}
+	}
+	check := func(s *status.Snapshot, alerts *status.Alerts) {
+		report := func(process string, crashes []time.Time) {
+			recent := recentCrashes(crashes, time.Now())
+			if len(recent) >= loopCrashes && time.Since(recent[len(recent)-1]) < loopEnds {
+				alerts.Add("crash_loop", "the %s of %s keeps crashing", process, s.Self).
+					Detail(": %d times in %s", len(recent), meter.FormatDuration(time.Since(recent[0]))).
+					Member(s.Self).Subject(process).SinceAbout(recent[0].UnixMilli()).Shared()
+			}
+		}
+		report("manager", ofManager.Load())
+		report("node", ofNode.Load())
+	}
+	return feature{Name: "crash loops", Run: run, Extension: func(api.Config) api.Extension {
+		return api.Extension{Name: "crash loops", Alerts: status.Rule{Check: check}}
+	}}
+}
+
+func recentCrashes(crashes []time.Time, now time.Time) []time.Time {
+	return slices.DeleteFunc(slices.Clone(crashes), func(at time.Time) bool { return now.Sub(at) > loopPeriod })
+}

@@ -1,0 +1,72 @@
+package docs
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"roundtable/internal/alert"
+	"roundtable/meter"
+)
+
+const statusHead = `# Messages of status
+
+<!-- Written by: go test ./test/docs -run StatusReference -rewrite. Change internal/alert/alerts.toml instead. -->
+
+This page explains each problem that 'roundtable status', the web page or a notification can report. During an outage,
+begin with the [runbook](../runbook.md). [Monitoring](../monitoring.md#status) shows the output of a healthy cluster, and
+[How it works](../how-it-works.md) explains the words.
+
+- Lines that begin with '!' are problems, the worst first. The consequences of a problem are indented below it.
+- 'try:' shows a command that helps. You can paste it: it names the cluster as you did.
+- An alarm, which is a line that begins with a word in capitals such as 'DIRTY', is shown until its cause is fixed. An
+  alarm about a single event, such as 'JOIN', is shown for an hour.
+`
+
+const codesHead = `
+## Codes
+
+JSON, notifications and the metric 'roundtable_alerts' identify an alert by its code, which never changes. An alert is
+one level less severe during its grace period, and if an operator has caused it on purpose. Prometheus reports it by
+the [rule](alerts.md) shown, or as StatusAlert if that rule does not fire.
+
+| code | severity | grace | meaning | a consequence of | rule |
+|---|---|---|---|---|---|
+`
+
+func TestStatusReference(t *testing.T) {
+	markdown := strings.NewReplacer("'", "`").Replace
+	rows, codes := map[string]string{}, ""
+	for _, a := range alert.Types() {
+		topic, _, _ := strings.Cut(a.Code, "_")
+		if topic != "job" && topic != "reader" {
+			topic = ""
+		}
+		for _, m := range a.Messages {
+			rows[topic] += fmt.Sprintf("| %s | %s |\n", codeList(m.Says), m.Advice)
+		}
+		grace := ""
+		if a.Grace.Duration > 0 {
+			grace = meter.FormatDuration(a.Grace.Duration)
+		}
+		codes += fmt.Sprintf("| [`%s`](../%s) | %s | %s | %s | %s | %s |\n",
+			a.Code, a.Link, a.Severity, grace, a.Meaning, codeList(a.Follows), a.Rule)
+	}
+	section := func(title, says, topic string) string {
+		return fmt.Sprintf("\n## %s\n\n| `roundtable status` %s | do this |\n|---|---|\n%s", title, says, rows[topic])
+	}
+	checkGenerated(t, symptoms, markdown(statusHead)+
+		section("Problems", "or the log says", "")+
+		section("Jobs", "says of a job", "job")+
+		"\nA disabled job raises no alert, except about a firing whose outcome is unknown.\n"+
+		section("Readers", "says of a reader", "reader")+
+		"\nA reader that has reached its `stop_block` raises no alert, although its node stays stopped.\n"+
+		markdown(codesHead)+codes)
+}
+
+func codeList(words []string) string {
+	if len(words) == 0 {
+		return ""
+	}
+	return "`" + strings.Join(words, "`, `") + "`"
+}
