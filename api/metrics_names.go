@@ -17,7 +17,8 @@ var (
 	metricMember    = coreMetrics.Gauge("member_info", "Member and cluster identity; always 1.", "id", "cluster")
 	metricAlerts    = coreMetrics.Gauge("alerts", "Current alerts; see roundtable status.", "code", "severity")
 	metricAlertRule = coreMetrics.Gauge("alert_rule",
-		"1 for each current alert that has a Prometheus rule of its own, so that it is not forwarded as well.", "code", "alertname")
+		"1 for each current alert that has a Prometheus rule of its own, so that it is not forwarded as well.",
+		"code", "alertname")
 
 	metricEpoch = coreMetrics.Gauge("lease_epoch",
 		"Lease epoch; each grant or handoff adds one. A member that reports a lower epoch than the others is cut "+

@@ -18,7 +18,9 @@ func (observed) Describe(chan<- *prometheus.Desc) {}
 func (read observed) Collect(ch chan<- prometheus.Metric) {
 	n, out := read(), metrics.Writer(ch)
 	out.Flag(metricNodeUp, n.Up)
-	collectAlerts(n.Alerts, out)
+	if n.Alerts != nil {
+		collectAlerts(*n.Alerts, out)
+	}
 	if a := n.Account; a != nil {
 		out.Value(metricDue, float64(a.Due))
 		out.Value(metricSigned, float64(a.Signed))

@@ -254,7 +254,8 @@ func (c *Config) checkNode(found *problems) {
 		found.add(c, "node.stop_limit", "leave it out: it is 1h, or node.stop_timeout", "must be node.stop_timeout (%s) or more", n.StopTimeout)
 	}
 	if n.SnapshotEvery != 0 && n.SnapshotEvery.D() < time.Minute && !c.Sandbox || n.SnapshotEvery < 0 {
-		found.add(c, "node.snapshot_every", "leave it out to let it follow what a snapshot costs; 0s switches it off", "must be 1m or more")
+		found.add(c, "node.snapshot_every", "leave it out to let it follow what a snapshot costs; 0s switches it off",
+			"must be 1m or more")
 	}
 	c.between(found, "node.snapshot_keep", n.SnapshotKeep, 1, 1000, "3 suits most: if one is damaged, the one before it is used")
 	if n.CrashBudget < 1 {

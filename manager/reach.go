@@ -102,8 +102,8 @@ func (m *manager) links(ctx context.Context) *health.Links {
 	return sortLinks(connections, others)
 }
 
-// memberAddress has the ways to recognize another member's node. Names alone do not suffice: an operator may dial a node
-// by another name, and a node that dials us gives the name of its host.
+// memberAddress has the ways to recognize another member's node. Names alone do not suffice: an operator may dial a
+// node by another name, and a node that dials us gives the name of its host.
 type memberAddress struct {
 	id, ip, p2p string
 	announced   uint32

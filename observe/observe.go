@@ -230,7 +230,7 @@ type Finalizer struct {
 func (w *Watcher) Metrics() status.ObservedNode {
 	s := w.Status()
 	n := status.ObservedNode{
-		Now: w.cfg.Now(), Up: s.Answers, Head: s.Head, LIB: s.LIB, Peers: s.Peers, Paused: s.Paused, Alerts: s.Alerts,
+		Now: w.cfg.Now(), Up: s.Answers, Head: s.Head, LIB: s.LIB, Peers: s.Peers, Paused: s.Paused, Alerts: &s.Alerts,
 	}
 	if s.DB != nil {
 		n.DB = &status.LocalDB{Size: s.DB.Size, Used: s.DB.Used, Free: s.DB.Free, Reclaimable: s.DB.Reclaimable}

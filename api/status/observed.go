@@ -9,7 +9,6 @@ import (
 
 // ObservedNode is what is known about a node that no manager runs. A nil field is unknown.
 type ObservedNode struct {
-	Alerts  []wire.Alert
 	Now     time.Time
 	Up      bool
 	Head    chain.Block
@@ -17,7 +16,8 @@ type ObservedNode struct {
 	Peers   *int
 	Paused  *bool
 	DB      *LocalDB
-	Account *wire.Total // of the windows that ended since the observation began
+	Account *wire.Total   // of the windows that ended since the observation began
+	Alerts  *[]wire.Alert // a pointer keeps the type comparable
 }
 
 // LocalDB is the usage of a node's state database, in bytes.

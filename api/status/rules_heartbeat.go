@@ -13,8 +13,8 @@ import (
 
 // Vitals returns whether the cluster is seen to be alive and producing, and otherwise why not. That takes a leader, a
 // fit holder, and more than half of the slots signed in the latest window of each scheduled producer: a failover
-// or a late neighbor passes, an outage does not. A producer outside the schedule has no slots, so being ready to sign is
-// enough. Whatever is unknown counts as not producing.
+// or a late neighbor passes, an outage does not. A producer outside the schedule has no slots, so being ready to sign
+// is enough. Whatever is unknown counts as not producing.
 func (s *Snapshot) Vitals() (ok bool, problem string) {
 	holder := s.State.Lease.Holder
 	peer := s.Peers[holder]

@@ -102,7 +102,8 @@ func TestVitals(t *testing.T) {
 func TestHeartbeatAlert(t *testing.T) {
 	f := newFixture(t)
 	f.report(func(r *health.Report) { r.Heartbeat = health.Heartbeat{On: true, Problem: "it answered 404"} }, "b")
-	f.want("info heartbeat_failed: member b cannot send the heartbeat: it answered 404; check it on the host of b; hint: roundtable notify test")
+	f.want("info heartbeat_failed: member b cannot send the heartbeat: it answered 404; " +
+		"check it on the host of b; hint: roundtable notify test")
 	f.report(func(r *health.Report) { r.Heartbeat.Problem = "" }, "b")
 	f.want()
 }

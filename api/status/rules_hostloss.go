@@ -15,9 +15,9 @@ func (s *Snapshot) without(member string) []wire.Risk {
 	return hostloss.Cluster{State: s.State, Peers: s.Peers, Voters: s.voters(), Candidates: s.Candidates}.Without(member)
 }
 
-// HostLosses returns the risks for each member. It is nil while nobody produces, or this member cannot judge the others.
+// HostLosses returns the risks for each member. It is nil in an outage, or if this member cannot judge the others.
 func (s *Snapshot) HostLosses() (list []wire.HostLoss) {
-	if !s.Held() || s.outdated() || s.deaf(s.Self) {
+	if _, lost := s.lostChain(); lost || !s.Held() || s.outdated() || s.deaf(s.Self) {
 		return nil
 	}
 	for _, id := range s.State.MemberIDs() {
@@ -81,7 +81,8 @@ func (s *Snapshot) checkCAKey(alerts *Alerts) {
 		invited := s.State.Members[id].API == ""
 		return !invited && (r == nil || r.CAKey == nil || *r.CAKey)
 	}
-	if s.Peers[s.Self].Report.Reach != nil && len(s.State.Members) > 0 && !slices.ContainsFunc(s.State.MemberIDs(), mayHaveIt) {
+	if s.Peers[s.Self].Report.Reach != nil && len(s.State.Members) > 0 &&
+		!slices.ContainsFunc(s.State.MemberIDs(), mayHaveIt) {
 		alerts.Add("ca_key_missing", "no member has the CA key").
 			Detail(": nobody can join, and no certificate is renewed; install your copy as tls/ca.key, or replace the CA")
 	}

@@ -175,7 +175,8 @@ func TestMemberAlerts(t *testing.T) {
 			}}
 			f.unfit("the node is starting", "b", "c")
 			f.keepFor(time.Minute)
-			f.want("warning member_unfit: standby c is not fit: the node is", "warning no_standby", "info member_unfit: standby b")
+			f.want("warning member_unfit: standby c is not fit: the node is", "warning no_standby",
+				"info member_unfit: standby b")
 		},
 		"nofailover does not hide a broken node": func(f *fixture) {
 			f.apply(fsm.SetMember{ID: "b", NoFailover: new(true)})

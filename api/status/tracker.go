@@ -61,9 +61,9 @@ func NewTracker(types ...AlertType) (*Tracker, error) {
 	return t, nil
 }
 
-// Evaluate calls check and returns the alerts that it added: the most severe first, causes before consequences, otherwise
-// in the order of their addition. The result is never nil. An alert keeps its start time only if Evaluate is called
-// every few seconds.
+// Evaluate calls check and returns the alerts that it added: the most severe first, causes before consequences,
+// otherwise in the order of their addition. The result is never nil. An alert keeps its start time only if Evaluate is
+// called every few seconds.
 func (t *Tracker) Evaluate(now time.Time, check func(*Alerts)) []wire.Alert {
 	alerts := Alerts{types: t.types}
 	check(&alerts)

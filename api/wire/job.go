@@ -148,7 +148,7 @@ type JobFiring struct {
 	Running     []JobAttempt    `json:"running"`
 	Retry       string          `json:"retry,omitempty"`       // time of the next attempt, during a pause
 	Message     string          `json:"message,omitempty"`     // the last message or error
-	Later       bool            `json:"later,omitempty"`       // no attempt has failed: they have only asked to be repeated
+	Later       bool            `json:"later,omitempty"`       // its attempts have only answered "later"
 	Transaction string          `json:"transaction,omitempty"` // id of the signed one, which is not irreversible yet
 	Expires     string          `json:"expires,omitempty"`     // of that transaction
 	Doubt       string          `json:"doubt,omitempty"`       // why it waits for an operator to settle it

@@ -126,7 +126,8 @@ role.`,
 	}), shortWait))
 }
 
-// warnOfRemoval says what the cluster will lack without a member. The cluster itself protects its majority and its holder.
+// warnOfRemoval says what the cluster will lack without a member. The cluster itself protects its majority and its
+// holder.
 func warnOfRemoval(ctx context.Context, con *console, cl *client.Client, id string) {
 	o, _ := cl.Overview(ctx) // the removal reports a cluster that does not answer
 	for _, loss := range o.HostLosses {

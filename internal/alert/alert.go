@@ -17,7 +17,7 @@ type Type struct {
 	Severity string
 	Meaning  string
 	Grace    Duration // an alert younger than this is one level less severe
-	// Follows has the codes of the alerts that explain this one. Whatever explains an outage also explains what follows it.
+	// Follows has the codes that explain this alert. Whatever explains an outage also explains what follows it.
 	Follows []string
 
 	Outage  bool // production has stopped, or is unsafe

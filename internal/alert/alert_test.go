@@ -30,6 +30,7 @@ func TestFold(t *testing.T) {
 		"critical/slots_missed/ critical/no_holder/ critical/chain_lost/": "chain_lost+slots_missed+no_holder",
 		"warning/member_unfit/a warning/disk_full/a":                      "disk_full+member_unfit",
 		"warning/member_unfit/a warning/disk_full/b":                      "member_unfit disk_full",
+		"critical/double_signed/a critical/double_signed/b":               "double_signed+double_signed",
 		"warning/no_standby/ info/member_unfit/a":                         "no_standby member_unfit",
 		"warning/key_file_problem/a warning/member_down/a":                "member_down+key_file_problem",
 		"critical/no_holder/ warning/of_a_newer_version/":                 "no_holder of_a_newer_version",

@@ -35,6 +35,10 @@ func Roots(alerts []wire.Alert) []int {
 	roots := make([]int, len(alerts))
 	for i := range alerts {
 		roots[i] = i
+		if own := alerts[i]; Of(own.Code).Outage { // several members may report the same one
+			same := func(a wire.Alert) bool { return a.Code == own.Code && a.Severity == own.Severity }
+			roots[i] = slices.IndexFunc(alerts, same)
+		}
 		for range alerts { // no chain is longer
 			next := slices.IndexFunc(alerts, func(a wire.Alert) bool { return Covers(a, alerts[roots[i]]) })
 			if next < 0 {

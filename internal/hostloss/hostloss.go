@@ -53,7 +53,8 @@ type loss struct {
 // Without returns what the cluster would lack without a member's host, the most important first.
 func (c Cluster) Without(member string) []wire.Risk {
 	l := &loss{Cluster: c, lost: member, risks: []wire.Risk{}}
-	l.survivors = slices.DeleteFunc(c.State.MemberIDs(), func(id string) bool { return id == member || !c.Peers[id].Alive })
+	gone := func(id string) bool { return id == member || !c.Peers[id].Alive }
+	l.survivors = slices.DeleteFunc(c.State.MemberIDs(), gone)
 	l.checkMajority()
 	l.chooseProducers()
 	l.checkChain()
@@ -106,7 +107,8 @@ func (l *loss) checkMajority() {
 	}
 	switch {
 	case len(working) <= len(l.Voters)/2:
-		l.add(Majority, wire.Warning, "only %d of %d voters work, and production stops%s", len(working), len(l.Voters), faults)
+		l.add(Majority, wire.Warning, "only %d of %d voters work, and production stops%s",
+			len(working), len(l.Voters), faults)
 	case !slices.ContainsFunc(working, electable):
 		l.add(Majority, wire.Warning, "%s cannot elect a leader: open the raft and gossip ports between them",
 			strings.Join(working, ", "))
@@ -178,7 +180,8 @@ func HasCAKey(p health.Peer) bool {
 }
 
 func notifies(p health.Peer) bool {
-	return p.Report.Tells && !slices.ContainsFunc(p.Alerts, func(a health.Alert) bool { return a.Code == "notification_failed" })
+	failed := func(a health.Alert) bool { return a.Code == "notification_failed" }
+	return p.Report.Tells && !slices.ContainsFunc(p.Alerts, failed)
 }
 
 // checkLastOne adds a note if only the lost member has some ability.

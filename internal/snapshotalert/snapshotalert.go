@@ -20,8 +20,8 @@ type Member struct {
 	Backup    config.Backup
 }
 
-// Check adds a note as soon as a snapshot is put off, and a warning after two intervals without one. A member that waits
-// on purpose needs no warning while it can recover from a backup by itself.
+// Check adds a note as soon as a snapshot is put off, and a warning after two intervals without one. A member that
+// waits on purpose needs no warning while it can recover from a backup by itself.
 func (m Member) Check(s *status.Snapshot, alerts *status.Alerts) {
 	age, limit := m.Snapshots.Age(s.Now), 2*m.Snapshots.Every
 	if limit == 0 || age <= limit && m.Waits == "" {
@@ -41,7 +41,8 @@ func (m Member) hasRecentBackup(s *status.Snapshot) bool {
 	oldest := s.Now.Add(-2 * max(m.Snapshots.Every, 24*time.Hour)).UnixMilli()
 	for _, b := range s.State.Backups {
 		_, reachable := m.Backup.Repositories[b.Repository]
-		if reachable && b.State == fsm.BackupDone && !b.Suspect && b.Of.ChainID == s.State.Cluster.ChainID && b.Created > oldest {
+		good := b.State == fsm.BackupDone && !b.Suspect && b.Of.ChainID == s.State.Cluster.ChainID
+		if reachable && good && b.Created > oldest {
 			return m.Backup.AutoRestore != config.RestoreOff
 		}
 	}

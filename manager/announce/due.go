@@ -88,7 +88,9 @@ func (t *tracker) dueBegins(alerts []*trackedAlert, delay time.Duration, now tim
 // dueEnds returns the alerts that have been gone for long enough, each with its consequences that are gone too.
 func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input) (list []notification) {
 	causes := map[*trackedAlert]*trackedAlert{}
-	gone := slices.DeleteFunc(slices.Clone(alerts), func(a *trackedAlert) bool { return a.Gone.IsZero() || a.Closed || a.endQueued })
+	gone := slices.DeleteFunc(slices.Clone(alerts), func(a *trackedAlert) bool {
+		return a.Gone.IsZero() || a.Closed || a.endQueued
+	})
 	for _, a := range gone {
 		causes[a] = causeOf(a, gone, in.now)
 	}
@@ -121,10 +123,11 @@ func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input)
 	return list
 }
 
-// causedByFailover reports whether an alert is about the member of the last failover, or follows from the moment without
-// a holder. Critical alerts never count.
+// causedByFailover reports whether an alert is about the member of the last failover, or follows from the moment
+// without a holder. Critical alerts never count.
 func (t *tracker) causedByFailover(a *trackedAlert) bool {
-	follows := a.Alert.Member == "" && a.Alert.Subject == "" && slices.Contains(alert.Of(a.Alert.Code).Follows, wire.AlertNoHolder)
+	follows := a.Alert.Member == "" && a.Alert.Subject == "" &&
+		slices.Contains(alert.Of(a.Alert.Code).Follows, wire.AlertNoHolder)
 	return a.Alert.Severity != wire.Critical && a.Began.Sub(t.failoverAt).Abs() < failoverWindow &&
 		(a.Alert.Member == t.failedMember || follows)
 }

@@ -77,7 +77,7 @@ func compose(cluster, sender string, now time.Time, events []Event, dropped uint
 		if e.State != Ended && !atLeast(m.Severity, e.Severity) {
 			m.Severity = e.Severity
 		}
-		if slices.ContainsFunc(events, func(cause Event) bool { return e.follows(cause) }) {
+		if slices.ContainsFunc(events, e.follows) {
 			continue
 		}
 		text := e.line()

@@ -19,8 +19,8 @@ func masked(gone wire.Alert, present []wire.Alert) bool {
 	})
 }
 
-// open reports whether the operator has yet to learn that an alert is over. One that flaps waits long for its all-clear,
-// and must not hold others back for all that time.
+// open reports whether the operator has yet to learn that an alert is over. One that flaps waits long for its
+// all-clear, and must not hold others back for all that time.
 func (a *trackedAlert) open(now time.Time) bool {
 	return !a.Closed && !a.endQueued && (a.Gone.IsZero() || now.Sub(a.Gone) < failoverWindow)
 }

@@ -14,7 +14,8 @@ import (
 	"roundtable/internal/alert"
 )
 
-// listen returns a function that lets ten minutes pass with member b as given, and returns what was announced of a code.
+// listen returns a function that lets ten minutes pass with member b as given, and returns what was announced of a
+// code.
 func listen(t *testing.T, s *status.Snapshot, code string, rules ...status.Rule) func(b health.Peer) []string {
 	evaluator, err := status.NewEvaluator(func() *status.Snapshot { return s }, rules...)
 	if err != nil {
@@ -37,7 +38,8 @@ func listen(t *testing.T, s *status.Snapshot, code string, rules ...status.Rule)
 	}
 }
 
-// outlastsSilence checks that an alert begins, survives the death of its member, and ends when that is back and healthy.
+// outlastsSilence checks that an alert begins, survives the death of its member, and ends when that is back and
+// healthy.
 func outlastsSilence(t *testing.T, code string, plant func(*health.Report), rules ...status.Rule) {
 	s := threeMembers(t)
 	announced, healthy, b := listen(t, s, code, rules...), s.Peers["b"], s.Peers["b"]

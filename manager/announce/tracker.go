@@ -234,7 +234,8 @@ func (a *trackedAlert) event(state string) Event {
 	current := a.Alert
 	e := Event{
 		State: state, Code: current.Code, Severity: current.Severity, Member: sanitize(current.Member), Since: current.Since,
-		Text: sanitize(current.Text), Hint: sanitize(current.Hint), Link: sanitize(current.Link), summary: sanitize(current.Summary),
+		Text: sanitize(current.Text), Hint: sanitize(current.Hint), Link: sanitize(current.Link),
+		summary: sanitize(current.Summary),
 	}
 	if state == Ended {
 		e.Until = wire.FormatTime(a.Gone)

@@ -24,9 +24,9 @@ import (
 	"roundtable/node"
 )
 
-// Local chain snapshots: this member's node creates one per config.SnapshotInterval, and the last node.snapshot_keep stay
-// in Paths.LocalFolder. A node that did not start at block 1 recovers from them after a power loss (rescue.go). nodeos
-// processes no block while it writes one, so package operations decides when.
+// Local chain snapshots: this member's node creates one per config.SnapshotInterval, and the last node.snapshot_keep
+// stay in Paths.LocalFolder. A node that did not start at block 1 recovers from them after a power loss (rescue.go).
+// nodeos processes no block while it writes one, so package operations decides when.
 
 const (
 	snapshotCheckInterval = 2 * time.Second

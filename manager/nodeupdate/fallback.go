@@ -77,8 +77,8 @@ func (u *Updater) missedRollback(s *fsm.State, st node.Status) string {
 	return k.Worked
 }
 
-// withoutNewOverlay returns the adopted configuration with the previous overlay, if the node took a new overlay while it
-// was down and has never started with it; otherwise "". A rollout then decides about that overlay. Each such
+// withoutNewOverlay returns the adopted configuration with the previous overlay, if the node took a new overlay while
+// it was down and has never started with it; otherwise "". A rollout then decides about that overlay. Each such
 // configuration is tried once.
 func (u *Updater) withoutNewOverlay(s *fsm.State, st node.Status) string {
 	u.mu.Lock()

@@ -95,6 +95,7 @@ func (c *cluster) weaken(names []string) []string {
 		}
 		c.story.Print("REPAIR ", names[0])
 		repairs[0]()
+		time.Sleep(2 * time.Second) // a manager that hung first reads the reports from before the other weakness showed
 		names, repairs = names[1:], repairs[1:]
 	}
 	c.requireSound()

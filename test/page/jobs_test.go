@@ -2,6 +2,7 @@ package page_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -75,4 +76,18 @@ func TestJobs(t *testing.T) {
 	b.awaitText("jobs-problem", "out of date")
 	s.state.Store(healthy(21, 100))
 	b.awaitScript("no card after the last job is removed", hidden)
+}
+
+func TestANormalWaitIsNoException(t *testing.T) {
+	o, jobs := withWork(healthy(21, 100)), someJobs()
+	o.ChainID = "1064487b3cd1a897ce03ae5b6a865651747e2e152090f99c1d19d44e01aea5a4"
+	jobs.Jobs[0].Firing = &wire.JobFiring{Later: true, Retry: ago(-time.Minute), Message: "assertion failure: too early"}
+	s, b := newFakeServer(t, o), openBrowser(t)
+	s.set("jobs", jobs)
+	b.open(s.URL)
+	b.awaitText("chain", "on WAX")
+	b.awaitText("job-list", "Not due yet")
+	if got := b.text("job-list"); strings.Contains(got, "too early") {
+		t.Errorf("got %q, want it without the chain's refusal", got)
+	}
 }

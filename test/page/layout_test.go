@@ -24,14 +24,13 @@ func TestFirstScreen(t *testing.T) {
 	missed.Alerts = []wire.Alert{newAlert(wire.Warning, "", "6 of the last 189 slots were missed: there was no raft leader", "; "+incident)}
 	b := openBrowser(t)
 	for _, tc := range []struct {
-		name    string
-		state   *wire.Overview
-		jobs    *wire.JobList
-		runbook bool
+		name  string
+		state *wire.Overview
+		jobs  *wire.JobList
 	}{
-		{"healthy", healthy(21, 100), &wire.JobList{Jobs: someJobs().Jobs[:2], Refused: []wire.RefusedJobFile{}}, false},
-		{"missed", missed, someJobs(), false},
-		{"outage", lostQuorum(), someJobs(), true},
+		{"healthy", healthy(21, 100), &wire.JobList{Jobs: someJobs().Jobs[:2], Refused: []wire.RefusedJobFile{}}},
+		{"missed", missed, someJobs()},
+		{"outage", lostQuorum(), someJobs()},
 	} {
 		s := newFakeServer(t, withWork(tc.state))
 		s.set("jobs", tc.jobs)
@@ -45,7 +44,7 @@ func TestFirstScreen(t *testing.T) {
 			.filter(e => !e.checkVisibility() || e.getBoundingClientRect().bottom > innerHeight).map(e => e.textContent)`)
 		var links []string
 		b.eval(`return [...document.querySelectorAll('a[href$="?runbook.md"]')].filter(a => a.checkVisibility()).map(a => a.text)`, &links)
-		if !slices.Contains(links, "Runbook") || slices.Contains(links, "Open the runbook") != tc.runbook {
+		if !slices.Contains(links, "Runbook") {
 			t.Errorf("%s: the links to the runbook are %q", tc.name, links)
 		}
 		for _, on := range []screen{phone, {"narrow-laptop", 1280, 720}, small, laptop} {

@@ -32,7 +32,7 @@ func TestOutages(t *testing.T) {
 			second := c.Other(m.ID)
 			return errors.Join(c.Cut(m, second), c.Cut(m, c.Other(m.ID, second.ID)))
 		}},
-		{"signers", "No member is fit", (*box.Box).KillSigner},
+		{"signers", "its signer cannot sign", (*box.Box).KillSigner},
 		{"chain", "lost the chain", func(c *box.Box, m *drill.Member) error {
 			return errors.Join(c.Cut(m, c.Rest()), c.Cut(c.Rest(), m))
 		}},

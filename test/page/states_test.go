@@ -128,7 +128,7 @@ return [...document.querySelectorAll('img, [onerror]')].map(e => e.outerHTML)
 func TestTextStaysText(t *testing.T) {
 	const evil = `<img src=x onerror="document.title='taken'">`
 	o := restarting()
-	o.Cluster, o.Producers, o.Member = evil, []string{evil}, evil
+	o.Cluster, o.Producers, o.Member = evil, []string{evil, "oak"}, evil
 	o.Round.Schedule[3], o.Round.Now.Producer = evil, evil
 	o.Members[0].ID, o.Lease.Holder, o.Members[0].NodeVersion = evil, evil, evil
 	o.Members[1].Fit, o.Members[1].Reason, o.Members[2].Fit = false, evil, true

@@ -104,7 +104,8 @@ func TestASmallLossInEveryWindowIsNoticed(t *testing.T) {
 }
 
 func TestOptionalWorkKeepsOurVote(t *testing.T) {
-	for f, reason := range map[finality]string{fixedKey: "no working [finalizer] section", switchableKey: "could not be passed on"} {
+	reasons := map[finality]string{fixedKey: "no working [finalizer] section", switchableKey: "could not be passed on"}
+	for f, reason := range reasons {
 		d := ordinaryDay(t, calmHosts, f)
 		d.fault = func(w *world) error {
 			w.peers.voting.update(func() { w.peers.voting.refuses = true })
@@ -128,8 +129,8 @@ func TestOptionalWorkKeepsTheLastStandby(t *testing.T) {
 	wantAlert(t, got, wire.AlertPlanLate, wire.Warning, "no fit standby would be left: m3")
 }
 
-// TestLeasesOverAYear estimates the slots that each lease loses beyond those of a plain nodeos without failures. With two
-// producers, stalls meet our windows about ten times as often as with 21, and the result is scaled down by that.
+// TestLeasesOverAYear estimates the slots that each lease loses beyond those of a plain nodeos without failures. With
+// two producers, stalls meet our windows about ten times as often as with 21, and the result is scaled down by that.
 func TestLeasesOverAYear(t *testing.T) {
 	if os.Getenv("ROUNDTABLE_DAY") == "" {
 		t.Skip("ROUNDTABLE_DAY is not set")

@@ -63,8 +63,15 @@ const noMajority = o => `member ${o.member} cannot reach a majority of the membe
 function whyNoHolder(o) {
   if (!o.leader) return seesMajority(o) ? 'the members have not elected a raft leader' : noMajority(o)
   if (o.maintenance) return 'the cluster is in maintenance, so no member takes over'
-  if (o.members.length && !o.members.some(m => m.fit)) return 'no member is fit to sign'
+  if (o.members.length && !o.members.some(m => m.fit)) return `no member is fit to sign${sharedReason(o)}`
   return o.lease.reason?.split(/[;:] | \(/)[0] || 'no member holds the lease'
+}
+
+// sharedReason returns what is wrong with each standby, as the end of a sentence, or '' if their reasons differ.
+function sharedReason(o) {
+  const reasons = new Set(o.members.filter(m => m.alive && m.role === 'standby').map(m => m.reason?.split(/[;:] /)[0]))
+  const [reason] = reasons
+  return reasons.size === 1 && /^(its|the) /.test(reason) ? `: each reports that ${reason}` : ''
 }
 
 function withHolder(o, holder) {

@@ -11,8 +11,8 @@ import (
 	"roundtable/internal/capability"
 )
 
-// Routine snapshots and scheduled backups are optional: nobody is waiting for them. So they never go ahead at the price of
-// our vote, or of the last fit standby while another one is broken. They wait, or go to another member.
+// Routine snapshots and scheduled backups are optional: nobody is waiting for them. So they never go ahead at the price
+// of our vote, or of the last fit standby while another one is broken. They wait, or go to another member.
 
 // hasActiveKey reports whether a member's node casts our vote, according to its report.
 func (p *look) hasActiveKey(id string) bool {

@@ -127,8 +127,8 @@ func (p *taskPlan) begin() decision {
 	return d
 }
 
-// halfway reports whether half of the time to begin has passed. From then on a backup that an operator requested matters
-// more than a standby that may never become fit.
+// halfway reports whether half of the time to begin has passed. From then on a backup that an operator requested
+// matters more than a standby that may never become fit.
 func (p *taskPlan) halfway() bool {
 	return p.millis() > max(p.step.Since+taskPlanTime.Milliseconds()/2, p.afterSnapshots()-fsm.PlanTime/2)
 }
