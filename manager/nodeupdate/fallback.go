@@ -18,7 +18,9 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 	}
 	st, me := u.Node.Supervisor.Status(), u.Config().Manager.ID
 	hash := cmp.Or(u.fallbackConfig(st), u.missedRollback(s, st), u.withoutNewOverlay(s, st))
-	if _, busy := s.Working(me); hash == "" || busy || s.Lease.Open() && s.Lease.Holder == me || !u.Node.Changing.TryLock() {
+	// The lease of an earlier process does not count. The others wait for this node then, which may have the newest blocks.
+	holds := s.Lease.Open() && s.Lease.Holder == me && s.Lease.Incarnation == s.Members[me].Incarnation
+	if _, busy := s.Working(me); hash == "" || busy || holds || !u.Node.Changing.TryLock() {
 		return
 	}
 	defer u.Node.Changing.Unlock()

@@ -79,11 +79,12 @@ func TestANodeThatCannotStartTakesWhatChanges(t *testing.T) {
 		t.Fatalf("given what it must not be given: %+v", v)
 	}
 	h.follow(clusterSays("", ""))
+	holds.Lease.Incarnation = "from before a power cut"
 	r.Until("rescued", func() bool {
 		if r.Supervisor.Status().State == node.StateRunning {
 			return true
 		}
-		h.startWithFallback(t.Context(), clusterSays("", "")) // has no effect on a node that is just starting, so it is repeated, as in run
+		h.startWithFallback(t.Context(), holds) // has no effect on a node that is just starting, so it is repeated, as in run
 		return false
 	})
 	if v := h.View(); v.Config != good || v.Offers != "" {
