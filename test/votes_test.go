@@ -102,7 +102,8 @@ func TestNoSlotIsLostWithoutOurVote(t *testing.T) {
 	b.First = drill.SlotNow() + 1
 	b.Stop(b.Get("m1"))
 	m2 := b.Get("m2")
-	b.alarmed(m2, time.Minute, "the active key PUB_BLS_m1m1", "belongs to member m1, which is not alive", "cleos push action eosio actfinkey '[\"mybp\", \"PUB_BLS_m")
+	b.alarmed(m2, time.Minute, "the active key PUB_BLS_m1m1", "belongs to member m1, which is not alive", "cleos -u "+m2.NodeHTTP(),
+		"push action eosio actfinkey '[\"mybp\", \"PUB_BLS_m")
 	box.AwaitSlot(b.First + 3*36)
 	if r := b.CheckSlots(false); r.SlotsDue < 30 {
 		t.Errorf("only %d slots were due", r.SlotsDue)

@@ -19,7 +19,8 @@ import (
 
 var (
 	// hintLiteral matches the format that a rule passes to Hint, or a command that it assigns to a name first.
-	hintLiteral = regexp.MustCompile(`\bHint\(("(?:[^"\\]|\\.){3,}")|= ("roundtable [^"]*")`)
+	hintLiteral = regexp.MustCompile(`\bHint\(("(?:[^"\\]|\\.){3,}"|\x60.*\x60)|= ("roundtable [^"]*")`)
+	formatVerb  = regexp.MustCompile(`%(\[\d\])?[sd]`)
 	continued   = regexp.MustCompile(`" ?\+\n\s*"`)
 )
 
@@ -41,7 +42,7 @@ func allHints(t *testing.T) (hints []string) {
 			if err != nil {
 				return err
 			}
-			hints = append(hints, strings.NewReplacer("%s", "m1", "%d", "7").Replace(format))
+			hints = append(hints, formatVerb.ReplaceAllString(format, "7"))
 		}
 		return nil
 	})
@@ -55,7 +56,7 @@ func allHints(t *testing.T) (hints []string) {
 // callsInShell runs a line in a shell whose programs do nothing, and returns the arguments of each call of roundtable.
 func callsInShell(t *testing.T, line string) (calls [][]string) {
 	const stubs = `PATH=; roundtable() { (IFS='|'; echo "$*" >&3); while read -r _; do :; done; }
-		grep() { :; }; curl() { :; }; exec 3>&1; `
+		grep() { :; }; curl() { :; }; cleos() { :; }; exec 3>&1; `
 	var stderr strings.Builder
 	shell := exec.CommandContext(t.Context(), "sh", "-c", stubs+line)
 	shell.Dir, shell.Stderr = t.TempDir(), &stderr
