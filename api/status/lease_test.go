@@ -65,7 +65,7 @@ func TestRoutineElections(t *testing.T) {
 		f.Elections = most
 		f.want()
 		f.Elections++
-		f.want("warning leader_flapping")
+		f.want("info leader_flapping")
 	}
 	event := func(f *fixture, kind, subject string, age time.Duration) {
 		e := fsm.Event{Kind: kind, By: "a", Subject: subject, At: now.Add(-age).UnixMilli()}

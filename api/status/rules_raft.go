@@ -58,6 +58,9 @@ func (s *Snapshot) checkElections(alerts *Alerts) bool {
 	case flapping:
 		d := alerts.Add(wire.AlertLeaderFlapping, "the raft leader keeps changing: %d elections within a minute",
 			s.Elections)
+		if !s.Held() {
+			d.Severity(wire.Warning)
+		}
 		if farthest == "" {
 			d.Detail(", and the other voters answer no ping in time: the network is slow or loses packets")
 			break

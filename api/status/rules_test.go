@@ -240,6 +240,8 @@ func TestElectionAlerts(t *testing.T) {
 			f.State.Cluster.FixedLease, f.Elections = true, 3
 			f.want()
 			f.Elections++
+			f.want("info leader_flapping")
+			f.keepFor(2 * time.Minute)
 			f.want(flapping + ": look for a member")
 			rtt(f, 0, "b", "c", "w")
 			f.want(flapping + ", and the other voters answer no ping in time")
