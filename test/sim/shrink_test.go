@@ -82,6 +82,10 @@ func TestShrink(t *testing.T) {
 			for seed := uint64(1); seed <= 150; seed++ {
 				s := draw(seed, eventsPerSeed)
 				s.Bug = c.bug
+				if c.bug == bugRelease { // it shows only if the holder is late to apply a transfer, which few seeds draw
+					stall := step{After: span(100 * time.Millisecond), Kind: "disk-stall", Who: "holder", For: span(2 * time.Second)}
+					s.Steps = append([]step{{Kind: "handoff", Who: "holder", To: "other", When: "now"}, stall}, s.Steps...)
+				}
 				r := run(t, s, options{})
 				if r.class != "unsafe" && r.class != "history" {
 					continue
