@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/internal/slotloss"
 )
 
 // ordinaryDay returns a day among 21 producers. ROUNDTABLE_SEED sets its seed and ROUNDTABLE_DAY its length, which by
@@ -45,8 +46,13 @@ func TestOrdinaryDay(t *testing.T) {
 				if got.votes > 0 || got.switches > 2 {
 					t.Errorf("got %d missed votes and %d finalizer switches, want 0 and at most 2", got.votes, got.switches)
 				}
-				if h != poorHosts {
+				switch h {
+				case metalHosts, cloudHosts:
 					wantQuiet(t, got, plain.slots+1)
+				case farHosts: // lost packets stall the log so often that one may hit a new holder, which has no reserve yet
+					if got.failovers > 2 || len(got.notifications) > got.failovers || got.slots > plain.slots+slotloss.Tolerated {
+						t.Errorf("got %v, want at most two failovers, no other message, and %d slots", got, plain.slots+slotloss.Tolerated)
+					}
 				}
 			})
 		}
