@@ -116,6 +116,7 @@ var kinds = map[string]struct {
 	SetStandstill{}.Kind(): {decoder[SetStandstill], 7},
 	SettleFiring{}.Kind():  {decoder[SettleFiring], 7},
 	BoundLostLog{}.Kind():  {decoder[BoundLostLog], 7},
+	ClearFiring{}.Kind():   {decoder[ClearFiring], 8},
 }
 
 func decoder[C Command](b []byte) (Command, error) {

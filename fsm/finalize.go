@@ -43,3 +43,12 @@ func (c FinalizeUpgrade) covers(s *State) error {
 // VersionInUse returns the highest entry version that the cluster may write. Any program that understands it can be a
 // member. It rises only by FinalizeUpgrade, because members put no higher version into their records.
 func (s *State) VersionInUse() uint32 { return max(s.EntryVersion(), s.Level, MinEntryVersion) }
+
+// use reports whether the state may have the fields of an entry version. If so, it raises the log's level to it.
+func (s *State) use(version uint32) bool {
+	if s.VersionInUse() < version {
+		return false
+	}
+	s.Level = max(s.Level, version)
+	return true
+}

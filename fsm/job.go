@@ -19,10 +19,14 @@ type Job struct {
 	Due   int64     `json:"due,omitempty"`   // Unix ms, or a block if Spec.ByBlock; 0: no due time is stored
 	Fired int64     `json:"fired,omitempty"` // the Due of the last scheduled firing
 	Queue []Trigger `json:"queue,omitempty"` // events and requests that wait for a firing, oldest first
-	// DroppedAt is when an event last found the queue full, in Unix ms.
+	// DroppedAt is when a firing was last displaced, in Unix ms.
 	DroppedAt int64 `json:"dropped_at,omitempty"`
 
-	Lost LostLog `json:"lost,omitzero"` // version 7
+	// Displaced lists the firings that never ran, oldest first. Version 8.
+	Displaced []Displaced `json:"displaced,omitempty"`
+
+	Lost      LostLog `json:"lost,omitzero"`        // version 7
+	LostSince int64   `json:"lost_since,omitempty"` // Unix ms: where that part begins; 0: unknown. Version 8
 
 	Firing *Firing `json:"firing,omitempty"` // the one in progress
 	Runner string  `json:"runner,omitempty"` // the member or worker that got the last attempt
@@ -161,6 +165,9 @@ func (c PutJob) apply(s *State, e Entry) error {
 		j.Cursor = from - 1
 	}
 	j.Spec, j.File, j.Revision, j.Actor = c.Spec, c.File, e.Index, clip(e.Actor)
+	if !known && c.File != nil {
+		s.markOldFile(&j, e)
+	}
 	s.putJob(j)
 	s.note(e, "job.put", j.Spec.ID, "%s", j.Spec.Kind)
 	return nil
@@ -243,6 +250,9 @@ func (c SetJob) apply(s *State, e Entry) error {
 	case j.Disabled == c.Disabled:
 		return nil
 	case c.Disabled:
+		for _, t := range j.Queue {
+			s.displace(&j, e.At, t, 1)
+		}
 		j.Queue = nil
 	default:
 		if err := j.setDue(j.Spec.When, c.Due); err != nil {

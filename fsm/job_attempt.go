@@ -38,7 +38,7 @@ const (
 
 	// The endings of actions in version 7.
 	EndUnneeded Ending = "unneeded" // the job's program found nothing to do
-	EndInDoubt  Ending = "in_doubt" // the chain has a transaction of the job that its record lacks
+	EndInDoubt  Ending = "in_doubt" // the chain cannot show that the firing is no repeat
 )
 
 // StartAttempt hands a waiting piece to a runner. Attempts must match the firing's.

@@ -58,15 +58,22 @@ func (s *State) doubt(j *Job, e Entry, reason string) {
 	s.note(e, "job.in_doubt", j.Spec.ID, "firing %d: %s", j.NextFiring(), reason)
 }
 
-// doubtJobs marks whatever the lost members may have fired until a time. Commands and workers are marked too: they run
+// doubtJobs marks whatever the lost members may have fired. Commands and workers are marked too: they run
 // again, but an action that follows them must not.
 //
 // A cluster that is held at version 6 cannot store the marks, so there the actions concerned are disabled instead.
-func (s *State) doubtJobs(e Entry, until int64) {
+func (s *State) doubtJobs(e Entry, lost Unrecorded) {
+	examined := s.use(proofSince)
+	if examined {
+		s.Unrecorded = lost
+	}
 	for _, id := range slices.Sorted(maps.Keys(s.Jobs)) {
 		unmarked, _ := s.job(id) // it exists
 		j, _ := s.job(id)
-		j.Lost, j.Queue = LostLog{Until: max(until, j.Lost.Until)}, slices.Clone(j.Queue)
+		if examined {
+			j.LostSince = s.lostSince(j)
+		}
+		j.Lost, j.Queue = LostLog{Until: max(lost.Until, j.Lost.Until)}, slices.Clone(j.Queue)
 		for i := range j.Queue {
 			j.Queue[i].MayRepeat = true
 		}
@@ -74,8 +81,8 @@ func (s *State) doubtJobs(e Entry, until int64) {
 			j.Firing.Trigger.MayRepeat = true
 		}
 		switch isAction := j.Spec.Kind == JobAction; {
-		case s.VersionInUse() >= 7:
-			if s.Level = max(s.Level, 7); isAction && j.Firing != nil && !j.InDoubt() {
+		case s.use(7):
+			if j.NeedsProof() && !j.InDoubt() && !examined {
 				s.doubt(&j, e, lostLogDoubt)
 			}
 			s.putJob(j)
@@ -138,7 +145,8 @@ func (c SettleFiring) apply(s *State, e Entry) error {
 		s.endFiring(&j, e, JobResult{Outcome: JobDone})
 		s.note(e, "job.settled", c.ID, "firing %d is done", c.Firing)
 	} else {
-		f.Tx, f.Doubt, f.Settled, f.Trigger.MayRepeat = nil, "", true, false
+		s.clearMark(&j, e)
+		f.Tx, f.Doubt, f.Settled = nil, "", true
 		s.note(e, "job.settled", c.ID, "firing %d is not done", c.Firing)
 	}
 	s.putJob(j)

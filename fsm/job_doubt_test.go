@@ -12,6 +12,15 @@ func recovered(s *State) *State {
 	return s.Recovered(Recovery{By: "a", Lost: []string{"c"}, At: lostUntil})
 }
 
+// heldAt returns the state of a cluster whose upgrade from an entry version is not finalized.
+func heldAt(version uint32, s *State) *State {
+	for id, m := range s.Members {
+		m.EntryVersion = version
+		s.Members = withKey(s.Members, id, m)
+	}
+	return s
+}
+
 // after applies steps a minute after the recovery, and returns the refusal of the last one.
 func after(t *testing.T, s *State, steps ...step) (*State, error) {
 	t.Helper()
@@ -53,6 +62,10 @@ func TestARecoveryDoubtsWhatWasDue(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := after(t, recovered(walkJob(t, leased(t), c.before...)), c.then...)
+			if j := s.Jobs["j"]; err != nil || j.NeedsProof() != c.doubt {
+				t.Fatalf("%v; the firing is %+v, want a need for proof: %t", err, j.Firing, c.doubt)
+			}
+			s, err = after(t, recovered(heldAt(7, walkJob(t, leased(t), c.before...))), c.then...)
 			if j := s.Jobs["j"]; err != nil || j.InDoubt() != c.doubt || (j.Firing.Running() == 0) != c.doubt {
 				t.Fatalf("%v; the firing is %+v", err, j.Firing)
 			}
@@ -79,6 +92,7 @@ func TestAFiringInDoubtSignsNothing(t *testing.T) {
 	if _, err := after(t, s, signTx("a")); !errors.Is(err, ErrJobInDoubt) {
 		t.Errorf("got %v", err)
 	}
+	s, _ = after(t, s, reportOn(0, ReportAttempt{End: EndInDoubt, Text: "no proof"}))
 	if _, r := s.Apply(Entry{At: lostUntil + settleAfter, Command: settle(false)(s)}); !errors.Is(r.Err, ErrJobSettle) {
 		t.Errorf("not done, while a transaction may be under way: %v", r.Err)
 	}
@@ -91,11 +105,7 @@ func TestAFiringInDoubtSignsNothing(t *testing.T) {
 }
 
 func TestARecoveryBeforeFinalizingDisablesTheAction(t *testing.T) {
-	s := walkJob(t, leased(t), putJob())
-	for id, m := range s.Members {
-		m.EntryVersion = 6
-		s.Members = withKey(s.Members, id, m)
-	}
+	s := heldAt(6, walkJob(t, leased(t), putJob()))
 	if s = recovered(s); !s.Jobs["j"].Disabled || s.Jobs["j"].Lost != (LostLog{}) || s.Level != 6 {
 		t.Errorf("at level %d, the job is %+v", s.Level, s.Jobs["j"])
 	}

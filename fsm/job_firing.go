@@ -132,6 +132,9 @@ type FireJob struct {
 	LIB  uint32  `json:"lib,omitempty"`  // the last irreversible block, where a range ends
 	Skip string  `json:"skip,omitempty"` // why nothing is started
 	On   *Runner `json:"on,omitempty"`   // starts the first attempt at once
+
+	// Displaced is how many due times, from Due on, get no firing because the job had to wait. Version 8.
+	Displaced uint64 `json:"displaced,omitempty"`
 }
 
 // CancelFiring ends a firing that has no running attempt.
@@ -146,6 +149,8 @@ type CancelFiring struct {
 func (QueueJob) Kind() string { return "job.queue" }
 
 func (FireJob) Kind() string { return "job.fire" }
+
+func (c FireJob) needs() uint32 { return sinceIf(8, c.Displaced != 0) }
 
 func (CancelFiring) Kind() string { return "job.cancel" }
 
@@ -197,6 +202,7 @@ func (s *State) queueAll(t Trigger, waits func(JobSchedule) bool) {
 			continue
 		case len(j.Queue) >= maxJobQueue:
 			j.Counts.Dropped, j.DroppedAt = j.Counts.Dropped+1, t.At
+			s.displace(&j, t.At, t, 1)
 		default:
 			j.Queue = appendBounded(j.Queue, t, maxJobQueue)
 		}
@@ -216,13 +222,18 @@ func (c FireJob) apply(s *State, e Entry) error {
 	case j.Disabled:
 		return ErrJobDisabled.with("%q", c.ID)
 	}
-	mayRepeat := c.MayRepeat(j)
+	mayRepeat, fired := c.MayRepeat(j), j.Fired
 	t, err := c.take(&j, e)
 	if err != nil {
 		return err
 	}
 	t.MayRepeat = mayRepeat
 	j.Firing = &Firing{Trigger: t, Started: e.At, Text: c.Skip}
+	s.displace(&j, e.At, t, c.Displaced)
+	examined := j.NeedsProof() && s.use(proofSince)
+	if examined && j.Spec.When.After != 0 { // if this firing ends without a proof, the next one needs it
+		j.Fired = fired
+	}
 	if c.Skip == "" {
 		j.cutPieces(c.LIB)
 	}
@@ -232,7 +243,7 @@ func (c FireJob) apply(s *State, e Entry) error {
 	case len(j.Firing.Pieces) == 0:
 		j.Firing.Text = "no new irreversible block"
 		s.endFiring(&j, e, JobResult{Outcome: JobSkipped})
-	case mayRepeat && j.Spec.Kind == JobAction:
+	case j.NeedsProof() && !examined:
 		s.doubt(&j, e, lostLogDoubt)
 	case c.On != nil:
 		if err := s.startAttempt(&j, e, 0, *c.On); err != nil {
@@ -341,15 +352,24 @@ func (c CancelFiring) apply(s *State, e Entry) error {
 		(j.Firing.Tx != nil) != (c.Outcome == JobUnknown):
 		return ErrJob.with("firing %d of %q cannot end as %q", c.Firing, c.ID, c.Outcome)
 	}
+	if c.Outcome == JobSkipped && j.Spec.Kind == JobAction {
+		s.displace(&j, e.At, j.Firing.Trigger, 1)
+	}
 	j.Firing.Text = c.Reason
 	s.endFiring(&j, e, JobResult{Outcome: c.Outcome})
 	s.putJob(j)
 	return nil
 }
 
-// endFiring completes r from the firing and records it.
+// endFiring completes r from the firing and records it. An action that may have taken effect does not fail, but waits.
 func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	f := j.Firing
+	// "Failed" would invite the operator to run it again.
+	if r.Outcome == JobFailed && j.NeedsProof() {
+		f.Failed, f.Pieces = false, []Piece{{Ended: e.At}}
+		s.doubt(j, e, "the log has no record of that time, and its attempts have failed")
+		return
+	}
 	j.Firing = nil
 	if f.Trigger.Kind == TriggerRemoval {
 		j.endRemoval(f, r.Outcome, e.At)

@@ -23,6 +23,7 @@ const (
 	maxSigners    = 4 // of one transaction
 	maxJobQueue   = 4
 	maxJobResults = 8
+	maxDisplaced  = 24
 	maxJobText    = 300 // of the newest result and of a firing in progress
 	maxOlderText  = 66  // of older results: a transaction's id fits
 	maxJobDigest  = 16

@@ -388,5 +388,8 @@ func frozenJobSteps() []step {
 		startPiece(0), reportOn(0, ReportAttempt{End: EndInDoubt, Text: "block 7 has it"}), settle(false), startPiece(0),
 		signTx("c"), settle(true), request, fireJob(), reportOn(0, ReportAttempt{End: EndUnneeded}),
 		as(BoundLostLog{"j", LostLog{Until: 1, Head: 2}}),
+
+		// Version 8.
+		fireJob(func(c *FireJob) { c.Displaced = 2 }), clearFiring, reportOn(0, ReportAttempt{End: EndUnneeded}),
 	)
 }

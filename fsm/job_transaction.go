@@ -51,7 +51,7 @@ func (c CommitTransaction) apply(s *State, _ Entry) error {
 		return ErrReport.with("the transaction has %d bytes; the limit is %d", len(c.Tx.Packed), MaxTransaction)
 	case j.Firing.Tx != nil:
 		return ErrTransaction.with("%s is still unresolved", j.Firing.Tx.ID)
-	case j.InDoubt():
+	case j.InDoubt(), j.NeedsProof():
 		return ErrJobInDoubt.with("%q", c.ID)
 	}
 	unresolved := 0

@@ -22,7 +22,7 @@ type Recovery struct {
 // Recovered returns the state from which the survivor continues. The lost members are removed but not banned, so that they
 // can join again empty, but for those that nobody on a host has confirmed; the survivor may vote. The lease is fenced: a new released epoch without a holder, whose range
 // covers all that the lost members may have signed. So no older lease can be extended or transferred, and the next grant
-// starts beyond it. Actions that they may have sent wait for the operator [J6]. No entry can do this, since entries need
+// starts beyond it. Actions that they may have sent are marked [J6]. No entry can do this, since entries need
 // a quorum. A repetition changes only the ranges, if Beyond is further.
 func (s *State) Recovered(r Recovery) *State {
 	next := *s
@@ -44,13 +44,14 @@ func (s *State) Recovered(r Recovery) *State {
 	}
 	again := len(members) == len(s.Members) && s.Lease.Fenced()
 	next.Members, next.Lost = members, lost
+	recorded := s.lastRecorded()
 	for _, id := range r.Lost {
 		next.forget(Entry{At: r.At}, id)
 	}
 	if len(lost) > 0 {
 		next.Level = max(next.Level, 2)
 	}
-	next.doubtJobs(Entry{Index: s.Index, At: r.At, By: r.By}, max(r.At, r.Beyond.UnixMilli()))
+	next.doubtJobs(Entry{Index: s.Index, At: r.At, By: r.By}, Unrecorded{recorded, max(r.At, r.Beyond.UnixMilli())})
 	if again {
 		next.Lease.Last = max(s.Lease.Last, r.Beyond)
 		return &next

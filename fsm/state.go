@@ -71,6 +71,9 @@ type State struct {
 	// Entry version 7.
 	Final      chain.Block `json:"final,omitzero"`      // our newest block that a holder has seen become irreversible [L17]
 	Standstill Standstill  `json:"standstill,omitzero"` // the current or last turn
+
+	// Entry version 8.
+	Unrecorded Unrecorded `json:"unrecorded,omitzero"` // what the last recovery may have lost
 }
 
 // Request remembers the result of an entry with an idempotency key.

@@ -60,6 +60,8 @@ type Job struct {
 	Results   []JobResult `json:"results"`             // newest first
 	Items     int         `json:"items"`
 	ItemsSize uint64      `json:"items_size"` // bytes
+
+	Dropped []DroppedFirings `json:"dropped,omitempty"` // newest first
 }
 
 // JobDefinition is what all members know of a job's definition, with the defaults filled in. A program and its
@@ -152,6 +154,22 @@ type JobFiring struct {
 	Transaction string          `json:"transaction,omitempty"` // id of the signed one, which is not irreversible yet
 	Expires     string          `json:"expires,omitempty"`     // of that transaction
 	Doubt       string          `json:"doubt,omitempty"`       // why it waits for an operator to settle it
+	Span        JobSpan         `json:"span,omitzero"`         // where to look for its action, if its outcome is unknown
+}
+
+// JobSpan is the time and the blocks in which an action may have taken effect. An end that is unknown is omitted.
+type JobSpan struct {
+	Since string `json:"since,omitempty"`
+	Until string `json:"until"`
+	From  uint32 `json:"from,omitempty"`
+	To    uint32 `json:"to,omitempty"`
+}
+
+// DroppedFirings are one or more firings that never ran, because the queue was full or the job had to wait.
+type DroppedFirings struct {
+	Due   string `json:"due"`             // of the first
+	Block uint32 `json:"block,omitempty"` // its due block, or the block of the followed job's result
+	Count uint64 `json:"count"`
 }
 
 // JobAttempt is a running attempt. It has either a member or a worker.

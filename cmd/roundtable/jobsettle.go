@@ -9,6 +9,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/cmd/roundtable/internal/view"
 )
 
 func jobSettleCommand() *cobra.Command {
@@ -17,9 +18,9 @@ func jobSettleCommand() *cobra.Command {
 		Use: "settle NAME --done|--not-done", Short: "Say whether an action with an unknown outcome has taken effect",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: firstArg(completeJobs),
 		Long: `Settles a firing that waits because the cluster cannot tell whether its action has taken effect:
-after a recovery, or if no node has the blocks. "roundtable job show" gives the time and, if it is
-known, the transaction. Look for it on the chain first, for example in a block explorer.
-
+after a recovery, in a new cluster with older job files, or if no node has the blocks.
+"roundtable job show" gives the span of time and blocks and, if it is known, the transaction. Look
+for the action in that whole span first, for example in a block explorer.
 With --done, the firing is recorded as done, and nothing is sent. With --not-done, the action is
 signed and sent anew, so a wrong answer makes it take effect twice. Needs the operate role.`,
 		Example: "roundtable job settle pay --done\nroundtable job settle pay --not-done",
@@ -40,7 +41,9 @@ signed and sent anew, so a wrong answer makes it take effect twice. Needs the op
 			answer = "not done: its action is sent anew"
 		}
 		if err := con.confirm("settle a firing", func() (string, error) {
-			return fmt.Sprintf("Settle firing %d of %s as %s?", f.Number, job.ID, answer), nil
+			times, _ := view.SpanOfDoubt(f.Span)
+			return fmt.Sprintf("Its action may have taken effect %s.\nSettle firing %d of %s as %s?",
+				times, f.Number, job.ID, answer), nil
 		}); err != nil {
 			return err
 		}

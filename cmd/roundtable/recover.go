@@ -140,20 +140,27 @@ func printJobsInDoubt(con *console, before, after *fsm.State) {
 		case j.Spec.Kind != fsm.JobAction:
 		case j.Disabled && !before.Jobs[id].Disabled:
 			disabled = append(disabled, id)
-		case j.MayHaveFired():
+		case mayHaveFired(after, j):
 			waiting = append(waiting, id)
 		}
 	}
 	const warning = "The lost members may have sent the actions of these jobs: "
 	if len(waiting) > 0 {
 		con.out.Line("  3. %s", term.Yellow.Paint(warning+strings.Join(waiting, ", ")+"."))
-		con.out.Line("     None is sent again without you. For each one that `roundtable status` names, look on the chain,")
+		con.out.Line("     None is sent again unless the chain or you show that it is no repeat. For each one that")
+		con.out.Line("     `roundtable status` names, look on the chain in the span that `roundtable job show NAME` gives,")
 		con.out.Line("     and run `roundtable job settle NAME --done`, or `--not-done`.")
 	}
 	if len(disabled) > 0 {
 		con.out.Line("  3. %s", term.Yellow.Paint(warning+strings.Join(disabled, ", ")+"."))
 		con.out.Line("     They are now disabled. Look on the chain before you run `roundtable job enable NAME`.")
 	}
+}
+
+// mayHaveFired reports whether the lost members may have fired a job, or one that it follows.
+func mayHaveFired(s *fsm.State, j fsm.Job) bool {
+	followed, follows := s.Jobs[j.Spec.When.Follows]
+	return j.MayHaveFired() || follows && mayHaveFired(s, followed)
 }
 
 // printSurvivor prints the contents of a home's raft folder.

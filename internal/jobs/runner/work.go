@@ -111,8 +111,6 @@ func Understandable(state *fsm.State, r fsm.ReportAttempt) fsm.ReportAttempt {
 	}
 	if r.Works = false; r.End == fsm.EndUnneeded {
 		r.End = fsm.EndLater
-	} else if r.End == fsm.EndInDoubt {
-		r.End = fsm.EndError
 	}
 	return r
 }

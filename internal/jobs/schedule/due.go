@@ -92,6 +92,30 @@ func standing(j fsm.Job, now int64) (skip bool, next int64, err error) {
 	return false, next, err
 }
 
+// displaced counts the due times of an action, from Job.Due to before next, that get no firing. since is the time of the
+// first. Those during a firing that went straight through do not count: that is a job's usual rate without Savanna.
+func (l *look) displaced(j fsm.Job, since, next int64, skip bool) (count uint64) {
+	const maxCronTimes = 10_000
+	when, last := j.Spec.When, lastResult(j)
+	overlap := last.Ended > since && l.millis()-last.Ended < mostLater && last.Attempts == 1 && last.Block != 0
+	switch {
+	case j.Spec.Kind != fsm.JobAction, overlap:
+		return 0
+	case !when.Periodic():
+		count = 1
+	case when.Cron == "":
+		count = uint64((next - j.Due) / max(when.Every, int64(when.Blocks)))
+	default:
+		for at, err := j.Due, error(nil); at < next && err == nil && count < maxCronTimes; count++ {
+			at, err = following(when, j.Due, at)
+		}
+	}
+	if !skip {
+		count -= min(count, 1)
+	}
+	return count
+}
+
 // dueText names a job's Due for people.
 func dueText(j fsm.Job) string {
 	if j.Spec.When.ByBlock() {

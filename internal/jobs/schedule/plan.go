@@ -202,6 +202,9 @@ func (l *look) fireWhenDue(j fsm.Job) decision {
 	}
 	fire := newFire(j)
 	fire.Due, fire.Next = j.Due, follows
+	if fire.Displaced = l.displaced(j, since, follows, skip); l.state.Understood(fire) != nil {
+		fire.Displaced = 0
+	}
 	d := l.start(j, fire, since, 0)
 	if skip {
 		why := "nothing could start it in time"
@@ -224,7 +227,7 @@ func (l *look) start(j fsm.Job, fire fsm.FireJob, since int64, needs uint32) dec
 	if j.Orphaned() {
 		return stuck(since, orphaned)
 	}
-	if j.Spec.Kind == fsm.JobAction && fire.MayRepeat(j) { // it begins in doubt, and needs no runner
+	if j.Spec.Kind == fsm.JobAction && fire.MayRepeat(j) { // it must not be skipped for lack of a runner
 		return decision{command: fire, at: since}
 	}
 	on, reason := l.choose(j, "", needs)

@@ -86,6 +86,7 @@ func (l *look) giveUp(j fsm.Job) (fsm.JobOutcome, string) {
 		return fsm.JobFailed, "no worker claimed the removal"
 	case f.Item() == "" && f.Trigger.Kind != fsm.TriggerRedo && first.Laters > 0 && l.dueAgain(j):
 		return fsm.JobSkipped, "it was put off until the next one was due: " + cmp.Or(f.Text, "no reason was given")
+	case j.NeedsProof():
 	case f.Trigger.Kind == fsm.TriggerSchedule && f.Attempts == 0 && !j.Spec.CatchUp && l.unclaimedTooLong(j):
 		return fsm.JobSkipped, fmt.Sprintf("no worker that can %q claimed it in time", j.Spec.Needs)
 	}

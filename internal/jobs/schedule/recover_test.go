@@ -69,6 +69,9 @@ func (l *ledger) execute(ctx context.Context, p *process, a runner.Attempt) runn
 	if a.Job.Spec.Kind == fsm.JobCommand { // its follower learns the due time from the block
 		return runner.Result{End: fsm.EndFinal, Block: uint32(a.Job.Firing.Trigger.At-l.born.UnixMilli()) / 10_000}
 	}
+	if a.Job.NeedsProof() && a.Job.Firing.Tx == nil {
+		return runner.Result{End: fsm.EndInDoubt, Text: "the node lacks blocks of that time"}
+	}
 	if err := l.pay(ctx, p, a); err != nil {
 		return runner.Failed(err)
 	}

@@ -77,7 +77,7 @@ func New(cfg Config) *Jobs {
 		run.Node = "http://" + c.Node.HTTP
 		j.actions = action.New(action.Config{
 			Node: cfg.Node, Cluster: cfg.Cluster, Dir: c.Jobs.Dir, Data: actionData(commands), BlockKeys: cfg.BlockKeys,
-			Hold: cfg.Hold, Started: cfg.Now(),
+			Hold: cfg.Hold,
 		})
 		run.Executors[fsm.JobAction] = commands.Redacting(j.actions)
 	}
@@ -144,7 +144,7 @@ func (j *Jobs) Lead(ctx context.Context, since time.Time) {
 func (j *Jobs) Extension(c api.Config) api.Extension {
 	routes := jobapi.Config{Logs: j.logs}
 	if j.actions != nil {
-		routes.Check = j.actions.Check
+		routes.Check, routes.SpanOfDoubt = j.actions.Check, j.actions.SpanOfDoubt
 	}
 	return api.Extension{
 		Name: "jobs", Routes: jobapi.Routes(c, routes),

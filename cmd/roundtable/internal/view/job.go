@@ -116,6 +116,10 @@ func Job(w *term.Printer, j wire.Job) {
 		w.Line("")
 		jobResults(w, j.Results)
 	}
+	if len(j.Dropped) > 0 {
+		w.Line("")
+		droppedFirings(w, j.Dropped)
+	}
 }
 
 func jobState(w *term.Printer, j wire.Job) {
@@ -139,8 +143,13 @@ func jobState(w *term.Printer, j wire.Job) {
 		field("message", f.Message)
 		if f.Doubt != "" {
 			field("in doubt", term.Red.Paint(f.Doubt))
-			field("due", DateTime(f.Due))
-			field("settle it", "roundtable job settle "+j.ID+" --done, or --not-done")
+		}
+		if f.Doubt != "" || f.Span.Until != "" {
+			times, blocks := SpanOfDoubt(f.Span)
+			field("due", times)
+			field("blocks", blocks)
+			field("settle it", "look for its action in that whole span, then: roundtable job settle "+j.ID+
+				" --done, or --not-done")
 		}
 		if f.Transaction != "" {
 			field("transaction", f.Transaction+", not irreversible yet, expires "+DateTime(f.Expires))

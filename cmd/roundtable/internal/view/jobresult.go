@@ -141,3 +141,31 @@ func JobLogsFailure(id string, logs []wire.JobLog) error {
 }
 
 func hasOutput(l wire.JobLog) bool { return l.Problem == "" }
+
+// SpanOfDoubt describes the time and the blocks in which an action may have taken effect.
+func SpanOfDoubt(s wire.JobSpan) (times, blocks string) {
+	switch {
+	case s.Until == "":
+		times = "at any time since its last success"
+	case s.Since == "":
+		times = "at any time until " + DateTime(s.Until)
+	default:
+		times = "between " + DateTime(s.Since) + " and " + DateTime(s.Until)
+	}
+	if s.To == 0 {
+		return times, "unknown to this member"
+	}
+	return times, blockSpan(s.From, s.To)
+}
+
+func droppedFirings(w *term.Printer, list []wire.DroppedFirings) {
+	rows := [][]any{}
+	for _, d := range list {
+		block := "-"
+		if d.Block != 0 {
+			block = fmt.Sprint(d.Block)
+		}
+		rows = append(rows, []any{Plural(int(d.Count), "firing"), DateTime(d.Due), block})
+	}
+	w.Table([]string{"dropped", "first due", "block"}, rows)
+}

@@ -5,14 +5,12 @@
 // without a hole, up to one that is later than their expiry.
 //
 // A node without a block log forgets a block when it becomes irreversible, so its blocks are read ahead (recent.go). A
-// log that was put back to an older state lacks transactions, so a firing that is older than this process is first
-// compared with the chain (unrecorded.go).
+// firing that may repeat one of a lost log signs nothing until the chain or the operator has cleared it (proof.go).
 package action
 
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"roundtable/fsm"
@@ -68,8 +66,6 @@ type Config struct {
 	// Data runs the job's program and returns what it printed. An error that matches ErrLater ends the attempt with
 	// "later".
 	Data func(context.Context, runner.Attempt) ([]byte, error)
-	// Started is when this process began to follow the log. If it is zero, no firing is compared with the chain.
-	Started time.Time
 	// BlockKeys returns the public keys with which this member signs blocks. It may be nil.
 	BlockKeys func() []string
 	// Hold reports whether an attempt must wait at a step. It is nil outside of sandboxes.
@@ -78,9 +74,8 @@ type Config struct {
 
 // Sender checks and runs action jobs on one member. It is safe for concurrent use.
 type Sender struct {
-	cfg      Config
-	recent   recent
-	compared sync.Map // by job: the start of the last firing that was compared with the chain
+	cfg    Config
+	recent recent
 }
 
 // New creates a Sender.

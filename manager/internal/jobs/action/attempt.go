@@ -66,7 +66,10 @@ func (r *run) deliver(ctx context.Context) (inclusion, error) {
 			return inclusion{}, later{err}
 		}
 	}
-	if err := r.findUnrecorded(ctx, job); err != nil {
+	if job, err = r.job(); err == nil && job.NeedsProof() {
+		err = r.prove(ctx, job)
+	}
+	if err != nil {
 		return inclusion{}, err
 	}
 	t, err := r.signAndCommit(ctx)
@@ -97,7 +100,7 @@ func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
 	if err != nil {
 		return fsm.Transaction{}, err
 	}
-	actions, err := r.actions(ctx, job.Spec)
+	_, actions, err := r.actions(ctx, job.Spec)
 	if err != nil {
 		return fsm.Transaction{}, err
 	}
@@ -189,7 +192,7 @@ func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (
 		Signature: signed.Signatures[0], Cosignatures: signed.Signatures[1:],
 	}
 	cmd := fsm.CommitTransaction{ID: r.attempt.Work.Job, Attempt: r.attempt.Work.Attempt, Tx: t}
-	committed, err := r.propose(ctx, cmd, fsm.ErrTransaction, func(now *fsm.Transaction) bool { return now != nil })
+	committed, err := r.propose(ctx, cmd, fsm.ErrTransaction, func(f *fsm.Firing) bool { return f.Tx != nil })
 	switch {
 	case errors.Is(err, fsm.ErrJobLimit):
 		return fsm.Transaction{}, later{err}
@@ -199,17 +202,17 @@ func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (
 	return *committed, nil
 }
 
-// propose repeats a command until the firing's transaction in this member's state is as wanted, and returns it. Only
+// propose repeats a command until the firing in this member's state is as wanted, and returns its transaction. Only
 // the state counts, because a proposal's outcome may be unknown. repeated is the refusal of a second copy.
 func (r *run) propose(
-	ctx context.Context, cmd fsm.Command, repeated error, wanted func(*fsm.Transaction) bool,
+	ctx context.Context, cmd fsm.Command, repeated error, wanted func(*fsm.Firing) bool,
 ) (*fsm.Transaction, error) {
 	for pause := time.Duration(0); ; pause = pollEvery {
 		job, err := r.job()
 		switch {
 		case err != nil:
 			return nil, err
-		case wanted(job.Firing.Tx):
+		case wanted(job.Firing):
 			return job.Firing.Tx, nil
 		}
 		if err := clock.Sleep(ctx, pause); err != nil {

@@ -47,21 +47,22 @@ func (s *Sender) draft(ctx context.Context, job fsm.JobSpec) (draft, error) {
 }
 
 // actions returns the actions of an attempt with their data, for which it runs the job's program if there is one.
-func (r *run) actions(ctx context.Context, job fsm.JobSpec) ([]tx.Action, error) {
+func (r *run) actions(ctx context.Context, job fsm.JobSpec) (draft, []tx.Action, error) {
 	d, err := r.draft(ctx, job)
 	if err != nil {
-		return nil, err
+		return d, nil, err
 	}
 	if job.HasProgram {
 		output, err := r.cfg.Data(ctx, r.attempt)
 		if err != nil {
-			return nil, err
+			return d, nil, err
 		}
 		if err := d.fill(output); err != nil {
-			return nil, err
+			return d, nil, err
 		}
 	}
-	return d.encode()
+	actions, err := d.encode()
+	return d, actions, err
 }
 
 // fill takes the data of the open actions from a program's output: one JSON value for each, or a list of them all. The

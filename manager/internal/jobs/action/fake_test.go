@@ -52,7 +52,7 @@ type world struct {
 	deaf      bool   // no producer gets transactions
 	status    string // of all receipts
 	relay     func(packed []byte) (compression string, relayed []byte)
-	refusals  map[string]string // by "compute" and "send": the contract's assertion
+	refusals  map[string]string // by "compute", "repeat" and "send": the contract's assertion
 
 	key, active, blockKey *k1.PrivateKey
 	account               string   // the answer of get_account
@@ -267,7 +267,12 @@ func (w *world) ComputeTransaction(ctx context.Context, t node.Transaction) erro
 	if len(t.Signatures) > 0 {
 		w.t.Error("a dry run was signed")
 	}
-	return w.call(ctx, "compute", func() error { return w.assertion("compute") })
+	return w.call(ctx, "compute", func() error {
+		if bytes.Count(unhex(t.Packed), packNames("eosio", "claim")) > 1 && w.refusals["repeat"] != "" {
+			return w.assertion("repeat")
+		}
+		return w.assertion("compute")
+	})
 }
 
 func (w *world) SendTransaction(ctx context.Context, t node.Transaction) (uint32, error) {

@@ -2,7 +2,6 @@ package action
 
 import (
 	"context"
-	"slices"
 	"testing"
 	"time"
 
@@ -64,33 +63,4 @@ func TestAMemberThatMayOnlySearchSignsNothing(t *testing.T) {
 		w.want(fsm.EndLater, "expired without effect")
 		w.wantSigned(1)
 	}, func(s *fsm.JobSpec) { s.Member = "m2" })
-}
-
-func TestALogThatWasPutBack(t *testing.T) {
-	for name, edit := range map[string]func(*fsm.JobSpec){
-		"fixed data":          func(*fsm.JobSpec) {},
-		"data from a command": func(s *fsm.JobSpec) { s.HasProgram, s.Action.Data = true, "" },
-	} {
-		inWorld(t, name, func(t *testing.T, w *world) {
-			restart := func() {
-				time.Sleep(time.Minute)
-				w.sender = New(Config{Node: w, Cluster: w, Dir: w.sender.cfg.Dir, Started: time.Now()})
-				w.prints(`["bp"]`)
-			}
-			a := w.start("pay")
-			must(t, w.apply(fsm.AbandonAttempt{ID: "pay", Attempt: a.Work.Attempt}))
-			backup := w.state
-			restart()
-			w.want(fsm.EndFinal, "") // a restart alone is no reason for doubt
-
-			w.state = backup
-			restart()
-			w.want(fsm.EndInDoubt, "but the log does not")
-			if len(slices.Concat(w.blocks...)) != 1 {
-				t.Error("it was sent again")
-			}
-			must(t, w.apply(fsm.SettleFiring{ID: "pay", Firing: 1}))
-			w.want(fsm.EndFinal, "") // the operator has the last word
-		}, edit)
-	}
 }

@@ -155,15 +155,15 @@ func (s *search) inRawBlock(b block) (found, certain bool) {
 		case t.Compression == "none" && t.Packed == packed:
 			found = true
 		default:
-			header, ok := headerOf(t)
+			header, ok := beginningOf(t, headerSize)
 			certain = certain && ok && !bytes.Equal(header, s.tx.Packed[:headerSize])
 		}
 	}
 	return found, found || certain
 }
 
-// headerOf returns the first bytes of a transaction, uncompressed.
-func headerOf(t node.Transaction) (header []byte, ok bool) {
+// beginningOf returns up to size bytes of a transaction, uncompressed, and at least its header.
+func beginningOf(t node.Transaction, size int64) (beginning []byte, ok bool) {
 	packed, err := hex.DecodeString(t.Packed)
 	if err != nil || !slices.Contains([]string{"none", "zlib"}, t.Compression) {
 		return nil, false
@@ -174,9 +174,8 @@ func headerOf(t node.Transaction) (header []byte, ok bool) {
 			return nil, false
 		}
 	}
-	header = make([]byte, headerSize)
-	_, err = io.ReadFull(plain, header)
-	return header, err == nil
+	beginning, err = io.ReadAll(io.LimitReader(plain, size))
+	return beginning, err == nil && len(beginning) >= headerSize
 }
 
 // inDecodedBlock looks for the transaction's id in an answer of get_block.

@@ -12,6 +12,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/internal/jobs/runner"
+	"roundtable/manager/internal/jobs/action"
 )
 
 // Config is what the routes need besides the API's own configuration.
@@ -21,6 +22,8 @@ type Config struct {
 	// Check checks an action's key, permission and data against the chain, like action.Sender.Check. It is nil on a
 	// member without a node.
 	Check func(context.Context, fsm.JobSpec) error
+	// SpanOfDoubt is action.Sender.SpanOfDoubt, or nil likewise.
+	SpanOfDoubt func(context.Context, fsm.Job) (action.Span, error)
 }
 
 // server implements the handlers.

@@ -1,8 +1,10 @@
 package jobapi
 
 import (
+	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"roundtable/api"
 	"roundtable/api/wire"
@@ -22,7 +24,9 @@ func (s *server) show(r *api.Request) (api.Response, error) {
 	id, state := r.PathValue("id"), s.state()
 	j, err := findJob(state, id)
 	if err == nil {
-		return api.Response{Body: jobView(state, s.cluster.Peers(), j, s.now())}, nil
+		v := jobView(state, s.cluster.Peers(), j, s.now())
+		s.addBlocksOfDoubt(r.Context(), j, v.Firing)
+		return api.Response{Body: v}, nil
 	}
 	if refused := refusedFilesOf(state, id); len(refused) > 0 {
 		missing := notFound(fsm.ErrNoJob, id)
@@ -30,6 +34,18 @@ func (s *server) show(r *api.Request) (api.Response, error) {
 		err = missing
 	}
 	return api.Response{}, err
+}
+
+// addBlocksOfDoubt asks the member's node for the blocks of a firing's span. Without an answer, they stay unknown.
+func (s *server) addBlocksOfDoubt(ctx context.Context, j fsm.Job, v *wire.JobFiring) {
+	if v == nil || v.Span == (wire.JobSpan{}) || s.SpanOfDoubt == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	if span, err := s.SpanOfDoubt(ctx, j); err == nil {
+		v.Span.Since, v.Span.From, v.Span.To = wire.FormatMillis(span.Since), span.First, span.Last
+	}
 }
 
 func (s *server) items(r *api.Request) (api.Response, error) {

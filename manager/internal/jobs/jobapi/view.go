@@ -28,6 +28,13 @@ func jobView(state *fsm.State, peers map[string]health.Peer, j fsm.Job, now time
 	if v.Firing != nil {
 		v.Firing.Retry = formatTime(outlook.Retry)
 	}
+	if j.InDoubt() || j.Unsettled() && now.UnixMilli() > j.Firing.Tx.Expires {
+		span := state.SpanOfDoubt(j)
+		v.Firing.Span = wire.JobSpan{Since: wire.FormatMillis(span.Since), Until: wire.FormatMillis(span.Until)}
+	}
+	for _, d := range slices.Backward(j.Displaced) {
+		v.Dropped = append(v.Dropped, wire.DroppedFirings{Due: wire.FormatMillis(d.At), Block: d.Block, Count: d.Count})
+	}
 	if v.Status == wire.JobIdle && outlook.Stuck {
 		v.Status = wire.JobWaiting
 	}

@@ -28,7 +28,7 @@ const (
 	failedSearches = 5
 	// A range is behind if it lacks the blocks of its period and of behindBy.
 	behindBy = 10 * time.Minute
-	// droppedFor is how long a dropped event raises an alert.
+	// droppedFor is how long a dropped firing raises an alert.
 	droppedFor = time.Hour
 )
 
@@ -155,12 +155,21 @@ func (j job) follows() bool {
 	return j.Spec.HasRange() && j.Spec.Range.To == 0 && j.Spec.When.On == "" && j.Spec.When.AtBlock == 0
 }
 
-func (j job) checkEvents() {
-	if j.DroppedAt != 0 && age(j.snapshot, j.DroppedAt) < droppedFor {
-		j.add(wire.AlertJobEventsDropped, "job %s has dropped events", j.Spec.ID).
-			Detail(": %s came faster than it ran; %d so far, the last %s ago", cmp.Or(j.Spec.When.On, "they"),
-				j.Counts.Dropped, ageText(j.snapshot, j.DroppedAt)).SinceAbout(j.DroppedAt)
+func (j job) checkDropped() {
+	if j.DroppedAt == 0 || age(j.snapshot, j.DroppedAt) >= droppedFor {
+		return
 	}
+	var listed uint64
+	for _, d := range j.Displaced {
+		listed += d.Count
+	}
+	cause := "its queue was full"
+	if j.Counts.Dropped == 0 {
+		cause = "it could not run them in time"
+	}
+	j.add(wire.AlertJobEventsDropped, "job %s has dropped firings", j.Spec.ID).
+		Detail(": %s; %d so far, the last %s ago", cause, max(listed, j.Counts.Dropped), ageText(j.snapshot, j.DroppedAt)).
+		SinceAbout(j.DroppedAt)
 }
 
 // period returns the usual time between two firings, or 0 if there is none.

@@ -28,7 +28,7 @@ func check(s *status.Snapshot, alerts *status.Alerts) {
 		default:
 			j.checkFailures()
 			j.checkProgress()
-			j.checkEvents()
+			j.checkDropped()
 			j.checkRemovals()
 			j.checkVersions()
 		}

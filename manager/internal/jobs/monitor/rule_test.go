@@ -163,7 +163,7 @@ var ruleCases = []struct {
 		"info job_file_missing: no member has the file of job feed"},
 
 	{"dropped events", func(_ snapshot, j jobState) { j.Counts.Dropped, j.DroppedAt = 2, ago(time.Minute) },
-		"warning job_events_dropped: job feed has dropped events"},
+		"warning job_events_dropped: job feed has dropped firings"},
 	{"dropped long ago", func(_ snapshot, j jobState) { j.Counts.Dropped, j.DroppedAt = 2, ago(2*time.Hour) }, ""},
 
 	{"one failed removal", func(_ snapshot, j jobState) {

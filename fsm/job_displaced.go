@@ -1,0 +1,23 @@
+package fsm
+
+import "slices"
+
+// Displaced is a firing that never ran, or several in a row: the queue was full, or the job waited past its due time.
+type Displaced struct {
+	At    int64  `json:"at"`              // Unix ms: when the first was due
+	Block uint32 `json:"block,omitempty"` // as Trigger.Block, of the first
+	Count uint64 `json:"n"`
+}
+
+// displace lists firings that will never run. A full list merges its two oldest lines, so that its sum stays true.
+func (s *State) displace(j *Job, now int64, first Trigger, count uint64) {
+	if count == 0 || !s.use(8) {
+		return
+	}
+	list := append(slices.Clone(j.Displaced), Displaced{At: first.At, Block: first.Block, Count: count})
+	if len(list) > maxDisplaced {
+		list[0].Count += list[1].Count
+		list = slices.Delete(list, 1, 2)
+	}
+	j.Displaced, j.DroppedAt = list, now
+}

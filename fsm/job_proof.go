@@ -1,0 +1,146 @@
+package fsm
+
+import (
+	"math"
+	"slices"
+)
+
+// proofSince is the entry version from which a marked action gets an attempt, to look for a proof that it is no repeat.
+// Before it, the action is in doubt at once.
+const proofSince = 8
+
+// Unrecorded is a time of which the log has no record, in Unix ms. A Since of 0 means that its beginning is unknown.
+type Unrecorded struct {
+	Since int64 `json:"since,omitempty"`
+	Until int64 `json:"until"`
+}
+
+// NeedsProof reports whether the job's firing must not sign, because it may repeat an action that the log lacks [J6].
+func (j Job) NeedsProof() bool {
+	return j.Spec.Kind == JobAction && j.Firing != nil && j.Firing.Trigger.MayRepeat
+}
+
+// founded returns when the longest-standing member joined. The log is at least that old.
+func (s *State) founded() int64 {
+	at := int64(math.MaxInt64)
+	for _, m := range s.Members {
+		at = min(at, m.Joined)
+	}
+	return at
+}
+
+// lastRecorded returns a time up to which the log is known to be complete, before any recovery that ends it.
+func (s *State) lastRecorded() int64 {
+	for _, line := range slices.Backward(s.History) {
+		if line.At > s.Unrecorded.Until {
+			return line.At
+		}
+	}
+	return s.Unrecorded.Since
+}
+
+// lostSince returns from when on a job may have fired without a record, during a recovery.
+func (s *State) lostSince(j Job) int64 {
+	since := s.Unrecorded.Since
+	if j.Firing != nil {
+		since = min(since, j.Firing.Started)
+	}
+	for _, id := range followedJobs(s.Jobs, j.Spec.ID) { // an earlier loss may still be open
+		if other := s.Jobs[id]; other.Lost.Until != 0 && (other.MayHaveFired() || j.MayHaveFired()) {
+			since = min(since, other.LostSince)
+		}
+	}
+	return since
+}
+
+// markOldFile marks a new job whose file is older than the log's record: an earlier cluster, or the members that a
+// recovery has lost, may have fired it [J6]. Other schedules than these two are never due when they begin.
+func (s *State) markOldFile(j *Job, e Entry) {
+	when := j.Spec.When
+	if when.After == 0 && when.AtBlock == 0 {
+		return
+	}
+	var lost Unrecorded
+	switch modified := j.File.Modified; {
+	case modified < s.Members[e.By].Joined:
+		// Setting up a new cluster takes longer than a transaction lives, so the span ends with the founding.
+		lost.Until = max(s.founded()-settleAfter, s.Unrecorded.Until)
+	case modified < s.Unrecorded.Until:
+		lost = s.Unrecorded
+	}
+	if when.After != 0 { // an earlier success would not hold this firing back
+		lost.Since = max(lost.Since, e.At-when.After)
+	}
+	if lost.Until > 0 && lost.Since < lost.Until+settleAfter && s.use(proofSince) {
+		j.Lost, j.LostSince = LostLog{Until: lost.Until}, lost.Since
+	}
+}
+
+// SpanOfDoubt returns the time in which the job's present firing may have taken effect, unknown to the log.
+func (s *State) SpanOfDoubt(j Job) Unrecorded {
+	// clockMargin is how much earlier than its due time a firing's block may be stamped, in ms.
+	const clockMargin = 2000
+	f, when := j.Firing, j.Spec.When
+	span := Unrecorded{Since: f.Started - clockMargin}
+	if f.Trigger.MayRepeat {
+		span = Unrecorded{Until: f.Started + settleAfter}
+		for _, id := range followedJobs(s.Jobs, j.Spec.ID) { // a follower may have only the mark that it inherited
+			if marked := s.Jobs[id]; marked.Lost.Until != 0 {
+				span = Unrecorded{Since: max(marked.LostSince-clockMargin, 0), Until: marked.Lost.Until + settleAfter}
+				break
+			}
+		}
+	}
+	if f.Trigger.Kind == TriggerSchedule && (when.Every != 0 || when.Cron != "") {
+		span.Since = max(span.Since, f.Trigger.At-clockMargin)
+	}
+	if f.Tx != nil {
+		span.Until = max(span.Until, f.Tx.Expires)
+	}
+	span.Since = max(span.Since, j.afterLastTransaction())
+	return span
+}
+
+// afterLastTransaction returns the moment after the job's last recorded transaction; 0 if it is unknown.
+func (j Job) afterLastTransaction() int64 {
+	for _, r := range slices.Backward(j.Results) {
+		if r.Outcome == JobDone || r.Outcome == JobUnneeded {
+			// A later one, or one that the operator has settled, says nothing about the lost part of the log.
+			if r.Block != 0 && j.Succeeded <= j.Lost.Until {
+				return j.Succeeded + 1
+			}
+			break
+		}
+	}
+	return 0
+}
+
+// ClearFiring is an attempt's word that the chain shows its firing to be no repeat, so that it may sign. Version 8.
+type ClearFiring struct {
+	ID      string `json:"id"`
+	Attempt uint64 `json:"attempt"`
+}
+
+func (ClearFiring) Kind() string { return "job.clear" }
+
+func (c ClearFiring) apply(s *State, e Entry) error {
+	j, _, err := s.attempt(c.ID, c.Attempt)
+	switch {
+	case err != nil:
+		return err
+	case j.InDoubt():
+		return ErrJobInDoubt.with("%q", c.ID)
+	}
+	s.clearMark(&j, e)
+	s.putJob(j)
+	return nil
+}
+
+// clearMark records that the job's firing repeats nothing.
+func (s *State) clearMark(j *Job, e Entry) {
+	scheduled := j.Firing.Trigger.Kind == TriggerSchedule
+	if j.NeedsProof() && scheduled && j.Spec.When.After != 0 && s.use(proofSince) {
+		j.Fired = max(e.At, j.Lost.Until+1) // nor does the next one
+	}
+	j.Firing.Trigger.MayRepeat = false
+}

@@ -1,0 +1,203 @@
+package action
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"roundtable/chain"
+	"roundtable/clock"
+	"roundtable/fsm"
+	"roundtable/manager/internal/blocktime"
+	"roundtable/node"
+	"roundtable/node/tx"
+)
+
+// maxProofBlocks is the longest span that is searched for an action: an hour.
+const maxProofBlocks = 7200
+
+// Span is where on the chain a firing may have taken effect. It is wider than necessary where the node lacks blocks.
+type Span struct {
+	fsm.Unrecorded
+	First, Last uint32 // no block is in it if First is above Last
+}
+
+// SpanOfDoubt adds the blocks to fsm.State.SpanOfDoubt.
+func (s *Sender) SpanOfDoubt(ctx context.Context, job fsm.Job) (Span, error) {
+	info, err := s.cfg.Node.Info(ctx)
+	if err != nil {
+		return Span{}, err
+	}
+	return s.span(ctx, job, info)
+}
+
+func (s *Sender) span(ctx context.Context, job fsm.Job, info node.Info) (Span, error) {
+	state, _ := s.cfg.Cluster.View()
+	span := Span{Unrecorded: state.SpanOfDoubt(job), First: 2}
+	if span.Since != 0 {
+		before, _, err := s.blockAt(ctx, info, span.Since-1)
+		if err != nil {
+			return span, err
+		}
+		span.First = before + 1
+	}
+	if t := job.Firing.Trigger; t.Kind == fsm.TriggerSchedule && t.Block > span.First {
+		span.First = t.Block
+		if due, err := s.cfg.Node.BlockInfo(ctx, t.Block); err == nil { // or else the wider time stands
+			span.Since = due.Time.UnixMilli()
+		}
+	}
+	var err error
+	_, span.Last, err = s.blockAt(ctx, info, span.Until)
+	return span, err
+}
+
+// blockAt bounds the number of the last block at or before a time. The bounds are equal if the node has that block.
+func (s *Sender) blockAt(ctx context.Context, info node.Info, at int64) (low, high uint32, err error) {
+	slot := chain.SlotAt(at)
+	withoutMisses := uint32(max(int64(info.HeadNum)+int64(slot)-int64(info.Head().Slot), 1))
+	if slot >= info.Head().Slot {
+		return info.HeadNum, withoutMisses, nil
+	}
+	found, err := blocktime.Search(ctx, s.cfg.Node, info, slot)
+	switch {
+	case errors.Is(err, blocktime.ErrTooEarly):
+		return withoutMisses, max(info.Earliest, 1), nil
+	case errors.Is(err, node.ErrUnknownBlock):
+		return withoutMisses, info.HeadNum, nil
+	}
+	return found.Block.Num, found.Block.Num, err
+}
+
+// searchSpan looks for the proof that a firing has not taken effect: irreversible blocks of its whole span, none of
+// which has an action like the job's [J6]. It returns why there is no such proof, or "" if there is one.
+func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubt string, err error) {
+	var final, seen uint32 // the last block that was read as an irreversible one, and at all
+	for {
+		info, err := r.cfg.Node.Info(ctx)
+		if err != nil {
+			return "", err
+		}
+		span, err := r.span(ctx, job, info)
+		switch {
+		case err != nil:
+			return "", err
+		case span.First > span.Last:
+			return "", nil
+		case span.Last-span.First >= maxProofBlocks:
+			return "that time has too many blocks to search", nil
+		}
+		for num := max(span.First, final+1); num <= min(span.Last, info.HeadNum); num++ {
+			if num > info.LIBNum && num <= seen {
+				continue
+			}
+			b, err := getBlock(ctx, r.cfg.Node, rawBlockPath, num)
+			switch {
+			case errors.Is(err, node.ErrUnknownBlock), errors.Is(err, node.ErrUnknownEndpoint):
+				return "the node lacks blocks of that time", nil
+			case err != nil:
+				return "", err
+			case r.mayHaveAction(b, job.Spec.Action):
+				return "the blocks of that time do not rule the action out", nil
+			}
+			seen = max(seen, num)
+		}
+		if final = min(info.LIBNum, span.Last); info.LIBNum > span.Last {
+			return "", nil
+		}
+		r.progress("waiting for block %d to be irreversible, to see that the action was not sent already", span.Last+1)
+		if err := clock.Sleep(ctx, pollEvery); err != nil {
+			return "", err
+		}
+	}
+}
+
+// mayHaveAction reports whether a raw block has a transaction that the log does not know, with this contract, action
+// and signer. That shows nothing about whose it is. The data is not compared, since the job's file may have changed.
+func (r *run) mayHaveAction(b block, a fsm.ActionSpec) bool {
+	const maxTransaction = 4 * fsm.MaxTransaction // a job's action is at the beginning
+	action, signer := packNames(a.Account, a.Name), packNames(a.Actor, a.Permission)
+	state, _ := r.cfg.Cluster.View()
+	return b.Receipts == nil || slices.ContainsFunc(b.Receipts, func(receipt receipt) bool {
+		var variant [2]json.RawMessage // [0, ID] for a deferred transaction, or [1, TRANSACTION]
+		var t node.Transaction
+		if json.Unmarshal(receipt.Trx, &variant) != nil || json.Unmarshal(variant[1], &t) != nil {
+			return string(variant[0]) != "0"
+		}
+		packed, ok := beginningOf(t, maxTransaction)
+		id := sha256.Sum256(packed)
+		return !ok || bytes.Contains(packed, action) && bytes.Contains(packed, signer) &&
+			!state.HasTransaction(hex.EncodeToString(id[:]))
+	})
+}
+
+func packNames(first, second string) []byte {
+	var p tx.Packer
+	p.Name(tx.Name(first))
+	p.Name(tx.Name(second))
+	packed, _ := p.Bytes() // an invalid name fails the attempt later
+	return packed
+}
+
+var (
+	amount      = regexp.MustCompile(`"\s*\d+(\.\d*)? +[A-Z]{1,7}`)
+	lackOfFunds = regexp.MustCompile(`(?i)overdrawn|insufficient|balance|funds`)
+)
+
+// refusesRepeats reports whether a contract, which accepts these actions once, refuses them twice in a row, as it does
+// a claim of rewards. A payment never counts: it is refused only for as long as the funds are short.
+func (r *run) refusesRepeats(ctx context.Context, info node.Info, d draft, actions []tx.Action) (bool, error) {
+	if slices.ContainsFunc(d.specs, func(a fsm.ActionSpec) bool { return amount.MatchString(a.Data) }) {
+		return false, nil
+	}
+	err := r.dryRun(ctx, info, slices.Concat(actions, actions))
+	if refused, ok := errors.AsType[refusedError](err); ok {
+		return refused.Name == "eosio_assert_message_exception" && !lackOfFunds.MatchString(refused.Message), nil
+	}
+	return false, err
+}
+
+// prove lets a marked firing sign if the chain shows that it repeats nothing. Otherwise the error is its ending.
+func (r *run) prove(ctx context.Context, job fsm.Job) error {
+	doubt, err := r.searchSpan(ctx, job)
+	if err == nil && doubt != "" {
+		err = r.askContract(ctx, job, doubt)
+	}
+	if err != nil {
+		return err
+	}
+	r.log("the chain shows that this firing repeats no action")
+	cmd := fsm.ClearFiring{ID: job.Spec.ID, Attempt: r.attempt.Work.Attempt}
+	_, err = r.propose(ctx, cmd, nil, func(f *fsm.Firing) bool { return !f.Trigger.MayRepeat })
+	return err
+}
+
+// askContract returns nil if the action would succeed now, and its contract would refuse a repeat. A firing that has
+// nothing to send yet ends as usual, and troubles nobody.
+func (r *run) askContract(ctx context.Context, job fsm.Job, doubt string) error {
+	d, actions, err := r.actions(ctx, job.Spec)
+	if err != nil {
+		return err
+	}
+	info, err := r.caughtUp(ctx, lastBlock(job))
+	if err == nil {
+		err = classify(job.Spec, r.dryRun(ctx, info, actions))
+	}
+	if err != nil {
+		return err
+	}
+	if guarded, err := r.refusesRepeats(ctx, info, d, actions); guarded || err != nil {
+		return err
+	}
+	cause := "the job's file is older than this cluster's log"
+	if state, _ := r.cfg.Cluster.View(); state.Unrecorded.Until != 0 {
+		cause = "a part of the log was lost with the majority"
+	}
+	return ending{fsm.EndInDoubt, fmt.Sprintf("%s, and %s", cause, doubt)}
+}

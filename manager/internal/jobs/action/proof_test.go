@@ -1,0 +1,65 @@
+package action
+
+import (
+	"cmp"
+	"slices"
+	"testing"
+	"time"
+
+	"roundtable/fsm"
+)
+
+// loseLog starts a firing, lets it pay or not, and recovers from a state that has not seen the outcome.
+func (w *world) loseLog(paid bool) {
+	w.state.Members["m1"] = fsm.Member{ID: "m1", EntryVersion: fsm.EntryVersion}
+	must(w.t, w.apply(fsm.AbandonAttempt{ID: "pay", Attempt: w.start("pay").Work.Attempt}))
+	stale := w.state
+	if paid {
+		w.want(fsm.EndFinal, "")
+	}
+	time.Sleep(time.Minute)
+	w.state = stale.Recovered(fsm.Recovery{By: "m1", At: time.Now().UnixMilli()})
+}
+
+func TestWhatClearsAFiringAfterARecovery(t *testing.T) {
+	const claimed = "already claimed today"
+	for name, c := range map[string]struct {
+		paid, forgetful bool
+		data            string
+		refusals        map[string]string
+		want            fsm.Ending
+	}{
+		"no block has the action":   {want: fsm.EndFinal},
+		"a block may have it":       {paid: true, want: fsm.EndInDoubt},
+		"the node lacks the blocks": {forgetful: true, want: fsm.EndInDoubt},
+		"a claim that is not due":   {paid: true, refusals: map[string]string{"compute": claimed}, want: fsm.EndLater},
+		"a claim that is due":       {forgetful: true, refusals: map[string]string{"repeat": claimed}, want: fsm.EndFinal},
+		"funds for only one more": {
+			paid: true, refusals: map[string]string{"repeat": "overdrawn balance"}, want: fsm.EndInDoubt,
+		},
+		"an action with an amount": {
+			paid: true, data: `["bp","1.0000 SYS"]`, refusals: map[string]string{"repeat": "no"}, want: fsm.EndInDoubt,
+		},
+	} {
+		inWorld(t, name, func(_ *testing.T, w *world) {
+			w.loseLog(c.paid)
+			w.forgetful, w.refusals = c.forgetful, c.refusals
+			w.want(c.want, "")
+		}, func(s *fsm.JobSpec) { s.Action.Data = cmp.Or(c.data, s.Action.Data) })
+	}
+}
+
+func TestTheSpanIncludesTheLostPayment(t *testing.T) {
+	for name, forgetful := range map[string]bool{"with a block log": false, "without one": true} {
+		inWorld(t, name, func(t *testing.T, w *world) {
+			w.loseLog(true)
+			w.forgetful = forgetful
+			paidIn := uint32(slices.IndexFunc(w.blocks, func(b []string) bool { return len(b) > 0 }) + 1)
+			span, err := w.sender.SpanOfDoubt(t.Context(), w.job())
+			if at := w.timeOf(paidIn).UnixMilli(); err != nil || paidIn < span.First || paidIn > span.Last ||
+				at < span.Since || at > span.Until {
+				t.Errorf("got %+v (%v), want it to include block %d of %d", span, err, paidIn, at)
+			}
+		})
+	}
+}
