@@ -171,6 +171,7 @@ bench-jobs: build
 bench-reader:
 	ROUNDTABLE_BENCH_RECORDING='$(abspath $(RECORDING))' go test -run '^$$' -bench Decode -benchtime 3s ./node/reader/internal/deepmind
 	go test -run '^$$' -bench Latency -benchtime 200x ./node/reader/internal/child
+	go test -run '^$$' -bench ListFolder -benchtime 3x -count 5 ./node/reader/internal/archive/inspect
 	go test -p 1 -run '^$$' -bench 'MainNetStore|MemoryOf' -benchtime 1x ./node/reader/internal/archive ./node/reader/internal/child
 
 # Mutated recordings and ABIs through the decoder. A failure prints the ROUNDTABLE_SEED that repeats it.

@@ -2061,6 +2061,7 @@ components:
         next_block: {type: integer, format: int64}
         waits: {type: string, description: "Why work that is due has not started"}
         queued: {type: integer, description: "Events and requests that wait for a firing"}
+        dropped: {type: array, items: {$ref: "#/components/schemas/DroppedFirings"}, description: "Newest first"}
         firing: {$ref: "#/components/schemas/JobFiring"}
         cursor: {type: integer, format: int64, description: "Every block of the range up to this one is done"}
         state: {nullable: true, description: "Any JSON, from the last report that had one"}
@@ -2159,6 +2160,24 @@ components:
         transaction: {type: string, description: "ID of the transaction that was signed and is not irreversible yet"}
         expires: {type: string, description: "When that transaction expires"}
         doubt: {type: string, description: "Why its action may have taken effect without a record; the firing waits to be settled"}
+        span: {$ref: "#/components/schemas/JobSpan"}
+    JobSpan:
+      type: object
+      description: "The time and the blocks in which an action may have taken effect. An unknown end is omitted"
+      required: [until]
+      properties:
+        since: {type: string}
+        until: {type: string}
+        from: {type: integer, format: int64}
+        to: {type: integer, format: int64}
+    DroppedFirings:
+      type: object
+      description: "Firings that never ran, because the queue was full or the job had to wait"
+      required: [due, count]
+      properties:
+        due: {type: string, description: "When the first of them was due"}
+        block: {type: integer, format: int64, description: "Its due block, or the block of the followed job's result"}
+        count: {type: integer, format: int64}
     JobAttempt:
       type: object
       required: [id, started, advanced]
@@ -2315,6 +2334,8 @@ components:
         gaps: {type: array, items: {$ref: "#/components/schemas/BlockRange"}, description: "Oldest first"}
         advice: {type: string, enum: [no_console, one_blocks], description: "A setting that should be changed"}
         fill_error: {type: string, description: "Error of the last attempt to fill a gap from other readers"}
+        first_conflict: {type: string, description: "The name of one file in conflicts"}
+        unchecked: {type: array, items: {$ref: "#/components/schemas/BlockRange"}, description: "Blocks whose bundles have not been seen in the store yet"}
         listen: {type: string, description: "The gRPC address; empty while it does not listen"}
         listen_error: {type: string, description: "Why the reader cannot listen; it keeps reading, and tries again"}
         tls: {type: boolean}
@@ -2362,6 +2383,8 @@ components:
         last_uploaded: {type: integer, format: int64}
         spool_seconds: {type: number, description: "Age of the oldest file that is waiting for upload"}
         conflicts: {type: integer}
+        first_conflict: {type: string}
+        unchecked: {type: boolean, description: "A part of the store has not been listed yet"}
         missing_blocks: {type: integer, format: int64, description: "Number of blocks in all gaps"}
         streams: {type: integer}
         listen_failed: {type: boolean}

@@ -76,6 +76,7 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"JobList": wire.JobList{}, "RefusedJobFile": wire.RefusedJobFile{}, "Job": wire.Job{},
 		"JobDefinition": wire.JobDefinition{}, "JobAction": wire.JobAction{}, "JobRange": wire.JobRange{},
 		"UnconfinedMember": wire.UnconfinedMember{}, "JobCounts": wire.JobCounts{}, "JobFiring": wire.JobFiring{},
+		"JobSpan": wire.JobSpan{}, "DroppedFirings": wire.DroppedFirings{},
 		"JobAttempt": wire.JobAttempt{}, "JobResult": wire.JobResult{}, "JobRequest": wire.JobRequest{},
 		"JobPatchRequest": wire.JobPatch{}, "JobSet": wire.JobSet{}, "RedoRequest": wire.RedoRequest{},
 		"JobSigner": wire.JobSigner{}, "SettleRequest": wire.SettleRequest{},

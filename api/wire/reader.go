@@ -55,10 +55,13 @@ type Reader struct {
 	Store        string       `json:"store"`                 // its URL, with secrets masked
 	StoreError   string       `json:"store_error,omitempty"` // of the last attempt, until one succeeds
 	Spool        ReaderSpool  `json:"spool"`
-	Conflicts    []string     `json:"conflicts,omitempty"`  // files in the store that have other blocks than ours
+	Conflicts    []string     `json:"conflicts,omitempty"`  // files in the store that are damaged, or not ours
 	BacklogBytes int64        `json:"backlog_bytes"`        // deep mind that is written and not read yet
 	Gaps         []BlockRange `json:"gaps,omitempty"`       // oldest first
 	FillError    string       `json:"fill_error,omitempty"` // of the last attempt to fill a gap from other readers
+
+	FirstConflict string       `json:"first_conflict,omitempty"` // the name of one file in Conflicts
+	Unchecked     []BlockRange `json:"unchecked,omitempty"`      // their bundles have not been seen in the store yet
 
 	Listen      string         `json:"listen"`                 // the gRPC address; "" while it does not listen
 	ListenError string         `json:"listen_error,omitempty"` // why not; it keeps reading, and tries again
@@ -104,12 +107,15 @@ type ReaderSummary struct {
 	Final        uint32  `json:"final"`
 	LastUploaded uint32  `json:"last_uploaded"`
 	SpoolSeconds float64 `json:"spool_seconds"`  // age of the oldest file that waits for its upload
-	Conflicts    int     `json:"conflicts"`      // files in the store that have other blocks than ours
+	Conflicts    int     `json:"conflicts"`      // files in the store that are damaged, or not ours
 	Missing      uint32  `json:"missing_blocks"` // in all gaps together
 	Streams      int     `json:"streams"`
 	ListenFailed bool    `json:"listen_failed,omitempty"`
 	StartBlock   uint32  `json:"start_block,omitempty"`
 	StopBlock    uint32  `json:"stop_block,omitempty"`
+
+	FirstConflict string `json:"first_conflict,omitempty"`
+	Unchecked     bool   `json:"unchecked,omitempty"` // a part of the store has not been listed yet
 }
 
 // Known reports whether the numbers come from the reader's process.
@@ -137,6 +143,7 @@ func (r Reader) Summary() ReaderSummary {
 		State: r.State, Error: r.Error, Held: r.Held, Replaying: r.Replaying, Head: r.Head, Final: r.Final,
 		LastUploaded: r.LastUploaded, SpoolSeconds: r.Spool.AgeSeconds, Conflicts: len(r.Conflicts), Streams: r.Streams,
 		ListenFailed: r.ListenError != "", StartBlock: r.StartBlock, StopBlock: r.StopBlock, Advice: r.Advice,
+		FirstConflict: r.FirstConflict, Unchecked: len(r.Unchecked) > 0,
 	}
 	for _, gap := range r.Gaps {
 		s.Missing += gap.To - gap.From + 1

@@ -18,4 +18,7 @@ type Reader struct {
 	ListenFailed bool    `json:"l,omitempty"`
 	StartBlock   uint32  `json:"b,omitempty"`
 	StopBlock    uint32  `json:"z,omitempty"`
+
+	FirstConflict string `json:"xn,omitempty"`
+	Unchecked     bool   `json:"k,omitempty"`
 }

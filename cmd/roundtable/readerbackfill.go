@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +20,8 @@ import (
 	"roundtable/node/reader"
 )
 
+var listComment = regexp.MustCompile(`(^|\s)#.*|^\s*(;|//).*`)
+
 func readerPlanCommand() *cobra.Command {
 	var genesis string
 	var stop uint32
@@ -28,7 +32,8 @@ snapshot, and ends where the next begins. Without --stop-block, the newest snaps
 last range.
 
 A SNAPSHOT is a file or a URL, and is not opened. Its name must contain its block's id, or end with
-its number. Otherwise write it as NUMBER=SNAPSHOT. With -, stdin has one on each line.`,
+its number. Otherwise, or if the number may be a date, write it as NUMBER=SNAPSHOT. With -, stdin has
+one on each line. Comments and other files, such as checksums, are left out.`,
 		Example: "roundtable reader plan --genesis genesis.json snapshots/* > ranges.jsonl\n" +
 			"roundtable reader plan - --stop-block 449999999 < urls.txt > ranges.jsonl",
 	}, func(_ *cobra.Command, snapshots []string, con *console) error {
@@ -36,13 +41,18 @@ its number. Otherwise write it as NUMBER=SNAPSHOT. With -, stdin has one on each
 			snapshots = nil
 			lines := bufio.NewScanner(con.stdin)
 			for lines.Scan() {
-				if line := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\ufeff")); line != "" {
+				line := listComment.ReplaceAllString(strings.TrimPrefix(lines.Text(), "\ufeff"), "")
+				if line = strings.TrimSpace(line); line != "" {
 					snapshots = append(snapshots, line)
 				}
 			}
 			if err := lines.Err(); err != nil {
 				return exit.From(exit.Failed, fmt.Errorf("cannot read the list of snapshots: %w", err))
 			}
+		}
+		if others := slices.DeleteFunc(slices.Clone(snapshots), backfill.IsSnapshot); len(others) > 0 {
+			con.err.Line("Left out %s without the extension of a snapshot. To use one, write NUMBER=SNAPSHOT.",
+				view.Plural(len(others), "name"))
 		}
 		plan, err := backfill.Plan(genesis, snapshots, stop)
 		if err != nil {
@@ -66,15 +76,14 @@ its number. Otherwise write it as NUMBER=SNAPSHOT. With -, stdin has one on each
 
 func readerBackfillCommand() *cobra.Command {
 	var job backfill.Job
-	var index int
+	var index, ranges int
 	var out, envFile, template string
 	cmd := interactive(&cobra.Command{
 		Use: "backfill PLAN", Short: "Make the bundles of one range of a plan", Args: cobra.ExactArgs(1),
 		Long: `Starts a nodeos from the snapshot of one range in PLAN, which "reader plan" has printed. The node gets
-the blocks from its peers, and their bundles go to the store. If the store has them all, no node is
-started. The command exits with 0 only when it has seen every bundle of the range in the store, and
-can be run again after any failure.
-
+the blocks from its peers, and their bundles go to the store. Bundles that are already stored are
+read and checked, not made again. The command exits with 0 only when it has written or read every
+bundle of the range, and can be run again after any failure.
 Ranges can run at the same time: on one machine with xargs -P, or on many as an Indexed Job of
 Kubernetes. Each needs the memory and the disk for a state of the chain.`,
 		Example: "roundtable reader backfill ranges.jsonl --index 0 --out blocks --peer archive.example.com:9876\n" +
@@ -86,6 +95,10 @@ Kubernetes. Each needs the memory and the disk for a state of the chain.`,
 		plan, err := os.ReadFile(args[0])
 		if err != nil {
 			return exit.New(exit.Failed, err.Error(), "make the plan with: roundtable reader plan")
+		}
+		if count := backfill.Count(plan); cmd.Flags().Changed("ranges") && count != ranges {
+			return exit.Usagef(fmt.Sprintf("run all %d; in Kubernetes, set the Job's completions to that", count),
+				"the plan has %s, but %d are being run", view.Plural(count, "range"), ranges)
 		}
 		if job.Range, err = backfill.Select(plan, index); err != nil {
 			return exit.From(exit.Usage, err)
@@ -107,6 +120,7 @@ Kubernetes. Each needs the memory and the disk for a state of the chain.`,
 	})
 	flags := cmd.Flags()
 	flags.IntVar(&index, "index", 0, "the range's `NUMBER`; the first line of PLAN is 0")
+	flags.IntVar(&ranges, "ranges", 0, "fail unless PLAN has this `NUMBER` of ranges, so that none is left out")
 	flags.StringVar(&out, "out", "", "write the bundles to a `DIR`, or to a store's URL: s3://, gs:// or azblob://")
 	flags.StringVar(&envFile, "env-file", "", "the store's credentials, a `FILE` of NAME=value lines")
 	flags.StringVar(&job.WorkDir, "work-dir", ".", "`DIR` in which the range keeps its node's state until it ends")

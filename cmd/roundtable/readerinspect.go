@@ -145,7 +145,7 @@ bundle or after the last one count as missing only if --start-block or --stop-bl
 	flags := cmd.Flags()
 	flags.Uint32Var(&o.From, "start-block", 0, "start at the bundle that contains block `NUMBER`")
 	flags.Uint32Var(&o.To, "stop-block", 0, "stop at the bundle that contains block `NUMBER`")
-	flags.BoolVar(&o.ListOnly, "list-only", false, "only look for missing bundles, without reading any")
+	flags.BoolVar(&o.ListOnly, "list-only", false, "only look for missing and empty bundles, without reading any")
 	flags.StringVar(&envFile, "env-file", "", "the store's credentials, a `FILE` of NAME=value lines")
 	return cmd
 }

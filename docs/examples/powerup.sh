@@ -3,8 +3,10 @@
 # Usage: powerup.sh PAYER RECEIVER MICROSECONDS CPU_FRAC MAX_PAYMENT
 set -euo pipefail
 node=$(jq -r .node)
+# The field "available" does not recover while the account is idle.
 left=$(curl -sS --fail --max-time 10 -d "{\"account_name\": \"$2\"}" "$node/v1/chain/get_account" |
-  jq -er '.cpu_limit.available | tonumber')
+  jq -er '.cpu_limit | (.max | tonumber) as $max |
+    if $max < 0 then -1 else [$max - (.current_used // .used | tonumber), 0] | max end')
 
 if ((left >= $3 || left < 0)); then # -1 means no limit
   echo "{\"skip\": true, \"message\": \"$left us of CPU time are left\"}"

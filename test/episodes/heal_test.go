@@ -74,7 +74,7 @@ func (c *cluster) followHints() bool {
 // isRecord reports whether an alert tells of the past, and so rightly outlasts an episode.
 func (c *cluster) isRecord(a wire.Alert) bool {
 	switch a.Code {
-	case wire.AlertBackupFailed, wire.AlertSlotsMissed, wire.AlertLeaderFlapping, "crash_loop":
+	case wire.AlertBackupFailed, wire.AlertSlotsMissed, wire.AlertLeaderFlapping, wire.AlertJobEventsDropped, "crash_loop":
 		return true
 	case "snapshot_old": // the member that votes relies on backups
 		return a.Severity == wire.Info && c.shape.has(noFinalizer)

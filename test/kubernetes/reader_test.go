@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -111,7 +112,7 @@ func TestReader(t *testing.T) {
 func TestBackfillJob(t *testing.T) {
 	dir, b := t.TempDir(), built{}
 	must(t, os.CopyFS(dir, os.DirFS(manifests+"/backfill")))
-	plan := roundtable(t, dir, "reader", "plan", "50=https://example.com/a", "150=https://example.com/b", "--stop-block=299")
+	plan := roundtable(t, dir, "reader", "plan", "--genesis=https://example.com/a", "50=https://example.com/b", "--stop-block=199")
 	files.Write(t, filepath.Join(dir, "ranges.jsonl"), plan)
 	files.Write(t, filepath.Join(dir, "store.env"), "AWS_ACCESS_KEY_ID=id\n")
 	must(t, b.customize(dir))
@@ -123,12 +124,16 @@ func TestBackfillJob(t *testing.T) {
 		!strings.Contains(c.Env[0].ValueFrom.FieldRef.FieldPath, batchv1.JobCompletionIndexAnnotation) {
 		t.Errorf("the job does not give each range to a pod: %+v", job)
 	}
+	if want := fmt.Sprint("--ranges=", *job.Completions); !slices.Contains(c.Args, want) || job.TTLSecondsAfterFinished == nil {
+		t.Errorf("got the arguments %q and the TTL %v, want %s and a TTL", c.Args, job.TTLSecondsAfterFinished, want)
+	}
 	objectOf[*corev1.Secret](t, b, "Secret/"+c.EnvFrom[0].SecretRef.Name)
 
 	root := t.TempDir()
-	must(t, os.MkdirAll(filepath.Join(root, "store", "merged-blocks"), 0o755))
 	must(t, os.Mkdir(filepath.Join(root, "plan"), 0o755))
-	files.Write(t, filepath.Join(root, "store", "merged-blocks", "0000000200.dbin.zst"), "only its name counts")
+	recording, err := filepath.Abs("../../node/reader/internal/readertest/testdata/history.dmlog.gz")
+	must(t, err)
+	roundtable(t, root, "reader", recording, "--out=store")
 	for name, text := range objectOf[*corev1.ConfigMap](t, b, "ConfigMap/"+volume(t, pod, "plan").ConfigMap.Name).Data {
 		files.Write(t, filepath.Join(root, "plan", name), text)
 	}
@@ -137,7 +142,7 @@ func TestBackfillJob(t *testing.T) {
 		if strings.HasPrefix(arg, "--out=") {
 			arg = "--out=store"
 		}
-		args = append(args, strings.NewReplacer("$("+c.Env[0].Name+")", "1", "/plan", "plan", "/work", "work").Replace(arg))
+		args = append(args, strings.NewReplacer("$("+c.Env[0].Name+")", "0", "/plan", "plan", "/work", "work").Replace(arg))
 	}
 	roundtable(t, root, args...)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"roundtable/api/wire"
+	"roundtable/internal/storemark"
 	"roundtable/test/box"
 	"roundtable/test/files"
 	"roundtable/test/poll"
@@ -97,11 +98,20 @@ func TestBackfill(t *testing.T) {
 	if out, err := backfill(1, "/bin/false").CombinedOutput(); err != nil {
 		t.Errorf("a range that is stored needs a node: %v\n%s", err, out)
 	}
+	wantRefusal := func(text string) {
+		t.Helper()
+		if out, err := backfill(1, nodeos).CombinedOutput(); err == nil || !strings.Contains(string(out), text) {
+			t.Errorf("got %v, want a failure with %q:\n%s", err, text, out)
+		}
+	}
+	box.Must(t, os.RemoveAll(filepath.Join(dir, "store", storemark.Folder, "ranges")))
+	files.Write(t, filepath.Join(dir, "store", storemark.Name), `{"chain_id":"another"}`)
+	wantRefusal("another chain")
+	box.Must(t, os.Truncate(bundleFile(filepath.Join(dir, "store"), bundleSize), 0))
+	wantRefusal("0000000100.dbin.zst")
 	box.Must(t, os.Remove(bundleFile(filepath.Join(dir, "store"), bundleSize)))
 	files.Write(t, filepath.Join(dir, "nodeos.ini"), "no-such-option = 1\n")
-	if out, err := backfill(1, nodeos).CombinedOutput(); err == nil || !strings.Contains(string(out), "no-such-option") {
-		t.Errorf("with a node that does not start: %v\n%s", err, out)
-	}
+	wantRefusal("no-such-option")
 }
 
 func compressed(t *testing.T, file string) string {

@@ -303,7 +303,7 @@ func (n *Node) getAccount(body []byte) response {
 	h := n.chain.head
 	required := strings.TrimSuffix(strings.TrimPrefix(auth.json(), "[0,"), "}]") + `,"accounts":[],"waits":[]}`
 	return ok200(fmt.Sprintf(`{"account_name":"%s","head_block_num":%d,"head_block_time":"%s","privileged":%t,`+
-		`"cpu_limit":{"available":%d},"permissions":[`+
+		`"cpu_limit":{"available":%[5]d,"max":%[5]d,"used":0,"current_used":0},"permissions":[`+
 		`{"perm_name":"active","parent":"owner","required_auth":%s,"linked_actions":[]},{"perm_name":"owner","parent":"","required_auth":%s,"linked_actions":[]}%s]}`,
 		q.Name, h.num, slotTime(h.block.Slot), q.Name == "eosio", h.effects.cpu(q.Name), required, required, further))
 }

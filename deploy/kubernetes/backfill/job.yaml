@@ -4,7 +4,8 @@ metadata:
   name: backfill
 spec:
   completionMode: Indexed
-  completions: 2 # the number of lines in ranges.jsonl
+  completions: 2 # the number of lines in ranges.jsonl; with any other, the Job fails
+  ttlSecondsAfterFinished: 3600 # a finished pod keeps its volume until it is deleted
   parallelism: 10
   backoffLimitPerIndex: 3 # a range that keeps failing does not stop the others
   podFailurePolicy:
@@ -34,6 +35,7 @@ spec:
             - backfill
             - /plan/ranges.jsonl
             - --index=$(INDEX)
+            - --ranges=0 # kustomization.yaml fills in the completions
             - --out=s3://firehose/eos?region=eu-central-1
             - --nodeos-config=/plan/nodeos.ini
             - --work-dir=/work

@@ -18,3 +18,9 @@ configMapGenerator:
 secretGenerator:
   - name: backfill
     envs: [store.env]
+replacements:
+  - source: {kind: Job, fieldPath: spec.completions}
+    targets:
+      - select: {kind: Job}
+        fieldPaths: [spec.template.spec.containers.0.args.4]
+        options: {delimiter: "=", index: 1}

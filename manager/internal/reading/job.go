@@ -13,6 +13,7 @@ import (
 
 // access is the part of a job that comes from the cluster's state. It changes without a restart of the child.
 type access struct {
+	chainID  string
 	tokens   map[string]fsm.Token
 	complete bool
 	admitted map[string]int64
@@ -22,7 +23,7 @@ type access struct {
 
 func accessOf(s *fsm.State, self string, current bool) access {
 	a := access{
-		tokens: s.Tokens, complete: current, removed: slices.Sorted(maps.Keys(s.Banned)),
+		chainID: s.Cluster.ChainID, tokens: s.Tokens, complete: current, removed: slices.Sorted(maps.Keys(s.Banned)),
 		admitted: map[string]int64{}, peers: map[string]string{},
 	}
 	for id, m := range s.Members {
@@ -63,7 +64,7 @@ func (r *Reading) configuredJob() reader.Job {
 
 // with completes a job.
 func (a access) with(job reader.Job) reader.Job {
-	job.Tokens, job.TokensKnown = a.tokens, a.complete
+	job.ChainID, job.Tokens, job.TokensKnown = a.chainID, a.tokens, a.complete
 	job.Admitted, job.Removed, job.Peers = a.admitted, a.removed, a.peers
 	return job
 }

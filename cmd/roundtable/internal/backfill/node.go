@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/url"
 	"os"
 	"os/exec"
@@ -15,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"roundtable/clock"
 	"roundtable/download"
 	"roundtable/internal/child"
 	"roundtable/internal/hint"
@@ -25,6 +27,9 @@ import (
 
 const (
 	deepMindPipe = "/dev/fd/3" // the first of a command's ExtraFiles
+
+	// answerPatience is how long a node may take from its first deep mind, the ABIs, to its first answer.
+	answerPatience = 5 * time.Minute
 
 	downloadRetries = 5
 	downloadStall   = 2 * time.Minute
@@ -37,6 +42,7 @@ type process struct {
 	read   atomic.Int64 // bytes of output
 	ended  atomic.Bool  // the output is at its end
 	log    string
+	http   string // its address
 }
 
 func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, error) {
@@ -53,6 +59,13 @@ func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, erro
 	if err != nil {
 		return nil, err
 	}
+	// Any free ports will do, so that ranges can share a host.
+	probe, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	http := probe.Addr().String()
+	probe.Close()
 	log, err := os.Create(logPath)
 	if err != nil {
 		return nil, err
@@ -63,15 +76,14 @@ func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, erro
 		return nil, err
 	}
 	defer deepMind.Close()
-	// Any free ports will do, so that ranges can share a host.
 	cmd := exec.CommandContext(ctx, j.Nodeos, "--config-dir", configDir, "--data-dir", filepath.Join(dir, "data"),
-		flag, path, "--http-server-address", "127.0.0.1:0", "--p2p-listen-endpoint", "127.0.0.1:0")
+		flag, path, "--http-server-address", http, "--p2p-listen-endpoint", "127.0.0.1:0")
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = log, log, []*os.File{deepMind}
 	p, err := child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL})
 	if err != nil {
 		return nil, errors.Join(err, output.Close())
 	}
-	return &process{Process: p, output: output, log: logPath}, nil
+	return &process{Process: p, output: output, log: logPath, http: http}, nil
 }
 
 // writeConfig gives the node the options of a member that is a reader.
@@ -176,6 +188,42 @@ func (p *process) Read(b []byte) (int, error) {
 		p.ended.Store(true)
 	}
 	return n, err
+}
+
+// awaitChainID asks the node for its chain; "" if it ends first, or prints deep mind for long without an answer. A node
+// answers only while its output is read, so that goes to a file in dir meanwhile, which it returns rewound.
+func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string, printed *os.File, err error) {
+	api, err := node.NewClient(node.ClientConfig{Addr: p.http})
+	if err != nil {
+		return "", nil, err
+	}
+	defer api.Close()
+	if printed, err = os.Create(filepath.Join(dir, "start.dmlog")); err != nil {
+		return "", nil, err
+	}
+	copied := make(chan error, 1)
+	go func() {
+		_, err := io.Copy(printed, p)
+		copied <- err
+	}()
+	for silent := time.Now(); chainID == "" && len(copied) == 0 && time.Since(silent) < answerPatience; {
+		if p.read.Load() == 0 { // loading a snapshot may take any time
+			silent = time.Now()
+		}
+		if info, err := api.Info(ctx); err == nil {
+			chainID = info.ChainID
+		} else if clock.Sleep(ctx, 100*time.Millisecond) != nil {
+			break
+		}
+	}
+	_ = p.output.SetReadDeadline(time.Now()) // a pipe has deadlines
+	if err = <-copied; err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+		_, err = printed.Seek(0, io.SeekStart)
+	}
+	if err = errors.Join(err, p.output.SetReadDeadline(time.Time{}), context.Cause(ctx)); err != nil {
+		printed.Close()
+	}
+	return chainID, printed, err
 }
 
 func (p *process) kill() {

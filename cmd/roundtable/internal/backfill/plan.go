@@ -7,10 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"path"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"roundtable/internal/hint"
@@ -30,34 +27,9 @@ type Range struct {
 	Genesis  string `json:"genesis,omitempty"`
 }
 
-var (
-	numberGiven = regexp.MustCompile(`^(\d+)=(.+)$`)
-	idInName    = regexp.MustCompile(`(?:^|[^0-9a-f])([0-9a-f]{8})[0-9a-f]{56}(?:$|[^0-9a-f])`)
-	numberAtEnd = regexp.MustCompile(`(?:^|[-_])(\d{5,10})(?:\.[a-z][a-z0-9]*)*$`) // a part of a date has fewer digits
-)
-
-// parseSnapshot returns the block of a snapshot that is given as SOURCE or as NUMBER=SOURCE.
-func parseSnapshot(text string) (block uint64, source string, err error) {
-	if m := numberGiven.FindStringSubmatch(text); m != nil {
-		block, err = strconv.ParseUint(m[1], 10, 32)
-		return block, m[2], err
-	}
-	name, _, _ := strings.Cut(text, "?")
-	name = path.Base(name)
-	if m := idInName.FindStringSubmatch(name); m != nil {
-		block, err = strconv.ParseUint(m[1], 16, 32)
-	} else if m := numberAtEnd.FindStringSubmatch(name); m != nil {
-		block, err = strconv.ParseUint(m[1], 10, 32)
-	}
-	if block == 0 || err != nil {
-		return 0, "", hint.With(fmt.Errorf("the name %.200q has no block number or block id", name),
-			"write the snapshot as NUMBER=FILE or NUMBER=URL")
-	}
-	return block, text, nil
-}
-
 // Plan returns ranges that meet without a hole. Each begins with the first bundle after its snapshot. They end with the
 // bundle of block stop or, if that is 0, before the range that the newest snapshot would begin. genesis may be empty.
+// Comments and files that are no snapshots are left out.
 func Plan(genesis string, snapshots []string, stop uint32) ([]Range, error) {
 	type start struct {
 		Range
@@ -68,6 +40,9 @@ func Plan(genesis string, snapshots []string, stop uint32) ([]Range, error) {
 		starts = append(starts, start{Range{First: firstBlock, Genesis: genesis}, 0})
 	}
 	for _, text := range snapshots {
+		if !IsSnapshot(text) {
+			continue
+		}
 		block, source, err := parseSnapshot(text)
 		if err != nil {
 			return nil, err
@@ -99,10 +74,17 @@ func Plan(genesis string, snapshots []string, stop uint32) ([]Range, error) {
 // nextBundle returns the first block of the bundle after that of a block.
 func nextBundle(block uint32) uint32 { return (min(block, maxBlock)/bundleSize + 1) * bundleSize }
 
+func linesOf(plan []byte) []string {
+	return slices.DeleteFunc(strings.Split(strings.TrimPrefix(string(plan), "\ufeff"), "\n"),
+		func(line string) bool { return strings.TrimSpace(line) == "" })
+}
+
+// Count returns the number of ranges in a plan.
+func Count(plan []byte) int { return len(linesOf(plan)) }
+
 // Select returns a range of a plan, which has one on each line as JSON. The first has the index 0.
 func Select(plan []byte, index int) (Range, error) {
-	lines := slices.DeleteFunc(strings.Split(strings.TrimPrefix(string(plan), "\ufeff"), "\n"),
-		func(line string) bool { return strings.TrimSpace(line) == "" })
+	lines := linesOf(plan)
 	if index < 0 || index >= len(lines) {
 		return Range{}, hint.With(fmt.Errorf("the plan has no range %d", index),
 			fmt.Sprintf("it has %d, and the first is number 0", len(lines)))

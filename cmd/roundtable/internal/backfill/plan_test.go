@@ -43,3 +43,24 @@ func TestSelect(t *testing.T) {
 		}
 	}
 }
+
+func TestNoDateIsTakenForABlock(t *testing.T) {
+	for name, want := range map[string]uint64{
+		"snapshot-20240101.bin.zst": 0, "snapshot-2024-01-01_030000.tar.gz": 0, "snapshot-1704067200.bin": 0,
+		"eos_20240101-030000.bin": 0, "snap-2024010103.bin": 0, "snap-31012024.bin": 0, "snap-240131.bin": 0,
+		"20240101=snapshot-20240101.bin": 20_240_101, "snapshot-0020240101.bin": 20_240_101,
+		"snapshot-2024-01-01-349999123.bin": 349_999_123, "snapshot-100000.bin": 100_000,
+	} {
+		if got, _, err := parseSnapshot(name); got != want || (err != nil) != (want == 0) {
+			t.Errorf("%s: got block %d (%v), want %d", name, got, err, want)
+		}
+	}
+}
+
+func TestChecksumsAndCommentsAreNoSnapshots(t *testing.T) {
+	list := []string{"s-100000.sha256", "s-100000.tar.gz", "# s-300000.bin", "s-500000.bin.md5", "s-700000.bin"}
+	want := []Range{{First: 100_100, Last: 700_099, Snapshot: "s-100000.tar.gz"}}
+	if got, err := Plan("", list, 0); !slices.Equal(got, want) {
+		t.Errorf("got %v (%v), want %v", got, err, want)
+	}
+}

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"time"
 
+	"roundtable/backup"
+	"roundtable/backup/store"
 	"roundtable/internal/fsutil"
 	"roundtable/internal/hint"
 	"roundtable/node/reader"
@@ -32,11 +35,21 @@ type Job struct {
 	Progress func(s reader.ConvertSummary, first, last uint32) // of the blocks that were missing
 }
 
-// Run returns nil only after it has seen all bundles of the range in the store. It can be repeated after any failure.
+// Run returns nil only after it has written or read all bundles of the range. It can be repeated after any failure.
 func (j Job) Run(ctx context.Context) error {
-	first, last, err := j.missing(ctx)
-	if err != nil || first == 0 {
+	first, last, err := j.missing(ctx, false)
+	if err != nil {
 		return err
+	}
+	bucket, err := store.Open(ctx, j.Store, store.Options{Env: j.Env})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = bucket.Close() }()
+	if first == 0 {
+		if needed, err := j.needsChainID(ctx, bucket); !needed {
+			return err
+		}
 	}
 	dir, err := filepath.Abs(filepath.Join(j.WorkDir, fmt.Sprintf("range-%d-%d", j.First, j.Last)))
 	if err == nil {
@@ -55,11 +68,11 @@ func (j Job) Run(ctx context.Context) error {
 	if err := os.RemoveAll(scratch); err != nil {
 		return err
 	}
-	err = j.convert(ctx, scratch, filepath.Join(dir, "nodeos.log"), first, last)
+	err = j.convert(ctx, bucket, scratch, filepath.Join(dir, "nodeos.log"), first, last)
 	if err := errors.Join(err, os.RemoveAll(scratch)); err != nil {
 		return err
 	}
-	if first, _, err = j.missing(ctx); err == nil && first != 0 {
+	if first, _, err = j.missing(ctx, true); err == nil && first != 0 {
 		err = hint.With(fmt.Errorf("the store lacks the bundle of block %d", first), "run this range again")
 	}
 	if err != nil {
@@ -68,35 +81,35 @@ func (j Job) Run(ctx context.Context) error {
 	return os.RemoveAll(dir)
 }
 
-// missing returns the first and the last block that the store lacks of the range, or zeros.
-func (j Job) missing(ctx context.Context) (first, last uint32, err error) {
-	report, err := reader.Check(ctx, reader.CheckOptions{
-		Store: j.Store, Env: j.Env, From: j.First, To: j.Last, ListOnly: true,
-	})
-	if holes := report.Problems; err == nil && len(holes) > 0 {
-		return holes[0].First, holes[len(holes)-1].Last, nil
-	}
-	return 0, 0, err
-}
-
-func (j Job) convert(ctx context.Context, dir, log string, first, last uint32) error {
+// convert starts a node, checks its chain against the store, and makes the blocks from first to last; none if first is 0.
+func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, first, last uint32) error {
 	n, err := j.startNode(ctx, dir, log)
 	if err != nil {
 		return err
 	}
 	defer n.kill()
+	chainID, input, err := n.awaitChainID(ctx, dir)
+	if err != nil {
+		return err
+	}
+	defer input.Close()
+	if err := j.checkChain(ctx, bucket, chainID); errors.Is(err, errNoChainID) && n.ended.Load() {
+		return n.failure()
+	} else if err != nil || first == 0 {
+		return err
+	}
 	j.Say("nodeos has started, to make blocks %d to %d; its log is %s", first, last, log)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	read, grew := int64(0), time.Now()
-	_, err = reader.Convert(ctx, n, reader.ConvertOptions{
+	_, err = reader.Convert(ctx, io.MultiReader(input, n), reader.ConvertOptions{
 		Name: "nodeos' output", Start: first, Stop: last, Store: j.Store, Env: j.Env, WorkDir: dir, Suffix: "backfill",
 		Progress: func(s reader.ConvertSummary) {
 			if s.First > first { // fail now, rather than at the end of the range
 				cancel(hint.With(fmt.Errorf("the snapshot is of block %d, too late for block %d", s.First-1, first),
 					"plan again, and give its true block as NUMBER=FILE"))
 			}
-			if now := n.read.Load(); now != read || now == 0 || s.Waiting > 0 { // loading a snapshot may take any time
+			if now := n.read.Load(); now != read || s.Waiting > 0 {
 				read, grew = now, time.Now()
 			} else if time.Since(grew) > stallLimit {
 				cancel(hint.With(errors.New("nodeos gets no blocks"+n.logTail()),

@@ -38,6 +38,9 @@ func readerLine(m wire.Member) string {
 	if r.Missing > 0 {
 		line += "; lacks " + Plural(int(r.Missing), "block")
 	}
+	if r.Unchecked {
+		line += "; store not checked yet"
+	}
 	if r.State == wire.ReaderRunning && !r.ListenFailed {
 		line += "; " + Plural(r.Streams, "stream") + " at " + OrDash(m.Firehose)
 	}
@@ -80,6 +83,9 @@ func printReader(w *term.Printer, r wire.Reader) {
 	field("range", readerRange(r))
 	field("unread", meter.FormatSize(r.BacklogBytes))
 	problem("gaps", gapList(r.Gaps))
+	if len(r.Unchecked) > 0 {
+		field("history", "not checked yet for gaps: "+gapList(r.Unchecked))
+	}
 	problem("filling", r.FillError)
 	field("store", r.Store)
 	field("bundles", readerBundles(r))

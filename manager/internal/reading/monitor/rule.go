@@ -122,8 +122,12 @@ func (r reader) checkFiles() {
 			Detail(": a file has been waiting for %s", meter.FormatDuration(age))
 	}
 	if r.Conflicts > 0 {
-		r.add(wire.AlertReaderConflict, "the store of reader %s has other blocks").
-			Detail(" in %s; nothing is overwritten", count(r.Conflicts, "file"))
+		d := r.add(wire.AlertReaderConflict, "the store of reader %s has damaged or foreign blocks").
+			Detail(" in %s", count(r.Conflicts, "file"))
+		if r.FirstConflict != "" {
+			d.Detail(" (%s)", r.FirstConflict)
+		}
+		d.Detail("; nothing is overwritten")
 	}
 }
 

@@ -108,7 +108,7 @@ func TestRule(t *testing.T) {
 		},
 		"conflict": {
 			&health.Reader{State: running, Head: 1000, Conflicts: 2}, 0,
-			"warning reader_conflict: the store of reader r1 has other blocks in 2 files; nothing is overwritten",
+			"warning reader_conflict: the store of reader r1 has damaged or foreign blocks in 2 files; nothing is overwritten",
 		},
 		"held": {
 			&health.Reader{State: running, Head: 1000, Held: wire.HeldForSpool}, 0,

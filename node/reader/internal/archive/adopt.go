@@ -57,7 +57,7 @@ func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 	}
 	a.mu.Unlock()
 
-	var top *ends
+	var top *contents
 	for r.First <= r.Last {
 		// From the top, where the blocks link to ours, then from the bottom, until a bundle is whole.
 		number := r.Last
@@ -105,7 +105,7 @@ func (a *Archive) adoptBundles(r Range, parent, last block.ID) error {
 	defer a.mu.Unlock()
 	c := &a.chain
 	if err := c.agrees(parent, last); err != nil {
-		return a.refuseLocked(r.Last, err)
+		return a.refuseLocked(bundleName(r.Last), err)
 	}
 	for e := range c.all() {
 		if r.contains(e.Number()) && !e.is(final) {
@@ -116,7 +116,7 @@ func (a *Archive) adoptBundles(r Range, parent, last block.ID) error {
 	c.due = true
 	defer a.publish(true)
 	if err := c.finalize(c.find(parent)); err != nil {
-		return a.refuseLocked(r.Last, err)
+		return a.refuseLocked(bundleName(r.Last), err)
 	}
 	return nil
 }
@@ -168,7 +168,7 @@ func (a *Archive) adoptOneBlocks(ctx context.Context, gap Range) error {
 				return err
 			}
 		}
-		b, err := a.remote.oneBlock(ctx, names, id)
+		b, err := a.oneBlock(ctx, names, id)
 		if errors.Is(err, block.ErrNotFound) || dbin.IsBad(err) {
 			return nil
 		}

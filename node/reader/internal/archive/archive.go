@@ -5,6 +5,8 @@
 // the spool (spool.go), which is uploaded when the store can be reached (upload.go). One-block files and forked blocks
 // go from the journal straight to the store. search.go closes gaps with what the store already has, and source.go
 // serves clients from all three places, with the bundles that they read on a shelf (shelf.go).
+//
+// The store is not believed: identity.go checks its chain, audit.go its completeness, and conflict.go its files.
 package archive
 
 import (
@@ -46,7 +48,10 @@ type Archive struct {
 	journal   journal
 	spool     spool
 	cache     cache
-	conflicts map[uint32]conflict // by a bundle's base
+	conflicts map[string]conflict // by object
+	unsaved   bool                // the checkpoint lacks one of them
+	listed    ranges              // the bundles that we have uploaded, or seen in an audit
+	audited   bool                // the whole store has been listed
 	uploads   uint64
 	finishing bool
 	appended  int   // blocks since Throttle last looked
@@ -80,7 +85,7 @@ func Open(config Config) (_ *Archive, err error) {
 			segmentSize: cmp.Or(config.segmentSize, defaultSegmentSize),
 		},
 		spool:     spool{dir: filepath.Join(config.Dir, "spool")},
-		conflicts: map[uint32]conflict{},
+		conflicts: map[string]conflict{},
 	}
 	for _, dir := range []string{a.journal.dir, a.spool.dir} {
 		if err := durable.MkdirAll(dir); err != nil {
@@ -95,7 +100,7 @@ func Open(config Config) (_ *Archive, err error) {
 		a.lock.Close()
 		return nil, err
 	}
-	a.shelf = newShelf(cacheDir, a.bundleFile)
+	a.shelf = newShelf(cacheDir, a.loadBundle)
 	a.publish(true)
 	return a, nil
 }

@@ -33,6 +33,8 @@ type checkpoint struct {
 
 	// Explored is Archive.origin if that store has said where the blocks begin.
 	Explored string `json:"explored,omitempty"`
+	// Conflicts are those of that store, by object.
+	Conflicts map[string]savedConflict `json:"conflicts,omitempty"`
 }
 
 type savedTip struct {
@@ -93,7 +95,10 @@ func (a *Archive) snapshot() checkpoint {
 	c := &a.chain
 	saved := checkpoint{Version: checkpointVersion, End: a.journal.end, Bundled: slices.Clone(c.bundled)}
 	if c.firstKnown {
-		saved.Explored = a.origin()
+		saved.Explored, saved.Conflicts = a.origin(), map[string]savedConflict{}
+		for name, conflict := range a.conflicts {
+			saved.Conflicts[name] = savedConflict{conflict.err.Error(), conflict.lacks}
+		}
 	}
 	if c.tip.Number() != 0 {
 		saved.Tip = &savedTip{savedID(c.tip.ID), savedID(c.tip.Parent), c.tip.LIB, c.tip.Time}
@@ -179,6 +184,9 @@ func (a *Archive) readCheckpoint() (saved checkpoint, err error) {
 func (a *Archive) restore(saved checkpoint) error {
 	c := &a.chain
 	c.bundled, c.firstKnown = saved.Bundled, saved.Explored == a.origin()
+	for name, s := range saved.Conflicts { // until they are read again
+		a.conflicts[name] = conflict{err: errors.New(s.Error), lacks: s.Lacks}
+	}
 	if t := saved.Tip; t != nil {
 		c.tip = block.Header{ID: block.ID(t.ID), Parent: block.ID(t.Parent), LIB: t.LIB, Time: t.Time}
 	}

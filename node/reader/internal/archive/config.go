@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"roundtable/backup"
+	"roundtable/internal/storemark"
 )
 
 var (
 	// ErrContradiction means that a block cannot be on the chain whose final blocks the archive has.
 	ErrContradiction = errors.New("the block contradicts a final block")
-	// ErrOtherChain means that the store has final blocks that differ from ours. Nothing more is uploaded to it.
-	ErrOtherChain = errors.New("the store holds another chain")
+	// ErrOtherChain means that the store has another chain's mark or blocks. Nothing more is uploaded to it.
+	ErrOtherChain = storemark.ErrOtherChain
 	// ErrReopen means that an fsync has failed. Only a new Open finds out which blocks have reached the disk.
 	ErrReopen = errors.New("the reader must start again to check its blocks")
 	// ErrClosed is returned after Close.
@@ -32,6 +33,8 @@ type Config struct {
 	// PruneOneBlocks deletes the one-block files with our suffix some time after their bundle has reached the store.
 	PruneOneBlocks bool
 
+	// ChainID returns the chain's id, or "" while it is unknown. Without one, the store is judged only by its blocks.
+	ChainID func() string
 	// Patience is how long Finish and Throttle wait for a store or a disk that keeps failing; 0: until their context
 	// ends.
 	Patience time.Duration
@@ -60,9 +63,11 @@ type Status struct {
 	Uploads        uint64 // files that have reached the store since Open, or were found there
 	UploadFailures uint64 // failed attempts to upload to the store or to search it
 
-	StoreError error    // of the last attempt; nil after a success. See store.Hint.
-	DiskError  error    // of the last attempt to write a bundle; nil after a success
-	Gaps       []Range  // missing blocks, in ascending order
-	Conflicts  []string // bundles in the store that are damaged or differ from ours, each with the reason
-	StopFinal  bool     // the stop block is irreversible; there may still be gaps
+	StoreError    error    // of the last attempt; nil after a success. See store.Hint.
+	DiskError     error    // of the last attempt to write a bundle; nil after a success
+	Gaps          []Range  // missing blocks, in ascending order
+	Unchecked     []Range  // blocks whose bundles are taken to be in the store, but have not been listed yet
+	Conflicts     []string // files in the store that are damaged or differ from ours, each with the reason
+	FirstConflict string   // the name of one of them
+	StopFinal     bool     // the stop block is irreversible; there may still be gaps
 }

@@ -87,23 +87,20 @@ func fork(name string, after uint32, length int) (blocks []*block.Block) {
 
 func fileOf(t tester, blocks []*block.Block) []byte {
 	t.Helper()
-	var file bytes.Buffer
-	w := dbin.NewWriter(&file)
-	for _, b := range blocks {
-		must(t, w.Write(b))
-	}
-	must(t, w.Close())
-	return file.Bytes()
+	data, err := encodeBlocks(blocks...)
+	must(t, err)
+	return data
 }
 
 var errAway = errors.New("the store is away")
 
 // memoryStore is a store that can be away.
 type memoryStore struct {
-	mu      sync.Mutex
-	objects map[string][]byte
-	away    bool
-	gets    int
+	mu       sync.Mutex
+	objects  map[string][]byte
+	away     bool
+	replaces bool // it ignores the condition of a write
+	gets     int
 }
 
 func newStore() *memoryStore { return &memoryStore{objects: map[string][]byte{}} }
@@ -143,7 +140,7 @@ func (s *memoryStore) setAway(away bool) {
 
 func (s *memoryStore) Put(_ context.Context, name string, body []byte) error {
 	return s.do(func() error {
-		if _, ok := s.objects[name]; ok {
+		if _, ok := s.objects[name]; ok && !s.replaces {
 			return backup.ErrExists
 		}
 		s.objects[name] = bytes.Clone(body)
@@ -172,8 +169,8 @@ func (s *memoryStore) List(_ context.Context, prefix string) iter.Seq2[backup.Ob
 			yield(backup.Object{}, err)
 			return
 		}
-		for name := range s.below(prefix) {
-			if !yield(backup.Object{Name: name}, nil) {
+		for name, body := range s.below(prefix) {
+			if !yield(backup.Object{Name: name, Size: int64(len(body))}, nil) {
 				return
 			}
 		}

@@ -51,7 +51,7 @@ func (s *largeStore) List(ctx context.Context, prefix string) iter.Seq2[backup.O
 					if count++; count > pageSize && count%pageSize == 1 {
 						s.request()
 					}
-					if !yield(backup.Object{Name: dbin.Bundles + dbin.BundleName(number)}, nil) {
+					if !yield(backup.Object{Name: bundleName(number), Size: 1}, nil) {
 						return
 					}
 				}
@@ -76,7 +76,7 @@ func TestASurveyIsExactAtItsEnds(t *testing.T) {
 		s := &largeStore{memoryStore: newStore(), t: t, blocks: ranges{draw()}.without(ranges{draw()})}
 		wanted := draw()
 		want := s.blocks.within(ranges{wanted})
-		listed, err := ListBundles(t.Context(), s, wanted)
+		listed, _, err := ListBundles(t.Context(), s, wanted)
 		must(t, err)
 		equal(t, "the list", listed, want)
 		found, err := surveyBundles(t.Context(), s, wanted)

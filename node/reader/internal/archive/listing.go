@@ -8,8 +8,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"roundtable/backup"
+	"roundtable/clock"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
 )
@@ -24,23 +26,23 @@ const (
 	endPages = 5
 )
 
-// ListBundles returns the blocks of a store's bundles that have a block of a range. It takes a request for each
-// thousand of them.
-func ListBundles(ctx context.Context, s backup.Store, r Range) ([]Range, error) {
+// ListBundles returns the blocks of a store's bundles that have a block of a range, and the bases of the empty ones
+// among them. It takes a request for each thousand.
+func ListBundles(ctx context.Context, s backup.Store, r Range) (found []Range, empty []uint32, err error) {
 	l := lister{store: s, wanted: r.touchedBundles()}
-	_, err := l.scan(ctx, slices.All, math.MaxInt)
-	return l.found, err
+	err = l.listAll(ctx)
+	return l.found, l.empty, err
 }
 
 // surveyBundles is ListBundles with a bounded number of requests. Of a large range it lists both ends, and takes the
 // bundles between them to be there. Each range of the result begins and ends with a bundle that was seen.
 func surveyBundles(ctx context.Context, s backup.Store, r Range) (ranges, error) {
 	low := lister{store: s, wanted: r.touchedBundles()}
-	if all, err := low.scan(ctx, slices.All, endPages); all || err != nil {
+	if all, err := low.scan(ctx, slices.All, endPages*pageSize); all || err != nil {
 		return low.found, err
 	}
 	high := lister{store: s, wanted: Range{low.found.last() + 1, low.wanted.Last}}
-	all, err := high.scan(ctx, slices.Backward, endPages)
+	all, err := high.scan(ctx, slices.Backward, endPages*pageSize)
 	if err != nil {
 		return nil, err
 	}
@@ -53,18 +55,31 @@ func surveyBundles(ctx context.Context, s backup.Store, r Range) (ranges, error)
 	return low.found, nil
 }
 
-// lister finds the bundles of a range. It splits a prefix that has more than a page of names into ten longer ones.
+// lister finds the bundles of a range.
 type lister struct {
 	store  backup.Store
 	wanted Range
+	pause  time.Duration // after each page
 	found  ranges
+	empty  []uint32 // the bases of those without a byte
+}
+
+// listAll lists the whole range. It splits no prefix, because a folder is read whole for each one.
+func (l *lister) listAll(ctx context.Context) error {
+	for _, prefix := range prefixes(l.wanted) {
+		if _, err := l.list(ctx, prefix, math.MaxInt); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // order is slices.All or slices.Backward.
 type order func([]string) iter.Seq2[int, string]
 
-// scan reports whether it has listed the whole range. It stops early once it has found enough pages of bundles.
-func (l *lister) scan(ctx context.Context, in order, pages int) (all bool, err error) {
+// scan reports whether it has listed the whole range. It stops early once it has found enough bundles. For that it
+// splits a prefix that has more than a page of names into ten longer ones.
+func (l *lister) scan(ctx context.Context, in order, enough int) (all bool, err error) {
 	var visit func([]string) (bool, error)
 	visit = func(list []string) (bool, error) {
 		for _, prefix := range in(list) {
@@ -72,10 +87,10 @@ func (l *lister) scan(ctx context.Context, in order, pages int) (all bool, err e
 			if len(covered) == 0 {
 				continue
 			}
-			if l.found.size()/(pageSize*dbin.BundleSize) >= pages {
+			if l.found.size()/dbin.BundleSize >= enough {
 				return false, nil
 			}
-			if complete, err := l.list(ctx, prefix); err != nil {
+			if complete, err := l.list(ctx, prefix, pageSize); err != nil {
 				return false, err
 			} else if complete {
 				continue
@@ -92,19 +107,24 @@ func (l *lister) scan(ctx context.Context, in order, pages int) (all bool, err e
 	return visit(prefixes(l.wanted))
 }
 
-// list adds the bundles with a prefix to those found, unless they are more than a page.
-func (l *lister) list(ctx context.Context, prefix string) (complete bool, err error) {
+// list adds the bundles with a prefix to those found, unless it has limit names or more and can be split.
+func (l *lister) list(ctx context.Context, prefix string, limit int) (complete bool, err error) {
 	var found ranges
 	count := 0
 	for object, err := range l.store.List(ctx, dbin.Bundles+prefix) {
 		if err != nil {
 			return false, err
 		}
-		if count++; count == pageSize && len(prefix) < pageDigits {
+		if count++; count == limit && len(prefix) < pageDigits {
 			return false, nil
 		}
-		if base, ok := dbin.ParseBundleName(strings.TrimPrefix(object.Name, dbin.Bundles)); ok {
-			found.add(bundleOf(base))
+		if count%pageSize == 0 && clock.Sleep(ctx, l.pause) != nil {
+			return false, context.Cause(ctx)
+		}
+		if base, ok := parseBundleName(object.Name); ok {
+			if found.add(bundleOf(base)); object.Size == 0 && l.wanted.contains(bundleOf(base).Last) {
+				l.empty = append(l.empty, base)
+			}
 		}
 	}
 	for _, r := range found.within(ranges{l.wanted}) {

@@ -4,80 +4,32 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"path"
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
 	"roundtable/backup"
+	"roundtable/internal/storemark"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
 )
 
-const (
-	// keptOneBlocks is how many one-block files stay although they are bundled. Firehose's relayer and server read the
-	// last few hundred when they start.
-	keptOneBlocks = 1000
-	pruneBatch    = 5000 // files after each new bundle, so that a backlog does not hold up the uploads
-)
-
-// pruneOneBlocks deletes our one-block files whose bundle it sees in the store. The files of other writers stay: one of
-// a lost fork may be the only copy, whereas ours have gone to the forked blocks by now.
-func (a *Archive) pruneOneBlocks(ctx context.Context) error {
-	if !a.config.PruneOneBlocks {
-		return nil
-	}
-	a.mu.Lock()
-	due := a.chain.bundled.without(a.spool.blocks())
-	for base := range a.conflicts {
-		due = due.without(ranges{bundleOf(base)})
-	}
-	a.mu.Unlock()
-	last := due.last()
-	if last == a.survey.pruned || last <= keptOneBlocks+block.First {
-		return nil
-	}
-	s, err := a.remote.store(ctx)
-	if err != nil {
-		return err
-	}
-	files, numbers, err := a.ownOneBlocks(ctx, s, due.within(ranges{{block.First, last - keptOneBlocks}}))
-	if err != nil {
-		return err
-	}
-	var stored ranges
-	if len(numbers) > 0 {
-		if stored, err = ListBundles(ctx, s, Range{slices.Min(numbers), slices.Max(numbers)}); err != nil {
-			return err
+// oneBlock returns a block from the first of its files among the names that is intact, or block.ErrNotFound.
+func (a *Archive) oneBlock(ctx context.Context, names []string, id block.ID) (*block.Block, error) {
+	failure, prefix := block.ErrNotFound, dbin.OneBlockPrefix(id)
+	for _, name := range names {
+		if !strings.HasPrefix(path.Base(name), prefix) {
+			continue
+		}
+		switch b, err := a.readBlockFile(ctx, name); {
+		case errors.Is(err, backup.ErrNotFound): // a merger deletes one-block files
+		case dbin.IsBad(err):
+			failure = err
+		case err != nil, b.ID == id:
+			return b, err
 		}
 	}
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(parallelUploads)
-	for i, name := range files {
-		if stored.contains(numbers[i]) {
-			group.Go(func() error { return s.Delete(ctx, name) })
-		}
-	}
-	a.survey.pruned = last // also after a failure, such as a missing permission, which must not delay the uploads
-	return group.Wait()
-}
-
-// ownOneBlocks returns a batch of the one-block files with our suffix, and their blocks' numbers.
-func (a *Archive) ownOneBlocks(
-	ctx context.Context, s backup.Store, wanted ranges,
-) (files []string, numbers []uint32, err error) {
-	for object, err := range s.List(ctx, dbin.OneBlocks) {
-		if err != nil {
-			return nil, nil, err
-		}
-		number, suffix, ok := dbin.ParseOneBlockName(strings.TrimPrefix(object.Name, dbin.OneBlocks))
-		if ok && suffix == dbin.Suffix(a.config.Suffix) && wanted.contains(number) {
-			if files, numbers = append(files, object.Name), append(numbers, number); len(files) == pruneBatch {
-				break
-			}
-		}
-	}
-	return files, numbers, nil
+	return nil, failure
 }
 
 // Join makes the bundle of a block from one-block files, and reports whether the store has that bundle now. Where two
@@ -85,8 +37,12 @@ func (a *Archive) ownOneBlocks(
 func (a *Archive) Join(ctx context.Context, number uint32) (bool, error) {
 	r := bundleOf(number)
 	found, err := a.remote.survey(ctx, Range{r.First, r.Last + 1})
-	if err != nil || found.contains(number) {
+	if err == nil && found.contains(number) {
+		_, err = a.inspect(ctx, number)
 		return err == nil, err
+	}
+	if err != nil {
+		return false, err
 	}
 	a.mu.Lock()
 	id, known := a.chain.finalID(r.Last)
@@ -107,7 +63,7 @@ func (a *Archive) Join(ctx context.Context, number uint32) (bool, error) {
 	}
 	var blocks []*block.Block
 	for id.Number() >= r.First {
-		b, err := a.remote.oneBlock(ctx, names, id)
+		b, err := a.oneBlock(ctx, names, id)
 		if errors.Is(err, block.ErrNotFound) {
 			return false, nil
 		}
@@ -121,24 +77,31 @@ func (a *Archive) Join(ctx context.Context, number uint32) (bool, error) {
 	return err == nil, err
 }
 
-func (a *Archive) putBundle(ctx context.Context, blocks []*block.Block) error {
+// encodeBlocks returns a block file.
+func encodeBlocks(blocks ...*block.Block) ([]byte, error) {
 	var file bytes.Buffer
 	w := dbin.NewWriter(&file)
 	for _, b := range blocks {
 		if err := w.Write(b); err != nil {
-			return errors.Join(err, w.Close())
+			return nil, errors.Join(err, w.Close())
 		}
 	}
-	if err := w.Close(); err != nil {
+	err := w.Close()
+	return file.Bytes(), err
+}
+
+func (a *Archive) putBundle(ctx context.Context, blocks []*block.Block) error {
+	data, err := encodeBlocks(blocks...)
+	if err != nil {
 		return err
 	}
 	s, err := a.remote.store(ctx)
 	if err != nil {
 		return err
 	}
-	err = s.Put(ctx, dbin.Bundles+dbin.BundleName(blocks[0].Number()), file.Bytes())
+	err = storemark.Create(ctx, s, bundleName(blocks[0].Number()), data)
 	if errors.Is(err, backup.ErrExists) { // the neighbor has joined it at the same moment
-		return nil
+		_, err = a.inspect(ctx, blocks[0].Number())
 	}
 	return err
 }

@@ -1,20 +1,18 @@
 package archive
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"roundtable/backup"
 	"roundtable/backup/store"
-	"roundtable/node/reader/internal/block"
+	"roundtable/internal/storemark"
 	"roundtable/node/reader/internal/dbin"
 )
 
@@ -28,7 +26,11 @@ const (
 // remote reads from the store, which it opens at first use: finding credentials may need the network.
 type remote struct {
 	open    func(context.Context) (backup.Store, error)
+	chainID func() string
 	opening semaphore
+
+	verified string      // the chain id that the mark was last compared with; guarded by opening
+	marked   atomic.Bool // the mark names our chain
 
 	mu     sync.Mutex
 	opened backup.Store
@@ -49,7 +51,10 @@ func (s semaphore) acquire(ctx context.Context) error {
 func (s semaphore) release() { <-s }
 
 func newRemote(config Config) *remote {
-	r := &remote{open: config.openStore, opening: make(semaphore, 1)}
+	r := &remote{open: config.openStore, chainID: config.ChainID, opening: make(semaphore, 1)}
+	if r.chainID == nil {
+		r.chainID = func() string { return "" }
+	}
 	if r.open == nil {
 		r.open = func(ctx context.Context) (backup.Store, error) {
 			return store.Open(ctx, config.Store, store.Options{Env: config.Env, Patience: storePatience, MaxObject: MaxBundle})
@@ -58,6 +63,7 @@ func newRemote(config Config) *remote {
 	return r
 }
 
+// store returns the store, unless it has the mark of another chain.
 func (r *remote) store(ctx context.Context) (backup.Store, error) {
 	if err := r.opening.acquire(ctx); err != nil {
 		return nil, err
@@ -72,7 +78,25 @@ func (r *remote) store(ctx context.Context) (backup.Store, error) {
 		r.opened = opened
 		r.mu.Unlock()
 	}
+	if id := r.chainID(); id != "" && id != r.verified {
+		marked, err := storemark.Check(ctx, r.opened, id)
+		if r.marked.Store(marked && err == nil); err != nil {
+			return nil, err
+		}
+		r.verified = id
+	}
 	return r.opened, nil
+}
+
+// readMark reads the mark again, which may have been written since.
+func (r *remote) readMark(ctx context.Context) error {
+	if err := r.opening.acquire(ctx); err != nil {
+		return err
+	}
+	r.verified = ""
+	r.opening.release()
+	_, err := r.store(ctx)
+	return err
 }
 
 func (r *remote) close() {
@@ -93,7 +117,7 @@ func (r *remote) get(ctx context.Context, name string) ([]byte, error) {
 
 // bundle returns the file of a block's bundle.
 func (r *remote) bundle(ctx context.Context, number uint32) ([]byte, error) {
-	data, err := r.get(ctx, dbin.Bundles+dbin.BundleName(number))
+	data, err := r.get(ctx, bundleName(number))
 	if errors.Is(err, store.TooBig) {
 		err = fmt.Errorf("%w: %w", dbin.ErrFormat, err)
 	}
@@ -140,33 +164,4 @@ func (r *remote) names(ctx context.Context, prefix string) (names []string, err 
 // oneBlockNames returns the one-block files of the hundred that a block belongs to.
 func (r *remote) oneBlockNames(ctx context.Context, number uint32) ([]string, error) {
 	return r.names(ctx, fmt.Sprintf("%s%08d", dbin.OneBlocks, number/dbin.BundleSize))
-}
-
-// oneBlock returns a block from the first of its files among the names that is intact, or block.ErrNotFound.
-func (r *remote) oneBlock(ctx context.Context, names []string, id block.ID) (*block.Block, error) {
-	failure, prefix := block.ErrNotFound, dbin.OneBlockPrefix(id)
-	for _, name := range names {
-		if !strings.HasPrefix(filepath.Base(name), prefix) {
-			continue
-		}
-		data, err := r.get(ctx, name)
-		if errors.Is(err, backup.ErrNotFound) { // a merger deletes one-block files
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		var found *block.Block
-		for b, err := range dbin.Blocks(bytes.NewReader(data)) {
-			if err != nil {
-				found, failure = nil, fmt.Errorf("%s: %w", name, err)
-			} else if b.ID == id {
-				found = b
-			}
-		}
-		if found != nil {
-			return found, nil
-		}
-	}
-	return nil, failure
 }

@@ -139,7 +139,7 @@ func (a *Archive) Finish(ctx context.Context) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, b := range a.spool.bundles {
-		if err := errors.Join(a.conflicts[b.base].err, a.spool.tooLarge(b.base)); err != nil {
+		if err := errors.Join(a.conflicts[bundleName(b.base)].err, a.spool.tooLarge(b.base)); err != nil {
 			return err
 		}
 	}

@@ -31,14 +31,22 @@ type survey struct {
 	pruned   uint32    // the last uploaded block when one-block files were last deleted
 }
 
-// ends are the first and the last block of a bundle.
-type ends struct{ first, last block.Header }
+// contents are the blocks of a bundle. first and last are zero if it could not be read.
+type contents struct {
+	all         []block.Header
+	first, last block.Header
+}
 
 // search compares the store with the archive, and takes from it what the archive lacks. It reports whether uploads
 // may begin: a store that has bundles gets nothing before we have a final block to compare them with.
 func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 	v := &a.survey
 	due := !time.Now().Before(v.next)
+	if due && v.checked {
+		if err := a.recheck(ctx); err != nil {
+			return false, err
+		}
+	}
 	if due && v.doubt.Load() != 0 || errors.Is(a.uploader.lastError(), ErrOtherChain) {
 		v.checked = false
 	}
@@ -68,6 +76,11 @@ func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 			return false, err
 		}
 		v.compared = true
+	}
+	if due || fresh {
+		if err := a.claim(ctx); err != nil {
+			return false, err
+		}
 	}
 	wanted = wanted.within(ranges{{block.First, horizon}})
 	if due || fresh || len(wanted.without(v.searched)) > 0 {
@@ -110,8 +123,8 @@ func (a *Archive) check(ctx context.Context) (err error) {
 	}
 	a.mu.Lock()
 	expected := a.chain.bundled.without(a.spool.blocks())
-	for base := range a.conflicts {
-		expected.add(bundleOf(base))
+	for _, r := range a.conflicting() {
+		expected.add(r)
 	}
 	a.mu.Unlock()
 
@@ -134,74 +147,42 @@ func (a *Archive) check(ctx context.Context) (err error) {
 
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	maps.DeleteFunc(a.conflicts, func(base uint32, _ conflict) bool { return gone.contains(bundleOf(base).Last) })
-	if gone = gone.within(a.chain.bundled).without(a.spool.blocks()); len(gone) > 0 {
-		a.log.Warn("bundles have disappeared from the store", "first", gone[0].First, "last", gone.last())
-		a.chain.dropBundles(gone)
-		a.publish(true)
-	}
-	return nil
-}
-
-// compare reads the highest bundle of the store that overlaps or touches our final blocks.
-func (a *Archive) compare(ctx context.Context, have ranges) error {
-	s, err := a.remote.store(ctx)
-	if err != nil {
-		return err
-	}
-	for _, r := range slices.Backward(have) {
-		near := lister{store: s, wanted: Range{r.First - 1, r.Last + 1}.touchedBundles()}
-		if _, err := near.scan(ctx, slices.Backward, 1); err != nil {
-			return err
-		}
-		if len(near.found) > 0 {
-			if _, err := a.inspect(ctx, near.found.last()); !dbin.IsBad(err) {
-				return err
-			}
-			break
-		}
-	}
+	maps.DeleteFunc(a.conflicts, func(name string, _ conflict) bool {
+		base, isBundle := parseBundleName(name)
+		return isBundle && gone.contains(bundleOf(base).Last)
+	})
+	a.giveUp(gone)
 	return nil
 }
 
 // inspect reads the bundle of a block from the store, and compares it with the final blocks that we know.
-func (a *Archive) inspect(ctx context.Context, number uint32) (ends, error) {
+func (a *Archive) inspect(ctx context.Context, number uint32) (contents, error) {
 	_, e, err := a.download(ctx, number)
 	return e, err
 }
 
 // download is inspect, and returns the file too.
-func (a *Archive) download(ctx context.Context, number uint32) ([]byte, ends, error) {
+func (a *Archive) download(ctx context.Context, number uint32) ([]byte, contents, error) {
 	a.mu.Lock()
-	known := a.conflicts[dbin.Base(number)]
+	known, expected := a.conflicts[bundleName(number)]
+	expected = expected || a.chain.bundled.contains(bundleOf(number).Last)
 	a.mu.Unlock()
 	if known.stands() {
-		return nil, ends{}, known.err
+		return nil, contents{}, known.err
 	}
+	var headers []block.Header
 	data, err := a.remote.bundle(ctx, number)
-	if errors.Is(err, backup.ErrNotFound) {
-		a.survey.doubt.Store(number)
+	if errors.Is(err, backup.ErrNotFound) && expected {
+		a.survey.doubt.Store(max(number, block.First))
 		a.survey.checked = false
 	}
-	if dbin.IsBad(err) {
-		err = a.refuse(number, err)
-	}
-	if err != nil {
-		return nil, ends{}, err
-	}
-	headers, err := readHeaders(bytes.NewReader(data), number)
-	a.mu.Lock()
-	for i := 0; i < len(headers) && err == nil; i++ {
-		err = a.chain.agrees(headers[i].Parent, headers[i].ID)
-	}
 	if err == nil {
-		delete(a.conflicts, dbin.Base(number))
+		headers, err = readHeaders(bytes.NewReader(data), number)
 	}
-	a.mu.Unlock()
-	if err != nil {
-		return nil, ends{}, a.refuse(number, err)
+	if err := a.judge(number, headers, err); err != nil {
+		return nil, contents{}, err
 	}
-	return data, ends{headers[0], headers[len(headers)-1]}, nil
+	return data, contents{headers, headers[0], headers[len(headers)-1]}, nil
 }
 
 // searchGap closes as much of a gap as the store can.

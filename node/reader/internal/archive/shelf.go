@@ -25,7 +25,7 @@ const (
 // it can be as slow as it likes.
 type shelf struct {
 	dir           string
-	fetch         func(ctx context.Context, base uint32) ([]byte, error)
+	fetch         loader
 	wanted, ahead *weighted.Weighted
 	decoders      sync.Pool
 
@@ -40,6 +40,9 @@ type shelf struct {
 	expected int64 // a download's size is not known beforehand, so it counts as much as the largest recent one
 }
 
+// loader downloads a bundle and unpacks it into dir. It also returns the size of the download.
+type loader func(ctx context.Context, dir string, d *dbin.Decoder, base uint32) (*unpacked, int, error)
+
 // shelved is a bundle on the shelf. unpacked and err are set when ready is closed.
 type shelved struct {
 	*unpacked
@@ -51,7 +54,7 @@ type shelved struct {
 	place *list.Element
 }
 
-func newShelf(dir string, fetch func(context.Context, uint32) ([]byte, error)) *shelf {
+func newShelf(dir string, fetch loader) *shelf {
 	s := &shelf{
 		dir: dir, fetch: fetch, bundles: map[uint32]*shelved{}, expected: downloadBytes / 8,
 		wanted: weighted.NewWeighted(downloadBytes), ahead: weighted.NewWeighted(downloadBytes),
@@ -127,14 +130,12 @@ func (s *shelf) load(base uint32, room *weighted.Weighted, weight int64) {
 	b := &shelved{base: base, users: 1, ready: make(chan struct{})}
 	s.bundles[base] = b
 	s.loading.Go(func() {
-		var data []byte
-		if data, b.err = s.fetch(s.open, base); b.err == nil {
-			decoder := s.decoders.Get().(*dbin.Decoder)
-			b.unpacked, b.err = unpack(s.dir, decoder, data, base)
-			s.decoders.Put(decoder)
-		}
+		var size int
+		decoder := s.decoders.Get().(*dbin.Decoder)
+		b.unpacked, size, b.err = s.fetch(s.open, s.dir, decoder, base)
+		s.decoders.Put(decoder)
 		s.mu.Lock()
-		s.expected = min(max(int64(len(data)), s.expected*3/4, minDownload), downloadBytes)
+		s.expected = min(max(int64(size), s.expected*3/4, minDownload), downloadBytes)
 		if b.err != nil {
 			delete(s.bundles, base)
 		}

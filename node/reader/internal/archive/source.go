@@ -63,7 +63,7 @@ func (a *Archive) ByID(ctx context.Context, id block.ID) (*block.Block, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, err := a.remote.oneBlock(ctx, names, id)
+	b, err := a.oneBlock(ctx, names, id)
 	if inGap && errors.Is(err, block.ErrNotFound) {
 		return nil, block.ErrGap
 	}
@@ -143,7 +143,7 @@ func (a *Archive) readBundle(ctx context.Context, from uint32, ahead *readAhead,
 		return fmt.Errorf("%w: the store does not have %s", block.ErrGap, dbin.BundleName(from))
 	}
 	if err != nil {
-		return fmt.Errorf("%s%s: %w", dbin.Bundles, dbin.BundleName(from), err)
+		return fmt.Errorf("block %d: %w", from, err)
 	}
 	defer a.shelf.giveBack(bundle)
 	if waited { // only a client that is faster than the store gets more
@@ -178,19 +178,33 @@ func (a *Archive) downloadAhead(number uint32, ahead readAhead) {
 	}
 }
 
-// bundleFile returns a bundle from the spool or from the store.
-func (a *Archive) bundleFile(ctx context.Context, base uint32) ([]byte, error) {
+// loadBundle is the shelf's loader. It takes a bundle from the spool, or else from the store, and judges that.
+func (a *Archive) loadBundle(ctx context.Context, dir string, d *dbin.Decoder, base uint32) (*unpacked, int, error) {
 	a.mu.Lock()
 	err := a.spool.tooLarge(base)
 	a.mu.Unlock()
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	data, err := os.ReadFile(a.spool.path(base))
-	if errors.Is(err, fs.ErrNotExist) {
-		return a.remote.bundle(ctx, base)
+	stored := errors.Is(err, fs.ErrNotExist)
+	if stored {
+		data, err = a.remote.bundle(ctx, base)
 	}
-	return data, err
+	var bundle *unpacked
+	if err == nil {
+		bundle, err = unpack(dir, d, data, base)
+	}
+	if !stored {
+		return bundle, len(data), err
+	}
+	if err != nil {
+		return nil, len(data), a.judge(base, nil, err)
+	}
+	if err = a.judge(base, bundle.headers(), nil); err != nil {
+		bundle.close()
+	}
+	return bundle, len(data), err
 }
 
 // readHeaders reads and checks the whole bundle of a block. Without an error there is at least one header.

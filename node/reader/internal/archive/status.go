@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/bits"
@@ -27,6 +28,7 @@ func (a *Archive) Status() Status {
 		StoreError: a.uploader.lastError(),
 		DiskError:  a.packer.lastError(),
 		Gaps:       c.gaps(),
+		Unchecked:  a.unchecked(),
 		StopFinal:  c.stopIsFinal(),
 	}
 	now := time.Now()
@@ -54,12 +56,13 @@ func (a *Archive) Status() Status {
 	for _, u := range a.owing() {
 		count(bits.OnesCount8(uint8(u.files)), int64(u.size), u.added)
 	}
-	for i, base := range slices.Sorted(maps.Keys(a.conflicts)) {
+	for i, name := range slices.Sorted(maps.Keys(a.conflicts)) {
 		if i == maxListedConflicts {
-			s.Conflicts = append(s.Conflicts, fmt.Sprintf("%d more bundles", len(a.conflicts)-i))
+			s.Conflicts = append(s.Conflicts, fmt.Sprintf("%d more files", len(a.conflicts)-i))
 			break
 		}
-		s.Conflicts = append(s.Conflicts, a.conflicts[base].err.Error())
+		s.Conflicts = append(s.Conflicts, a.conflicts[name].err.Error())
+		s.FirstConflict = cmp.Or(s.FirstConflict, name)
 	}
 	return s
 }

@@ -73,6 +73,14 @@ func (u *unpacked) index(w io.Writer, blocks iter.Seq2[*block.Block, error]) err
 	return nil
 }
 
+func (u *unpacked) headers() []block.Header {
+	headers := make([]block.Header, len(u.blocks))
+	for i, b := range u.blocks {
+		headers[i] = b.Header
+	}
+	return headers
+}
+
 // read returns a block, which must be in the bundle.
 func (u *unpacked) read(number uint32) (*block.Block, error) {
 	at := u.blocks[number-u.blocks[0].Number()]

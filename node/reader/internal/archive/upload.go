@@ -9,13 +9,14 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 	weighted "golang.org/x/sync/semaphore"
 
 	"roundtable/backup"
+	"roundtable/internal/storemark"
 	"roundtable/logkey"
+	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
 )
 
@@ -41,7 +42,7 @@ func (a *Archive) exchange(ctx context.Context) error {
 			return err
 		}
 		if bundles+blocks == 0 {
-			return a.pruneOneBlocks(ctx)
+			return errors.Join(a.pruneOneBlocks(ctx), a.saveConflicts())
 		}
 		a.record(a.uploader, nil)
 	}
@@ -51,7 +52,7 @@ func (a *Archive) exchange(ctx context.Context) error {
 func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 	a.mu.Lock()
 	waiting := slices.DeleteFunc(slices.Clone(a.spool.bundles), func(b spooled) bool {
-		return a.conflicts[b.base].stands() || a.spool.tooLarge(b.base) != nil // the others need not wait
+		return a.conflicts[bundleName(b.base)].stands() || a.spool.tooLarge(b.base) != nil // the others need not wait
 	})
 	a.mu.Unlock()
 	for _, b := range waiting {
@@ -76,7 +77,7 @@ func (a *Archive) uploadBundle(ctx context.Context, base uint32) error {
 	if err != nil {
 		return err
 	}
-	if err = s.Put(ctx, dbin.Bundles+dbin.BundleName(base), data); errors.Is(err, backup.ErrExists) {
+	if err = storemark.Create(ctx, s, bundleName(base), data); errors.Is(err, backup.ErrExists) {
 		theirs, err := a.inspect(ctx, base)
 		switch {
 		case dbin.IsBad(err):
@@ -84,11 +85,8 @@ func (a *Archive) uploadBundle(ctx context.Context, base uint32) error {
 		case err != nil:
 			return err
 		case theirs.last.ID != ours[len(ours)-1].ID: // which depends on all blocks before it
-			return a.refuse(base, fmt.Errorf("block %d is %s here, not %s",
+			return a.refuse(bundleName(base), fmt.Errorf("block %d is %s here, not %s",
 				theirs.last.Number(), ours[len(ours)-1].ID, theirs.last.ID))
-		case theirs.first.ID != ours[0].ID:
-			_ = a.refuse(base, fmt.Errorf("%w: it begins at block %d", dbin.ErrShort, theirs.first.Number()))
-			return nil
 		}
 	} else if err != nil {
 		return err
@@ -100,7 +98,8 @@ func (a *Archive) uploadBundle(ctx context.Context, base uint32) error {
 	defer a.mu.Unlock()
 	a.uploads++
 	a.spool.remove(base)
-	delete(a.conflicts, base)
+	a.listed.add(bundleOf(base))
+	delete(a.conflicts, bundleName(base))
 	return nil
 }
 
@@ -117,38 +116,6 @@ func (a *Archive) setAside(base uint32, cause error) error {
 	a.chain.dropBundles(ranges{bundleOf(base)})
 	a.publish(true)
 	return nil
-}
-
-// conflict is why a bundle in the store was not accepted.
-type conflict struct {
-	err  error
-	seen time.Time
-}
-
-// stands reports whether a bundle was found damaged so recently that it is not worth another download.
-func (c conflict) stands() bool { return dbin.IsBad(c.err) && time.Since(c.seen) < 5*time.Minute }
-
-// refuse records that a bundle in the store cannot be read, or else is of another chain, and returns that as an error.
-func (a *Archive) refuse(number uint32, cause error) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.refuseLocked(number, cause)
-}
-
-func (a *Archive) refuseLocked(number uint32, cause error) (err error) {
-	switch name := dbin.Bundles + dbin.BundleName(number); {
-	case errors.Is(cause, dbin.ErrFormat):
-		err = fmt.Errorf("%s: %w; keep it, because another program or a newer Roundtable may read it", name, cause)
-	case dbin.IsBad(cause):
-		err = fmt.Errorf("%s: %w; move it out of the store, so that it can be written again", name, cause)
-	default:
-		err = fmt.Errorf("%s: %w: %w; give each chain a store of its own", name, ErrOtherChain, cause)
-	}
-	if a.conflicts[dbin.Base(number)].err == nil && len(a.conflicts) < maxListedConflicts {
-		a.log.Error("the store has a bundle that the reader cannot accept", logkey.Err, err)
-	}
-	a.conflicts[dbin.Base(number)] = conflict{err, time.Now()}
-	return err
 }
 
 // upload is a block and the files that it needs in the store.
@@ -213,9 +180,7 @@ func (a *Archive) uploadBlock(ctx context.Context, s backup.Store, u upload, dat
 		if u.files&mark == 0 {
 			continue
 		}
-		// The name has the block's id, so a file that exists is this block.
-		err := s.Put(ctx, folder+dbin.OneBlockName(u.Header, a.config.Suffix), data)
-		if err != nil && !errors.Is(err, backup.ErrExists) {
+		if err := a.putBlockFile(ctx, s, folder, u.Header, data); err != nil {
 			return err
 		}
 		a.mu.Lock()
@@ -224,4 +189,19 @@ func (a *Archive) uploadBlock(ctx context.Context, s backup.Store, u upload, dat
 		a.mu.Unlock()
 	}
 	return nil
+}
+
+// putBlockFile returns once a folder of the store has an intact file of a block. If a damaged file has its name, it
+// takes another suffix: blocks are looked up by the beginning of their names.
+func (a *Archive) putBlockFile(ctx context.Context, s backup.Store, folder string, h block.Header, data []byte) error {
+	for suffix := dbin.Suffix(a.config.Suffix); ; suffix += "_again" {
+		name := folder + dbin.OneBlockName(h, suffix)
+		err := storemark.Create(ctx, s, name, data)
+		if errors.Is(err, backup.ErrExists) {
+			_, err = a.readBlockFile(ctx, name)
+		}
+		if !dbin.IsBad(err) {
+			return err
+		}
+	}
 }

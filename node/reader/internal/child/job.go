@@ -32,6 +32,7 @@ type Job struct {
 	TLS       bool
 	Cert, Key string
 
+	ChainID     string               // empty until the cluster knows it
 	Tokens      map[string]fsm.Token // by id
 	TokensKnown bool                 // Tokens is complete; until then a client with an unknown one is told to retry
 	Admitted    map[string]int64     // fsm.State.Admitted, by member

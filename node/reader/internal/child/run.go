@@ -112,7 +112,7 @@ func (c *child) receiveJobs(jobs *json.Decoder) {
 			return
 		}
 		job := *c.job.Load()
-		job.Tokens, job.TokensKnown = update.Tokens, update.TokensKnown
+		job.ChainID, job.Tokens, job.TokensKnown = update.ChainID, update.Tokens, update.TokensKnown
 		job.Admitted, job.Removed, job.Peers = update.Admitted, update.Removed, update.Peers
 		c.job.Store(&job)
 		if c.opened.Load() {
@@ -151,7 +151,7 @@ func (c *child) open() (err error) {
 	c.archive, err = archive.Open(archive.Config{
 		Dir: c.blocksDir(), Store: job.Store, Env: env, Suffix: job.Member,
 		Start: job.StartBlock, Stop: job.StopBlock, OneBlocks: job.OneBlocks, PruneOneBlocks: job.PruneOneBlocks,
-		Log: c.log,
+		ChainID: func() string { return c.job.Load().ChainID }, Log: c.log,
 	})
 	if err != nil {
 		return err
@@ -178,7 +178,7 @@ func (c *child) open() (err error) {
 
 // work runs the parts until ctx ends, and stops them in order: sources of blocks, streams, uploads.
 func (c *child) work(ctx context.Context) {
-	defer spawn(context.WithoutCancel(ctx), c.upload)()
+	defer spawn(context.WithoutCancel(ctx), c.upload, c.archive.Audit)()
 	stopListening := spawn(ctx, c.listen)
 	stopReading := spawn(ctx, c.follower.Run, c.fillGaps)
 	complete := c.awaitStopBlock(ctx)

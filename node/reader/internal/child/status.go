@@ -4,13 +4,16 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"time"
 
 	"roundtable/api/wire"
 	"roundtable/backup/store"
 	"roundtable/internal/hint"
+	"roundtable/internal/storemark"
 	"roundtable/logkey"
+	"roundtable/node/reader/internal/archive"
 	"roundtable/node/reader/internal/firehose"
 )
 
@@ -71,6 +74,13 @@ func (c *child) addArchive(s *wire.Reader) {
 	s.Spool = wire.ReaderSpool{Files: a.SpooledFiles, Bytes: a.SpooledBytes, AgeSeconds: a.Lag.Seconds()}
 	if err := cmp.Or(a.DiskError, a.StoreError); err != nil {
 		s.StoreError = hint.Format(err.Error(), store.Hint(err))
+	}
+	s.FirstConflict = a.FirstConflict
+	if errors.Is(a.StoreError, archive.ErrOtherChain) && len(s.Conflicts) == 0 {
+		s.Conflicts, s.FirstConflict = []string{a.StoreError.Error()}, storemark.Name
+	}
+	for _, r := range a.Unchecked {
+		s.Unchecked = append(s.Unchecked, wire.BlockRange{From: r.First, To: r.Last})
 	}
 	for _, gap := range a.Gaps {
 		s.Gaps = append(s.Gaps, wire.BlockRange{From: gap.First, To: gap.Last})

@@ -16,6 +16,7 @@ import (
 	"connectrpc.com/grpchealth"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"roundtable/node/reader/internal/block"
 	pbfirehose "roundtable/node/reader/internal/pb/firehose"
 	"roundtable/node/reader/internal/readertest"
 	"roundtable/security"
@@ -162,6 +163,21 @@ func TestOtherProtocolsGetAHint(t *testing.T) {
 		res.Body.Close()
 		if err != nil || res.StatusCode != http.StatusUnsupportedMediaType || !strings.Contains(string(body), "grpcurl") {
 			t.Errorf("%s: got %s, %q, %v", res.Proto, res.Status, body, err)
+		}
+	}
+}
+
+func TestHealthOverHTTP(t *testing.T) {
+	for want, source := range map[int]block.Source{
+		http.StatusOK: newMemory(newChain("main", 5, 0)[2:]...), http.StatusServiceUnavailable: newMemory(),
+	} {
+		r := serve(t, Config{Source: source, Authorize: tokenOrMember})
+		res, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get(r.url + "/healthz")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if res.Body.Close(); res.StatusCode != want {
+			t.Errorf("got status %d, want %d", res.StatusCode, want)
 		}
 	}
 }

@@ -40,6 +40,10 @@ type call struct {
 type callKey struct{}
 
 func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == httpHealthPath {
+		healthChecker{s}.ServeHTTP(w, r)
+		return
+	}
 	// connect also speaks JSON, for which it would decode every block.
 	if kind := r.Header.Get("Content-Type"); r.ProtoMajor != 2 ||
 		kind != "application/grpc" && kind != "application/grpc+proto" {

@@ -2,6 +2,7 @@ package firehose
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 
@@ -25,6 +26,7 @@ const (
 	relayPath       = "/" + relayService + "/Blocks"
 	healthCheckPath = "/" + grpchealth.HealthV1ServiceName + "/Check"
 	healthWatchPath = "/" + grpchealth.HealthV1ServiceName + "/Watch"
+	httpHealthPath  = "/healthz"
 	reflectMethod   = "ServerReflectionInfo"
 )
 
@@ -90,12 +92,27 @@ type healthChecker struct{ *Server }
 
 func serving(span block.Span) bool { return span.First != 0 && !span.Searching }
 
+func (h healthChecker) ready() bool {
+	span, _ := h.cfg.Source.Span()
+	return serving(span) && h.draining.Err() == nil
+}
+
+// ServeHTTP is Firehose's health check for load balancers that do not speak gRPC.
+func (h healthChecker) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+	ready := h.ready()
+	w.Header().Set("Content-Type", "application/json")
+	if !ready {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}
+	_, _ = fmt.Fprintf(w, "{\"is_ready\":%t}\n", ready) // fails only if the client has left
+}
+
 func (h healthChecker) Check(_ context.Context, req *grpchealth.CheckRequest) (*grpchealth.CheckResponse, error) {
 	if req.Service != "" && !slices.Contains(services, req.Service) {
 		return nil, errorf(connect.CodeNotFound, "no service %.100q: leave the name empty", req.Service)
 	}
 	status := grpchealth.StatusServing
-	if span, _ := h.cfg.Source.Span(); !serving(span) || h.draining.Err() != nil {
+	if !h.ready() {
 		status = grpchealth.StatusNotServing
 	}
 	return &grpchealth.CheckResponse{Status: status}, nil

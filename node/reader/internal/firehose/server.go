@@ -78,7 +78,7 @@ func NewServer(cfg Config) *Server {
 		s.refused.Add(reason, 0)
 	}
 	var protocols http.Protocols
-	protocols.SetHTTP1(true) // only to tell curl and browsers what this port is
+	protocols.SetHTTP1(true) // for the health check, and to tell curl and browsers what this port is
 	protocols.SetHTTP2(true)
 	protocols.SetUnencryptedHTTP2(true)
 	s.http = &http.Server{

@@ -26,7 +26,7 @@ type Options struct {
 	// From and To select the bundles that have these blocks and those between. Where one is 0, the store's own first
 	// or last bundle is the limit; otherwise the bundles up to the limit must exist.
 	From, To uint32
-	ListOnly bool                  // look only for missing bundles, and read none
+	ListOnly bool                  // look only for missing and empty bundles, and read none
 	Progress func(done, total int) // called after the listing and after each bundle; may be nil
 }
 
@@ -86,13 +86,19 @@ func Check(ctx context.Context, o Options) (Report, error) {
 func checkStore(ctx context.Context, s backup.Store, o Options) (Report, error) {
 	// The bundle before the range tells whether its first one may begin late.
 	from := max(dbin.Base(o.From), 1) - 1
-	listed, err := archive.ListBundles(ctx, s, archive.Range{First: from, Last: cmp.Or(o.To, dbin.MaxNumber)})
+	listed, empty, err := archive.ListBundles(ctx, s, archive.Range{First: from, Last: cmp.Or(o.To, dbin.MaxNumber)})
 	if err != nil {
 		return Report{}, err
 	}
 	c := checker{store: s, options: o, report: Report{Problems: []Problem{}}}
 	found := c.selectRange(listed)
-	if !o.ListOnly {
+	if o.ListOnly {
+		for _, base := range empty {
+			if first, last := dbin.Bounds(base); last >= o.From {
+				c.problem(Damaged, first, last, archive.ErrEmpty.Error())
+			}
+		}
+	} else {
 		err = c.readAll(ctx, found, listed)
 	}
 	slices.SortStableFunc(c.report.Problems, func(a, b Problem) int { return cmp.Compare(a.First, b.First) })

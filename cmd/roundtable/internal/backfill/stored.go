@@ -1,0 +1,92 @@
+package backfill
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"roundtable/backup"
+	"roundtable/internal/hint"
+	"roundtable/internal/storemark"
+	"roundtable/node/reader"
+)
+
+var errNoChainID = hint.New("nodeos does not tell its chain, so it cannot be compared with the store's",
+	"check that --nodeos-config leaves the chain API on, and run this range again")
+
+// missing returns the first and the last block that the store lacks of the range, or zeros. It fails if a bundle is
+// damaged, or does not link to the one before or after it.
+func (j Job) missing(ctx context.Context, listOnly bool) (first, last uint32, err error) {
+	report, err := reader.Check(ctx, reader.CheckOptions{
+		Store: j.Store, Env: j.Env, From: j.First - 1, To: j.Last + 1, ListOnly: listOnly,
+	})
+	if err != nil {
+		return 0, 0, err
+	}
+	for _, p := range report.Problems {
+		switch {
+		case p.Last < j.First || p.First > j.Last: // a neighbor's own
+		case p.Kind == "missing":
+			first, last = cmp.Or(first, max(p.First, j.First)), min(p.Last, j.Last)
+		default:
+			return 0, 0, hint.With(
+				fmt.Errorf("the store's blocks %d to %d (merged-blocks/%010d.dbin.zst) are not usable: %s",
+					p.First, p.Last, p.Last/bundleSize*bundleSize, p.Detail),
+				"nothing is overwritten: find the bad bundles with roundtable reader check, move them away, and run this again")
+		}
+	}
+	return first, last, nil
+}
+
+// receipt names the object which says that the range's snapshot or genesis is of the store's chain.
+func (j Job) receipt() string {
+	const sample = 1 << 20 // a snapshot begins with its block
+	source, _, _ := strings.Cut(cmp.Or(j.Genesis, j.Snapshot), "?")
+	digest := sha256.New()
+	digest.Write([]byte(source))
+	if file, err := os.Open(source); err == nil {
+		_, _ = io.CopyN(digest, file, sample) // a wrong digest only costs a start of nodeos
+		file.Close()
+	}
+	return fmt.Sprintf("%sranges/%010d-%x", storemark.Folder, j.First, digest.Sum(nil)[:16])
+}
+
+// needsChainID reports whether a range that is stored whole must still be compared with the store's mark.
+func (j Job) needsChainID(ctx context.Context, s backup.Store) (bool, error) {
+	marked, err := storemark.Check(ctx, s, "")
+	if err != nil {
+		return false, err
+	}
+	if !marked {
+		j.Say("its bundles are intact and link up; the store does not say which chain they are of")
+		return false, nil
+	}
+	if _, err = s.Get(ctx, j.receipt()); errors.Is(err, backup.ErrNotFound) {
+		return true, nil
+	}
+	return false, err
+}
+
+// checkChain refuses a store with another chain's mark, and marks an empty one. chainID is "" if it is unknown.
+func (j Job) checkChain(ctx context.Context, s backup.Store, chainID string) error {
+	if chainID != "" {
+		if err := storemark.ClaimIfEmpty(ctx, s, chainID); err != nil {
+			return err
+		}
+	}
+	switch marked, err := storemark.Check(ctx, s, chainID); {
+	case err != nil || !marked:
+		return err
+	case chainID == "":
+		return errNoChainID
+	}
+	if err := storemark.Create(ctx, s, j.receipt(), []byte(chainID+"\n")); !errors.Is(err, backup.ErrExists) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,84 @@
+package archive
+
+import (
+	"context"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/logkey"
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
+)
+
+// auditPause follows each page of an audit. The 4,500 pages of a main net then take about half an hour.
+const auditPause = 200 * time.Millisecond
+
+// Audit slowly lists the whole store, and later whatever a survey has taken to be there, until ctx ends. What is missing
+// becomes a gap, and what is empty a conflict.
+func (a *Archive) Audit(ctx context.Context) {
+	for ctx.Err() == nil {
+		_, progressed := a.progress.Watch()
+		if err := a.audit(ctx); err != nil && ctx.Err() == nil {
+			a.log.Debug("cannot list the store", logkey.Err, err) // the blocks stay unchecked
+			_ = clock.Sleep(ctx, lastRetry)
+		}
+		select {
+		case <-progressed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// unchecked returns the blocks of the bundles that we count on, but have neither uploaded nor seen in an audit.
+func (a *Archive) unchecked() ranges {
+	return a.chain.bundled.without(a.spool.blocks()).without(a.listed)
+}
+
+func (a *Archive) audit(ctx context.Context) error {
+	a.mu.Lock()
+	expected, whole, ready := a.unchecked(), !a.audited, a.chain.firstKnown
+	a.mu.Unlock()
+	if !ready || !whole && len(expected) == 0 {
+		return nil
+	}
+	wanted := Range{block.First, dbin.MaxNumber}
+	if !whole {
+		wanted = Range{expected[0].First, expected.last()}
+	}
+	s, err := a.remote.store(ctx)
+	if err != nil {
+		return err
+	}
+	l := lister{store: s, wanted: wanted.touchedBundles(), pause: auditPause}
+	if err := l.listAll(ctx); err != nil {
+		return err
+	}
+
+	if err := a.uploader.turn.acquire(ctx); err != nil {
+		return err
+	}
+	defer a.uploader.turn.release()
+	defer a.uploader.wake()
+	a.survey.next = time.Time{}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, base := range l.empty {
+		_ = a.refuseLocked(bundleName(base), ErrEmpty)
+	}
+	for _, r := range l.found {
+		a.listed.add(r)
+	}
+	a.audited = true
+	a.giveUp(expected.without(a.listed))
+	return nil
+}
+
+// giveUp turns the bundles that have disappeared from the store into a gap. The caller holds a.mu.
+func (a *Archive) giveUp(gone ranges) {
+	a.listed = a.listed.without(gone)
+	if gone = gone.within(a.chain.bundled).without(a.spool.blocks()); len(gone) > 0 {
+		a.log.Warn("bundles have disappeared from the store", "first", gone[0].First, "last", gone.last())
+		a.chain.dropBundles(gone)
+		a.publish(true)
+	}
+}

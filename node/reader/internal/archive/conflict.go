@@ -1,0 +1,194 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/backup"
+	"roundtable/logkey"
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
+)
+
+// maxRecheck is the longest time for which a file counts as damaged without being read again.
+const maxRecheck = 5 * time.Minute
+
+// ErrEmpty is the damage of a file whose listed size is 0.
+var ErrEmpty = fmt.Errorf("%w: it is empty", dbin.ErrDamaged)
+
+// conflict is why a file in the store was not accepted. It lasts until the file is intact or gone.
+type conflict struct {
+	err         error
+	first, seen time.Time
+	// lacks is a one-block file whose block the bundle must have. It is for blocks whose ids the chain has forgotten.
+	lacks string
+}
+
+// savedConflict is a conflict in a checkpoint.
+type savedConflict struct {
+	Error string `json:"error"`
+	Lacks string `json:"lacks,omitempty"`
+}
+
+// stands reports whether a file was found damaged so recently that it is not worth another download.
+func (c conflict) stands() bool {
+	return dbin.IsBad(c.err) && time.Since(c.seen) < min(max(c.seen.Sub(c.first)/4, searchInterval), maxRecheck)
+}
+
+// bundleName returns the object that has a block's bundle.
+func bundleName(number uint32) string { return dbin.Bundles + dbin.BundleName(number) }
+
+func parseBundleName(name string) (base uint32, ok bool) {
+	return dbin.ParseBundleName(strings.TrimPrefix(name, dbin.Bundles))
+}
+
+// conflicting returns the blocks of the bundles that have a conflict. The caller holds a.mu.
+func (a *Archive) conflicting() (blocks ranges) {
+	for name := range a.conflicts {
+		if base, ok := parseBundleName(name); ok {
+			blocks.add(bundleOf(base))
+		}
+	}
+	return blocks
+}
+
+// refuse records that a file in the store cannot be read, or else is of another chain, and returns that as an error.
+func (a *Archive) refuse(name string, cause error) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.refuseLocked(name, cause)
+}
+
+func (a *Archive) refuseLocked(name string, cause error) (err error) {
+	switch {
+	case errors.Is(cause, dbin.ErrFormat):
+		err = fmt.Errorf("%s: %w; keep it, because another program or a newer Roundtable may read it", name, cause)
+	case errors.Is(cause, errTimeline):
+		err = fmt.Errorf("%s: %w; give each chain a store of its own", name, cause)
+	case dbin.IsBad(cause):
+		err = fmt.Errorf("%s: %w; move it out of the store, so that it can be written again", name, cause)
+	default:
+		err = fmt.Errorf("%s: %w: %w; give each chain a store of its own", name, ErrOtherChain, cause)
+	}
+	c, known := a.conflicts[name]
+	if !known && len(a.conflicts) < maxListedConflicts {
+		a.log.Error("the store has a bundle that the reader cannot accept", logkey.Err, err)
+	}
+	if c.err, c.seen = err, time.Now(); c.first.IsZero() {
+		c.first = c.seen
+	}
+	a.conflicts[name], a.unsaved = c, a.unsaved || !known
+	if !known {
+		a.uploader.wake()
+	}
+	return err
+}
+
+// judge compares the result of reading a stored bundle with our chain, and records or clears its conflict.
+func (a *Archive) judge(base uint32, headers []block.Header, err error) error {
+	if err != nil && !dbin.IsBad(err) {
+		return err
+	}
+	name := bundleName(base)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for i := 0; i < len(headers) && err == nil; i++ {
+		err = a.chain.agrees(headers[i].Parent, headers[i].ID)
+	}
+	if err == nil {
+		err = a.chain.fitsTimeline(headers[0])
+	}
+	// Only a store's first bundle may begin late.
+	if first := bundleOf(base).First; err == nil && headers[0].Number() > first && a.chain.bundled.contains(first) {
+		err = fmt.Errorf("%w: it begins at block %d", dbin.ErrShort, headers[0].Number())
+	}
+	if lacks := a.conflicts[name].lacks; err == nil && lacks != "" && !hasBlockOf(headers, lacks) {
+		err = errLacks(lacks)
+	}
+	if err != nil {
+		return a.refuseLocked(name, err)
+	}
+	delete(a.conflicts, name)
+	return nil
+}
+
+func errLacks(file string) error {
+	return fmt.Errorf("%w: it lacks the block of %s", dbin.ErrDamaged, file)
+}
+
+// hasBlockOf reports whether the block of a one-block file is among these.
+func hasBlockOf(headers []block.Header, file string) bool {
+	return slices.ContainsFunc(headers, func(h block.Header) bool {
+		return strings.HasPrefix(path.Base(file), dbin.OneBlockPrefix(h.ID))
+	})
+}
+
+// readBlockFile reads a one-block file or a forked block from the store, and records or clears its conflict.
+func (a *Archive) readBlockFile(ctx context.Context, name string) (found *block.Block, err error) {
+	data, err := a.remote.get(ctx, name)
+	if err == nil {
+		for b, err := range dbin.Blocks(bytes.NewReader(data)) {
+			if err != nil {
+				return nil, a.refuse(name, err)
+			}
+			if hasBlockOf([]block.Header{b.Header}, name) {
+				found = b
+			}
+		}
+		if found == nil {
+			return nil, a.refuse(name, fmt.Errorf("%w: it lacks the block of its name", dbin.ErrDamaged))
+		}
+	}
+	if err == nil || errors.Is(err, backup.ErrNotFound) {
+		a.mu.Lock()
+		delete(a.conflicts, name)
+		a.mu.Unlock()
+	}
+	return found, err
+}
+
+// recheck reads files with a conflict again, the one that has waited longest first, until one is still bad.
+func (a *Archive) recheck(ctx context.Context) error {
+	for {
+		var oldest string
+		a.mu.Lock()
+		for name, c := range a.conflicts {
+			if !c.stands() && (oldest == "" || c.seen.Before(a.conflicts[oldest].seen)) {
+				oldest = name
+			}
+		}
+		a.mu.Unlock()
+		if oldest == "" {
+			return nil
+		}
+		var err error
+		if base, ok := parseBundleName(oldest); ok {
+			_, err = a.inspect(ctx, base)
+		} else {
+			_, err = a.readBlockFile(ctx, oldest)
+		}
+		if dbin.IsBad(err) || errors.Is(err, ErrOtherChain) || errors.Is(err, backup.ErrNotFound) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+}
+
+// saveConflicts makes new conflicts outlast a restart.
+func (a *Archive) saveConflicts() error {
+	a.mu.Lock()
+	unsaved := a.unsaved
+	a.unsaved = false
+	a.mu.Unlock()
+	if !unsaved {
+		return nil
+	}
+	return a.Sync()
+}

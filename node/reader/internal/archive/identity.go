@@ -1,0 +1,91 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"roundtable/backup"
+	"roundtable/internal/storemark"
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
+)
+
+// errTimeline means that a block's time rules out our chain.
+var errTimeline = fmt.Errorf("%w: it is of another chain", dbin.ErrLink)
+
+// fitsTimeline fails if a block cannot be on our chain, because fewer slots than blocks lie between it and our last
+// final one. That tells chains apart even where their blocks do not touch.
+func (c *chain) fitsTimeline(h block.Header) error {
+	const slot, tolerance = 500 * time.Millisecond, time.Minute
+	low, high := h, c.tip
+	if low.Number() > high.Number() {
+		low, high = high, low
+	}
+	if low.Time.Unix() <= 0 || high.Time.Unix() <= 0 ||
+		high.Time.Sub(low.Time)+tolerance >= time.Duration(high.Number()-low.Number())*slot {
+		return nil
+	}
+	return fmt.Errorf("%w: its block %d is from %s, and our block %d from %s", errTimeline,
+		h.Number(), h.Time.UTC().Format(time.RFC3339), c.tip.Number(), c.tip.Time.UTC().Format(time.RFC3339))
+}
+
+// compare judges the store by the highest bundle that overlaps or touches our final blocks. Without such a bundle and
+// without our mark, it judges by the time of the store's newest one.
+func (a *Archive) compare(ctx context.Context, have ranges) error {
+	for _, r := range slices.Backward(have) {
+		if found, err := a.compareHighest(ctx, Range{r.First - 1, r.Last + 1}); found || err != nil {
+			return err
+		}
+	}
+	if a.survey.empty || a.remote.marked.Load() {
+		return nil
+	}
+	_, err := a.compareHighest(ctx, Range{block.First, dbin.MaxNumber})
+	return err
+}
+
+func (a *Archive) compareHighest(ctx context.Context, r Range) (found bool, err error) {
+	s, err := a.remote.store(ctx)
+	if err != nil {
+		return false, err
+	}
+	near := lister{store: s, wanted: r.touchedBundles()}
+	if _, err := near.scan(ctx, slices.Backward, 1); err != nil || len(near.found) == 0 {
+		return false, err
+	}
+	switch _, err = a.inspect(ctx, near.found.last()); {
+	case errors.Is(err, errTimeline) && !a.remote.marked.Load():
+		return true, fmt.Errorf("%w: %w", ErrOtherChain, err)
+	case dbin.IsBad(err), errors.Is(err, backup.ErrNotFound):
+		return true, nil
+	}
+	return true, err
+}
+
+// claim marks the store as our chain's if it is empty, or if all of its bundles form one run with our blocks.
+func (a *Archive) claim(ctx context.Context) error {
+	id := a.remote.chainID()
+	if id == "" || a.remote.marked.Load() {
+		return nil
+	}
+	s, err := a.remote.store(ctx)
+	if err != nil {
+		return err
+	}
+	a.mu.Lock()
+	c, stored := &a.chain, a.listed
+	ours := a.audited && a.survey.compared && len(a.conflicts) == 0 && len(stored) == 1 && len(c.have) == 1 &&
+		c.bundled.contains(stored.last())
+	a.mu.Unlock()
+	switch {
+	case ours:
+		err = storemark.Claim(ctx, s, id)
+	case a.survey.empty:
+		err = storemark.ClaimIfEmpty(ctx, s, id)
+	}
+	return cmp.Or(a.remote.readMark(ctx), err)
+}

@@ -1,0 +1,138 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"path"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"roundtable/backup"
+	"roundtable/node/reader/internal/block"
+	"roundtable/node/reader/internal/dbin"
+)
+
+const (
+	// keptOneBlocks is how many one-block files stay although they are bundled. Firehose's relayer and server read the
+	// last few hundred when they start.
+	keptOneBlocks = 1000
+	pruneBatch    = 50 // bundles after each new one, so that a backlog does not hold up the uploads
+)
+
+// pruneOneBlocks deletes our one-block files whose blocks it has just read back from a bundle or from the forked blocks.
+// The files of other writers stay.
+func (a *Archive) pruneOneBlocks(ctx context.Context) error {
+	if !a.config.PruneOneBlocks {
+		return nil
+	}
+	a.mu.Lock()
+	due := a.chain.bundled.without(a.spool.blocks()).without(a.conflicting())
+	a.mu.Unlock()
+	last := due.last()
+	if last == a.survey.pruned || last <= keptOneBlocks+block.First {
+		return nil
+	}
+	s, err := a.remote.store(ctx)
+	if err != nil {
+		return err
+	}
+	files, err := a.ownOneBlocks(ctx, s, due.within(ranges{{block.First, last - keptOneBlocks}}))
+	if err != nil {
+		return err
+	}
+	a.survey.pruned = last // also after a failure, such as a missing permission, which must not delay the uploads
+	for _, base := range slices.Sorted(maps.Keys(files)) {
+		spare, err := a.spareFiles(ctx, s, base, files[base])
+		if dbin.IsBad(err) || errors.Is(err, backup.ErrNotFound) { // a conflict or a gap now
+			continue
+		} else if err != nil {
+			return err
+		}
+		group, ctx := errgroup.WithContext(ctx)
+		group.SetLimit(parallelUploads)
+		for _, name := range spare {
+			group.Go(func() error { return s.Delete(ctx, name) })
+		}
+		if err := group.Wait(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// filesByNumber are the one-block files of one hundred. A number has several after a fork.
+type filesByNumber map[uint32][]string
+
+// ownOneBlocks returns a batch of the one-block files with our suffix, by the base of their bundle.
+func (a *Archive) ownOneBlocks(ctx context.Context, s backup.Store, wanted ranges) (map[uint32]filesByNumber, error) {
+	files := map[uint32]filesByNumber{}
+	for object, err := range s.List(ctx, dbin.OneBlocks) {
+		if err != nil {
+			return nil, err
+		}
+		number, suffix, ok := dbin.ParseOneBlockName(path.Base(object.Name))
+		if !ok || suffix != dbin.Suffix(a.config.Suffix) || !wanted.contains(number) {
+			continue
+		}
+		base := dbin.Base(number)
+		if files[base] == nil {
+			if len(files) == pruneBatch {
+				break
+			}
+			files[base] = filesByNumber{}
+		}
+		files[base][number] = append(files[base][number], object.Name)
+	}
+	return files, nil
+}
+
+// spareFiles returns the one-block files of a hundred, once it has seen another copy of each in the store.
+func (a *Archive) spareFiles(ctx context.Context, s backup.Store, base uint32, files filesByNumber) ([]string, error) {
+	bundle, err := a.inspect(ctx, base)
+	if err != nil {
+		return nil, err
+	}
+	bundled := func(name string) bool { return hasBlockOf(bundle.all, name) }
+	var spare []string
+	for _, siblings := range files {
+		for _, name := range siblings {
+			if !bundled(name) {
+				if err := a.keepFork(ctx, s, name, slices.ContainsFunc(siblings, bundled)); err != nil {
+					return nil, err
+				}
+			}
+			spare = append(spare, name)
+		}
+	}
+	return spare, nil
+}
+
+// keepFork makes sure that the forked blocks have a one-block file that its bundle lacks. replaced tells that the bundle
+// has another block of ours in its place. If it does not, and we never stored this one as lost, the bundle is wrong.
+func (a *Archive) keepFork(ctx context.Context, s backup.Store, name string, replaced bool) error {
+	_, err := a.readBlockFile(ctx, dbin.ForkedBlocks+path.Base(name))
+	switch missing := errors.Is(err, backup.ErrNotFound); {
+	case missing && !replaced:
+		number, _, _ := dbin.ParseOneBlockName(path.Base(name))
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		err = a.refuseLocked(bundleName(number), errLacks(name))
+		c := a.conflicts[bundleName(number)]
+		c.lacks = name
+		a.conflicts[bundleName(number)] = c
+		return err
+	case !missing && !dbin.IsBad(err):
+		return err
+	}
+	lost, err := a.readBlockFile(ctx, name)
+	if err != nil {
+		return err
+	}
+	data, err := encodeBlocks(lost)
+	if err != nil {
+		return err
+	}
+	return a.putBlockFile(ctx, s, dbin.ForkedBlocks, lost.Header, data)
+}
