@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"math"
 	"slices"
 )
 
@@ -21,10 +20,11 @@ func (j Job) NeedsProof() bool {
 }
 
 // founded returns when the longest-standing member joined. The log is at least that old.
-func (s *State) founded() int64 {
-	at := int64(math.MaxInt64)
-	for _, m := range s.Members {
-		at = min(at, m.Joined)
+func (s *State) founded() (at int64) {
+	for i, id := range s.MemberIDs() {
+		if joined := s.Members[id].Joined; i == 0 || joined < at {
+			at = joined
+		}
 	}
 	return at
 }

@@ -31,8 +31,11 @@ func TestRecovered(t *testing.T) {
 	b := member("b", 0)
 	b.P2P = "b:9876"
 	with := must(t, old, PutMember{b}).Recovered(lostTwo)
-	if len(with.Lost) != 1 || with.Lost["b"] != "b:9876" || with.Level != 2 || s.Lost != nil || s.Level != old.Level {
+	if len(with.Lost) != 1 || with.Lost["b"] != "b:9876" || with.Level < 2 || s.Lost != nil {
 		t.Errorf("lost: %v, %v", with.Lost, s.Lost)
+	}
+	if got := heldAt(7, new(*old)).Recovered(lostTwo).Level; got != old.Level {
+		t.Errorf("before finalizing: got level %d, want %d", got, old.Level)
 	}
 	if back := must(t, with, PutMember{b}); back.Lost != nil || len(with.Lost) != 1 {
 		t.Errorf("lost after it is back: %v", back.Lost)

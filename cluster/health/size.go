@@ -19,7 +19,7 @@ func (r Report) Shortened() Report {
 	if r.Reader != nil {
 		reader := *r.Reader // the caller's stays whole
 		r.Reader = &reader
-		texts = append(texts, &reader.Error)
+		texts = append(texts, &reader.Error, &reader.FirstConflict)
 	}
 	for _, limit := range []int{240, 160, 120, 80, 40} {
 		if encoded, err := json.Marshal(r); err != nil || len(encoded) <= maxEncoded {
