@@ -9,6 +9,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
+	"roundtable/internal/downtime"
 )
 
 const (
@@ -58,7 +59,7 @@ func (b *backups) create(r *Request) (Response, error) {
 		return Response{}, err
 	}
 	return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
-		return b.cfg.Operations.Backup(ctx, operations.BackupRequest{
+		return b.cfg.Operations.Backup(downtime.Accept(ctx, body.AcceptDowntime), operations.BackupRequest{
 			Copies: body.Kind, Member: body.Member, Repository: body.Repository, Keep: d.keep, Limit: d.limit, Queue: d.queue,
 		}, key)
 	})

@@ -132,7 +132,8 @@ func patchedPlan(p fsm.Plan, c wire.PlanPatch) wire.PlanRequest {
 		ID: v.ID, Action: v.Action, Kind: valueOr(c.Kind, v.Kind), Keep: valueOr(c.Keep, v.Keep),
 		Repository: valueOr(c.Repository, v.Repository), Member: valueOr(c.Member, v.Member),
 		Trial: valueOr(c.Trial, v.Trial), Unknown: valueOr(c.Unknown, v.Unknown), Limit: valueOr(c.Limit, v.Limit),
-		Every: valueOr(c.Every, v.Every), Cron: valueOr(c.Cron, v.Cron), Blocks: valueOr(c.Blocks, v.Blocks),
+		AcceptDowntime: v.AcceptDowntime,
+		Every:          valueOr(c.Every, v.Every), Cron: valueOr(c.Cron, v.Cron), Blocks: valueOr(c.Blocks, v.Blocks),
 		Jitter: valueOr(c.Jitter, v.Jitter), Blackout: valueOr(c.Blackout, v.Blackout),
 		Missed: valueOr(c.Missed, v.Missed), Late: valueOr(c.Late, v.Late),
 		Tries: valueOr(c.Tries, v.Tries), Disabled: valueOr(c.Disabled, v.Disabled),
@@ -224,7 +225,8 @@ func (b *backups) parsePlan(r *Request, q wire.PlanRequest) (p fsm.Plan, err err
 		ID: q.ID, Name: q.Action, Cron: q.Cron, Blocks: q.Blocks, CatchUp: q.Missed == wire.CatchUp, Tries: q.Tries,
 		Disabled: q.Disabled, Task: fsm.Task{
 			Member: q.Member, Repository: q.Repository, Copies: q.Kind, Trial: q.Trial, Unknown: q.Unknown,
-			Keep: task.keep.Milliseconds(), Limit: task.limit.Milliseconds(),
+			Downtime: q.AcceptDowntime,
+			Keep:     task.keep.Milliseconds(), Limit: task.limit.Milliseconds(),
 		},
 	}
 	for _, f := range []struct {

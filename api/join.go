@@ -10,6 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cluster"
+	"roundtable/cluster/control"
 	"roundtable/fsm"
 	"roundtable/security"
 )
@@ -43,6 +44,10 @@ func (s *Server) postJoin(r *Request) (Response, error) {
 	use, err := s.checkJoin(body)
 	if err != nil {
 		return Response{}, err
+	}
+	if state, _ := s.cfg.Cluster.View(); body.NoProducer && !state.Cluster.NoProducer {
+		return Response{}, control.Refuse(fsm.ErrMemberBad, "a relay cannot join a cluster that signs",
+			"found a cluster for the relays with --cluster NAME --no-producer; for a standby, pass --key-file")
 	}
 	issued, err := s.cfg.Authority.Sign([]byte(body.CSR), body.ID)
 	if errors.Is(err, security.ErrNoCA) {

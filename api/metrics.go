@@ -55,7 +55,11 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	out.Value(metricBuild, 1, s.cfg.Version)
 	out.Value(metricMember, 1, v.Self, v.State.Cluster.Name)
 	c.alerts(out)
-	c.lease(v, out)
+	if v.NoProducer() {
+		out.Value(metricServing, float64(len(v.Serving())))
+	} else {
+		c.lease(v, out)
+	}
 	c.raft(v, out)
 	c.members(v, out)
 	local := s.cfg.Local()
@@ -144,6 +148,8 @@ func (c *collector) raft(v *status.Snapshot, out metrics.Writer) {
 var (
 	metricFailoverOff = coreMetrics.Gauge("failover_off",
 		"1 if automatic failover is off: the cluster is in maintenance, or every standby is excluded from failover.")
+	metricServing = coreMetrics.Gauge("nodes_serving",
+		"Nodes that are synced and in service. Only a cluster without a producer has this metric.")
 	metricConfigOK = coreMetrics.Gauge("member_config_ok",
 		"0 while a member's configuration is invalid; absent if unknown. Run roundtable config check on its host.", "id")
 )
@@ -157,7 +163,7 @@ func (c *collector) members(v *status.Snapshot, out metrics.Writer) {
 		out.Flag(metricHolder, m.Role == wire.RoleHolder, m.ID)
 		out.Flag(metricUp, m.Alive, m.ID)
 		out.Flag(metricMaintained, m.Maintenance, m.ID)
-		if v.State.Members[m.ID].MaySign() {
+		if v.State.Members[m.ID].TakesTransactions() {
 			out.Flag(metricFit, m.Fit, m.ID)
 		}
 		if v.State.Members[m.ID].HasNode() {

@@ -1544,6 +1544,8 @@ components:
         members: {type: array, items: {$ref: "#/components/schemas/Member"}}
         operations: {type: array, items: {$ref: "#/components/schemas/Operation"}, description: Running operations}
         backups: {type: array, items: {$ref: "#/components/schemas/BackupStanding"}, description: Status by repository and kind}
+        no_producer: {type: boolean, description: "The cluster has only relays and API nodes; its lease and round are empty"}
+        serving: {type: array, items: {type: string}, description: "The relays that are synced and in service"}
         host_losses: {type: array, items: {$ref: "#/components/schemas/HostLoss"}, description: "By member; absent if the responding member cannot tell"}
         planned_handoffs: {type: array, items: {$ref: "#/components/schemas/Plan"}, description: "Scheduled handoffs, the next one first; absent if there is none"}
         jobs: {$ref: "#/components/schemas/JobSummary"}
@@ -1680,7 +1682,7 @@ components:
          maintenance, suffrage, fence, version, node_version, entry_version, api, raft, p2p, joined, started]
       properties:
         id: {type: string}
-        role: {type: string, enum: [holder, standby, witness, reader]}
+        role: {type: string, enum: [holder, standby, witness, reader, relay]}
         leader: {type: boolean}
         alive: {type: boolean, description: Reachable by gossip and reported recently}
         seen_seconds: {type: number, description: "Time since its last report; -1: never"}
@@ -1990,6 +1992,7 @@ components:
       type: object
       required: [id, action, repository, missed, tries, disabled, count, skipped]
       properties:
+        accept_downtime: {type: boolean, description: "It may stop the only node of a cluster that has one"}
         id: {type: string}
         action: {type: string, enum: [backup, verify, sweep, handoff]}
         kind: {type: string, enum: [data, snapshot], description: Backups only}
@@ -2588,6 +2591,7 @@ components:
       additionalProperties: false
       description: "Set either `member` or `rolling`."
       properties:
+        accept_downtime: {type: boolean, description: "It may stop the only node of a cluster that has one"}
         member: {type: string, description: Member ID}
         rolling: {type: boolean, description: "All members that have a node, one after another"}
         limit: {type: string, description: "Time per member from stop to healthy, 1s to 1h; empty: as configured"}
@@ -2597,6 +2601,7 @@ components:
       additionalProperties: false
       required: [tag]
       properties:
+        accept_downtime: {type: boolean, description: "It may stop the only node of a cluster that has one"}
         tag: {type: string, pattern: '^[0-9A-Za-z][0-9A-Za-z._+-]{0,63}$', description: The version's directory name}
         sha256: {type: string, pattern: '^([0-9a-fA-F]{64})?$', description: "Checksum of the download; empty: from the release's checksum file"}
         at_block: {type: integer, format: int64, minimum: 0, maximum: 4294967295, description: "Start at this head block; 0: immediately"}
@@ -2612,6 +2617,7 @@ components:
       type: object
       additionalProperties: false
       properties:
+        accept_downtime: {type: boolean, description: "It may stop the only node of a cluster that has one"}
         limit: {type: string, description: "As for a restart"}
         queue: {type: string, description: "As for a restart"}
     BackupRequest:
@@ -2619,6 +2625,7 @@ components:
       additionalProperties: false
       required: [kind]
       properties:
+        accept_downtime: {type: boolean, description: "It may stop the only node of a cluster that has one"}
         kind: {type: string, enum: [data, snapshot]}
         member: {type: string, description: "Member ID; default: the best standby"}
         repository: {type: string, description: "Name of a repository in config.toml; empty: the default repository"}
@@ -2670,6 +2677,7 @@ components:
       additionalProperties: false
       required: [id]
       properties:
+        accept_downtime: {type: boolean, description: "It may stop the only node of a cluster that has one"}
         id: {type: string, pattern: '^[a-z0-9][a-z0-9-]{0,63}$'}
         action: {type: string, enum: ["", backup, verify, sweep], default: backup}
         kind: {type: string, enum: ["", data, snapshot], description: Required for backups}
@@ -2890,6 +2898,7 @@ components:
       additionalProperties: false
       required: [id, invite, csr]
       properties:
+        no_producer: {type: boolean, description: "The host faces the public, so a cluster that signs refuses it"}
         id: {type: string}
         invite: {type: string, description: "The text of the invite"}
         csr: {type: string, description: A certificate request as PEM}

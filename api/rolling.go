@@ -12,6 +12,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
+	"roundtable/internal/downtime"
 )
 
 // Limits of the request for a rolling operation.
@@ -39,7 +40,8 @@ func (s *Server) postRestart(r *Request) (Response, error) {
 		return Response{}, err
 	}
 	return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
-		return s.cfg.Operations.Restart(ctx, operations.RestartRequest{Member: body.Member, Limit: limit, Queue: queue}, key)
+		return s.cfg.Operations.Restart(downtime.Accept(ctx, body.AcceptDowntime),
+			operations.RestartRequest{Member: body.Member, Limit: limit, Queue: queue}, key)
 	})
 }
 
@@ -61,7 +63,7 @@ func (s *Server) postUpgrade(r *Request) (Response, error) {
 		Snapshot: body.Snapshot,
 	}}
 	return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
-		return s.cfg.Operations.Upgrade(ctx, req, key)
+		return s.cfg.Operations.Upgrade(downtime.Accept(ctx, body.AcceptDowntime), req, key)
 	})
 }
 
@@ -75,7 +77,7 @@ func (s *Server) postRollout(r *Request) (Response, error) {
 		return Response{}, err
 	}
 	return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
-		return s.cfg.Operations.Rollout(ctx, limit, queue, key)
+		return s.cfg.Operations.Rollout(downtime.Accept(ctx, body.AcceptDowntime), limit, queue, key)
 	})
 }
 

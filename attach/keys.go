@@ -48,6 +48,9 @@ func (p *Plan) wantedKeys() (keys []string) {
 
 // chooseSigner decides which keys the manager will sign with: the old node's, and those of --key-file.
 func (p *Plan) chooseSigner(ctx context.Context, keyFile string) error {
+	if p.NoProducer {
+		return nil
+	}
 	s := p.Settings
 	if keyFile != "" {
 		if err := s.addKeyFile(keyFile); err != nil {

@@ -28,6 +28,7 @@ type Options struct {
 	Home         string
 	Member       string // its id; "": the invitation names it
 	Cluster      string // to found; "": it joins one
+	NoProducer   bool   // for a cluster without a producer, even if the node has a key
 	Producers    []string
 	Program      string // nodeos, where the old node's cannot be used
 	KeyFile      string // where the old configuration has no key
@@ -42,15 +43,16 @@ type Options struct {
 
 // Plan is what attach will do.
 type Plan struct {
-	Node      running.Node
-	Settings  *Settings
-	Producers []string
-	Program   string
-	HTTP      string // node.http
-	P2P       string // node.p2p
-	Public    string // public_api.listen; "": the old node's API was not public
-	Schedule  []string
-	Logging   []byte
+	Node       running.Node
+	Settings   *Settings
+	NoProducer bool // it becomes a relay
+	Producers  []string
+	Program    string
+	HTTP       string // node.http
+	P2P        string // node.p2p
+	Public     string // public_api.listen; "": the old node's API was not public
+	Schedule   []string
+	Logging    []byte
 
 	PublicSettings PublicSettings    // for Public
 	Env            map[string]string // node.env; the values may be secret
@@ -116,8 +118,10 @@ func Look(ctx context.Context, s *System, o Options) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := node.CheckGateOf(ctx, node.Program{Path: p.Program, Env: p.environ()}); err != nil {
-		return nil, &Problem{Text: err.Error()}
+	if !p.NoProducer {
+		if err := node.CheckGateOf(ctx, node.Program{Path: p.Program, Env: p.environ()}); err != nil {
+			return nil, &Problem{Text: err.Error()}
+		}
 	}
 	if err := p.rehearse(ctx, s); err != nil {
 		return nil, err
@@ -155,6 +159,7 @@ func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 		func() error { return p.checkProgram(ctx) },
 		func() error { return p.convert(ctx, layout) },
 		func() error { return p.chooseAddresses(ctx, ctr) },
+		func() error { return p.chooseKind(o) },
 		func() error { return p.checkTemplate(o.Home) },
 		func() error { return p.decide(o) },
 		func() error { return p.chooseSigner(ctx, o.KeyFile) },
@@ -214,10 +219,11 @@ func (p *Plan) convert(ctx context.Context, layout dataLayout) error {
 
 // checkTemplate refuses what the manager would refuse later, when the old node has stopped.
 func (p *Plan) checkTemplate(home string) error {
-	built, err := node.Build(node.Settings{
-		Template: p.Settings.Template, Args: p.Settings.Args, HTTP: p.HTTP, P2P: p.P2P,
-		Producers: []string{"any"}, Keys: []string{"any"}, Socket: filepath.Join(home, "gate.sock"),
-	})
+	settings := node.Settings{Template: p.Settings.Template, Args: p.Settings.Args, HTTP: p.HTTP, P2P: p.P2P}
+	if !p.NoProducer {
+		settings.Producers, settings.Keys, settings.Socket = []string{"any"}, []string{"any"}, filepath.Join(home, "gate.sock")
+	}
+	built, err := node.Build(settings)
 	var c *node.ConfigError
 	if errors.As(err, &c) {
 		return &Problem{"nodeos' configuration cannot stay as it is: " + c.Key + ": " + c.Text, c.Hint}
@@ -233,7 +239,7 @@ func (p *Plan) decide(o Options) (err error) {
 			p.Producers = append(p.Producers, name)
 		}
 	}
-	if o.Cluster != "" && len(p.Producers) == 0 {
+	if o.Cluster != "" && len(p.Producers) == 0 && !p.NoProducer {
 		return &Problem{
 			"nodeos' configuration names no producer", "name the account that the cluster is to sign for: --producers ACCOUNT",
 		}

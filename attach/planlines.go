@@ -64,6 +64,9 @@ func (p *Plan) describeRole() string {
 }
 
 func (p *Plan) describeKeys() string {
+	if p.NoProducer {
+		return "it becomes a relay, in a cluster without a producer and without keys"
+	}
 	switch {
 	case p.evidence.schedules == nil:
 		return "not checked: the keys, because the schedule is unknown"

@@ -54,7 +54,10 @@ func (p *Plan) rehearse(ctx context.Context, s *System) error {
 			"correct that in " + p.Node.ConfigFile + " or on this host, and run the command again",
 		}
 	}
-	note(&p.checked, "checked: nodeos starts with the new configuration %s, and works with the signing gate", where)
+	if !p.NoProducer {
+		where += ", and works with the signing gate"
+	}
+	note(&p.checked, "checked: nodeos starts with the new configuration %s", where)
 	if p.service != nil && sandbox == nil {
 		note(&p.checked, "not checked: the sandbox of %s, because systemd does not show that unit", p.record.unit())
 	}

@@ -181,3 +181,19 @@ func hasKey(producer node.Producer, keys []string) bool {
 	listed := slices.ContainsFunc(producer.Keys, func(key string) bool { return slices.Contains(keys, canonicalKey(key)) })
 	return listed && producer.SignableWith(keys)
 }
+
+// chooseKind makes a relay of a node that produces nothing. One that joins with a key is a standby, unless the operator
+// says otherwise.
+func (p *Plan) chooseKind(o Options) error {
+	s := p.Settings
+	signs := len(p.evidence.accounts)+len(o.Producers) > 0 || p.evidence.logsBlocks || o.KeyFile != ""
+	hasKey := len(s.Public) > 0 || s.Keosd != ""
+	if signs && o.NoProducer {
+		return &Problem{"this nodeos is a producer's", "leave out --no-producer, or remove its producer-name and restart it"}
+	}
+	if p.NoProducer = !signs && (o.NoProducer || o.Cluster != "" || !hasKey); p.NoProducer && hasKey {
+		note(&s.dropped, "its block-signing key, which a relay must not have: delete it from the old config.ini too")
+		s.Keys, s.Keosd, s.Public = "", "", nil
+	}
+	return nil
+}

@@ -70,6 +70,8 @@ type Repository struct {
 	// upload rate in bytes per second, such as "20MiB"; default: no limit
 	UploadLimit   Size `toml:"upload_limit"`
 	DownloadLimit Size `toml:"download_limit"` // download rate in bytes per second; default: no limit
+	// another cluster's repository, which [bootstrap] reads from in place of backup.repository; nothing is written to it
+	ReadOnly bool `toml:"read_only"`
 }
 
 // Bootstrap sets a node's initial data. The first available source is used, in this order: `backup`, `snapshot`, the
@@ -132,6 +134,11 @@ var (
 	backupIDPattern   = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,63}$`)
 )
 
+// Writable is RepositoryNames without the read-only ones.
+func (b Backup) Writable() []string {
+	return slices.DeleteFunc(b.RepositoryNames(), func(name string) bool { return b.Repositories[name].ReadOnly })
+}
+
 // fillBackup completes paths.
 func (c *Config) fillBackup(under func(p *string, byDefault ...string)) {
 	b := &c.Backup
@@ -145,8 +152,8 @@ func (c *Config) fillBackup(under func(p *string, byDefault ...string)) {
 		under(&r.EncryptionKeyFile)
 		b.Repositories[name] = r
 	}
-	if b.Repository == "" && len(b.Repositories) > 0 {
-		b.Repository = slices.Sorted(maps.Keys(b.Repositories))[0]
+	if own := b.Writable(); b.Repository == "" && len(own) > 0 {
+		b.Repository = own[0]
 	}
 	if c.Bootstrap.SnapshotFile() && !strings.Contains(c.Bootstrap.Snapshot, "://") {
 		under(&c.Bootstrap.Snapshot)

@@ -65,7 +65,7 @@ type Manager struct {
 	// [signer] and [finalizer]
 	Reader bool `toml:"reader" change:"manager"`
 	// how long a stopping manager reports "not ready" before it stops its node, so that load balancers can drain the
-	// node; skipped while the node produces
+	// node; skipped while the node produces; default in a cluster without a producer: 5s
 	StopDelay Duration `toml:"stop_delay" change:"live"`
 	LogLevel  string   `toml:"log_level" change:"live"`     // debug, info, warn, error
 	LogFormat string   `toml:"log_format" change:"manager"` // text, json
@@ -83,6 +83,11 @@ type Cluster struct {
 	Producers []string `toml:"producers" change:"manager"` // producer accounts; default: node.producers
 	// URLs of chain APIs outside the cluster, to confirm our blocks; they only inform; default: those of the last resort
 	OutsideAPIs []string `toml:"outside_apis" change:"manager"`
+	// a cluster of relays and API nodes, without keys and without a lease; the same on all members; omit producers,
+	// [signer], [finalizer] and [last_resort]
+	NoProducer bool `toml:"no_producer" change:"manager"`
+	// the new cluster signs nothing until `roundtable takeover`
+	AwaitTakeover bool `toml:"await_takeover" change:"manager"`
 }
 
 // Node is the local nodeos.
@@ -314,6 +319,9 @@ func (c *Config) fill() {
 	under(&c.Notify.OnEvent)
 	under(&c.Notify.WebhookFile)
 	under(&c.Notify.HeartbeatFile)
+	if c.Cluster.NoProducer && !c.set["manager.stop_delay"] {
+		c.Manager.StopDelay = Duration(relayStopDelay)
+	}
 	if !c.set["node.stop_limit"] {
 		c.Node.StopLimit = max(c.Node.StopLimit, c.Node.StopTimeout)
 	}
@@ -339,7 +347,9 @@ func (c *Config) File() string { return c.file }
 func (c *Config) HasNode() bool { return !c.Manager.Witness }
 
 // MaySign reports whether this member's role allows it to sign blocks, so that it needs the producer's key.
-func (c *Config) MaySign() bool { return !c.Manager.Witness && !c.Manager.Reader }
+func (c *Config) MaySign() bool {
+	return !c.Manager.Witness && !c.Manager.Reader && !c.Cluster.NoProducer
+}
 
 // Plain reports that raft, gossip and API go without TLS, which only loopback addresses may.
 func (c *Config) Plain() bool { return c.Sandbox || c.TLS.Off }

@@ -113,7 +113,9 @@ func (c *Config) checkManager(found *problems) {
 	if !idPattern.MatchString(c.Cluster.Name) {
 		found.add(c, "cluster.name", "give the cluster a name, the same on all members: 1 to 63 letters, digits, dots, dashes", "is not a name")
 	}
-	if len(c.Cluster.Producers) == 0 {
+	if c.Cluster.NoProducer {
+		c.checkNoProducer(found)
+	} else if len(c.Cluster.Producers) == 0 {
 		found.add(c, "cluster.producers", "name the producer accounts that this cluster signs for", "is empty")
 	}
 	for _, key := range []string{"cluster.producers", "node.producers"} {
@@ -267,7 +269,7 @@ func (c *Config) checkNode(found *problems) {
 	if err := node.CheckArgs(n.Args); err != nil && !slices.ContainsFunc(n.Args, secondSigner) {
 		found.add(c, "node.args", "roundtable sets this one itself: there is a key for it here, or put it into node.config_template", "%v", err)
 	}
-	if c.Manager.Reader {
+	if !c.MaySign() {
 		return // it has no gate
 	}
 	if n.Fence == "gate" && slices.ContainsFunc(n.Args, secondSigner) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/internal/blskey"
 	"roundtable/node"
 	"roundtable/node/k1"
 	"roundtable/node/tx"
@@ -131,7 +132,7 @@ func (s *Sandbox) features(ctx context.Context) (first string, others []byte, er
 // finalizer is an entry of a finalizer policy.
 type finalizer struct {
 	description string // nodeos treats it as a producer's name
-	key         finalizerKey
+	key         blskey.Key
 }
 
 // packPolicy packs a finalizer policy whose members have equal weight. Two thirds of them make a block final.
@@ -142,7 +143,7 @@ func packPolicy(finalizers []finalizer) ([]byte, error) {
 	for _, f := range finalizers {
 		p.String(f.description)
 		p.Uint64(1)
-		p.Blob(f.key.point)
+		p.Blob(f.key.Point)
 	}
 	return p.Bytes()
 }
@@ -167,7 +168,7 @@ func (s *Sandbox) finalityActions() ([]tx.Action, error) {
 		if i == 0 {
 			actions = append(actions, tx.Action{Account: systemAccount, Name: "setfinalizer", Auth: systemAuth, Data: data})
 		}
-		id := strings.TrimPrefix(m.finalizer.public, "PUB_BLS_")[:8]
+		id := strings.TrimPrefix(m.finalizer.Public, "PUB_BLS_")[:8]
 		actions = append(actions,
 			tx.Action{Account: systemAccount, Name: "regfinkey", Auth: systemAuth, Data: slices.Concat([]byte(id), data)})
 	}

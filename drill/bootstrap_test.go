@@ -161,7 +161,7 @@ func TestChooseChain(t *testing.T) {
 	}
 	for _, o := range []Options{{Savanna: true}, {Wire: true}, {Producers: 2}} {
 		s := realSandbox(t, o)
-		if s.Producer != "mybp" || len(s.rest.finalizers) != 2 || s.genesisKey() == s.key || s.Members[0].finalizer.public == "" {
+		if s.Producer != "mybp" || len(s.rest.finalizers) != 2 || s.genesisKey() == s.key || s.Members[0].finalizer.Public == "" {
 			t.Errorf("%+v: %s, %d finalizers", o, s.Producer, len(s.rest.finalizers))
 		}
 		config := s.rest.config(s)
@@ -205,12 +205,12 @@ func TestBootstrapNodeos(t *testing.T) {
 		}
 		return f.Active.Finalizers[0].PublicKey
 	}
-	if key := active(); key != s.Members[0].finalizer.public {
+	if key := active(); key != s.Members[0].finalizer.Public {
 		t.Errorf("%s is active", key)
 	}
 	var data tx.Packer
 	data.Name(tx.Name(s.Producer))
-	data.String(s.Members[1].finalizer.public)
+	data.String(s.Members[1].finalizer.Public)
 	packed, err := data.Bytes()
 	if err != nil {
 		t.Fatal(err)
@@ -222,7 +222,7 @@ func TestBootstrapNodeos(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	if err := Poll(ctx, 100*time.Millisecond, func(context.Context) error {
-		if key := active(); key != s.Members[1].finalizer.public {
+		if key := active(); key != s.Members[1].finalizer.Public {
 			return errors.New(key + " is still active")
 		}
 		return nil

@@ -73,11 +73,11 @@ func (s *Sandbox) nodeSections(m *Member, keyFile string) (role, sections string
 		role, own = "reader = true\n", fmt.Sprintf("[reader]\nlisten = %q\n", m.Firehose())
 	}
 	template, activation := "", ""
-	if m.finalizer.public != "" {
+	if m.finalizer.Public != "" {
 		activation = fmt.Sprintf("\n[finalizer]\npermission = %q\nkey_file = %q\n", activationName, s.activationFile())
 		file := filepath.Join(m.Home, "template.ini")
 		template = fmt.Sprintf("config_template = %q\n", file)
-		if err := os.WriteFile(file, []byte(m.finalizer.provider()+"\n"), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte(m.finalizer.Provider()+"\n"), 0o600); err != nil {
 			return "", "", fmt.Errorf("drill: %w", err)
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"syscall"
 	"time"
 
+	"roundtable/internal/blskey"
 	"roundtable/internal/nodeargs"
 	"roundtable/internal/proc"
 	"roundtable/manager/localnode"
@@ -61,7 +62,7 @@ func (s *Sandbox) setUpOutside() (err error) {
 	}
 	o.API = "https://" + local(o.api)
 	if s.opts.Savanna {
-		if o.finalizer, err = newFinalizerKey(rand.Reader); err != nil {
+		if o.finalizer, err = blskey.Generate(rand.Reader); err != nil {
 			return err
 		}
 	}
@@ -80,8 +81,8 @@ func (s *Sandbox) writeOutside() error {
 	set("agent-name", outsideNodeName)
 	set("producer-name", s.Producer)
 	set("signature-provider", s.key.Public().String()+"=KEY:"+s.key.Export())
-	if o.finalizer.public != "" {
-		b.WriteString(o.finalizer.provider() + "\n")
+	if o.finalizer.Public != "" {
+		b.WriteString(o.finalizer.Provider() + "\n")
 	}
 	for _, peer := range o.peerAddresses(s) {
 		set("p2p-peer-address", peer)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/internal/blskey"
 	"roundtable/node/k1"
 )
 
@@ -62,7 +63,7 @@ func (s *Sandbox) setUpRest() error {
 		if i < n-1 {
 			r.names = append(r.names, name)
 		}
-		vote, err := newFinalizerKey(rand.Reader)
+		vote, err := blskey.Generate(rand.Reader)
 		if err != nil {
 			return err
 		}
@@ -151,7 +152,7 @@ func (r *rest) config(s *Sandbox) string {
 	if s.opts.Savanna {
 		set("production-pause-vote-timeout-ms", "0") // keep producing while no member votes
 		for _, f := range r.finalizers {
-			b.WriteString(f.key.provider() + "\n")
+			b.WriteString(f.key.Provider() + "\n")
 		}
 	}
 	for _, peer := range r.peerAddresses(s) {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	apiwire "roundtable/api/wire"
+	"roundtable/internal/blskey"
 	"roundtable/internal/hint"
 	"roundtable/node"
 	"roundtable/node/k1"
@@ -107,7 +108,7 @@ type Member struct {
 	firehose int // a reader's gRPC port; 0 for other members
 	witness  bool
 
-	finalizer finalizerKey // its node's key, on a chain with instant finality
+	finalizer blskey.Key // its node's key, on a chain with instant finality
 
 	namespace atomic.Pointer[namespace] // nil without Options.Namespaces
 
@@ -221,7 +222,7 @@ func (s *Sandbox) setUp() error {
 		}
 		m.API = "http://" + local(m.api)
 		if s.opts.Savanna {
-			if m.finalizer, err = newFinalizerKey(rand.Reader); err != nil {
+			if m.finalizer, err = blskey.Generate(rand.Reader); err != nil {
 				return err
 			}
 		}

@@ -174,8 +174,8 @@ func registerProducer(s *batch, name tx.Name, key k1.PublicKey) *batch {
 func registerFinalizer(f finalizer) *batch {
 	return new(batch).call(systemAccount, "regfinkey", tx.Name(f.description), func(p *tx.Packer) {
 		p.Name(tx.Name(f.description))
-		p.String(f.key.public)
-		p.String(f.key.proof)
+		p.String(f.key.Public)
+		p.String(f.key.Proof)
 	})
 }
 

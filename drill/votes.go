@@ -20,12 +20,12 @@ func (s *Sandbox) writePolicy() error {
 	if !s.simulated() || !s.opts.Savanna {
 		return nil
 	}
-	text := s.Producer + " " + s.Members[0].finalizer.public + "\n"
+	text := s.Producer + " " + s.Members[0].finalizer.Public + "\n"
 	for _, f := range s.rest.finalizers {
-		text += f.description + " " + f.key.public + "\n"
+		text += f.description + " " + f.key.Public + "\n"
 	}
 	for _, m := range s.finalizers() {
-		text += "+registered " + s.Producer + " " + m.finalizer.public + "\n"
+		text += "+registered " + s.Producer + " " + m.finalizer.Public + "\n"
 	}
 	text += "+permission " + s.Producer + " " + activationName + " " + s.rest.activation.Public().String() + "\n"
 	if err := os.WriteFile(s.policyFile(), []byte(text), 0o600); err != nil {
@@ -42,7 +42,7 @@ func (s *Sandbox) activeFinalizer(ctx context.Context) (*Member, error) {
 	}
 	for _, f := range policy.Finalizers {
 		for _, m := range s.Members {
-			if f.PublicKey == m.finalizer.public {
+			if f.PublicKey == m.finalizer.Public {
 				return m, nil
 			}
 		}

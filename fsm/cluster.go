@@ -28,6 +28,9 @@ type Cluster struct {
 	// FixedLease keeps the lease Slots ahead at all times: see State.FixedLease. The first SetCluster sets it; afterwards
 	// only PatchCluster changes it. Version 6.
 	FixedLease bool `json:"fixed_lease,omitempty"`
+
+	// NoProducer is set for good in a cluster of relays and API nodes. It has no Producers and no lease. Version 8.
+	NoProducer bool `json:"no_producer,omitempty"`
 }
 
 // Version1 returns the fields that SetCluster may change.
@@ -84,7 +87,8 @@ type PatchCluster struct {
 }
 
 func (c SetCluster) needs() uint32 {
-	return max(sinceIf(3, c.beyond()), sinceIf(5, c.Cluster.MaintenanceUntil != 0), sinceIf(6, c.Cluster.FixedLease))
+	return max(sinceIf(3, c.beyond()), sinceIf(5, c.Cluster.MaintenanceUntil != 0), sinceIf(6, c.Cluster.FixedLease),
+		sinceIf(8, c.Cluster.NoProducer))
 }
 
 func (c SetCluster) beyond() bool {
@@ -185,7 +189,9 @@ func (s *State) setCluster(e Entry, n Cluster) error {
 		return ErrConfig.with("the cluster needs a name")
 	case n.Slots < 1 || n.Slots > MaxSlots:
 		return ErrConfig.with("the lease has %d slots, but must have 1 to %d", n.Slots, MaxSlots)
-	case len(n.Producers) == 0 || slices.Contains(n.Producers, ""):
+	case n.NoProducer && len(n.Producers) > 0, s.Cluster.Name != "" && n.NoProducer != s.Cluster.NoProducer:
+		return ErrConfig.with("whether a cluster produces is decided when it is founded").advise("found another cluster")
+	case len(n.Producers) == 0 && !n.NoProducer || slices.Contains(n.Producers, ""):
 		return ErrConfig.with("at least one producer is required, and each needs a name")
 	case s.Cluster.ChainID != "" && n.ChainID != s.Cluster.ChainID:
 		return ErrConfig.with("the chain ID is %s and cannot be changed", s.Cluster.ChainID)
@@ -208,6 +214,9 @@ func (s *State) setCluster(e Entry, n Cluster) error {
 	s.Cluster = n
 	text := fmt.Sprintf("producers %v, lease of %d slots%s, maintenance %v%s%s",
 		n.Producers, n.Slots, fixed, n.Maintenance, untilText(n.MaintenanceUntil), overlay)
+	if n.NoProducer {
+		text = fmt.Sprintf("no producer, maintenance %v%s%s", n.Maintenance, untilText(n.MaintenanceUntil), overlay)
+	}
 	s.record(e, Event{Kind: "cluster.set", Subject: n.Name, Text: text, Data: Details{Maintenance: n.Maintenance}})
 	return nil
 }

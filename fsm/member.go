@@ -29,20 +29,29 @@ type Member struct {
 	Firehose string `json:"firehose,omitempty"` // host:port of a reader's gRPC service; version 6
 
 	Producers []string `json:"producers,omitempty"` // the accounts that its node and gate sign for; version 7
+
+	Relay bool `json:"relay,omitempty"` // its node serves, in a cluster without a producer; version 8
 }
 
 // HasNode reports whether the member runs a node, which can be restarted, upgraded and backed up.
 func (m Member) HasNode() bool { return !m.Witness }
 
 // MaySign reports whether the member's role allows it to hold the lease.
-func (m Member) MaySign() bool { return !m.Witness && !m.Reader }
+func (m Member) MaySign() bool { return !m.Witness && !m.Reader && !m.Relay }
 
 // neverSigns is the refusal of the lease for a member that may not sign.
 func (m Member) neverSigns() error {
+	if m.Relay {
+		return errNoProducer()
+	}
 	if m.Reader {
 		return ErrHolder.with("%q is a reader: it never signs", m.ID)
 	}
 	return ErrHolder.with("%q is a witness: it votes and has no node", m.ID)
+}
+
+func errNoProducer() error {
+	return ErrHolder.with("this cluster has no producer").advise("name the producers' cluster: roundtable clusters")
 }
 
 // TakesTransactions reports whether the member has a node that accepts transactions. With deep mind, nodeos does not.
@@ -83,7 +92,7 @@ func (RemoveMember) Kind() string { return "member.remove" }
 func (c PutMember) needs() uint32 {
 	m := c.Member
 	return max(sinceIf(2, m.Nonvoter), sinceIf(5, m.Until != 0 || m.Paused), sinceIf(6, m.Reader || m.Firehose != ""),
-		sinceIf(7, len(m.Producers) > 0))
+		sinceIf(7, len(m.Producers) > 0), sinceIf(8, m.Relay))
 }
 
 func (c SetMember) needs() uint32 {
@@ -111,6 +120,10 @@ func (c PutMember) apply(s *State, e Entry) error {
 	}
 	if m.Reader && (m.Witness || len(m.Finalizers) > 0) {
 		return ErrMemberBad.with("%q is a reader, so it cannot be a witness or have a finalizer key", m.ID)
+	}
+	if s.Cluster.Name != "" && m.TakesTransactions() && m.Relay != s.Cluster.NoProducer {
+		return ErrConfig.with("%q cannot be a member: relays and producers never share a cluster", m.ID).
+			advise(fmt.Sprintf("set cluster.no_producer = %t in its config.toml", s.Cluster.NoProducer))
 	}
 	if version := max(m.EntryVersion, 1); version < s.Level { // it could not read the log, and its record would keep the others from using that version
 		return ErrTooOld.with("%q supports entry version %d, but the log has version %d", m.ID, version, s.Level)

@@ -173,7 +173,8 @@ func (ExpireOperation) Kind() string { return "operation.expire" }
 
 func (c StartOperation) needs() uint32 {
 	return max(sinceIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), sinceIf(4, c.Task != nil), sinceIf(6, c.Vacant),
-		sinceIf(7, c.Strict), sinceIf(evidenceSince, c.Roll != nil && c.Roll.OnEvidence), sinceIf(8, c.Task != nil && c.Task.Prompt))
+		sinceIf(7, c.Strict), sinceIf(evidenceSince, c.Roll != nil && c.Roll.OnEvidence),
+		sinceIf(8, c.Task != nil && c.Task.Prompt || acceptsDowntime(c.Roll, c.Task)))
 }
 
 func (c FinishOperation) needs() uint32 { return sinceIf(3, c.Number != 0) }

@@ -256,5 +256,6 @@ func (p Plan) start(c StartOperation, s *State, e Entry) error {
 // sameTask reports whether two tasks without avoided members request the same.
 func sameTask(a, b Task) bool {
 	return a.Member == b.Member && a.Repository == b.Repository && a.Copies == b.Copies && a.Backup == b.Backup && a.Trial == b.Trial &&
+		a.Downtime == b.Downtime &&
 		a.Unknown == b.Unknown && a.Auto == b.Auto && a.Plan == b.Plan && a.Keep == b.Keep && a.Limit == b.Limit && len(a.Avoid)+len(b.Avoid) == 0
 }

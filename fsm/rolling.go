@@ -52,6 +52,8 @@ type Roll struct {
 	TakeOver bool              `json:"take_over,omitempty"` // the member restarted last becomes the producer
 	// OnEvidence makes a rollout refuse a configuration only on evidence against it, not after any failure. Version 8.
 	OnEvidence bool `json:"on_evidence,omitempty"`
+	// Downtime lets it stop the only node of its cluster, even if that holds the lease. Version 8.
+	Downtime bool `json:"downtime,omitempty"`
 
 	// The state sets the following fields.
 

@@ -230,7 +230,8 @@ func (s *State) mayDo(o Operation, c TurnOperation) error {
 			return ErrMember.with("%q", id)
 		case slices.Contains(c.Members[:i], id):
 			return ErrMember.with("%q is listed twice", id)
-		case (working(c.Step) && c.Step != StepFork || c.Step == StepSnapshot) && s.Lease.Open() && s.Lease.Holder == id:
+		case (working(c.Step) && c.Step != StepFork || c.Step == StepSnapshot) && s.Lease.Open() && s.Lease.Holder == id &&
+			!s.MayInterrupt(o):
 			return ErrHolds.with("%q", id)
 		case working(c.Step) && o.Kind != KindRestart && known == "" && c.Step != StepSwitch: // another version may fix a node that cannot report what it runs
 			return ErrStep.with("it is unknown what %q runs, so it could not be rolled back", id)

@@ -77,7 +77,8 @@ func (s *State) MayStandStill(member string, at int64) error {
 // waitsForHandoff reports whether a backup cannot stop its member's node, because that member has become the holder. It
 // must not keep the holder from its turn, which is what moves production away.
 func (s *State) waitsForHandoff(o Operation) bool {
-	return o.Kind == KindBackup && o.Current().Name == StepPrepare && s.Lease.Open() && s.Lease.Holder == o.Task.Member
+	return o.Kind == KindBackup && o.Current().Name == StepPrepare && s.Lease.Open() && s.Lease.Holder == o.Task.Member &&
+		!s.MayInterrupt(o)
 }
 
 // needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. A planner that has

@@ -52,6 +52,8 @@ type Task struct {
 	Limit      int64    `json:"limit"`             // ms that a step may take
 	// Prompt exempts an automatic restore from the hourly limit, unless the member has had several that day. Version 8.
 	Prompt bool `json:"prompt,omitempty"`
+	// Downtime lets it stop the only node of its cluster, even if that holds the lease. Version 8.
+	Downtime bool `json:"downtime,omitempty"`
 
 	// The state sets the following fields.
 

@@ -83,7 +83,8 @@ func (s *State) mayWork(o Operation, step, id string) error {
 		return ErrStep.with("this operation must run on %q", o.Task.Member)
 	// The lease of a process that is gone cannot be used, and the node to restore may be the only one. Copied data may be
 	// stored by a member that is now the holder; that step waits until it no longer holds (package operations).
-	case (o.onNode() || o.Task.Trial) && step != StepStore && s.Lease.Open() && s.Lease.Holder == id && (o.Kind != KindRestore || s.Lease.Incarnation == m.Incarnation):
+	case (o.onNode() || o.Task.Trial) && step != StepStore && s.Lease.Open() && s.Lease.Holder == id && (o.Kind != KindRestore || s.Lease.Incarnation == m.Incarnation) &&
+		!s.MayInterrupt(o):
 		return ErrHolds.with("%q", id)
 	}
 	if handoff, ok := s.HandoffOf(id); ok && step == StepSnapshot {

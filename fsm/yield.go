@@ -51,6 +51,9 @@ func (c Yield) clipped() Command {
 }
 
 func (c Yield) apply(s *State, e Entry) error {
+	if s.Cluster.NoProducer {
+		return errNoProducer()
+	}
 	if s.Yielded != nil {
 		return nil
 	}

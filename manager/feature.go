@@ -75,15 +75,25 @@ func (m *manager) listFeatures() []feature {
 	}
 	all := slices.Concat([]feature{
 		lease, operations, nodeData, configMap, m.readerFeature(), m.watchdogFeature(), m.publicFeature(),
-		{Name: "backup status", Extension: api.Backups}, m.jobsFeature(), m.blockTime(), m.lastResort(),
+		{Name: "backup status", Extension: api.Backups}, m.jobsFeature(), m.blockTime(),
 		m.readerStatus(), m.notifications(), m.heartbeatFeature(), {Name: "support", Extension: m.recent.Extension},
-		m.outsideView(), {Name: "overlay", Extension: droppedLinesAlert}, {Name: "node status", Extension: m.nodeStatus},
+		{Name: "overlay", Extension: droppedLinesAlert}, {Name: "node status", Extension: m.nodeStatus},
 		{Name: "feature status", Extension: m.stoppedFeaturesAlert}, m.reachFeature(), m.crashLoopFeature(),
-	}, m.opts.features)
+	}, m.dutyFeatures(), m.opts.features)
 	for i := range all {
 		all[i].guard = newGuard(m.onPanic(all[i]))
 	}
 	return all
+}
+
+// dutyFeatures returns the features that depend on what the cluster is for: producing, or serving.
+func (m *manager) dutyFeatures() []feature {
+	if m.cfg.Cluster.NoProducer {
+		m.beforeStandstill = m.drain
+		return []feature{m.serviceFeature()}
+	}
+	m.beforeStandstill = m.passOwnKey
+	return []feature{m.lastResort(), m.outsideView()}
 }
 
 // openFeatures returns the step of the start that opens the features of a stage.

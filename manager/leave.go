@@ -64,10 +64,10 @@ func (m *manager) warnOfLostMajority(context.Context) error {
 // stopDelay is how long the node goes on before it stops, while this member says that it is not ready. Where production is not certain to be
 // elsewhere, nothing is delayed: slots may be waiting for the node's next start.
 func (m *manager) stopDelay() time.Duration {
-	if !m.mayDelay.Load() {
+	if !m.mayDelay.Load() || m.service.drained.Load() {
 		return 0
 	}
-	if s, _ := m.cluster.View(); !s.Lease.Open() || m.control.Holds(s.Lease) {
+	if s, _ := m.cluster.View(); !m.cfg.Cluster.NoProducer && (!s.Lease.Open() || m.control.Holds(s.Lease)) {
 		return 0
 	}
 	return m.config().Manager.StopDelay.D()

@@ -56,6 +56,8 @@ func role(s *fsm.State, id, incarnation string) string {
 		return "not a member yet"
 	case l.Open() && l.Holder == id && l.Incarnation == incarnation:
 		return fmt.Sprintf("holder of epoch %d", l.Epoch)
+	case s.Cluster.NoProducer:
+		return "member of a cluster without a producer"
 	case !own.HasNode():
 		return "witness; " + leaseText(l)
 	case own.Reader:

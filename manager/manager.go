@@ -142,9 +142,12 @@ type manager struct {
 	server      *api.Server
 	status      *status.Evaluator // shared by the API, the notifications and the heartbeat
 	hasStatus   atomic.Bool       // status is set; gossip starts before that
-	passKeyOnce sync.Once
-	mayDelay    atomic.Bool // the cluster is open, and the node does not stop with this manager
-	leaving     atomic.Bool // public requests go to other members
+	service     service           // in a cluster without a producer
+	// beforeStandstill hands the node's duty to other members: its vote, or its clients.
+	beforeStandstill func(context.Context)
+	passKeyOnce      sync.Once
+	mayDelay         atomic.Bool // the cluster is open, and the node does not stop with this manager
+	leaving          atomic.Bool // public requests go to other members
 }
 
 // fail ends the process.
@@ -256,7 +259,7 @@ func (m *manager) record() fsm.Member {
 		record.Reader, record.Firehose = true, c.ReaderAddr()
 	}
 	if c.HasNode() {
-		record.P2P = c.P2PAddr()
+		record.P2P, record.Relay = c.P2PAddr(), c.Cluster.NoProducer && !c.Manager.Reader
 	}
 	if c.MaySign() {
 		record.Fence, record.Producers = c.Node.Fence, c.Node.Producers
@@ -276,11 +279,13 @@ func (m *manager) openControl(context.Context) (err error) {
 		Record: m.record(), OnFatal: m.onRecordRefused, MinSlots: uint64(c.Raft.MinSlots()),
 		First: fsm.Cluster{
 			Name: c.Cluster.Name, Producers: c.Cluster.Producers, Slots: uint64(c.Lease.Slots), FixedLease: c.Lease.Fixed,
+			NoProducer: c.Cluster.NoProducer,
 		},
-		Jumped:   func() bool { return check() != 0 },
-		Last:     lastSettings(c.Manager.Home, m.log),
-		Keep:     func(s control.Settings) error { return keepSettings(c.Manager.Home, s) },
-		ConfigOK: m.reload.ok.Load, Problems: m.problems,
+		AwaitTakeover: c.Cluster.AwaitTakeover,
+		Jumped:        func() bool { return check() != 0 },
+		Last:          lastSettings(c.Manager.Home, m.log),
+		Keep:          func(s control.Settings) error { return keepSettings(c.Manager.Home, s) },
+		ConfigOK:      m.reload.ok.Load, Problems: m.problems,
 		Now: m.opts.Now, Log: m.log.With(logkey.Part, "control"), Hold: m.hold(),
 	}
 	if m.local != nil {
@@ -325,7 +330,7 @@ func (m *manager) openOperations(context.Context) (err error) {
 	}
 	if m.local != nil {
 		conf.Node, conf.Gate = m.local.Node, m.local.ControlGate()
-		conf.Updater, conf.Backups, conf.BeforeStop = m.local.update, m.local.backup, m.passOwnKey
+		conf.Updater, conf.Backups, conf.BeforeStop = m.local.update, m.local.backup, m.beforeStandstill
 	}
 	if m.operations, err = wiring.NewOperations(conf); err != nil {
 		return fmt.Errorf("manager: %w", err)

@@ -32,6 +32,7 @@ func (m *manager) publicFeature() feature {
 		return feature{Name: "public api"}
 	}
 	server := sync.OnceValue(m.newPublic)
+	m.service.public = server
 	return feature{
 		Name: "public api", Stage: afterLease, CloseTime: closePublic,
 		Open: func(ctx context.Context) (func(context.Context) error, error) { return m.listenPublic(ctx, server()) },
@@ -50,7 +51,7 @@ func (m *manager) newPublic() *publicapi.Server {
 	c := m.cfg
 	return publicapi.New(publicapi.Config{
 		Self: c.Manager.ID, Node: c.Node.HTTP, Requests: c.PublicAPI.MaxRequests, Now: m.opts.Now, Log: m.log.With(logkey.Part, "public"),
-		Running: func() bool { return m.local.Supervisor.Status().State == node.StateRunning && !m.leaving.Load() },
+		Running: func() bool { return m.local.Supervisor.Status().State == node.StateRunning && !m.turnsClientsAway() },
 		Watch: func() (publicapi.Condition, <-chan struct{}) {
 			v, changed := m.local.Monitor.View()
 			return condition(v, m.cluster.Peers()), changed
@@ -128,7 +129,7 @@ func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
 	now := s.Metrics()
 	return &api.PublicAPI{
 		Closed: now.Closed, Connections: now.Connections, Requests: now.Requests, Seconds: now.Seconds,
-		Leaving: m.leaving.Load() || m.local.Supervisor.Status().State == node.StateStopping,
+		Leaving: m.turnsClientsAway() || m.local.Supervisor.Status().State == node.StateStopping,
 	}
 }
 

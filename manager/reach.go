@@ -15,6 +15,7 @@ import (
 	"roundtable/clock"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
+	"roundtable/logkey"
 	"roundtable/node"
 	"roundtable/node/options"
 	"roundtable/security"
@@ -32,6 +33,7 @@ func (m *manager) reachFeature() feature {
 			r := &health.Reach{Unreached: m.unreached(ctx, failures), CAKey: m.hasCAKey()}
 			if m.local != nil {
 				r.Node, r.Links = addressTag(announcedAddress(m.config().Node.P2P)), m.links(ctx)
+				m.dialMembers(ctx, r.Links)
 			}
 			latest.Store(r)
 			_ = clock.Sleep(ctx, clock.NextTick(reachEvery))
@@ -100,6 +102,25 @@ func (m *manager) links(ctx context.Context) *health.Links {
 		}
 	}
 	return sortLinks(connections, others)
+}
+
+// dialMembers connects the node to those of the other members that node.peers lacks, such as members that joined later.
+func (m *manager) dialMembers(ctx context.Context, links *health.Links) {
+	if links == nil || m.cfg.Sandbox { // a sandbox routes its connections through proxies
+		return
+	}
+	s, _ := m.cluster.View()
+	for id, p := range m.cluster.Peers() {
+		address := s.Members[id].P2P
+		configured := func(peer string) bool { return options.HostPort(peer) == address }
+		if id == m.cfg.Manager.ID || address == "" || !p.Alive || p.Report.Node != "running" ||
+			slices.Contains(links.Members, id) || slices.ContainsFunc(m.config().Node.Peers, configured) {
+			continue
+		}
+		if err := m.local.Client.Connect(ctx, address); err != nil {
+			m.log.Debug("cannot connect the node to a member's", logkey.Peer, id, logkey.Err, err)
+		}
+	}
 }
 
 // memberAddress has the ways to recognize another member's node. Names alone do not suffice: an operator may dial a

@@ -47,6 +47,10 @@ type Settings struct {
 	DeepMind *DeepMind // for a reader, which ignores Producers and Keys; nil: no reader
 
 	Extra []Setting // further settings, which replace the template's values for the same keys
+
+	// RelaysVotes turns on vote-threads unless the operator has set them. Without them, a node that does not produce drops
+	// finalizers' votes, and the producers behind it pause.
+	RelaysVotes bool
 }
 
 // Built is a finished config.ini.
@@ -106,6 +110,9 @@ func Build(s Settings) (Built, error) {
 		}
 		template = slices.DeleteFunc(template, isDeepMindOption)
 		s.Producers, s.Keys, s.Extra = nil, nil, slices.Concat(s.Extra, s.DeepMind.settings())
+	}
+	if s.RelaysVotes && !slices.ContainsFunc(template, func(t Setting) bool { return t.Key == "vote-threads" }) {
+		template = append(template, Setting{Key: "vote-threads", Value: "4"})
 	}
 	if err := s.check(template); err != nil {
 		return Built{}, err
@@ -275,7 +282,7 @@ func (s Settings) check(template []Setting) error {
 			}
 		case "read-only-threads", "transaction-retry-max-storage-size-gb", "read-mode", "validation-mode":
 			if len(s.Producers) > 0 && !mayProduce(t) {
-				return &ConfigError{Key: t.Key, Text: t.Value + " is not for a producer: nodeos does not start with it", Hint: "remove the line, or use it on a node without node.producers"}
+				return &ConfigError{Key: t.Key, Text: t.Value + " is not for a producer: nodeos does not start with it", Hint: "remove the line, or use it in a cluster without a producer"}
 			}
 		case "snapshot", "genesis-json", "genesis-timestamp":
 			return &ConfigError{Key: t.Key, Text: "nodeos does not take it in a config.ini",

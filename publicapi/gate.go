@@ -112,3 +112,6 @@ func (s *Server) Closed() string {
 	}
 	return ""
 }
+
+// Busy reports whether the local node is working on a request.
+func (s *Server) Busy() bool { return len(s.relay.permits) > 0 }

@@ -19,6 +19,8 @@ const maxSyncedLag = 2
 //	standby  it does not hold the lease, but is fit to
 //	leader   it leads the raft group
 //	yielded  it knows the leader, production was yielded to a node outside the cluster, and no member may sign
+//
+// A relay is ready and synced while it serves, with or without a majority.
 func (s *Snapshot) Health(check string) (problem string, known bool) {
 	type condition struct {
 		met     bool
@@ -30,6 +32,9 @@ func (s *Snapshot) Health(check string) (problem string, known bool) {
 	joined := condition{isMember, "this manager has not joined the cluster yet"}
 
 	var conditions []condition
+	if isRelay := report.Unserved != "" || s.Peers[s.Self].Serves(); isRelay && (check == "ready" || check == "synced") {
+		return report.Unserved, true
+	}
 	switch check {
 	case "ready":
 		conditions = []condition{

@@ -63,6 +63,8 @@ func (s *Snapshot) role(m fsm.Member) string {
 	switch l := s.State.Lease; {
 	case m.Reader:
 		return wire.RoleReader
+	case m.Relay:
+		return wire.RoleRelay
 	case !m.MaySign():
 		return wire.RoleWitness
 	case l.Open() && l.Holder == m.ID && l.Incarnation == m.Incarnation:

@@ -17,7 +17,8 @@ func Plan(state *fsm.State, p fsm.Plan) wire.Plan {
 	view := wire.Plan{
 		ID: p.ID, Action: p.Name, Kind: t.Copies, Repository: t.Repository, Member: t.Member,
 		Keep: format.Length(t.Keep), Trial: t.Trial, Unknown: t.Unknown, Limit: format.Length(t.Limit),
-		Every: format.Length(p.Every), Cron: p.Cron, Blocks: p.Blocks,
+		AcceptDowntime: t.Downtime,
+		Every:          format.Length(p.Every), Cron: p.Cron, Blocks: p.Blocks,
 		Jitter: format.Length(p.Jitter), Blackout: format.Length(p.Blackout),
 		Missed: wire.SkipLate, Late: format.Length(p.Late), Tries: p.Tries, Disabled: p.Disabled,
 		Fired: wire.FormatMillis(p.Fired), Operation: idText(p.Operation), Outcome: last.Outcome, Reason: last.Reason,

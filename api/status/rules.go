@@ -12,38 +12,50 @@ const recent = time.Hour
 // checkBuiltin runs the built-in rules. Their order is that of alerts of equal severity: double signing, lost
 // production, what would stop production at the next failure, and the rest.
 func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
-	s.checkDoubleSigning(alerts)
-	s.checkAlarms(alerts, runs.update(s))
-	s.checkGates(alerts)
-	s.checkChain(alerts)
-	s.checkProduction(alerts)
-	s.checkLogs(alerts)
-	s.checkFinality(alerts)
-	s.checkFinalizerSetup(alerts)
-	s.checkSigningKeys(alerts)
-	s.checkHearing(alerts)
-	s.checkMembers(alerts)
-	s.checkVoters(alerts)
-	s.checkReplacements(alerts)
-	s.checkWatchdogs(alerts)
-	s.checkDataSetAside(alerts)
-	s.checkRegistration(alerts)
-	s.checkSchedule(alerts)
-	s.checkMissedSlots(alerts)
-	s.checkCounting(alerts)
-	s.checkFences(alerts)
-	s.checkCertificate(alerts)
-	s.checkCAKey(alerts)
-	s.checkHeartbeats(alerts)
 	rollout := operations.StatusOfRollout(s.State, s.Peers, s.Now)
-	s.checkRollout(alerts, rollout)
-	s.checkRemovedMembers(alerts)
-	s.checkNodeConfigs(alerts, rollout)
-	s.checkNodeVersions(alerts)
-	s.checkMaintenance(alerts)
-	s.checkUpgrade(alerts)
-	s.checkHostLosses(alerts)
-	s.addSharedAlerts(alerts)
+	producing := !s.NoProducer()
+	for _, rule := range []struct {
+		applies bool
+		check   func(*Alerts)
+	}{
+		{producing, s.checkDoubleSigning},
+		{true, func(a *Alerts) { s.checkAlarms(a, runs.update(s)) }},
+		{producing, s.checkGates},
+		{producing, s.checkChain},
+		{producing, s.checkProduction},
+		{!producing, s.checkService},
+		{true, s.checkLogs},
+		{producing, s.checkFinality},
+		{producing, s.checkFinalizerSetup},
+		{producing, s.checkSigningKeys},
+		{true, s.checkHearing},
+		{true, s.checkMembers},
+		{true, s.checkNonvoters},
+		{producing, s.checkSize},
+		{true, s.checkReplacements},
+		{true, s.checkWatchdogs},
+		{true, s.checkDataSetAside},
+		{producing, s.checkRegistration},
+		{producing, s.checkSchedule},
+		{producing, s.checkMissedSlots},
+		{producing, s.checkCounting},
+		{producing, s.checkFences},
+		{true, s.checkCertificate},
+		{true, s.checkCAKey},
+		{true, s.checkHeartbeats},
+		{true, func(a *Alerts) { s.checkRollout(a, rollout) }},
+		{true, s.checkRemovedMembers},
+		{true, func(a *Alerts) { s.checkNodeConfigs(a, rollout) }},
+		{true, s.checkNodeVersions},
+		{producing, s.checkMaintenance},
+		{true, s.checkUpgrade},
+		{true, s.checkHostLosses},
+		{true, s.addSharedAlerts},
+	} {
+		if rule.applies {
+			rule.check(alerts)
+		}
+	}
 }
 
 const hintRollout = "roundtable rollout --wait"

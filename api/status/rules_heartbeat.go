@@ -14,8 +14,13 @@ import (
 // Vitals returns whether the cluster is seen to be alive and producing, and otherwise why not. That takes a leader, a
 // fit holder, and more than half of the slots signed in the latest window of each scheduled producer: a failover
 // or a late neighbor passes, an outage does not. A producer outside the schedule has no slots, so being ready to sign
-// is enough. Whatever is unknown counts as not producing.
+// is enough. Whatever is unknown counts as not producing. Without a producer, a node must serve.
 func (s *Snapshot) Vitals() (ok bool, problem string) {
+	if len(s.Serving()) > 0 {
+		return true, ""
+	} else if s.NoProducer() {
+		return false, "no node serves"
+	}
 	holder := s.State.Lease.Holder
 	peer := s.Peers[holder]
 	best := min(control.OthersHead(s.State, s.Peers, holder), s.slot())

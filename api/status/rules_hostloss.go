@@ -17,7 +17,7 @@ func (s *Snapshot) without(member string) []wire.Risk {
 
 // HostLosses returns the risks for each member. It is nil in an outage, or if this member cannot judge the others.
 func (s *Snapshot) HostLosses() (list []wire.HostLoss) {
-	if _, lost := s.lostChain(); lost || !s.Held() || s.outdated() || s.deaf(s.Self) {
+	if _, lost := s.lostChain(); lost || !s.Held() && len(s.Serving()) == 0 || s.outdated() || s.deaf(s.Self) {
 		return nil
 	}
 	for _, id := range s.State.MemberIDs() {
@@ -27,8 +27,13 @@ func (s *Snapshot) HostLosses() (list []wire.HostLoss) {
 }
 
 // StopRisk returns a warning if the other voters that work are no majority without a member, and "" otherwise.
+// Without a producer, the warning is about the last node that serves.
 func (s *Snapshot) StopRisk(member string) string {
-	if risk := hostloss.Warning(s.without(member), hostloss.Majority); risk != "" && len(s.voters()) > 1 {
+	need := hostloss.Majority
+	if s.NoProducer() {
+		need = hostloss.Standby
+	}
+	if risk := hostloss.Warning(s.without(member), need); risk != "" && len(s.voters()) > 1 {
 		return fmt.Sprintf("without the manager of %s, %s", member, risk)
 	}
 	return ""
@@ -69,7 +74,7 @@ func (s *Snapshot) checkHostLosses(alerts *Alerts) {
 // onlyPlannedOutages reports whether some nodes are out of service, and all of them on purpose.
 func (s *Snapshot) onlyPlannedOutages() bool {
 	out := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool {
-		return !s.State.Members[id].HasNode() || s.Peers[id].Alive && s.Peers[id].Report.Fit
+		return !s.State.Members[id].HasNode() || s.Peers[id].Alive && s.Peers[id].Report.Fit && s.Peers[id].Report.Unserved == ""
 	})
 	return len(out) > 0 && !slices.ContainsFunc(out, func(id string) bool { return !s.plannedOutage(id) })
 }

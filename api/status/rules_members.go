@@ -46,6 +46,8 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 		switch {
 		case m.Alive && m.Role == wire.RoleReader:
 			s.checkReaderNode(alerts, m, planned)
+		case m.Alive && m.Role == wire.RoleRelay:
+			s.checkRelay(alerts, m, planned)
 		case m.Alive:
 			s.checkFit(alerts, m, planned)
 		case m.Role == wire.RoleHolder && s.holderSilent(): // checkHolder reports it
@@ -65,7 +67,9 @@ func (s *Snapshot) checkMembers(alerts *Alerts) {
 	if len(members) > 1 && !fitStandby && s.Held() {
 		s.addNoStandby(alerts, plannedStandbyOutage && !brokenStandby)
 	}
-	s.checkMargin(alerts, members, down, !unplannedDown)
+	if !s.NoProducer() {
+		s.checkMargin(alerts, members, down, !unplannedDown)
+	}
 }
 
 // checkMargin reports a cluster that cannot lose another voter. A voter counts only while its log advances.

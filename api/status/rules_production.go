@@ -64,6 +64,12 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 	const advice = "; stop that node before you take production back"
 	y := s.State.Yielded
 	from := y.From.UnixMilli()
+	if s.State.Lease.Epoch == 0 {
+		alerts.Add(wire.AlertProducedOutside, "the cluster has not begun to produce").
+			Detail("; first stop any other node that signs for you").Hint("roundtable takeover").Since(y.At).
+			Severity(wire.Warning)
+		return
+	}
 	if s.slot() < y.From {
 		alerts.Add(wire.AlertProducedOutside, "production goes to a node outside of this cluster at %s", timeText(from)).
 			optionalDetail(": ", y.Reason).Detail(advice).Since(y.At)
@@ -98,7 +104,7 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 	case l.Fenced(): // after a recovery there is no former holder to name
 	case l.Released: // by a graceful stop; the leader normally grants it again within a slot or two
 		d.Detail("; %s released the lease at %s", l.Holder, timeText(end)).
-			Since(end).Planned(s.slot() < l.Last+regrantSlots && s.hasFitStandby())
+			Since(end).Planned(s.slot() < l.Last+regrantSlots && s.hasFitStandby() || s.acceptedDowntime())
 	default:
 		d.Detail("; the lease of %s ended at %s", l.Holder, timeText(end)).Since(end)
 	}

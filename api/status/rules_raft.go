@@ -58,7 +58,7 @@ func (s *Snapshot) checkElections(alerts *Alerts) bool {
 	case flapping:
 		d := alerts.Add(wire.AlertLeaderFlapping, "the raft leader keeps changing: %d elections within a minute",
 			s.Elections)
-		if !s.Held() {
+		if !s.Held() && !s.NoProducer() {
 			d.Severity(wire.Warning)
 		}
 		if farthest == "" {
@@ -93,23 +93,24 @@ func heartbeatFor(rtt time.Duration) time.Duration {
 	return (rtt*8/5 + 2*step - 1).Truncate(step)
 }
 
-// checkVoters reports a cluster with too few voters to survive the loss of a member, or fewer than its size suggests.
-func (s *Snapshot) checkVoters(alerts *Alerts) {
-	voters := s.voters()
-	if len(voters) > 0 { // otherwise the raft group is unknown
-		s.checkNonvoters(alerts, voters)
-	}
+// checkSize reports a cluster with too few members to survive the loss of one.
+func (s *Snapshot) checkSize(alerts *Alerts) {
 	switch members := len(s.State.Members); {
 	case members == 1:
 		alerts.Add(wire.AlertOneMember, "there is only one member").Detail(": if it fails, production stops; add two more")
-	case members == 2 && len(voters) == 2:
+	case members == 2 && len(s.voters()) == 2:
 		alerts.Add(wire.AlertTwoMembers, "there are only two members, and neither is a majority without the other").
 			Detail(": the loss or restart of either one stops production").
 			Detail("; add a third one, a small witness without a node will do")
 	}
 }
 
-func (s *Snapshot) checkNonvoters(alerts *Alerts, voters []string) {
+// checkNonvoters reports a cluster with fewer voters than its size suggests.
+func (s *Snapshot) checkNonvoters(alerts *Alerts) {
+	voters := s.voters()
+	if len(voters) == 0 { // the raft group is unknown
+		return
+	}
 	const promote = "roundtable members promote %s"
 	var waiting, demoted []string
 	for _, id := range s.State.MemberIDs() {

@@ -72,6 +72,8 @@ type BackupRequest struct {
 	Keep       string `json:"keep,omitempty"`       // default: only the repository's retention applies
 	Limit      string `json:"limit,omitempty"`      // time limit per step; default: as configured
 	Queue      string `json:"queue,omitempty"`      // how long to wait for another operation; default: do not wait
+
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop the cluster's only node
 }
 
 // RestoreRequest is the body of POST /cluster/backups/:id/restore.

@@ -23,6 +23,9 @@ type Overview struct {
 
 	HostLosses []HostLoss `json:"host_losses,omitempty"` // by member; omitted if this member cannot tell
 
+	NoProducer bool     `json:"no_producer,omitempty"` // then Lease and Round are empty
+	Serving    []string `json:"serving,omitempty"`     // the relays that are synced and in service
+
 	Backups []BackupStanding `json:"backups"` // by repository and kind
 
 	Signing *Signing `json:"signing,omitempty"` // omitted by older managers

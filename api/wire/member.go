@@ -8,16 +8,17 @@ const (
 	RoleStandby = "standby"
 	RoleWitness = "witness"
 	RoleReader  = "reader"
+	RoleRelay   = "relay" // a node of a cluster without a producer
 )
 
 // Member is a manager and its node, from its record in the state and its latest gossip report.
 type Member struct {
 	ID            string  `json:"id"`
-	Role          string  `json:"role"` // holder, standby, witness, reader
+	Role          string  `json:"role"` // holder, standby, witness, reader, relay
 	Leader        bool    `json:"leader"`
 	Alive         bool    `json:"alive"`
 	SeenSeconds   float64 `json:"seen_seconds"` // age of its latest report; -1: none received
-	Fit           bool    `json:"fit"`          // eligible for the lease
+	Fit           bool    `json:"fit"`          // eligible for the lease; of a relay: it serves
 	Reason        string  `json:"reason"`       // why it is not fit
 	Node          string  `json:"node"`         // running, starting, stopping, stopped, backoff, failed, none
 	Head          Block   `json:"head"`
@@ -107,6 +108,8 @@ type JoinRequest struct {
 	ID     string `json:"id"`
 	Invite string `json:"invite"` // secret
 	CSR    string `json:"csr"`    // PEM
+
+	NoProducer bool `json:"no_producer,omitempty"` // the host faces the public, so a cluster that signs refuses it
 }
 
 // Joined is the response to POST /cluster/join: everything needed to create the new member's home.

@@ -105,6 +105,8 @@ type RestartRequest struct {
 	Rolling bool   `json:"rolling,omitempty"` // restart all nodes, one at a time
 	Limit   string `json:"limit,omitempty"`   // time limit per member; default: as configured
 	Queue   string `json:"queue,omitempty"`   // how long to wait for another operation; default: fail if one is running
+
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop the cluster's only node
 }
 
 // UpgradeRequest is the body of POST /cluster/upgrade. Limit and Queue are as in RestartRequest.
@@ -120,10 +122,14 @@ type UpgradeRequest struct {
 	Members  []string  `json:"members,omitempty"` // default: all members with a node
 	Limit    string    `json:"limit,omitempty"`
 	Queue    string    `json:"queue,omitempty"`
+
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop the cluster's only node
 }
 
 // RolloutRequest is the body of POST /cluster/rollout. Limit and Queue are as in RestartRequest.
 type RolloutRequest struct {
 	Limit string `json:"limit,omitempty"`
 	Queue string `json:"queue,omitempty"`
+
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop the cluster's only node
 }

@@ -38,6 +38,8 @@ type Plan struct {
 
 	To   string `json:"to,omitempty"`   // handoff; omitted: the best standby at that time
 	When string `json:"when,omitempty"` // handoff: safe or now
+
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop the cluster's only node
 }
 
 // Values of Plan.Missed.
@@ -66,6 +68,8 @@ type PlanRequest struct {
 	Late       string `json:"late,omitempty"`
 	Tries      int    `json:"tries,omitempty"`
 	Disabled   bool   `json:"disabled,omitempty"`
+
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop the cluster's only node
 }
 
 // PlanPatch is the body of PATCH /cluster/plans/:id.

@@ -96,7 +96,7 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	switch {
 	case !errors.As(err, &refused) || c.onFatal == nil:
 	case errors.Is(err, fsm.ErrTooOld) && want.EntryVersion < c.record.EntryVersion: // finalized meanwhile: try again
-	case errors.Is(err, fsm.ErrFinalizer) || errors.Is(err, fsm.ErrTooOld):
+	case errors.Is(err, fsm.ErrFinalizer), errors.Is(err, fsm.ErrTooOld), errors.Is(err, fsm.ErrConfig):
 		c.onFatal(hint.With(fmt.Errorf("this member's record is refused: %w", err), refused.Hint))
 	case want.Reader && errors.Is(err, fsm.ErrNotYet):
 		c.onFatal(hint.With(fmt.Errorf("this cluster cannot have a reader yet: %w", err), refused.Hint))
@@ -145,6 +145,9 @@ func (*configController) Name() string { return "config" }
 // Reconcile proposes this manager's initial configuration if the cluster has none.
 func (c *configController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	want := s.Cluster.Version1()
+	if want.Name == "" && c.awaitTakeover && s.Yielded == nil { // first, since a configured cluster grants the lease
+		return 0, Propose(ctx, c.cluster, fsm.Yield{From: c.slotNow(), Reason: "the cluster is new"}, "")
+	}
 	if want.Name == "" {
 		want = c.first
 	}

@@ -57,6 +57,7 @@ it, run "roundtable detach".`,
 	f.StringVar(&l.Join, "join", "", "join a cluster with the `STRING` from roundtable members add; - reads it from stdin")
 	f.StringVar(&l.ID, "id", "m1", "with --cluster: `ID` of this member, which cannot be changed later")
 	f.StringSliceVar(&l.Producers, "producers", nil, "with --cluster: producer `ACCOUNT`s (default: the node's)")
+	f.BoolVar(&o.NoProducer, "no-producer", false, "make it a relay (default if it has neither a producer-name nor a key)")
 	f.StringVar(&l.Advertise, "advertise", "", "`HOST` at which the other members reach this one (default: the hostname)")
 	f.StringVar(&l.Home, "home", filepath.Dir(localSocket), "home `DIR` to create")
 	f.StringVar(&l.Nodeos, "nodeos", "", "`PATH` of nodeos (default: the running binary)")
@@ -137,6 +138,7 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 	if err := con.confirm("attach nodeos", func() (string, error) { return text + "\nContinue?", nil }); err != nil {
 		return err
 	}
+	l.NoProducer = plan.NoProducer
 	l.KeyFile = "" // the plan copies the keys, since the manager runs as another user
 	l.Attached, l.HTTP, l.P2P, l.Nodeos, l.NodeArgs, l.Producers = plan, plan.HTTP, plan.P2P, plan.Program,
 		plan.Settings.Args, plan.Producers

@@ -51,9 +51,9 @@ waits for the operation to finish.`,
 		if err := checkBackupKind(req.Kind); err != nil {
 			return err
 		}
-		return start(cmd, con, cl, bind(cl.CreateBackup, req))
+		return start(cmd, con, cl, bindWithDowntime(con, cl.CreateBackup, &req, &req.AcceptDowntime))
 	}), backupWait)
-	cmd.Flags().StringVar(&req.Kind, "kind", fsm.CopiesData,
+	withDowntimeYes(cmd).Flags().StringVar(&req.Kind, "kind", fsm.CopiesData,
 		"kind of backup: data (blocks and state) or snapshot (chain snapshot)")
 	completeFlag(cmd, "kind", oneOf(fsm.CopiesData, fsm.CopiesSnapshot))
 	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, "`ID` of the member to back up (default: the best standby)")

@@ -14,6 +14,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/config"
 	"roundtable/internal/hint"
 )
 
@@ -33,7 +34,7 @@ type repositoryCheck struct {
 
 func backupCheckCommand() *cobra.Command {
 	var from directRepository
-	cmd := atHome(&cobra.Command{
+	cmd := atHomeAsRoot(&cobra.Command{
 		Use: "check [REPOSITORY]", Short: "Test repository access from this machine: write, read, list, delete, decrypt",
 		Args: cobra.MaximumNArgs(1),
 		Long: `Tests every repository in the home's config.toml, or only REPOSITORY, or the repository at --url.
@@ -82,15 +83,15 @@ func selectRepositories(home string, from directRepository, args []string) (list
 		if len(args) > 0 {
 			return nil, nil, exit.Usagef("use only one", "both a repository name and --url are given")
 		}
-		return []namedRepository{{"", from}}, nil, nil
+		return []namedRepository{{name: "", flags: from}}, nil, nil
 	}
-	c, err := loadConfig(home)
+	c, err := enterConfig(home)
 	if c == nil {
 		return nil, nil, err
 	}
 	for _, name := range c.Backup.RepositoryNames() {
 		if r := c.Backup.Repositories[name]; len(args) == 0 || args[0] == name {
-			list = append(list, namedRepository{name, directRepository{r.URL, r.EncryptionKeyFile, r.EnvFile}})
+			list = append(list, configuredRepository(name, r))
 		}
 	}
 	switch {
@@ -107,8 +108,13 @@ func selectRepositories(home string, from directRepository, args []string) (list
 }
 
 type namedRepository struct {
-	name  string
-	flags directRepository
+	name     string
+	flags    directRepository
+	readOnly bool
+}
+
+func configuredRepository(name string, r config.Repository) namedRepository {
+	return namedRepository{name, directRepository{r.URL, r.EncryptionKeyFile, r.EnvFile}, r.ReadOnly}
 }
 
 func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
@@ -127,10 +133,13 @@ func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
 	}
 	defer func() { _ = bucket.Close() }()
 	v.Unused = bucket.Unused()
-	if err := bucket.Check(ctx); err != nil {
+	if c.readOnly {
+		v.Store = "read-only"
+	} else if err := bucket.Check(ctx); err != nil {
 		return fail(err)
+	} else {
+		v.Store = "writes, reads, lists and deletes"
 	}
-	v.Store = "writes, reads, lists and deletes"
 	v.Encrypted = r.Key != ""
 	err = runJob(ctx, worker.Job{Do: worker.DoList, Repository: r}, func(l worker.Line) {
 		if l.Info != nil {
@@ -138,7 +147,7 @@ func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
 		}
 	})
 	switch {
-	case errors.Is(err, backup.ErrNoRepository):
+	case errors.Is(err, backup.ErrNoRepository) && !c.readOnly:
 		v.State = "empty: the first backup makes the repository"
 	case err != nil:
 		return fail(err)

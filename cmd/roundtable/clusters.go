@@ -21,12 +21,13 @@ import (
 
 // clusterRow is one line of roundtable clusters.
 type clusterRow struct {
-	Instance string `json:"instance,omitempty"`
-	Context  string `json:"context,omitempty"`
-	Cluster  string `json:"cluster,omitempty"`
-	State    string `json:"state"` // ok, warning, critical or unknown
-	Holder   string `json:"holder,omitempty"`
-	Problem  string `json:"problem,omitempty"`
+	Instance string   `json:"instance,omitempty"`
+	Context  string   `json:"context,omitempty"`
+	Cluster  string   `json:"cluster,omitempty"`
+	State    string   `json:"state"` // ok, warning, critical or unknown
+	Holder   string   `json:"holder,omitempty"`
+	Serving  []string `json:"serving,omitempty"` // in a cluster without a producer
+	Problem  string   `json:"problem,omitempty"`
 
 	profile target.Profile
 }
@@ -96,7 +97,7 @@ func (r *clusterRow) ask(ctx context.Context, m machine) {
 	}
 	severity, text := worstAlert(alertsOf(o, localHome(cl)))
 	r.Cluster, r.State, r.Problem = o.Cluster, strings.ToLower(nagios[severity].word), exit.Scrub(text)
-	if isHeld(o.Lease) {
+	if r.Serving = o.Serving; isHeld(o.Lease) {
 		r.Holder = o.Lease.Holder
 	}
 }
@@ -114,8 +115,16 @@ func printClusters(w *term.Printer, rows []*clusterRow) {
 			flag = "--instance " + r.Instance
 		}
 		table = append(table, []any{
-			flag, view.OrDash(r.Cluster), styles[r.State].Paint(r.State), view.OrDash(r.Holder), view.OrDash(r.Problem),
+			flag, view.OrDash(r.Cluster), styles[r.State].Paint(r.State), r.onDuty(), view.OrDash(r.Problem),
 		})
 	}
 	w.Table([]string{"select with", "cluster", "state", "holder", "problem"}, table)
+}
+
+// onDuty names the holder, or the relays that serve.
+func (r clusterRow) onDuty() string {
+	if len(r.Serving) > 0 {
+		return "serving: " + strings.Join(r.Serving, ",")
+	}
+	return view.OrDash(r.Holder)
 }

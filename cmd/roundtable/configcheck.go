@@ -26,13 +26,13 @@ type configProblem struct {
 }
 
 func configCheckCommand() *cobra.Command {
-	return atHome(&cobra.Command{
+	return atHomeAsRoot(&cobra.Command{
 		Use: "check [FILE]", Short: "Validate a config.toml and the files it names", Args: cobra.MaximumNArgs(1),
 		Long: `Reads the home's config.toml, or FILE, as a starting manager would, and lists every problem. It
 needs no running manager and changes nothing. ROUNDTABLE_SECTION_KEY variables apply. The exit code
 is 0 for a valid file and 1 otherwise.
 
-Run it as the manager's user, since file permissions are checked for the caller. It does not check
+Under root, file permissions are checked for the owner of the file's folder. It does not check
 nodeos' own options: a rollout tries those on a standby first.`,
 		Example: "roundtable config check\nroundtable config check /var/lib/roundtable/config.toml.new",
 	}, func(cmd *cobra.Command, args []string, con *console) error {
@@ -40,7 +40,11 @@ nodeos' own options: a rollout tries those on a standby first.`,
 		if len(args) == 1 {
 			file = args[0]
 		}
-		return checkConfig(con, file)
+		dir, err := enterHome(filepath.Dir(file))
+		if err != nil {
+			return err
+		}
+		return checkConfig(con, filepath.Join(dir, filepath.Base(file)))
 	})
 }
 
@@ -56,7 +60,7 @@ func checkConfig(con *console, file string) error {
 		}
 		w.Line("%s is valid", file)
 		if owner, ok := ownerOf(c.Manager.Home); ok && owner != os.Geteuid() {
-			w.Line("not checked: whether the home's owner can read the files; for that, use sudo -u '#%d'", owner)
+			w.Line("not checked: whether the home's owner can read the files; for that, run this as root on a file in the home")
 		}
 	})
 	return cmp.Or(problems, err)

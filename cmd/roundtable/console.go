@@ -95,8 +95,22 @@ func interactive(cmd *cobra.Command, f localFunc) *cobra.Command {
 	return cmd
 }
 
-// atHome is local for a command that reads a manager's home: see homeOf.
+// atHome is local for a command that works in a manager's home: see homeOf. Root runs it as the home's owner.
 func atHome(cmd *cobra.Command, f localFunc) *cobra.Command {
+	return atHomeAsRoot(cmd, func(cmd *cobra.Command, args []string, con *console) error {
+		home, err := enterHome(homeOf(cmd))
+		if err == nil && home != homeOf(cmd) {
+			err = cmd.Flags().Set("home", home)
+		}
+		if err != nil {
+			return err
+		}
+		return f(cmd, args, con)
+	})
+}
+
+// atHomeAsRoot is atHome for a command that needs root's rights at first, and calls becomeOwner itself.
+func atHomeAsRoot(cmd *cobra.Command, f localFunc) *cobra.Command {
 	cmd.Flags().String("home", "", "the manager's home `DIR` (env: ROUNDTABLE_HOME)")
 	return local(cmd, f)
 }

@@ -2,14 +2,9 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
-	"os/user"
 	"path/filepath"
-	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,7 +27,7 @@ const (
 func doctorCommand() *cobra.Command {
 	var chainAPI string
 	var strict, quiet bool
-	cmd := atHome(&cobra.Command{
+	cmd := atHomeAsRoot(&cobra.Command{
 		Use: "doctor", Short: "Check this host and its home, before the first start or while the manager runs",
 		Args: cobra.NoArgs,
 		Long: `Checks config.toml, permissions, disk space and latency, the clock, ports, the other members, nodeos
@@ -49,8 +44,8 @@ not be made.`,
 		Example: "roundtable doctor\nroundtable doctor --chain-api https://api.example.org\n" +
 			"roundtable doctor --home /var/lib/roundtable --strict --output json",
 	}, func(cmd *cobra.Command, _ []string, con *console) (err error) {
-		o := doctor.Options{Host: doctor.ThisHost(), Repository: diagnoseRepository}
-		if o.Home, err = filepath.Abs(homeOf(cmd)); err != nil {
+		o, err := doctorOptions(con, homeOf(cmd))
+		if err != nil {
 			return err
 		}
 		if chainAPI != "" {
@@ -59,15 +54,8 @@ not be made.`,
 			}
 			defer o.ChainAPI.Close()
 		}
-		// Only root sees the other instances and their nodes.
-		if o.Neighbors, err = neighbor.Find(con.root, o.Home); err != nil {
-			return err
-		}
-		nodes, hidden, nodesErr := o.Host.Nodes()
-		o.Host.Nodes = func() ([]running.Node, int, error) { return nodes, hidden, nodesErr }
 		if err := becomeOwner(o.Home); err != nil {
-			return exit.New(exit.Failed, fmt.Sprintf("cannot switch to the owner of %s: %v", o.Home, err),
-				"run roundtable doctor as that user")
+			return err
 		}
 		ctx, stop := interruptible(cmd)
 		defer stop()
@@ -88,6 +76,18 @@ not be made.`,
 	return cmd
 }
 
+// doctorOptions looks up what only root can see: the other instances and their nodes.
+func doctorOptions(con *console, home string) (o doctor.Options, err error) {
+	o = doctor.Options{Host: doctor.ThisHost(), Repository: diagnoseRepository}
+	if o.Home, err = filepath.Abs(home); err != nil {
+		return o, err
+	}
+	nodes, hidden, nodesErr := o.Host.Nodes()
+	o.Host.Nodes = func() ([]running.Node, int, error) { return nodes, hidden, nodesErr }
+	o.Neighbors, err = neighbor.Find(con.root, o.Home)
+	return o, err
+}
+
 func showReport(con *console, r doctor.Report, strict, quiet bool) error {
 	err := con.showValue(r, func(w *term.Printer) {
 		if quiet {
@@ -105,43 +105,11 @@ func showReport(con *console, r doctor.Report, strict, quiet bool) error {
 	return nil
 }
 
-// becomeOwner gives up root for the owner of a home. Root would pass every test of permissions, leave its own files in
-// repositories, and run programs that the owner chose.
-func becomeOwner(home string) error {
-	info, err := os.Stat(home)
-	if err != nil || os.Geteuid() != 0 {
-		return nil //nolint:nilerr // the checks report a missing home
-	}
-	owner, ok := info.Sys().(*syscall.Stat_t)
-	if !ok || owner.Uid == 0 {
-		return nil
-	}
-	gid, dir := int(owner.Gid), home
-	var groups []int
-	if u, err := user.LookupId(strconv.Itoa(int(owner.Uid))); err == nil { // in a container it may have no account
-		if id, err := strconv.Atoi(u.Gid); err == nil {
-			gid, dir = id, u.HomeDir
-		}
-		names, _ := u.GroupIds() // without them it has fewer rights, never more
-		for _, name := range names {
-			if id, err := strconv.Atoi(name); err == nil {
-				groups = append(groups, id)
-			}
-		}
-	}
-	err = errors.Join(os.Setenv("HOME", dir), // as in the service
-		syscall.Setgroups(groups), syscall.Setgid(gid), syscall.Setuid(int(owner.Uid)))
-	if _, closed := os.Stat("."); closed != nil { // such as /root
-		err = errors.Join(err, os.Chdir("/"))
-	}
-	return err
-}
-
 // diagnoseRepository is backup check for one repository.
 func diagnoseRepository(ctx context.Context, name string, r config.Repository) doctor.Check {
 	ctx, cancel := context.WithTimeout(ctx, repositoryTimeout)
 	defer cancel()
-	v := checkRepository(ctx, namedRepository{name, directRepository{r.URL, r.EncryptionKeyFile, r.EnvFile}})
+	v := checkRepository(ctx, configuredRepository(name, r))
 	switch {
 	case v.Problem != "":
 		return doctor.Check{Status: doctor.Failed, Detail: v.Problem, Fix: v.Hint}
@@ -151,8 +119,12 @@ func diagnoseRepository(ctx context.Context, name string, r config.Repository) d
 			Detail: "these variables of its env_file have no effect: " + strings.Join(v.Unused, ", "),
 		}
 	}
+	access := "written, read and listed"
+	if r.ReadOnly {
+		access = "read and listed"
+	}
 	return doctor.Check{
 		Status: doctor.OK,
-		Detail: fmt.Sprintf("%s can be written, read and listed, and has %s", v.URL, view.Plural(v.Backups, "backup")),
+		Detail: fmt.Sprintf("%s can be %s, and has %s", v.URL, access, view.Plural(v.Backups, "backup")),
 	}
 }

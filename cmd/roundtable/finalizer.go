@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -48,4 +49,33 @@ a chain reset. Run it on the node's host.`,
 			w.Line("The node starts, and may vote with %s.", strings.Join(v.Keys, ", "))
 		})
 	}))
+}
+
+// finalizerAction returns the cleos command for an action of the system contract about our finalizer.
+func finalizerAction(o wire.Overview, name string, fields ...string) string {
+	account := "ACCOUNT"
+	if len(o.Producers) == 1 {
+		account = o.Producers[0]
+	}
+	return fmt.Sprintf(`cleos push action eosio %s '["%s","%s"]' -p %[2]s@active`, name, account, strings.Join(fields, `","`))
+}
+
+// warnOfVote says so if our vote for finality is not known to be with a member.
+func warnOfVote(con *console, o wire.Overview) {
+	switch f := o.Finality; {
+	case o.NoProducer, f == nil, f.State == "off", f.State == "none", f.Member != "":
+		return
+	case f.State == "active":
+		con.err.Line("warning: no member has your active finalizer key, so your vote stops with the node that has it")
+	default:
+		con.err.Line("warning: it is not known yet whether a member has your active finalizer key")
+	}
+	for _, m := range o.Members {
+		if keys := o.FinalizerKeys[m.ID]; m.Fit && len(keys) > 0 {
+			con.err.Line("To move the vote to %s, whose key must be registered, sign this with your wallet:", m.ID)
+			con.err.Raw("    ", finalizerAction(o, "actfinkey", keys[0]))
+			return
+		}
+	}
+	con.err.Line("Give a member a finalizer key: see operate.md#finalizer-keys in the manual")
 }

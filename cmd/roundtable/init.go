@@ -1,8 +1,14 @@
 package main
 
 import (
-	"fmt"
+	"cmp"
+	"context"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,10 +19,20 @@ import (
 
 func initCommand() *cobra.Command {
 	var l setup.Options
+	var start bool
 	c := &cobra.Command{
 		Use:   "init",
-		Short: "Create a home (configuration, certificates, keys) for the first member, a joining member, or all members",
-		Long: `Creates a manager's home directory. It never overwrites files, and is safe to rerun if interrupted.
+		Short: "Set up a member on this host, or only create its home (configuration, certificates, keys)",
+		Long: `With --start, root takes a new host to a running member: the command copies the key, nodeos.ini and
+the snapshot into the home, runs doctor, starts the service, and waits until the node is in sync. On a
+terminal it asks for what is missing. Run it again after any failure. Nothing signs before
+"roundtable takeover".
+  roundtable init --start --cluster NAME --producers ACCOUNT
+  roundtable init --start --cluster NAME --no-producer
+  roundtable init --start --join -
+
+Without --start, it only creates a home, and never overwrites a file. It uses the home's keys,
+nodeos.ini and snapshot.bin.
 
 Create the first member. This generates the cluster's CA and prints the tokens once:
   roundtable init --home DIR --id m1 --cluster NAME --producers ACCOUNT [--advertise HOST]
@@ -30,8 +46,8 @@ Create all members at once, for containers. A rerun adds what is missing:
 Copy one of those homes into place, for example from a Kubernetes Secret:
   roundtable init --home DIR --from DIR
 
-With --instance NAME in place of --home, the member gets ports that no other instance has, and root
-creates the files as the instance's user.`,
+With --instance NAME in place of --home, the member gets ports that no other instance has. Root
+creates the files as the home's owner.`,
 		Example: "roundtable init --home /var/lib/roundtable --id m1 --cluster prod --producers mybp " +
 			"--advertise bp1.example.org --nodeos /usr/bin/nodeos\n" +
 			"roundtable init --home /var/lib/roundtable --join - --advertise bp2.example.org\n" +
@@ -39,18 +55,27 @@ creates the files as the instance's user.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			l.NodeosGiven = cmd.Flags().Changed("nodeos")
+			if start && l.Home == "" {
+				l.Home = instance.Default.Home()
+			}
 			if err := placeInstance(cmd, &l); err != nil {
 				return err
 			}
-			if instance.Of(l.Home) != instance.Default {
-				if err := becomeOwner(l.Home); err != nil {
-					return fmt.Errorf("switch to the owner of %s: %w", l.Home, err)
-				}
+			if start {
+				return initAndStart(cmd, l)
+			}
+			listenOnIPv6(cmd, &l)
+			var err error
+			if l.Home, err = enterHome(l.Home); err != nil {
+				return err
 			}
 			return setup.Run(cmd.Context(), machineOf(cmd).setupHost(), l)
 		},
 	}
 	f := c.Flags()
+	f.BoolVar(&start, "start", false, "as root: also copy the files into the home, check the host, and start the service")
+	f.BoolVar(&l.NoProducer, "no-producer", false, "for a cluster of relays and API nodes, which has no key")
+	f.StringVar(&l.PublicAPI, "public-api", "", "`HOST:PORT` on which to serve the public chain API")
 	f.StringVar(&l.Home, "home", "", "home `DIR` to create for one manager")
 	f.StringVar(&l.ID, "id", "", "`ID` of the first member, which cannot be changed later")
 	f.StringVar(&l.Cluster, "cluster", "", "cluster `NAME`")
@@ -72,7 +97,7 @@ creates the files as the instance's user.`,
 	f.StringVar(&l.Nodeos, "nodeos", "nodeos", "`PATH` of nodeos")
 	f.StringArrayVar(&l.NodeArgs, "node-arg", nil, "`ARGUMENT` for nodeos, repeatable")
 	f.StringVar(&l.KeyFile, "key-file", "",
-		"`FILE` with the producer's private key, mode 0600; --home uses it in place, --dir copies it to each home")
+		"`FILE` with the producer's private key, mode 0600; only --start and --dir copy it")
 	f.StringVar(&l.TokenDir, "token-dir", "",
 		"write tokens to `DIR`/admin.token, operate.token and read.token instead of printing them")
 	f.StringVar(&l.From, "from", "",
@@ -87,14 +112,36 @@ creates the files as the instance's user.`,
 	f.StringVar(&l.HTTP, "http", d.Node.HTTP, "`HOST:PORT` of nodeos' API, loopback only")
 	f.StringVar(&l.P2P, "p2p", allInterfaces(d.Node.P2P), "`HOST:PORT` that nodeos listens on for p2p")
 	f.StringVar(&l.Start.Template, "config-template", "",
-		"`FILE` with your own lines for nodeos' config.ini; it is used in place, not copied")
+		"`FILE` with your own lines for nodeos' config.ini; only --start copies it")
 	f.StringVar(&l.Start.Snapshot, "snapshot", "",
-		"chain snapshot that the node starts from: a `FILE`, used in place, or an https:// URL")
+		"chain snapshot that the node starts from: a `FILE`, which only --start copies, or an https:// URL")
 	f.StringSliceVar(&l.Start.Peers, "peers", nil,
-		"p2p `HOST:PORT` of each peer; a joining member also gets the other members' p2p addresses")
+		"p2p `HOST:PORT` of each peer outside the cluster; members find each other")
 	f.BoolVar(&l.Start.NoFailover, "nofailover", false,
 		"do not produce until the nofailover line is deleted from config.toml")
 	return c
+}
+
+// listenOnIPv6 makes nodeos listen on both address families if the others may reach this host by IPv6. Unlike the
+// manager, nodeos takes 0.0.0.0 to mean IPv4 alone.
+func listenOnIPv6(cmd *cobra.Command, o *setup.Options) {
+	if cmd.Flags().Changed("p2p") {
+		return
+	}
+	hostname, _ := os.Hostname() // Options.Check reports the lack of one
+	hosts := []string{cmp.Or(o.Advertise, hostname)}
+	if len(o.Members) > 0 {
+		hosts = o.Members
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), 2*time.Second)
+	defer cancel()
+	for _, host := range hosts {
+		// A name that is not in the DNS yet counts as IPv4.
+		addresses, _ := net.DefaultResolver.LookupNetIP(ctx, "ip6", host[strings.IndexByte(host, '=')+1:])
+		if slices.ContainsFunc(addresses, func(a netip.Addr) bool { return a.IsGlobalUnicast() || a.String() == host }) {
+			o.P2P = strings.Replace(o.P2P, "0.0.0.0", "[::]", 1)
+		}
+	}
 }
 
 // allInterfaces turns a default loopback address into one that listens on all interfaces.

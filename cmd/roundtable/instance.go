@@ -50,7 +50,7 @@ not need this step.`,
 		}
 		con.printf("%s is the home of %s.", name.Home(), name.Unit())
 		if !instance.InUse(name.Home()) {
-			con.printf("Next: roundtable init --instance %s ...", name)
+			con.printf("Next: roundtable init --start --instance %s", name)
 		}
 		return nil
 	}))

@@ -88,7 +88,7 @@ func rootCommand() *cobra.Command {
 		"run": {
 			initCommand(), attachCommand(), changesHome(detachCommand()), runCommand(), certificateCommand(),
 			healthcheckCommand(), notifyCommand(), changesHome(recoverCommand()), readerCommand(),
-			instanceCommand(), changesHome(reloadCommand()),
+			homeCommand(), instanceCommand(), changesHome(reloadCommand()),
 		},
 		"try":  {sandboxCommand(), drillCommand()},
 		"self": {contextCommand(), versionCommand()},

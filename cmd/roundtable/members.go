@@ -62,14 +62,17 @@ expires after --ttl. --wait waits until the member has joined and is a voter. Ne
 		id := args[0]
 		err := change(cmd.Context(), con, bind(cl.InviteMember, wire.InviteRequest{ID: id, TTL: ttl}),
 			func(w *term.Printer, v wire.Invited) {
-				w.Line("%s is invited until %s (%s). On its machine:", v.ID, view.DateTime(v.Expires), view.Relative(v.Expires, con.now()))
+				w.Line("%s is invited until %s (%s). As root on its machine:", v.ID, view.DateTime(v.Expires), view.Relative(v.Expires, con.now()))
 				w.Line("")
+				command := "roundtable init --start --join - --advertise HOST"
+				if o, err := cl.Overview(cmd.Context()); err == nil && o.NoProducer {
+					command += " --no-producer"
+				}
 				if name := instance.Of(localHome(cl)); name != instance.Default {
 					w.Raw("    ", "roundtable instance add "+name.String())
-					w.Raw("    ", "roundtable init --instance "+name.String()+" --join - --advertise HOST")
-				} else {
-					w.Raw("    ", "runuser -u roundtable -- roundtable init --home /var/lib/roundtable --join - --advertise HOST")
+					command += " --instance " + name.String()
 				}
+				w.Raw("    ", command)
 				w.Line("")
 				w.Line("Paste this string into that command, then press Enter. It is a secret, and works once:")
 				w.Line("")

@@ -38,15 +38,12 @@ responses. The heartbeat is sent even if the cluster is not producing.`,
 		Example: "roundtable notify test --home /var/lib/roundtable",
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
 		home, err := filepath.Abs(homeOf(cmd))
-		if err == nil {
-			err = becomeOwner(home)
-		}
 		if err != nil {
-			return fmt.Errorf("cannot switch to the owner of %s: %w", home, err)
+			return err
 		}
 		if owner, ok := ownerOf(home); ok && owner != os.Geteuid() { // the test must run with the manager's permissions
 			return exit.New(exit.Failed, home+" belongs to another user, which the manager runs as",
-				fmt.Sprintf("sudo -u '#%d' roundtable notify test --home %s", owner, home))
+				"sudo roundtable notify test --home "+home)
 		}
 		c, err := loadConfig(home)
 		if err != nil {

@@ -2,10 +2,12 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +16,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/config"
@@ -61,7 +64,10 @@ manager again. It joins as a new member. For the founder, first set manager.join
 			"roundtable recover --home /var/lib/roundtable --lost m2,m3 --confirm-off m2,m3",
 		Args: cobra.NoArgs,
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
-		conf, err := loadConfig(home)
+		if !cmd.Flags().Changed("home") && !setup.IsComplete(home) {
+			home = cmp.Or(con.environ("ROUNDTABLE_HOME"), filepath.Dir(con.socket))
+		}
+		conf, err := enterConfig(home)
 		if err != nil {
 			return err
 		}

@@ -31,6 +31,7 @@ import (
 type directRepository struct{ url, keyFile, envFile string }
 
 func (f *directRepository) addFlags(cmd *cobra.Command) {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return enterHomeOfFlags(cmd, "key-file", "env-file", "to") }
 	cmd.Flags().StringVar(&f.url, "url", "",
 		"use the repository at `URL` directly, without a manager: file:///folder, s3://bucket/prefix?region=..., "+
 			"gs:// or azblob://")

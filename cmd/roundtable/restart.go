@@ -34,12 +34,11 @@ the operation to finish.`,
 			return exit.Usagef("roundtable restart --member ID restarts one node, roundtable restart --rolling all",
 				"one member or --rolling must be given")
 		}
-		return start(cmd, con, cl, bind(cl.Restart, req))
+		return start(cmd, con, cl, bindWithDowntime(con, cl.Restart, &req, &req.AcceptDowntime))
 	}), rollingWait)
 	cmd.Flags().String("member", "", "`ID` of the member whose node to restart")
 	cmd.Flags().BoolVar(&req.Rolling, "rolling", false, "restart all nodes in turn")
-	ignoreYes(cmd)
-	addRollingFlags(cmd, &req.Limit, &req.Queue)
+	addRollingFlags(withDowntimeYes(cmd), &req.Limit, &req.Queue)
 	completeFlag(cmd, "member", completeMembers)
 	return cmd
 }
@@ -57,8 +56,8 @@ If a node does not come back with its new configuration, the change is rolled ba
 other member. Run this command to try it again. Needs the operate role.`,
 		Example: "roundtable rollout --wait",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
-		return start(cmd, con, cl, bind(cl.Rollout, req))
+		return start(cmd, con, cl, bindWithDowntime(con, cl.Rollout, &req, &req.AcceptDowntime))
 	}), rollingWait)
-	addRollingFlags(cmd, &req.Limit, &req.Queue)
+	addRollingFlags(withDowntimeYes(cmd), &req.Limit, &req.Queue)
 	return cmd
 }

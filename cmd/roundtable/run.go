@@ -49,6 +49,10 @@ The exit code is 0 after a clean stop, 1 if the manager could not start or had t
 a usage error. A crash of the keeper ends it with SIGABRT.`,
 		Args: cobra.NoArgs, Example: "roundtable run --home /var/lib/roundtable",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			home, err := enterHome(home)
+			if err != nil {
+				return err
+			}
 			conf, err := prepareProcess(home)
 			if err != nil {
 				return err

@@ -75,7 +75,7 @@ func alertsOf(o wire.Overview, home string) []wire.Alert {
 			list = append(list, wire.Alert{Code: "alarm", Severity: wire.Warning, Text: text})
 		}
 	}
-	if len(list) == 0 && !isHeld(o.Lease) {
+	if len(list) == 0 && !isHeld(o.Lease) && !o.NoProducer {
 		list = append(list, wire.Alert{Code: wire.AlertNoHolder, Severity: wire.Critical, Text: "no member may sign"})
 	}
 	for _, m := range o.Members {
@@ -113,6 +113,9 @@ func checkStatus(cmd *cobra.Command, con *console) error {
 	}
 	list := clusterNameOf(cmd).inAlerts(alertsOf(o, localHome(cl)))
 	if len(list) == 0 {
+		if o.NoProducer {
+			return reportCheck(con, "", "serving: "+view.ServingLine(o), nil)
+		}
 		return reportCheck(con, "", "holder "+o.Lease.Holder+"; "+view.RoundLine(o.Round)+"; missed: "+view.MissedLine(o.Round), nil)
 	}
 	severity, text := worstAlert(list)

@@ -11,19 +11,22 @@ import (
 
 func takeoverCommand() *cobra.Command {
 	return withYes(remote(&cobra.Command{
-		Use: "takeover", Short: "Take over production from a node outside the cluster", Args: cobra.NoArgs,
+		Use: "takeover", Short: "Begin to produce, or take over from a node outside the cluster", Args: cobra.NoArgs,
 		Long: `Starts production in this cluster after a node outside it has been producing.
 
 No member produces while the chain has new blocks of your producer that this cluster did not sign,
 because two nodes would then sign the same slots. Stop the outside node, or pause its production, in
 the gap after its window. Then run this command to start producing at once. Without the command, the
 cluster waits until a whole round of the schedule has passed without an outside block. After
-"roundtable yield", the command is always required.
+"roundtable yield" or "roundtable init --start", the command is always required.
 
 A cluster that was down and restarts without one of its members also waits for this command. First
 make sure that nobody ran "roundtable recover" on the missing member.`,
 		Example: "roundtable takeover\nroundtable takeover --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
+		if o, err := cl.Overview(cmd.Context()); err == nil { // the request below reports an error
+			warnOfVote(con, o)
+		}
 		err := con.confirm("take production over", func() (string, error) {
 			l, err := cl.Lease(cmd.Context())
 			if err != nil {

@@ -51,7 +51,7 @@ To finalize an upgrade of Roundtable itself, see "roundtable cluster-version".`,
 		}); err != nil {
 			return err
 		}
-		return start(cmd, con, cl, bind(cl.Upgrade, req))
+		return start(cmd, con, cl, bindWithDowntime(con, cl.Upgrade, &req, &req.AcceptDowntime))
 	}), rollingWait))
 	f := cmd.Flags()
 	f.Uint32Var(&req.AtBlock, "at-block", 0,

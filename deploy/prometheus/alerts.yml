@@ -24,8 +24,19 @@ groups:
 
   - name: roundtable-production
     rules:
+      # A cluster without a producer is known by roundtable_nodes_serving, also for a day after all its members are gone.
+      - alert: NobodyServes
+        expr: >-
+          max by (cluster) (roundtable_nodes_serving or 0 * last_over_time(roundtable_nodes_serving[1d])) == 0
+          unless on (cluster) roundtable_alerts{code="none_serving", severity="info"}
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: 'No node of {{ $labels.cluster }} serves'
+          description: 'No relay is synced and in service, or no member is reachable. Run roundtable status.'
+          runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-nobodyserves
       - alert: NobodySigns
-        expr: cluster:roundtable_lease_held:max == 0
+        expr: cluster:roundtable_lease_held:max == 0 unless on (cluster) last_over_time(roundtable_nodes_serving[1d])
         for: 10s
         labels: {severity: critical}
         annotations:
@@ -71,6 +82,7 @@ groups:
         expr: >-
           cluster:roundtable_standbys_fit:max < 1 unless on (cluster)
           (roundtable_node_standstill == 1 unless on (cluster) roundtable_alerts{code="no_standby", severity="warning"})
+          unless on (cluster) last_over_time(roundtable_nodes_serving[1d])
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -78,7 +90,7 @@ groups:
           description: 'If the holder fails now, production stops. roundtable status has the reason for each standby.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-nofitstandby
       - alert: FailoverOff
-        expr: max by (cluster) (roundtable_failover_off or roundtable_maintenance) == 1
+        expr: max by (cluster) (roundtable_failover_off or roundtable_maintenance) == 1 unless on (cluster) last_over_time(roundtable_nodes_serving[1d])
         labels: {severity: warning}
         annotations:
           summary: 'Automatic failover of {{ $labels.cluster }} is OFF'
@@ -142,7 +154,7 @@ groups:
           description: 'Most members cannot reach it. Check its host, network and manager log.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-memberdown
       - alert: NoQuorumMargin
-        expr: cluster:roundtable_quorum_margin:max < 1 and max by (cluster) (count by (cluster, instance) (roundtable_member_up)) > 1
+        expr: cluster:roundtable_quorum_margin:max < 1 and max by (cluster) (count by (cluster, instance) (roundtable_member_up)) > 1 unless on (cluster) last_over_time(roundtable_nodes_serving[1d])
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -150,7 +162,7 @@ groups:
           description: 'The cluster has no spare voter (failure tolerance: {{ $value }}). Bring the missing members back, or replace them. A two-member cluster needs a witness.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-noquorummargin
       - alert: NoLeader
-        expr: max by (cluster) (roundtable_raft_leader_known) == 0
+        expr: max by (cluster) (roundtable_raft_leader_known) == 0 unless on (cluster) last_over_time(roundtable_nodes_serving[1d])
         for: 15s
         labels: {severity: critical}
         annotations:

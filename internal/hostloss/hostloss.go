@@ -55,10 +55,15 @@ func (c Cluster) Without(member string) []wire.Risk {
 	l := &loss{Cluster: c, lost: member, risks: []wire.Risk{}}
 	gone := func(id string) bool { return id == member || !c.Peers[id].Alive }
 	l.survivors = slices.DeleteFunc(c.State.MemberIDs(), gone)
-	l.checkMajority()
-	l.chooseProducers()
-	l.checkChain()
-	l.checkFinalizer()
+	if c.State.Cluster.NoProducer {
+		l.checkMajority(wire.Info, "operations and jobs stop")
+		l.checkService()
+	} else {
+		l.checkMajority(wire.Warning, "production stops")
+		l.chooseProducers()
+		l.checkChain()
+		l.checkFinalizer()
+	}
 	l.checkLastOne(CA, "no other member has the CA key", HasCAKey)
 	l.checkJobs()
 	l.checkBackups()
@@ -81,7 +86,7 @@ func (l *loss) add(need, severity, format string, args ...any) {
 }
 
 // checkMajority looks for a voter that a majority could elect.
-func (l *loss) checkMajority() {
+func (l *loss) checkMajority(severity, cost string) {
 	if len(l.Voters) == 0 {
 		l.add(Majority, Unknown, "the voters are not known")
 	}
@@ -107,10 +112,9 @@ func (l *loss) checkMajority() {
 	}
 	switch {
 	case len(working) <= len(l.Voters)/2:
-		l.add(Majority, wire.Warning, "only %d of %d voters work, and production stops%s",
-			len(working), len(l.Voters), faults)
+		l.add(Majority, severity, "only %d of %d voters work, and %s%s", len(working), len(l.Voters), cost, faults)
 	case !slices.ContainsFunc(working, electable):
-		l.add(Majority, wire.Warning, "%s cannot elect a leader: open the raft and gossip ports between them",
+		l.add(Majority, severity, "%s cannot elect a leader: open the raft and gossip ports between them",
 			strings.Join(working, ", "))
 	}
 }

@@ -244,7 +244,7 @@ func (s *starter) boot(ctx context.Context) error {
 			label = "chain snapshot " + id
 			return begin("bootstrap.latest is set, and the node has no data", staging, snapshot, "")
 		}
-		s.log.Info("there is no chain snapshot in the repository yet", "repository", s.cfg().Backup.Repository)
+		s.log.Info("there is no chain snapshot in the repository yet", "repository", s.repository())
 	}
 	staging := s.paths.Data(nodedata.StagingFolder, bootFolder)
 	switch {
@@ -294,7 +294,7 @@ func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (sta
 		s.log.Warn("this backup is not in the cluster's catalogue: trusting the repository's copy", "backup", id)
 	}
 	staging = s.paths.Data(nodedata.StagingFolder, bootFolder+"-"+id) // Forget removes what operations fetched
-	info, err := s.repos.fetch(ctx, s.cfg().Backup.Repository, id, chain, staging, func(percent int, text string) {
+	info, err := s.repos.fetch(ctx, s.repository(), id, chain, staging, func(percent int, text string) {
 		s.log.Debug("fetching the backup that the node starts from", "percent", percent, "text", text)
 	})
 	if err != nil {
@@ -319,6 +319,17 @@ func hadBackup(s *fsm.State, repository string) bool {
 	return false
 }
 
+// repository returns the one that a node starts from: another cluster's, if there is one.
+func (s *starter) repository() string {
+	b := s.cfg().Backup
+	for _, name := range b.RepositoryNames() {
+		if b.Repositories[name].ReadOnly {
+			return name
+		}
+	}
+	return b.Repository
+}
+
 // latest finds the newest chain snapshot of the cluster's chain; "" if there is none. The catalogue decides. The
 // repository is listed only if the catalogue never had a backup of it, as in a new cluster.
 func (s *starter) latest(ctx context.Context) (string, error) {
@@ -326,7 +337,7 @@ func (s *starter) latest(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	repository := s.cfg().Backup.Repository
+	repository := s.repository()
 	state, _ := s.clusterState()
 	if hadBackup(state, repository) {
 		best, _ := operations.BestBackup(state, func(b fsm.Backup) bool {

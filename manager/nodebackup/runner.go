@@ -127,8 +127,8 @@ func (r *Runner) Run(ctx context.Context) {
 	r.starter.run(ctx)
 }
 
-// Repositories are the names of the repositories configured here, the default first.
-func (r *Runner) Repositories() []string { return r.backups.cfg().Backup.RepositoryNames() }
+// Repositories are the names of the repositories that this member can write to, the default first.
+func (r *Runner) Repositories() []string { return r.backups.cfg().Backup.Writable() }
 
 // Expired returns the ids of a repository's completed backups that its retention does not keep. A backup with an
 // explicit expiry time is kept until then.

@@ -123,6 +123,8 @@ func (u *Updater) settingsFor(ctx context.Context, p node.Program) (s node.Setti
 		s.DeepMind.TiersUp, err = node.TiersUp(ctx, p)
 	} else if len(s.Producers) > 0 {
 		s.Leap5 = node.IsLeap5(ctx, p)
+	} else {
+		s.RelaysVotes = !node.IsLeap5(ctx, p)
 	}
 	return s, err
 }

@@ -97,7 +97,7 @@ func (c *cluster) observe() {
 	var info struct {
 		Producer string `json:"head_block_producer"`
 	}
-	if c.askChain("get_info", "", &info) == nil && info.Producer == c.Producer {
+	if c.askChain("get_info", "", &info) == nil && (info.Producer == c.Producer || c.shape.has(noProducer)) {
 		c.lastBlock.Store(time.Now().UnixMilli())
 	}
 	for _, h := range c.working() {

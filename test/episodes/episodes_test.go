@@ -17,6 +17,7 @@ import (
 
 var (
 	count       = flag.Int("episodes", 24, "the number of random episodes")
+	relays      = flag.Bool("no-producer", false, "play the random episodes on clusters without a producer")
 	playLine    = flag.String("play", "", "a script for TestPlay")
 	shrinkWhile = flag.String("shrink", "", "shorten the script of -play while a complaint matches this regular expression")
 )
@@ -106,6 +107,9 @@ func TestRandomEpisodes(t *testing.T) {
 		t.Run(fmt.Sprint(from), func(t *testing.T) {
 			t.Parallel()
 			s, row := script{shape: drawShape(from)}, "stand-in"
+			if *relays {
+				s.shape = append(s.shape, noProducer)
+			}
 			for n := from; n < min(from+episodesPerCluster, end); n++ {
 				s.episodes = append(s.episodes, drawEpisode(t, n))
 			}

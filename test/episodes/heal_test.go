@@ -128,8 +128,8 @@ func (c *cluster) reportedProblems() []string {
 			problems[h.ID+" does not answer with all members"] = true
 		}
 		for _, m := range o.Members {
-			signs := m.Role == wire.RoleHolder || m.Role == wire.RoleStandby
-			if !m.Alive || signs && !m.Fit {
+			canBeFit := m.Role != wire.RoleWitness && m.Role != wire.RoleReader
+			if !m.Alive || canBeFit && !m.Fit {
 				problems[fmt.Sprintf("%s is unfit: %s", m.ID, m.Reason)] = true
 			}
 		}

@@ -28,6 +28,7 @@ const (
 	noFinalizer = "no-finalizer"
 	noSnapshots = "no-snapshots" // no periodic ones
 	mainNet     = "mainnet"      // the stand-in's profile
+	noProducer  = "no-producer"  // relays; only -no-producer draws it
 )
 
 var traits = shape{withWitness, withReader, noBlockLog, noFinalizer, noSnapshots, mainNet}
@@ -83,7 +84,7 @@ func parseScript(line string) (s script, err error) {
 		s.shape, line = strings.Fields(before), after
 	}
 	for _, trait := range s.shape {
-		if !traits.has(trait) {
+		if !traits.has(trait) && trait != noProducer {
 			return s, fmt.Errorf("unknown shape %q: want some of %s", trait, traits)
 		}
 	}

@@ -31,6 +31,9 @@ const startsFolder = "starts"
 func startCluster(t *testing.T, s shape) *cluster {
 	t.Helper()
 	o := drill.Options{Nodeos: realNodeos, Secure: true, Namespaces: true, Producers: 3, Savanna: true}
+	if s.has(noProducer) { // the chain must stay final without ours
+		o.Producers = 7
+	}
 	if s.has(withWitness) {
 		o.Managers, o.Witnesses = 2, 1
 	}
@@ -53,6 +56,9 @@ func startCluster(t *testing.T, s shape) *cluster {
 		c.hosts = append(c.hosts, h)
 		// Longer timeouts keep a busy machine from adding elections and failovers of its own.
 		box.EditConfig(t, m, map[string]string{`\[raft\]`: "[lease]\nslots = 8\n[raft]\nheartbeat = \"1s\"\nelection = \"1s\""})
+		if s.has(noProducer) {
+			box.EditConfig(t, m, map[string]string{`producers = .*`: "no_producer = true"})
+		}
 		if h.hasNode {
 			c.nodes = append(c.nodes, h)
 			c.configureNode(h)
@@ -142,11 +148,15 @@ func (c *cluster) configureNode(h *host) {
 	if slices.Contains(c.Readers, h.Member) {
 		changes[`\[node\]`] = fmt.Sprintf("$0\nconfig_template = %q", h.iniFile())
 	} else {
-		h.baseINI += files.Read(t, h.iniFile())
+		if c.shape.has(noProducer) {
+			changes[`\[signer\]\n.*\n.*\n`] = ""
+		} else {
+			h.baseINI += files.Read(t, h.iniFile())
+		}
 		if c.shape.has(noBlockLog) {
 			h.baseINI += "block-log-retain-blocks = 0\n"
 		}
-		if c.shape.has(noFinalizer) {
+		if c.shape.has(noFinalizer) || c.shape.has(noProducer) {
 			changes[`\[finalizer\]\n.*\n.*\n`] = ""
 		}
 	}

@@ -77,7 +77,7 @@ function finalizerFacts(o, m) {
 
 function nodeFacts(m) {
   const known = m.alive && hasHead(m), home = m.home
-  const states = {backoff: 'waiting to be restarted', running: m.paused ? 'running, production paused' : 'running'}
+  const states = {backoff: 'waiting to be restarted', running: m.paused && m.role !== 'relay' ? 'running, production paused' : 'running'}
   return {
     State: m.alive ? states[m.node] ?? m.node : 'unknown',
     'Head block': known ? formatCount(m.head.num) : 'unknown',

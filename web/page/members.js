@@ -15,6 +15,7 @@ export function stateOf(m, holder) {
   if (m.id === holder && m.maintenance) return ['holder', 'holder, in maintenance']
   if (m.id === holder) return m.fit || !m.reason ? ['holder', 'holder'] : ['bad', `holder, but not fit: ${m.reason}`]
   if (m.role === 'witness') return ['ready', 'witness']
+  if (m.role === 'relay') return m.fit ? ['holder', 'serving'] : ['bad', `not serving: ${m.reason}`]
   if (m.maintenance) return ['rest', 'in maintenance']
   if (m.reader) return readerState(m)
   if (m.fit) return ['ready', 'standby']

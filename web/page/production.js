@@ -1,4 +1,4 @@
-// Answers "are we producing?" from an overview.
+// Answers "are we producing?" from an overview, or "are we serving?" for a cluster without a producer.
 
 const windowSlots = 12
 
@@ -36,6 +36,7 @@ const unknown = (why, tone = 'warning') => ({answer: 'unknown', why, tone})
 // productionOf returns the answer: 'yes' with the holder, or 'no' or 'unknown' with the reason and the mildest tone that
 // the page may have. A lease alone is no proof, since the holder's node may be unable to use it.
 export function productionOf(o) {
+  if (o.no_producer) return o.serving ? {answer: 'yes', holder: o.serving.join(', '), tone: 'calm'} : no('no node serves', 'warning')
   const holder = o.members.find(m => m.id === holderOf(o))
   const production = holder ? withHolder(o, holder) : withoutHolder(o)
   // The rules below see what has stopped, and an alert that explains others knows why.
@@ -45,6 +46,7 @@ export function productionOf(o) {
 }
 
 function withoutHolder(o) {
+  if (o.lease.yielded && !o.lease.epoch) return no('the cluster waits for roundtable takeover', 'warning')
   if (o.lease.yielded) return {...no('production was yielded to a node outside the cluster', 'warning'), elsewhere: true}
   // The other members may have gone on without this one, unless the chain shows that they have not.
   if (!o.leader && !seesMajority(o) && !missedInARow(o.round, o.lease.last + 1)) {

@@ -16,10 +16,13 @@ export const showAllAlerts = () => { allAlerts = true }
 // about production.
 const sideTopic = a => ({job: 'jobs', reader: 'readers'})[a.code.split('_')[0]]
 
-function headlineOf(production, troubled) {
-  if (production.answer === 'unknown') return 'Production unknown.'
-  if (production.answer === 'no') return production.elsewhere ? 'Not producing here.' : 'Not producing.'
-  return troubled ? `Still producing, on ${production.holder}.` : `Producing on ${production.holder}.`
+const unknownHeadline = o => o.no_producer ? 'Service unknown.' : 'Production unknown.'
+
+function headlineOf(o, production, troubled) {
+  const doing = o.no_producer ? 'serving' : 'producing'
+  if (production.answer === 'unknown') return unknownHeadline(o)
+  if (production.answer === 'no') return production.elsewhere ? 'Not producing here.' : `Not ${doing}.`
+  return troubled ? `Still ${doing}, on ${production.holder}.` : sentence(`${doing} on ${production.holder}`)
 }
 
 // detailOf returns an alert's text without a beginning that the summary has already.
@@ -31,17 +34,18 @@ function verdictOf(o, age, error) {
   if (age > staleAfter) {
     const silence = `no contact for ${formatDuration(age)}`
     return {
-      tone: 'old', headline: 'Production unknown.', summary: sentence(silence), mark: '?', title: silence, rest: [],
+      tone: 'old', headline: unknownHeadline(o), summary: sentence(silence), mark: '?', title: silence, rest: [],
       detail: `${sentence(error || 'no response')} Retrying.`
     }
   }
-  const production = productionOf(o), alerts = o.alerts ?? [], turn = windowStatus(o.round)
+  const production = productionOf(o), alerts = o.alerts ?? []
+  const turn = o.no_producer ? {short: '', text: ''} : windowStatus(o.round)
   const grave = alerts.filter(a => !sideTopic(a))
   const causes = grave.filter(a => !a.cause)
   const worst = causes.find(a => a.severity === 'critical') ?? causes.find(a => a.severity === 'warning')
   const topics = [...new Set(alerts.filter(a => a.severity === 'warning').map(sideTopic))].sort().join(' and ')
   const tone = tones.findLast(t => t === production.tone || t === worst?.severity || t === 'warning' && topics)
-  const headline = headlineOf(production, worst), answer = headline.slice(0, -1), mark = tone === 'calm' ? '●' : '▲'
+  const headline = headlineOf(o, production, worst), answer = headline.slice(0, -1), mark = tone === 'calm' ? '●' : '▲'
   const rest = alerts.filter(a => a !== worst)
   if (production.answer !== 'yes') {
     const summary = sentence(production.why)
@@ -78,6 +82,7 @@ export function windowStatus(round) {
 export function showVerdict(o, age, error, view) {
   const v = verdictOf(o, age, error)
   const root = document.documentElement
+  setAttr(root, 'data-no-producer', o.no_producer ? '' : null)
   if (root.dataset.tone !== v.tone) {
     root.dataset.tone = v.tone
     $('icon').href = `page/${tones.includes(v.tone) ? v.tone : 'wait'}.svg`

@@ -92,8 +92,10 @@ func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, ta
 	}
 	delays := backoff.Backoff{First: 2 * time.Second, Max: time.Minute}
 	for attempt := 1; ; attempt++ {
-		if err := c.free(ctx, j, func() {}); err != nil {
-			return "", err
+		if !j.roll.Downtime { // the only node keeps its lease, or the snapshot's block might never become irreversible
+			if err := c.free(ctx, j, func() {}); err != nil {
+				return "", err
+			}
 		}
 		what, err = c.snapshot(ctx, j, tag)
 		if err == nil || len(j.roll.Done) == 0 || attempt == snapshotAttempts || !control.Sleep(ctx, delays.Next()) {

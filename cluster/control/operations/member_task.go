@@ -67,7 +67,7 @@ func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 	if c.obsolete(o, ok) && !c.givenUp() {
 		return 0, nil
 	}
-	waits := ok && yields(o.Current().Name) && c.lease.Holds(s.Lease)
+	waits := ok && yields(o.Current().Name) && c.lease.Holds(s.Lease) && !s.MayInterrupt(o)
 	if c.run != nil && waits && !c.run.progress().ended && !c.givenUp() {
 		return 0, nil
 	}

@@ -76,5 +76,5 @@ func (m *Coordinator) passKey(ctx context.Context, optional bool) error {
 	return nil
 }
 
-// scheduled reports whether a plan started the step's operation.
-func (j *stepRun) scheduled() bool { return j.task != nil && j.task.Plan != "" }
+// scheduled reports whether a plan started the step's operation, and has not accepted downtime.
+func (j *stepRun) scheduled() bool { return j.task != nil && j.task.Plan != "" && !j.task.Downtime }

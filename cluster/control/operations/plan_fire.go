@@ -137,6 +137,9 @@ func (in fireInput) start(avoid []string) (*fsm.StartOperation, string) {
 		return nil, fmt.Sprintf("%s %d must finish first", other.Kind, other.ID)
 	}
 	_, _, reason := in.choose(p.Name, t)
+	if reason != "" && p.Name == fsm.KindBackup && !t.Downtime && in.state.OnlyNode() != "" {
+		reason += "; with one node, the plan needs --accept-downtime"
+	}
 	if reason == "" && p.Blackout > 0 && !calm(in.state, in.slot(), chain.Slot(p.Blackout/chain.SlotMillis), false) {
 		return nil, "too close to the producer's window"
 	}

@@ -37,12 +37,14 @@ type look struct {
 	planInput
 	step   fsm.Step
 	best   chain.Slot
-	holder string // of the open lease; "" if there is none
+	holder string // of the open lease; "" if there is none, or if the operation need not spare it
+
+	interrupts bool // the operation may stop the only node
 }
 
 func newLook(in planInput) look {
 	p := look{planInput: in, step: in.op.Current(), best: control.BestHead(in.state, in.peers)}
-	if in.state.Lease.Open() {
+	if p.interrupts = in.state.MayInterrupt(in.op); in.state.Lease.Open() && !p.interrupts {
 		p.holder = in.state.Lease.Holder
 	}
 	return p

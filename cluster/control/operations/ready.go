@@ -100,14 +100,17 @@ func (p *rollPlan) ready(target string, done []string) (reason, culprit string) 
 	return "", ""
 }
 
-// elsewhere reports whether production was given to a node outside of the cluster, and no member has a lease left: then no node here is needed.
-func (p *look) elsewhere() bool { return p.state.Yielded != nil && p.holder == "" }
+// needsNoHolder reports whether no node here has to produce: the cluster has no producer, production was given to a node
+// outside of it, or an operator has accepted the downtime.
+func (p *look) needsNoHolder() bool {
+	return p.state.Cluster.NoProducer || p.interrupts || p.state.Yielded != nil && p.holder == ""
+}
 
 // unproductive returns why production is not reliable now, or "".
 func (p *look) unproductive() string {
 	l := p.state.Lease
 	switch {
-	case p.elsewhere():
+	case p.needsNoHolder():
 		return ""
 	case p.holder == "":
 		return "nobody holds the lease"

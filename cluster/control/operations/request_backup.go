@@ -103,6 +103,13 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 		}
 	}
 	t.Limit = m.taskTime(kind, limit).Milliseconds()
+	t.Downtime = kind == fsm.KindRestore && s.Cluster.NoProducer // whoever restores a node knows that it stops
+	if kind == fsm.KindBackup && m.needsDowntime(s, t) {
+		if err := askForDowntime(ctx, s); err != nil {
+			return 0, err
+		}
+		t.Downtime = true
+	}
 	queued := false // then fitness is checked when it starts
 	if queue > 0 {
 		_, queued = s.WaitsFor(fsm.Operation{Kind: kind, Task: &t})

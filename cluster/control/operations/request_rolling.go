@@ -48,8 +48,8 @@ func (m *Coordinator) Restart(ctx context.Context, r RestartRequest, key string)
 	} else {
 		roll.Members = allButHeld(s, m.cluster.Peers())
 	}
-	if reason := m.mayRoll(s, roll.Members); reason != "" {
-		return 0, control.Refuse(ErrRestart, reason, rollHint)
+	if err := m.admitRoll(ctx, s, roll, ErrRestart); err != nil {
+		return 0, err
 	}
 	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindRestart, Roll: roll}, r.Limit, r.Queue, key)
 }
@@ -61,6 +61,7 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 	if !named {
 		r.Members = allButHeld(s, m.cluster.Peers())
 	}
+	roll := &fsm.Roll{Members: r.Members, Limit: m.limit(r.Limit).Milliseconds(), Upgrade: &r.Upgrade}
 	if r.HardFork {
 		if head := m.headNum(s); r.AtBlock <= head+lateBlocks {
 			return 0, control.Refuse(ErrUpgrade,
@@ -76,16 +77,13 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 		if named {
 			return 0, control.Refuse(ErrUpgrade, "a hard fork must upgrade all members", "leave out --members")
 		}
-	} else if reason := m.mayRoll(s, r.Members); reason != "" {
-		return 0, control.Refuse(ErrUpgrade, reason, rollHint)
+	} else if err := m.admitRoll(ctx, s, roll, ErrUpgrade); err != nil {
+		return 0, err
 	}
-	u := r.Upgrade
-	if u.SHA256 == "" {
-		u.SHA256 = m.resolve(ctx, u)
+	if r.SHA256 == "" {
+		r.SHA256 = m.resolve(ctx, r.Upgrade)
 	}
-	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindUpgrade, Roll: &fsm.Roll{
-		Members: r.Members, Limit: m.limit(r.Limit).Milliseconds(), Upgrade: &u,
-	}}, r.Limit, r.Queue, key)
+	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindUpgrade, Roll: roll}, r.Limit, r.Queue, key)
 }
 
 // cannotPauseRE matches the versions that lack pause_at_block: Leap 5.0 and Spring 1.0.
@@ -136,12 +134,11 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 		return 0, control.Refuse(ErrRollout, "no member has a pending configuration change",
 			"change node.config_template or the overlay first")
 	}
-	if reason := m.mayRoll(s, members); reason != "" {
-		return 0, control.Refuse(ErrRollout, reason, rollHint)
+	roll := &fsm.Roll{Members: members, Limit: m.limit(limit).Milliseconds(), Configs: configs, TakeOver: s.Cluster.TakeOver}
+	if err := m.admitRoll(ctx, s, roll, ErrRollout); err != nil {
+		return 0, err
 	}
-	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindRollout, Roll: &fsm.Roll{
-		Members: members, Limit: m.limit(limit).Milliseconds(), Configs: configs, TakeOver: s.Cluster.TakeOver,
-	}}, limit, queue, key)
+	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindRollout, Roll: roll}, limit, queue, key)
 }
 
 // overlayRead returns the state once the members have reported on an overlay that was set a moment ago, or after
@@ -177,7 +174,8 @@ func (m *Coordinator) startRolling(
 
 // mayRoll is cannotRoll with the cases that this member cannot judge left out. Without a leader the reports are
 // unreliable, and the error of the proposal names the members it asked. The state refuses unknown members.
-func (m *Coordinator) mayRoll(s *fsm.State, members []string) string {
+func (m *Coordinator) mayRoll(s *fsm.State, roll *fsm.Roll) string {
+	members := roll.Members
 	if leader, _ := m.cluster.Leader(); leader == "" {
 		return ""
 	}
@@ -191,7 +189,7 @@ func (m *Coordinator) mayRoll(s *fsm.State, members []string) string {
 			}
 		}
 	}
-	return m.cannotRoll(s, members)
+	return m.look(s, fsm.Operation{Roll: roll}).cannotRoll(members)
 }
 
 // cannotRoll returns why the nodes of these members cannot be restarted one at a time, or "". Another member must be able
@@ -219,6 +217,13 @@ func (p *look) cannotRoll(members []string) string {
 	}
 	if i := slices.IndexFunc(members, func(id string) bool { return held(p.peers[id]) }); i >= 0 {
 		return "the reader of " + members[i] + " keeps its node stopped"
+	}
+	if !slices.ContainsFunc(members, func(id string) bool { return p.state.Members[id].Relay && !p.peers[id].Serves() }) {
+		for _, id := range members { // otherwise the broken node goes first, and may then cover for the others
+			if reason := p.endsService(id); reason != "" {
+				return reason
+			}
+		}
 	}
 	fit := 0
 	candidates := control.Rank(p.state, p.peers, p.at, false)

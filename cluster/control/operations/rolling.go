@@ -242,7 +242,7 @@ func (p *rollPlan) next() decision {
 	if id := p.firstUp(left); id != "" {
 		return p.turn(step, p.stepLimit(id), "", id)
 	}
-	if p.holder == "" && !p.elsewhere() {
+	if p.holder == "" && !p.needsNoHolder() {
 		return p.waitUntil(p.planBy(), "nobody holds the lease")
 	}
 	if i := slices.IndexFunc(left, func(id string) bool { return !p.alive(id) }); i >= 0 { // it would fail there later, so stop no other node for this operation

@@ -39,8 +39,11 @@ func takingTurns(in planInput, d decision) decision {
 			return p.lacks("%s %d must finish first", o.Kind, o.ID)
 		}
 	}
-	if reason := p.cutsChain(id); reason != "" && d.turn.Step != fsm.StepHandOver {
+	if reason := p.indispensable(id); reason != "" && d.turn.Step != fsm.StepHandOver {
 		return p.waitUntil(min(p.op.Deadline, max(p.step.Since, p.lastReport())+silenceLimit.Milliseconds()), reason)
+	}
+	if p.awaitsClients(id) {
+		return p.lacks("waiting for peers and load balancers to return to another node")
 	}
 	if p.expectsStandby(id, p.starting) {
 		return p.lacks("waiting for another standby, whose node is starting")
@@ -48,13 +51,13 @@ func takingTurns(in planInput, d decision) decision {
 	return d
 }
 
-// cutsChain returns a reason if production depends on a member's node as its way to the chain, or "".
-func (p *look) cutsChain(id string) string {
+// indispensable returns a reason if a member's node is the last that serves, or the others' way to the chain; or "".
+func (p *look) indispensable(id string) string {
 	c := hostloss.Cluster{State: p.state, Peers: p.peers, Candidates: control.Rank(p.state, p.peers, p.at, false)}
 	if risk := hostloss.Warning(c.Without(id), hostloss.Chain); risk != "" {
 		return fmt.Sprintf("without the node of %s, %s", id, risk)
 	}
-	return ""
+	return p.endsService(id)
 }
 
 // lastReport returns when the last member finished its part of the current step, in Unix ms; 0 if none has.
@@ -161,15 +164,15 @@ func (p *look) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
 		return snapshotPlan{}
 	case !brief && p.silencesVote(id) != "":
 		return snapshotPlan{blocked: p.silencesVote(id)}
-	case !r.Fit, r.Head.Slot+currentSlots < p.slot(),
+	case !r.Fit, r.Head.Slot+currentSlots < p.slot(), p.awaitsClients(id),
 		p.state.MayStandStill(id, p.millis()) != nil, !p.isNext(id, own.Every), p.nearHardFork(own.Takes):
 		return snapshotPlan{}
 	case id == p.holder && p.untilOurSlot() >= 3*own.Takes+control.PassKeyTime:
 		return snapshotPlan{now: true}
 	case !brief && p.takesLastStandby(id) != "":
 		return snapshotPlan{blocked: p.takesLastStandby(id)}
-	case !brief && p.cutsChain(id) != "":
-		return snapshotPlan{blocked: p.cutsChain(id)}
+	case !brief && p.indispensable(id) != "":
+		return snapshotPlan{blocked: p.indispensable(id)}
 	case id != p.holder:
 		return snapshotPlan{now: true}
 	case brief && own.Age(p.at) < own.Every: // a small state is rebuilt quickly, so its first snapshot is not worth a handoff

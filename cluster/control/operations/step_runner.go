@@ -190,14 +190,14 @@ func (c *stepRunner) alone(ctx context.Context, j *stepRun, each func(), work fu
 		}
 	}
 	defer c.stops.Unlock()
-	if err := c.free(ctx, j, each); err != nil {
+	defer c.lease.SetNodeBusy(false)
+	if err := c.free(ctx, j, func() { each(); c.giveUpLease(ctx, j) }); err != nil {
 		return err
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	c.lease.SetNodeBusy(true)
-	defer c.lease.SetNodeBusy(false)
 	if err := c.passKey(ctx, j.scheduled()); err != nil || ctx.Err() != nil {
 		return cmp.Or(ctx.Err(), err)
 	}

@@ -161,6 +161,11 @@ func (p *look) slot() chain.Slot { return chain.SlotAt(p.millis()) }
 // unknown. why explains the choice. reason says why the task cannot start now, or is ""; if no member is able, it lists
 // the reason for each.
 func (p *look) choose(kind string, t fsm.Task) (id, why, reason string) {
+	if t.Downtime && p.op.Task == nil { // a request or a plan, which is no operation yet
+		in := p.planInput
+		in.op.Task = &t
+		p = new(newLook(in))
+	}
 	var may, not []string
 	for _, id := range p.weakestFirst(p.state.MemberIDs()) {
 		if t.Member != "" && t.Member != id || !p.state.Members[id].HasNode() {
@@ -227,10 +232,10 @@ func (p *look) unable(kind string, t fsm.Task, id string) string {
 		return "is in maintenance"
 	case kind == fsm.KindBackup && p.well(id) != "" && !p.hasTurn(id):
 		return p.well(id)
-	case kind == fsm.KindBackup && t.Plan != "" && p.silencesVote(id) != "":
+	case kind == fsm.KindBackup && t.Plan != "" && !p.interrupts && p.silencesVote(id) != "":
 		return p.silencesVote(id)
-	case kind == fsm.KindBackup && p.cutsChain(id) != "":
-		return "is needed: " + p.cutsChain(id)
+	case kind == fsm.KindBackup && p.indispensable(id) != "":
+		return "is needed: " + p.indispensable(id)
 	}
 	if handoff, ok := p.state.HandoffOf(id); ok && t.Copies == fsm.CopiesSnapshot && kind == fsm.KindBackup {
 		return fmt.Sprintf("takes part in handoff %d", handoff.ID)
@@ -256,7 +261,7 @@ func (p *taskPlan) working() decision {
 	if reason := p.away(id); reason != "" {
 		return p.lacks("%s: %s, which %s", p.step.Name, id, reason)
 	}
-	if p.step.Name == fsm.StepCopy && !p.task.Cancel && p.outage() { // its node may be the only one left
+	if p.step.Name == fsm.StepCopy && !p.task.Cancel && !p.interrupts && p.outage() { // its node may be the only one left
 		return decision{cancel: &fsm.CancelOperation{ID: p.op.ID, Reason: "its node is needed: no other member can produce"}}
 	}
 	return p.wait("%s: %s: %s", p.step.Name, id, cmp.Or(part.Text, "starting"))

@@ -34,7 +34,7 @@ func (e *exam) checkService(ctx context.Context) {
 	}
 	jobReads, jobWrites := manager.JobPaths(e.cfg)
 	writes := append(e.writes(), jobWrites...)
-	for _, repository := range e.cfg.Backup.RepositoryNames() {
+	for _, repository := range e.cfg.Backup.Writable() {
 		if dir := localPath(e.cfg.Backup.Repositories[repository].URL, "file"); dir != "" {
 			writes = append(writes, dir)
 		}

@@ -48,7 +48,7 @@ func Found(host Host, opts Options) error {
 		home, m.id, m.Cluster, m.advertise)
 	host.printf("The cluster's CA is %s: anyone who has it can add members. Keep a copy of it offline.", files.CAKey)
 	tokens()
-	if m.Attached != nil {
+	if m.Attached != nil || m.Guided {
 		return nil
 	}
 	printNextSteps(host, m)
@@ -107,7 +107,7 @@ func printNextSteps(host Host, m homeSpec) {
 			filepath.Join(m.home, "config.toml"))
 		host.printf("    or copy blocks and state into %s. It waits for that.", filepath.Join(m.home, "node", "data"))
 	}
-	if !m.witness && len(m.peers) == 0 {
+	if !m.witness && len(m.peers) == 0 && m.Start.Template == "" {
 		host.printf("  Name the p2p addresses of other nodes in %s: node.peers", filepath.Join(m.home, "config.toml"))
 	}
 	if _, err := config.Load(filepath.Join(m.home, "config.toml"), os.Environ(), nil); err != nil {

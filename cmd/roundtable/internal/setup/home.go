@@ -46,7 +46,7 @@ func (opts Options) spec(home, id, advertise string) homeSpec {
 }
 
 // signs reports whether the member needs the producer's key.
-func (m homeSpec) signs() bool { return !m.witness && !m.reader }
+func (m homeSpec) signs() bool { return !m.witness && !m.reader && !m.NoProducer }
 
 // sans returns the hosts that the certificate must be valid for.
 func (m homeSpec) sans() []string { return append([]string{m.advertise}, m.Hosts...) }
@@ -125,16 +125,11 @@ func (m homeSpec) render() []byte {
 	if m.reader {
 		p("# Its node never signs. Its blocks become Firehose files and a gRPC stream: docs/reader.md.")
 		p("reader = true")
-	} else {
+	} else if !m.NoProducer {
 		p("# priority = 10        # the higher one is preferred when production has to move")
 		p("%snofailover = true    # production moves here by a handoff only", commentUnless(m.Start.NoFailover))
 	}
-	p("")
-	p("[cluster]")
-	p("name = %q", m.Cluster)
-	p("# The accounts to sign for. The founder stores them in the cluster's state at its first start.")
-	p("# To change them later: roundtable config set")
-	p("producers = %s", tomlList(m.Producers))
+	m.renderCluster(p)
 	if !m.witness {
 		m.renderNode(p)
 	}
@@ -149,13 +144,30 @@ func (m homeSpec) render() []byte {
 	return []byte(b.String())
 }
 
+func (m homeSpec) renderCluster(p func(format string, args ...any)) {
+	p("")
+	p("[cluster]")
+	p("name = %q", m.Cluster)
+	if m.NoProducer {
+		p("# Its nodes are relays and API nodes, without keys: docs/relays.md.")
+		p("no_producer = true")
+		return
+	}
+	p("# The accounts to sign for. The founder stores them in the cluster's state at its first start.")
+	p("# To change them later: roundtable config set")
+	p("producers = %s", tomlList(m.Producers))
+	if m.Guided && len(m.joins) == 0 {
+		p("# The new cluster signs nothing until: roundtable takeover. After that, this line has no effect.")
+		p("await_takeover = true")
+	}
+}
+
 func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	p("")
 	p("[node]")
 	p("path = %q", m.Nodeos)
-	if m.reader {
-		p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb. The manager adds the addresses, deep mind")
-		p("# and the plugins.")
+	if !m.signs() {
+		p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb. The manager adds addresses and plugins.")
 	} else {
 		p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb or a finalizer's BLS key. The manager adds")
 		p("# the addresses, the producer, the signer and their plugins.")
@@ -173,7 +185,7 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	p("# This API can pause production and has no authentication: keep it on loopback.")
 	p("http = %q", m.HTTP)
 	p("p2p = %q", m.P2P)
-	p("# Nodes to connect to: the other members' and some of the network's.")
+	p("# Nodes to connect to: your relays, or some of the network's. Members find each other by themselves.")
 	p("peers = %s", tomlList(m.peers))
 	if m.Attached != nil {
 		for _, name := range slices.Sorted(maps.Keys(m.Attached.Env)) {
@@ -183,7 +195,7 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	p("")
 	if m.reader {
 		m.renderReader(p)
-	} else {
+	} else if m.signs() {
 		m.renderSigner(p)
 	}
 	p("")
@@ -193,6 +205,9 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 		p("listen = %q", m.Attached.Public)
 		renderPublic(p, m.Attached.PublicSettings)
 		p("")
+	}
+	if m.PublicAPI != "" {
+		p("[public_api]\nlisten = %q\n", m.PublicAPI)
 	}
 	p("# The chain snapshot that the node starts from. A file is used once, so this may stay.")
 	comment := commentUnless(m.Start.Snapshot != "")

@@ -49,6 +49,9 @@ func Join(ctx context.Context, host Host, opts Options) error {
 	m := opts.spec(home, opts.ID, opts.Advertise)
 	// Placeholders, until the cluster has responded.
 	m.Cluster, m.Producers, m.joins = "unknown", []string{"unknown"}, []string{"unknown:1"}
+	if m.NoProducer {
+		m.Producers = nil
+	}
 	if err := m.check(); err != nil {
 		return err
 	}
@@ -57,7 +60,7 @@ func Join(ctx context.Context, host Host, opts Options) error {
 	if err != nil {
 		return err
 	}
-	joined, err := joinOnce(ctx, host, home, join, key, m.sans())
+	joined, err := joinOnce(ctx, host, m, join, key)
 	if err != nil {
 		return err
 	}
@@ -69,6 +72,10 @@ func Join(ctx context.Context, host Host, opts Options) error {
 		return fmt.Errorf("the cluster's response is invalid: %w", err)
 	}
 	m.Cluster, m.Producers, m.joins = joined.Cluster, joined.Producers, joined.Join
+	if m.NoProducer = len(joined.Producers) == 0; m.NoProducer && opts.Signs() && (m.keyFile != "" || m.Guided || m.Attached != nil) {
+		return exit.New(exit.Failed, "the cluster "+m.Cluster+" has no producer, so this host must have no key",
+			"delete the key from this host, and run this again with --no-producer")
+	}
 	m.peers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(joined.P2P, m.peers))))
 	if err := m.check(); err != nil {
 		return err
@@ -79,10 +86,13 @@ func Join(ctx context.Context, host Host, opts Options) error {
 	if err := m.complete(); err != nil {
 		return err
 	}
+	host.printf("%s is the home of %s, a member of cluster %s. Others reach it at %s.", home, m.id, m.Cluster, m.advertise)
+	if m.Guided { // it may make config.toml again until the member has started
+		return nil
+	}
 	if err := errors.Join(os.Remove(filepath.Join(home, joinedFile)), durable.Sync(home)); err != nil {
 		return err
 	}
-	host.printf("%s is the home of %s, a member of cluster %s. Others reach it at %s.", home, m.id, m.Cluster, m.advertise)
 	if m.Attached == nil {
 		printNextSteps(host, m)
 	}
@@ -90,9 +100,8 @@ func Join(ctx context.Context, host Host, opts Options) error {
 }
 
 // joinOnce joins the cluster, or reuses the response that an interrupted run saved.
-func joinOnce(ctx context.Context, host Host, home string, join security.Join, key []byte,
-	hosts []string) (wire.Joined, error) {
-	file := filepath.Join(home, joinedFile)
+func joinOnce(ctx context.Context, host Host, m homeSpec, join security.Join, key []byte) (wire.Joined, error) {
+	file := filepath.Join(m.home, joinedFile)
 	var j wire.Joined
 	switch b, err := os.ReadFile(file); {
 	case err == nil:
@@ -105,11 +114,12 @@ func joinOnce(ctx context.Context, host Host, home string, join security.Join, k
 	case !errors.Is(err, fs.ErrNotExist):
 		return j, err
 	}
-	csr, err := security.RequestFor(key, join.Member, hosts)
+	csr, err := security.RequestFor(key, join.Member, m.sans())
 	if err != nil {
 		return j, err
 	}
-	if j, err = sendJoin(ctx, host, join, csr); err != nil {
+	request := wire.JoinRequest{ID: join.Member, Invite: join.Invite, CSR: string(csr), NoProducer: m.NoProducer}
+	if j, err = sendJoin(ctx, host, join, request); err != nil {
 		return j, err
 	}
 	b, err := json.Marshal(j)
@@ -121,15 +131,14 @@ func joinOnce(ctx context.Context, host Host, home string, join security.Join, k
 
 // sendJoin tries the members of the join string in turn until one gives a definite answer. The invitation is sent only
 // to a server with a certificate from the cluster's CA.
-func sendJoin(ctx context.Context, host Host, join security.Join, csr []byte) (j wire.Joined, err error) {
+func sendJoin(ctx context.Context, host Host, join security.Join, request wire.JoinRequest) (j wire.Joined, err error) {
 	httpClient := host.Client(security.Introduction(join.CAs, host.Now))
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	var all []error
 	hint := "can this machine reach one of their API ports? If the invitation was already used, get a new one"
 	for _, url := range join.APIs {
-		err := api.AskMember(ctx, httpClient, url, "/cluster/join",
-			wire.JoinRequest{ID: join.Member, Invite: join.Invite, CSR: string(csr)}, &j)
+		err := api.AskMember(ctx, httpClient, url, "/cluster/join", request, &j)
 		var refusal *wire.Error
 		switch {
 		case err == nil:

@@ -19,6 +19,7 @@ type Options struct {
 	Mounted     string // where each home of Dir is mounted when its manager runs
 	ID, Cluster string
 	Producers   []string
+	NoProducer  bool
 	Join        string
 	Members     []string // ID=HOST each
 	Witnesses   []string
@@ -41,9 +42,14 @@ type Options struct {
 	Start       StartOptions
 	Attached    *attach.Plan // set if the node is already running
 
+	Guided       bool                // by init --start, which does the next steps itself
+	PublicAPI    string              // its address; "": off
 	ReaderListen string              // "": the default
 	Neighbors    []neighbor.Neighbor // the other instances, whose ports are taken
 }
+
+// Signs reports whether the one member that the options describe needs the producer's key.
+func (opts Options) Signs() bool { return !opts.Witness && !opts.Reader && !opts.NoProducer }
 
 // Check validates the flags and fills in defaults, before anything is written.
 func (opts *Options) Check() error {
@@ -61,7 +67,8 @@ func (opts *Options) Check() error {
 	case opts.Dir == "" != (len(opts.Members) == 0):
 		return exit.Usagef(seeHelp, "--dir and --members go together")
 	case opts.Dir == "" && opts.Home == "":
-		return exit.Usagef("such as --home /var/lib/roundtable", "--home is missing: the directory to create")
+		return exit.Usagef("such as --home /var/lib/roundtable; or use --start",
+			"--home is missing: the directory to create")
 	case opts.Dir != "" && (opts.Home != "" || opts.Advertise != "" || opts.Witness):
 		return exit.Usagef("put hosts in --members and witnesses in --witnesses",
 			"--home, --advertise and --witness are for one member, not for --dir")
@@ -71,8 +78,11 @@ func (opts *Options) Check() error {
 		return exit.Usagef("a reader has a node, a witness has none", "--reader and --witness exclude each other")
 	case opts.Reader && opts.KeyFile != "":
 		return exit.Usagef("leave --key-file out", "a reader never signs, so it must not have the producer's key")
-	case opts.Join == "" && (opts.Cluster == "" || len(opts.Producers) == 0):
-		return exit.Usagef(seeHelp,
+	case opts.NoProducer && (len(opts.Producers) > 0 || opts.KeyFile != "" || opts.DemoChain):
+		return exit.Usagef("give the producers a cluster of their own",
+			"--no-producer excludes --producers, --key-file and --demo-chain")
+	case opts.Join == "" && (opts.Cluster == "" || len(opts.Producers) == 0 && !opts.NoProducer):
+		return exit.Usagef("for relays and API nodes, use --no-producer",
 			"--cluster and --producers are missing: the cluster's name, and the accounts that it signs for")
 	case opts.Join != "" && (opts.Cluster != "" || len(opts.Producers) > 0 || opts.TokenDir != ""):
 		return exit.Usagef("leave them out",

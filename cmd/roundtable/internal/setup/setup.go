@@ -36,6 +36,7 @@ func Run(ctx context.Context, host Host, opts Options) error {
 	if err := opts.Check(); err != nil {
 		return err
 	}
+	opts.useHomeFiles()
 	if err := checkNodeos(ctx, host, opts); err != nil {
 		return err
 	}
@@ -51,7 +52,7 @@ func Run(ctx context.Context, host Host, opts Options) error {
 // checkNodeos rejects a nodeos whose blocks the gate could not sign. One that is not installed yet, or whose trial run
 // is inconclusive, passes with a note; if the gate cannot follow it, its member is unfit later.
 func checkNodeos(ctx context.Context, host Host, opts Options) error {
-	if opts.Witness || opts.Reader || opts.Dir != "" && len(opts.Witnesses)+len(opts.Readers) >= len(opts.Members) {
+	if !opts.Signs() || opts.Dir != "" && len(opts.Witnesses)+len(opts.Readers) >= len(opts.Members) {
 		return nil
 	}
 	path, err := exec.LookPath(opts.Nodeos)

@@ -57,3 +57,16 @@ func resolveFile(flag string, path *string) (err error) {
 	}
 	return f.Close()
 }
+
+// useHomeFiles takes the nodeos.ini and snapshot.bin that a home has, where no flag names another.
+func (opts *Options) useHomeFiles() {
+	if opts.Home == "" || opts.Witness {
+		return
+	}
+	for name, option := range map[string]*string{TemplateFile: &opts.Start.Template, SnapshotFile: &opts.Start.Snapshot} {
+		path, _ := filepath.Abs(filepath.Join(opts.Home, name)) // "" after an error, which does not exist
+		if _, err := os.Stat(path); err == nil && *option == "" {
+			*option = path
+		}
+	}
+}

@@ -15,6 +15,9 @@ func hostLossLine(losses []wire.HostLoss) string {
 	hosts, first := map[string][]string{}, map[string]wire.Risk{} // by severity
 	for _, loss := range losses {
 		for _, r := range loss.Risks {
+			if r.Need == hostloss.Standby { // the only relay raises no alert, but is needed all the same
+				r.Severity = wire.Warning
+			}
 			hosts[r.Severity] = slices.Compact(append(hosts[r.Severity], loss.Member))
 			first[r.Severity] = cmp.Or(first[r.Severity], r)
 		}

@@ -27,7 +27,14 @@ func Members(w *term.Printer, list []wire.Member, alerts []wire.Alert) {
 		head, lag, peers, clock := figures(m)
 		rows = append(rows, []any{memberID(m), role(m), nodeState(m), head, lag, peers, clock, fits, finalizerState(m)})
 	}
-	w.Table([]string{"member", "role", "node", "head", "lag", "peers", "clock", "fit", "finalizer"}, rows)
+	header := []string{"member", "role", "node", "head", "lag", "peers", "clock", "fit", "finalizer"}
+	if slices.ContainsFunc(list, func(m wire.Member) bool { return m.Role == wire.RoleRelay }) {
+		header = append(header[:len(header)-2], "serves")
+		for i := range rows {
+			rows[i] = rows[i][:len(header)]
+		}
+	}
+	w.Table(header, rows)
 	for _, n := range notes {
 		w.Para(term.Red, "", n)
 	}
@@ -99,7 +106,7 @@ func Member(w *term.Printer, m wire.Member) {
 		field("node", nodeState(m))
 		field("head", headLine(m))
 	}
-	if !neverSigns(m) {
+	if !neverSigns(m) && m.Role != wire.RoleRelay {
 		field("finalizer", finalizerLine(m, w.Now()))
 	}
 	if m.Reader != nil {
@@ -157,7 +164,7 @@ func nodeState(m wire.Member) any {
 		return term.Red.Paint("waiting")
 	case m.Node == "failed":
 		return term.Red.Paint(m.Node)
-	case m.Paused && hasHead(m) && m.Reader == nil: // a reader has no production to pause
+	case m.Paused && hasHead(m) && m.Reader == nil && m.Role != wire.RoleRelay: // those have no production to pause
 		return "paused"
 	}
 	return m.Node

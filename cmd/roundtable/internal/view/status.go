@@ -21,14 +21,19 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 		w.Para("", "    ", hint.Runbook)
 	}
 	w.Line("")
-	w.Para("", "holder    ", holderLine(o))
-	w.Para("", "round     ", RoundLine(o.Round))
-	w.Para("", "missed    ", MissedLine(o.Round))
-	if len(o.HostLosses) > 0 {
-		w.Para("", "failure   ", hostLossLine(o.HostLosses))
+	purpose := "without a producer"
+	if o.NoProducer {
+		w.Para("", "serving   ", ServingLine(o))
+		printHostLosses(w, o)
+	} else {
+		purpose = "producing for " + OrDash(strings.Join(o.Producers, ", "))
+		w.Para("", "holder    ", holderLine(o))
+		w.Para("", "round     ", RoundLine(o.Round))
+		w.Para("", "missed    ", MissedLine(o.Round))
+		printHostLosses(w, o)
+		printSigning(w, o)
+		printFinality(w, o)
 	}
-	printSigning(w, o)
-	printFinality(w, o)
 	for _, b := range o.Backups {
 		w.Para("", "backup    ", backupSummary(b))
 	}
@@ -47,10 +52,19 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 		w.Para("", "planned   ", fmt.Sprintf("handoff to %s at %s; to cancel it: roundtable plan rm %s",
 			cmp.Or(p.To, "the best standby"), DateTime(p.Due), p.ID))
 	}
-	w.Para("", "cluster   ", fmt.Sprintf("%s, producing for %s; leader %s; seen by %s at %s", OrDash(o.Cluster),
-		OrDash(strings.Join(o.Producers, ", ")), cmp.Or(o.Leader, "unknown"), OrDash(o.Member), Clock(o.At)))
+	w.Para("", "cluster   ", fmt.Sprintf("%s, %s; leader %s; seen by %s at %s", OrDash(o.Cluster),
+		purpose, cmp.Or(o.Leader, "unknown"), OrDash(o.Member), Clock(o.At)))
 	w.Line("")
 	Members(w, o.Members, shown)
+}
+
+// ServingLine names the relays that serve.
+func ServingLine(o wire.Overview) string { return cmp.Or(strings.Join(o.Serving, ", "), "nobody") }
+
+func printHostLosses(w *term.Printer, o wire.Overview) {
+	if len(o.HostLosses) > 0 {
+		w.Para("", "failure   ", hostLossLine(o.HostLosses))
+	}
 }
 
 // holderLine is holder, except that a member without a leader cannot know what happened after the last lease it saw.
@@ -67,7 +81,7 @@ func holderLine(o wire.Overview) string {
 // holder describes who may sign and since when. The alerts explain why if no member may.
 func holder(l wire.Lease, now string) string {
 	switch {
-	case l.Yielded != nil && (l.Released || l.SlotsLeft < 0 || l.Epoch == 0):
+	case l.Yielded != nil && l.Epoch > 0 && (l.Released || l.SlotsLeft < 0):
 		return outsideNode(l.Yielded)
 	case l.Epoch == 0:
 		return "nobody yet"

@@ -1,4 +1,4 @@
-package drill
+package blskey
 
 import (
 	"encoding/hex"
@@ -16,19 +16,19 @@ func TestFinalizerKey(t *testing.T) {
 	)
 	var one bls12381.Scalar
 	one.SetUint64(1)
-	k, err := finalizerKeyOf(&one)
+	k, err := fromScalar(&one)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(k.point) != 96 {
-		t.Fatalf("the point has %d bytes", len(k.point))
+	if len(k.Point) != 96 {
+		t.Fatalf("the point has %d bytes", len(k.Point))
 	}
-	slices.Reverse(k.point[:48])
-	slices.Reverse(k.point[48:])
-	if got := hex.EncodeToString(k.point); got != x+y {
+	slices.Reverse(k.Point[:48])
+	slices.Reverse(k.Point[48:])
+	if got := hex.EncodeToString(k.Point); got != x+y {
 		t.Errorf("the public key is %s", got)
 	}
-	if want := "PVT_BLS_AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"; k.secret[:len(want)-1] != want[:len(want)-1] || len(k.secret) != 56 || len(k.public) != 142 {
-		t.Errorf("the texts are %s and %s", k.secret, k.public)
+	if want := "PVT_BLS_AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"; k.secret[:len(want)-1] != want[:len(want)-1] || len(k.secret) != 56 || len(k.Public) != 142 {
+		t.Errorf("the texts are %s and %s", k.secret, k.Public)
 	}
 }

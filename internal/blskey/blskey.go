@@ -1,4 +1,5 @@
-package drill
+// Package blskey generates the keys with which nodes vote for the finality of blocks.
+package blskey
 
 import (
 	"encoding/base64"
@@ -10,29 +11,29 @@ import (
 	"golang.org/x/crypto/ripemd160" //nolint:staticcheck // the chain's key checksums are RIPEMD-160
 )
 
-// finalizerKey is a BLS12-381 key with which a node votes for blocks, in the forms that nodeos reads.
-type finalizerKey struct {
+// Key is a BLS12-381 key with which a node votes for blocks, in the forms that nodeos reads.
+type Key struct {
 	secret string // PVT_BLS_...
-	public string // PUB_BLS_...
-	proof  string // SIG_BLS_...: the proof of possession that regfinkey requires
-	point  []byte // the public key as set_finalizers takes it: x and y, 48 bytes each, little endian
+	Public string // PUB_BLS_...
+	Proof  string // SIG_BLS_...: the proof of possession that regfinkey requires
+	Point  []byte // the public key as set_finalizers takes it: x and y, 48 bytes each, little endian
 }
 
-// newFinalizerKey derives a key from 32 bytes of r.
-func newFinalizerKey(r io.Reader) (finalizerKey, error) {
+// Generate derives a key from 32 bytes of r.
+func Generate(r io.Reader) (Key, error) {
 	b := make([]byte, bls12381.ScalarSize)
 	if _, err := io.ReadFull(r, b); err != nil {
-		return finalizerKey{}, fmt.Errorf("drill: finalizer key: %w", err)
+		return Key{}, fmt.Errorf("finalizer key: %w", err)
 	}
 	var scalar bls12381.Scalar
 	scalar.SetBytes(b) // reduced by the order of the group
-	return finalizerKeyOf(&scalar)
+	return fromScalar(&scalar)
 }
 
-func finalizerKeyOf(scalar *bls12381.Scalar) (finalizerKey, error) {
+func fromScalar(scalar *bls12381.Scalar) (Key, error) {
 	secret, err := scalar.MarshalBinary() // big endian
 	if err != nil {
-		return finalizerKey{}, fmt.Errorf("drill: finalizer key: %w", err)
+		return Key{}, fmt.Errorf("finalizer key: %w", err)
 	}
 	slices.Reverse(secret)
 	var g bls12381.G1
@@ -41,9 +42,9 @@ func finalizerKeyOf(scalar *bls12381.Scalar) (finalizerKey, error) {
 	var hash, proof bls12381.G2
 	hash.Hash(point, []byte("BLS_POP_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_"))
 	proof.ScalarMult(scalar, &hash)
-	return finalizerKey{
-		secret: "PVT_BLS_" + withChecksum(secret), public: "PUB_BLS_" + withChecksum(point), point: point,
-		proof: "SIG_BLS_" + withChecksum(littleEndian(proof.Bytes())),
+	return Key{
+		secret: "PVT_BLS_" + withChecksum(secret), Public: "PUB_BLS_" + withChecksum(point), Point: point,
+		Proof: "SIG_BLS_" + withChecksum(littleEndian(proof.Bytes())),
 	}, nil
 }
 
@@ -62,7 +63,7 @@ func withChecksum(data []byte) string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(slices.Clone(data))[:len(data)+4])
 }
 
-// provider is the line of config.ini that gives a node the key.
-func (k finalizerKey) provider() string {
-	return "signature-provider = " + k.public + "=KEY:" + k.secret
+// Provider is the line of config.ini that gives a node the key.
+func (k Key) Provider() string {
+	return "signature-provider = " + k.Public + "=KEY:" + k.secret
 }

@@ -1,0 +1,54 @@
+package status
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"roundtable/api/wire"
+	"roundtable/cluster/control"
+)
+
+// NoProducer reports whether the cluster only serves. A member that starts without a majority may have no state yet.
+func (s *Snapshot) NoProducer() bool {
+	return s.State.Cluster.NoProducer || s.Peers[s.Self].Report.Service != ""
+}
+
+// Serving returns the sorted ids of the members that serve, in a cluster without a producer.
+func (s *Snapshot) Serving() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Peers)), func(id string) bool { return !s.Peers[id].Serves() })
+}
+
+// checkService takes the place of checkProduction in a cluster without a producer.
+func (s *Snapshot) checkService(alerts *Alerts) {
+	var reasons []string
+	for _, id := range slices.Sorted(maps.Keys(s.Peers)) {
+		if p := s.Peers[id]; s.State.Members[id].Relay && !p.Alive {
+			reasons = append(reasons, id+" is not alive")
+		} else if p.Report.Unserved != "" {
+			reasons = append(reasons, control.Explain(id, cmp.Or(p.Report.Reason, p.Report.Unserved)))
+		}
+	}
+	if len(reasons) > 0 && len(s.Serving()) == 0 {
+		alerts.Add("none_serving", "no node serves").Detail(": %s", strings.Join(reasons, "; ")).
+			Planned(s.acceptedDowntime())
+	}
+	if !s.checkElections(alerts) && s.Leaderless() {
+		alerts.Add("management_stopped", "the members have no leader").
+			Detail(": their nodes keep serving, but operations and jobs wait until a majority reach each other")
+	}
+}
+
+// acceptedDowntime reports whether the only node stands still with an operator's consent.
+func (s *Snapshot) acceptedDowntime() bool {
+	return slices.ContainsFunc(s.State.RunningOperations(), s.State.MayInterrupt) && s.plannedOutage(s.State.OnlyNode())
+}
+
+// checkRelay reports a live member that does not serve.
+func (s *Snapshot) checkRelay(alerts *Alerts, m wire.Member, planned bool) {
+	if p := s.Peers[m.ID]; !p.Serves() {
+		s.suggestRepair(m.ID, alerts.Add(wire.AlertMemberUnfit, "relay %s does not serve", m.ID).
+			optionalDetail(": ", cmp.Or(p.Report.Reason, p.Report.Unserved)).Member(m.ID).Planned(planned))
+	}
+}

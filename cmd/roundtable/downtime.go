@@ -1,0 +1,39 @@
+package main
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/downtime"
+)
+
+// bindWithDowntime is bind for an operation that may need the cluster's only node. If the cluster says so, it has the
+// operator confirm the cost, sets accept, which is a field of req, and asks again.
+func bindWithDowntime[R any](
+	con *console, send func(context.Context, R, ...client.Option) (wire.Started, error), req *R, accept *bool,
+) request[wire.Started] {
+	return func(ctx context.Context, opts ...client.Option) (wire.Started, error) {
+		started, err := send(ctx, *req, opts...)
+		refusal, refused := errors.AsType[*client.Error](err)
+		if !refused || refusal.Code != downtime.ErrUnconfirmed.Rule || !con.yes && term.Columns(con.stdin) == 0 {
+			return started, err
+		}
+		con.err.Line("%s", refusal.Message)
+		if err := con.confirm("stop the only node", func() (string, error) { return "Go on?", nil }); err != nil {
+			return started, err
+		}
+		*accept = true
+		return send(ctx, *req, opts...)
+	}
+}
+
+// withDowntimeYes adds --yes to a command whose only question is that of bindWithDowntime.
+func withDowntimeYes(cmd *cobra.Command) *cobra.Command {
+	withYes(cmd).Flag("yes").Usage = "in a cluster with one node, accept the downtime without being asked"
+	return cmd
+}

@@ -1,0 +1,121 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/setup"
+	"roundtable/internal/instance"
+)
+
+func homeCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "home", Short: "Give the local manager a file or a folder", Args: onlyArgs(),
+		Example: "roundtable home put backup.key\nroundtable home allow /mnt/backups", RunE: showHelp,
+	}
+	cmd.AddCommand(homePutCommand(), homeAllowCommand())
+	return cmd
+}
+
+// homePath is the result of the commands under home.
+type homePath struct {
+	Path string `json:"path"`
+}
+
+func homePutCommand() *cobra.Command {
+	return atHomeAsRoot(&cobra.Command{
+		Use: "put FILE [NAME]", Short: "Copy a file into the home, for its owner alone", Args: cobra.RangeArgs(1, 2),
+		Long: `Copies FILE, or stdin for -, into the home. NAME is its path there, or a folder if it ends with a slash;
+by default it keeps its name. Missing folders are created, and a program stays executable. A different
+file of that name moves to the home's folder "replaced".`,
+		Example: "roundtable home put backup.key\nroundtable home put claim.toml jobs.d/\nroundtable home put - webhook",
+	}, func(cmd *cobra.Command, args []string, con *console) error {
+		source, name := args[0], strings.Join(args[1:], "")
+		if name == "" || strings.HasSuffix(name, "/") {
+			name += filepath.Base(source)
+		}
+		if !filepath.IsLocal(name) || filepath.Base(name) == "-" {
+			return exit.Usagef("such as: roundtable home put - tls/ca.key", "%q does not name a file inside the home", name)
+		}
+		open, err := prepareInput(con, homeOf(cmd), source)
+		if err != nil {
+			return err
+		}
+		home, err := enterHome(homeOf(cmd))
+		if err == nil {
+			err = setup.Put(home, name, open)
+		}
+		if err != nil {
+			return err
+		}
+		path := filepath.Join(home, name)
+		return con.showLine(homePath{path}, "%s is in place", path)
+	})
+}
+
+// prepareInput returns the opener of a file that the operator has named for a home; "-" is stdin, and "" gives nil. Root
+// opens it now, unless it is in the home: there it is opened later, with the owner's rights.
+func prepareInput(con *console, home, path string) (setup.Input, error) {
+	switch path {
+	case "":
+		return nil, nil
+	case "-":
+		return func() (io.ReadCloser, error) { return io.NopCloser(con.stdin), nil }, nil
+	}
+	path, err := filepath.Abs(path)
+	if err != nil || inHome(home, path) {
+		return func() (io.ReadCloser, error) { return os.Open(path) }, err
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, exit.Usagef("check the file's path", "%v", err)
+	}
+	return func() (io.ReadCloser, error) { return file, nil }, nil
+}
+
+func homeAllowCommand() *cobra.Command {
+	return atHomeAsRoot(&cobra.Command{
+		Use: "allow DIR", Short: "Let the service write to a folder outside its home", Args: cobra.ExactArgs(1),
+		Long: `Gives a new or empty folder to the home's owner, and opens it in the sandbox of the systemd service. A
+folder with content must belong to that user already. It needs root, and takes effect at the service's
+next start.`,
+		Example: "roundtable home allow /mnt/backups",
+	}, func(cmd *cobra.Command, args []string, con *console) error {
+		name, err := serviceOf(homeOf(cmd))
+		if err != nil {
+			return err
+		}
+		dir, err := filepath.Abs(args[0])
+		if err != nil {
+			return err
+		}
+		if err := setup.Allow(cmd.Context(), name, dir); err != nil {
+			return err
+		}
+		return con.showLine(homePath{dir}, "%s may write to %s after: systemctl restart %s", name.Unit(), dir, name.Service())
+	})
+}
+
+// serviceOf returns the instance whose unit runs a home, if this process can manage that unit.
+func serviceOf(home string) (instance.Name, error) {
+	home, err := filepath.Abs(home)
+	name := instance.Of(home)
+	_, noSystemd := os.Stat("/run/systemd/system")
+	_, noHome := os.Stat(home)
+	switch {
+	case err != nil:
+	case os.Geteuid() != 0:
+		err = exit.Usagef("run it with sudo", "only root can change services")
+	case home != name.Home():
+		err = exit.Usagef("leave out --home, or use --instance", "no service runs the home %s", home)
+	case noSystemd != nil || noHome != nil:
+		err = exit.New(exit.Failed, "this needs systemd and Roundtable's package",
+			"install the package; or create a home with roundtable init --home DIR, and start it with roundtable run")
+	}
+	return name, err
+}

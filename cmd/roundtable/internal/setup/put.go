@@ -1,0 +1,102 @@
+package setup
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"roundtable/durable"
+	"roundtable/internal/hint"
+)
+
+// Input opens a file for a home.
+type Input func() (io.ReadCloser, error)
+
+// Text is an Input from memory.
+func Text(text string) Input {
+	return func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(text)), nil }
+}
+
+// Put copies a file into a home, whole or not at all. A different file of that name is kept.
+func Put(home, name string, open Input) error {
+	source, err := open()
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	path := filepath.Join(home, name)
+	if _, err := os.Stat(home); err != nil {
+		return hint.With(err, "name the manager's home with --home or --instance")
+	}
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return hint.With(fmt.Errorf("%s is a folder", path), "to put the file into it, end its name with a slash")
+	}
+	if err := durable.MkdirAll(filepath.Dir(path)); err != nil {
+		return err
+	}
+	draft := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".new")
+	defer os.Remove(draft)
+	sum, err := writeDraft(draft, source)
+	if err != nil {
+		return err
+	}
+	if old, err := checksum(path); !errors.Is(err, fs.ErrNotExist) && !bytes.Equal(old, sum) {
+		if err := keepCopy(home, name); err != nil {
+			return err
+		}
+	}
+	if err := os.Rename(draft, path); err != nil {
+		return err
+	}
+	return durable.Sync(filepath.Dir(path))
+}
+
+func writeDraft(path string, source io.Reader) (sum []byte, err error) {
+	mode := fs.FileMode(0o600)
+	if file, ok := source.(*os.File); ok {
+		if info, err := file.Stat(); err == nil {
+			mode |= info.Mode() & 0o100
+		}
+	}
+	draft, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
+	if err != nil {
+		return nil, err
+	}
+	digest := sha256.New()
+	_, err = io.Copy(io.MultiWriter(draft, digest), source)
+	return digest.Sum(nil), errors.Join(err, draft.Sync(), draft.Close())
+}
+
+func checksum(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	digest := sha256.New()
+	_, err = io.Copy(digest, file)
+	return digest.Sum(nil), err
+}
+
+// keepCopy saves a file that is about to be replaced: it may be the only copy of a key.
+func keepCopy(home, name string) error {
+	dir := filepath.Join(home, "replaced")
+	if err := durable.MkdirAll(dir); err != nil {
+		return err
+	}
+	path := filepath.Join(home, name)
+	kept := filepath.Join(dir, filepath.Base(name)+time.Now().UTC().Format(".20060102-150405.000"))
+	if os.Link(path, kept) != nil { // another user's file can only be moved
+		if err := os.Rename(path, kept); err != nil {
+			return err
+		}
+	}
+	return durable.Sync(dir)
+}

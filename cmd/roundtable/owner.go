@@ -1,0 +1,103 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/config"
+	"roundtable/durable"
+)
+
+// enterHome makes root the owner of a home, and returns that as an absolute path: the working directory may be closed
+// to the owner.
+func enterHome(home string) (string, error) {
+	if owner, ok := ownerOf(home); !ok || owner == 0 || os.Geteuid() != 0 {
+		return home, nil
+	}
+	home, err := filepath.Abs(home)
+	if err != nil {
+		return "", err
+	}
+	return home, becomeOwner(home)
+}
+
+// inHome reports whether a path leads through a home, whose owner can then choose where it ends.
+func inHome(home, path string) bool {
+	dir, err := os.Stat(home)
+	found := false
+	if err == nil && path != "" {
+		_ = durable.Walk(path, func(_ string, info fs.FileInfo) error { // opening the path reports its errors
+			found = found || os.SameFile(dir, info)
+			return nil
+		})
+	}
+	return found
+}
+
+// enterHomeOfFlags is enterHome for a command that works without a manager, if one of these flags names a file in the home.
+func enterHomeOfFlags(cmd *cobra.Command, names ...string) error {
+	names = slices.DeleteFunc(names, func(name string) bool { return !cmd.Flags().Changed(name) })
+	if !slices.ContainsFunc(names, func(name string) bool { return inHome(homeOf(cmd), stringFlag(cmd, name)) }) {
+		return nil
+	}
+	for _, name := range names {
+		path, err := filepath.Abs(stringFlag(cmd, name))
+		if err := errors.Join(err, cmd.Flags().Set(name, path)); err != nil {
+			return err
+		}
+	}
+	return becomeOwner(homeOf(cmd))
+}
+
+// becomeOwner gives up root for the owner of a home. Root would pass every test of permissions, leave its own files in
+// repositories, and run programs that the owner chose.
+func becomeOwner(home string) error {
+	info, err := os.Stat(home)
+	if err != nil || os.Geteuid() != 0 {
+		return nil //nolint:nilerr // the command reports a missing home
+	}
+	owner, ok := info.Sys().(*syscall.Stat_t)
+	if !ok || owner.Uid == 0 {
+		return nil
+	}
+	gid, dir := int(owner.Gid), home
+	var groups []int
+	if u, err := user.LookupId(strconv.Itoa(int(owner.Uid))); err == nil { // in a container it may have no account
+		if id, err := strconv.Atoi(u.Gid); err == nil {
+			gid, dir = id, u.HomeDir
+		}
+		names, _ := u.GroupIds() // without them it has fewer rights, never more
+		for _, name := range names {
+			if id, err := strconv.Atoi(name); err == nil {
+				groups = append(groups, id)
+			}
+		}
+	}
+	err = errors.Join(os.Setenv("HOME", dir), // as in the service
+		syscall.Setgroups(groups), syscall.Setgid(gid), syscall.Setuid(int(owner.Uid)))
+	if _, closed := os.Stat("."); closed != nil { // such as /root
+		err = errors.Join(err, os.Chdir("/"))
+	}
+	if err != nil {
+		return fmt.Errorf("cannot switch to the owner of %s: %w", home, err)
+	}
+	return nil
+}
+
+// enterConfig is loadConfig as the home's owner.
+func enterConfig(home string) (*config.Config, error) {
+	home, err := enterHome(home)
+	if err != nil {
+		return nil, err
+	}
+	return loadConfig(home)
+}

@@ -1,0 +1,26 @@
+package fsm
+
+import "slices"
+
+// OnlyNode returns the member whose node produces or serves, if there is exactly one such member; otherwise "".
+func (s *State) OnlyNode() string {
+	ids := slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return !s.Members[id].TakesTransactions() })
+	if len(ids) != 1 {
+		return ""
+	}
+	return ids[0]
+}
+
+// MayInterrupt reports whether an operation may take the cluster's only node out of service. An operator's consent to
+// that ends when a second node joins.
+func (s *State) MayInterrupt(o Operation) bool {
+	return acceptsDowntime(o.Roll, o.Task) && s.OnlyNode() != ""
+}
+
+func acceptsDowntime(r *Roll, t *Task) bool { return r != nil && r.Downtime || t != nil && t.Downtime }
+
+func (c PutPlan) needs() uint32 { return sinceIf(8, c.Plan.Task.Downtime) }
+
+func (c FirePlan) needs() uint32 {
+	return sinceIf(8, c.Start != nil && acceptsDowntime(nil, c.Start.Task))
+}

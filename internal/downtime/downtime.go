@@ -1,0 +1,21 @@
+// Package downtime carries an operator's consent to stopping a cluster's only node, from a request to its operation.
+package downtime
+
+import (
+	"context"
+
+	"roundtable/fsm"
+)
+
+// ErrUnconfirmed refuses an operation that needs that consent. Its message states the cost.
+var ErrUnconfirmed = &fsm.Refusal{Rule: "operation.downtime", Message: "this cluster has only one node"}
+
+type key struct{}
+
+// Accept returns a context that has the consent, if it was given.
+func Accept(ctx context.Context, given bool) context.Context {
+	return context.WithValue(ctx, key{}, given)
+}
+
+// Accepted reports whether a request has the consent.
+func Accepted(ctx context.Context) bool { return ctx.Value(key{}) == true }

@@ -1,0 +1,15 @@
+package relays
+
+import (
+	"os"
+	"testing"
+
+	"roundtable/test/binaries"
+)
+
+var built string
+
+func TestMain(m *testing.M) {
+	binaries.Parallel(2)
+	os.Exit(binaries.Main(m, &built, "cmd/roundtable", "cmd/simnodeos"))
+}
