@@ -1717,6 +1717,7 @@ components:
         home: {$ref: "#/components/schemas/Home"}
         reader: {$ref: "#/components/schemas/ReaderSummary"}
         firehose: {type: string, description: "host:port of a reader's gRPC service"}
+        returning: {type: boolean, description: "A relay serves again, but its peers and load balancers may not be back yet"}
         finalizer: {type: string, enum: [active, standby, none, unknown], description: "active: one of its BLS keys is in the chain's active or pending policy; standby: its keys are in neither; none: it has no key"}
         last_vote_at: {type: string, description: Time of the newest block that its active key voted for; absent if the nodes have seen no vote}
     Home:

@@ -63,7 +63,9 @@ func New(cfg Config) (*Client, error) {
 		if config == nil {
 			config = &tls.Config{MinVersion: tls.VersionTLS13}
 		}
-		remote = c.own(&http.Transport{TLSClientConfig: config, Proxy: http.ProxyFromEnvironment})
+		remote = c.own(&http.Transport{
+			TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, OnProxyConnectResponse: checkProxy,
+		})
 	}
 	for _, address := range cfg.Servers {
 		e, err := parseEndpoint(address, cfg.TLS != nil && cfg.TLS.RootCAs != nil)

@@ -114,3 +114,11 @@ func serversOf(list []*endpoint) []Server {
 	}
 	return servers
 }
+
+// checkProxy names a proxy that refuses a connection. Package http would report only the status text.
+func checkProxy(_ context.Context, proxy *url.URL, _ *http.Request, answer *http.Response) error {
+	if answer.StatusCode == http.StatusOK {
+		return nil
+	}
+	return fmt.Errorf("the proxy %s (https_proxy) answered %s", proxy.Host, answer.Status)
+}

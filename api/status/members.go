@@ -6,6 +6,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -48,6 +49,7 @@ func (s *Snapshot) Member(id string) wire.Member {
 	for _, c := range s.Candidates {
 		if c.ID == id {
 			view.Fit, view.Reason = c.Fit, c.Reason
+			view.Returning = c.Fit && s.Peers[c.ID].Report.Service == health.Returning
 		}
 	}
 	if h, ok := s.State.Homes[id]; ok {

@@ -17,10 +17,11 @@ type Member struct {
 	Role          string  `json:"role"` // holder, standby, witness, reader, relay
 	Leader        bool    `json:"leader"`
 	Alive         bool    `json:"alive"`
-	SeenSeconds   float64 `json:"seen_seconds"` // age of its latest report; -1: none received
-	Fit           bool    `json:"fit"`          // eligible for the lease; of a relay: it serves
-	Reason        string  `json:"reason"`       // why it is not fit
-	Node          string  `json:"node"`         // running, starting, stopping, stopped, backoff, failed, none
+	SeenSeconds   float64 `json:"seen_seconds"`        // age of its latest report; -1: none received
+	Fit           bool    `json:"fit"`                 // eligible for the lease; of a relay: it serves
+	Returning     bool    `json:"returning,omitempty"` // it serves, but its peers may not be back yet
+	Reason        string  `json:"reason"`              // why it is not fit
+	Node          string  `json:"node"`                // running, starting, stopping, stopped, backoff, failed, none
 	Head          Block   `json:"head"`
 	Lag           uint64  `json:"lag"` // slots behind the best head among live members; 0 until it has a head
 	LIB           uint32  `json:"lib"`

@@ -6,8 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
+	"net/url"
+	"os"
+	"path/filepath"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -91,7 +96,7 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 		return &Failure{Code: "key", Text: "invalid encryption key: " + err.Error(), Hint: "create a key with: " +
 			"roundtable backup keygen"}
 	}
-	bucket, err := store.Open(ctx, j.Repository.URL, store.Options{
+	bucket, err := store.Open(ctx, j.storeURL(), store.Options{
 		Env: j.Repository.Env, Outage: j.Outage, Limits: store.NewLimits(j.Repository.Upload, j.Repository.Download), MaxObject: maxObject,
 		Retry: func(r store.Retry) {
 			w.put(Line{Say: fmt.Sprintf("%s: %v; retrying in %s", r.What, r.Err, r.Pause.Round(time.Millisecond))})
@@ -109,6 +114,22 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 		return err
 	}
 	return w.do(ctx, r, j)
+}
+
+// storeURL lets the first backup create its repository's folder, but not in an empty folder or below a missing one: that
+// is what an unmounted disk looks like.
+func (j Job) storeURL() string {
+	u, err := url.Parse(j.Repository.URL)
+	if err != nil || !j.Create || u.Scheme != "file" || u.Query().Has("create_dir") {
+		return j.Repository.URL
+	}
+	_, err = os.Lstat(u.Path)
+	neighbors, _ := os.ReadDir(filepath.Dir(filepath.Clean(u.Path)))
+	if !errors.Is(err, fs.ErrNotExist) || len(neighbors) == 0 {
+		return j.Repository.URL
+	}
+	u.RawQuery = strings.TrimPrefix(u.RawQuery+"&create_dir=true", "&")
+	return u.String()
 }
 
 func (w *worker) do(ctx context.Context, r *backup.Repository, j Job) error {

@@ -17,6 +17,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/store"
+	"roundtable/test/files"
 )
 
 // runJob runs a job and returns its output lines.
@@ -220,4 +221,19 @@ func FuzzRun(f *testing.F) {
 			t.Errorf("%v: %s", err, out.String())
 		}
 	})
+}
+
+func TestOnlyTheFirstBackupCreatesItsFolder(t *testing.T) {
+	disk := t.TempDir()
+	files.Mkdir(t, disk, "unmounted")
+	for _, c := range []struct {
+		folder      string
+		first, want bool
+	}{{"new", true, true}, {"lost", false, false}, {"unmounted/new", true, false}, {"missing/new", true, false}} {
+		dir := filepath.Join(disk, c.folder)
+		_, failure := runJob(t, t.Context(), Job{Do: DoList, Create: c.first, Repository: Repository{URL: "file://" + dir}})
+		if _, err := os.Stat(dir); (err == nil) != c.want {
+			t.Errorf("%s: created = %v (%v), want %v", c.folder, err == nil, failure, c.want)
+		}
+	}
 }

@@ -14,7 +14,7 @@ const unitPackages = "... -test/backup -test/balance -test/drills -test/install 
 
 // clusterPackages have the tests that start clusters of real processes.
 const clusterPackages = "test test/backup test/balance test/drills test/jobs test/lastresort " +
-	"test/observe test/operations test/public test/reader"
+	"test/observe test/operations test/public test/reader test/relays"
 
 // exhaustivePackages repeat a scenario at every byte, step or seed, which takes too long with the race detector.
 const exhaustivePackages = "attach backup chain/abi internal/jobs/schedule node/reader/internal/child " +
@@ -78,6 +78,8 @@ var fullTier = []suite{
 	{"episodes", []step{
 		{flags: "-parallel=6", tests: []selection{{packages: "test/episodes", names: "KnownEpisodes"}}},
 		{flags: "-parallel=6", env: freshSeeds, tests: []selection{{packages: "test/episodes"}}},
+		{extra: true, flags: "-parallel=6", env: append(freshSeeds, "ROUNDTABLE_TEST_NO_PRODUCER=1"),
+			tests: []selection{{packages: "test/episodes", names: "Random.*"}}},
 	}},
 	{"kill-points", []step{{command: "make -s versitygw", clusters: 8, env: everyMoment, tests: []selection{
 		{packages: "test/operations", names: "KillAtEveryStep", clusters: 6},

@@ -26,8 +26,8 @@ var panicLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |.*a feature has 
 // checkSafety checks what must hold even in a cluster that is beyond repair.
 func (c *cluster) checkSafety() {
 	ledger, err := drill.ReadLedgers(c.Ledgers())
-	if err != nil || len(ledger) == 0 {
-		c.T.Errorf("got %d signatures and error %v from the ledgers, want some", len(ledger), err)
+	if wantAny := !c.shape.has(noProducer); err != nil || (len(ledger) > 0) != wantAny {
+		c.T.Errorf("got %d signatures and error %v from the ledgers, want any: %v", len(ledger), err, wantAny)
 	}
 	for _, double := range drill.Doubles(ledger) {
 		c.complain("signed twice: %+v", double)

@@ -16,8 +16,9 @@ import (
 )
 
 var (
-	count       = flag.Int("episodes", 24, "the number of random episodes")
-	relays      = flag.Bool("no-producer", false, "play the random episodes on clusters without a producer")
+	count  = flag.Int("episodes", 24, "the number of random episodes")
+	relays = flag.Bool("no-producer", os.Getenv("ROUNDTABLE_TEST_NO_PRODUCER") != "",
+		"play the random episodes on clusters without a producer")
 	playLine    = flag.String("play", "", "a script for TestPlay")
 	shrinkWhile = flag.String("shrink", "", "shorten the script of -play while a complaint matches this regular expression")
 )

@@ -109,7 +109,8 @@ func (d *deployment) install() {
 	}
 	away := d.chain.old
 	away.write("ca.pem", "644", must(d.t, "cat", a.path("secrets/mybp/ca.pem")))
-	away.enter(read(d.t, "install.md", "## Three hosts").take("10.", 0), must(d.t, "cat", a.path("secrets/mybp/operate.token")))
+	away.enter(read(d.t, "install.md", "## Three hosts").take("From your own machine", 0),
+		must(d.t, "cat", a.path("secrets/mybp/operate.token")))
 	bp1.until("it produces", "roundtable round", `ours: [1-9]\d? of 12`)
 }
 

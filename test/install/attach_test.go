@@ -36,7 +36,8 @@ systemctl start nodeos`)
 	m.expect("ps -o user= -p $(systemctl show -P MainPID roundtable); systemctl is-enabled roundtable", "^eos\nenabled$")
 	m.expect("systemctl start nodeos 2>&1 || true; systemctl is-active nodeos || true", "(?s)Assertion failed.*inactive")
 	m.expect("runuser -u eos -- nodeos --config-dir /etc/nodeos --data-dir /home/eos/data 2>&1 || true", "Unknown option 'managed-by-roundtable'")
-	m.until("a window is signed", "roundtable round --output json | tr -d ' \n'", `"due":12,"signed":12,"missed":0`)
+	m.awaitWindow()
+	m.followGuidesAs("eos")
 
 	// Neither an upgrade nor an attempt to remove the package disturbs the running manager. The count of missed slots covers both.
 	n.step("upgrade and purge of the package")
@@ -57,4 +58,30 @@ systemctl start nodeos`)
 	if n.judge(t) == signed {
 		t.Error("the chain has no block of ours since detach began")
 	}
+}
+
+// followGuidesAs runs, as root, the commands of the guides that touch the files of a home with another owner.
+func (m *machine) followGuidesAs(owner string) {
+	backups, keys := read(m.t, "backups.md", "## Set up"), read(m.t, "security.md", "## Change keys")
+	m.run(backups.take("", 0) + "\n" + backups.take("", 1))
+	m.run("roundtable home allow /mnt/backups\n" + addRepository + "\n" + backups.take("", 4))
+	m.run("rm /etc/systemd/system/roundtable.service.d/allow-*")
+
+	notify := read(m.t, "monitoring.md", "## Notifications")
+	m.write("/root/chat.py", "644", `from http.server import *
+class Chat(BaseHTTPRequestHandler):
+    def do_POST(self): self.rfile.read(int(self.headers["Content-Length"])); self.send_response(200); self.end_headers()
+HTTPServer(("127.0.0.1", 8000), Chat).serve_forever()`)
+	m.run("systemd-run python3 /root/chat.py")
+	m.until("the chat listens", "curl -fsS -d hello 127.0.0.1:8000", "")
+	m.enter("cat >> /var/lib/roundtable/config.toml", notify.take("", 0)+"\n")
+	m.enter(notify.take("", 1), "http://127.0.0.1:8000/\n")
+
+	m.run(read(m.t, "operate.md", "## Change config.toml").take("", 0))
+	m.run("cp /var/lib/roundtable/tls/ca.key .\n" + keys.take("Certificates", 0))
+	for _, block := range []int{0, 1, 3, 4} { // block 2 is for other members
+		m.run(keys.take("CA", block))
+	}
+	m.run("roundtable support; roundtable logs m1")
+	m.expect("find /var/lib/roundtable /mnt/backups ! -name attached.json ! -user "+owner, "^$")
 }

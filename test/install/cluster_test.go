@@ -40,7 +40,7 @@ func TestThreeHosts(t *testing.T) {
 		m.put(first.deb, "/root/")
 	}
 	n.step("setup, while the old node produces")
-	c.set(guide)
+	c.setUp(guide)
 	n.step("takeover")
 	c.produce(guide)
 	guide.complete()
@@ -95,83 +95,79 @@ func (c *cluster) everywhere(script string) {
 
 const addRepository = `printf '\n[backup.repositories.default]\nurl = "file:///mnt/backups/roundtable?create_dir=true"\n' >> /var/lib/roundtable/config.toml`
 
-// set follows the sections 1 to 7.
-func (c *cluster) set(guide *chapter) {
-	bp1 := c.hosts[0]
-	c.everywhere(guide.take("1.", 0))
-	snapshot := c.chain.snapshot(c.t)
-	for i, m := range c.hosts {
-		m.allow(guide)
-		id, host := fmt.Sprintf("m%d", i+1), fmt.Sprintf("bp%d.example.org", i+1)
-		m.enter(guide.take("2.", 0), c.chain.key+"\n")
-		m.run(guide.take("2.", 1))
-		names := []string{"m2", id}
-		if i < 2 {
-			m.put(snapshot, "/root/snapshot.bin")
-			m.run(guide.take("3.", 0))
-		} else {
-			c.copyData(m, snapshot)
-			m.run(guide.take("3.", 1))
-			names = append(names, "bp2.example.org", host, host, "bp2.example.org", " --snapshot snapshot.bin", "")
-		}
-		if i == 0 {
-			c.token = regexp.MustCompile(`operate +(rt1_\w+)`).FindStringSubmatch(m.run(guide.take("4.", 0)))[1]
-		} else {
-			invitation := bp1.run(guide.take("6.", 0, names...))
-			m.enter(guide.take("6.", 1, names...), lastLine(invitation)+"\n")
-		}
-		// Whether the disk and the clock pass depends on this machine.
-		m.expect(guide.take("5.", 0)+" || true", `[1-9]\d* passed, .* failed`)
-		m.run(guide.take("5.", 1))
-		m.until("the node is in sync", "roundtable healthcheck --role synced", "")
-	}
-	bp1.until("three voters", "roundtable raft", `(?s)(voter.*){3}`)
-	c.hosts[1].write("ca.key", "600", bp1.run("cat /var/lib/roundtable/tls/ca.key")+"\n")
-	c.hosts[1].run(guide.take("6.", 2))
-	check, plan, _ := strings.Cut(guide.take("7.", 0), "\n")
-	for _, m := range c.hosts {
-		m.run(addRepository)
-		m.run(check)
-	}
-	bp1.run(plan)
-}
+const nodeosINI = `chain-state-db-size-mb = 256
+p2p-peer-address = peer1.example.net:9876
+resource-monitor-not-shutdown-on-threshold-exceeded = true
+`
 
-// allow lets the service write to the share with the backups, as the page does it for data of nodeos elsewhere.
-func (m *machine) allow(guide *chapter) {
+// bring puts the package and the files that the guides ask for on a host.
+func (m *machine) bring(key, snapshot string) {
 	m.t.Helper()
-	const elsewhere = "nodeos' data elsewhere"
-	m.run("chown roundtable /mnt/backups")
-	m.write("/root/lines", "644", guide.take(elsewhere, 1, "/data/nodeos", "/mnt/backups")+"\n")
-	m.run("export SYSTEMD_EDITOR='cp /root/lines'\nscript -qec '" + guide.take(elsewhere, 0) + "' /dev/null") // it wants a terminal
-}
-
-// copyData makes the data of a nodeos that was stopped in order.
-func (c *cluster) copyData(m *machine, snapshot string) {
+	m.run(read(m.t, "install.md", "## The package").take("", 0))
+	m.write("producer.key", "600", key+"\n")
+	m.write("nodeos.ini", "600", nodeosINI)
 	m.put(snapshot, "/root/snapshot.bin")
-	m.run(`mkdir -p /path/of/the/copy
-timeout --preserve-status 3 nodeos --config-dir /tmp --data-dir /path/of/the/copy --snapshot /root/snapshot.bin --http-server-address 127.0.0.1:8888 --p2p-listen-endpoint 127.0.0.1:9876 > nodeos.log 2>&1 || { cat nodeos.log; false; }
-rm -rf /path/of/the/copy/finalizers`)
 }
 
-// produce follows the sections 8 to 10.
+// form follows the sections 1 and 2, and returns what init printed on each host.
+func (c *cluster) form(guide *chapter) []string {
+	printed := []string{c.hosts[0].run(guide.take("1.", 0))}
+	for i, m := range c.hosts[1:] {
+		names := []string{"m2", fmt.Sprint("m", i+2), "bp2", fmt.Sprint("bp", i+2)}
+		invitation := c.hosts[0].run(guide.take("2.", 0, names...))
+		printed = append(printed, m.enter(guide.take("2.", 1, names...), lastLine(invitation)+"\n"))
+	}
+	c.hosts[0].expect("roundtable raft", `(?s)(voter.*){3}`)
+	c.hosts[0].expect("roundtable lease --output json", `"epoch": 0`)
+	return printed
+}
+
+// setUp forms the cluster, after two false starts, and gives it a repository.
+func (c *cluster) setUp(guide *chapter) {
+	bp1, snapshot := c.hosts[0], c.chain.snapshot(c.t)
+	for _, m := range c.hosts {
+		m.bring(c.chain.key, snapshot)
+		m.run(guide.take("nodeos' data elsewhere", 0, "/data/nodeos", "/mnt/backups"))
+	}
+	bp1.expect("! "+guide.take("1.", 0, "producer.key", "nodeos.ini"), "again with --key-file")
+	failed := bp1.run("! " + guide.take("1.", 0, "snapshot.bin", "nodeos.ini"))
+	bp1.expect("systemctl is-active roundtable || true", "^inactive$")
+	tokens := regexp.MustCompile(`operate +(rt1_\w+)`).FindAllStringSubmatch(failed+c.form(guide)[0], -1)
+	c.token = tokens[len(tokens)-1][1]
+	bp1.expect(guide.take("1.", 0), "(?s)m1 is ready.*roundtable takeover")
+	bp1.expect("find /var/lib/roundtable ! -user roundtable", "^$")
+
+	c.hosts[1].write("ca.key", "600", bp1.run("cat /var/lib/roundtable/tls/ca.key")+"\n")
+	c.hosts[1].run(read(c.t, "security.md", "## Change keys").take("CA", 0))
+	for _, m := range c.hosts {
+		m.run(addRepository + "; roundtable backup check")
+	}
+}
+
+// awaitWindow waits until the cluster has signed a whole window.
+func (m *machine) awaitWindow() {
+	m.t.Helper()
+	m.until("a window is signed", "roundtable round --output json | tr -d ' \n'", `"due":12,"signed":12,"missed":0`)
+}
+
+// produce follows the rest of the chapter.
 func (c *cluster) produce(guide *chapter) {
 	bp1 := c.hosts[0]
-	c.everywhere("sed -i '/^nofailover = true/d' /var/lib/roundtable/config.toml") // instead of an editor
-	bp1.until("the old node is noticed", "roundtable status", "another node produces for mybp")
 	// The gap lasts 18 seconds. At least 13 of them must be left for the takeover.
 	bp1.until("the old node's window has just ended", "roundtable status", `next window in 0:1[4-7] `)
-	if out, err := c.chain.old.try(guide.take("8.", 0), ""); err == nil {
+	if out, err := c.chain.old.try(guide.take("3.", 1), ""); err == nil {
 		c.t.Errorf("pgrep still finds a nodeos: %s", out)
 	}
-	c.hosts[1].run(guide.take("8.", 1) + " --yes") // instead of the answer to its question
+	c.hosts[1].run(guide.take("3.", 0) + " --yes") // instead of the answer to its question
 	c.healthy(bp1)
-	bp1.until("a window is signed", guide.take("8.", 2)+" --output json | tr -d ' \n'", `"due":12,"signed":12,"missed":0`)
-	c.backup = regexp.MustCompile(`done: (\S+):`).FindStringSubmatch(bp1.run(guide.take("8.", 3)))[1]
-	bp1.run(guide.take("9.", 0))
+	bp1.awaitWindow()
+	backup := bp1.run("roundtable backup create --kind snapshot --wait")
+	c.backup = regexp.MustCompile(`done: (\S+):`).FindStringSubmatch(backup)[1]
+	bp1.run(guide.take("4.", 0))
 
 	away := c.chain.old
 	away.write("ca.pem", "644", bp1.run("cat /var/lib/roundtable/tls/ca.pem"))
-	away.enter(guide.take("10.", 0), c.token+"\n")
+	away.enter(guide.take("From your own machine", 0), c.token+"\n")
 }
 
 // healthy waits until a host's status has no alert.

@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# Imports a bare Debian 12 with systemd into Docker as the image IMAGE, and keeps its files in CACHE: two minutes, later ten seconds.
-# usage: debian.sh IMAGE CACHE
+# Imports a bare Debian with systemd into Docker as the image IMAGE, and keeps its files in CACHE: two minutes, later ten seconds.
+# usage: debian.sh IMAGE CACHE CODENAME
 set -euo pipefail
-image=$1 cache=$2
+image=$1 cache=$2 codename=$3
 if [ ! -e "$cache" ]; then
 	mkdir -p "$(dirname "$cache")"
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT
 	# curl, man-db, procps: the documentation uses them. openssh-server, python3: Ansible needs them.
 	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,procps,man-db,curl,openssh-server,python3 \
-		bookworm "$work/root" "${DEBIAN_MIRROR:-http://deb.debian.org/debian}"
+		"$codename" "$work/root" "${DEBIAN_MIRROR:-http://deb.debian.org/debian}"
 	# No machine listens for SSH: a test starts sshd for each connection.
 	rm "$work/root/etc/systemd/system/multi-user.target.wants/ssh.service"
 	# Without lists apt can install nothing but the package itself.

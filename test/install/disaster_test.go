@@ -33,17 +33,12 @@ func (c *cluster) well(what string) {
 func (c *cluster) replaceFounder() {
 	bp1, bp2 := c.hosts[0], c.hosts[1]
 	page := read(c.t, "troubleshooting.md", "## Replace a member")
-	bp2.write("ca.key", "600", bp1.run("cat /var/lib/roundtable/tls/ca.key")) // the offline copy
 	bp1.run("systemctl stop roundtable; rm -rf /var/lib/roundtable/*")
-	bp2.run(page.take("", 0))
-	invitation := bp2.run(page.take("", 1, "remove m3", "remove m1 --yes", "m3", "m1")) // --yes: there is no terminal
-	for _, file := range []string{"keys", "nodeos.ini"} {
-		bp1.write(file, "600", bp2.run("cat /var/lib/roundtable/"+file))
-	}
-	bp1.run(page.take("", 2))
-	bp1.enter(page.take("", 3, "bp3", "bp1", "bp1", "bp3"), lastLine(invitation)+"\n")
+	invitation := bp2.run(page.take("", 0, "remove m3", "remove m1 --yes", "m3", "m1")) // --yes: there is no terminal
+	join := read(c.t, "install.md", "## Three hosts").take("2.", 1, "bp2", "bp1", " --snapshot snapshot.bin", "")
+	bp1.enter("! "+join, lastLine(invitation)+"\n")
 	bp1.run(addRepository)
-	bp1.run(page.take("", 4))
+	bp1.run(read(c.t, "backups.md", "## Restore a member").take("Start a new member from a backup", 0))
 	page.complete()
 }
 

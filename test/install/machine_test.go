@@ -2,6 +2,7 @@ package install
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -17,9 +18,12 @@ import (
 	"roundtable/test/box"
 )
 
-const (
-	root   = "../.."
-	debian = "roundtable-test/debian:12-3" // the image that debian.sh makes; a change there needs a new tag
+const root = "../.."
+
+var (
+	codename = cmp.Or(os.Getenv("ROUNDTABLE_TEST_DEBIAN"), "bookworm")
+	imageTag = codename + "-3" // a change of debian.sh needs a new number
+	debian   = "roundtable-test/debian:" + imageTag
 )
 
 // machine is a bare Debian in a container with systemd as PID 1.
@@ -57,7 +61,8 @@ func makeImage(t *testing.T) {
 		}
 		t.Skip("skipped: only root can make a Debian, with debootstrap (Debian: apt-get install debootstrap)")
 	}
-	if out, err := command(t, 10*time.Minute, "./debian.sh", debian, filepath.Join(root, ".tools", "install", "debian-12-3.tar")); err != nil {
+	cache := filepath.Join(root, ".tools", "install", imageTag+".tar")
+	if out, err := command(t, 10*time.Minute, "./debian.sh", debian, cache, codename); err != nil {
 		t.Fatalf("debian.sh: %v\n%s", err, out)
 	}
 }

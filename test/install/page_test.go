@@ -25,6 +25,9 @@ var (
 	fence   = regexp.MustCompile("^ *```(.*)")
 )
 
+// introduction stands for the heading of the text before the first chapter.
+const introduction = "introduction"
+
 // read returns the chapter of a page in docs whose heading begins so.
 func read(t *testing.T, page, heading string) *chapter {
 	t.Helper()
@@ -33,7 +36,7 @@ func read(t *testing.T, page, heading string) *chapter {
 		t.Fatal(err)
 	}
 	c := &chapter{t, page + ", " + heading, map[string][]block{}}
-	inside, name, open := false, "", false
+	inside, name, open := heading == introduction, "", false
 	for line := range strings.Lines(string(text)) {
 		line = strings.TrimRight(line, "\n")
 		f := fence.FindStringSubmatch(line)

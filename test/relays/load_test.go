@@ -24,7 +24,7 @@ func startHAProxy(t *testing.T, relays ...*relay) string {
 	t.Helper()
 	address := box.FreeAddress(t)
 	manual := files.Read(t, "../../docs/reference/public-api.md")
-	config := regexp.MustCompile("(?s)```haproxy\n(.*?) +server ").FindStringSubmatch(manual)[1]
+	config := regexp.MustCompile("(?s)```haproxy\n(.*?\n) +server ").FindStringSubmatch(manual)[1]
 	config = regexp.MustCompile(`bind .*`).ReplaceAllString(config, "bind "+address)
 	for _, r := range relays {
 		config += fmt.Sprintf("    server %s %s\n", r.id, r.public)

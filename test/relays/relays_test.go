@@ -69,7 +69,7 @@ func joinFromProducersBackup(b *box.Box, r, founder *relay) {
 	copied := filepath.Join(b.Dir, "relays", "producers")
 	box.Must(t, os.CopyFS(copied, os.DirFS(b.Repository())))
 	listing := func() string {
-		out, err := exec.Command("find", copied, "-printf", "%p %T@\n").Output()
+		out, err := exec.Command("find", copied, "-type", "f", "-printf", "%p %T@\n").Output()
 		box.Must(t, err)
 		return string(out)
 	}

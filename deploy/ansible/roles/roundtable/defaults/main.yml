@@ -5,6 +5,9 @@
 roundtable_cluster: ""
 roundtable_producers: []
 
+# A cluster of relays and API nodes has no roundtable_producers, and gets no keys.
+roundtable_no_producer: false
+
 # The producer's private block-signing keys. Required, unless roundtable_config sets signer.kind to keosd.
 roundtable_keys: []
 

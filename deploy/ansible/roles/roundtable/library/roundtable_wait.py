@@ -68,6 +68,8 @@ def operation_problems(status):
 
 
 def production_problems(status):
+    if status.get("no_producer"):
+        return []
     problems = [a["text"] for a in status.get("alerts") or [] if a["code"] in BLOCKING_ALERTS]
     lease = status["lease"]
     if "yielded" not in lease and (lease["epoch"] == 0 or lease["released"] or lease["slots_left"] < 0):
@@ -80,12 +82,14 @@ def spare_problems(status, me, others):
     stuck = {a.get("member") for a in status.get("alerts") or [] if a["code"] == "log_stuck"}
     remaining = [m for m in voters if m["alive"] and m["id"] not in stuck and m is not me]
     problems = operation_problems(status)
-    if 2 * len(remaining) <= len(voters):
+    if 2 * len(remaining) <= len(voters) and not status.get("no_producer"):  # relays serve without a majority
         problems.append(f"without {me['id']}, only {len(remaining)} of {len(voters)} voters would be alive")
     if health_problems(me) and me["role"] != "holder":
         return problems  # it contributes only its vote, and the update may be its repair
     for member in others:
         problems += health_problems(member) + rollout_problems(member)
+        if member.get("returning"):
+            problems.append(f"{member['id']} waits for its peers and clients to come back")
     if status["maintenance"]:
         problems.append("the cluster is in maintenance")
     if me["role"] == "holder" and not any(member["fit"] for member in others):

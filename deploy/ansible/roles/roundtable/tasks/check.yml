@@ -46,7 +46,7 @@
       nodeos_package: "{{ roundtable_nodeos_package | realpath }}"
       secrets_dir: "{{ roundtable_secrets_dir | realpath }}"
       key_digests: "{{ roundtable_keys | map('trim') | map('hash', 'sha256') | list if rt_has_keys else [] }}"
-      finalizer: "{{ (roundtable_finalizer_key | trim).partition('=KEY:')[0] if rt_kind == 'signer' else '' }}"
+      finalizer: "{{ (roundtable_finalizer_key | trim).partition('=KEY:')[0] if rt_signs else '' }}"
   vars:
     clusters: >-
       {{ groups.roundtable | map('extract', hostvars) | map(attribute='roundtable_cluster', default=roundtable_cluster) | list }}

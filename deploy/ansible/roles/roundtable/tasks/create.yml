@@ -8,7 +8,7 @@
   ansible.builtin.command:
     cmd: >-
       {{ rt_init }} --id {{ roundtable_id }} --cluster {{ roundtable_cluster }}
-      --producers {{ roundtable_producers | join(',') }} --token-dir {{ rt_home }}/first-tokens
+      --producers={{ roundtable_producers | join(',') }} --token-dir {{ rt_home }}/first-tokens
     chdir: "{{ rt_home }}"
 
 - name: Look at the new home

@@ -32,7 +32,7 @@
 
     - name: Leave production to the node outside the cluster
       ansible.builtin.command: roundtable yield --yes --reason roundtable_yield --home {{ rt_home }}
-      when: founded_alone and roundtable_yield | bool and not inviter.cluster.yielded
+      when: founded_alone and rt_produces and roundtable_yield | bool and not inviter.cluster.yielded
 
     # The join string is a secret. The next task but one shows the errors that no_log hides.
     - name: Invite the member

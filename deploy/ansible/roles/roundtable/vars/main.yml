@@ -19,7 +19,9 @@ rt_new_version: "{{ rt_host.installed_version != rt_validation.version }}"
 
 rt_has_node: "{{ roundtable_witness | string | lower not in ['true', 'yes'] }}"
 rt_kind: "{{ 'witness' if not rt_has_node else 'reader' if roundtable_reader | string | lower in ['true', 'yes'] else 'signer' }}"
-rt_has_keys: "{{ rt_kind == 'signer' and roundtable_config.signer.kind | default('file') == 'file' }}"
+rt_produces: "{{ roundtable_no_producer | string | lower not in ['true', 'yes'] }}"
+rt_signs: "{{ rt_produces and rt_kind == 'signer' }}"
+rt_has_keys: "{{ rt_signs and roundtable_config.signer.kind | default('file') == 'file' }}"
 rt_settings: "{{ roundtable_config | roundtable_settings(rt_kind, roundtable_port_offset | int) }}"
 rt_nodeos: "{{ roundtable_config.node.path | default('/usr/bin/nodeos') }}"
 rt_data_dir: "{{ [rt_home, rt_settings.node.data_dir | default('node/data') | string] | path_join }}"
@@ -34,7 +36,7 @@ rt_init: >-
   --api {{ rt_settings.manager.api }} --raft {{ rt_settings.manager.raft }} --gossip {{ rt_settings.manager.gossip }}
   {% if rt_has_node %}--nodeos {{ rt_nodeos | quote }} --p2p 0.0.0.0:{{ rt_host.ports['node.p2p'] }}
   --http 127.0.0.1:{{ rt_host.ports['node.http'] }}{% endif %}
-  {{ '' if rt_kind == 'signer' else '--' ~ rt_kind }}
+  {{ '' if rt_kind == 'signer' else '--' ~ rt_kind }} {{ '' if rt_produces else '--no-producer' }}
 
 # The manager follows these files by itself. A change of any other file reloads it.
 rt_followed_files: ^(keys|nodeos\.ini|jobs\.d/.*)$
