@@ -50,7 +50,7 @@ type Backup struct {
 // Repository is one backup repository. Give it the same NAME on all members. A backup expires if no keep rule covers
 // it. Without keep rules, all backups are kept.
 type Repository struct {
-	URL string `toml:"url"` // `file:///folder`, `s3://bucket/prefix?region=...&endpoint=...`, `gs://bucket/prefix` or `azblob://container/prefix`
+	URL string `toml:"url" secret:"url"` // `file:///folder`, `s3://bucket/prefix?region=...&endpoint=...`, `gs://bucket/prefix` or `azblob://container/prefix`
 	// file with [credentials](#backup-credentials) as NAME=value lines in shell syntax, mode 0600
 	EnvFile string `toml:"env_file"`
 	// file with the age identities that encrypt and decrypt backups (see `roundtable backup keygen`), mode 0600, the
@@ -85,9 +85,9 @@ type Repository struct {
 type Bootstrap struct {
 	Backup string `toml:"backup" change:"live"` // ID of a backup in backup.repository
 	// path or https:// URL of a chain snapshot (.bin, .bin.zst, .bin.gz, .tar.gz, ...), or a snapshot backup's ID
-	Snapshot string `toml:"snapshot" change:"live"`
-	Latest   bool   `toml:"latest" change:"live"`  // use this chain's newest snapshot in backup.repository
-	Archive  string `toml:"archive" change:"live"` // path or https:// URL of a data directory archive (.tar.zst, .tar.gz, .tar.xz, .tar)
+	Snapshot string `toml:"snapshot" change:"live" secret:"url"`
+	Latest   bool   `toml:"latest" change:"live"`               // use this chain's newest snapshot in backup.repository
+	Archive  string `toml:"archive" change:"live" secret:"url"` // path or https:// URL of a data directory archive (.tar.zst, .tar.gz, .tar.xz, .tar)
 	// checksum of `archive` (required if that is a URL) or, without an archive, of the `snapshot` file
 	SHA256  string `toml:"sha256" change:"live"`
 	Script  string `toml:"script" change:"live"`  // executable that writes the node's data to $ROUNDTABLE_FOLDER

@@ -4,12 +4,11 @@ import (
 	"log/slog"
 	"maps"
 	"net"
-	"net/url"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
+	"roundtable/internal/urlmask"
 	"roundtable/node/options"
 )
 
@@ -82,7 +81,7 @@ type Cluster struct {
 	Name      string   `toml:"name" change:"manager"`      // the cluster's name, the same on all members
 	Producers []string `toml:"producers" change:"manager"` // producer accounts; default: node.producers
 	// URLs of chain APIs outside the cluster, to confirm our blocks; they only inform; default: those of the last resort
-	OutsideAPIs []string `toml:"outside_apis" change:"manager"`
+	OutsideAPIs []string `toml:"outside_apis" change:"manager" secret:"all"`
 	// a cluster of relays and API nodes, without keys and without a lease; the same on all members; omit producers,
 	// [signer], [finalizer] and [last_resort]
 	NoProducer bool `toml:"no_producer" change:"manager"`
@@ -92,8 +91,8 @@ type Cluster struct {
 
 // Node is the local nodeos.
 type Node struct {
-	Path string   `toml:"path" change:"node"` // nodeos binary; a bare name is looked up in PATH
-	Args []string `toml:"args" change:"node"` // extra nodeos arguments
+	Path string   `toml:"path" change:"node"`              // nodeos binary; a bare name is looked up in PATH
+	Args []string `toml:"args" change:"node" secret:"all"` // extra nodeos arguments
 	// file with your own config.ini lines, for the options that Roundtable does not manage
 	ConfigTemplate string `toml:"config_template" change:"node"`
 	DataDir        string `toml:"data_dir" change:"manager"`   // nodeos data directory; default: node/data in the home
@@ -124,7 +123,7 @@ type Node struct {
 	CrashBudget int  `toml:"crash_budget" change:"live"` // after this many crashes within crash_window, the node has failed and is tried every 30 s
 	// period in which crashes count toward crash_budget
 	CrashWindow Duration          `toml:"crash_window" change:"live"`
-	Env         map[string]string `toml:"env" change:"node"` // extra nodeos environment variables
+	Env         map[string]string `toml:"env" change:"node" secret:"all"` // extra nodeos environment variables
 	// replaces config_template in a pod: a ConfigMap (NAME or NAMESPACE/NAME), watched through the Kubernetes API
 	ConfigMap string `toml:"config_map" change:"node"`
 	// the key in that ConfigMap that holds the config.ini lines
@@ -138,8 +137,8 @@ type Signer struct {
 	Kind string `toml:"kind" change:"manager"`
 	// for kind = "file": file with the private keys, one per line, mode 0600; default: `keys` in the home
 	KeyFile string   `toml:"key_file" change:"manager"`
-	URL     string   `toml:"url" change:"manager"`     // for kind = "keosd": http://127.0.0.1:6666, unix:///path/keosd.sock, or https://host:port if remote
-	Timeout Duration `toml:"timeout" change:"manager"` // time limit per signature; a slower remote signer counts as down, and the holder gives up the lease
+	URL     string   `toml:"url" change:"manager" secret:"url"` // for kind = "keosd": http://127.0.0.1:6666, unix:///path/keosd.sock, or https://host:port if remote
+	Timeout Duration `toml:"timeout" change:"manager"`          // time limit per signature; a slower remote signer counts as down, and the holder gives up the lease
 }
 
 // Finalizer lets the cluster activate another member's finalizer key (actfinkey) when the node with the active key stops or is down.
@@ -177,13 +176,13 @@ type Upgrade struct {
 	AutoInstall bool `toml:"auto_install" change:"live"` // download missing versions; false: put them in versions/ on each member yourself
 	// where to download nodeos from: `file:///DIR/nodeos-{version}.tar.gz`, `https://HOST/{tag}/nodeos-{arch}.deb` or
 	// `github.com/OWNER/REPO`; {tag}, {version} (the tag without its v), {os} and {arch} are filled in
-	Source string `toml:"source" change:"live"`
+	Source string `toml:"source" change:"live" secret:"url"`
 	// name or pattern of the file to download from a release, such as `antelope-spring_{version}_{arch}.deb`; default:
 	// the only candidate
 	Asset string `toml:"asset" change:"live"`
 	// file with SHA-256 checksums: a URL, or the name of a file next to the asset; {asset} stands for the asset's name;
 	// default: the release's checksum, or a file with a common name
-	Checksums string `toml:"checksums" change:"live"`
+	Checksums string `toml:"checksums" change:"live" secret:"url"`
 	Binary    string `toml:"binary" change:"live"` // path of nodeos in the asset, or a name to search for
 	// file with a bearer token for the source, mode 0600
 	TokenFile string `toml:"token_file" change:"live"`
@@ -430,25 +429,8 @@ func (c *Config) LogValue() slog.Value {
 		slog.String("id", c.Manager.ID), slog.String("home", c.Manager.Home), slog.String("api", c.Manager.API),
 		slog.String("raft", c.Manager.Raft), slog.String("gossip", c.Manager.Gossip), slog.Any("join", c.Manager.Join),
 		slog.String("cluster", c.Cluster.Name), slog.Any("producers", c.Cluster.Producers), slog.String("node", c.Node.Path),
-		slog.String("fence", c.Node.Fence), slog.String("signer", c.Signer.Kind), slog.String("signer_url", maskURL(c.Signer.URL)),
+		slog.String("fence", c.Node.Fence), slog.String("signer", c.Signer.Kind), slog.String("signer_url", urlmask.Mask(c.Signer.URL)),
 		slog.Int("slots", c.Lease.Slots), slog.Bool("witness", c.Manager.Witness), slog.Bool("plain", c.Plain()),
 		slog.Bool("reader", c.Manager.Reader),
 	)
-}
-
-// maskURL takes a password out of a URL; of one that does not parse nothing is shown.
-func maskURL(s string) string {
-	u, err := url.Parse(s)
-	if err != nil {
-		return "***"
-	}
-	return u.Redacted()
-}
-
-// maskQuery takes the parameters out of a URL that was masked: some stores have passwords there.
-func maskQuery(s string) string {
-	if before, _, ok := strings.Cut(s, "?"); ok {
-		return before + "?***"
-	}
-	return s
 }

@@ -9,15 +9,29 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/internal/urlmask"
+
 	"github.com/pelletier/go-toml/v2"
 )
 
 // field is one key and the place its value goes to.
 type field struct {
-	key   string // "lease.slots"
-	value reflect.Value
-	class Class
+	key    string // "lease.slots"
+	value  reflect.Value
+	class  Class
+	secret secrecy
 }
+
+// secrecy is a key's tag "secret": how much of its value must never be printed.
+type secrecy string
+
+const (
+	notSecret   secrecy = ""
+	secretInURL secrecy = "url" // the user, password and query
+	// Any other tag, by convention "all", hides the whole value.
+)
+
+const notShown = "(not shown)"
 
 // fields lists every key of the configuration, in the order of the structs.
 func (c *Config) fields() []field { return fieldsOf(reflect.ValueOf(c).Elem(), "") }
@@ -32,7 +46,7 @@ func fieldsOf(v reflect.Value, prefix string) []field {
 		case v.Field(i).Kind() == reflect.Struct:
 			list = append(list, fieldsOf(v.Field(i), name+".")...)
 		default:
-			list = append(list, field{prefix + name, v.Field(i), Class(tag.Get("change"))})
+			list = append(list, field{prefix + name, v.Field(i), Class(tag.Get("change")), secrecy(tag.Get("secret"))})
 		}
 	}
 	return list
@@ -180,11 +194,14 @@ func (c *Config) show(key string) string {
 	if !ok {
 		return ""
 	}
-	if _, table := tableOf(f.value.Type()); table || secret(key) {
-		return "(not shown)"
+	if f.secret == secretInURL {
+		// An @ that is left may follow a password with a slash in it.
+		if masked := urlmask.Mask(f.value.String()); !strings.Contains(masked, "@") {
+			return strconv.Quote(masked)
+		}
 	}
-	if holdsURL(key) {
-		return strconv.Quote(maskQuery(maskURL(f.value.String())))
+	if _, table := tableOf(f.value.Type()); table || f.secret != notSecret {
+		return notShown
 	}
 	switch v := f.value.Interface().(type) {
 	case string:
@@ -194,18 +211,6 @@ func (c *Config) show(key string) string {
 	default:
 		return fmt.Sprint(v)
 	}
-}
-
-// secret reports whether a key's value must never be printed.
-func secret(key string) bool {
-	return key == "node.args" || key == "node.env" || key == "last_resort.apis"
-}
-
-// holdsURL reports whether a key's value may contain a password.
-func holdsURL(key string) bool {
-	return key == "signer.url" || key == "upgrade.source" || key == "upgrade.checksums" || key == "bootstrap.archive" || key == "bootstrap.snapshot" ||
-		key == "reader.store" ||
-		strings.HasPrefix(key, repositoriesKey+".") && strings.HasSuffix(key, ".url")
 }
 
 // Nearest is the known name that a mistyped one most likely means, or "".

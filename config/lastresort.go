@@ -16,7 +16,7 @@ type LastResort struct {
 	// send unregprod after this many rounds in a row without a block from your producer; 0: off
 	MissedRounds int `toml:"missed_rounds" change:"manager"`
 	// URLs of trusted chain APIs outside the cluster; list several
-	APIs []string `toml:"apis" change:"manager"`
+	APIs []string `toml:"apis" change:"manager" secret:"all"`
 	// the chain's ID; an API that serves another chain is ignored
 	ChainID string `toml:"chain_id" change:"manager"`
 	// PRODUCER@PERMISSION; the permission must be linked to eosio::unregprod and nothing else

@@ -96,7 +96,7 @@ func (c *Config) putAll(table map[string]any, prefix string, found *problems) {
 			if _, ok := tableOf(f.value.Type()); ok {
 				c.putTable(f, table[name], c.file, found)
 			} else if err := f.put(table[name]); err != nil {
-				*found = append(*found, &Problem{File: c.file, Key: key, Value: showRaw(key, table[name]), Message: err.Error(), Hint: seeReference})
+				*found = append(*found, &Problem{File: c.file, Key: key, Value: f.showRaw(table[name]), Message: err.Error(), Hint: seeReference})
 			}
 		}
 	}
@@ -177,14 +177,14 @@ func (c *Config) parse(key, value, origin string, found *problems) {
 		}
 		c.putTable(f, doc.V, origin, found)
 	} else if err := f.parse(value); err != nil {
-		*found = append(*found, &Problem{File: origin, Key: key, Value: showRaw(key, value), Message: err.Error(), Hint: seeReference})
+		*found = append(*found, &Problem{File: origin, Key: key, Value: f.showRaw(value), Message: err.Error(), Hint: seeReference})
 	}
 }
 
 // showRaw is a value of the wrong kind for a message.
-func showRaw(key string, v any) string {
-	if secret(key) || holdsURL(key) {
-		return "(not shown)"
+func (f field) showRaw(v any) string {
+	if f.secret != notSecret {
+		return notShown
 	}
 	if s, ok := v.(string); ok {
 		return strconv.Quote(s)

@@ -14,7 +14,7 @@ import (
 // Reader configures a member with `manager.reader = true`. The section is optional.
 type Reader struct {
 	// where block files go: a URL like that of a backup repository; default: reader/store in the home
-	Store string `toml:"store" change:"manager"`
+	Store string `toml:"store" change:"manager" secret:"url"`
 	// file with the store's [credentials](#backup-credentials) as NAME=value lines in shell syntax, mode 0600
 	EnvFile string `toml:"env_file" change:"live"`
 	// gRPC listen host:port; default: manager.api's host, port 10015

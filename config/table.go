@@ -74,7 +74,7 @@ func (c *Config) putTable(f field, v any, origin string, found *problems) {
 			}
 			c.origin[fields[i].key] = origin
 			if err := fields[i].put(inner[k]); err != nil {
-				*found = append(*found, &Problem{File: origin, Key: fields[i].key, Value: showRaw(fields[i].key, inner[k]), Message: err.Error(), Hint: seeReference})
+				*found = append(*found, &Problem{File: origin, Key: fields[i].key, Value: fields[i].showRaw(inner[k]), Message: err.Error(), Hint: seeReference})
 			}
 		}
 		all.SetMapIndex(reflect.ValueOf(name), entry)

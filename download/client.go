@@ -8,10 +8,10 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"roundtable/internal/backoff"
+	"roundtable/internal/urlmask"
 )
 
 // maxSmall limits documents that are read into memory, in bytes.
@@ -80,21 +80,7 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 func Origin(u *url.URL) string { return u.Scheme + "://" + u.Host }
 
 // Shown is a URL for people: without user, password, query and fragment, which may be secret.
-func Shown(s string) string {
-	s, _, _ = strings.Cut(s, "?")
-	s, _, _ = strings.Cut(s, "#")
-	if scheme, rest, ok := strings.Cut(s, "://"); ok {
-		host, p, _ := strings.Cut(rest, "/")
-		if i := strings.LastIndexByte(host, '@'); i >= 0 {
-			host = host[i+1:]
-		}
-		s = scheme + "://" + host
-		if p != "" {
-			s += "/" + p
-		}
-	}
-	return s
-}
+func Shown(s string) string { return urlmask.Mask(s) }
 
 // get sends one request. It returns responses with status 200, 206 or 416; any other status is an error. Errors of the body are problems, too.
 func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.Response, error) {

@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"roundtable/internal/urlmask"
 )
 
 // Server identifies one manager's API.
@@ -50,21 +52,12 @@ func parseEndpoint(address string, secure bool) (*endpoint, error) {
 		return nil, fmt.Errorf("a token is %w", ErrBadURL)
 	case err == nil && u.Scheme == "unix" && u.Host == "" && len(u.Path) > 1:
 		return &endpoint{Server: Server{URL: "unix://" + u.Path}}, nil
-	case err != nil, u.Scheme != "http" && u.Scheme != "https", u.Host == "", strings.ContainsAny(address, "?#"):
-		return nil, fmt.Errorf("%q is %w", redact(address), ErrBadURL)
+	case strings.ContainsAny(address, "?#"):
+		return nil, fmt.Errorf("%q with a query or fragment is %w", urlmask.Mask(address), ErrBadURL)
+	case err != nil, u.Scheme != "http" && u.Scheme != "https", u.Host == "":
+		return nil, fmt.Errorf("%q is %w", urlmask.Mask(address), ErrBadURL)
 	}
 	return &endpoint{Server: Server{URL: strings.TrimSuffix(u.String(), "/")}}, nil
-}
-
-// redact removes the parts of an invalid address that may hold a secret.
-func redact(address string) string {
-	if strings.Contains(address, "@") {
-		return "...@..."
-	}
-	if i := strings.IndexAny(address, "?#"); i >= 0 {
-		return address[:i+1] + "..."
-	}
-	return address
 }
 
 func (e *endpoint) socket() string { return strings.TrimPrefix(e.URL, "unix://") }

@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"roundtable/internal/urlmask"
 	"roundtable/node/k1"
 )
 
@@ -86,7 +87,7 @@ func OpenKeosd(address string, timeout time.Duration) (*KeosdSigner, error) {
 		s.base = u.Scheme + "://" + u.Host
 		s.where = s.base
 	default:
-		return nil, fmt.Errorf("%w: %s must be http://host:port, https://host:port or unix:///path.sock", ErrKeosd, u.Redacted())
+		return nil, fmt.Errorf("%w: %s must be http://host:port, https://host:port or unix:///path.sock", ErrKeosd, urlmask.Mask(u.String()))
 	}
 	s.client = &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	return s, nil

@@ -1,0 +1,20 @@
+package urlmask
+
+import "testing"
+
+func TestMask(t *testing.T) {
+	for given, want := range map[string]string{
+		"https://user:secret@host:1/a?key=secret#secret": "https://host:1/a",
+		"https://secret@host/":                           "https://host",
+		"https://host/nodeos@1.2.tar?by=a@b":             "https://host/nodeos@1.2.tar",
+		"https://user:sec/ret@host":                      "***",
+		"https://user:sec?ret@host":                      "***",
+		"user:secret@host":                               "***",
+		"unix:///run/keosd.sock":                         "unix:///run/keosd.sock",
+		"snapshot.bin":                                   "snapshot.bin",
+	} {
+		if got := Mask(given); got != want {
+			t.Errorf("Mask(%q) = %q, want %q", given, got, want)
+		}
+	}
+}
