@@ -5,7 +5,14 @@
 // It makes no decisions about the lease, production or operations (package control does) and starts no process. It is the
 // only package that imports hashicorp/raft. Package fsm has all rules of the state.
 //
-// Read config.go (what it needs), cluster.go (opening and closing), then propose.go (the path of a command). stream.go and
-// hello.go have the outer layer of the protocol, forward.go the forwarding to the leader, gossip.go the discovery,
-// membership.go the maintenance of raft's configuration, canary.go the detection of a stalled disk.
+// Files are grouped by prefix:
+//
+//   - cluster: opening and closing, configuration, metrics and logging. Begin here.
+//   - propose: the path of a command, and other requests between members.
+//   - raft: what hashicorp/raft runs on, and whether its disk and log advance.
+//   - election: who leads, and how that changes.
+//   - membership: who votes.
+//   - group: founding a group, and replacing it by a recovery.
+//   - gossip: discovery and health reports.
+//   - stream: authenticated connections.
 package cluster

@@ -35,7 +35,7 @@ type streams struct {
 	unconfirmed         func(id string) bool        // fsm.State.Unconfirmed
 	forward             func(conn net.Conn, from string)
 	pendingStreams      pendingStreams
-	requireProvenLeader func(leader string) error // refuses leaders while this member is filling (filling.go)
+	requireProvenLeader func(leader string) error // refuses leaders while this member is filling (membership_lost_log.go)
 
 	listener net.Listener
 	raft     chan net.Conn

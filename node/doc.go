@@ -4,7 +4,15 @@
 // node/gate, node/k1 and node/versions). It never unpauses a node: every start is paused (`-x`), and only a controller calls Client.Resume.
 // It never deletes chain data; at most it moves a state directory aside. It never logs a private key.
 //
-// Read supervisor.go first (the process, with program.go and sidecar.go for the program and its sidecars), then pipeline.go (the log),
-// monitor.go (the chain as seen by the node), proof.go (whether the node has recovered after a start) and build.go (the configuration). "Fact
-// N" in comments refers to docs/design/nodeos.md.
+// Files are grouped by prefix:
+//
+//   - supervisor: the process, from its start to the recovery after an exit. Begin here.
+//   - config: its config.ini and logging.json.
+//   - data: its folders and files.
+//   - client: its HTTP API.
+//   - log: reading and parsing its output.
+//   - monitor: the chain as the node sees it.
+//   - exec: other processes, such as hooks, workers and temporary nodes.
+//
+// "Fact N" in comments refers to docs/design/nodeos.md.
 package node

@@ -1,14 +1,22 @@
 // Package control keeps production on one member: the lease, failover, handoff, and how the local node and its signing
 // gate follow the lease.
 //
-// Read docs/design/lease.md, then lease.go (who may sign, decided by the leader), production.go (how gate and node follow
-// the applied lease), release.go and handoff.go. fitness.go says who may get the lease.
+// Read docs/design/lease.md first. Files are grouped by prefix:
 //
-// Each concern is a controller (run.go). Controllers are level-triggered: each one reads the whole state, compares it with
+//   - lease: who may sign. Begin here.
+//   - production: how the gate and the node follow the lease.
+//   - handoff: planned moves of the lease.
+//   - member: each member's record, report and fitness.
+//   - chain: what the chain shows, such as rounds and missed slots.
+//   - finalizer: votes, and the active BLS key.
+//   - history: incidents and their log lines.
+//   - controller: the loop and the interfaces that all of them share.
+//
+// Each concern is a controller (controller_loop.go). Controllers are level-triggered: each one reads the whole state, compares it with
 // the world, acts idempotently, and runs again on every change and on a timer. So it recovers from a missed wake-up, a
 // restart or a new leader. Pure plan* functions make the decisions. Applying an entry has no effect other than a new
 // state.
 //
-// The package does not import raft, the node or the gate: world.go has its interfaces to them. Restarts, upgrades and
+// The package does not import raft, the node or the gate: controller_interfaces.go has its interfaces to them. Restarts, upgrades and
 // backups are in package operations.
 package control

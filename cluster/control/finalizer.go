@@ -29,7 +29,7 @@ var (
 
 // Only the active finalizer key votes, and only while its member's node runs. When that member is away, the holder
 // activates the key of a living member, preferably its own. While the active key votes nothing is sent, so production can
-// move as often as needed. A member that stops on purpose does not leave this to the holder alone (finalizer_pass.go).
+// move as often as needed. A member that stops on purpose does not leave this to the holder alone (finalizer_planned_stop.go).
 const (
 	awayPatience = 10 * time.Second // for a member that disappeared without notice: about the time of a restart
 	illPatience  = time.Minute      // for a member that looks healthy although its votes do not count

@@ -107,7 +107,7 @@ type productionController struct {
 func (*productionController) Name() string { return "production" }
 
 // Reconcile makes nodeos' production flag follow the lease. It sends an order at each change, and whenever nodeos reports
-// a different flag, since others can change it. Exception: a pause by nodeos itself that is right (awake.go).
+// a different flag, since others can change it. Exception: a pause by nodeos itself that is right (production_vote_timeout.go).
 func (c *productionController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	node, gate, now := c.node.View(), c.gate.View(), c.slotNow()
 	in := productionInput{lease: s.Lease, mine: c.maySign(s.Lease, gate), node: node, now: now}

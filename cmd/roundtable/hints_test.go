@@ -34,7 +34,7 @@ func allHints(t *testing.T) (hints []string) {
 			return err
 		}
 		source := files.Read(t, path)
-		if !strings.Contains(source, "alerts.Add(") && filepath.Base(path) != "vacancy_reason.go" {
+		if !strings.Contains(source, "alerts.Add(") && filepath.Base(path) != "lease_vacancy_reason.go" {
 			return nil
 		}
 		for _, m := range hintLiteral.FindAllStringSubmatch(continued.ReplaceAllString(source, ""), -1) {

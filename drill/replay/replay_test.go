@@ -168,7 +168,7 @@ func TestReplayListsTheEpochs(t *testing.T) {
 	}
 }
 
-// The folders are written as cluster/stores.go does: raft-boltdb and raft's own file snapshots.
+// The folders are written as cluster/raft_stores.go does: raft-boltdb and raft's own file snapshots.
 func TestLogsReadsFolders(t *testing.T) {
 	h := history(t)
 	t.Setenv("TMPDIR", t.TempDir())

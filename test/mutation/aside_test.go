@@ -34,13 +34,13 @@ var _ = register(
 		world: "the next attempt of a bootstrap deletes the blocks that an operator copied in",
 	},
 	mutant{
-		name: "aside: blocks of the same numbers are the same blocks", guard: onlyCopy, file: "node/blockcopy.go",
+		name: "aside: blocks of the same numbers are the same blocks", guard: onlyCopy, file: "node/data_blocklog_compare.go",
 		edits: []string{"bytes.Equal(readBlock(own, head.last), theirs)", "bytes.Equal(theirs, theirs)"},
 		pkg:   backupPkg, by: []string{"TestFormerBlocks"},
 		world: "a start on the wrong chain costs the block log of the right one",
 	},
 	mutant{
-		name: "aside: a later log supersedes a whole one", guard: onlyCopy, file: "node/blockcopy.go",
+		name: "aside: a later log supersedes a whole one", guard: onlyCopy, file: "node/data_blocklog_compare.go",
 		edits: []string{" || c.First > head.first {", " {"},
 		pkg:   backupPkg, by: []string{"TestFormerBlocks"},
 		world: "the restore of a chain snapshot costs all older blocks",
@@ -59,13 +59,13 @@ var _ = register(
 		world: "a power loss takes the traces from a node that keeps them beside its state",
 	},
 	mutant{
-		name: "start: the log is cut to any index", guard: onlyCopy, file: "node/blocktail.go",
+		name: "start: the log is cut to any index", guard: onlyCopy, file: "node/data_blocklog_repair.go",
 		edits: []string{"if size-begin > maxBlock {", "if false {"},
 		pkg:   "node", by: []string{"TestJoinNeverCutsMuch"},
 		world: "an old blocks.index costs all blocks after it",
 	},
 	mutant{
-		name: "start: a replay empties the state's folder", guard: onlyCopy, file: "node/statefiles.go",
+		name: "start: a replay empties the state's folder", guard: onlyCopy, file: "node/data_state_files.go",
 		edits: []string{"case stranger < 0:", "case true:"},
 		pkg:   "node", by: []string{"TestReplaySparesOtherFiles"},
 		world: "nodeos deletes whatever is beside its state",

@@ -105,7 +105,7 @@ var _ = register(
 		world: "cron or supervisord is stopped, and kept from starting",
 	},
 	mutant{
-		name: "attach: the data is not reserved", guard: sparesTheOld, file: "node/inuse.go",
+		name: "attach: the data is not reserved", guard: sparesTheOld, file: "node/data_in_use.go",
 		edits: []string{"return l.reserved()", "return nil"},
 		pkg:   "node", by: []string{"TestReservation"},
 		world: "a stop script that kills by name hits the manager's nodeos",

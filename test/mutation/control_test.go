@@ -15,13 +15,13 @@ var controlMutants = []mutant{
 		world: "an operation that a failover has overtaken closes the new holder's gate for good: production stops until the next grant",
 	},
 	{
-		name: "holder: gives back what its gate has recorded", guard: highestSlot, file: "cluster/control/release.go",
+		name: "holder: gives back what its gate has recorded", guard: highestSlot, file: "cluster/control/lease_release.go",
 		edits: []string{"signed, block = rec.Block.Slot, rec.Block", "block = rec.Block"},
 		pkg:   "cluster/control", by: []string{"TestNothingIsGivenBackThatMayBeSigned", "TestLeftover"},
 		world: "every handoff grants the target slots that the source has signed ahead of time: two blocks for one slot",
 	},
 	{
-		name: "holder: a release does not close the gate", guard: finality, file: "cluster/control/release.go",
+		name: "holder: a release does not close the gate", guard: finality, file: "cluster/control/lease_release.go",
 		edits: []string{"rec := m.gate.Close(l.Epoch)", "rec := m.gate.View().Signed"},
 		pkg:   "cluster/control", by: []string{"TestNothingIsGivenBackThatMayBeSigned"},
 		world: "what the holder signs between its proposal and its commit, or after a lost answer, is granted to another as well",
@@ -39,7 +39,7 @@ var controlMutants = []mutant{
 		world: "after a lost answer the node is resumed in front of a gate that refuses, and the dead range is extended for ever",
 	},
 	{
-		name: "holder: keeps a lease that its gate has given up", guard: finality, file: "cluster/control/release.go",
+		name: "holder: keeps a lease that its gate has given up", guard: finality, file: "cluster/control/lease_release.go",
 		edits: []string{"case in.gate.Closed >= l.Epoch:", "case false && in.gate.Closed >= l.Epoch:"},
 		pkg:   "cluster/control", by: []string{"TestPlanRelease", "TestALostAnswerIsNoWayBack"},
 		world: "after a lost answer the holder neither signs nor lets go: a whole range of slots is missed instead of one or two",
@@ -57,7 +57,7 @@ var controlMutants = []mutant{
 		world: "a holder that was restarted quickly waits for its own old range: up to L slots more are missed (nothing doubles)",
 	},
 	{
-		name: "leader: grants to a process that has not joined", guard: incarnation, file: "cluster/control/fitness.go",
+		name: "leader: grants to a process that has not joined", guard: incarnation, file: "cluster/control/member_fitness.go",
 		edits: []string{"case r.Incarnation != m.Incarnation:", "case false:"},
 		pkg:   "cluster/control", by: []string{"TestUnfit"},
 		world: "the lease goes to the incarnation in the record, which is gone: a whole range of slots is missed",
@@ -117,19 +117,19 @@ var controlMutants = []mutant{
 		world: "an election that ends when the range is nearly used up gives the lease a new epoch although its holder is well: slots are missed",
 	},
 	{
-		name: "leader: the grace is counted from nowhere", guard: leaderGrace, file: "cluster/control/manager.go",
+		name: "leader: the grace is counted from nowhere", guard: leaderGrace, file: "cluster/control/controller_manager.go",
 		edits: []string{"since: chain.SlotAt(since.UnixMilli())}", "since: 0}"},
 		pkg:   "cluster/control", by: []string{"TestTheGraceIsCountedFromTheBarrier"},
 		world: "as above",
 	},
 	{
-		name: "leader: begins without its barrier", guard: leaderGrace, file: "cluster/leadership.go",
+		name: "leader: begins without its barrier", guard: leaderGrace, file: "cluster/election_leadership.go",
 		edits: []string{"if err := c.barrier(ctx); err != nil {\n\t\treturn err\n\t}\n\tfn(ctx", "fn(ctx"},
 		pkg:   "test/wiring", by: []string{"TestANewLeaderHasAppliedAll"},
 		world: "a new leader decides by a state that lacks the last extensions: it takes a living holder's range for used up",
 	},
 	{
-		name: "leader: the holder is one candidate among others", guard: leaderGrace, file: "cluster/control/fitness.go",
+		name: "leader: the holder is one candidate among others", guard: leaderGrace, file: "cluster/control/member_fitness.go",
 		edits: []string{"-CompareBool(a.ID == s.Lease.Holder, b.ID == s.Lease.Holder),\n", "\n"},
 		pkg:   "cluster/control", by: []string{"TestALivingHolderIsTheFirstChoice"},
 		world: "after every election that outlasts the range production moves to whoever sorts first, although its holder is well",
@@ -171,7 +171,7 @@ var controlMutants = []mutant{
 		world: "as above, for every kind of entry",
 	},
 	{
-		name: "holder: asks for any reach", guard: reachBound, file: "cluster/control/extend.go",
+		name: "holder: asks for any reach", guard: reachBound, file: "cluster/control/lease_extend.go",
 		edits: []string{"\t}\n\treturn min(reach, now+fsm.MaxLease)\n}\n\n// planFixedExtend", "\t}\n\treturn reach\n}\n\n// planFixedExtend"},
 		pkg:   "cluster/control", by: []string{"TestPlanExtend"},
 		world: "when blocks fill at a window's end the holder asks for more than the state takes: it is refused, and its range runs out",

@@ -111,13 +111,13 @@ var gateMutants = []mutant{
 		world: "texts and newlines run together: no line can be trusted, nothing is signed",
 	},
 	{
-		name: "node: other loggers share stdout", guard: packetTrust, file: "node/logging.go",
+		name: "node: other loggers share stdout", guard: packetTrust, file: "node/config_logging.go",
 		edits: []string{`Level: "info", Enabled: new(true), Appenders: []string{"stderr"}})`, `Level: "info", Enabled: new(true), Appenders: []string{"stdout"}})`},
 		pkg:   "node", by: []string{"TestBuildLogging"},
 		world: "p2p text comes into the pipe that the gate trusts; only the packet rule is left between a stranger and a forged slot",
 	},
 	{
-		name: "node: nodeos starts producing", guard: pausedAlways, file: "node/build.go",
+		name: "node: nodeos starts producing", guard: pausedAlways, file: "node/config_build.go",
 		edits: []string{`{Key: "pause-on-startup", Value: "true"}`, `{Key: "pause-on-startup", Value: "false"}`},
 		pkg:   "node", by: []string{"TestBuild"},
 		world: "every node that starts asks its gate at once, is refused, postpones incoming blocks and orphans two or three of its own",

@@ -37,7 +37,7 @@ var _ = register(
 	leapMutant("an exception voids the announcement", "frame.go", "odd || !f.exceptions", "true",
 		"each refusal causes the next, and a stranger's invalid block costs slots"),
 	mutant{
-		name: "leap: the operator may silence the default logger", guard: derivedSlot, file: "node/leap.go",
+		name: "leap: the operator may silence the default logger", guard: derivedSlot, file: "node/config_logging_leap.go",
 		edits: []string{`l.Level = "info"`, ""}, pkg: "node", by: []string{"TestLeapLogging"},
 		world: "the gate sees neither the version nor the head, and signs nothing",
 	},

@@ -9,7 +9,7 @@ const (
 // The guards around votes: those of members in raft, and those of finalizers on the chain.
 var _ = register(
 	mutant{
-		name: "leader: appends what an unconfirmed member forwards", guard: tokenNoVote, file: "cluster/forward.go",
+		name: "leader: appends what an unconfirmed member forwards", guard: tokenNoVote, file: "cluster/propose_forward.go",
 		edits: []string{"state.MayPropose(from, cmd)", `state.MayPropose("", cmd)`},
 		pkg:   "cluster", by: []string{"TestVirtualUnconfirmed"},
 		world: "a member that was invited with a stolen token gives itself a vote",
@@ -21,7 +21,7 @@ var _ = register(
 		world: "as above, with the same token",
 	},
 	mutant{
-		name: "leader: grants to an unconfirmed member", guard: tokenNoVote, file: "cluster/control/fitness.go",
+		name: "leader: grants to an unconfirmed member", guard: tokenNoVote, file: "cluster/control/member_fitness.go",
 		edits: []string{"case s.Unconfirmed(id):", "case false:"},
 		pkg:   "cluster/control", by: []string{"TestUnconfirmedMemberIsUnfit"},
 		world: "a member that nobody confirmed gets the lease, and is trusted while it holds it",
@@ -33,13 +33,13 @@ var _ = register(
 		world: "it joins the recovered cluster as a voter",
 	},
 	mutant{
-		name: "holder: resumes although nobody else votes", guard: votePause, file: "cluster/control/awake.go",
+		name: "holder: resumes although nobody else votes", guard: votePause, file: "cluster/control/production_vote_timeout.go",
 		edits: []string{"case refused && !n.Refused.Others:", "case refused:"},
 		pkg:   "cluster/control", by: []string{"TestPlanAwake"},
 		world: "a holder that is cut off keeps signing blocks that are lost",
 	},
 	mutant{
-		name: "holder: prevents the pause without the others' votes", guard: votePause, file: "cluster/control/awake.go",
+		name: "holder: prevents the pause without the others' votes", guard: votePause, file: "cluster/control/production_vote_timeout.go",
 		edits: []string{"n.ownLate(in.now) && n.othersVote(in.now) &&", "n.ownLate(in.now) &&"},
 		pkg:   "cluster/control", by: []string{"TestPlanAwake"},
 		world: "as above: nodeos never gets to pause itself",

@@ -118,7 +118,7 @@ func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 
 // provesSecondSigner reports whether a block that no epoch could sign proves a second signer during the current lease: it
 // lies between two leases, and the later one was granted without knowing of it. A block after the last lease, or from before
-// this process, proves none: no lease is granted while such blocks appear (foreign.go).
+// this process, proves none: no lease is granted while such blocks appear (lease_outside_producer.go).
 func (c *watchController) provesSecondSigner(s *fsm.State, b seenBlock) bool {
 	return b.block.Slot >= c.started && b.block.Slot <= s.Lease.Last && b.epoch == s.Lease.Epoch &&
 		!grantedAfter(s, b.block.Slot)

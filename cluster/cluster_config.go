@@ -17,7 +17,7 @@ import (
 type Config struct {
 	ID          string // of this member, never reused for another one
 	Dir         string // raft's folder: log, snapshots, canary. May be empty only with Stores
-	Incarnation string // of this process. Once the member's record with it is applied here, a member without a log has recovered it (filling.go)
+	Incarnation string // of this process. Once the member's record with it is applied here, a member without a log has recovered it (membership_lost_log.go)
 	API         string // URL of this manager's API, spread by gossip
 	Name        string // of the cluster; members of a cluster with another name are ignored. May be empty
 
@@ -25,7 +25,7 @@ type Config struct {
 	GossipBind, GossipAdvertise string   // host:port, UDP and TCP
 	Join                        []string // gossip addresses of other members
 
-	// Found is the permission to found the group if there is no raft state (found.go). Founded revokes it for good and is
+	// Found is the permission to found the group if there is no raft state (group_founding.go). Founded revokes it for good and is
 	// called once a group exists; nil: nothing to do.
 	Found   bool
 	Founded func() error

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A raft group's id is drawn at its founding: "HEX/FOUNDER". A recovery (recover.go) draws a new one, so that the rest of
+// A raft group's id is drawn at its founding: "HEX/FOUNDER". A recovery (group_recover.go) draws a new one, so that the rest of
 // the old group and the new group refuse each other: "HEX.N.HEX/SURVIVOR", the N-th recovery of the group whose founding
 // drew the second HEX. The founder's id at the end distinguishes an interrupted founding, which must be continued, from a
 // member that was added and has no entry yet.

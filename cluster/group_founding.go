@@ -21,7 +21,7 @@ import (
 //	raft state  permission  Join   what the member does
 //	yes         any         any    continues; a remaining permission is revoked
 //	no          no          empty  refuses to start
-//	no          no          some   waits to be added (filling.go)
+//	no          no          some   waits to be added (membership_lost_log.go)
 //	no          yes         empty  founds at once
 //	no          yes         some   founds once the managers of all these addresses have been heard and no known manager is in a
 //	                               group; if one is, it waits to be added to that group
@@ -35,7 +35,7 @@ type storedState struct {
 	existing bool   // raft has a state: a term, an entry or a snapshot
 	empty    bool   // neither an entry nor a snapshot
 	group    string // "": it was never in one
-	filling  bool   // filling.go
+	filling  bool   // membership_lost_log.go
 }
 
 func readStoredState(s Stores) (h storedState, err error) {

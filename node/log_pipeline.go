@@ -32,8 +32,8 @@ type PipelineConfig struct {
 // Pipeline consumes all output of nodeos. It never stops reading: if consumers are slow, lines are dropped and counted, because a nodeos
 // whose stderr is not read stops producing while get_info keeps answering (fact 12). It is safe for concurrent use.
 //
-// The reading goroutine does what is cheap (stream.go): it parses, counts, and reports events. Only lines that the manager's log wants go on
-// to a goroutine that may block there (joiner.go).
+// The reading goroutine does what is cheap (log_stream.go): it parses, counts, and reports events. Only lines that the manager's log wants go on
+// to a goroutine that may block there (log_multiline.go).
 type Pipeline struct {
 	cfg   PipelineConfig
 	queue chan record

@@ -14,8 +14,8 @@ import (
 // rpcTimeout bounds one raft RPC. Heartbeats have streams of their own, so that a slow disk does not delay them.
 const rpcTimeout = 2 * time.Second
 
-// transport is raft's network transport with four changes for which raft has no other hook. filling.go adds a fifth
-// while this member is filling, transfer.go a sixth, and heartbeat.go a seventh.
+// transport is raft's network transport with four changes for which raft has no other hook. membership_lost_log.go adds a fifth
+// while this member is filling, election_transfer.go a sixth, and raft_heartbeat.go a seventh.
 //
 // 1. Raft backs off for up to 10 s after repeated failures of one follower (failureWait), so a restarted member would lag
 // for that long. Here a failed replication is retried at once, as long as the leadership lasts and the follower belongs to
@@ -42,11 +42,11 @@ type transport struct {
 	rpcs chan raft.RPC
 	// election is raft's election timeout.
 	election time.Duration
-	// filling reports whether this member must not vote yet (filling.go).
+	// filling reports whether this member must not vote yet (membership_lost_log.go).
 	filling func() bool
-	// rejectedBy is a follower whose state says that this member cannot lead (rejected.go); nil: none.
+	// rejectedBy is a follower whose state says that this member cannot lead (election_step_aside.go); nil: none.
 	rejectedBy atomic.Pointer[raft.ServerID]
-	// rivalTerm is the term of the last heartbeat that went to raft's main loop, which may hang (heartbeat.go).
+	// rivalTerm is the term of the last heartbeat that went to raft's main loop, which may hang (raft_heartbeat.go).
 	rivalTerm atomic.Uint64
 
 	mu       sync.Mutex

@@ -10,7 +10,7 @@ import (
 
 // On a chain without other producers, only the members' nodes have the newest blocks, and those blocks are final. After a
 // stop of all members, the node that is ready first may be one that stopped early. If it produced, the chain would split
-// for good. The state has our last final block (final.go). This file is about the few blocks that no entry could record,
+// for good. The state has our last final block (lease_final_block.go). This file is about the few blocks that no entry could record,
 // because they were signed after the last extension, or before the first lease [L17].
 
 // unrecordedBlocks returns why no node with this head may produce yet, or "". A lease that was never released may have
