@@ -56,7 +56,7 @@ type Config struct {
 	Now    func() time.Time
 	Log    *slog.Logger
 
-	names *names // of the members' hosts; nil: with the real network they are in Dir
+	names *dnsCache // of the members' hosts; nil: with the real network they are in Dir
 }
 
 // Credentials authenticate the members to each other; security.CertManager implements them. Both methods are called for
@@ -132,7 +132,7 @@ func (c Config) withDefaults() (Config, error) {
 			return c, err
 		}
 		if c.names == nil {
-			c.names = newNames(c.Dir, c.Log)
+			c.names = newDNSCache(c.Dir, c.Log)
 		}
 		c.Network = realNetwork{c.RaftBind, c.names}
 	}

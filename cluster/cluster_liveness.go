@@ -13,7 +13,7 @@ import (
 // the main loop hangs. If ctx ends first, it leaves a waiting goroutine behind: do not call it in a hot loop or
 // concurrently.
 func (c *Cluster) Alive(ctx context.Context) error {
-	if busy := c.disk.busy(); c.Stalled() {
+	if busy := c.disk.pendingFor(); c.Stalled() {
 		return fmt.Errorf("%w for %v", ErrStalled, busy.Round(time.Millisecond))
 	}
 	// The main loop answers this in every state; the answer does not matter.

@@ -11,8 +11,8 @@ import (
 // repeatEvery limits repeated log lines: libraries and rejected members repeat theirs several times a second.
 const repeatEvery = time.Minute
 
-// repeats counts log messages by kind, so that one of each is logged per repeatEvery.
-type repeats struct {
+// logLimiter counts log messages by kind, so that one of each is logged per repeatEvery.
+type logLimiter struct {
 	mu    sync.Mutex
 	kinds map[string]*repeated
 }
@@ -27,7 +27,7 @@ var connectionAddresses = regexp.MustCompile(` from=\S+|\S+->\S+`)
 
 // due counts a message. If it must be logged, due returns how many of its kind came since the last logged one, this one
 // included; otherwise 0.
-func (r *repeats) due(text string) int {
+func (r *logLimiter) due(text string) int {
 	kind := connectionAddresses.ReplaceAllString(text, "")
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -94,7 +94,7 @@ func TestPortProbes(t *testing.T) {
 
 // TestRepeatsAreCounted by kind, not by the client's port.
 func TestRepeatsAreCounted(t *testing.T) {
-	var r repeats
+	var r logLimiter
 	const reset = "read tcp 10.0.0.1:9070->10.0.0.9:%s: read: connection reset by peer"
 	for i, port := range []string{"40001", "40002", "40003"} {
 		if got, want := r.due(strings.Replace(reset, "%s", port, 1)), max(0, 1-i); got != want {

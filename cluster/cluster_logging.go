@@ -32,7 +32,7 @@ func gossipLogger(l *slog.Logger) *log.Logger {
 
 type slogSink struct {
 	log     *slog.Logger
-	repeats repeats
+	repeats logLimiter
 }
 
 // Accept implements hclog.SinkAdapter.

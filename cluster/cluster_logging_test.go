@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// TestLibrariesLines: log lines of raft and memberlist are converted to ours, warnings once a minute and the rest as
+// TestLibraryLogLines: log lines of raft and memberlist are converted to ours, warnings once a minute and the rest as
 // debug, without overwriting the keys that every line has.
-func TestLibrariesLines(t *testing.T) {
+func TestLibraryLogLines(t *testing.T) {
 	var out bytes.Buffer
 	log := slog.New(slog.NewJSONHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	raft := raftLogger(log.With("part", "raft"))

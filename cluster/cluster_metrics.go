@@ -112,7 +112,7 @@ func (c *Cluster) Metrics() Metrics {
 		Leader: c.IsLeader(), Term: c.raft.CurrentTerm(), CommitIndex: c.raft.CommitIndex(), AppliedIndex: c.raft.AppliedIndex(),
 		LastContact: contact, Stalled: c.Stalled(), CanaryErrors: c.disk.failed.Load(), Elections: c.leadership.elections.Load(),
 		Recent: c.leadership.terms.recent(), Heartbeat: c.cfg.Heartbeat, Voters: c.voters(), Proposals: c.count.proposals.Load(), Refused: c.count.refused.Read(), ForwardedOut: c.count.forwardedOut.Load(),
-		Led: c.leadership.led(), ForwardedIn: c.count.forwardedIn.Load(), Apply: c.count.apply.Read(),
+		Led: c.leadership.hadLeaderRecently(), ForwardedIn: c.count.forwardedIn.Load(), Apply: c.count.apply.Read(),
 	}
 }
 
@@ -128,7 +128,9 @@ func (c *Cluster) voters() []string {
 }
 
 // Stalled reports whether this member's disk does not respond. A stall ends with its write, not with guardDisk's next look.
-func (c *Cluster) Stalled() bool { return c.disk.stalled.Load() && c.disk.busy() > c.cfg.StallAfter }
+func (c *Cluster) Stalled() bool {
+	return c.disk.stalled.Load() && c.disk.pendingFor() > c.cfg.StallAfter
+}
 
 // Publish sends a report about this member to all others, at most four times a second. It sets Member, Incarnation, At,
 // DeafAt and LogProblem. A report is fresh for 2.5 s, so publish one about once a second.

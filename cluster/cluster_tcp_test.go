@@ -35,7 +35,7 @@ func TestForeignCertificates(t *testing.T) {
 		return err
 	}
 	foreign := newCA(t)
-	mixed := mixed{shown: foreign.credentials(t, "m2"), Credentials: g.ca.credentials(t, "m2")} // trusts us, but we do not trust it
+	mixed := mismatchedCredentials{shown: foreign.credentials(t, "m2"), Credentials: g.ca.credentials(t, "m2")} // trusts us, but we do not trust it
 	for name, tc := range map[string]struct {
 		as       Credentials
 		from, to string
@@ -55,13 +55,13 @@ func TestForeignCertificates(t *testing.T) {
 	}
 }
 
-// mixed trusts one CA and presents a certificate of another.
-type mixed struct {
+// mismatchedCredentials trusts one CA and presents a certificate of another.
+type mismatchedCredentials struct {
 	Credentials
 	shown Credentials
 }
 
-func (m mixed) Client(id string) *tls.Config {
+func (m mismatchedCredentials) Client(id string) *tls.Config {
 	c := m.Credentials.Client(id)
 	c.GetClientCertificate = m.shown.Client(id).GetClientCertificate
 	return c

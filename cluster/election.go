@@ -20,7 +20,7 @@ import (
 // askAgain is the pause before a question is repeated: the members notice a silence at slightly different times.
 const askAgain = 20 * time.Millisecond
 
-// watchLeader moves to replace the leader while this member holds the lease. It is the only caller of canvass, so a holder
+// watchLeader moves to replace the leader while this member holds the lease. It is the only caller of pollVoters, so a holder
 // never calls two candidates at once.
 func (c *Cluster) watchLeader() {
 	timer := time.NewTimer(0)
@@ -35,7 +35,7 @@ func (c *Cluster) watchLeader() {
 			wait := c.cfg.LeaderLease - time.Since(contact)
 			if wait <= 0 && !contact.Equal(handled) {
 				handled = contact
-				c.canvass(motion{Term: c.raft.CurrentTerm()})
+				c.pollVoters(motion{Term: c.raft.CurrentTerm()})
 				continue
 			}
 			if wait <= 0 {
@@ -50,14 +50,14 @@ func (c *Cluster) watchLeader() {
 		case <-changed:
 		case <-due:
 		case m := <-hung:
-			c.canvass(m)
+			c.pollVoters(m)
 		}
 	}
 }
 
-// canvass asks the voters until a candidate stands, the motion is no longer true, or answerTime has passed. It acts only
+// pollVoters asks the voters until a candidate stands, the motion is no longer true, or answerTime has passed. It acts only
 // against a leader: a term without one has an election under way, and a second candidate would undo it.
-func (c *Cluster) canvass(m motion) {
+func (c *Cluster) pollVoters(m motion) {
 	leader := c.leadership.newest.Load()
 	if leader == nil || leader.term != m.Term {
 		return
@@ -66,17 +66,17 @@ func (c *Cluster) canvass(m motion) {
 	defer cancel()
 	type answer struct {
 		from string
-		stance
+		motionReply
 	}
 	asked, voters := c.electorate(leader.id)
 	answers := make(chan answer, len(asked))
-	stances, pending := map[string]stance{}, map[string]bool{}
+	stances, pending := map[string]motionReply{}, map[string]bool{}
 	again := time.NewTimer(0)
 	defer again.Stop()
-	for e := c.elector(); e.supports(m); e = c.elector() {
+	for e := c.voterState(); e.supports(m); e = c.voterState() {
 		stances[c.cfg.ID] = e.judge(m)
 		if id := chooseCandidate(stances, voters, c.cfg.ID); id != "" {
-			if s, answered := c.move(id, m.calling(stances[id].Log)); s.Stood || !answered {
+			if s, answered := c.sendMotion(id, m.calling(stances[id].Log)); s.Stood || !answered {
 				c.awaitElection(m.Term, s, voters)
 				return
 			}
@@ -86,11 +86,11 @@ func (c *Cluster) canvass(m motion) {
 		case <-ctx.Done():
 			return
 		case a := <-answers:
-			stances[a.from], pending[a.from] = a.stance, false
+			stances[a.from], pending[a.from] = a.motionReply, false
 		case <-again.C:
 			again.Reset(askAgain)
-			if own := c.judge(m); decisive(own, len(asked), voters) && !pending[asked[0]] {
-				if stances[asked[0]], _ = c.move(asked[0], m.calling(own.Log)); stances[asked[0]].Stood {
+			if own := c.evaluateMotion(m); decisive(own, len(asked), voters) && !pending[asked[0]] {
+				if stances[asked[0]], _ = c.sendMotion(asked[0], m.calling(own.Log)); stances[asked[0]].Stood {
 					c.awaitElection(m.Term, stances[asked[0]], voters)
 					return
 				}
@@ -100,7 +100,7 @@ func (c *Cluster) canvass(m motion) {
 				if !pending[id] {
 					pending[id] = true
 					c.wg.Go(func() {
-						s, _ := c.move(id, m)
+						s, _ := c.sendMotion(id, m)
 						answers <- answer{id, s}
 					})
 				}
@@ -110,12 +110,12 @@ func (c *Cluster) canvass(m motion) {
 }
 
 // awaitElection gives a candidate an election timeout to end a term. If it then cannot win, the holder stands.
-func (c *Cluster) awaitElection(term uint64, candidate stance, voters int) {
+func (c *Cluster) awaitElection(term uint64, candidate motionReply, voters int) {
 	ctx, cancel := context.WithTimeout(c.ctx, c.cfg.Election)
 	defer cancel()
 	for c.raft.CurrentTerm() == term && clock.Sleep(ctx, askAgain) == nil {
 	}
-	if c.elector().outruns(candidate, term, voters) && c.stand(term+1) {
+	if c.voterState().outruns(candidate, term, voters) && c.becomeCandidate(term+1) {
 		c.log.Info("standing for election", "reason", "the candidate lacks an entry", "holder", c.cfg.ID, logkey.Term, term+2)
 	}
 }
@@ -128,25 +128,25 @@ func (c *Cluster) electorate(leader string) (asked []string, voters int) {
 			continue
 		}
 		voters++
-		if id := string(s.ID); id != c.cfg.ID && id != leader && c.understands(state, id) {
+		if id := string(s.ID); id != c.cfg.ID && id != leader && c.supportsMotions(state, id) {
 			asked = append(asked, id)
 		}
 	}
 	return asked, voters
 }
 
-// understands reports whether a member may get the requests of [L15]; an older program closes the stream at them. A record
+// supportsMotions reports whether a member may get the requests of [L15]; an older program closes the stream at them. A record
 // describes one process: the next one may be an older program.
-func (c *Cluster) understands(s *fsm.State, id string) bool {
+func (c *Cluster) supportsMotions(s *fsm.State, id string) bool {
 	n, heard := c.gossip.node(id)
 	m, recorded := s.Members[id]
 	return !s.FixedLease() && heard && recorded && n.Incarnation == m.Incarnation
 }
 
-// move puts a motion to a member. The request outlives its canvass, since cancelling it would close the stream.
-func (c *Cluster) move(id string, m motion) (s stance, answered bool) {
+// sendMotion puts a motion to a member. The request outlives its poll, since cancelling it would close the stream.
+func (c *Cluster) sendMotion(id string, m motion) (s motionReply, answered bool) {
 	if id == c.cfg.ID {
-		return c.consider(id, m), true
+		return c.handleMotion(id, m), true
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, answerTime)
 	defer cancel()
@@ -157,10 +157,10 @@ func (c *Cluster) move(id string, m motion) (s stance, answered bool) {
 	return s, err == nil
 }
 
-// consider answers a holder's motion, and stands if it is called.
-func (c *Cluster) consider(holder string, m motion) stance {
-	s := c.judge(m)
-	if s.Stood = s.called(m) && c.stand(m.Term); s.Stood {
+// handleMotion answers a holder's motion, and stands if it is called.
+func (c *Cluster) handleMotion(holder string, m motion) motionReply {
+	s := c.evaluateMotion(m)
+	if s.Stood = s.called(m) && c.becomeCandidate(m.Term); s.Stood {
 		reason := "the leader is silent"
 		if m.HungAt > 0 {
 			reason = "the leader's disk hangs"
@@ -170,21 +170,21 @@ func (c *Cluster) consider(holder string, m motion) stance {
 	return s
 }
 
-// judge returns this member's stance, after a look at its own disk if the motion needs one.
-func (c *Cluster) judge(m motion) stance {
+// evaluateMotion returns this member's reply, after a look at its own disk if the motion needs one.
+func (c *Cluster) evaluateMotion(m motion) motionReply {
 	if m.HungAt > 0 {
 		c.disk.probe()
 	}
-	return c.elector().judge(m)
+	return c.voterState().judge(m)
 }
 
-// elector observes this member, without waiting for raft's main loop or the disk.
-func (c *Cluster) elector() elector {
+// voterState observes this member, without waiting for raft's main loop or the disk.
+func (c *Cluster) voterState() voterState {
 	self, member := c.server(c.cfg.ID)
-	e := elector{
+	e := voterState{
 		term: c.raft.CurrentTerm(), state: c.raft.State(), log: position{Index: c.raft.LastIndex()},
 		votes: member && self.Suffrage == raft.Voter && !c.filling.Load(),
-		hangs: c.disk.busy() >= c.disk.limit, proven: c.disk.proven(),
+		hangs: c.disk.pendingFor() >= c.disk.limit, proven: c.disk.proven(),
 	}
 	e.unheard = e.state != raft.Leader && time.Since(c.raft.LastContact()) >= c.cfg.LeaderLease
 	stats := c.raft.Stats() // raft tells the last entry's term nowhere else
@@ -195,10 +195,10 @@ func (c *Cluster) elector() elector {
 	return e
 }
 
-// stand makes this member a candidate in the term after the given one, with the message of a leadership transfer: it skips the
+// becomeCandidate makes this member a candidate in the term after the given one, with the message of a leadership transfer: it skips the
 // pre-vote, and the others vote although they know a leader. Only a follower acts on that message. So a member that already
 // asks for pre-votes first gets an empty request of its own term, which makes it a follower of nobody.
-func (c *Cluster) stand(term uint64) bool {
+func (c *Cluster) becomeCandidate(term uint64) bool {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 	if c.raft.State() == raft.Candidate && !c.tellRaft(&raft.AppendEntriesRequest{RPCHeader: header, Term: term}) {
 		return false

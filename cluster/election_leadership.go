@@ -36,12 +36,12 @@ type leadership struct {
 	elections   atomic.Uint64 // this member's leaderships
 	steppedDown atomic.Bool   // after a fatal error: never leads again, whatever raft reports
 	terms       terms
-	newest      atomic.Pointer[reign]     // the last leader that was known; nil: none yet
-	lost        atomic.Pointer[time.Time] // when the last leader ceased to be known; nil: never
+	newest      atomic.Pointer[leaderTerm] // the last leader that was known; nil: none yet
+	lost        atomic.Pointer[time.Time]  // when the last leader ceased to be known; nil: never
 }
 
-// reign is a leader and its term.
-type reign struct {
+// leaderTerm is a leader and its term.
+type leaderTerm struct {
 	id   string
 	term uint64
 }
@@ -65,7 +65,7 @@ func (l *leadership) run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
-		l.look()
+		l.refresh()
 		timer.Reset(clock.NextTick(tick))
 		select {
 		case <-ctx.Done():
@@ -77,13 +77,13 @@ func (l *leadership) run(ctx context.Context) {
 	}
 }
 
-func (l *leadership) look() {
+func (l *leadership) refresh() {
 	term := l.node.CurrentTerm()
 	address, id := l.node.LeaderWithID()
 	s := leaderState{leader: string(id), address: string(address)}
-	l.terms.see(term, time.Now())
+	l.terms.observe(term, time.Now())
 	if state := l.node.State(); id != "" && state != raft.Candidate && l.node.CurrentTerm() == term {
-		l.newest.Store(&reign{s.leader, term})
+		l.newest.Store(&leaderTerm{s.leader, term})
 		if state == raft.Leader {
 			s.leading, s.term = true, term
 		}
@@ -114,8 +114,8 @@ func (l *leadership) set(s leaderState) {
 // ledFor is how long a member still counts as led without a leader: longer than a transfer takes.
 const ledFor = time.Second
 
-// led reports whether a leader is known, or was within ledFor.
-func (l *leadership) led() bool {
+// hadLeaderRecently reports whether a leader is known, or was within ledFor.
+func (l *leadership) hadLeaderRecently() bool {
 	if l.now.Load().leader != "" {
 		return true
 	}
@@ -279,7 +279,7 @@ func (c *Cluster) IsLeader() bool {
 // that the new leader has committed an entry, since raft returns nil on any loss of leadership. On a follower the request
 // is forwarded to the leader. A transfer that meets another one waits for it.
 func (c *Cluster) TransferLeadership(ctx context.Context, to string) error {
-	ctx, cancel := c.bounded(ctx)
+	ctx, cancel := c.withDefaultDeadline(ctx)
 	defer cancel()
 	before := ""
 	_, err := c.deliver(ctx, true, func(s leaderState) (uint64, error) {

@@ -17,7 +17,7 @@ type motion struct {
 	// HungAt is the leader's last index when it said that its disk hangs; 0: it did not.
 	HungAt uint64 `json:"hung_at,omitempty"`
 	// Stand asks the receiver to stand if it agrees and its log reaches this position: then a majority would vote for it.
-	// nil: it is only asked for its stance.
+	// nil: it is only asked for its reply.
 	Stand *position `json:"stand,omitempty"`
 }
 
@@ -27,15 +27,15 @@ func (m motion) calling(log position) motion {
 	return m
 }
 
-// stance is a member's answer to a motion. The zero value is a refusal.
-type stance struct {
+// motionReply is a member's answer to a motion. The zero value is a refusal.
+type motionReply struct {
 	Agrees bool     `json:"agrees,omitempty"` // it would vote, or stand
 	Stood  bool     `json:"stood,omitempty"`
 	Log    position `json:"log"`
 }
 
-// elector is what a member knows of itself when it judges a motion.
-type elector struct {
+// voterState is what a member knows of itself when it judges a motion.
+type voterState struct {
 	term    uint64
 	state   raft.RaftState
 	log     position
@@ -47,28 +47,28 @@ type elector struct {
 
 // supports reports whether a motion is true as far as this member can tell. An entry beyond HungAt shows that the leader's
 // disk works again.
-func (e elector) supports(m motion) bool {
+func (e voterState) supports(m motion) bool {
 	return e.term == m.Term && (e.unheard || m.HungAt > 0 && e.log.Index <= m.HungAt)
 }
 
-// judge returns this member's stance. A vote must be stored, so a member whose disk hangs has none to give. If the
+// judge returns this member's reply. A vote must be stored, so a member whose disk hangs has none to give. If the
 // leader's disk hangs, all of them may, so each member must prove its own.
-func (e elector) judge(m motion) stance {
+func (e voterState) judge(m motion) motionReply {
 	if !e.supports(m) || !e.votes || e.hangs || m.HungAt > 0 && !e.proven || e.state == raft.Leader {
-		return stance{}
+		return motionReply{}
 	}
-	return stance{Agrees: true, Log: e.log}
+	return motionReply{Agrees: true, Log: e.log}
 }
 
-// called reports whether a motion makes the member with this stance a candidate.
-func (s stance) called(m motion) bool {
+// called reports whether a motion makes the member with this reply a candidate.
+func (s motionReply) called(m motion) bool {
 	return s.Agrees && m.Stand != nil && s.Log.compare(*m.Stand) >= 0
 }
 
 // outruns reports whether the holder should stand after the candidate that it called in a term. A leader that comes back at
 // that moment may give one more entry to the holder alone. Of three voters, two then refuse the candidate, and the candidate
 // votes for the holder. Of more, the candidate may still win.
-func (e elector) outruns(candidate stance, term uint64, voters int) bool {
+func (e voterState) outruns(candidate motionReply, term uint64, voters int) bool {
 	return voters == 3 && e.votes && !e.hangs && e.state == raft.Follower && e.term == term+1 &&
 		candidate.Stood && e.log.Term == term && e.log.compare(candidate.Log) > 0
 }
@@ -80,7 +80,7 @@ func (p position) compare(o position) int {
 
 // chooseCandidate returns a member for which a majority of the voters would vote, "" if there is none. It prefers any other
 // to the holder, which would have to pass the leadership on [L14].
-func chooseCandidate(stances map[string]stance, voters int, holder string) string {
+func chooseCandidate(stances map[string]motionReply, voters int, holder string) string {
 	chosen := ""
 	for _, id := range slices.Sorted(maps.Keys(stances)) {
 		votes := 0
@@ -98,7 +98,7 @@ func chooseCandidate(stances map[string]stance, voters int, holder string) strin
 
 // decisive reports whether the first request may already call its receiver, which saves a round trip: nobody else is asked,
 // and it forms a majority with the holder.
-func decisive(holder stance, asked, voters int) bool {
+func decisive(holder motionReply, asked, voters int) bool {
 	return holder.Agrees && asked == 1 && voters/2 < 2
 }
 

@@ -10,27 +10,27 @@ import (
 func TestJudge(t *testing.T) {
 	log := position{Term: 3, Index: 10}
 	silent, hung := motion{Term: 3}, motion{Term: 3, HungAt: 10}
-	agrees := stance{Agrees: true, Log: log}
+	agrees := motionReply{Agrees: true, Log: log}
 	for name, c := range map[string]struct {
-		change func(*elector)
+		change func(*voterState)
 		motion motion
-		want   stance
+		want   motionReply
 	}{
-		"the leader is silent":        {func(*elector) {}, silent, agrees},
-		"the leader is heard":         {func(e *elector) { e.unheard = false }, silent, stance{}},
-		"heard, with an empty log":    {func(e *elector) { e.unheard, e.log = false, position{} }, silent, stance{}},
-		"heard, but its disk hangs":   {func(e *elector) { e.unheard = false }, hung, agrees},
-		"its disk has written since":  {func(e *elector) { e.unheard, e.log.Index = false, 11 }, hung, stance{}},
-		"a later term":                {func(e *elector) { e.term = 4 }, silent, stance{}},
-		"an earlier term":             {func(e *elector) { e.term = 2 }, silent, stance{}},
-		"no vote, or filling":         {func(e *elector) { e.votes = false }, silent, stance{}},
-		"its own disk hangs":          {func(e *elector) { e.hangs = true }, silent, stance{}},
-		"all disks may hang":          {func(e *elector) { e.proven = false }, hung, stance{}},
-		"a silence needs no proof":    {func(e *elector) { e.proven = false }, silent, agrees},
-		"it leads":                    {func(e *elector) { e.state = raft.Leader }, hung, stance{}},
-		"it asks for pre-votes alone": {func(e *elector) { e.state = raft.Candidate }, silent, agrees},
+		"the leader is silent":        {func(*voterState) {}, silent, agrees},
+		"the leader is heard":         {func(e *voterState) { e.unheard = false }, silent, motionReply{}},
+		"heard, with an empty log":    {func(e *voterState) { e.unheard, e.log = false, position{} }, silent, motionReply{}},
+		"heard, but its disk hangs":   {func(e *voterState) { e.unheard = false }, hung, agrees},
+		"its disk has written since":  {func(e *voterState) { e.unheard, e.log.Index = false, 11 }, hung, motionReply{}},
+		"a later term":                {func(e *voterState) { e.term = 4 }, silent, motionReply{}},
+		"an earlier term":             {func(e *voterState) { e.term = 2 }, silent, motionReply{}},
+		"no vote, or filling":         {func(e *voterState) { e.votes = false }, silent, motionReply{}},
+		"its own disk hangs":          {func(e *voterState) { e.hangs = true }, silent, motionReply{}},
+		"all disks may hang":          {func(e *voterState) { e.proven = false }, hung, motionReply{}},
+		"a silence needs no proof":    {func(e *voterState) { e.proven = false }, silent, agrees},
+		"it leads":                    {func(e *voterState) { e.state = raft.Leader }, hung, motionReply{}},
+		"it asks for pre-votes alone": {func(e *voterState) { e.state = raft.Candidate }, silent, agrees},
 	} {
-		e := elector{term: 3, state: raft.Follower, log: log, votes: true, proven: true, unheard: true}
+		e := voterState{term: 3, state: raft.Follower, log: log, votes: true, proven: true, unheard: true}
 		c.change(&e)
 		if got := e.judge(c.motion); got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
@@ -51,7 +51,7 @@ func TestCalled(t *testing.T) {
 		"its log is shorter, but newer": {true, &position{2, 11}, true},
 		"it does not agree":             {false, &position{3, 10}, false},
 	} {
-		if got := (stance{Agrees: c.agrees, Log: position{3, 10}}).called(motion{Stand: c.stand}); got != c.want {
+		if got := (motionReply{Agrees: c.agrees, Log: position{3, 10}}).called(motion{Stand: c.stand}); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
@@ -59,23 +59,23 @@ func TestCalled(t *testing.T) {
 
 func TestOutruns(t *testing.T) {
 	for name, c := range map[string]struct {
-		change func(*elector, *stance)
+		change func(*voterState, *motionReply)
 		voters int
 		want   bool
 	}{
-		"the candidate lacks an entry": {func(*elector, *stance) {}, 3, true},
-		"of five it may win":           {func(*elector, *stance) {}, 5, false},
-		"it has the entry":             {func(_ *elector, s *stance) { s.Log.Index = 11 }, 3, false},
-		"it did not answer":            {func(_ *elector, s *stance) { *s = stance{} }, 3, false},
-		"it has won":                   {func(e *elector, _ *stance) { e.log.Term = 4 }, 3, false},
-		"its request has not come":     {func(e *elector, _ *stance) { e.term = 3 }, 3, false},
-		"a later election":             {func(e *elector, _ *stance) { e.term = 5 }, 3, false},
-		"the holder has no vote":       {func(e *elector, _ *stance) { e.votes = false }, 3, false},
-		"the holder's disk hangs":      {func(e *elector, _ *stance) { e.hangs = true }, 3, false},
-		"the holder is the candidate":  {func(e *elector, _ *stance) { e.state = raft.Candidate }, 3, false},
+		"the candidate lacks an entry": {func(*voterState, *motionReply) {}, 3, true},
+		"of five it may win":           {func(*voterState, *motionReply) {}, 5, false},
+		"it has the entry":             {func(_ *voterState, s *motionReply) { s.Log.Index = 11 }, 3, false},
+		"it did not answer":            {func(_ *voterState, s *motionReply) { *s = motionReply{} }, 3, false},
+		"it has won":                   {func(e *voterState, _ *motionReply) { e.log.Term = 4 }, 3, false},
+		"its request has not come":     {func(e *voterState, _ *motionReply) { e.term = 3 }, 3, false},
+		"a later election":             {func(e *voterState, _ *motionReply) { e.term = 5 }, 3, false},
+		"the holder has no vote":       {func(e *voterState, _ *motionReply) { e.votes = false }, 3, false},
+		"the holder's disk hangs":      {func(e *voterState, _ *motionReply) { e.hangs = true }, 3, false},
+		"the holder is the candidate":  {func(e *voterState, _ *motionReply) { e.state = raft.Candidate }, 3, false},
 	} {
-		e := elector{term: 4, state: raft.Follower, log: position{3, 11}, votes: true}
-		s := stance{Agrees: true, Stood: true, Log: position{3, 10}}
+		e := voterState{term: 4, state: raft.Follower, log: position{3, 11}, votes: true}
+		s := motionReply{Agrees: true, Stood: true, Log: position{3, 10}}
 		if c.change(&e, &s); e.outruns(s, 3, c.voters) != c.want {
 			t.Errorf("%s: want %v", name, c.want)
 		}
@@ -83,8 +83,8 @@ func TestOutruns(t *testing.T) {
 }
 
 func TestChooseCandidate(t *testing.T) {
-	agrees := func(index uint64) stance { return stance{Agrees: true, Log: position{1, index}} }
-	type stances = map[string]stance
+	agrees := func(index uint64) motionReply { return motionReply{Agrees: true, Log: position{1, index}} }
+	type stances = map[string]motionReply
 	for name, c := range map[string]struct {
 		voters  int
 		stances stances // the holder is h
@@ -119,7 +119,7 @@ func TestDecisive(t *testing.T) {
 		"one of five can be asked":   {true, 1, 5, false},
 		"three of five can be asked": {true, 3, 5, false},
 	} {
-		if got := decisive(stance{Agrees: c.agrees}, c.asked, c.voters); got != c.want {
+		if got := decisive(motionReply{Agrees: c.agrees}, c.asked, c.voters); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
@@ -141,9 +141,9 @@ func TestCanaryProves(t *testing.T) {
 	}
 }
 
-func TestWarmthDue(t *testing.T) {
+func TestStreamCheckDue(t *testing.T) {
 	at, stream := time.Unix(1000, 0), &forwardPeer{}
-	last := warmth{link{"one", true, stream}, at}
+	last := streamCheck{link{"one", true, stream}, at}
 	for name, c := range map[string]struct {
 		link  link
 		after time.Duration

@@ -14,23 +14,23 @@ const electionWindow = time.Minute
 type terms struct {
 	mu     sync.Mutex
 	newest uint64
-	turns  []turn // of the last minute, oldest first
+	turns  []termChange // of the last minute, oldest first
 }
 
-type turn struct {
+type termChange struct {
 	at time.Time
 	n  uint64 // terms since the last look
 }
 
-// see records the current term. The first call cannot tell when its term started.
-func (t *terms) see(term uint64, now time.Time) {
+// observe records the current term. The first call cannot tell when its term started.
+func (t *terms) observe(term uint64, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if term > t.newest && t.newest > 0 {
-		t.turns = append(t.turns, turn{now, term - t.newest})
+		t.turns = append(t.turns, termChange{now, term - t.newest})
 	}
 	t.newest = max(t.newest, term)
-	t.turns = slices.DeleteFunc(t.turns, func(u turn) bool { return now.Sub(u.at) > electionWindow })
+	t.turns = slices.DeleteFunc(t.turns, func(u termChange) bool { return now.Sub(u.at) > electionWindow })
 }
 
 // recent returns the number of elections within the last minute.

@@ -16,7 +16,7 @@ func TestElectionsOfTheLastMinute(t *testing.T) {
 	}{
 		{0, 7, 0}, {time.Second, 7, 0}, {2 * time.Second, 8, 1}, {10 * time.Second, 12, 5}, {61 * time.Second, 12, 5}, {63 * time.Second, 12, 4}, {80 * time.Second, 13, 1},
 	} {
-		terms.see(c.term, begin.Add(c.after))
+		terms.observe(c.term, begin.Add(c.after))
 		if n := terms.recent(); n != c.want {
 			t.Errorf("after %v, term %d: %d elections, want %d", c.after, c.term, n, c.want)
 		}

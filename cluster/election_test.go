@@ -11,15 +11,15 @@ import (
 	"roundtable/fsm"
 )
 
-// TestWhoMayMove puts a motion that every follower supports, and changes what else a member must consider.
-func TestWhoMayMove(t *testing.T) {
+// TestWhoMaySendAMotion puts a motion that every follower supports, and changes what else a member must consider.
+func TestWhoMaySendAMotion(t *testing.T) {
 	g := newGroup(t, 3)
 	g.equal()
 	c := g.follower()
 	state, _ := c.View()
 	agrees := func(from string) bool {
 		m := motion{Term: c.raft.CurrentTerm(), HungAt: math.MaxUint64}
-		s := c.answer(t.Context(), from, request{Op: opMotion, Motion: &m, LimitMs: 1000}).Stance
+		s := c.handleRequest(t.Context(), from, request{Op: opMotion, Motion: &m, LimitMs: 1000}).Stance
 		return s != nil && s.Agrees
 	}
 	eventually(t, "a follower agrees", func() bool { return agrees("holder") })

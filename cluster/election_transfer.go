@@ -83,7 +83,7 @@ func (c *Cluster) readyToLead(ctx context.Context, s raft.Server) error {
 	if p := c.Peers()[string(s.ID)]; p.Alive && p.Report.DeafAt != "" {
 		return fmt.Errorf("%s receives no gossip at %s", s.ID, p.Report.DeafAt)
 	}
-	if !c.answers(ctx, s) {
+	if !c.isResponsive(ctx, s) {
 		return fmt.Errorf("%s does not answer", s.ID)
 	}
 	for last := c.raft.LastIndex(); !c.transport.hasStored(s.ID, c.raft.CurrentTerm(), last); {

@@ -118,8 +118,8 @@ func (w *leasedWorld) stall(id string, d time.Duration) {
 	w.stalls[id] = time.Now().Add(d)
 }
 
-// apart cuts some members off from the others.
-func (w *leasedWorld) apart(ids ...string) {
+// partition cuts some members off from the others.
+func (w *leasedWorld) partition(ids ...string) {
 	for _, a := range ids {
 		for _, b := range w.ids {
 			if !slices.Contains(ids, b) {
@@ -244,14 +244,14 @@ func TestVirtualHolderSparesTheLeader(t *testing.T) {
 		"the holder does not hear it":     {3, func(w *leasedWorld) error { w.hub.Cut("m1", "m2"); return nil }},
 		"it does not hear the holder":     {3, func(w *leasedWorld) error { w.hub.Cut("m2", "m1"); return nil }},
 		"its disk is slow":                {3, func(w *leasedWorld) error { w.stall("m1", 330*time.Millisecond); return nil }},
-		"the holder and a voter are away": {5, func(w *leasedWorld) error { w.apart("m2", "m3"); return nil }},
+		"the holder and a voter are away": {5, func(w *leasedWorld) error { w.partition("m2", "m3"); return nil }},
 		"the extension is on a slow path": {3, func(w *leasedWorld) error {
 			w.hub.SetPath("m2", "m1", clustertest.Path{Latency: 600 * time.Millisecond})
 			return nil
 		}},
 		"a nonvoter is away with them": {5, func(w *leasedWorld) error {
 			err := w.arrange(fsm.SetMember{ID: "m2", Nonvoter: new(true)}, fsm.SetMember{ID: "m4", Nonvoter: new(true)})
-			w.apart("m2", "m3", "m4")
+			w.partition("m2", "m3", "m4")
 			return err
 		}},
 	} {
@@ -475,8 +475,8 @@ func TestVirtualBarrierTellsTheFollowers(t *testing.T) {
 	})
 }
 
-// TestVirtualLed: a member counts as led through a transfer, but not for long without a leader.
-func TestVirtualLed(t *testing.T) {
+// TestVirtualHadLeaderRecently: a member counts as led through a transfer, but not for long without a leader.
+func TestVirtualHadLeaderRecently(t *testing.T) {
 	leased(t, 3, func(w *leasedWorld) error {
 		c := w.members["m3"]
 		w.hub.Isolate("m3")

@@ -15,7 +15,7 @@ type hosts struct {
 	own    func() ([]net.IP, error) // addresses of this machine's interfaces
 }
 
-func thisHost(ctx context.Context, n *names) hosts {
+func thisHost(ctx context.Context, n *dnsCache) hosts {
 	return hosts{
 		lookup: func(host string) (net.IP, error) {
 			ctx, cancel := context.WithTimeout(ctx, ownPatience)

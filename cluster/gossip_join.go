@@ -21,7 +21,7 @@ func (g *gossip) join(ctx context.Context) {
 	said := false
 	answered := map[string]time.Time{} // when each configured address last answered
 	for {
-		targets := g.missing(answered)
+		targets := g.addressesToTry(answered)
 		if len(targets) == 0 {
 			wait = rejoinEvery
 		}
@@ -80,11 +80,11 @@ func (g *gossip) joinError(id string) string {
 // manager may advertise another name.
 const answeredFor = time.Minute
 
-// missing lists the addresses worth trying now.
-func (g *gossip) missing(answered map[string]time.Time) []string {
+// addressesToTry lists the addresses worth trying now.
+func (g *gossip) addressesToTry(answered map[string]time.Time) []string {
 	var targets []string
 	alone := g.alone()
-	known := g.living()
+	known := g.liveAddresses()
 	for _, a := range g.cfg.Join {
 		if !known[a] && (alone || time.Since(answered[a]) > answeredFor) {
 			targets = append(targets, a)
@@ -106,8 +106,8 @@ func (g *gossip) missing(answered map[string]time.Time) []string {
 	return slices.Compact(targets)
 }
 
-// living returns all addresses of the live managers, including this one.
-func (g *gossip) living() map[string]bool {
+// liveAddresses returns all addresses of the live managers, including this one.
+func (g *gossip) liveAddresses() map[string]bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	known := map[string]bool{g.cfg.GossipAdvertise: true}

@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// TestWhoIsMissing: the founder has no addresses to join, so the members that found each other first must keep looking for
+// TestAddressesToTry: the founder has no addresses to join, so the members that found each other first must keep looking for
 // it. A configured address that answers but matches no known manager is left alone for a while.
-func TestWhoIsMissing(t *testing.T) {
+func TestAddressesToTry(t *testing.T) {
 	self := memberlist.Node{Name: "m2", Addr: net.ParseIP("10.0.0.2"), Port: 9060}
 	g := &gossip{
 		id: "m2", cfg: Config{Join: []string{"m1:9060", "m2:9060", "m3:9060", "10.0.0.2:9060"}, GossipAdvertise: "m2:9060"},
@@ -21,7 +21,7 @@ func TestWhoIsMissing(t *testing.T) {
 	answered := map[string]time.Time{}
 	want := func(when string, list ...string) {
 		t.Helper()
-		if got := g.missing(answered); !slices.Equal(got, list) {
+		if got := g.addressesToTry(answered); !slices.Equal(got, list) {
 			t.Errorf("%s: %q, want %q", when, got, list)
 		}
 	}

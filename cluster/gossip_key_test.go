@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestTheKeyOfGossipIsChanged changes the key in three steps, each of them member by member, and all members stay visible
+// TestGossipKeyRotation changes the key in three steps, each of them member by member, and all members stay visible
 // throughout.
-func TestTheKeyOfGossipIsChanged(t *testing.T) {
+func TestGossipKeyRotation(t *testing.T) {
 	before, after := bytes.Repeat([]byte{1}, 32), bytes.Repeat([]byte{2}, 32)
 	steps := [][][]byte{{before}, {before, after}, {after, before}, {after}}
 	for i := range len(steps) - 1 {

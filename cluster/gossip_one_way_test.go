@@ -26,7 +26,7 @@ func TestADeafMemberSaysSoAndAnnouncesItsNewAddress(t *testing.T) {
 	var address atomic.Value
 	address.Store("127.0.0.2")
 	cfg.GossipAdvertise = strings.Replace(cfg.GossipBind, "127.0.0.1", "localhost", 1)
-	cfg.names = newNames(cfg.Dir, slog.New(slog.DiscardHandler))
+	cfg.names = newDNSCache(cfg.Dir, slog.New(slog.DiscardHandler))
 	cfg.names.lookup = func(context.Context, string) (net.IP, error) { return net.ParseIP(address.Load().(string)), nil }
 	m3 := g.start(cfg)
 	deafAt := func() string {

@@ -20,26 +20,26 @@ import (
 	"roundtable/fsm"
 )
 
-// ghost has the gossip key but no certificate, like a removed member.
-type ghost struct {
+// gossipOnlyPeer has the gossip key but no certificate, like a removed member.
+type gossipOnlyPeer struct {
 	*memberlist.Memberlist
 	meta []byte
 }
 
-func (g ghost) NodeMeta(int) []byte           { return g.meta }
-func (ghost) NotifyMsg([]byte)                {}
-func (ghost) GetBroadcasts(int, int) [][]byte { return nil }
-func (ghost) LocalState(bool) []byte          { return nil }
-func (ghost) MergeRemoteState([]byte, bool)   {}
+func (g gossipOnlyPeer) NodeMeta(int) []byte           { return g.meta }
+func (gossipOnlyPeer) NotifyMsg([]byte)                {}
+func (gossipOnlyPeer) GetBroadcasts(int, int) [][]byte { return nil }
+func (gossipOnlyPeer) LocalState(bool) []byte          { return nil }
+func (gossipOnlyPeer) MergeRemoteState([]byte, bool)   {}
 
-// haunt joins the gossip of a group under a name.
-func (g *group) haunt(name string, says meta) ghost {
+// joinGossipAs joins the gossip of a group under a name.
+func (g *group) joinGossipAs(name string, says meta) gossipOnlyPeer {
 	g.t.Helper()
 	text, err := json.Marshal(says)
 	if err != nil {
 		g.t.Fatal(err)
 	}
-	who := ghost{meta: text}
+	who := gossipOnlyPeer{meta: text}
 	mc := memberlist.DefaultLANConfig()
 	mc.Name, mc.Label, mc.SecretKey, mc.Delegate, mc.Logger = name, "test", g.key, who, log.New(io.Discard, "", 0)
 	mc.BindAddr, mc.BindPort, mc.AdvertisePort = "127.0.0.1", 0, 0
@@ -59,12 +59,12 @@ func superseding(c *Cluster, survivor string) string {
 	return "00.99." + origin + "/" + survivor
 }
 
-// TestGossipEndsNobody: a stranger spreads by gossip that the cluster was recovered without some members, a raft address,
+// TestGossipCannotStopAMember: a stranger spreads by gossip that the cluster was recovered without some members, a raft address,
 // and reports. No member stops (OnFatal would panic), none is added, and no report counts; there is an alarm.
-func TestGossipEndsNobody(t *testing.T) {
+func TestGossipCannotStopAMember(t *testing.T) {
 	g := newGroup(t, 3)
 	m1 := g.members["m1"]
-	who := g.haunt("ghost", meta{Raft: "127.0.0.1:1", Group: superseding(m1, "ghost")})
+	who := g.joinGossipAs("ghost", meta{Raft: "127.0.0.1:1", Group: superseding(m1, "ghost")})
 	beat, err := json.Marshal(beat{ID: "ghost", Group: superseding(m1, "ghost"), Applied: 1 << 40, Report: &health.Report{Node: "running"}})
 	if err != nil {
 		t.Fatal(err)
@@ -104,9 +104,9 @@ func alarms(s *fsm.State) int {
 	return n
 }
 
-// elsewhere simulates a recovered copy of a member's home: it serves the member's streams at another address, in another
+// recoveredCopy simulates a recovered copy of a member's home: it serves the member's streams at another address, in another
 // group.
-func (g *group) elsewhere(as, group string) string {
+func (g *group) recoveredCopy(as, group string) string {
 	g.t.Helper()
 	cfg := g.config(as)
 	cfg.Network = realNetwork{}
@@ -125,13 +125,13 @@ func (g *group) elsewhere(as, group string) string {
 	return s.advertise
 }
 
-// TestWhatIsBelieved: a claim that the cluster was recovered counts only if one of our members proves it and is not in our
+// TestWhichGossipClaimsAreTrusted: a claim that the cluster was recovered counts only if one of our members proves it and is not in our
 // group at the same time.
-func TestWhatIsBelieved(t *testing.T) {
+func TestWhichGossipClaimsAreTrusted(t *testing.T) {
 	g := newGroup(t, 3)
 	m1, m2, m3 := g.members["m1"], g.members["m2"], g.members["m3"]
 	theirs := superseding(m1, "m3")
-	copied, foreign := g.elsewhere("m3", theirs), g.elsewhere("m9", theirs)
+	copied, foreign := g.recoveredCopy("m3", theirs), g.recoveredCopy("m9", theirs)
 	for name, c := range map[string]struct {
 		claim claim
 		want  string // part of the error; "" if the claim is accepted
@@ -168,19 +168,19 @@ func TestWhatIsBelieved(t *testing.T) {
 	}
 }
 
-// TestGossipAddsNobody: a manager must prove its identity before it is added.
-func TestGossipAddsNobody(t *testing.T) {
+// TestGossipCannotAddAMember: a manager must prove its identity before it is added.
+func TestGossipCannotAddAMember(t *testing.T) {
 	g := newGroup(t, 1)
 	m1 := g.leader()
 	group := "another" // it is not in our group
 	nodes := map[string]Node{
-		"ghost": {ID: "ghost", Raft: g.elsewhere("m9", group), Alive: true}, "m4": {ID: "m4", Raft: g.elsewhere("m4", group), Alive: true},
+		"ghost": {ID: "ghost", Raft: g.recoveredCopy("m9", group), Alive: true}, "m4": {ID: "m4", Raft: g.recoveredCopy("m4", group), Alive: true},
 		"m5": {ID: "m5", Raft: m1.RaftAddress(), Alive: true},
 	}
 	p := proofs{of: map[string]proof{}}
 	s, _ := m1.View()
 	for range 2 {
-		m1.prove(t.Context(), &p, s, m1.servers(), nodes)
+		m1.verifyAddresses(t.Context(), &p, s, m1.servers(), nodes)
 		if nodes["ghost"].Raft != "" || nodes["m4"].Raft == "" || nodes["m5"].Raft != "" {
 			t.Errorf("%+v", nodes)
 		}
@@ -324,7 +324,7 @@ func TestAForgedAddress(t *testing.T) {
 	g := newGroup(t, 2)
 	m1 := g.members["m1"]
 	eventually(t, "heard", func() bool { return m1.gossipedAddress("m2") != "" })
-	forged := g.elsewhere("m9", "another")
+	forged := g.recoveredCopy("m9", "another")
 	m1.gossip.mu.Lock()
 	m1.gossip.nodes["m2"].Raft = forged
 	m1.gossip.mu.Unlock()
@@ -332,8 +332,8 @@ func TestAForgedAddress(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s, ok := conn.(*stream); !ok || certified(s.Conn) != "m2" {
-		t.Errorf("talks with %q", certified(s.Conn))
+	if s, ok := conn.(*stream); !ok || certifiedMember(s.Conn) != "m2" {
+		t.Errorf("talks with %q", certifiedMember(s.Conn))
 	}
 	_ = conn.Close()
 }

@@ -144,8 +144,8 @@ func (c *Cluster) soloConfiguration() raft.Configuration {
 	return raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(c.cfg.ID), Address: raft.ServerAddress(c.streams.advertise)}}}
 }
 
-// founded revokes the permission once the group exists.
-func (c *Cluster) founded() error {
+// revokeFounding revokes the permission once the group exists.
+func (c *Cluster) revokeFounding() error {
 	c.log.Info("founded a cluster of one", "raft", c.streams.advertise, "group", c.streams.groupID())
 	if err := c.cfg.Founded(); err != nil {
 		return fmt.Errorf("cluster: founded, but cannot remove the permission to found a cluster: %w", err)
@@ -165,7 +165,7 @@ func (c *Cluster) foundOrJoin() {
 			return
 		case <-timer.C:
 		}
-		do, why := planFound(c.cfg.ID, c.gossip.unheard(c.ctx), c.gossip.snapshot(), c.cfg.Now())
+		do, why := planFound(c.cfg.ID, c.gossip.silentJoinAddresses(c.ctx), c.gossip.snapshot(), c.cfg.Now())
 		if c.streams.groupID() != "" {
 			do, why = giveUp, "this member was added to a group"
 		}
@@ -206,7 +206,7 @@ func (c *Cluster) foundWhileRunning() error {
 		return fmt.Errorf("cluster: bootstrap: %w", err)
 	}
 	c.mayFound.Store(false)
-	if err := c.founded(); err != nil {
+	if err := c.revokeFounding(); err != nil {
 		return err
 	}
 	return c.mayVote()
@@ -247,20 +247,20 @@ func planFound(self string, unheard []string, nodes map[string]Node, now time.Ti
 	return foundNow, "all other members have answered, and none is in a group: " + strings.Join(ids, ", ")
 }
 
-// unheard lists the join addresses without a live manager.
-func (g *gossip) unheard(ctx context.Context) []string {
+// silentJoinAddresses lists the join addresses without a live manager.
+func (g *gossip) silentJoinAddresses(ctx context.Context) []string {
 	var list []string
-	known := g.living()
+	known := g.liveAddresses()
 	for _, a := range g.cfg.Join {
-		if !known[a] && !slices.ContainsFunc(numbers(ctx, a), func(n string) bool { return known[n] }) {
+		if !known[a] && !slices.ContainsFunc(resolveHostPort(ctx, a), func(n string) bool { return known[n] }) {
 			list = append(list, a)
 		}
 	}
 	return list
 }
 
-// numbers resolves the name in a host:port.
-func numbers(ctx context.Context, address string) []string {
+// resolveHostPort resolves the name in a host:port.
+func resolveHostPort(ctx context.Context, address string) []string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || net.ParseIP(host) != nil {
 		return nil

@@ -60,8 +60,8 @@ func (w *world) empty(id string) {
 	w.configs[id] = cfg
 }
 
-// begins opens members at short intervals.
-func (w *world) begins(ids ...string) error {
+// openStaggered opens members at short intervals.
+func (w *world) openStaggered(ids ...string) error {
 	for _, id := range ids {
 		if err := w.open(id); err != nil {
 			return err
@@ -121,13 +121,13 @@ func (w *world) quiet(groups ...string) error {
 func TestVirtualFounding(t *testing.T) {
 	for _, order := range [][]string{{"m1", "m2", "m3"}, {"m3", "m2", "m1"}, {"m2", "m1", "m3"}} {
 		laidOut(t, 3, []string{"m1"}, func(w *world, founded permissions) error {
-			if err := w.begins(order[:2]...); err != nil {
+			if err := w.openStaggered(order[:2]...); err != nil {
 				return err
 			}
 			if err := w.quiet(); err != nil {
 				return fmt.Errorf("%v, the last one is silent: %w", order, err)
 			}
-			if err := errors.Join(w.begins(order[2]), w.settled()); err != nil {
+			if err := errors.Join(w.openStaggered(order[2]), w.settled()); err != nil {
 				return fmt.Errorf("%v: %w", order, err)
 			}
 			if founded["m1"].Load() != 1 || founded["m2"].Load() != 0 || founded["m3"].Load() != 0 {
@@ -146,7 +146,7 @@ func TestVirtualFounding(t *testing.T) {
 func TestVirtualFoundingTwice(t *testing.T) {
 	for _, order := range [][]string{{"m1", "m2", "m3"}, {"m3", "m2", "m1"}} {
 		laidOut(t, 3, []string{"m1", "m2"}, func(w *world, founded permissions) error {
-			if err := errors.Join(w.begins(order...), w.settled()); err != nil {
+			if err := errors.Join(w.openStaggered(order...), w.settled()); err != nil {
 				return err
 			}
 			return w.until("both permissions are taken away", func() bool { return founded["m1"].Load() == 1 && founded["m2"].Load() == 1 })
@@ -154,11 +154,11 @@ func TestVirtualFoundingTwice(t *testing.T) {
 	}
 }
 
-// TestVirtualLaidOutAgain loses the founder's disk. It returns with its permission, like a volume that is created again
+// TestVirtualReinitializedFounder loses the founder's disk. It returns with its permission, like a volume that is created again
 // from its template. It joins the others, and does nothing while they are silent.
-func TestVirtualLaidOutAgain(t *testing.T) {
+func TestVirtualReinitializedFounder(t *testing.T) {
 	laidOut(t, 3, []string{"m1"}, func(w *world, founded permissions) error {
-		if err := errors.Join(w.begins(w.ids...), w.settled(), w.propose("m1", "first")); err != nil {
+		if err := errors.Join(w.openStaggered(w.ids...), w.settled(), w.propose("m1", "first")); err != nil {
 			return err
 		}
 		group := w.members["m1"].Raft().Group
@@ -187,12 +187,12 @@ func TestVirtualLaidOutAgain(t *testing.T) {
 	})
 }
 
-// TestVirtualTwoLaidOutAgain loses two of three disks, including the founder's. One member still has its log, so none
+// TestVirtualTwoReinitializedMembers loses two of three disks, including the founder's. One member still has its log, so none
 // founds a group, and none leads, since that log may lack entries that the other two had committed. An operator has to run
 // recover.
-func TestVirtualTwoLaidOutAgain(t *testing.T) {
+func TestVirtualTwoReinitializedMembers(t *testing.T) {
 	laidOut(t, 3, []string{"m1"}, func(w *world, founded permissions) error {
-		if err := errors.Join(w.begins(w.ids...), w.settled()); err != nil {
+		if err := errors.Join(w.openStaggered(w.ids...), w.settled()); err != nil {
 			return err
 		}
 		group := w.members["m1"].Raft().Group
@@ -203,13 +203,13 @@ func TestVirtualTwoLaidOutAgain(t *testing.T) {
 		}
 		w.empty("m1")
 		w.empty("m2")
-		if err := w.begins("m1", "m2"); err != nil {
+		if err := w.openStaggered("m1", "m2"); err != nil {
 			return err
 		}
 		if err := w.quiet(); err != nil {
 			return fmt.Errorf("the third is silent: %w", err)
 		}
-		if err := w.begins("m3"); err != nil {
+		if err := w.openStaggered("m3"); err != nil {
 			return err
 		}
 		if err := w.quiet(group); err != nil {

@@ -43,7 +43,7 @@ func (c *Cluster) stopIfSuperseded() {
 			return
 		case cl := <-c.gossip.claims:
 			key := cl.id
-			if !c.member(key) {
+			if !c.isMember(key) {
 				key = ""
 			}
 			if claims[key] == nil {
@@ -95,7 +95,7 @@ func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
 		found.alarmedAt = now
 		c.log.Error("false claim in gossip that the cluster was recovered without this member", logkey.Peer, cl.id, "address", cl.raft, "group", cl.group, logkey.Err, err)
 		c.wg.Go(func() {
-			c.raise(cl.id, fmt.Sprintf("claims at %s that the cluster was recovered, without proof: %v", cl.raft, err), now)
+			c.raiseAlarm(cl.id, fmt.Sprintf("claims at %s that the cluster was recovered, without proof: %v", cl.raft, err), now)
 		})
 	}
 	return false
@@ -105,7 +105,7 @@ func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
 // group that superseded ours, and it is not in ours at the same time. Otherwise a copy of a member's home was recovered
 // somewhere, or the sender is no member.
 func (c *Cluster) verify(ctx context.Context, cl claim) (group string, err error) {
-	if !c.member(cl.id) || c.banned(cl.id) {
+	if !c.isMember(cl.id) || c.banned(cl.id) {
 		return "", errors.New("not a member")
 	}
 	if group, err = c.groupOf(ctx, cl.id, cl.raft); err != nil {
@@ -152,8 +152,8 @@ func (c *Cluster) groupOf(ctx context.Context, id, address string) (string, erro
 	return readName(conn)
 }
 
-// raise writes an alarm to the history. Its key keeps the other members from repeating it.
-func (c *Cluster) raise(subject, text string, now time.Time) {
+// raiseAlarm writes an alarm to the history. Its key keeps the other members from repeating it.
+func (c *Cluster) raiseAlarm(subject, text string, now time.Time) {
 	ctx, cancel := context.WithTimeout(c.ctx, proposeTimeout)
 	defer cancel()
 	key := fmt.Sprintf("superseded-%d", now.UnixMilli()/claimAlarm.Milliseconds())

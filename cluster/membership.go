@@ -74,10 +74,10 @@ func planMembership(in membershipInput) (change, bool) {
 	slices.Sort(ids)
 	for _, id := range ids {
 		n := in.nodes[id]
-		if !n.Alive || n.Raft == "" || in.removed[id] || n.Group != "" && n.Group != in.group || holds(servers, id) {
+		if !n.Alive || n.Raft == "" || in.removed[id] || n.Group != "" && n.Group != in.group || containsServer(servers, id) {
 			continue
 		}
-		if old, ok := at(servers, n.Raft); ok {
+		if old, ok := serverAt(servers, n.Raft); ok {
 			// A new member has the address of an old one. Raft does not allow that, so the old one must go first.
 			if old := string(old.ID); old != in.self && !in.nodes[old].Alive && in.safeWithout(old, 1) {
 				return change{remove, old, n.Raft, "its address now belongs to " + id}, true
@@ -96,7 +96,7 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 	lasted := in.now.Sub(in.since[id])
 	switch {
 	case id == in.self:
-		if _, taken := at(servers, in.address); !taken && in.address != "" {
+		if _, taken := serverAt(servers, in.address); !taken && in.address != "" {
 			return change{readdress, id, in.address, "this member's address changed while there was no leader"}, true
 		}
 		if s.Suffrage == raft.Voter && in.nonvoter[id] && in.safeWithout(id, 1) {
@@ -109,7 +109,7 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 	case known && n.Alive && n.Group != "" && n.Group != in.group:
 		return change{}, false // a manager of another group with the same id
 	case known && n.Alive && n.Raft != "" && n.Raft != string(s.Address):
-		if _, taken := at(servers, n.Raft); !taken {
+		if _, taken := serverAt(servers, n.Raft); !taken {
 			return change{readdress, id, n.Raft, "its address changed"}, true
 		}
 	case s.Suffrage == raft.Voter && in.nonvoter[id]:
@@ -170,11 +170,11 @@ func compare(a, b raft.ServerID) int {
 	return 0
 }
 
-func holds(servers []raft.Server, id string) bool {
+func containsServer(servers []raft.Server, id string) bool {
 	return slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id })
 }
 
-func at(servers []raft.Server, address string) (raft.Server, bool) {
+func serverAt(servers []raft.Server, address string) (raft.Server, bool) {
 	for _, s := range servers {
 		if string(s.Address) == address {
 			return s, true
@@ -217,9 +217,9 @@ type proofs struct{ of map[string]proof }
 // proveAgain is the pause after a failed attempt.
 const proveAgain = 5 * time.Second
 
-// prove authenticates every manager whose address from gossip is not in raft's configuration. Without a certificate,
+// verifyAddresses authenticates every manager whose address from gossip is not in raft's configuration. Without a certificate,
 // anyone with the gossip key could redirect raft to its own address. A manager that fails loses its address.
-func (c *Cluster) prove(ctx context.Context, p *proofs, state *fsm.State, servers []raft.Server, nodes map[string]Node) {
+func (c *Cluster) verifyAddresses(ctx context.Context, p *proofs, state *fsm.State, servers []raft.Server, nodes map[string]Node) {
 	if c.cfg.TLS == nil {
 		return // no certificates: plain traffic stays on one machine
 	}
@@ -298,7 +298,7 @@ func (c *Cluster) manageMembership(ctx context.Context, _ time.Time) {
 			}
 		}
 		state, _ := c.View()
-		c.prove(ctx, &proofs, state, servers, nodes)
+		c.verifyAddresses(ctx, &proofs, state, servers, nodes)
 		in := membershipInput{
 			self: c.cfg.ID, address: c.streams.advertise, group: c.streams.groupID(), servers: servers, nodes: nodes, since: since, removed: removedMembers(state), nonvoter: nonvoters(state),
 			applied: c.raft.AppliedIndex(), now: now, dead: c.cfg.DeadAfter, left: c.cfg.LeftAfter,

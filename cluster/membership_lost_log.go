@@ -43,8 +43,8 @@ func (c *Cluster) markFilling() error {
 	return nil
 }
 
-// fill ends the filling once this member's record with the current incarnation is applied here.
-func (c *Cluster) fill() {
+// finishFilling ends the filling once this member's record with the current incarnation is applied here.
+func (c *Cluster) finishFilling() {
 	for c.filling.Load() {
 		s, changed := c.View()
 		if m, ok := s.Members[c.cfg.ID]; ok && m.Incarnation == c.cfg.Incarnation {

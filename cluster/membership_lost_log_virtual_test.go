@@ -12,8 +12,8 @@ import (
 	"roundtable/cluster"
 )
 
-// emptied reopens a closed member as a new process without its log.
-func (w *world) emptied(id string) error {
+// reopenWithoutLog reopens a closed member as a new process without its log.
+func (w *world) reopenWithoutLog(id string) error {
 	w.empty(id)
 	cfg := w.configs[id]
 	cfg.Incarnation = fmt.Sprintf("%016x%016x", w.rand.Uint64(), w.rand.Uint64())
@@ -27,8 +27,8 @@ func (w *world) emptied(id string) error {
 	return w.open(id)
 }
 
-// leads makes a member the leader.
-func (w *world) leads(id string) error {
+// makeLeader makes a member the leader.
+func (w *world) makeLeader(id string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	if l := w.leader(); l != id {
@@ -43,7 +43,7 @@ func (w *world) leads(id string) error {
 func TestVirtualEmptiedVoter(t *testing.T) {
 	for seed := range seeds {
 		virtual(t, seed, func(w *world) error {
-			if err := w.leads("m1"); err != nil {
+			if err := w.makeLeader("m1"); err != nil {
 				return err
 			}
 			if err := w.crash("m3"); err != nil {
@@ -52,7 +52,7 @@ func TestVirtualEmptiedVoter(t *testing.T) {
 			if err := w.propose("m1", "of m1 and m2"); err != nil {
 				return err
 			}
-			if err := errors.Join(w.crash("m2"), w.crash("m1"), w.open("m3"), w.emptied("m2")); err != nil {
+			if err := errors.Join(w.crash("m2"), w.crash("m1"), w.open("m3"), w.reopenWithoutLog("m2")); err != nil {
 				return err
 			}
 			for range 3 {
@@ -91,7 +91,7 @@ func TestVirtualEmptiedVoter(t *testing.T) {
 // record. Until its new record is there it gives no vote and accepts no leadership.
 func TestVirtualFillingDoesNotVote(t *testing.T) {
 	virtual(t, 2, func(w *world) error {
-		if err := errors.Join(w.leads("m1"), w.crash("m2"), w.emptied("m2")); err != nil {
+		if err := errors.Join(w.makeLeader("m1"), w.crash("m2"), w.reopenWithoutLog("m2")); err != nil {
 			return err
 		}
 		m1, m2 := w.members["m1"], w.members["m2"]
@@ -103,7 +103,7 @@ func TestVirtualFillingDoesNotVote(t *testing.T) {
 		if err := m1.TransferLeadership(ctx, "m2"); !errors.Is(err, cluster.ErrTransfer) {
 			return fmt.Errorf("it was given the leadership: %s", fmt.Sprint(err))
 		}
-		if err := w.leads("m1"); err != nil {
+		if err := w.makeLeader("m1"); err != nil {
 			return err
 		}
 		if err := w.crash("m1"); err != nil {
@@ -121,7 +121,7 @@ func TestVirtualFillingDoesNotVote(t *testing.T) {
 		if err := w.until("m2 has its record", func() bool { return w.recorded("m2") }); err != nil {
 			return err
 		}
-		return errors.Join(w.leads("m2"), w.propose("m2", "of the new leader", "once"), w.equal())
+		return errors.Join(w.makeLeader("m2"), w.propose("m2", "of the new leader", "once"), w.equal())
 	})
 }
 
@@ -133,7 +133,7 @@ func TestVirtualHalfFilled(t *testing.T) {
 			return err
 		}
 		whole := w.configs["m1"].Stores
-		if err := w.emptied("m1"); err != nil { // it is marked as filling
+		if err := w.reopenWithoutLog("m1"); err != nil { // it is marked as filling
 			return err
 		}
 		if err := w.crash("m1"); err != nil {
@@ -164,7 +164,7 @@ func TestVirtualHalfFilled(t *testing.T) {
 		if err := w.until("it has regained it", func() bool { return w.recorded("m1") }); err != nil {
 			return err
 		}
-		return errors.Join(w.equal(), w.leads("m1"))
+		return errors.Join(w.equal(), w.makeLeader("m1"))
 	})
 }
 
@@ -181,7 +181,7 @@ func TestVirtualFrozenLeader(t *testing.T) {
 		if err := w.until("m1 is back", func() bool { return w.propose("m1", "back") == nil }); err != nil {
 			return err
 		}
-		if err := w.leads("m1"); err != nil {
+		if err := w.makeLeader("m1"); err != nil {
 			return err
 		}
 		w.hub.Isolate("m1")
@@ -198,7 +198,7 @@ func TestVirtualFrozenLeader(t *testing.T) {
 		}
 		w.members["m1"].ResetStreams() // messages still in flight would reveal the new term
 		w.hub.Heal()
-		if err := w.emptied("m3"); err != nil {
+		if err := w.reopenWithoutLog("m3"); err != nil {
 			return err
 		}
 		m1, m3 := w.members["m1"], w.members["m3"]

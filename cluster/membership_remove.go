@@ -16,7 +16,7 @@ import (
 // does not bring it back. Refused if the remaining live voters would be no quorum, or by the state (it holds the lease).
 // On a follower the request is forwarded to the leader. A leader that removes itself transfers the leadership first.
 func (c *Cluster) Remove(ctx context.Context, id string) error {
-	ctx, cancel := c.bounded(ctx)
+	ctx, cancel := c.withDefaultDeadline(ctx)
 	defer cancel()
 	index, err := c.deliver(ctx, true, func(s leaderState) (uint64, error) {
 		if s.leading {

@@ -15,7 +15,7 @@ import (
 func TestVirtualRemoveSelf(t *testing.T) {
 	for _, leader := range []string{"m1", "m2"} {
 		virtual(t, 3, func(w *world) error {
-			if err := errors.Join(w.leads(leader), w.remove("m2", "m2")); err != nil {
+			if err := errors.Join(w.makeLeader(leader), w.remove("m2", "m2")); err != nil {
 				return err
 			}
 			if s, _ := w.members[w.leader()].View(); s.Banned["m2"] == 0 {
@@ -33,7 +33,7 @@ func TestVirtualRemoveAfterHandoff(t *testing.T) {
 		want   error
 	}{{time.Second, nil}, {time.Minute, fsm.ErrBusy}} {
 		virtual(t, 3, func(w *world) error {
-			if err := w.leads("m2"); err != nil {
+			if err := w.makeLeader("m2"); err != nil {
 				return err
 			}
 			handoff, err := w.transfer("m1", "m2")
@@ -80,7 +80,7 @@ func (w *world) transfer(from, to string) (handoff uint64, err error) {
 // TestVirtualReplacedLeader: a member catches up through the part of the log in which the current leader was removed.
 func TestVirtualReplacedLeader(t *testing.T) {
 	virtual(t, 3, func(w *world) error {
-		if err := errors.Join(w.leads("m1"), w.remove("m1", "m2"), w.crash("m2")); err != nil {
+		if err := errors.Join(w.makeLeader("m1"), w.remove("m1", "m2"), w.crash("m2")); err != nil {
 			return err
 		}
 		for i := range 200 { // several append requests
@@ -94,13 +94,13 @@ func TestVirtualReplacedLeader(t *testing.T) {
 				return err
 			}
 		}
-		if err := w.emptied("m2"); err != nil {
+		if err := w.reopenWithoutLog("m2"); err != nil {
 			return err
 		}
 		if err := w.until("m2 votes again", func() bool { return w.recorded("m2") && w.suffrage("m2") == "voter" }); err != nil {
 			return err
 		}
-		if err := errors.Join(w.leads("m2"), w.crash("m3"), w.emptied("m3")); err != nil {
+		if err := errors.Join(w.makeLeader("m2"), w.crash("m3"), w.reopenWithoutLog("m3")); err != nil {
 			return err
 		}
 		return w.equal()

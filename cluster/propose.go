@@ -37,7 +37,7 @@ type attempt func(context.Context, leaderState, fsm.Entry) (uint64, error)
 
 // propose makes attempts as deliver does, and waits until the entry is applied here.
 func (c *Cluster) propose(ctx context.Context, cmd fsm.Command, key string, harmless bool, try attempt) (uint64, error) {
-	ctx, cancel := c.bounded(ctx)
+	ctx, cancel := c.withDefaultDeadline(ctx)
 	defer cancel()
 	c.count.proposals.Add(1)
 	state := c.machine.view.Load()
@@ -193,7 +193,7 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 // Barrier returns once everything committed before the call is applied here, so that View no longer returns an outdated
 // state. An error means that this cannot be guaranteed now.
 func (c *Cluster) Barrier(ctx context.Context) error {
-	ctx, cancel := c.bounded(ctx)
+	ctx, cancel := c.withDefaultDeadline(ctx)
 	defer cancel()
 	index, err := c.deliver(ctx, true, func(s leaderState) (uint64, error) {
 		if s.leading {
@@ -235,8 +235,8 @@ func (c *Cluster) View() (*fsm.State, <-chan struct{}) {
 	return c.machine.view.Watch()
 }
 
-// bounded adds a deadline to a context without one.
-func (c *Cluster) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+// withDefaultDeadline adds a deadline to a context without one.
+func (c *Cluster) withDefaultDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return context.WithCancel(ctx)
 	}

@@ -71,7 +71,7 @@ func (c *Cluster) askHung(leader string) uint64 {
 	if leader == c.cfg.ID {
 		return c.hungAt()
 	}
-	if s, _ := c.View(); !c.understands(s, leader) {
+	if s, _ := c.View(); !c.supportsMotions(s, leader) {
 		return 0
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, answerTime)
@@ -83,7 +83,7 @@ func (c *Cluster) askHung(leader string) uint64 {
 // hungAt returns this member's last index if a write of raft's hangs, otherwise 0.
 func (c *Cluster) hungAt() uint64 {
 	index := c.raft.LastIndex()
-	if c.disk.watch.busy() < c.disk.limit {
+	if c.disk.watch.pendingFor() < c.disk.limit {
 		return 0
 	}
 	return index

@@ -39,7 +39,7 @@ const (
 	opTransfer op = "transfer" // transfer the leadership to Member, "" for the best
 	opRemove   op = "remove"   // remove Member from the group
 	opSigned   op = "signed"   // blocks that this member signed in Slot
-	opMotion   op = "motion"   // take a stance on Motion; only if the member understands it (election.go)
+	opMotion   op = "motion"   // reply to Motion; only if the member understands it (election.go)
 	opHung     op = "hung"     // the leader's last index if its disk hangs; only if it understands it
 	opPing     op = "ping"     // no operation; a member that does not lead answers with an error, as always
 )
@@ -62,7 +62,7 @@ type response struct {
 	Code    string        `json:"code,omitempty"`
 	Text    string        `json:"text,omitempty"`
 	Blocks  []chain.Block `json:"blocks,omitempty"`
-	Stance  *stance       `json:"stance,omitempty"`
+	Stance  *motionReply  `json:"stance,omitempty"`
 }
 
 // codes maps the errors that are sent by name, so that errors.Is works on the other side.
@@ -127,7 +127,7 @@ func (c *Cluster) serveForward(conn net.Conn, from string) {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			resp := c.answer(ctx, from, req)
+			resp := c.handleRequest(ctx, from, req)
 			writing.Lock()
 			defer writing.Unlock()
 			_ = conn.SetWriteDeadline(time.Now().Add(forwardWrite))
@@ -138,8 +138,8 @@ func (c *Cluster) serveForward(conn net.Conn, from string) {
 	}
 }
 
-// answer executes a request here or refuses it; it never forwards.
-func (c *Cluster) answer(ctx context.Context, from string, req request) response {
+// handleRequest executes a request here or refuses it; it never forwards.
+func (c *Cluster) handleRequest(ctx context.Context, from string, req request) response {
 	limit := min(time.Duration(req.LimitMs)*time.Millisecond, forwardLimit)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -147,7 +147,7 @@ func (c *Cluster) answer(ctx context.Context, from string, req request) response
 		return response{Number: req.Number, Blocks: c.forwarding.signed(req.Slot)}
 	}
 	if req.Op == opMotion && req.Motion != nil && !c.banned(from) && c.mayPropose(from, nil) == nil { // likewise
-		return response{Number: req.Number, Stance: new(c.consider(from, *req.Motion))}
+		return response{Number: req.Number, Stance: new(c.handleMotion(from, *req.Motion))}
 	}
 	index, err := c.serve(ctx, from, req)
 	resp := response{Number: req.Number, Index: index}
@@ -262,12 +262,12 @@ func (c *Cluster) Reaches(ctx context.Context, member string) bool {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	s, ok := c.server(member)
-	return ok && c.answers(ctx, s)
+	return ok && c.isResponsive(ctx, s)
 }
 
-// answers reports whether a member answers before ctx ends; any answer counts, including that it does not lead. If the open
+// isResponsive reports whether a member answers before ctx ends; any answer counts, including that it does not lead. If the open
 // stream breaks, a new one is tried: it may have led to the member's former process.
-func (c *Cluster) answers(ctx context.Context, s raft.Server) bool {
+func (c *Cluster) isResponsive(ctx context.Context, s raft.Server) bool {
 	reused := c.streamTo(string(s.ID)) != nil
 	_, err := c.call(ctx, string(s.ID), request{Op: opPing})
 	if err != nil && reused && ctx.Err() == nil {

@@ -32,9 +32,9 @@ func TestNothingIsWrittenIntoASilentStream(t *testing.T) {
 	}
 }
 
-// TestADeadStreamIsAsked uses a stream while its reader finds out why it ended: with -race, this checks that the reason is
+// TestADeadStreamIsProbed uses a stream while its reader finds out why it ended: with -race, this checks that the reason is
 // only read under the lock.
-func TestADeadStreamIsAsked(t *testing.T) {
+func TestADeadStreamIsProbed(t *testing.T) {
 	for range 200 {
 		ours, theirs := net.Pipe()
 		p := &forwardPeer{conn: ours, waiting: map[uint64]chan response{}}

@@ -52,7 +52,7 @@ func (c *Cluster) idOf(address string) string {
 			return string(s.ID)
 		}
 	}
-	s, _ := at(servers, address)
+	s, _ := serverAt(servers, address)
 	return string(s.ID)
 }
 
@@ -70,8 +70,8 @@ func (c *Cluster) configuredAddress(id string) string {
 	return ""
 }
 
-// member reports whether a manager is in the state or in raft's configuration.
-func (c *Cluster) member(id string) bool {
+// isMember reports whether a manager is in the state or in raft's configuration.
+func (c *Cluster) isMember(id string) bool {
 	if _, ok := c.machine.view.Load().Members[id]; ok {
 		return true
 	}
@@ -96,8 +96,8 @@ func (c *Cluster) evict() {
 	}
 }
 
-// admitted returns when a member was admitted by an invite, according to the state applied here.
-func (c *Cluster) admitted(id string) int64 { return c.machine.view.Load().Admitted(id) }
+// admittedAt returns when a member was admitted by an invite, according to the state applied here.
+func (c *Cluster) admittedAt(id string) int64 { return c.machine.view.Load().Admitted(id) }
 
 // banned reports whether an operator removed a member and no invite for it was used since.
 func (c *Cluster) banned(id string) bool {

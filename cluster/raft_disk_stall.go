@@ -19,10 +19,10 @@ const (
 	deposedPatience = 5 * time.Second
 )
 
-// disk detects a stalled disk. Raft alone does not: a leader whose writes hang keeps sending heartbeats, so no other
+// diskMonitor detects a stalled disk. Raft alone does not: a leader whose writes hang keeps sending heartbeats, so no other
 // member is elected and nothing is committed. Two writes are timed: a canary (one write and sync in the same folder, on
 // its own goroutine) and the current write of raft's main loop.
-type disk struct {
+type diskMonitor struct {
 	canary  func() error
 	watch   *ioWatch
 	now     func() time.Time
@@ -46,16 +46,18 @@ func (w canaryWrites) prove(now time.Time, limit time.Duration) bool {
 }
 
 // proven reports whether the canary proves that the disk works. Without a canary there is nothing to prove.
-func (d *disk) proven() bool { return d.canary == nil || d.written.Load().prove(time.Now(), d.limit) }
+func (d *diskMonitor) proven() bool {
+	return d.canary == nil || d.written.Load().prove(time.Now(), d.limit)
+}
 
 // probe has the canary written unless the disk is proven, and waits for that until the write counts as hanging.
-func (d *disk) probe() {
+func (d *diskMonitor) probe() {
 	_, changed := d.written.Watch()
 	if d.proven() {
 		return
 	}
 	poke(d.wanted)
-	timer := time.NewTimer(d.limit - d.busy())
+	timer := time.NewTimer(d.limit - d.pendingFor())
 	defer timer.Stop()
 	select {
 	case <-changed:
@@ -63,9 +65,9 @@ func (d *disk) probe() {
 	}
 }
 
-// busy is the age of the oldest pending write.
-func (d *disk) busy() time.Duration {
-	busy := d.watch.busy()
+// pendingFor is the age of the oldest pending write.
+func (d *diskMonitor) pendingFor() time.Duration {
+	busy := d.watch.pendingFor()
 	if began := d.began.Load(); began != 0 {
 		busy = max(busy, d.now().Sub(time.Unix(0, began)))
 	}
@@ -74,7 +76,7 @@ func (d *disk) busy() time.Duration {
 
 // noteFreeze restarts the timing of pending writes if this process was frozen for late: the disk may have finished them
 // long ago.
-func (d *disk) noteFreeze(late time.Duration) {
+func (d *diskMonitor) noteFreeze(late time.Duration) {
 	if late > tick {
 		d.resumed.Store(d.now().UnixNano())
 	}
@@ -82,7 +84,7 @@ func (d *disk) noteFreeze(late time.Duration) {
 
 // writeCanary writes the canary until ctx ends, and skips it when raft has just written and synced. It hangs as long as
 // the disk does.
-func (d *disk) writeCanary(ctx context.Context) {
+func (d *diskMonitor) writeCanary(ctx context.Context) {
 	written := d.watch.done.Load()
 	for {
 		start, writes := time.Now(), d.written.Load()
@@ -126,7 +128,7 @@ func (c *Cluster) guardDisk(ctx context.Context) {
 		case <-timer.C:
 		}
 		c.disk.noteFreeze(time.Since(due))
-		busy := c.disk.busy()
+		busy := c.disk.pendingFor()
 		stalled := busy > c.cfg.StallAfter
 		if c.disk.stalled.Swap(stalled) != stalled {
 			if stalled {
@@ -161,7 +163,7 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 		c.log.Warn("leadership transferred: the disk is stalled", "for", busy)
 		return
 	}
-	if c.disk.busy() < c.cfg.StallAfter {
+	if c.disk.pendingFor() < c.cfg.StallAfter {
 		return // the disk responds again
 	}
 	if c.transport.rivalTerm.Load() > c.raft.CurrentTerm() && busy < deposedPatience {

@@ -52,7 +52,7 @@ func (c *Cluster) watchProgress() {
 // bestApplied returns the highest applied index among the other live members of this group.
 func (c *Cluster) bestApplied() (best uint64) {
 	for id, n := range c.gossip.snapshot() {
-		if c.member(id) && n.Group == c.streams.groupID() && c.cfg.Now().Sub(n.Seen) < freshFor {
+		if c.isMember(id) && n.Group == c.streams.groupID() && c.cfg.Now().Sub(n.Seen) < freshFor {
 			best = max(best, n.Applied)
 		}
 	}

@@ -28,13 +28,13 @@ func TestLogProgress(t *testing.T) {
 func TestAFreezeIsNoStallOfTheDisk(t *testing.T) {
 	now := time.Unix(100, 0)
 	clock := func() time.Time { return now }
-	d := &disk{now: clock, watch: &ioWatch{now: clock}}
+	d := &diskMonitor{now: clock, watch: &ioWatch{now: clock}}
 	d.watch.start()
 	now = now.Add(3 * time.Second)
 	d.noteFreeze(3 * time.Second)
 	now = now.Add(time.Second)
-	if d.noteFreeze(time.Millisecond); d.busy() != time.Second {
-		t.Errorf("busy for %v, want the second since the freeze", d.busy())
+	if d.noteFreeze(time.Millisecond); d.pendingFor() != time.Second {
+		t.Errorf("busy for %v, want the second since the freeze", d.pendingFor())
 	}
 }
 

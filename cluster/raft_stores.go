@@ -88,8 +88,8 @@ func (w *ioWatch) end() {
 	w.done.Add(1)
 }
 
-// busy returns the duration of the current write; 0 if there is none.
-func (w *ioWatch) busy() time.Duration {
+// pendingFor returns the duration of the current write; 0 if there is none.
+func (w *ioWatch) pendingFor() time.Duration {
 	began := w.began.Load()
 	if began == 0 {
 		return 0

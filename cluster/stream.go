@@ -48,7 +48,7 @@ type streams struct {
 	connected map[string]struct{} // members that have connected within our group
 	closed    bool
 
-	refusals repeats
+	refusals logLimiter
 }
 
 func listenStreams(cfg Config) (*streams, error) {
@@ -170,7 +170,7 @@ func (s *streams) handshake(conn *stream) (hello, error) {
 
 // check decides whether to accept a dialer, and adopts the group's id from the member that added this one.
 func (s *streams) check(h hello, conn net.Conn) error {
-	if is := certified(conn); s.tls != nil && is != h.from {
+	if is := certifiedMember(conn); s.tls != nil && is != h.from {
 		return fmt.Errorf("the certificate is of %q, not of %q", is, h.from)
 	}
 	if h.to != "" && h.to != s.id {

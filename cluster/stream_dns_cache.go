@@ -23,9 +23,9 @@ const (
 	ownPatience    = 5 * time.Second // the same for this machine's own name, at the start
 )
 
-// names remembers the last address of each member's host name, across restarts, so that members find each other while names
+// dnsCache remembers the last address of each member's host name, across restarts, so that members find each other while names
 // cannot be resolved. What is remembered comes from gossip: who is behind an address is proven by TLS. nil remembers nothing.
-type names struct {
+type dnsCache struct {
 	file   string // "": memory only
 	lookup func(ctx context.Context, host string) (net.IP, error)
 
@@ -34,8 +34,8 @@ type names struct {
 	saved map[string]string
 }
 
-func newNames(dir string, log *slog.Logger) *names {
-	n := &names{lookup: lookupIP, known: map[string]string{}}
+func newDNSCache(dir string, log *slog.Logger) *dnsCache {
+	n := &dnsCache{lookup: lookupIP, known: map[string]string{}}
 	if dir != "" {
 		n.file = filepath.Join(dir, "hosts.json")
 		n.known = readAddresses(n.file, log)
@@ -54,7 +54,7 @@ func lookupIP(ctx context.Context, host string) (net.IP, error) {
 }
 
 // learn records the address of a host, if that is a name.
-func (n *names) learn(host string, ip net.IP) {
+func (n *dnsCache) learn(host string, ip net.IP) {
 	if n == nil || host == "" || ip == nil || net.ParseIP(host) != nil {
 		return
 	}
@@ -64,7 +64,7 @@ func (n *names) learn(host string, ip net.IP) {
 }
 
 // last returns the last address of a host; "" if unknown.
-func (n *names) last(host string) string {
+func (n *dnsCache) last(host string) string {
 	if n == nil {
 		return ""
 	}
@@ -74,7 +74,7 @@ func (n *names) last(host string) string {
 }
 
 // reachable returns a host:port to dial: the given one, or the last known address if its name cannot be resolved now.
-func (n *names) reachable(ctx context.Context, address string) string {
+func (n *dnsCache) reachable(ctx context.Context, address string) string {
 	host, port, err := net.SplitHostPort(address)
 	last := n.last(host)
 	if err != nil || last == "" {
@@ -89,7 +89,7 @@ func (n *names) reachable(ctx context.Context, address string) string {
 }
 
 // save writes what has changed to the disk.
-func (n *names) save(log *slog.Logger) {
+func (n *dnsCache) save(log *slog.Logger) {
 	if n == nil || n.file == "" {
 		return
 	}

@@ -38,7 +38,7 @@ func TestRestartWithoutDNS(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(cfg.Dir, "hosts.json"), []byte(`{"m1.invalid":"127.0.0.1","m2.invalid":"127.0.0.1"}`), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		cfg.names = newNames(cfg.Dir, slog.New(slog.DiscardHandler))
+		cfg.names = newDNSCache(cfg.Dir, slog.New(slog.DiscardHandler))
 		cfg.names.lookup = func(context.Context, string) (net.IP, error) { return nil, errors.New("no name server answers") }
 		configs = append(configs, cfg)
 	}
@@ -65,7 +65,7 @@ func TestAddressesAreRemembered(t *testing.T) {
 		})
 	}
 
-	n := newNames(cfg.Dir, slog.New(slog.DiscardHandler))
+	n := newDNSCache(cfg.Dir, slog.New(slog.DiscardHandler))
 	n.lookup = func(_ context.Context, host string) (net.IP, error) {
 		if strings.HasPrefix(host, "up") {
 			return net.IPv4(10, 0, 0, 9), nil

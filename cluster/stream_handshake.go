@@ -111,8 +111,8 @@ type refusedError struct{ reason string }
 // Error says why.
 func (e *refusedError) Error() string { return "refused by the peer: " + e.reason }
 
-// certified returns the member named by the stream's certificate; "" for a plain stream.
-func certified(conn net.Conn) string {
+// certifiedMember returns the member named by the stream's certificate; "" for a plain stream.
+func certifiedMember(conn net.Conn) string {
 	t, ok := conn.(*tls.Conn)
 	if !ok {
 		return ""

@@ -30,14 +30,14 @@ type link struct {
 	stream      *forwardPeer // its reader notices a broken connection, which raft's pool does not; nil: none
 }
 
-// warmth records when the streams to a member last worked. The zero value means never.
-type warmth struct {
+// streamCheck records when the streams to a member last worked. The zero value means never.
+type streamCheck struct {
 	link
 	at time.Time
 }
 
 // due reports whether the streams must be opened or checked.
-func (w warmth) due(l link, now time.Time) bool {
+func (w streamCheck) due(l link, now time.Time) bool {
 	return l.stream == nil || l != w.link || now.Sub(w.at) >= warmEvery
 }
 
@@ -49,20 +49,20 @@ func needsStreams(a, b raft.Server, holder string) bool {
 
 // warmStreams keeps the streams to the other voters and to the holder open.
 func (c *Cluster) warmStreams() {
-	known := map[raft.ServerID]*atomic.Pointer[warmth]{} // holds nil while an attempt runs, so that a dead member delays no other
+	known := map[raft.ServerID]*atomic.Pointer[streamCheck]{} // holds nil while an attempt runs, so that a dead member delays no other
 	for clock.Sleep(c.ctx, clock.NextTick(2*tick)) == nil {
 		state, _ := c.View()
-		wanted := map[raft.ServerID]*atomic.Pointer[warmth]{}
+		wanted := map[raft.ServerID]*atomic.Pointer[streamCheck]{}
 		for s, l := range c.links(state) {
 			last := known[s.ID]
 			if last == nil {
-				last = new(atomic.Pointer[warmth])
-				last.Store(&warmth{})
+				last = new(atomic.Pointer[streamCheck])
+				last.Store(&streamCheck{})
 			}
 			wanted[s.ID] = last
 			if w := last.Load(); w != nil && w.due(l, time.Now()) {
 				last.Store(nil)
-				c.wg.Go(func() { last.Store(new(c.warm(s, l))) })
+				c.wg.Go(func() { last.Store(new(c.pingStreams(s, l))) })
 			}
 		}
 		known = wanted
@@ -78,35 +78,35 @@ func (c *Cluster) links(state *fsm.State) map[raft.Server]link {
 	links := map[raft.Server]link{}
 	for _, s := range c.servers() {
 		id := string(s.ID)
-		if n, _ := c.gossip.node(id); n.Alive && needsStreams(self, s, state.Lease.Holder) && c.understands(state, id) {
+		if n, _ := c.gossip.node(id); n.Alive && needsStreams(self, s, state.Lease.Holder) && c.supportsMotions(state, id) {
 			links[s] = link{n.Incarnation, self.Suffrage == raft.Voter && !c.IsLeader(), c.streamTo(id)}
 		}
 	}
 	return links
 }
 
-// warm uses every stream to a member once, which replaces the broken ones.
-func (c *Cluster) warm(s raft.Server, l link) warmth {
+// pingStreams uses every stream to a member once, which replaces the broken ones.
+func (c *Cluster) pingStreams(s raft.Server, l link) streamCheck {
 	ctx, cancel := context.WithTimeout(c.ctx, helloTimeout)
 	defer cancel()
 	start := time.Now()
-	if !c.answers(ctx, s) {
-		return warmth{}
+	if !c.isResponsive(ctx, s) {
+		return streamCheck{}
 	}
 	l.stream = c.streamTo(string(s.ID))
 	if !l.mayStand {
-		return warmth{l, start}
+		return streamCheck{l, start}
 	}
 	for range 2 { // the first round may only remove broken streams
-		if c.follows() && c.transport.fillPool(s) {
-			return warmth{l, start}
+		if c.hearsLeader() && c.transport.fillPool(s) {
+			return streamCheck{l, start}
 		}
 	}
-	return warmth{}
+	return streamCheck{}
 }
 
-// follows reports whether this member hears a leader. If not, an election may need the pool at any moment.
-func (c *Cluster) follows() bool {
+// hearsLeader reports whether this member hears a leader. If not, an election may need the pool at any moment.
+func (c *Cluster) hearsLeader() bool {
 	return c.raft.State() == raft.Follower && time.Since(c.raft.LastContact()) < c.cfg.LeaderLease
 }
 

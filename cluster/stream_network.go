@@ -26,7 +26,7 @@ type Network interface {
 // drills' network simulation can tell the members of a sandbox apart.
 type realNetwork struct {
 	local string // host:port listened on
-	names *names
+	names *dnsCache
 }
 
 func (realNetwork) Listen(addr string) (net.Listener, error) { return net.Listen("tcp", addr) } //nolint:noctx // only at the start

@@ -72,18 +72,18 @@ func (PutInvite) Kind() string { return "invite.put" }
 
 func (UseInvite) Kind() string { return "invite.use" }
 
-func (c PutToken) needs() uint32 { return sinceIf(6, c.Token.Role == RoleWorker) }
+func (c PutToken) minVersion() uint32 { return sinceIf(6, c.Token.Role == RoleWorker) }
 
 func (c PutToken) apply(s *State, e Entry) error {
 	t := c.Token
 	t.Created, t.Actor = e.At, clip(e.Actor)
 	switch old, known := s.Tokens[t.ID]; {
-	case !named(t.ID) || !named(t.Name):
+	case !isValidName(t.ID) || !isValidName(t.Name):
 		return ErrToken.with("ID %q and name %q must each have 1 to %d bytes and no control characters",
 			t.ID, t.Name, maxNamed)
 	case t.Role != RoleRead && t.Role != RoleOperate && t.Role != RoleAdmin && t.Role != RoleWorker:
 		return ErrToken.with("role %q is not %s, %s or %s", t.Role, RoleRead, RoleOperate, RoleAdmin)
-	case !hashed(t.Hash):
+	case !isSHA256(t.Hash):
 		return ErrToken.with("its hash must be a SHA-256 in lowercase hex")
 	case t.Expires < 0:
 		return ErrToken.with("its expiry time is before 1970")
@@ -104,7 +104,7 @@ func (c PutToken) apply(s *State, e Entry) error {
 	}
 	tokens[t.ID] = t
 	s.Tokens = tokens
-	s.note(e, "token.created", t.ID, "%s, role %s", t.Name, t.Role)
+	s.addHistory(e, "token.created", t.ID, "%s, role %s", t.Name, t.Role)
 	return nil
 }
 
@@ -114,7 +114,7 @@ func (c RemoveToken) apply(s *State, e Entry) error {
 		return ErrNoToken.with("%q", c.ID)
 	}
 	s.Tokens = without(s.Tokens, c.ID)
-	s.note(e, "token.removed", c.ID, "%s, role %s", t.Name, t.Role)
+	s.addHistory(e, "token.removed", c.ID, "%s, role %s", t.Name, t.Role)
 	return nil
 }
 
@@ -124,10 +124,10 @@ func (c PutInvite) apply(s *State, e Entry) error {
 	_, known := s.Invites[n.ID]
 	_, member := s.Members[n.Member]
 	switch {
-	case !named(n.ID) || !named(n.Member):
+	case !isValidName(n.ID) || !isValidName(n.Member):
 		return ErrInviteBad.with("ID %q and member %q must each have 1 to %d bytes and no control characters",
 			n.ID, n.Member, maxNamed)
-	case !hashed(n.Hash):
+	case !isSHA256(n.Hash):
 		return ErrInviteBad.with("its hash must be a SHA-256 in lowercase hex")
 	case n.Expires <= e.At:
 		return ErrInviteBad.with("its expiry time is in the past")
@@ -142,7 +142,7 @@ func (c PutInvite) apply(s *State, e Entry) error {
 		}
 		return n.Created
 	})
-	s.note(e, "member.invited", n.Member, "invite %s", n.ID)
+	s.addHistory(e, "member.invited", n.Member, "invite %s", n.ID)
 	return nil
 }
 
@@ -167,7 +167,7 @@ func (c UseInvite) apply(s *State, e Entry) error {
 	invites := maps.Clone(dropInvites(s.Invites, func(o Invite) bool { return o.Member == n.Member && o.ID != n.ID }))
 	invites[n.ID] = n
 	s.Invites, s.Banned = invites, without(s.Banned, n.Member)
-	s.note(e, "member.admitted", n.Member, "invite %s", n.ID)
+	s.addHistory(e, "member.admitted", n.Member, "invite %s", n.ID)
 	return nil
 }
 
@@ -181,8 +181,8 @@ func dropInvites(old map[string]Invite, goes func(Invite) bool) map[string]Invit
 	return old
 }
 
-// unused matches a member's unused invites.
-func unused(member string) func(Invite) bool {
+// unusedInviteOf matches a member's unused invites.
+func unusedInviteOf(member string) func(Invite) bool {
 	return func(n Invite) bool { return n.Member == member && n.Used == 0 }
 }
 
@@ -200,14 +200,14 @@ func (s *State) Admitted(member string) (at int64) {
 // maxNamed bounds ids and names, in bytes.
 const maxNamed = 128
 
-// named reports whether text is a valid id or name: short, without control characters or surrounding spaces. It uses no
+// isValidName reports whether text is a valid id or name: short, without control characters or surrounding spaces. It uses no
 // Unicode table, since those differ between Go versions.
-func named(text string) bool {
+func isValidName(text string) bool {
 	return text != "" && len(text) <= maxNamed && strings.Trim(text, " ") == text && !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f })
 }
 
-// hashed reports whether text has the form of a SHA-256.
-func hashed(text string) bool {
+// isSHA256 reports whether text has the form of a SHA-256.
+func isSHA256(text string) bool {
 	return len(text) == 64 && strings.Trim(text, "0123456789abcdef") == ""
 }
 

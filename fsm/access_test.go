@@ -20,13 +20,13 @@ func inviteOf(id, member string) Invite {
 	return Invite{ID: id, Member: member, Hash: hash1, Expires: 1 << 40}
 }
 
-// guarded is born with a token, and an invite for x.
-func guarded(t testing.TB) *State {
-	return must(t, born(t), PutToken{tokenOf("t1")}, PutInvite{inviteOf("i1", "x")})
+// withInvite is born with a token, and an invite for x.
+func withInvite(t testing.TB) *State {
+	return must(t, withoutLease(t), PutToken{tokenOf("t1")}, PutInvite{inviteOf("i1", "x")})
 }
 
 func admitted(t testing.TB) *State {
-	return must(t, guarded(t), UseInvite{"i1", hash1, "x"})
+	return must(t, withInvite(t), UseInvite{"i1", hash1, "x"})
 }
 
 // banned is leased without b, which an operator removed.
@@ -37,17 +37,17 @@ func invitedBack(t testing.TB) *State {
 	return must(t, banned(t), PutInvite{inviteOf("i1", "b")}, alarmOf("test", "", ""))
 }
 
-// twice is guarded with a second invite for x, and one for y.
-func twice(t testing.TB) *State {
-	return must(t, guarded(t), PutInvite{inviteOf("i2", "x")}, PutInvite{inviteOf("i3", "y")})
+// withThreeInvites is guarded with a second invite for x, and one for y.
+func withThreeInvites(t testing.TB) *State {
+	return must(t, withInvite(t), PutInvite{inviteOf("i2", "x")}, PutInvite{inviteOf("i3", "y")})
 }
 
-// came is admitted with x as a member.
-func came(t testing.TB) *State { return must(t, admitted(t), PutMember{member("x", 5)}) }
+// withJoinedMember is admitted with x as a member.
+func withJoinedMember(t testing.TB) *State { return must(t, admitted(t), PutMember{member("x", 5)}) }
 
 func manyTokens(expires int64) func(testing.TB) *State {
 	return func(t testing.TB) *State {
-		s := born(t)
+		s := withoutLease(t)
 		for i := range maxTokens {
 			k := tokenOf(fmt.Sprintf("t%02d", i))
 			if i < 2 {
@@ -65,68 +65,68 @@ func change[T any](v T, f func(*T)) T {
 }
 
 var accessRules = []rule{
-	{name: "a token", on: born, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Created, k.Actor = 7, "forged" })}, check: func(s *State) bool {
+	{name: "a token", on: withoutLease, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Created, k.Actor = 7, "forged" })}, check: func(s *State) bool {
 		k := s.Tokens["t1"] // time and actor come from the entry
 		return k.Created == 6000 && k.Actor == "" && k.Hash == hash1 && s.History[5].Kind == "token.created" && s.History[5].Text == "alice, role operate"
 	}},
-	{name: "the same token again", on: guarded, do: PutToken{tokenOf("t1")}, check: func(s *State) bool { return len(s.History) == 7 && s.Tokens["t1"].Created == 6000 }},
-	{name: "another token of one id", on: guarded, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Hash = hash2 })}, want: ErrToken},
-	{name: "the same token with more rights", on: guarded, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Role = RoleAdmin })}, want: ErrToken},
-	{name: "a token of no role", on: born, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Role = "root" })}, want: ErrToken},
-	{name: "a token without an id", on: born, do: PutToken{tokenOf("")}, want: ErrToken},
-	{name: "a token with a newline in its name", on: born, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Name = "a\nb" })}, want: ErrToken},
-	{name: "a token with a long name", on: born, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Name = strings.Repeat("x", maxNamed+1) })}, want: ErrToken},
-	{name: "a token with its text for a hash", on: born, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Hash = "rt1_abc_secret" })}, want: ErrToken},
-	{name: "a token with a hash in capitals", on: born, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Hash = strings.ToUpper(hash1) })}, want: ErrToken},
-	{name: "a token of long ago", on: born, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Expires = -1 })}, want: ErrToken},
-	{name: "a token for ever", on: born, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Expires = 0 })}, check: func(s *State) bool { return s.Tokens["t1"].Expires == 0 }},
+	{name: "the same token again", on: withInvite, do: PutToken{tokenOf("t1")}, check: func(s *State) bool { return len(s.History) == 7 && s.Tokens["t1"].Created == 6000 }},
+	{name: "another token of one id", on: withInvite, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Hash = hash2 })}, want: ErrToken},
+	{name: "the same token with more rights", on: withInvite, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Role = RoleAdmin })}, want: ErrToken},
+	{name: "a token of no role", on: withoutLease, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Role = "root" })}, want: ErrToken},
+	{name: "a token without an id", on: withoutLease, do: PutToken{tokenOf("")}, want: ErrToken},
+	{name: "a token with a newline in its name", on: withoutLease, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Name = "a\nb" })}, want: ErrToken},
+	{name: "a token with a long name", on: withoutLease, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Name = strings.Repeat("x", maxNamed+1) })}, want: ErrToken},
+	{name: "a token with its text for a hash", on: withoutLease, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Hash = "rt1_abc_secret" })}, want: ErrToken},
+	{name: "a token with a hash in capitals", on: withoutLease, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Hash = strings.ToUpper(hash1) })}, want: ErrToken},
+	{name: "a token of long ago", on: withoutLease, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Expires = -1 })}, want: ErrToken},
+	{name: "a token for ever", on: withoutLease, do: PutToken{change(tokenOf("t1"), func(k *Token) { k.Expires = 0 })}, check: func(s *State) bool { return s.Tokens["t1"].Expires == 0 }},
 	{name: "one token too many", on: manyTokens(0), do: PutToken{tokenOf("t99")}, want: ErrToken},
 	{name: "a token in the place of an expired one", on: manyTokens(1), do: PutToken{tokenOf("t99")}, check: func(s *State) bool {
 		_, old := s.Tokens["t00"]
 		_, ok := s.Tokens["t99"]
 		return ok && !old && len(s.Tokens) == maxTokens-1
 	}},
-	{name: "a token taken away", on: guarded, do: RemoveToken{"t1"}, check: func(s *State) bool { return s.Tokens == nil && s.History[7].Kind == "token.removed" }},
-	{name: "a token that nobody knows taken away", on: guarded, do: RemoveToken{"t2"}, want: ErrNoToken},
+	{name: "a token taken away", on: withInvite, do: RemoveToken{"t1"}, check: func(s *State) bool { return s.Tokens == nil && s.History[7].Kind == "token.removed" }},
+	{name: "a token that nobody knows taken away", on: withInvite, do: RemoveToken{"t2"}, want: ErrNoToken},
 
-	{name: "an invite", on: born, do: PutInvite{change(inviteOf("i1", "x"), func(n *Invite) { n.Created, n.Used, n.Actor = 1, 2, "forged" })}, check: func(s *State) bool {
+	{name: "an invite", on: withoutLease, do: PutInvite{change(inviteOf("i1", "x"), func(n *Invite) { n.Created, n.Used, n.Actor = 1, 2, "forged" })}, check: func(s *State) bool {
 		n := s.Invites["i1"]
 		return n.Created == 6000 && n.Used == 0 && n.Actor == "" && s.History[5].Kind == "member.invited" && s.History[5].Subject == "x"
 	}},
-	{name: "an invite for a member", on: born, do: PutInvite{inviteOf("i1", "b")}, want: ErrInviteBad},
-	{name: "an invite for nobody", on: born, do: PutInvite{inviteOf("i1", "")}, want: ErrInviteBad},
-	{name: "an invite of yesterday", on: born, do: PutInvite{change(inviteOf("i1", "x"), func(n *Invite) { n.Expires = 6000 })}, want: ErrInviteBad},
-	{name: "an invite with a secret for a hash", on: born, do: PutInvite{change(inviteOf("i1", "x"), func(n *Invite) { n.Hash = "secret" })}, want: ErrInviteBad},
-	{name: "a second invite of one id", on: guarded, do: PutInvite{inviteOf("i1", "y")}, want: ErrInviteBad},
-	{name: "a second invite for one member", on: guarded, do: PutInvite{inviteOf("i2", "x")}, check: func(s *State) bool { return len(s.Invites) == 2 }},
+	{name: "an invite for a member", on: withoutLease, do: PutInvite{inviteOf("i1", "b")}, want: ErrInviteBad},
+	{name: "an invite for nobody", on: withoutLease, do: PutInvite{inviteOf("i1", "")}, want: ErrInviteBad},
+	{name: "an invite of yesterday", on: withoutLease, do: PutInvite{change(inviteOf("i1", "x"), func(n *Invite) { n.Expires = 6000 })}, want: ErrInviteBad},
+	{name: "an invite with a secret for a hash", on: withoutLease, do: PutInvite{change(inviteOf("i1", "x"), func(n *Invite) { n.Hash = "secret" })}, want: ErrInviteBad},
+	{name: "a second invite of one id", on: withInvite, do: PutInvite{inviteOf("i1", "y")}, want: ErrInviteBad},
+	{name: "a second invite for one member", on: withInvite, do: PutInvite{inviteOf("i2", "x")}, check: func(s *State) bool { return len(s.Invites) == 2 }},
 	{name: "an invite for who was removed", on: banned, do: PutInvite{inviteOf("i1", "b")}, check: func(s *State) bool { return s.Banned["b"] == 7000 && len(s.Invites) == 1 }},
 	{name: "an invite for who was removed, unused: its record", on: invitedBack, do: PutMember{member("b", 1)}, want: ErrRemoved},
 	{name: "an invite for who was removed, used too late", on: invitedBack, at: 1 << 40, do: UseInvite{"i1", hash1, "b"}, want: ErrInviteLate},
 	{name: "an invite for who was removed, used", on: invitedBack, do: UseInvite{"i1", hash1, "b"}, check: func(s *State) bool { return s.Banned == nil && s.Admitted("b") == 10_000 && len(s.Invites) == 1 }},
 
-	{name: "an invite used", on: guarded, do: UseInvite{"i1", hash1, "x"}, check: func(s *State) bool {
+	{name: "an invite used", on: withInvite, do: UseInvite{"i1", hash1, "x"}, check: func(s *State) bool {
 		return s.Invites["i1"].Used == 8000 && s.History[7].Kind == "member.admitted" && s.History[7].Subject == "x"
 	}},
 	{name: "an invite of who is there", on: func(t testing.TB) *State {
-		s := *guarded(t)
+		s := *withInvite(t)
 		s.Members = withMember(s.Members, member("x", 0)) // a program that kept the invite
 		return &s
 	}, do: UseInvite{"i1", hash1, "x"}, want: ErrInviteBad},
-	{name: "one of two invites used", on: twice, do: UseInvite{"i2", hash1, "x"}, check: func(s *State) bool {
+	{name: "one of two invites used", on: withThreeInvites, do: UseInvite{"i2", hash1, "x"}, check: func(s *State) bool {
 		return len(s.Invites) == 2 && s.Invites["i2"].Used != 0 && s.Invites["i3"].Member == "y"
 	}},
-	{name: "one comes, another way, and leaves an invite", on: twice, do: PutMember{member("x", 5)}, check: func(s *State) bool { return len(s.Invites) == 1 && s.Invites["i3"].Member == "y" }},
+	{name: "one comes, another way, and leaves an invite", on: withThreeInvites, do: PutMember{member("x", 5)}, check: func(s *State) bool { return len(s.Invites) == 1 && s.Invites["i3"].Member == "y" }},
 	{name: "one comes by its invite", on: admitted, do: PutMember{member("x", 5)}, check: func(s *State) bool { return s.Admitted("x") == 8000 }},
-	{name: "one goes that has an invite", on: twice, do: RemoveMember{ID: "x", Ban: true}, check: func(s *State) bool { return len(s.Invites) == 1 && s.Admitted("x") == 0 && s.Banned["x"] != 0 }},
-	{name: "one goes that came by an invite", on: came, do: RemoveMember{ID: "x", Ban: true}, check: func(s *State) bool { return s.Invites == nil && s.Banned["x"] != 0 }},
-	{name: "one goes that came by an invite, without a ban", on: came, do: RemoveMember{ID: "x"}, check: func(s *State) bool { return s.Admitted("x") == 8000 }},
+	{name: "one goes that has an invite", on: withThreeInvites, do: RemoveMember{ID: "x", Ban: true}, check: func(s *State) bool { return len(s.Invites) == 1 && s.Admitted("x") == 0 && s.Banned["x"] != 0 }},
+	{name: "one goes that came by an invite", on: withJoinedMember, do: RemoveMember{ID: "x", Ban: true}, check: func(s *State) bool { return s.Invites == nil && s.Banned["x"] != 0 }},
+	{name: "one goes that came by an invite, without a ban", on: withJoinedMember, do: RemoveMember{ID: "x"}, check: func(s *State) bool { return s.Admitted("x") == 8000 }},
 	{name: "an invite used twice", on: admitted, do: UseInvite{"i1", hash1, "x"}, want: ErrInviteUsed},
-	{name: "an invite that nobody made", on: guarded, do: UseInvite{"i2", hash1, "x"}, want: ErrInvite},
-	{name: "an invite guessed", on: guarded, do: UseInvite{"i1", hash2, "x"}, want: ErrInviteWrong},
+	{name: "an invite that nobody made", on: withInvite, do: UseInvite{"i2", hash1, "x"}, want: ErrInvite},
+	{name: "an invite guessed", on: withInvite, do: UseInvite{"i1", hash2, "x"}, want: ErrInviteWrong},
 	{name: "a used invite guessed", on: admitted, do: UseInvite{"i1", hash2, "x"}, want: ErrInviteWrong}, // without the secret nothing is revealed
-	{name: "an invite for another", on: guarded, do: UseInvite{"i1", hash1, "y"}, want: ErrInviteWrong},
-	{name: "an invite at its end", on: guarded, at: 1 << 40, do: UseInvite{"i1", hash1, "x"}, want: ErrInviteLate},
-	{name: "an invite a moment before", on: guarded, at: 1<<40 - 1, do: UseInvite{"i1", hash1, "x"}, check: func(s *State) bool { return s.Invites["i1"].Used == 1<<40-1 }},
+	{name: "an invite for another", on: withInvite, do: UseInvite{"i1", hash1, "y"}, want: ErrInviteWrong},
+	{name: "an invite at its end", on: withInvite, at: 1 << 40, do: UseInvite{"i1", hash1, "x"}, want: ErrInviteLate},
+	{name: "an invite a moment before", on: withInvite, at: 1<<40 - 1, do: UseInvite{"i1", hash1, "x"}, check: func(s *State) bool { return s.Invites["i1"].Used == 1<<40-1 }},
 
 	{name: "remove and ban", on: leased, do: RemoveMember{ID: "b", Ban: true}, check: func(s *State) bool {
 		_, member := s.Members["b"]
@@ -139,41 +139,41 @@ var accessRules = []rule{
 	{name: "ban the source of a handoff", on: atStep(StepVerify), do: RemoveMember{ID: "a", Ban: true}, want: ErrBusy},
 	{name: "ban one that a handoff does not name", on: atStep(StepAwait), do: RemoveMember{ID: "c", Ban: true}, check: func(s *State) bool { return s.Banned["c"] != 0 }},
 	{name: "remove the target of a handoff, as version 1 does", on: atStep(StepAwait), do: RemoveMember{ID: "b"}, check: func(s *State) bool { return len(s.Members) == 3 }},
-	{name: "ban the last one", on: lonely, do: RemoveMember{ID: "a", Ban: true}, want: ErrLastVoter},
+	{name: "ban the last one", on: oneMember, do: RemoveMember{ID: "a", Ban: true}, want: ErrLastVoter},
 	{name: "ban the last one with a vote", on: oneVote, do: RemoveMember{ID: "a", Ban: true}, want: ErrLastVoter},
 	{name: "the banned one comes back", on: banned, do: PutMember{member("b", 1)}, want: ErrRemoved},
 	{name: "another one comes", on: banned, do: PutMember{member("e", 0)}, check: func(s *State) bool { return len(s.Members) == 4 }},
 
-	{name: "demote", on: born, do: SetMember{ID: "b", Nonvoter: ptr(true)}, check: func(s *State) bool {
+	{name: "demote", on: withoutLease, do: SetMember{ID: "b", Nonvoter: ptr(true)}, check: func(s *State) bool {
 		return s.Members["b"].Nonvoter && strings.HasSuffix(s.History[5].Text, "nonvoter true")
 	}},
 	{name: "promote", on: oneVote, do: SetMember{ID: "b", Nonvoter: ptr(false)}, check: func(s *State) bool { return !s.Members["b"].Nonvoter }},
 	{name: "demote the last one", on: oneVote, do: SetMember{ID: "a", Nonvoter: ptr(true)}, want: ErrLastVoter},
 	{name: "a demoted one restarts", on: oneVote, do: PutMember{member("b", 1)}, check: func(s *State) bool { return s.Members["b"].Nonvoter }},
-	{name: "one comes and says it is demoted", on: born, do: PutMember{change(member("e", 0), func(m *Member) { m.Nonvoter = true })}, check: func(s *State) bool { return !s.Members["e"].Nonvoter }},
-	{name: "one restarts and says it is demoted", on: born, do: PutMember{change(member("b", 1), func(m *Member) { m.Nonvoter = true })}, check: func(s *State) bool { return !s.Members["b"].Nonvoter }},
+	{name: "one comes and says it is demoted", on: withoutLease, do: PutMember{change(member("e", 0), func(m *Member) { m.Nonvoter = true })}, check: func(s *State) bool { return !s.Members["e"].Nonvoter }},
+	{name: "one restarts and says it is demoted", on: withoutLease, do: PutMember{change(member("b", 1), func(m *Member) { m.Nonvoter = true })}, check: func(s *State) bool { return !s.Members["b"].Nonvoter }},
 
-	{name: "leader noted", on: born, do: NoteLeader{"b", 9}, check: func(s *State) bool {
+	{name: "leader noted", on: withoutLease, do: NoteLeader{"b", 9}, check: func(s *State) bool {
 		last := s.History[len(s.History)-1]
 		return last.Kind == "leader.transferred" && last.Subject == "b" && last.Text == "term 9"
 	}},
-	{name: "a strange leader noted", on: born, do: NoteLeader{"x", 9}, want: ErrMember},
+	{name: "a strange leader noted", on: withoutLease, do: NoteLeader{"x", 9}, want: ErrMember},
 }
 
 // oneVote has removed all votes except a's.
 func oneVote(t testing.TB) *State {
-	return must(t, born(t), SetMember{ID: "b", Nonvoter: ptr(true)}, SetMember{ID: "c", Nonvoter: ptr(true)}, SetMember{ID: "w", Nonvoter: ptr(true)})
+	return must(t, withoutLease(t), SetMember{ID: "b", Nonvoter: ptr(true)}, SetMember{ID: "c", Nonvoter: ptr(true)}, SetMember{ID: "w", Nonvoter: ptr(true)})
 }
 
 func TestOldestInvitesAndBansMakeRoom(t *testing.T) {
-	s := born(t)
+	s := withoutLease(t)
 	for i := range maxInvites + 3 {
 		s = must(t, s, PutInvite{inviteOf(fmt.Sprintf("i%03d", i), "x")})
 	}
 	if ids := slices.Sorted(maps.Keys(s.Invites)); len(ids) != maxInvites || ids[0] != "i003" {
 		t.Errorf("%d invites, from %s", len(ids), ids[0])
 	}
-	used := must(t, guarded(t), UseInvite{"i1", hash1, "x"})
+	used := must(t, withInvite(t), UseInvite{"i1", hash1, "x"})
 	for i := range maxInvites + 3 {
 		used = must(t, used, PutInvite{inviteOf(fmt.Sprintf("j%03d", i), "y")})
 	}
@@ -191,7 +191,7 @@ func TestOldestInvitesAndBansMakeRoom(t *testing.T) {
 	}
 }
 
-func TestTheActorStandsInTheHistory(t *testing.T) {
+func TestHistoryNamesTheActor(t *testing.T) {
 	s := leased(t)
 	e := stamp(s, start("b", "now"))
 	e.Actor = "token:" + strings.Repeat("ä", maxText)
@@ -275,7 +275,7 @@ func TestAnEntryHasTheLowestVersion(t *testing.T) {
 
 // TestLevel: the state remembers the highest entry version of its log, refused entries included.
 func TestLevel(t *testing.T) {
-	s := born(t)
+	s := withoutLease(t)
 	for _, c := range []struct {
 		do   Command
 		want uint32

@@ -51,9 +51,9 @@ func BenchmarkSnapshot(b *testing.B) {
 	b.ReportMetric(float64(size), "bytes/snapshot")
 }
 
-// crowd returns the largest possible state: full of rolling operations with the maximum number of members and the longest
+// largestState returns the largest possible state: full of rolling operations with the maximum number of members and the longest
 // reports.
-func crowd(tb testing.TB, members int, said string) *State {
+func largestState(tb testing.TB, members int, said string) *State {
 	s := must(tb, New(), SetCluster{Cluster{Name: "demo", Producers: []string{"alice"}, Slots: 4}})
 	for i := range members {
 		m := member("e", i)
@@ -93,7 +93,7 @@ func crowd(tb testing.TB, members int, said string) *State {
 
 // BenchmarkReport measures a member's progress report, decoded from the log, on a full state.
 func BenchmarkReport(b *testing.B) {
-	s := crowd(b, 3, "starting, 50 % of the blocks are there")
+	s := largestState(b, 3, "starting, 50 % of the blocks are there")
 	start := upgrade()
 	start.Deadline = int64(s.Index+1) * 1000
 	s = play(b, must(b, s, start), "stage e00 e01 e02")
@@ -119,11 +119,11 @@ func BenchmarkReport(b *testing.B) {
 
 // BenchmarkTurn measures the start of a step on the same state.
 func BenchmarkTurn(b *testing.B) {
-	s := crowd(b, 3, "starting, 50 % of the blocks are there")
+	s := largestState(b, 3, "starting, 50 % of the blocks are there")
 	start := upgrade()
 	start.Deadline = int64(s.Index+1) * 1000
 	s = play(b, must(b, s, start), "stage e00 e01 e02", "ok e00", "ok e01", "ok e02")
-	e := word(b, s, "switch e01")
+	e := parseScriptLine(b, s, "switch e01")
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, r := s.Apply(e); r.Err != nil {
@@ -135,7 +135,7 @@ func BenchmarkTurn(b *testing.B) {
 // BenchmarkSnapshotOfOperations reports the size of a raft snapshot in which all remembered operations are upgrades of
 // three members that were rolled back.
 func BenchmarkSnapshotOfOperations(b *testing.B) {
-	s := crowd(b, 3, "starting, 50 % of the blocks are there")
+	s := largestState(b, 3, "starting, 50 % of the blocks are there")
 	size := 0
 	for b.Loop() {
 		raw, err := s.Marshal()
@@ -149,17 +149,17 @@ func BenchmarkSnapshotOfOperations(b *testing.B) {
 
 // TestTheStateStaysSmall: whatever is requested and reported, a raft snapshot can be written and sent quickly.
 func TestTheStateStaysSmall(t *testing.T) {
-	if n := len(bytesOf(t, crowd(t, 3, "starting, 50 % of the blocks are there"))); n > 256<<10 {
+	if n := len(bytesOf(t, largestState(t, 3, "starting, 50 % of the blocks are there"))); n > 256<<10 {
 		t.Errorf("%d bytes with three members", n)
 	}
-	if n := len(bytesOf(t, crowd(t, maxMembers, strings.Repeat("ä", maxText)))); n > 8<<20 {
+	if n := len(bytesOf(t, largestState(t, maxMembers, strings.Repeat("ä", maxText)))); n > 8<<20 {
 		t.Errorf("%d bytes with as many members as there may be, and all that they may say", n)
 	}
 }
 
 // BenchmarkWindow measures the only entry that copies the totals by hour, on a full month of them.
 func BenchmarkWindow(b *testing.B) {
-	s := month(b, maxHours)
+	s := withHourlyWindows(b, maxHours)
 	c := PutWindow{Window{"alice", s.Round.Windows[maxWindows-1].First, 12, 11, 1, "sssssssssssm"}}
 	b.ReportAllocs()
 	for b.Loop() {

@@ -66,7 +66,7 @@ type Stored struct {
 // check refuses impossible values.
 func (c Stored) check(chain string) error {
 	switch {
-	case !hashed(c.ChainID):
+	case !isSHA256(c.ChainID):
 		return ErrBackup.with("malformed chain ID %q", clip(c.ChainID))
 	case chain != "" && c.ChainID != chain:
 		return ErrBackup.with("it belongs to chain %s, but the cluster is on chain %s", c.ChainID, chain)
@@ -75,7 +75,7 @@ func (c Stored) check(chain string) error {
 	case c.Files < 1 || c.Size < 0 || c.Data < 0 || c.Stored < 0 || c.HeadTime < 0:
 		return ErrBackup.with("a count, size or time is out of range: %d files, %d bytes, head time %d",
 			c.Files, c.Size, c.HeadTime)
-	case !hashed(c.Manifest), c.HeadID != "" && !hashed(c.HeadID), len(c.Version) > maxNamed:
+	case !isSHA256(c.Manifest), c.HeadID != "" && !isSHA256(c.HeadID), len(c.Version) > maxNamed:
 		return ErrBackup.with("its manifest checksum, head block ID or version is malformed")
 	}
 	return nil
@@ -96,13 +96,13 @@ type Dropped struct {
 // have started since.
 func (s *State) Condemned(repository, id string) (condemned, known bool) {
 	if b, ok := s.Backups[id]; ok {
-		return b.Repository == repository && b.condemned(), true
+		return b.Repository == repository && b.failedOrExpired(), true
 	}
 	i := slices.IndexFunc(s.Dropped, func(d Dropped) bool { return d.ID == id })
 	return i >= 0 && s.Dropped[i].Repository == repository, i >= 0
 }
 
-func (b Backup) condemned() bool { return b.State == BackupFailed || b.State == BackupExpired }
+func (b Backup) failedOrExpired() bool { return b.State == BackupFailed || b.State == BackupExpired }
 
 // wasDropped reports whether a backup is among the dropped ones.
 func (s *State) wasDropped(id string) bool {
@@ -121,10 +121,10 @@ func (s *State) Newest(b Backup) bool {
 	return true
 }
 
-// oldest returns the backup that failed or expired the longest time ago.
-func (s *State) oldest() (string, bool) {
+// oldestRemovableBackup returns the backup that failed or expired the longest time ago.
+func (s *State) oldestRemovableBackup() (string, bool) {
 	ids := slices.Collect(maps.Keys(s.Backups))
-	ids = slices.DeleteFunc(ids, func(id string) bool { return !s.Backups[id].condemned() })
+	ids = slices.DeleteFunc(ids, func(id string) bool { return !s.Backups[id].failedOrExpired() })
 	if len(ids) == 0 {
 		return "", false
 	}
@@ -137,7 +137,7 @@ func (s *State) oldest() (string, bool) {
 func (s *State) BackupRoom() int {
 	room := MaxBackups
 	for _, b := range s.Backups {
-		if !b.condemned() {
+		if !b.failedOrExpired() {
 			room--
 		}
 	}
@@ -147,17 +147,17 @@ func (s *State) BackupRoom() int {
 // makeRoom drops the oldest failed or expired backup from a full catalogue. Its repository may be gone for good and must
 // not block the others. If the repository still exists, the next sweep finds the backup among the dropped ones.
 func (s *State) makeRoom(e Entry) {
-	if id, ok := s.oldest(); ok && len(s.Backups) >= MaxBackups {
-		s.drop(e, id)
+	if id, ok := s.oldestRemovableBackup(); ok && len(s.Backups) >= MaxBackups {
+		s.dropBackup(e, id)
 	}
 }
 
-// drop removes a backup from the catalogue.
-func (s *State) drop(e Entry, id string) {
+// dropBackup removes a backup from the catalogue.
+func (s *State) dropBackup(e Entry, id string) {
 	b := s.Backups[id]
 	s.Backups = without(s.Backups, id)
 	s.Dropped = appendBounded(s.Dropped, Dropped{id, b.Repository}, maxDropped)
-	s.note(e, "backup.dropped", b.Member, "%s, which had %s", id, b.State)
+	s.addHistory(e, "backup.dropped", b.Member, "%s, which had %s", id, b.State)
 }
 
 // maxBackupID bounds the id of a backup, in bytes.

@@ -44,7 +44,7 @@ func (c ExpireBackup) clipped() Command {
 }
 
 func (c PutBackup) apply(s *State, e Entry) error {
-	o, err := s.stepped(c.Operation, 0)
+	o, err := s.operationAtStep(c.Operation, 0)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (c PutBackup) apply(s *State, e Entry) error {
 		return ErrCatalogue.with("it already holds %d backups, and none has failed or expired", len(s.Backups))
 	}
 	if step.Name == StepScan {
-		if b.Copies != CopiesData && b.Copies != CopiesSnapshot || b.Member != "" && !named(b.Member) || b.Created < 0 || b.Ended < 0 {
+		if b.Copies != CopiesData && b.Copies != CopiesSnapshot || b.Member != "" && !isValidName(b.Member) || b.Created < 0 || b.Ended < 0 {
 			return ErrBackup.with("%q has a malformed description: content %q, created at %d by %q",
 				b.ID, clip(b.Copies), b.Created, clip(b.Member))
 		}
@@ -82,7 +82,7 @@ func (c PutBackup) apply(s *State, e Entry) error {
 	}
 	s.makeRoom(e)
 	s.Backups = withKey(s.Backups, b.ID, found)
-	s.note(e, "backup.found", found.Member, "%s in %s, which is %s", b.ID, b.Repository, found.State)
+	s.addHistory(e, "backup.found", found.Member, "%s in %s, which is %s", b.ID, b.Repository, found.State)
 	return nil
 }
 
@@ -105,7 +105,7 @@ func (c SetBackup) apply(s *State, e Entry) error {
 		b.Expires = *c.Expires
 	}
 	s.Backups = withKey(s.Backups, b.ID, b)
-	s.note(e, "backup.set", b.Member, "%s: pinned %v, expires %d", b.ID, b.Pinned, b.Expires)
+	s.addHistory(e, "backup.set", b.Member, "%s: pinned %v, expires %d", b.ID, b.Pinned, b.Expires)
 	return nil
 }
 
@@ -114,7 +114,7 @@ func (c ExpireBackup) apply(s *State, e Entry) error {
 	switch {
 	case !ok:
 		return ErrNoBackup.with("%q", clip(c.ID))
-	case b.condemned():
+	case b.failedOrExpired():
 		return nil
 	case b.State == BackupRunning:
 		return ErrBackup.with("%q is still in progress: cancel operation %d", c.ID, b.Operation)
@@ -132,7 +132,7 @@ func (c ExpireBackup) apply(s *State, e Entry) error {
 	}
 	b.State, b.Why = BackupExpired, clip(c.Why)
 	s.Backups = withKey(s.Backups, b.ID, b)
-	s.note(e, "backup.expired", b.Member, "%s%s", b.ID, because(c.Why))
+	s.addHistory(e, "backup.expired", b.Member, "%s%s", b.ID, reasonSuffix(c.Why))
 	return nil
 }
 
@@ -141,9 +141,9 @@ func (c DropBackup) apply(s *State, e Entry) error {
 	switch {
 	case !ok:
 		return nil
-	case !b.condemned():
+	case !b.failedOrExpired():
 		return ErrBackup.with("%q is %s", c.ID, b.State)
 	}
-	s.drop(e, c.ID)
+	s.dropBackup(e, c.ID)
 	return nil
 }

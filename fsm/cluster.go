@@ -86,7 +86,7 @@ type PatchCluster struct {
 	FixedLease *bool `json:"fixed_lease,omitempty"`
 }
 
-func (c SetCluster) needs() uint32 {
+func (c SetCluster) minVersion() uint32 {
 	return max(sinceIf(3, c.beyond()), sinceIf(5, c.Cluster.MaintenanceUntil != 0), sinceIf(6, c.Cluster.FixedLease),
 		sinceIf(8, c.Cluster.NoProducer))
 }
@@ -96,7 +96,7 @@ func (c SetCluster) beyond() bool {
 	return n.Overlay != "" || n.Overlaid != 0 || n.Proven != nil || n.TakeOver
 }
 
-func (c PatchCluster) needs() uint32 {
+func (c PatchCluster) minVersion() uint32 {
 	return max(sinceIf(3, c.Overlay != nil || c.TakeOver != nil), sinceIf(5, c.Until != 0),
 		sinceIf(6, c.ChainID != nil || c.FixedLease != nil))
 }
@@ -157,12 +157,12 @@ func (c PatchCluster) apply(s *State, e Entry) error {
 // changeChain binds the cluster to a chain. The former chain's schedule, windows and block numbers mean nothing there. The
 // lease stays, because slots are times: those that were granted are never granted again.
 func (s *State) changeChain(e Entry, id string) error {
-	if !hashed(id) {
+	if !isSHA256(id) {
 		return ErrConfig.with("a chain ID must have 64 lowercase hex digits")
 	}
 	if old := s.Cluster.ChainID; old != "" && old != id {
 		s.Round, s.LastBlock, s.After, s.Final = Round{}, chain.Block{}, chain.Block{}, chain.Block{}
-		s.note(e, "cluster.chain", s.Cluster.Name, "chain id %s, was %s", id, old)
+		s.addHistory(e, "cluster.chain", s.Cluster.Name, "chain id %s, was %s", id, old)
 	}
 	s.Cluster.ChainID = id
 	return nil
@@ -190,7 +190,7 @@ func (s *State) setCluster(e Entry, n Cluster) error {
 	case n.Slots < 1 || n.Slots > MaxSlots:
 		return ErrConfig.with("the lease has %d slots, but must have 1 to %d", n.Slots, MaxSlots)
 	case n.NoProducer && len(n.Producers) > 0, s.Cluster.Name != "" && n.NoProducer != s.Cluster.NoProducer:
-		return ErrConfig.with("whether a cluster produces is decided when it is founded").advise("found another cluster")
+		return ErrConfig.with("whether a cluster produces is decided when it is founded").withHint("found another cluster")
 	case len(n.Producers) == 0 && !n.NoProducer || slices.Contains(n.Producers, ""):
 		return ErrConfig.with("at least one producer is required, and each needs a name")
 	case s.Cluster.ChainID != "" && n.ChainID != s.Cluster.ChainID:
@@ -234,7 +234,7 @@ func (c NoteLeader) apply(s *State, e Entry) error {
 	if _, ok := s.Members[c.Leader]; !ok {
 		return ErrMember.with("%q", c.Leader)
 	}
-	s.note(e, "leader.transferred", c.Leader, "term %d", c.Term)
+	s.addHistory(e, "leader.transferred", c.Leader, "term %d", c.Term)
 	return nil
 }
 
@@ -249,7 +249,7 @@ type RaiseAlarm struct {
 
 func (RaiseAlarm) Kind() string { return "alarm.raise" }
 
-func (c RaiseAlarm) needs() uint32 { return c.Details.needs() }
+func (c RaiseAlarm) minVersion() uint32 { return c.Details.minVersion() }
 
 func (c RaiseAlarm) apply(s *State, e Entry) error {
 	if c.Name == "" {

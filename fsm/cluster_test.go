@@ -6,7 +6,7 @@ import (
 )
 
 func chained(t testing.TB) *State {
-	return must(t, born(t), SetCluster{Cluster{Name: "demo", ChainID: "c0ffee", Producers: []string{"alice"}, Slots: 4}})
+	return must(t, withoutLease(t), SetCluster{Cluster{Name: "demo", ChainID: "c0ffee", Producers: []string{"alice"}, Slots: 4}})
 }
 
 var clusterRules = []rule{
@@ -14,12 +14,12 @@ var clusterRules = []rule{
 		return s.Cluster.Slots == MaxSlots && s.Cluster.Ours("alice") && !s.Cluster.Ours("bob")
 	}},
 	{name: "no name", on: func(testing.TB) *State { return New() }, do: SetCluster{Cluster{Producers: []string{"alice"}, Slots: 4}}, want: ErrConfig},
-	{name: "another name", on: born, do: SetCluster{Cluster{Name: "other", Producers: []string{"alice"}, Slots: 4}}, want: ErrConfig},
-	{name: "no slots", on: born, do: SetCluster{Cluster{Name: "demo", Producers: []string{"alice"}}}, want: ErrConfig},
-	{name: "too many slots", on: born, do: SetCluster{Cluster{Name: "demo", Producers: []string{"alice"}, Slots: MaxSlots + 1}}, want: ErrConfig},
-	{name: "no producer", on: born, do: SetCluster{Cluster{Name: "demo", Slots: 4}}, want: ErrConfig},
-	{name: "a nameless producer", on: born, do: SetCluster{Cluster{Name: "demo", Producers: []string{"alice", ""}, Slots: 4}}, want: ErrConfig},
-	{name: "the chain id is learned", on: born, do: SetCluster{Cluster{Name: "demo", ChainID: "c0ffee", Producers: []string{"alice"}, Slots: 4}}, check: func(s *State) bool { return s.Cluster.ChainID == "c0ffee" }},
+	{name: "another name", on: withoutLease, do: SetCluster{Cluster{Name: "other", Producers: []string{"alice"}, Slots: 4}}, want: ErrConfig},
+	{name: "no slots", on: withoutLease, do: SetCluster{Cluster{Name: "demo", Producers: []string{"alice"}}}, want: ErrConfig},
+	{name: "too many slots", on: withoutLease, do: SetCluster{Cluster{Name: "demo", Producers: []string{"alice"}, Slots: MaxSlots + 1}}, want: ErrConfig},
+	{name: "no producer", on: withoutLease, do: SetCluster{Cluster{Name: "demo", Slots: 4}}, want: ErrConfig},
+	{name: "a nameless producer", on: withoutLease, do: SetCluster{Cluster{Name: "demo", Producers: []string{"alice", ""}, Slots: 4}}, want: ErrConfig},
+	{name: "the chain id is learned", on: withoutLease, do: SetCluster{Cluster{Name: "demo", ChainID: "c0ffee", Producers: []string{"alice"}, Slots: 4}}, check: func(s *State) bool { return s.Cluster.ChainID == "c0ffee" }},
 	{name: "another chain id", on: chained, do: SetCluster{Cluster{Name: "demo", ChainID: "beef", Producers: []string{"alice"}, Slots: 4}}, want: ErrConfig},
 	{name: "the chain id forgotten", on: chained, do: SetCluster{Cluster{Name: "demo", Producers: []string{"alice"}, Slots: 4}}, want: ErrConfig},
 	{name: "maintenance", on: chained, do: SetCluster{Cluster{Name: "demo", ChainID: "c0ffee", Producers: []string{"alice"}, Slots: 4, Maintenance: true}}, check: func(s *State) bool { return s.Cluster.Maintenance }},
@@ -33,11 +33,11 @@ var clusterRules = []rule{
 	{name: "patch to no producer", on: chained, do: PatchCluster{Producers: &[]string{}}, want: ErrConfig},
 	{name: "patch to too many slots", on: chained, do: PatchCluster{Slots: ptr(uint64(MaxSlots + 1))}, want: ErrConfig},
 	{name: "patch before the birth", on: func(testing.TB) *State { return New() }, do: PatchCluster{Slots: ptr(uint64(5))}, want: ErrConfig},
-	{name: "alarm", on: born, do: alarmOf("doubled", "a", "slot 7"), check: func(s *State) bool {
+	{name: "alarm", on: withoutLease, do: alarmOf("doubled", "a", "slot 7"), check: func(s *State) bool {
 		last := s.History[len(s.History)-1]
 		return last.Kind == "alarm.doubled" && last.Subject == "a" && last.Text == "slot 7" && last.At == 6000 && last.Index == 6
 	}},
-	{name: "nameless alarm", on: born, do: alarmOf("", "a", "slot 7"), want: ErrConfig},
+	{name: "nameless alarm", on: withoutLease, do: alarmOf("", "a", "slot 7"), want: ErrConfig},
 }
 
 var otherChain = strings.Repeat("ab", 32)
@@ -104,7 +104,7 @@ func TestFixedLease(t *testing.T) {
 func TestAnOlderMemberFixesTheLease(t *testing.T) {
 	old := member("e", 0)
 	old.EntryVersion = 5
-	s := must(t, born(t), PutMember{old})
+	s := must(t, withoutLease(t), PutMember{old})
 	if ids := s.FixedLeaseMembers(); !s.FixedLease() || len(ids) != 1 || ids[0] != "e" {
 		t.Errorf("fixed %v, by %v", s.FixedLease(), ids)
 	}

@@ -121,12 +121,12 @@ var kinds = map[string]struct {
 
 func decoder[C Command](b []byte) (Command, error) {
 	var c C
-	err := strict(b, &c)
+	err := decodeStrict(b, &c)
 	return c, err
 }
 
-// strict decodes one JSON value; unknown fields and trailing data are errors.
-func strict(b []byte, v any) error {
+// decodeStrict decodes one JSON value; unknown fields and trailing data are errors.
+func decodeStrict(b []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
@@ -141,11 +141,11 @@ func strict(b []byte, v any) error {
 // Since returns the entry version that introduced a kind of command; 0 for an unknown kind.
 func Since(kind string) uint32 { return kinds[kind].since }
 
-// needs returns the lowest version that can encode an entry.
-func (e Entry) needs() uint32 {
+// minVersion returns the lowest version that can encode an entry.
+func (e Entry) minVersion() uint32 {
 	v := Since(e.Command.Kind())
-	if grown, ok := e.Command.(interface{ needs() uint32 }); ok { // fields were added to this kind later
-		v = max(v, grown.needs())
+	if grown, ok := e.Command.(interface{ minVersion() uint32 }); ok { // fields were added to this kind later
+		v = max(v, grown.minVersion())
 	}
 	if e.Actor != "" {
 		v = max(v, 2)
@@ -179,7 +179,7 @@ func Encode(e Entry) ([]byte, error) {
 	if len(e.Key) > MaxKey {
 		return nil, fmt.Errorf("fsm: the idempotency key has %d bytes; the limit is %d", len(e.Key), MaxKey)
 	}
-	b, err := json.Marshal(wire{e.needs(), e.Command.Kind(), e.At, e.By, e.Key, e.Actor, body})
+	b, err := json.Marshal(wire{e.minVersion(), e.Command.Kind(), e.At, e.By, e.Key, e.Actor, body})
 	if err == nil && len(b) > MaxEntry {
 		return nil, fmt.Errorf("fsm: the %s entry has %d bytes; the limit is %d", e.Command.Kind(), len(b), MaxEntry)
 	}
@@ -190,7 +190,7 @@ func Encode(e Entry) ([]byte, error) {
 // entry would make the replicas diverge.
 func Decode(b []byte) (Entry, error) {
 	var w wire
-	if err := strict(b, &w); err != nil {
+	if err := decodeStrict(b, &w); err != nil {
 		return Entry{}, fmt.Errorf("fsm: decode entry: %w", err)
 	}
 	k, ok := kinds[w.Kind]
@@ -205,7 +205,7 @@ func Decode(b []byte) (Entry, error) {
 		return Entry{}, fmt.Errorf("fsm: decode %s: %w", w.Kind, err)
 	}
 	e := Entry{At: w.At, By: w.By, Key: w.Key, Actor: w.Actor, Command: c}
-	if w.Version < e.needs() {
+	if w.Version < e.minVersion() {
 		return Entry{}, fmt.Errorf("fsm: decode %s: it has fields that version %d does not support", w.Kind, w.Version)
 	}
 	return e, nil
@@ -217,7 +217,7 @@ func Decode(b []byte) (Entry, error) {
 func (s *State) Apply(e Entry) (*State, Result) {
 	next := *s
 	next.Index = e.Index
-	if v := e.needs(); v > 1 {
+	if v := e.minVersion(); v > 1 {
 		next.Level = max(next.Level, v)
 	}
 	if before, ok := s.Repeated(e.Key); ok {

@@ -64,8 +64,8 @@ func (d Details) clipped() Details {
 	return d
 }
 
-// needs returns the entry version of a command that carries d.
-func (d Details) needs() uint32 { return sinceIf(detailsVersion, d != Details{}) }
+// minVersion returns the entry version of a command that carries d.
+func (d Details) minVersion() uint32 { return sinceIf(detailsVersion, d != Details{}) }
 
 // Compatible returns c without its details and causes if some member cannot read them. Its texts say the same, so a
 // failover or an alarm never has to wait for an upgrade.

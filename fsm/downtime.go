@@ -19,8 +19,8 @@ func (s *State) MayInterrupt(o Operation) bool {
 
 func acceptsDowntime(r *Roll, t *Task) bool { return r != nil && r.Downtime || t != nil && t.Downtime }
 
-func (c PutPlan) needs() uint32 { return sinceIf(8, c.Plan.Task.Downtime) }
+func (c PutPlan) minVersion() uint32 { return sinceIf(8, c.Plan.Task.Downtime) }
 
-func (c FirePlan) needs() uint32 {
+func (c FirePlan) minVersion() uint32 {
 	return sinceIf(8, c.Start != nil && acceptsDowntime(nil, c.Start.Task))
 }

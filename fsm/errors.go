@@ -29,8 +29,8 @@ func (r *Refusal) with(format string, args ...any) *Refusal {
 	return &Refusal{Rule: r.Rule, Message: clip(r.Message + ": " + fmt.Sprintf(format, args...)), Hint: r.Hint}
 }
 
-// advise returns the refusal with a hint for one of its causes.
-func (r *Refusal) advise(hint string) *Refusal {
+// withHint returns the refusal with a hint for one of its causes.
+func (r *Refusal) withHint(hint string) *Refusal {
 	return &Refusal{Rule: r.Rule, Message: r.Message, Hint: hint}
 }
 

@@ -27,8 +27,8 @@ func (e Event) Details() Details {
 	return parseLegacyEvent(e)
 }
 
-// note adds a line without details to the history.
-func (s *State) note(e Entry, kind, subject, format string, args ...any) {
+// addHistory adds a line without details to the history.
+func (s *State) addHistory(e Entry, kind, subject, format string, args ...any) {
 	s.record(e, Event{Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 

@@ -11,7 +11,7 @@ func playRollout(t *testing.T, s *State, script string) *State {
 	start := rollout(func(r *Roll) { r.OnEvidence = true })
 	s = must(t, s, start)
 	for line := range strings.SplitSeq(script, ", ") {
-		command := word(t, s, line).Command
+		command := parseScriptLine(t, s, line).Command
 		if report, ok := command.(ReportOperation); ok {
 			report.Cause = Cause(report.Fault)
 			command = report
@@ -38,7 +38,7 @@ func TestAConfigurationIsRefusedOnlyOnEvidence(t *testing.T) {
 		"two that the rollback cannot cure": {[]string{notCured, notCured}, false},
 		"a member that is silent twice":     {[]string{givenUp, givenUp}, false},
 	} {
-		s := looked(must(t, homed(t), PatchCluster{Overlay: ptr("max-clients = 7")}))
+		s := overlayRead(must(t, withVersions(t), PatchCluster{Overlay: ptr("max-clients = 7")}))
 		for _, script := range c.rollouts {
 			s = playRollout(t, s, script)
 		}
@@ -49,7 +49,7 @@ func TestAConfigurationIsRefusedOnlyOnEvidence(t *testing.T) {
 }
 
 func TestAnOverlayOnAllNodesIsProvenWithoutAWholeRollout(t *testing.T) {
-	s := looked(must(t, homed(t), PatchCluster{Overlay: ptr("max-clients = 7")}))
+	s := overlayRead(must(t, withVersions(t), PatchCluster{Overlay: ptr("max-clients = 7")}))
 	runs := Runs{Tag: "v1.0.0", Config: "c1", Offers: "c2", Overlaid: s.Cluster.Overlaid}
 	s = playRollout(t, must(t, s, PutHome{"a", runs}), "restart b, ok b, failed")
 	if s.Cluster.Proven == nil {

@@ -14,6 +14,6 @@ func (s *State) advanceFinal(b chain.Block) {
 
 // rollBack forgets the blocks that the next holder's node lacks.
 func (s *State) rollBack(e Entry, holder string) {
-	s.note(e, "chain.rolled_back", holder, "an operator gave up our final block %d %s", s.Final.Num, s.Final.ID)
+	s.addHistory(e, "chain.rolled_back", holder, "an operator gave up our final block %d %s", s.Final.Num, s.Final.ID)
 	s.Final, s.LastBlock = chain.Block{}, chain.Block{}
 }

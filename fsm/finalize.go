@@ -14,7 +14,7 @@ type FinalizeUpgrade struct {
 
 func (FinalizeUpgrade) Kind() string { return "cluster.finalize" }
 
-func (c FinalizeUpgrade) needs() uint32 { return c.Version }
+func (c FinalizeUpgrade) minVersion() uint32 { return c.Version }
 
 func (c FinalizeUpgrade) apply(s *State, e Entry) error {
 	for id, m := range s.Members {
@@ -23,12 +23,12 @@ func (c FinalizeUpgrade) apply(s *State, e Entry) error {
 			s.Members = withMember(s.Members, m)
 		}
 	}
-	s.note(e, "cluster.finalized", s.Cluster.Name, "entry version %d; older programs can no longer be members", c.Version)
+	s.addHistory(e, "cluster.finalized", s.Cluster.Name, "entry version %d; older programs can no longer be members", c.Version)
 	return nil
 }
 
-// covers returns nil if the command names the present process of every member.
-func (c FinalizeUpgrade) covers(s *State) error {
+// checkIncarnations returns nil if the command names the present process of every member.
+func (c FinalizeUpgrade) checkIncarnations(s *State) error {
 	if c.Version < finalizeSince || c.Version > EntryVersion {
 		return ErrNotYet.with("this program cannot finalize entry version %d", c.Version)
 	}
@@ -44,8 +44,8 @@ func (c FinalizeUpgrade) covers(s *State) error {
 // member. It rises only by FinalizeUpgrade, because members put no higher version into their records.
 func (s *State) VersionInUse() uint32 { return max(s.EntryVersion(), s.Level, MinEntryVersion) }
 
-// use reports whether the state may have the fields of an entry version. If so, it raises the log's level to it.
-func (s *State) use(version uint32) bool {
+// useVersion reports whether the state may have the fields of an entry version. If so, it raises the log's level to it.
+func (s *State) useVersion(version uint32) bool {
 	if s.VersionInUse() < version {
 		return false
 	}

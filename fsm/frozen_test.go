@@ -16,18 +16,18 @@ import (
 
 var freeze = flag.Bool("freeze", false, "write the log of the newest entry version anew: only while no program of it was released")
 
-// TestEachVersionIsReadForEver reads the log and the raft snapshot of each entry version, as its program wrote them.
+// TestEveryVersionStaysReadable reads the log and the raft snapshot of each entry version, as its program wrote them.
 // testdata/v1.log has every kind, accepted and refused, v1.answers the results, and v1.snapshot the final state. These
 // files are frozen: later programs must read them and get the same results and the same state. If this test fails, the
 // program is wrong, not the files. Only the wording of refusals may change: see byRule.
-func TestEachVersionIsReadForEver(t *testing.T) {
+func TestEveryVersionStaysReadable(t *testing.T) {
 	for version := uint32(1); version <= EntryVersion; version++ {
 		t.Run(fmt.Sprint("v", version), func(t *testing.T) { readForEver(t, version) })
 	}
 }
 
-// TestARecoveredStateIsReadForEver covers the state that a recovery writes, which no entry produces.
-func TestARecoveredStateIsReadForEver(t *testing.T) {
+// TestRecoveredStateStaysReadable covers the state that a recovery writes, which no entry produces.
+func TestRecoveredStateStaysReadable(t *testing.T) {
 	frozen := testdata(t, "v2.recovered.snapshot")
 	s, err := Unmarshal(frozen)
 	if err != nil {
@@ -77,15 +77,15 @@ func TestFreeze(t *testing.T) {
 	}
 	script := func(lines ...string) {
 		for _, line := range lines {
-			put(word(t, w.live, line))
+			put(parseScriptLine(t, w.live, line))
 		}
 	}
 	start := func(c Command, lines ...string) {
 		put(stamp(w.live, c))
 		script(lines...)
 	}
-	start(makes("s1", func(t *Task) { t.Keep = 86_400_000 }), made...)
-	start(makes("s2", ofChain, avoid("c")), "snapshot b", "ok b", "store b", "ok b", "done")
+	start(startBackup("s1", func(t *Task) { t.Keep = 86_400_000 }), made...)
+	start(startBackup("s2", ofChain, avoid("c")), "snapshot b", "ok b", "store b", "ok b", "done")
 	start(PutPlan{planned(func(p *Plan) { p.Due = int64(w.live.Index)*1000 + 500 })})
 	start(fires(func(c *FirePlan) {
 		c.Due = w.live.Plans["nightly"].Due
@@ -94,16 +94,16 @@ func TestFreeze(t *testing.T) {
 	}), "prepare c", "bad c no room", "failed c: no room")
 	start(change(again(0), func(c *FirePlan) { c.Due = w.live.Plans["nightly"].Due; c.Start.Deadline = c.Due + 90_000 }), "prepare b", "ok b", "copy b", "cancel", "bad b canceled", "canceled by an operator")
 	start(RemovePlan{"nightly"})
-	start(change(asks(KindRestore, func(t *Task) { t.Backup, t.Member, t.Auto = "s1", "a", true }), func(c *StartOperation) { c.Deadline = 200_000 }), "fetch a") // the holder
+	start(change(startTask(KindRestore, func(t *Task) { t.Backup, t.Member, t.Auto = "s1", "a", true }), func(c *StartOperation) { c.Deadline = 200_000 }), "fetch a") // the holder
 	script("cancel")
-	start(change(asks(KindRestore, func(t *Task) { t.Backup, t.Member = "s1", "c" }), func(c *StartOperation) { c.Deadline = 200_000 }), "fetch c", "ok c", "replace c", "ok c", "done")
-	start(change(asks(KindVerify, func(t *Task) { t.Backup = "s2" }), func(c *StartOperation) { c.Deadline = 200_000 }), "check b")
+	start(change(startTask(KindRestore, func(t *Task) { t.Backup, t.Member = "s1", "c" }), func(c *StartOperation) { c.Deadline = 200_000 }), "fetch c", "ok c", "replace c", "ok c", "done")
+	start(change(startTask(KindVerify, func(t *Task) { t.Backup = "s2" }), func(c *StartOperation) { c.Deadline = 200_000 }), "check b")
 	now := newest(t, w.live)
 	start(ReportOperation{ID: now.ID, Number: 2, Member: "b", Incarnation: inc("b", 0), Ended: true, Fault: "pack 7 has other bytes", Damaged: true}, "failed")
 	start(ExpireBackup{ID: "s2", Why: "by an operator"})
 	start(SetBackup{ID: "s1", Pinned: ptr(true)})
-	start(change(asks(KindSweep, unknown), func(c *StartOperation) { c.Deadline = 200_000 }), "sweep b")
-	start(finds("x1", func(c *PutBackup) { c.Operation, c.Incarnation = w.live.RunningOperations()[0].ID, inc("b", 0) }))
+	start(change(startTask(KindSweep, unknown), func(c *StartOperation) { c.Deadline = 200_000 }), "sweep b")
+	start(foundBackup("x1", func(c *PutBackup) { c.Operation, c.Incarnation = w.live.RunningOperations()[0].ID, inc("b", 0) }))
 	start(DropBackup{"s2"})
 	start(DropBackup{"x1"}, "ok b", "done")
 	later := int64(w.live.Index+12) * 1000

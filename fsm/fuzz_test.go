@@ -10,9 +10,9 @@ import (
 // FuzzDecode: no input makes Decode panic. What it accepts survives another encoding, and applies to any state without a
 // panic or a change of the original state. Each input is tried on a fifth of the states.
 func FuzzDecode(f *testing.F) {
-	states := []*State{New(), born(f), leased(f)}
-	mid, _ := handing(f, StepStop)
-	states = append(states, mid, guarded(f), banned(f))
+	states := []*State{New(), withoutLease(f), leased(f)}
+	mid, _ := duringHandoff(f, StepStop)
+	states = append(states, mid, withInvite(f), banned(f))
 	for _, state := range midway {
 		states = append(states, state(f))
 	}
@@ -77,8 +77,8 @@ func FuzzDecode(f *testing.F) {
 
 // FuzzUnmarshal: no input makes Unmarshal panic, and what it accepts survives another encoding.
 func FuzzUnmarshal(f *testing.F) {
-	mid, _ := handing(f, StepStart)
-	for _, s := range []*State{New(), born(f), leased(f), released(f), inRound(f), counted(f), mid, guarded(f), admitted(f), banned(f), oneVote(f)} {
+	mid, _ := duringHandoff(f, StepStart)
+	for _, s := range []*State{New(), withoutLease(f), leased(f), released(f), inRound(f), counted(f), mid, withInvite(f), admitted(f), banned(f), oneVote(f)} {
 		f.Add(bytesOf(f, s))
 	}
 	for _, state := range midway {

@@ -108,7 +108,7 @@ func golden(t *testing.T, line string, index uint64) Entry {
 
 // rolledOn describes the progress of a rolling or backup operation; "" for others.
 func rolledOn(o Operation) string {
-	if !o.stepped() {
+	if !o.usesSteps() {
 		return ""
 	}
 	var text strings.Builder
@@ -231,7 +231,7 @@ func catalogueChanges(before, after *State) (lines []string) {
 		if b.Suspect {
 			text += ", suspect"
 		}
-		say("backup  %s is %s: %s%s", id, b.State, text, because(b.Fault))
+		say("backup  %s is %s: %s%s", id, b.State, text, reasonSuffix(b.Fault))
 	}
 	for _, d := range after.Dropped[min(len(before.Dropped), len(after.Dropped)):] {
 		say("dropped %s of %s", d.ID, d.Repository)

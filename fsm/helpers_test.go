@@ -47,8 +47,8 @@ func stamp(s *State, c Command) Entry {
 	return Entry{Index: s.Index + 1, At: int64(s.Index+1) * 1000, By: "a", Command: c}
 }
 
-// born is a cluster of a, b, c with nodes and the witness w, without a lease.
-func born(t testing.TB) *State {
+// withoutLease is a cluster of a, b, c with nodes and the witness w, without a lease.
+func withoutLease(t testing.TB) *State {
 	t.Helper()
 	w := member("d", 0)
 	w.ID, w.Witness = "w", true
@@ -60,11 +60,11 @@ func born(t testing.TB) *State {
 // leased is born with epoch 1 granted to a for slots 100..107.
 func leased(t testing.TB) *State {
 	t.Helper()
-	return must(t, born(t), Grant{Epoch: 1, Holder: "a", Incarnation: inc("a", 0), First: 100, Last: 107})
+	return must(t, withoutLease(t), Grant{Epoch: 1, Holder: "a", Incarnation: inc("a", 0), First: 100, Last: 107})
 }
 
-// handing is leased with a running handoff from a to b at the given step. It also returns the handoff's id.
-func handing(t testing.TB, step string) (*State, uint64) {
+// duringHandoff is leased with a running handoff from a to b at the given step. It also returns the handoff's id.
+func duringHandoff(t testing.TB, step string) (*State, uint64) {
 	t.Helper()
 	s := leased(t)
 	id := s.Index + 1

@@ -37,7 +37,7 @@ func (c PutHome) apply(s *State, _ Entry) error {
 		return ErrMember.with("%q", c.Member)
 	}
 	for _, text := range []string{c.Runs.Tag, c.Runs.Config, c.Runs.Offers} {
-		if text != "" && !named(text) {
+		if text != "" && !isValidName(text) {
 			return ErrMemberBad.with("%q is too long or contains invalid characters", clip(text))
 		}
 	}
@@ -48,14 +48,14 @@ func (c PutHome) apply(s *State, _ Entry) error {
 	return nil
 }
 
-// want sets what the members of a step should run from now on, and records the previous values in r.
-func (s *State) want(kind string, step Step, r *Roll) {
-	if !working(step.Name) || kind == KindRestart {
+// setDesired sets what the members of a step should run from now on, and records the previous values in r.
+func (s *State) setDesired(kind string, step Step, r *Roll) {
+	if !stepStopsNodes(step.Name) || kind == KindRestart {
 		return
 	}
 	for _, p := range step.Parts {
 		if step.Name == StepUndo {
-			s.unwant(p.Member, kind, *r)
+			s.revertDesired(p.Member, kind, *r)
 			continue
 		}
 		h := s.Homes[p.Member]
@@ -72,14 +72,14 @@ func (s *State) want(kind string, step Step, r *Roll) {
 	}
 }
 
-// unwant restores what a member should run to the state before the operation.
-func (s *State) unwant(member, kind string, r Roll) {
+// revertDesired restores what a member should run to the state before the operation.
+func (s *State) revertDesired(member, kind string, r Roll) {
 	h, before := s.Homes[member], r.Before[member]
 	switch kind {
 	case KindUpgrade:
-		h.Tag = first(before.Tag, before.Runs.Tag)
+		h.Tag = firstNonEmpty(before.Tag, before.Runs.Tag)
 	case KindRollout:
-		h.Config = first(before.Config, before.Runs.Config)
+		h.Config = firstNonEmpty(before.Config, before.Runs.Config)
 		switch ran := before.Runs.Config; {
 		case !r.OnEvidence:
 			h.Refused = r.Configs[member]
@@ -98,13 +98,13 @@ func (s *State) endHomes(e Entry, o Operation) {
 	if o.Kind == KindRestart {
 		return
 	}
-	for _, id := range o.begun() {
+	for _, id := range o.touchedMembers() {
 		if !slices.Contains(r.Members, id) || slices.Contains(r.Done, id) {
 			continue
 		}
 		failed = !r.OnEvidence || s.judgeConfig(o, id) || failed
 		if r.Upgrade == nil || !r.Upgrade.HardFork || len(r.Done) == 0 {
-			s.unwant(id, o.Kind, *r)
+			s.revertDesired(id, o.Kind, *r)
 		}
 	}
 	c := &s.Cluster
@@ -114,28 +114,28 @@ func (s *State) endHomes(e Entry, o Operation) {
 		c.Proven = nil
 	case failed:
 		c.Overlay, c.Proven, c.Overlaid = *c.Proven, nil, e.Index
-		s.note(e, "cluster.overlay", c.Name, "taken back: %s %d failed with it", o.Kind, o.ID)
+		s.addHistory(e, "cluster.overlay", c.Name, "taken back: %s %d failed with it", o.Kind, o.ID)
 	}
 	s.proveOverlay()
 }
 
-// forget removes a deleted member from what nodes should run and from the running operations. Its unfinished part fails if
+// forgetMember removes a deleted member from what nodes should run and from the running operations. Its unfinished part fails if
 // the step stops a node or belongs to a backup operation; otherwise the part is dropped.
-func (s *State) forget(e Entry, id string) {
+func (s *State) forgetMember(e Entry, id string) {
 	s.Homes = without(s.Homes, id)
 	s.forgetJobHost(id)
 	for i, o := range s.Operations {
-		if o.Outcome != Running || !o.stepped() {
+		if o.Outcome != Running || !o.usesSteps() {
 			continue
 		}
 		if o.Roll != nil {
 			r := *o.Roll
-			r.Members, r.Done, r.Undone = but(r.Members, id), but(r.Done, id), but(r.Undone, id)
+			r.Members, r.Done, r.Undone = listWithout(r.Members, id), listWithout(r.Done, id), listWithout(r.Undone, id)
 			r.Before, r.Configs = without(r.Before, id), without(r.Configs, id)
 			o.Roll = &r
 		} else {
 			t := *o.Task
-			t.Avoid = but(t.Avoid, id)
+			t.Avoid = listWithout(t.Avoid, id)
 			o.Task = &t
 		}
 		o.Steps = slices.Clone(o.Steps)
@@ -143,7 +143,7 @@ func (s *State) forget(e Entry, id string) {
 		last.Parts = slices.Clone(last.Parts)
 		switch at := slices.IndexFunc(last.Parts, func(p Part) bool { return p.Member == id && p.Ended == 0 }); {
 		case at < 0:
-		case working(last.Name) || o.Task != nil:
+		case stepStopsNodes(last.Name) || o.Task != nil:
 			last.Parts[at].Ended, last.Parts[at].Fault = max(e.At, 1), "it is no member any more"
 		default:
 			last.Parts = slices.Delete(last.Parts, at, at+1)
@@ -153,7 +153,7 @@ func (s *State) forget(e Entry, id string) {
 	}
 }
 
-func first(a, b string) string {
+func firstNonEmpty(a, b string) string {
 	if a != "" {
 		return a
 	}

@@ -26,15 +26,15 @@ type NoteIncident struct {
 
 func (NoteIncident) Kind() string { return "incident.note" }
 
-func (c NoteIncident) needs() uint32 { return c.Details.needs() }
+func (c NoteIncident) minVersion() uint32 { return c.Details.minVersion() }
 
 func (c NoteIncident) clipped() Command {
 	c.Text, c.Details = clip(c.Text), c.Details.clipped()
 	return c
 }
 
-// about returns the kinds of lines that tell of the same as an incident; nil for an unknown one.
-func about(name string) []string {
+// relatedKinds returns the kinds of lines that tell of the same as an incident; nil for an unknown one.
+func relatedKinds(name string) []string {
 	switch name {
 	case MemberLost, MemberBack:
 		return []string{MemberLost, MemberBack}
@@ -46,7 +46,7 @@ func about(name string) []string {
 
 // Incident returns the newest line of the history about the same as an incident; zero if there is none.
 func (s *State) Incident(name, subject string) Event {
-	kinds := about(name)
+	kinds := relatedKinds(name)
 	for i := len(s.History) - 1; i >= 0; i-- {
 		if e := s.History[i]; e.Subject == subject && slices.Contains(kinds, e.Kind) {
 			return e
@@ -60,7 +60,7 @@ func (c NoteIncident) apply(s *State, e Entry) error {
 	last := s.Incident(c.Name, c.Subject)
 	open := c.Name == MemberLost || c.Name == ProductionWithheld
 	switch {
-	case about(c.Name) == nil:
+	case relatedKinds(c.Name) == nil:
 		return ErrConfig.with("unknown kind of incident %q", clip(c.Name))
 	case (c.Name == QuorumLost) != (c.Subject == ""), c.Subject != "" && !member:
 		return ErrMember.with("%q", clip(c.Subject))
@@ -84,7 +84,7 @@ func (c NoteIncident) apply(s *State, e Entry) error {
 }
 
 // Failover returns the reason of a grant that replaces a lost holder.
-func Failover(lost, why string) string { return "failover from " + lost + because(why) }
+func Failover(lost, why string) string { return "failover from " + lost + reasonSuffix(why) }
 
 // Failover returns the lost holder that a line's grant replaced; false for other lines.
 func (e Event) Failover() (lost string, ok bool) {

@@ -103,7 +103,7 @@ type RemoveJob struct {
 
 func (PutJob) Kind() string { return "job.put" }
 
-func (c PutJob) needs() uint32 {
+func (c PutJob) minVersion() uint32 {
 	return sinceIf(7, c.Spec.When.Follows != "" || len(c.Spec.MoreActions)+len(c.Spec.Action.Cosigners) > 0)
 }
 
@@ -169,7 +169,7 @@ func (c PutJob) apply(s *State, e Entry) error {
 		s.markOldFile(&j, e)
 	}
 	s.putJob(j)
-	s.note(e, "job.put", j.Spec.ID, "%s", j.Spec.Kind)
+	s.addHistory(e, "job.put", j.Spec.ID, "%s", j.Spec.Kind)
 	return nil
 }
 
@@ -216,10 +216,10 @@ func (s *State) roomForJob(spec JobSpec) error {
 	}
 	switch {
 	case len(jobs) > MaxJobs:
-		return ErrJobLimit.with("%d jobs", MaxJobs).advise("remove a job")
+		return ErrJobLimit.with("%d jobs", MaxJobs).withHint("remove a job")
 	case size > maxJobSpecs:
 		return ErrJobLimit.with("all definitions together would take %d bytes; the limit is %d", size, maxJobSpecs).
-			advise("remove a job, or shorten the data or parameters of one")
+			withHint("remove a job, or shorten the data or parameters of one")
 	case rate > MaxHourlyFirings:
 		return ErrJobLimit.with("all jobs together would fire %d times an hour; the limit is %d", rate, MaxHourlyFirings)
 	}
@@ -262,9 +262,9 @@ func (c SetJob) apply(s *State, e Entry) error {
 	j.Disabled = c.Disabled
 	s.putJob(j)
 	if c.Disabled {
-		s.note(e, "job.disabled", c.ID, "")
+		s.addHistory(e, "job.disabled", c.ID, "")
 	} else {
-		s.note(e, "job.enabled", c.ID, "")
+		s.addHistory(e, "job.enabled", c.ID, "")
 	}
 	return nil
 }
@@ -285,6 +285,6 @@ func (c RemoveJob) apply(s *State, e Entry) error {
 		return ErrJobInUse.with("%q has %d items that would never be cleaned up", c.ID, len(j.Items))
 	}
 	s.Jobs = without(s.Jobs, c.ID)
-	s.note(e, "job.removed", c.ID, "")
+	s.addHistory(e, "job.removed", c.ID, "")
 	return nil
 }

@@ -82,7 +82,7 @@ func (StartAttempt) Kind() string { return "job.start" }
 
 func (ReportAttempt) Kind() string { return "job.report" }
 
-func (c ReportAttempt) needs() uint32 { return sinceIf(7, c.Works || c.End.unsigned()) }
+func (c ReportAttempt) minVersion() uint32 { return sinceIf(7, c.Works || c.End.unsigned()) }
 
 // unsigned reports whether the ending is only for an action that has no transaction.
 func (e Ending) unsigned() bool { return e == EndUnneeded || e == EndInDoubt }
@@ -177,7 +177,7 @@ func (s *State) startAttempt(j *Job, e Entry, piece int, on Runner) error {
 	case s.workerBusy(on.Worker):
 		return ErrJobStale.with("worker %q is already running an attempt", on.Worker)
 	case s.RunningAttempts() >= MaxAttempts:
-		return ErrJobLimit.with("%d attempts are running", MaxAttempts).advise("wait until an attempt has ended")
+		return ErrJobLimit.with("%d attempts are running", MaxAttempts).withHint("wait until an attempt has ended")
 	case isWorker:
 		w.Served = e.Index
 		s.Workers = withKey(s.Workers, on.Worker, w)
@@ -280,11 +280,11 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 		s.endFiring(j, e, JobResult{Outcome: JobUnneeded, Attempt: last.Attempt})
 		return
 	case EndInDoubt:
-		s.doubt(j, e, last.Text)
+		s.markInDoubt(j, e, last.Text)
 	case EndLater:
 		if p.Laters++; last.Works {
 			p.Failures, p.FailedOn, j.Failures = 0, "", 0
-			s.announce(j, e, "")
+			s.recordJobHealth(j, e, "")
 		}
 	case EndError:
 		p.Failures, p.Laters, p.FailedOn = p.Failures+1, 0, j.Runner

@@ -11,7 +11,7 @@ type Displaced struct {
 
 // displace lists firings that will never run. A full list merges its two oldest lines, so that its sum stays true.
 func (s *State) displace(j *Job, now int64, first Trigger, count uint64) {
-	if count == 0 || !s.use(8) {
+	if count == 0 || !s.useVersion(8) {
 		return
 	}
 	list := append(slices.Clone(j.Displaced), Displaced{At: first.At, Block: first.Block, Count: count})

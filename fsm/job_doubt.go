@@ -52,10 +52,10 @@ func (c FireJob) MayRepeat(j Job) bool {
 	return c.Item == "" && j.dueInLostLog()
 }
 
-// doubt makes a firing wait for the operator.
-func (s *State) doubt(j *Job, e Entry, reason string) {
+// markInDoubt makes a firing wait for the operator.
+func (s *State) markInDoubt(j *Job, e Entry, reason string) {
 	j.Firing.Doubt, j.Firing.Trigger.MayRepeat = jobText(reason, maxJobText), true
-	s.note(e, "job.in_doubt", j.Spec.ID, "firing %d: %s", j.NextFiring(), reason)
+	s.addHistory(e, "job.in_doubt", j.Spec.ID, "firing %d: %s", j.NextFiring(), reason)
 }
 
 // doubtJobs marks whatever the lost members may have fired. Commands and workers are marked too: they run
@@ -63,7 +63,7 @@ func (s *State) doubt(j *Job, e Entry, reason string) {
 //
 // A cluster that is held at version 6 cannot store the marks, so there the actions concerned are disabled instead.
 func (s *State) doubtJobs(e Entry, lost Unrecorded) {
-	examined := s.use(proofSince)
+	examined := s.useVersion(proofSince)
 	if examined {
 		s.Unrecorded = lost
 	}
@@ -81,15 +81,15 @@ func (s *State) doubtJobs(e Entry, lost Unrecorded) {
 			j.Firing.Trigger.MayRepeat = true
 		}
 		switch isAction := j.Spec.Kind == JobAction; {
-		case s.use(7):
+		case s.useVersion(7):
 			if j.NeedsProof() && !j.InDoubt() && !examined {
-				s.doubt(&j, e, lostLogDoubt)
+				s.markInDoubt(&j, e, lostLogDoubt)
 			}
 			s.putJob(j)
 		case isAction && j.MayHaveFired() && !j.Disabled:
 			unmarked.Disabled, unmarked.Queue = true, nil
 			s.putJob(unmarked)
-			s.note(e, "job.disabled", id, "%s", lostLogDoubt)
+			s.addHistory(e, "job.disabled", id, "%s", lostLogDoubt)
 		}
 	}
 }
@@ -143,11 +143,11 @@ func (c SettleFiring) apply(s *State, e Entry) error {
 	f.Pieces, f.Text = []Piece{{Ended: e.At}}, "settled by the operator"
 	if c.Done {
 		s.endFiring(&j, e, JobResult{Outcome: JobDone})
-		s.note(e, "job.settled", c.ID, "firing %d is done", c.Firing)
+		s.addHistory(e, "job.settled", c.ID, "firing %d is done", c.Firing)
 	} else {
 		s.clearMark(&j, e)
 		f.Tx, f.Doubt, f.Settled = nil, "", true
-		s.note(e, "job.settled", c.ID, "firing %d is not done", c.Firing)
+		s.addHistory(e, "job.settled", c.ID, "firing %d is not done", c.Firing)
 	}
 	s.putJob(j)
 	return nil

@@ -38,7 +38,7 @@ func settle(done bool) step {
 	return func(s *State) Command { return SettleFiring{ID: "j", Firing: s.Jobs["j"].NextFiring(), Done: done} }
 }
 
-func TestARecoveryDoubtsWhatWasDue(t *testing.T) {
+func TestRecoveryPutsDueFiringsInDoubt(t *testing.T) {
 	bound := func(head uint32) step { return as(BoundLostLog{ID: "j", Lost: LostLog{lostUntil, head}}) }
 	with := func(when JobSchedule) step { return putJob(scheduled(when)) }
 	for name, c := range map[string]struct {
@@ -136,7 +136,7 @@ func TestAFollowerInheritsTheDoubt(t *testing.T) {
 	}
 }
 
-func TestALaterClearsFailures(t *testing.T) {
+func TestPostponingClearsFailures(t *testing.T) {
 	failing := walkJob(t, leased(t), putJob(), request, fireJob(), failPiece(0), startPiece(0), failPiece(0),
 		request, fireJob(), failPiece(0), startPiece(0))
 	for works, want := range map[bool]int{true: 0, false: 1} {

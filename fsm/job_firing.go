@@ -150,7 +150,7 @@ func (QueueJob) Kind() string { return "job.queue" }
 
 func (FireJob) Kind() string { return "job.fire" }
 
-func (c FireJob) needs() uint32 { return sinceIf(8, c.Displaced != 0) }
+func (c FireJob) minVersion() uint32 { return sinceIf(8, c.Displaced != 0) }
 
 func (CancelFiring) Kind() string { return "job.cancel" }
 
@@ -223,14 +223,14 @@ func (c FireJob) apply(s *State, e Entry) error {
 		return ErrJobDisabled.with("%q", c.ID)
 	}
 	mayRepeat, fired := c.MayRepeat(j), j.Fired
-	t, err := c.take(&j, e)
+	t, err := c.consumeTrigger(&j, e)
 	if err != nil {
 		return err
 	}
 	t.MayRepeat = mayRepeat
 	j.Firing = &Firing{Trigger: t, Started: e.At, Text: c.Skip}
 	s.displace(&j, e.At, t, c.Displaced)
-	examined := j.NeedsProof() && s.use(proofSince)
+	examined := j.NeedsProof() && s.useVersion(proofSince)
 	if examined && j.Spec.When.After != 0 { // if this firing ends without a proof, the next one needs it
 		j.Fired = fired
 	}
@@ -244,7 +244,7 @@ func (c FireJob) apply(s *State, e Entry) error {
 		j.Firing.Text = "no new irreversible block"
 		s.endFiring(&j, e, JobResult{Outcome: JobSkipped})
 	case j.NeedsProof() && !examined:
-		s.doubt(&j, e, lostLogDoubt)
+		s.markInDoubt(&j, e, lostLogDoubt)
 	case c.On != nil:
 		if err := s.startAttempt(&j, e, 0, *c.On); err != nil {
 			return err
@@ -254,8 +254,8 @@ func (c FireJob) apply(s *State, e Entry) error {
 	return nil
 }
 
-// take returns the firing's trigger, and removes it from the job so that it cannot fire again.
-func (c FireJob) take(j *Job, e Entry) (Trigger, error) {
+// consumeTrigger returns the firing's trigger, and removes it from the job so that it cannot fire again.
+func (c FireJob) consumeTrigger(j *Job, e Entry) (Trigger, error) {
 	when := j.Spec.When
 	switch {
 	case c.Item != "":
@@ -367,7 +367,7 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	// "Failed" would invite the operator to run it again.
 	if r.Outcome == JobFailed && j.NeedsProof() {
 		f.Failed, f.Pieces = false, []Piece{{Ended: e.At}}
-		s.doubt(j, e, "the log has no record of that time, and its attempts have failed")
+		s.markInDoubt(j, e, "the log has no record of that time, and its attempts have failed")
 		return
 	}
 	j.Firing = nil
@@ -396,17 +396,17 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 		j.Counts.Skipped++
 		return
 	}
-	s.announce(j, e, r.Text)
+	s.recordJobHealth(j, e, r.Text)
 }
 
-// announce tells the history that a job has started failing or has recovered. Single results do not enter it.
-func (s *State) announce(j *Job, e Entry, reason string) {
+// recordJobHealth tells the history that a job has started failing or has recovered. Single results do not enter it.
+func (s *State) recordJobHealth(j *Job, e Entry, reason string) {
 	switch {
 	case j.Failures == 0 && j.Announced:
 		j.Announced = false
-		s.note(e, "job.recovered", j.Spec.ID, "")
+		s.addHistory(e, "job.recovered", j.Spec.ID, "")
 	case j.Failures > 0 && !j.Announced && (j.Alarmed == 0 || e.At-j.Alarmed >= announceEvery):
 		j.Announced, j.Alarmed = true, e.At
-		s.note(e, "job.failing", j.Spec.ID, "%s", reason)
+		s.addHistory(e, "job.failing", j.Spec.ID, "%s", reason)
 	}
 }

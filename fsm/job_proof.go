@@ -19,8 +19,8 @@ func (j Job) NeedsProof() bool {
 	return j.Spec.Kind == JobAction && j.Firing != nil && j.Firing.Trigger.MayRepeat
 }
 
-// founded returns when the longest-standing member joined. The log is at least that old.
-func (s *State) founded() (at int64) {
+// earliestJoin returns when the longest-standing member joined. The log is at least that old.
+func (s *State) earliestJoin() (at int64) {
 	for i, id := range s.MemberIDs() {
 		if joined := s.Members[id].Joined; i == 0 || joined < at {
 			at = joined
@@ -64,14 +64,14 @@ func (s *State) markOldFile(j *Job, e Entry) {
 	switch modified := j.File.Modified; {
 	case modified < s.Members[e.By].Joined:
 		// Setting up a new cluster takes longer than a transaction lives, so the span ends with the founding.
-		lost.Until = max(s.founded()-settleAfter, s.Unrecorded.Until)
+		lost.Until = max(s.earliestJoin()-settleAfter, s.Unrecorded.Until)
 	case modified < s.Unrecorded.Until:
 		lost = s.Unrecorded
 	}
 	if when.After != 0 { // an earlier success would not hold this firing back
 		lost.Since = max(lost.Since, e.At-when.After)
 	}
-	if lost.Until > 0 && lost.Since < lost.Until+settleAfter && s.use(proofSince) {
+	if lost.Until > 0 && lost.Since < lost.Until+settleAfter && s.useVersion(proofSince) {
 		j.Lost, j.LostSince = LostLog{Until: lost.Until}, lost.Since
 	}
 }
@@ -139,7 +139,7 @@ func (c ClearFiring) apply(s *State, e Entry) error {
 // clearMark records that the job's firing repeats nothing.
 func (s *State) clearMark(j *Job, e Entry) {
 	scheduled := j.Firing.Trigger.Kind == TriggerSchedule
-	if j.NeedsProof() && scheduled && j.Spec.When.After != 0 && s.use(proofSince) {
+	if j.NeedsProof() && scheduled && j.Spec.When.After != 0 && s.useVersion(proofSince) {
 		j.Fired = max(e.At, j.Lost.Until+1) // nor does the next one
 	}
 	j.Firing.Trigger.MayRepeat = false

@@ -104,7 +104,7 @@ func (c PutWorker) apply(s *State, e Entry) error {
 		})
 		if len(gone) == 0 {
 			return ErrJobLimit.with("%d workers", MaxWorkers).
-				advise("reuse a name that roundtable job workers lists, or stop a worker: its place is free after 10 minutes")
+				withHint("reuse a name that roundtable job workers lists, or stop a worker: its place is free after 10 minutes")
 		}
 		s.Workers = without(s.Workers, slices.MinFunc(gone, func(a, b string) int {
 			return cmp.Compare(s.Workers[a].Seen, s.Workers[b].Seen)

@@ -8,7 +8,7 @@ import (
 )
 
 func TestFiringsLeaveHistoryAndBackupsAlone(t *testing.T) {
-	s := homed(t)
+	s := withVersions(t)
 	s = must(t, s, failoverTo(s, "c"), PutWorker{"w1", []string{"index"}})
 	failover, operations := s.History[len(s.History)-1], len(s.Operations)
 	s = walkJob(t, s, putJob(byWorker, func(j *JobSpec) { j.Retries = 0 }))
@@ -25,7 +25,7 @@ func TestFiringsLeaveHistoryAndBackupsAlone(t *testing.T) {
 	if len(s.Operations) != operations {
 		t.Errorf("%d operations, were %d", len(s.Operations), operations)
 	}
-	must(t, s, change(makes("b1"), func(c *StartOperation) { c.Deadline = int64(s.Index+60) * 1000 }))
+	must(t, s, change(startBackup("b1"), func(c *StartOperation) { c.Deadline = int64(s.Index+60) * 1000 }))
 }
 
 // fullJobs fills a state with jobs through its own rules, which must accept all of it.

@@ -33,7 +33,7 @@ type ExpireTransaction struct {
 
 func (CommitTransaction) Kind() string { return "job.sign" }
 
-func (c CommitTransaction) needs() uint32 { return sinceIf(7, len(c.Tx.Cosignatures) > 0) }
+func (c CommitTransaction) minVersion() uint32 { return sinceIf(7, len(c.Tx.Cosignatures) > 0) }
 
 func (ExpireTransaction) Kind() string { return "job.expire" }
 
@@ -44,7 +44,7 @@ func (c CommitTransaction) apply(s *State, _ Entry) error {
 	switch {
 	case err != nil:
 		return err
-	case j.Spec.Kind != JobAction || !hashed(c.Tx.ID) || tooLong(c.Tx.Signature),
+	case j.Spec.Kind != JobAction || !isSHA256(c.Tx.ID) || tooLong(c.Tx.Signature),
 		len(c.Tx.Cosignatures) >= maxSigners || slices.ContainsFunc(c.Tx.Cosignatures, tooLong):
 		return ErrReport.with("%q is not an action job, or the transaction is malformed", c.ID)
 	case len(c.Tx.Packed) > MaxTransaction:
@@ -65,7 +65,7 @@ func (c CommitTransaction) apply(s *State, _ Entry) error {
 		return ErrJobStale.with("another firing has signed the same bytes")
 	case unresolved >= MaxTransactions:
 		return ErrJobLimit.with("%d transactions are waiting for an irreversible block", unresolved).
-			advise("wait for finality; if it has stopped, see: roundtable status")
+			withHint("wait for finality; if it has stopped, see: roundtable status")
 	}
 	j.Firing.Tx = &c.Tx
 	s.putJob(j)

@@ -89,11 +89,13 @@ func (Release) Kind() string { return "lease.release" }
 
 func (Transfer) Kind() string { return "lease.transfer" }
 
-func (c Grant) needs() uint32 { return max(c.Details.needs(), sinceIf(finalSince, c.Rollback)) }
+func (c Grant) minVersion() uint32 {
+	return max(c.Details.minVersion(), sinceIf(finalSince, c.Rollback))
+}
 
-func (c Extend) needs() uint32 { return sinceIf(finalSince, c.Final != chain.Block{}) }
+func (c Extend) minVersion() uint32 { return sinceIf(finalSince, c.Final != chain.Block{}) }
 
-func (c Release) needs() uint32 { return sinceIf(finalSince, c.Final != chain.Block{}) }
+func (c Release) minVersion() uint32 { return sinceIf(finalSince, c.Final != chain.Block{}) }
 
 func (c Grant) apply(s *State, e Entry) error {
 	if c.Epoch != s.Lease.Epoch+1 {
@@ -121,7 +123,7 @@ func (c Grant) apply(s *State, e Entry) error {
 		d = parseLegacyGrant(c.Reason)
 	}
 	d.Epoch = c.Epoch
-	text := fmt.Sprintf("epoch %d, slots from %d%s", c.Epoch, c.First, because(c.Reason))
+	text := fmt.Sprintf("epoch %d, slots from %d%s", c.Epoch, c.First, reasonSuffix(c.Reason))
 	s.record(e, Event{Kind: "lease.granted", Subject: c.Holder, Text: text, Data: d})
 	return nil
 }
@@ -148,7 +150,7 @@ func (c Release) apply(s *State, e Entry) error {
 	s.advanceFinal(c.Final)
 	s.record(e, Event{
 		Kind: "lease.released", Subject: s.Lease.Holder, Data: Details{Epoch: c.Epoch, Reason: c.Reason},
-		Text: fmt.Sprintf("epoch %d, signed up to slot %d%s", c.Epoch, c.Signed, because(c.Reason)),
+		Text: fmt.Sprintf("epoch %d, signed up to slot %d%s", c.Epoch, c.Signed, reasonSuffix(c.Reason)),
 	})
 	return nil
 }
@@ -174,7 +176,7 @@ func (c Transfer) apply(s *State, e Entry) error {
 		}
 	}
 	s.grant(Lease{Epoch: c.Epoch + 1, Holder: c.To, Incarnation: c.ToIncarnation, First: first, Last: c.Last}, c.Block)
-	s.note(e, "lease.transferred", c.To, "from %s, epoch %d, slots from %d", from, c.Epoch+1, first)
+	s.addHistory(e, "lease.transferred", c.To, "from %s, epoch %d, slots from %d", from, c.Epoch+1, first)
 	return nil
 }
 
@@ -235,7 +237,7 @@ func (s *State) grant(l Lease, after chain.Block) {
 	s.After = after
 }
 
-func because(reason string) string {
+func reasonSuffix(reason string) string {
 	if reason == "" {
 		return ""
 	}

@@ -15,11 +15,11 @@ func released(t testing.TB) *State {
 func restarted(t testing.TB) *State { return must(t, leased(t), PutMember{member("a", 1)}) }
 
 func farOut(t testing.TB) *State {
-	return must(t, born(t), Grant{Epoch: 1, Holder: "a", Incarnation: inc("a", 0), First: maxSlot - 3, Last: maxSlot})
+	return must(t, withoutLease(t), Grant{Epoch: 1, Holder: "a", Incarnation: inc("a", 0), First: maxSlot - 3, Last: maxSlot})
 }
 
 func atStep(step string) func(testing.TB) *State {
-	return func(t testing.TB) *State { s, _ := handing(t, step); return s }
+	return func(t testing.TB) *State { s, _ := duringHandoff(t, step); return s }
 }
 
 const handoffID = 7 // the handoff in handing: born has five entries, the grant is the sixth
@@ -29,15 +29,15 @@ func holds(epoch uint64, id string, n int, first, last chain.Slot, over bool) fu
 }
 
 var leaseRules = []rule{
-	{name: "the first grant", on: born, do: grantOf(1, "a", inc("a", 0), 100, 107, "first"), check: holds(1, "a", 0, 100, 107, false)},
-	{name: "grant of one slot", on: born, do: grantOf(1, "a", inc("a", 0), 1, 1, ""), check: holds(1, "a", 0, 1, 1, false)},
-	{name: "grant of the longest range", on: born, do: grantOf(1, "a", inc("a", 0), 100, 100+MaxLease-1, ""), check: holds(1, "a", 0, 100, 115, false)},
-	{name: "grant of a range too long", on: born, do: grantOf(1, "a", inc("a", 0), 100, 100+MaxLease, ""), want: ErrRange},
-	{name: "grant of an empty range", on: born, do: grantOf(1, "a", inc("a", 0), 100, 99, ""), want: ErrRange},
-	{name: "grant of slot 0", on: born, do: grantOf(1, "a", inc("a", 0), 0, 3, ""), want: ErrRange},
-	{name: "grant beyond all time", on: born, do: grantOf(1, "a", inc("a", 0), math.MaxUint64, math.MaxUint64, ""), want: ErrRange},
-	{name: "grant of epoch 0", on: born, do: grantOf(0, "a", inc("a", 0), 100, 107, ""), want: ErrEpoch},
-	{name: "grant that skips an epoch", on: born, do: grantOf(2, "a", inc("a", 0), 100, 107, ""), want: ErrEpoch},
+	{name: "the first grant", on: withoutLease, do: grantOf(1, "a", inc("a", 0), 100, 107, "first"), check: holds(1, "a", 0, 100, 107, false)},
+	{name: "grant of one slot", on: withoutLease, do: grantOf(1, "a", inc("a", 0), 1, 1, ""), check: holds(1, "a", 0, 1, 1, false)},
+	{name: "grant of the longest range", on: withoutLease, do: grantOf(1, "a", inc("a", 0), 100, 100+MaxLease-1, ""), check: holds(1, "a", 0, 100, 115, false)},
+	{name: "grant of a range too long", on: withoutLease, do: grantOf(1, "a", inc("a", 0), 100, 100+MaxLease, ""), want: ErrRange},
+	{name: "grant of an empty range", on: withoutLease, do: grantOf(1, "a", inc("a", 0), 100, 99, ""), want: ErrRange},
+	{name: "grant of slot 0", on: withoutLease, do: grantOf(1, "a", inc("a", 0), 0, 3, ""), want: ErrRange},
+	{name: "grant beyond all time", on: withoutLease, do: grantOf(1, "a", inc("a", 0), math.MaxUint64, math.MaxUint64, ""), want: ErrRange},
+	{name: "grant of epoch 0", on: withoutLease, do: grantOf(0, "a", inc("a", 0), 100, 107, ""), want: ErrEpoch},
+	{name: "grant that skips an epoch", on: withoutLease, do: grantOf(2, "a", inc("a", 0), 100, 107, ""), want: ErrEpoch},
 	{name: "grant of the present epoch", on: leased, do: grantOf(1, "b", inc("b", 0), 108, 110, ""), want: ErrEpoch},
 	{name: "grant behind an open range [S3]", on: leased, do: grantOf(2, "b", inc("b", 0), 107, 110, ""), want: ErrRange},
 	{name: "grant just beyond an open range", on: leased, do: grantOf(2, "b", inc("b", 0), 108, 110, ""), check: func(s *State) bool {
@@ -62,7 +62,7 @@ var leaseRules = []rule{
 	{name: "extend beyond all time", on: farOut, do: extendOf(1, inc("a", 0), maxSlot+1), want: ErrRange},
 	{name: "extend an older epoch", on: leased, do: extendOf(0, inc("a", 0), 108), want: ErrEpoch},
 	{name: "extend a later epoch", on: leased, do: extendOf(2, inc("a", 0), 108), want: ErrEpoch},
-	{name: "extend without a lease", on: born, do: extendOf(0, "", 108), want: ErrEpoch},
+	{name: "extend without a lease", on: withoutLease, do: extendOf(0, "", 108), want: ErrEpoch},
 	{name: "extend by another incarnation", on: leased, do: extendOf(1, inc("b", 0), 108), want: ErrIncarnation},
 	{name: "extend by the holder's next incarnation", on: restarted, do: extendOf(1, inc("a", 1), 108), want: ErrIncarnation},
 	{name: "extend by the incarnation that the record has no more", on: restarted, do: extendOf(1, inc("a", 0), 108), check: holds(1, "a", 0, 100, 108, false)},
@@ -80,7 +80,7 @@ var leaseRules = []rule{
 	{name: "release by another [S3]", on: leased, do: releaseOf(1, inc("b", 0), 103, block(103), ""), want: ErrIncarnation},
 	{name: "release by the next incarnation [S3]", on: restarted, do: releaseOf(1, inc("a", 1), 103, block(103), ""), want: ErrIncarnation},
 	{name: "release of another epoch", on: leased, do: releaseOf(2, inc("a", 0), 103, block(103), ""), want: ErrEpoch},
-	{name: "release without a lease", on: born, do: releaseOf(0, "", 0, chain.Block{}, ""), want: ErrEpoch},
+	{name: "release without a lease", on: withoutLease, do: releaseOf(0, "", 0, chain.Block{}, ""), want: ErrEpoch},
 
 	{name: "transfer", on: leased, do: Transfer{1, inc("a", 0), 103, block(103), "b", inc("b", 0), 107, 0, 0}, check: func(s *State) bool {
 		return holds(2, "b", 0, 104, 107, false)(s) && s.After == block(103) && s.LastBlock == block(103) &&
@@ -107,17 +107,17 @@ var leaseRules = []rule{
 	{name: "transfer for a handoff to another member", on: atStep(StepStop), do: Transfer{1, inc("a", 0), 103, block(103), "c", inc("c", 0), 107, handoffID, 90_000}, want: ErrHandoff},
 	{name: "transfer for an unknown handoff", on: leased, do: Transfer{1, inc("a", 0), 103, block(103), "b", inc("b", 0), 107, 99, 90_000}, want: ErrOperation},
 	{name: "transfer for an ended handoff", on: func(t testing.TB) *State {
-		s, id := handing(t, StepStop)
+		s, id := duringHandoff(t, StepStop)
 		return must(t, s, FinishOperation{ID: id, Outcome: Canceled})
 	}, do: Transfer{1, inc("a", 0), 103, block(103), "b", inc("b", 0), 107, handoffID, 90_000}, want: ErrEnded},
 	{name: "transfer for a handoff of an older epoch", on: func(t testing.TB) *State {
-		s, _ := handing(t, StepStop)
+		s, _ := duringHandoff(t, StepStop)
 		return must(t, s, grantOf(2, "c", inc("c", 0), 108, 110, "failover"))
 	}, do: Transfer{2, inc("c", 0), 108, block(108), "b", inc("b", 0), 110, handoffID, 90_000}, want: ErrHandoff},
 }
 
 func TestSignable(t *testing.T) {
-	if ok, known := born(t).Signable(100); ok || known {
+	if ok, known := withoutLease(t).Signable(100); ok || known {
 		t.Fatal("without a lease nothing is known")
 	}
 	s := must(t, released(t), // 100..103

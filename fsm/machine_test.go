@@ -319,7 +319,7 @@ func (m *machine) apply(t failer, e Entry) {
 			t.Fatalf("%s is banned and a member", id)
 		}
 	}
-	if len(before.Members) > 0 && !next.votes("") && before.votes("") {
+	if len(before.Members) > 0 && !next.hasOtherVoter("") && before.hasOtherVoter("") {
 		t.Fatal("nobody has a vote any more")
 	}
 	if e.Key != "" && !repeated {
@@ -459,9 +459,9 @@ func TestMachine(t *testing.T) {
 		case 1:
 			s = filled()
 		case 2, 3, 4:
-			s, _ = handing(tb, rapid.SampledFrom([]string{StepValidate, StepAwait, StepStop, StepStart, StepVerify}).Draw(t, "at"))
+			s, _ = duringHandoff(tb, rapid.SampledFrom([]string{StepValidate, StepAwait, StepStop, StepStart, StepVerify}).Draw(t, "at"))
 		case 5, 6, 7, 8:
-			s = homed(tb)
+			s = withVersions(tb)
 		case 9, 10, 11, 12, 13, 14:
 			s = rapid.SampledFrom(midway).Draw(t, "midway")(tb)
 		default:

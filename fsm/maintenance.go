@@ -29,7 +29,7 @@ func (c EndMaintenance) apply(s *State, e Entry) error {
 		m.Maintenance, m.Until = false, 0
 		s.Members = withMember(s.Members, m)
 	}
-	s.note(e, "maintenance.ended", subject, "its time was over")
+	s.addHistory(e, "maintenance.ended", subject, "its time was over")
 	return nil
 }
 

@@ -18,10 +18,10 @@ var maintenanceRules = []rule{
 	{name: "switched off before", on: untilNoon, do: PatchCluster{Maintenance: ptr(false)}, check: func(s *State) bool { return !s.Cluster.Maintenance && s.Cluster.MaintenanceUntil == 0 }},
 	{name: "something else is changed", on: untilNoon, do: PatchCluster{Slots: ptr(uint64(5))}, check: func(s *State) bool { return s.Cluster.MaintenanceUntil == 20_000 }},
 	{name: "the chain id is learned", on: untilNoon, do: SetCluster{Cluster{Name: "demo", ChainID: "c0ffee", Producers: []string{"alice"}, Slots: 4, Maintenance: true}}, check: func(s *State) bool { return s.Cluster.MaintenanceUntil == 20_000 }},
-	{name: "pause, and a restart", on: func(t testing.TB) *State { return must(t, born(t), SetMember{ID: "b", Paused: ptr(true)}) }, do: PutMember{member("b", 1)}, check: func(s *State) bool {
+	{name: "pause, and a restart", on: func(t testing.TB) *State { return must(t, withoutLease(t), SetMember{ID: "b", Paused: ptr(true)}) }, do: PutMember{member("b", 1)}, check: func(s *State) bool {
 		return s.Members["b"].Paused && !s.Members["b"].Maintenance && strings.HasSuffix(s.History[len(s.History)-2].Text, ", paused true")
 	}},
-	{name: "resume", on: func(t testing.TB) *State { return must(t, born(t), SetMember{ID: "b", Paused: ptr(true)}) }, do: SetMember{ID: "b", Paused: ptr(false)}, check: func(s *State) bool { return !s.Members["b"].Paused }},
+	{name: "resume", on: func(t testing.TB) *State { return must(t, withoutLease(t), SetMember{ID: "b", Paused: ptr(true)}) }, do: SetMember{ID: "b", Paused: ptr(false)}, check: func(s *State) bool { return !s.Members["b"].Paused }},
 	{name: "an end that is over", on: leased, do: PatchCluster{Maintenance: ptr(true), Until: 7000}, want: ErrConfig},
 	{name: "an end of nothing", on: leased, do: PatchCluster{Until: 20_000}, want: ErrConfig},
 	{name: "an end of none", on: leased, do: SetMember{ID: "b", Maintenance: ptr(false), Until: 20_000}, want: ErrConfig},

@@ -51,7 +51,7 @@ func (m Member) neverSigns() error {
 }
 
 func errNoProducer() error {
-	return ErrHolder.with("this cluster has no producer").advise("name the producers' cluster: roundtable clusters")
+	return ErrHolder.with("this cluster has no producer").withHint("name the producers' cluster: roundtable clusters")
 }
 
 // TakesTransactions reports whether the member has a node that accepts transactions. With deep mind, nodeos does not.
@@ -89,17 +89,17 @@ func (SetMember) Kind() string { return "member.set" }
 
 func (RemoveMember) Kind() string { return "member.remove" }
 
-func (c PutMember) needs() uint32 {
+func (c PutMember) minVersion() uint32 {
 	m := c.Member
 	return max(sinceIf(2, m.Nonvoter), sinceIf(5, m.Until != 0 || m.Paused), sinceIf(6, m.Reader || m.Firehose != ""),
 		sinceIf(7, len(m.Producers) > 0), sinceIf(8, m.Relay))
 }
 
-func (c SetMember) needs() uint32 {
+func (c SetMember) minVersion() uint32 {
 	return max(sinceIf(2, c.Nonvoter != nil), sinceIf(5, c.Until != 0 || c.Paused != nil))
 }
 
-func (c RemoveMember) needs() uint32 { return sinceIf(2, c.Ban) }
+func (c RemoveMember) minVersion() uint32 { return sinceIf(2, c.Ban) }
 
 // sinceIf returns the given entry version if a field that needs it is used.
 func sinceIf(version uint32, used bool) uint32 {
@@ -123,7 +123,7 @@ func (c PutMember) apply(s *State, e Entry) error {
 	}
 	if s.Cluster.Name != "" && m.TakesTransactions() && m.Relay != s.Cluster.NoProducer {
 		return ErrConfig.with("%q cannot be a member: relays and producers never share a cluster", m.ID).
-			advise(fmt.Sprintf("set cluster.no_producer = %t in its config.toml", s.Cluster.NoProducer))
+			withHint(fmt.Sprintf("set cluster.no_producer = %t in its config.toml", s.Cluster.NoProducer))
 	}
 	if version := max(m.EntryVersion, 1); version < s.Level { // it could not read the log, and its record would keep the others from using that version
 		return ErrTooOld.with("%q supports entry version %d, but the log has version %d", m.ID, version, s.Level)
@@ -133,7 +133,7 @@ func (c PutMember) apply(s *State, e Entry) error {
 		if id == m.ID {
 			continue
 		}
-		if key, ok := common(other.Finalizers, m.Finalizers); ok {
+		if key, ok := firstShared(other.Finalizers, m.Finalizers); ok {
 			return ErrFinalizer.with("%s is used by %q and %q", key, id, m.ID)
 		}
 		if other.Incarnation == m.Incarnation {
@@ -151,13 +151,13 @@ func (c PutMember) apply(s *State, e Entry) error {
 	}
 	s.Members, s.Lost = withMember(s.Members, m), without(s.Lost, m.ID)
 	if !known {
-		s.Invites = dropInvites(s.Invites, unused(m.ID)) // an existing member needs no unused invite
+		s.Invites = dropInvites(s.Invites, unusedInviteOf(m.ID)) // an existing member needs no unused invite
 	}
 	switch {
 	case !known:
-		s.note(e, "member.joined", m.ID, "raft %s", m.Raft)
+		s.addHistory(e, "member.joined", m.ID, "raft %s", m.Raft)
 	case old.Incarnation != m.Incarnation:
-		s.note(e, "member.started", m.ID, "a new incarnation")
+		s.addHistory(e, "member.started", m.ID, "a new incarnation")
 	}
 	return nil
 }
@@ -181,7 +181,7 @@ func (c SetMember) apply(s *State, e Entry) error {
 	}
 	suffix := ""
 	if c.Nonvoter != nil {
-		if *c.Nonvoter && !s.votes(c.ID) {
+		if *c.Nonvoter && !s.hasOtherVoter(c.ID) {
 			return ErrLastVoter.with("%q", c.ID)
 		}
 		m.Nonvoter = *c.Nonvoter
@@ -202,8 +202,8 @@ func (c SetMember) apply(s *State, e Entry) error {
 	return nil
 }
 
-// votes reports whether any other member has a vote.
-func (s *State) votes(but string) bool {
+// hasOtherVoter reports whether any other member has a vote.
+func (s *State) hasOtherVoter(but string) bool {
 	for id, m := range s.Members {
 		if id != but && !m.Nonvoter {
 			return true
@@ -220,7 +220,7 @@ func (c RemoveMember) apply(s *State, e Entry) error {
 	if s.Lease.Open() && s.Lease.Holder == c.ID {
 		return ErrHolds.with("%q", c.ID)
 	}
-	if known && !s.votes(c.ID) {
+	if known && !s.hasOtherVoter(c.ID) {
 		return ErrLastVoter.with("%q", c.ID)
 	}
 	if o, ok := s.HandoffOf(c.ID); ok && c.Ban { // version 1 did not check this and reads entries without a ban: its result must stay
@@ -229,7 +229,7 @@ func (c RemoveMember) apply(s *State, e Entry) error {
 	if o, ok := s.Working(c.ID); ok {
 		return ErrBusy.with("%s %d has stopped the node of %q", o.Kind, o.ID, c.ID)
 	}
-	s.Invites = dropInvites(s.Invites, unused(c.ID))
+	s.Invites = dropInvites(s.Invites, unusedInviteOf(c.ID))
 	if c.Ban {
 		s.Invites = dropInvites(s.Invites, func(n Invite) bool { return n.Member == c.ID }) // the ban replaces the time of admission
 		s.Banned = putBounded(s.Banned, c.ID, e.At, maxBanned, func(at int64) int64 { return at })
@@ -241,8 +241,8 @@ func (c RemoveMember) apply(s *State, e Entry) error {
 		}
 	}
 	s.Members = members
-	s.forget(e, c.ID)
-	s.note(e, "member.removed", c.ID, "")
+	s.forgetMember(e, c.ID)
+	s.addHistory(e, "member.removed", c.ID, "")
 	return nil
 }
 
@@ -256,7 +256,7 @@ func withMember(members map[string]Member, m Member) map[string]Member {
 	return next
 }
 
-func common(a, b []string) (string, bool) {
+func firstShared(a, b []string) (string, bool) {
 	for _, x := range a {
 		for _, y := range b {
 			if x == y {

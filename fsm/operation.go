@@ -87,7 +87,7 @@ func (o Operation) Current() Step {
 // Disruptive reports whether the operation moves or may stop production. Only one such operation runs at a time, except
 // for a handoff that belongs to a rolling operation.
 func (o Operation) Disruptive() bool {
-	return o.Kind == KindHandoff || o.Rolling() && disruptive(o.Kind, o.Current().Name) || o.Task != nil && working(o.Current().Name)
+	return o.Kind == KindHandoff || o.Rolling() && disruptive(o.Kind, o.Current().Name) || o.Task != nil && stepStopsNodes(o.Current().Name)
 }
 
 // Operation returns the operation with an id.
@@ -171,15 +171,15 @@ func (FinishOperation) Kind() string { return "operation.finish" }
 
 func (ExpireOperation) Kind() string { return "operation.expire" }
 
-func (c StartOperation) needs() uint32 {
+func (c StartOperation) minVersion() uint32 {
 	return max(sinceIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), sinceIf(4, c.Task != nil), sinceIf(6, c.Vacant),
 		sinceIf(7, c.Strict), sinceIf(evidenceSince, c.Roll != nil && c.Roll.OnEvidence),
 		sinceIf(8, c.Task != nil && c.Task.Prompt || acceptsDowntime(c.Roll, c.Task)))
 }
 
-func (c FinishOperation) needs() uint32 { return sinceIf(3, c.Number != 0) }
+func (c FinishOperation) minVersion() uint32 { return sinceIf(3, c.Number != 0) }
 
-func (c ExpireOperation) needs() uint32 { return sinceIf(3, c.Number != 0) }
+func (c ExpireOperation) minVersion() uint32 { return sinceIf(3, c.Number != 0) }
 
 func (c StartOperation) apply(s *State, e Entry) error { return c.start(s, e, "") }
 
@@ -195,7 +195,7 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 			return err
 		}
 		s.Operations = appendOperation(s.Operations, o)
-		s.note(e, "operation.started", o.Task.Member, "%s %d in %s", o.Kind, o.ID, o.Task.Repository)
+		s.addHistory(e, "operation.started", o.Task.Member, "%s %d in %s", o.Kind, o.ID, o.Task.Repository)
 		return nil
 	}
 	if turns[c.Name] != nil && c.Roll != nil && c.Task == nil && c.Handoff == nil && c.Parent == 0 {
@@ -219,11 +219,11 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 		if waiting >= maxQueued && o.Current().Name == StepQueued {
 			return ErrBusy.with("%d operations of this kind are already queued", waiting)
 		}
-		if err := s.lasts(e, o.Steps[0].Name, o.Deadline); err != nil {
+		if err := s.checkStepDeadline(e, o.Steps[0].Name, o.Deadline); err != nil {
 			return err
 		}
 		s.Operations = appendOperation(s.Operations, o)
-		s.note(e, "operation.started", "", "%s %d of %s", o.Kind, o.ID, strings.Join(o.Roll.Members, ", "))
+		s.addHistory(e, "operation.started", "", "%s %d of %s", o.Kind, o.ID, strings.Join(o.Roll.Members, ", "))
 		return nil
 	}
 	if err := mayLast(e, c.Deadline); err != nil {
@@ -265,7 +265,7 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 	o.Handoff, o.Vacant = &h, c.Vacant
 	o.Steps = []Step{{Name: StepValidate, Since: e.At}}
 	s.Operations = appendOperation(s.Operations, o)
-	s.note(e, "operation.started", h.To, "handoff %d from %s, %s", o.ID, cmp.Or(h.From, "nobody"), h.When)
+	s.addHistory(e, "operation.started", h.To, "handoff %d from %s, %s", o.ID, cmp.Or(h.From, "nobody"), h.When)
 	return nil
 }
 
@@ -274,7 +274,7 @@ func (c AdvanceOperation) apply(s *State, e Entry) error {
 	if !ok {
 		return ErrOperation.with("%d", c.ID)
 	}
-	if next, ok := handoffSteps[c.From]; !ok || next != c.To || o.stepped() {
+	if next, ok := handoffSteps[c.From]; !ok || next != c.To || o.usesSteps() {
 		return ErrStep.with("step %q cannot follow %q", c.To, c.From)
 	}
 	if o.Handoff != nil && c.From != StepStart && s.Lease.Epoch != o.Handoff.Epoch {
@@ -322,7 +322,7 @@ func (c ExpireOperation) apply(s *State, e Entry) error {
 	if c.Step == "" {
 		return ErrStep.with("an expiry must specify its step")
 	}
-	if o.stepped() && c.Number != o.Number() {
+	if o.usesSteps() && c.Number != o.Number() {
 		return ErrStep.with("operation %d is at step %d, not %d", c.ID, o.Number(), c.Number)
 	}
 	if o.Outcome == Running && e.At <= o.Deadline {
@@ -368,7 +368,7 @@ func (s *State) endOperation(e Entry, id uint64, step string, outcome Outcome, r
 		subject = o.Task.Member
 		s.endTask(e, o)
 	}
-	text := fmt.Sprintf("%s %d%s", o.Kind, id, because(reason))
+	text := fmt.Sprintf("%s %d%s", o.Kind, id, reasonSuffix(reason))
 	s.record(e, Event{Kind: "operation." + string(outcome), Subject: subject, Text: text, Data: Details{Operation: o.Kind}})
 	return nil
 }

@@ -9,14 +9,14 @@ func start(to, when string) StartOperation {
 }
 
 func ended(t testing.TB) *State {
-	s, id := handing(t, StepValidate)
+	s, id := duringHandoff(t, StepValidate)
 	return must(t, s, FinishOperation{ID: id, Step: StepValidate, Outcome: Failed, Reason: "b is 9 slots behind"})
 }
 
 // overtaken: the holder died during the handoff, and the leader granted the lease to another.
 func overtaken(step string) func(testing.TB) *State {
 	return func(t testing.TB) *State {
-		s, _ := handing(t, step)
+		s, _ := duringHandoff(t, step)
 		return must(t, s, grantOf(s.Lease.Epoch+1, "c", inc("c", 0), s.Lease.Last+1, s.Lease.Last+4, "failover"))
 	}
 }
@@ -46,7 +46,7 @@ var operationRules = []rule{
 	{name: "start to a stranger", on: leased, do: start("x", "safe"), want: ErrMember},
 	{name: "start to a witness", on: leased, do: start("w", "safe"), want: ErrHolder},
 	{name: "start to the holder", on: leased, do: start("a", "safe"), want: ErrHandoff},
-	{name: "start without a lease", on: born, do: start("b", "safe"), want: ErrHandoff},
+	{name: "start without a lease", on: withoutLease, do: start("b", "safe"), want: ErrHandoff},
 	{name: "start after a release", on: released, do: start("b", "safe"), want: ErrHandoff},
 	{name: "start what nobody knows", on: leased, do: StartOperation{Name: "dance", Handoff: &Handoff{To: "b", When: "safe"}}, want: ErrOperation},
 	{name: "start without what it needs", on: leased, do: StartOperation{Name: KindHandoff}, want: ErrOperation},
@@ -131,7 +131,7 @@ func TestNoHandoffBlocksTheNext(t *testing.T) {
 				return must(t, s, Release{Epoch: s.Lease.Epoch, Incarnation: s.Lease.Incarnation, Signed: s.Lease.Last})
 			},
 		} {
-			s, id := handing(t, step)
+			s, id := duringHandoff(t, step)
 			s = disturb(s)
 			must(t, s, FinishOperation{ID: id, Outcome: Canceled})
 			e := stamp(s, ExpireOperation{ID: id, Step: step})

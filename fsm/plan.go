@@ -102,7 +102,7 @@ func (p Plan) check(s *State) error {
 	case p.Every < 0 || p.Every > 0 && p.Every < 1000, p.Jitter < 0 || p.Jitter > maxJitter, p.Blackout < 0 || p.Blackout > MaxStep, p.Late < 0, p.Tries < 0 || p.Tries > 16:
 		return ErrPlan.with("a value is out of range: every %d ms, jitter %d ms, blackout %d ms, late after %d ms, %d tries",
 			p.Every, p.Jitter, p.Blackout, p.Late, p.Tries)
-	case p.Cron != "" && !named(p.Cron):
+	case p.Cron != "" && !isValidName(p.Cron):
 		return ErrPlan.with("malformed cron expression %q", clip(p.Cron))
 	case (p.Blocks != 0) != (p.DueBlock != 0) || (p.Blocks == 0) != (p.Due != 0) || p.Due < 0:
 		return ErrPlan.with("its first due time or block is missing, or does not match its schedule")
@@ -112,7 +112,7 @@ func (p Plan) check(s *State) error {
 	if t.Limit == 0 { // it is set when the plan fires
 		t.Limit = MaxTask
 	}
-	return s.shaped(p.Name, t)
+	return s.validateTaskFields(p.Name, t)
 }
 
 func (c PutPlan) apply(s *State, e Entry) error {
@@ -130,13 +130,13 @@ func (c PutPlan) apply(s *State, e Entry) error {
 	if (p.Blocks != 0) != (old.Blocks != 0) { // changed from a time to a block, or back
 		old.FiredAt = 0
 	}
-	if err := old.fired(p.ID, p.Due, p.DueBlock); err != nil {
+	if err := old.checkNotFired(p.ID, p.Due, p.DueBlock); err != nil {
 		return err
 	}
 	p.Try, p.Fired, p.FiredAt, p.Operation, p.Count, p.Skipped, p.Why = 0, old.Fired, old.FiredAt, old.Operation, old.Count, old.Skipped, old.Why
 	p.Actor, p.Task.Cancel, p.Task.Why = clip(e.Actor), false, ""
 	s.Plans = withKey(s.Plans, p.ID, p)
-	s.note(e, "plan.put", p.ID, "%s in %s", p.Name, p.Task.Repository)
+	s.addHistory(e, "plan.put", p.ID, "%s in %s", p.Name, p.Task.Repository)
 	return nil
 }
 
@@ -150,19 +150,19 @@ func (c SetPlan) apply(s *State, e Entry) error {
 	case p.Blocks != 0 && (c.DueBlock == 0 || c.Due != 0), p.Blocks == 0 && (c.Due <= 0 || c.DueBlock != 0):
 		return ErrPlan.with("its due time or block is missing, or does not match its schedule")
 	default:
-		if err := p.fired(c.ID, c.Due, c.DueBlock); err != nil {
+		if err := p.checkNotFired(c.ID, c.Due, c.DueBlock); err != nil {
 			return err
 		}
 		p.Due, p.DueBlock, p.Try = c.Due, c.DueBlock, 0
 	}
 	p.Disabled = c.Disabled
 	s.Plans = withKey(s.Plans, p.ID, p)
-	s.note(e, "plan.set", p.ID, "disabled %v", p.Disabled)
+	s.addHistory(e, "plan.set", p.ID, "disabled %v", p.Disabled)
 	return nil
 }
 
-// fired refuses a due time that is not after the last firing's: a plan must not fire twice for one due time.
-func (p Plan) fired(id string, due int64, block uint32) error {
+// checkNotFired refuses a due time that is not after the last firing's: a plan must not fire twice for one due time.
+func (p Plan) checkNotFired(id string, due int64, block uint32) error {
 	if max(due, int64(block)) <= p.FiredAt {
 		return ErrPlan.with("%q has already fired at %d, so it cannot be due at %d", id, p.FiredAt, max(due, int64(block)))
 	}
@@ -175,7 +175,7 @@ func (c RemovePlan) apply(s *State, e Entry) error {
 		return ErrNoPlan.with("%q", clip(c.ID))
 	}
 	s.Plans, s.Handoffs = without(s.Plans, c.ID), without(s.Handoffs, c.ID)
-	s.note(e, "plan.removed", c.ID, "")
+	s.addHistory(e, "plan.removed", c.ID, "")
 	return nil
 }
 
@@ -199,7 +199,7 @@ func (c FirePlan) apply(s *State, e Entry) error {
 		return last.inTheWay()
 	case !c.Now && !c.Again && e.At < p.Due:
 		return ErrPlan.with("%q is not due for another %d ms", c.ID, p.Due-e.At)
-	case !c.Now && !c.Again && !p.later(c):
+	case !c.Now && !c.Again && !p.hasNextDue(c):
 		return ErrPlan.with("%q is due at %d, block %d, so it cannot next be due at %d, block %d",
 			c.ID, p.Due, p.DueBlock, c.Next, c.NextBlock)
 	}
@@ -223,14 +223,14 @@ func (c FirePlan) apply(s *State, e Entry) error {
 	}
 	if c.Skip != "" {
 		p.Skipped, p.Why = p.Skipped+1, clip(c.Skip)
-		s.note(e, "plan.skipped", p.ID, "%s", c.Skip)
+		s.addHistory(e, "plan.skipped", p.ID, "%s", c.Skip)
 	}
 	s.Plans = withKey(s.Plans, p.ID, p)
 	return nil
 }
 
-// later reports whether the entry's next due time exists and is after the current one.
-func (p Plan) later(c FirePlan) bool {
+// hasNextDue reports whether the entry's next due time exists and is after the current one.
+func (p Plan) hasNextDue(c FirePlan) bool {
 	if p.Blocks != 0 {
 		return c.NextBlock > p.DueBlock && c.Next == 0
 	}

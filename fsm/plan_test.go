@@ -7,7 +7,7 @@ import (
 )
 
 func planned(change ...func(*Plan)) Plan {
-	p := Plan{ID: "nightly", Name: KindBackup, Task: *makes("").Task, Every: 3_600_000, Tries: 2, Due: 11_000}
+	p := Plan{ID: "nightly", Name: KindBackup, Task: *startBackup("").Task, Every: 3_600_000, Tries: 2, Due: 11_000}
 	for _, f := range change {
 		f(&p)
 	}
@@ -18,12 +18,12 @@ func byBlocks(p *Plan) { p.Every, p.Due, p.Blocks, p.DueBlock = 0, 0, 1000, 5000
 
 // plan is homed with a plan.
 func plan(change ...func(*Plan)) func(testing.TB) *State {
-	return then(homed, with(PutPlan{planned(change...)}))
+	return then(withVersions, with(PutPlan{planned(change...)}))
 }
 
 // fires returns the first firing of the plan, which starts a backup "p1".
 func fires(change ...func(*FirePlan)) FirePlan {
-	c := makes("p1", func(t *Task) { t.Plan = "nightly" })
+	c := startBackup("p1", func(t *Task) { t.Plan = "nightly" })
 	f := FirePlan{ID: "nightly", Due: 11_000, Next: 3_611_000, Start: &c}
 	for _, g := range change {
 		g(&f)
@@ -54,38 +54,38 @@ func fired(script ...string) func(testing.TB) *State {
 func nightly(s *State) Plan { return s.Plans["nightly"] }
 
 var planRules = []rule{
-	{name: "put", on: homed, do: PutPlan{planned(func(p *Plan) {
+	{name: "put", on: withVersions, do: PutPlan{planned(func(p *Plan) {
 		p.Try, p.Fired, p.FiredAt, p.Operation, p.Count, p.Skipped, p.Why, p.Task.Cancel = 1, 2, 3, 4, 5, 6, "w", true // fields that only the state sets
 	})}, check: func(s *State) bool {
 		return fmt.Sprint(nightly(s)) == fmt.Sprint(planned()) && history(s).Kind == "plan.put"
 	}},
-	{name: "put, by a cron expression", on: homed, do: PutPlan{planned(func(p *Plan) { p.Every, p.Cron = 0, "0 3 * * *" })}, check: func(s *State) bool { return nightly(s).Cron != "" }},
-	{name: "put, every so many blocks", on: homed, do: PutPlan{planned(byBlocks)}, check: func(s *State) bool { return nightly(s).DueBlock == 5000 }},
-	{name: "put, of a sweep", on: homed, do: PutPlan{planned(func(p *Plan) { p.Name, p.Task = KindSweep, *asks(KindSweep).Task })}, check: func(s *State) bool { return nightly(s).Name == KindSweep }},
-	{name: "put, of a verification of one", on: homed, do: PutPlan{planned(func(p *Plan) { p.Name, p.Task = KindVerify, *asks(KindVerify).Task })}, want: ErrPlan},
-	{name: "put, of a restore", on: homed, do: PutPlan{planned(func(p *Plan) { p.Name = KindRestore })}, want: ErrPlan},
-	{name: "put, without a name", on: homed, do: PutPlan{planned(func(p *Plan) { p.ID = "" })}, want: ErrPlan},
-	{name: "put, never", on: homed, do: PutPlan{planned(func(p *Plan) { p.Every = 0 })}, want: ErrPlan},
-	{name: "put, in two ways", on: homed, do: PutPlan{planned(func(p *Plan) { p.Cron = "0 3 * * *" })}, want: ErrPlan},
-	{name: "put, all the time", on: homed, do: PutPlan{planned(func(p *Plan) { p.Every = 999 })}, want: ErrPlan},
-	{name: "put, backwards", on: homed, do: PutPlan{planned(func(p *Plan) { p.Every = -1000 })}, want: ErrPlan},
-	{name: "put, with much jitter", on: homed, do: PutPlan{planned(func(p *Plan) { p.Jitter = maxJitter + 1 })}, want: ErrPlan},
-	{name: "put, with a blackout of all", on: homed, do: PutPlan{planned(func(p *Plan) { p.Blackout = MaxStep + 1 })}, want: ErrPlan},
-	{name: "put, late before it is due", on: homed, do: PutPlan{planned(func(p *Plan) { p.Late = -1 })}, want: ErrPlan},
-	{name: "put, with many tries", on: homed, do: PutPlan{planned(func(p *Plan) { p.Tries = 17 })}, want: ErrPlan},
-	{name: "put, by a long expression", on: homed, do: PutPlan{planned(func(p *Plan) { p.Every, p.Cron = 0, strings.Repeat("*", maxNamed+1) })}, want: ErrPlan},
-	{name: "put, and it is not said when it is due", on: homed, do: PutPlan{planned(func(p *Plan) { p.Due = 0 })}, want: ErrPlan},
-	{name: "put, and it was due before all time", on: homed, do: PutPlan{planned(func(p *Plan) { p.Due = -1 })}, want: ErrPlan},
-	{name: "put, due at a block, every hour", on: homed, do: PutPlan{planned(func(p *Plan) { p.DueBlock = 5 })}, want: ErrPlan},
-	{name: "put, due at a time, every so many blocks", on: homed, do: PutPlan{planned(byBlocks, func(p *Plan) { p.Due = 5 })}, want: ErrPlan},
-	{name: "put, of a backup with a name", on: homed, do: PutPlan{planned(func(p *Plan) { p.Task.Backup = "b1" })}, want: ErrPlan},
-	{name: "put, with somebody to be avoided", on: homed, do: PutPlan{planned(func(p *Plan) { p.Task.Avoid = []string{"b"} })}, want: ErrPlan},
-	{name: "put, of another plan", on: homed, do: PutPlan{planned(func(p *Plan) { p.Task.Plan = "weekly" })}, want: ErrPlan},
-	{name: "put, and it is not said how long a step may take", on: homed, do: PutPlan{planned(func(p *Plan) { p.Task.Limit = 0 })}, check: func(s *State) bool { return nightly(s).Task.Limit == 0 }},
-	{name: "put, of what cannot be asked for", on: homed, do: PutPlan{planned(func(p *Plan) { p.Task.Repository = "" })}, want: ErrAsked},
-	{name: "put, for a stranger", on: homed, do: PutPlan{planned(func(p *Plan) { p.Task.Member = "x" })}, want: ErrMember},
+	{name: "put, by a cron expression", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Every, p.Cron = 0, "0 3 * * *" })}, check: func(s *State) bool { return nightly(s).Cron != "" }},
+	{name: "put, every so many blocks", on: withVersions, do: PutPlan{planned(byBlocks)}, check: func(s *State) bool { return nightly(s).DueBlock == 5000 }},
+	{name: "put, of a sweep", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Name, p.Task = KindSweep, *startTask(KindSweep).Task })}, check: func(s *State) bool { return nightly(s).Name == KindSweep }},
+	{name: "put, of a verification of one", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Name, p.Task = KindVerify, *startTask(KindVerify).Task })}, want: ErrPlan},
+	{name: "put, of a restore", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Name = KindRestore })}, want: ErrPlan},
+	{name: "put, without a name", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.ID = "" })}, want: ErrPlan},
+	{name: "put, never", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Every = 0 })}, want: ErrPlan},
+	{name: "put, in two ways", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Cron = "0 3 * * *" })}, want: ErrPlan},
+	{name: "put, all the time", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Every = 999 })}, want: ErrPlan},
+	{name: "put, backwards", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Every = -1000 })}, want: ErrPlan},
+	{name: "put, with much jitter", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Jitter = maxJitter + 1 })}, want: ErrPlan},
+	{name: "put, with a blackout of all", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Blackout = MaxStep + 1 })}, want: ErrPlan},
+	{name: "put, late before it is due", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Late = -1 })}, want: ErrPlan},
+	{name: "put, with many tries", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Tries = 17 })}, want: ErrPlan},
+	{name: "put, by a long expression", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Every, p.Cron = 0, strings.Repeat("*", maxNamed+1) })}, want: ErrPlan},
+	{name: "put, and it is not said when it is due", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Due = 0 })}, want: ErrPlan},
+	{name: "put, and it was due before all time", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Due = -1 })}, want: ErrPlan},
+	{name: "put, due at a block, every hour", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.DueBlock = 5 })}, want: ErrPlan},
+	{name: "put, due at a time, every so many blocks", on: withVersions, do: PutPlan{planned(byBlocks, func(p *Plan) { p.Due = 5 })}, want: ErrPlan},
+	{name: "put, of a backup with a name", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Task.Backup = "b1" })}, want: ErrPlan},
+	{name: "put, with somebody to be avoided", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Task.Avoid = []string{"b"} })}, want: ErrPlan},
+	{name: "put, of another plan", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Task.Plan = "weekly" })}, want: ErrPlan},
+	{name: "put, and it is not said how long a step may take", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Task.Limit = 0 })}, check: func(s *State) bool { return nightly(s).Task.Limit == 0 }},
+	{name: "put, of what cannot be asked for", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Task.Repository = "" })}, want: ErrAsked},
+	{name: "put, for a stranger", on: withVersions, do: PutPlan{planned(func(p *Plan) { p.Task.Member = "x" })}, want: ErrMember},
 	{name: "put, one too many", on: func(t testing.TB) *State {
-		s := homed(t)
+		s := withVersions(t)
 		for i := range maxPlans {
 			s = must(t, s, PutPlan{planned(func(p *Plan) { p.ID = fmt.Sprint("p", i) })})
 		}
@@ -106,20 +106,20 @@ var planRules = []rule{
 	{name: "on, at a block and at a time", on: plan(), do: SetPlan{ID: "nightly", Due: 99_000, DueBlock: 5}, want: ErrPlan},
 	{name: "on, at a time and not at a block", on: plan(byBlocks), do: SetPlan{ID: "nightly", Due: 99_000}, want: ErrPlan},
 	{name: "on, for what it fired for", on: fired(), do: SetPlan{ID: "nightly", Due: 11_000}, want: ErrPlan},
-	{name: "off, what nobody knows", on: homed, do: SetPlan{ID: "nightly", Disabled: true}, want: ErrNoPlan},
+	{name: "off, what nobody knows", on: withVersions, do: SetPlan{ID: "nightly", Disabled: true}, want: ErrNoPlan},
 	{name: "remove", on: fired(), do: RemovePlan{"nightly"}, check: func(s *State) bool {
 		return s.Plans == nil && len(s.RunningOperations()) == 1 && history(s).Kind == "plan.removed"
 	}},
-	{name: "remove what nobody knows", on: homed, do: RemovePlan{"nightly"}, want: ErrNoPlan},
+	{name: "remove what nobody knows", on: withVersions, do: RemovePlan{"nightly"}, want: ErrNoPlan},
 
-	{name: "fire", on: plan(), do: fires(), check: all(is(StepValidate, Running), func(s *State) bool {
+	{name: "fire", on: plan(), do: fires(), check: all(expectTask(StepValidate, Running), func(s *State) bool {
 		p, o := nightly(s), newest(&testing.T{}, s)
 		return p.Due == 3_611_000 && p.FiredAt == 11_000 && p.Fired == 11_000 && p.Count == 1 && p.Operation == 11 && o.ID == 11 && o.Task.Plan == "nightly" && o.Task.Backup == "p1"
 	})},
-	{name: "fire, and say how long a step may take", on: plan(func(p *Plan) { p.Task.Limit = 0 }), do: fires(func(c *FirePlan) { c.Start.Task.Limit = 5000 }), check: all(is(StepValidate, Running), func(s *State) bool { return task(s).Limit == 5000 })},
+	{name: "fire, and say how long a step may take", on: plan(func(p *Plan) { p.Task.Limit = 0 }), do: fires(func(c *FirePlan) { c.Start.Task.Limit = 5000 }), check: all(expectTask(StepValidate, Running), func(s *State) bool { return task(s).Limit == 5000 })},
 	{name: "fire, and do not say how long a step may take", on: plan(func(p *Plan) { p.Task.Limit = 0 }), do: fires(func(c *FirePlan) { c.Start.Task.Limit = 0 }), want: ErrAsked},
 	{name: "fire, and say that a step may take longer", on: plan(), do: fires(func(c *FirePlan) { c.Start.Task.Limit++ }), want: ErrPlan},
-	{name: "fire, and avoid one", on: plan(), do: fires(func(c *FirePlan) { c.Start.Task.Avoid = []string{"c"} }), check: is(StepValidate, Running)},
+	{name: "fire, and avoid one", on: plan(), do: fires(func(c *FirePlan) { c.Start.Task.Avoid = []string{"c"} }), check: expectTask(StepValidate, Running)},
 	{name: "fire at a block", on: plan(byBlocks), do: fires(atBlock), check: func(s *State) bool {
 		return nightly(s).DueBlock == 6000 && nightly(s).FiredAt == 5000 && nightly(s).Due == 0
 	}},
@@ -132,17 +132,17 @@ var planRules = []rule{
 	{name: "fire, and next at a block", on: plan(), do: fires(func(c *FirePlan) { c.NextBlock = 5 }), want: ErrPlan},
 	{name: "fire at a block, and again at once", on: plan(byBlocks), do: fires(atBlock, func(c *FirePlan) { c.NextBlock = 5000 }), want: ErrPlan},
 	{name: "fire at a block, and next at a time", on: plan(byBlocks), do: fires(atBlock, func(c *FirePlan) { c.Next = 5 }), want: ErrPlan},
-	{name: "fire what nobody knows", on: homed, do: fires(), want: ErrNoPlan},
+	{name: "fire what nobody knows", on: withVersions, do: fires(), want: ErrNoPlan},
 	{name: "fire what is off", on: then(plan(), with(SetPlan{ID: "nightly", Disabled: true})), do: fires(), want: ErrPlan},
 	{name: "fire nothing", on: plan(), do: fires(func(c *FirePlan) { c.Start = nil }), want: ErrPlan},
 	{name: "fire, and skip it", on: plan(), do: fires(func(c *FirePlan) { c.Skip = "x" }), want: ErrPlan},
-	{name: "fire something else", on: plan(), do: fires(func(c *FirePlan) { c.Start.Name, c.Start.Task = KindSweep, asks(KindSweep).Task }), want: ErrPlan},
+	{name: "fire something else", on: plan(), do: fires(func(c *FirePlan) { c.Start.Name, c.Start.Task = KindSweep, startTask(KindSweep).Task }), want: ErrPlan},
 	{name: "fire a restart", on: plan(), do: fires(func(c *FirePlan) { c.Start.Roll = restart().Roll }), want: ErrPlan},
 	{name: "fire another task", on: plan(), do: fires(func(c *FirePlan) { c.Start.Task.Repository = "other" }), want: ErrPlan},
 	{name: "fire for nobody", on: plan(), do: fires(func(c *FirePlan) { c.Start.Task.Plan = "" }), want: ErrPlan},
 	{name: "fire for another plan", on: plan(), do: fires(func(c *FirePlan) { c.Start.Task.Plan = "weekly" }), want: ErrPlan},
-	{name: "fire while somebody else writes there", on: then(plan(), with(makes("b1"))), do: fires(), want: ErrBusy},
-	{name: "fire into the queue", on: then(plan(), with(makes("b1"))), do: fires(func(c *FirePlan) { c.Start.Queue = true }), check: stands(StepQueued, Running, "")},
+	{name: "fire while somebody else writes there", on: then(plan(), with(startBackup("b1"))), do: fires(), want: ErrBusy},
+	{name: "fire into the queue", on: then(plan(), with(startBackup("b1"))), do: fires(func(c *FirePlan) { c.Start.Queue = true }), check: expectRolling(StepQueued, Running, "")},
 	{name: "fire while the last one runs", on: fired(), at: 3_611_000, do: fires(func(c *FirePlan) { c.Due, c.Next, c.Start.Task.Backup = 3_611_000, 7_211_000, "p2" }), want: ErrBusy},
 	{name: "fire the next one", on: fired("cancel"), at: 3_611_000, do: fires(func(c *FirePlan) { c.Due, c.Next, c.Start.Task.Backup = 3_611_000, 7_211_000, "p2" }), check: func(s *State) bool { return nightly(s).Count == 2 && nightly(s).FiredAt == 3_611_000 }},
 	{name: "fire with the last one's backup", on: fired("prepare b", "cancel"), at: 3_611_000, do: fires(func(c *FirePlan) { c.Due, c.Next = 3_611_000, 7_211_000 }), want: ErrAsked},
@@ -177,7 +177,7 @@ var planRules = []rule{
 		p := nightly(s)
 		return p.Due == 11_000 && p.FiredAt == 0 && p.Count == 1 && p.Operation == 11
 	}},
-	{name: "now, what is off", on: then(plan(), with(SetPlan{ID: "nightly", Disabled: true})), do: now("p1"), check: is(StepValidate, Running)},
+	{name: "now, what is off", on: then(plan(), with(SetPlan{ID: "nightly", Disabled: true})), do: now("p1"), check: expectTask(StepValidate, Running)},
 	{name: "now, while it runs", on: fired(), do: now("p2"), want: ErrBusy},
 	{name: "now, after all tries", on: then(fired("failed"), with(again(0)), func(t testing.TB, s *State) *State { return play(t, s, "failed") }), do: now("p3"), check: func(s *State) bool { return nightly(s).Try == 0 && nightly(s).Count == 2 }},
 	{name: "now, again", on: fired("failed"), do: change(now("p2"), func(c *FirePlan) { c.Again = true }), want: ErrPlan},

@@ -37,7 +37,7 @@ func (PlanHandoff) Kind() string { return "handoff.plan" }
 
 func (FireHandoff) Kind() string { return "handoff.fire" }
 
-func (c FireHandoff) needs() uint32 {
+func (c FireHandoff) minVersion() uint32 {
 	return sinceIf(6, c.Start != nil && c.Start.Vacant)
 }
 
@@ -67,7 +67,7 @@ func (c PlanHandoff) apply(s *State, e Entry) error {
 	}
 	h.By, h.Actor = clip(e.By), clip(e.Actor)
 	s.Handoffs = withKey(s.Handoffs, id, h)
-	s.note(e, "plan.put", id, "handoff to %s at %s", cmp.Or(h.To, "the best standby"), chain.UTC(h.At))
+	s.addHistory(e, "plan.put", id, "handoff to %s at %s", cmp.Or(h.To, "the best standby"), chain.UTC(h.At))
 	return nil
 }
 
@@ -90,7 +90,7 @@ func (c FireHandoff) apply(s *State, e Entry) error {
 			return err
 		}
 	} else {
-		s.note(e, "plan.skipped", c.ID, "%s", c.Skip)
+		s.addHistory(e, "plan.skipped", c.ID, "%s", c.Skip)
 	}
 	s.Handoffs = without(s.Handoffs, c.ID)
 	return nil

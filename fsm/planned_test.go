@@ -2,8 +2,8 @@ package fsm
 
 import "testing"
 
-// tonight is leased with a handoff to b that is due at second 20.
-func tonight(t testing.TB) *State { return must(t, leased(t), planHandoff("b")) }
+// withPlannedHandoff is leased with a handoff to b that is due at second 20.
+func withPlannedHandoff(t testing.TB) *State { return must(t, leased(t), planHandoff("b")) }
 
 func planHandoff(to string) PlanHandoff {
 	return PlanHandoff{PlannedHandoff{To: to, When: "safe", At: 20_000}}
@@ -28,26 +28,26 @@ var plannedRules = []rule{
 		}
 		return s
 	}), do: PlanHandoff{PlannedHandoff{When: "now", At: 99_000}}, want: ErrPlan},
-	{name: "another plan of that name", on: then(homed, with(PlanHandoff{PlannedHandoff{When: "now", At: 99_000}})), do: PutPlan{planned(func(p *Plan) { p.ID = "handoff-10" })}, want: ErrPlan},
-	{name: "removed", on: tonight, do: RemovePlan{"handoff-7"}, check: func(s *State) bool { return s.Handoffs == nil && history(s).Kind == "plan.removed" }},
-	{name: "it blocks nothing", on: tonight, do: StartOperation{Name: KindHandoff, Handoff: &Handoff{To: "c", When: "now"}, Deadline: 9000}, check: func(s *State) bool { return len(s.Handoffs) == 1 }},
+	{name: "another plan of that name", on: then(withVersions, with(PlanHandoff{PlannedHandoff{When: "now", At: 99_000}})), do: PutPlan{planned(func(p *Plan) { p.ID = "handoff-10" })}, want: ErrPlan},
+	{name: "removed", on: withPlannedHandoff, do: RemovePlan{"handoff-7"}, check: func(s *State) bool { return s.Handoffs == nil && history(s).Kind == "plan.removed" }},
+	{name: "it blocks nothing", on: withPlannedHandoff, do: StartOperation{Name: KindHandoff, Handoff: &Handoff{To: "c", When: "now"}, Deadline: 9000}, check: func(s *State) bool { return len(s.Handoffs) == 1 }},
 
-	{name: "fire", on: tonight, at: 20_000, do: fireHandoff("b"), check: func(s *State) bool {
+	{name: "fire", on: withPlannedHandoff, at: 20_000, do: fireHandoff("b"), check: func(s *State) bool {
 		return s.Handoffs == nil && len(s.RunningOperations()) == 1 && s.Operations[0].Handoff.To == "b" && s.Operations[0].ID == 8
 	}},
-	{name: "fire too early", on: tonight, at: 19_999, do: fireHandoff("b"), want: ErrPlan},
-	{name: "fire to another", on: tonight, at: 20_000, do: fireHandoff("c"), want: ErrPlan},
-	{name: "fire, removed", on: then(tonight, with(RemovePlan{"handoff-7"})), at: 20_000, do: fireHandoff("b"), want: ErrNoPlan},
-	{name: "fire during another", on: then(tonight, with(StartOperation{Name: KindHandoff, Handoff: &Handoff{To: "c", When: "now"}, Deadline: 9000})), at: 20_000, do: fireHandoff("b"), want: ErrBusy},
-	{name: "fire and skip", on: tonight, at: 20_000, do: change(fireHandoff("b"), func(c *FireHandoff) { c.Skip = "x" }), want: ErrPlan},
-	{name: "skip", on: tonight, at: 20_000, do: FireHandoff{ID: "handoff-7", Skip: "nobody led"}, check: func(s *State) bool {
+	{name: "fire too early", on: withPlannedHandoff, at: 19_999, do: fireHandoff("b"), want: ErrPlan},
+	{name: "fire to another", on: withPlannedHandoff, at: 20_000, do: fireHandoff("c"), want: ErrPlan},
+	{name: "fire, removed", on: then(withPlannedHandoff, with(RemovePlan{"handoff-7"})), at: 20_000, do: fireHandoff("b"), want: ErrNoPlan},
+	{name: "fire during another", on: then(withPlannedHandoff, with(StartOperation{Name: KindHandoff, Handoff: &Handoff{To: "c", When: "now"}, Deadline: 9000})), at: 20_000, do: fireHandoff("b"), want: ErrBusy},
+	{name: "fire and skip", on: withPlannedHandoff, at: 20_000, do: change(fireHandoff("b"), func(c *FireHandoff) { c.Skip = "x" }), want: ErrPlan},
+	{name: "skip", on: withPlannedHandoff, at: 20_000, do: FireHandoff{ID: "handoff-7", Skip: "nobody led"}, check: func(s *State) bool {
 		return s.Handoffs == nil && len(s.Operations) == 0 && history(s).Kind == "plan.skipped" && history(s).Text == "nobody led"
 	}},
 }
 
 // TestAPlannedHandoffFiresOnce: several members believe that they lead.
 func TestAPlannedHandoffFiresOnce(t *testing.T) {
-	s := tonight(t)
+	s := withPlannedHandoff(t)
 	s, r := s.Apply(Entry{Index: 8, At: 20_000, By: "a", Command: fireHandoff("b")})
 	if r.Err != nil {
 		t.Fatal(r.Err)
@@ -78,7 +78,7 @@ func TestNothingIsWrittenThatAMemberCannotRead(t *testing.T) {
 		if s.Understood(c) == nil {
 			t.Errorf("%s is written, with a field that b does not know", c.Kind())
 		}
-		if err := tonight(t).Understood(c); err != nil {
+		if err := withPlannedHandoff(t).Understood(c); err != nil {
 			t.Errorf("all members know it: %v", err)
 		}
 	}

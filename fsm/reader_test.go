@@ -30,7 +30,7 @@ func TestAReaderNeverGetsTheLease(t *testing.T) {
 }
 
 func TestAReaderHasANodeAndNoFinalizerKey(t *testing.T) {
-	s := born(t)
+	s := withoutLease(t)
 	witness, voter := member("r", 0), member("r", 0)
 	witness.Witness, voter.Finalizers = true, []string{"PUB_BLS_r"}
 	for _, m := range []Member{witness, voter} {

@@ -46,7 +46,7 @@ func (s *State) Recovered(r Recovery) *State {
 	next.Members, next.Lost = members, lost
 	recorded := s.lastRecorded()
 	for _, id := range r.Lost {
-		next.forget(Entry{At: r.At}, id)
+		next.forgetMember(Entry{At: r.At}, id)
 	}
 	if len(lost) > 0 {
 		next.Level = max(next.Level, 2)

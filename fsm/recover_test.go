@@ -92,12 +92,12 @@ func TestRecoveredAgain(t *testing.T) {
 	}
 }
 
-// TestRecoveredIsBeyondAll: whatever the survivor's state, it may sign after the recovery only beyond every slot that its
+// TestRecoverySkipsAllOldSlots: whatever the survivor's state, it may sign after the recovery only beyond every slot that its
 // own log ever allowed and beyond what the lost members may have signed. The result survives a raft snapshot.
-func TestRecoveredIsBeyondAll(t *testing.T) {
+func TestRecoverySkipsAllOldSlots(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		tb := &testing.T{}
-		s := rapid.SampledFrom([]func(testing.TB) *State{func(testing.TB) *State { return New() }, born, leased, released, banned, guarded, func(testing.TB) *State { return filled() }}).Draw(t, "from")(tb)
+		s := rapid.SampledFrom([]func(testing.TB) *State{func(testing.TB) *State { return New() }, withoutLease, leased, released, banned, withInvite, func(testing.TB) *State { return filled() }}).Draw(t, "from")(tb)
 		beyond := chain.Slot(rapid.IntRange(0, 9000).Draw(t, "beyond"))
 		most := max(s.Lease.Last, s.LastBlock.Slot)
 		for _, l := range s.Past {

@@ -154,8 +154,8 @@ func (s Step) Part(member string) (Part, bool) {
 	return Part{}, false
 }
 
-// working reports whether a step stops nodes.
-func working(step string) bool {
+// stepStopsNodes reports whether a step stops nodes.
+func stepStopsNodes(step string) bool {
 	switch step {
 	case StepRestart, StepSwitch, StepUndo, StepFork, StepCopy, StepReplace:
 		return true
@@ -163,13 +163,13 @@ func working(step string) bool {
 	return false
 }
 
-// fails reports whether the step failed: a part has failed, or the deadline passed before all ended.
-func (s Step) fails() bool { return s.Faults() != "" || !s.Over() }
+// hasFailed reports whether the step failed: a part has failed, or the deadline passed before all ended.
+func (s Step) hasFailed() bool { return s.Faults() != "" || !s.Over() }
 
 // Working returns the operation whose current step may have stopped a member's node.
 func (s *State) Working(member string) (Operation, bool) {
 	for _, o := range s.Operations {
-		if p, ok := o.Current().Part(member); ok && o.Outcome == Running && working(o.Current().Name) && p.Ended == 0 {
+		if p, ok := o.Current().Part(member); ok && o.Outcome == Running && stepStopsNodes(o.Current().Name) && p.Ended == 0 {
 			return o, true
 		}
 	}

@@ -35,12 +35,12 @@ func (ReportOperation) Kind() string { return "operation.report" }
 
 func (CancelOperation) Kind() string { return "operation.cancel" }
 
-func (c ReportOperation) needs() uint32 {
+func (c ReportOperation) minVersion() uint32 {
 	return max(sinceIf(4, c.Stored != nil || c.Damaged), sinceIf(detailsVersion, c.Summary != "" || c.Cause != ""),
 		sinceIf(7, c.Deadline != 0))
 }
 
-func (c CancelOperation) needs() uint32 { return sinceIf(8, c.EndBy != 0) }
+func (c CancelOperation) minVersion() uint32 { return sinceIf(8, c.EndBy != 0) }
 
 func (c ReportOperation) clipped() Command {
 	c.Text, c.Fault, c.Summary = cut(c.Text, maxSaid), clip(c.Fault), cut(c.Summary, maxSaid)
@@ -56,7 +56,7 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 	if c.Number == 0 {
 		return ErrStep.with("a report must specify its step")
 	}
-	o, err := s.stepped(c.ID, c.Number)
+	o, err := s.operationAtStep(c.ID, c.Number)
 	if err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 		return err
 	}
 	if c.Fault != "" {
-		s.note(e, "operation.fault", c.Member, "%s %d: %s: %s", o.Kind, o.ID, o.Current().Name, c.Fault)
+		s.addHistory(e, "operation.fault", c.Member, "%s %d: %s: %s", o.Kind, o.ID, o.Current().Name, c.Fault)
 	}
 	return nil
 }
@@ -115,14 +115,14 @@ func (o *Operation) report(part Part, at int64) {
 	if o.Roll != nil {
 		r := *o.Roll
 		if part.Ended != 0 && part.Fault == "" {
-			r.through(step.Name, part.Member)
+			r.markDone(step.Name, part.Member)
 		}
 		o.Roll = &r
 	}
 }
 
-// through records a member that finished its part of a step.
-func (r *Roll) through(step, member string) {
+// markDone records a member that finished its part of a step.
+func (r *Roll) markDone(step, member string) {
 	switch step {
 	case StepRestart, StepSwitch, StepFork:
 		r.Done = append(slices.Clip(slices.Clone(r.Done)), member)
@@ -150,7 +150,7 @@ func (s *State) mayFinish(o Operation, c FinishOperation) error {
 	switch {
 	case c.Number != o.Number():
 		return ErrStep.with("operation %d is at step %d, not %d", o.ID, o.Number(), c.Number)
-	case c.Outcome == Canceled && o.EndBy == 0 && (!o.Roll.Cancel || step.fails()):
+	case c.Outcome == Canceled && o.EndBy == 0 && (!o.Roll.Cancel || step.hasFailed()):
 		return ErrStep.with("a rolling operation must be canceled with %s", CancelOperation{}.Kind())
 	case c.Outcome != Done, step.Name == StepValidate && s.Needless(o):
 		return nil
@@ -163,7 +163,7 @@ func (s *State) mayFinish(o Operation, c FinishOperation) error {
 }
 
 func (c CancelOperation) apply(s *State, e Entry) error {
-	o, err := s.stepped(c.ID, 0)
+	o, err := s.operationAtStep(c.ID, 0)
 	if err != nil {
 		return err
 	}
@@ -175,16 +175,16 @@ func (c CancelOperation) apply(s *State, e Entry) error {
 	}
 	step := o.Current()
 	switch {
-	case o.Roll.Fault != "" || working(step.Name) && step.Faults() != "":
+	case o.Roll.Fault != "" || stepStopsNodes(step.Name) && step.Faults() != "":
 		return ErrStep.with("operation %d is being rolled back, or will end by itself", c.ID)
 	case step.Name == StepArm || step.Name == StepFork || step.Name == StepResume:
 		return ErrStep.with("operation %d is a hard fork that is already under way", c.ID)
-	case !working(step.Name) || step.Over():
+	case !stepStopsNodes(step.Name) || step.Over():
 		return s.endOperation(e, c.ID, "", Canceled, c.Reason)
 	case o.Roll.Cancel:
 		return nil
 	}
-	s.note(e, "operation.cancel", "", "%s %d stops after %s", o.Kind, o.ID, step.Assignee)
+	s.addHistory(e, "operation.cancel", "", "%s %d stops after %s", o.Kind, o.ID, step.Assignee)
 	return s.changeOperation(c.ID, "", func(o *Operation) {
 		r := *o.Roll
 		r.Cancel = true
@@ -196,12 +196,12 @@ func (c CancelOperation) apply(s *State, e Entry) error {
 func (s *State) cancelBy(o Operation, c CancelOperation, e Entry) error {
 	step := o.Current()
 	switch {
-	case !working(step.Name) || step.Name == StepFork || !step.fails() && step.Name != StepReplace:
+	case !stepStopsNodes(step.Name) || step.Name == StepFork || !step.hasFailed() && step.Name != StepReplace:
 		return s.endOperation(e, c.ID, "", Canceled, c.Reason)
 	case o.EndBy != 0:
 		return nil
 	}
-	s.note(e, "operation.cancel", step.Assignee, "%s %d stops after %s", o.Kind, o.ID, step.Assignee)
+	s.addHistory(e, "operation.cancel", step.Assignee, "%s %d stops after %s", o.Kind, o.ID, step.Assignee)
 	return s.changeOperation(c.ID, "", func(o *Operation) {
 		if o.EndBy = c.EndBy; o.Roll != nil {
 			o.Roll = new(*o.Roll)

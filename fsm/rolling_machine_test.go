@@ -28,10 +28,10 @@ var midway = []func(testing.TB) *State{
 	overlaid("restart b", "ok b", "restart c", "bad c x"),
 	then(on(restart("b")), with(queued(restart("c")), upgrade())),
 	then(on(upgrade(), "stage a b c"), with(queued(upgrade()), rollout())),
-	then(on(makes("b1"), "prepare b", "ok b", "copy b"), with(queued(makes("b2")))),
+	then(on(startBackup("b1"), "prepare b", "ok b", "copy b"), with(queued(startBackup("b2")))),
 	storing,
-	onKept(asks(KindRestore), "fetch b", "ok b", "replace b"),
-	then(onKept(asks(KindSweep, unknown), "sweep b"), with(PutPlan{planned(func(p *Plan) { p.ID = "p" })})),
+	onKept(startTask(KindRestore), "fetch b", "ok b", "replace b"),
+	then(onKept(startTask(KindSweep, unknown), "sweep b"), with(PutPlan{planned(func(p *Plan) { p.ID = "p" })})),
 }
 
 // rollingKinds are the commands for long walks through rolling operations. The first ones are drawn more often.
@@ -47,7 +47,7 @@ var rollingKinds = func() (kinds []string) {
 
 func TestRollingMachine(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := newMachine(rapid.SampledFrom(append([]func(testing.TB) *State{homed}, midway...)).Draw(t, "from")(&testing.T{}), rollingKinds)
+		m := newMachine(rapid.SampledFrom(append([]func(testing.TB) *State{withVersions}, midway...)).Draw(t, "from")(&testing.T{}), rollingKinds)
 		for i := range rapid.IntRange(60, 120).Draw(t, "entries") {
 			m.kinds = rollingKinds
 			if running := m.live.RunningOperations(); !slices.ContainsFunc(running, Operation.Rolling) {
@@ -88,7 +88,7 @@ func mostly[T any](t *rapid.T, v T, others []T, name string) T {
 func (m *machine) drawRolling(t *rapid.T) Operation {
 	var running, all []Operation
 	for _, o := range m.live.Operations {
-		if o.stepped() && o.Outcome == Running {
+		if o.usesSteps() && o.Outcome == Running {
 			running = append(running, o)
 		}
 		all = append(all, o)
@@ -171,14 +171,14 @@ func (m *machine) drawMembers(t *rapid.T, o Operation, step string) []string {
 		if step == StepValidate {
 			return nil
 		}
-		return []string{first(o.Current().Assignee, rapid.SampledFrom([]string{"b", "c", "a"}).Draw(t, "worker"))}
+		return []string{firstNonEmpty(o.Current().Assignee, rapid.SampledFrom([]string{"b", "c", "a"}).Draw(t, "worker"))}
 	}
 	left := m.live.Left(o)
 	switch step {
 	case StepStage, StepArm, StepFork, StepTrigger:
 		return left
 	case StepUndo:
-		return []string{rapid.SampledFrom(append(o.begun(), "b")).Draw(t, "undo")}
+		return []string{rapid.SampledFrom(append(o.touchedMembers(), "b")).Draw(t, "undo")}
 	case StepRestart, StepSwitch, StepSnapshot:
 		return []string{rapid.SampledFrom(append(left, "a")).Draw(t, "next")}
 	}
@@ -273,7 +273,7 @@ func (m *machine) rolling(t failer, before, after *State, e Entry, result Result
 	if wanted(before) != wanted(after) && !ends && !turns && !removes {
 		t.Fatalf("%s changed what members are to run: %s, was %s", e.Command.Kind(), wanted(after), wanted(before))
 	}
-	if turns && result.Err == nil && result.Index == e.Index && working(turn.Step) && turn.Step != StepFork {
+	if turns && result.Err == nil && result.Index == e.Index && stepStopsNodes(turn.Step) && turn.Step != StepFork {
 		if l := before.Lease; l.Open() && slices.Contains(turn.Members, l.Holder) {
 			t.Fatalf("step %q stops the holder's node", turn.Step)
 		}
@@ -287,7 +287,7 @@ func (m *machine) rolling(t failer, before, after *State, e Entry, result Result
 
 // expiry returns the step number for an expiry.
 func (o Operation) expiry() int {
-	if o.stepped() {
+	if o.usesSteps() {
 		return o.Number()
 	}
 	return 0
@@ -298,7 +298,7 @@ func (m *machine) left(t failer, before, after *State, o Operation) {
 	settled(t, fmt.Sprintf("%s %d", o.Kind, o.ID), after, o)
 	for id, h := range before.Homes {
 		now := after.Homes[id]
-		if o.Rolling() && !slices.Contains(o.begun(), id) && (h.Tag != now.Tag || h.Config != now.Config) {
+		if o.Rolling() && !slices.Contains(o.touchedMembers(), id) && (h.Tag != now.Tag || h.Config != now.Config) {
 			t.Fatalf("the end of %s %d, which did not come to %s, changed its home from %+v to %+v", o.Kind, o.ID, id, h, now)
 		}
 	}

@@ -38,7 +38,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 			return ErrMember.with("%q is a witness: it has no node", id)
 		case slices.Contains(r.Members[:i], id):
 			return ErrAsked.with("%q is listed twice", id)
-		case c.Name == KindRollout && !named(r.Configs[id]):
+		case c.Name == KindRollout && !isValidName(r.Configs[id]):
 			return ErrAsked.with("no configuration for %q", id)
 		}
 	}
@@ -55,7 +55,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 			return err
 		}
 	}
-	r.Before = s.before(r.Members)
+	r.Before = s.desiredAndRunning(r.Members)
 	o.Roll = &r
 	first := StepValidate
 	if other, ok := s.blocker(*o); ok && !c.Queue {
@@ -63,7 +63,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 	} else if ok {
 		first = StepQueued
 	} else if c.Queue {
-		if err := s.lasts(e, StepQueued, o.Deadline); err != nil {
+		if err := s.checkStepDeadline(e, StepQueued, o.Deadline); err != nil {
 			return err
 		}
 		o.Deadline = e.At + PlanTime // the requested deadline was for the wait
@@ -74,7 +74,7 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 
 // check refuses an invalid upgrade.
 func (u Upgrade) check() error {
-	if !tagged(u.Tag) {
+	if !isVersionTag(u.Tag) {
 		return ErrAsked.with("%q is not a valid version", clip(u.Tag))
 	}
 	row := TableRow{Code: "-", Table: "-", Field: "-"}
@@ -82,12 +82,12 @@ func (u Upgrade) check() error {
 		row = *u.Row
 	}
 	for _, text := range []string{u.Feature, row.Code, row.Scope, row.Table, row.Key, row.Field} {
-		if text != "" && !named(text) {
+		if text != "" && !isValidName(text) {
 			return ErrAsked.with("%q must have at most %d bytes and no control characters", clip(text), maxNamed)
 		}
 	}
 	switch {
-	case u.SHA256 != "" && !hashed(u.SHA256):
+	case u.SHA256 != "" && !isSHA256(u.SHA256):
 		return ErrAsked.with("sha256 must be 64 hex digits")
 	case u.HardFork && (u.AtBlock == 0 || u.Feature != "" || u.Row != nil || u.UndoAll || u.Snapshot):
 		return ErrAsked.with(
@@ -96,14 +96,14 @@ func (u Upgrade) check() error {
 		return ErrAsked.with("a table row needs a code, a table and a field")
 	case len(row.Value) > maxText:
 		return ErrAsked.with("the value has %d bytes; the limit is %d", len(row.Value), maxText)
-	case u.triggers() > 1:
+	case u.countTriggers() > 1:
 		return ErrAsked.with("only one trigger is allowed: a block, a feature or a table row")
 	}
 	return nil
 }
 
-// triggers counts the conditions that an upgrade waits for after staging.
-func (u Upgrade) triggers() (n int) {
+// countTriggers counts the conditions that an upgrade waits for after staging.
+func (u Upgrade) countTriggers() (n int) {
 	for _, is := range []bool{u.AtBlock != 0, u.Feature != "", u.Row != nil} {
 		if is {
 			n++
@@ -115,8 +115,8 @@ func (u Upgrade) triggers() (n int) {
 // maxTag bounds the tag of a version, in bytes.
 const maxTag = 64
 
-// tagged reports whether text is a valid version tag, which names a folder; node/versions has the same rule.
-func tagged(text string) bool {
+// isVersionTag reports whether text is a valid version tag, which names a folder; node/versions has the same rule.
+func isVersionTag(text string) bool {
 	letter := func(r rune) bool { return r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' }
 	return text != "" && len(text) <= maxTag && letter(rune(text[0])) &&
 		!strings.ContainsFunc(text, func(r rune) bool { return !letter(r) && !strings.ContainsRune("._+-", r) })

@@ -67,13 +67,13 @@ func (c TurnOperation) clipped() Command {
 	return c
 }
 
-// stepped returns a running rolling or backup operation. It must be at the given step, unless number is 0.
-func (s *State) stepped(id uint64, number int) (Operation, error) {
+// operationAtStep returns a running rolling or backup operation. It must be at the given step, unless number is 0.
+func (s *State) operationAtStep(id uint64, number int) (Operation, error) {
 	o, ok := s.Operation(id)
 	switch {
 	case !ok:
 		return o, ErrOperation.with("%d", id)
-	case !o.stepped():
+	case !o.usesSteps():
 		return o, ErrStep.with("%s %d is not a rolling operation", o.Kind, id)
 	case o.Outcome != Running:
 		return o, ErrEnded.with("operation %d is %s", id, o.Outcome)
@@ -87,14 +87,14 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 	if c.Number == 0 {
 		return ErrStep.with("the command must specify the step that it ends")
 	}
-	o, err := s.stepped(c.ID, c.Number)
+	o, err := s.operationAtStep(c.ID, c.Number)
 	if err != nil {
 		return err
 	}
 	if o.Task != nil {
 		return s.turnTask(o, c, e)
 	}
-	if err := s.mayTurn(o, c, e); err != nil {
+	if err := s.validateNextStep(o, c, e); err != nil {
 		return err
 	}
 	r := *o.Roll
@@ -109,12 +109,12 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 		step.Parts = append(step.Parts, Part{Member: id, Incarnation: s.Members[id].Incarnation})
 	}
 	if o.Current().Name == StepValidate {
-		r.Before = s.before(r.Members) // some members may not have reported what they run when the operation started
+		r.Before = s.desiredAndRunning(r.Members) // some members may not have reported what they run when the operation started
 	}
 	if c.Step == StepUndo {
-		r.Done = but(r.Done, c.Members[0])
+		r.Done = listWithout(r.Done, c.Members[0])
 	}
-	s.want(o.Kind, step, &r)
+	s.setDesired(o.Kind, step, &r)
 	if c.Step == StepUndo && r.OnEvidence {
 		s.judgeConfig(o, c.Members[0])
 	}
@@ -126,13 +126,13 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 		return err
 	}
 	if c.Step != StepValidate {
-		s.note(e, "operation.step", step.Assignee, "%s %d: %s%s", o.Kind, o.ID, c.Step, because(c.Fault))
+		s.addHistory(e, "operation.step", step.Assignee, "%s %d: %s%s", o.Kind, o.ID, c.Step, reasonSuffix(c.Fault))
 	}
 	return nil
 }
 
-// mayTurn returns the reason to refuse the next step, or nil.
-func (s *State) mayTurn(o Operation, c TurnOperation, e Entry) error {
+// validateNextStep returns the reason to refuse the next step, or nil.
+func (s *State) validateNextStep(o Operation, c TurnOperation, e Entry) error {
 	now, r := o.Current(), *o.Roll
 	fault := r.Fault + c.Fault
 	back := c.Step == StepUndo || c.Step == StepHandOver && o.Kind != KindRestart
@@ -146,12 +146,12 @@ func (s *State) mayTurn(o Operation, c TurnOperation, e Entry) error {
 		return ErrBusy.with("%s %d, at step %q", other.Kind, other.ID, other.Current().Name)
 	case r.Cancel && fault == "":
 		return ErrEnded.with("operation %d is being canceled", c.ID)
-	case fault == "" && now.fails() && c.Step != StepResume:
+	case fault == "" && now.hasFailed() && c.Step != StepResume:
 		return ErrStep.with("step %d, %q, failed or timed out", c.Number, now.Name)
 	case fault == "" && c.Step == StepUndo, fault != "" && !back:
 		return ErrStep.with("cannot go to step %q when the fault is %q", c.Step, clip(fault))
 	}
-	if err := s.lasts(e, c.Step, c.Deadline); err != nil {
+	if err := s.checkStepDeadline(e, c.Step, c.Deadline); err != nil {
 		return err
 	}
 	if disruptive(o.Kind, c.Step) && !disruptive(o.Kind, now.Name) {
@@ -161,7 +161,7 @@ func (s *State) mayTurn(o Operation, c TurnOperation, e Entry) error {
 			}
 		}
 	}
-	if err := r.order(now.Name, c.Step, fault); err != nil {
+	if err := r.checkStepOrder(now.Name, c.Step, fault); err != nil {
 		return err
 	}
 	if c.Step == StepTakeOver && (!r.TakeOver || len(s.Left(o)) > 0) {
@@ -170,8 +170,8 @@ func (s *State) mayTurn(o Operation, c TurnOperation, e Entry) error {
 	return s.mayDo(o, c)
 }
 
-// order refuses a step that the upgrade's request does not include, and one that skips a requested step.
-func (r Roll) order(now, step, fault string) error {
+// checkStepOrder refuses a step that the upgrade's request does not include, and one that skips a requested step.
+func (r Roll) checkStepOrder(now, step, fault string) error {
 	u := r.Upgrade
 	if u == nil || fault != "" {
 		return nil
@@ -181,9 +181,9 @@ func (r Roll) order(now, step, fault string) error {
 	switch {
 	case u.HardFork && (step == StepSwitch || step == StepHandOver), !u.HardFork && step == StepArm:
 		return ErrStep.with("step %q does not apply to this kind of upgrade", step)
-	case step == StepTrigger && u.triggers() == 0, step == StepSnapshot && !u.Snapshot:
+	case step == StepTrigger && u.countTriggers() == 0, step == StepSnapshot && !u.Snapshot:
 		return ErrStep.with("step %q was not requested", step)
-	case now == StepStage && step != StepTrigger && u.triggers() > 0 && !u.HardFork:
+	case now == StepStage && step != StepTrigger && u.countTriggers() > 0 && !u.HardFork:
 		return ErrStep.with("step %q must come first", StepTrigger)
 	case begins && now != StepSnapshot && u.Snapshot:
 		return ErrStep.with("step %q must come first", StepSnapshot)
@@ -191,8 +191,8 @@ func (r Roll) order(now, step, fault string) error {
 	return nil
 }
 
-// lasts refuses a deadline that is too far away.
-func (s *State) lasts(e Entry, step string, deadline int64) error {
+// checkStepDeadline refuses a deadline that is too far away.
+func (s *State) checkStepDeadline(e Entry, step string, deadline int64) error {
 	if step != StepQueued && step != StepTrigger {
 		return mayLast(e, deadline)
 	}
@@ -215,31 +215,31 @@ func (s *State) mayDo(o Operation, c TurnOperation) error {
 		return ErrStep.with("step %q must include all remaining members", c.Step)
 	}
 	for _, other := range s.RunningOperations() {
-		if other.Handoff != nil && working(c.Step) {
+		if other.Handoff != nil && stepStopsNodes(c.Step) {
 			return ErrBusy.with("%s %d from %q to %q", other.Kind, other.ID, other.Handoff.From, other.Handoff.To)
 		}
 	}
 	for i, id := range c.Members {
 		m, ok := s.Members[id]
-		known := first(s.Homes[id].Tag, s.Homes[id].Runs.Tag)
+		known := firstNonEmpty(s.Homes[id].Tag, s.Homes[id].Runs.Tag)
 		if o.Kind == KindRollout {
-			known = first(s.Homes[id].Config, s.Homes[id].Runs.Config)
+			known = firstNonEmpty(s.Homes[id].Config, s.Homes[id].Runs.Config)
 		}
 		switch {
 		case !ok || !m.HasNode() || !slices.Contains(r.Members, id):
 			return ErrMember.with("%q", id)
 		case slices.Contains(c.Members[:i], id):
 			return ErrMember.with("%q is listed twice", id)
-		case (working(c.Step) && c.Step != StepFork || c.Step == StepSnapshot) && s.Lease.Open() && s.Lease.Holder == id &&
+		case (stepStopsNodes(c.Step) && c.Step != StepFork || c.Step == StepSnapshot) && s.Lease.Open() && s.Lease.Holder == id &&
 			!s.MayInterrupt(o):
 			return ErrHolds.with("%q", id)
-		case working(c.Step) && o.Kind != KindRestart && known == "" && c.Step != StepSwitch: // another version may fix a node that cannot report what it runs
+		case stepStopsNodes(c.Step) && o.Kind != KindRestart && known == "" && c.Step != StepSwitch: // another version may fix a node that cannot report what it runs
 			return ErrStep.with("it is unknown what %q runs, so it could not be rolled back", id)
 		case c.Step == StepUndo:
 			if err := o.mayUndo(id); err != nil {
 				return err
 			}
-		case working(c.Step) && slices.Contains(r.Done, id):
+		case stepStopsNodes(c.Step) && slices.Contains(r.Done, id):
 			return ErrStep.with("%q has already finished", id)
 		}
 	}
@@ -249,9 +249,9 @@ func (s *State) mayDo(o Operation, c TurnOperation) error {
 // mayUndo returns the reason why a member cannot be rolled back, or nil.
 func (o Operation) mayUndo(id string) error {
 	switch {
-	case !slices.Contains(o.begun(), id):
+	case !slices.Contains(o.touchedMembers(), id):
 		return ErrStep.with("work on %q never started", id)
-	case o.Kind == KindUpgrade && first(o.Roll.Before[id].Tag, o.Roll.Before[id].Runs.Tag) == "":
+	case o.Kind == KindUpgrade && firstNonEmpty(o.Roll.Before[id].Tag, o.Roll.Before[id].Runs.Tag) == "":
 		return ErrStep.with("the previous version of %q is unknown, so it cannot be rolled back", id)
 	case slices.Contains(o.Roll.Undone, id):
 		return ErrStep.with("%q was already rolled back", id)
@@ -261,12 +261,12 @@ func (o Operation) mayUndo(id string) error {
 	return nil
 }
 
-// begun returns the members whose nodes the steps so far may have stopped, each once.
-func (o Operation) begun() []string {
+// touchedMembers returns the members whose nodes the steps so far may have stopped, each once.
+func (o Operation) touchedMembers() []string {
 	var list []string
 	for _, step := range o.Steps {
 		for _, p := range step.Parts {
-			if working(step.Name) && !slices.Contains(list, p.Member) {
+			if stepStopsNodes(step.Name) && !slices.Contains(list, p.Member) {
 				list = append(list, p.Member)
 			}
 		}
@@ -274,13 +274,13 @@ func (o Operation) begun() []string {
 	return list
 }
 
-// but returns a copy of the list without id.
-func but(list []string, id string) []string {
+// listWithout returns a copy of the list without id.
+func listWithout(list []string, id string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(other string) bool { return other == id })
 }
 
-// before returns what the members should run and do run.
-func (s *State) before(members []string) map[string]Home {
+// desiredAndRunning returns what the members should run and do run.
+func (s *State) desiredAndRunning(members []string) map[string]Home {
 	now := make(map[string]Home, len(members))
 	for _, id := range members {
 		now[id] = s.Homes[id]

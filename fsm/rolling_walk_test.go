@@ -24,7 +24,7 @@ func TestWalks(t *testing.T) {
 	}
 	for seed := range uint64(seeds) {
 		w := walk{rand: rand.New(rand.NewPCG(seed, 7)), at: 20_000}
-		w.machine = newMachine(homed(t), nil)
+		w.machine = newMachine(withVersions(t), nil)
 		w.kinds = w.candidates
 		w.take(t, seed, 150, met)
 	}

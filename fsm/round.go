@@ -80,7 +80,7 @@ func (PutRound) Kind() string { return "round.put" }
 
 func (PutWindow) Kind() string { return "round.window" }
 
-func (c PutWindow) needs() uint32 { return sinceIf(5, c.Window.Slots != "") }
+func (c PutWindow) minVersion() uint32 { return sinceIf(5, c.Window.Slots != "") }
 
 // lateWindows is how far back (a minute) a round is refused as delayed. An older one is accepted: then the previous
 // proposer's clock was ahead, and the round must not stand still until that time comes.
@@ -101,7 +101,7 @@ func (c PutRound) apply(s *State, e Entry) error {
 		return ErrRound.with("window %d is older than the current one, %d", c.Window, s.Round.Window)
 	}
 	if c.Version != s.Round.Version || len(s.Round.Schedule) == 0 {
-		s.note(e, "round.schedule", "", "version %d, %d producers", c.Version, len(c.Schedule))
+		s.addHistory(e, "round.schedule", "", "version %d, %d producers", c.Version, len(c.Schedule))
 	}
 	s.Round.Version, s.Round.Schedule = c.Version, c.Schedule
 	s.Round.Producers, s.Round.Window = maps.Clone(c.Producers), c.Window
@@ -122,7 +122,7 @@ func (s *State) putWindow(e Entry, w Window) error {
 		return ErrRound.with("inconsistent window at slot %d for %q: due %d, signed %d, missed %d",
 			w.First, w.Producer, w.Due, w.Signed, w.Missed)
 	}
-	if w.Slots != "" && !w.marked() {
+	if w.Slots != "" && !w.slotsMatchCounts() {
 		return ErrRound.with("the slots %q of the window at %d do not match its counts: signed %d, missed %d",
 			clip(w.Slots), w.First, w.Signed, w.Missed)
 	}
@@ -135,7 +135,7 @@ func (s *State) putWindow(e Entry, w Window) error {
 			copy(next, s.Round.Windows)
 			next[i] = w
 			s.Round.Windows = next
-			s.sum(w, o)
+			s.addWindowToHour(w, o)
 			s.noteMissed(e, w, o.Missed)
 			return nil
 		}
@@ -145,13 +145,13 @@ func (s *State) putWindow(e Entry, w Window) error {
 	}
 	s.Round.Windows = appendBounded(s.Round.Windows, w, maxWindows)
 	slices.SortFunc(s.Round.Windows, func(a, b Window) int { return cmp.Compare(a.First, b.First) })
-	s.sum(w, Window{})
+	s.addWindowToHour(w, Window{})
 	s.noteMissed(e, w, 0)
 	return nil
 }
 
-// marked reports whether Slots says the same as the window's counts.
-func (w Window) marked() bool {
+// slotsMatchCounts reports whether Slots says the same as the window's counts.
+func (w Window) slotsMatchCounts() bool {
 	signed, missed := strings.Count(w.Slots, "s"), strings.Count(w.Slots, "m")
 	return len(w.Slots) == chain.WindowSlots && signed == w.Signed && missed == w.Missed && signed+missed+strings.Count(w.Slots, ".") == chain.WindowSlots
 }
@@ -159,9 +159,9 @@ func (w Window) marked() bool {
 // hour is in ms.
 const hour = 3_600_000
 
-// sum adds a window to its hour, in place of an earlier count of it. Only windows with slots are in the hours: the others
+// addWindowToHour adds a window to its hour, in place of an earlier count of it. Only windows with slots are in the hours: the others
 // are from before version 5. None is added twice, since the state refuses a window that is older than those it remembers.
-func (s *State) sum(w, before Window) {
+func (s *State) addWindowToHour(w, before Window) {
 	if w.Slots == "" {
 		return
 	}

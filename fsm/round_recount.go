@@ -19,7 +19,7 @@ type Gap struct {
 // Contains reports whether a slot is in the gap.
 func (g Gap) Contains(slot chain.Slot) bool { return g.First <= slot && slot <= g.Last }
 
-func (g Gap) whole() bool {
+func (g Gap) isValid() bool {
 	return g.First < g.Last && g.First == g.First.WindowFirst() && g.Last == g.Last.WindowLast()
 }
 
@@ -71,7 +71,7 @@ func (c SettleWindow) apply(s *State, e Entry) error {
 
 func (c NoteGap) apply(s *State, e Entry) error {
 	g := c.Gap
-	if !g.whole() || g.First < s.Round.next() {
+	if !g.isValid() || g.First < s.Round.next() {
 		return ErrRound.with("cannot record a gap from slot %d to %d when the next slot to count is %d",
 			g.First, g.Last, s.Round.next())
 	}
@@ -82,14 +82,14 @@ func (c NoteGap) apply(s *State, e Entry) error {
 		return nil
 	}
 	s.Round.Gaps = appendBounded(s.Round.Gaps, g, maxGaps)
-	s.note(e, "round.uncounted", "", "nobody counted our slots from slot %d on", g.First)
+	s.addHistory(e, "round.uncounted", "", "nobody counted our slots from slot %d on", g.First)
 	return nil
 }
 
 func (c FillGap) apply(s *State, e Entry) error {
 	g := c.Gap
 	i := slices.IndexFunc(s.Round.Gaps, func(o Gap) bool { return o.Contains(g.First) && o.Contains(g.Last) })
-	if i < 0 || !g.whole() {
+	if i < 0 || !g.isValid() {
 		return ErrRound.with("the slots from %d to %d are not in a gap", g.First, g.Last)
 	}
 	var sum Hour

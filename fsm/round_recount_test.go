@@ -19,8 +19,8 @@ func refuses(t *testing.T, s *State, commands ...Command) {
 
 func TestAFinalWindowReplacesTheFirstCount(t *testing.T) {
 	signed, missed := Window{"alice", 1200, 12, 12, 0, "ssssssssssss"}, Window{"alice", 1200, 12, 0, 12, "mmmmmmmmmmmm"}
-	refuses(t, born(t), SettleWindow{missed})
-	s := must(t, must(t, born(t), PutWindow{signed}), SettleWindow{missed})
+	refuses(t, withoutLease(t), SettleWindow{missed})
+	s := must(t, must(t, withoutLease(t), PutWindow{signed}), SettleWindow{missed})
 	if h := s.Round.Hours[0]; h.Due != 12 || h.Missed != 12 || !s.Round.IsFinal(1200) {
 		t.Errorf("%+v", s.Round)
 	}
@@ -35,7 +35,7 @@ func TestAFinalWindowReplacesTheFirstCount(t *testing.T) {
 }
 
 func TestAGapIsFilledOnce(t *testing.T) {
-	s := must(t, born(t), PutWindow{Window{"alice", 1200, 12, 12, 0, ""}})
+	s := must(t, withoutLease(t), PutWindow{Window{"alice", 1200, 12, 12, 0, ""}})
 	refuses(t, s, NoteGap{Gap{1200, 1211}}, NoteGap{Gap{1213, 1223}}, NoteGap{})
 	s = must(t, must(t, s, NoteGap{Gap{1212, 1235}}), NoteGap{Gap{1236, 1259}})
 	at := chain.Slot(1224).UnixMilli() / hour * hour

@@ -15,7 +15,7 @@ func inRound(t testing.TB) *State {
 
 // counted has the maximum number of finished windows: every second one, from slot 1200 on.
 func counted(t testing.TB) *State {
-	s := born(t)
+	s := withoutLease(t)
 	for i := range maxWindows {
 		s = must(t, s, PutWindow{Window{"alice", chain.Slot(1200 + 24*i), 12, 12, 0, ""}})
 	}
@@ -39,8 +39,8 @@ var roundRules = []rule{
 	{name: "late", on: inRound, do: PutRound{3, nil, nil, 49}, want: ErrRound},
 	{name: "after a wrong clock", on: inRound, do: PutRound{3, nil, nil, 50 - lateWindows - 1}, check: func(s *State) bool { return s.Round.Window == 50-lateWindows-1 }},
 
-	{name: "a window", on: born, do: PutWindow{Window{"alice", 1200, 12, 12, 0, ""}}, check: func(s *State) bool { return len(s.Round.Windows) == 1 && len(s.History) == 5 }},
-	{name: "a window seen in part", on: born, do: PutWindow{Window{"alice", 1200, 5, 3, 2, ""}}, check: func(s *State) bool { return s.History[5].Kind == "round.missed" }},
+	{name: "a window", on: withoutLease, do: PutWindow{Window{"alice", 1200, 12, 12, 0, ""}}, check: func(s *State) bool { return len(s.Round.Windows) == 1 && len(s.History) == 5 }},
+	{name: "a window seen in part", on: withoutLease, do: PutWindow{Window{"alice", 1200, 5, 3, 2, ""}}, check: func(s *State) bool { return s.History[5].Kind == "round.missed" }},
 	{name: "a window counted again", on: counted, do: PutWindow{Window{"alice", 1224, 12, 10, 2, ""}}, check: func(s *State) bool {
 		return len(s.Round.Windows) == maxWindows && s.Round.Windows[1].Missed == 2 && ordered(s)
 	}},
@@ -49,28 +49,28 @@ var roundRules = []rule{
 	}},
 	{name: "a window that comes late", on: counted, do: PutWindow{Window{"alice", 1212, 12, 12, 0, ""}}, check: ordered},
 	{name: "a window long forgotten", on: counted, do: PutWindow{Window{"alice", 12, 12, 12, 0, ""}}, want: ErrRound},
-	{name: "half a window", on: born, do: PutWindow{Window{"alice", 1201, 12, 12, 0, ""}}, want: ErrRound},
-	{name: "thirteen slots", on: born, do: PutWindow{Window{"alice", 1200, 13, 13, 0, ""}}, want: ErrRound},
-	{name: "slots that do not add up", on: born, do: PutWindow{Window{"alice", 1200, 12, 12, 1, ""}}, want: ErrRound},
-	{name: "less than nothing", on: born, do: PutWindow{Window{"alice", 1200, 12, 13, -1, ""}}, want: ErrRound},
-	{name: "another's window", on: born, do: PutWindow{Window{"carol", 1200, 12, 12, 0, ""}}, want: ErrRound},
+	{name: "half a window", on: withoutLease, do: PutWindow{Window{"alice", 1201, 12, 12, 0, ""}}, want: ErrRound},
+	{name: "thirteen slots", on: withoutLease, do: PutWindow{Window{"alice", 1200, 13, 13, 0, ""}}, want: ErrRound},
+	{name: "slots that do not add up", on: withoutLease, do: PutWindow{Window{"alice", 1200, 12, 12, 1, ""}}, want: ErrRound},
+	{name: "less than nothing", on: withoutLease, do: PutWindow{Window{"alice", 1200, 12, 13, -1, ""}}, want: ErrRound},
+	{name: "another's window", on: withoutLease, do: PutWindow{Window{"carol", 1200, 12, 12, 0, ""}}, want: ErrRound},
 }
 
 // hourRules are of version 5.
 var hourRules = []rule{
-	{name: "a window without slots is in no hour", on: born, do: PutWindow{Window{"alice", 1200, 12, 12, 0, ""}}, check: func(s *State) bool { return s.Round.Hours == nil && s.Level == 0 }},
-	{name: "a window with slots", on: born, do: PutWindow{Window{"alice", 1200, 12, 11, 1, "ssssmsssssss"}}, check: func(s *State) bool {
+	{name: "a window without slots is in no hour", on: withoutLease, do: PutWindow{Window{"alice", 1200, 12, 12, 0, ""}}, check: func(s *State) bool { return s.Round.Hours == nil && s.Level == 0 }},
+	{name: "a window with slots", on: withoutLease, do: PutWindow{Window{"alice", 1200, 12, 11, 1, "ssssmsssssss"}}, check: func(s *State) bool {
 		return len(s.Round.Hours) == 1 && s.Round.Hours[0] == Hour{chain.EpochMillis, 12, 11, 1} && s.Level == 5
 	}},
-	{name: "slots that say something else", on: born, do: PutWindow{Window{"alice", 1200, 12, 12, 0, "ssssmsssssss"}}, want: ErrRound},
-	{name: "slots of another alphabet", on: born, do: PutWindow{Window{"alice", 1200, 11, 11, 0, "sssssssssss?"}}, want: ErrRound},
-	{name: "too few slots", on: born, do: PutWindow{Window{"alice", 1200, 11, 11, 0, "sssssssssss"}}, want: ErrRound},
+	{name: "slots that say something else", on: withoutLease, do: PutWindow{Window{"alice", 1200, 12, 12, 0, "ssssmsssssss"}}, want: ErrRound},
+	{name: "slots of another alphabet", on: withoutLease, do: PutWindow{Window{"alice", 1200, 11, 11, 0, "sssssssssss?"}}, want: ErrRound},
+	{name: "too few slots", on: withoutLease, do: PutWindow{Window{"alice", 1200, 11, 11, 0, "sssssssssss"}}, want: ErrRound},
 }
 
 // TestHoursAreTheSumOfTheirWindows: windows come in any order, are counted again, some by the form of older programs, and leave the remembered ones.
 func TestHoursAreTheSumOfTheirWindows(t *testing.T) {
 	const perHour = 7200 / 24 // every second window is ours
-	s := born(t)
+	s := withoutLease(t)
 	counts, order := map[chain.Slot]int{}, rand.New(rand.NewPCG(5, 5))
 	put := func(first chain.Slot, old bool) {
 		w := Window{Producer: "alice", First: first, Due: 12, Missed: order.IntN(3)}
@@ -109,9 +109,9 @@ func TestHoursAreTheSumOfTheirWindows(t *testing.T) {
 	}
 }
 
-// month has a window in each of many hours.
-func month(tb testing.TB, hours int) *State {
-	s := born(tb)
+// withHourlyWindows has a window in each of many hours.
+func withHourlyWindows(tb testing.TB, hours int) *State {
+	s := withoutLease(tb)
 	for i := range hours {
 		s = must(tb, s, PutWindow{Window{"alice", chain.Slot(7200 * i), 12, 12, 0, "ssssssssssss"}})
 	}
@@ -119,11 +119,11 @@ func month(tb testing.TB, hours int) *State {
 }
 
 func TestHoursAreBounded(t *testing.T) {
-	s := month(t, maxHours+30)
+	s := withHourlyWindows(t, maxHours+30)
 	if n := len(s.Round.Hours); n != maxHours || s.Round.Hours[0].At != chain.EpochMillis+30*hour {
 		t.Fatalf("%d hours, from %d", n, s.Round.Hours[0].At)
 	}
-	full, none := len(bytesOf(t, s)), len(bytesOf(t, month(t, maxWindows)))
+	full, none := len(bytesOf(t, s)), len(bytesOf(t, withHourlyWindows(t, maxWindows)))
 	t.Logf("a month adds %d bytes to a raft snapshot", full-none)
 	if full-none > 64<<10 {
 		t.Errorf("a month adds %d bytes to a raft snapshot", full-none)

@@ -134,7 +134,7 @@ func (s *State) Marshal() ([]byte, error) { return json.Marshal(snapshot{snapsho
 // Unmarshal decodes a snapshot. A newer format or an unknown field is an error: guessing would make replicas diverge.
 func Unmarshal(b []byte) (*State, error) {
 	var snap snapshot
-	if err := strict(b, &snap); err != nil {
+	if err := decodeStrict(b, &snap); err != nil {
 		return nil, fmt.Errorf("fsm: decode state: %w", err)
 	}
 	if snap.Version != snapshotVersion {

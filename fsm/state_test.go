@@ -11,7 +11,7 @@ import (
 )
 
 func TestAKeyHasOneEffect(t *testing.T) {
-	s := born(t)
+	s := withoutLease(t)
 	e := stamp(s, grantOf(1, "a", inc("a", 0), 100, 107, ""))
 	e.Key = "grant-1"
 	s1, r1 := s.Apply(e)
@@ -50,7 +50,7 @@ func TestAKeyHasOneEffect(t *testing.T) {
 }
 
 func TestRequestsAreBounded(t *testing.T) {
-	s := born(t)
+	s := withoutLease(t)
 	for i := range maxRequests + 9 {
 		e := stamp(s, alarmOf("test", "", ""))
 		e.Key = fmt.Sprint(i)
@@ -81,7 +81,7 @@ func TestTextsAreClippedBetweenRunes(t *testing.T) {
 		if got := clip(text); len(got) > maxText || len(got) < maxText-3 || !utf8.ValidString(got) || !strings.HasPrefix(text, got) {
 			t.Fatalf("clipped to %d bytes", len(got))
 		}
-		s := must(t, born(t), alarmOf(text, text, text))
+		s := must(t, withoutLease(t), alarmOf(text, text, text))
 		s, r := s.Apply(Entry{Index: 99, Key: "k", Command: RemoveMember{ID: text}})
 		if len(refusal(r).Message) > maxText {
 			t.Fatal("a refusal's message is not bounded")
@@ -195,7 +195,7 @@ func TestUnmarshalNeverGuesses(t *testing.T) {
 }
 
 // Kinds are permanent: removing or renaming one breaks every log that contains it.
-func TestKindsAreForEver(t *testing.T) {
+func TestCommandKindsNeverChange(t *testing.T) {
 	want := []string{
 		"alarm.raise", "cluster.set", "lease.extend", "lease.grant", "lease.release", "lease.transfer", "member.put", "member.remove", "member.set",
 		"operation.advance", "operation.expire", "operation.finish", "operation.start", "round.put", "round.window",

@@ -80,8 +80,8 @@ var taskTurns = map[string]map[string][]string{
 	KindScan:    {StepQueued: {StepValidate}, StepValidate: {StepScan}},
 }
 
-// stepped reports whether an operation uses TurnOperation and ReportOperation.
-func (o Operation) stepped() bool { return o.Roll != nil || o.Task != nil }
+// usesSteps reports whether an operation uses TurnOperation and ReportOperation.
+func (o Operation) usesSteps() bool { return o.Roll != nil || o.Task != nil }
 
 // NextStep returns the step after the current one of a backup operation; "" if it is the last.
 func (o Operation) NextStep() string {
@@ -101,15 +101,15 @@ func (o Operation) onNode() bool {
 	return o.Task != nil && (o.Kind == KindBackup || o.Kind == KindRestore)
 }
 
-// writes reports whether an operation writes to a repository. Only one such operation runs at a time.
-func (o Operation) writes() bool {
+// writesRepository reports whether an operation writes to a repository. Only one such operation runs at a time.
+func (o Operation) writesRepository() bool {
 	return o.Task != nil && (o.Kind == KindBackup || o.Kind == KindSweep)
 }
 
-// clashes reports whether two backup operations cannot run at the same time. Nothing may read a repository during a sweep.
-func (o Operation) clashes(other Operation) bool {
+// conflictsWith reports whether two backup operations cannot run at the same time. Nothing may read a repository during a sweep.
+func (o Operation) conflictsWith(other Operation) bool {
 	return o.Task.Repository == other.Task.Repository &&
-		(o.writes() && other.writes() || o.Kind == KindScan && other.Kind == KindSweep || o.Kind == KindSweep && other.Kind == KindScan) ||
+		(o.writesRepository() && other.writesRepository() || o.Kind == KindScan && other.Kind == KindSweep || o.Kind == KindSweep && other.Kind == KindScan) ||
 		o.Task.Member != "" && o.Task.Member == other.Task.Member && o.onNode() && other.onNode()
 }
 
@@ -120,7 +120,7 @@ func (s *State) taskBlocker(o Operation) (Operation, bool) {
 		if other.Task == nil || other.ID == o.ID || other.Current().Name == StepQueued && other.ID > o.ID {
 			continue
 		}
-		if o.clashes(other) {
+		if o.conflictsWith(other) {
 			return other, true
 		}
 	}
@@ -140,7 +140,7 @@ func inTheWay(format string, args ...any) error {
 func mayLastTask(e Entry, step string, deadline int64) error {
 	most := int64(MaxTask)
 	switch {
-	case working(step):
+	case stepStopsNodes(step):
 		most = MaxStopped
 	case step == StepQueued:
 		most = MaxWait

@@ -13,7 +13,7 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 	}
 	b, known := s.Backups[t.Backup]
 	readable := known && (b.State == BackupDone || b.State == BackupDamaged)
-	at := o.clocked(e.At)
+	at := o.clampReportTime(e.At)
 	switch {
 	case c.Stored != nil:
 		if !known || b.State != BackupRunning || b.Operation != o.ID {
@@ -26,11 +26,11 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 		if t.Keep > 0 {
 			b.Expires = b.Ended + t.Keep
 		}
-		s.note(e, "backup.done", b.Member, "%s in %s, up to block %d", b.ID, b.Repository, b.Of.Head)
+		s.addHistory(e, "backup.done", b.Member, "%s in %s, up to block %d", b.ID, b.Repository, b.Of.Head)
 	case c.Damaged && readable:
 		b.State, b.Fault, b.Suspect = BackupDamaged, clip(c.Fault), false
-		s.suspect(b)
-		s.note(e, "backup.damaged", c.Member, "%s in %s%s", b.ID, b.Repository, because(c.Fault))
+		s.markSuspect(b)
+		s.addHistory(e, "backup.damaged", c.Member, "%s in %s%s", b.ID, b.Repository, reasonSuffix(c.Fault))
 	case good && step.Name == StepCheck && readable:
 		b.State, b.Fault, b.Verified, b.Trial, b.Suspect = BackupDone, "", at, t.Trial, false
 	default:
@@ -40,9 +40,9 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 	return nil
 }
 
-// suspect marks the other backups of a repository when one is damaged, since they may share packs. No newer backup
+// markSuspect marks the other backups of a repository when one is damaged, since they may share packs. No newer backup
 // references them until they are verified; otherwise the damage would spread to every later backup.
-func (s *State) suspect(damaged Backup) {
+func (s *State) markSuspect(damaged Backup) {
 	for id, b := range s.Backups {
 		if id != damaged.ID && b.Repository == damaged.Repository && b.State == BackupDone && !b.Suspect {
 			b.Suspect = true
@@ -51,9 +51,9 @@ func (s *State) suspect(damaged Backup) {
 	}
 }
 
-// clocked returns the time of a member's report, limited to the step's bounds by the leader's clock: a clock that is a
+// clampReportTime returns the time of a member's report, limited to the step's bounds by the leader's clock: a clock that is a
 // year behind would make a new backup expire at once.
-func (o Operation) clocked(at int64) int64 {
+func (o Operation) clampReportTime(at int64) int64 {
 	since := o.Current().Since
 	return max(1, min(max(at, since), max(o.Deadline, since)))
 }
@@ -67,7 +67,7 @@ func (s *State) mayFinishTask(o Operation, c FinishOperation) error {
 		return ErrStep.with("operation %d is at step %d, not %d", o.ID, o.Number(), c.Number)
 	case c.Outcome == Canceled && o.EndBy == 0 && (!o.Task.Cancel || !step.Over()):
 		return ErrStep.with("a backup operation must be canceled with %s", CancelOperation{}.Kind())
-	case c.Outcome == Done && (o.NextStep() != "" || step.fails()):
+	case c.Outcome == Done && (o.NextStep() != "" || step.hasFailed()):
 		return ErrStep.with("step %d, %q, is not the last step, or has not succeeded", o.Number(), step.Name)
 	}
 	return nil
@@ -79,12 +79,12 @@ func (s *State) cancelTask(o Operation, c CancelOperation, e Entry) error {
 	switch {
 	case step.Name == StepReplace:
 		return ErrStep.with("operation %d is replacing a node's data, and will end by itself", c.ID)
-	case !working(step.Name) || step.Over():
+	case !stepStopsNodes(step.Name) || step.Over():
 		return s.endOperation(e, c.ID, "", Canceled, c.Reason)
 	case o.Task.Cancel:
 		return nil
 	}
-	s.note(e, "operation.cancel", o.Task.Member, "%s %d stops when the node is back%s", o.Kind, o.ID, because(c.Reason))
+	s.addHistory(e, "operation.cancel", o.Task.Member, "%s %d stops when the node is back%s", o.Kind, o.ID, reasonSuffix(c.Reason))
 	return s.changeOperation(c.ID, "", func(o *Operation) {
 		t := *o.Task
 		t.Cancel = true

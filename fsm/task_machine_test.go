@@ -15,7 +15,7 @@ func (m *machine) drawTask(t *rapid.T) Command {
 	who := rapid.SampledFrom([]string{"", "", "a", "b", "c", "w", "x"}).Draw(t, "whose node")
 	kind := rapid.SampledFrom([]string{KindBackup, KindBackup, KindRestore, KindVerify, KindSweep, KindScan}).Draw(t, "task")
 	yes := rapid.Bool().Draw(t, "yes")
-	c := asks(kind, func(task *Task) {
+	c := startTask(kind, func(task *Task) {
 		task.Repository, task.Member = where, who
 		switch kind {
 		case KindBackup:
@@ -45,7 +45,7 @@ func (m *machine) drawCatalogue(t *rapid.T) Command {
 		return DropBackup{id}
 	case 2, 3:
 		o := m.drawRolling(t)
-		c := finds(id)
+		c := foundBackup(id)
 		c.Operation, c.Incarnation = o.ID, m.live.Members[o.Current().Assignee].Incarnation
 		if o.Task != nil {
 			c.Backup.Repository = o.Task.Repository
@@ -80,7 +80,7 @@ func (m *machine) drawPlan(t *rapid.T) Command {
 func (m *machine) drawFire(t *rapid.T) Command {
 	id := rapid.SampledFrom([]string{"p", "q"}).Draw(t, "plan")
 	p := m.live.Plans[id]
-	start := makes(rapid.SampledFrom(backupIDs).Draw(t, "backup"), func(t *Task) { t.Plan = id })
+	start := startBackup(rapid.SampledFrom(backupIDs).Draw(t, "backup"), func(t *Task) { t.Plan = id })
 	start.Queue, start.Deadline = rapid.Bool().Draw(t, "queue"), m.soon(t)
 	c := FirePlan{ID: id, Due: p.Due, DueBlock: p.DueBlock, Try: mostly(t, p.Try, []int{0, 1, 2}, "try"), Start: &start}
 	switch rapid.IntRange(0, 5).Draw(t, "how") {
@@ -116,7 +116,7 @@ func (m *machine) backups(t failer, before, after *State, e Entry, result Result
 		}
 	}
 	for id, b := range before.Backups {
-		if _, ok := after.Backups[id]; !ok && (!b.condemned() || !after.wasDropped(id)) {
+		if _, ok := after.Backups[id]; !ok && (!b.failedOrExpired() || !after.wasDropped(id)) {
 			t.Fatalf("%q, which was %s, is gone", id, b.State)
 		}
 	}
@@ -197,7 +197,7 @@ func (m *machine) tasks(t failer, before, after *State, e Entry, took bool) {
 			continue
 		}
 		for _, other := range at {
-			if o.clashes(other) {
+			if o.conflictsWith(other) {
 				t.Fatalf("%s %d and %s %d go on at once: %+v, %+v", o.Kind, o.ID, other.Kind, other.ID, *o.Task, *other.Task)
 			}
 		}

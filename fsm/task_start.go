@@ -44,7 +44,7 @@ func (s *State) startTask(c StartOperation, e Entry, o *Operation) error {
 
 // mayTask returns the reason to refuse a backup operation, or nil.
 func (s *State) mayTask(kind string, t Task, e Entry) error {
-	if err := s.shaped(kind, t); err != nil {
+	if err := s.validateTaskFields(kind, t); err != nil {
 		return err
 	}
 	switch kind {
@@ -120,11 +120,11 @@ func (s *State) restoredLately(member string, at int64) bool {
 	})
 }
 
-// shaped refuses a task whose fields do not fit its kind of operation.
-func (s *State) shaped(kind string, t Task) error {
+// validateTaskFields refuses a task whose fields do not fit its kind of operation.
+func (s *State) validateTaskFields(kind string, t Task) error {
 	m, member := s.Members[t.Member]
 	for _, text := range []string{t.Repository, t.Plan} {
-		if text != "" && !named(text) {
+		if text != "" && !isValidName(text) {
 			return ErrAsked.with("%q is not a valid name", clip(text))
 		}
 	}

@@ -14,7 +14,7 @@ func (s *State) turnTask(o Operation, c TurnOperation, e Entry) error {
 		return other.inTheWay()
 	case t.Cancel:
 		return ErrEnded.with("operation %d is being canceled", c.ID)
-	case now.fails():
+	case now.hasFailed():
 		return ErrStep.with("step %d, %q, failed or timed out", c.Number, now.Name)
 	case (c.Step == StepValidate) != (len(c.Members) == 0), len(c.Members) > 1:
 		return ErrStep.with("wrong number of members (%d) for step %q", len(c.Members), c.Step)
@@ -49,7 +49,7 @@ func (s *State) turnTask(o Operation, c TurnOperation, e Entry) error {
 		return err
 	}
 	if c.Step != StepValidate {
-		s.note(e, "operation.step", step.Assignee, "%s %d: %s", o.Kind, o.ID, c.Step)
+		s.addHistory(e, "operation.step", step.Assignee, "%s %d: %s", o.Kind, o.ID, c.Step)
 	}
 	return nil
 }
@@ -93,7 +93,7 @@ func (s *State) mayWork(o Operation, step, id string) error {
 	for _, other := range s.RunningOperations() {
 		switch {
 		case other.ID == o.ID:
-		case working(step) && other.Disruptive(),
+		case stepStopsNodes(step) && other.Disruptive(),
 			o.onNode() && other.onNode() && other.Task.Member == id && other.Current().Name != StepQueued:
 			return other.inTheWay()
 		}

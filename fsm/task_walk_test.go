@@ -18,7 +18,7 @@ type taskWalk struct {
 // newTaskWalk starts a walk on homed.
 func newTaskWalk(t testing.TB, seed uint64) *taskWalk {
 	w := &taskWalk{walk: &walk{rand: rand.New(rand.NewPCG(seed, 11)), at: 20_000}}
-	w.machine = newMachine(homed(t), nil)
+	w.machine = newMachine(withVersions(t), nil)
 	w.kinds = w.candidates
 	return w
 }
@@ -80,7 +80,7 @@ func (w *taskWalk) candidates() [][]Entry {
 				good.Stored = ptr(stored())
 			}
 			reported = append(reported, w.entry(good), w.entry(good), w.entry(good), w.entry(good), w.entry(good), w.entry(c), w.entry(bad), w.entry(torn))
-			found := finds(fmt.Sprint("x", w.rand.IntN(50)))
+			found := foundBackup(fmt.Sprint("x", w.rand.IntN(50)))
 			found.Operation, found.Incarnation, found.Backup.Repository = o.ID, s.Members[p.Member].Incarnation, o.Task.Repository
 			catalogue = append(catalogue, w.entry(found))
 		}
@@ -138,15 +138,15 @@ func (w *taskWalk) begun(deadline int64) (list []Entry) {
 	}
 	w.made++
 	id := fmt.Sprint("b", w.made-w.rand.IntN(2))
-	add(makes(id))
-	add(makes(id, ofChain, by("c")))
-	add(asks(KindSweep))
-	add(asks(KindSweep, unknown))
-	add(asks(KindScan))
+	add(startBackup(id))
+	add(startBackup(id, ofChain, by("c")))
+	add(startTask(KindSweep))
+	add(startTask(KindSweep, unknown))
+	add(startTask(KindScan))
 	for _, id := range slices.Sorted(maps.Keys(w.live.Backups)) {
 		b := w.live.Backups[id]
 		for _, kind := range []string{KindRestore, KindVerify} {
-			list = append(list, w.entry(change(asks(kind, func(t *Task) {
+			list = append(list, w.entry(change(startTask(kind, func(t *Task) {
 				t.Backup, t.Repository, t.Trial, t.Auto = id, b.Repository, kind == KindVerify && w.rand.IntN(2) == 0, false
 			}), func(c *StartOperation) { c.Queue, c.Deadline = true, deadline })))
 		}
@@ -167,7 +167,7 @@ func (w *taskWalk) plans(deadline int64) (list []Entry) {
 			list = append(list, w.entry(RemovePlan{id}))
 		}
 		w.made++
-		c := makes(fmt.Sprint("b", w.made), func(t *Task) { t.Plan = id })
+		c := startBackup(fmt.Sprint("b", w.made), func(t *Task) { t.Plan = id })
 		c.Queue, c.Deadline = true, deadline
 		fire := FirePlan{ID: id, Due: p.Due, Try: p.Try, Next: p.Due + w.rand.Int64N(5000), Start: &c}
 		again, now, skip := fire, fire, fire

@@ -8,7 +8,7 @@ import (
 // tokenInvited is a state in which x was invited with a token, and has no vote.
 func tokenInvited(t testing.TB) *State {
 	t.Helper()
-	s := born(t)
+	s := withoutLease(t)
 	e := stamp(s, PutInvite{inviteOf("i1", "x")})
 	e.Actor = "token:alice"
 	s, result := s.Apply(e)
@@ -21,7 +21,7 @@ func tokenInvited(t testing.TB) *State {
 // TestUnconfirmed: a member that a token invited may speak for itself, but not change who belongs to the cluster, until it has a vote.
 func TestUnconfirmed(t *testing.T) {
 	s := tokenInvited(t)
-	if !s.Unconfirmed("x") || s.Unconfirmed("a") || came(t).InvitedByToken("x") || must(t, s, SetMember{ID: "a", Nonvoter: ptr(true)}).Unconfirmed("a") {
+	if !s.Unconfirmed("x") || s.Unconfirmed("a") || withJoinedMember(t).InvitedByToken("x") || must(t, s, SetMember{ID: "a", Nonvoter: ptr(true)}).Unconfirmed("a") {
 		t.Error("who is unconfirmed?")
 	}
 	allowed := []Command{PutMember{member("x", 6)}, SetMember{ID: "x", Priority: ptr(3)}, PutHome{Member: "x"}, ReportOperation{Member: "x"}, alarmOf("test", "x", "")}

@@ -12,7 +12,7 @@ type GrantHandoff struct {
 // Kind implements Command.
 func (GrantHandoff) Kind() string { return "handoff.grant" }
 
-func (c GrantHandoff) needs() uint32 { return c.Grant.needs() }
+func (c GrantHandoff) minVersion() uint32 { return c.Grant.minVersion() }
 
 func (c GrantHandoff) apply(s *State, e Entry) error {
 	o, ok := s.Operation(c.Operation)

@@ -5,7 +5,7 @@ import "testing"
 // atHandoffStep is a handoff from a, which holds slots 100..107, to b. Its id is 7.
 func atHandoffStep(step string) func(testing.TB) *State {
 	return func(t testing.TB) *State {
-		s, _ := handing(t, step)
+		s, _ := duringHandoff(t, step)
 		return s
 	}
 }

@@ -1,7 +1,7 @@
 package fsm
 
 // Needs returns the lowest entry version that can encode a command.
-func Needs(c Command) uint32 { return Entry{Command: c}.needs() }
+func Needs(c Command) uint32 { return Entry{Command: c}.minVersion() }
 
 // EntryVersion returns the highest entry version in every member's record: no newer kind may be proposed.
 func (s *State) EntryVersion() uint32 {
@@ -20,7 +20,7 @@ var ErrNotYet = &Refusal{"cluster.entry_version", "not all members support this 
 // Understood returns nil if every member can read a command, or else the reason to refuse it before it is appended.
 func (s *State) Understood(c Command) error {
 	if finalize, ok := c.(FinalizeUpgrade); ok { // the records do not tell: they keep the former version until then
-		return finalize.covers(s)
+		return finalize.checkIncarnations(s)
 	}
 	needs := Needs(c)
 	if needs <= max(MinEntryVersion, s.Level) { // older members cannot read the log as it is

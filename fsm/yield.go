@@ -38,11 +38,11 @@ func (Yield) Kind() string { return "lease.yield" }
 
 func (Reclaim) Kind() string { return "lease.reclaim" }
 
-func (c Reclaim) needs() uint32 {
+func (c Reclaim) minVersion() uint32 {
 	if c.Grant == nil {
 		return 1
 	}
-	return c.Grant.needs()
+	return c.Grant.minVersion()
 }
 
 func (c Yield) clipped() Command {
@@ -62,7 +62,7 @@ func (c Yield) apply(s *State, e Entry) error {
 		return ErrRange.with("slot %d is too large", from)
 	}
 	s.Yielded = &Yielded{From: from, Index: e.Index, At: e.At, By: clip(e.By), Actor: clip(e.Actor), Reason: clip(c.Reason)}
-	s.note(e, ProductionYielded, s.Cluster.Name, "to a node outside of this cluster, from slot %d (%s) on%s", from, chain.UTC(from.UnixMilli()), because(c.Reason))
+	s.addHistory(e, ProductionYielded, s.Cluster.Name, "to a node outside of this cluster, from slot %d (%s) on%s", from, chain.UTC(from.UnixMilli()), reasonSuffix(c.Reason))
 	return nil
 }
 
@@ -74,7 +74,7 @@ func (c Reclaim) apply(s *State, e Entry) error {
 		return ErrReleased.with("taking production back requires a grant")
 	}
 	s.Yielded = nil
-	s.note(e, ProductionReclaimed, s.Cluster.Name, "from the node outside of this cluster")
+	s.addHistory(e, ProductionReclaimed, s.Cluster.Name, "from the node outside of this cluster")
 	if c.Grant == nil {
 		return nil
 	}

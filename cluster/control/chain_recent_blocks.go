@@ -14,10 +14,10 @@ const (
 	keptSchedules = 8
 )
 
-// sightings has the newest blocks of the local node's chain with their producers, and the node's schedules. From them it
+// recentBlocks has the newest blocks of the local node's chain with their producers, and the node's schedules. From them it
 // derives the producer of a past slot, whatever the current schedule, and the blocks of ours that this cluster cannot have
 // signed. Safe for concurrent use.
-type sightings struct {
+type recentBlocks struct {
 	mu        sync.Mutex
 	blocks    map[chain.Slot]seenBlock
 	newest    chain.Slot
@@ -35,7 +35,7 @@ func (t seenSchedule) owner(slot chain.Slot) string { return t.names[slot.Owner(
 
 func (t seenSchedule) agrees(b seenBlock) bool { return t.owner(b.block.Slot) == b.producer }
 
-func (k *sightings) saw(b seenBlock) {
+func (k *recentBlocks) saw(b seenBlock) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.blocks == nil {
@@ -49,7 +49,7 @@ func (k *sightings) saw(b seenBlock) {
 }
 
 // noteSchedule records the node's current schedule.
-func (k *sightings) noteSchedule(n NodeView) {
+func (k *recentBlocks) noteSchedule(n NodeView) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if last := len(k.schedules) - 1; len(n.Schedule) == 0 || last >= 0 && slices.Equal(k.schedules[last].names, n.Schedule) {
@@ -63,7 +63,7 @@ func (k *sightings) noteSchedule(n NodeView) {
 
 // owner returns the producer of a slot; false if unknown. A block in the slot's window decides. For a window without a
 // block the schedule of its time decides, and near a change of schedules the neighbouring blocks do.
-func (k *sightings) owner(slot chain.Slot) (string, bool) {
+func (k *recentBlocks) owner(slot chain.Slot) (string, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	before, after := k.near(slot)
@@ -94,7 +94,7 @@ func (k *sightings) owner(slot chain.Slot) (string, bool) {
 }
 
 // near returns the closest blocks before and after a slot, or the one in it; k.mu is held.
-func (k *sightings) near(slot chain.Slot) (before, after seenBlock) {
+func (k *recentBlocks) near(slot chain.Slot) (before, after seenBlock) {
 	for s := slot; s+keptSlots > slot && s > 0 && before.producer == ""; s-- {
 		before = k.blocks[s]
 	}
@@ -106,7 +106,7 @@ func (k *sightings) near(slot chain.Slot) (before, after seenBlock) {
 
 // foreign returns the newest block of our producers after the last slot granted to this cluster, and the slot of the first
 // one in this series; false if there is none. Block 1 has no signer.
-func (k *sightings) foreign(s *fsm.State) (b seenBlock, since chain.Slot, ok bool) {
+func (k *recentBlocks) foreign(s *fsm.State) (b seenBlock, since chain.Slot, ok bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.newest <= s.Lease.Last { // the usual case, at every report

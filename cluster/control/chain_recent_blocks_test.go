@@ -10,7 +10,7 @@ import (
 // TestOwner: the schedule of its time decides a past slot's producer.
 func TestOwner(t *testing.T) {
 	old, changed := []string{"us", "x", "y"}, []string{"x", "us", "y"} // from slot 108 on; windows of 12
-	k := &sightings{}
+	k := &recentBlocks{}
 	k.noteSchedule(NodeView{Schedule: old, Head: chain.Block{Slot: 70}})
 	for slot := chain.Slot(72); slot < 180; slot++ {
 		names := old
@@ -35,14 +35,14 @@ func TestOwner(t *testing.T) {
 			t.Errorf("slot %d: %q %v, want %q", c.slot, got, ok, c.want)
 		}
 	}
-	if name, ok := (&sightings{}).owner(5); ok {
+	if name, ok := (&recentBlocks{}).owner(5); ok {
 		t.Errorf("nothing is known, yet it is %q", name)
 	}
 }
 
 // TestAnEmptyWindowAtAChange: the producer is unknown if both schedules fit the neighbouring blocks.
 func TestAnEmptyWindowAtAChange(t *testing.T) {
-	k := &sightings{}
+	k := &recentBlocks{}
 	k.noteSchedule(NodeView{Schedule: []string{"x", "us"}, Head: chain.Block{Slot: 5}})
 	k.saw(seenBlock{block: blockOf(11), producer: "x"})
 	k.saw(seenBlock{block: blockOf(24), producer: "z"})
@@ -66,7 +66,7 @@ func TestAScheduleChangeIsNoSilence(t *testing.T) {
 		{"another's window became ours", []string{"us", "x", "y"}, []string{"y", "us", "x"}, false},
 		{"ours went by", []string{"y", "us", "x"}, []string{"y", "us", "x"}, true},
 	} {
-		k := &sightings{}
+		k := &recentBlocks{}
 		k.noteSchedule(NodeView{Schedule: c.old, Head: chain.Block{Slot: 60}})
 		changed := chain.Slot(84) // to 95: the window under test
 		if c.name == "another's window became ours" {

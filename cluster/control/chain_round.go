@@ -120,7 +120,7 @@ func planWindow(s *fsm.State, now chain.Slot, owner func(chain.Slot) (string, bo
 		if first < s.Round.Skipped {
 			continue
 		}
-		if w, ok := account(s, first, owner, signed); ok {
+		if w, ok := countOurSlots(s, first, owner, signed); ok {
 			return w, true
 		}
 	}
@@ -167,9 +167,9 @@ func uncountable(s *fsm.State, first chain.Slot, owner func(chain.Slot) (string,
 	return !known
 }
 
-// account counts the slots of ours in a window, except those before the first lease that the state remembers, which were
+// countOurSlots counts the slots of ours in a window, except those before the first lease that the state remembers, which were
 // not for this cluster to sign.
-func account(s *fsm.State, first chain.Slot, owner func(chain.Slot) (string, bool), signed func(first, last chain.Slot) (int, bool)) (fsm.Window, bool) {
+func countOurSlots(s *fsm.State, first chain.Slot, owner func(chain.Slot) (string, bool), signed func(first, last chain.Slot) (int, bool)) (fsm.Window, bool) {
 	w := fsm.Window{First: first}
 	marks := []byte(strings.Repeat(".", chain.WindowSlots))
 	for i := range marks {

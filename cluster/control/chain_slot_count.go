@@ -56,7 +56,7 @@ func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	if c.waiting.IsZero() {
 		c.waiting = c.now()
 	}
-	if c.now().Sub(c.waiting) < c.turn(s) {
+	if c.now().Sub(c.waiting) < c.proposalDelay(s) {
 		return again, nil
 	}
 	if err := Propose(ctx, c.cluster, entry, ""); err != nil {
@@ -80,8 +80,8 @@ func (c *countController) awaitsFinality(s *fsm.State) bool {
 		slices.ContainsFunc(s.Round.Windows, func(w fsm.Window) bool { return !s.Round.IsFinal(w.First) })
 }
 
-// turn returns how long this member waits before it proposes an entry.
-func (c *countController) turn(s *fsm.State) time.Duration {
+// proposalDelay returns how long this member waits before it proposes an entry.
+func (c *countController) proposalDelay(s *fsm.State) time.Duration {
 	if c.Holds(s.Lease) {
 		return 0
 	}
@@ -107,7 +107,7 @@ func (c *countController) finalSlot(ctx context.Context, node NodeView) chain.Sl
 }
 
 // has reports whether the node has reported a block.
-func (k *sightings) has(b chain.Block) bool {
+func (k *recentBlocks) has(b chain.Block) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.blocks[b.Slot].block == b

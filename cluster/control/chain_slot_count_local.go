@@ -87,7 +87,7 @@ func (t *tally) advance(s *fsm.State, c localChain, last chain.Slot) {
 		if !s.Round.Lacks(first) {
 			continue
 		}
-		switch w, ours := account(s, first, c.owner, c.signed); {
+		switch w, ours := countOurSlots(s, first, c.owner, c.signed); {
 		case ours:
 			t.count.Windows = append(t.count.Windows, w)
 			counted++

@@ -10,26 +10,26 @@ import (
 	"roundtable/fsm"
 )
 
-// stuck is a controller that hangs in its second run until it is released.
-type stuck struct {
+// hangingController is a controller that hangs in its second run until it is released.
+type hangingController struct {
 	turns int
 	free  chan struct{}
 }
 
-func (*stuck) Name() string { return "stuck" }
+func (*hangingController) Name() string { return "stuck" }
 
-func (s *stuck) Reconcile(context.Context, *fsm.State) (time.Duration, error) {
+func (s *hangingController) Reconcile(context.Context, *fsm.State) (time.Duration, error) {
 	if s.turns++; s.turns == 2 {
 		<-s.free
 	}
 	return 0, nil
 }
 
-func TestAControllerThatHangsIsFoundOut(t *testing.T) {
+func TestHungControllerIsDetected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewManager(Config{Record: fsm.Member{ID: "m1"}, Cluster: newGroup(fsm.New(), nil)})
 		ctx, cancel := context.WithCancel(t.Context())
-		s, ended := &stuck{free: make(chan struct{})}, make(chan struct{})
+		s, ended := &hangingController{free: make(chan struct{})}, make(chan struct{})
 		go func() {
 			defer close(ended)
 			m.Loop(ctx, s)
@@ -60,7 +60,7 @@ func TestOneOfTwoControllersWithOneNameHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewManager(Config{Record: fsm.Member{ID: "m1"}, Cluster: newGroup(fsm.New(), nil)})
 		ctx, cancel := context.WithCancel(t.Context())
-		hangs, well := &stuck{free: make(chan struct{})}, &stuck{free: make(chan struct{})}
+		hangs, well := &hangingController{free: make(chan struct{})}, &hangingController{free: make(chan struct{})}
 		close(well.free)
 		var running sync.WaitGroup
 		running.Go(func() { m.Loop(ctx, hangs) })

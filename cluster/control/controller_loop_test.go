@@ -11,12 +11,12 @@ import (
 	"roundtable/fsm"
 )
 
-// stubborn is a controller whose proposals are always refused.
-type stubborn struct{ cluster Cluster }
+// refusedController is a controller whose proposals are always refused.
+type refusedController struct{ cluster Cluster }
 
-func (*stubborn) Name() string { return "stubborn" }
+func (*refusedController) Name() string { return "stubborn" }
 
-func (c *stubborn) Reconcile(ctx context.Context, _ *fsm.State) (time.Duration, error) {
+func (c *refusedController) Reconcile(ctx context.Context, _ *fsm.State) (time.Duration, error) {
 	return 0, Propose(ctx, c.cluster, fsm.ExpireOperation{ID: 99}, "")
 }
 
@@ -26,7 +26,7 @@ func TestARefusedControllerDoesNotFloodTheLog(t *testing.T) {
 		m := NewManager(Config{Record: fsm.Member{ID: "m1"}, Cluster: g})
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
-		m.Loop(ctx, &stubborn{g})
+		m.Loop(ctx, &refusedController{g})
 		s, _ := g.View()
 		if s.Index < 500 || s.Index > 610 {
 			t.Errorf("%d entries in 10 minutes, want about one a second", s.Index)

@@ -111,11 +111,11 @@ type Manager struct {
 	forkCheck  atomic.Pointer[forkCheck]
 	best       bestChain
 	finalizer  Finalizer
-	ballots    ballots
+	ballots    voteTracker
 	withheld   atomic.Pointer[string] // why nodeos does not produce although it may; nil: it produces, or may not
 	refusal    atomic.Pointer[string] // the newest such reason; nil: there was none
 	reported   reportedBlocks
-	sights     sightings
+	sights     recentBlocks
 	tally      tally
 	proof      atomic.Pointer[seenBlock] // the newest block of ours in a slot that this cluster signed differently; nil: none
 	started    chain.Slot
@@ -269,7 +269,7 @@ func (m *Manager) Run(ctx context.Context) {
 
 // Lead runs the leader's controllers until ctx ends. since is when the leadership's barrier completed.
 func (m *Manager) Lead(ctx context.Context, since time.Time) {
-	m.incidents.see(m.id, since)
+	m.incidents.observeLeader(m.id, since)
 	var wg sync.WaitGroup
 	start := func(c Controller, wakes ...func() <-chan struct{}) {
 		wg.Go(func() { m.Loop(ctx, c, wakes...) })

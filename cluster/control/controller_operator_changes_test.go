@@ -122,8 +122,8 @@ func TestARecordIsProposedOnWhatIsCommitted(t *testing.T) {
 	}
 }
 
-// TestWhoIsRefusedForGoodEnds: waiting fixes neither another member's finalizer key nor a program older than the log.
-func TestWhoIsRefusedForGoodEnds(t *testing.T) {
+// TestPermanentlyRefusedMemberExits: waiting fixes neither another member's finalizer key nor a program older than the log.
+func TestPermanentlyRefusedMemberExits(t *testing.T) {
 	for _, c := range []struct {
 		what   string
 		record fsm.Member

@@ -403,7 +403,7 @@ func TestPlanWindow(t *testing.T) {
 	}
 }
 
-func TestLeftover(t *testing.T) {
+func TestLastPossiblySigned(t *testing.T) {
 	l := fsm.Lease{Epoch: 3, First: 100, Last: 110}
 	rec := func(epoch uint64, slot chain.Slot) Record {
 		return Record{Epoch: epoch, Block: chain.Block{Slot: slot, Num: 7}}
@@ -421,7 +421,7 @@ func TestLeftover(t *testing.T) {
 		{"nothing signed yet", Record{Epoch: 3}, 98, 99, 0},
 		{"nothing signed in this epoch", rec(2, 90), 105, 104, 0},
 	} {
-		signed, block := leftover(l, c.rec, c.now)
+		signed, block := lastPossiblySigned(l, c.rec, c.now)
 		if signed != c.want || block.Num != c.num {
 			t.Errorf("%s: signed %d, block %d, want %d, %d", c.name, signed, block.Num, c.want, c.num)
 		}

@@ -70,9 +70,9 @@ func planFinalizer(in finalizerInput) string {
 	return ""
 }
 
-// successors returns the keys that could vote instead of a member's, best first: those of every other member whose node
+// replacementKeys returns the keys that could vote instead of a member's, best first: those of every other member whose node
 // follows the chain and is going to stay, unless the chain is known to refuse them.
-func (m *Manager) successors(s *fsm.State, from string, head chain.Slot) []string {
+func (m *Manager) replacementKeys(s *fsm.State, from string, head chain.Slot) []string {
 	peers := m.cluster.Peers()
 	unregistered := m.unregistered(peers)
 	var keys []string
@@ -107,10 +107,10 @@ func (m *Manager) activate(ctx context.Context, keys []string, reason string) (s
 		}
 		m.log.Warn("the finalizer key was not made the active one", logkey.Err, err, "key", key)
 		if !errors.Is(err, ErrUnregistered) {
-			m.ballots.setup.doubt("")
+			m.ballots.setup.requestCheck("")
 			break
 		}
-		m.ballots.setup.doubt(key)
+		m.ballots.setup.requestCheck(key)
 	}
 	return "", err
 }
@@ -144,11 +144,11 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 	_, member := s.Members[c.owner]
 	reason := planFinalizer(finalizerInput{
 		holds: c.maySign(s.Lease, c.gate.View()) && c.slotNow() <= s.Lease.Last && !nearFork(s, n),
-		node:  n, silent: c.silent(now), member: c.owner, peer: c.cluster.Peers()[c.owner], removed: c.owner != "" && !member,
+		node:  n, silent: c.timeSinceVote(now), member: c.owner, peer: c.cluster.Peers()[c.owner], removed: c.owner != "" && !member,
 	})
 	if reason == "" && !n.ownLate(c.slotNow()) { // the next outage starts afresh
 		c.sent, c.tries, c.next, c.failed = "", 0, time.Time{}, nil
-		c.ballots.troubled("")
+		c.ballots.setActivationError("")
 	}
 	if repairs := c.ballots.setup.repaired(); repairs != c.repairs {
 		c.repairs, c.tries, c.next = repairs, 0, time.Time{}
@@ -156,9 +156,9 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 	if reason == "" || now.Before(c.next) {
 		return again, nil
 	}
-	keys := c.successors(s, c.owner, n.Head.Slot)
+	keys := c.replacementKeys(s, c.owner, n.Head.Slot)
 	if len(keys) == 0 { // no pause: a member may return at any moment
-		c.ballots.troubled(errNoSuccessor.Error())
+		c.ballots.setActivationError(errNoSuccessor.Error())
 		return again, nil
 	}
 	if !slices.Contains(c.failed, c.key) {
@@ -170,11 +170,11 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 	sent, err := c.activate(ctx, keys, reason)
 	switch {
 	case err != nil:
-		c.ballots.troubled(err.Error())
+		c.ballots.setActivationError(err.Error())
 	case sent == c.sent:
-		c.ballots.troubled("the transaction was accepted, but the policy did not change")
+		c.ballots.setActivationError("the transaction was accepted, but the policy did not change")
 	default:
-		c.ballots.troubled("")
+		c.ballots.setActivationError("")
 	}
 	c.sent = sent
 	return again, nil
@@ -198,8 +198,8 @@ func (c *finalizerController) follow(s *fsm.State, n NodeView) {
 	}
 }
 
-// silent returns how long our finalizer has not voted.
-func (m *Manager) silent(now time.Time) time.Duration {
+// timeSinceVote returns how long our finalizer has not voted.
+func (m *Manager) timeSinceVote(now time.Time) time.Duration {
 	m.ballots.mu.Lock()
 	defer m.ballots.mu.Unlock()
 	if m.ballots.late.IsZero() {

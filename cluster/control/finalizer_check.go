@@ -43,8 +43,8 @@ type finalizerSetup struct {
 	repairs      int  // counts the checks that found less wrong than the one before
 }
 
-// doubt asks for a check, since the chain refused actfinkey. key is the one that it does not know, if that was the reason.
-func (f *finalizerSetup) doubt(key string) {
+// requestCheck asks for a check, since the chain refused actfinkey. key is the one that it does not know, if that was the reason.
+func (f *finalizerSetup) requestCheck(key string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.doubted = true

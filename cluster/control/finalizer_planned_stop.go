@@ -154,7 +154,7 @@ func (p *keyPass) votes(ctx context.Context) Votes {
 // send activates a successor's key when that is due. An error means that nobody is going to.
 func (p *keyPass) send(ctx context.Context, n NodeView) error {
 	s, _ := p.cluster.View()
-	keys := p.successors(s, p.from, n.Head.Slot)
+	keys := p.replacementKeys(s, p.from, n.Head.Slot)
 	if len(keys) == 0 {
 		return errNoSuccessor
 	}

@@ -51,35 +51,35 @@ func TestPassKey(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		from     string
-		setup    func(*electorate, *policyChain)
+		setup    func(*finalizerCluster, *policyChain)
 		sent     []string
 		active   string
 		min, max time.Duration
 	}{
 		{name: "to the best standby", sent: []string{"key-b"}, active: "key-b", min: switched, max: 5 * time.Second},
-		{name: "to the holder", setup: func(e *electorate, _ *policyChain) { e.group.State.Lease.Holder = "c" },
+		{name: "to the holder", setup: func(e *finalizerCluster, _ *policyChain) { e.group.State.Lease.Holder = "c" },
 			sent: []string{"key-c"}, active: "key-c", min: switched, max: 5 * time.Second},
-		{name: "the key is elsewhere", setup: func(e *electorate, _ *policyChain) {
+		{name: "the key is elsewhere", setup: func(e *finalizerCluster, _ *policyChain) {
 			e.contract.active, e.node.view.Votes.Key = "key-c", "key-c"
 		}, active: "key-c"},
-		{name: "our key has just been accepted", setup: func(e *electorate, _ *policyChain) { e.node.view.Votes.Key = "key-b" },
+		{name: "our key has just been accepted", setup: func(e *finalizerCluster, _ *policyChain) { e.node.view.Votes.Key = "key-b" },
 			sent: []string{"key-b"}, active: "key-b", min: time.Second, max: PassKeyTime},
-		{name: "past an unregistered key", setup: func(e *electorate, _ *policyChain) {
+		{name: "past an unregistered key", setup: func(e *finalizerCluster, _ *policyChain) {
 			e.contract.registered = []string{"key-a", "key-c"}
 		}, sent: []string{"key-b", "key-c"}, active: "key-c", min: switched, max: 5 * time.Second},
-		{name: "the successor stops, too", setup: func(e *electorate, p *policyChain) {
+		{name: "the successor stops, too", setup: func(e *finalizerCluster, p *policyChain) {
 			p.each = func(elapsed time.Duration) {
 				if elapsed > 300*time.Millisecond {
 					e.peer("b", leaves)
 				}
 			}
 		}, sent: []string{"key-b", "key-c"}, active: "key-c", min: switched, max: 5 * time.Second},
-		{name: "all stop", setup: func(e *electorate, _ *policyChain) {
+		{name: "all stop", setup: func(e *finalizerCluster, _ *policyChain) {
 			e.peer("b", leaves)
 			e.peer("c", leaves)
 		}, active: "key-a"},
-		{name: "no [finalizer] anywhere", setup: func(e *electorate, _ *policyChain) { e.finalizer = nil }, active: "key-a"},
-		{name: "only the holder has [finalizer]", setup: func(e *electorate, p *policyChain) {
+		{name: "no [finalizer] anywhere", setup: func(e *finalizerCluster, _ *policyChain) { e.finalizer = nil }, active: "key-a"},
+		{name: "only the holder has [finalizer]", setup: func(e *finalizerCluster, p *policyChain) {
 			e.finalizer, e.group.State.Lease.Holder = nil, "b"
 			e.peer("b", func(p *health.Peer) { p.Report.Finality.Check = health.CheckPassed })
 			p.each = func(time.Duration) {
@@ -88,15 +88,15 @@ func TestPassKey(t *testing.T) {
 				}
 			}
 		}, active: "key-b", min: switched, max: 5 * time.Second},
-		{name: "the chain refuses", setup: func(e *electorate, _ *policyChain) { e.contract.problem = "no CPU" },
+		{name: "the chain refuses", setup: func(e *finalizerCluster, _ *policyChain) { e.contract.problem = "no CPU" },
 			sent: []string{"key-b", "key-b", "key-b"}, active: "key-a", max: 3 * time.Second},
-		{name: "finality has long stood still", setup: func(e *electorate, p *policyChain) {
+		{name: "finality has long stood still", setup: func(e *finalizerCluster, p *policyChain) {
 			p.stands, e.node.view.FinalAt = true, time.Now().Add(-time.Minute)
 		}, active: "key-a"},
-		{name: "the policy never changes", setup: func(_ *electorate, p *policyChain) {
+		{name: "the policy never changes", setup: func(_ *finalizerCluster, p *policyChain) {
 			p.each = func(time.Duration) { p.accepted = time.Time{} }
 		}, sent: []string{"key-b", "key-b", "key-b"}, active: "key-a", min: PassKeyTime, max: PassKeyTime},
-		{name: "from a member that is to be removed", from: "c", setup: func(e *electorate, _ *policyChain) {
+		{name: "from a member that is to be removed", from: "c", setup: func(e *finalizerCluster, _ *policyChain) {
 			e.contract.active, e.node.view.Votes.Key = "key-c", "key-c"
 		}, sent: []string{"key-a"}, active: "key-a", min: switched, max: 5 * time.Second},
 	} {

@@ -103,8 +103,8 @@ func (c *contract) Check(_ context.Context, keys []string) ([]string, string, er
 	return slices.DeleteFunc(slices.Clone(keys), known), c.problem, c.unreadable
 }
 
-// electorate is member a, the holder, of three with the keys key-a, key-b and key-c. key-b is the active one.
-type electorate struct {
+// finalizerCluster is member a, the holder, of three with the keys key-a, key-b and key-c. key-b is the active one.
+type finalizerCluster struct {
 	*machine
 	t           *testing.T
 	contract    *contract
@@ -112,12 +112,12 @@ type electorate struct {
 	mute        []string // keys whose votes do not count
 }
 
-func newElectorate(t *testing.T) *electorate {
+func newElectorate(t *testing.T) *finalizerCluster {
 	t.Helper()
 	s, peers := world()
 	s.Lease.Last = 1 << 20
 	k := &contract{registered: []string{"key-a", "key-b", "key-c"}, active: "key-b"}
-	e := &electorate{machine: newMachine(t, newGroup(s, peers), "a", incA), t: t, contract: k}
+	e := &finalizerCluster{machine: newMachine(t, newGroup(s, peers), "a", incA), t: t, contract: k}
 	e.finalizer, e.node.view = k, voting(0, 0, 0)
 	e.node.view.Votes.Key = k.active
 	for id := range s.Members {
@@ -127,7 +127,7 @@ func newElectorate(t *testing.T) *electorate {
 	return e
 }
 
-func (e *electorate) setKeys(id string, keys ...string) {
+func (e *finalizerCluster) setKeys(id string, keys ...string) {
 	m := e.group.State.Members[id]
 	m.Finalizers = keys
 	e.group.State.Members[id] = m
@@ -136,19 +136,19 @@ func (e *electorate) setKeys(id string, keys ...string) {
 	}
 }
 
-func (e *electorate) peer(id string, change func(*health.Peer)) {
+func (e *finalizerCluster) peer(id string, change func(*health.Peer)) {
 	p := e.group.Reports[id]
 	change(&p)
 	e.group.Reports[id] = p
 }
 
-func (e *electorate) kill(id string) {
+func (e *finalizerCluster) kill(id string) {
 	e.peer(id, func(p *health.Peer) { p.Alive = false })
 	e.mute = append(e.mute, "key-"+id)
 }
 
 // run lets time pass; an accepted key is active from the next slot on.
-func (e *electorate) run(d time.Duration) {
+func (e *finalizerCluster) run(d time.Duration) {
 	for range d / (chain.SlotMillis * time.Millisecond) {
 		e.slot++
 		n := &e.node.view
@@ -166,9 +166,9 @@ func (e *electorate) run(d time.Duration) {
 	}
 }
 
-func (e *electorate) reported() health.Finality { return e.finality(e.node.View()) }
+func (e *finalizerCluster) reported() health.Finality { return e.finality(e.node.View()) }
 
-func (e *electorate) wantSent(keys ...string) {
+func (e *finalizerCluster) wantSent(keys ...string) {
 	e.t.Helper()
 	if !slices.Equal(e.contract.sent, keys) {
 		e.t.Fatalf("actfinkey was sent for %q, want %q", e.contract.sent, keys)
@@ -241,7 +241,7 @@ func TestKeyOfARemovedMemberIsReplaced(t *testing.T) {
 }
 
 func TestRetryPauseIsReset(t *testing.T) {
-	refusedForAnHour := func(t *testing.T) *electorate {
+	refusedForAnHour := func(t *testing.T) *finalizerCluster {
 		t.Helper()
 		e := newElectorate(t)
 		e.contract.problem = "no CPU"

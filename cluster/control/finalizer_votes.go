@@ -13,8 +13,8 @@ import (
 	"roundtable/fsm"
 )
 
-// ballots tracks over time what a single look at the finalizers' votes cannot show. Safe for concurrent use.
-type ballots struct {
+// voteTracker tracks over time what a single look at the finalizers' votes cannot show. Safe for concurrent use.
+type voteTracker struct {
 	mu      sync.Mutex
 	late    time.Time // since when our finalizer has not voted; zero: it votes
 	key     string    // the active key at that time
@@ -80,8 +80,8 @@ func policyOf(s *fsm.State, n NodeView) *health.Policy {
 	return p
 }
 
-// troubled records why another key could not be activated; "" clears it.
-func (b *ballots) troubled(why string) {
+// setActivationError records why another key could not be activated; "" clears it.
+func (b *voteTracker) setActivationError(why string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.trouble = why

@@ -9,7 +9,7 @@ import (
 	"roundtable/fsm"
 )
 
-func TestFinalityIsTold(t *testing.T) {
+func TestFinalityIsReported(t *testing.T) {
 	s, peers := world()
 	g := newGroup(s, peers)
 	m := newMachine(t, g, "a", incA)

@@ -38,8 +38,8 @@ type incidents struct {
 	pending []fsm.NoteIncident
 }
 
-// see records the leader that is known at a moment; "" for none.
-func (k *incidents) see(leader string, now time.Time) {
+// observeLeader records the leader that is known at a moment; "" for none.
+func (k *incidents) observeLeader(leader string, now time.Time) {
 	if leader == "" {
 		return
 	}
@@ -51,10 +51,10 @@ func (k *incidents) see(leader string, now time.Time) {
 	k.leader, k.last = leader, now
 }
 
-// unled notes an outage if nobody could sign because there was no leader: l is the lease before, since the slot in which
+// noteLeaderless notes an outage if nobody could sign because there was no leader: l is the lease before, since the slot in which
 // the leadership began, and next the first slot that may be signed again. The range of the last lease and the new one are
 // in the log, so this is known even if all managers were killed.
-func (k *incidents) unled(l fsm.Lease, since, next chain.Slot) {
+func (k *incidents) noteLeaderless(l fsm.Lease, since, next chain.Slot) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	first := l.Last + 1
@@ -105,7 +105,7 @@ func (*incidentController) Name() string { return "incidents" }
 func (c *incidentController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now, why := c.now(), c.refusedSlot()
 	leader, _ := c.cluster.Leader()
-	c.incidents.see(leader, now)
+	c.incidents.observeLeader(leader, now)
 	switch {
 	case why == "":
 		c.refuses = time.Time{}
@@ -137,7 +137,7 @@ func (c *incidentController) Reconcile(ctx context.Context, s *fsm.State) (time.
 func planOutage(last fsm.Event, n fsm.NoteIncident) fsm.NoteIncident {
 	const why = ": there was no raft leader, which needs a majority"
 	n.Text = "nobody could sign " + chain.Span(n.Since, n.Until) + why
-	if again(last, n.Since) && last.Until <= n.Since {
+	if isRecurrence(last, n.Since) && last.Until <= n.Since {
 		n.Joins, n.Times = last.Index, max(last.Times, 1)+1
 		n.Since = last.Since
 		n.Text = fmt.Sprintf("nobody could sign, %d times %s%s", n.Times, chain.Span(n.Since, n.Until), why)
@@ -145,8 +145,8 @@ func planOutage(last fsm.Event, n fsm.NoteIncident) fsm.NoteIncident {
 	return n
 }
 
-// again reports whether an incident follows shortly after the end of the last one.
-func again(last fsm.Event, since int64) bool {
+// isRecurrence reports whether an incident follows shortly after the end of the last one.
+func isRecurrence(last fsm.Event, since int64) bool {
 	return last.Until != 0 && since-last.Until < joinWithin.Milliseconds()
 }
 
@@ -159,7 +159,7 @@ func planWithheld(last fsm.Event, id, why, latest string, since, now time.Time) 
 	switch {
 	case why != "" && !open && now.Sub(since) >= withheldFor:
 		n.Text, n.Details.Reason = "nodeos does not produce: "+why, why
-		if again(last, n.Since) {
+		if isRecurrence(last, n.Since) {
 			n.Since, n.Times, n.Joins = last.Since, max(last.Times, 1)+1, last.Index
 		}
 		return n, true
@@ -219,7 +219,7 @@ func planPresence(last fsm.Event, id string, p health.Peer, led, now time.Time) 
 	n := fsm.NoteIncident{Name: fsm.MemberLost, Subject: id, Since: seen.UnixMilli(), Text: notHeard(seen.UnixMilli(), p.Report.Leaving)}
 	switch {
 	case !lost && !here && now.Sub(seen) >= missedAfter && now.Sub(led) >= missedAfter/2:
-		if again(last, n.Since) {
+		if isRecurrence(last, n.Since) {
 			n.Joins, n.Times = last.Index, max(last.Times, 1)+1
 			n.Text += fmt.Sprintf("; lost %d times within a short time", n.Times)
 		}

@@ -64,8 +64,8 @@ func TestAFailoverNamesTheLostHolder(t *testing.T) {
 	}
 }
 
-// TestALostQuorumIsToldOnce: the managers lose their majority while a holds the lease up to slot 104, and have a leader again in slot 140.
-func TestALostQuorumIsToldOnce(t *testing.T) {
+// TestLostQuorumIsRecordedOnce: the managers lose their majority while a holds the lease up to slot 104, and have a leader again in slot 140.
+func TestLostQuorumIsRecordedOnce(t *testing.T) {
 	const why = ": there was no raft leader, which needs a majority"
 	for name, c := range map[string]struct {
 		seen  chain.Slot // when this process last knew a leader; 0: it was killed as well
@@ -82,10 +82,10 @@ func TestALostQuorumIsToldOnce(t *testing.T) {
 			g := newGroup(world())
 			m := newMachine(t, g, "b", incB)
 			if m.slot = c.seen; c.seen != 0 {
-				m.incidents.see("a", m.now())
+				m.incidents.observeLeader("a", m.now())
 			}
 			m.slot = c.since + 2
-			m.incidents.see("b", time.UnixMilli(c.since.UnixMilli()))
+			m.incidents.observeLeader("b", time.UnixMilli(c.since.UnixMilli()))
 			delete(g.Reports, "a")
 			for id, p := range g.Reports {
 				p.Seen, p.Report.At = m.now(), m.now().UnixMilli()
@@ -109,8 +109,8 @@ func TestALostQuorumIsToldOnce(t *testing.T) {
 	}
 }
 
-// TestAHolderThatSurvivesTellsOfTheLostQuorum: its lease runs out, and the new leader takes its extension.
-func TestAHolderThatSurvivesTellsOfTheLostQuorum(t *testing.T) {
+// TestSurvivingHolderRecordsTheLostQuorum: its lease runs out, and the new leader takes its extension.
+func TestSurvivingHolderRecordsTheLostQuorum(t *testing.T) {
 	g := newGroup(world())
 	m := newMachine(t, g, "a", incA)
 	extend := &extendController{Manager: m.Manager}
@@ -131,7 +131,7 @@ func TestRepeatedOutagesAreOneLine(t *testing.T) {
 	for _, from := range []chain.Slot{1000, 1400, 1800, 9000} {
 		m.slot = from + 20
 		m.incidents = incidents{} // each time another process
-		m.incidents.unled(fsm.Lease{Epoch: 1, Last: from - 1}, from+10, from+20)
+		m.incidents.noteLeaderless(fsm.Lease{Epoch: 1, Last: from - 1}, from+10, from+20)
 		m.reconcile(t, &incidentController{Manager: m.Manager})
 	}
 	span := func(a, b chain.Slot) string {
@@ -209,7 +209,7 @@ func TestMarks(t *testing.T) {
 	g := newGroup(world()) // the first lease starts at slot 100
 	m := newMachine(t, g, "a", incA)
 	m.slot = 200
-	m.Manager.node = knows{m.node}
+	m.Manager.node = everySecondBlock{m.node}
 	m.node.view.Head = blockOf(104)
 	if got := m.Marks(96); got != "....smsms.s." {
 		t.Errorf("a slot without a later block: %q", got)
@@ -224,10 +224,10 @@ func TestMarks(t *testing.T) {
 	}
 }
 
-// knows has a block in every second slot.
-type knows struct{ *nodeos }
+// everySecondBlock has a block in every second slot.
+type everySecondBlock struct{ *nodeos }
 
-func (knows) Signed(first, _ chain.Slot) (int, bool) { return int(1 - first%2), true }
+func (everySecondBlock) Signed(first, _ chain.Slot) (int, bool) { return int(1 - first%2), true }
 
 // TestNewMemberIsNotLost: its record may arrive before its first report.
 func TestNewMemberIsNotLost(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"roundtable/logkey"
 )
 
-// TestChronicle: a member logs each history line that concerns it once, from its join on.
-func TestChronicle(t *testing.T) {
+// TestHistoryLogger: a member logs each history line that concerns it once, from its join on.
+func TestHistoryLogger(t *testing.T) {
 	var out bytes.Buffer
 	m := NewManager(Config{Record: fsm.Member{ID: "b", Incarnation: strings.Repeat("b", 32)}})
 	m.log = slog.New(slog.NewJSONHandler(&out, nil))

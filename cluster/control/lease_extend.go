@@ -185,7 +185,7 @@ func (c *extendController) count(l fsm.Lease, err error, began, done time.Time) 
 			c.unextended.Add(1)
 		}
 		if c.outage {
-			c.incidents.unled(l, slotAt(done), slotAt(done))
+			c.incidents.noteLeaderless(l, slotAt(done), slotAt(done))
 		}
 		c.outage, c.warned = false, false
 	case !Refused(err):

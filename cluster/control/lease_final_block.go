@@ -42,8 +42,8 @@ func behindRecord(s *fsm.State, id string, r health.Report, now chain.Slot) stri
 	switch {
 	case r.Forked:
 		problem = forkedText(s)
-	case r.Head.Slot+maxLost < signed(s):
-		problem = fmt.Sprintf("its head is %d slots behind what we signed", signed(s)-r.Head.Slot)
+	case r.Head.Slot+maxLost < lastSignedSlot(s):
+		problem = fmt.Sprintf("its head is %d slots behind what we signed", lastSignedSlot(s)-r.Head.Slot)
 	case lacksFinal(s, r) && vacant(s, now):
 		problem = fmt.Sprintf("its head is %d slots behind our last final block", finalSlot(s)-r.Head.Slot)
 	}
@@ -58,7 +58,7 @@ func forkedText(s *fsm.State) string {
 	return fmt.Sprintf("its node is on a fork without our final block %d", s.Final.Num)
 }
 
-// bestChain has the newest blocks of the local node's chain. Unlike sightings, it drops those of a fork that lost. Safe
+// bestChain has the newest blocks of the local node's chain. Unlike recentBlocks, it drops those of a fork that lost. Safe
 // for concurrent use.
 type bestChain struct {
 	mu     sync.Mutex

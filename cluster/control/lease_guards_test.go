@@ -112,9 +112,9 @@ func TestAHandoffOfAnOldEpochStopsNothing(t *testing.T) {
 	})
 }
 
-// TestALostAnswerIsNoWayBack: a holder whose release got no answer never signs in that epoch again [S1], and repeats the
+// TestLostResponseDoesNotReopenTheGate: a holder whose release got no answer never signs in that epoch again [S1], and repeats the
 // release until the state shows it.
-func TestALostAnswerIsNoWayBack(t *testing.T) {
+func TestLostResponseDoesNotReopenTheGate(t *testing.T) {
 	s, peers := world()
 	g := newGroup(s, peers)
 	m := newMachine(t, g, "a", incA)

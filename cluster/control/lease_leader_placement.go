@@ -22,9 +22,9 @@ const (
 	apartLongest   = apartAfter << apartDoublings
 )
 
-// planApart decides whether a leader that holds the lease passes the leadership on. to is "" if any voter will do, which
+// planLeaderPlacement decides whether a leader that holds the lease passes the leadership on. to is "" if any voter will do, which
 // chooses the nearest. It stays unless the other voters are a majority: its death would stop the cluster anyway.
-func planApart(s *fsm.State, peers map[string]health.Peer, self string, now time.Time) (to string, ok bool) {
+func planLeaderPlacement(s *fsm.State, peers map[string]health.Peer, self string, now time.Time) (to string, ok bool) {
 	if handoff, _ := underWay(s); handoff || s.FixedLease() {
 		return "", false
 	}
@@ -75,7 +75,7 @@ func (c *apartLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duratio
 	if now.Before(c.notBefore) || timeOf(s.Lease.Last).Sub(now) < apartRoom {
 		return 0, nil
 	}
-	to, ok := planApart(s, c.cluster.Peers(), c.id, now)
+	to, ok := planLeaderPlacement(s, c.cluster.Peers(), c.id, now)
 	if !ok {
 		return 0, nil
 	}

@@ -10,7 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-func TestPlanApart(t *testing.T) {
+func TestPlanLeaderPlacement(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		five   bool
@@ -43,7 +43,7 @@ func TestPlanApart(t *testing.T) {
 			c.report(&b)
 			peers["b"] = b
 		}
-		if to, ok := planApart(s, peers, "a", testNow); to != c.to || ok != c.ok {
+		if to, ok := planLeaderPlacement(s, peers, "a", testNow); to != c.to || ok != c.ok {
 			t.Errorf("%s: %q, %v", c.name, to, ok)
 		}
 	}

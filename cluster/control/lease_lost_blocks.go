@@ -84,7 +84,7 @@ func faultIsShared(s *fsm.State) bool {
 // losses since the last whole window; for punctual, see delivery. Under a shared fault it moves only to a member whose
 // worst loss is smaller than the holder's, so the lease soon stays where it is.
 func planGiveWay(s *fsm.State, successors []string, now chain.Slot, punctual []chain.Slot) string {
-	if handoff, _ := underWay(s); handoff || near(s, now, awakeAhead) || now < s.Lease.First+settleSlots {
+	if handoff, _ := underWay(s); handoff || ourSlotWithin(s, now, awakeAhead) || now < s.Lease.First+settleSlots {
 		return ""
 	}
 	tenure := s.Lease // it gets the lease back if the leader sees no fit successor at that moment
@@ -110,7 +110,7 @@ func planGiveWay(s *fsm.State, successors []string, now chain.Slot, punctual []c
 // whose blocks were lost stays on them until the chain is longer. If that happened to every successor too, a move would
 // only repeat it.
 func mayStayOnOwnFork(s *fsm.State, successors []string, head, now chain.Slot) bool {
-	if !ours(s, head) || near(s, now, 2*awakeAhead) {
+	if !ours(s, head) || ourSlotWithin(s, now, 2*awakeAhead) {
 		return false
 	}
 	earlier := *s // the window of its head was counted on that fork

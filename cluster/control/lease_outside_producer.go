@@ -36,8 +36,8 @@ func roundOf(schedule []string) chain.Slot {
 	return chain.Slot(len(schedule)) * chain.WindowSlots
 }
 
-// foreign returns this member's report of blocks of ours that were signed elsewhere; nil if there are none.
-func (m *Manager) foreign(s *fsm.State, n NodeView) *health.Foreign {
+// foreignReport returns this member's report of blocks of ours that were signed elsewhere; nil if there are none.
+func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
 	b, since, ok := m.sights.foreign(s)
 	proved := false
 	if p := m.proof.Load(); p != nil && p.block.Slot >= s.Lease.First && p.block.Slot > b.block.Slot {
@@ -53,9 +53,9 @@ func (m *Manager) foreign(s *fsm.State, n NodeView) *health.Foreign {
 	return &health.Foreign{Producer: b.producer, Since: since, Slot: b.block.Slot, Num: b.block.Num, Until: until, Proved: proved}
 }
 
-// unsure returns why this member cannot tell yet whether the account produces elsewhere; "" if it can, or if the lease was
+// foreignUnknownReason returns why this member cannot tell yet whether the account produces elsewhere; "" if it can, or if the lease was
 // held recently.
-func (m *Manager) unsure(s *fsm.State, n NodeView) string {
+func (m *Manager) foreignUnknownReason(s *fsm.State, n NodeView) string {
 	l, now := s.Lease, m.slotNow()
 	if l.Epoch > 0 && !l.Fenced() && now <= l.Last+idleSlots {
 		return ""

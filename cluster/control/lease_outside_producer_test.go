@@ -12,9 +12,9 @@ import (
 	"roundtable/fsm"
 )
 
-// elsewhere returns a state of three producers without a lease. "us" is ours; our windows are slots 0..11, 36..47, 72..83,
+// withOutsideProducer returns a state of three producers without a lease. "us" is ours; our windows are slots 0..11, 36..47, 72..83,
 // 108..119 ...
-func elsewhere() (*fsm.State, map[string]health.Peer) {
+func withOutsideProducer() (*fsm.State, map[string]health.Peer) {
 	s, peers := world()
 	s.Lease, s.Cluster.Producers = fsm.Lease{}, []string{"us"}
 	return s, peers
@@ -57,7 +57,7 @@ func TestNobodyIsGrantedWhatAnotherNodeSigns(t *testing.T) {
 		{name: "a block of the far future", change: func(_ *fsm.State, f *health.Foreign, _ *leaseInput) { f.Slot, f.Until = 200, 240 }, grant: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s, peers := elsewhere()
+			s, peers := withOutsideProducer()
 			f := told
 			in := leaseInput{state: s, peers: peers, now: 103, at: testNow, since: 10, offsets: map[string]time.Duration{"b": 0}, takeOver: c.takeOver}
 			if c.change != nil {
@@ -77,8 +77,8 @@ func TestNobodyIsGrantedWhatAnotherNodeSigns(t *testing.T) {
 	}
 }
 
-// TestWhoDoesNotKnowTheLastRoundWaits: if the lease was free for a while, an old node may have been started.
-func TestWhoDoesNotKnowTheLastRoundWaits(t *testing.T) {
+// TestMemberWaitsUntilItKnowsTheLastRound: if the lease was free for a while, an old node may have been started.
+func TestMemberWaitsUntilItKnowsTheLastRound(t *testing.T) {
 	held := fsm.Lease{Epoch: 4, Holder: "a", Incarnation: incA, First: 400, Last: 480}
 	for _, c := range []struct {
 		name   string
@@ -101,7 +101,7 @@ func TestWhoDoesNotKnowTheLastRoundWaits(t *testing.T) {
 		{name: "after a recovery", lease: fsm.Lease{Epoch: 5, Last: 360, Released: true}, now: 500, unseen: 499, want: "missing"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s, peers := elsewhere()
+			s, peers := withOutsideProducer()
 			s.Lease = c.lease
 			m := newMachine(t, newGroup(s, peers), "b", incB)
 			m.slot = c.now
@@ -138,9 +138,9 @@ func TestWhoDoesNotKnowTheLastRoundWaits(t *testing.T) {
 	}
 }
 
-// TestWhatAMemberTellsOfAnotherNode follows a member that first sees the other node's blocks and then those of a lease.
-func TestWhatAMemberTellsOfAnotherNode(t *testing.T) {
-	s, peers := elsewhere()
+// TestReportOfAnOutsideProducer follows a member that first sees the other node's blocks and then those of a lease.
+func TestReportOfAnOutsideProducer(t *testing.T) {
+	s, peers := withOutsideProducer()
 	m := newMachine(t, newGroup(s, peers), "b", incB)
 	m.node.view.Schedule = threeProducers
 	m.Saw(chain.Block{Slot: 1, Num: 1}, "us") // the first block of a chain has no signer
@@ -179,7 +179,7 @@ func TestTakeOver(t *testing.T) {
 		{name: "the lease is held", lease: fsm.Lease{Epoch: 1, Holder: "a", Incarnation: incA, First: 60, Last: 110}, want: "the lease is held"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s, peers := elsewhere()
+			s, peers := withOutsideProducer()
 			s.Lease = c.lease
 			g := newGroup(s, peers)
 			m := newMachine(t, g, "b", incB)

@@ -37,8 +37,8 @@ func overdue(in leaseInput, changed time.Time) bool {
 	return holderTime(in).Sub(timeOf(in.state.Lease.Last)) >= grantFrom && in.at.Sub(changed) >= grantFrom
 }
 
-// queued reports whether the leader's own log is what holds an extension up. A grant would only lengthen that queue.
-func queued(in leaseInput, e *fsm.Extend) bool {
+// leaderLogIsSlow reports whether the leader's own log is what holds an extension up. A grant would only lengthen that queue.
+func leaderLogIsSlow(in leaseInput, e *fsm.Extend) bool {
 	l := in.state.Lease
 	return e != nil && e.Epoch == l.Epoch && e.Last > l.Last && e.Last <= l.Last+fsm.MaxLease && in.now <= e.Last+patientSlots
 }

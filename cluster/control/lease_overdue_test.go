@@ -96,7 +96,7 @@ func TestTheSuccessorWaitsForTheLastSlot(t *testing.T) {
 func TestTheLeaderWaitsForAnExtensionInItsQueue(t *testing.T) {
 	s, _ := world()
 	e := &fsm.Extend{Epoch: s.Lease.Epoch, Last: s.Lease.Last + 2}
-	if !queued(leaseInput{state: s, now: e.Last}, e) || queued(leaseInput{state: s, now: e.Last + 3}, e) {
+	if !leaderLogIsSlow(leaseInput{state: s, now: e.Last}, e) || leaderLogIsSlow(leaseInput{state: s, now: e.Last + 3}, e) {
 		t.Error("want a wait for as long as the extension is of use")
 	}
 }

@@ -62,14 +62,14 @@ func planRelease(in releaseInput) string {
 		return fmt.Sprintf("clock %d ms off the median", in.clock.Milliseconds())
 	case in.cutOff != "":
 		return in.cutOff
-	case in.node.State != "running" || !in.node.Healthy && near(in.state, in.now, awakeAhead): // else it has cutOffTime
+	case in.node.State != "running" || !in.node.Healthy && ourSlotWithin(in.state, in.now, awakeAhead): // else it has cutOffTime
 		return "node not healthy: " + in.node.Reason
 	case in.withheld != "": // another member would only do better if it is not cut off
 		if in.final != "" {
 			return fmt.Sprintf("nodeos does not produce: %s, while %s sees blocks become final", in.withheld, in.final)
 		}
-	case silent(in) > silentSlots:
-		return fmt.Sprintf("%d slots of ours went by unsigned", silent(in)) + refusalSince(in)
+	case countUnsignedSlots(in) > silentSlots:
+		return fmt.Sprintf("%d slots of ours went by unsigned", countUnsignedSlots(in)) + refusalSince(in)
 	case in.relief && in.gate.SignerFailed >= max(l.First, in.now-aheadSlots):
 		return "the signer failed or was too slow"
 	case in.relief && hangs(in):
@@ -87,11 +87,11 @@ func hangs(in releaseInput) bool {
 		return false
 	}
 	in.now = slotAt(in.at.Add(-lateBlock)) + 1
-	return silent(in) > 0
+	return countUnsignedSlots(in) > 0
 }
 
-// relieved reports whether one of the successors has not released the lease lately.
-func relieved(s *fsm.State, successors []string, now time.Time) bool {
+// hasFreshSuccessor reports whether one of the successors has not released the lease lately.
+func hasFreshSuccessor(s *fsm.State, successors []string, now time.Time) bool {
 	for _, e := range slices.Backward(s.History) {
 		if now.Sub(time.UnixMilli(e.At)) > reliefAfter {
 			break
@@ -112,8 +112,8 @@ func refusalSince(in releaseInput) string {
 	return ": nodeos says: " + r.Reason
 }
 
-// silent counts our past slots since the last signature under this lease, as far as nodeos could have signed them.
-func silent(in releaseInput) int {
+// countUnsignedSlots counts our past slots since the last signature under this lease, as far as nodeos could have signed them.
+func countUnsignedSlots(in releaseInput) int {
 	if in.resumed == 0 {
 		return 0
 	}
@@ -210,7 +210,7 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	next := successors(s, peers, at)
 	c.delivery.observe(s, peers, node.Head, at)
 	in.outcome = cmp.Or(c.delivery.planUndelivered(s, peers, node, next), planGiveWay(s, next, now, c.delivery.punctual))
-	in.relief = relieved(s, next, at)
+	in.relief = hasFreshSuccessor(s, next, at)
 	reason := planRelease(in)
 	if reason == "" {
 		return untilNextSlot(at.Add(-lateBlock)), nil
@@ -229,7 +229,7 @@ func (m *Manager) Release(ctx context.Context, l fsm.Lease, reason string) error
 // release closes the gate for the epoch and proposes to release the rest of the range.
 func (m *Manager) release(ctx context.Context, l fsm.Lease, reason string) error {
 	rec := m.gate.Close(l.Epoch)
-	signed, block := leftover(l, rec, m.slotNow())
+	signed, block := lastPossiblySigned(l, rec, m.slotNow())
 	if m.leaving.Swap(l.Epoch) != l.Epoch { // log only the first attempt
 		m.log.Info("giving the lease up", logkey.Epoch, l.Epoch, "signed", signed, logkey.Reason, reason)
 	}
@@ -241,10 +241,10 @@ func (m *Manager) release(ctx context.Context, l fsm.Lease, reason string) error
 	}, "")
 }
 
-// leftover returns the last slot and block that a release or transfer must count as signed; the rest of the range is given
+// lastPossiblySigned returns the last slot and block that a release or transfer must count as signed; the rest of the range is given
 // back. Past slots are never given back: nodeos builds only for future slots, and without this rule the next range could
 // lie entirely in the past [L3]. The gate must be closed. The block is zero if nothing was signed in this epoch.
-func leftover(l fsm.Lease, rec Record, now chain.Slot) (signed chain.Slot, block chain.Block) {
+func lastPossiblySigned(l fsm.Lease, rec Record, now chain.Slot) (signed chain.Slot, block chain.Block) {
 	signed = l.First - 1
 	if rec.Epoch == l.Epoch && rec.Block.Slot >= l.First {
 		signed, block = rec.Block.Slot, rec.Block

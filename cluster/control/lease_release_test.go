@@ -53,7 +53,7 @@ func TestASharedFaultDoesNotKeepTheLeaseMoving(t *testing.T) {
 	s, peers := world()
 	released := func(id string, ago time.Duration) bool {
 		s.History = append(s.History, fsm.Event{Kind: "lease.released", Subject: id, At: testNow.Add(-ago).UnixMilli()})
-		return relieved(s, successors(s, peers, testNow), testNow)
+		return hasFreshSuccessor(s, successors(s, peers, testNow), testNow)
 	}
 	if !released("b", time.Minute) || !released("c", 2*time.Second) || released("b", time.Second) {
 		t.Errorf("after %+v", s.History)

@@ -40,11 +40,11 @@ func Rank(s *fsm.State, peers map[string]health.Peer, now time.Time, planned boo
 	return rankBy(s, peers, now, planned, Unfit, "")
 }
 
-// judge returns why a member cannot get the lease, or "".
-type judge func(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string
+// unfitReason returns why a member cannot get the lease, or "".
+type unfitReason func(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string
 
 // rankBy is Rank with another judge. The leader comes last among members of one priority [L14]; "" for none.
-func rankBy(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool, unfit judge, leader string) []Candidate {
+func rankBy(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool, unfit unfitReason, leader string) []Candidate {
 	best, lost := BestHead(s, peers), recentLosses(s)
 	var list []Candidate
 	for _, id := range s.MemberIDs() {
@@ -75,7 +75,7 @@ func successors(s *fsm.State, peers map[string]health.Peer, now time.Time) []str
 	}
 	best := OthersHead(s, peers, s.Lease.Holder) // when blocks fill, the holder's head is always ahead
 	return slices.DeleteFunc(s.MemberIDs(), func(id string) bool {
-		return id == s.Lease.Holder || unwell(s, id, peers[id], best, now, false) != ""
+		return id == s.Lease.Holder || unhealthyReason(s, id, peers[id], best, now, false) != ""
 	})
 }
 
@@ -126,7 +126,7 @@ func Unfit(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Tim
 	if why := inOperation(s, id, now); why != "" {
 		return why
 	}
-	return unwell(s, id, p, best, now, planned)
+	return unhealthyReason(s, id, p, best, now, planned)
 }
 
 // unfitByNow is Unfit without the blocks that are ahead of the clock. When blocks fill, the holder signs several between two
@@ -144,7 +144,7 @@ func NodeUnfit(s *fsm.State, id string, p health.Peer, best chain.Slot, now time
 	if why := inOperation(s, id, now); why != "" {
 		return why
 	}
-	return unready(s, id, p, best, now, true)
+	return notReadyReason(s, id, p, best, now, true)
 }
 
 // inOperation returns how an operation occupies a member's node, or "".
@@ -165,17 +165,17 @@ func inOperation(s *fsm.State, id string, now time.Time) string {
 	return ""
 }
 
-// unwell is Unfit without the checks for running operations. If no member passes Unfit, one whose node is about to
+// unhealthyReason is Unfit without the checks for running operations. If no member passes Unfit, one whose node is about to
 // restart, writes a snapshot or is not yet checked after its start is better than none.
-func unwell(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
+func unhealthyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
 	if s.Members[id].Reader {
 		return "is a reader: it never signs"
 	}
-	return unready(s, id, p, best, now, planned)
+	return notReadyReason(s, id, p, best, now, planned)
 }
 
-// unready is unwell for any member with a node, whether or not it may sign.
-func unready(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
+// notReadyReason is unhealthyReason for any member with a node, whether or not it may sign.
+func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
 	m, r := s.Members[id], p.Report
 	switch {
 	case !m.HasNode():
@@ -218,8 +218,8 @@ func unready(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.T
 	return ""
 }
 
-// signed returns a slot up to which we have signed, at least as new as our last finished window and the last handoff.
-func signed(s *fsm.State) chain.Slot {
+// lastSignedSlot returns a slot up to which we have signed, at least as new as our last finished window and the last handoff.
+func lastSignedSlot(s *fsm.State) chain.Slot {
 	last := s.LastBlock.Slot
 	for _, w := range s.Round.Windows {
 		if w.Signed > 0 {
@@ -233,7 +233,7 @@ func signed(s *fsm.State) chain.Slot {
 // accepted the loss of newer blocks. If we were signing at the time, the node has to catch up first.
 func restoredByOperator(s *fsm.State, id string) bool {
 	return slices.ContainsFunc(s.Operations, func(o fsm.Operation) bool {
-		return o.Kind == fsm.KindRestore && o.Task != nil && o.Task.Member == id && !o.Task.Auto && chain.SlotAt(o.Started) > signed(s)+2*chain.WindowSlots
+		return o.Kind == fsm.KindRestore && o.Task != nil && o.Task.Member == id && !o.Task.Auto && chain.SlotAt(o.Started) > lastSignedSlot(s)+2*chain.WindowSlots
 	})
 }
 

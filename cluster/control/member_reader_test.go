@@ -15,7 +15,7 @@ func TestAReaderIsWellButNoCandidate(t *testing.T) {
 	b.Reader, b.Priority = true, 100
 	s.Members["b"] = b
 	best := BestHead(s, peers)
-	for name, unfit := range map[string]judge{"Unfit": Unfit, "unwell": unwell} {
+	for name, unfit := range map[string]unfitReason{"Unfit": Unfit, "unwell": unhealthyReason} {
 		for _, planned := range []bool{false, true} {
 			if why := unfit(s, "b", peers["b"], best, testNow, planned); why != "is a reader: it never signs" {
 				t.Errorf("%s, planned %t: %q", name, planned, why)

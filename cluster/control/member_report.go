@@ -36,15 +36,15 @@ func (c *reportController) Reconcile(_ context.Context, s *fsm.State) (time.Dura
 	}
 	r := c.report(s)
 	awaited := s.Lease.Released && lacksFinal(s, c.last) && !lacksFinal(s, r) // the next grant depends on it
-	if now != c.slot || matters(r, c.last) || awaited {
+	if now != c.slot || differsMaterially(r, c.last) || awaited {
 		c.last, c.slot = r, now
 		c.cluster.Publish(r)
 	}
 	return c.untilSlot(now + 1), nil
 }
 
-// matters reports whether two reports differ in more than what changes with each block.
-func matters(a, b health.Report) bool {
+// differsMaterially reports whether two reports differ in more than what changes with each block.
+func differsMaterially(a, b health.Report) bool {
 	return a.Node != b.Node || a.Fit != b.Fit || a.Reason != b.Reason || a.Paused != b.Paused || a.Sealed != b.Sealed ||
 		a.Stalled != b.Stalled || a.Leaving != b.Leaving || a.Withheld != b.Withheld || a.Doubled != b.Doubled || a.Chain != b.Chain ||
 		(a.Unsure == "") != (b.Unsure == "") || (a.Foreign == nil) != (b.Foreign == nil) || a.Forked != b.Forked ||
@@ -97,7 +97,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 		r.Reserve = *reserve
 	}
 	m.sights.noteSchedule(n)
-	r.Foreign, r.Unsure = m.foreign(s, n), m.unsure(s, n)
+	r.Foreign, r.Unsure = m.foreignReport(s, n), m.foreignUnknownReason(s, n)
 	if r.Fit && MissesPeers(s, n) {
 		r.Fit, r.Reason = false, "its node has no p2p peers"
 	}
@@ -143,8 +143,8 @@ type reportedBlocks struct {
 	blocks []chain.Block
 }
 
-// keptReported bounds the list: the others check a block for recentBlocks slots.
-const keptReported = 4 * recentBlocks
+// keptReported bounds the list: the others check a block for comparedBlocks slots.
+const keptReported = 4 * comparedBlocks
 
 func (s *reportedBlocks) add(b chain.Block) {
 	s.mu.Lock()

@@ -141,7 +141,7 @@ func (c *productionController) Reconcile(ctx context.Context, s *fsm.State) (tim
 	}
 	if c.resumed == s.Lease.Epoch {
 		_, limited := s.HardFork()
-		again, why := planAwake(awakeInput{node: node, now: now, resumed: c.last, at: c.now(), near: near(s, now, awakeAhead), limited: limited})
+		again, why := planVoteTimeout(voteTimeoutInput{node: node, now: now, resumed: c.last, at: c.now(), near: ourSlotWithin(s, now, awakeAhead), limited: limited})
 		if why != "" {
 			withheld = &why
 			c.logOnce("node stays paused", why, s.Lease.Epoch)

@@ -39,8 +39,8 @@ type seenBlock struct {
 	epoch    uint64 // newest applied epoch when the block came
 }
 
-// recentBlocks is how many blocks are checked again, since the others report a little later what they signed.
-const recentBlocks = 16
+// comparedBlocks is how many blocks are checked again, since the others report a little later what they signed.
+const comparedBlocks = 16
 
 func (*watchController) Name() string { return "watch" }
 
@@ -71,7 +71,7 @@ func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		return 0, nil
 	}
 	signed := c.othersSigned(s)
-	c.again(ctx, signed)
+	c.recheckRecent(ctx, signed)
 	var later, suspects []seenBlock
 	for _, b := range pending {
 		if !s.Cluster.Ours(b.producer) {
@@ -124,10 +124,10 @@ func (c *watchController) provesSecondSigner(s *fsm.State, b seenBlock) bool {
 		!grantedAfter(s, b.block.Slot)
 }
 
-// again checks the newest good blocks against the others' latest reports.
-func (c *watchController) again(ctx context.Context, signed []signedBlock) {
-	if n := len(c.recent); n > recentBlocks {
-		c.recent = slices.Delete(c.recent, 0, n-recentBlocks)
+// recheckRecent checks the newest good blocks against the others' latest reports.
+func (c *watchController) recheckRecent(ctx context.Context, signed []signedBlock) {
+	if n := len(c.recent); n > comparedBlocks {
+		c.recent = slices.Delete(c.recent, 0, n-comparedBlocks)
 	}
 	c.recent = slices.DeleteFunc(c.recent, func(b seenBlock) bool {
 		if problem := c.contradicted(b.block); problem != "" {

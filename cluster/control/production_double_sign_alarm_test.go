@@ -90,8 +90,8 @@ func TestSaid(t *testing.T) {
 	}
 }
 
-// TestHearsayIsAnAlarmNowAndThen: forged reports for every block do not fill the history.
-func TestHearsayIsAnAlarmNowAndThen(t *testing.T) {
+// TestUnverifiedReportsRaiseLimitedAlarms: forged reports for every block do not fill the history.
+func TestUnverifiedReportsRaiseLimitedAlarms(t *testing.T) {
 	s, peers := world()
 	m := newMachine(t, newGroup(s, peers), "b", incB)
 	for slot := chain.Slot(100); slot <= 104; slot++ {

@@ -25,8 +25,8 @@ const (
 	awakeAhead = 4 // slots
 )
 
-// awakeInput is the input of planAwake: the state of a node that was resumed for its lease.
-type awakeInput struct {
+// voteTimeoutInput is the input of planVoteTimeout: the state of a node that was resumed for its lease.
+type voteTimeoutInput struct {
 	node    NodeView
 	now     chain.Slot
 	resumed time.Time // when we last sent a resume, by our clock
@@ -35,8 +35,8 @@ type awakeInput struct {
 	limited bool // nodeos has an order to stop at a block, which a resume would cancel
 }
 
-// planAwake decides whether to resume a node that may produce. withheld is the reason to leave it paused, or "".
-func planAwake(in awakeInput) (resume bool, withheld string) {
+// planVoteTimeout decides whether to resume a node that may produce. withheld is the reason to leave it paused, or "".
+func planVoteTimeout(in voteTimeoutInput) (resume bool, withheld string) {
 	n := in.node
 	refused := n.Refused.At.After(in.resumed) // a refusal from before the last resume does not count
 	switch {
@@ -66,8 +66,8 @@ func (n NodeView) ownLate(now chain.Slot) bool {
 	return n.Votes.Key != "" && n.Votes.Own+lateVotes < min(n.Votes.Others, now)
 }
 
-// near reports whether a slot of ours is due within that many slots, or may be because the schedule is unknown.
-func near(s *fsm.State, now, within chain.Slot) bool {
+// ourSlotWithin reports whether a slot of ours is due within that many slots, or may be because the schedule is unknown.
+func ourSlotWithin(s *fsm.State, now, within chain.Slot) bool {
 	for slot := now; slot <= now+within; slot++ {
 		if len(s.Round.Schedule) == 0 || ours(s, slot) {
 			return true

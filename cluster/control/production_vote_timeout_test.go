@@ -16,7 +16,7 @@ func voting(now chain.Slot, own, others chain.Slot) NodeView {
 		Votes: Votes{Key: "PUB_BLS_a", HasOthers: true, Own: now - own, Others: now - others}}
 }
 
-func TestPlanAwake(t *testing.T) {
+func TestPlanVoteTimeout(t *testing.T) {
 	const now = 1000
 	at := time.UnixMilli(chain.Slot(now).UnixMilli())
 	paused := func(n NodeView, said string, ago time.Duration, others bool) NodeView {
@@ -60,7 +60,7 @@ func TestPlanAwake(t *testing.T) {
 		{"no instant finality", paused(legacy, "", 0, false), time.Minute, false, false, true, ""},
 		{"not known whether it is paused", NodeView{Savanna: true}, time.Minute, false, false, false, ""},
 	} {
-		resume, withheld := planAwake(awakeInput{node: c.node, now: now, at: at, resumed: at.Add(-c.since), near: !c.far, limited: c.limited})
+		resume, withheld := planVoteTimeout(voteTimeoutInput{node: c.node, now: now, at: at, resumed: at.Add(-c.since), near: !c.far, limited: c.limited})
 		if resume != c.resume || withheld != c.withheld {
 			t.Errorf("%s: resume %v, withheld %q; want %v, %q", c.name, resume, withheld, c.resume, c.withheld)
 		}

@@ -16,7 +16,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "report: stored, without a manifest", guard: wholeOnly, file: "fsm/catalogue.go",
-		edits: []string{"case !hashed(c.Manifest), c.HeadID", "case c.HeadID"},
+		edits: []string{"case !isSHA256(c.Manifest), c.HeadID", "case c.HeadID"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "a member whose program does not commit says that it did",
 	},
@@ -34,13 +34,13 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "finish: done, and not at the last step", guard: wholeOnly, file: "fsm/task_end.go",
-		edits: []string{`case c.Outcome == Done && (o.NextStep() != "" || step.fails()):`, "case false:"},
+		edits: []string{`case c.Outcome == Done && (o.NextStep() != "" || step.hasFailed()):`, "case false:"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "a restore is said to be done whose data lies beside the node's",
 	},
 	{
 		name: "turn: on, after a step that failed", guard: wholeOnly, file: "fsm/task_turn.go",
-		edits: []string{"case now.fails():", "case false:"},
+		edits: []string{"case now.hasFailed():", "case false:"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "data that could not be fetched takes the place of the node's",
 	},
@@ -76,7 +76,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "start: a backup beside a sweep", guard: keptStays, file: "fsm/task.go",
-		edits: []string{"(o.writes() && other.writes() ||", "(false ||"},
+		edits: []string{"(o.writesRepository() && other.writesRepository() ||", "(false ||"},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden"},
 		world: "a sweep removes the packs of a backup whose manifest is not written yet",
 	},
@@ -130,7 +130,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "drop: what is done", guard: keptStays, file: "fsm/catalogue_command.go",
-		edits: []string{"case !b.condemned():", "case false:"},
+		edits: []string{"case !b.failedOrExpired():", "case false:"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "a sweeper that was told something else takes a backup out of the catalogue",
 	},
@@ -160,13 +160,13 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "report: others that may be damaged are not looked at", guard: wholeOnly, file: "fsm/task_end.go",
-		edits: []string{"s.suspect(b)\n", "\n"},
+		edits: []string{"s.markSuspect(b)\n", "\n"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "one rotten object is in every backup from then on, and each is called done",
 	},
 	{
 		name: "turn: a node is copied beside another one that disturbs", guard: oneAtATime, file: "fsm/task_turn.go",
-		edits: []string{"case working(step) && other.Disruptive(),", "case false && other.Disruptive(),"},
+		edits: []string{"case stepStopsNodes(step) && other.Disruptive(),", "case false && other.Disruptive(),"},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden"},
 		world: "of three nodes one is copied and one is restarted: one is left",
 	},
@@ -178,7 +178,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "cancel: with a node stopped for a copy", guard: wayBack, file: "fsm/task_end.go",
-		edits: []string{"case !working(step.Name) || step.Over():", "case true:"},
+		edits: []string{"case !stepStopsNodes(step.Name) || step.Over():", "case true:"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "the next operation begins while a node is down",
 	},
@@ -196,7 +196,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "fire: and it stays due", guard: firesOnce, file: "fsm/plan.go",
-		edits: []string{"case !c.Now && !c.Again && !p.later(c):", "case false:"},
+		edits: []string{"case !c.Now && !c.Again && !p.hasNextDue(c):", "case false:"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "a backup is followed by the next one, without an end",
 	},

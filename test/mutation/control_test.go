@@ -17,7 +17,7 @@ var controlMutants = []mutant{
 	{
 		name: "holder: gives back what its gate has recorded", guard: highestSlot, file: "cluster/control/lease_release.go",
 		edits: []string{"signed, block = rec.Block.Slot, rec.Block", "block = rec.Block"},
-		pkg:   "cluster/control", by: []string{"TestNothingIsGivenBackThatMayBeSigned", "TestLeftover"},
+		pkg:   "cluster/control", by: []string{"TestNothingIsGivenBackThatMayBeSigned", "TestLastPossiblySigned"},
 		world: "every handoff grants the target slots that the source has signed ahead of time: two blocks for one slot",
 	},
 	{
@@ -41,7 +41,7 @@ var controlMutants = []mutant{
 	{
 		name: "holder: keeps a lease that its gate has given up", guard: finality, file: "cluster/control/lease_release.go",
 		edits: []string{"case in.gate.Closed >= l.Epoch:", "case false && in.gate.Closed >= l.Epoch:"},
-		pkg:   "cluster/control", by: []string{"TestPlanRelease", "TestALostAnswerIsNoWayBack"},
+		pkg:   "cluster/control", by: []string{"TestPlanRelease", "TestLostResponseDoesNotReopenTheGate"},
 		world: "after a lost answer the holder neither signs nor lets go: a whole range of slots is missed instead of one or two",
 	},
 	{

@@ -58,7 +58,7 @@ var _ = register(
 		"err := c.cluster.TransferLeadership(ctx, to)", "err, _ := ctx.Err(), to", "TestAHolderPassesTheLeadershipOn",
 		"its death needs an election before the grant: 3 or 4 slots"),
 	inControl(rolesApart, "leader: passes the leadership on whoever is left", "lease_leader_placement.go",
-		"case len(able) <= voters/2:", "case len(able) == 0:", "TestPlanApart",
+		"case len(able) <= voters/2:", "case len(able) == 0:", "TestPlanLeaderPlacement",
 		"the log stops for a transfer that gains nothing"),
 	inControl(rolesApart, "leader: grants to itself first", "member_fitness.go",
 		"CompareBool(a.ID == leader, b.ID == leader),\n", "\n", "TestAFailover",

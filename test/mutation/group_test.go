@@ -10,7 +10,7 @@ var groupMutants = []mutant{
 	},
 	{
 		name: "the permission stays", guard: oneGroup, file: "cluster/cluster.go",
-		edits: []string{"if err := c.founded(); err != nil {", "if err := error(nil); err != nil {"},
+		edits: []string{"if err := c.revokeFounding(); err != nil {", "if err := error(nil); err != nil {"},
 		pkg:   "cluster", by: []string{"TestFoundingOnce"},
 		world: "a founder that loses its disk founds a second cluster beside the first, which grants a second lease",
 	},
@@ -111,7 +111,7 @@ var _ = register(
 	},
 	mutant{
 		name: "election: a member whose disk hangs stands", guard: holderElects, file: "cluster/election.go",
-		edits: []string{"hangs: c.disk.busy() >= c.disk.limit", "hangs: false"},
+		edits: []string{"hangs: c.disk.pendingFor() >= c.disk.limit", "hangs: false"},
 		pkg:   "cluster", by: []string{"TestVirtualElectionDespite"},
 		world: "the candidate cannot store its term, and nobody is elected in time",
 	},
@@ -136,13 +136,13 @@ var _ = register(
 	mutant{
 		name: "election: a filling member stands", guard: holderElects, file: "cluster/election.go",
 		edits: []string{" && !c.filling.Load()", ""},
-		pkg:   "cluster", by: []string{"TestWhoMayMove"},
+		pkg:   "cluster", by: []string{"TestWhoMaySendAMotion"},
 		world: "it votes for itself in a term in which it may have voted before it lost its log",
 	},
 	mutant{
 		name: "election: a banned member is heard", guard: holderElects, file: "cluster/propose_forward.go",
 		edits: []string{"req.Motion != nil && !c.banned(from)", "req.Motion != nil"},
-		pkg:   "cluster", by: []string{"TestWhoMayMove"},
+		pkg:   "cluster", by: []string{"TestWhoMaySendAMotion"},
 		world: "a removed member deposes the leader",
 	},
 	mutant{
@@ -165,7 +165,7 @@ var _ = register(
 	},
 	mutant{
 		name: "election: every leader says that it hangs", guard: holderElects, file: "cluster/propose_extension.go",
-		edits: []string{"c.disk.watch.busy() < c.disk.limit", "false"},
+		edits: []string{"c.disk.watch.pendingFor() < c.disk.limit", "false"},
 		pkg:   "cluster", by: []string{"TestVirtualLeadersWord"},
 		world: "an extension that is lost on its way deposes a healthy leader",
 	},

@@ -52,7 +52,7 @@ var _ = register(
 	mutant{
 		name: "history: details and old lines beside an older program", guard: allRead, file: "fsm/event.go",
 		edits: []string{"if s.Level < detailsVersion {", "if false {"},
-		pkg:   "fsm", by: []string{"TestNothingIsRetainedBelowVersion6", "TestEachVersionIsReadForEver"},
+		pkg:   "fsm", by: []string{"TestNothingIsRetainedBelowVersion6", "TestEveryVersionStaysReadable"},
 		world: "replicas differ during an upgrade, and the older members cannot read a snapshot",
 	},
 )

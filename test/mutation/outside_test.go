@@ -17,13 +17,13 @@ var _ = register(
 	mutant{
 		name: "member: forgets an outside block before the round is over", guard: outsideWait, file: "cluster/control/lease_outside_producer.go",
 		edits: []string{"until := b.block.Slot + roundOf(n.Schedule) + settleSlots", "until := b.block.Slot + settleSlots"},
-		pkg:   "cluster/control", by: []string{"TestWhatAMemberTellsOfAnotherNode"},
+		pkg:   "cluster/control", by: []string{"TestReportOfAnOutsideProducer"},
 		world: "the gap between two windows of the old producer is taken for its end",
 	},
 	mutant{
 		name: "member: sure without the last round", guard: outsideWait, file: "cluster/control/lease_outside_producer.go",
 		edits: []string{"n.Unseen >= from {", "false {"},
-		pkg:   "cluster/control", by: []string{"TestWhoDoesNotKnowTheLastRoundWaits"},
+		pkg:   "cluster/control", by: []string{"TestMemberWaitsUntilItKnowsTheLastRound"},
 		world: "a node that has just started has seen no outside block, and gets the lease",
 	},
 	mutant{

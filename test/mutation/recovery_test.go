@@ -48,7 +48,7 @@ var _ = register(
 	mutant{
 		name: "claim: believed although the member denies it", guard: provenClaims, file: "cluster/group_superseded.go",
 		edits: []string{"ours := c.streams.groupID(); !supersedes(group, ours) {", "false {"},
-		pkg:   "cluster", by: []string{"TestWhatIsBelieved"},
+		pkg:   "cluster", by: []string{"TestWhichGossipClaimsAreTrusted"},
 		world: "whoever has the gossip key ends every manager, in the name of a member that is still in the group",
 	},
 	mutant{

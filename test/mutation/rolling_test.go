@@ -4,13 +4,13 @@ package mutation_test
 var rollingMutants = []mutant{
 	{
 		name: "turn: the holder's node may be stopped", guard: neverHolder, file: "fsm/rolling_turn.go",
-		edits: []string{"case (working(c.Step) && c.Step != StepFork || c.Step == StepSnapshot) && s.Lease.Open()", "case false && s.Lease.Open()"},
+		edits: []string{"case (stepStopsNodes(c.Step) && c.Step != StepFork || c.Step == StepSnapshot) && s.Lease.Open()", "case false && s.Lease.Open()"},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden", "TestWalks"},
 		world: "a failover moves production while the next step is on its way: the new holder is told to stop its node (it looks again before it does)",
 	},
 	{
 		name: "turn: a node may be stopped while production moves", guard: neverHolder, file: "fsm/rolling_turn.go",
-		edits: []string{"if other.Handoff != nil && working(c.Step) {", "if false {"},
+		edits: []string{"if other.Handoff != nil && stepStopsNodes(c.Step) {", "if false {"},
 		pkg:   "fsm", by: []string{"TestRules", "TestWalks"},
 		world: "a leader that is replaced in the middle of a handoff has its target's node stopped: nobody produces",
 	},
@@ -70,7 +70,7 @@ var rollingMutants = []mutant{
 	},
 	{
 		name: "turn: on, after a fault", guard: wayBack, file: "fsm/rolling_turn.go",
-		edits: []string{`case fault == "" && now.fails() && c.Step != StepResume:`, "case false:"},
+		edits: []string{`case fault == "" && now.hasFailed() && c.Step != StepResume:`, "case false:"},
 		pkg:   "fsm", by: []string{"TestRules"},
 		world: "a version that exits at once reaches the second member, and the third",
 	},
@@ -82,7 +82,7 @@ var rollingMutants = []mutant{
 	},
 	{
 		name: "turn: what an upgrade waits for is left out", guard: wayBack, file: "fsm/rolling_turn.go",
-		edits: []string{"case now == StepStage && step != StepTrigger && u.triggers() > 0 && !u.HardFork:", "case false:"},
+		edits: []string{"case now == StepStage && step != StepTrigger && u.countTriggers() > 0 && !u.HardFork:", "case false:"},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden"},
 		world: "a version for after a block runs before it",
 	},
@@ -130,7 +130,7 @@ var rollingMutants = []mutant{
 	},
 	{
 		name: "cancel: with a node stopped", guard: wayBack, file: "fsm/rolling_end.go",
-		edits: []string{"case !working(step.Name) || step.Over():", "case true:"},
+		edits: []string{"case !stepStopsNodes(step.Name) || step.Over():", "case true:"},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden"},
 		world: "the next operation begins while a node is down",
 	},

@@ -35,13 +35,13 @@ var _ = register(
 	mutant{
 		name: "holder: resumes although nobody else votes", guard: votePause, file: "cluster/control/production_vote_timeout.go",
 		edits: []string{"case refused && !n.Refused.Others:", "case refused:"},
-		pkg:   "cluster/control", by: []string{"TestPlanAwake"},
+		pkg:   "cluster/control", by: []string{"TestPlanVoteTimeout"},
 		world: "a holder that is cut off keeps signing blocks that are lost",
 	},
 	mutant{
 		name: "holder: prevents the pause without the others' votes", guard: votePause, file: "cluster/control/production_vote_timeout.go",
 		edits: []string{"n.ownLate(in.now) && n.othersVote(in.now) &&", "n.ownLate(in.now) &&"},
-		pkg:   "cluster/control", by: []string{"TestPlanAwake"},
+		pkg:   "cluster/control", by: []string{"TestPlanVoteTimeout"},
 		world: "as above: nodeos never gets to pause itself",
 	},
 	mutant{

@@ -76,7 +76,7 @@ func (m *Coordinator) cancellation(s *fsm.State, o fsm.Operation) fsm.CancelOper
 }
 
 // cancelIsDue reports whether a canceled operation has used up its grace.
-func (p *look) cancelIsDue() bool { return p.op.EndBy != 0 && p.millis() > p.op.EndBy }
+func (p *planView) cancelIsDue() bool { return p.op.EndBy != 0 && p.millis() > p.op.EndBy }
 
 // canceledText says what an operation leaves if it ends now.
 func canceledText(s *fsm.State, o fsm.Operation) string {
@@ -86,7 +86,7 @@ func canceledText(s *fsm.State, o fsm.Operation) string {
 			text += prefix + strings.Join(ids, ", ")
 		}
 	}
-	interrupted := (oneByOne(step.Name) || stops(step.Name)) && !step.Over()
+	interrupted := (oneByOne(step.Name) || taskStepStopsNode(step.Name)) && !step.Over()
 	if r := o.Roll; r != nil {
 		text += fmt.Sprintf(", %d of %d were done", len(r.Done), len(r.Members))
 		list(": ", r.Done)

@@ -7,8 +7,8 @@ import (
 	"roundtable/logkey"
 )
 
-// keeping is a running cleanup of ended operations' leftovers on this member.
-type keeping struct {
+// cleanupRun is a running cleanup of ended operations' leftovers on this member.
+type cleanupRun struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 }
@@ -16,9 +16,9 @@ type keeping struct {
 // keepEvery is the interval of the cleanup, which also runs after each step.
 const keepEvery = time.Minute
 
-// keep starts the cleanup if it is due, and returns the time until the next one. It is called only when this member has no
+// cleanUpIfDue starts the cleanup if it is due, and returns the time until the next one. It is called only when this member has no
 // step to do.
-func (c *taskMember) keep(ctx context.Context) time.Duration {
+func (c *taskMember) cleanUpIfDue(ctx context.Context) time.Duration {
 	if c.backups == nil {
 		return 0
 	}
@@ -35,7 +35,7 @@ func (c *taskMember) keep(ctx context.Context) time.Duration {
 	}
 	c.kept = c.now()
 	ctx, cancel := context.WithCancel(ctx)
-	k := &keeping{cancel: cancel, done: make(chan struct{})}
+	k := &cleanupRun{cancel: cancel, done: make(chan struct{})}
 	c.keeping = k
 	go func() {
 		defer c.beat()

@@ -54,7 +54,7 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	backup, why := planDirty(s, c.id, c.backups.Repositories(), newestBlock(c.cluster.Peers()))
 	switch {
 	case why == noBackup:
-		return dirtyEvery, c.complain(ctx, reason, why, "start the node from a chain snapshot, or let it sync from genesis")
+		return dirtyEvery, c.raiseOnce(ctx, reason, why, "start the node from a chain snapshot, or let it sync from genesis")
 	case why != "":
 		return dirtyEvery, nil
 	}
@@ -71,7 +71,7 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		return dirtyEvery, nil
 	case control.Refused(err):
 		c.log.Warn("the node's database is dirty and cannot be restored now", logkey.Reason, reason, logkey.Err, err)
-		return dirtyEvery, c.complain(ctx, reason, "automatic restore is not possible now: "+err.Error(), fmt.Sprintf("roundtable backup restore %s --member %s", backup.ID, c.id))
+		return dirtyEvery, c.raiseOnce(ctx, reason, "automatic restore is not possible now: "+err.Error(), fmt.Sprintf("roundtable backup restore %s --member %s", backup.ID, c.id))
 	case err != nil:
 		c.next = time.Time{}
 		return dirtyEvery, err
@@ -83,8 +83,8 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 // noBackup is the only reason of planDirty that waiting does not resolve.
 const noBackup = "there is no backup of this chain to restore from"
 
-// complain raises one alarm with the reason and a hint if the node is not restored.
-func (c *dirtyController) complain(ctx context.Context, reason, why, hint string) error {
+// raiseOnce raises one alarm with the reason and a hint if the node is not restored.
+func (c *dirtyController) raiseOnce(ctx context.Context, reason, why, hint string) error {
 	text := fmt.Sprintf("the node's database is dirty (%s), and %s: %s", reason, why, hint)
 	if c.alarm == text {
 		return nil

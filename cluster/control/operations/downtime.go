@@ -51,7 +51,7 @@ func (m *Coordinator) needsDowntime(s *fsm.State, t fsm.Task) bool {
 func (c *stepRunner) giveUpLease(ctx context.Context, j *stepRun) {
 	s, _ := c.cluster.View()
 	o, _ := s.Operation(j.op)
-	if !s.MayInterrupt(o) || !c.lease.Holds(s.Lease) || !calm(s, chain.SlotAt(c.now().UnixMilli()), 1, true) {
+	if !s.MayInterrupt(o) || !c.lease.Holds(s.Lease) || !farFromOurWindows(s, chain.SlotAt(c.now().UnixMilli()), 1, true) {
 		return
 	}
 	c.lease.SetNodeBusy(true)

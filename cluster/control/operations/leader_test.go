@@ -18,7 +18,7 @@ func TestABackupThatWaitsDoesNotFloodTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		now := func() time.Time { return testNow.Add(time.Since(began)) }
-		w := tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepValidate, "").sick("b").dead("c")
+		w := taskAt(fsm.KindBackup, fsm.CopiesData, fsm.StepValidate, "").sick("b").dead("c")
 		g := newGroup(w.s, w.peers)
 		var entries atomic.Int64
 		g.Before = func(c fsm.Command) error {
@@ -57,7 +57,7 @@ func TestABackupThatWaitsDoesNotFloodTheLog(t *testing.T) {
 // TestAWrongClockEndsNothing: a leader whose clock is ahead would expire steps too early.
 func TestAWrongClockEndsNothing(t *testing.T) {
 	for _, off := range []bool{false, true} {
-		w := rolls(fsm.KindRestart, fsm.StepRestart, "b").later(time.Minute) // its deadline has passed
+		w := rollingAt(fsm.KindRestart, fsm.StepRestart, "b").later(time.Minute) // its deadline has passed
 		w.s.Operations = append(w.s.Operations, w.op)
 		m := newMachine(t, newGroup(w.s, w.peers), "a", incA)
 		m.now, m.manager.off = func() time.Time { return w.at }, off

@@ -8,22 +8,22 @@ import (
 )
 
 func TestAnInterruptedUpgradeIsCompleted(t *testing.T) {
-	cured := func(w *rolled) { w.op.Roll.Undone = []string{"b"} }
+	cured := func(w *operationFixture) { w.op.Roll.Undone = []string{"b"} }
 	for name, c := range map[string]struct {
-		change func(*rolled)
+		change func(*operationFixture)
 		want   string
 	}{
-		"the old version fails too": {func(*rolled) {}, "v2 on [a b]"},
-		"the member was silent":     {func(w *rolled) { cured(w); w.now().Parts[0].Cause = fsm.CauseGivenUp }, "v2 on [a b]"},
-		"undo all":                  {func(w *rolled) { w.op.Roll.Upgrade.UndoAll = true }, "v1 on [c]"},
+		"the old version fails too": {func(*operationFixture) {}, "v2 on [a b]"},
+		"the member was silent":     {func(w *operationFixture) { cured(w); w.now().Parts[0].Cause = fsm.CauseGivenUp }, "v2 on [a b]"},
+		"undo all":                  {func(w *operationFixture) { w.op.Roll.Upgrade.UndoAll = true }, "v1 on [c]"},
 		"the old version works":     {cured, ""},
-		"no node has changed":       {func(w *rolled) { w.done() }, ""},
-		"canceled":                  {func(w *rolled) { w.op.Roll.Cancel = true }, ""},
-		"with a limit":              {func(w *rolled) { w.op.Strict = true }, ""},
-		"the second attempt":        {func(w *rolled) { w.op.Actor = "" }, ""},
-		"long ago":                  {func(w *rolled) { w.at = w.at.Add(2 * levelWithin) }, ""},
+		"no node has changed":       {func(w *operationFixture) { w.done() }, ""},
+		"canceled":                  {func(w *operationFixture) { w.op.Roll.Cancel = true }, ""},
+		"with a limit":              {func(w *operationFixture) { w.op.Strict = true }, ""},
+		"the second attempt":        {func(w *operationFixture) { w.op.Actor = "" }, ""},
+		"long ago":                  {func(w *operationFixture) { w.at = w.at.Add(2 * levelWithin) }, ""},
 	} {
-		w := rolls(fsm.KindUpgrade, fsm.StepSwitch, "b").done("c")
+		w := rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").done("c")
 		w.op.Outcome, w.op.Actor, w.op.Ended = fsm.Failed, "local:0", w.at.UnixMilli()
 		w.s.Homes["c"] = fsm.Home{Runs: fsm.Runs{Tag: "v2"}}
 		c.change(w)

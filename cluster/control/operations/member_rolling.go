@@ -71,7 +71,7 @@ func (c *rollingMember) work(ctx context.Context, j *stepRun) (what string, err 
 	case fsm.StepStage:
 		return c.stage(ctx, j)
 	case fsm.StepTrigger:
-		return c.trigger(ctx, j)
+		return c.awaitTrigger(ctx, j)
 	case fsm.StepSnapshot:
 		c.beforeStop(ctx)
 		defer c.awaitCaughtUp(ctx, 0)
@@ -144,12 +144,12 @@ func (c *rollingMember) restart(ctx context.Context, j *stepRun, tag, config str
 	}
 	if stop {
 		c.pauseAt(ctx, "stop "+j.step)
-		if err := c.become(ctx, j, tag, config); err != nil {
+		if err := c.restartWhenAllowed(ctx, j, tag, config); err != nil {
 			return "", err
 		}
 	}
 	c.pauseAt(ctx, "prove "+j.step)
-	if err := c.prove(ctx, j.later); err != nil {
+	if err := c.awaitHealthy(ctx, j.reportSecondHalf); err != nil {
 		return "", err
 	}
 	view := c.updater.View()
@@ -170,21 +170,21 @@ func versionName(tag string) string {
 	return tag
 }
 
-// become restarts the node as soon as it may be stopped.
-func (c *rollingMember) become(ctx context.Context, j *stepRun, tag, config string) error {
+// restartWhenAllowed restarts the node as soon as it may be stopped.
+func (c *rollingMember) restartWhenAllowed(ctx context.Context, j *stepRun, tag, config string) error {
 	each := func() {
 		if j.step == fsm.StepFork {
 			c.giveUpFork(ctx, j)
 		}
 	}
-	return c.alone(ctx, j, each, func() error { return c.updater.Become(ctx, tag, config, j.earlier) })
+	return c.runExclusive(ctx, j, each, func() error { return c.updater.Become(ctx, tag, config, j.reportFirstHalf) })
 }
 
 // triggerAgain is how often the chain is checked for an upgrade's trigger.
 const triggerAgain = 2 * time.Second
 
-// trigger returns once this member's node sees the upgrade's trigger.
-func (c *rollingMember) trigger(ctx context.Context, j *stepRun) (string, error) {
+// awaitTrigger returns once this member's node sees the upgrade's trigger.
+func (c *rollingMember) awaitTrigger(ctx context.Context, j *stepRun) (string, error) {
 	u := *j.roll.Upgrade
 	at := u.AtBlock
 	if u.HardFork {
@@ -248,11 +248,11 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 		}
 		return "runs " + versionName(view.Runs), nil
 	}
-	if err := c.stays(ctx, j); err != nil {
+	if err := c.awaitForkBlock(ctx, j); err != nil {
 		return "", err
 	}
 	c.giveUpFork(ctx, j) // at once: the holder's lease is of no use now
-	for until := c.now().Add(spreadTime); c.now().Before(until) && !c.spread(u.AtBlock); {
+	for until := c.now().Add(spreadTime); c.now().Before(until) && !c.allNodesHave(u.AtBlock); {
 		c.giveUpFork(ctx, j)
 		j.say(20, fmt.Sprintf("waits for the other nodes to reach block %d", u.AtBlock))
 		if !control.Sleep(ctx, forkAgain) {
@@ -260,7 +260,7 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 		}
 	}
 	c.pauseAt(ctx, "stop "+j.step)
-	if err := c.become(ctx, j, u.Tag, ""); err != nil {
+	if err := c.restartWhenAllowed(ctx, j, u.Tag, ""); err != nil {
 		return "", err
 	}
 	return "runs " + versionName(c.updater.View().Runs), nil
@@ -269,9 +269,9 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 // armAgain is how often the order to stop is checked; it must be much shorter than the time between blocks.
 const armAgain = 50 * time.Millisecond
 
-// stays returns when the node has reached the block of the hard fork. A restart or a resume cancels the order to stop
+// awaitForkBlock returns when the node has reached the block of the hard fork. A restart or a resume cancels the order to stop
 // there, so it is sent again.
-func (c *rollingMember) stays(ctx context.Context, j *stepRun) error {
+func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 	at := j.roll.Upgrade.AtBlock
 	told, failed := struct{ run, resumes uint64 }{}, ""
 	for c.node.View().Head.Num < at {
@@ -303,8 +303,8 @@ func (c *rollingMember) giveUpFork(ctx context.Context, j *stepRun) {
 	}
 }
 
-// spread reports whether all live nodes have a block.
-func (c *rollingMember) spread(num uint32) bool {
+// allNodesHave reports whether all live nodes have a block.
+func (c *rollingMember) allNodesHave(num uint32) bool {
 	s, _ := c.cluster.View()
 	for id, p := range c.cluster.Peers() {
 		if _, member := s.Members[id]; member && id != c.id && p.Alive && p.Report.Node == "running" && p.Report.Head.Num < num {

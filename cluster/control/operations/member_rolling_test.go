@@ -128,8 +128,8 @@ func TestUpgradeResolves(t *testing.T) {
 	}
 }
 
-// atWork is member b of a group at a step of an operation, with its controller and the bubble's clock.
-type atWork struct {
+// memberFixture is member b of a group at a step of an operation, with its controller and the bubble's clock.
+type memberFixture struct {
 	*machine
 	home   *fakeHome
 	worker *rollingMember
@@ -140,8 +140,8 @@ type atWork struct {
 	when   []time.Time
 }
 
-// works runs b's controller in a synctest bubble.
-func works(t *testing.T, w *rolled, change ...func(*atWork)) *atWork {
+// runMember runs b's controller in a synctest bubble.
+func runMember(t *testing.T, w *operationFixture, change ...func(*memberFixture)) *memberFixture {
 	t.Helper()
 	move := time.Until(testNow) // the bubble has its own clock
 	w.op.Deadline -= move.Milliseconds()
@@ -150,7 +150,7 @@ func works(t *testing.T, w *rolled, change ...func(*atWork)) *atWork {
 	}
 	w.s.Operations = append(w.s.Operations, w.op)
 	g := newGroup(w.s, w.peers)
-	a := &atWork{machine: newMachine(t, g, "b", incB), home: newFakeHome(), done: make(chan struct{})}
+	a := &memberFixture{machine: newMachine(t, g, "b", incB), home: newFakeHome(), done: make(chan struct{})}
 	a.now, a.updater = time.Now, a.home
 	a.node.view.State = "running"
 	g.Before = func(c fsm.Command) error {
@@ -176,14 +176,14 @@ func works(t *testing.T, w *rolled, change ...func(*atWork)) *atWork {
 	return a
 }
 
-func (a *atWork) reports() []fsm.ReportOperation {
+func (a *memberFixture) reports() []fsm.ReportOperation {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return slices.Clone(a.told)
 }
 
 // last returns the last report.
-func (a *atWork) last() fsm.ReportOperation {
+func (a *memberFixture) last() fsm.ReportOperation {
 	list := a.reports()
 	if len(list) == 0 {
 		return fsm.ReportOperation{}
@@ -191,51 +191,51 @@ func (a *atWork) last() fsm.ReportOperation {
 	return list[len(list)-1]
 }
 
-// TestWhatAMemberDoes in each step, and after a restart of its process in the middle of it.
-func TestWhatAMemberDoes(t *testing.T) {
-	again := func(w *rolled) { w.now().Parts[0].Incarnation = incC }
-	runs := func(tag string) func(*atWork) {
-		return func(a *atWork) { a.home.view.Tag, a.home.view.Runs = tag, tag }
+// TestMemberRunsRollingSteps in each step, and after a restart of its process in the middle of it.
+func TestMemberRunsRollingSteps(t *testing.T) {
+	again := func(w *operationFixture) { w.now().Parts[0].Incarnation = incC }
+	runs := func(tag string) func(*memberFixture) {
+		return func(a *memberFixture) { a.home.view.Tag, a.home.view.Runs = tag, tag }
 	}
-	wanted := func(h fsm.Home) func(*rolled) { return func(w *rolled) { w.s.Homes["b"] = h } }
+	wanted := func(h fsm.Home) func(*operationFixture) { return func(w *operationFixture) { w.s.Homes["b"] = h } }
 	for name, c := range map[string]struct {
-		w      *rolled
-		change func(*atWork)
+		w      *operationFixture
+		change func(*memberFixture)
 		calls  string
 		fault  string
 	}{
-		"a restart":                            {rolls(fsm.KindRestart, fsm.StepRestart, "b"), nil, "become ,; prove", ""},
-		"a restart, its process was restarted": {rolls(fsm.KindRestart, fsm.StepRestart, "b").with(again), nil, "prove", ""},
-		"the same, but its node is down":       {rolls(fsm.KindRestart, fsm.StepRestart, "b").with(again), func(a *atWork) { a.node.view.State = "failed" }, "become ,; prove", ""},
-		"a restart that puts right":            {rolls(fsm.KindRestart, fsm.StepRestart, "b").with(wanted(fsm.Home{Tag: "v0"})), nil, "stage v0; become v0,; prove", ""},
-		"the same, its process was restarted":  {rolls(fsm.KindRestart, fsm.StepRestart, "b").with(again).with(wanted(fsm.Home{Tag: "v0"})), nil, "stage v0; become v0,; prove", ""},
-		"a configuration that is put right":    {rolls(fsm.KindRestart, fsm.StepRestart, "b").with(wanted(fsm.Home{Config: "c0", Refused: "c1"})), nil, "become ,c0; prove", ""},
-		"a switch":                             {rolls(fsm.KindUpgrade, fsm.StepSwitch, "b"), nil, "ready; become v2,; prove", ""},
-		"a switch, it was made":                {rolls(fsm.KindUpgrade, fsm.StepSwitch, "b").with(again), runs("v2"), "prove", ""},
-		"a switch, it was not":                 {rolls(fsm.KindUpgrade, fsm.StepSwitch, "b").with(again), nil, "ready; become v2,; prove", ""},
-		"a switch, half made":                  {rolls(fsm.KindUpgrade, fsm.StepSwitch, "b"), func(a *atWork) { a.home.view.Tag = "v2" }, "ready; become v2,; prove", ""},
-		"a switch, made, but the node is down": {rolls(fsm.KindUpgrade, fsm.StepSwitch, "b"), func(a *atWork) { runs("v2")(a); a.node.view.State = "stopped" }, "ready; become v2,; prove", ""},
-		"one that is not ready":                {rolls(fsm.KindUpgrade, fsm.StepSwitch, "b"), fails("ready"), "ready", "not ready for the upgrade: no luck"},
-		"one that does not start":              {rolls(fsm.KindUpgrade, fsm.StepSwitch, "b"), fails("become v2,"), "ready; become v2,", "no luck"},
-		"one that is not proved":               {rolls(fsm.KindUpgrade, fsm.StepSwitch, "b"), fails("prove"), "ready; become v2,; prove", "no luck"},
-		"a way back":                           {rolls(fsm.KindUpgrade, fsm.StepUndo, "b").with(wanted(fsm.Home{Tag: "v1"})), runs("v2"), "become v1,; prove", ""},
-		"a way back from nowhere":              {rolls(fsm.KindUpgrade, fsm.StepUndo, "b").with(wanted(fsm.Home{Tag: "v1"})), nil, "prove", ""},
-		"a way back with the node down":        {rolls(fsm.KindUpgrade, fsm.StepUndo, "b").with(wanted(fsm.Home{Tag: "v1"})), func(a *atWork) { a.node.view.State = "backoff" }, "become v1,; prove", ""},
-		"a rollout":                            {rolls(fsm.KindRollout, fsm.StepRestart, "b"), nil, "become ,x; prove", ""},
-		"a rollout, it runs it":                {rolls(fsm.KindRollout, fsm.StepRestart, "b"), func(a *atWork) { a.home.view.Config = "x" }, "prove", ""},
-		"a rollout's way back":                 {rolls(fsm.KindRollout, fsm.StepUndo, "b").with(wanted(fsm.Home{Config: "c0"})), nil, "become ,c0; prove", ""},
-		"a stage":                              {rolls(fsm.KindUpgrade, fsm.StepStage, "a", "b", "c"), nil, "stage v2", ""},
-		"a stage that fails":                   {rolls(fsm.KindUpgrade, fsm.StepStage, "a", "b", "c"), fails("stage v2"), "stage v2", "no luck"},
-		"a chain snapshot":                     {rolls(fsm.KindUpgrade, fsm.StepSnapshot, "b"), nil, "snapshot", ""},
-		"a program without homes":              {rolls(fsm.KindRestart, fsm.StepRestart, "b"), func(a *atWork) { a.updater = nil }, "", "cannot restart or upgrade"},
+		"a restart":                            {rollingAt(fsm.KindRestart, fsm.StepRestart, "b"), nil, "become ,; prove", ""},
+		"a restart, its process was restarted": {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(again), nil, "prove", ""},
+		"the same, but its node is down":       {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(again), func(a *memberFixture) { a.node.view.State = "failed" }, "become ,; prove", ""},
+		"a restart that puts right":            {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(wanted(fsm.Home{Tag: "v0"})), nil, "stage v0; become v0,; prove", ""},
+		"the same, its process was restarted":  {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(again).with(wanted(fsm.Home{Tag: "v0"})), nil, "stage v0; become v0,; prove", ""},
+		"a configuration that is put right":    {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(wanted(fsm.Home{Config: "c0", Refused: "c1"})), nil, "become ,c0; prove", ""},
+		"a switch":                             {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), nil, "ready; become v2,; prove", ""},
+		"a switch, it was made":                {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").with(again), runs("v2"), "prove", ""},
+		"a switch, it was not":                 {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").with(again), nil, "ready; become v2,; prove", ""},
+		"a switch, half made":                  {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), func(a *memberFixture) { a.home.view.Tag = "v2" }, "ready; become v2,; prove", ""},
+		"a switch, made, but the node is down": {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), func(a *memberFixture) { runs("v2")(a); a.node.view.State = "stopped" }, "ready; become v2,; prove", ""},
+		"one that is not ready":                {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), fails("ready"), "ready", "not ready for the upgrade: no luck"},
+		"one that does not start":              {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), fails("become v2,"), "ready; become v2,", "no luck"},
+		"one that is not proved":               {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), fails("prove"), "ready; become v2,; prove", "no luck"},
+		"a way back":                           {rollingAt(fsm.KindUpgrade, fsm.StepUndo, "b").with(wanted(fsm.Home{Tag: "v1"})), runs("v2"), "become v1,; prove", ""},
+		"a way back from nowhere":              {rollingAt(fsm.KindUpgrade, fsm.StepUndo, "b").with(wanted(fsm.Home{Tag: "v1"})), nil, "prove", ""},
+		"a way back with the node down":        {rollingAt(fsm.KindUpgrade, fsm.StepUndo, "b").with(wanted(fsm.Home{Tag: "v1"})), func(a *memberFixture) { a.node.view.State = "backoff" }, "become v1,; prove", ""},
+		"a rollout":                            {rollingAt(fsm.KindRollout, fsm.StepRestart, "b"), nil, "become ,x; prove", ""},
+		"a rollout, it runs it":                {rollingAt(fsm.KindRollout, fsm.StepRestart, "b"), func(a *memberFixture) { a.home.view.Config = "x" }, "prove", ""},
+		"a rollout's way back":                 {rollingAt(fsm.KindRollout, fsm.StepUndo, "b").with(wanted(fsm.Home{Config: "c0"})), nil, "become ,c0; prove", ""},
+		"a stage":                              {rollingAt(fsm.KindUpgrade, fsm.StepStage, "a", "b", "c"), nil, "stage v2", ""},
+		"a stage that fails":                   {rollingAt(fsm.KindUpgrade, fsm.StepStage, "a", "b", "c"), fails("stage v2"), "stage v2", "no luck"},
+		"a chain snapshot":                     {rollingAt(fsm.KindUpgrade, fsm.StepSnapshot, "b"), nil, "snapshot", ""},
+		"a program without homes":              {rollingAt(fsm.KindRestart, fsm.StepRestart, "b"), func(a *memberFixture) { a.updater = nil }, "", "cannot restart or upgrade"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var change []func(*atWork)
+				var change []func(*memberFixture)
 				if c.change != nil {
 					change = append(change, c.change)
 				}
-				a := works(t, c.w, change...)
+				a := runMember(t, c.w, change...)
 				time.Sleep(time.Second)
 				if got := strings.Join(a.home.said(), "; "); got != c.calls {
 					t.Errorf("asked %q, want %q", got, c.calls)
@@ -253,8 +253,8 @@ func TestWhatAMemberDoes(t *testing.T) {
 }
 
 // fails makes one call fail.
-func fails(call string) func(*atWork) {
-	return func(a *atWork) {
+func fails(call string) func(*memberFixture) {
+	return func(a *memberFixture) {
 		a.home.block = func(_ context.Context, c string, _ func(int, string)) error {
 			if c == call {
 				return errors.New("no luck")
@@ -267,20 +267,20 @@ func fails(call string) func(*atWork) {
 // TestANodeIsStoppedOnlyWhenItIsFree: not while it holds the lease, while its gate may sign, or without a leader to
 // confirm that.
 func TestANodeIsStoppedOnlyWhenItIsFree(t *testing.T) {
-	for name, hold := range map[string]func(a *atWork) (let func()){
-		"the lease": func(a *atWork) func() {
+	for name, hold := range map[string]func(a *memberFixture) (let func()){
+		"the lease": func(a *memberFixture) func() {
 			a.group.Set(func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "b", incB })
 			return func() { a.group.Set(func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "a", incA }) }
 		},
-		"the lease of its former process": func(a *atWork) func() {
+		"the lease of its former process": func(a *memberFixture) func() {
 			a.group.Set(func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "b", incC })
 			return func() { a.group.Set(func(s *fsm.State) { s.Lease.Released = true }) }
 		},
-		"its gate": func(a *atWork) func() {
+		"its gate": func(a *memberFixture) func() {
 			a.gate.Permit(3, 100, 104)
 			return func() { a.gate.Close(3) }
 		},
-		"a log that is ahead": func(a *atWork) func() { // the member has the lease but has not applied the grant
+		"a log that is ahead": func(a *memberFixture) func() { // the member has the lease but has not applied the grant
 			once := sync.OnceFunc(func() { a.group.Set(func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "b", incB }) })
 			a.group.CatchUp = once
 			return func() { a.group.Set(func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "a", incA }) }
@@ -289,7 +289,7 @@ func TestANodeIsStoppedOnlyWhenItIsFree(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var let func()
-				a := works(t, rolls(fsm.KindRestart, fsm.StepRestart, "b"), func(a *atWork) { let = hold(a) })
+				a := runMember(t, rollingAt(fsm.KindRestart, fsm.StepRestart, "b"), func(a *memberFixture) { let = hold(a) })
 				time.Sleep(10 * time.Second)
 				if calls := a.home.said(); len(calls) > 0 {
 					t.Fatalf("asked %v", calls)
@@ -317,7 +317,7 @@ func TestNoNodeIsStoppedForAStepThatIsOver(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				a := works(t, rolls(fsm.KindRestart, fsm.StepRestart, "b"), func(a *atWork) {
+				a := runMember(t, rollingAt(fsm.KindRestart, fsm.StepRestart, "b"), func(a *memberFixture) {
 					a.group.CatchUp = sync.OnceFunc(func() {
 						a.group.Set(func(s *fsm.State) {
 							s.Operations = slices.Clone(s.Operations)
@@ -337,7 +337,7 @@ func TestNoNodeIsStoppedForAStepThatIsOver(t *testing.T) {
 // TestProgress is reported at intervals, and only if it changed.
 func TestProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := works(t, rolls(fsm.KindRestart, fsm.StepRestart, "b"), func(a *atWork) {
+		a := runMember(t, rollingAt(fsm.KindRestart, fsm.StepRestart, "b"), func(a *memberFixture) {
 			a.home.block = func(ctx context.Context, call string, say func(int, string)) error {
 				if call != "prove" {
 					return nil
@@ -368,10 +368,10 @@ func TestProgress(t *testing.T) {
 	})
 }
 
-// TestAWorkThatHangs does not block the controller. It ends a little before the deadline, with the last progress as the
+// TestHungStep does not block the controller. It ends a little before the deadline, with the last progress as the
 // reason, or with the manager.
-func TestAWorkThatHangs(t *testing.T) {
-	hangs := func(a *atWork) {
+func TestHungStep(t *testing.T) {
+	hangs := func(a *memberFixture) {
 		a.home.block = func(ctx context.Context, call string, say func(int, string)) error {
 			if call == "prove" {
 				say(40, "no p2p peers")
@@ -382,7 +382,7 @@ func TestAWorkThatHangs(t *testing.T) {
 		}
 	}
 	synctest.Test(t, func(t *testing.T) {
-		a := works(t, rolls(fsm.KindRestart, fsm.StepRestart, "b"), hangs) // 50 s are left
+		a := runMember(t, rollingAt(fsm.KindRestart, fsm.StepRestart, "b"), hangs) // 50 s are left
 		for range 47 {
 			time.Sleep(time.Second)
 			if name, silent := a.manager.Slowest(); silent > 2*time.Second {
@@ -398,7 +398,7 @@ func TestAWorkThatHangs(t *testing.T) {
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		a := works(t, rolls(fsm.KindRestart, fsm.StepRestart, "b"), hangs)
+		a := runMember(t, rollingAt(fsm.KindRestart, fsm.StepRestart, "b"), hangs)
 		time.Sleep(5 * time.Second)
 		a.cancel()
 		synctest.Wait()
@@ -416,15 +416,15 @@ func TestAWorkThatHangs(t *testing.T) {
 // TestWhatStopsNodesGoesFirst: the wait for a block is interrupted for a restart and resumes afterwards.
 func TestWhatStopsNodesGoesFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := rolls(fsm.KindUpgrade, fsm.StepTrigger, "a", "b", "c")
+		w := rollingAt(fsm.KindUpgrade, fsm.StepTrigger, "a", "b", "c")
 		w.op.Roll.Upgrade.Feature = "F"
 		w.op.Deadline += 3_600_000
-		a := works(t, w)
+		a := runMember(t, w)
 		time.Sleep(5 * time.Second)
 		if calls := a.home.said(); len(calls) != 3 || calls[0] != "triggered" {
 			t.Fatalf("asked %v", calls)
 		}
-		other := rolls(fsm.KindRestart, fsm.StepRestart, "b").op
+		other := rollingAt(fsm.KindRestart, fsm.StepRestart, "b").op
 		other.ID = 70
 		other.Deadline = time.Now().Add(time.Minute).UnixMilli()
 		a.group.Set(func(s *fsm.State) { s.Operations = append(slices.Clone(s.Operations), other) })
@@ -441,9 +441,9 @@ func TestWhatStopsNodesGoesFirst(t *testing.T) {
 // TestAStopAtABlockIsTakenBack if its hard fork is off, and only then.
 func TestAStopAtABlockIsTakenBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := rolls(fsm.KindUpgrade, fsm.StepArm, "a", "b", "c")
+		w := rollingAt(fsm.KindUpgrade, fsm.StepArm, "a", "b", "c")
 		w.op.Roll.Upgrade.HardFork, w.op.Roll.Upgrade.AtBlock = true, 1000
-		a := works(t, w)
+		a := runMember(t, w)
 		time.Sleep(5 * time.Second)
 		if calls := a.home.said(); !slices.Equal(calls, []string{"arm"}) {
 			t.Fatalf("asked %v", calls)

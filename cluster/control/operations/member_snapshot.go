@@ -93,7 +93,7 @@ func (c *rollingMember) snapshotBeforeSwitch(ctx context.Context, j *stepRun, ta
 	delays := backoff.Backoff{First: 2 * time.Second, Max: time.Minute}
 	for attempt := 1; ; attempt++ {
 		if !j.roll.Downtime { // the only node keeps its lease, or the snapshot's block might never become irreversible
-			if err := c.free(ctx, j, func() {}); err != nil {
+			if err := c.awaitStopAllowed(ctx, j, func() {}); err != nil {
 				return "", err
 			}
 		}
@@ -128,7 +128,7 @@ func (c *rollingMember) awaitSnapshotTurn(ctx context.Context, j *stepRun) error
 	for {
 		s, _ := c.cluster.View()
 		o, _ := s.Operation(j.op)
-		reason := cmp.Or(c.look(s, o).otherSnapshot(), snapshotDelay(s, o, c.id))
+		reason := cmp.Or(c.planView(s, o).otherSnapshot(), snapshotDelay(s, o, c.id))
 		if reason == "" {
 			return nil
 		}

@@ -24,8 +24,8 @@ import (
 // on soon; otherwise the leader fails them (unavailable.go).
 type taskMember struct {
 	*stepRunner
-	keeping *keeping  // the running cleanup; nil: none; only for Reconcile
-	kept    time.Time // start of the last cleanup
+	keeping *cleanupRun // the running cleanup; nil: none; only for Reconcile
+	kept    time.Time   // start of the last cleanup
 }
 
 func newTaskMember(m *Coordinator) *taskMember {
@@ -40,14 +40,14 @@ func (*taskMember) Name() string { return "task member" }
 
 // taskUrgency orders the steps of several operations: those that stop the node come first, since others wait for them.
 func taskUrgency(step string) int {
-	if stops(step) {
+	if taskStepStopsNode(step) {
 		return 1
 	}
 	return 0
 }
 
-// yields reports whether a step pauses while this member holds the lease. Steps that stop the node check that themselves.
-func yields(step string) bool {
+// pausesOnHolder reports whether a step pauses while this member holds the lease. Steps that stop the node check that themselves.
+func pausesOnHolder(step string) bool {
 	switch step {
 	case fsm.StepPrepare, fsm.StepSnapshot, fsm.StepStore, fsm.StepFetch, fsm.StepCheck:
 		return true
@@ -67,7 +67,7 @@ func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 	if c.obsolete(o, ok) && !c.givenUp() {
 		return 0, nil
 	}
-	waits := ok && yields(o.Current().Name) && c.lease.Holds(s.Lease) && !s.MayInterrupt(o)
+	waits := ok && pausesOnHolder(o.Current().Name) && c.lease.Holds(s.Lease) && !s.MayInterrupt(o)
 	if c.run != nil && waits && !c.run.progress().ended && !c.givenUp() {
 		return 0, nil
 	}
@@ -78,9 +78,9 @@ func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 		}
 		return c.report(ctx)
 	case !ok:
-		return c.keep(ctx), nil
+		return c.cleanUpIfDue(ctx), nil
 	case waits && !part.Has(fsm.CauseHoldsLease):
-		return 0, c.inform(ctx, o.ID, o.Number(), progress{percent: part.Percent, text: holdsReason, cause: fsm.CauseHoldsLease})
+		return 0, c.reportProgress(ctx, o.ID, o.Number(), progress{percent: part.Percent, text: holdsReason, cause: fsm.CauseHoldsLease})
 	case waits, !c.now().Before(time.UnixMilli(o.Deadline)): // the leader decides
 		return 0, nil
 	case c.hold(o.Current().Name):
@@ -122,7 +122,7 @@ func (c *taskMember) work(ctx context.Context, j *stepRun) (what string, err err
 		return c.copyData(ctx, j, t)
 	case fsm.StepStore:
 		stored, err := c.backups.Store(ctx, t, j.say)
-		j.holds(stored)
+		j.setBackupContent(stored)
 		return fmt.Sprintf("block %d, %s stored", stored.Head, meter.FormatSize(stored.Stored)), err
 	case fsm.StepFetch:
 		return "", c.backups.Fetch(ctx, t, j.say)
@@ -138,8 +138,8 @@ func (c *taskMember) work(ctx context.Context, j *stepRun) (what string, err err
 	return "", fmt.Errorf("this version of Roundtable does not know the step %q", j.step)
 }
 
-// holds stores the content of the backup for the final report.
-func (j *stepRun) holds(stored fsm.Stored) {
+// setBackupContent stores the content of the backup for the final report.
+func (j *stepRun) setBackupContent(stored fsm.Stored) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.now.stored = &stored
@@ -215,15 +215,15 @@ func (c *taskMember) snapshot(ctx context.Context, j *stepRun, t BackupTask) err
 	}
 }
 
-// limited returns the context for the work while the node is stopped. It leaves time for the steps after it, and ends when
+// stoppedContext returns the context for the work while the node is stopped. It leaves time for the steps after it, and ends when
 // an operator cancels the operation.
-func (c *taskMember) limited(ctx context.Context, j *stepRun) (context.Context, context.CancelFunc) {
+func (c *taskMember) stoppedContext(ctx context.Context, j *stepRun) (context.Context, context.CancelFunc) {
 	left := j.until.Sub(c.now())
 	return j.withLimit(j.cancelable(ctx), left-min(left/4, c.limit(0)), errTooSlow)
 }
 
-// stopped runs work that stops the node, as soon as that is allowed, and reports whether it was started.
-func (c *taskMember) stopped(ctx context.Context, j *stepRun, work func() error) (begun bool, err error) {
+// runWithNodeStopped runs work that stops the node, as soon as that is allowed, and reports whether it was started.
+func (c *taskMember) runWithNodeStopped(ctx context.Context, j *stepRun, work func() error) (begun bool, err error) {
 	if c.updater == nil {
 		return false, errors.New("this manager cannot check its node after a restart, so it does not stop it")
 	}
@@ -231,7 +231,7 @@ func (c *taskMember) stopped(ctx context.Context, j *stepRun, work func() error)
 	if j.task.Cancel {
 		j.interrupt(errCanceled)
 	}
-	err = c.alone(ctx, j, func() {}, func() error { begun = true; return work() })
+	err = c.runExclusive(ctx, j, func() {}, func() error { begun = true; return work() })
 	return begun, j.withCause(ctx, err)
 }
 
@@ -251,14 +251,14 @@ func (j *stepRun) withCause(ctx context.Context, err error) error {
 
 // copyData copies the node's data while the node is stopped, and checks the node afterwards in any case.
 func (c *taskMember) copyData(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
-	limited, cancel := c.limited(ctx, j)
+	limited, cancel := c.stoppedContext(ctx, j)
 	defer cancel()
-	begun, err := c.stopped(limited, j, func() error { return c.backups.Copy(limited, t, j.earlier) })
+	begun, err := c.runWithNodeStopped(limited, j, func() error { return c.backups.Copy(limited, t, j.reportFirstHalf) })
 	if !begun && !errors.Is(err, errCanceled) { // an earlier process may have stopped the node
 		return "", err
 	}
 	c.pauseAt(ctx, "prove "+j.step)
-	back := c.prove(ctx, j.later)
+	back := c.awaitHealthy(ctx, j.reportSecondHalf)
 	switch {
 	case err != nil && back != nil:
 		return "", fmt.Errorf("%w; its node also failed the health check afterward: %w", err, back)
@@ -273,12 +273,12 @@ const settleTime = 5 * time.Minute
 
 // replace installs a backup's data in the node and checks the node. If the check fails, the previous data is restored.
 func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
-	limited, cancel := c.limited(ctx, j)
+	limited, cancel := c.stoppedContext(ctx, j)
 	defer cancel()
-	begun, err := c.stopped(limited, j, func() error { return c.backups.Replace(limited, t, j.earlier) })
+	begun, err := c.runWithNodeStopped(limited, j, func() error { return c.backups.Replace(limited, t, j.reportFirstHalf) })
 	if err == nil {
 		c.pauseAt(limited, "prove "+j.step)
-		err = j.withCause(limited, c.prove(limited, j.later))
+		err = j.withCause(limited, c.awaitHealthy(limited, j.reportSecondHalf))
 	}
 	if !begun || errors.Is(context.Cause(ctx), context.Canceled) { // the manager stops: its next process repeats the step
 		return "", err
@@ -328,7 +328,7 @@ func (c *taskMember) sweep(ctx context.Context, j *stepRun, t BackupTask, s *fsm
 		case !t.Unknown:
 			return FateUnknown
 		}
-		err := c.found(ctx, j, fsm.Backup{ID: id, Repository: t.Repository})
+		err := c.addToCatalogue(ctx, j, fsm.Backup{ID: id, Repository: t.Repository})
 		if err == nil {
 			view, _ := c.cluster.View()
 			if gone, _ := view.Condemned(t.Repository, id); gone {
@@ -385,13 +385,13 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 			break
 		}
 		var refused []error
-		if refused, err = c.proved(ctx, s, batch, j.say); err != nil {
+		if refused, err = c.inspectFound(ctx, s, batch, j.say); err != nil {
 			return "", err
 		}
 		for i, b := range batch {
 			why := refused[i]
 			if why == nil {
-				why = c.found(ctx, j, b)
+				why = c.addToCatalogue(ctx, j, b)
 			}
 			switch {
 			case errors.Is(why, fsm.ErrBackup), errors.Is(why, ErrUnproved):
@@ -429,9 +429,9 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 	}
 }
 
-// proved looks into found backups, unless what one says of itself cannot be true; then its manifest must say the same, and that is what list has
+// inspectFound looks into found backups, unless what one says of itself cannot be true; then its manifest must say the same, and that is what list has
 // afterwards. It returns why each cannot be used, nil if it can.
-func (c *taskMember) proved(ctx context.Context, s *fsm.State, list []fsm.Backup, say func(percent int, text string)) ([]error, error) {
+func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.Backup, say func(percent int, text string)) ([]error, error) {
 	newest := newestBlock(c.cluster.Peers())
 	possible := func(b fsm.Backup) error {
 		switch {
@@ -469,8 +469,8 @@ func (c *taskMember) proved(ctx context.Context, s *fsm.State, list []fsm.Backup
 	return refused, nil
 }
 
-// found adds a backup to the catalogue.
-func (c *taskMember) found(ctx context.Context, j *stepRun, b fsm.Backup) error {
+// addToCatalogue adds a backup to the catalogue.
+func (c *taskMember) addToCatalogue(ctx context.Context, j *stepRun, b fsm.Backup) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	_, err := c.cluster.Propose(ctx, fsm.PutBackup{Operation: j.op, Incarnation: c.incarnation, Backup: b}, "")

@@ -112,7 +112,7 @@ func (v *fakeVault) Dirty() (string, bool)                            { return v
 var someStored = fsm.Stored{ChainID: strings.Repeat("c1", 32), First: 1, Head: 9, Files: 1, Size: 10, Data: 10, Stored: 5, Manifest: strings.Repeat("e3", 32)}
 
 // runTasks runs b's backup controller until the returned function is called.
-func runTasks(t *testing.T, a *atWork) (end func()) {
+func runTasks(t *testing.T, a *memberFixture) (end func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	tasks, done := newTaskMember(a.Coordinator), make(chan struct{})
@@ -127,7 +127,7 @@ func runTasks(t *testing.T, a *atWork) (end func()) {
 }
 
 // worksTask runs b's controller in a synctest bubble.
-func worksTask(t *testing.T, w *rolled, change ...func(*atWork, *fakeVault)) (*atWork, *fakeVault) {
+func worksTask(t *testing.T, w *operationFixture, change ...func(*memberFixture, *fakeVault)) (*memberFixture, *fakeVault) {
 	t.Helper()
 	for i := range w.now().Parts { // the bubble has its own clock
 		w.op.Deadline = w.at.Add(2 * time.Hour).UnixMilli()
@@ -141,7 +141,7 @@ func worksTask(t *testing.T, w *rolled, change ...func(*atWork, *fakeVault)) (*a
 	}
 	w.s.Dropped = []fsm.Dropped{{ID: "before", Repository: "main"}, {ID: "elsewhere", Repository: "other"}}
 	v := newFakeVault()
-	a := works(t, w, func(a *atWork) {
+	a := runMember(t, w, func(a *memberFixture) {
 		a.backups = v
 		for _, f := range change {
 			f(a, v)
@@ -151,15 +151,15 @@ func worksTask(t *testing.T, w *rolled, change ...func(*atWork, *fakeVault)) (*a
 	return a, v
 }
 
-// passes advances the time and waits for all that is due.
-func passes(d time.Duration) {
+// advanceTime advances the time and waits for all that is due.
+func advanceTime(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
 // vaultFails makes one call fail.
-func vaultFails(call string, err error) func(*atWork, *fakeVault) {
-	return func(_ *atWork, v *fakeVault) {
+func vaultFails(call string, err error) func(*memberFixture, *fakeVault) {
+	return func(_ *memberFixture, v *fakeVault) {
 		v.block = func(_ context.Context, c string, _ func(int, string)) error {
 			if c == call {
 				return err
@@ -171,13 +171,13 @@ func vaultFails(call string, err error) func(*atWork, *fakeVault) {
 
 var errNoLuck = errors.New("no luck")
 
-// TestWhatAMemberDoesWithBackups checks the calls in each step.
-func TestWhatAMemberDoesWithBackups(t *testing.T) {
-	of := func(kind, step string) *rolled { return tasks(kind, fsm.CopiesData, step, "b") }
-	canceled := asked(func(task *fsm.Task) { task.Cancel = true })
+// TestMemberRunsBackupSteps checks the calls in each step.
+func TestMemberRunsBackupSteps(t *testing.T) {
+	of := func(kind, step string) *operationFixture { return taskAt(kind, fsm.CopiesData, step, "b") }
+	canceled := withTask(func(task *fsm.Task) { task.Cancel = true })
 	for name, c := range map[string]struct {
-		w           *rolled
-		change      func(*atWork, *fakeVault)
+		w           *operationFixture
+		change      func(*memberFixture, *fakeVault)
 		calls       string
 		home        string
 		fault, text string
@@ -189,27 +189,27 @@ func TestWhatAMemberDoesWithBackups(t *testing.T) {
 		"a copy":                           {w: of(fsm.KindBackup, fsm.StepCopy), calls: "copy", home: "prove", text: "its node is back"},
 		"a copy that fails":                {w: of(fsm.KindBackup, fsm.StepCopy), change: vaultFails("copy", errNoLuck), calls: "copy", home: "prove", fault: "no luck"},
 		"a copy that is canceled":          {w: of(fsm.KindBackup, fsm.StepCopy).with(canceled), home: "prove", fault: "canceled by an operator"},
-		"a copy, and no proof":             {w: of(fsm.KindBackup, fsm.StepCopy), change: func(a *atWork, _ *fakeVault) { fails("prove")(a) }, calls: "copy", home: "prove", fault: "its node failed the health check after the copy: no luck"},
+		"a copy, and no proof":             {w: of(fsm.KindBackup, fsm.StepCopy), change: func(a *memberFixture, _ *fakeVault) { fails("prove")(a) }, calls: "copy", home: "prove", fault: "its node failed the health check after the copy: no luck"},
 		"a store":                          {w: of(fsm.KindBackup, fsm.StepStore), calls: "store", text: "block 9"},
 		"a store that fails":               {w: of(fsm.KindBackup, fsm.StepStore), change: vaultFails("store", errNoLuck), calls: "store", fault: "no luck"},
 		"a fetch":                          {w: of(fsm.KindRestore, fsm.StepFetch), calls: "fetch"},
 		"a fetch of what is damaged":       {w: of(fsm.KindRestore, fsm.StepFetch), change: vaultFails("fetch", fmt.Errorf("pack 3: %w", ErrDamaged)), calls: "fetch", fault: "pack 3: the backup is damaged", damaged: true},
 		"a replacement":                    {w: of(fsm.KindRestore, fsm.StepReplace), calls: "replace; settle false", home: "prove", text: "restored from backup " + tasked},
 		"a replacement that fails":         {w: of(fsm.KindRestore, fsm.StepReplace), change: vaultFails("replace", errNoLuck), calls: "replace; settle true", fault: "no luck; its node has its previous data again"},
-		"a replacement that is not proved": {w: of(fsm.KindRestore, fsm.StepReplace), change: func(a *atWork, _ *fakeVault) { fails("prove")(a) }, calls: "replace; settle true", home: "prove", fault: "no luck; its node has its previous data again"},
+		"a replacement that is not proved": {w: of(fsm.KindRestore, fsm.StepReplace), change: func(a *memberFixture, _ *fakeVault) { fails("prove")(a) }, calls: "replace; settle true", home: "prove", fault: "no luck; its node has its previous data again"},
 		"a check":                          {w: of(fsm.KindVerify, fsm.StepCheck), calls: "check", text: "all is well"},
 		"a check that finds damage":        {w: of(fsm.KindVerify, fsm.StepCheck), change: vaultFails("check", ErrDamaged), calls: "check", fault: "damaged", damaged: true},
 		"a sweep":                          {w: of(fsm.KindSweep, fsm.StepSweep), calls: "sweep", text: "swept"},
-		"a repository that is not here":    {w: of(fsm.KindSweep, fsm.StepSweep), change: func(_ *atWork, v *fakeVault) { v.names = nil }, fault: `no repository "main"`},
+		"a repository that is not here":    {w: of(fsm.KindSweep, fsm.StepSweep), change: func(_ *memberFixture, v *fakeVault) { v.names = nil }, fault: `no repository "main"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				change := c.change
 				if change == nil {
-					change = func(*atWork, *fakeVault) {}
+					change = func(*memberFixture, *fakeVault) {}
 				}
 				a, v := worksTask(t, c.w, change)
-				passes(3 * time.Second)
+				advanceTime(3 * time.Second)
 				if got := strings.Join(v.said(), "; "); got != c.calls {
 					t.Errorf("asked %q, want %q", got, c.calls)
 				}
@@ -231,16 +231,16 @@ func TestWhatAMemberDoesWithBackups(t *testing.T) {
 	}
 }
 
-// TestWhatAMemberIsTold checks the task for the BackupRunner: backups to reference, and backups to delete.
-func TestWhatAMemberIsTold(t *testing.T) {
+// TestBackupTaskParameters checks the task for the BackupRunner: backups to reference, and backups to delete.
+func TestBackupTaskParameters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := tasks(fsm.KindSweep, "", fsm.StepSweep, "b")
-		_, v := worksTask(t, w, func(*atWork, *fakeVault) {
+		w := taskAt(fsm.KindSweep, "", fsm.StepSweep, "b")
+		_, v := worksTask(t, w, func(*memberFixture, *fakeVault) {
 			b := w.s.Backups["done"]
 			b.Suspect = true
 			w.s.Backups["done"] = b
 		})
-		passes(time.Second)
+		advanceTime(time.Second)
 		got := v.tasks[slices.Index(v.calls, "sweep")]
 		if !got.Known || !slices.Equal(got.Bases, []string{"done"}) || !slices.Equal(got.Drops, []string{"gone"}) || !slices.Equal(got.Dropped, []string{"before"}) || got.Record.ID != tasked || got.Operation != rolledID || got.Kind != fsm.KindSweep || got.Cluster != "t" || got.ChainID == "" {
 			t.Errorf("%+v", got)
@@ -252,7 +252,7 @@ func TestWhatAMemberIsTold(t *testing.T) {
 func TestWhatABackupMayReferTo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := backup(fsm.CopiesData, fsm.StepPrepare, "b")
-		_, v := worksTask(t, w, func(*atWork, *fakeVault) {
+		_, v := worksTask(t, w, func(*memberFixture, *fakeVault) {
 			s := w.s
 			delete(s.Backups, "done")
 			put := func(id, copies, member string, created int64, state fsm.BackupState, suspect bool) {
@@ -266,7 +266,7 @@ func TestWhatABackupMayReferTo(t *testing.T) {
 			put("6", fsm.CopiesData, "b", 5, fsm.BackupDone, false)
 			put("7", fsm.CopiesSnapshot, "c", 10, fsm.BackupDone, false)
 		})
-		passes(time.Second)
+		advanceTime(time.Second)
 		got := v.tasks[slices.Index(v.calls, "prepare")]
 		if want := []string{"6", "2", "3", "1", "7"}; !got.Known || !slices.Equal(got.Bases, want) {
 			t.Errorf("known %v, %v, want %v", got.Known, got.Bases, want)
@@ -281,7 +281,7 @@ func TestASweepAsksTheState(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			fates := map[string]Fate{}
 			var drop error
-			a, _ := worksTask(t, tasks(fsm.KindSweep, "", fsm.StepSweep, "b").with(asked(func(task *fsm.Task) { task.Unknown = unknown })), func(_ *atWork, v *fakeVault) {
+			a, _ := worksTask(t, taskAt(fsm.KindSweep, "", fsm.StepSweep, "b").with(withTask(func(task *fsm.Task) { task.Unknown = unknown })), func(_ *memberFixture, v *fakeVault) {
 				v.sweeps = func(fate func(string) Fate, dropped func(context.Context, string) error) error {
 					for _, id := range []string{"done", "gone", tasked, "stranger", "NO ID"} {
 						fates[id] = fate(id)
@@ -290,7 +290,7 @@ func TestASweepAsksTheState(t *testing.T) {
 					return nil
 				}
 			})
-			passes(3 * time.Second)
+			advanceTime(3 * time.Second)
 			want := map[string]Fate{"done": FateKeep, "gone": FateDrop, tasked: FateKeep, "stranger": FateUnknown, "NO ID": FateUnknown}
 			if unknown {
 				want["stranger"], want["NO ID"] = FateDrop, FateKeep
@@ -332,10 +332,10 @@ func TestAScanSaysWhatIsNotTaken(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				a, _ := worksTask(t, tasks(fsm.KindScan, "", fsm.StepScan, "b"), func(_ *atWork, v *fakeVault) {
+				a, _ := worksTask(t, taskAt(fsm.KindScan, "", fsm.StepScan, "b"), func(_ *memberFixture, v *fakeVault) {
 					v.scans, v.unproved = c.scans, map[string]bool{"unproved": true}
 				})
-				passes(3 * time.Second)
+				advanceTime(3 * time.Second)
 				if r := a.last(); !r.Ended || !strings.Contains(r.Fault, c.fault) || !strings.HasPrefix(r.Text, c.text) || (c.fault == "") != (r.Fault == "") {
 					t.Errorf("reported %+v", r)
 				}
@@ -347,10 +347,10 @@ func TestAScanSaysWhatIsNotTaken(t *testing.T) {
 // TestAScanCountsWhatIsNew: a backup that was dropped from the catalogue is neither added again nor counted as new.
 func TestAScanCountsWhatIsNew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, _ := worksTask(t, tasks(fsm.KindScan, "", fsm.StepScan, "b"), func(_ *atWork, v *fakeVault) {
+		a, _ := worksTask(t, taskAt(fsm.KindScan, "", fsm.StepScan, "b"), func(_ *memberFixture, v *fakeVault) {
 			v.scans = []fsm.Backup{{ID: "before", Copies: fsm.CopiesData, Of: someStored, Created: 1}}
 		})
-		passes(3 * time.Second)
+		advanceTime(3 * time.Second)
 		if r := a.last(); r.Text != "scanned" {
 			t.Errorf("reported %+v", r)
 		}
@@ -367,7 +367,7 @@ func TestAScanOfMoreThanFit(t *testing.T) {
 		return all
 	}
 	scan := func(t *testing.T, scans []fsm.Backup, before ...fsm.Backup) (fsm.ReportOperation, *fsm.State) {
-		a, _ := worksTask(t, tasks(fsm.KindScan, "", fsm.StepScan, "b"), func(a *atWork, v *fakeVault) {
+		a, _ := worksTask(t, taskAt(fsm.KindScan, "", fsm.StepScan, "b"), func(a *memberFixture, v *fakeVault) {
 			v.scans = scans
 			a.group.Set(func(s *fsm.State) {
 				for _, b := range before {
@@ -375,7 +375,7 @@ func TestAScanOfMoreThanFit(t *testing.T) {
 				}
 			})
 		})
-		passes(3 * time.Second)
+		advanceTime(3 * time.Second)
 		s, _ := a.group.View()
 		return a.last(), s
 	}
@@ -398,8 +398,8 @@ func TestAScanOfMoreThanFit(t *testing.T) {
 }
 
 // neverEnds blocks a call until its context ends.
-func neverEnds(call string) func(*atWork, *fakeVault) {
-	return func(_ *atWork, v *fakeVault) {
+func neverEnds(call string) func(*memberFixture, *fakeVault) {
+	return func(_ *memberFixture, v *fakeVault) {
 		v.block = func(ctx context.Context, c string, say func(int, string)) error {
 			if c != call {
 				return nil
@@ -415,13 +415,13 @@ func neverEnds(call string) func(*atWork, *fakeVault) {
 func TestAHolderDoesNothingElse(t *testing.T) {
 	for kind, step := range map[string]string{fsm.KindBackup: fsm.StepStore, fsm.KindRestore: fsm.StepFetch, fsm.KindVerify: fsm.StepCheck} {
 		synctest.Test(t, func(t *testing.T) {
-			a, v := worksTask(t, tasks(kind, fsm.CopiesData, step, "b"), neverEnds(step))
-			passes(5 * time.Second)
+			a, v := worksTask(t, taskAt(kind, fsm.CopiesData, step, "b"), neverEnds(step))
+			advanceTime(5 * time.Second)
 			lease := func(holder, incarnation string) {
 				a.group.Set(func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = holder, incarnation })
 			}
 			lease("b", incB)
-			passes(5 * time.Second)
+			advanceTime(5 * time.Second)
 			v.mu.Lock()
 			busy := v.at
 			v.mu.Unlock()
@@ -429,12 +429,12 @@ func TestAHolderDoesNothingElse(t *testing.T) {
 				t.Errorf("%s: %d at work, reported %+v", step, busy, r)
 			}
 			told := len(a.reports())
-			passes(20 * time.Second)
+			advanceTime(20 * time.Second)
 			if n := len(a.reports()); n != told || len(v.said()) != 1 {
 				t.Errorf("%s: %d reports, %d before, asked %v", step, n, told, v.said())
 			}
 			lease("a", incA)
-			passes(5 * time.Second)
+			advanceTime(5 * time.Second)
 			if got := v.said(); !slices.Equal(got, []string{step, step}) {
 				t.Errorf("%s: asked %v", step, got)
 			}
@@ -445,8 +445,8 @@ func TestAHolderDoesNothingElse(t *testing.T) {
 // TestACopyIsCanceled: the running copy ends, the node is checked, and the fault names the cancellation.
 func TestACopyIsCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, v := worksTask(t, tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b"), neverEnds("copy"))
-		passes(5 * time.Second)
+		a, v := worksTask(t, taskAt(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b"), neverEnds("copy"))
+		advanceTime(5 * time.Second)
 		if a.manager.busy.Load() != true {
 			t.Error("nobody knows that its node is stopped")
 		}
@@ -456,7 +456,7 @@ func TestACopyIsCanceled(t *testing.T) {
 			task.Cancel = true
 			s.Operations[0].Task = &task
 		})
-		passes(5 * time.Second)
+		advanceTime(5 * time.Second)
 		r := a.last()
 		if !r.Ended || r.Fault != "canceled by an operator" || !slices.Equal(v.said(), []string{"copy"}) || !slices.Equal(a.home.said(), []string{"prove"}) || a.manager.busy.Load() {
 			t.Errorf("reported %+v, asked %v, %v", r, v.said(), a.home.said())
@@ -467,8 +467,8 @@ func TestACopyIsCanceled(t *testing.T) {
 // TestACopyThatTakesTooLong leaves time for the node's health check.
 func TestACopyThatTakesTooLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, _ := worksTask(t, tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b"), neverEnds("copy"))
-		passes(2*time.Hour + time.Minute)
+		a, _ := worksTask(t, taskAt(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b"), neverEnds("copy"))
+		advanceTime(2*time.Hour + time.Minute)
 		if r := a.last(); !r.Ended || !strings.HasPrefix(r.Fault, "not done within") || !slices.Equal(a.home.said(), []string{"prove"}) {
 			t.Errorf("reported %+v, asked %v", r, a.home.said())
 		}
@@ -484,18 +484,18 @@ func TestACopyThatTakesTooLong(t *testing.T) {
 
 func TestAStepResumesIfTheLeaseLeavesBeforeItsWorkHasStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, v := worksTask(t, tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepStore, "b"), func(_ *atWork, v *fakeVault) {
+		a, v := worksTask(t, taskAt(fsm.KindBackup, fsm.CopiesData, fsm.StepStore, "b"), func(_ *memberFixture, v *fakeVault) {
 			v.block = func(ctx context.Context, _ string, _ says) error {
 				<-ctx.Done()
 				time.Sleep(10 * time.Second)
 				return ctx.Err()
 			}
 		})
-		passes(5 * time.Second)
+		advanceTime(5 * time.Second)
 		a.group.Set(func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "b", incB })
-		passes(5 * time.Second)
+		advanceTime(5 * time.Second)
 		a.group.Set(func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "a", incA })
-		passes(15 * time.Second)
+		advanceTime(15 * time.Second)
 		if got, want := v.said(), []string{"store", "store"}; !slices.Equal(got, want) {
 			t.Errorf("got the calls %v, want %v", got, want)
 		}
@@ -505,8 +505,8 @@ func TestAStepResumesIfTheLeaseLeavesBeforeItsWorkHasStopped(t *testing.T) {
 // The leader gives the step up by this report: see TestAnUnavailableMemberIsGivenUp.
 func TestTheHolderDoesNotBeginACopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, v := worksTask(t, tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b").holder("b"))
-		passes(70 * time.Second)
+		a, v := worksTask(t, taskAt(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b").holder("b"))
+		advanceTime(70 * time.Second)
 		if r := a.last(); r.Ended || r.Cause != fsm.CauseHoldsLease || len(v.said()) != 0 {
 			t.Errorf("got the report %+v and the calls %v, want it to wait for the lease's end", r, v.said())
 		}
@@ -516,7 +516,7 @@ func TestTheHolderDoesNotBeginACopy(t *testing.T) {
 // TestASnapshotIsMadeAgain if the node was restarted meanwhile.
 func TestASnapshotIsMadeAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, v := worksTask(t, tasks(fsm.KindBackup, fsm.CopiesSnapshot, fsm.StepSnapshot, "b"), func(a *atWork, v *fakeVault) {
+		a, v := worksTask(t, taskAt(fsm.KindBackup, fsm.CopiesSnapshot, fsm.StepSnapshot, "b"), func(a *memberFixture, v *fakeVault) {
 			v.block = func(context.Context, string, func(int, string)) error {
 				a.node.mu.Lock()
 				defer a.node.mu.Unlock()
@@ -527,7 +527,7 @@ func TestASnapshotIsMadeAgain(t *testing.T) {
 				return nil
 			}
 		})
-		passes(3 * time.Second)
+		advanceTime(3 * time.Second)
 		if r := a.last(); !r.Ended || r.Fault != "" || len(v.said()) != 3 {
 			t.Errorf("reported %+v, asked %v", r, v.said())
 		}
@@ -537,15 +537,15 @@ func TestASnapshotIsMadeAgain(t *testing.T) {
 // TestWhatStopsTheNodeGoesFirst: a long read is interrupted for it and resumes afterwards.
 func TestWhatStopsTheNodeGoesFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, v := worksTask(t, tasks(fsm.KindVerify, "", fsm.StepCheck, "b"), neverEnds("check"))
-		passes(5 * time.Second)
+		a, v := worksTask(t, taskAt(fsm.KindVerify, "", fsm.StepCheck, "b"), neverEnds("check"))
+		advanceTime(5 * time.Second)
 		a.group.Set(func(s *fsm.State) {
 			o := s.Operations[0]
 			o.ID, o.Kind, o.Task = 60, fsm.KindBackup, &fsm.Task{Repository: "main", Copies: fsm.CopiesData, Backup: tasked, Member: "b", Limit: 1000}
 			o.Steps = []fsm.Step{{Name: fsm.StepCopy, Assignee: "b", Since: o.Steps[0].Since, Parts: []fsm.Part{{Member: "b", Incarnation: incB}}}}
 			s.Operations = append(slices.Clone(s.Operations), o)
 		})
-		passes(10 * time.Second)
+		advanceTime(10 * time.Second)
 		if got := v.said(); !slices.Equal(got, []string{"check", "copy", "check"}) {
 			t.Errorf("asked %v", got)
 		}
@@ -555,11 +555,11 @@ func TestWhatStopsTheNodeGoesFirst(t *testing.T) {
 // TestForget: leftovers are deleted regularly, never during other work, and needed backups are kept.
 func TestForget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepPrepare, "b")
+		w := taskAt(fsm.KindBackup, fsm.CopiesData, fsm.StepPrepare, "b")
 		w.ended("b", "") // it waits for the leader
 		var mu sync.Mutex
 		needed := map[string]bool{}
-		_, v := worksTask(t, w, func(_ *atWork, v *fakeVault) {
+		_, v := worksTask(t, w, func(_ *memberFixture, v *fakeVault) {
 			v.forgets = func(is func(string) bool) {
 				mu.Lock()
 				defer mu.Unlock()
@@ -568,7 +568,7 @@ func TestForget(t *testing.T) {
 				}
 			}
 		})
-		passes(5*keepEvery + time.Second)
+		advanceTime(5*keepEvery + time.Second)
 		mu.Lock()
 		defer mu.Unlock()
 		v.mu.Lock()
@@ -583,15 +583,15 @@ func TestForget(t *testing.T) {
 func TestAManagerThatEndsLeavesAReplacementToTheNext(t *testing.T) {
 	for _, over := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			w := tasks(fsm.KindRestore, "", fsm.StepReplace, "b")
+			w := taskAt(fsm.KindRestore, "", fsm.StepReplace, "b")
 			w.op.Deadline = w.at.Add(time.Hour).UnixMilli()
 			v := newFakeVault()
-			a := works(t, w, func(a *atWork) {
+			a := runMember(t, w, func(a *memberFixture) {
 				neverEnds("replace")(a, v)
 				a.backups = v
 			})
 			end := runTasks(t, a)
-			passes(5 * time.Second)
+			advanceTime(5 * time.Second)
 			want := []string{"replace"}
 			if over {
 				a.group.Set(func(s *fsm.State) {
@@ -599,7 +599,7 @@ func TestAManagerThatEndsLeavesAReplacementToTheNext(t *testing.T) {
 					s.Operations[0].Outcome = fsm.Failed
 				})
 				want = append(want, "settle true")
-				passes(5 * time.Second)
+				advanceTime(5 * time.Second)
 			}
 			end()
 			if got := v.said(); !slices.Equal(got, want) {

@@ -15,13 +15,13 @@ import (
 // of our vote, or of the last fit standby while another one is broken. They wait, or go to another member.
 
 // hasActiveKey reports whether a member's node casts our vote, according to its report.
-func (p *look) hasActiveKey(id string) bool {
+func (p *planView) hasActiveKey(id string) bool {
 	active := p.peers[id].Report.Finality.Key
 	return slices.ContainsFunc(p.state.Members[id].Finalizers, func(key string) bool { return health.KeyStart(key) == active })
 }
 
 // silencesVote returns why halting a member's node would take our vote away, or "".
-func (p *look) silencesVote(id string) string {
+func (p *planView) silencesVote(id string) string {
 	if !p.hasActiveKey(id) {
 		return ""
 	}
@@ -45,7 +45,7 @@ func (p *look) silencesVote(id string) string {
 
 // takesLastStandby returns a reason if halting a member's node would leave no fit standby because another one is out of
 // service, or "". A cluster of two nodes has chosen to be without one now and then.
-func (p *look) takesLastStandby(id string) string {
+func (p *planView) takesLastStandby(id string) string {
 	if !p.expectsStandby(id, func(string) bool { return true }) {
 		return ""
 	}

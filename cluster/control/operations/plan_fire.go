@@ -15,7 +15,7 @@ import (
 
 // fireInput is the input of planFire.
 type fireInput struct {
-	look
+	planView
 	plan fsm.Plan
 	id   string // for a backup that the plan would start
 
@@ -47,7 +47,7 @@ func planFire(in fireInput) (*fsm.FirePlan, string) {
 	}
 	switch {
 	case !d.due:
-		return in.again(last)
+		return in.planRetry(last)
 	case running && d.again:
 		return skip(fmt.Sprintf("its previous run, %s %d, is still running", last.Kind, last.ID))
 	case running:
@@ -68,12 +68,12 @@ func planFire(in fireInput) (*fsm.FirePlan, string) {
 
 // ExplainPlan returns why a due plan does not fire, or "". Unlike PlanReason, it works on any member.
 func ExplainPlan(s *fsm.State, peers map[string]health.Peer, now time.Time, plan fsm.Plan) string {
-	_, reason := planFire(fireInput{look: newLook(planInput{state: s, peers: peers, at: now}), plan: plan})
+	_, reason := planFire(fireInput{planView: newLook(planInput{state: s, peers: peers, at: now}), plan: plan})
 	return reason
 }
 
-// again retries a failed operation.
-func (in fireInput) again(last fsm.Operation) (*fsm.FirePlan, string) {
+// planRetry retries a failed operation.
+func (in fireInput) planRetry(last fsm.Operation) (*fsm.FirePlan, string) {
 	p := in.plan
 	if p.Try >= p.Tries || last.Outcome != fsm.Failed && last.Outcome != fsm.Expired {
 		return nil, ""
@@ -140,7 +140,7 @@ func (in fireInput) start(avoid []string) (*fsm.StartOperation, string) {
 	if reason != "" && p.Name == fsm.KindBackup && !t.Downtime && in.state.OnlyNode() != "" {
 		reason += "; with one node, the plan needs --accept-downtime"
 	}
-	if reason == "" && p.Blackout > 0 && !calm(in.state, in.slot(), chain.Slot(p.Blackout/chain.SlotMillis), false) {
+	if reason == "" && p.Blackout > 0 && !farFromOurWindows(in.state, in.slot(), chain.Slot(p.Blackout/chain.SlotMillis), false) {
 		return nil, "too close to the producer's window"
 	}
 	return start, reason

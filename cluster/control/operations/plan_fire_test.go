@@ -125,13 +125,13 @@ func TestJitter(t *testing.T) {
 
 // planned is a plan in a cluster of three.
 type planned struct {
-	*rolled
+	*operationFixture
 	p fsm.Plan
 }
 
 // plans returns a plan of hourly backups that is due now and has never fired.
 func plans(change ...func(*planned)) *planned {
-	w := &planned{rolled: tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepValidate, "")}
+	w := &planned{operationFixture: taskAt(fsm.KindBackup, fsm.CopiesData, fsm.StepValidate, "")}
 	w.p = fsm.Plan{
 		ID: "p", Name: fsm.KindBackup, Task: fsm.Task{Repository: "main", Copies: fsm.CopiesData, Limit: 1000}, Every: 3_600_000, Due: w.at.UnixMilli(),
 	}
@@ -160,7 +160,9 @@ func dueIn(d time.Duration) func(*planned) {
 
 func plan(change func(*fsm.Plan)) func(*planned) { return func(w *planned) { change(&w.p) } }
 
-func seen(change func(*rolled)) func(*planned) { return func(w *planned) { change(w.rolled) } }
+func seen(change func(*operationFixture)) func(*planned) {
+	return func(w *planned) { change(w.operationFixture) }
+}
 
 func made(id string, created, verified int64, trial bool) func(*planned) {
 	return func(w *planned) {
@@ -172,7 +174,7 @@ func made(id string, created, verified int64, trial bool) func(*planned) {
 }
 
 func (w *planned) decide() string {
-	f, reason := planFire(fireInput{look: newLook(planInput{state: w.s, peers: w.peers, at: w.at, since: w.since}), plan: w.p, id: "new"})
+	f, reason := planFire(fireInput{planView: newLook(planInput{state: w.s, peers: w.peers, at: w.at, since: w.since}), plan: w.p, id: "new"})
 	if f == nil {
 		return "wait: " + reason
 	}
@@ -195,10 +197,10 @@ func TestPlanFire(t *testing.T) {
 	blocks := func(due uint32) func(*planned) {
 		return plan(func(p *fsm.Plan) { p.Every, p.Due, p.Blocks, p.DueBlock = 0, 0, 100, due })
 	}
-	head := func(num uint32) func(*planned) { return seen(func(w *rolled) { w.head(num) }) }
+	head := func(num uint32) func(*planned) { return seen(func(w *operationFixture) { w.head(num) }) }
 	catchUp := plan(func(p *fsm.Plan) { p.CatchUp = true })
 	tries := plan(func(p *fsm.Plan) { p.Tries = 3 })
-	unfit := seen(func(w *rolled) { w.sick("b").sick("c") })
+	unfit := seen(func(w *operationFixture) { w.sick("b").sick("c") })
 	full := func(w *planned) {
 		for i := range fsm.MaxBackups {
 			made(fmt.Sprint("b", i), 1, 0, false)(w)
@@ -225,8 +227,8 @@ func TestPlanFire(t *testing.T) {
 		"a full catalogue":              {plans(full), "wait: the catalogue is full"},
 		"a full one for an hour":        {plans(dueIn(-time.Hour), full), "skip: it was due at " + timeText(-time.Hour) + ": the catalogue is full, next in 1h0m0s"},
 		"a full one, and a sweep":       {plans(full, plan(func(p *fsm.Plan) { p.Name, p.Task = fsm.KindSweep, fsm.Task{Repository: "main", Limit: 1000} })), `fire sweep of "", next in 1h0m0s`},
-		"near our window":               {plans(plan(func(p *fsm.Plan) { p.Blackout = 10_000 }), seen(gaps(21, 0))), "wait: too close to the producer's window"},
-		"away from it":                  {plans(plan(func(p *fsm.Plan) { p.Blackout = 10_000 }), seen(gaps(21, 9))), `fire backup of "new", next in 1h0m0s`},
+		"near our window":               {plans(plan(func(p *fsm.Plan) { p.Blackout = 10_000 }), seen(withSchedule(21, 0))), "wait: too close to the producer's window"},
+		"away from it":                  {plans(plan(func(p *fsm.Plan) { p.Blackout = 10_000 }), seen(withSchedule(21, 9))), `fire backup of "new", next in 1h0m0s`},
 		"within the jitter":             {plans(dueIn(-time.Duration(jitterOf(0)-1)*time.Millisecond), plan(func(p *fsm.Plan) { p.Jitter = jitterMost })), "wait: "},
 		"failed":                        {plans(dueIn(time.Minute), tries, started(9, fsm.Failed, "c", 61*time.Second)), "again, avoiding [c]"},
 		"failed a moment ago":           {plans(dueIn(time.Minute), tries, started(9, fsm.Failed, "c", 59*time.Second)), "wait: backup 9 failed: retry 1 of 3 starts at " + timeText(time.Second)},
@@ -238,7 +240,7 @@ func TestPlanFire(t *testing.T) {
 		"failed, nobody is fit":         {plans(dueIn(time.Minute), tries, unfit, started(9, fsm.Failed, "c", 61*time.Second)), "wait: no member can do it: a holds the lease; b is sick; c is sick"},
 		"a block that is there":         {plans(blocks(50), head(50)), `fire backup of "new", next at 150`},
 		"a block that is not there":     {plans(blocks(51), head(50)), "wait: "},
-		"a head that is not known":      {plans(blocks(50), seen(func(w *rolled) { w.dead("a").dead("b").dead("c") })), "wait: "},
+		"a head that is not known":      {plans(blocks(50), seen(func(w *operationFixture) { w.dead("a").dead("b").dead("c") })), "wait: "},
 		"blocks that were missed":       {plans(blocks(50), head(351)), "skip: it was due at block 50: the cluster had no leader at that time, next at 450"},
 		"and are made up for":           {plans(blocks(50), head(350), catchUp), `fire backup of "new", next at 450`},
 		"blocks, a little late":         {plans(blocks(50), head(149)), `fire backup of "new", next at 150`},
@@ -315,7 +317,7 @@ func TestAPlanFiresOnce(t *testing.T) {
 			if !ok {
 				continue
 			}
-			f, _ := planFire(fireInput{look: newLook(planInput{state: old, peers: w.peers, at: w.at, since: w.since}), plan: p, id: fmt.Sprintf("b%d", i)})
+			f, _ := planFire(fireInput{planView: newLook(planInput{state: old, peers: w.peers, at: w.at, since: w.since}), plan: p, id: fmt.Sprintf("b%d", i)})
 			if f == nil || apply(*f) != nil {
 				continue
 			}
@@ -372,26 +374,26 @@ func TestPlanRetention(t *testing.T) {
 	}
 }
 
-func TestKeeper(t *testing.T) {
+func TestRetentionMember(t *testing.T) {
 	s, peers := world()
 	has := func(id string, names ...string) {
 		p := peers[id]
 		p.Report.Repositories = names
 		peers[id] = p
 	}
-	if got := keeper(s, peers, "a", "main"); got != "" {
+	if got := retentionMember(s, peers, "a", "main"); got != "" {
 		t.Errorf("nobody has it: %q", got)
 	}
 	has("b", "main")
 	has("c", "main")
-	if got := keeper(s, peers, "a", "main"); got != "b" {
+	if got := retentionMember(s, peers, "a", "main"); got != "b" {
 		t.Errorf("the leader has it not: %q", got)
 	}
-	if got := keeper(s, peers, "c", "main"); got != "c" {
+	if got := retentionMember(s, peers, "c", "main"); got != "c" {
 		t.Errorf("the leader has it: %q", got)
 	}
 	peers["b"] = health.Peer{}
-	if got := keeper(s, peers, "a", "main"); got != "c" {
+	if got := retentionMember(s, peers, "a", "main"); got != "c" {
 		t.Errorf("the first is away: %q", got)
 	}
 }
@@ -447,16 +449,16 @@ func TestPlanDirty(t *testing.T) {
 			s.Backups["low"] = b
 		}, "low", ""},
 		"that one failed before": {func(s *fsm.State) {
-			s.Operations = tasks(fsm.KindRestore, "", fsm.StepFetch, "b").listed()
+			s.Operations = taskAt(fsm.KindRestore, "", fsm.StepFetch, "b").listed()
 			s.Operations[0].Outcome, s.Operations[0].Task.Backup = fsm.Failed, "high"
 		}, "low", ""},
 		"none of the chain":          {func(s *fsm.State) { s.Cluster.ChainID = someStored.Manifest }, "", noBackup},
 		"a chain that is not known":  {func(s *fsm.State) { s.Cluster.ChainID = "" }, "", "the cluster's chain is not known"},
 		"it holds the lease":         {func(s *fsm.State) { s.Lease.Holder, s.Lease.Incarnation = "b", incB }, "", "it holds the lease"},
 		"a process before it did":    {func(s *fsm.State) { s.Lease.Holder = "b" }, "high", ""},
-		"it is being restored":       {func(s *fsm.State) { s.Operations = tasks(fsm.KindRestore, "", fsm.StepFetch, "b").listed() }, "", "restore 50 works on its node"},
-		"it is being restarted":      {func(s *fsm.State) { s.Operations = rolls(fsm.KindRestart, fsm.StepRestart, "b").listed() }, "", "restart 50 works on its node"},
-		"another one is":             {func(s *fsm.State) { s.Operations = rolls(fsm.KindRestart, fsm.StepRestart, "c").listed() }, "high", ""},
+		"it is being restored":       {func(s *fsm.State) { s.Operations = taskAt(fsm.KindRestore, "", fsm.StepFetch, "b").listed() }, "", "restore 50 works on its node"},
+		"it is being restarted":      {func(s *fsm.State) { s.Operations = rollingAt(fsm.KindRestart, fsm.StepRestart, "b").listed() }, "", "restart 50 works on its node"},
+		"another one is":             {func(s *fsm.State) { s.Operations = rollingAt(fsm.KindRestart, fsm.StepRestart, "c").listed() }, "high", ""},
 		"a backup is made elsewhere": {func(s *fsm.State) { s.Operations = backup(fsm.CopiesData, fsm.StepStore, "c").listed() }, "high", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -482,7 +484,7 @@ func TestPlanDirty(t *testing.T) {
 	}
 }
 
-func (w *rolled) listed() []fsm.Operation { return []fsm.Operation{w.op} }
+func (w *operationFixture) listed() []fsm.Operation { return []fsm.Operation{w.op} }
 
 func TestPlansTakeTurns(t *testing.T) {
 	plans := map[string]fsm.Plan{"busy": {Fired: 2000}, "new-b": {}, "new-a": {}, "waiting": {Fired: 1000}}

@@ -32,8 +32,8 @@ type decision struct {
 	lacks   bool // wait is a problem, not just work in progress
 }
 
-// look is a snapshot of an operation and the members, as the planners see it.
-type look struct {
+// planView is a snapshot of an operation and the members, as the planners see it.
+type planView struct {
 	planInput
 	step   fsm.Step
 	best   chain.Slot
@@ -42,21 +42,21 @@ type look struct {
 	interrupts bool // the operation may stop the only node
 }
 
-func newLook(in planInput) look {
-	p := look{planInput: in, step: in.op.Current(), best: control.BestHead(in.state, in.peers)}
+func newLook(in planInput) planView {
+	p := planView{planInput: in, step: in.op.Current(), best: control.BestHead(in.state, in.peers)}
 	if p.interrupts = in.state.MayInterrupt(in.op); in.state.Lease.Open() && !p.interrupts {
 		p.holder = in.state.Lease.Holder
 	}
 	return p
 }
 
-func (p *look) millis() int64 { return p.at.UnixMilli() }
+func (p *planView) millis() int64 { return p.at.UnixMilli() }
 
 // late reports whether the step's deadline has passed.
-func (p *look) late() bool { return p.millis() > p.op.Deadline }
+func (p *planView) late() bool { return p.millis() > p.op.Deadline }
 
 // fault returns the failures of a step that is over or past its deadline.
-func (p *look) fault() string {
+func (p *planView) fault() string {
 	if p.step.Over() {
 		return p.step.Faults()
 	}
@@ -66,10 +66,10 @@ func (p *look) fault() string {
 		case part.Fault != "":
 			away = append(away, part.Member+": "+part.Fault)
 		case part.Ended == 0:
-			text := fmt.Sprintf("%s did not %s within %s", part.Member, verb(p.step.Name), p.lasted())
+			text := fmt.Sprintf("%s did not %s within %s", part.Member, verb(p.step.Name), p.stepLimit())
 			switch {
-			case p.away(part.Member) != "":
-				text += ": it " + p.away(part.Member)
+			case p.absenceReason(part.Member) != "":
+				text += ": it " + p.absenceReason(part.Member)
 			case part.Text != "":
 				text += ": " + part.Text
 			}
@@ -79,8 +79,8 @@ func (p *look) fault() string {
 	return strings.Join(away, "; ")
 }
 
-// lasted returns the time limit of the step.
-func (p *look) lasted() time.Duration {
+// stepLimit returns the time limit of the step.
+func (p *planView) stepLimit() time.Duration {
 	return (time.Duration(p.op.Deadline-p.step.Since) * time.Millisecond).Round(time.Second)
 }
 
@@ -102,28 +102,28 @@ var verbs = map[string]string{
 
 func verb(step string) string { return cmp.Or(verbs[step], "bring its node back") }
 
-func (p *look) wait(format string, args ...any) decision {
+func (p *planView) wait(format string, args ...any) decision {
 	return decision{wait: fmt.Sprintf(format, args...)}
 }
 
-// lacks waits because of a problem.
-func (p *look) lacks(format string, args ...any) decision {
+// waitBecause waits because of a problem.
+func (p *planView) waitBecause(format string, args ...any) decision {
 	d := p.wait(format, args...)
 	d.lacks = true
 	return d
 }
 
 // waitUntil waits because of a problem, and fails the operation after the deadline.
-func (p *look) waitUntil(deadline int64, reason string) decision {
+func (p *planView) waitUntil(deadline int64, reason string) decision {
 	if other := p.otherSnapshot(); other != "" {
-		return p.lacks("%s", other)
+		return p.waitBecause("%s", other)
 	}
 	if p.millis() <= max(deadline, p.since.Add(hearTime).UnixMilli(), p.afterSnapshots()) {
-		return p.lacks("%s", reason)
+		return p.waitBecause("%s", reason)
 	}
 	return p.finish(fsm.Failed, reason)
 }
 
-func (p *look) finish(outcome fsm.Outcome, reason string) decision {
+func (p *planView) finish(outcome fsm.Outcome, reason string) decision {
 	return decision{finish: &fsm.FinishOperation{ID: p.op.ID, Step: p.step.Name, Number: p.op.Number(), Outcome: outcome, Reason: reason}}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // reader makes a member a reader; held is why it keeps its node stopped, "" if it does not.
-func (w *rolled) reader(id, held string) *rolled {
+func (w *operationFixture) reader(id, held string) *operationFixture {
 	m := w.s.Members[id]
 	m.Reader = true
 	w.s.Members[id] = m
@@ -20,16 +20,18 @@ func (w *rolled) reader(id, held string) *rolled {
 	return w.report(id, func(p *health.Peer) { p.Report.Reader = &health.Reader{Held: held} })
 }
 
-func (w *rolled) look() *look {
+func (w *operationFixture) look() *planView {
 	return new(newLook(planInput{state: w.s, op: w.op, peers: w.peers, at: w.at, since: w.since}))
 }
 
 func TestRollingWithAReader(t *testing.T) {
-	start := func() *rolled { return rolls(fsm.KindRestart, fsm.StepValidate) }
-	afterB := func() *rolled { return rolls(fsm.KindRestart, fsm.StepRestart, "b").ended("b", "").done("b") }
-	takeOver := func(w *rolled) { w.op.Roll.Members, w.op.Roll.TakeOver = w.op.Roll.Done, true }
+	start := func() *operationFixture { return rollingAt(fsm.KindRestart, fsm.StepValidate) }
+	afterB := func() *operationFixture {
+		return rollingAt(fsm.KindRestart, fsm.StepRestart, "b").ended("b", "").done("b")
+	}
+	takeOver := func(w *operationFixture) { w.op.Roll.Members, w.op.Roll.TakeOver = w.op.Roll.Done, true }
 	for name, test := range map[string]struct {
-		*rolled
+		*operationFixture
 		want string
 	}{
 		"it goes first":            {start().reader("b", ""), "turn restart of b"},
@@ -37,7 +39,7 @@ func TestRollingWithAReader(t *testing.T) {
 		"it must be well":          {afterB().reader("b", "").sick("b"), "wait: b was done, but is no longer fit: is sick"},
 		"unless it holds its node": {afterB().reader("b", "backlog"), "turn restart of c"},
 		"it is no successor": {
-			rolls(fsm.KindRestart, fsm.StepHandOver).done("b", "c").reader("b", ""), "handoff to c",
+			rollingAt(fsm.KindRestart, fsm.StepHandOver).done("b", "c").reader("b", ""), "handoff to c",
 		},
 		"an outage needs a producer":  {start().reader("b", "").down("a", "c").outage(), "turn restart of c"},
 		"it does not end an outage":   {start().reader("b", "").down("a", "b").sick("c").outage(), "wait: the lease of a"},
@@ -51,7 +53,7 @@ func TestRollingWithAReader(t *testing.T) {
 }
 
 func TestAHeldReaderIsLeftOut(t *testing.T) {
-	w := rolls(fsm.KindRestart, fsm.StepValidate).reader("b", "")
+	w := rollingAt(fsm.KindRestart, fsm.StepValidate).reader("b", "")
 	w.s.Homes["b"] = fsm.Home{Runs: fsm.Runs{Auto: true, Config: "old", Offers: "new"}}
 	if ids, offers := allButHeld(w.s, w.peers), planRollout(w.s, w.peers, w.at); ids != nil || offers["b"] != "new" {
 		t.Errorf("not held: members %q, offers %q", ids, offers)
@@ -69,7 +71,7 @@ func TestAHeldReaderIsLeftOut(t *testing.T) {
 }
 
 func TestBackupsWithAReader(t *testing.T) {
-	w := rolls(fsm.KindRestart, fsm.StepValidate).reader("b", "")
+	w := rollingAt(fsm.KindRestart, fsm.StepValidate).reader("b", "")
 	task := fsm.Task{Copies: fsm.CopiesData}
 	if id, _, reason := w.look().choose(fsm.KindBackup, task); id != "b" || reason != "" {
 		t.Errorf("a backup is made by %q: %s", id, reason)

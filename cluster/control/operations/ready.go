@@ -17,14 +17,14 @@ const outageSlots = 20
 // outage reports whether production has stopped for a while and no member could resume it: then stopping a node costs
 // nothing. The state shows that no lease allows signing; that no member is fit is known only from reports, so a leader
 // without reports cannot tell.
-func (p *look) outage() bool {
+func (p *planView) outage() bool {
 	l := p.state.Lease
 	heard := false
 	for _, id := range p.state.MemberIDs() {
 		if !p.state.Members[id].MaySign() || !p.alive(id) {
 			continue
 		}
-		if heard = true; p.fit(id) == "" {
+		if heard = true; p.unfitReason(id) == "" {
 			return false
 		}
 	}
@@ -37,7 +37,7 @@ func (p *look) outage() bool {
 // firstUp returns the member whose node is started first in an outage; "" if there is no outage. Its node is down, and it
 // does not hold the open lease. Once the node answers, it gets the lease as the only usable member, and its own blocks
 // prove it healthy. The others follow as usual.
-func (p *look) firstUp(ids []string) string {
+func (p *planView) firstUp(ids []string) string {
 	if !p.outage() {
 		return ""
 	}
@@ -50,7 +50,7 @@ func (p *look) firstUp(ids []string) string {
 }
 
 // down reports whether a member's node is down or of no use until it is restarted, according to its report.
-func (p *look) down(id string) bool {
+func (p *planView) down(id string) bool {
 	switch p.peers[id].Report.Node {
 	case "backoff", "failed", "stopped":
 		return true
@@ -68,28 +68,28 @@ func (p *rollPlan) notReady(reason, culprit string) decision {
 	return p.turn(fsm.StepUndo, p.limit(), reason, culprit)
 }
 
-// ready returns why a standby's node must not be stopped now, or "". The holder must produce, the holder and all finished
+// stopBlocker returns why a standby's node must not be stopped now, or "". The holder must produce, the holder and all finished
 // members must be fit, and the standby's manager must be alive. culprit is the member with the problem.
-func (p *rollPlan) ready(target string, done []string) (reason, culprit string) {
+func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit string) {
 	if reason := p.unproductive(); reason != "" {
 		return reason, p.holder
 	}
 	for _, id := range done {
-		if _, ok := p.state.Members[id]; !ok || id == target || held(p.peers[id]) {
+		if _, ok := p.state.Members[id]; !ok || id == target || isHeldReader(p.peers[id]) {
 			continue
 		}
-		if reason := p.well(id); reason != "" && !p.state.Unconfirmed(id) { // which gets no lease, however well it is
+		if reason := p.unhealthyReason(id); reason != "" && !p.state.Unconfirmed(id) { // which gets no lease, however well it is
 			how := "done"
 			if slices.Contains(p.roll.Undone, id) {
 				how = "rolled back"
 			}
 			return fmt.Sprintf("%s was %s, but is no longer fit: %s", id, how, reason), id
 		}
-		if reason := p.away(id); reason != "" {
+		if reason := p.absenceReason(id); reason != "" {
 			return control.Explain(id, reason), id
 		}
 	}
-	if reason := p.away(target); reason != "" {
+	if reason := p.absenceReason(target); reason != "" {
 		return control.Explain(target, reason), target
 	}
 	for _, id := range p.state.MemberIDs() {
@@ -102,12 +102,12 @@ func (p *rollPlan) ready(target string, done []string) (reason, culprit string) 
 
 // needsNoHolder reports whether no node here has to produce: the cluster has no producer, production was given to a node
 // outside of it, or an operator has accepted the downtime.
-func (p *look) needsNoHolder() bool {
+func (p *planView) needsNoHolder() bool {
 	return p.state.Cluster.NoProducer || p.interrupts || p.state.Yielded != nil && p.holder == ""
 }
 
 // unproductive returns why production is not reliable now, or "".
-func (p *look) unproductive() string {
+func (p *planView) unproductive() string {
 	l := p.state.Lease
 	switch {
 	case p.needsNoHolder():
@@ -119,35 +119,37 @@ func (p *look) unproductive() string {
 	case p.state.Members[p.holder].Incarnation != l.Incarnation:
 		return fmt.Sprintf("the holder %s was restarted", p.holder)
 	}
-	if reason := p.fit(p.holder); reason != "" {
+	if reason := p.unfitReason(p.holder); reason != "" {
 		return "the holder " + control.Explain(p.holder, reason)
 	}
-	if reason := p.away(p.holder); reason != "" {
+	if reason := p.absenceReason(p.holder); reason != "" {
 		return "the holder " + control.Explain(p.holder, reason)
 	}
 	return ""
 }
 
-// fit returns why an operator could not choose a member as the holder; "" if it is fit.
-func (p *look) fit(id string) string {
+// unfitReason returns why an operator could not choose a member as the holder; "" if it is fit.
+func (p *planView) unfitReason(id string) string {
 	return control.Unfit(p.state, id, p.peers[id], p.best, p.at, true)
 }
 
-// well returns why a member's node is not synced and well, or "". It differs from fit only for a reader.
-func (p *look) well(id string) string {
+// unhealthyReason returns why a member's node is not synced and well, or "". It differs from fit only for a reader.
+func (p *planView) unhealthyReason(id string) string {
 	return control.NodeUnfit(p.state, id, p.peers[id], p.best, p.at)
 }
 
-// held reports whether a member is a reader that keeps its node stopped. Such a node could pass no health check,
+// isHeldReader reports whether a member is a reader that keeps its node stopped. Such a node could pass no health check,
 // and after the stop block that lasts.
-func held(p health.Peer) bool { return p.Alive && p.Report.Reader != nil && p.Report.Reader.Held != "" }
+func isHeldReader(p health.Peer) bool {
+	return p.Alive && p.Report.Reader != nil && p.Report.Reader.Held != ""
+}
 
 // alive reports whether a member's manager is alive, whatever its node's state.
-func (p *look) alive(id string) bool { return p.away(id) == "" }
+func (p *planView) alive(id string) bool { return p.absenceReason(id) == "" }
 
-// away returns why a member's manager does not count as alive; "" if it does. Reports from before this leader's time do
+// absenceReason returns why a member's manager does not count as alive; "" if it does. Reports from before this leader's time do
 // not count: a member that died together with the previous leader looks alive for another second.
-func (p *look) away(id string) string {
+func (p *planView) absenceReason(id string) string {
 	peer := p.peers[id]
 	switch {
 	case !peer.Alive || p.at.Sub(peer.Seen) > control.Fresh || peer.Report.Incarnation != p.state.Members[id].Incarnation:
@@ -162,7 +164,7 @@ func (p *look) away(id string) string {
 
 // lostSince reports whether a member has let its lease run out since a moment. A failover takes less time than the last
 // report of a dead holder stays fresh.
-func (p *look) lostSince(id string, seen time.Time) bool {
+func (p *planView) lostSince(id string, seen time.Time) bool {
 	if len(p.state.Past) == 0 {
 		return false
 	}
@@ -173,12 +175,12 @@ func (p *look) lostSince(id string, seen time.Time) bool {
 // thereNow reports whether a member has been heard from since the last handoff attempt. There is no hurry, so production
 // never goes to a member that may have died since its last report.
 func (p *rollPlan) thereNow(id string) bool {
-	_, last := p.tries()
+	_, last := p.failedHandoffTargets()
 	return p.alive(id) && p.peers[id].Seen.UnixMilli() > max(p.step.Since, last.Ended)
 }
 
 // weakestFirst sorts members by their rank; the best candidate for production comes last.
-func (p *look) weakestFirst(ids []string) []string {
+func (p *planView) weakestFirst(ids []string) []string {
 	var list []string
 	for _, c := range slices.Backward(control.Rank(p.state, p.peers, p.at, false)) {
 		if slices.Contains(ids, c.ID) {
@@ -188,8 +190,8 @@ func (p *look) weakestFirst(ids []string) []string {
 	return list
 }
 
-// settled returns the members that must be fit before another node is stopped.
-func (p *rollPlan) settled() []string {
+// mustBeFit returns the members that must be fit before another node is stopped.
+func (p *rollPlan) mustBeFit() []string {
 	if p.roll.Fault != "" {
 		return p.roll.Undone
 	}

@@ -10,10 +10,10 @@ import (
 	"roundtable/fsm"
 )
 
-// vaulted returns member a of a cluster of three that all have a repository.
-func vaulted(t *testing.T, change func(*rolled)) *machine {
+// memberWithRepository returns member a of a cluster of three that all have a repository.
+func memberWithRepository(t *testing.T, change func(*operationFixture)) *machine {
 	t.Helper()
-	w := tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepValidate, "")
+	w := taskAt(fsm.KindBackup, fsm.CopiesData, fsm.StepValidate, "")
 	w.s.Backups = map[string]fsm.Backup{"done": {ID: "done", Copies: fsm.CopiesData, Repository: "main", State: fsm.BackupDone, Of: someStored, Created: 1}}
 	if change != nil {
 		change(w)
@@ -25,8 +25,8 @@ func vaulted(t *testing.T, change func(*rolled)) *machine {
 
 // TestBackupsThatAreRefused: before anything changes, with the reason for each member.
 func TestBackupsThatAreRefused(t *testing.T) {
-	sick := func(ids ...string) func(*rolled) {
-		return func(w *rolled) {
+	sick := func(ids ...string) func(*operationFixture) {
+		return func(w *operationFixture) {
 			for _, id := range ids {
 				w.sick(id)
 			}
@@ -41,7 +41,7 @@ func TestBackupsThatAreRefused(t *testing.T) {
 		}
 	}
 	for name, c := range map[string]struct {
-		change func(*rolled)
+		change func(*operationFixture)
 		ask    func(*machine) (uint64, error)
 		rule   *fsm.Refusal // nil: accepted
 		why    string
@@ -62,7 +62,7 @@ func TestBackupsThatAreRefused(t *testing.T) {
 		"a plan that there is not": {nil, func(m *machine) (uint64, error) { return m.RunPlan(t.Context(), "q", "") }, fsm.ErrNoPlan, "q"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := vaulted(t, c.change)
+			m := memberWithRepository(t, c.change)
 			if _, err := m.PutPlan(t.Context(), fsm.Plan{ID: "p", Name: fsm.KindBackup, Task: fsm.Task{Copies: fsm.CopiesData}, Every: 60_000}); err != nil {
 				t.Fatal(err)
 			}
@@ -83,7 +83,7 @@ func TestBackupsThatAreRefused(t *testing.T) {
 
 // TestPutPlan calculates the due time, and keeps it if the schedule is unchanged.
 func TestPutPlan(t *testing.T) {
-	m := vaulted(t, nil)
+	m := memberWithRepository(t, nil)
 	put := func(p fsm.Plan) (fsm.Plan, error) {
 		p.ID, p.Name, p.Task.Copies = "p", fsm.KindBackup, fsm.CopiesData
 		return m.PutPlan(t.Context(), p)
@@ -119,8 +119,8 @@ func TestPutPlan(t *testing.T) {
 
 // TestAQueuedBackup: with --queue it waits for an operation on the only other standby; otherwise it is refused.
 func TestAQueuedBackup(t *testing.T) {
-	m := vaulted(t, func(w *rolled) {
-		w.s.Operations = tasks(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b").listed()
+	m := memberWithRepository(t, func(w *operationFixture) {
+		w.s.Operations = taskAt(fsm.KindBackup, fsm.CopiesData, fsm.StepCopy, "b").listed()
 		w.sick("b")
 	})
 	if _, err := m.Backup(t.Context(), BackupRequest{Copies: fsm.CopiesData}, ""); !errors.Is(err, ErrBackupRefused) {
@@ -134,7 +134,7 @@ func TestAQueuedBackup(t *testing.T) {
 
 // TestPlanReason: only a due plan has a reason for not firing.
 func TestPlanReason(t *testing.T) {
-	m := vaulted(t, nil)
+	m := memberWithRepository(t, nil)
 	if _, err := m.PutPlan(t.Context(), fsm.Plan{ID: "far", Name: fsm.KindBackup, Task: fsm.Task{Copies: fsm.CopiesData, Repository: "far"}, Every: 60_000}); !errors.Is(err, fsm.ErrPlan) || !strings.Contains(err.Error(), "no member has") {
 		t.Errorf("a plan for a repository that nobody has: %v", err)
 	}

@@ -93,10 +93,10 @@ var cannotPauseRE = regexp.MustCompile(`^v?[15]\.0\.\d`)
 // keeps its node stopped.
 func allButHeld(s *fsm.State, peers map[string]health.Peer) []string {
 	ids := s.MemberIDs()
-	if !slices.ContainsFunc(ids, func(id string) bool { return held(peers[id]) }) {
+	if !slices.ContainsFunc(ids, func(id string) bool { return isHeldReader(peers[id]) }) {
 		return nil
 	}
-	return slices.DeleteFunc(ids, func(id string) bool { return !s.Members[id].HasNode() || held(peers[id]) })
+	return slices.DeleteFunc(ids, func(id string) bool { return !s.Members[id].HasNode() || isHeldReader(peers[id]) })
 }
 
 // resolveTime bounds the request for a checksum from the source; it must fit within the time limit of an API request.
@@ -126,7 +126,7 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 	var members []string
 	peers := m.cluster.Peers()
 	for _, id := range s.MemberIDs() {
-		if r := s.Homes[id].Runs; r.Offers != "" && r.Offers != r.Config && !held(peers[id]) {
+		if r := s.Homes[id].Runs; r.Offers != "" && r.Offers != r.Config && !isHeldReader(peers[id]) {
 			configs[id], members = r.Offers, append(members, id)
 		}
 	}
@@ -189,7 +189,7 @@ func (m *Coordinator) mayRoll(s *fsm.State, roll *fsm.Roll) string {
 			}
 		}
 	}
-	return m.look(s, fsm.Operation{Roll: roll}).cannotRoll(members)
+	return m.planView(s, fsm.Operation{Roll: roll}).cannotRoll(members)
 }
 
 // cannotRoll returns why the nodes of these members cannot be restarted one at a time, or "". Another member must be able
@@ -199,7 +199,7 @@ func (m *Coordinator) cannotRoll(s *fsm.State, members []string) string {
 	return p.cannotRoll(members)
 }
 
-func (p *look) cannotRoll(members []string) string {
+func (p *planView) cannotRoll(members []string) string {
 	if p.firstUp(members) != "" {
 		return ""
 	}
@@ -215,7 +215,7 @@ func (p *look) cannotRoll(members []string) string {
 	if len(dead) > 0 {
 		return "these members are not alive: " + strings.Join(dead, ", ")
 	}
-	if i := slices.IndexFunc(members, func(id string) bool { return held(p.peers[id]) }); i >= 0 {
+	if i := slices.IndexFunc(members, func(id string) bool { return isHeldReader(p.peers[id]) }); i >= 0 {
 		return "the reader of " + members[i] + " keeps its node stopped"
 	}
 	if !slices.ContainsFunc(members, func(id string) bool { return p.state.Members[id].Relay && !p.peers[id].Serves() }) {

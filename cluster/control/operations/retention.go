@@ -34,7 +34,7 @@ func (c *retentionController) Reconcile(ctx context.Context, s *fsm.State) (time
 	leader, _ := c.cluster.Leader()
 	var errs error
 	for _, name := range c.backups.Repositories() {
-		if leader == "" || keeper(s, c.cluster.Peers(), leader, name) != c.id {
+		if leader == "" || retentionMember(s, c.cluster.Peers(), leader, name) != c.id {
 			continue
 		}
 		for _, e := range planRetention(s, name, c.backups.Expired, c.now()) {
@@ -44,9 +44,9 @@ func (c *retentionController) Reconcile(ctx context.Context, s *fsm.State) (time
 	return retainEvery, errs
 }
 
-// keeper returns the member that applies a repository's retention: the leader if it has the repository, else the first
+// retentionMember returns the member that applies a repository's retention: the leader if it has the repository, else the first
 // live member that has it.
-func keeper(s *fsm.State, peers map[string]health.Peer, leader, repository string) string {
+func retentionMember(s *fsm.State, peers map[string]health.Peer, leader, repository string) string {
 	has := func(id string) bool {
 		p := peers[id]
 		return p.Alive && p.Report.Incarnation == s.Members[id].Incarnation && slices.Contains(p.Report.Repositories, repository)

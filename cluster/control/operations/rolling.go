@@ -34,7 +34,7 @@ const (
 
 // rollPlan is a snapshot of a rolling operation, as the planner sees it.
 type rollPlan struct {
-	look
+	planView
 	roll fsm.Roll
 }
 
@@ -49,7 +49,7 @@ type rollPlan struct {
 // Reports may be outdated or wrong. Whatever they say, the state and the member itself (member_rolling.go) refuse to stop
 // a node that holds the lease.
 func planRolling(in planInput) decision {
-	p := rollPlan{look: newLook(in), roll: *in.op.Roll}
+	p := rollPlan{planView: newLook(in), roll: *in.op.Roll}
 	if p.cancelIsDue() {
 		return p.finish(fsm.Canceled, canceledText(p.state, p.op))
 	}
@@ -58,9 +58,9 @@ func planRolling(in planInput) decision {
 	}
 	switch p.step.Name {
 	case fsm.StepQueued:
-		return p.queued()
+		return p.planQueued()
 	case fsm.StepValidate:
-		return p.validated()
+		return p.planValidation()
 	case fsm.StepHandOver:
 		if p.roll.Fault != "" {
 			return p.undo("")
@@ -72,7 +72,7 @@ func planRolling(in planInput) decision {
 		return p.resume()
 	}
 	if !p.step.Over() && !p.late() {
-		return p.working()
+		return p.planRunningStep()
 	}
 	fault := p.fault()
 	switch p.step.Name {
@@ -82,11 +82,11 @@ func planRolling(in planInput) decision {
 		}
 		return p.begin()
 	case fsm.StepArm:
-		return p.armed(fault)
+		return p.planFork(fault)
 	case fsm.StepFork:
-		return p.forked(fault)
+		return p.planAfterFork(fault)
 	case fsm.StepUndo:
-		return p.undone(fault)
+		return p.planAfterRollback(fault)
 	}
 	switch {
 	case fault != "" && in.op.Kind == fsm.KindRestart:
@@ -103,7 +103,7 @@ func planRolling(in planInput) decision {
 func (p *rollPlan) planBy() int64 {
 	last := p.step.Since
 	if p.step.Name == fsm.StepHandOver || p.step.Name == fsm.StepTakeOver {
-		_, child := p.tries()
+		_, child := p.failedHandoffTargets()
 		return max(last, child.Ended) + fsm.PlanTime
 	}
 	for _, part := range p.step.Parts {
@@ -125,8 +125,8 @@ func (p *rollPlan) turn(step string, deadline time.Duration, fault string, membe
 // limit returns how long a member may take from its stop to its health check.
 func (p *rollPlan) limit() time.Duration { return time.Duration(p.roll.Limit) * time.Millisecond }
 
-// queued starts the first step once the operation has nothing to wait for.
-func (p *rollPlan) queued() decision {
+// planQueued starts the first step once the operation has nothing to wait for.
+func (p *rollPlan) planQueued() decision {
 	switch {
 	case p.state.Waits(p.op) && p.late():
 		return p.finish(fsm.Failed, "timed out in the queue, waiting for another operation to finish")
@@ -136,8 +136,8 @@ func (p *rollPlan) queued() decision {
 	return p.turn(fsm.StepValidate, planTime, "")
 }
 
-// validated starts the operation once all members are ready for it.
-func (p *rollPlan) validated() decision {
+// planValidation starts the operation once all members are ready for it.
+func (p *rollPlan) planValidation() decision {
 	if p.op.Kind != fsm.KindUpgrade {
 		return p.next()
 	}
@@ -145,8 +145,8 @@ func (p *rollPlan) validated() decision {
 	var missing []string
 	for _, id := range left {
 		switch {
-		case p.away(id) != "":
-			missing = append(missing, id+" "+p.away(id))
+		case p.absenceReason(id) != "":
+			missing = append(missing, id+" "+p.absenceReason(id))
 		case p.state.Homes[id].Runs.Tag == "" && !p.down(id): // the upgrade may fix a node that cannot start
 			missing = append(missing, id+" has not reported which version its node runs: "+
 				"check that its home was created by roundtable init")
@@ -189,8 +189,8 @@ func (p *rollPlan) begin() decision {
 	return p.next()
 }
 
-// working monitors a step that its members are doing.
-func (p *rollPlan) working() decision {
+// planRunningStep monitors a step that its members are doing.
+func (p *rollPlan) planRunningStep() decision {
 	if d, ok := p.giveUp(); ok {
 		return d
 	}
@@ -202,12 +202,12 @@ func (p *rollPlan) working() decision {
 	}
 	// The member got the lease while the order to stop was on its way: it waits until production has moved on.
 	if len(at) == 1 && at[0] == p.holder && oneByOne(p.step.Name) {
-		if failed, _ := p.tries(); len(failed) < handOverTries {
+		if failed, _ := p.failedHandoffTargets(); len(failed) < handOverTries {
 			if to := p.successor(failed, nil); to != "" {
 				return decision{handoff: to}
 			}
 		}
-		return p.lacks("%s holds the lease, and no standby can take over", at[0])
+		return p.waitBecause("%s holds the lease, and no standby can take over", at[0])
 	}
 	// The holder is the last to take its snapshot for a hard fork.
 	if part, _ := p.step.Part(p.holder); p.step.Name == fsm.StepStage && len(at) == 1 && part.Ended == 0 && part.Has(fsm.CauseHoldsLease) {
@@ -246,14 +246,14 @@ func (p *rollPlan) next() decision {
 		return p.waitUntil(p.planBy(), "nobody holds the lease")
 	}
 	if i := slices.IndexFunc(left, func(id string) bool { return !p.alive(id) }); i >= 0 { // it would fail there later, so stop no other node for this operation
-		return p.waitUntil(p.planBy(), left[i]+" "+p.away(left[i]))
+		return p.waitUntil(p.planBy(), left[i]+" "+p.absenceReason(left[i]))
 	}
 	standbys := p.weakestFirst(slices.DeleteFunc(slices.Clone(left), func(id string) bool { return id == p.holder }))
 	if len(standbys) == 0 {
 		return p.moveProduction(p.roll.Done)
 	}
 	target := standbys[0]
-	if reason, culprit := p.ready(target, p.roll.Done); reason != "" {
+	if reason, culprit := p.stopBlocker(target, p.roll.Done); reason != "" {
 		return p.notReady(reason, culprit)
 	}
 	return p.turn(step, p.stepLimit(target), "", target)

@@ -12,7 +12,7 @@ import (
 )
 
 // bestNum returns the highest head among the live members.
-func (p *look) bestNum() uint32 {
+func (p *planView) bestNum() uint32 {
 	var best uint32
 	for id := range maps.Keys(p.state.Members) {
 		if p.alive(id) {
@@ -22,8 +22,8 @@ func (p *look) bestNum() uint32 {
 	return best
 }
 
-// armed starts the hard fork once all nodes have the order to stop there.
-func (p *rollPlan) armed(fault string) decision {
+// planFork starts the hard fork once all nodes have the order to stop there.
+func (p *rollPlan) planFork(fault string) decision {
 	at, head := p.roll.Upgrade.AtBlock, p.bestNum()
 	switch {
 	case fault != "":
@@ -37,8 +37,8 @@ func (p *rollPlan) armed(fault string) decision {
 	return p.turn(fsm.StepFork, until+p.limit(), "", p.state.Left(p.op)...)
 }
 
-// forked continues after the hard fork.
-func (p *rollPlan) forked(fault string) decision {
+// planAfterFork continues after the hard fork.
+func (p *rollPlan) planAfterFork(fault string) decision {
 	switch {
 	case fault == "":
 		return p.turn(fsm.StepResume, resumeTime, "")
@@ -60,5 +60,5 @@ func (p *rollPlan) resume() decision {
 	case p.late():
 		return p.waitUntil(p.op.Deadline, fmt.Sprintf("all nodes were switched at block %d, but no block came after it", at))
 	}
-	return p.lacks("waiting for the first block after the hard fork")
+	return p.waitBecause("waiting for the first block after the hard fork")
 }

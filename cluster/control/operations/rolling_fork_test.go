@@ -13,21 +13,21 @@ import (
 )
 
 // toFork returns b before a hard fork at block 1000, with its node at block 900.
-func toFork(t *testing.T, change ...func(*atWork)) *atWork {
+func toFork(t *testing.T, change ...func(*memberFixture)) *memberFixture {
 	t.Helper()
-	w := rolls(fsm.KindUpgrade, fsm.StepFork, "a", "b", "c")
+	w := rollingAt(fsm.KindUpgrade, fsm.StepFork, "a", "b", "c")
 	w.op.Roll.Upgrade.HardFork, w.op.Roll.Upgrade.AtBlock = true, 1000
-	return works(t, w, append([]func(*atWork){func(a *atWork) { a.at(900) }}, change...)...)
+	return runMember(t, w, append([]func(*memberFixture){func(a *memberFixture) { a.at(900) }}, change...)...)
 }
 
 // at sets the head of all nodes.
-func (a *atWork) at(num uint32) {
+func (a *memberFixture) at(num uint32) {
 	a.nodeChanges(func(v *control.NodeView) { v.Head.Num = num })
 	a.heard(num, "a", "b", "c")
 }
 
 // heard sets the reported heads of members.
-func (a *atWork) heard(num uint32, ids ...string) {
+func (a *memberFixture) heard(num uint32, ids ...string) {
 	a.group.Report(func(id string, p *health.Peer) {
 		if slices.Contains(ids, id) {
 			p.Report.Head.Num = num
@@ -35,14 +35,14 @@ func (a *atWork) heard(num uint32, ids ...string) {
 	})
 }
 
-func (a *atWork) nodeChanges(change func(*control.NodeView)) {
+func (a *memberFixture) nodeChanges(change func(*control.NodeView)) {
 	a.node.mu.Lock()
 	defer a.node.mu.Unlock()
 	change(&a.node.view)
 }
 
-// TestANodeIsToldAgain: the order to stop at a block is repeated after each start and each resume, which cancel it.
-func TestANodeIsToldAgain(t *testing.T) {
+// TestStopBlockIsSetAgain: the order to stop at a block is repeated after each start and each resume, which cancel it.
+func TestStopBlockIsSetAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := toFork(t)
 		want := func(calls ...string) {
@@ -73,7 +73,7 @@ func TestALeaseThatComesAtTheFork(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var free atomic.Bool
-				a := toFork(t, func(a *atWork) {
+				a := toFork(t, func(a *memberFixture) {
 					a.hold = func(step string) bool { return !free.Load() && step == "stop "+fsm.StepFork }
 				})
 				give := func() {
@@ -116,7 +116,7 @@ func TestALeaseThatComesAtTheFork(t *testing.T) {
 // implies that the block exists.
 func TestWhoHasTheVersionWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := toFork(t, func(a *atWork) { a.home.view.Tag, a.home.view.Runs = "v2", "v2" })
+		a := toFork(t, func(a *memberFixture) { a.home.view.Tag, a.home.view.Runs = "v2", "v2" })
 		time.Sleep(time.Second)
 		if r := a.last(); r.Ended {
 			t.Errorf("before the block: %+v", r)

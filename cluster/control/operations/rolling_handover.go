@@ -11,7 +11,7 @@ import (
 )
 
 // child returns this operation's running handoff.
-func (p *look) child() (fsm.Operation, bool) {
+func (p *planView) child() (fsm.Operation, bool) {
 	for _, o := range p.state.RunningOperations() {
 		if o.Parent == p.op.ID && o.Handoff != nil {
 			return o, true
@@ -20,20 +20,20 @@ func (p *look) child() (fsm.Operation, bool) {
 	return fsm.Operation{}, false
 }
 
-// own reports whether the planner started a handoff (leader.go). Handoffs by an operator or by a stopping manager have
+// isOwnHandoff reports whether the planner started a handoff (leader.go). Handoffs by an operator or by a stopping manager have
 // "now" or an actor.
-func (p *rollPlan) own(o fsm.Operation) bool {
+func (p *rollPlan) isOwnHandoff(o fsm.Operation) bool {
 	return o.Parent == p.op.ID && o.Handoff != nil && o.Handoff.When == ownHandoff && o.Actor == ""
 }
 
 // ownHandoff is the timing of the planner's handoffs.
 const ownHandoff = "safe"
 
-// tries returns the targets of the planner's failed handoffs since its last successful one, oldest first, and the last
+// failedHandoffTargets returns the targets of the planner's failed handoffs since its last successful one, oldest first, and the last
 // handoff.
-func (p *rollPlan) tries() (failed []string, last fsm.Operation) {
+func (p *rollPlan) failedHandoffTargets() (failed []string, last fsm.Operation) {
 	for _, o := range p.state.Operations {
-		if !p.own(o) || o.Outcome == fsm.Running {
+		if !p.isOwnHandoff(o) || o.Outcome == fsm.Running {
 			continue
 		}
 		if last = o; o.Outcome == fsm.Done {
@@ -71,12 +71,12 @@ func (p *rollPlan) successor(tried, preferred []string) string {
 // left.
 func (p *rollPlan) moveProduction(preferred []string) decision {
 	if p.step.Name != fsm.StepHandOver {
-		if reason, culprit := p.ready(p.holder, p.settled()); reason != "" {
+		if reason, culprit := p.stopBlocker(p.holder, p.mustBeFit()); reason != "" {
 			return p.notReady(reason, culprit)
 		}
 		return p.turn(fsm.StepHandOver, handOverTime, "")
 	}
-	failed, last := p.tries()
+	failed, last := p.failedHandoffTargets()
 	if len(failed) >= handOverTries {
 		return p.finish(fsm.Failed, fmt.Sprintf("production cannot be handed over: handoff %d to %s: %s", last.ID, last.Handoff.To, last.Reason))
 	}
@@ -101,11 +101,11 @@ func (p *rollPlan) endOnLast() decision {
 		return done
 	}
 	last := signers[len(signers)-1]
-	failed, child := p.tries()
+	failed, child := p.failedHandoffTargets()
 	switch {
 	case last == p.holder:
 		return done
-	case p.claimed():
+	case p.leaseMovedByOthers():
 		return p.finish(fsm.Done,
 			fmt.Sprintf("%s became the holder less than %s ago, so production stays there", p.holder, claimTime))
 	case len(failed) >= handOverTries:
@@ -118,7 +118,7 @@ func (p *rollPlan) endOnLast() decision {
 		if p.millis() > max(p.planBy(), p.since.Add(hearTime).UnixMilli()) {
 			return p.finish(fsm.Done, fmt.Sprintf("all members are done, but %s did not take over: %s", last, reason))
 		}
-		return p.lacks("waiting for %s to take over: %s", last, reason)
+		return p.waitBecause("waiting for %s to take over: %s", last, reason)
 	}
 	if p.step.Name != fsm.StepTakeOver {
 		return p.turn(fsm.StepTakeOver, handOverTime, "")
@@ -126,13 +126,13 @@ func (p *rollPlan) endOnLast() decision {
 	return decision{handoff: last}
 }
 
-// claimed reports whether the lease recently changed hands other than by this operation's own handoffs.
-func (p *rollPlan) claimed() bool {
+// leaseMovedByOthers reports whether the lease recently changed hands other than by this operation's own handoffs.
+func (p *rollPlan) leaseMovedByOthers() bool {
 	l := p.state.Lease
 	if p.at.Sub(time.UnixMilli(l.First.UnixMilli())) >= claimTime {
 		return false
 	}
 	return !slices.ContainsFunc(p.state.Operations, func(o fsm.Operation) bool {
-		return p.own(o) && o.Handoff.To == l.Holder && o.Handoff.Epoch+1 == l.Epoch
+		return p.isOwnHandoff(o) && o.Handoff.To == l.Holder && o.Handoff.Epoch+1 == l.Epoch
 	})
 }

@@ -13,7 +13,7 @@ import (
 func (p *rollPlan) firstSnapshot() decision {
 	for _, id := range p.weakestFirst(p.state.Left(p.op)) {
 		// nodeos does nothing else while it writes.
-		if _, moving := p.state.HandoffOf(id); id != p.holder && p.well(id) == "" && !moving {
+		if _, moving := p.state.HandoffOf(id); id != p.holder && p.unhealthyReason(id) == "" && !moving {
 			return p.turn(fsm.StepSnapshot, snapshotTime, "", id)
 		}
 	}

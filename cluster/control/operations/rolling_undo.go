@@ -43,7 +43,7 @@ func (p *rollPlan) undo(fault string) decision {
 		return p.finish(fsm.Failed, cmp.Or(fault, p.summary())+"; not rolled back: the previous version of "+target+" is unknown")
 	}
 	if len(first) == 0 { // its node works, so it must wait until it may be stopped
-		if reason, _ := p.ready(target, p.roll.Undone); reason != "" {
+		if reason, _ := p.stopBlocker(target, p.roll.Undone); reason != "" {
 			d := p.waitUntil(p.planBy(), reason)
 			if d.finish != nil {
 				d.finish.Outcome, d.finish.Reason = fsm.Failed, p.summary()+"; "+reason
@@ -79,8 +79,8 @@ func (p *rollPlan) failing() []string {
 	return list
 }
 
-// undone continues after a rollback, or ends the operation if that failed.
-func (p *rollPlan) undone(fault string) decision {
+// planAfterRollback continues after a rollback, or ends the operation if that failed.
+func (p *rollPlan) planAfterRollback(fault string) decision {
 	if fault == "" {
 		return p.undo("")
 	}

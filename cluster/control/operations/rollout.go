@@ -82,7 +82,7 @@ func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[
 	}
 	for id, h := range s.Homes {
 		m, ok := s.Members[id]
-		if p := peers[id]; !p.Alive || p.Report.Incarnation != m.Incarnation || held(p) {
+		if p := peers[id]; !p.Alive || p.Report.Incarnation != m.Incarnation || isHeldReader(p) {
 			continue
 		}
 		if !ok || !m.HasNode() || !h.Runs.Auto || h.Runs.Offers == "" || h.Runs.Offers == h.Runs.Config || h.Runs.Overlaid != s.Cluster.Overlaid {

@@ -41,7 +41,7 @@ func StatusOfRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) 
 	return status
 }
 
-func (p *look) rolloutStatus() RolloutStatus {
+func (p *planView) rolloutStatus() RolloutStatus {
 	for _, o := range p.state.RunningOperations() {
 		if o.Kind == fsm.KindRollout {
 			return RolloutStatus{State: RolloutRunning, Operation: o.ID}
@@ -79,7 +79,7 @@ func (p *look) rolloutStatus() RolloutStatus {
 var rolloutOrder = []string{RolloutApplied, RolloutBlocked, RolloutFailed, RolloutDue}
 
 // memberRollout returns the status of a member for which planRollout has nothing.
-func (p *look) memberRollout(id string) RolloutStatus {
+func (p *planView) memberRollout(id string) RolloutStatus {
 	s, runs := p.state, p.state.Homes[id].Runs
 	blocked := func(format string, args ...any) RolloutStatus {
 		return RolloutStatus{State: RolloutBlocked, Reason: fmt.Sprintf(format, args...)}
@@ -95,7 +95,7 @@ func (p *look) memberRollout(id string) RolloutStatus {
 		return RolloutStatus{State: RolloutApplied}
 	case !p.alive(id):
 		return blocked("%s is not alive", id)
-	case held(p.peers[id]):
+	case isHeldReader(p.peers[id]):
 		return blocked("the reader of %s keeps its node stopped", id)
 	case !current:
 		return blocked("%s has not accepted the overlay%s", id, lastConfigAlarm(s, id))
@@ -118,7 +118,7 @@ func (p *look) memberRollout(id string) RolloutStatus {
 }
 
 // readingOverlay returns the live members that have not reported on an overlay that was set a moment ago.
-func (p *look) readingOverlay() []string {
+func (p *planView) readingOverlay() []string {
 	set, _ := overlayEvent(p.state, "cluster.set", "cluster.overlay")
 	if p.at.Sub(time.UnixMilli(set.At)) > readTime {
 		return nil

@@ -10,8 +10,8 @@ import (
 )
 
 // overlaid returns a cluster whose overlay was set a minute ago by entry 40, and whose members all offer it.
-func overlaid() *rolled {
-	w := rolls(fsm.KindRollout, fsm.StepRestart, "c")
+func overlaid() *operationFixture {
+	w := rollingAt(fsm.KindRollout, fsm.StepRestart, "c")
 	w.s.Cluster.Overlaid = 40
 	w.s.History = []fsm.Event{{Index: 40, Kind: "cluster.set", At: w.at.Add(-time.Minute).UnixMilli()}}
 	w.op.Roll.Overlaid = 40
@@ -19,7 +19,7 @@ func overlaid() *rolled {
 }
 
 // homes changes what the members with those one-letter ids report.
-func (w *rolled) homes(ids string, change func(*fsm.Home)) *rolled {
+func (w *operationFixture) homes(ids string, change func(*fsm.Home)) *operationFixture {
 	for _, id := range strings.Split(ids, "") {
 		h := w.s.Homes[id]
 		change(&h)
@@ -29,7 +29,7 @@ func (w *rolled) homes(ids string, change func(*fsm.Home)) *rolled {
 }
 
 // rollout adds the operation with an outcome.
-func (w *rolled) rollout(outcome fsm.Outcome) *rolled {
+func (w *operationFixture) rollout(outcome fsm.Outcome) *operationFixture {
 	w.op.Outcome, w.op.Ended = outcome, w.at.UnixMilli()
 	w.s.Operations = append(w.s.Operations, w.op)
 	return w
@@ -38,20 +38,20 @@ func (w *rolled) rollout(outcome fsm.Outcome) *rolled {
 func TestStatusOfRollout(t *testing.T) {
 	has := func(h *fsm.Home) { h.Config, h.Runs = "x", fsm.Runs{Config: "x", Overlaid: 40} }
 	unread := func(h *fsm.Home) { h.Runs = fsm.Runs{Config: "old"} }
-	justSet := func(w *rolled) { w.s.History[0].At = w.at.UnixMilli() }
-	setAgain := func(kind string) func(*rolled) {
-		return func(w *rolled) {
+	justSet := func(w *operationFixture) { w.s.History[0].At = w.at.UnixMilli() }
+	setAgain := func(kind string) func(*operationFixture) {
+		return func(w *operationFixture) {
 			w.s.Cluster.Overlaid = 60
 			w.s.History = append(w.s.History, fsm.Event{Index: 60, Kind: kind})
 			w.homes("abc", func(h *fsm.Home) { h.Runs.Overlaid = 60 })
 		}
 	}
-	alarm := func(w *rolled) {
+	alarm := func(w *operationFixture) {
 		w.s.History = append(w.s.History, fsm.Event{Kind: "alarm.config", Subject: "c", Text: "line 3"})
 	}
 	refused := func(h *fsm.Home) { h.Refused = "x" }
 	for name, c := range map[string]struct {
-		w    *rolled
+		w    *operationFixture
 		want string // state, operation, discarded and the start of the reason
 	}{
 		"not read yet":       {overlaid().homes("abc", unread).with(justSet), "due 0 0 the overlay is being read by a, b, c"},
@@ -61,7 +61,7 @@ func TestStatusOfRollout(t *testing.T) {
 		"done":               {overlaid().homes("abc", has).rollout(fsm.Done), "applied 0 0"},
 		"none is needed":     {overlaid().homes("abc", func(h *fsm.Home) { h.Runs.Offers = "" }), "applied 0 0"},
 		"switched off":       {overlaid().homes("abc", func(h *fsm.Home) { h.Runs.Auto = false }), `blocked 0 0 upgrade.rollout is "manual"`},
-		"maintenance":        {overlaid().with(func(w *rolled) { w.s.Cluster.Maintenance = true }), "blocked 0 0 maintenance is on"},
+		"maintenance":        {overlaid().with(func(w *operationFixture) { w.s.Cluster.Maintenance = true }), "blocked 0 0 maintenance is on"},
 		"no standby":         {overlaid().sick("b").sick("c"), "blocked 0 0 no standby could take over"},
 		"the living first":   {overlaid().homes("c", unread).dead("c"), "due 0 0 a rollout is about to start on a, b"},
 		"a member is down":   {overlaid().homes("ab", has).homes("c", unread).dead("c").with(justSet), "blocked 0 0 c is not alive"},

@@ -230,20 +230,20 @@ func TestRefusals(t *testing.T) {
 // TestCancelOfARollingOperation: at once if no node is stopped, otherwise after the current member, and never at the
 // block of a hard fork.
 func TestCancelOfARollingOperation(t *testing.T) {
-	forkAt1000 := func(w *rolled) { w.op.Roll.Upgrade.HardFork, w.op.Roll.Upgrade.AtBlock = true, 1000 }
+	forkAt1000 := func(w *operationFixture) { w.op.Roll.Upgrade.HardFork, w.op.Roll.Upgrade.AtBlock = true, 1000 }
 	for _, c := range []struct {
-		w    *rolled
+		w    *operationFixture
 		want fsm.Outcome
 		err  *fsm.Refusal
 	}{
-		{rolls(fsm.KindUpgrade, fsm.StepTrigger, "a", "b", "c"), fsm.Canceled, nil},
-		{rolls(fsm.KindRestart, fsm.StepHandOver).done("c", "b"), fsm.Canceled, nil},
-		{rolls(fsm.KindRestart, fsm.StepRestart, "b").done("c"), fsm.Running, nil},
-		{rolls(fsm.KindUpgrade, fsm.StepArm, "a", "b", "c"), fsm.Running, ErrLate},
-		{rolls(fsm.KindUpgrade, fsm.StepHandOver).done("c", "b").with(func(w *rolled) { w.op.Roll.Fault = "x" }), fsm.Canceled, nil},
-		{rolls(fsm.KindUpgrade, fsm.StepUndo, "b").with(func(w *rolled) { w.op.Roll.Fault = "x" }), fsm.Running, nil},
-		{rolls(fsm.KindUpgrade, fsm.StepFork, "a", "b", "c").head(900).with(forkAt1000), fsm.Canceled, nil},
-		{rolls(fsm.KindUpgrade, fsm.StepFork, "a", "b", "c").head(990).with(forkAt1000), fsm.Running, ErrLate},
+		{rollingAt(fsm.KindUpgrade, fsm.StepTrigger, "a", "b", "c"), fsm.Canceled, nil},
+		{rollingAt(fsm.KindRestart, fsm.StepHandOver).done("c", "b"), fsm.Canceled, nil},
+		{rollingAt(fsm.KindRestart, fsm.StepRestart, "b").done("c"), fsm.Running, nil},
+		{rollingAt(fsm.KindUpgrade, fsm.StepArm, "a", "b", "c"), fsm.Running, ErrLate},
+		{rollingAt(fsm.KindUpgrade, fsm.StepHandOver).done("c", "b").with(func(w *operationFixture) { w.op.Roll.Fault = "x" }), fsm.Canceled, nil},
+		{rollingAt(fsm.KindUpgrade, fsm.StepUndo, "b").with(func(w *operationFixture) { w.op.Roll.Fault = "x" }), fsm.Running, nil},
+		{rollingAt(fsm.KindUpgrade, fsm.StepFork, "a", "b", "c").head(900).with(forkAt1000), fsm.Canceled, nil},
+		{rollingAt(fsm.KindUpgrade, fsm.StepFork, "a", "b", "c").head(990).with(forkAt1000), fsm.Running, ErrLate},
 	} {
 		c.w.s.Operations = append(c.w.s.Operations, c.w.op)
 		g := newGroup(c.w.s, c.w.peers)
@@ -266,7 +266,7 @@ func TestCancelOfARollingOperation(t *testing.T) {
 
 // TestWhoIsWorkedOn: a member whose node an operation works on is not chosen, planned or not, unless there is no other.
 func TestWhoIsWorkedOn(t *testing.T) {
-	lease := func(w *rolled, change ...func(*rolled)) string {
+	lease := func(w *operationFixture, change ...func(*operationFixture)) string {
 		for _, f := range change {
 			f(w)
 		}
@@ -278,21 +278,21 @@ func TestWhoIsWorkedOn(t *testing.T) {
 		}
 		return grant.Holder
 	}
-	sick := func(ids ...string) func(*rolled) {
-		return func(w *rolled) {
+	sick := func(ids ...string) func(*operationFixture) {
+		return func(w *operationFixture) {
 			for _, id := range ids {
 				w.sick(id)
 			}
 		}
 	}
-	at := func(num uint32) func(*rolled) {
-		return func(w *rolled) {
+	at := func(num uint32) func(*operationFixture) {
+		return func(w *operationFixture) {
 			w.head(num)
 			w.op.Roll.Upgrade.HardFork, w.op.Roll.Upgrade.AtBlock = true, 1000
 		}
 	}
-	ago := func(id string, d time.Duration) func(*rolled) {
-		return func(w *rolled) {
+	ago := func(id string, d time.Duration) func(*operationFixture) {
+		return func(w *operationFixture) {
 			for i, part := range w.now().Parts {
 				if part.Member == id {
 					w.now().Parts[i].Ended = w.at.Add(-d).UnixMilli()
@@ -300,8 +300,8 @@ func TestWhoIsWorkedOn(t *testing.T) {
 			}
 		}
 	}
-	work := func() *rolled { return rolls(fsm.KindRestart, fsm.StepRestart, "b") }
-	fork := func() *rolled { return rolls(fsm.KindUpgrade, fsm.StepFork, "a", "b", "c") }
+	work := func() *operationFixture { return rollingAt(fsm.KindRestart, fsm.StepRestart, "b") }
+	fork := func() *operationFixture { return rollingAt(fsm.KindUpgrade, fsm.StepFork, "a", "b", "c") }
 	const waits = "production waits until all nodes have passed the hard fork of operation 50"
 	for _, c := range []struct{ got, want string }{
 		{lease(work()), "c"},
@@ -311,9 +311,9 @@ func TestWhoIsWorkedOn(t *testing.T) {
 		{lease(fork(), at(999)), "b"},
 		{lease(fork(), at(1000)), waits},
 		{lease(fork().ended("c", ""), at(999)), waits},
-		{lease(fork(), at(999), func(w *rolled) { w.s.LastBlock.Num = 1000 }), waits}, // the holder signed it, but no report shows it yet
-		{lease(fork(), at(999), func(w *rolled) { w.s.After.Num = 1000 }), waits},     // its successor signed nothing
-		{lease(fork(), at(999), func(w *rolled) { w.s.LastBlock.Num = 999 }), "b"},
+		{lease(fork(), at(999), func(w *operationFixture) { w.s.LastBlock.Num = 1000 }), waits}, // the holder signed it, but no report shows it yet
+		{lease(fork(), at(999), func(w *operationFixture) { w.s.After.Num = 1000 }), waits},     // its successor signed nothing
+		{lease(fork(), at(999), func(w *operationFixture) { w.s.LastBlock.Num = 999 }), "b"},
 		{lease(fork().done("c").ended("c", ""), at(1000), ago("c", 30*time.Second)), waits},
 		{lease(fork().done("c").ended("c", ""), at(1000), ago("c", 30*time.Second+time.Second)), "c"},
 		{lease(fork().done("c").ended("c", ""), at(1000), ago("c", 30*time.Second+time.Second), sick("c")), "no fit candidate: c is sick"},

@@ -8,7 +8,7 @@ import (
 )
 
 // endsService returns a reason if a member is the last one that serves, in a cluster without a producer; or "".
-func (p *look) endsService(id string) string {
+func (p *planView) endsService(id string) string {
 	if !p.peers[id].Serves() || p.interrupts || p.otherRelay(id, health.Peer.Serves) {
 		return ""
 	}
@@ -16,13 +16,13 @@ func (p *look) endsService(id string) string {
 }
 
 // awaitsClients reports whether a member must keep serving until peers and load balancers have returned to another one.
-func (p *look) awaitsClients(id string) bool {
+func (p *planView) awaitsClients(id string) bool {
 	settled := func(other health.Peer) bool { return other.Report.Service == health.Serving }
 	return p.peers[id].Serves() && p.otherRelay(id, health.Peer.Serves) && !p.otherRelay(id, settled)
 }
 
 // otherRelay reports whether a live member besides one, which no operation has taken out of service, passes a test.
-func (p *look) otherRelay(besides string, test func(health.Peer) bool) bool {
+func (p *planView) otherRelay(besides string, test func(health.Peer) bool) bool {
 	return slices.ContainsFunc(p.state.MemberIDs(), func(id string) bool {
 		_, stopped := p.state.Working(id)
 		return id != besides && p.alive(id) && !stopped && test(p.peers[id])

@@ -16,7 +16,9 @@ import (
 // standstill_member.go carries them out.
 
 // halts reports whether a step takes one member's node out of service.
-func halts(step string) bool { return oneByOne(step) || stops(step) || step == fsm.StepSnapshot }
+func halts(step string) bool {
+	return oneByOne(step) || taskStepStopsNode(step) || step == fsm.StepSnapshot
+}
 
 // takingTurns delays a decision that would halt a second node, or move production while one is halted.
 func takingTurns(in planInput, d decision) decision {
@@ -32,27 +34,27 @@ func takingTurns(in planInput, d decision) decision {
 		return d
 	}
 	if reason := p.otherSnapshot(); reason != "" {
-		return p.lacks("%s", reason)
+		return p.waitBecause("%s", reason)
 	}
 	for _, o := range p.state.RunningOperations() {
 		if p.op.Task != nil && o.ID != p.op.ID && o.Disruptive() {
-			return p.lacks("%s %d must finish first", o.Kind, o.ID)
+			return p.waitBecause("%s %d must finish first", o.Kind, o.ID)
 		}
 	}
 	if reason := p.indispensable(id); reason != "" && d.turn.Step != fsm.StepHandOver {
 		return p.waitUntil(min(p.op.Deadline, max(p.step.Since, p.lastReport())+silenceLimit.Milliseconds()), reason)
 	}
 	if p.awaitsClients(id) {
-		return p.lacks("waiting for peers and load balancers to return to another node")
+		return p.waitBecause("waiting for peers and load balancers to return to another node")
 	}
 	if p.expectsStandby(id, p.starting) {
-		return p.lacks("waiting for another standby, whose node is starting")
+		return p.waitBecause("waiting for another standby, whose node is starting")
 	}
 	return d
 }
 
 // indispensable returns a reason if a member's node is the last that serves, or the others' way to the chain; or "".
-func (p *look) indispensable(id string) string {
+func (p *planView) indispensable(id string) string {
 	c := hostloss.Cluster{State: p.state, Peers: p.peers, Candidates: control.Rank(p.state, p.peers, p.at, false)}
 	if risk := hostloss.Warning(c.Without(id), hostloss.Chain); risk != "" {
 		return fmt.Sprintf("without the node of %s, %s", id, risk)
@@ -61,7 +63,7 @@ func (p *look) indispensable(id string) string {
 }
 
 // lastReport returns when the last member finished its part of the current step, in Unix ms; 0 if none has.
-func (p *look) lastReport() (at int64) {
+func (p *planView) lastReport() (at int64) {
 	for _, part := range p.step.Parts {
 		at = max(at, part.Ended)
 	}
@@ -69,12 +71,12 @@ func (p *look) lastReport() (at int64) {
 }
 
 // hasTurn reports whether it is a member's turn for a local chain snapshot.
-func (p *look) hasTurn(id string) bool {
+func (p *planView) hasTurn(id string) bool {
 	return p.state.Standstill.Member == id && p.state.Standstill.Active(p.millis())
 }
 
 // otherSnapshot describes a chain snapshot in progress that is not part of this operation; "" if there is none.
-func (p *look) otherSnapshot() string {
+func (p *planView) otherSnapshot() string {
 	for _, id := range p.state.MemberIDs() {
 		if o, halted := p.state.Halted(id); p.hasTurn(id) || halted && o.ID != p.op.ID {
 			return fmt.Sprintf("waiting for %s to finish a chain snapshot", id)
@@ -84,7 +86,7 @@ func (p *look) otherSnapshot() string {
 }
 
 // afterSnapshots returns the earliest deadline for an operation that had to wait for other chain snapshots.
-func (p *look) afterSnapshots() int64 {
+func (p *planView) afterSnapshots() int64 {
 	var ended int64
 	if t := p.state.Standstill; t.Until <= p.millis()+time.Second.Milliseconds() { // its clock may be a little ahead
 		ended = t.Until
@@ -101,13 +103,13 @@ func (p *look) afterSnapshots() int64 {
 
 // starting reports whether a member's node is starting, or catching up afterwards. A rebuild is not planned, but
 // whatever is planned waits for it.
-func (p *look) starting(id string) bool {
+func (p *planView) starting(id string) bool {
 	r := p.peers[id].Report
 	return p.alive(id) && (r.Node == "starting" || r.Working)
 }
 
 // standbys returns the members besides one and the holder that a failover could choose now, best first.
-func (p *look) standbys(besides string) (ids []string) {
+func (p *planView) standbys(besides string) (ids []string) {
 	for _, c := range control.Rank(p.state, p.peers, p.at, false) {
 		if c.Fit && c.ID != besides && c.ID != p.holder {
 			ids = append(ids, c.ID)
@@ -118,7 +120,7 @@ func (p *look) standbys(besides string) (ids []string) {
 
 // expectsStandby reports whether halting a member's node would take the last fit standby away, although there is
 // another member that is expected to become one.
-func (p *look) expectsStandby(id string, expected func(id string) bool) bool {
+func (p *planView) expectsStandby(id string, expected func(id string) bool) bool {
 	fit := p.standbys("")
 	if len(fit) != 1 || id != p.holder && id != fit[0] {
 		return false
@@ -157,7 +159,7 @@ func snapshotDue(own capability.Snapshots, now time.Time) bool {
 }
 
 // planSnapshot decides whether a member takes its turn now.
-func (p *look) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
+func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
 	r, brief := p.peers[id].Report, own.Takes < briefSnapshot
 	switch {
 	case !snapshotDue(own, p.at):
@@ -192,7 +194,7 @@ func logsTurns(s *fsm.State, id string) bool {
 
 // isNext reports whether the members before this one have had their chance. Turns go round, so that no member starves
 // when snapshots take longer than their interval.
-func (p *look) isNext(id string, every time.Duration) bool {
+func (p *planView) isNext(id string, every time.Duration) bool {
 	ids := p.state.MemberIDs()
 	own, last := slices.Index(ids, id), p.state.Standstill
 	if !logsTurns(p.state, id) {
@@ -203,7 +205,7 @@ func (p *look) isNext(id string, every time.Duration) bool {
 }
 
 // untilOurSlot returns the time until our next slot. Outside the schedule, that is at least a round.
-func (p *look) untilOurSlot() time.Duration {
+func (p *planView) untilOurSlot() time.Duration {
 	next, ok := p.slot().Next(p.state.Round.Schedule, p.state.Cluster.Ours)
 	if !ok {
 		next = p.slot() + chain.Slot(len(p.state.Round.Schedule))*chain.WindowSlots
@@ -212,7 +214,7 @@ func (p *look) untilOurSlot() time.Duration {
 }
 
 // nearHardFork reports whether a snapshot could get in the way of a hard fork, which takes its own (refreshAt).
-func (p *look) nearHardFork(takes time.Duration) bool {
+func (p *planView) nearHardFork(takes time.Duration) bool {
 	reach := newestBlock(p.peers) + uint32(3*takes.Milliseconds()/chain.SlotMillis)
 	return slices.ContainsFunc(p.state.RunningOperations(), func(o fsm.Operation) bool {
 		return o.Rolling() && o.Roll.Upgrade != nil && o.Roll.Upgrade.HardFork &&

@@ -26,8 +26,8 @@ const (
 	takeBackAttempts = 5
 )
 
-// look returns this member's own view for a decision.
-func (m *Coordinator) look(s *fsm.State, o fsm.Operation) *look {
+// planView returns this member's own view for a decision.
+func (m *Coordinator) planView(s *fsm.State, o fsm.Operation) *planView {
 	return new(newLook(planInput{state: s, op: o, peers: m.cluster.Peers(), at: m.now()}))
 }
 
@@ -44,7 +44,7 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 		case t.Member == m.id && t.Active(m.now().UnixMilli()): // an earlier manager began it
 			err = m.inTurn(ctx, t.Halted, func(*turn) error { m.awaitCaughtUp(ctx, backFor); return nil })
 		case snapshotDue(own, m.now()):
-			if plan = m.look(s, fsm.Operation{}).planSnapshot(m.id, own); plan.now {
+			if plan = m.planView(s, fsm.Operation{}).planSnapshot(m.id, own); plan.now {
 				m.snapshotWait.Store("")
 				err = m.inTurn(ctx, false, func(t *turn) error { return t.snapshot(ctx, local, plan.handoff) })
 			}
@@ -157,7 +157,7 @@ func (t *turn) takeBack(ctx context.Context, epoch uint64) error {
 			}
 		}
 		err := errors.New("this member is not a fit standby")
-		if slices.Contains(t.look(s, fsm.Operation{}).standbys(""), t.id) {
+		if slices.Contains(t.planView(s, fsm.Operation{}).standbys(""), t.id) {
 			err = t.handOver(ctx, t.id)
 		}
 		if err == nil || attempt == takeBackAttempts || !control.Sleep(ctx, backFor) {

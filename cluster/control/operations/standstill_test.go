@@ -15,32 +15,32 @@ func TestPlanSnapshot(t *testing.T) {
 	last := snapshotPlan{blocked: "no fit standby would be left: c is not alive in gossip"}
 	alone := snapshotPlan{blocked: "no other member can produce meanwhile"}
 	ago := func(minutes time.Duration) time.Time { return testNow.Add(-minutes * time.Minute) }
-	longGap := func(w *rolled) { w.s.Round.Schedule = append([]string{"us"}, make([]string, 20)...) }
+	longGap := func(w *operationFixture) { w.s.Round.Schedule = append([]string{"us"}, make([]string, 20)...) }
 	for _, c := range []struct {
 		name, member string
-		change       func(*rolled, *own)
+		change       func(*operationFixture, *own)
 		want         snapshotPlan
 	}{
-		{"due", "b", func(*rolled, *own) {}, now},
-		{"the first", "b", func(_ *rolled, o *own) { o.Newest = time.Time{} }, now},
-		{"a young one", "b", func(_ *rolled, o *own) { o.Newest = ago(60) }, wait},
-		{"switched off", "b", func(_ *rolled, o *own) { o.Every = 0 }, wait},
-		{"just started", "b", func(_ *rolled, o *own) { o.Up = testNow }, wait},
-		{"one awaits finality", "b", func(_ *rolled, o *own) { o.Pending = true }, wait},
-		{"not in sync", "b", func(w *rolled, _ *own) { w.sick("b") }, wait},
-		{"an operation", "b", func(w *rolled, _ *own) { w.beside(fsm.KindRestart, fsm.StepValidate) }, wait},
-		{"another's turn", "b", func(w *rolled, _ *own) { w.turnOf("c", 9*time.Second) }, wait},
-		{"next in line", "b", func(w *rolled, _ *own) { w.turnOf("a", -3*time.Second) }, now},
-		{"last in line", "b", func(w *rolled, _ *own) { w.turnOf("b", -3*time.Second) }, wait},
-		{"the last fit standby", "b", func(w *rolled, _ *own) { w.dead("c") }, last},
-		{"which is overdue", "b", func(w *rolled, o *own) { w.dead("c"); o.Newest = ago(500) }, last},
-		{"two nodes", "b", func(w *rolled, _ *own) { delete(w.s.Members, "c") }, now},
-		{"the holder", "a", func(w *rolled, _ *own) { longGap(w) }, snapshotPlan{now: true, handoff: "b"}},
-		{"the holder of a small state", "a", func(w *rolled, o *own) { longGap(w); o.Takes = time.Second }, now},
-		{"the holder in maintenance", "a", func(w *rolled, _ *own) { w.s.Cluster.Maintenance = true }, alone},
-		{"the holder alone", "a", func(w *rolled, _ *own) { w.dead("b").dead("c") }, alone},
+		{"due", "b", func(*operationFixture, *own) {}, now},
+		{"the first", "b", func(_ *operationFixture, o *own) { o.Newest = time.Time{} }, now},
+		{"a young one", "b", func(_ *operationFixture, o *own) { o.Newest = ago(60) }, wait},
+		{"switched off", "b", func(_ *operationFixture, o *own) { o.Every = 0 }, wait},
+		{"just started", "b", func(_ *operationFixture, o *own) { o.Up = testNow }, wait},
+		{"one awaits finality", "b", func(_ *operationFixture, o *own) { o.Pending = true }, wait},
+		{"not in sync", "b", func(w *operationFixture, _ *own) { w.sick("b") }, wait},
+		{"an operation", "b", func(w *operationFixture, _ *own) { w.beside(fsm.KindRestart, fsm.StepValidate) }, wait},
+		{"another's turn", "b", func(w *operationFixture, _ *own) { w.turnOf("c", 9*time.Second) }, wait},
+		{"next in line", "b", func(w *operationFixture, _ *own) { w.turnOf("a", -3*time.Second) }, now},
+		{"last in line", "b", func(w *operationFixture, _ *own) { w.turnOf("b", -3*time.Second) }, wait},
+		{"the last fit standby", "b", func(w *operationFixture, _ *own) { w.dead("c") }, last},
+		{"which is overdue", "b", func(w *operationFixture, o *own) { w.dead("c"); o.Newest = ago(500) }, last},
+		{"two nodes", "b", func(w *operationFixture, _ *own) { delete(w.s.Members, "c") }, now},
+		{"the holder", "a", func(w *operationFixture, _ *own) { longGap(w) }, snapshotPlan{now: true, handoff: "b"}},
+		{"the holder of a small state", "a", func(w *operationFixture, o *own) { longGap(w); o.Takes = time.Second }, now},
+		{"the holder in maintenance", "a", func(w *operationFixture, _ *own) { w.s.Cluster.Maintenance = true }, alone},
+		{"the holder alone", "a", func(w *operationFixture, _ *own) { w.dead("b").dead("c") }, alone},
 	} {
-		w := rolls(fsm.KindRestart, fsm.StepValidate)
+		w := rollingAt(fsm.KindRestart, fsm.StepValidate)
 		w.s.Level, w.s.Cluster.Producers = fsm.EntryVersion, []string{"us"}
 		o := own{Every: 2 * time.Hour, Newest: ago(120), Up: ago(500), Takes: 3 * time.Minute}
 		c.change(w, &o)
@@ -51,16 +51,16 @@ func TestPlanSnapshot(t *testing.T) {
 	}
 }
 
-func (w *rolled) turnOf(id string, left time.Duration) *rolled {
+func (w *operationFixture) turnOf(id string, left time.Duration) *operationFixture {
 	w.s.Standstill = fsm.Standstill{Member: id, Halted: true, Until: w.at.Add(left).UnixMilli()}
 	return w
 }
 
 func TestAStopWaitsItsTurn(t *testing.T) {
-	restart := func() *rolled { return rolls(fsm.KindRestart, fsm.StepValidate) }
+	restart := func() *operationFixture { return rollingAt(fsm.KindRestart, fsm.StepValidate) }
 	rebuilds := func(p *health.Peer) { p.Report.Node, p.Report.Fit = "starting", false }
 	for name, c := range map[string]struct {
-		*rolled
+		*operationFixture
 		waits bool
 	}{
 		"for a snapshot":              {restart().turnOf("c", time.Second), true},

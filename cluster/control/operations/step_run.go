@@ -73,9 +73,9 @@ func (j *stepRun) say(percent int, text string) {
 	}
 }
 
-// earlier reports the first half of a run's progress, later the second half: the health check.
-func (j *stepRun) earlier(percent int, text string) { j.say(percent/2, text) }
-func (j *stepRun) later(percent int, text string)   { j.say(50+percent/2, text) }
+// reportFirstHalf reports the first half of a run's progress, later the second half: the health check.
+func (j *stepRun) reportFirstHalf(percent int, text string)  { j.say(percent/2, text) }
+func (j *stepRun) reportSecondHalf(percent int, text string) { j.say(50+percent/2, text) }
 
 // cancelable returns a context that interrupt cancels while the run's own continues.
 func (j *stepRun) cancelable(ctx context.Context) context.Context {

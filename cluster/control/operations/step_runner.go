@@ -142,7 +142,7 @@ func (c *stepRunner) report(ctx context.Context) (time.Duration, error) {
 	case now.Sub(c.reportedAt) < reportEvery:
 		return reportEvery - now.Sub(c.reportedAt), nil
 	}
-	err := c.inform(ctx, j.op, j.number, p)
+	err := c.reportProgress(ctx, j.op, j.number, p)
 	if err != nil && !control.Refused(err) {
 		return 0, err
 	}
@@ -163,8 +163,8 @@ func (j *stepRun) refused(err error) {
 	}
 }
 
-// inform reports the progress of a step.
-func (c *stepRunner) inform(ctx context.Context, op uint64, number int, p progress) error {
+// reportProgress reports the progress of a step.
+func (c *stepRunner) reportProgress(ctx context.Context, op uint64, number int, p progress) error {
 	return control.Propose(ctx, c.cluster, fsm.ReportOperation{
 		ID: op, Number: number, Member: c.id, Incarnation: c.incarnation, Percent: p.percent, Text: p.text, Ended: p.ended, Fault: p.fault,
 		Stored: p.stored, Damaged: p.damaged, Cause: p.cause, Summary: p.summary, Deadline: p.deadline,
@@ -180,9 +180,9 @@ func (c *stepRunner) pauseAt(ctx context.Context, moment string) {
 // freeAgain is how often a member checks whether its node may be stopped.
 const freeAgain = 200 * time.Millisecond
 
-// alone runs work that stops the node, as soon as that is allowed. Meanwhile this member reports itself unfit and no other
+// runExclusive runs work that stops the node, as soon as that is allowed. Meanwhile this member reports itself unfit and no other
 // work may touch the node: an earlier operation may still be starting it. each is called before each wait.
-func (c *stepRunner) alone(ctx context.Context, j *stepRun, each func(), work func() error) error {
+func (c *stepRunner) runExclusive(ctx context.Context, j *stepRun, each func(), work func() error) error {
 	for !c.stops.TryLock() {
 		j.say(0, "waits: an earlier operation is still starting the node")
 		if !control.Sleep(ctx, freeAgain) {
@@ -191,7 +191,7 @@ func (c *stepRunner) alone(ctx context.Context, j *stepRun, each func(), work fu
 	}
 	defer c.stops.Unlock()
 	defer c.lease.SetNodeBusy(false)
-	if err := c.free(ctx, j, func() { each(); c.giveUpLease(ctx, j) }); err != nil {
+	if err := c.awaitStopAllowed(ctx, j, func() { each(); c.giveUpLease(ctx, j) }); err != nil {
 		return err
 	}
 	if ctx.Err() != nil {
@@ -204,10 +204,10 @@ func (c *stepRunner) alone(ctx context.Context, j *stepRun, each func(), work fu
 	return work()
 }
 
-// free returns once the node may be stopped: everything committed so far is applied here, the step is still current, this
+// awaitStopAllowed returns once the node may be stopped: everything committed so far is applied here, the step is still current, this
 // member does not hold the lease, and its gate is closed. If this member gets the lease before that, the leader moves
 // production away again.
-func (c *stepRunner) free(ctx context.Context, j *stepRun, each func()) error {
+func (c *stepRunner) awaitStopAllowed(ctx context.Context, j *stepRun, each func()) error {
 	for {
 		reason := c.notFree(ctx, j)
 		if reason == "" {
@@ -248,8 +248,8 @@ func (c *stepRunner) notFree(ctx context.Context, j *stepRun) string {
 	return ""
 }
 
-// prove returns once the node has passed its health check.
-func (c *stepRunner) prove(ctx context.Context, say func(percent int, text string)) error {
+// awaitHealthy returns once the node has passed its health check.
+func (c *stepRunner) awaitHealthy(ctx context.Context, say func(percent int, text string)) error {
 	return c.updater.Prove(ctx, c.bestOther, c.connected, say)
 }
 

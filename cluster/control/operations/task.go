@@ -21,7 +21,7 @@ const (
 
 // taskPlan is a snapshot of a backup operation, as the planner sees it.
 type taskPlan struct {
-	look
+	planView
 	task fsm.Task
 }
 
@@ -32,18 +32,18 @@ type taskPlan struct {
 // Reports may be outdated or wrong. Whatever they say, the state and the member itself (member_task.go) refuse to stop a
 // node that holds the lease.
 func planTask(in planInput) decision {
-	p := taskPlan{look: newLook(in), task: *in.op.Task}
+	p := taskPlan{planView: newLook(in), task: *in.op.Task}
 	if p.cancelIsDue() && !p.step.Over() {
 		return p.finish(fsm.Canceled, canceledText(p.state, p.op))
 	}
 	switch p.step.Name {
 	case fsm.StepQueued:
-		return p.queued()
+		return p.planQueued()
 	case fsm.StepValidate:
 		return p.begin()
 	}
 	if !p.step.Over() && !p.late() {
-		return p.working()
+		return p.planRunningStep()
 	}
 	fault := p.fault()
 	next := in.op.NextStep()
@@ -56,8 +56,8 @@ func planTask(in planInput) decision {
 		return p.finish(fsm.Failed, fault)
 	case next == "":
 		return p.finish(fsm.Done, "")
-	case stops(next):
-		if reason := p.stoppable(p.task.Member); reason != "" {
+	case taskStepStopsNode(next):
+		if reason := p.backupStopBlocker(p.task.Member); reason != "" {
 			return p.awaitMembers(p.op.Deadline, p.step.Parts[0].Ended, reason)
 		}
 	}
@@ -85,22 +85,22 @@ func (p *taskPlan) awaitMembers(deadline, since int64, reason string) decision {
 	return p.waitUntil(deadline, reason)
 }
 
-// stops reports whether a step of a backup operation stops a node.
-func stops(step string) bool { return step == fsm.StepCopy || step == fsm.StepReplace }
+// taskStepStopsNode reports whether a step of a backup operation stops a node.
+func taskStepStopsNode(step string) bool { return step == fsm.StepCopy || step == fsm.StepReplace }
 
 func (p *taskPlan) turn(step string, members ...string) decision {
 	limit := time.Duration(p.task.Limit) * time.Millisecond
 	switch {
 	case step == fsm.StepValidate:
 		limit = taskPlanTime
-	case stops(step):
+	case taskStepStopsNode(step):
 		limit = min(limit, fsm.MaxStopped*time.Millisecond)
 	}
 	return decision{turn: &fsm.TurnOperation{ID: p.op.ID, Number: p.op.Number(), Step: step, Members: members, Deadline: p.at.Add(limit).UnixMilli()}}
 }
 
-// queued starts the first step once the operation has nothing to wait for.
-func (p *taskPlan) queued() decision {
+// planQueued starts the first step once the operation has nothing to wait for.
+func (p *taskPlan) planQueued() decision {
 	switch {
 	case p.state.Waits(p.op) && p.late():
 		return p.finish(fsm.Failed, "timed out in the queue, waiting for another operation to finish")
@@ -113,7 +113,7 @@ func (p *taskPlan) queued() decision {
 // begin chooses the member as soon as one is fit.
 func (p *taskPlan) begin() decision {
 	id, why, reason := p.choose(p.op.Kind, p.task)
-	if reason == "" && p.task.Copies == fsm.CopiesSnapshot && !calm(p.state, p.slot(), calmSlots, false) { // nodeos does nothing else while it writes
+	if reason == "" && p.task.Copies == fsm.CopiesSnapshot && !farFromOurWindows(p.state, p.slot(), calmSlots, false) { // nodeos does nothing else while it writes
 		reason = "too close to the producer's window"
 	}
 	if reason == "" && p.task.Copies == fsm.CopiesSnapshot && p.expectsStandby(id, p.alive) && !p.halfway() {
@@ -133,9 +133,9 @@ func (p *taskPlan) halfway() bool {
 	return p.millis() > max(p.step.Since+taskPlanTime.Milliseconds()/2, p.afterSnapshots()-fsm.PlanTime/2)
 }
 
-// begins returns why a backup operation should not start yet although the member is fit for it: a later step could not run
+// startBlocker returns why a backup operation should not start yet although the member is fit for it: a later step could not run
 // now. "" if it may start.
-func (p *look) begins(kind string, t fsm.Task, id string) string {
+func (p *planView) startBlocker(kind string, t fsm.Task, id string) string {
 	if kind != fsm.KindBackup {
 		return ""
 	}
@@ -153,14 +153,14 @@ func (p *look) begins(kind string, t fsm.Task, id string) string {
 	return ""
 }
 
-func (p *look) slot() chain.Slot { return chain.SlotAt(p.millis()) }
+func (p *planView) slot() chain.Slot { return chain.SlotAt(p.millis()) }
 
 // choose returns the member for a task: the requested one or, among those able to do it, the weakest candidate for
 // production, so that the best standby stays ready to take over. Members that failed at this task come last; before them
 // come the holder, the one that votes, those busy with another backup operation, and those whose repositories are
 // unknown. why explains the choice. reason says why the task cannot start now, or is ""; if no member is able, it lists
 // the reason for each.
-func (p *look) choose(kind string, t fsm.Task) (id, why, reason string) {
+func (p *planView) choose(kind string, t fsm.Task) (id, why, reason string) {
 	if t.Downtime && p.op.Task == nil { // a request or a plan, which is no operation yet
 		in := p.planInput
 		in.op.Task = &t
@@ -206,16 +206,16 @@ func (p *look) choose(kind string, t fsm.Task) (id, why, reason string) {
 			why += ": " + strings.Join(not, "; ")
 		}
 	}
-	return may[0], why, p.begins(kind, t, may[0])
+	return may[0], why, p.startBlocker(kind, t, may[0])
 }
 
 // unable returns why a member cannot do a task, or "".
-func (p *look) unable(kind string, t fsm.Task, id string) string {
+func (p *planView) unable(kind string, t fsm.Task, id string) string {
 	known := p.peers[id].Report.Repositories
 	other, stopped := p.state.Working(id)
 	switch {
-	case p.away(id) != "":
-		return p.away(id)
+	case p.absenceReason(id) != "":
+		return p.absenceReason(id)
 	case known != nil && !slices.Contains(known, t.Repository):
 		return fmt.Sprintf("has no repository %q in its configuration", t.Repository)
 	case id == p.holder && kind == fsm.KindRestore && p.state.Lease.Incarnation != p.state.Members[id].Incarnation:
@@ -224,14 +224,14 @@ func (p *look) unable(kind string, t fsm.Task, id string) string {
 		return "is the holder and cannot be restored"
 	case id == p.holder && (kind == fsm.KindBackup || kind == fsm.KindVerify):
 		return "holds the lease"
-	case kind == fsm.KindRestore && held(p.peers[id]): // the restored node could not start
+	case kind == fsm.KindRestore && isHeldReader(p.peers[id]): // the restored node could not start
 		return "is a reader that keeps its node stopped"
 	case stopped:
 		return fmt.Sprintf("is busy with %s %d", other.Kind, other.ID)
 	case t.Member == "" && p.state.Members[id].Maintenance:
 		return "is in maintenance"
-	case kind == fsm.KindBackup && p.well(id) != "" && !p.hasTurn(id):
-		return p.well(id)
+	case kind == fsm.KindBackup && p.unhealthyReason(id) != "" && !p.hasTurn(id):
+		return p.unhealthyReason(id)
 	case kind == fsm.KindBackup && t.Plan != "" && !p.interrupts && p.silencesVote(id) != "":
 		return p.silencesVote(id)
 	case kind == fsm.KindBackup && p.indispensable(id) != "":
@@ -244,22 +244,22 @@ func (p *look) unable(kind string, t fsm.Task, id string) string {
 }
 
 // occupied reports whether a member is busy with another backup operation.
-func (p *look) occupied(id string) bool {
+func (p *planView) occupied(id string) bool {
 	return slices.ContainsFunc(p.state.RunningOperations(), func(o fsm.Operation) bool {
 		part, ok := o.Current().Part(id)
 		return o.Task != nil && o.ID != p.op.ID && ok && part.Ended == 0
 	})
 }
 
-// working monitors a step that its member is doing.
-func (p *taskPlan) working() decision {
+// planRunningStep monitors a step that its member is doing.
+func (p *taskPlan) planRunningStep() decision {
 	part := p.step.Parts[0]
 	id := part.Member
 	if d, ok := p.giveUp(); ok {
 		return d
 	}
-	if reason := p.away(id); reason != "" {
-		return p.lacks("%s: %s, which %s", p.step.Name, id, reason)
+	if reason := p.absenceReason(id); reason != "" {
+		return p.waitBecause("%s: %s, which %s", p.step.Name, id, reason)
 	}
 	if p.step.Name == fsm.StepCopy && !p.task.Cancel && !p.interrupts && p.outage() { // its node may be the only one left
 		return decision{cancel: &fsm.CancelOperation{ID: p.op.ID, Reason: "its node is needed: no other member can produce"}}
@@ -267,15 +267,15 @@ func (p *taskPlan) working() decision {
 	return p.wait("%s: %s: %s", p.step.Name, id, cmp.Or(part.Text, "starting"))
 }
 
-// stoppable returns why a standby's node must not be stopped now for a backup or a restore, or "". The holder must produce
+// backupStopBlocker returns why a standby's node must not be stopped now for a backup or a restore, or "". The holder must produce
 // and be fit, with three or more nodes another fit standby must remain, no other node may be stopped, and no window of
 // ours may be near if the schedule has such gaps. With two nodes the holder is alone meanwhile. A node that is unfit for
 // production anyway may always be stopped, and during an outage there is nothing to lose.
-func (p *look) stoppable(id string) string {
-	candidate := p.fit(id) == ""
+func (p *planView) backupStopBlocker(id string) string {
+	candidate := p.unfitReason(id) == ""
 	switch reason := p.unproductive(); {
-	case p.away(id) != "":
-		return id + " " + p.away(id)
+	case p.absenceReason(id) != "":
+		return id + " " + p.absenceReason(id)
 	case p.down(id) && p.outage():
 		return ""
 	case id == p.holder:
@@ -294,7 +294,7 @@ func (p *look) stoppable(id string) string {
 	if reason := p.withoutStandby(id); reason != "" {
 		return reason
 	}
-	if !calm(p.state, p.slot(), calmSlots, true) {
+	if !farFromOurWindows(p.state, p.slot(), calmSlots, true) {
 		return "waiting for the end of the producer's next window"
 	}
 	return ""
@@ -302,7 +302,7 @@ func (p *look) stoppable(id string) string {
 
 // withoutStandby returns a reason if stopping a member's node would leave the holder without a fit standby. With fewer
 // than three nodes that may sign it returns "".
-func (p *look) withoutStandby(id string) string {
+func (p *planView) withoutStandby(id string) string {
 	nodes := 0
 	for _, m := range p.state.Members {
 		if m.MaySign() {
@@ -320,10 +320,10 @@ func (p *look) withoutStandby(id string) string {
 		id, cmp.Or(control.Reasons(list), "none has reported yet"))
 }
 
-// calm reports whether a slot is more than a margin away from all windows of ours. If no gap between them is long enough,
+// farFromOurWindows reports whether a slot is more than a margin away from all windows of ours. If no gap between them is long enough,
 // or none of ours is scheduled, any slot will do. With early, the slot must be in the first half of the gap, to leave time
 // for the work.
-func calm(s *fsm.State, now chain.Slot, margin chain.Slot, early bool) bool {
+func farFromOurWindows(s *fsm.State, now chain.Slot, margin chain.Slot, early bool) bool {
 	sched := s.Round.Schedule
 	n := len(sched)
 	own := func(slot chain.Slot) bool { return s.Cluster.Ours(sched[slot.Owner(n)]) }

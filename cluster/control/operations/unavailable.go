@@ -23,7 +23,7 @@ const (
 
 // unavailable returns why an operation stops waiting for a member, or "". standbySince is when it began to need that member
 // as a standby, in Unix ms; 0 if it does not.
-func (p *look) unavailable(id string, standbySince int64) string {
+func (p *planView) unavailable(id string, standbySince int64) string {
 	if p.awaitsRepair(id) {
 		return "has a node that cannot load its data"
 	}
@@ -45,13 +45,13 @@ func (p *look) unavailable(id string, standbySince int64) string {
 }
 
 // awaitsRepair reports whether a step waits for a node that only a restore can start, which in turn waits for the step.
-func (p *look) awaitsRepair(id string) bool {
+func (p *planView) awaitsRepair(id string) bool {
 	needsNode := p.step.Name == fsm.StepSnapshot || p.step.Name == fsm.StepArm || p.step.Name == fsm.StepFork
 	return needsNode && p.peers[id].Report.Problems&health.NodeDamaged != 0
 }
 
 // giveUp fails the part of an unavailable member. The operation then goes on as after any other failure.
-func (p *look) giveUp() (d decision, ok bool) {
+func (p *planView) giveUp() (d decision, ok bool) {
 	ended := func(part fsm.Part) bool { return part.Ended != 0 }
 	awaitsChain := p.step.Name == fsm.StepTrigger || p.step.Name == fsm.StepFork && !slices.ContainsFunc(p.step.Parts, ended)
 	for _, part := range p.step.Parts {

@@ -10,41 +10,41 @@ import (
 )
 
 func TestAnUnavailableMemberIsGivenUp(t *testing.T) {
-	after := func(d time.Duration, w *rolled) *rolled {
+	after := func(d time.Duration, w *operationFixture) *operationFixture {
 		w.op.Deadline += time.Hour.Milliseconds()
 		return w.later(d)
 	}
-	paused := func(w *rolled) *rolled {
+	paused := func(w *operationFixture) *operationFixture {
 		w.now().Parts[0].Cause = fsm.CauseHoldsLease
 		return w.holder("b")
 	}
-	upload := func() *rolled { return backup(fsm.CopiesData, fsm.StepStore, "b") }
-	prepared := func() *rolled { return backup(fsm.CopiesData, fsm.StepPrepare, "b").ended("b", "") }
-	restart := func() *rolled { return rolls(fsm.KindRestart, fsm.StepRestart, "b").done("c") }
-	damaged := func(w *rolled) {
+	upload := func() *operationFixture { return backup(fsm.CopiesData, fsm.StepStore, "b") }
+	prepared := func() *operationFixture { return backup(fsm.CopiesData, fsm.StepPrepare, "b").ended("b", "") }
+	restart := func() *operationFixture { return rollingAt(fsm.KindRestart, fsm.StepRestart, "b").done("c") }
+	damaged := func(w *operationFixture) {
 		peer := w.peers["b"]
 		peer.Report.Problems = health.NodeDamaged
 		w.peers["b"] = peer
 	}
 	const long = 61 * time.Second
 	for name, c := range map[string]struct {
-		w    *rolled
+		w    *operationFixture
 		want string
 	}{
 		"silent in a restart":    {after(long, restart()).gone("b", long), "give up b: it has not reported for 1m0s"},
 		"briefly silent":         {after(long, restart()).gone("b", 59*time.Second), "wait: restart: b"},
-		"silent in a rollback":   {after(long, rolls(fsm.KindRollout, fsm.StepUndo, "b")).gone("b", long), "give up b"},
+		"silent in a rollback":   {after(long, rollingAt(fsm.KindRollout, fsm.StepUndo, "b")).gone("b", long), "give up b"},
 		"silent between steps":   {after(long, prepared()).gone("b", long), "failed: b has not reported"},
 		"its cover is silent":    {after(long, prepared()).gone("c", long), "failed: no fit standby would be left"},
-		"silent at the trigger":  {after(long, rolls(fsm.KindUpgrade, fsm.StepTrigger, "a", "b")).gone("b", long), "wait:"},
+		"silent at the trigger":  {after(long, rollingAt(fsm.KindUpgrade, fsm.StepTrigger, "a", "b")).gone("b", long), "wait:"},
 		"holder in an upload":    {after(long, paused(upload())), "give up b: it has become the holder"},
 		"briefly the holder":     {after(time.Second, paused(upload())), "wait: store: b"},
 		"holder in a restart":    {after(long, paused(restart())).sick("a").sick("c"), "give up b: it has become the holder"},
 		"holder between steps":   {after(long, prepared()).holder("b"), "failed: b has become the holder"},
-		"damaged at a hard fork": {rolls(fsm.KindUpgrade, fsm.StepFork, "a", "b").with(damaged), "give up b: it has a node that"},
+		"damaged at a hard fork": {rollingAt(fsm.KindUpgrade, fsm.StepFork, "a", "b").with(damaged), "give up b: it has a node that"},
 		"damaged in a restart":   {restart().with(damaged), "wait: restart: b"},
 		"canceled": {
-			restart().with(func(w *rolled) { w.op.EndBy, w.now().Assignee = w.at.UnixMilli()-1, "b" }),
+			restart().with(func(w *operationFixture) { w.op.EndBy, w.now().Assignee = w.at.UnixMilli()-1, "b" }),
 			`canceled: by an operator, 1 of 3 were done: c; not done: a; b was interrupted at "restart"`,
 		},
 	} {
