@@ -15,6 +15,7 @@ import (
 var installed = []struct{ from, to string }{
 	{"docs", "."},
 	{"README.md", "README.md"},
+	{"ARCHITECTURE.md", "ARCHITECTURE.md"},
 	{"CHANGELOG.md", "CHANGELOG.md"},
 	{"deploy/prometheus", "deploy/prometheus"},
 	{"deploy/grafana", "deploy/grafana"},
