@@ -7,7 +7,7 @@ LINT_VER    := v2.15.0
 LINT        := $(TOOLS)/golangci-lint-$(LINT_VER)
 export CGO_ENABLED ?= 0
 
-.PHONY: all build bin/ci lint-kubernetes release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe versitygw fake-gcs-server grpcurl lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-proxy bench-jobs bench-reader fuzz-reader drill sim sim-day mutants clean
+.PHONY: all build bin/ci lint-kubernetes release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe vulncheck lint-workflows versitygw fake-gcs-server grpcurl lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-proxy bench-jobs bench-reader fuzz-reader drill sim sim-day mutants clean
 
 all: build
 
@@ -91,6 +91,13 @@ test-observe:
 lint: $(LINT)
 	@files="$$(gofmt -l .)"; test -z "$$files" || { echo "gofmt these: $$files"; exit 1; }
 	$(LINT) run --allow-parallel-runners ./...
+
+lint-workflows:
+	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
+
+# Known vulnerabilities that the programs can reach. It asks Go's database, so the result changes without a commit.
+vulncheck:
+	go run golang.org/x/vuln/cmd/govulncheck@latest ./cmd/...
 
 $(LINT):
 	@mkdir -p $(TOOLS)

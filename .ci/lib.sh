@@ -3,11 +3,14 @@
 
 command -v go >/dev/null || { echo "Go is missing: https://go.dev/dl, version $(awk '/^go /{print $2}' go.mod) or newer"; exit 1; }
 
-# An unlisted skip fails, and no result comes from the cache.
+# An unlisted skip fails.
 export CI=true
 # All phases compile in the same way, so that nothing is compiled twice, even in a copy of this tree.
 GOFLAGS="$(go env GOFLAGS) -trimpath"
 export GOFLAGS CGO_ENABLED=0
+
+# Debian leaves these out of a plain user's PATH.
+PATH=$PATH:/usr/sbin:/sbin
 
 # need PROGRAM PACKAGE... notes the Debian packages of a missing program, for install_missing.
 missing=()

@@ -102,7 +102,11 @@ func (d *slowStore) measure(do func()) cost {
 // TestManyLargeBackups lists and sweeps a repository of one-terabyte incremental backups. Neither operation takes time
 // per backup or per byte, and the sweep removes exactly the unreferenced objects.
 func TestManyLargeBackups(t *testing.T) {
-	const backups, shared, own = 1000, 65_000, 5
+	const shared, own = 65_000, 5
+	backups := 1000
+	if testing.Short() {
+		backups = 20
+	}
 	synctest.Test(t, func(t *testing.T) {
 		s := &slowStore{Memory: &backuptest.Memory{}, made: map[string]func() []byte{}, size: map[string]int64{}}
 		r := open(t, s, backup.Options{Create: true})
@@ -138,7 +142,7 @@ func TestManyLargeBackups(t *testing.T) {
 		if err != nil || len(list) != backups || list[7].ID != "b0007" || !slices.Equal(list[7].Bases, []string{"base"}) {
 			t.Fatalf("%d listed, %v", len(list), err)
 		}
-		if listed.rounds > 50 || listed.read > backups<<10 {
+		if listed.rounds > 50 || listed.read > int64(backups)<<10 {
 			t.Errorf("the list took %+v", listed)
 		}
 		var swept backup.Swept
@@ -146,14 +150,14 @@ func TestManyLargeBackups(t *testing.T) {
 		if err != nil || swept.Packs+swept.Manifests+swept.Pending+swept.Failed > 0 {
 			t.Fatalf("%+v, %v", swept, err)
 		}
-		if idle.rounds > 150 || idle.read > backups<<10 {
+		if idle.rounds > 150 || idle.read > int64(backups)<<10 {
 			t.Errorf("a sweep that removes nothing took %+v", idle)
 		}
 		busy := s.measure(func() { swept, err = r.Sweep(t.Context(), backup.Keep{Keep: keep, Drop: drop}, nil) })
 		if err != nil || swept.Manifests != len(drop) || swept.Packs != len(drop)*(own+7) || swept.Failed > 0 || len(swept.Gone) != len(drop) {
 			t.Fatalf("%+v, %v", swept, err)
 		}
-		if busy.rounds > 400 || busy.read > backups<<10 {
+		if busy.rounds > 400 || busy.read > int64(backups)<<10 {
 			t.Errorf("a sweep of half of them took %+v", busy)
 		}
 		left := map[string]int{}

@@ -22,6 +22,9 @@ var freeze = flag.Bool("freeze", false, "write the log of the newest entry versi
 // program is wrong, not the files. Only the wording of refusals may change: see byRule.
 func TestEveryVersionStaysReadable(t *testing.T) {
 	for version := uint32(1); version <= EntryVersion; version++ {
+		if testing.Short() && version != 1 && version != EntryVersion {
+			continue // the suite "core" reads all
+		}
 		t.Run(fmt.Sprint("v", version), func(t *testing.T) { readForEver(t, version) })
 	}
 }

@@ -43,7 +43,7 @@ func TestRollsToEntryVersion7(t *testing.T) {
 const beforeEvidence = "21780e7"
 
 // TestRollsToEntryVersion8 replaces the managers below that release's keepers, which must keep their nodes. After a rollout
-// it takes all members back, which an entry of version 8 would prevent.
+// it takes all members back, which an entry of version 8 would prevent. Jobs and a reader work throughout.
 func TestRollsToEntryVersion8(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
@@ -51,16 +51,18 @@ func TestRollsToEntryVersion8(t *testing.T) {
 	old := buildAt(t, beforeEvidence) // before the parallel tests begin, as in TestRollsFromTheRelease
 	syscall.Sync()
 	t.Parallel()
-	b, current := layOut(t, drill.Options{Savanna: true}), filepath.Join(built, "roundtable")
+	b, current := layOut(t, drill.Options{Savanna: true, Readers: 1}), filepath.Join(built, "roundtable")
 	installed := files.WriteMode(t, filepath.Join(t.TempDir(), "roundtable"), files.Read(t, old), 0o755)
-	for _, m := range b.Members {
+	for _, m := range b.Managers() {
 		m.Program = installed
 	}
+	b.addRollingJobs()
 	b.Up()
+	b.awaitWork()
 	for i, program := range []string{current, old, current} {
 		nodes := b.NodePIDs()
 		box.Must(t, os.Rename(files.WriteMode(t, installed+".new", files.Read(t, program), 0o755), installed))
-		for _, m := range b.Members {
+		for _, m := range b.Managers() {
 			if code, out := command(t, "reload", "--home", m.Home); code != 0 || strings.Contains(out, "has changed") {
 				t.Fatalf("reload of %s: got exit code %d and %q, want success and no change", m.ID, code, out)
 			}
@@ -69,6 +71,7 @@ func TestRollsToEntryVersion8(t *testing.T) {
 		if restarted := box.RestartedNodes(nodes, b.NodePIDs()); len(restarted) > 0 {
 			t.Errorf("got new nodes on %v, want the reloads to keep all", restarted)
 		}
+		b.awaitWork()
 		if i == 2 {
 			b.finalize()
 		}
@@ -78,5 +81,8 @@ func TestRollsToEntryVersion8(t *testing.T) {
 		}
 		b.AwaitHealthy()
 	}
+	b.awaitWork()
+	b.checkBundles()
+	b.checkPayments()
 	b.CheckSlots(false)
 }

@@ -46,8 +46,7 @@ func TestRollsWithJobsAndAReader(t *testing.T) {
 	for _, m := range b.Managers() {
 		m.Program = old
 	}
-	files.Write(t, filepath.Join(b.JobsDir(), "tick.toml"), rollingSchedule+rollingCommand)
-	files.Write(t, filepath.Join(b.JobsDir(), "pay.toml"), rollingSchedule+fmt.Sprintf(rollingAction, b.Producer))
+	b.addRollingJobs()
 	b.Up()
 	b.awaitWork()
 	for _, program := range []string{current, old, current} {
@@ -67,6 +66,11 @@ func TestRollsWithJobsAndAReader(t *testing.T) {
 	b.checkPayments()
 	r := b.CheckSlots(false)
 	t.Logf("%d slots due, %d missed, %d signed twice", r.SlotsDue, r.Missed.Total, r.Doubled)
+}
+
+func (b *sandbox) addRollingJobs() {
+	files.Write(b.T, filepath.Join(b.JobsDir(), "tick.toml"), rollingSchedule+rollingCommand)
+	files.Write(b.T, filepath.Join(b.JobsDir(), "pay.toml"), rollingSchedule+fmt.Sprintf(rollingAction, b.Producer))
 }
 
 // awaitWork waits until both jobs have fired again, and the reader has the head block.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"roundtable/test/files"
 )
 
 func TestEveryTestHasOnePlace(t *testing.T) {
@@ -58,6 +60,15 @@ func TestCIRunsEverySuiteOfTheFastTier(t *testing.T) {
 	}
 }
 
+func TestTheNightlyWorkflowRunsEverySuiteOfTheFullTier(t *testing.T) {
+	workflow := files.Read(t, "../../.github/workflows/nightly.yml")
+	for _, name := range names(fullTier) {
+		if !strings.Contains(workflow, " - "+name+"\n") {
+			t.Errorf("nightly.yml lacks the suite %s", name)
+		}
+	}
+}
+
 func TestVerdicts(t *testing.T) {
 	end := func(action, name string) string {
 		return `{"Action":"` + action + `","Package":"roundtable/a","Test":"` + name + `"}` + "\n"
@@ -84,6 +95,10 @@ func TestVerdicts(t *testing.T) {
 			`{"Action":"output","Package":"roundtable/a","Test":"TestA","Output":"        and more\n"}` + "\n" +
 			end(skipped, "TestA") + other},
 		{name: "listed only for -short", events: log("runs a node") + end(skipped, "TestA") + other, fails: true},
+		{name: "listed only for plain users", events: log("only root can") + end(skipped, "TestA") + other, fails: os.Geteuid() == 0},
+		{name: "skips are summed up", want: "skipped:   2  ROUNDTABLE_TEST_NODEOS\n",
+			events: log("set ROUNDTABLE_TEST_NODEOS") + end(skipped, "TestA") + other +
+				strings.ReplaceAll(log("no ROUNDTABLE_TEST_NODEOS")+end(skipped, "TestA"), "TestA", "TestB/sub")},
 		{name: "excuses", events: log("excused: one") + log("excused: two") + end(passed, "TestA") + other,
 			want: "machine: 2, in 1 tests"},
 	} {

@@ -59,7 +59,7 @@ func (r *runner) runStep(ctx context.Context, p plannedStep) {
 func (r *runner) runPackages(ctx context.Context, p plannedStep) {
 	goTest := func(dir string, tests []test, args ...string) {
 		args = slices.Concat([]string{"test", "-json", "-timeout=" + timeout}, buildFlags, strings.Fields(p.flags), args)
-		if os.Getenv("CI") == "true" || !slices.Contains(args, "-short") {
+		if !slices.Contains(args, "-short") {
 			args = slices.Insert(args, 1, "-count=1") // the cache does not know the programs that tests start
 		}
 		cmd := command(ctx, p.env, "go", args...)

@@ -106,7 +106,7 @@ var fullTier = []suite{
 		{command: "make compose-drill"},
 	}},
 	{"packaging", []step{
-		{command: "make lint-kubernetes", tests: []selection{{packages: "test/deploy test/kubernetes"}}},
+		{command: "make lint-kubernetes lint-workflows", tests: []selection{{packages: "test/deploy test/kubernetes"}}},
 	}},
 	{"exhaustive", []step{
 		{tests: []selection{{packages: exhaustivePackages + " backup/worker test/sim"}}},

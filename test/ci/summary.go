@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -38,7 +39,7 @@ func (s *summary) add(results ...result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range results {
-		if r.outcome == skipped && s.strict && !isListed(r) {
+		if r.outcome == skipped && s.strict && listedAs(r) == "" {
 			r.outcome, r.output = failed, append(r.output, "test/ci/skips.txt does not list this reason to skip\n")
 		}
 		s.results = append(s.results, r)
@@ -53,15 +54,33 @@ func (s *summary) addCommand(command, output string, err error) {
 	s.add(r)
 }
 
-// isListed reports whether skips.txt allows a skip.
-func isListed(r result) bool {
-	for line := range strings.Lines(listedSkips) {
-		when, reason, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		if (when == "always" || when == "short" && r.short) && strings.Contains(skipReason(r), reason) {
-			return true
+// listedAs returns the line of skips.txt that allows a skip, or "".
+func listedAs(r result) string {
+	applies := map[string]bool{"always": true, "short": r.short, "user": os.Geteuid() != 0}
+	for line := range strings.SplitSeq(listedSkips, "\n") {
+		if when, reason, _ := strings.Cut(line, ": "); applies[when] && strings.Contains(skipReason(r), reason) {
+			return line
 		}
 	}
-	return false
+	return ""
+}
+
+// writeSkips prints one line for each reason.
+func writeSkips(w io.Writer, skips []result) {
+	counts := map[string]int{}
+	for _, r := range skips {
+		switch when, reason, _ := strings.Cut(listedAs(r), ": "); when {
+		case "short":
+			counts["slow: another suite runs them"]++
+		case "user":
+			counts["only for root"]++
+		default:
+			counts[cmp.Or(reason, skipReason(r))]++
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(counts)) {
+		fmt.Fprintf(w, "skipped: %3d  %s\n", counts[reason], reason)
+	}
 }
 
 // logLine matches the start of a message that a test logged. Its further lines are indented.
@@ -71,7 +90,7 @@ var logLine = regexp.MustCompile(`^\s+\w+\.go:\d+: `)
 func skipReason(r result) string {
 	for _, line := range slices.Backward(r.output) {
 		if logLine.MatchString(line) {
-			return strings.TrimSpace(line)
+			return strings.TrimSpace(logLine.ReplaceAllString(line, ""))
 		}
 	}
 	return ""
@@ -87,11 +106,7 @@ func (s *summary) write(w io.Writer) error {
 		by[r.outcome] = append(by[r.outcome], r)
 	}
 	s.writeSlowest(w)
-	for _, r := range by[skipped] {
-		if !r.short || !isListed(r) {
-			fmt.Fprintf(w, "skipped: %s: %s\n", r.test, skipReason(r))
-		}
-	}
+	writeSkips(w, by[skipped])
 	s.writeExcuses(w)
 	writeFailures(w, by[failed])
 	fmt.Fprintf(w, "%d passed, %d failed, %d skipped\n", len(by[passed]), len(by[failed]), len(by[skipped]))

@@ -1,0 +1,59 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  full:
+    strategy:
+      fail-fast: false
+      matrix:
+        suite:
+          - clusters
+          - episodes
+          - kill-points
+          - crash-points
+          - baseline
+          - stores
+          - browser
+          - releases
+          - ansible
+          - containers
+          - packaging
+          - exhaustive
+          - mutants
+          - race
+          - seeds
+    runs-on: ubuntu-22.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # for the version, and for the tests of upgrades
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+          cache: false
+      - run: .ci/as-root .ci/full ${{ matrix.suite }}
+
+  vulnerabilities:
+    runs-on: ubuntu-22.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # for the version, and for the tests of upgrades
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+          cache: false
+      - run: make vulncheck
