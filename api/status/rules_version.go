@@ -17,7 +17,8 @@ var featuresByVersion = map[uint32][]string{
 		"the record of our last final block", "deadlines that move with an operation's progress",
 		"jobs with follows or several actions", "settling jobs after a recovery",
 	},
-	8: {"canceling an operation at any step", "retrying a rollout that a fault interrupted"},
+	8: {"canceling an operation at any step", "retrying a rollout that a fault interrupted",
+		"operations that stop the only node", "a second automatic restore within an hour"},
 }
 
 // ClusterVersion returns the state of an upgrade of Roundtable.

@@ -341,8 +341,10 @@ func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lo
 	con.out.Line("")
 	con.out.Line("%s", term.Green.Paint("Recovered: "+self+" is the only member."))
 	con.out.Line("  Its group is %s: members of the old group cannot connect to it.", r.Found().Group)
-	con.out.Line("  No member signs before slot %d (%s).", first, view.Stamp(time.UnixMilli(first.UnixMilli())))
-	con.out.Line("  It also waits until a window of ours has stayed empty, which can take two more rounds.")
+	if !s.Cluster.NoProducer {
+		con.out.Line("  No member signs before slot %d (%s).", first, view.Stamp(time.UnixMilli(first.UnixMilli())))
+		con.out.Line("  It also waits until a window of ours has stayed empty, which can take two more rounds.")
+	}
 	con.out.Line("Now:")
 	con.out.Line("  1. Start the manager of %s.", self)
 	if why := whyNoSigner(s, self); why != "" {
@@ -352,7 +354,7 @@ func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lo
 		con.out.Line("     %s", term.Yellow.Paint("The cluster is in maintenance: nothing is produced until you end it "+
 			"(roundtable maintenance off)."))
 	}
-	con.out.Line("  2. Once it produces, bring back %s. %s", strings.Join(lost, ", "),
+	con.out.Line("  2. Once it is back in service, bring back %s. %s", strings.Join(lost, ", "),
 		term.Red.Paint("Switch on one machine at a time, and never run `roundtable takeover` on the old group."))
 	con.out.Line("     On each, stop the manager, delete HOME/raft (nothing else), and start the manager.")
 	con.out.Line("     If its config.toml has no manager.join, add this first: %s.", join)
