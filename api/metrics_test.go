@@ -224,8 +224,13 @@ func TestMetricsReference(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	w.change(func(w *world) { w.peer("a", func(p *health.Peer) { p.Report.Service = health.Serving }) })
+	ofRelays, err := w.server(t).Registry().Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
 	is := map[string]string{}
-	for _, g := range gathered {
+	for _, g := range slices.Concat(gathered, ofRelays) {
 		if strings.HasPrefix(g.GetName(), "go_") || strings.HasPrefix(g.GetName(), "process_") {
 			continue
 		}

@@ -42,7 +42,7 @@ func (p *Plan) Lines() []string {
 		add("cost: %s", p.describeCost())
 	}
 	add("set aside: %s, so that nothing starts the old node again; roundtable detach puts it back", n.ConfigFile)
-	if r.Founded && !r.Produced {
+	if r.Founded && !r.Produced && !p.NoProducer {
 		add("the cluster signs nothing until you attach the producing node or run: roundtable takeover")
 	}
 	return all

@@ -37,6 +37,8 @@ var siblings = map[string]string{
 	"internal/alert":         "api/wire",
 	"internal/hostloss":      "chain fsm api/wire cluster/health cluster/control",
 	"internal/capability":    "fsm",
+	"internal/downtime":      "fsm",
+	"internal/storemark":     "backup backup/store",
 	"internal/jobs":          "chain fsm api/wire cluster/health cluster/control",
 	"internal/snapshotalert": "config fsm api/wire api/status",
 	"internal/snapshotfile":  "inflate",

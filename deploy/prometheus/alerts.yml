@@ -34,7 +34,7 @@ groups:
         annotations:
           summary: 'No node of {{ $labels.cluster }} serves'
           description: 'No relay is synced and in service, or no member is reachable. Run roundtable status.'
-          runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-nobodyserves
+          runbook_url: file:///usr/share/doc/roundtable/runbook.md
       - alert: NobodySigns
         expr: cluster:roundtable_lease_held:max == 0 unless on (cluster) last_over_time(roundtable_nodes_serving[1d])
         for: 10s

@@ -16,6 +16,7 @@ var installed = []struct{ from, to string }{
 	{"docs", "."},
 	{"README.md", "README.md"},
 	{"ARCHITECTURE.md", "ARCHITECTURE.md"},
+	{"SECURITY.md", "SECURITY.md"},
 	{"CHANGELOG.md", "CHANGELOG.md"},
 	{"deploy/prometheus", "deploy/prometheus"},
 	{"deploy/grafana", "deploy/grafana"},

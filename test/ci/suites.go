@@ -10,7 +10,8 @@ import (
 )
 
 // unitPackages leaves out the packages in which every test needs a cluster, Docker, Ansible or a browser.
-const unitPackages = "... -test/backup -test/balance -test/drills -test/install -test/operations -test/page"
+const unitPackages = "... -test/backup -test/balance -test/drills -test/install -test/operations -test/page " +
+	"-test/jobs -test/lastresort -test/public -test/reader -test/relays"
 
 // clusterPackages have the tests that start clusters of real processes.
 const clusterPackages = "test test/backup test/balance test/drills test/jobs test/lastresort " +
@@ -25,6 +26,7 @@ const clustersAtOnce = 7
 
 var (
 	withRace    = []string{"CGO_ENABLED=1"}
+	lessGC      = []string{"GOGC=300"} // most of a cold run is compiling and linking
 	everyMoment = []string{"ROUNDTABLE_FULL=1"}
 	freshSeeds  = []string{fmt.Sprint("RAPID_SEED=", freshSeed), fmt.Sprint(seed.Variable, "=", freshSeed)}
 )
@@ -39,8 +41,11 @@ var freshSeed = func() int64 {
 
 // fastTier has the suites of .ci/run.
 var fastTier = []suite{
-	{"short", []step{{extra: true, flags: "-short -p=4", tests: []selection{{packages: unitPackages}}}}},
+	{"short", []step{{extra: true, flags: "-short -p=4", env: lessGC, tests: []selection{
+		{packages: unitPackages + " -test/sim -test/mutation"},
+	}}}},
 	{"core", []step{
+		{extra: true, flags: "-short", tests: []selection{{packages: "test/sim test/mutation"}}},
 		{tests: []selection{{packages: "test/sim", names: "Seeds Schedules WhatAFaultCosts WhatNoiseCosts"}}},
 		{tests: []selection{{packages: "test/sim", names: "OrdinaryDay NeighborsMoveNothing OptionalWork.*"}}},
 		{tests: []selection{{packages: "fsm/... test/wiring"}}},

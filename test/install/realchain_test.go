@@ -54,7 +54,7 @@ func TestThreeHostsOnTheSystemContract(t *testing.T) {
 	bp1.until("the old node's window has just ended", "roundtable status", `next window in 0:(09|1[01]) `)
 	b.Stop(b.Members[0])
 	bp1.run(guide.take("3.", 0) + " --yes")
-	bp1.until("a window is signed and final", "roundtable round", `#{12} +12 of 12 +0`)
+	bp1.until("a window is signed and final", "roundtable round", `(?s)missed +none of.*#{12} +12 of 12 +0`)
 	bp1.run(guide.take("4.", 0) + "\nroundtable status")
 }
 

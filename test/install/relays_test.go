@@ -2,7 +2,7 @@ package install
 
 import "testing"
 
-// TestRelays follows relays.md on two hosts, and attaches a third relay that runs as another user. That one then
+// TestRelays follows docs/relays.md on two hosts, and attaches a third relay that runs as another user. That one then
 // recovers from the loss of the other two.
 func TestRelays(t *testing.T) {
 	needDebian(t, "v0.0.1")

@@ -24,6 +24,7 @@ var undrilled = map[string]string{
 	"StateDatabaseFull":    "simnodeos has no state",
 	"DiskFull":             "it takes five minutes",
 	"ClusterLabelShared":   "it takes a second cluster",
+	"NobodyServes":         "it takes a cluster without a producer",
 	"FinalityStands":       "it takes three minutes",
 	"CertificateExpires":   "certificates last for months",
 	"OperationFailed":      "the members here have one version and one configuration",

@@ -80,7 +80,9 @@ func newRelay(b *box.Box, id string) *relay {
 // create runs init, and adds sections to config.toml.
 func (r *relay) create(b *box.Box, other *relay, sections string, flags ...string) {
 	r.t.Helper()
-	files.Write(r.t, filepath.Join(r.home, "nodeos.ini"), "read-only-threads = 2\np2p-peer-address = "+b.Rest().P2P()+"\n")
+	files.Write(r.t, filepath.Join(r.home, "nodeos.ini"), "read-only-threads = 2\n"+
+		"abi-serializer-max-time-ms = 5000\nhttp-max-response-time-ms = 5000\n"+ // for a nodeos without optimization
+		"p2p-peer-address = "+b.Rest().P2P()+"\n")
 	flags = append(flags, "--no-producer", "--advertise", "127.0.0.1", "--nodeos", nodeos(), "--p2p", r.p2p,
 		"--public-api", r.public, "--http", r.http)
 	for _, flag := range []string{"--api", "--raft", "--gossip"} {

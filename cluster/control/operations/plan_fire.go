@@ -68,7 +68,7 @@ func planFire(in fireInput) (*fsm.FirePlan, string) {
 
 // ExplainPlan returns why a due plan does not fire, or "". Unlike PlanReason, it works on any member.
 func ExplainPlan(s *fsm.State, peers map[string]health.Peer, now time.Time, plan fsm.Plan) string {
-	_, reason := planFire(fireInput{planView: newLook(planInput{state: s, peers: peers, at: now}), plan: plan})
+	_, reason := planFire(fireInput{planView: newPlanView(planInput{state: s, peers: peers, at: now}), plan: plan})
 	return reason
 }
 

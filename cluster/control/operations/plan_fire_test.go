@@ -174,7 +174,7 @@ func made(id string, created, verified int64, trial bool) func(*planned) {
 }
 
 func (w *planned) decide() string {
-	f, reason := planFire(fireInput{planView: newLook(planInput{state: w.s, peers: w.peers, at: w.at, since: w.since}), plan: w.p, id: "new"})
+	f, reason := planFire(fireInput{planView: newPlanView(planInput{state: w.s, peers: w.peers, at: w.at, since: w.since}), plan: w.p, id: "new"})
 	if f == nil {
 		return "wait: " + reason
 	}
@@ -317,7 +317,7 @@ func TestAPlanFiresOnce(t *testing.T) {
 			if !ok {
 				continue
 			}
-			f, _ := planFire(fireInput{planView: newLook(planInput{state: old, peers: w.peers, at: w.at, since: w.since}), plan: p, id: fmt.Sprintf("b%d", i)})
+			f, _ := planFire(fireInput{planView: newPlanView(planInput{state: old, peers: w.peers, at: w.at, since: w.since}), plan: p, id: fmt.Sprintf("b%d", i)})
 			if f == nil || apply(*f) != nil {
 				continue
 			}

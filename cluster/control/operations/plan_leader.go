@@ -82,7 +82,7 @@ func firingOrder(plans map[string]fsm.Plan) []string {
 // firing returns planFire's input; since is when this leader began to lead.
 func (m *Coordinator) firing(s *fsm.State, p fsm.Plan, since time.Time) fireInput {
 	in := planInput{state: s, peers: m.cluster.Peers(), at: m.now(), since: since}
-	return fireInput{planView: newLook(in), plan: p, id: m.backupID(), limit: m.taskTime(p.Name, 0)}
+	return fireInput{planView: newPlanView(in), plan: p, id: m.backupID(), limit: m.taskTime(p.Name, 0)}
 }
 
 // fire proposes the entry; after a refusal it tries again later.

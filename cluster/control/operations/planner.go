@@ -42,7 +42,7 @@ type planView struct {
 	interrupts bool // the operation may stop the only node
 }
 
-func newLook(in planInput) planView {
+func newPlanView(in planInput) planView {
 	p := planView{planInput: in, step: in.op.Current(), best: control.BestHead(in.state, in.peers)}
 	if p.interrupts = in.state.MayInterrupt(in.op); in.state.Lease.Open() && !p.interrupts {
 		p.holder = in.state.Lease.Holder
@@ -125,5 +125,8 @@ func (p *planView) waitUntil(deadline int64, reason string) decision {
 }
 
 func (p *planView) finish(outcome fsm.Outcome, reason string) decision {
+	if id := p.reopening(); id != "" && outcome == fsm.Done {
+		return p.wait("%s does not serve again yet", id)
+	}
 	return decision{finish: &fsm.FinishOperation{ID: p.op.ID, Step: p.step.Name, Number: p.op.Number(), Outcome: outcome, Reason: reason}}
 }

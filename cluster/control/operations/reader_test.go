@@ -21,7 +21,7 @@ func (w *operationFixture) reader(id, held string) *operationFixture {
 }
 
 func (w *operationFixture) look() *planView {
-	return new(newLook(planInput{state: w.s, op: w.op, peers: w.peers, at: w.at, since: w.since}))
+	return new(newPlanView(planInput{state: w.s, op: w.op, peers: w.peers, at: w.at, since: w.since}))
 }
 
 func TestRollingWithAReader(t *testing.T) {

@@ -219,7 +219,7 @@ func (m *Coordinator) cannotTask(s *fsm.State, kind string, t fsm.Task) string {
 	if r, ok := s.Members[t.Member]; t.Member != "" && (!ok || !r.HasNode()) {
 		return ""
 	}
-	p := newLook(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
+	p := newPlanView(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
 	_, _, reason := p.choose(kind, t)
 	return reason
 }

@@ -148,7 +148,7 @@ func (m *Coordinator) overlayRead(ctx context.Context) *fsm.State {
 	defer cancel()
 	for {
 		s, _ := m.cluster.View()
-		p := newLook(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
+		p := newPlanView(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
 		if len(p.readingOverlay()) == 0 || !control.Sleep(ctx, freeAgain) {
 			return s
 		}
@@ -195,7 +195,7 @@ func (m *Coordinator) mayRoll(s *fsm.State, roll *fsm.Roll) string {
 // cannotRoll returns why the nodes of these members cannot be restarted one at a time, or "". Another member must be able
 // to produce meanwhile.
 func (m *Coordinator) cannotRoll(s *fsm.State, members []string) string {
-	p := newLook(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
+	p := newPlanView(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
 	return p.cannotRoll(members)
 }
 
@@ -244,6 +244,6 @@ func (p *planView) cannotRoll(members []string) string {
 
 // headNum returns the highest known head.
 func (m *Coordinator) headNum(s *fsm.State) uint32 {
-	p := newLook(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
+	p := newPlanView(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
 	return p.bestNum()
 }

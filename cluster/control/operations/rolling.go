@@ -49,7 +49,7 @@ type rollPlan struct {
 // Reports may be outdated or wrong. Whatever they say, the state and the member itself (member_rolling.go) refuse to stop
 // a node that holds the lease.
 func planRolling(in planInput) decision {
-	p := rollPlan{planView: newLook(in), roll: *in.op.Roll}
+	p := rollPlan{planView: newPlanView(in), roll: *in.op.Roll}
 	if p.cancelIsDue() {
 		return p.finish(fsm.Canceled, canceledText(p.state, p.op))
 	}

@@ -35,7 +35,7 @@ type RolloutStatus struct {
 
 // StatusOfRollout judges by the members' own reports. A member that has not reported on the overlay does not have it.
 func StatusOfRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) RolloutStatus {
-	p := newLook(planInput{state: s, peers: peers, at: now})
+	p := newPlanView(planInput{state: s, peers: peers, at: now})
 	status := p.rolloutStatus()
 	status.Discarded = discardedBy(s)
 	return status

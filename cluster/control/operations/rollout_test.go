@@ -10,6 +10,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/downtime"
 )
 
 func TestPlanRollout(t *testing.T) {
@@ -184,7 +185,7 @@ func TestRefusals(t *testing.T) {
 		"there is nobody else": {func(s *fsm.State, _ map[string]health.Peer) {
 			delete(s.Members, "b")
 			delete(s.Members, "c")
-		}, restart(""), ErrRestart, "no standby could take over from a: there is no other member"},
+		}, restart(""), downtime.ErrUnconfirmed, "your slots are missed while a stands still"},
 		"nor for the holder":        {alone, restart("a"), ErrRestart, "no standby could take over from a"},
 		"a standby that is not fit": {alone, restart("b"), nil, ""},
 		"nobody produces":           {func(s *fsm.State, _ map[string]health.Peer) { s.Lease.Released = true }, restart("b"), ErrRestart, "nobody holds the lease"},

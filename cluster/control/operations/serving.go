@@ -3,6 +3,7 @@ package operations
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"roundtable/cluster/health"
 )
@@ -27,4 +28,20 @@ func (p *planView) otherRelay(besides string, test func(health.Peer) bool) bool 
 		_, stopped := p.state.Working(id)
 		return id != besides && p.alive(id) && !stopped && test(p.peers[id])
 	})
+}
+
+// reopenTime is how long an operation waits for a healthy relay to serve again. A longer outage has another cause.
+const reopenTime = 10 * time.Second
+
+// reopening returns a relay that has just done its part and does not serve yet, or "". If the operation ended now, the
+// operator's next command would be refused.
+func (p *planView) reopening() string {
+	for _, step := range p.op.Steps {
+		for _, part := range step.Parts {
+			if p.peers[part.Member].Report.Unserved != "" && p.millis()-part.Ended < reopenTime.Milliseconds() && !p.late() {
+				return part.Member
+			}
+		}
+	}
+	return ""
 }

@@ -22,7 +22,7 @@ func halts(step string) bool {
 
 // takingTurns delays a decision that would halt a second node, or move production while one is halted.
 func takingTurns(in planInput, d decision) decision {
-	p := newLook(in)
+	p := newPlanView(in)
 	if d.turn == nil || !halts(d.turn.Step) && d.turn.Step != fsm.StepHandOver || p.outage() {
 		return d
 	}

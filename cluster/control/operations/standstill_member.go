@@ -28,7 +28,7 @@ const (
 
 // planView returns this member's own view for a decision.
 func (m *Coordinator) planView(s *fsm.State, o fsm.Operation) *planView {
-	return new(newLook(planInput{state: s, op: o, peers: m.cluster.Peers(), at: m.now()}))
+	return new(newPlanView(planInput{state: s, op: o, peers: m.cluster.Peers(), at: m.now()}))
 }
 
 // takeSnapshots takes this member's local chain snapshots until ctx ends.

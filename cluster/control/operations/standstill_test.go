@@ -44,7 +44,7 @@ func TestPlanSnapshot(t *testing.T) {
 		w.s.Level, w.s.Cluster.Producers = fsm.EntryVersion, []string{"us"}
 		o := own{Every: 2 * time.Hour, Newest: ago(120), Up: ago(500), Takes: 3 * time.Minute}
 		c.change(w, &o)
-		p := newLook(planInput{state: w.s, peers: w.peers, at: w.at})
+		p := newPlanView(planInput{state: w.s, peers: w.peers, at: w.at})
 		if got := p.planSnapshot(c.member, o); got != c.want {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
@@ -65,6 +65,8 @@ func TestAStopWaitsItsTurn(t *testing.T) {
 	}{
 		"for a snapshot":              {restart().turnOf("c", time.Second), true},
 		"for a rebuild":               {restart().report("c", rebuilds), true},
+		"for the peers of a relay":    {restart().with(asRelays(health.Returning, health.Serving, health.NotServing)), true},
+		"not once they are back":      {restart().with(asRelays(health.Serving, health.Serving, health.NotServing)), false},
 		"not for a turn that is over": {restart().turnOf("c", -time.Second), false},
 		"not if its node is down":     {restart().turnOf("c", time.Second).down("b"), false},
 	} {

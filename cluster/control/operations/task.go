@@ -32,7 +32,7 @@ type taskPlan struct {
 // Reports may be outdated or wrong. Whatever they say, the state and the member itself (member_task.go) refuse to stop a
 // node that holds the lease.
 func planTask(in planInput) decision {
-	p := taskPlan{planView: newLook(in), task: *in.op.Task}
+	p := taskPlan{planView: newPlanView(in), task: *in.op.Task}
 	if p.cancelIsDue() && !p.step.Over() {
 		return p.finish(fsm.Canceled, canceledText(p.state, p.op))
 	}
@@ -164,7 +164,7 @@ func (p *planView) choose(kind string, t fsm.Task) (id, why, reason string) {
 	if t.Downtime && p.op.Task == nil { // a request or a plan, which is no operation yet
 		in := p.planInput
 		in.op.Task = &t
-		p = new(newLook(in))
+		p = new(newPlanView(in))
 	}
 	var may, not []string
 	for _, id := range p.weakestFirst(p.state.MemberIDs()) {

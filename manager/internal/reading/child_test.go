@@ -73,6 +73,7 @@ func TestTheChildFollowsTheClusterAndTheConfiguration(t *testing.T) {
 		s.Invites = map[string]fsm.Invite{"i": {Member: "c", Used: 9}}
 		r.pass(time.Second, func() { r.cluster = s })
 		want := r.configuredJob()
+		want.ChainID = s.Cluster.ChainID
 		want.Tokens, want.TokensKnown, want.Removed = s.Tokens, true, []string{"gone"}
 		want.Peers, want.Admitted = map[string]string{"c": "c:1"}, map[string]int64{"c": 9}
 		if d := cmp.Diff(want, r.jobs(t, 1)); d != "" || r.starts != 1 {

@@ -15,7 +15,7 @@ func TestEventsAreThoseOfTheState(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	written, found := regexp.MustCompile(`(?:\.note\(e, |Kind: |\.event\()"([a-z]+\.[a-z_]+)"`), 0
+	written, found := regexp.MustCompile(`(?:\.addHistory\(e, |Kind: |\.event\()"([a-z]+\.[a-z_]+)"`), 0
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {

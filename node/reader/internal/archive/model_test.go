@@ -125,6 +125,7 @@ func (w *world) Reopen(t *rapid.T) {
 	w.open(t, w.archive.config)
 	after := w.archive.Status()
 	before.Lag, after.Lag, before.Uploads = 0, 0, 0
+	before.Unchecked, after.Unchecked = nil, nil // each start audits the store anew
 	equal(t, "status", after, before)
 }
 
