@@ -71,7 +71,7 @@ linters:
       # The stand-in, the baseline and tests stay independent of the code that they check.
       - path: _test\.go|^test/|^cmd/simnodeos/|^internal/(fsutil|child)/
         text: use internal/(fsutil|child)
-      - path: node/helper_test\.go # a fake nodeos: it prints
+      - path: node/node_helpers_test\.go # a fake nodeos: it prints
         linters: [forbidigo]
       - text: exported method \w+\.Kind should have comment # of fsm.Command: the interface describes it
         linters: [revive]

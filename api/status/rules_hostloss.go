@@ -74,7 +74,8 @@ func (s *Snapshot) checkHostLosses(alerts *Alerts) {
 // onlyPlannedOutages reports whether some nodes are out of service, and all of them on purpose.
 func (s *Snapshot) onlyPlannedOutages() bool {
 	out := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool {
-		return !s.State.Members[id].HasNode() || s.Peers[id].Alive && s.Peers[id].Report.Fit && s.Peers[id].Report.Unserved == ""
+		p := s.Peers[id]
+		return !s.State.Members[id].HasNode() || p.Alive && p.Report.Fit && p.Report.Unserved == ""
 	})
 	return len(out) > 0 && !slices.ContainsFunc(out, func(id string) bool { return !s.plannedOutage(id) })
 }

@@ -28,7 +28,8 @@ func TestFinalizerKey(t *testing.T) {
 	if got := hex.EncodeToString(k.Point); got != x+y {
 		t.Errorf("the public key is %s", got)
 	}
-	if want := "PVT_BLS_AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"; k.secret[:len(want)-1] != want[:len(want)-1] || len(k.secret) != 56 || len(k.Public) != 142 {
+	want := "PVT_BLS_AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
+	if k.secret[:len(want)-1] != want[:len(want)-1] || len(k.secret) != 56 || len(k.Public) != 142 {
 		t.Errorf("the texts are %s and %s", k.secret, k.Public)
 	}
 }

@@ -95,7 +95,8 @@ func TestVerdicts(t *testing.T) {
 			`{"Action":"output","Package":"roundtable/a","Test":"TestA","Output":"        and more\n"}` + "\n" +
 			end(skipped, "TestA") + other},
 		{name: "listed only for -short", events: log("runs a node") + end(skipped, "TestA") + other, fails: true},
-		{name: "listed only for plain users", events: log("only root can") + end(skipped, "TestA") + other, fails: os.Geteuid() == 0},
+		{name: "listed only for plain users", events: log("only root can") + end(skipped, "TestA") + other,
+			fails: os.Geteuid() == 0},
 		{name: "skips are summed up", want: "skipped:   2  ROUNDTABLE_TEST_NODEOS\n",
 			events: log("set ROUNDTABLE_TEST_NODEOS") + end(skipped, "TestA") + other +
 				strings.ReplaceAll(log("no ROUNDTABLE_TEST_NODEOS")+end(skipped, "TestA"), "TestA", "TestB/sub")},

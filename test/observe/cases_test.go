@@ -156,6 +156,13 @@ var ruleCases = []ruleCase{
 		turn: func(s series) { s.one("m2", "roundtable_gate_sealed", "", "0x11 1"+forever) },
 	},
 	{
+		name: "no relay serves", quiet: "1m5s", end: "1m15s", fires: []string{"NobodyServes/critical"},
+		turn: func(s series) {
+			s.each("roundtable_lease_held", "", "_"+forever)
+			s.each("roundtable_nodes_serving", "", "2x11 0"+forever)
+		},
+	},
+	{
 		name: "no lease", quiet: "1m5s", end: "1m15s", fires: []string{"NobodySigns/critical"},
 		turn: func(s series) { s.each("roundtable_lease_held", "", "1x11 0"+forever) },
 	},

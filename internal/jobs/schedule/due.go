@@ -92,8 +92,8 @@ func standing(j fsm.Job, now int64) (skip bool, next int64, err error) {
 	return false, next, err
 }
 
-// displaced counts the due times of an action, from Job.Due to before next, that get no firing. since is the time of the
-// first. Those during a firing that went straight through do not count: that is a job's usual rate without Savanna.
+// displaced counts the due times of an action, from Job.Due to before next, that get no firing. since is the time of
+// the first. Those during a firing that went straight through do not count: that is a job's usual rate without Savanna.
 func (l *look) displaced(j fsm.Job, since, next int64, skip bool) (count uint64) {
 	const maxCronTimes = 10_000
 	when, last := j.Spec.When, lastResult(j)

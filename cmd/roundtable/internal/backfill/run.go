@@ -81,7 +81,8 @@ func (j Job) Run(ctx context.Context) error {
 	return os.RemoveAll(dir)
 }
 
-// convert starts a node, checks its chain against the store, and makes the blocks from first to last; none if first is 0.
+// convert starts a node, checks its chain against the store, and makes the blocks from first to last;
+// none if first is 0.
 func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, first, last uint32) error {
 	n, err := j.startNode(ctx, dir, log)
 	if err != nil {

@@ -77,7 +77,8 @@ func fingerprint(opts Options, in Inputs) ([]byte, error) {
 	return fmt.Appendf(nil, "%x\n", sha256.Sum256(text)), err
 }
 
-// reopen sets the config.toml of an earlier run aside if the options have changed. It refuses any other home that is in use.
+// reopen sets the config.toml of an earlier run aside if the options have changed.
+// It refuses any other home that is in use.
 func reopen(opts Options, record []byte) error {
 	earlier, err := os.ReadFile(filepath.Join(opts.Home, optionsFile))
 	_, notStarted := os.Stat(filepath.Join(opts.Home, "raft"))
@@ -87,7 +88,8 @@ func reopen(opts Options, record []byte) error {
 	case bytes.Equal(earlier, record), opts.Cluster == "" && opts.Join == "":
 		return nil
 	case notStarted == nil:
-		return exit.New(exit.Failed, opts.Home+" is the home of a member that has started with other options: nothing was changed",
+		return exit.New(exit.Failed,
+			opts.Home+" is the home of a member that has started with other options: nothing was changed",
 			"edit its config.toml, and go on with: roundtable init --start"+instance.Flag(opts.Home))
 	}
 	if err := keepCopy(opts.Home, "config.toml"); err != nil {

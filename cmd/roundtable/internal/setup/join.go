@@ -72,7 +72,8 @@ func Join(ctx context.Context, host Host, opts Options) error {
 		return fmt.Errorf("the cluster's response is invalid: %w", err)
 	}
 	m.Cluster, m.Producers, m.joins = joined.Cluster, joined.Producers, joined.Join
-	if m.NoProducer = len(joined.Producers) == 0; m.NoProducer && opts.Signs() && (m.keyFile != "" || m.Guided || m.Attached != nil) {
+	m.NoProducer = len(joined.Producers) == 0
+	if m.NoProducer && opts.Signs() && (m.keyFile != "" || m.Guided || m.Attached != nil) {
 		return exit.New(exit.Failed, "the cluster "+m.Cluster+" has no producer, so this host must have no key",
 			"delete the key from this host, and run this again with --no-producer")
 	}

@@ -42,7 +42,7 @@ func Put(home, name string, open Input) error {
 		return err
 	}
 	draft := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".new")
-	defer os.Remove(draft)
+	defer func() { _ = os.Remove(draft) }()
 	sum, err := writeDraft(draft, source)
 	if err != nil {
 		return err

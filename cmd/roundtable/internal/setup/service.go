@@ -32,7 +32,10 @@ func Allow(ctx context.Context, name instance.Name, dir string) error {
 	dropIn := fmt.Sprintf("/etc/systemd/system/%s.d/allow-%.4x.conf", name.Unit(), sha256.Sum256([]byte(dir)))
 	// With the dash, a folder that is missing does not keep the manager from starting.
 	text := fmt.Sprintf("[Service]\nReadWritePaths=%q\n", "-"+strings.ReplaceAll(dir, "%", "%%"))
-	if err := errors.Join(os.MkdirAll(filepath.Dir(dropIn), 0o755), os.WriteFile(dropIn, []byte(text), 0o644)); err != nil {
+	if err := os.MkdirAll(filepath.Dir(dropIn), 0o755); err != nil {
+		return err
+	}
+	if err := os.WriteFile(dropIn, []byte(text), 0o644); err != nil {
 		return err
 	}
 	if out, err := exec.CommandContext(ctx, "systemctl", "daemon-reload").CombinedOutput(); err != nil {

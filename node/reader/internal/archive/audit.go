@@ -13,8 +13,8 @@ import (
 // auditPause follows each page of an audit. The 4,500 pages of a main net then take about half an hour.
 const auditPause = 200 * time.Millisecond
 
-// Audit slowly lists the whole store, and later whatever a survey has taken to be there, until ctx ends. What is missing
-// becomes a gap, and what is empty a conflict.
+// Audit slowly lists the whole store, and later whatever a survey has taken to be there, until ctx ends. What is
+// missing becomes a gap, and what is empty a conflict.
 func (a *Archive) Audit(ctx context.Context) {
 	for ctx.Err() == nil {
 		_, progressed := a.progress.Watch()

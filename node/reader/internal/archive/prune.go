@@ -21,8 +21,8 @@ const (
 	pruneBatch    = 50 // bundles after each new one, so that a backlog does not hold up the uploads
 )
 
-// pruneOneBlocks deletes our one-block files whose blocks it has just read back from a bundle or from the forked blocks.
-// The files of other writers stay.
+// pruneOneBlocks deletes our one-block files whose blocks it has just read back from a bundle or from the forked
+// blocks. The files of other writers stay.
 func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 	if !a.config.PruneOneBlocks {
 		return nil
@@ -109,7 +109,7 @@ func (a *Archive) spareFiles(ctx context.Context, s backup.Store, base uint32, f
 	return spare, nil
 }
 
-// keepFork makes sure that the forked blocks have a one-block file that its bundle lacks. replaced tells that the bundle
+// keepFork makes sure that the forked blocks have a one-block file that its bundle lacks. With replaced, the bundle
 // has another block of ours in its place. If it does not, and we never stored this one as lost, the bundle is wrong.
 func (a *Archive) keepFork(ctx context.Context, s backup.Store, name string, replaced bool) error {
 	_, err := a.readBlockFile(ctx, dbin.ForkedBlocks+path.Base(name))
