@@ -53,6 +53,14 @@ func TestInstancesBesideAnAttachedProducer(t *testing.T) {
 	m.run("systemctl enable --now roundtable@third")
 	m.until("it has its own environment", "roundtable members show w1 --instance third", ":9099")
 
+	n.step("an instance from the answers on a terminal")
+	m.write("nodeos.ini", "600", nodeosINI)
+	m.put(n.snapshot(t), "/root/snapshot.bin")
+	m.run("roundtable instance add asked")
+	m.enter("script -qec 'stty cols 100; roundtable init --start --instance asked' /dev/null",
+		"asked\nmybp\n\nnodeos.ini\nsnapshot.bin\n"+n.key+"\n")
+	m.expect("roundtable status --instance asked", "roundtable takeover --instance asked")
+
 	n.step("detach the testnet")
 	m.expect("roundtable detach --instance testnet --yes 2>&1", "(?s)^cluster: test .*the old node produces")
 	m.expect("systemctl is-active roundtable@testnet || true; ls /etc/tmpfiles.d | grep roundtable",
