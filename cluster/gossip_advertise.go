@@ -6,6 +6,8 @@ import (
 	"net"
 	"strconv"
 	"strings"
+
+	"roundtable/logkey"
 )
 
 // hosts looks up names and this machine's addresses; tests replace it.
@@ -115,4 +117,48 @@ func listed(ips []net.IP) string {
 		return ""
 	}
 	return ": " + strings.Join(names, ", ")
+}
+
+// Advertised returns the IP address that a manager with these gossip addresses would give to the others at its first
+// start. If that is not what its name resolves to, note says why. With an error, the manager would not start.
+func Advertised(bind, advertise string) (ip, note string, err error) {
+	ip, _, note, err = thisHost(context.Background(), nil).advertised(bind, advertise)
+	return ip, note, err
+}
+
+// resolveOwnAddress returns the address to announce, as hosts.advertised does; "" if none is configured.
+func (g *gossip) resolveOwnAddress(ctx context.Context) (ip string, port int, note string, err error) {
+	if g.cfg.GossipAdvertise == "" {
+		return "", 0, "", nil
+	}
+	ip, port, note, err = thisHost(ctx, g.cfg.names).advertised(g.cfg.GossipBind, g.cfg.GossipAdvertise)
+	if host, _, _ := net.SplitHostPort(g.cfg.GossipAdvertise); err == nil && note == "" {
+		g.cfg.names.learn(host, net.ParseIP(ip))
+	}
+	return ip, port, note, err
+}
+
+// followOwnName announces this manager's address if it has changed. memberlist cannot change its own, so it is replaced.
+func (g *gossip) followOwnName(ctx context.Context) {
+	ip, port, _, err := g.resolveOwnAddress(ctx)
+	if err != nil || ip == "" || port == 0 || ctx.Err() != nil {
+		return
+	}
+	g.listMu.Lock()
+	defer g.listMu.Unlock()
+	from, to := g.address(), net.JoinHostPort(ip, strconv.Itoa(port))
+	if ctx.Err() != nil || from == to && g.listening {
+		return
+	}
+	g.log.Warn("gossip announces a new address", "from", from, "to", to)
+	g.leaveList()
+	g.stopListening()
+	g.mu.Lock()
+	for _, n := range g.nodes {
+		n.Alive = false // the new list does not know it, so join must introduce it
+	}
+	g.mu.Unlock()
+	if err := g.listen(ip, port); err != nil {
+		g.log.Error("gossip cannot listen, retrying", logkey.Err, err)
+	}
 }

@@ -1,13 +1,9 @@
 package cluster
 
 import (
-	"context"
-	"net"
-	"strconv"
 	"time"
 
 	"roundtable/clock"
-	"roundtable/logkey"
 )
 
 // Raft dials names, but gossip announces one IP address. If that is wrong, a member is deaf: it works in raft and sends
@@ -49,41 +45,4 @@ func (g *gossip) hearsAnyone() bool {
 		}
 	}
 	return false
-}
-
-// resolveOwnAddress returns the address to announce, as hosts.advertised does; "" if none is configured.
-func (g *gossip) resolveOwnAddress(ctx context.Context) (ip string, port int, note string, err error) {
-	if g.cfg.GossipAdvertise == "" {
-		return "", 0, "", nil
-	}
-	ip, port, note, err = thisHost(ctx, g.cfg.names).advertised(g.cfg.GossipBind, g.cfg.GossipAdvertise)
-	if host, _, _ := net.SplitHostPort(g.cfg.GossipAdvertise); err == nil && note == "" {
-		g.cfg.names.learn(host, net.ParseIP(ip))
-	}
-	return ip, port, note, err
-}
-
-// followOwnName announces this manager's address if it has changed. memberlist cannot change its own, so it is replaced.
-func (g *gossip) followOwnName(ctx context.Context) {
-	ip, port, _, err := g.resolveOwnAddress(ctx)
-	if err != nil || ip == "" || port == 0 || ctx.Err() != nil {
-		return
-	}
-	g.listMu.Lock()
-	defer g.listMu.Unlock()
-	from, to := g.address(), net.JoinHostPort(ip, strconv.Itoa(port))
-	if ctx.Err() != nil || from == to && g.listening {
-		return
-	}
-	g.log.Warn("gossip announces a new address", "from", from, "to", to)
-	g.leaveList()
-	g.stopListening()
-	g.mu.Lock()
-	for _, n := range g.nodes {
-		n.Alive = false // the new list does not know it, so join must introduce it
-	}
-	g.mu.Unlock()
-	if err := g.listen(ip, port); err != nil {
-		g.log.Error("gossip cannot listen, retrying", logkey.Err, err)
-	}
 }
