@@ -55,7 +55,7 @@ func (c *cluster) checkTransfers() (settled bool) {
 			if paid > job.Counts.Done {
 				answer = "--done"
 			}
-			c.run(nil, commandLimit, "job settle pay "+answer)
+			c.run(nil, commandLimit, "job settle pay --yes "+answer)
 			settled = true
 		}
 		if paid == 0 || paid != job.Counts.Done || job.Firing != nil {
