@@ -144,12 +144,14 @@ func memberProgress(o wire.Overview, self wire.Member) string {
 	})
 	// These are never fit, however well their node is.
 	excluded := self.Role == wire.RoleReader || self.NoFailover || unconfirmed
-	inSync := self.Fit || excluded && self.Node == "running" && self.Head.Num > 0 && !isBehind(o, self)
+	works := self.Fit || excluded && self.Node == "running" && self.Head.Num > 0
 	switch {
 	case self.ID == "":
 		return "joining the cluster"
-	case self.Role != wire.RoleWitness && !inSync:
+	case self.Role != wire.RoleWitness && !works:
 		return fmt.Sprintf("the node is %s, at block %d: %s", self.Node, self.Head.Num, self.Reason)
+	case self.Role != wire.RoleWitness && isBehind(o, self): // a node without peers is fit, so that it can restart a chain
+		return fmt.Sprintf("the node is at block %d, which is not recent, and has %d peers", self.Head.Num, self.Peers)
 	case self.Suffrage != "voter" && !unconfirmed:
 		return "waiting for its vote"
 	}

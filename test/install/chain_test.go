@@ -78,6 +78,7 @@ func beginIn(t *testing.T, docker, program, domain string, others *k1.PrivateKey
 		host.put(program, "/usr/bin/roundtable")
 		host.write("/etc/nodeos/genesis.json", "644", string(genesis))
 		host.write("/etc/nodeos/config.ini", "600", fmt.Sprintf("http-server-address = 127.0.0.1:8888\np2p-listen-endpoint = 0.0.0.0:9876\nagent-name = %s\n"+
+			"p2p-max-nodes-per-host = 2\n"+
 			"enable-stale-production = true\nsignature-provider = %s=KEY:%s\nproducer-name = %s\np2p-peer-address = %s:9876\n"+
 			"plugin = eosio::chain_api_plugin\nplugin = eosio::producer_plugin\nplugin = eosio::producer_api_plugin\nplugin = eosio::net_plugin\n",
 			host.name, host.key.Public(), host.key.Export(), strings.Join(host.sign, "\nproducer-name = "), host.peer))
