@@ -7,7 +7,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// TestMain also runs the helper processes: a fake nodeos and a manager (exec_test.go).
+// TestMain also runs the helper processes: a fake nodeos and a manager (node_helpers_test.go).
 func TestMain(m *testing.M) {
 	if role := os.Getenv("NODE_TEST_ROLE"); role != "" {
 		os.Exit(helper(role))

@@ -47,12 +47,13 @@ func (q *logQueue) Write(p []byte) (int, error) {
 // copyTo writes the queued lines to w. log is the logger that writes to the queue.
 func (q *logQueue) copyTo(w io.Writer, log *slog.Logger) {
 	for line := range q.lines {
+		var err error
 		if line.reached != nil {
 			close(line.reached)
-			continue
+		} else {
+			_, err = w.Write(line.text)
+			q.size.Add(-int64(len(line.text)))
 		}
-		_, err := w.Write(line.text)
-		q.size.Add(-int64(len(line.text)))
 		if err != nil {
 			q.dropped.Add(1)
 		} else if len(q.lines) == 0 && q.dropped.Load() > 0 {

@@ -28,3 +28,15 @@ func TestAnUnreadLogBlocksNothingAndCountsItsLosses(t *testing.T) {
 		t.Errorf("%d of %d lines, and then: %s", read, written, lines.Text())
 	}
 }
+
+func TestLossesAreReportedWhenAFlushIsLastInTheQueue(t *testing.T) {
+	var out strings.Builder
+	q := newLogQueue()
+	q.dropped.Store(7)
+	q.lines <- queuedLine{reached: make(chan struct{})}
+	close(q.lines)
+	q.copyTo(io.Discard, slog.New(slog.NewTextHandler(&out, nil)))
+	if !strings.Contains(out.String(), "lines=7") {
+		t.Errorf("got the log %q, want a report of 7 lost lines", &out)
+	}
+}
