@@ -46,6 +46,9 @@ func (s *Snapshot) Lease() wire.Lease {
 		Slot: s.slot(), Reason: s.leaseReason(), Reserve: new(s.Reserve()), Yielded: s.yielded(),
 		Outdated: !s.Held() && s.outdated(),
 	}
+	if s.NoProducer() {
+		view.Reason = "this cluster has no producer"
+	}
 	if l.Epoch > 0 {
 		view.SlotsLeft = int64(l.Last) - int64(s.slot())
 	}

@@ -270,7 +270,9 @@ func (f *folder) page(ctx context.Context, prefix, from string) (objects []backu
 		}
 		return err
 	})
-	slices.SortFunc(objects, func(a, b backup.Object) int { return strings.Compare(a.Name, b.Name) })
+	if from == "" { // List promises no order, and sorting millions of names is slow
+		slices.SortFunc(objects, func(a, b backup.Object) int { return strings.Compare(a.Name, b.Name) })
+	}
 	if !errors.Is(err, fs.SkipAll) {
 		return objects, "", err
 	}

@@ -98,7 +98,7 @@ func TestClearErrors(t *testing.T) {
 		"full":        section(fmt.Sprintf("url = %q", "file://"+full)),
 		"frozen":      section(fmt.Sprintf("url = %q", "file://"+frozen)),
 		"other":       section(fmt.Sprintf("url = %q", "file://"+other)),
-		"no-folder":   section(fmt.Sprintf("url = %q", "file://"+filepath.Join(dir, "nowhere"))),
+		"no-folder":   section(fmt.Sprintf("url = %q", "file://"+filepath.Join(dir, "nowhere", "backups"))),
 		"foreign":     section(fmt.Sprintf("url = %q", "file://"+foreign)),
 	} {
 		b.repository(name, lines)

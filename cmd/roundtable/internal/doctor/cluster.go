@@ -183,7 +183,7 @@ const maxStalls = 2000
 
 // checkStalls judges the hosts by the delays that the holder has met, which a short measurement would miss.
 func (e *exam) checkStalls() {
-	if e.cluster == nil || e.cluster.Lease.Reserve == nil {
+	if e.cluster == nil || e.cluster.NoProducer || e.cluster.Lease.Reserve == nil {
 		return
 	}
 	l, lease := e.about("stalls", ""), e.cluster.Lease

@@ -195,6 +195,9 @@ func (e *exam) checkData() {
 
 // checkOtherNodes looks for a nodeos on this host that could produce for our accounts outside of the lease.
 func (e *exam) checkOtherNodes() {
+	if e.cfg.Cluster.NoProducer {
+		return
+	}
 	l := e.about("other nodeos", "")
 	all, hidden, err := e.Host.Nodes()
 	before := len(e.checks)

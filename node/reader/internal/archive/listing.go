@@ -109,7 +109,7 @@ func (l *lister) scan(ctx context.Context, in order, enough int) (all bool, err 
 
 // list adds the bundles with a prefix to those found, unless it has limit names or more and can be split.
 func (l *lister) list(ctx context.Context, prefix string, limit int) (complete bool, err error) {
-	var found ranges
+	var bases []uint32
 	count := 0
 	for object, err := range l.store.List(ctx, dbin.Bundles+prefix) {
 		if err != nil {
@@ -122,10 +122,15 @@ func (l *lister) list(ctx context.Context, prefix string, limit int) (complete b
 			return false, context.Cause(ctx)
 		}
 		if base, ok := parseBundleName(object.Name); ok {
-			if found.add(bundleOf(base)); object.Size == 0 && l.wanted.contains(bundleOf(base).Last) {
+			if bases = append(bases, base); object.Size == 0 && l.wanted.contains(bundleOf(base).Last) {
 				l.empty = append(l.empty, base)
 			}
 		}
+	}
+	slices.Sort(bases) // in any other order, adding them would take quadratic time
+	var found ranges
+	for _, base := range bases {
+		found.add(bundleOf(base))
 	}
 	for _, r := range found.within(ranges{l.wanted}) {
 		l.found.add(r)
