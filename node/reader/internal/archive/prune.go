@@ -38,7 +38,7 @@ func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	files, err := a.ownOneBlocks(ctx, s, due.within(ranges{{block.First, last - keptOneBlocks}}))
+	files, err := a.prunable(ctx, s, due.within(ranges{{block.First, last - keptOneBlocks}}))
 	if err != nil {
 		return err
 	}
@@ -65,10 +65,28 @@ func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 // filesByNumber are the one-block files of one hundred. A number has several after a fork.
 type filesByNumber map[uint32][]string
 
-// ownOneBlocks returns a batch of the one-block files with our suffix, by the base of their bundle.
-func (a *Archive) ownOneBlocks(ctx context.Context, s backup.Store, wanted ranges) (map[uint32]filesByNumber, error) {
+// prunable returns all our one-block files of at most pruneBatch hundreds, by the base of their bundle.
+func (a *Archive) prunable(ctx context.Context, s backup.Store, wanted ranges) (map[uint32]filesByNumber, error) {
+	files, err := a.ownOneBlocks(ctx, s, dbin.OneBlocks, wanted)
+	if err != nil || len(files) < pruneBatch {
+		return files, err
+	}
+	for base := range files { // a listing has no order, so one that was cut short may lack files of any hundred
+		whole, err := a.ownOneBlocks(ctx, s, oneBlockPrefix(base), wanted)
+		if err != nil {
+			return nil, err
+		}
+		files[base] = whole[base]
+	}
+	return files, nil
+}
+
+// ownOneBlocks lists the one-block files with our suffix, until it meets more than pruneBatch hundreds.
+func (a *Archive) ownOneBlocks(
+	ctx context.Context, s backup.Store, prefix string, wanted ranges,
+) (map[uint32]filesByNumber, error) {
 	files := map[uint32]filesByNumber{}
-	for object, err := range s.List(ctx, dbin.OneBlocks) {
+	for object, err := range s.List(ctx, prefix) {
 		if err != nil {
 			return nil, err
 		}

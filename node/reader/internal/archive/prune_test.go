@@ -2,8 +2,10 @@ package archive
 
 import (
 	"bytes"
+	"fmt"
 	"testing"
 
+	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
 )
 
@@ -58,4 +60,19 @@ func TestPruningKeepsALostFork(t *testing.T) {
 	catchUp(t, a)
 	wantByID(t, a, lost...)
 	equal(t, "the conflict", a.Status().FirstConflict, copies[0])
+}
+
+// Without its sibling, the file of a lost fork would look like a sign that the bundle is wrong.
+func TestABacklogIsPrunedInWholeHundreds(t *testing.T) {
+	const last = (pruneBatch + 10) * dbin.BundleSize
+	s, a := newStore(), &Archive{config: Config{Suffix: "r1"}}
+	for number := dbin.BundleSize; number < last; number++ {
+		s.objects[fmt.Sprintf("%s%010d-id-parent-1-r1.dbin.zst", dbin.OneBlocks, number)] = nil
+	}
+	batch, err := a.prunable(t.Context(), s, ranges{{block.First, last}})
+	must(t, err)
+	equal(t, "hundreds", len(batch), pruneBatch)
+	for base, found := range batch {
+		equal(t, fmt.Sprint("files of the hundred ", base), len(found), dbin.BundleSize)
+	}
 }

@@ -163,5 +163,9 @@ func (r *remote) names(ctx context.Context, prefix string) (names []string, err 
 
 // oneBlockNames returns the one-block files of the hundred that a block belongs to.
 func (r *remote) oneBlockNames(ctx context.Context, number uint32) ([]string, error) {
-	return r.names(ctx, fmt.Sprintf("%s%08d", dbin.OneBlocks, number/dbin.BundleSize))
+	return r.names(ctx, oneBlockPrefix(number))
+}
+
+func oneBlockPrefix(number uint32) string {
+	return fmt.Sprintf("%s%08d", dbin.OneBlocks, number/dbin.BundleSize)
 }
