@@ -13,26 +13,26 @@ import (
 // out the rest of the operator's request. It tries once, because each attempt may rebuild a state.
 
 const (
-	levelAfter  = 10 * time.Second // for which all members must have been ready
-	levelWithin = 24 * time.Hour   // later, the request may no longer be what the operator wants
+	resumeAfter  = 10 * time.Second // for which all members must have been ready
+	resumeWithin = 24 * time.Hour   // later, the request may no longer be what the operator wants
 )
 
-// levelingController completes such an upgrade; it runs only while this member leads.
-type levelingController struct {
+// upgradeResumer completes such an upgrade; it runs only while this member leads.
+type upgradeResumer struct {
 	*Coordinator
 	unready time.Time // when there was last nothing to start
 }
 
-func (*levelingController) Name() string { return "leveling" }
+func (*upgradeResumer) Name() string { return "upgrade-resume" }
 
-// Reconcile starts the upgrade of planLeveling.
-func (c *levelingController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
+// Reconcile starts the upgrade of planResumedUpgrade.
+func (c *upgradeResumer) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now := c.now()
-	roll := planLeveling(s, now)
+	roll := planResumedUpgrade(s, now)
 	if roll == nil || c.unready.IsZero() || !c.readyFor(s, roll.Members) {
 		c.unready = now
 	}
-	if now.Sub(c.unready) < levelAfter {
+	if now.Sub(c.unready) < resumeAfter {
 		return 0, nil
 	}
 	c.unready = now
@@ -43,21 +43,21 @@ func (c *levelingController) Reconcile(ctx context.Context, s *fsm.State) (time.
 	return 0, err
 }
 
-func (c *levelingController) readyFor(s *fsm.State, members []string) bool {
+func (c *upgradeResumer) readyFor(s *fsm.State, members []string) bool {
 	peers := c.cluster.Peers()
 	unready := func(id string) bool { return peers[id].Report.Node != "running" }
 	return !s.Cluster.Maintenance && !disrupted(s) && !slices.ContainsFunc(members, unready) && c.cannotRoll(s, members) == ""
 }
 
-// planLeveling returns the upgrade that completes the last one, or its rollback after --undo all; nil if there is none.
-func planLeveling(s *fsm.State, now time.Time) *fsm.Roll {
+// planResumedUpgrade returns the upgrade that completes the last one, or its rollback after --undo all; or nil.
+func planResumedUpgrade(s *fsm.State, now time.Time) *fsm.Roll {
 	var last fsm.Operation
 	for _, o := range s.Operations {
 		if o.Kind == fsm.KindUpgrade {
 			last = o
 		}
 	}
-	if !endedHalfway(last) || now.Sub(time.UnixMilli(last.Ended)) > levelWithin {
+	if !endedHalfway(last) || now.Sub(time.UnixMilli(last.Ended)) > resumeWithin {
 		return nil
 	}
 	asked, members := last.Roll.Upgrade, last.Roll.Members

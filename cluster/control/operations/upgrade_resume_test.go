@@ -21,7 +21,7 @@ func TestAnInterruptedUpgradeIsCompleted(t *testing.T) {
 		"canceled":                  {func(w *operationFixture) { w.op.Roll.Cancel = true }, ""},
 		"with a limit":              {func(w *operationFixture) { w.op.Strict = true }, ""},
 		"the second attempt":        {func(w *operationFixture) { w.op.Actor = "" }, ""},
-		"long ago":                  {func(w *operationFixture) { w.at = w.at.Add(2 * levelWithin) }, ""},
+		"long ago":                  {func(w *operationFixture) { w.at = w.at.Add(2 * resumeWithin) }, ""},
 	} {
 		w := rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").done("c")
 		w.op.Outcome, w.op.Actor, w.op.Ended = fsm.Failed, "local:0", w.at.UnixMilli()
@@ -29,7 +29,7 @@ func TestAnInterruptedUpgradeIsCompleted(t *testing.T) {
 		c.change(w)
 		w.s.Operations = []fsm.Operation{w.op}
 		got := ""
-		if roll := planLeveling(w.s, w.at); roll != nil {
+		if roll := planResumedUpgrade(w.s, w.at); roll != nil {
 			got = fmt.Sprint(roll.Upgrade.Tag, " on ", roll.Members)
 		}
 		if got != c.want {
