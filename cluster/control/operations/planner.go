@@ -125,8 +125,14 @@ func (p *planView) waitUntil(deadline int64, reason string) decision {
 }
 
 func (p *planView) finish(outcome fsm.Outcome, reason string) decision {
-	if id := p.reopening(); id != "" && outcome == fsm.Done {
-		return p.wait("%s does not serve again yet", id)
+	if part, closed := p.closedRelay(); closed && outcome == fsm.Done {
+		if p.millis()-part.Ended < reopenTime.Milliseconds() && !p.late() {
+			return p.wait("%s does not serve again yet", part.Member)
+		}
+		if reason != "" {
+			reason += "; "
+		}
+		reason += part.Member + " does not serve: " + p.peers[part.Member].Report.Unserved
 	}
 	return decision{finish: &fsm.FinishOperation{ID: p.op.ID, Step: p.step.Name, Number: p.op.Number(), Outcome: outcome, Reason: reason}}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"roundtable/cluster/health"
+	"roundtable/fsm"
 )
 
 // endsService returns a reason if a member is the last one that serves, in a cluster without a producer; or "".
@@ -30,18 +31,18 @@ func (p *planView) otherRelay(besides string, test func(health.Peer) bool) bool 
 	})
 }
 
-// reopenTime is how long an operation waits for a healthy relay to serve again. A longer outage has another cause.
+// reopenTime is how long an operation waits for a healthy relay to serve again, so that the operator's next command is
+// not refused. A longer outage has another cause, which the operation's result then names.
 const reopenTime = 10 * time.Second
 
-// reopening returns a relay that has just done its part and does not serve yet, or "". If the operation ended now, the
-// operator's next command would be refused.
-func (p *planView) reopening() string {
+// closedRelay returns the part of the operation that ended last among the relays that do not serve.
+func (p *planView) closedRelay() (last fsm.Part, found bool) {
 	for _, step := range p.op.Steps {
 		for _, part := range step.Parts {
-			if p.peers[part.Member].Report.Unserved != "" && p.millis()-part.Ended < reopenTime.Milliseconds() && !p.late() {
-				return part.Member
+			if p.peers[part.Member].Report.Unserved != "" && part.Ended >= last.Ended {
+				last, found = part, true
 			}
 		}
 	}
-	return ""
+	return last, found
 }
