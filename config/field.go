@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/urlmask"
-
 	"github.com/pelletier/go-toml/v2"
+
+	"roundtable/internal/urlmask"
 )
 
 // field is one key and the place its value goes to.
@@ -195,10 +195,7 @@ func (c *Config) show(key string) string {
 		return ""
 	}
 	if f.secret == secretInURL {
-		// An @ that is left may follow a password with a slash in it.
-		if masked := urlmask.Mask(f.value.String()); !strings.Contains(masked, "@") {
-			return strconv.Quote(masked)
-		}
+		return strconv.Quote(urlmask.Mask(f.value.String()))
 	}
 	if _, table := tableOf(f.value.Type()); table || f.secret != notSecret {
 		return notShown

@@ -80,7 +80,7 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 func Origin(u *url.URL) string { return u.Scheme + "://" + u.Host }
 
 // Shown is a URL for people: without user, password, query and fragment, which may be secret.
-func Shown(s string) string { return urlmask.Mask(s) }
+func Shown(s string) string { return urlmask.Label(s) }
 
 // get sends one request. It returns responses with status 200, 206 or 416; any other status is an error. Errors of the body are problems, too.
 func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.Response, error) {

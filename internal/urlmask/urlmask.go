@@ -6,11 +6,26 @@ import (
 	"strings"
 )
 
-// Mask returns a URL without its user, password, query and fragment. Homes record bootstraps and downloads under this
-// form, so it must never change for a valid URL.
+const hidden = "***"
+
+// Mask returns a URL without its user, password, query and fragment. It hides the whole URL if an @ follows the host:
+// what looks like the host may then be the start of a credential with an unescaped /, ? or #.
 func Mask(s string) string {
+	_, rest, hasScheme := strings.Cut(s, "://")
+	if !hasScheme && strings.Contains(s, "@") {
+		return hidden
+	}
+	if hostEnd := strings.IndexAny(rest, "/?#"); hostEnd > 0 && strings.Contains(rest[hostEnd:], "@") {
+		return hidden
+	}
+	return Label(s)
+}
+
+// Label is Mask for the URL of a file, whose path may contain an @. Homes record bootstraps and downloads under this
+// form, so it must never change for a valid URL.
+func Label(s string) string {
 	if u, err := url.Parse(s); strings.Contains(s, "@") && (err != nil || u.Opaque != "") {
-		return "***" // nobody can tell where the password ends
+		return hidden // nobody can tell where the password ends
 	}
 	if i := strings.IndexAny(s, "?#"); i >= 0 {
 		s = s[:i]

@@ -6,7 +6,10 @@ func TestMask(t *testing.T) {
 	for given, want := range map[string]string{
 		"https://user:secret@host:1/a?key=secret#secret": "https://host:1/a",
 		"https://secret@host/":                           "https://host",
-		"https://host/nodeos@1.2.tar?by=a@b":             "https://host/nodeos@1.2.tar",
+		"https://sec/ret@host":                           "***",
+		"https://user:123?secret@host":                   "***",
+		"secret@host":                                    "***",
+		"unix:///run/keosd@test.sock":                    "unix:///run/keosd@test.sock",
 		"https://user:sec/ret@host":                      "***",
 		"https://user:sec?ret@host":                      "***",
 		"user:secret@host":                               "***",
@@ -16,5 +19,12 @@ func TestMask(t *testing.T) {
 		if got := Mask(given); got != want {
 			t.Errorf("Mask(%q) = %q, want %q", given, got, want)
 		}
+	}
+}
+
+func TestLabelKeepsThePath(t *testing.T) {
+	const given, want = "https://user:secret@host/nodeos@1.2.tar?by=a@b", "https://host/nodeos@1.2.tar"
+	if got := Label(given); got != want {
+		t.Errorf("Label(%q) = %q, want %q", given, got, want)
 	}
 }
