@@ -56,7 +56,8 @@ func TestADirtyStateMakesRoomForAVerifiedSource(t *testing.T) {
 	if text, err := PreviewRecovery(r.Cfg, time.Now()); err != nil || !strings.Contains(text, snapshot.Path) {
 		t.Errorf("the preview: %q, %v", text, err)
 	}
-	if _, err := PreviewRecovery(r.Cfg, time.Now().Add(5*time.Hour)); err == nil {
+	overdue := time.Now().Add(2*r.Cfg.SnapshotInterval(time.Hour) + time.Minute)
+	if _, err := PreviewRecovery(r.Cfg, overdue); err == nil {
 		t.Error("the preview accepts an overdue snapshot")
 	}
 	whole := noderig.Must[[]byte](t)(os.ReadFile(snapshot.Path))
