@@ -131,6 +131,8 @@ var fullTier = []suite{
 	}}},
 	{"race", []step{
 		{command: "make -s grpcurl"},
+		// This test measures milliseconds, so nothing compiles beside it.
+		{flags: "-race", env: withRace, tests: []selection{{packages: "node/gate", names: "BurstDoesNotHoldNodeos"}}},
 		{flags: "-race -p=3", env: withRace, tests: []selection{{packages: "..."}}},
 	}},
 	{"seeds", []step{
