@@ -20,6 +20,10 @@ const endTime = 90 * time.Second
 // limit is the limit for a member from its stop to its proof.
 const limit = "30s"
 
+// forkBlocks is the distance to a hard fork, whose last 20 blocks are too late for staging to end. All sandboxes stage
+// at the same time, and their trial nodes get only spare CPU time, so they need longer than a single cluster.
+const forkBlocks = 2*stageBlocks + 20
+
 // walk is an operation with its steps.
 type walk struct {
 	name    string
@@ -119,7 +123,7 @@ var walks = []walk{
 		steps:   []step{work("roll back", 2), {2, handOver[:1], "plan roll back"}, work("roll back", 3)},
 	},
 	{
-		name: "hard fork", upgrade: &wire.UpgradeRequest{AtBlock: stageBlocks + 20, HardFork: true},
+		name: "hard fork", upgrade: &wire.UpgradeRequest{AtBlock: forkBlocks, HardFork: true},
 		steps: []step{at("arm", "after arm", "plan arm"), at("fork", "stop fork", "after fork"), at("plan resume")},
 	},
 }
