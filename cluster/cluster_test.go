@@ -269,6 +269,8 @@ func TestThreeMembers(t *testing.T) {
 	g.equal()
 
 	// Any member can transfer the leadership to a given one.
+	ctx, cancel = within(5 * time.Second)
+	defer cancel()
 	to := g.follower().cfg.ID
 	for _, c := range g.members {
 		if !c.IsLeader() && c.cfg.ID != to {
