@@ -158,6 +158,19 @@ func TestWhatAFaultCosts(t *testing.T) {
 	}
 }
 
+// The limit for a single run has to allow for bad luck (see lossy), so this test checks the mean.
+func TestWhatPacketLossCosts(t *testing.T) {
+	if raced || testing.Short() {
+		t.Skip("many runs")
+	}
+	const most = 0.6 // the mean is about 0.4, and 0.75 for a lease without its reserve
+	lossyNetwork := degrade("network", "", 10*time.Second, 60*time.Millisecond, 0.05)
+	got := measure(t, apart(4*time.Millisecond), lossyNetwork, 300, unlimited)
+	if t.Log(got); got.mean() > most {
+		t.Errorf("got a mean of %.2f missed slots, want at most %v", got.mean(), most)
+	}
+}
+
 // The short lease tolerates less noise than the fixed one, but must not lose much more by it.
 func TestWhatNoiseCosts(t *testing.T) {
 	if raced || testing.Short() {
