@@ -117,6 +117,7 @@ var kinds = map[string]struct {
 	SettleFiring{}.Kind():  {decoder[SettleFiring], 7},
 	BoundLostLog{}.Kind():  {decoder[BoundLostLog], 7},
 	ClearFiring{}.Kind():   {decoder[ClearFiring], 8},
+	FenceHistory{}.Kind():  {decoder[FenceHistory], 9},
 }
 
 func decoder[C Command](b []byte) (Command, error) {

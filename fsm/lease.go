@@ -185,6 +185,9 @@ func (s *State) mayGrant(first, last chain.Slot) error {
 	if last < first || last-first >= MaxLease || last > maxSlot {
 		return ErrRange.with("%d..%d is not a range of 1 to %d slots", first, last, MaxLease)
 	}
+	if s.LostLeaseEnd != 0 && first <= s.LostLeaseEnd {
+		return ErrRange.with("a lost history may have leased the slots up to %d", s.LostLeaseEnd)
+	}
 	return s.mayReach(last)
 }
 

@@ -74,6 +74,9 @@ type State struct {
 
 	// Entry version 8.
 	Unrecorded Unrecorded `json:"unrecorded,omitzero"` // what the last recovery may have lost
+
+	// Entry version 9.
+	LostLeaseEnd chain.Slot `json:"lost_lease_end,omitempty"` // the last slot that a lost history may have leased [S15]
 }
 
 // Request remembers the result of an entry with an idempotency key.

@@ -1,0 +1,37 @@
+package fsm
+
+import (
+	"errors"
+	"testing"
+
+	"roundtable/chain"
+)
+
+func TestFenceHistory(t *testing.T) {
+	before := leased(t)
+	common := before.History[1].At
+	at := chain.Slot(104).UnixMilli()
+	fence := func(leaseEnd chain.Slot) *State {
+		c := FenceHistory{LeaseEnd: leaseEnd, Lines: []int64{before.History[0].At, common, at - 1}}
+		s, r := before.Apply(Entry{Index: before.Index + 1, At: at, By: "c", Command: c})
+		if want := (Unrecorded{Since: common, Until: at}); r.Err != nil || s.Unrecorded != want {
+			t.Fatalf("got %+v and the error %v, want %+v", s.Unrecorded, r.Err, want)
+		}
+		return s
+	}
+	if s := fence(50); s.Lease != before.Lease {
+		t.Errorf("after a lease that is long over: got %+v, want %+v", s.Lease, before.Lease)
+	}
+	if got, want := fence(maxSlot).LostLeaseEnd, chain.Slot(104+2*MaxLease); got != want {
+		t.Errorf("after an impossible lease: got a wait until slot %d, want %d", got, want)
+	}
+	s := fence(105)
+	if s.Lease.Open() || s.Lease.Last != before.Lease.Last {
+		t.Errorf("got the lease %+v, want it released with its whole range", s.Lease)
+	}
+	const end = 105 + MaxLease
+	if _, r := s.Apply(stamp(s, grantOf(2, "b", inc("b", 0), end, end+1, ""))); !errors.Is(r.Err, ErrRange) {
+		t.Errorf("a grant within the lost lease: got %v, want %v", r.Err, ErrRange)
+	}
+	must(t, s, grantOf(2, "b", inc("b", 0), end+1, end+2, ""))
+}
