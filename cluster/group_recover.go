@@ -125,24 +125,12 @@ func (r *Recovery) read() error {
 		return err
 	}
 	f.Unfinished, f.Filling = recovering != "", filling != ""
-	list, err := r.stores.Snapshots.List()
+	meta, err := restoreNewest(m, r.stores.Snapshots)
 	if err != nil {
 		return err
 	}
-	for i, s := range list { // newest first
-		meta, source, err := r.stores.Snapshots.Open(s.ID)
-		if err == nil {
-			err = m.Restore(source)
-		}
-		if err == nil {
-			f.Snapshot, f.Servers = Snapshot{ID: meta.ID, Index: meta.Index, Term: meta.Term, Bytes: meta.Size}, meta.Configuration.Servers
-			f.LastIndex, f.LastTerm = meta.Index, meta.Term
-			break
-		}
-		if i == len(list)-1 {
-			return fmt.Errorf("no raft snapshot can be read: %w", err)
-		}
-	}
+	f.Snapshot = Snapshot{ID: meta.ID, Index: meta.Index, Term: meta.Term, Bytes: meta.Size}
+	f.Servers, f.LastIndex, f.LastTerm = meta.Configuration.Servers, meta.Index, meta.Term
 	last, err := r.stores.Log.LastIndex()
 	if err != nil {
 		return err
@@ -200,7 +188,7 @@ func (r *Recovery) Run(how fsm.Recovery, address string, now time.Time) (saved s
 	if err := r.step(stepCopy); err != nil {
 		return "", err
 	}
-	saved = fmt.Sprintf("%s.before-recover-%s", r.dir, now.UTC().Format("20060102T150405.000Z"))
+	saved = fmt.Sprintf("%s.before-recover-%s", r.dir, now.UTC().Format(copyTimeFormat))
 	if err := copyFolder(r.dir, saved); err != nil {
 		return "", fmt.Errorf("cluster: save a copy of the raft folder: %w", err)
 	}
@@ -232,6 +220,9 @@ func (r *Recovery) Run(how fsm.Recovery, address string, now time.Time) (saved s
 	if err := r.stores.Stable.Set(fillingKey, nil); err != nil {
 		return saved, fmt.Errorf("cluster: let the survivor vote: %w", err)
 	}
+	if err := r.stores.Stable.Set(divergedKey, nil); err != nil { // the operator has chosen this history
+		return saved, fmt.Errorf("cluster: keep the survivor's history: %w", err)
+	}
 	if err := r.stores.Stable.Set(recoveringKey, nil); err != nil {
 		return saved, fmt.Errorf("cluster: mark the recovery as finished: %w", err)
 	}
@@ -251,6 +242,9 @@ func (m recoveredMachine) Snapshot() (raft.FSMSnapshot, error) {
 	}
 	return stateSnapshot{m.view.Load().Recovered(m.how)}, nil
 }
+
+// copyTimeFormat is how the name of a copy of the raft folder gives its time.
+const copyTimeFormat = "20060102T150405.000Z"
 
 // copyFolder copies a folder's files durably. The copy gets its final name once it is complete.
 func copyFolder(from, to string) error {

@@ -113,14 +113,16 @@ func (c *Cluster) requireProvenLeader(leader string) error {
 	return nil
 }
 
-// Consumer implements raft.Transport. Here a filling member refuses requests for votes.
+// Consumer implements raft.Transport. Here a filling member refuses requests for votes, and every member those of
+// another history.
 func (t *transport) Consumer() <-chan raft.RPC {
 	in := t.NetworkTransport.Consumer()
 	t.inflight.Go(func() {
+		histories := screen{transport: t}
 		for {
 			select {
 			case rpc := <-in:
-				if t.answerProbe(rpc) || t.deny(rpc) {
+				if t.answerProbe(rpc) || t.deny(rpc) || histories.refuse(&rpc) {
 					continue
 				}
 				select {
@@ -141,13 +143,18 @@ func (t *transport) deny(rpc raft.RPC) bool {
 	if !t.filling() {
 		return false
 	}
+	return t.denyVote(rpc, errFilling)
+}
+
+// denyVote refuses a request that is part of an election, and reports whether it was one.
+func (t *transport) denyVote(rpc raft.RPC, reason error) bool {
 	switch req := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
 		rpc.Respond(&raft.RequestVoteResponse{RPCHeader: t.self, Term: req.Term}, nil)
 	case *raft.RequestPreVoteRequest:
 		rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: t.self, Term: req.Term}, nil)
 	case *raft.TimeoutNowRequest: // it would make this member a candidate at once
-		rpc.Respond(nil, errFilling)
+		rpc.Respond(nil, reason)
 	default:
 		return false
 	}

@@ -147,6 +147,9 @@ func (u *uncertain) Unwrap() error { return u.cause }
 
 // appendEntry appends an entry here, on the leader, and waits for its result.
 func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) {
+	if c.rivals.conceding.Load() {
+		return 0, notAppended(errOtherHistory)
+	}
 	if c.cfg.Admit != nil {
 		cmd, err := c.cfg.Admit(e.Command)
 		if err != nil {

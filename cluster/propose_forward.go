@@ -231,13 +231,21 @@ func (c *Cluster) ask(ctx context.Context, req request) (uint64, error) {
 }
 
 func (c *Cluster) askLeader(ctx context.Context, s leaderState, req request) (uint64, error) {
+	if c.rivals.has(s.leader) { // its indexes mean nothing here
+		return 0, notAppended(errOtherHistory)
+	}
 	c.count.forwardedOut.Add(1)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer c.leadership.watch(s, cancel)()
+	return c.askMember(ctx, s.leader, s.address, req)
+}
+
+// askMember sends a request that only a leader serves. ctx must have a deadline.
+func (c *Cluster) askMember(ctx context.Context, id, address string, req request) (uint64, error) {
 	deadline, _ := ctx.Deadline()
 	req.LimitMs = max(1, time.Until(deadline).Milliseconds())
-	p, err := c.forwarding.to(ctx, s.leader, s.address)
+	p, err := c.forwarding.to(ctx, id, address)
 	if err != nil {
 		return 0, notAppended(err)
 	}

@@ -82,6 +82,24 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	return nil
 }
 
+// restoreNewest loads the newest readable snapshot into a machine. The result is zero if there are no snapshots.
+func restoreNewest(m *machine, store raft.SnapshotStore) (raft.SnapshotMeta, error) {
+	list, err := store.List()
+	for i, s := range list { // newest first
+		meta, source, err := store.Open(s.ID)
+		if err == nil {
+			err = m.Restore(source)
+		}
+		if err == nil {
+			return *meta, nil
+		}
+		if i == len(list)-1 {
+			return raft.SnapshotMeta{}, fmt.Errorf("no raft snapshot can be read: %w", err)
+		}
+	}
+	return raft.SnapshotMeta{}, err
+}
+
 type stateSnapshot struct{ state *fsm.State }
 
 // Persist implements raft.FSMSnapshot.

@@ -9,6 +9,10 @@ import "github.com/hashicorp/raft"
 func (t *transport) SetHeartbeatHandler(beside func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		req, ok := rpc.Command.(*raft.AppendEntriesRequest)
+		if ok && t.rivals.refuses(string(req.ID), new(senderOf(req))) {
+			rpc.Respond(nil, errOtherHistory)
+			return
+		}
 		if node := t.node.Load(); ok && node != nil && changesNothing(req.Term, node) {
 			beside(rpc)
 			return

@@ -12,6 +12,7 @@ import (
 // A leader that missed an election first hears of it by a heartbeat. It must append nothing in its successor's term.
 func TestALeaderDeposedByAHeartbeatAppendsNothing(t *testing.T) {
 	own := &transport{
+		check: newHistoryCheck(MemoryStores()), rivals: &rivals{},
 		NetworkTransport: listenTCP(t), rpcs: make(chan raft.RPC), stop: t.Context().Done(), filling: func() bool { return false },
 	}
 	// With these timeouts only the test wakes raft's main loop.

@@ -64,6 +64,9 @@ func (c *Cluster) logProblem() string {
 	if failure := c.disk.watch.failure(c.raft.LastIndex()); failure != nil {
 		return "it cannot be written: " + failure.Error()
 	}
+	if id := c.disagreesWith(); id != "" {
+		return "it contradicts the log of " + id
+	}
 	applied := c.raft.AppliedIndex()
 	if applied >= c.overdueIndex.Load() {
 		return ""

@@ -15,7 +15,7 @@ import (
 const rpcTimeout = 2 * time.Second
 
 // transport is raft's network transport with four changes for which raft has no other hook. membership_lost_log.go adds a fifth
-// while this member is filling, election_transfer.go a sixth, and raft_heartbeat.go a seventh.
+// while this member is filling, election_transfer.go a sixth, raft_heartbeat.go a seventh, and divergence.go an eighth.
 //
 // 1. Raft backs off for up to 10 s after repeated failures of one follower (failureWait), so a restarted member would lag
 // for that long. Here a failed replication is retried at once, as long as the leadership lasts and the follower belongs to
@@ -48,6 +48,9 @@ type transport struct {
 	rejectedBy atomic.Pointer[raft.ServerID]
 	// rivalTerm is the term of the last heartbeat that went to raft's main loop, which may hang (raft_heartbeat.go).
 	rivalTerm atomic.Uint64
+	// check and rivals keep other histories from raft (divergence.go).
+	check  *historyCheck
+	rivals *rivals
 
 	mu       sync.Mutex
 	commits  map[raft.ServerID]*raft.AppendEntriesRequest // the newest unsent one
@@ -63,7 +66,7 @@ const retryPause = 100 * time.Millisecond
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if heartbeat := req.PrevLogEntry == 0 && len(req.Entries) == 0 && req.LeaderCommitIndex == 0; heartbeat {
 		t.paceHeartbeat(id)
-		err := t.NetworkTransport.AppendEntries(id, target, req, resp)
+		err := t.NetworkTransport.AppendEntries(id, target, t.check.stamped(req), resp)
 		if refusedWith(err, errBanned) || refusedWith(err, errUnconfirmed) {
 			t.rejectedBy.Store(new(id))
 		}
@@ -80,6 +83,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 
 // replicate sends entries until the follower responds or this member no longer replicates to it.
 func (t *transport) replicate(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	req = t.check.stamped(req)
 	err := t.NetworkTransport.AppendEntries(id, target, req, resp)
 	for err != nil && t.stillReplicating(id, target, req.Term) {
 		timer := time.NewTimer(retryPause)
@@ -138,8 +142,7 @@ func (t *transport) commit(index, term uint64) {
 			continue
 		}
 		req := &raft.AppendEntriesRequest{
-			RPCHeader: t.self, Term: term, Leader: t.self.Addr, //nolint:staticcheck // raft 1.7 still reads it
-			PrevLogEntry: index, PrevLogTerm: term, LeaderCommitIndex: index,
+			RPCHeader: t.self, Term: term, PrevLogEntry: index, PrevLogTerm: term, LeaderCommitIndex: index,
 		}
 		t.mu.Lock()
 		if old := t.commits[s.ID]; old == nil || old.LeaderCommitIndex < index {
@@ -166,7 +169,7 @@ func (t *transport) sendCommits(s raft.Server) {
 			return
 		}
 		t.mu.Unlock()
-		t.sendCommit(s, req)
+		t.sendCommit(s, t.check.stamped(req))
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"roundtable/fsm"
 )
 
-func check(t *testing.T, err error) {
+func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -31,7 +31,7 @@ func listenTCP(t *testing.T) *raft.NetworkTransport {
 
 // TestAppendRepeatedAfterSnapshot: the response to the first entries after a snapshot is lost, so the leader sends them again.
 func TestAppendRepeatedAfterSnapshot(t *testing.T) {
-	leader, network := &transport{NetworkTransport: listenTCP(t)}, listenTCP(t)
+	leader, network := &transport{NetworkTransport: listenTCP(t), check: newHistoryCheck(MemoryStores())}, listenTCP(t)
 	conf, store := raft.DefaultConfig(), raft.NewInmemStore()
 	conf.LocalID, conf.LogOutput = "m2", io.Discard
 	follower, err := raft.NewRaft(conf, newMachine(100, func(err error) { t.Error(err) }), store, store, raft.NewInmemSnapshotStore(), network)

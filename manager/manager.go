@@ -158,9 +158,10 @@ func (m *manager) fail(err error) {
 	}
 }
 
-// giveUp is fail for the cluster's reasons. A new process would meet each of them again, except for a stalled disk.
+// giveUp is fail for the cluster's reasons. A new process would meet each of them again, except for a stalled disk
+// and a lost history.
 func (m *manager) giveUp(err error) {
-	if !errors.Is(err, cluster.ErrStalled) {
+	if !errors.Is(err, cluster.ErrStalled) && !errors.Is(err, cluster.ErrDiverged) {
 		m.opts.Keeper.GiveUp()
 	}
 	m.fail(err)

@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"strings"
 
 	"roundtable/api/wire"
 )
@@ -31,8 +32,27 @@ func (s *Snapshot) signsElsewhere() bool {
 
 func (s *Snapshot) checkLogs(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
-		if problem := s.logProblem(id); problem != "" {
+		if p := s.Peers[id]; p.Alive && p.Report.DisagreesWith != "" {
+			s.addDisagreement(alerts, id, p.Report.DisagreesWith)
+		} else if problem := s.logProblem(id); problem != "" {
 			alerts.Add(wire.AlertLogStuck, "the raft log of member %s does not advance", id).Detail(": %s", problem).Member(id)
 		}
 	}
+}
+
+// addDisagreement reports two histories of which neither has won yet. A missing member may decide between them.
+func (s *Snapshot) addDisagreement(alerts *Alerts, id, other string) {
+	d := alerts.Add(wire.AlertHistoriesDiffer, "members %s and %s disagree about the past", id, other).Member(id).
+		Detail(", as happens when hosts are put back from images; the history that has a majority wins")
+	missing := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool { return s.Peers[id].Alive })
+	switch {
+	case !s.Leaderless() || s.signsElsewhere():
+		d.Severity(wire.Warning).Detail(", once %s can reach the raft port of %s", id, other)
+		return
+	case len(missing) > 0:
+		d.Detail(", so start %s if you can", strings.Join(missing, ", "))
+	}
+	others := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool { return id == s.Self })
+	d.Detail("; to continue with the history of %s instead, stop all members and recover there", s.Self).
+		Hint("roundtable recover --lost %s", strings.Join(others, ","))
 }

@@ -78,6 +78,7 @@ const (
 	AlertUpgradeUnfinalized  = "upgrade_unfinalized"
 	AlertHeartbeatFailed     = "heartbeat_failed"
 	AlertChainLost           = "chain_lost"
+	AlertHistoriesDiffer     = "histories_differ"
 	AlertLogStuck            = "log_stuck"
 	AlertRulesDiffer         = "rules_differ"
 	AlertProducersDiffer     = "producers_differ"

@@ -15,7 +15,7 @@ func coldStart() (*fsm.State, map[string]health.Peer) {
 	s, peers := world()
 	s.Cluster.Producers, s.Round.Schedule, s.Lease.Released = []string{"us"}, []string{"us"}, true
 	for id, m := range s.Members {
-		m.Started = chain.Slot(120).UnixMilli()
+		m.Started = chain.Slot(110).UnixMilli()
 		s.Members[id] = m
 		changePeer(peers, id, func(p *health.Peer) { p.Report.Head, p.Seen = blockOf(100), timeOf(1000) })
 	}

@@ -21,7 +21,7 @@ func TestOldGroupIsFenced(t *testing.T) {
 		takeOver       bool
 		wantGrant      bool
 	}{
-		{name: "in time", now: late - 1, wantGrant: true},
+		{name: "in time", now: late - 1, started: map[string]chain.Slot{"a": 150, "b": 150}, wantGrant: true},
 		{name: "too late", now: late},
 		{name: "the managers were back in time", now: 900, started: map[string]chain.Slot{"a": late - 1}, wantGrant: true},
 		{name: "but an older survivor takes no turns", now: 900, started: map[string]chain.Slot{"a": late - 1}, older: true},

@@ -89,6 +89,9 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	m.reported.add(g.Signed.Block)
 	m.reported.add(g.Confirmed)
 	r.Started, r.Signed, r.Confirmed, r.Sealed = g.Started, g.Signed.Block, g.Confirmed, g.Sealed
+	if m.maySign(s.Lease, g) {
+		r.Epoch, r.LeaseEnd = s.Lease.Epoch, s.Lease.Last
+	}
 	r.Signing, r.Admission, r.Forked = n.Signing, n.Admission, m.forked(s, n)
 	if isolation := m.isolation.Load(); isolation != nil {
 		r.Isolation = *isolation

@@ -14,7 +14,7 @@ import (
 // events lists the kinds of lines in the history that can fire a job. Those of jobs cannot: see follows.
 var events = strings.Fields(`
 	alarm.backup alarm.blocks alarm.bootstrap alarm.config alarm.dirty alarm.doubled alarm.finality alarm.join
-	alarm.superseded alarm.votes
+	alarm.diverged alarm.superseded alarm.votes
 	backup.damaged backup.done backup.dropped backup.expired backup.found backup.set
 	chain.rolled_back cluster.chain cluster.finalized cluster.overlay cluster.recovered cluster.set
 	leader.transferred lease.granted lease.released lease.transferred maintenance.ended

@@ -1,0 +1,59 @@
+package control
+
+import (
+	"fmt"
+	"slices"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// A log that was put back from an image lacks the leases that were granted since. No grant may overlap them, not even
+// that of a takeover: an operator can vouch for an outside node, but not for a member of ours that signs [S15].
+
+// awaitsLostLease returns why a lease that the log lacks may still be running, or "".
+func awaitsLostLease(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
+	if now <= s.LostLeaseEnd {
+		return "a lease of the lost history has to run out, at " + chain.Clock(s.LostLeaseEnd.UnixMilli())
+	}
+	for _, id := range s.MemberIDs() {
+		// A later report may be on its way, and an impossible one must not stop production forever.
+		if last := unloggedSlot(s, peers[id].Report); last != 0 && now <= last+fsm.MaxLease && last <= now+2*fsm.MaxLease {
+			return fmt.Sprintf("member %s signs under a lease that this log lacks: were hosts put back from images?", id)
+		}
+	}
+	return ""
+}
+
+// unloggedSlot returns the last slot that a member has signed or may sign beyond the log's leases; 0 if there is none.
+func unloggedSlot(s *fsm.State, r health.Report) chain.Slot {
+	last := r.Signed.Slot
+	released := func(l fsm.Lease) bool { return l.Epoch == r.Epoch && l.Incarnation == r.Incarnation && l.Released }
+	if r.LeaseEnd > s.Lease.Last && !released(s.Lease) && !slices.ContainsFunc(s.Past, released) {
+		last = max(last, r.LeaseEnd)
+	}
+	if last <= s.Lease.Last {
+		return 0
+	}
+	return last
+}
+
+// unheardSigner returns a silent member that may sign, if no running manager outlived the last lease. The log may then
+// be an old one. Whatever it lacks was committed before the last of these managers started, and so ends by until.
+func unheardSigner(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (id string, until chain.Slot) {
+	for _, other := range s.MemberIDs() {
+		switch m, r := s.Members[other], peers[other].Report; {
+		case r.Incarnation == m.Incarnation && ranThrough(m, s.Lease):
+			return "", 0
+		case r.Incarnation == m.Incarnation && chain.SlotAt(m.Started) <= now+1: // or its clock was wrong
+			until = max(until, chain.SlotAt(m.Started)+fsm.MaxLease)
+		case r.Incarnation == "" && m.MaySign() && s.Lease.Epoch > 0:
+			id = other
+		}
+	}
+	if id == "" {
+		return "", 0
+	}
+	return id, until
+}

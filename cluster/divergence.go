@@ -1,0 +1,177 @@
+package cluster
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"roundtable/fsm"
+	"roundtable/logkey"
+)
+
+// Raft assumes that disks never forget. If hosts are put back from images, they can commit a second history, and raft
+// would splice it onto the first. So each request of a leader is compared with this member's log before raft sees it
+// (divergence_check.go). A leader of another history is a rival: it gets no acknowledgement and no vote, so only a
+// history that has a majority goes on [S14]. The other members then rebuild their state (divergence_resolve.go).
+
+var errOtherHistory = errors.New("this member has a different history: were hosts put back from images?")
+
+// rivalFor is how long a rival is remembered after its last request. Forgetting is safe: the next one is compared again.
+const rivalFor = 10 * time.Second
+
+// sender identifies a leadership, even if its term is used twice.
+type sender struct {
+	id      string
+	term    uint64
+	process uint64 // 0: unknown
+}
+
+func senderOf(req *raft.AppendEntriesRequest) sender {
+	return sender{string(req.ID), req.Term, requestStamp(req).process}
+}
+
+// rival is a member that has led with a history that contradicts ours.
+type rival struct {
+	sender
+	address     string
+	reason      string
+	incarnation string // in our state at that time; a new one shows that it has joined our history
+	heard       time.Time
+}
+
+// rivals is the set of current rivals. Safe for concurrent use.
+type rivals struct {
+	log   *slog.Logger
+	state func() *fsm.State
+	found chan struct{} // capacity 1: there is a new one
+	// conceding is set while this member gives its history up, and so must not help it to commit.
+	conceding atomic.Bool
+
+	mu   sync.Mutex
+	byID map[string]rival
+}
+
+func (r *rivals) add(from sender, address, reason string) {
+	r.log.Error("another member has a different history", logkey.Peer, from.id, logkey.Reason, reason)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.byID[from.id] = rival{from, address, reason, r.state().Members[from.id].Incarnation, time.Now()}
+	poke(r.found)
+}
+
+// prune forgets the rivals that are silent or have joined our history. The caller holds mu.
+func (r *rivals) prune() {
+	maps.DeleteFunc(r.byID, func(id string, v rival) bool {
+		return time.Since(v.heard) > rivalFor || r.state().Members[id].Incarnation != v.incarnation
+	})
+}
+
+// list returns the rivals, sorted by id.
+func (r *rivals) list() []rival {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.prune()
+	return slices.SortedFunc(maps.Values(r.byID), func(a, b rival) int { return strings.Compare(a.id, b.id) })
+}
+
+func (r *rivals) has(id string) bool {
+	return slices.ContainsFunc(r.list(), func(v rival) bool { return v.id == id })
+}
+
+// refuses reports whether a member's request must be refused. leading is set if it asks as a leader. A later leadership
+// of a rival is compared afresh.
+func (r *rivals) refuses(id string, leading *sender) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.prune()
+	v, known := r.byID[id]
+	if known && leading != nil && *leading != v.sender {
+		delete(r.byID, id)
+		known = false
+	}
+	if known {
+		v.heard = time.Now()
+		r.byID[id] = v
+	}
+	return known || r.conceding.Load()
+}
+
+// screen keeps other histories from raft. It belongs to the goroutine that feeds raft's main loop.
+type screen struct {
+	*transport
+	last      sender   // of the last request that was compared
+	committed position // when that sender was first compared: a leader never contradicts its own entries
+}
+
+// refuse answers a request of another history, and reports whether it did.
+func (s *screen) refuse(rpc *raft.RPC) bool {
+	var err error
+	switch req := rpc.Command.(type) {
+	case *raft.AppendEntriesRequest:
+		err = s.compare(senderOf(req), req.Addr, func() string { return s.check.conflict(req, s.committed) })
+	case *raft.InstallSnapshotRequest:
+		var data []byte
+		if data, err = io.ReadAll(rpc.Reader); err != nil {
+			break
+		}
+		rpc.Reader = bytes.NewReader(data)
+		from := sender{string(req.ID), req.Term, decodeStamp(req.Leader).process}
+		at := position{Term: req.LastLogTerm, Index: req.LastLogIndex}
+		s.drain() // the comparison reads the snapshot and the log
+		err = s.compare(from, req.Addr, func() string { return s.check.snapshotConflict(data, at, s.committed) })
+	case raft.WithRPCHeader:
+		return s.rivals.refuses(string(req.GetRPCHeader().ID), nil) && s.denyVote(*rpc, errOtherHistory)
+	}
+	if err != nil {
+		rpc.Respond(nil, err)
+	}
+	return err != nil
+}
+
+// compare returns errOtherHistory if a leader is a rival, or if conflict shows it to be one.
+func (s *screen) compare(from sender, address []byte, conflict func() string) error {
+	if s.rivals.refuses(from.id, &from) {
+		return errOtherHistory
+	}
+	if from != s.last {
+		s.drain()
+		s.last, s.committed = from, s.check.committed()
+	}
+	if node := s.node.Load(); node == nil || from.term < node.CurrentTerm() {
+		return nil // raft refuses it
+	}
+	if reason := conflict(); reason != "" {
+		s.rivals.add(from, string(address), reason)
+		return errOtherHistory
+	}
+	return nil
+}
+
+// drain waits until raft has finished the previous request, by handing it one of term 0, which it refuses.
+func (s *screen) drain() {
+	if s.last.term == 0 { // there was none, and raft may still be in term 0
+		return
+	}
+	outdated := raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: s.self}, RespChan: make(chan raft.RPCResponse, 1)}
+	select {
+	case s.rpcs <- outdated:
+	case <-s.stop:
+	}
+}
+
+// InstallSnapshot implements raft.Transport. It adds this leader's stamp.
+func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	stamped := *req
+	stamped.Leader = stamp{process: t.check.process}.encode()
+	return t.NetworkTransport.InstallSnapshot(id, target, &stamped, resp, data)
+}

@@ -1,0 +1,140 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/durable"
+	"roundtable/fsm"
+	"roundtable/logkey"
+)
+
+// ErrDiverged means that the cluster continues a history that contradicts this member's. The next Open sets the raft
+// log aside, and the member joins again.
+var ErrDiverged = errors.New("the cluster continues a different history")
+
+// divergedKey is set in the stable store from the moment a member concedes until its log is empty. Its value is what the
+// copy's name adds to that of the raft folder.
+var divergedKey = []byte("roundtable/diverged")
+
+// concedeTime bounds one attempt to concede.
+const concedeTime = 5 * time.Second
+
+// resolveDivergence ends this process once a rival's history has won.
+func (c *Cluster) resolveDivergence() {
+	for {
+		select {
+		case <-c.ctx.Done():
+			return
+		case <-c.rivals.found:
+		}
+		for _, r := range c.rivals.list() {
+			poke(c.rivals.found) // look again, as long as there are any
+			if !c.hasWon(r) {
+				continue
+			}
+			if err := c.concede(r); err != nil {
+				c.log.Warn("this member's history is not set aside yet", logkey.Peer, r.id, logkey.Err, err)
+				continue
+			}
+			c.fatal(fmt.Errorf("%w: %s", ErrDiverged, r.reason))
+			return
+		}
+		_ = clock.Sleep(c.ctx, tick)
+	}
+}
+
+// hasWon reports whether a rival commits entries without this member. Both histories can have a majority if an image is
+// older than a change of members. Then the longer one wins.
+func (c *Cluster) hasWon(r rival) bool {
+	ctx, cancel := context.WithTimeout(c.ctx, concedeTime)
+	defer cancel()
+	index, err := c.askMember(ctx, r.id, r.address, request{Op: opBarrier})
+	return err == nil && (index > c.check.commitIndex() || c.Barrier(ctx) != nil && c.ctx.Err() == nil)
+}
+
+// concede records the loss of this member's history in the rival's log, and marks ours to be set aside. Meanwhile it
+// helps no log to commit, so two histories cannot both concede.
+func (c *Cluster) concede(r rival) (err error) {
+	c.rivals.conceding.Store(true)
+	defer func() { c.rivals.conceding.Store(err == nil) }()
+	ctx, cancel := context.WithTimeout(c.ctx, concedeTime)
+	defer cancel()
+	lost := c.check.committedState()
+	fence := fsm.FenceHistory{LeaseEnd: lost.Lease.Last}
+	lines, _ := lost.Recent()
+	for _, line := range lines {
+		fence.Lines = append(fence.Lines, line.At)
+	}
+	text := fmt.Sprintf("had a history that the others lack (%s), as happens when hosts are put back from images. "+
+		"It keeps a copy in %s.diverged-* and joins again; changes made in that history are undone",
+		r.reason, filepath.Base(c.cfg.Dir))
+	switch err := c.proposeTo(ctx, r, fence); {
+	case errors.Is(err, errNotAppended), errors.Is(err, ErrUnknownOutcome):
+		return err
+	case err != nil: // such as a cluster that is held at an older entry version
+		c.log.Warn("the lost history is not fenced", logkey.Err, err)
+		text += ", and its jobs may run again"
+	}
+	if err := c.proposeTo(ctx, r, fsm.RaiseAlarm{Name: "diverged", Subject: c.cfg.ID, Text: text}); err != nil {
+		return err
+	}
+	return c.stores.Stable.Set(divergedKey, []byte(".diverged-"+c.cfg.Now().UTC().Format(copyTimeFormat)))
+}
+
+// proposeTo has a rival commit a command, once for this process.
+func (c *Cluster) proposeTo(ctx context.Context, r rival, cmd fsm.Command) error {
+	key := fmt.Sprintf("diverged-%x-%s", c.check.process, cmd.Kind())
+	body, err := fsm.Encode(fsm.Entry{At: c.cfg.Now().UnixMilli(), By: c.cfg.ID, Key: key, Command: cmd})
+	if err == nil {
+		_, err = c.askMember(ctx, r.id, r.address, request{Op: opPropose, Entry: body})
+	}
+	return err
+}
+
+// disagreesWith returns a rival if this member has no other leader to follow; otherwise "".
+func (c *Cluster) disagreesWith() string {
+	list := c.rivals.list()
+	if leader, _ := c.Leader(); len(list) == 0 || leader != "" && !c.rivals.has(leader) {
+		return ""
+	}
+	return list[0].id
+}
+
+// setAsideLostHistory copies the raft folder and empties the log, if the last process has conceded. The member keeps its
+// group and the others' addresses, and fills like one that lost its log. It can be interrupted at any point.
+func (c *Cluster) setAsideLostHistory() error {
+	suffix, err := storedText(c.stores.Stable, divergedKey)
+	if err != nil || suffix == "" {
+		return err
+	}
+	dir, err := filepath.EvalSymlinks(c.cfg.Dir)
+	if err != nil || c.cfg.Dir == "" {
+		return errors.Join(ErrDiverged, err)
+	}
+	saved := filepath.Clean(c.cfg.Dir) + suffix
+	if _, err = os.Stat(saved); errors.Is(err, fs.ErrNotExist) {
+		err = errors.Join(os.RemoveAll(saved+".part"), copyFolder(dir, saved))
+	}
+	if err == nil {
+		err = emptyLog(c.stores, filepath.Join(dir, "snapshots"))
+	}
+	if err != nil {
+		return err
+	}
+	c.log.Warn("this member's history was set aside", "copy", saved)
+	return c.stores.Stable.Set(divergedKey, nil)
+}
+
+// emptyLog removes raft's entries, snapshots and term.
+func emptyLog(s Stores, snapshots string) error {
+	last, err := s.Log.LastIndex()
+	return errors.Join(err, os.RemoveAll(snapshots), os.Mkdir(snapshots, 0o700), durable.Sync(filepath.Dir(snapshots)),
+		s.Log.DeleteRange(0, last), s.Stable.SetUint64(currentTerm, 0))
+}

@@ -1,0 +1,78 @@
+package cluster
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/fnv"
+
+	"github.com/hashicorp/raft"
+)
+
+// What a leader adds to its entries and requests, so that a follower can compare histories. Both go into fields that
+// raft carries but does not interpret, so older programs ignore them and no entry version is needed.
+
+// A stamp is a number from a leader, with the process that wrote it. The zero stamp means unknown.
+//
+// In an entry's Extensions, the number is an index that was committed when the entry was appended: raft itself forgets
+// its commit index at a restart. In a request's Leader field, which Addr has replaced, it is the hash of the entry that
+// precedes the request's entries.
+type stamp struct {
+	process uint64 // drawn at random
+	number  uint64
+}
+
+// stampPrefix distinguishes a stamp from the address that older programs send.
+const stampPrefix = "\x00\x01"
+
+func (s stamp) encode() []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64([]byte(stampPrefix), s.process), s.number)
+}
+
+func decodeStamp(b []byte) stamp {
+	b, ok := bytes.CutPrefix(b, []byte(stampPrefix))
+	if !ok || len(b) < 16 {
+		return stamp{}
+	}
+	return stamp{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}
+}
+
+func requestStamp(req *raft.AppendEntriesRequest) stamp {
+	return decodeStamp(req.Leader) //nolint:staticcheck // see stamp
+}
+
+// entryHash covers an entry's stamp too, so equal commands of two leaders differ.
+func entryHash(l *raft.Log) uint64 {
+	h := fnv.New64a()
+	_, _ = h.Write(l.Extensions) // a hash never fails
+	_, _ = h.Write(l.Data)
+	return h.Sum64()
+}
+
+// stampedLog stamps the entries that this member appends as the leader.
+type stampedLog struct {
+	raft.LogStore
+	check *historyCheck
+}
+
+func (s stampedLog) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
+
+func (s stampedLog) StoreLogs(logs []*raft.Log) error {
+	if node := s.check.node.Load(); node != nil && node.State() == raft.Leader {
+		encoded := stamp{s.check.process, s.check.commitIndex()}.encode()
+		for _, l := range logs {
+			l.Extensions = encoded
+		}
+	}
+	return s.LogStore.StoreLogs(logs)
+}
+
+// stamped returns a copy of this leader's request with its stamp.
+func (h *historyCheck) stamped(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+	s := stamp{process: h.process}
+	if previous, ok := h.entry(req.PrevLogEntry); ok && previous.Term == req.PrevLogTerm {
+		s.number = entryHash(&previous)
+	}
+	out := *req
+	out.Leader = s.encode() //nolint:staticcheck // see stamp
+	return &out
+}
