@@ -228,10 +228,12 @@ endif
 # The cluster in virtual time. sim: SEEDS schedules of faults, a failing one shrunk; with a Go runtime that leaves less to
 # chance, so that a seed repeats. sim-day: what a day of it costs. mutants: each guard taken away, and which test sees it.
 SEEDS ?= 5000
+PUT_BACK_SEEDS ?= 1000
 SIM   := $(CURDIR)/.tools/overlay
 sim:
 	test/sim/exact/overlay.sh $(SIM)
 	ROUNDTABLE_SEEDS=$(SEEDS) ROUNDTABLE_SHRINK=1 go test -overlay $(SIM)/overlay.json -count=1 -timeout 60m -v -run 'TestSeeds|TestSchedules|TestShrink|TestHistories' ./test/sim
+	ROUNDTABLE_SEEDS=$(PUT_BACK_SEEDS) go test -overlay $(SIM)/overlay.json -count=1 -timeout 60m -v -run TestPutBackSeeds ./test/sim
 
 sim-day:
 	ROUNDTABLE_DAY=24h go test -count=1 -timeout 60m -v -run TestClusterDay ./test/sim

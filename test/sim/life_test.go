@@ -132,7 +132,8 @@ func (idleCommand) Execute(ctx context.Context, _ runner.Attempt) runner.Result 
 	return runner.Result{End: fsm.EndFinal}
 }
 
-// exits handles a manager's report that it and its node must exit: allowed for a stalled disk and for a clock jump.
+// exits handles a manager's report that it and its node must exit: allowed for a stalled disk, a clock jump, and a
+// lost history.
 func (w *world) exits(l life, g *gate, err error) {
 	m := l.of
 	if l.killed() {
@@ -142,7 +143,8 @@ func (w *world) exits(l life, g *gate, err error) {
 	lately := time.Since(m.thawed) < 5*time.Second // it was frozen itself when its disk's stall ended
 	w.mu.Unlock()
 	stalled := errors.Is(err, cluster.ErrStalled) && (m.disk.frozen() != nil || lately)
-	if !errors.Is(err, errClockJump) && !stalled {
+	diverged := errors.Is(err, cluster.ErrDiverged) && w.wentBack.Load()
+	if !errors.Is(err, errClockJump) && !stalled && !diverged {
 		w.fail(fmt.Errorf("%s: fatal: %w", m.id, err))
 		return
 	}

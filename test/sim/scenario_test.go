@@ -18,10 +18,17 @@ func scenario(t *testing.T, producers int, story func(*world) error) {
 // preparedScenario is scenario with a change of the world before its members start.
 func preparedScenario(t *testing.T, producers int, prepare func(*world), story func(*world) error) {
 	t.Helper()
+	s := schedule{Seed: 3, Wire: span(2 * time.Millisecond), P2P: span(10 * time.Millisecond), Producers: producers}
+	scheduledScenario(t, s, prepare, story)
+}
+
+// scheduledScenario is preparedScenario in the world of a schedule, whose steps it ignores.
+func scheduledScenario(t *testing.T, s schedule, prepare func(*world), story func(*world) error) {
+	t.Helper()
 	var w *world
 	var err error
 	bubble(t, func() {
-		w = makeWorld(schedule{Seed: 3, Wire: span(2 * time.Millisecond), P2P: span(10 * time.Millisecond), Producers: producers})
+		w = makeWorld(s)
 		w.history.off = true
 		prepare(w)
 		if err = errors.Join(w.startAll(w.members...), w.settle()); err == nil {

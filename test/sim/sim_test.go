@@ -94,21 +94,25 @@ func (c *costs) log(t *testing.T) {
 	t.Logf("speed: %.0f s of cluster time in %.1f s of CPU: %.0f times as fast", c.virtual.Seconds(), c.cpu.Seconds(), c.virtual.Seconds()/c.cpu.Seconds())
 }
 
-// TestSeeds runs the seeds sequentially, because the libraries' random numbers are shared by the process.
-func TestSeeds(t *testing.T) {
-	first, last := uint64(1), seedsByDefault
+// seedRange returns the seeds that the environment selects, or else the first count.
+func seedRange(t *testing.T, count uint64) (first, last uint64) {
+	if text := os.Getenv("ROUNDTABLE_SEED"); text != "" {
+		return number(t, text), number(t, text)
+	}
 	if text := os.Getenv("ROUNDTABLE_SEEDS"); text != "" {
 		from, to, ok := strings.Cut(text, "-")
 		if !ok {
 			from, to = "1", from
 		}
-		first, last = number(t, from), number(t, to)
+		return number(t, from), number(t, to)
 	}
+	return 1, count
+}
+
+// TestSeeds runs the seeds sequentially, because the libraries' random numbers are shared by the process.
+func TestSeeds(t *testing.T) {
+	first, last := seedRange(t, seedsByDefault)
 	verbose := os.Getenv("ROUNDTABLE_SEED") != ""
-	if verbose {
-		first = number(t, os.Getenv("ROUNDTABLE_SEED"))
-		last = first
-	}
 	c := &costs{missed: map[string][]int{}}
 	for seed := first; seed <= last; seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
