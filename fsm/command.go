@@ -118,6 +118,7 @@ var kinds = map[string]struct {
 	BoundLostLog{}.Kind():  {decoder[BoundLostLog], 7},
 	ClearFiring{}.Kind():   {decoder[ClearFiring], 8},
 	FenceHistory{}.Kind():  {decoder[FenceHistory], 9},
+	ConfirmLog{}.Kind():    {decoder[ConfirmLog], outageSince},
 }
 
 func decoder[C Command](b []byte) (Command, error) {

@@ -269,6 +269,7 @@ func (c AbandonAttempt) apply(s *State, e Entry) error {
 // endAttempt ends p's attempt, and the firing if nothing of it is left.
 func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 	f := j.Firing
+	interrupted := p.Attempt.ID <= f.Marked
 	j.Runner, p.Attempt, p.Ended = p.Attempt.On.Name(), nil, e.At
 	if !f.Failed && (last.Text != "" || p.Failures+p.Laters > 0) { // a retry that succeeds clears the error
 		f.Text = jobText(last.Text, maxJobText)
@@ -287,6 +288,9 @@ func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 			s.recordJobHealth(j, e, "")
 		}
 	case EndError:
+		if interrupted { // it uses up no retry, so that another attempt can look for the proof
+			break
+		}
 		p.Failures, p.Laters, p.FailedOn = p.Failures+1, 0, j.Runner
 		// An action whose outcome is unknown has not failed yet [J4]. Items have their own retries.
 		f.Failed = f.Failed || p.Failures > j.Spec.Retries && !j.Unsettled() || f.Trigger.Kind == TriggerRemoval

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// LostLog bounds the part of the log that a recovery has lost. The job may have fired in it without a record [J6].
+// LostLog bounds the part of the log that a recovery or an outage may have lost. The job may have fired in it without a
+// record [J6].
 type LostLog struct {
 	Until int64  `json:"until"`          // Unix ms
 	Head  uint32 `json:"head,omitempty"` // a block after Until, for a schedule by blocks; 0: none was seen yet
@@ -59,18 +60,23 @@ func (s *State) markInDoubt(j *Job, e Entry, reason string) {
 }
 
 // doubtJobs marks whatever the lost members may have fired. Commands and workers are marked too: they run
-// again, but an action that follows them must not.
+// again, but an action that follows them must not. Attempts may be running, and an earlier mark that is still open is
+// widened.
 //
 // A cluster that is held at version 6 cannot store the marks, so there the actions concerned are disabled instead.
 func (s *State) doubtJobs(e Entry, lost Unrecorded) {
-	examined := s.useVersion(proofSince)
-	if examined {
+	examined, live, before := s.useVersion(proofSince), s.useVersion(outageSince), s.Jobs
+	if live {
+		s.Unrecorded = s.Unrecorded.followedBy(lost)
+	} else if examined {
 		s.Unrecorded = lost
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.Jobs)) {
 		unmarked, _ := s.job(id) // it exists
 		j, _ := s.job(id)
-		if examined {
+		if live {
+			j.LostSince = earliestOpenLoss(before, id, lost.Since)
+		} else if examined {
 			j.LostSince = s.lostSince(j)
 		}
 		j.Lost, j.Queue = LostLog{Until: max(lost.Until, j.Lost.Until)}, slices.Clone(j.Queue)
@@ -79,6 +85,10 @@ func (s *State) doubtJobs(e Entry, lost Unrecorded) {
 		}
 		if j.Firing != nil {
 			j.Firing.Trigger.MayRepeat = true
+		}
+		if live && j.NeedsProof() {
+			// The search begins at once, while the log still knows the other jobs' transactions of that time.
+			j.Firing.Marked, j.Firing.Pieces[0].Laters = e.Index, 0
 		}
 		switch isAction := j.Spec.Kind == JobAction; {
 		case s.useVersion(7):

@@ -41,6 +41,9 @@ type Firing struct {
 	// Version 7.
 	Doubt   string `json:"doubt,omitempty"`   // why its action may have taken effect; nothing is signed while it is set
 	Settled bool   `json:"settled,omitempty"` // the operator has said that it has not
+
+	// Marked is the index at which the action was last marked while it was under way [J6]. Version 9.
+	Marked uint64 `json:"marked,omitempty"`
 }
 
 // Piece is the unit of work that is handed out and retried.

@@ -14,6 +14,14 @@ type Unrecorded struct {
 	Until int64 `json:"until"`
 }
 
+// followedBy returns next, joined with u if the members have had no time to offer their job files between the two.
+func (u Unrecorded) followedBy(next Unrecorded) Unrecorded {
+	if u.Until == 0 || next.Since > u.Until+settleAfter {
+		return next
+	}
+	return Unrecorded{Since: min(u.Since, next.Since), Until: max(u.Until, next.Until)}
+}
+
 // NeedsProof reports whether the job's firing must not sign, because it may repeat an action that the log lacks [J6].
 func (j Job) NeedsProof() bool {
 	return j.Spec.Kind == JobAction && j.Firing != nil && j.Firing.Trigger.MayRepeat
@@ -31,6 +39,9 @@ func (s *State) earliestJoin() (at int64) {
 
 // lastRecorded returns a time up to which the log is known to be complete, before any recovery that ends it.
 func (s *State) lastRecorded() int64 {
+	if s.Continuity.At != 0 {
+		return s.completeUntil()
+	}
 	for _, line := range slices.Backward(s.History) {
 		if line.At > s.Unrecorded.Until {
 			return line.At
@@ -39,7 +50,23 @@ func (s *State) lastRecorded() int64 {
 	return s.Unrecorded.Since
 }
 
-// lostSince returns from when on a job may have fired without a record, during a recovery.
+// earliestOpenLoss returns from when on a job may have fired without a record, if the log has a new gap from since.
+func earliestOpenLoss(jobs map[string]Job, id string, since int64) int64 {
+	inherited := false // a job of the line has a marked firing, but no span of its own
+	for _, name := range followedJobs(jobs, id) {
+		j := jobs[name]
+		open := inherited || j.MayHaveFired() || j.dueInLostLog()
+		if inherited = open && j.Lost.Until == 0; open && !inherited {
+			since = min(since, j.LostSince)
+		}
+	}
+	if inherited {
+		return 0
+	}
+	return since
+}
+
+// lostSince is earliestOpenLoss for entry version 8.
 func (s *State) lostSince(j Job) int64 {
 	since := s.Unrecorded.Since
 	if j.Firing != nil {
@@ -84,29 +111,34 @@ func (s *State) SpanOfDoubt(j Job) Unrecorded {
 	span := Unrecorded{Since: f.Started - clockMargin}
 	if f.Trigger.MayRepeat {
 		span = Unrecorded{Until: f.Started + settleAfter}
-		for _, id := range followedJobs(s.Jobs, j.Spec.ID) { // a follower may have only the mark that it inherited
-			if marked := s.Jobs[id]; marked.Lost.Until != 0 {
+		jobs := withKey(s.Jobs, j.Spec.ID, j)
+		for _, id := range followedJobs(jobs, j.Spec.ID) { // a follower may have only the mark that it inherited
+			if marked := jobs[id]; marked.Lost.Until != 0 {
 				span = Unrecorded{Since: max(marked.LostSince-clockMargin, 0), Until: marked.Lost.Until + settleAfter}
 				break
 			}
 		}
 	}
+	if j.InDoubt() && s.VersionInUse() < outageSince { // the cause may be an outage that is later than the stored mark
+		span.Until = max(span.Until, f.Started+settleAfter)
+	}
 	if f.Trigger.Kind == TriggerSchedule && (when.Every != 0 || when.Cron != "") {
 		span.Since = max(span.Since, f.Trigger.At-clockMargin)
 	}
 	if f.Tx != nil {
-		span.Until = max(span.Until, f.Tx.Expires)
+		span = Unrecorded{Since: min(span.Since, f.Started-clockMargin), Until: max(span.Until, f.Tx.Expires)}
 	}
-	span.Since = max(span.Since, j.afterLastTransaction())
+	span.Since = max(span.Since, s.afterLastTransaction(j))
 	return span
 }
 
 // afterLastTransaction returns the moment after the job's last recorded transaction; 0 if it is unknown.
-func (j Job) afterLastTransaction() int64 {
+func (s *State) afterLastTransaction(j Job) int64 {
 	for _, r := range slices.Backward(j.Results) {
 		if r.Outcome == JobDone || r.Outcome == JobUnneeded {
 			// A later one, or one that the operator has settled, says nothing about the lost part of the log.
-			if r.Block != 0 && j.Succeeded <= j.Lost.Until {
+			betweenGaps := s.Continuity.At != 0 && r.Ended > j.LostSince
+			if r.Block != 0 && j.Succeeded <= j.Lost.Until && !betweenGaps {
 				return j.Succeeded + 1
 			}
 			break
@@ -130,6 +162,8 @@ func (c ClearFiring) apply(s *State, e Entry) error {
 		return err
 	case j.InDoubt():
 		return ErrJobInDoubt.with("%q", c.ID)
+	case c.Attempt <= j.Firing.Marked:
+		return ErrJobStale.with("the time that %q must search has changed during attempt %d", c.ID, c.Attempt)
 	}
 	s.clearMark(&j, e)
 	s.putJob(j)

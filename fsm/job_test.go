@@ -391,5 +391,8 @@ func frozenJobSteps() []step {
 
 		// Version 8.
 		fireJob(func(c *FireJob) { c.Displaced = 2 }), clearFiring, reportOn(0, ReportAttempt{End: EndUnneeded}),
+
+		// Version 9.
+		confirmLog(false), request, fireJob(), confirmLog(true), clearFiring, failPiece(0), as(ConfirmLog{}),
 	)
 }

@@ -73,10 +73,11 @@ type State struct {
 	Standstill Standstill  `json:"standstill,omitzero"` // the current or last turn
 
 	// Entry version 8.
-	Unrecorded Unrecorded `json:"unrecorded,omitzero"` // what the last recovery may have lost
+	Unrecorded Unrecorded `json:"unrecorded,omitzero"` // what the last recovery or outage may have lost
 
 	// Entry version 9.
 	LostLeaseEnd chain.Slot `json:"lost_lease_end,omitempty"` // the last slot that a lost history may have leased [S15]
+	Continuity   Continuity `json:"continuity,omitzero"`
 }
 
 // Request remembers the result of an entry with an idempotency key.

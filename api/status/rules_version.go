@@ -20,7 +20,7 @@ var featuresByVersion = map[uint32][]string{
 	8: {"canceling an operation at any step", "retrying a rollout that a fault interrupted",
 		"operations that stop the only node", "a second automatic restore within an hour"},
 	9: {
-		"checking jobs against the chain after all hosts were down",
+		"the full check of jobs after all hosts were down",
 	},
 }
 

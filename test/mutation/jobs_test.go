@@ -8,6 +8,7 @@ const (
 	jobActsOnce  = "an action takes effect once [J4]"
 	jobNoGap     = "a range has no gap [J5]"
 	jobDoubted   = "a missing record is no proof [J6]"
+	jobOutage    = "a log is not believed across an outage [J7]"
 
 	jobPlanner = "internal/jobs/schedule"
 )
@@ -60,6 +61,30 @@ var _ = register(
 		edits: []string{", MayRepeat: mayRepeat}", "}"},
 		pkg:   jobPlanner, by: []string{"TestSeedsWithRecoveries"},
 		world: "a report runs again after a recovery, and so does the transfer that follows it",
+	},
+	mutant{
+		name: "job: an outage marks nothing", guard: jobOutage, file: "fsm/job_outage.go",
+		edits: []string{"if c.Outage {", "if false {"},
+		pkg:   jobPlanner, by: []string{"TestSeedsWithImages"},
+		world: "hosts that were restored from images pay again",
+	},
+	mutant{
+		name: "job: a leader fires before it has marked an outage", guard: jobOutage, file: jobPlanner + "/leader.go",
+		edits: []string{"if ready && len(s.Jobs) > 0 {", "if ready || len(s.Jobs) > 0 {"},
+		pkg:   jobPlanner, by: []string{"TestSeedsWithImages"},
+		world: "as above, when the mark is delayed",
+	},
+	mutant{
+		name: "job: a second outage forgets the first", guard: jobOutage, file: "fsm/job_doubt.go",
+		edits: []string{"earliestOpenLoss(before, id, lost.Since)", `earliestOpenLoss(before, "", lost.Since)`},
+		pkg:   "fsm", by: []string{"TestASecondOutageWidensOnlyAnOpenMark"},
+		world: "as above, when the restored hosts reboot once more",
+	},
+	mutant{
+		name: "job: the proof of an older span counts", guard: jobDoubted, file: "fsm/job_proof.go",
+		edits: []string{"case c.Attempt <= j.Firing.Marked:", "case false:"},
+		pkg:   "fsm", by: []string{"TestAMarkOvertakesARunningAttempt"},
+		world: "a firing is cleared although nobody has searched the blocks with its lost payment",
 	},
 	mutant{
 		name: "job: a search with a hole lets a transaction expire", guard: jobActsOnce,

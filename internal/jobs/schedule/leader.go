@@ -41,7 +41,7 @@ const (
 )
 
 // Lead fires the jobs and replaces lost attempts until ctx ends. It runs only while this member leads; since is when it
-// had applied all entries of earlier leaders. Without jobs it proposes nothing and sets no timer.
+// had applied all entries of earlier leaders. Without jobs it only confirms the log.
 func Lead(ctx context.Context, c Config, since time.Time) {
 	if c.Clock == nil {
 		c.Clock = func() (bool, time.Duration) { return false, 0 }
@@ -60,9 +60,12 @@ func Lead(ctx context.Context, c Config, since time.Time) {
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		s, changed := c.Cluster.View()
-		if timer.Stop(); len(s.Jobs) > 0 {
-			timer.Reset(l.reconcile(ctx, s))
+		now, off := c.Now(), l.clockIsOff() // read once, so that no jump of the clock falls between the check and the plan
+		ready, again := l.confirm(ctx, s, now, off)
+		if ready && len(s.Jobs) > 0 {
+			again = l.reconcile(ctx, s, now, off)
 		}
+		timer.Reset(again)
 		select {
 		case <-ctx.Done():
 		case <-changed:
@@ -82,6 +85,14 @@ type leader struct {
 	rests     map[string]rest     // by job
 	answers   chan answer
 	proposals sync.WaitGroup
+
+	continuous   bool      // no outage came before this leadership, or the jobs are marked for it
+	confirmAfter time.Time // the end of the pause after a failed confirmation
+}
+
+func (l *leader) clockIsOff() bool {
+	off, apart := l.Clock()
+	return off || apart > maxApart
 }
 
 // rest is a job's pause after failed proposals. A refusal changes the state's index too, and so wakes the loop at once.
@@ -95,9 +106,9 @@ type answer struct {
 	err error
 }
 
-// reconcile proposes the next step of every job, and returns when to look again if the state does not change.
-func (l *leader) reconcile(ctx context.Context, s *fsm.State) time.Duration {
-	now := l.Now()
+// reconcile proposes the next step of every job, and returns when to look again if the state does not change. Nothing
+// starts while the clock is off.
+func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, off bool) time.Duration {
 	l.watch.update(s, now)
 	maps.DeleteFunc(l.rests, func(id string, _ rest) bool { return s.Jobs[id].Revision == 0 })
 	in := newLook(s, l.Cluster.Peers(), now)
@@ -105,7 +116,6 @@ func (l *leader) reconcile(ctx context.Context, s *fsm.State) time.Duration {
 	for id, d := range l.proposed {
 		in.reserve(s.Jobs[id], d)
 	}
-	off, apart := l.Clock()
 	again := lookAgain
 	for _, j := range inTurn(s) {
 		id := j.Spec.ID
@@ -117,7 +127,7 @@ func (l *leader) reconcile(ctx context.Context, s *fsm.State) time.Duration {
 			continue
 		}
 		d := decision{command: l.watch.abandon(s, j, now)}
-		if d.command == nil && !off && apart <= maxApart {
+		if d.command == nil && !off {
 			d = in.plan(j)
 		}
 		if d.command != nil {

@@ -26,8 +26,8 @@ func TestTheLeaderFiresOnTimeUnlessItsClockIsOff(t *testing.T) {
 		w.lead("a")
 		before, _ := w.processes["a"].View()
 		time.Sleep(time.Hour)
-		if after, _ := w.processes["a"].View(); after != before {
-			t.Error("there are entries without a job")
+		if after, _ := w.processes["a"].View(); after.Index-before.Index > 121 {
+			t.Errorf("got %d entries in an hour without a job, want two confirmations a minute", after.Index-before.Index)
 		}
 		spec := periodic
 		spec.When.Every = 1234

@@ -138,10 +138,10 @@ func followedBlock(j fsm.Job, t fsm.Trigger) uint32 {
 	return t.Block
 }
 
-// boundLostLog waits for a block that is newer than a recovery. Only later blocks are certain not to have fired [J6].
+// boundLostLog waits for a block that is newer than the mark. Only later blocks are certain not to have fired [J6].
 func (l *look) boundLostLog(j fsm.Job) decision {
 	if l.headTime <= j.Lost.Until {
-		return stuck(j.Lost.Until, "no synced node has reported a block since the recovery")
+		return stuck(j.Lost.Until, "no synced node has reported a block since the cluster was down")
 	}
 	return decision{command: fsm.BoundLostLog{ID: j.Spec.ID, Lost: fsm.LostLog{Until: j.Lost.Until, Head: l.head}}}
 }
@@ -212,7 +212,7 @@ func (l *look) fireWhenDue(j fsm.Job) decision {
 			why = fmt.Sprintf("firing %d was still running", last.Firing)
 		}
 		if fire.MayRepeat(j) {
-			why = "the log of that time was lost, so it may or may not have fired"
+			why = "the log has no record of that time"
 		}
 		fire.Skip = fmt.Sprintf("it was due at %s: %s", dueText(j), cmp.Or(d.wait, why))
 		d.command, d.starts = fire, false

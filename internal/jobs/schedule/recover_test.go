@@ -44,6 +44,15 @@ type ledger struct {
 	restored map[string]int64     // by member: Unix ms, from when its node has blocks
 	signed   int
 	settled  int
+
+	searches bool      // attempts look for a proof in the blocks
+	blocks   []payment // oldest first
+	proven   int
+}
+
+type payment struct {
+	job, tx string
+	at      int64 // Unix ms
 }
 
 // occasion names what a firing pays for.
@@ -70,12 +79,40 @@ func (l *ledger) execute(ctx context.Context, p *process, a runner.Attempt) runn
 		return runner.Result{End: fsm.EndFinal, Block: uint32(a.Job.Firing.Trigger.At-l.born.UnixMilli()) / 10_000}
 	}
 	if a.Job.NeedsProof() && a.Job.Firing.Tx == nil {
-		return runner.Result{End: fsm.EndInDoubt, Text: "the node lacks blocks of that time"}
+		if proven, err := l.prove(ctx, p, a); err != nil {
+			return runner.Failed(err)
+		} else if !proven {
+			return runner.Result{End: fsm.EndInDoubt, Text: "the blocks do not rule the action out"}
+		}
 	}
 	if err := l.pay(ctx, p, a); err != nil {
 		return runner.Failed(err)
 	}
 	return runner.Result{End: fsm.EndFinal, Block: l.lib()}
+}
+
+// prove clears a firing if its span has no payment of the job that the log lacks.
+func (l *ledger) prove(ctx context.Context, p *process, a runner.Attempt) (proven bool, err error) {
+	if !l.searches {
+		return false, nil
+	}
+	state, _ := p.View()
+	span := state.SpanOfDoubt(a.Job)
+	if err := clock.Sleep(ctx, time.Until(time.UnixMilli(span.Until))); err != nil {
+		return false, err
+	}
+	l.locked(func() {
+		proven = !slices.ContainsFunc(l.blocks, func(b payment) bool {
+			return b.job == a.Work.Job && b.at >= span.Since && b.at <= span.Until && !state.HasTransaction(b.tx)
+		})
+	})
+	if !proven {
+		return false, nil
+	}
+	if _, err = p.Propose(ctx, fsm.ClearFiring{ID: a.Work.Job, Attempt: a.Work.Attempt}, ""); err == nil {
+		l.locked(func() { l.proven++ })
+	}
+	return true, err
 }
 
 func (l *ledger) pay(ctx context.Context, p *process, a runner.Attempt) error {
@@ -96,6 +133,7 @@ func (l *ledger) pay(ctx context.Context, p *process, a runner.Attempt) error {
 			l.Errorf("paid twice: %s", occasion(a.Job))
 		}
 		l.included[tx.ID], l.paid[occasion(a.Job)] = true, time.Now()
+		l.blocks = append(l.blocks, payment{a.Work.Job, tx.ID, time.Now().UnixMilli()})
 	})
 	if err := clock.Sleep(ctx, 6*time.Second); err != nil {
 		return err
@@ -154,21 +192,37 @@ func (l *ledger) recoverFrom(survivor string, rng *rand.Rand) {
 	l.lead(survivor)
 }
 
-func runRecoverySeed(t *testing.T, seed uint64, dir string) (settled int) {
-	l := &ledger{world: newWorld(t, seed, dir), paid: map[string]time.Time{}, included: map[string]bool{},
+// startLedger starts the members and the payments.
+func startLedger(w *world, rng *rand.Rand, searches bool) *ledger {
+	l := &ledger{world: w, searches: searches, paid: map[string]time.Time{}, included: map[string]bool{},
 		restored: map[string]int64{}}
 	l.world.execute = l.execute
-	rng := rand.New(rand.NewPCG(seed, 1))
+	skew := maxSkew
+	if searches { // a span allows for clocks that are 2 s ahead of the chain
+		skew = 4 * time.Second
+	}
 	for _, id := range members {
-		l.skew[id] = time.Duration(rng.Int64N(int64(maxSkew))) - maxSkew/2
+		l.skew[id] = time.Duration(rng.Int64N(int64(skew))) - skew/2
 		l.start(id)
 	}
 	for _, spec := range payments() {
 		l.add(spec)
 	}
 	l.lead("a")
+	return l
+}
+
+func (l *ledger) request() {
+	time.Sleep(time.Millisecond) // the time tells requests apart
+	// The queue may be full.
+	_, _ = l.append(fsm.Entry{At: time.Now().UnixMilli(), By: "a", Command: fsm.QueueJob{ID: "manual"}})
+}
+
+func runRecoverySeed(t *testing.T, seed uint64, dir string) (settled int) {
+	rng := rand.New(rand.NewPCG(seed, 1))
+	l := startLedger(newWorld(t, seed, dir), rng, false)
 	for range 6 {
-		_, _ = l.append(fsm.Entry{At: time.Now().UnixMilli(), By: "a", Command: fsm.QueueJob{ID: "manual"}}) // may be full
+		l.request()
 		time.Sleep(time.Duration(rng.IntN(3000)) * time.Millisecond)
 		switch member := members[rng.IntN(3)]; rng.IntN(3) {
 		case 0:
@@ -181,17 +235,22 @@ func runRecoverySeed(t *testing.T, seed uint64, dir string) (settled int) {
 		l.disturb(rng)
 		l.settle()
 	}
+	l.awaitPayments()
+	return l.settled
+}
+
+// awaitPayments waits until each periodic job has paid again, and ends the world.
+func (l *ledger) awaitPayments() {
 	l.locked(func() { l.lossy = false })
 	for _, id := range []string{"every", "cron", "blocks", "follower"} {
 		for healed, done := time.Now(), l.job(id).Counts.Done; l.job(id).Counts.Done == done; time.Sleep(time.Second) {
 			if l.settle(); time.Since(healed) > 10*time.Minute {
-				t.Errorf("%s does not recover: %+v, firing %+v", id, l.job(id), l.job(id).Firing)
+				l.Errorf("%s does not recover: %+v, firing %+v", id, l.job(id), l.job(id).Firing)
 				break
 			}
 		}
 	}
 	l.end()
-	return l.settled
 }
 
 // TestSeedsWithRecoveries adds to the faults of TestSeeds recoveries from a stale survivor, nodes that are restored

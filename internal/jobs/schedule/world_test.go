@@ -49,6 +49,9 @@ type process struct {
 	changed         chan struct{}
 }
 
+// maxDelay is how late a proposal may arrive.
+const maxDelay = 20 * time.Second
+
 var (
 	members    = []string{"a", "b", "c"}
 	errUnknown = errors.New("the outcome is unknown")
@@ -175,7 +178,11 @@ func (p *process) Peers() map[string]health.Peer {
 		for id, other := range p.w.processes {
 			r := health.Report{Incarnation: other.incarnation, Node: "running", Fit: true, LIB: p.w.lib()}
 			r.Head = chain.Block{Num: r.LIB + 2, Slot: chain.SlotAt(time.Now().UnixMilli())}
-			peers[id] = health.Peer{Alive: !other.cut && other.ctx.Err() == nil, Seen: p.now(), Report: r}
+			peer := health.Peer{Alive: !other.cut && other.ctx.Err() == nil, Report: r}
+			if peer.Alive {
+				peer.Seen = p.now()
+			}
+			peers[id] = peer
 		}
 	})
 	return peers
@@ -194,7 +201,7 @@ func (p *process) Propose(ctx context.Context, c fsm.Command, _ string) (uint64,
 		return w.append(e)
 	}
 	arriveLate := func() {
-		delay := time.Duration(w.roll(20_000, p.id, c.Kind(), "delay")) * time.Millisecond
+		delay := time.Duration(w.roll(int(maxDelay.Milliseconds()), p.id, c.Kind(), "delay")) * time.Millisecond
 		w.wg.Go(func() {
 			time.Sleep(delay)
 			_, _ = w.append(e)

@@ -66,7 +66,10 @@ func (r *run) deliver(ctx context.Context) (inclusion, error) {
 			return inclusion{}, later{err}
 		}
 	}
-	if job, err = r.job(); err == nil && job.NeedsProof() {
+	if job, err = r.job(); err == nil {
+		job, err = r.markUnfinalized(ctx, job)
+	}
+	if err == nil && job.NeedsProof() {
 		err = r.prove(ctx, job)
 	}
 	if err != nil {

@@ -277,7 +277,11 @@ func (w *world) ComputeTransaction(ctx context.Context, t node.Transaction) erro
 
 func (w *world) SendTransaction(ctx context.Context, t node.Transaction) (uint32, error) {
 	return 0, w.call(ctx, "send", func() error {
-		if f := w.job().Firing; f.Tx == nil || hex.EncodeToString(f.Tx.Packed) != t.Packed {
+		committed := false
+		for _, j := range w.state.Jobs {
+			committed = committed || j.Firing != nil && j.Firing.Tx != nil && hex.EncodeToString(j.Firing.Tx.Packed) == t.Packed
+		}
+		if !committed {
 			w.t.Error("bytes were sent that the log does not have")
 		}
 		w.sent = append(w.sent, t.Packed)

@@ -196,8 +196,8 @@ func (r *run) askContract(ctx context.Context, job fsm.Job, doubt string) error 
 		return err
 	}
 	cause := "the job's file is older than this cluster's log"
-	if state, _ := r.cfg.Cluster.View(); state.Unrecorded.Until != 0 {
-		cause = "a part of the log was lost with the majority"
+	if state, _ := r.cfg.Cluster.View(); state.Unrecorded.Until != 0 || !state.Jobs[job.Spec.ID].NeedsProof() {
+		cause = "the cluster was down or lost a part of its log"
 	}
 	return ending{fsm.EndInDoubt, fmt.Sprintf("%s, and %s", cause, doubt)}
 }

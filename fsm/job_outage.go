@@ -1,0 +1,65 @@
+package fsm
+
+import "maps"
+
+// outageSince is the entry version from which the log records up to when it is known to be complete.
+const outageSince = 9
+
+// Continuity is a leader's last confirmation that the log lacks nothing for which the jobs are not marked [J7].
+type Continuity struct {
+	At     int64             `json:"at"`     // Unix ms; 0: there was none yet
+	Voters map[string]string `json:"voters"` // by member: the incarnation that had this log
+}
+
+// ConfirmLog renews State.Continuity. Version 9.
+type ConfirmLog struct {
+	Previous int64             `json:"previous,omitempty"` // the Continuity.At that it replaces
+	Voters   map[string]string `json:"voters"`
+	// Outage is set if the cluster was down since. Its hosts may have come back from images, so the jobs are marked.
+	Outage bool `json:"outage,omitempty"`
+}
+
+func (ConfirmLog) Kind() string { return "job.confirm" }
+
+func (c ConfirmLog) apply(s *State, e Entry) error {
+	if c.Previous != s.Continuity.At {
+		return ErrJobStale.with("the log was confirmed meanwhile")
+	}
+	if c.Outage {
+		s.doubtJobs(e, Unrecorded{Since: min(s.completeUntil(), e.At), Until: e.At})
+		if e.At < s.Continuity.At-settleAfter { // a clock was ahead, and no job should wait for that time to come
+			s.endDoubtAt(e.At)
+		}
+	}
+	s.Continuity = Continuity{At: e.At, Voters: maps.Clone(c.Voters)}
+	return nil
+}
+
+// completeUntil returns the time of the last confirmation, or of a later firing or payment, since those wait for one.
+// Other entries prove nothing, since they may follow an outage that is not marked yet.
+func (s *State) completeUntil() int64 {
+	at := s.Continuity.At
+	for _, j := range s.Jobs {
+		if j.Firing != nil {
+			at = max(at, j.Firing.Started)
+		}
+		for _, r := range j.Results {
+			if j.Spec.Kind == JobAction && r.Block != 0 {
+				at = max(at, r.Ended)
+			}
+		}
+	}
+	if at > s.Continuity.At+2*settleAfter { // confirmations are more frequent, so a wrong clock stamped that firing
+		return s.Continuity.At
+	}
+	return at
+}
+
+// endDoubtAt shortens the marks that reach beyond a time.
+func (s *State) endDoubtAt(at int64) {
+	s.Unrecorded.Until = min(s.Unrecorded.Until, at)
+	for _, j := range s.Jobs {
+		j.Lost.Until = min(j.Lost.Until, at)
+		s.putJob(j)
+	}
+}

@@ -1,0 +1,84 @@
+package schedule
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"roundtable/fsm"
+)
+
+const (
+	confirmEvery = 30 * time.Second
+	// A log that was not confirmed for this long had an outage, even if no process has ended: an image may include the
+	// host's memory.
+	maxUnconfirmed = confirmEvery + maxApart
+	// hearVoters is how long a new leader waits for the reports that would rule an outage out.
+	hearVoters = 5 * time.Second
+)
+
+// confirm keeps fsm.State.Continuity current [J7]. It reports whether jobs may be planned from s, and when to look
+// again.
+func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off bool) (ready bool, again time.Duration) {
+	if len(s.Members) == 0 || s.Understood(fsm.ConfirmLog{}) != nil {
+		return true, confirmEvery
+	}
+	last := s.Continuity
+	if !l.continuous {
+		var decided bool
+		if l.continuous, decided = l.votersKeptRunning(last, now); !decided {
+			return false, pollAgain / 5
+		}
+	}
+	if off { // its time would bound the mark wrongly
+		return l.continuous, lookAgain
+	}
+	age := now.Sub(time.UnixMilli(last.At)).Abs()
+	outage := !l.continuous || last.At != 0 && age > maxUnconfirmed
+	next := fsm.ConfirmLog{Previous: last.At, Voters: voters(s), Outage: outage}
+	if !outage && age < confirmEvery && maps.Equal(next.Voters, last.Voters) {
+		return true, confirmEvery - age
+	}
+	if left := l.confirmAfter.Sub(now); left > 0 && left <= pollAgain {
+		return false, left
+	}
+	ctx, cancel := context.WithTimeout(ctx, proposeTime)
+	defer cancel()
+	if _, err := l.Cluster.Propose(ctx, next, ""); err != nil {
+		l.confirmAfter = l.Now().Add(pollAgain)
+		return false, pollAgain
+	}
+	l.continuous = true
+	if outage && len(s.Jobs) > 0 {
+		l.Log.Info("the cluster was down: actions that were due are checked against the chain")
+	}
+	return false, 0
+}
+
+// votersKeptRunning reports whether at least half of the confirmed processes have outlived this leader's election.
+// Every majority includes one of them, so no committed entry was only on disks that may have been put back.
+func (l *leader) votersKeptRunning(last fsm.Continuity, now time.Time) (kept, decided bool) {
+	peers, running, unheard := l.Cluster.Peers(), 0, 0
+	for id, incarnation := range last.Voters {
+		switch p := peers[id]; {
+		case p.Seen.Before(l.since):
+			unheard++
+		case p.Report.Incarnation == incarnation:
+			running++
+		}
+	}
+	needed := (len(last.Voters) + 1) / 2
+	kept = running >= needed
+	return kept, kept || running+unheard < needed || now.Sub(l.since) >= hearVoters
+}
+
+// voters returns the incarnations of the members that may vote. A process writes its record once it has the log.
+func voters(s *fsm.State) map[string]string {
+	incarnations := map[string]string{}
+	for id, m := range s.Members {
+		if !m.Nonvoter {
+			incarnations[id] = m.Incarnation
+		}
+	}
+	return incarnations
+}

@@ -1,0 +1,81 @@
+package action
+
+import (
+	"testing"
+	"time"
+
+	"roundtable/fsm"
+)
+
+// restart records a new process of the only member, and the outage if the entry version has that.
+func (w *world) restart(version uint32) {
+	w.state.Members["m1"] = fsm.Member{ID: "m1", EntryVersion: version, Started: time.Now().UnixMilli()}
+	last := w.state.Continuity.At
+	if confirm := (fsm.ConfirmLog{Previous: last, Outage: last != 0}); w.state.Understood(confirm) == nil {
+		must(w.t, w.apply(confirm))
+	}
+}
+
+func (w *world) fireBySchedule() {
+	job := w.job()
+	fire := fsm.FireJob{ID: "pay", Revision: job.Revision, Firing: job.NextFiring(), Due: job.Due}
+	if job.Spec.When.Periodic() {
+		fire.Next = job.Due + 86_400_000
+	}
+	must(w.t, w.apply(fire))
+}
+
+func TestAFiringThatFellDueInAnOutage(t *testing.T) {
+	for kind, when := range map[string]fsm.JobSchedule{
+		"every": {Every: 86_400_000}, "after": {After: 60_000}, "at_block": {AtBlock: 200},
+	} {
+		for name, c := range map[string]struct {
+			version uint32
+			putBack bool
+			want    fsm.Ending
+		}{
+			"a reboot":                   {fsm.EntryVersion, false, fsm.EndFinal},
+			"an image":                   {fsm.EntryVersion, true, fsm.EndInDoubt},
+			"a reboot before finalizing": {8, false, fsm.EndFinal},
+			"an image before finalizing": {8, true, fsm.EndInDoubt},
+		} {
+			inWorld(t, kind+", "+name, func(t *testing.T, w *world) {
+				w.restart(c.version)
+				w.want(fsm.EndFinal, "")
+				put := fsm.PutJob{Spec: w.job().Spec, Due: time.Now().UnixMilli() + 60_000}
+				put.Spec.When, put.File = when, &fsm.JobFile{Digest: "2"}
+				must(t, w.apply(put))
+				image := w.state
+				time.Sleep(time.Minute)
+				if c.putBack {
+					w.fireBySchedule()
+					w.want(fsm.EndFinal, "")
+					w.state = image
+				}
+				time.Sleep(time.Minute)
+				w.restart(c.version)
+				w.fireBySchedule()
+				w.want(c.want, "")
+				w.wantEffects(2)
+			})
+		}
+	}
+}
+
+func TestAReloadDoesNotMistakeAnotherJobsActions(t *testing.T) {
+	inWorld(t, "a single member", func(t *testing.T, w *world) {
+		w.restart(fsm.EntryVersion)
+		tick := w.job().Spec
+		tick.ID = "tick"
+		must(t, w.apply(fsm.PutJob{Spec: tick, File: &fsm.JobFile{Digest: "1"}}))
+		must(t, w.apply(fsm.ReportAttempt{ID: "pay", Attempt: w.start("pay").Work.Attempt, Order: 1, End: fsm.EndLater}))
+		for range 12 { // more than the record keeps
+			a := w.start("tick")
+			got := w.sender.Execute(t.Context(), a)
+			must(t, w.apply(fsm.ReportAttempt{ID: "tick", Attempt: a.Work.Attempt, Order: 1, End: got.End, Block: got.Block}))
+		}
+		w.restart(fsm.EntryVersion)
+		w.want(fsm.EndFinal, "")
+		w.wantEffects(13)
+	})
+}
