@@ -75,7 +75,7 @@ func (m *manager) apiConfig() api.Config {
 		conf.Authority, conf.Certificate = authority{m}, m.certificate
 	}
 	if m.local != nil {
-		conf.Local, conf.ResetFinalizer = m.local.status, m.local.update.ResetFinalizer
+		conf.Local, conf.ResetFinalizer = m.local.status, m.local.update.AllowFinalizer
 		conf.Dropped = m.local.update.Dropped
 		conf.Halt, conf.Command, conf.BeforeRemove = m.local.Halt, m.local.Command, m.control.PassKey
 	}

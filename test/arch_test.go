@@ -35,6 +35,7 @@ var siblings = map[string]string{
 
 	"internal":               "chain textfile node/k1",
 	"internal/alert":         "api/wire",
+	"internal/finalizerkey":  "chain durable node security textfile",
 	"internal/hostloss":      "chain fsm api/wire cluster/health cluster/control",
 	"internal/capability":    "fsm",
 	"internal/downtime":      "fsm",

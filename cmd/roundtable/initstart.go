@@ -18,6 +18,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/target"
+	"roundtable/internal/finalizerkey"
 	"roundtable/internal/instance"
 	"roundtable/internal/keeper"
 )
@@ -76,7 +77,7 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 		}
 	}
 	con.printf("%s runs, also after a reboot. Ctrl-C leaves it running.", name.Unit())
-	overview, err := awaitReady(ctx, con, o.Home)
+	overview, err := awaitReadyWithKeys(ctx, con, o.Home)
 	if err == nil {
 		printNextStep(con, o.Home, overview)
 	}
@@ -166,7 +167,7 @@ func isBehind(o wire.Overview, m wire.Member) bool {
 
 func printNextStep(con *console, home string, o wire.Overview) {
 	con.printf("%s is ready.", o.Member)
-	f, generated := setup.FinalizerOf(home)
+	f, generated := finalizerkey.Generated(home)
 	if generated && slices.Contains(o.FinalizerKeys[o.Member], f.Key) && o.Finality != nil && o.Finality.State != "off" {
 		con.printf("\nRegister its finalizer key, on the machine with your wallet:")
 		con.printf("  %s\n", finalizerAction(o, "regfinkey", f.Key, f.Proof))

@@ -2,13 +2,12 @@ package localnode
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
 
 	"roundtable/cluster/control"
 	"roundtable/internal/authority"
+	"roundtable/internal/finalizerkey"
 	"roundtable/node"
 )
 
@@ -53,38 +52,7 @@ func (f *finalizer) Check(ctx context.Context, keys []string) (unregistered []st
 
 // registeredKeys reads the account's keys from the table finkeys; nil if the contract's ABI has no such table.
 func (f *finalizer) registeredKeys(ctx context.Context) (map[string]bool, error) {
-	keys := map[string]bool{}
-	for q := (node.TableQuery{Code: systemAccount, Scope: systemAccount, Table: "finkeys", Limit: 200}); ; {
-		page, err := f.client.TableRows(ctx, q)
-		if errors.Is(err, node.ErrNoTable) {
-			return nil, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		for _, text := range page.Rows {
-			var row struct {
-				Account string `json:"finalizer_name"`
-				Key     string `json:"finalizer_key"`
-			}
-			if err := json.Unmarshal(text, &row); err != nil {
-				return nil, fmt.Errorf("a row of the table finkeys: %w", err)
-			}
-			if row.Key == "" {
-				return nil, nil // another contract's table of that name
-			}
-			if row.Account == f.cfg.Account {
-				keys[strings.TrimRight(row.Key, "=")] = true
-			}
-		}
-		if !page.More {
-			return keys, nil
-		}
-		if page.Next == q.Lower {
-			return nil, fmt.Errorf("nodeos does not get past row %q of the table finkeys", q.Lower)
-		}
-		q.Lower = page.Next
-	}
+	return finalizerkey.Registered(ctx, f.client, f.cfg.Account)
 }
 
 // checkContract tries a key that nobody can have registered: a system contract ignores an action that it does not have, so

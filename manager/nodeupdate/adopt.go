@@ -42,7 +42,7 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 	if leap, err := node.BuildLeapLogging([]byte(u.adopted.Logging)); err == nil && err2 == nil {
 		settings.Leap5 = bytes.Equal(logging, leap) // the program on disk may be another one by now
 	}
-	b, err := u.adopted.build(settings, u.starting)
+	b, err := u.permitted().build(settings, u.starting)
 	if u.outdated = err != nil || !k.StartedWith(b.Text, b.logging); !u.outdated {
 		ini, logging, err1, err2 = b.Text, b.logging, nil, nil
 	}

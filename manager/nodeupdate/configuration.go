@@ -18,6 +18,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/durable"
+	"roundtable/internal/finalizerkey"
 	"roundtable/internal/hint"
 	"roundtable/node"
 	"roundtable/textfile"
@@ -28,7 +29,7 @@ import (
 // reveal them.
 type configuration struct {
 	Path     string            `json:"path,omitempty"`     // node.path: nodeos for versions without a binary
-	Template string            `json:"template,omitempty"` // text of node.config_template or node.config_map
+	Template string            `json:"template,omitempty"` // text of node.config_template or node.config_map, then of finalizerkey.File
 	Overlay  string            `json:"overlay,omitempty"`  // the cluster's overlay over the template
 	Logging  string            `json:"logging,omitempty"`  // text of the operator's logging.json
 	Args     []string          `json:"args,omitempty"`     // node.args
@@ -88,6 +89,11 @@ func (u *Updater) read(overlay string, former configuration, v version) (here co
 	}
 	if here.Template, here.from, err = u.template(); err != nil {
 		return here, b, err
+	}
+	if c.MaySign() {
+		if here.Template, err = finalizerkey.AddTo(here.Template, c.Manager.Home); err != nil {
+			return here, b, err
+		}
 	}
 	text, err := textfile.Read(loggingFile(c))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -77,11 +77,11 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	if err := u.awaitKeys(); err != nil {
 		return err
 	}
-	b, err := u.adopted.build(settings, u.starting)
+	b, err := u.permitted().build(settings, u.starting)
 	if err != nil {
 		return err
 	}
-	if err := u.configs.checkKeys(b.BLSKeys); err != nil {
+	if err := u.configs.checkKeys(slices.Concat(b.BLSKeys, u.withheld())); err != nil {
 		u.finalizers.Store(new([]string)) // no node votes with these keys here
 		u.keyTaken = true
 		u.reportNotStarted(err)
@@ -101,6 +101,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	); err != nil {
 		return err
 	}
+	u.noteKeys(b.BLSKeys)
 	u.Node.IgnoreStdout(settings.Leap5)
 	if err := u.checkVotes(b.BLSKeys); err != nil {
 		return err

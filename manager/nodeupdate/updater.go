@@ -70,6 +70,9 @@ type Updater struct {
 
 	votesLost string // why the node is held back: the last alarm
 
+	brought broughtKeys
+	removed removedKeys
+
 	pod      kube.Pod // reaches the API server
 	mapped   mapped
 	remapped chan struct{} // makes run look at the text of the ConfigMap
@@ -123,6 +126,7 @@ func Open(c *config.Config, o Options) (*Updater, error) {
 	if u.votes, err = openVotes(c.Manager.Home); err != nil {
 		return nil, err
 	}
+	u.inheritKeys()
 	if err := u.open(); err != nil {
 		return nil, err
 	}
@@ -176,9 +180,10 @@ func (u *Updater) open() error {
 	if u.configs.Unproven && lost == nil {
 		overlay = former.Overlay // a rollout brings the new overlay
 	}
+	u.rescueGeneratedKey()
 	here, b, err := u.read(overlay, former, version{})                 // a version's overlay is checked when the node starts
 	if err == nil && lost == nil && here.hash() != u.configs.Adopted { // if there is no other configuration, the node does not start
-		err = u.configs.checkKeys(b.BLSKeys)
+		err = cmp.Or(u.configs.checkKeys(b.BLSKeys), u.checkRemovedKeys(here))
 	}
 	var unread *unreadError
 	switch {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"roundtable/clock"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
+	"roundtable/internal/finalizerkey"
 	"roundtable/logkey"
 	"roundtable/watch"
 )
@@ -67,15 +69,16 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 				settled.Reset(settleTime)
 			}
 			u.restartForKeys(ctx, s)
+			u.followBroughtKeys(ctx, s)
 			u.tidy(s)
 		case <-settled.C:
-			u.checkDisk()
+			u.checkDiskAndChain(ctx)
 		case <-again.C:
-			if u.invalid.Load() { // the cause may have been a full disk or a missing mount, which changes no file
-				u.checkDisk()
+			if u.invalid.Load() || u.removesKeys() { // a full disk, a missing mount or a registration changes no file
+				u.checkDiskAndChain(ctx)
 			}
 		case <-u.remapped:
-			u.checkDisk()
+			u.checkDiskAndChain(ctx)
 		case <-u.clashed:
 			u.stopForKey(ctx)
 		case <-u.unrecorded:
@@ -98,7 +101,7 @@ func (u *Updater) watch(ctx context.Context, files []string) (changed <-chan []s
 // files are the files of a configuration.
 func (u *Updater) files() []string {
 	c := u.Config()
-	list := []string{loggingFile(c)}
+	list := []string{loggingFile(c), filepath.Join(c.Manager.Home, finalizerkey.File)}
 	if file, _ := c.Template(); file != "" {
 		list = append(list, file)
 	}
@@ -147,6 +150,7 @@ func (u *Updater) checkDisk() {
 	defer u.mu.Unlock()
 	defer u.show(func(*operations.UpdaterView) {})
 	u.overlayWaitingNode()
+	u.rescueGeneratedKey()
 	known, accepted := u.onDisk, u.overlaid
 	u.overlaid = u.configs.Overlaid
 	v, _ := u.version("") // a broken version is not the configuration's fault
@@ -164,6 +168,10 @@ func (u *Updater) checkDisk() {
 		}
 	}
 	if err == nil {
+		err = u.checkRemovedKeys(here)
+	}
+	if err == nil {
+		u.brought.offered = b.BLSKeys
 		u.onDisk, err = u.configs.put(here)
 		err = errors.Join(err, u.keepMapped())
 	}
@@ -175,7 +183,7 @@ func (u *Updater) checkDisk() {
 		u.report(cause, text+reason(err))
 		return
 	}
-	u.report("", "")
+	u.report("", u.brought.problem)
 	switch u.onDisk {
 	case known, u.configs.Adopted:
 	case u.configs.Refused:

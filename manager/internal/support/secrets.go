@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"roundtable/config"
+	"roundtable/internal/finalizerkey"
 	"roundtable/internal/nodeargs"
 	"roundtable/manager/internal/jobs"
 	"roundtable/manager/internal/jobs/command"
@@ -27,7 +28,8 @@ func secretsOf(c *config.Config) []string {
 		}
 	}
 	settings := nodeargs.Parse(c.Node.Args).Settings()
-	for _, file := range []string{c.Node.ConfigTemplate, nodeConfigFile(c)} {
+	keyFile := filepath.Join(c.Manager.Home, finalizerkey.File)
+	for _, file := range []string{c.Node.ConfigTemplate, keyFile, nodeConfigFile(c)} {
 		text, _ := redact.ReadFile(file) // there may be none
 		for line := range strings.Lines(text) {
 			parsed, _ := nodeargs.ParseINI(line) // line by line, so that one mistake hides no other secret

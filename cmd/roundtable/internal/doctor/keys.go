@@ -8,6 +8,7 @@ import (
 	"roundtable/attach"
 	"roundtable/cluster/control"
 	"roundtable/internal/authority"
+	"roundtable/internal/finalizerkey"
 	"roundtable/manager/localnode"
 	"roundtable/node"
 	"roundtable/node/gate"
@@ -122,7 +123,7 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 		l.unknown("it needs a valid configuration of nodeos")
 		return
 	case len(keys) == 0:
-		l.warn("add a signature-provider with its own BLS key to node.config_template",
+		l.warn("add a signature-provider with its own BLS key to "+finalizerkey.File,
 			"[finalizer] is set, but this node has no finalizer key, so it cannot take over the votes")
 		return
 	case e.chain.unusable() != "":
@@ -152,9 +153,16 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 	}
 }
 
-// checkFinalizerKeys makes sure that no other member votes with a key of this one.
+// checkFinalizerKeys makes sure that no other node votes with a key of this one.
 func (e *exam) checkFinalizerKeys() {
 	l := e.about("finalizer key", "")
+	for _, key := range e.start.BLSKeys {
+		if finalizerkey.StandingOf(e.cfg.Manager.Home, key) == finalizerkey.Taken {
+			l.fail(finalizerkey.TakenHint, "another node has voted with %s..., so this one runs without it",
+				finalizerkey.Short(key))
+			return
+		}
+	}
 	if e.cluster == nil {
 		l.unknown("no other member answered, and none may have the same BLS key")
 		return
@@ -170,6 +178,13 @@ func (e *exam) checkFinalizerKeys() {
 	if err := e.start.CheckFinalizerKeys(others); err != nil {
 		l.failWith(err, "")
 		return
+	}
+	for _, key := range e.start.BLSKeys {
+		runs := slices.Contains(e.cluster.FinalizerKeys[e.cfg.Manager.ID], key)
+		if !runs && !finalizerkey.StandingOf(e.cfg.Manager.Home, key).Usable() {
+			l.unknown("the node gets %s... once the chain shows that no other node votes with it", finalizerkey.Short(key))
+			return
+		}
 	}
 	l.ok("no other member has reported %.24s...", e.start.BLSKeys[0])
 }

@@ -169,7 +169,7 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	if !m.signs() {
 		p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb. The manager adds addresses and plugins.")
 	} else {
-		p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb or a finalizer's BLS key. The manager adds")
+		p("# Your own lines of nodeos' config.ini, such as chain-state-db-size-mb. The manager adds")
 		p("# the addresses, the producer, the signer and their plugins.")
 	}
 	if m.Attached == nil {

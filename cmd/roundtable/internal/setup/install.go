@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -13,11 +12,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/config"
 	"roundtable/durable"
-	"roundtable/internal/blskey"
+	"roundtable/internal/finalizerkey"
 	"roundtable/internal/hint"
 	"roundtable/internal/instance"
 	"roundtable/node"
@@ -31,18 +30,11 @@ const (
 	TemplateFile = "nodeos.ini"
 	SnapshotFile = "snapshot.bin"
 
-	optionsFile   = "init.sha256"    // of the options that config.toml was made from
-	finalizerFile = "finalizer.json" // a Finalizer
+	optionsFile = "init.sha256" // of the options that config.toml was made from
 )
 
 // Inputs are the operator's files for a home. With nil, the home's own file stays.
 type Inputs struct{ Keys, Template, Snapshot Input }
-
-// Finalizer is the public part of a node's finalizer key, as regfinkey takes it.
-type Finalizer struct {
-	Key   string `json:"key"`
-	Proof string `json:"proof"`
-}
 
 // Install fills a home and completes it, as its owner. A repetition takes corrected files, and until the member's first
 // start also corrected options.
@@ -116,15 +108,13 @@ func putInputs(ctx context.Context, host Host, opts Options, in Inputs) error {
 			return err
 		}
 	}
-	if opts.Witness || in.Template == nil && IsComplete(opts.Home) {
+	if opts.Witness {
 		return nil
 	}
 	return putTemplate(ctx, opts, in.Template)
 }
 
-var finalizerLine = regexp.MustCompile(`(?m)^[ \t]*signature-provider[ \t]*=[ \t]*PUB_BLS_.*$`)
-
-// putTemplate writes nodeos.ini. A node that may sign keeps the finalizer key that it has, or else gets a new one.
+// putTemplate writes nodeos.ini. A node that would have no finalizer key gets one, in a file of its own.
 func putTemplate(ctx context.Context, opts Options, open Input) error {
 	old, err := textfile.Read(filepath.Join(opts.Home, TemplateFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -136,19 +126,33 @@ func putTemplate(ctx context.Context, opts Options, open Input) error {
 			return err
 		}
 	}
-	own := bytes.Join(finalizerLine.FindAll(old, -1), []byte("\n"))
-	switch {
-	case finalizerLine.Match(text):
-		own = nil
-	case len(own) == 0 && opts.Signs() && !IsComplete(opts.Home) && !node.IsLeap5(ctx, node.Program{Path: opts.Nodeos}):
-		if own, err = newFinalizer(opts.Home); err != nil {
+	// After an edit in place, only the node's config.ini, if there is one, still has the key.
+	running, _ := os.ReadFile(filepath.Join(opts.Home, "node", "config", "config.ini"))
+	if err := finalizerkey.Rescue(opts.Home, string(old)+"\n"+string(running), string(text)); err != nil {
+		return err
+	}
+	if len(finalizerkey.Keys(string(text))) == 0 && canVote(ctx, opts) {
+		if err := finalizerkey.Generate(opts.Home); err != nil {
 			return err
 		}
 	}
-	if len(own) > 0 {
-		text = fmt.Appendf(text, "\n# This node's own finalizer key. Never copy it to another node.\n%s\n", own)
+	if open == nil && IsComplete(opts.Home) {
+		return nil
 	}
 	return Put(opts.Home, TemplateFile, Text(string(text)))
+}
+
+// canVote reports whether a home's node has a use for a finalizer key. A repetition need not repeat the options.
+func canVote(ctx context.Context, opts Options) bool {
+	signs, nodeos := opts.Signs(), opts.Nodeos
+	if IsComplete(opts.Home) {
+		c, err := readConfig(opts.Home)
+		if err != nil {
+			return false // doctor reports it
+		}
+		signs, nodeos = c.MaySign() && usesOwnTemplate(opts.Home, c), c.Node.Path
+	}
+	return signs && !node.IsLeap5(ctx, node.Program{Path: nodeos})
 }
 
 func readText(open Input) ([]byte, error) {
@@ -164,22 +168,30 @@ func readText(open Input) ([]byte, error) {
 	return textfile.Decode(text)
 }
 
-// newFinalizer generates a key, saves its public part, and returns its line for nodeos.ini.
-func newFinalizer(home string) ([]byte, error) {
-	key, err := blskey.Generate(rand.Reader)
+// FinalizerKeys returns the public finalizer keys in the files that Install keeps in a complete home.
+func FinalizerKeys(home string) ([]string, error) {
+	c, err := readConfig(home)
+	if err != nil || !usesOwnTemplate(home, c) || !c.MaySign() {
+		return nil, err
+	}
+	template, err := textfile.Read(filepath.Join(home, TemplateFile))
 	if err != nil {
 		return nil, err
 	}
-	public, err := json.Marshal(Finalizer{Key: key.Public, Proof: key.Proof})
-	if err != nil {
-		return nil, err
-	}
-	return []byte(key.Provider()), durable.Write(filepath.Join(home, finalizerFile), public)
+	all, err := finalizerkey.AddTo(string(template), home)
+	return finalizerkey.Keys(all), err
 }
 
-// FinalizerOf returns the key that Install has generated for a home, if any.
-func FinalizerOf(home string) (f Finalizer, ok bool) {
-	text, err := os.ReadFile(filepath.Join(home, finalizerFile))
-	ok = err == nil && json.Unmarshal(text, &f) == nil
-	return f, ok
+// readConfig parses a home's config.toml without validating it.
+func readConfig(home string) (*config.Config, error) {
+	file := filepath.Join(home, "config.toml")
+	text, err := textfile.Read(file)
+	if err != nil {
+		return nil, err
+	}
+	return config.Parse(file, text, nil, nil)
+}
+
+func usesOwnTemplate(home string, c *config.Config) bool {
+	return c.Node.ConfigTemplate == TemplateFile || c.Node.ConfigTemplate == filepath.Join(home, TemplateFile)
 }

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/clock"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/setup"
+	"roundtable/internal/finalizerkey"
+	"roundtable/internal/instance"
+)
+
+// How long init --start waits for a node to get its finalizer keys.
+const (
+	keyCheckPatience = 3 * time.Minute // for the check, which takes a round of the chain
+	keyStartPatience = time.Minute     // from then until the node restarts
+)
+
+// awaitReadyWithKeys is awaitReady until the node also runs with the finalizer keys in its home.
+func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Overview, error) {
+	keys, err := setup.FinalizerKeys(home)
+	if err != nil {
+		return wire.Overview{}, err
+	}
+	var began, unchecked time.Time
+	for {
+		o, err := awaitReady(ctx, con, home)
+		i := slices.IndexFunc(keys, func(key string) bool { return !slices.Contains(o.FinalizerKeys[o.Member], key) })
+		if err != nil || i < 0 {
+			return o, err
+		}
+		key, flag := finalizerkey.Short(keys[i])+"...", instance.Flag(home)
+		switch standing := finalizerkey.StandingOf(home, keys[i]); {
+		case standing == finalizerkey.Taken:
+			return o, exit.New(exit.Failed,
+				"another node has voted with the finalizer key "+key+", so this member runs without it",
+				"delete that key's line from your nodeos.ini and run this command again, which makes a new key; "+
+					"or stop the other node for good, and run: roundtable finalizer reset"+flag)
+		case began.IsZero():
+			began, unchecked = con.now(), con.now()
+			con.printf("Waiting for the node to get the finalizer key %s, unless another node votes with it.", key)
+		case !standing.Usable() && con.now().Sub(began) < keyCheckPatience:
+			unchecked = con.now()
+		case !standing.Usable(), con.now().Sub(unchecked) > keyStartPatience:
+			return o, exit.New(exit.Failed, "the member still runs without the finalizer key "+key,
+				"see roundtable status"+flag+", then run this command again")
+		}
+		if err := clock.Sleep(ctx, time.Second); err != nil {
+			return o, err
+		}
+	}
+}

@@ -1,0 +1,158 @@
+// Package finalizerkey keeps a finalizer key with one host. It owns the file with the host's own key (file.go) and the
+// record of which keys the node may have (standing.go), and reads from the chain whether a key is in use elsewhere
+// (watch.go) or registered (registered.go). It never starts a node, and its errors contain no private key.
+package finalizerkey
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"roundtable/durable"
+	"roundtable/internal/blskey"
+	"roundtable/internal/hint"
+	"roundtable/internal/nodeargs"
+	"roundtable/security"
+	"roundtable/textfile"
+)
+
+// File is the file in a home that has the host's own keys, as lines of config.ini.
+const File = "finalizer-key.ini"
+
+const (
+	publicFile = "finalizer.json" // a Public
+	header     = "# This host's own finalizer key. Never copy it to another host.\n"
+)
+
+// Public is the public part of a generated key, as regfinkey takes it.
+type Public struct {
+	Key   string `json:"key"`
+	Proof string `json:"proof"`
+
+	Separate bool `json:"separate,omitempty"` // the key was put into the File; false: into the template
+}
+
+func (p Public) save(home string) error {
+	text, _ := json.Marshal(p) // cannot fail
+	return durable.Write(filepath.Join(home, publicFile), text)
+}
+
+// Exists reports whether a home has the File, or may have it.
+func Exists(home string) bool {
+	_, err := os.Lstat(filepath.Join(home, File))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// Generate gives a new key to a home that lacks the File. The File comes last, so an interrupted call can be repeated.
+func Generate(home string) error {
+	if Exists(home) {
+		return nil
+	}
+	key, err := blskey.Generate(rand.Reader)
+	if err != nil {
+		return err
+	}
+	if err := (Public{Key: key.Public, Proof: key.Proof, Separate: true}).save(home); err != nil {
+		return err
+	}
+	if err := SetStanding(home, key.Public, Own); err != nil {
+		return err
+	}
+	return durable.Create(filepath.Join(home, File), []byte(header+key.Provider()+"\n"))
+}
+
+// Generated returns the key that was generated for a home, if any.
+func Generated(home string) (p Public, ok bool) {
+	text, err := os.ReadFile(filepath.Join(home, publicFile))
+	ok = err == nil && json.Unmarshal(text, &p) == nil && p.Key != ""
+	return p, ok
+}
+
+// Rescue moves a home's generated key into the File, if there is none and the next template would leave the node
+// without a key. Earlier releases put that key into the template.
+func Rescue(home, former, next string) error {
+	generated, ok := Generated(home)
+	if !ok || generated.Separate || Exists(home) || len(Keys(next)) > 0 || IsRetired(next, generated.Key) {
+		return nil
+	}
+	for line := range strings.Lines(former) {
+		if keyOf(line) == generated.Key {
+			if err := durable.Create(filepath.Join(home, File), []byte(header+strings.TrimSpace(line)+"\n")); err != nil {
+				return err
+			}
+			generated.Separate = true
+			return generated.save(home)
+		}
+	}
+	return nil
+}
+
+// AddTo returns a template followed by the lines of a home's File, except for keys that the template has.
+func AddTo(template, home string) (string, error) {
+	if !Exists(home) {
+		return template, nil
+	}
+	path := filepath.Join(home, File)
+	text, err := textfile.Read(path)
+	if err != nil {
+		return "", fmt.Errorf("read the finalizer key: %w", err)
+	}
+	if open, ok := errors.AsType[*security.OpenError](security.ClosedToReaders(path)); ok {
+		return "", hint.With(open, open.Hint)
+	}
+	for i, line := range strings.Split(string(text), "\n") {
+		if settings, err := nodeargs.ParseINI(line); err != nil || len(settings) > 0 && keyOf(line) == "" {
+			return "", hint.With(fmt.Errorf("%s: line %d is not a finalizer key", path, i+1),
+				"write it as in config.ini: signature-provider = PUB_BLS_...=KEY:...")
+		}
+	}
+	return template + "\n" + Without(string(text), Keys(template)), nil
+}
+
+// Keys returns the public finalizer keys in lines of config.ini.
+func Keys(ini string) (keys []string) {
+	for line := range strings.Lines(ini) {
+		if key := keyOf(line); key != "" {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// Without returns lines of config.ini without those that provide the given keys.
+func Without(ini string, keys []string) string {
+	var rest strings.Builder
+	for line := range strings.Lines(ini) {
+		if !slices.Contains(keys, keyOf(line)) {
+			rest.WriteString(line)
+		}
+	}
+	return rest.String()
+}
+
+// keyOf returns the public finalizer key that a line provides, without its padding, or "".
+func keyOf(line string) string {
+	settings, _ := nodeargs.ParseINI(line) // an invalid line is refused when config.ini is built
+	for _, s := range settings {
+		key, _, found := strings.Cut(s.Value, "=")
+		if found && s.Key == "signature-provider" && strings.HasPrefix(key, "PUB_BLS_") {
+			return key
+		}
+	}
+	return ""
+}
+
+// Short returns enough of a public key to identify it.
+func Short(key string) string { return fmt.Sprintf("%.24s", key) }
+
+// RetireLine returns the comment with which an operator confirms that a key is removed on purpose.
+func RetireLine(key string) string { return "# retire " + Short(key) }
+
+// IsRetired reports whether lines of config.ini contain a key's RetireLine.
+func IsRetired(ini, key string) bool { return strings.Contains(ini, RetireLine(key)) }

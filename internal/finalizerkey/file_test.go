@@ -1,0 +1,37 @@
+package finalizerkey
+
+import (
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"roundtable/test/files"
+)
+
+func TestAddTo(t *testing.T) {
+	const line = "signature-provider = " + ours + "=KEY:PVT_BLS_secret"
+	for name, tc := range map[string]struct {
+		template, file string
+		mode           fs.FileMode
+		wantErr        string
+	}{
+		"no final newline":   {"max-clients = 1", line, 0o600, ""},
+		"the key is in both": {line, line, 0o600, ""},
+		"only a private key": {"", "PVT_BLS_secret", 0o600, "line 1"},
+		"another option":     {"", line + "\nmax-clients = 1", 0o600, "line 2"},
+		"others can read it": {"", line, 0o644, File},
+	} {
+		home := t.TempDir()
+		files.WriteMode(t, filepath.Join(home, File), tc.file, tc.mode)
+		got, err := AddTo(tc.template, home)
+		if tc.wantErr == "" {
+			if err != nil || !slices.Equal(Keys(got), []string{ours}) {
+				t.Errorf("%s: got keys %q and %v, want the key once", name, Keys(got), err)
+			}
+		} else if err == nil || !strings.Contains(err.Error(), tc.wantErr) || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%s: got %v, want an error with %q and without the private key", name, err, tc.wantErr)
+		}
+	}
+}

@@ -1,0 +1,51 @@
+package finalizerkey
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"roundtable/durable"
+)
+
+// Standing says whether a home's node may have a key.
+type Standing string
+
+// The standings. They are stored in the home.
+const (
+	Unknown Standing = ""      // the operator brought it, and the chain has not shown whether it is in use
+	Taken   Standing = "taken" // another node has voted with it. Only an operator ends that: the node may come back
+	Free    Standing = "free"  // no other node votes with it, and this one gets it at its next start
+	Own     Standing = "own"   // it was generated here, or this node has run with it
+)
+
+// Usable reports whether the node may be started with the key.
+func (s Standing) Usable() bool { return s == Free || s == Own }
+
+// TakenHint is what an operator can do about a key that is Taken.
+const TakenHint = "delete its line from nodeos.ini and give this member its own key, as roundtable init --start " +
+	"does; or stop the other node for good, then run on this host: roundtable finalizer reset"
+
+// standingPath gives each key its own file, because both init and a running manager write standings.
+func standingPath(home, key string) string {
+	return filepath.Join(home, "finalizer-checks", fmt.Sprintf("%.8x", sha256.Sum256([]byte(key))))
+}
+
+// StandingOf returns the recorded standing of a key. It is Unknown if it cannot be read.
+func StandingOf(home, key string) Standing {
+	text, _ := os.ReadFile(standingPath(home, key))
+	if s := Standing(strings.TrimSpace(string(text))); s == Taken || s.Usable() {
+		return s
+	}
+	return Unknown
+}
+
+// SetStanding records the standing of a key.
+func SetStanding(home, key string, s Standing) error {
+	if StandingOf(home, key) == s {
+		return nil
+	}
+	return durable.Write(standingPath(home, key), []byte(s+"\n"))
+}

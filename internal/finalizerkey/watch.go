@@ -1,0 +1,116 @@
+package finalizerkey
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"roundtable/chain"
+	"roundtable/node"
+)
+
+// recentSlots is the age beyond which a block or a vote says nothing about the present.
+const recentSlots = 20
+
+// Sample is what a node knows of the chain's votes at one moment.
+type Sample struct {
+	node.Finalizers
+	Now, Head chain.Slot
+	LIB       uint32
+	Producers int // in the active schedule
+}
+
+// ReadSample asks the node of a view for the votes. Those in the view may be older than its head.
+func ReadSample(ctx context.Context, c *node.Client, v *node.View, now chain.Slot) (Sample, error) {
+	if !v.Running || !v.ScheduleKnown {
+		return Sample{}, errors.New("the node has not answered yet")
+	}
+	f, err := c.FinalizerInfo(ctx)
+	if errors.Is(err, node.ErrUnknownEndpoint) && !v.Savanna { // Leap has no finalizers
+		err = nil
+	}
+	return Sample{Finalizers: f, Now: now, Head: v.Head.Slot, LIB: v.LIB, Producers: len(v.Schedule.Names())}, err
+}
+
+// Current reports whether the node is in sync with a chain that advances.
+func (s Sample) Current() bool { return s.isRecent(s.Head) }
+
+func (s Sample) isRecent(slot chain.Slot) bool { return slot != 0 && slot+recentSlots >= s.Now }
+
+// IsVoting reports whether the key has voted in the last seconds.
+func (s Sample) IsVoting(key string) bool {
+	own, _ := s.lastVotes(key)
+	return s.isRecent(own)
+}
+
+// lastVotes returns the newest blocks for which the key, and any key, has voted.
+func (s Sample) lastVotes(key string) (own, all chain.Slot) {
+	for _, vote := range s.Votes {
+		slot := chain.SlotAt(vote.BlockTime.UnixMilli())
+		if all = max(all, slot); strings.TrimRight(vote.PublicKey, "=") == key {
+			own = max(own, slot)
+		}
+	}
+	return own, all
+}
+
+// InPolicy reports whether the key is in the active or the pending finalizer policy.
+func (s Sample) InPolicy(key string) bool { return weight(s.Active, key)+weight(s.Pending, key) > 0 }
+
+// decidesAlone reports whether the key's vote is enough for a quorum.
+func (s Sample) decidesAlone(key string) bool {
+	return s.Active != nil && s.Pending == nil && weight(s.Active, key) >= s.Active.Threshold
+}
+
+func weight(p *node.FinalizerPolicy, key string) uint64 {
+	if p != nil {
+		for _, f := range p.Finalizers {
+			if strings.TrimRight(f.PublicKey, "=") == key {
+				return f.Weight
+			}
+		}
+	}
+	return 0
+}
+
+// Watch finds out whether another node votes with a key, from the samples of a node that runs without it.
+type Watch struct {
+	began  chain.Slot // head of the first current sample; earlier votes may be those of a node that has been stopped
+	silent chain.Slot // head since which a vote of the key would have been seen; 0: it would not be seen now
+	last   Sample
+}
+
+// Observe returns Taken, Free or Unknown.
+//
+// A vote is seen only in a block's quorum certificate, so silence counts only while there are certificates, or while
+// this key alone would make them. It must outlast a round: a distant finalizer's votes reach some producers too late.
+func (w *Watch) Observe(key string, s Sample) Standing {
+	if !s.Current() {
+		w.silent = 0
+		return Unknown
+	}
+	if w.began == 0 {
+		w.began = s.Head
+	}
+	own, all := s.lastVotes(key)
+	visible := s.isRecent(all) || s.decidesAlone(key) && s.LIB == w.last.LIB
+	interrupted := !s.isRecent(w.last.Now)
+	w.last = s
+	switch {
+	case own > w.began:
+		return Taken
+	case !s.InPolicy(key):
+		w.silent = 0
+		return Free
+	case !visible:
+		w.silent = 0
+	case w.silent == 0 || interrupted:
+		w.silent = s.Head
+	case s.Head >= w.silent+chain.Slot(s.Producers*chain.WindowSlots+recentSlots):
+		return Free
+	}
+	return Unknown
+}
+
+// Counting reports whether the last sample brought the watch closer to a result.
+func (w *Watch) Counting() bool { return w.silent != 0 }

@@ -1,0 +1,73 @@
+package finalizerkey
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+	"time"
+
+	"roundtable/chain"
+)
+
+const (
+	ours, theirs = "PUB_BLS_ours", "PUB_BLS_theirs"
+	start        = chain.Slot(1700000000)
+	round        = 21 * chain.WindowSlots
+)
+
+// sample is that of a node in sync on a chain with two finalizers, which last voted in the given slots.
+func sample(t *testing.T, now, ourVote, theirVote chain.Slot) Sample {
+	t.Helper()
+	at := func(s chain.Slot) string {
+		return time.UnixMilli(s.UnixMilli()).UTC().Format("2006-01-02T15:04:05.000")
+	}
+	s := Sample{Now: now, Head: now, Producers: 21}
+	text := fmt.Sprintf(`{"active_finalizer_policy": {"threshold": 2, "finalizers": [
+		{"public_key": %[1]q, "weight": 1}, {"public_key": %[2]q, "weight": 2}]}, "last_tracked_votes": [
+		{"public_key": %[1]q, "voted_for_block_timestamp": %[3]q}, {"public_key": %[2]q, "voted_for_block_timestamp": %[4]q}
+	]}`, ours, theirs, at(ourVote), at(theirVote))
+	if err := json.Unmarshal([]byte(text), &s.Finalizers); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func TestWatch(t *testing.T) {
+	for name, tc := range map[string]struct {
+		key  string
+		at   func(now chain.Slot) Sample
+		want Standing
+	}{
+		"another node votes": {ours, func(now chain.Slot) Sample { return sample(t, now, now, now) }, Taken},
+		"its votes reach one producer only": {ours, func(now chain.Slot) Sample {
+			return sample(t, now, now-(now-start)%round, now)
+		}, Taken},
+		"the other node has just been stopped": {ours, func(now chain.Slot) Sample {
+			return sample(t, now, start-1, now)
+		}, Free},
+		"the key is not active": {"PUB_BLS_spare", func(now chain.Slot) Sample {
+			return sample(t, now, now, now)
+		}, Free},
+		"no instant finality": {ours, func(now chain.Slot) Sample { return Sample{Now: now, Head: now} }, Free},
+		"the node is behind": {ours, func(now chain.Slot) Sample {
+			return Sample{Now: now, Head: now - 100}
+		}, Unknown},
+		"there is no answer":              {ours, func(chain.Slot) Sample { return Sample{} }, Unknown},
+		"there is no quorum":              {ours, func(now chain.Slot) Sample { return sample(t, now, 0, start) }, Unknown},
+		"the key alone would be a quorum": {theirs, func(now chain.Slot) Sample { return sample(t, now, 0, 0) }, Free},
+		"blocks become final by votes that the node does not track": {theirs, func(now chain.Slot) Sample {
+			s := sample(t, now, 0, 0)
+			s.LIB = uint32(now - start)
+			return s
+		}, Unknown},
+	} {
+		var w Watch
+		got := Unknown
+		for now := start; now < start+3*round && got == Unknown; now += 2 {
+			got = w.Observe(tc.key, tc.at(now))
+		}
+		if got != tc.want {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+	}
+}

@@ -1,0 +1,256 @@
+package nodeupdate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/fsm"
+	"roundtable/internal/finalizerkey"
+	"roundtable/logkey"
+	"roundtable/node"
+)
+
+// A finalizer key that the operator brought may be that of a node outside the cluster, and only the chain can tell. So the
+// node runs without such a key until the chain shows that nobody votes with it, and is then restarted.
+
+const (
+	chainTimeout = 2 * time.Second  // for a question to the local node
+	keyPatience  = 30 * time.Second // how long a withheld key may get no closer to its use before that is reported
+
+	attachRecord = "attached.json" // attach.RecordName
+)
+
+// broughtKeys is the state of that check. Updater.mu guards it.
+type broughtKeys struct {
+	written  []string // keys in the config.ini that this home's node had last
+	offered  []string // keys in the configuration on disk
+	watches  map[string]*finalizerkey.Watch
+	advanced time.Time // when the check last made progress
+	problem  string    // why the node runs without a key, if an operator must know
+}
+
+// inheritKeys accepts the keys that the node had before it came under this check: under an earlier release, or before
+// attach, which stops the nodeos that had them. Nothing is running yet.
+func (u *Updater) inheritKeys() {
+	c := u.Config()
+	if u.configs.Started != "" || u.configs.Worked != "" {
+		ini, _ := os.ReadFile(filepath.Join(c.Node.ConfigDir, "config.ini")) // without it, the chain decides
+		u.brought.written = finalizerkey.Keys(string(ini))
+	} else if exists(filepath.Join(c.Manager.Home, attachRecord)) {
+		template, _, _ := u.template() // open reports an error
+		u.brought.written = finalizerkey.Keys(template)
+	}
+	for _, key := range u.brought.written {
+		u.setStanding(key, u.standing(key))
+	}
+	u.brought.watches, u.brought.advanced = map[string]*finalizerkey.Watch{}, u.opened
+}
+
+// standing says whether the node may have a key. A sandbox makes its keys with its chain. The caller holds u.mu.
+func (u *Updater) standing(key string) finalizerkey.Standing {
+	s := finalizerkey.StandingOf(u.Config().Manager.Home, key)
+	if u.Config().Sandbox || s != finalizerkey.Taken && slices.Contains(u.brought.written, key) {
+		return finalizerkey.Own
+	}
+	return s
+}
+
+func (u *Updater) setStanding(key string, s finalizerkey.Standing) {
+	if err := finalizerkey.SetStanding(u.Config().Manager.Home, key, s); err != nil {
+		u.Log.Warn("cannot save the check of a finalizer key", "key", key, logkey.Err, err)
+	}
+}
+
+// withheld returns the keys of the adopted configuration that the node must not get. The caller holds u.mu.
+func (u *Updater) withheld() []string {
+	usable := func(key string) bool { return u.standing(key).Usable() }
+	return slices.DeleteFunc(finalizerkey.Keys(u.adopted.Template), usable)
+}
+
+// permitted returns the adopted configuration without the withheld keys. The caller holds u.mu.
+func (u *Updater) permitted() configuration {
+	conf := u.adopted
+	conf.Template = finalizerkey.Without(conf.Template, u.withheld())
+	return conf
+}
+
+// noteKeys records the keys in a new config.ini. One that has left is checked again if it returns. The caller holds u.mu.
+func (u *Updater) noteKeys(keys []string) {
+	for _, key := range u.brought.written {
+		if !slices.Contains(keys, key) && u.standing(key) == finalizerkey.Own {
+			u.Log.Warn("the node no longer has a finalizer key", "key", key)
+			u.setStanding(key, finalizerkey.Unknown)
+		}
+	}
+	for _, key := range keys {
+		u.setStanding(key, finalizerkey.Own)
+	}
+	u.brought.written = keys
+	clear(u.brought.watches)
+	for _, key := range u.withheld() {
+		u.Log.Info("the node starts without a finalizer key that another node may be using", "key", key)
+	}
+}
+
+func (u *Updater) sampleVotes(ctx context.Context) (finalizerkey.Sample, error) {
+	if u.Node.Supervisor == nil || u.Node.Supervisor.Status().State != node.StateRunning {
+		return finalizerkey.Sample{}, errors.New("the node is not running")
+	}
+	ctx, cancel := context.WithTimeout(ctx, chainTimeout)
+	defer cancel()
+	v, _ := u.Node.Monitor.View()
+	return finalizerkey.ReadSample(ctx, u.Node.Client, v, chain.SlotAt(u.Now().UnixMilli()))
+}
+
+// lacking returns those of the keys that the node's config.ini does not have. The caller holds u.mu.
+func (u *Updater) lacking(keys []string) []string {
+	return slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(u.brought.written, key) })
+}
+
+// followBroughtKeys watches the keys that the node lacks, and gives it those that are free. It includes keys that wait
+// for a rollout, which then needs no second restart.
+func (u *Updater) followBroughtKeys(ctx context.Context, s *fsm.State) {
+	u.mu.Lock()
+	wanted := slices.Concat(finalizerkey.Keys(u.adopted.Template), u.brought.offered)
+	idle := len(u.lacking(slices.Clone(wanted))) == 0 && u.brought.problem == ""
+	if idle {
+		u.brought.advanced = u.Now()
+	}
+	u.mu.Unlock()
+	if idle {
+		return
+	}
+	sample, err := u.sampleVotes(ctx) // after an error it is not current, which leaves all keys unknown
+
+	u.mu.Lock()
+	if v, _ := u.Node.Monitor.View(); !v.Running || v.Syncing { // other alerts cover these
+		u.brought.advanced = u.Now()
+	}
+	slices.Sort(wanted)
+	for _, key := range u.lacking(slices.Compact(wanted)) {
+		u.observeKey(key, sample)
+	}
+	problem := u.withheldProblem()
+	changed := problem != u.brought.problem
+	u.brought.problem = problem
+	u.mu.Unlock()
+
+	if changed {
+		u.checkDisk()
+	}
+	if err == nil {
+		u.restartForBroughtKeys(ctx, s)
+	}
+}
+
+// observeKey updates the standing of a key that the node lacks. The caller holds u.mu.
+func (u *Updater) observeKey(key string, sample finalizerkey.Sample) {
+	before := u.standing(key)
+	if before == finalizerkey.Own || before == finalizerkey.Taken {
+		return
+	}
+	w := u.brought.watches[key]
+	if w == nil {
+		w = new(finalizerkey.Watch)
+		u.brought.watches[key] = w
+	}
+	now := w.Observe(key, sample)
+	if before == finalizerkey.Unknown && (w.Counting() || now != before) {
+		u.brought.advanced = u.Now()
+	}
+	if now != finalizerkey.Unknown {
+		u.setStanding(key, now)
+	}
+}
+
+// withheldProblem says why the node lacks a key of its configuration, unless that is about to end. The caller holds u.mu.
+func (u *Updater) withheldProblem() string {
+	for _, key := range u.lacking(finalizerkey.Keys(u.adopted.Template)) {
+		text := fmt.Sprintf("runs without the finalizer key %s...", finalizerkey.Short(key))
+		switch standing := u.standing(key); {
+		case standing == finalizerkey.Taken:
+			return text + ", because another node has voted with it: " + finalizerkey.TakenHint
+		case u.Now().Sub(u.brought.advanced) < keyPatience:
+		case standing == finalizerkey.Unknown:
+			return text + ", because the chain shows no votes, so it is unknown whether another node uses the key. " +
+				"If no other node has it, run on this host: roundtable finalizer reset"
+		default:
+			return text + " until its node restarts: roundtable rollout"
+		}
+	}
+	return ""
+}
+
+// restartForBroughtKeys completes the start of a node that ran without a key.
+func (u *Updater) restartForBroughtKeys(ctx context.Context, s *fsm.State) {
+	if !u.Node.Changing.TryLock() {
+		return
+	}
+	defer u.Node.Changing.Unlock()
+	if !u.planKeyRestart(s) {
+		return
+	}
+	u.Log.Info("restarting the node with its finalizer key")
+	if err := u.become(ctx, "", "", func(int, string) {}); err != nil && ctx.Err() == nil {
+		u.Log.Warn("cannot restart the node with its finalizer key", logkey.Err, err)
+	}
+}
+
+// planKeyRestart reports whether that restart is due now. A node that produces or may vote is offered for a rollout instead,
+// which moves those duties first, unless there is no member to take them.
+func (u *Updater) planKeyRestart(s *fsm.State) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	me, free := u.Config().Manager.ID, u.lacking(finalizerkey.Keys(u.permitted().Template))
+	if len(free) == 0 || u.configs.checkKeys(finalizerkey.Keys(u.adopted.Template)) != nil ||
+		slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Disruptive) {
+		return false
+	}
+	alone := !slices.ContainsFunc(s.MemberIDs(), func(id string) bool { return id != me && s.Members[id].MaySign() })
+	needed := s.Lease.Open() && s.Lease.Holder == me || len(u.brought.written) > 0
+	if (alone || !needed) && !s.Cluster.Maintenance && !s.Members[me].Maintenance {
+		return true
+	}
+	if !u.outdated {
+		u.outdated = true
+		u.poke()
+	}
+	return false
+}
+
+// AllowFinalizer is ResetFinalizer. If no record of votes is lost, it frees the keys that the node runs without, for an
+// operator who knows that no other node has them. It refuses a key that is seen voting.
+func (u *Updater) AllowFinalizer() ([]string, error) {
+	if keys, err := u.ResetFinalizer(); err != nil || len(keys) > 0 {
+		return keys, err
+	}
+	sample, _ := u.sampleVotes(context.Background()) // what the chain cannot tell, the operator decides
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	keys := u.withheld()
+	if err := u.configs.checkKeys(keys); err != nil {
+		return nil, &fsm.Refusal{Rule: fsm.ErrFinalizer.Rule, Message: reason(err)}
+	}
+	if i := slices.IndexFunc(keys, sample.IsVoting); i >= 0 {
+		return nil, &fsm.Refusal{
+			Rule:    fsm.ErrFinalizer.Rule,
+			Message: fmt.Sprintf("another node is voting with the finalizer key %s...", finalizerkey.Short(keys[i])),
+			Hint:    "stop that node for good, wait 10 seconds, and run this again",
+		}
+	}
+	for _, key := range keys {
+		if err := finalizerkey.SetStanding(u.Config().Manager.Home, key, finalizerkey.Free); err != nil {
+			return nil, err
+		}
+		delete(u.brought.watches, key)
+		u.brought.advanced = u.Now()
+		u.Log.Warn("an operator confirms that no other node has a finalizer key", "key", key)
+	}
+	return keys, nil
+}

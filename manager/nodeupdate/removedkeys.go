@@ -1,0 +1,124 @@
+package nodeupdate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"roundtable/internal/finalizerkey"
+	"roundtable/logkey"
+	"roundtable/node"
+)
+
+// A configuration that lacks one of the node's finalizer keys is rejected, unless the chain shows that the key is not
+// registered or the operator has retired it.
+
+// removedKeys is the state of that check. Updater.mu guards it.
+type removedKeys struct {
+	missing    []string        // keys that the configuration on disk lacks
+	registered map[string]bool // the chain's answers about them; absent: unknown
+}
+
+// guardedKeys returns the keys with which the node has run, and could still vote. The caller holds u.mu.
+func (u *Updater) guardedKeys() []string {
+	keys := finalizerkey.Keys(u.permitted().Template)
+	if len(keys) == 0 || u.configs.Worked == "" {
+		return nil
+	}
+	worked, err := u.configs.get(u.configs.Worked)
+	if err != nil {
+		worked = u.adopted
+	}
+	_, lost := u.votes.lost(u.recorded(), keys)
+	return slices.DeleteFunc(keys, func(key string) bool {
+		return !slices.Contains(finalizerkey.Keys(worked.Template), key) || slices.Contains(lost, key) ||
+			u.configs.Others[key] != ""
+	})
+}
+
+// rescueGeneratedKey keeps the key that init made when a new template comes without it. The caller holds u.mu.
+func (u *Updater) rescueGeneratedKey() {
+	home := u.Config().Manager.Home
+	if generated, ok := finalizerkey.Generated(home); !ok || !slices.Contains(u.guardedKeys(), generated.Key) {
+		return
+	}
+	next, _, err := u.template()
+	if err != nil {
+		return // reported when the configuration is read
+	}
+	if err := finalizerkey.Rescue(home, u.adopted.Template, next); err != nil {
+		u.Log.Warn("cannot move the finalizer key into its own file", logkey.Err, err)
+	}
+}
+
+// checkRemovedKeys rejects a configuration that would take a registered key from the node. The caller holds u.mu.
+func (u *Updater) checkRemovedKeys(next configuration) error {
+	u.removed.missing = slices.DeleteFunc(u.guardedKeys(), func(key string) bool {
+		return slices.Contains(finalizerkey.Keys(next.Template), key) || finalizerkey.IsRetired(next.Template, key)
+	})
+	if len(u.removed.missing) == 0 {
+		u.removed.registered = nil
+	}
+	for _, key := range u.removed.missing {
+		verb := "is"
+		if registered, known := u.removed.registered[key]; !known {
+			verb = "may be"
+		} else if !registered {
+			continue
+		}
+		return &node.ConfigError{
+			Key:  "signature-provider",
+			Text: fmt.Sprintf("the finalizer key %s... is missing, and %s registered", finalizerkey.Short(key), verb),
+			Hint: fmt.Sprintf("copy its line from the node's config.ini into %s; or, to remove the key, add the line %q",
+				finalizerkey.File, finalizerkey.RetireLine(key)),
+		}
+	}
+	return nil
+}
+
+// removesKeys reports whether the configuration on disk depends on what the chain says of a key.
+func (u *Updater) removesKeys() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return len(u.removed.missing) > 0
+}
+
+// checkDiskAndChain is checkDisk with current answers about the keys that the configuration on disk lacks.
+func (u *Updater) checkDiskAndChain(ctx context.Context) {
+	u.mu.Lock()
+	var missing []string
+	if next, _, err := u.read(u.configs.Overlay, u.adopted, version{}); err == nil {
+		_ = u.checkRemovedKeys(next) // checkDisk reports it
+		missing = u.removed.missing
+	}
+	u.mu.Unlock()
+	registered := u.askRegistered(ctx, missing)
+	u.mu.Lock()
+	u.removed.registered = registered
+	u.mu.Unlock()
+	u.checkDisk()
+}
+
+// askRegistered returns whether each key is registered, and leaves out those of which the chain cannot tell.
+func (u *Updater) askRegistered(ctx context.Context, keys []string) map[string]bool {
+	if len(keys) == 0 {
+		return nil
+	}
+	sample, err := u.sampleVotes(ctx)
+	if err != nil || !sample.Current() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, chainTimeout)
+	defer cancel()
+	table, err := finalizerkey.Registered(ctx, u.Node.Client, "")
+	answers := map[string]bool{}
+	for _, key := range keys {
+		switch {
+		case sample.InPolicy(key) || table[key]:
+			answers[key] = true
+		case err == nil && (table != nil || sample.Active == nil): // another contract may keep its finalizers elsewhere
+			answers[key] = false
+		}
+	}
+	return answers
+}

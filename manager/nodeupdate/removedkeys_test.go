@@ -1,0 +1,48 @@
+package nodeupdate
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"roundtable/internal/finalizerkey"
+)
+
+func TestATemplateWithoutTheNodesKey(t *testing.T) {
+	const next = "max-clients = 7\n"
+	for name, tc := range map[string]struct {
+		files      map[string]string
+		registered map[string]bool
+		alarm      string // "": the configuration is offered
+		removed    bool   // by a restart of the manager, which cannot ask the chain
+	}{
+		"registered":     {registered: map[string]bool{blsKey: true}, alarm: "is registered"},
+		"unknown":        {alarm: "may be registered"},
+		"not registered": {registered: map[string]bool{blsKey: false}},
+		"replaced": {
+			files: map[string]string{"nodeos.ini": "signature-provider = PUB_BLS_n=KEY:PVT_BLS_n"}, alarm: "may be registered",
+		},
+		"retired":                 {files: map[string]string{"nodeos.ini": finalizerkey.RetireLine(blsKey)}, removed: true},
+		"moved to the key file":   {files: map[string]string{finalizerkey.File: blsLine}},
+		"made by an earlier init": {files: map[string]string{"finalizer.json": `{"key": "` + blsKey + `"}`}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newIdleRig(t)
+			r.earlierRelease()
+			u := r.prepare()
+			r.Template(next)
+			for file, text := range tc.files {
+				r.File(file, text)
+			}
+			u.removed.registered = tc.registered
+			u.checkDisk()
+			offered, alarms := u.View().Offers != "", strings.Join(r.Alarms(), "\n")
+			if offered != (tc.alarm == "") || !strings.Contains(alarms, tc.alarm) || strings.Contains(alarms, "PVT") {
+				t.Errorf("got offered = %v with alarms %q, want the alarm %q", offered, alarms, tc.alarm)
+			}
+			if r.prepare(); slices.Contains(r.nodeKeys(), blsKey) == tc.removed {
+				t.Errorf("after a restart: got keys %q, want removed = %v", r.nodeKeys(), tc.removed)
+			}
+		})
+	}
+}

@@ -1,0 +1,28 @@
+package mutation_test
+
+const (
+	oneVoter = "no node gets a finalizer key with which another node votes"
+	keyStays = "no configuration silently removes a registered finalizer key"
+)
+
+// The guards that keep a finalizer key with one host.
+var _ = register(
+	mutant{
+		name: "updater: starts the node with a brought key", guard: oneVoter, file: "manager/nodeupdate/start.go",
+		edits: []string{"u.permitted().build(", "u.adopted.build("},
+		pkg:   "manager/nodeupdate", by: []string{"TestWhichKeysANodeStartsWith"},
+		world: "a new member votes beside the old producer, with the same key",
+	},
+	mutant{
+		name: "key watch: takes a lack of certificates for silence", guard: oneVoter, file: "internal/finalizerkey/watch.go",
+		edits: []string{"case !visible:", "case false && !visible:"},
+		pkg:   "internal/finalizerkey", by: []string{"TestWatch"},
+		world: "a second node votes with our key just when the chain has no quorum",
+	},
+	mutant{
+		name: "updater: offers a configuration without the key", guard: keyStays, file: "manager/nodeupdate/watch.go",
+		edits: []string{"err = u.checkRemovedKeys(here)", "_ = u.checkRemovedKeys(here)"},
+		pkg:   "manager/nodeupdate", by: []string{"TestATemplateWithoutTheNodesKey"},
+		world: "a new nodeos.ini ends our vote",
+	},
+)
