@@ -93,7 +93,7 @@ func (m *manager) dutyFeatures() []feature {
 		return []feature{m.serviceFeature()}
 	}
 	m.beforeStandstill = m.passOwnKey
-	return []feature{m.lastResort(), m.outsideView()}
+	return []feature{m.lastResort(), m.outsideView(), m.timelineFeature()}
 }
 
 // openFeatures returns the step of the start that opens the features of a stage.

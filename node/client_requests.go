@@ -41,6 +41,7 @@ type Info struct {
 	HeadProducer  string `json:"head_block_producer"`
 	LIBNum        uint32 `json:"last_irreversible_block_num"`
 	LIBID         string `json:"last_irreversible_block_id"`
+	LIBTime       Time   `json:"last_irreversible_block_time"`
 	Earliest      uint32 `json:"earliest_available_block_num"`
 }
 

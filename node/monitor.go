@@ -273,6 +273,7 @@ func (m *Monitor) pollHead(ctx context.Context, f *follower) {
 		v.Stuck = v.Stuck && v.Running
 		v.Running, v.HeadProducer, v.LIB, v.LIBID = true, info.HeadProducer, info.LIBNum, info.LIBID
 		v.ChainID, v.Version = info.ChainID, info.Version
+		v.LIBSlot = chain.SlotAt(info.LIBTime.UnixMilli())
 		v.Stalled = v.PausedKnown && !v.Paused && stalled(v.Schedule.Names(), m.cfg.Producers, v.Head.Slot, v.PausedSince, now, m.cfg.StallSlots)
 	})
 	if after, _ := m.View(); fresh || after.Head != m.doubted && after.outdated(now) {

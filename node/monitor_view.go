@@ -44,6 +44,8 @@ type View struct {
 	// Voters has the public BLS keys in the active and the pending finalizer policy, each with the newest block that it
 	// voted for, or 0. It is empty without Savanna, and nil unless the running node has answered the last request for it.
 	Voters map[string]chain.Slot
+	// LIBSlot is the slot of block LIB; 0: unknown.
+	LIBSlot chain.Slot
 
 	LastProduced       chain.Block // from the log: 16-digit id, not authenticated
 	LastProducedAt     time.Time
@@ -61,7 +63,7 @@ func (v *View) still() *View {
 	s.LastProduced, s.LastProducedAt, s.LastReceived, s.LastReceivedAt = chain.Block{}, time.Time{}, chain.Block{}, time.Time{}
 	s.LIBAt, s.LastNotProducingAt = time.Time{}, time.Time{}
 	s.Votes.Own, s.Votes.Others, s.Voters = 0, 0, nil
-	s.DB, s.PeerHead = DBSize{}, 0
+	s.DB, s.PeerHead, s.LIBSlot = DBSize{}, 0, 0
 	return &s
 }
 

@@ -27,6 +27,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
 		{true, s.checkLogs},
 		{producing, s.checkFinality},
 		{producing, s.checkFinalizerSetup},
+		{producing, s.checkWentBack},
 		{producing, s.checkSigningKeys},
 		{true, s.checkHearing},
 		{true, s.checkMembers},

@@ -38,6 +38,22 @@ func (s *Snapshot) checkFinality(alerts *Alerts) {
 	}
 }
 
+// checkWentBack reports the members whose hosts were put back from images, until they can vote safely.
+func (s *Snapshot) checkWentBack(alerts *Alerts) {
+	for _, id := range s.State.MemberIDs() {
+		if !s.Peers[id].Report.Finality.WentBack {
+			continue
+		}
+		d := alerts.Add(wire.AlertFinalizerWentBack, "member %s went back in time, and so did its safety.dat", id).
+			Detail(": its node may contradict its earlier votes until a newer block is final").Member(id)
+		if s.finalizerKeyOwner(s.finality().Key) == id {
+			d.Detail("; its key is already the active one")
+		} else {
+			d.Detail("; the cluster does not activate its key before then, and neither should you")
+		}
+	}
+}
+
 // checkFinalizerSetup reports the results of the members' checks of their [finalizer] sections.
 func (s *Snapshot) checkFinalizerSetup(alerts *Alerts) {
 	ids := s.State.MemberIDs()
@@ -167,7 +183,8 @@ func (s *Snapshot) replacementFinalizer(current string) (id, key string) {
 		ids = append(ids, c.ID)
 	}
 	for _, id := range ids {
-		if r := s.Peers[id].Report; id == current || !s.nodeRunning(id) || r.Leaving || r.Finality.Stopping {
+		r := s.Peers[id].Report
+		if id == current || !s.nodeRunning(id) || r.Leaving || r.Finality.Stopping || !r.Finality.MayTakeVote() {
 			continue
 		}
 		for _, key := range s.State.Members[id].Finalizers {

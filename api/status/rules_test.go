@@ -300,6 +300,16 @@ func TestFinalityAlerts(t *testing.T) {
 				f.Errorf("hint %q", hint)
 			}
 		},
+		"a member that went back in time is not suggested": func(f *fixture) {
+			finality(f, silent, nodes...)
+			f.report(func(r *health.Report) { r.Finality.WentBack = true }, "a")
+			f.want(`warning finalizer_silent*actfinkey '["alice", "`+key("b"),
+				"warning finalizer_went_back: member a went back in time, and so did its safety.dat*does not activate")
+		},
+		"the member that votes went back in time": func(f *fixture) {
+			finality(f, health.Finality{Key: silent.Key, WentBack: true}, "c")
+			f.want("warning finalizer_went_back: member c*already the active one")
+		},
 		"setup check": func(f *fixture) {
 			finality(f, health.Finality{Check: health.CheckPassed}, nodes...)
 			f.want()

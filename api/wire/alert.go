@@ -40,6 +40,7 @@ const (
 	AlertFinalizerSetup      = "finalizer_setup"
 	AlertFinalizerKeyExposed = "finalizer_key_exposed"
 	AlertFinalizerUnchecked  = "finalizer_unchecked"
+	AlertFinalizerWentBack   = "finalizer_went_back"
 	AlertMemberDown          = "member_down"
 	AlertMemberDeaf          = "member_deaf"
 	AlertMemberUnfit         = "member_unfit"

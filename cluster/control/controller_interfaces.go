@@ -76,6 +76,8 @@ type NodeView struct {
 
 	// Voters has the keys in the chain's finalizer policies, each with the newest block that it voted for; nil: unknown.
 	Voters map[string]chain.Slot
+	// FinalSlot is the slot of block LIB; 0: unknown.
+	FinalSlot chain.Slot
 
 	ForkedAt  time.Time // when nodeos last logged that it and a peer are on different forks; zero: not in this run
 	Admission []byte    // see health.Report

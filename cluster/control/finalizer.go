@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -71,23 +72,35 @@ func planFinalizer(in finalizerInput) string {
 }
 
 // replacementKeys returns the keys that could vote instead of a member's, best first: those of every other member whose node
-// follows the chain and is going to stay, unless the chain is known to refuse them.
-func (m *Manager) replacementKeys(s *fsm.State, from string, head chain.Slot) []string {
+// follows the chain and is going to stay, unless the chain is known to refuse them or its safety.dat may be outdated.
+// If there are none, the error says why.
+func (m *Manager) replacementKeys(s *fsm.State, from string, head chain.Slot) ([]string, error) {
 	peers := m.cluster.Peers()
 	unregistered := m.unregistered(peers)
 	var keys []string
+	whyNone := errNoSuccessor
 	for _, c := range Rank(s, peers, m.now(), false) {
 		p := peers[c.ID]
 		stays := p.Alive && !p.Report.Leaving && !p.Report.Finality.Stopping
-		if c.ID != from && stays && p.Report.Node == "running" && p.Report.Head.Slot+currentHead >= head {
+		switch {
+		case c.ID == from || !stays || p.Report.Node != "running" || p.Report.Head.Slot+currentHead < head:
+		case !p.Report.Finality.MayTakeVote():
+			whyNone = fmt.Errorf("member %s %w", c.ID, errUnsafeSuccessor)
+		default:
 			keys = append(keys, s.Members[c.ID].Finalizers...)
 		}
 	}
-	return slices.DeleteFunc(keys, unregistered.Has)
+	if keys = slices.DeleteFunc(keys, unregistered.Has); len(keys) == 0 {
+		return nil, whyNone
+	}
+	return keys, nil
 }
 
-// errNoSuccessor is why no key is activated if successors returns none.
-var errNoSuccessor = errors.New("no other member has a running node and a registered finalizer key")
+// Why there is no key to activate.
+var (
+	errNoSuccessor     = errors.New("no other member has a running node and a registered finalizer key")
+	errUnsafeSuccessor = errors.New("cannot vote safely until a newer block is final")
+)
 
 // activate sends actfinkey for the first of the keys that the chain knows, and returns that key.
 func (m *Manager) activate(ctx context.Context, keys []string, reason string) (string, error) {
@@ -156,9 +169,9 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 	if reason == "" || now.Before(c.next) {
 		return again, nil
 	}
-	keys := c.replacementKeys(s, c.owner, n.Head.Slot)
-	if len(keys) == 0 { // no pause: a member may return at any moment
-		c.ballots.setActivationError(errNoSuccessor.Error())
+	keys, err := c.replacementKeys(s, c.owner, n.Head.Slot)
+	if err != nil { // no pause: a member may return at any moment
+		c.ballots.setActivationError(err.Error())
 		return again, nil
 	}
 	if !slices.Contains(c.failed, c.key) {

@@ -154,9 +154,13 @@ func (p *keyPass) votes(ctx context.Context) Votes {
 // send activates a successor's key when that is due. An error means that nobody is going to.
 func (p *keyPass) send(ctx context.Context, n NodeView) error {
 	s, _ := p.cluster.View()
-	keys := p.replacementKeys(s, p.from, n.Head.Slot)
-	if len(keys) == 0 {
-		return errNoSuccessor
+	keys, err := p.replacementKeys(s, p.from, n.Head.Slot)
+	if errors.Is(err, errUnsafeSuccessor) && p.finalizer != nil { // that may end in time
+		p.err = err
+		return nil
+	}
+	if err != nil {
+		return err
 	}
 	if p.finalizer == nil || p.refused >= passRefused {
 		// The holder sends it when this member's report says that its node stops.

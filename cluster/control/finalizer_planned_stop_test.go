@@ -57,6 +57,15 @@ func TestPassKey(t *testing.T) {
 		min, max time.Duration
 	}{
 		{name: "to the best standby", sent: []string{"key-b"}, active: "key-b", min: switched, max: 5 * time.Second},
+		{name: "not to a member that went back in time", setup: func(e *finalizerCluster, _ *policyChain) {
+			e.peer("b", func(p *health.Peer) { p.Report.Finality.WentBack = true })
+		}, sent: []string{"key-c"}, active: "key-c", min: switched, max: 5 * time.Second},
+		{name: "to a member that has just started, once that is safe", setup: func(e *finalizerCluster, c *policyChain) {
+			e.peer("c", leaves)
+			c.each = func(elapsed time.Duration) {
+				e.peer("b", func(p *health.Peer) { p.Report.Finality.AwaitsFinal = elapsed < 2*time.Second })
+			}
+		}, sent: []string{"key-b"}, active: "key-b", min: 2*time.Second + switched, max: 7 * time.Second},
 		{name: "to the holder", setup: func(e *finalizerCluster, _ *policyChain) { e.group.State.Lease.Holder = "c" },
 			sent: []string{"key-c"}, active: "key-c", min: switched, max: 5 * time.Second},
 		{name: "the key is elsewhere", setup: func(e *finalizerCluster, _ *policyChain) {

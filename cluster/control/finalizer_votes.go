@@ -11,6 +11,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/notify"
 )
 
 // voteTracker tracks over time what a single look at the finalizers' votes cannot show. Safe for concurrent use.
@@ -22,6 +23,9 @@ type voteTracker struct {
 
 	setup   finalizerSetup
 	passing atomic.Int32 // running calls of PassKey for this member
+
+	wentBack atomic.Bool // see finalizer_went_back.go
+	timeline notify.Value[health.Timeline]
 }
 
 // finalityTimeout is how long finality may stop without an alarm. Before instant finality, a block becomes final with each
@@ -40,6 +44,7 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	defer b.mu.Unlock()
 	f := b.setup.read()
 	f.Key, f.Stopping = health.KeyStart(n.Votes.Key), b.passing.Load() > 0 || m.busy.Load()
+	f.WentBack, f.AwaitsFinal = b.wentBack.Load(), len(n.Finalizers) > 0 && !m.finalSinceStart(n)
 	if f.Check != health.CheckFailed { // otherwise Problem is the reason, and a report has no room for both
 		f.Trouble = cut(b.trouble, 120)
 	}

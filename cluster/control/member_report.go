@@ -57,6 +57,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	r.OffsetMs = ahead.Milliseconds()
 	r.EntryVersion = m.record.EntryVersion
 	r.Tells, r.Told = m.told()
+	r.Timeline = m.ballots.timeline.Load()
 	if m.heartbeat != nil {
 		r.Heartbeat = m.heartbeat()
 	}

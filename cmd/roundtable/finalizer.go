@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -70,12 +71,18 @@ func warnOfVote(con *console, o wire.Overview) {
 	default:
 		con.err.Line("warning: it is not known yet whether a member has your active finalizer key")
 	}
+	advice := "Give a member a finalizer key: see operate.md#finalizer-keys in the manual"
 	for _, m := range o.Members {
+		wentBack := func(a wire.Alert) bool { return a.Code == wire.AlertFinalizerWentBack && a.Member == m.ID }
+		if slices.ContainsFunc(o.Alerts, wentBack) {
+			advice = "Do not move the vote to " + m.ID + " while \"roundtable status\" says that it went back in time"
+			continue
+		}
 		if keys := o.FinalizerKeys[m.ID]; m.Fit && len(keys) > 0 {
 			con.err.Line("To move the vote to %s, whose key must be registered, sign this with your wallet:", m.ID)
 			con.err.Raw("    ", finalizerAction(o, "actfinkey", keys[0]))
 			return
 		}
 	}
-	con.err.Line("Give a member a finalizer key: see operate.md#finalizer-keys in the manual")
+	con.err.Line("%s", advice)
 }

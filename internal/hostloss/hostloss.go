@@ -163,6 +163,7 @@ func (l *loss) checkFinalizer() {
 			registered := func(key string) bool { return !f.Unregistered.Has(key) }
 			return l.Peers[other].Report.Fit && slices.ContainsFunc(l.State.Members[other].Finalizers, registered)
 		}
+		canVoteSafely := func(other string) bool { return canVote(other) && !l.Peers[other].Report.Finality.WentBack }
 		switch {
 		case f.Account == "" || f.Check == health.CheckFailed:
 			l.add(Finalizer, wire.Warning, "our vote stops, because %s has no working [finalizer] section", id)
@@ -170,6 +171,8 @@ func (l *loss) checkFinalizer() {
 			l.add(Finalizer, Unknown, "%s has not checked its [finalizer] section", id)
 		case !slices.ContainsFunc(l.survivors, canVote):
 			l.add(Finalizer, wire.Warning, "our vote stops, because no other healthy node has a registered finalizer key")
+		case !slices.ContainsFunc(l.survivors, canVoteSafely):
+			l.add(Finalizer, wire.Warning, "our vote stops, because the nodes that could take it went back in time")
 		default:
 			continue
 		}

@@ -38,7 +38,7 @@ func (n *Node) View() control.NodeView {
 		State: string(st.State), Run: uint64(st.Starts), Healthy: v.Healthy && st.State == node.StateRunning, Reason: v.Reason,
 		Head: v.Head, LIB: v.LIB, Paused: v.Paused, PausedKnown: v.PausedKnown, Peers: v.Peers,
 		Configured: hostPorts(n.start.Peers()), ChainID: v.ChainID, ScheduleVer: v.Schedule.Version, Version: v.Version, Finalizers: n.start.Finalizers(),
-		Savanna: v.Savanna, Votes: control.Votes(v.Votes), FinalAt: v.LIBAt,
+		Savanna: v.Savanna, Votes: control.Votes(v.Votes), FinalAt: v.LIBAt, FinalSlot: v.LIBSlot,
 		Refused: control.Refusal{Reason: v.LastNotProducing, At: v.LastNotProducingAt, Others: v.VotePause() > node.OwnVotes},
 	}
 	if !v.Syncing { // the policy of an old block is not the current one

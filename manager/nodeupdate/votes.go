@@ -230,6 +230,14 @@ func (u *Updater) checkVotes(keys []string) error {
 	}}
 }
 
+// VoteAtStart returns a key's last vote according to the safety.dat with which this manager last started the node; 0 if
+// there is none.
+func (u *Updater) VoteAtStart(key string) chain.Slot {
+	u.votes.mu.Lock()
+	defer u.votes.mu.Unlock()
+	return u.votes.atStart[key].Slot
+}
+
 // NoteVotes remembers what nodeos has recorded of its votes. The supervisor calls it when the node has ended.
 func (u *Updater) NoteVotes() { u.noteVotes(1) }
 

@@ -4,10 +4,23 @@ const (
 	tokenNoVote  = "a token gives nobody a vote"
 	votePause    = "a pause for the others' votes is respected"
 	recordOfVote = "no finalizer starts without its record of votes"
+	oldVotes     = "the vote does not move to an old record of votes"
 )
 
 // The guards around votes: those of members in raft, and those of finalizers on the chain.
 var _ = register(
+	mutant{
+		name: "holder: activates the key of a member that went back", guard: oldVotes, file: "cluster/control/finalizer.go",
+		edits: []string{"case !p.Report.Finality.MayTakeVote():", "case false:"},
+		pkg:   "cluster/control", by: []string{"TestVoteAvoidsAnOldRecord"},
+		world: "a node that was put back from an image contradicts the votes that it forgot",
+	},
+	mutant{
+		name: "member: trusts an old safety.dat after a while", guard: oldVotes, file: "cluster/control/finalizer_went_back.go",
+		edits: []string{"case n.FinalSlot > c.safeAfter", "case now > c.safeAfter"},
+		pkg:   "cluster/control", by: []string{"TestWentBackEndsOnlyWithFinality"},
+		world: "as above, while finality has stalled",
+	},
 	mutant{
 		name: "leader: appends what an unconfirmed member forwards", guard: tokenNoVote, file: "cluster/propose_forward.go",
 		edits: []string{"state.MayPropose(from, cmd)", `state.MayPropose("", cmd)`},

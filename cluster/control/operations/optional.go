@@ -32,13 +32,14 @@ func (p *planView) silencesVote(id string) string {
 	registered := func(key string) bool { return !sender.Unregistered.Has(key) }
 	canVote := func(other string) bool {
 		runs := p.alive(other) && p.peers[other].Report.Node == "running"
-		return other != id && runs && slices.ContainsFunc(p.state.Members[other].Finalizers, registered)
+		safe := p.peers[other].Report.Finality.MayTakeVote()
+		return other != id && runs && safe && slices.ContainsFunc(p.state.Members[other].Finalizers, registered)
 	}
 	switch {
 	case sender.Check != health.CheckPassed:
 		return "its finalizer key is the active one, and no working [finalizer] section can switch it"
 	case !slices.ContainsFunc(p.state.MemberIDs(), canVote):
-		return "its finalizer key is the active one, and no other running node has a registered key"
+		return "its finalizer key is the active one, and no other running node has a registered key that it can use"
 	}
 	return ""
 }

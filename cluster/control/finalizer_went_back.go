@@ -1,0 +1,165 @@
+package control
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+	"roundtable/internal/timeline"
+	"roundtable/logkey"
+)
+
+// A host that is put back from an image has an old safety.dat, so its node may contradict the votes that it has
+// forgotten (fact 38). Those votes were for blocks from before its return. Once a later block is final on its chain,
+// the node can only vote for descendants of that block, and they no longer matter (fact 68).
+//
+// Not every image can be noticed, so every host that starts waits for such a block before the vote may move to it.
+// That normally takes no longer than catching up. A member that is known to have gone back also warns, and waits longer.
+
+const (
+	// wentBackMargin allows for a clock that is still behind after the restore, and for blocks that arrived early.
+	wentBackMargin = 30 * slotsPerSecond
+	// voteMargin is how long before its start a block may be that a node still votes for, plus some seconds (fact 68).
+	voteMargin     = 35 * slotsPerSecond
+	slotsPerSecond = chain.Slot(1000 / chain.SlotMillis)
+)
+
+// finalSinceStart reports whether the node has a final block from after its host's return from a possible restore. Both
+// the manager and the node start then, so a restart of only one of them does not count.
+func (m *Manager) finalSinceStart(n NodeView) bool {
+	return n.Started.IsZero() || n.FinalSlot > min(m.started, chain.SlotAt(n.Started.UnixMilli()))
+}
+
+// WatchTimeline looks for evidence that this member went back in time, and keeps such evidence for the others, until ctx
+// ends. saved is what save last wrote, if anything; save must be durable. recordedVote returns the last vote of a key according to
+// the safety.dat that the node started with, or 0.
+func (m *Manager) WatchTimeline(ctx context.Context, saved []byte, save func([]byte) error,
+	recordedVote func(key string) chain.Slot,
+) {
+	c := &timelineController{Manager: m, save: save, recordedVote: recordedVote}
+	c.load(saved)
+	m.Loop(ctx, c)
+}
+
+// timelineController is the controller of WatchTimeline.
+type timelineController struct {
+	*Manager
+	record       timeline.Record
+	save         func([]byte) error
+	recordedVote func(key string) chain.Slot
+
+	saved     timeline.Run // the only one that the others may hear of
+	nextSave  chain.Slot
+	failing   bool       // the last save failed
+	safeAfter chain.Slot // while record.WentBack: a later block must be final
+	alarm     string     // not in the history yet
+}
+
+func (*timelineController) Name() string { return "timeline" }
+
+// Reconcile updates the record and the report.
+func (c *timelineController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
+	now, peers := c.slotNow(), c.cluster.Peers()
+	var n NodeView
+	if c.node != nil {
+		n = c.node.View()
+	}
+	for id, p := range peers {
+		if id != c.id {
+			c.record.Hear(id, timeline.Run{First: p.Report.Timeline.First, Last: p.Report.Timeline.Last})
+		}
+	}
+	// The keys are unknown until the node starts, and by then an old run must not have been reported as the present one.
+	hasKey := len(n.Finalizers) > 0 || len(c.record.Runs) > 0
+	due := now >= c.nextSave && (hasKey || len(c.record.Heard) > 0)
+	if due && hasKey {
+		c.record.Extend(now)
+	}
+	changed := c.judge(n, peers, now)
+	c.ballots.wentBack.Store(c.record.WentBack)
+	var err error
+	if due || changed {
+		c.nextSave = now + timeline.Step
+		c.store()
+	}
+	c.ballots.timeline.Store(c.timelineReport(s, now))
+	if leader, _ := c.cluster.Leader(); c.alarm != "" && leader != "" {
+		alarm := fsm.RaiseAlarm{Name: "finality", Subject: c.id, Text: c.alarm}
+		if err = Propose(ctx, c.cluster, alarm, fmt.Sprintf("went-back-%s-%d", c.id, c.safeAfter)); err == nil {
+			c.alarm = ""
+		}
+	}
+	return c.untilSlot(now + 1), err
+}
+
+// load reads a saved record. A damaged one is no evidence, and is replaced.
+func (c *timelineController) load(saved []byte) {
+	if err := json.Unmarshal(saved, &c.record); err != nil && saved != nil {
+		c.log.Warn("the record of this member's runs is damaged; starting a new one", logkey.Err, err)
+		c.record = timeline.Record{}
+	}
+}
+
+// store saves the record. It logs only the first of a series of failures.
+func (c *timelineController) store() {
+	text, _ := json.Marshal(c.record) // cannot fail
+	err := c.save(append(text, '\n'))
+	if err == nil {
+		c.saved = c.record.Newest()
+	} else if !c.failing {
+		c.log.Warn("cannot record that this member is running", logkey.Err, err)
+	}
+	c.failing = err != nil
+}
+
+// judge sets or clears record.WentBack, and reports whether it did.
+func (c *timelineController) judge(n NodeView, peers map[string]health.Peer, now chain.Slot) (changed bool) {
+	switch evidence := c.evidence(n, peers); {
+	case evidence != "":
+		c.log.Warn("this member went back in time, and so did its safety.dat", logkey.Reason, evidence)
+		c.record.MarkWentBack()
+		c.safeAfter, c.alarm = now+wentBackMargin, "went back in time, and so did its safety.dat: "+evidence
+		return true
+	case !c.record.WentBack:
+	case c.safeAfter == 0: // an earlier process found out, perhaps with a wrong clock
+		c.safeAfter = now + wentBackMargin
+	case n.FinalSlot > c.safeAfter || c.node == nil:
+		c.log.Info("this member can vote safely again", "final_block", n.LIB)
+		c.record.WentBack = false
+		return true
+	}
+	return false
+}
+
+// evidence returns what shows that this member was active in a gap of its record, or "".
+func (c *timelineController) evidence(n NodeView, peers map[string]health.Peer) string {
+	stamp := func(slot chain.Slot) string { return time.UnixMilli(slot.UnixMilli()).UTC().Format(time.RFC3339) }
+	for id, p := range peers {
+		if t := p.Report.Timeline; t.Peer == c.id && c.record.Lacks(t.PeerRan, 0) {
+			return fmt.Sprintf("%s heard from it at %s, but its home has no record of running then", id, stamp(t.PeerRan))
+		}
+	}
+	if v := n.Votes; v.Next == "" && slices.Contains(n.Finalizers, v.Key) && c.record.Lacks(v.Own, voteMargin) {
+		// A node that ran without this manager has recorded its votes, except the last ones before a power loss.
+		if recorded := c.recordedVote(v.Key); recorded != 0 && recorded+voteMargin < v.Own {
+			return fmt.Sprintf("the chain has its vote of %s, but its record ended at %s", stamp(v.Own), stamp(recorded))
+		}
+	}
+	return ""
+}
+
+// timelineReport names another member each second, since a report has no room for all.
+func (c *timelineController) timelineReport(s *fsm.State, now chain.Slot) health.Timeline {
+	t := health.Timeline{First: c.saved.First, Last: c.saved.Last}
+	restarted := slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return c.record.Heard[id].Before == 0 })
+	if len(restarted) > 0 {
+		t.Peer = restarted[int(now/slotsPerSecond)%len(restarted)]
+		t.PeerRan = c.record.Heard[t.Peer].Before
+	}
+	return t
+}

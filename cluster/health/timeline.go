@@ -1,0 +1,16 @@
+package health
+
+import "roundtable/chain"
+
+// Timeline lets members tell each other that they went back in time; package timeline explains how.
+type Timeline struct {
+	// First and Last bound the sender's present run, as far as it is saved; 0 without a finalizer key.
+	First chain.Slot `json:"f,omitempty"`
+	Last  chain.Slot `json:"l,omitempty"`
+
+	Peer    string     `json:"p,omitempty"` // one of the other members
+	PeerRan chain.Slot `json:"e,omitempty"` // the end of that member's previous run, as the sender heard it
+}
+
+// MayTakeVote reports whether the member's safety.dat allows its key to become the active one.
+func (f Finality) MayTakeVote() bool { return !f.WentBack && !f.AwaitsFinal }
