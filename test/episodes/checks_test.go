@@ -1,20 +1,16 @@
 package episodes
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"roundtable/api/client"
-	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
 	"roundtable/test/box"
@@ -37,40 +33,6 @@ func (c *cluster) checkSafety() {
 			c.complain("panic: %s: %s", h.ID, line)
 		}
 	}
-}
-
-// checkTransfers compares the payee's balance with the job's count, between two firings. It reports whether it had to
-// settle a firing, as an operator must when no node has a block log and all of them missed the transaction's blocks.
-func (c *cluster) checkTransfers() (settled bool) {
-	_, err := box.Await(c.T.Context(), 2*patience, func(ctx context.Context) error {
-		assets := []string{}
-		job, err := c.hosts[0].APIClient().Job(ctx, "pay")
-		err = errors.Join(err, c.askChain("get_currency_balance", `{"code":"eosio.token","account":"alice"}`, &assets))
-		if err != nil {
-			return err
-		}
-		paid, _ := strconv.ParseUint(strings.NewReplacer(".", "", " SYS", "").Replace(strings.Join(assets, "")), 10, 64)
-		if slices.ContainsFunc(c.view.Load().Alerts, c.asksToSettle) {
-			answer := "--not-done"
-			if paid > job.Counts.Done {
-				answer = "--done"
-			}
-			c.run(nil, commandLimit, "job settle pay --yes "+answer)
-			settled = true
-		}
-		if paid == 0 || paid != job.Counts.Done || job.Firing != nil {
-			return fmt.Errorf("alice got %d, but the job counts %+v, with the open firing %+v", paid, job.Counts, job.Firing)
-		}
-		return nil
-	})
-	if err != nil {
-		c.complain("transfers: %v", err)
-	}
-	return settled
-}
-
-func (c *cluster) asksToSettle(a wire.Alert) bool {
-	return c.shape.has(noBlockLog) && a.Code == wire.AlertJobStuck && strings.Contains(a.Text, "lacks block")
 }
 
 // storedBackups returns the ids of the backups that are listed as done.

@@ -36,6 +36,10 @@ type cluster struct {
 	summary   string                        // of the last view; only for observe
 	badFile   bool                          // an episode has had one
 
+	lostTime  atomic.Int64  // time.Duration: how far the log may have gone back in this episode
+	bonuses   atomic.Uint64 // that were ordered
+	forgotten uint64        // payments that only lost histories have counted
+
 	mu         sync.Mutex
 	complaints []string
 }
@@ -101,7 +105,7 @@ func (c *cluster) observe() {
 		c.lastBlock.Store(time.Now().UnixMilli())
 	}
 	for _, h := range c.working() {
-		if o, err := h.overview(); err == nil && o.Index >= c.view.Load().Index {
+		if o, err := h.overview(); err == nil && (o.Index >= c.view.Load().Index || c.mayHaveLostHistory()) {
 			c.view.Store(&o)
 			for _, h := range c.hosts {
 				if c.busy(h) {
@@ -115,6 +119,14 @@ func (c *cluster) observe() {
 			return
 		}
 	}
+}
+
+// head returns the highest block that a member has.
+func (c *cluster) head() (num uint32) {
+	for _, m := range c.view.Load().Members {
+		num = max(num, m.Head.Num)
+	}
+	return num
 }
 
 func summarize(o wire.Overview) string {

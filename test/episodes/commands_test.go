@@ -70,6 +70,8 @@ func (e *episode) moveLeader(s step) {
 	e.command(s, nil, "leader transfer --to "+e.choose(s.args[0]).ID, nil)
 }
 
+func (e *episode) takeOver(s step) { e.run(e.choose(s.args[0]), 40*time.Second, "takeover --yes") }
+
 // maintenance turns maintenance on for a while. Like an operator, it repeats the "off" if that reports a failure.
 func (e *episode) maintenance(s step) {
 	id := ""
@@ -145,11 +147,7 @@ func (e *episode) upgrade(s step) {
 		tag = e.tags["first"]
 	}
 	if flags == "--hard-fork" {
-		var head uint32
-		for _, m := range e.view.Load().Members {
-			head = max(head, m.Head.Num)
-		}
-		flags += fmt.Sprint(" --at-block ", head+60)
+		flags += fmt.Sprint(" --at-block ", e.head()+60)
 	}
 	e.command(s, nil, "upgrade "+tag+" --yes --wait "+flags, func() bool { return e.allRun(tag) })
 }

@@ -64,9 +64,15 @@ func fill(r *rand.Rand, template string) string {
 }
 
 // drawEpisode returns one long operation, and two to four commands and faults that fall into it. The first of those is
-// aimed at one of its phases: by the clock alone, it would rarely meet the later ones.
+// aimed at one of its phases: by the clock alone, it would rarely meet the later ones. One episode in eight puts hosts
+// back instead.
 func drawEpisode(t *testing.T, seed uint64) steps {
 	t.Helper()
+	if r := rand.New(rand.NewPCG(seed, 2)); r.IntN(8) == 0 || *alwaysPutBack {
+		s, err := parseScript(drawPutBack(r))
+		box.Must(t, err)
+		return s.episodes[0]
+	}
 	r := rand.New(rand.NewPCG(seed, 0))
 	command := func(template string) string {
 		return fill(r, template) + pick(r, "", "", "", "", "", " +twice", " +ctrl-c", " +queue", " +queue")
@@ -90,6 +96,24 @@ func drawEpisode(t *testing.T, seed uint64) steps {
 	s, err := parseScript(fmt.Sprintf("%s; @%s %s", command(first.command), fill(r, first.phases), strings.Join(others, "; ")))
 	box.Must(t, err)
 	return s.episodes[0]
+}
+
+// drawPutBack returns an episode that takes images, lets the cluster change and pay a transfer, and puts the images
+// back. Its last step could bring a disagreement about the past to light.
+func drawPutBack(r *rand.Rand) string {
+	const one, two = "holder|leader|standby", "holder,leader|holder,standby|standby,standby"
+	list := []string{"bonus block|cron 35"}
+	for _, hosts := range pick(r, [][]string{{one}, {two}, {one, one}, {"all"}, {one + "|" + two, "all"}}...) {
+		list = append(list, "@idle 3|8 image "+hosts+" stopped|running")
+	}
+	list = append(list,
+		"@idle 8 "+pick(r, "handoff standby", "handoff standby", "leader standby", "power holder 3", "overlay good"),
+		"@idle TIME back 0|0|8|15",
+		"@idle TIME "+pick(r, "handoff standby", "leader m1|m2", "takeover m1|m2", "power leader|holder 3"))
+	for i := range list {
+		list[i] = fill(r, list[i])
+	}
+	return strings.Join(list, "; ")
 }
 
 // drawShape gives a cluster each trait with a probability of one in four.

@@ -19,8 +19,9 @@ var (
 	count  = flag.Int("episodes", 24, "the number of random episodes")
 	relays = flag.Bool("no-producer", os.Getenv("ROUNDTABLE_TEST_NO_PRODUCER") != "",
 		"play the random episodes on clusters without a producer")
-	playLine    = flag.String("play", "", "a script for TestPlay")
-	shrinkWhile = flag.String("shrink", "", "shorten the script of -play while a complaint matches this regular expression")
+	alwaysPutBack = flag.Bool("put-back", false, "put hosts back from images in every random episode")
+	playLine      = flag.String("play", "", "a script for TestPlay")
+	shrinkWhile   = flag.String("shrink", "", "shorten the script of -play while a complaint matches this regular expression")
 )
 
 // episodesPerCluster is more than one, so that leaks and stale memories show.
@@ -47,9 +48,11 @@ func (c *cluster) judge(list steps) outcome {
 	for _, h := range c.hosts {
 		h.faults.Store(0)
 	}
+	c.lostTime.Store(0)
 	e.play(list)
 	result, problems := e.heal()
-	if causedByOperator := list.badFile() || e.canceled.Load(); result != alone && (result != byHints || !causedByOperator) {
+	causedByOperator := list.badFile() || e.canceled.Load() || c.mayHaveLostHistory()
+	if result != alone && (result != byHints || !causedByOperator) {
 		c.complain("needed help: %s", strings.Join(problems, "; "))
 	}
 	c.checkSafety()
@@ -59,11 +62,12 @@ func (c *cluster) judge(list steps) outcome {
 	if !within(30*time.Second, func() bool { return e.running.Load() == 0 }) {
 		c.complain("hang: a command still waits, although the cluster is sound")
 	}
-	if c.checkTransfers() && result == alone {
+	if e.checkTransfers() && result == alone {
 		result = byHints
 	}
 	c.checkBackups()
 	for _, h := range c.hosts {
+		h.checkWarning()
 		h.checkLeaks()
 	}
 	return result
@@ -170,6 +174,11 @@ func TestKnownEpisodes(t *testing.T) {
 		"a restart meets a dirty node":    "mainnet: restart all; @restart 0.8 power busy 15",
 		"a handoff meets an upload":       "witness: backup data; @store handoff busy",
 		"a restore follows a new format":  "backup data; @idle upgrade format; @idle restore standby +must",
+
+		"the host that votes is put back": "image m1 running; @idle 15 back 0",
+		"all hosts forget a transfer":     "bonus cron 15; @idle image all stopped; @idle back 0",
+		"two hosts are put back and meet the third late": "image m1,m2 stopped; @idle 15 handoff m1; @idle 35 handoff m3; " +
+			"@idle 5 back 15; @idle 25 leader m1; 30 takeover m1",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -59,13 +59,15 @@ func (e *episode) heal() (result outcome, problems []string) {
 // cures matches the hints that change something.
 var cures = regexp.MustCompile(`^roundtable ((rollout|upgrade|maintenance|takeover|handoff|restart|job run|backup restore)\b.*)`)
 
+var confirmed = strings.NewReplacer("restore", "restore --yes", "takeover", "takeover --yes")
+
 // followHints runs the commands that status suggests, and reports whether there were any.
 func (c *cluster) followHints() bool {
 	done := map[string]bool{}
 	for _, a := range c.view.Load().Alerts {
 		if m := cures.FindStringSubmatch(a.Hint); m != nil && !done[m[1]] && !c.isRecord(a) {
 			done[m[1]] = true
-			c.run(nil, commandLimit, strings.Replace(m[1], "restore", "restore --yes", 1))
+			c.run(nil, commandLimit, confirmed.Replace(m[1]))
 		}
 	}
 	return len(done) > 0
@@ -80,7 +82,7 @@ func (c *cluster) isRecord(a wire.Alert) bool {
 		return a.Severity == wire.Info && c.shape.has(noFinalizer)
 	case wire.AlertConfigurationFailed:
 		return a.Subject == "overlay" && c.badFile
-	case wire.AlertJobStuck: // left to checkTransfers
+	case wire.AlertJobStuck, wire.AlertJobInDoubt: // left to checkTransfers
 		return c.asksToSettle(a)
 	case wire.AlertDataSetAside: // the block log that an operator has replaced may be the only copy
 		return slices.ContainsFunc(c.nodes, func(h *host) bool { return h.ID == a.Member && h.restored.Load() })

@@ -37,6 +37,11 @@ type host struct {
 	restored atomic.Bool  // by an operator
 	turns    atomic.Int32 // rises while an operation works on the host
 
+	image    atomic.Pointer[image] // nil: there is none to put back
+	putBack  atomic.Bool           // in this episode
+	mustWarn atomic.Bool           // another host can tell that it was
+	warnings int                   // that it went back in time, up to the previous episode
+
 	baseINI string       // nodeos.ini without the operator's edits
 	edit    atomic.Value // string: the last correct line that the operator has added to it
 

@@ -15,6 +15,7 @@ var verbs = map[string]struct {
 	play  func(*episode, step)
 }{
 	"backup":      {"(data|snapshot)", (*episode).backup},
+	"bonus":       {"(block|cron) TIME", (*episode).addBonus},
 	"cancel":      {"", (*episode).cancel},
 	"edit":        {"(WHO|all) (good|bad)", (*episode).edit},
 	"handoff":     {"WHO", (*episode).handoff},
@@ -26,14 +27,17 @@ var verbs = map[string]struct {
 	"reload":      {"WHO", (*episode).reload},
 	"restart":     {"(WHO|all)", (*episode).restart},
 	"restore":     {"WHO", (*episode).restore},
+	"takeover":    {"WHO", (*episode).takeOver},
 	"upgrade":     {"(good|format|exits|dies)( --.+)?", (*episode).upgrade},
 	"verify":      {"", (*episode).verify},
 
 	"away":   {"TIME", (*episode).hideRepository},
+	"back":   {"TIME", (*episode).putBack},
 	"cut":    {"WHO TIME (members|everybody)", (*episode).cut},
 	"deaf":   {"WHO TIME", (*episode).dropGossip},
 	"freeze": {"WHO TIME", (*episode).freeze},
 	"full":   {"WHO TIME (data|home|both)", (*episode).fillDisks},
+	"image":  {"(WHO(,WHO)*|all) (stopped|running)", (*episode).takeImages},
 	"kill":   {"(node|manager|keeper) WHO", (*episode).kill},
 	"lose":   {"WHO", (*episode).lose},
 	"power":  {"(WHO|all) TIME", func(e *episode, s step) { e.takeDown(s, (*host).powerOff) }},
@@ -49,6 +53,7 @@ type episode struct {
 	waiting  atomic.Int32         // those of them that only wait for a command's result
 	same     atomic.Pointer[host] // the last one that a step has chosen
 	canceled atomic.Bool          // the operator has tried to cancel an operation
+	hasBonus atomic.Bool
 }
 
 // play starts the steps, and returns when all faults have ended. Commands may still be waiting for their operations.

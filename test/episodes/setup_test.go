@@ -75,6 +75,7 @@ func startCluster(t *testing.T, s shape) *cluster {
 	t.Cleanup(background.Wait)
 	background.Go(func() { c.every(300*time.Millisecond, c.observe) })
 	background.Go(func() { c.every(2*time.Second, c.restartServices) })
+	background.Go(func() { c.every(700*time.Millisecond, c.watchPayments()) })
 	c.requireSound()
 	c.addJobs()
 	if out, ok := c.run(nil, commandLimit, "backup create --kind snapshot --queue 2m --wait"); !ok {
@@ -171,18 +172,9 @@ func (c *cluster) configureNode(h *host) {
 
 // addJobs adds a command, and a transfer of one unit to alice.
 func (c *cluster) addJobs() {
-	payer := c.Producer
 	if realNodeos != "" {
-		payer = "eosio"
 		box.Must(c.T, c.DeployToken(c.T.Context(), contracts))
 	}
 	files.Write(c.T, filepath.Join(c.JobsDir(), "work.toml"), "every = \"20s\"\n[command]\nrun = [\"sleep\", \"2\"]\n")
-	files.Write(c.T, filepath.Join(c.JobsDir(), "pay.toml"), fmt.Sprintf(`every = "10s"
-[action]
-account = "eosio.token"
-name = "transfer"
-permission = "%s@jobs"
-key_file = "jobs.key"
-data = { from = %[1]q, to = "alice", quantity = "0.0001 SYS", memo = "" }
-`, payer))
+	files.Write(c.T, filepath.Join(c.JobsDir(), "pay.toml"), c.transferJob(fmt.Sprintf("every = %q", payEvery), "0.0001"))
 }
