@@ -133,9 +133,10 @@ func (c *Cluster) Stalled() bool {
 }
 
 // Publish sends a report about this member to all others, at most four times a second. It sets Member, Incarnation, At,
-// DeafAt, DisagreesWith and LogProblem. A report is fresh for 2.5 s, so publish one about once a second.
+// DeafAt and the fields about the log. A report is fresh for 2.5 s, so publish one about once a second.
 func (c *Cluster) Publish(r health.Report) {
 	r.LogProblem, r.DisagreesWith = c.logProblem(), c.disagreesWith()
+	r.Committed = c.check.commitIndex()
 	if c.deaf.Load() {
 		r.DeafAt = c.gossip.address()
 	}

@@ -167,6 +167,9 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 			return 0, err
 		}
 	}
+	if _, ok := e.Command.(fsm.FenceHistory); ok { // its time bounds the fence, and nobody has judged its proposer's clock
+		e.At = c.cfg.Now().UnixMilli()
+	}
 	data, err := fsm.Encode(e)
 	if err != nil {
 		return 0, err

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -52,7 +53,11 @@ func (s *Snapshot) addDisagreement(alerts *Alerts, id, other string) {
 	case len(missing) > 0:
 		d.Detail(", so start %s if you can", strings.Join(missing, ", "))
 	}
-	others := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool { return id == s.Self })
-	d.Detail("; to continue with the history of %s instead, stop all members and recover there", s.Self).
+	alive := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool { return !s.Peers[id].Alive })
+	longest := slices.MaxFunc(alive, func(a, b string) int {
+		return cmp.Compare(s.Peers[a].Report.Committed, s.Peers[b].Report.Committed)
+	})
+	others := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool { return id == longest })
+	d.Detail("; otherwise stop all members and recover on %s, which has the longest history", longest).
 		Hint("roundtable recover --lost %s", strings.Join(others, ","))
 }
