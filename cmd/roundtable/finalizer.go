@@ -32,12 +32,15 @@ node could cast conflicting votes. If you put the file back or give the node a n
 the node starts automatically.
 
 This command overrides that check. Use it only if the earlier votes no longer matter, such as after
-a chain reset. Run it on the node's host.`,
+a chain reset. Run it on the node's host.
+
+It also restarts the node with a key that the manager has left out because another node has voted
+with it, or might. Stop that node for good first.`,
 		Example: "roundtable finalizer reset\nroundtable finalizer reset --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		err := con.confirm("let the node vote without the record of its votes", func() (string, error) {
 			return "A node that votes against itself can help to finalize two chains. " +
-				"Are you sure that its key's earlier votes no longer matter?", nil
+				"Are you sure that no other node has its key, and that the key's earlier votes no longer matter?", nil
 		})
 		if err != nil {
 			return err

@@ -40,6 +40,7 @@ roundtable_nodeos_package: ""
 roundtable_nodeos_ini: ""
 
 # On a chain with instant finality, this host's own BLS key pair: PUB_BLS_...=KEY:PVT_BLS_...
+# To replace a registered key, add the line "# retire PUB_BLS_..." with the old one to roundtable_nodeos_ini.
 roundtable_finalizer_key: ""
 
 # The chain snapshot that new members start from: a path or an https:// URL. Existing members keep their data.
