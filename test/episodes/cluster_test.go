@@ -36,6 +36,8 @@ type cluster struct {
 	summary   string                        // of the last view; only for observe
 	badFile   bool                          // an episode has had one
 
+	mayHaveDiverged bool // in this episode or an earlier one
+
 	lostTime  atomic.Int64  // time.Duration: how far the log may have gone back in this episode
 	bonuses   atomic.Uint64 // that were ordered
 	forgotten uint64        // payments that only lost histories have counted

@@ -50,6 +50,7 @@ func (c *cluster) judge(list steps) outcome {
 	}
 	c.lostTime.Store(0)
 	e.play(list)
+	c.mayHaveDiverged = c.mayHaveDiverged || c.mayHaveLostHistory()
 	result, problems := e.heal()
 	causedByOperator := list.badFile() || e.canceled.Load() || c.mayHaveLostHistory()
 	if result != alone && (result != byHints || !causedByOperator) {

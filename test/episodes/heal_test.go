@@ -1,8 +1,11 @@
 package episodes
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -65,12 +68,48 @@ var confirmed = strings.NewReplacer("restore", "restore --yes", "takeover", "tak
 func (c *cluster) followHints() bool {
 	done := map[string]bool{}
 	for _, a := range c.view.Load().Alerts {
+		if lost, ok := strings.CutPrefix(a.Hint, "roundtable recover --lost "); ok {
+			c.recoverOn(c.hosts[slices.IndexFunc(c.hosts, func(h *host) bool { return !strings.Contains(lost, h.ID) })])
+			return true
+		}
 		if m := cures.FindStringSubmatch(a.Hint); m != nil && !done[m[1]] && !c.isRecord(a) {
 			done[m[1]] = true
 			c.run(nil, commandLimit, confirmed.Replace(m[1]))
 		}
 	}
 	return len(done) > 0
+}
+
+var (
+	gossipAddress = regexp.MustCompile(`gossip = (".*")`)
+	emptyJoin     = regexp.MustCompile(`join = \[\]`)
+)
+
+// recoverOn follows the manual: it stops all members, recovers on one, and lets the others join without their logs.
+func (c *cluster) recoverOn(survivor *host) {
+	for _, h := range c.hosts {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+	}
+	together(c.hosts, (*host).stop)
+	config, err := os.ReadFile(filepath.Join(survivor.Home, "config.toml"))
+	c.must(err)
+	join := fmt.Appendf(nil, "join = [%s]", gossipAddress.FindSubmatch(config)[1])
+	var lost []string
+	for _, h := range without(c.hosts, slices.Index(c.hosts, survivor)) {
+		lost = append(lost, h.ID)
+		file := filepath.Join(h.Home, "config.toml")
+		config, err := os.ReadFile(file)
+		c.must(errors.Join(err, os.WriteFile(file, emptyJoin.ReplaceAll(config, join), 0o600)))
+		c.must(os.RemoveAll(filepath.Join(h.Home, "raft")))
+	}
+	line := fmt.Sprintf("recover --lost %s --confirm-off %[1]s --clock-checked", strings.Join(lost, ","))
+	if out, ok := c.run(survivor, commandLimit, line); !ok {
+		c.complain("failure: %q said: %s", line, out)
+	}
+	for _, h := range c.hosts {
+		h.start()
+	}
 }
 
 // isRecord reports whether an alert tells of the past, and so rightly outlasts an episode.
@@ -80,6 +119,8 @@ func (c *cluster) isRecord(a wire.Alert) bool {
 		return true
 	case "snapshot_old": // the member that votes relies on backups
 		return a.Severity == wire.Info && c.shape.has(noFinalizer)
+	case "alarm.diverged":
+		return c.mayHaveDiverged
 	case wire.AlertConfigurationFailed:
 		return a.Subject == "overlay" && c.badFile
 	case wire.AlertJobStuck, wire.AlertJobInDoubt: // left to checkTransfers

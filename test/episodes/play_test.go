@@ -24,6 +24,7 @@ var verbs = map[string]struct {
 	"maintenance": {"(WHO|all) TIME", (*episode).maintenance},
 	"overlay":     {"(good|bad)", (*episode).overlay},
 	"prune":       {"", (*episode).prune},
+	"recover":     {"WHO", func(e *episode, s step) { e.recoverOn(e.choose(s.args[0])) }},
 	"reload":      {"WHO", (*episode).reload},
 	"restart":     {"(WHO|all)", (*episode).restart},
 	"restore":     {"WHO", (*episode).restore},

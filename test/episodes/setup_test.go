@@ -53,6 +53,7 @@ func startCluster(t *testing.T, s shape) *cluster {
 	for _, m := range c.Managers() {
 		h := &host{Member: m, cluster: c, hasNode: slices.Contains(c.Members, m) || slices.Contains(c.Readers, m)}
 		h.usage = map[string]float64{}
+		h.edit.Store("")
 		c.hosts = append(c.hosts, h)
 		// Longer timeouts keep a busy machine from adding elections and failovers of its own.
 		box.EditConfig(t, m, map[string]string{`\[raft\]`: "[lease]\nslots = 8\n[raft]\nheartbeat = \"1s\"\nelection = \"1s\""})
@@ -162,7 +163,6 @@ func (c *cluster) configureNode(h *host) {
 		}
 	}
 	box.EditConfig(t, h.Member, changes)
-	h.edit.Store("")
 	files.WriteMode(t, h.iniFile(), h.baseINI, 0o600)
 	for _, tag := range c.tags {
 		files.Write(t, filepath.Join(files.Mkdir(t, h.Home, "versions", tag), "run.toml"),

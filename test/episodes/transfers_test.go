@@ -121,8 +121,9 @@ func (e *episode) checkTransfers() (settled bool) {
 }
 
 func (c *cluster) asksToSettle(a wire.Alert) bool {
-	lacksBlocks := c.shape.has(noBlockLog) && a.Code == wire.AlertJobStuck && strings.Contains(a.Text, "lacks block")
-	return lacksBlocks || a.Code == wire.AlertJobInDoubt && c.mayHaveLostHistory()
+	lacksBlocks := c.shape.has(noBlockLog) && strings.Contains(a.Text, "lacks block")
+	return a.Code == wire.AlertJobStuck && lacksBlocks ||
+		a.Code == wire.AlertJobInDoubt && (lacksBlocks || c.mayHaveLostHistory())
 }
 
 // watchPayments returns a function that looks at the job "pay" on every host. It complains if two transactions took
