@@ -22,7 +22,7 @@ func TestRollsToEntryVersion7(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	old := buildAt(t, beforeFinalBlocks) // before the parallel tests begin, as in TestRollsFromTheRelease
+	old := box.BuildAt(t, built, beforeFinalBlocks) // before the parallel tests begin, as in TestRollsFromTheRelease
 	syscall.Sync()
 	t.Parallel()
 	b, current := layOut(t, drill.Options{Savanna: true}), filepath.Join(built, "roundtable")
@@ -42,13 +42,21 @@ func TestRollsToEntryVersion7(t *testing.T) {
 // beforeEvidence is the first release with a keeper. Its program cannot read a rollout that needs evidence.
 const beforeEvidence = "21780e7"
 
-// TestRollsToEntryVersion8 replaces the managers below that release's keepers, which must keep their nodes. After a rollout
-// it takes all members back, which an entry of version 8 would prevent. Jobs and a reader work throughout.
-func TestRollsToEntryVersion8(t *testing.T) {
+// beforeOutages is a release whose program cannot read a confirmation of the log.
+const beforeOutages = "847a791"
+
+func TestRollsToEntryVersion8(t *testing.T) { rollByReloads(t, beforeEvidence) }
+
+func TestRollsToEntryVersion9(t *testing.T) { rollByReloads(t, beforeOutages) }
+
+// rollByReloads replaces the managers below a release's keepers, which must keep their nodes. After a rollout it takes
+// all members back, which an entry of a newer version would prevent. Jobs and a reader work throughout.
+func rollByReloads(t *testing.T, release string) {
+	t.Helper()
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	old := buildAt(t, beforeEvidence) // before the parallel tests begin, as in TestRollsFromTheRelease
+	old := box.BuildAt(t, built, release) // before the parallel tests begin, as in TestRollsFromTheRelease
 	syscall.Sync()
 	t.Parallel()
 	b, current := layOut(t, drill.Options{Savanna: true, Readers: 1}), filepath.Join(built, "roundtable")

@@ -25,7 +25,7 @@ func TestRollsWithJobFiles(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	old := buildAt(t, beforeJobs) // before the parallel tests begin, as in TestRollsFromTheRelease
+	old := box.BuildAt(t, built, beforeJobs) // before the parallel tests begin, as in TestRollsFromTheRelease
 	syscall.Sync()
 	t.Parallel()
 	b, marks := layOut(t, drill.Options{}), t.TempDir()

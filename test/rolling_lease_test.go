@@ -22,7 +22,7 @@ func TestRollsToTheAdaptiveLease(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	old := buildAt(t, beforeJobs) // before the parallel tests begin, as in TestRollsFromTheRelease
+	old := box.BuildAt(t, built, beforeJobs) // before the parallel tests begin, as in TestRollsFromTheRelease
 	syscall.Sync()
 	t.Parallel()
 	b := layOut(t, drill.Options{})

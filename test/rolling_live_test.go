@@ -39,7 +39,7 @@ func TestRollsWithJobsAndAReader(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	old := buildAt(t, beforeFinalBlocks) // before the parallel tests begin, as in TestRollsFromTheRelease
+	old := box.BuildAt(t, built, beforeFinalBlocks) // before the parallel tests begin, as in TestRollsFromTheRelease
 	syscall.Sync()
 	t.Parallel()
 	b, current := layOut(t, drill.Options{Savanna: true, Readers: 1}), filepath.Join(built, "roundtable")

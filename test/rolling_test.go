@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -33,8 +31,8 @@ func TestRollsFromTheRelease(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	old := buildAt(t, released) // before the parallel tests begin: the compiler would stall their clusters
-	syscall.Sync()              // otherwise the disk writes it while the cluster runs, and stalls its log
+	old := box.BuildAt(t, built, released) // before the parallel tests begin: the compiler would stall their clusters
+	syscall.Sync()                         // otherwise the disk writes it while the cluster runs, and stalls its log
 	t.Parallel()
 	b, began := layOut(t, drill.Options{}), time.Now()
 	for _, m := range b.Members {
@@ -208,43 +206,4 @@ func (b *sandbox) others(id string) (list []*drill.Member) {
 		}
 	}
 	return list
-}
-
-// buildAt builds the manager from a commit. It needs a checkout with history.
-func buildAt(t *testing.T, commit string) string {
-	t.Helper()
-	git := func(args ...string) (string, error) {
-		out, err := exec.CommandContext(t.Context(), "git", append([]string{"-C", ".."}, args...)...).CombinedOutput()
-		return strings.TrimSpace(string(out)), err
-	}
-	full, err := git("rev-parse", "--verify", commit+"^{commit}")
-	switch {
-	case err != nil && os.Getenv("CI") == "true":
-		t.Fatalf("fetch the whole history: this checkout has no commit %s: %s", commit, full)
-	case err != nil:
-		t.Skipf("this checkout has no commit %s, so there is no older program to roll from: %s", commit, full)
-	}
-	program := filepath.Join(built, "at-"+full[:7], "roundtable")
-	if _, err := os.Stat(program); err == nil { // for an earlier test
-		return program
-	}
-	dir := t.TempDir()
-	tree := filepath.Join(dir, "tree")
-	archive := filepath.Join(dir, "tree.tar")
-	if out, err := git("archive", "--format=tar", "-o", archive, full); err != nil {
-		t.Fatalf("git archive %s: %v: %s", full, err, out)
-	}
-	box.Must(t, os.Mkdir(tree, 0o700))
-	for _, c := range []*exec.Cmd{
-		exec.CommandContext(t.Context(), "tar", "-xf", archive, "-C", tree),
-		exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", program, "./cmd/roundtable"),
-	} {
-		if c.Args[0] == "go" {
-			c.Dir, c.Env = tree, append(os.Environ(), "CGO_ENABLED=0")
-		}
-		if out, err := c.CombinedOutput(); err != nil {
-			t.Fatal(fmt.Errorf("%v: %w\n%s", c.Args, err, out))
-		}
-	}
-	return program
 }

@@ -65,7 +65,7 @@ func nodeos() string { return cmp.Or(realNodeos, filepath.Join(built, "simnodeos
 // relay is a member of a cluster without a producer, beside a sandbox whose chain it follows.
 type relay struct {
 	t                 *testing.T
-	id, home          string
+	id, home, program string
 	p2p, public, http string
 	keeper            *exec.Cmd
 }
@@ -74,6 +74,7 @@ func newRelay(b *box.Box, id string) *relay {
 	return &relay{
 		t: b.T, id: id, home: files.Mkdir(b.T, b.Dir, "relays", id),
 		p2p: box.FreeAddress(b.T), public: box.FreeAddress(b.T), http: box.FreeAddress(b.T),
+		program: filepath.Join(built, "roundtable"),
 	}
 }
 
@@ -91,7 +92,10 @@ func (r *relay) create(b *box.Box, other *relay, sections string, flags ...strin
 	for _, arg := range b.OutsideArgs(r.home)[2:] { // without the genesis
 		flags = append(flags, "--node-arg="+arg)
 	}
-	run(r.t, r.home, append([]string{"init"}, flags...)...)
+	args := append([]string{"init", "--home", r.home}, flags...)
+	if out, err := exec.CommandContext(r.t.Context(), r.program, args...).CombinedOutput(); err != nil {
+		r.t.Fatalf("roundtable init: %v\n%s", err, out)
+	}
 	box.EditConfig(r.t, &drill.Member{Home: r.home}, map[string]string{
 		`(?m)^\[public_api\]`: fmt.Sprintf("$0\nmembers = { %s = %q }", other.id, other.public),
 		`\z`: fmt.Sprintf("[backup.repositories.relays]\nurl = \"file://%s\"\n%s",
@@ -104,7 +108,7 @@ func (r *relay) start() {
 	log, err := os.OpenFile(filepath.Join(r.home, "manager.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	box.Must(r.t, err)
 	defer log.Close()
-	r.keeper = exec.Command(filepath.Join(built, "roundtable"), "run", "--home", r.home)
+	r.keeper = exec.Command(r.program, "run", "--home", r.home)
 	r.keeper.Stderr = log
 	box.Must(r.t, r.keeper.Start())
 	r.t.Cleanup(r.powerOff)

@@ -36,6 +36,17 @@ func TestAMarkedStoreRefusesAnotherChain(t *testing.T) {
 	equal(t, "objects", s.names(""), before)
 }
 
+// Releases have written this mark, so its name and content are frozen.
+func TestAReleasedMarkStaysReadable(t *testing.T) {
+	s := newStore()
+	must(t, s.Put(t.Context(), "roundtable/chain.json", []byte(`{"chain_id":"main"}`+"\n")))
+	marked, err := storemark.Check(t.Context(), s, "main")
+	must(t, err)
+	equal(t, "marked", marked, true)
+	_, err = storemark.Check(t.Context(), s, "test")
+	wantError(t, "another chain", err, storemark.ErrOtherChain)
+}
+
 func TestAnUnmarkedStoreIsClaimedOnlyOnProof(t *testing.T) {
 	for name, c := range map[string]struct {
 		ours   []*block.Block
