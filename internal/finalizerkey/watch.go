@@ -75,8 +75,9 @@ func weight(p *node.FinalizerPolicy, key string) uint64 {
 
 // Watch finds out whether another node votes with a key, from the samples of a node that runs without it.
 type Watch struct {
-	began  chain.Slot // head of the first current sample; earlier votes may be those of a node that has been stopped
-	silent chain.Slot // head since which a vote of the key would have been seen; 0: it would not be seen now
+	began  chain.Slot // head of the first current sample; earlier votes may be those of a stopped node
+	silent chain.Slot // number of slots in which a vote of the key would have been seen
+	counts bool       // the last sample could show such a vote
 	last   Sample
 }
 
@@ -85,8 +86,7 @@ type Watch struct {
 // A vote is seen only in a block's quorum certificate, so silence counts only while there are certificates, or while
 // this key alone would make them. It must outlast a round: a distant finalizer's votes reach some producers too late.
 func (w *Watch) Observe(key string, s Sample) Standing {
-	if !s.Current() {
-		w.silent = 0
+	if w.counts = false; !s.Current() {
 		return Unknown
 	}
 	if w.began == 0 {
@@ -94,7 +94,7 @@ func (w *Watch) Observe(key string, s Sample) Standing {
 	}
 	own, all := s.lastVotes(key)
 	visible := s.isRecent(all) || s.decidesAlone(key) && s.LIB == w.last.LIB
-	interrupted := !s.isRecent(w.last.Now)
+	last := w.last
 	w.last = s
 	switch {
 	case own > w.began:
@@ -103,14 +103,16 @@ func (w *Watch) Observe(key string, s Sample) Standing {
 		w.silent = 0
 		return Free
 	case !visible:
-		w.silent = 0
-	case w.silent == 0 || interrupted:
-		w.silent = s.Head
-	case s.Head >= w.silent+chain.Slot(s.Producers*chain.WindowSlots+recentSlots):
-		return Free
+		return Unknown
 	}
-	return Unknown
+	if w.counts = true; s.isRecent(last.Now) && s.Head > last.Head {
+		w.silent += s.Head - last.Head
+	}
+	if w.silent < chain.Slot(s.Producers*chain.WindowSlots+recentSlots) {
+		return Unknown
+	}
+	return Free
 }
 
 // Counting reports whether the last sample brought the watch closer to a result.
-func (w *Watch) Counting() bool { return w.silent != 0 }
+func (w *Watch) Counting() bool { return w.counts }

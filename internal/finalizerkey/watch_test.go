@@ -45,6 +45,15 @@ func TestWatch(t *testing.T) {
 		"the other node has just been stopped": {ours, func(now chain.Slot) Sample {
 			return sample(t, now, start-1, now)
 		}, Free},
+		"three producers in a row are down": {ours, func(now chain.Slot) Sample {
+			head := now
+			if gap := (now - start) % round; gap < 3*chain.WindowSlots {
+				head -= gap
+			}
+			s := sample(t, head, 0, head)
+			s.Now = now
+			return s
+		}, Free},
 		"the key is not active": {"PUB_BLS_spare", func(now chain.Slot) Sample {
 			return sample(t, now, now, now)
 		}, Free},
