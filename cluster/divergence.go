@@ -175,3 +175,8 @@ func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	stamped.Leader = stamp{process: t.check.process}.encode()
 	return t.NetworkTransport.InstallSnapshot(id, target, &stamped, resp, data)
 }
+
+// FollowedBy reports whether a member has accepted this leader's log in the current term, and so shares its history.
+func (c *Cluster) FollowedBy(id string) bool {
+	return id == c.cfg.ID || c.transport.hasStored(raft.ServerID(id), c.raft.CurrentTerm(), 0)
+}

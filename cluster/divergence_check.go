@@ -73,7 +73,7 @@ func (h *historyCheck) conflict(req *raft.AppendEntriesRequest, committed positi
 	sent, last := requestStamp(req), h.lastEntry()
 	leader := decodeStamp(last.Extensions).process
 	if last.Term == req.Term && leader != 0 && sent.process != 0 && leader != sent.process {
-		return fmt.Sprintf("term %d has had two leaders", req.Term)
+		return fmt.Sprintf("term %d had two leaders", req.Term)
 	}
 	compare := func(p position, hash uint64) string {
 		if committed.excludes(p) {
@@ -117,7 +117,7 @@ func (h *historyCheck) snapshotConflict(data []byte, at, committed position) str
 	return ""
 }
 
-// historyBegins returns the index from which on a state has all lines of its history.
+// historyBegins returns the index from which a state has all lines of its history.
 func historyBegins(s *fsm.State) uint64 {
 	if lines, _ := s.Recent(); len(lines) > 0 {
 		return lines[0].Index + 1

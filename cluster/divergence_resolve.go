@@ -68,6 +68,9 @@ func (c *Cluster) concede(r rival) (err error) {
 	defer cancel()
 	lost := c.check.committedState()
 	fence := fsm.FenceHistory{LeaseEnd: lost.Lease.Last}
+	if at := c.check.lastEntry().AppendedAt; !at.IsZero() {
+		fence.Ended = max(at.UnixMilli(), lost.Continuity.At)
+	}
 	lines, _ := lost.Recent()
 	for _, line := range lines {
 		fence.Lines = append(fence.Lines, line.At)

@@ -167,6 +167,20 @@ func TestNoHistoryIsGivenUpWithoutAMajorityForTheOther(t *testing.T) {
 	})
 }
 
+func TestAMemberWithAnotherHistoryIsNoFollower(t *testing.T) {
+	withHosts(t, 0, func(h *hosts) error {
+		err := h.fork(0, 8, 8)
+		h.hub.Heal()
+		time.Sleep(5 * time.Second)
+		for id, want := range map[string]bool{"m1": true, "m2": true, "m3": false} {
+			if got := h.members[h.leader()].FollowedBy(id); got != want {
+				t.Errorf("followed by %s: got %t, want %t", id, got, want)
+			}
+		}
+		return errors.Join(err, h.rejoins("m3"))
+	})
+}
+
 // An image from the time when a member was the only voter has a majority of its own.
 func TestTheLongerOfTwoLiveHistoriesWins(t *testing.T) {
 	withHosts(t, 0, func(h *hosts) (err error) {

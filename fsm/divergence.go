@@ -11,6 +11,8 @@ import (
 type FenceHistory struct {
 	LeaseEnd chain.Slot `json:"lease_end"` // the last slot that the proposer knows to be leased in the lost history
 	Lines    []int64    `json:"lines"`     // the times of its recent history lines, which show where the two parted
+	// Ended is the time of the last entry that the proposer has of it, in Unix ms; 0: unknown.
+	Ended int64 `json:"ended,omitempty"`
 }
 
 // Kind implements Command.
@@ -29,12 +31,33 @@ func (c FenceHistory) apply(s *State, e Entry) error {
 			}
 		}
 	}
-	lost := Unrecorded{Until: e.At}
-	for _, line := range s.History {
+	if lost, marked := c.lostSpan(s, e.At); !marked {
+		s.doubtJobs(e, lost)
+	}
+	return nil
+}
+
+// lostSpan returns when the lost history may have fired jobs, and whether an outage has marked them for that time.
+func (c FenceHistory) lostSpan(s *State, now int64) (lost Unrecorded, marked bool) {
+	// unnoticed is how long that history can have gone on without the proposer and left no outage in ours, in ms.
+	const unnoticed = 90_000
+	lost.Until = now
+	firstOwn := now // the time of our first line after the common ones
+	for _, line := range slices.Backward(s.History) {
 		if slices.Contains(c.Lines, line.At) {
 			lost.Since = line.At
+			break
 		}
+		firstOwn = line.At
 	}
-	s.doubtJobs(e, lost)
-	return nil
+	if c.Ended == 0 || c.Ended < lost.Since { // unknown, or from a wrong clock
+		return lost, false
+	}
+	lost.Until = min(now, c.Ended+unnoticed)
+	// An outage begins at one of our entries. Both histories have that entry if the other one still went on afterwards,
+	// and ours had no line of its own yet, such as the start of a host that was put back.
+	if outage := s.Unrecorded; outage.Until != 0 && outage.Since < min(firstOwn, c.Ended) {
+		lost.Since, marked = max(lost.Since, outage.Since), c.Ended <= outage.Until
+	}
+	return lost, marked
 }

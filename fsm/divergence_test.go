@@ -35,3 +35,28 @@ func TestFenceHistory(t *testing.T) {
 	}
 	must(t, s, grantOf(2, "b", inc("b", 0), end+1, end+2, ""))
 }
+
+func TestTheSpanOfALostHistory(t *testing.T) {
+	const hour, now = 3_600_000, 100 * 3_600_000
+	putBack := Unrecorded{9 * hour, 10 * hour}
+	for name, c := range map[string]struct {
+		outage Unrecorded
+		ended  int64
+		want   Unrecorded // zero: nothing is marked
+	}{
+		"it ended in the outage": {putBack, 10*hour - 1, Unrecorded{}},
+		"it went on beside ours": {putBack, 11 * hour, Unrecorded{9 * hour, 11*hour + 90_000}},
+		"a later outage":         {Unrecorded{11 * hour, 13 * hour}, 12 * hour, Unrecorded{hour, 12*hour + 90_000}},
+		"no outage":              {Unrecorded{}, 10 * hour, Unrecorded{hour, 10*hour + 90_000}},
+		"its clock was behind":   {putBack, 1, Unrecorded{hour, now}},
+		"its clock was ahead":    {putBack, 2 * now, Unrecorded{9 * hour, now}},
+	} {
+		s := atMinute(t, 0, leased(t), putJob(scheduled(JobSchedule{})))
+		s.History, s.Unrecorded = s.History[:2], c.outage
+		s.History[0].At, s.History[1].At = hour, 10*hour
+		s, r := s.Apply(Entry{Index: s.Index + 1, At: now, By: "c", Command: FenceHistory{Lines: []int64{hour}, Ended: c.ended}})
+		if got := (Unrecorded{s.Jobs["j"].LostSince, s.Jobs["j"].Lost.Until}); r.Err != nil || got != c.want {
+			t.Errorf("%s: got %+v and the error %v, want %+v", name, got, r.Err, c.want)
+		}
+	}
+}

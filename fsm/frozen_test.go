@@ -184,7 +184,7 @@ func TestFreeze(t *testing.T) {
 		Members: []string{"s"}, Limit: 60_000, Configs: map[string]string{"s": "c2"}, OnEvidence: true,
 	}}, "restart s")
 	start(CancelOperation{ID: newest(t, w.live).ID, EndBy: 1}, "canceled")
-	start(FenceHistory{LeaseEnd: w.live.Lease.Last, Lines: []int64{1000, 2000}})
+	start(FenceHistory{LeaseEnd: w.live.Lease.Last, Lines: []int64{1000, 2000}, Ended: 3000})
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {

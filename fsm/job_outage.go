@@ -1,6 +1,9 @@
 package fsm
 
-import "maps"
+import (
+	"maps"
+	"slices"
+)
 
 // outageSince is the entry version from which the log records up to when it is known to be complete.
 const outageSince = 9
@@ -24,6 +27,9 @@ func (ConfirmLog) Kind() string { return "job.confirm" }
 func (c ConfirmLog) apply(s *State, e Entry) error {
 	if c.Previous != s.Continuity.At {
 		return ErrJobStale.with("the log was confirmed meanwhile")
+	}
+	if s.Continuity.At == 0 {
+		s.markOverdueActions(e)
 	}
 	if c.Outage {
 		s.doubtJobs(e, Unrecorded{Since: min(s.completeUntil(), e.At), Until: e.At})
@@ -62,4 +68,67 @@ func (s *State) endDoubtAt(at int64) {
 		j.Lost.Until = min(j.Lost.Until, at)
 		s.putJob(j)
 	}
+}
+
+// MajorityStarted returns the time from which at least half of the voters' managers have been running, in Unix ms.
+func (s *State) MajorityStarted() int64 {
+	var starts []int64
+	for _, m := range s.Members {
+		if !m.Nonvoter {
+			starts = append(starts, m.Started)
+		}
+	}
+	if len(starts) == 0 {
+		return 0
+	}
+	slices.Sort(starts)
+	return starts[(len(starts)-1)/2]
+}
+
+// markOverdueActions marks the actions that were due before a majority of the managers started. A log that was never
+// confirmed cannot tell whether that start ended an outage.
+func (s *State) markOverdueActions(e Entry) {
+	restarted, before := min(s.MajorityStarted(), e.At), s.Jobs
+	for id := range before {
+		j, _ := s.job(id) // it exists
+		if j.Spec.Kind != JobAction {
+			continue
+		}
+		since := restarted
+		if j.Due != 0 || j.Spec.When.After != 0 && j.Succeeded != 0 {
+			since = min(since, j.earliestDue(Trigger{Kind: TriggerSchedule, At: j.Due}))
+		}
+		mark := func(t *Trigger) {
+			if due := j.earliestDue(*t); due < restarted {
+				t.MayRepeat, since = true, min(since, due)
+			}
+		}
+		j.Queue = slices.Clone(j.Queue)
+		for i := range j.Queue {
+			mark(&j.Queue[i])
+		}
+		if j.Firing != nil && !j.Firing.Settled {
+			mark(&j.Firing.Trigger)
+		}
+		if since == restarted {
+			continue
+		}
+		if j.NeedsProof() {
+			j.Firing.Marked = e.Index
+		}
+		j.LostSince, j.Lost = earliestOpenLoss(before, id, since), LostLog{Until: max(restarted, j.Lost.Until)}
+		s.putJob(j)
+	}
+}
+
+// earliestDue returns the time before which a trigger cannot have fired; 0 if only the chain can tell.
+func (j Job) earliestDue(t Trigger) int64 {
+	switch when := j.Spec.When; {
+	case t.Kind != TriggerSchedule:
+	case when.ByBlock():
+		return 0
+	case when.After != 0 && j.Succeeded != 0:
+		return j.Succeeded + when.After
+	}
+	return t.At
 }

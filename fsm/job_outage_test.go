@@ -88,3 +88,8 @@ func TestTheSpanOfAfterBeginsBeforeTheRecovery(t *testing.T) {
 	s = atMinute(t, -9, s, confirmLog(false))
 	wantSpan(t, atMinute(t, 1, recovered(s), fireJob()), -9, 0)
 }
+
+func TestTheSpanOfAfterBeginsWhenItIsDue(t *testing.T) {
+	s := atMinute(t, 0, leased(t), putJob(scheduled(JobSchedule{After: 115 * 60_000})), fireJob(), signTx("a"), succeed)
+	wantSpan(t, atMinute(t, 120, atMinute(t, 1, s, confirmLog(false)), confirmLog(true), fireJob()), 115, 120)
+}

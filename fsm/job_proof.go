@@ -50,7 +50,7 @@ func (s *State) lastRecorded() int64 {
 	return s.Unrecorded.Since
 }
 
-// earliestOpenLoss returns from when on a job may have fired without a record, if the log has a new gap from since.
+// earliestOpenLoss returns since when a job may have fired without a record, if the log has a new gap from since.
 func earliestOpenLoss(jobs map[string]Job, id string, since int64) int64 {
 	inherited := false // a job of the line has a marked firing, but no span of its own
 	for _, name := range followedJobs(jobs, id) {
@@ -120,10 +120,10 @@ func (s *State) SpanOfDoubt(j Job) Unrecorded {
 		}
 	}
 	if j.InDoubt() && s.VersionInUse() < outageSince { // the cause may be an outage that is later than the stored mark
-		span.Until = max(span.Until, f.Started+settleAfter)
+		span.Until = max(span.Until, max(f.Started, s.MajorityStarted())+settleAfter)
 	}
-	if f.Trigger.Kind == TriggerSchedule && (when.Every != 0 || when.Cron != "") {
-		span.Since = max(span.Since, f.Trigger.At-clockMargin)
+	if f.Trigger.Kind == TriggerSchedule && (when.Every != 0 || when.Cron != "" || when.After != 0 && j.Succeeded != 0) {
+		span.Since = max(span.Since, j.earliestDue(f.Trigger)-clockMargin)
 	}
 	if f.Tx != nil {
 		span = Unrecorded{Since: min(span.Since, f.Started-clockMargin), Until: max(span.Until, f.Tx.Expires)}

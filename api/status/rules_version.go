@@ -21,6 +21,7 @@ var featuresByVersion = map[uint32][]string{
 		"operations that stop the only node", "a second automatic restore within an hour"},
 	9: {
 		"the full check of jobs after all hosts were down",
+		"guarding against the leases and jobs of a lost history",
 	},
 }
 

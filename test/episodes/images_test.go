@@ -134,7 +134,7 @@ func (h *host) restoreImage() time.Duration {
 // mayHaveLostHistory reports whether this episode has put back enough hosts for the log to forget committed entries.
 func (c *cluster) mayHaveLostHistory() bool { return c.lostTime.Load() > 0 }
 
-// checkWarning checks that the host warned of its safety.dat only if it was put back, and surely if another host knew.
+// checkWarning checks that the host warned of its safety.dat only if it was put back, and always if another host knew.
 func (h *host) checkWarning() {
 	c, before := h.cluster, h.warnings
 	h.warnings = strings.Count(files.Read(c.T, h.logFile()), "this member went back in time, and so did its safety.dat")

@@ -75,6 +75,18 @@ var _ = register(
 		world: "as above, when the mark is delayed",
 	},
 	mutant{
+		name: "job: a voter with another history rules an outage out", guard: jobOutage, file: jobPlanner + "/outage.go",
+		edits: []string{"case l.FollowedBy(id):", "case true:"},
+		pkg:   jobPlanner, by: []string{"TestWhatCountsAsAnOutage"},
+		world: "a transfer is paid again before the lost history is fenced",
+	},
+	mutant{
+		name: "job: finalizing forgets an outage", guard: jobOutage, file: "fsm/job_outage.go",
+		edits: []string{"if s.Continuity.At == 0 {", "if false {"},
+		pkg:   "manager/internal/jobs/action", by: []string{"TestAFiringThatFellDueInAnOutage"},
+		world: "hosts are put back, the upgrade is finalized, and a transfer is paid again",
+	},
+	mutant{
 		name: "job: a second outage forgets the first", guard: jobOutage, file: "fsm/job_doubt.go",
 		edits: []string{"earliestOpenLoss(before, id, lost.Since)", `earliestOpenLoss(before, "", lost.Since)`},
 		pkg:   "fsm", by: []string{"TestASecondOutageWidensOnlyAnOpenMark"},

@@ -27,6 +27,8 @@ type Config struct {
 	Clock   func() (off bool, apart time.Duration) // as control.Manager.Clock; nil: the clock is right
 	Now     func() time.Time                       // with a monotonic reading; nil: time.Now
 	Log     *slog.Logger                           // nil: none
+
+	FollowedBy func(member string) bool // as cluster.Cluster.FollowedBy; nil: all members follow
 }
 
 const (
@@ -45,6 +47,9 @@ const (
 func Lead(ctx context.Context, c Config, since time.Time) {
 	if c.Clock == nil {
 		c.Clock = func() (bool, time.Duration) { return false, 0 }
+	}
+	if c.FollowedBy == nil {
+		c.FollowedBy = func(string) bool { return true }
 	}
 	if c.Now == nil {
 		c.Now = time.Now

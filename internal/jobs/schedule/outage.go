@@ -63,8 +63,11 @@ func (l *leader) votersKeptRunning(last fsm.Continuity, now time.Time) (kept, de
 		switch p := peers[id]; {
 		case p.Seen.Before(l.since):
 			unheard++
-		case p.Report.Incarnation == incarnation:
+		case p.Report.Incarnation != incarnation:
+		case l.FollowedBy(id):
 			running++
+		default: // it may have another history
+			unheard++
 		}
 	}
 	needed := (len(last.Voters) + 1) / 2

@@ -34,6 +34,7 @@ func TestWhatCountsAsAnOutage(t *testing.T) {
 		"two restart":      {func(w *world) { w.restart(time.Second, "b", "c") }, 1},
 		"all were frozen":  {func(w *world) { w.restart(2 * time.Minute) }, 1},
 		"one of two alive": {func(w *world) { w.cutOff("c", true); w.restart(time.Second, "b") }, 1},
+		"another history":  {func(w *world) { w.diverged = "b"; w.restart(time.Second, "a") }, 1},
 		"a rolling restart": {func(w *world) {
 			for _, id := range members {
 				w.restart(time.Second, id)

@@ -36,6 +36,7 @@ type world struct {
 	depose    context.CancelFunc
 	lossy     bool // proposals are lost, repeated and delayed
 	clockOff  bool
+	diverged  string // a member that reports, but refuses the leader's log
 }
 
 // process is one life of a member's manager.
@@ -143,7 +144,9 @@ func (w *world) lead(id string) {
 		w.locked(func() { off = w.clockOff })
 		return off, 0
 	}
-	w.wg.Go(func() { schedule.Lead(ctx, schedule.Config{Cluster: p, Clock: clock, Now: p.now}, p.now()) })
+	diverged := w.diverged
+	c := schedule.Config{Cluster: p, Clock: clock, Now: p.now, FollowedBy: func(id string) bool { return id != diverged }}
+	w.wg.Go(func() { schedule.Lead(ctx, c, p.now()) })
 }
 
 func (w *world) cutOff(id string, cut bool) {

@@ -32,6 +32,7 @@ type Config struct {
 	Incarnation string
 	Cluster     schedule.Cluster
 	Clock       func() (off bool, apart time.Duration) // as control.Manager.Clock
+	FollowedBy  func(member string) bool               // as cluster.Cluster.FollowedBy
 
 	Node      *node.Client    // nil on a witness
 	BlockKeys func() []string // the public keys with which this member signs blocks; nil on a witness
@@ -137,7 +138,9 @@ func (j *Jobs) Run(ctx context.Context) {
 // Lead fires jobs and assigns their attempts while this member leads.
 func (j *Jobs) Lead(ctx context.Context, since time.Time) {
 	c := j.cfg
-	schedule.Lead(ctx, schedule.Config{Cluster: c.Cluster, Clock: c.Clock, Now: c.Now, Log: c.Log}, since)
+	schedule.Lead(ctx, schedule.Config{
+		Cluster: c.Cluster, Clock: c.Clock, FollowedBy: c.FollowedBy, Now: c.Now, Log: c.Log,
+	}, since)
 }
 
 // Extension returns the routes, alerts and metrics of jobs.

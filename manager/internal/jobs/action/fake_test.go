@@ -246,7 +246,7 @@ func (w *world) Info(ctx context.Context) (info node.Info, err error) {
 		lib := w.head() - w.lag - w.behind
 		info = node.Info{
 			ChainID: blockID(0), HeadNum: w.head(), HeadTime: node.Time{Time: w.timeOf(w.head())},
-			HeadID: blockID(w.head()), LIBNum: lib, LIBID: blockID(lib),
+			HeadID: blockID(w.head()), LIBNum: lib, LIBID: blockID(lib), LIBTime: node.Time{Time: w.timeOf(lib)},
 		}
 		if w.forgetful {
 			info.Earliest = lib

@@ -26,6 +26,10 @@ func (w *world) fireBySchedule() {
 }
 
 func TestAFiringThatFellDueInAnOutage(t *testing.T) {
+	fire := (*world).fireBySchedule
+	fireAndReload := func(w *world) { fire(w); time.Sleep(time.Second); w.restart(8) }
+	finalizeAndFire := func(w *world) { w.restart(fsm.EntryVersion); fire(w) }
+	fireAndFinalize := func(w *world) { fire(w); w.restart(fsm.EntryVersion) }
 	for kind, when := range map[string]fsm.JobSchedule{
 		"every": {Every: 86_400_000}, "after": {After: 60_000}, "at_block": {AtBlock: 200},
 	} {
@@ -33,11 +37,18 @@ func TestAFiringThatFellDueInAnOutage(t *testing.T) {
 			version uint32
 			putBack bool
 			want    fsm.Ending
+			resume  func(*world)
 		}{
-			"a reboot":                   {fsm.EntryVersion, false, fsm.EndFinal},
-			"an image":                   {fsm.EntryVersion, true, fsm.EndInDoubt},
-			"a reboot before finalizing": {8, false, fsm.EndFinal},
-			"an image before finalizing": {8, true, fsm.EndInDoubt},
+			"a reboot":                         {fsm.EntryVersion, false, fsm.EndFinal, fire},
+			"an image":                         {fsm.EntryVersion, true, fsm.EndInDoubt, fire},
+			"a reboot before finalizing":       {8, false, fsm.EndFinal, fire},
+			"an image before finalizing":       {8, true, fsm.EndInDoubt, fire},
+			"a reboot, then a reload":          {8, false, fsm.EndFinal, fireAndReload},
+			"an image, then a reload":          {8, true, fsm.EndInDoubt, fireAndReload},
+			"a reboot, finalized while due":    {8, false, fsm.EndFinal, finalizeAndFire},
+			"an image, finalized while due":    {8, true, fsm.EndInDoubt, finalizeAndFire},
+			"a reboot, finalized while firing": {8, false, fsm.EndFinal, fireAndFinalize},
+			"an image, finalized while firing": {8, true, fsm.EndInDoubt, fireAndFinalize},
 		} {
 			inWorld(t, kind+", "+name, func(t *testing.T, w *world) {
 				w.restart(c.version)
@@ -54,7 +65,7 @@ func TestAFiringThatFellDueInAnOutage(t *testing.T) {
 				}
 				time.Sleep(time.Minute)
 				w.restart(c.version)
-				w.fireBySchedule()
+				c.resume(w)
 				w.want(c.want, "")
 				w.wantEffects(2)
 			})
@@ -78,4 +89,23 @@ func TestAReloadDoesNotMistakeAnotherJobsActions(t *testing.T) {
 		w.want(fsm.EndFinal, "")
 		w.wantEffects(13)
 	})
+}
+
+func TestAReloadWithoutABlockLog(t *testing.T) {
+	for name, c := range map[string]struct {
+		lag  uint32
+		want fsm.Ending
+	}{
+		"the span is still reversible": {40, fsm.EndFinal},
+		"its first blocks are gone":    {4, fsm.EndInDoubt},
+	} {
+		inWorld(t, name, func(t *testing.T, w *world) {
+			w.forgetful, w.lag = true, c.lag
+			w.restart(fsm.EntryVersion)
+			must(t, w.apply(fsm.ReportAttempt{ID: "pay", Attempt: w.start("pay").Work.Attempt, Order: 1, End: fsm.EndLater}))
+			time.Sleep(5 * time.Second)
+			w.restart(fsm.EntryVersion)
+			w.want(c.want, "")
+		})
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 
@@ -78,13 +79,17 @@ func (s *Sender) blockAt(ctx context.Context, info node.Info, at int64) (low, hi
 // searchSpan looks for the proof that a firing has not taken effect: irreversible blocks of its whole span, none of
 // which has an action like the job's [J6]. It returns why there is no such proof, or "" if there is one.
 func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubt string, err error) {
-	var final, seen uint32 // the last block that was read as an irreversible one, and at all
+	var final, seen uint32         // the last block that was read as an irreversible one, and at all
+	last := uint32(math.MaxUint32) // of the span; its bound gets looser as the node drops blocks
 	for {
 		info, err := r.cfg.Node.Info(ctx)
 		if err != nil {
 			return "", err
 		}
+		r.recent.read(ctx, info)
 		span, err := r.span(ctx, job, info)
+		last = min(last, lastPossibleBlock(info, span.Until))
+		span.Last = min(span.Last, last)
 		switch {
 		case err != nil:
 			return "", err
@@ -97,7 +102,10 @@ func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubt string, err er
 			if num > info.LIBNum && num <= seen {
 				continue
 			}
-			b, err := getBlock(ctx, r.cfg.Node, rawBlockPath, num)
+			b, kept := r.recent.block(num)
+			if !kept {
+				b, err = getBlock(ctx, r.cfg.Node, rawBlockPath, num)
+			}
 			switch {
 			case errors.Is(err, node.ErrUnknownBlock), errors.Is(err, node.ErrUnknownEndpoint):
 				return "the node lacks blocks of that time", nil
@@ -116,6 +124,14 @@ func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubt string, err er
 			return "", err
 		}
 	}
+}
+
+// lastPossibleBlock returns the highest number that a block up to a time can have on any fork.
+func lastPossibleBlock(info node.Info, at int64) uint32 {
+	if info.LIBTime.IsZero() {
+		return math.MaxUint32
+	}
+	return info.LIBNum + uint32(max(at-info.LIBTime.UnixMilli(), 0)/chain.SlotMillis)
 }
 
 // mayHaveAction reports whether a raw block has a transaction that the log does not know, with this contract, action

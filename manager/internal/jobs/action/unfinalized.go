@@ -2,20 +2,19 @@ package action
 
 import (
 	"context"
-	"slices"
 
 	"roundtable/fsm"
 )
 
-// markUnfinalized stands in for [J7] while an upgrade is not finalized, and the log cannot store the mark. It returns a
-// marked copy of the job if its firing was due before a majority of the managers started, and began only after that.
+// markUnfinalized stands in for [J7] until an upgrade is finalized and the log is first confirmed. It returns a
+// marked copy of the job if its firing was due before a majority of the managers started.
 func (r *run) markUnfinalized(ctx context.Context, job fsm.Job) (fsm.Job, error) {
 	state, _ := r.cfg.Cluster.View()
-	if state.Understood(fsm.ConfirmLog{}) == nil || state.Understood(fsm.ReportAttempt{End: fsm.EndInDoubt}) != nil {
+	if state.Continuity.At != 0 || state.Understood(fsm.ReportAttempt{End: fsm.EndInDoubt}) != nil {
 		return job, nil
 	}
-	f, restarted := *job.Firing, majorityStarted(state)
-	if job.NeedsProof() || f.Settled || f.Started < restarted {
+	f, restarted := *job.Firing, state.MajorityStarted()
+	if job.NeedsProof() || f.Settled {
 		return job, nil
 	}
 	due := f.Trigger.At
@@ -38,19 +37,4 @@ func (r *run) markUnfinalized(ctx context.Context, job fsm.Job) (fsm.Job, error)
 		job.Firing, job.LostSince, job.Lost = &f, due, fsm.LostLog{Until: restarted}
 	}
 	return job, nil
-}
-
-// majorityStarted returns the time from which at least half of the voters' managers have been running, in Unix ms.
-func majorityStarted(state *fsm.State) int64 {
-	var starts []int64
-	for _, m := range state.Members {
-		if !m.Nonvoter {
-			starts = append(starts, m.Started)
-		}
-	}
-	if len(starts) == 0 {
-		return 0
-	}
-	slices.Sort(starts)
-	return starts[(len(starts)-1)/2]
 }
