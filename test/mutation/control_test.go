@@ -4,7 +4,7 @@ package mutation_test
 var controlMutants = []mutant{
 	{
 		name: "leader: grants from the slot now, wherever the range ends", guard: rangeCheck, file: "cluster/control/lease.go",
-		edits: []string{"first := max(l.Last+1, in.now)", "first := in.now"},
+		edits: []string{"first := max(l.Last+1, in.now,", "first := max(in.now,"},
 		pkg:   "cluster/control", by: []string{"TestPlanLease"},
 		world: "each failover's grant is refused until the range is wholly over: a slot more is missed (the state refuses what would double)",
 	},
