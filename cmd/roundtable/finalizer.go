@@ -35,7 +35,7 @@ This command overrides that check. Use it only if the earlier votes no longer ma
 a chain reset. Run it on the node's host.
 
 It also restarts the node with a key that the manager has left out because another node has voted
-with it, or might. Stop that node for good first.`,
+with it, or might. Stop that node for good first, and let this one catch up.`,
 		Example: "roundtable finalizer reset\nroundtable finalizer reset --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		err := con.confirm("let the node vote without the record of its votes", func() (string, error) {

@@ -29,8 +29,16 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 	for {
 		o, err := awaitReady(ctx, con, home)
 		i := slices.IndexFunc(keys, func(key string) bool { return !slices.Contains(o.FinalizerKeys[o.Member], key) })
-		if err != nil || i < 0 {
+		if err != nil {
 			return o, err
+		}
+		if i < 0 {
+			generated, _ := finalizerkey.Generated(home)
+			for _, key := range uncheckedKeys(o, keys, generated.Key) {
+				con.err.Line("warning: the chain cannot show whether another node has the finalizer key %s... "+
+					"while it is not active. Delete it from any other node", finalizerkey.Short(key))
+			}
+			return o, nil
 		}
 		key, flag := finalizerkey.Short(keys[i])+"...", instance.Flag(home)
 		switch standing := finalizerkey.StandingOf(home, keys[i]); {
@@ -42,6 +50,7 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 		case began.IsZero():
 			began, unchecked = con.now(), con.now()
 			con.printf("Waiting for the node to get the finalizer key %s, unless another node votes with it.", key)
+			con.printf("If finality waits for this key, and no other node has it, run: roundtable finalizer reset%s", flag)
 		case !standing.Usable() && con.now().Sub(began) < keyCheckPatience:
 			unchecked = con.now()
 		case !standing.Usable(), con.now().Sub(unchecked) > keyStartPatience:
@@ -52,4 +61,11 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 			return o, err
 		}
 	}
+}
+
+// uncheckedKeys returns the keys that the operator brought and that are not known to be active.
+func uncheckedKeys(o wire.Overview, keys []string, generated string) []string {
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		return key == generated || o.Finality != nil && o.Finality.Key == key
+	})
 }

@@ -74,23 +74,45 @@ func Generated(home string) (p Public, ok bool) {
 	return p, ok
 }
 
-// Rescue moves a home's generated key into the File, if there is none and the next template would leave the node
-// without a key. Earlier releases put that key into the template.
-func Rescue(home, former, next string) error {
+// Dropped returns the former line of a home's generated key, if the next template would leave the node without a key.
+// Earlier releases put that key into the template.
+func Dropped(home, former, next string) string {
 	generated, ok := Generated(home)
 	if !ok || generated.Separate || Exists(home) || len(Keys(next)) > 0 || IsRetired(next, generated.Key) {
+		return ""
+	}
+	return Line(former, generated.Key)
+}
+
+// Rescue puts a line that Dropped returned into the File, which earlier releases do not read.
+func Rescue(home, line string) error {
+	if err := durable.Create(filepath.Join(home, File), []byte(header+line)); err != nil {
+		return err
+	}
+	generated, ok := Generated(home)
+	if !ok {
 		return nil
 	}
-	for line := range strings.Lines(former) {
-		if keyOf(line) == generated.Key {
-			if err := durable.Create(filepath.Join(home, File), []byte(header+strings.TrimSpace(line)+"\n")); err != nil {
-				return err
-			}
-			generated.Separate = true
-			return generated.save(home)
+	generated.Separate = true
+	return generated.save(home)
+}
+
+// Append returns a template followed by lines with the host's own keys, if there are any.
+func Append(template, lines string) string {
+	if lines == "" {
+		return template
+	}
+	return template + "\n" + header + lines
+}
+
+// Line returns the line of config.ini that provides a key, or "".
+func Line(ini, key string) string {
+	for line := range strings.Lines(ini) {
+		if keyOf(line) == key {
+			return strings.TrimSpace(line) + "\n"
 		}
 	}
-	return nil
+	return ""
 }
 
 // AddTo returns a template followed by the lines of a home's File, except for keys that the template has.

@@ -12,12 +12,17 @@ import (
 // recentSlots is the age beyond which a block or a vote says nothing about the present.
 const recentSlots = 20
 
+// unansweredSlots is how long blocks must have gone without a vote before a halt of the chain is put down to that.
+// By default, nodeos pauses after twice that time.
+const unansweredSlots = 6
+
 // Sample is what a node knows of the chain's votes at one moment.
 type Sample struct {
 	node.Finalizers
 	Now, Head chain.Slot
 	LIB       uint32
 	Producers int // in the active schedule
+	Syncing   bool
 }
 
 // ReadSample asks the node of a view for the votes. Those in the view may be older than its head.
@@ -29,7 +34,9 @@ func ReadSample(ctx context.Context, c *node.Client, v *node.View, now chain.Slo
 	if errors.Is(err, node.ErrUnknownEndpoint) && !v.Savanna { // Leap has no finalizers
 		err = nil
 	}
-	return Sample{Finalizers: f, Now: now, Head: v.Head.Slot, LIB: v.LIB, Producers: len(v.Schedule.Names())}, err
+	return Sample{
+		Finalizers: f, Now: now, Head: v.Head.Slot, LIB: v.LIB, Producers: len(v.Schedule.Names()), Syncing: v.Syncing,
+	}, err
 }
 
 // Current reports whether the node is in sync with a chain that advances.
@@ -62,6 +69,27 @@ func (s Sample) decidesAlone(key string) bool {
 	return s.Active != nil && s.Pending == nil && weight(s.Active, key) >= s.Active.Threshold
 }
 
+// CanConfirm reports whether the node knows enough to accept an operator's word that nobody else has a key. A key that
+// was seen voting needs a current chain, unless the chain cannot go on without it.
+func (s Sample) CanConfirm(key string, standing Standing) bool {
+	return s.Current() || s.Now != 0 && !s.Syncing && (standing != Taken || s.needs(key))
+}
+
+// needs reports whether the other finalizers that voted for the last blocks have no quorum without the key.
+func (s Sample) needs(key string) bool {
+	if weight(s.Active, key) == 0 {
+		return false
+	}
+	var others uint64
+	for _, f := range s.Active.Finalizers {
+		other := strings.TrimRight(f.PublicKey, "=")
+		if last, newest := s.lastVotes(other); other != key && last+recentSlots >= newest {
+			others += f.Weight
+		}
+	}
+	return others < s.Active.Threshold
+}
+
 func weight(p *node.FinalizerPolicy, key string) uint64 {
 	if p != nil {
 		for _, f := range p.Finalizers {
@@ -87,6 +115,9 @@ type Watch struct {
 // this key alone would make them. It must outlast a round: a distant finalizer's votes reach some producers too late.
 func (w *Watch) Observe(key string, s Sample) Standing {
 	if w.counts = false; !s.Current() {
+		if w.silent >= unansweredSlots && s.Head == w.last.Head && s.decidesAlone(key) {
+			return Free // the producers have paused for lack of this vote, so the round will never end
+		}
 		return Unknown
 	}
 	if w.began == 0 {

@@ -33,6 +33,13 @@ func sample(t *testing.T, now, ourVote, theirVote chain.Slot) Sample {
 }
 
 func TestWatch(t *testing.T) {
+	haltsAfter := func(slots chain.Slot) func(chain.Slot) Sample {
+		return func(now chain.Slot) Sample {
+			s := sample(t, now, 0, 0)
+			s.Head = min(now, start+slots)
+			return s
+		}
+	}
 	for name, tc := range map[string]struct {
 		key  string
 		at   func(now chain.Slot) Sample
@@ -61,9 +68,12 @@ func TestWatch(t *testing.T) {
 		"the node is behind": {ours, func(now chain.Slot) Sample {
 			return Sample{Now: now, Head: now - 100}
 		}, Unknown},
-		"there is no answer":              {ours, func(chain.Slot) Sample { return Sample{} }, Unknown},
-		"there is no quorum":              {ours, func(now chain.Slot) Sample { return sample(t, now, 0, start) }, Unknown},
-		"the key alone would be a quorum": {theirs, func(now chain.Slot) Sample { return sample(t, now, 0, 0) }, Free},
+		"there is no answer":                       {ours, func(chain.Slot) Sample { return Sample{} }, Unknown},
+		"there is no quorum":                       {ours, func(now chain.Slot) Sample { return sample(t, now, 0, start) }, Unknown},
+		"the key alone would be a quorum":          {theirs, func(now chain.Slot) Sample { return sample(t, now, 0, 0) }, Free},
+		"producers pause without the deciding key": {theirs, haltsAfter(10), Free},
+		"producers pause, perhaps for another key": {ours, haltsAfter(10), Unknown},
+		"the node loses its peers at once":         {theirs, haltsAfter(2), Unknown},
 		"blocks become final by votes that the node does not track": {theirs, func(now chain.Slot) Sample {
 			s := sample(t, now, 0, 0)
 			s.LIB = uint32(now - start)
@@ -77,6 +87,31 @@ func TestWatch(t *testing.T) {
 		}
 		if got != tc.want {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+	}
+}
+
+func TestCanConfirm(t *testing.T) {
+	current := sample(t, start, start, start)
+	halted := current
+	halted.Now += round
+	syncing := halted
+	syncing.Syncing = true
+	for name, tc := range map[string]struct {
+		sample   Sample
+		key      string
+		standing Standing
+		want     bool
+	}{
+		"in sync":                           {current, ours, Taken, true},
+		"no answer":                         {Sample{}, ours, Unknown, false},
+		"catching up":                       {syncing, theirs, Taken, false},
+		"cut off from a chain that goes on": {halted, ours, Taken, false},
+		"the chain needs the key":           {halted, theirs, Taken, true},
+		"halted, and never seen voting":     {halted, ours, Unknown, true},
+	} {
+		if got := tc.sample.CanConfirm(tc.key, tc.standing); got != tc.want {
+			t.Errorf("%s: got %v, want %v", name, got, tc.want)
 		}
 	}
 }

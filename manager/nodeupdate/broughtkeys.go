@@ -164,6 +164,9 @@ func (u *Updater) observeKey(key string, sample finalizerkey.Sample) {
 	if before == finalizerkey.Unknown && (w.Counting() || now != before) {
 		u.brought.advanced = u.Now()
 	}
+	if now == finalizerkey.Free && now != before && sample.Active != nil && !sample.InPolicy(key) {
+		u.Log.Warn("the chain cannot show whether another node has a finalizer key that is not active", "key", key)
+	}
 	if now != finalizerkey.Unknown {
 		u.setStanding(key, now)
 	}
@@ -225,17 +228,27 @@ func (u *Updater) planKeyRestart(s *fsm.State) bool {
 }
 
 // AllowFinalizer is ResetFinalizer. If no record of votes is lost, it frees the keys that the node runs without, for an
-// operator who knows that no other node has them. It refuses a key that is seen voting.
+// operator who knows that no other node has them. It refuses a key that is seen voting, or whose votes this node
+// would miss.
 func (u *Updater) AllowFinalizer() ([]string, error) {
 	if keys, err := u.ResetFinalizer(); err != nil || len(keys) > 0 {
 		return keys, err
 	}
-	sample, _ := u.sampleVotes(context.Background()) // what the chain cannot tell, the operator decides
+	sample, unanswered := u.sampleVotes(context.Background())
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	keys := u.withheld()
 	if err := u.configs.checkKeys(keys); err != nil {
 		return nil, &fsm.Refusal{Rule: fsm.ErrFinalizer.Rule, Message: reason(err)}
+	}
+	for _, key := range keys {
+		if unanswered != nil || !sample.CanConfirm(key, u.standing(key)) {
+			return nil, &fsm.Refusal{
+				Rule:    fsm.ErrFinalizer.Rule,
+				Message: fmt.Sprintf("this node cannot see whether another one votes with %s...", finalizerkey.Short(key)),
+				Hint:    "run this again once roundtable status shows that the node is in sync",
+			}
+		}
 	}
 	if i := slices.IndexFunc(keys, sample.IsVoting); i >= 0 {
 		return nil, &fsm.Refusal{

@@ -135,3 +135,13 @@ func TestANewMemberDoesNotVoteWithTheOldNodesKey(t *testing.T) {
 	await("the operator's word to count", func() bool { _, err := r.home.AllowFinalizer(); return err == nil })
 	await("both keys and no problem", func() bool { return len(r.nodeKeys()) == 2 && r.home.Problems() == 0 })
 }
+
+func TestResetFreesNoKeyWhileTheNodeIsDown(t *testing.T) {
+	r := newIdleRig(t)
+	r.Template(blsLine)
+	u := r.prepare()
+	u.setStanding(blsKey, finalizerkey.Taken)
+	if keys, err := u.AllowFinalizer(); err == nil || u.standing(blsKey) != finalizerkey.Taken {
+		t.Errorf("got %q, %v and the standing %q, want a refusal", keys, err, u.standing(blsKey))
+	}
+}

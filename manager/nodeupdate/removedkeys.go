@@ -3,8 +3,11 @@ package nodeupdate
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 
+	"roundtable/durable"
 	"roundtable/internal/finalizerkey"
 	"roundtable/logkey"
 	"roundtable/node"
@@ -12,6 +15,9 @@ import (
 
 // A configuration that lacks one of the node's finalizer keys is rejected, unless the chain shows that the key is not
 // registered or the operator has retired it.
+
+// keyFileVersion is the first entry version whose releases read finalizerkey.File.
+const keyFileVersion = 9
 
 // removedKeys is the state of that check. Updater.mu guards it.
 type removedKeys struct {
@@ -46,9 +52,26 @@ func (u *Updater) rescueGeneratedKey() {
 	if err != nil {
 		return // reported when the configuration is read
 	}
-	if err := finalizerkey.Rescue(home, u.adopted.Template, next); err != nil {
-		u.Log.Warn("cannot move the finalizer key into its own file", logkey.Err, err)
+	line := finalizerkey.Dropped(home, u.adopted.Template, next)
+	if line == "" {
+		return
 	}
+	if s, known := u.State(); known && s.EntryVersion() >= keyFileVersion {
+		err = finalizerkey.Rescue(home, line)
+	} else if file, ok := u.ownTemplate(); ok { // the member may go back to a release that reads only the template
+		u.Log.Info("adding this host's finalizer key to the new nodeos.ini")
+		err = durable.Write(file, []byte(finalizerkey.Append(next, line)))
+	}
+	if err != nil {
+		u.Log.Warn("cannot keep the finalizer key that the new template lacks", logkey.Err, err)
+	}
+}
+
+// ownTemplate returns the template's path if it is a plain file in the home. Other hosts may share any other template.
+func (u *Updater) ownTemplate() (string, bool) {
+	file, _ := u.Config().Template()
+	info, err := os.Lstat(file)
+	return file, err == nil && info.Mode().IsRegular() && filepath.Dir(file) == filepath.Clean(u.Config().Manager.Home)
 }
 
 // checkRemovedKeys rejects a configuration that would take a registered key from the node. The caller holds u.mu.
@@ -69,8 +92,8 @@ func (u *Updater) checkRemovedKeys(next configuration) error {
 		return &node.ConfigError{
 			Key:  "signature-provider",
 			Text: fmt.Sprintf("the finalizer key %s... is missing, and %s registered", finalizerkey.Short(key), verb),
-			Hint: fmt.Sprintf("copy its line from the node's config.ini into %s; or, to remove the key, add the line %q",
-				finalizerkey.File, finalizerkey.RetireLine(key)),
+			Hint: fmt.Sprintf("copy its line back from the node's config.ini; or, to remove the key, add the line %q",
+				finalizerkey.RetireLine(key)),
 		}
 	}
 	return nil

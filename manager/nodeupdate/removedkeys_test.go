@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/fsm"
 	"roundtable/internal/finalizerkey"
 )
 
@@ -44,5 +45,25 @@ func TestATemplateWithoutTheNodesKey(t *testing.T) {
 				t.Errorf("after a restart: got keys %q, want removed = %v", r.nodeKeys(), tc.removed)
 			}
 		})
+	}
+}
+
+func TestAnEarlierReleasesKeyStaysInTheTemplateUntilFinalized(t *testing.T) {
+	for version, want := range map[uint32]bool{keyFileVersion - 1: true, keyFileVersion: false} {
+		r := newIdleRig(t)
+		r.earlierRelease()
+		r.File("finalizer.json", `{"key": "`+blsKey+`"}`)
+		u, state := r.prepare(), &fakeState{}
+		state.set(&fsm.State{Members: map[string]fsm.Member{"m1": {EntryVersion: version}}}, false)
+		var cluster stateView = state
+		u.cluster.Store(&cluster)
+		r.Template("max-clients = 7")
+		u.checkDisk()
+		template, _, err := u.template()
+		inTemplate, inFile := slices.Contains(finalizerkey.Keys(template), blsKey), finalizerkey.Exists(r.Cfg.Manager.Home)
+		if err != nil || inTemplate != want || inFile == want || u.View().Offers == "" {
+			t.Errorf("version %d: got in template = %v, in file = %v, offer %q, %v; want in template = %v, and an offer",
+				version, inTemplate, inFile, u.View().Offers, err, want)
+		}
 	}
 }

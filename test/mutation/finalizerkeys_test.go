@@ -25,4 +25,10 @@ var _ = register(
 		pkg:   "manager/nodeupdate", by: []string{"TestATemplateWithoutTheNodesKey"},
 		world: "a new nodeos.ini ends our vote",
 	},
+	mutant{
+		name: "updater: frees a key while its node is down", guard: oneVoter, file: "manager/nodeupdate/broughtkeys.go",
+		edits: []string{"if unanswered != nil || ", "if unanswered == nil && "},
+		pkg:   "manager/nodeupdate", by: []string{"TestResetFreesNoKeyWhileTheNodeIsDown"},
+		world: "finalizer reset starts a second voter beside the old producer",
+	},
 )

@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
@@ -126,20 +127,42 @@ func putTemplate(ctx context.Context, opts Options, open Input) error {
 			return err
 		}
 	}
-	// After an edit in place, only the node's config.ini, if there is one, still has the key.
-	running, _ := os.ReadFile(filepath.Join(opts.Home, "node", "config", "config.ini"))
-	if err := finalizerkey.Rescue(opts.Home, string(old)+"\n"+string(running), string(text)); err != nil {
+	next, err := keepFinalizerKeys(opts.Home, string(old), string(text))
+	if err != nil {
 		return err
 	}
-	if len(finalizerkey.Keys(string(text))) == 0 && canVote(ctx, opts) {
+	if len(finalizerkey.Keys(next)) == 0 && canVote(ctx, opts) {
 		if err := finalizerkey.Generate(opts.Home); err != nil {
 			return err
 		}
 	}
-	if open == nil && IsComplete(opts.Home) {
+	if open == nil && next == string(old) && IsComplete(opts.Home) {
 		return nil
 	}
-	return Put(opts.Home, TemplateFile, Text(string(text)))
+	return Put(opts.Home, TemplateFile, Text(next))
+}
+
+// keepFinalizerKeys adds the node's own keys from the old template to a next one that has none. They stay in the
+// template, because earlier releases read no other file. Put keeps a copy of the old template.
+func keepFinalizerKeys(home, old, next string) (string, error) {
+	if len(finalizerkey.Keys(next)) > 0 {
+		return next, nil
+	}
+	// After an edit in place, only the node's config.ini, if there is one, still has the key.
+	running, _ := os.ReadFile(filepath.Join(home, "node", "config", "config.ini"))
+	lines := finalizerkey.Dropped(home, old+"\n"+string(running), next)
+	kept, err := finalizerkey.AddTo(finalizerkey.Append(next, lines), home)
+	if err != nil {
+		return "", err
+	}
+	for _, key := range finalizerkey.Keys(finalizerkey.Without(old, finalizerkey.Keys(kept))) {
+		standing := finalizerkey.StandingOf(home, key)
+		own := standing.Usable() || slices.Contains(finalizerkey.Keys(string(running)), key)
+		if own && standing != finalizerkey.Taken && !finalizerkey.IsRetired(next, key) {
+			lines += finalizerkey.Line(old, key)
+		}
+	}
+	return finalizerkey.Append(next, lines), nil
 }
 
 // canVote reports whether a home's node has a use for a finalizer key. A repetition need not repeat the options.

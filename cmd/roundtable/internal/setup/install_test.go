@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"roundtable/internal/finalizerkey"
@@ -12,7 +13,18 @@ import (
 
 func TestRerunWithATemplateWithoutAKey(t *testing.T) {
 	const first, plain = "PUB_BLS_first", "max-clients = 1\n"
-	for name, generated := range map[string]bool{"a brought key goes": false, "an earlier release's key stays": true} {
+	const line = "signature-provider = " + first + "=KEY:PVT_BLS_x\n"
+	for name, tc := range map[string]struct {
+		file, text string
+		standing   finalizerkey.Standing
+		kept       bool
+	}{
+		"an unchecked key is set aside":  {},
+		"another node's key goes":        {standing: finalizerkey.Taken},
+		"a checked key stays":            {standing: finalizerkey.Own, kept: true},
+		"the running node's key stays":   {file: "node/config/config.ini", text: line, kept: true},
+		"an earlier release's key stays": {file: "finalizer.json", text: `{"key": "` + first + `"}`, kept: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			home := t.TempDir()
 			files.Write(t, filepath.Join(home, "config.toml"), "[node]\npath = 'missing'\nconfig_template = 'nodeos.ini'\n")
@@ -21,7 +33,8 @@ func TestRerunWithATemplateWithoutAKey(t *testing.T) {
 				if err := putTemplate(t.Context(), Options{Home: home}, Text(template)); err != nil {
 					t.Fatal(err)
 				}
-				if got, _ := os.ReadFile(filepath.Join(home, TemplateFile)); string(got) != template {
+				if got, _ := os.ReadFile(filepath.Join(home, TemplateFile)); string(got) != template &&
+					(!tc.kept || !strings.HasPrefix(string(got), template)) {
 					t.Errorf("got the template %q, want %q", got, template)
 				}
 				keys, err := FinalizerKeys(home)
@@ -30,16 +43,25 @@ func TestRerunWithATemplateWithoutAKey(t *testing.T) {
 				}
 				return keys
 			}
-			put("signature-provider = " + first + "=KEY:PVT_BLS_x\n")
-			if generated {
-				files.Write(t, filepath.Join(home, "finalizer.json"), `{"key": "`+first+`"}`)
+			put(line)
+			if tc.file != "" {
+				files.Write(t, filepath.Join(home, tc.file), tc.text)
+			}
+			if err := finalizerkey.SetStanding(home, first, tc.standing); err != nil {
+				t.Fatal(err)
 			}
 			keys := put(plain)
-			if kept := keys[0] == first; kept != generated {
-				t.Errorf("got %q, want the first key kept = %v", keys, generated)
+			if kept := keys[0] == first && !finalizerkey.Exists(home); kept != tc.kept {
+				t.Errorf("got %q, want the first key kept in the template = %v", keys, tc.kept)
+			}
+			if copies, _ := filepath.Glob(filepath.Join(home, "replaced", "*")); len(copies) != 1 {
+				t.Errorf("got the copies %q, want one of the old template", copies)
 			}
 			if again := put(plain); !slices.Equal(again, keys) {
 				t.Errorf("a third run: got %q, want %q", again, keys)
+			}
+			if tc.kept {
+				return
 			}
 			if err := os.Remove(filepath.Join(home, finalizerkey.File)); err != nil {
 				t.Fatal(err)
