@@ -56,7 +56,7 @@ func (e *episode) addBonus(s step) {
 	e.must(os.WriteFile(file, []byte(e.transferJob(schedule+"\ncatch_up = true", "1.0000")), 0o600))
 	e.bonuses.Add(1)
 	e.hasBonus.Store(true)
-	e.command(step{manner: "must"}, nil, "job add "+file, nil)
+	e.command(step{manner: "must"}, e.nodes[0], "job add "+file, nil)
 }
 
 // awaitBonus waits until the chain has this episode's bonus, if there is one.
