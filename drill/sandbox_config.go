@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"roundtable/internal/finalizerkey"
 	"roundtable/manager"
 )
 
@@ -77,7 +79,9 @@ func (s *Sandbox) nodeSections(m *Member, keyFile string) (role, sections string
 		activation = fmt.Sprintf("\n[finalizer]\npermission = %q\nkey_file = %q\n", activationName, s.activationFile())
 		file := filepath.Join(m.Home, "template.ini")
 		template = fmt.Sprintf("config_template = %q\n", file)
-		if err := os.WriteFile(file, []byte(m.finalizer.Provider()+"\n"), 0o600); err != nil {
+		line := m.finalizer.Provider() + "\n"
+		own := finalizerkey.SetStanding(m.Home, finalizerkey.Keys(line)[0], finalizerkey.Own) // it was made for this node
+		if err := errors.Join(own, os.WriteFile(file, []byte(line), 0o600)); err != nil {
 			return "", "", fmt.Errorf("drill: %w", err)
 		}
 	}
