@@ -63,7 +63,7 @@ func TestVirtualAlive(t *testing.T) {
 		if err := w.propose(leader, "a write that hangs"); err != nil {
 			return err
 		}
-		time.Sleep(10 * time.Millisecond) // the commit did not wait for that member to receive the entry
+		time.Sleep(10 * time.Millisecond)                  // the commit did not wait for that member to receive the entry
 		found, err := alive(w, 300*time.Millisecond, hung) // before the hang counts as a stall
 		if err != nil {
 			return err

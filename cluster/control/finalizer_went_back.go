@@ -32,7 +32,8 @@ const (
 // finalSinceStart reports whether the node has a final block from after its host's return from a possible restore. Both
 // the manager and the node start then, so a restart of only one of them does not count.
 func (m *Manager) finalSinceStart(n NodeView) bool {
-	return n.Started.IsZero() || n.FinalSlot > min(m.started, chain.SlotAt(n.Started.UnixMilli()))
+	unsupported := n.Started.IsZero() || n.FinalSlot == 0 && n.LIB > 1 // by another implementation of Node
+	return unsupported || n.FinalSlot > min(m.started, chain.SlotAt(n.Started.UnixMilli()))
 }
 
 // WatchTimeline looks for evidence that this member went back in time, and keeps such evidence for the others, until ctx
