@@ -21,7 +21,7 @@ func (t *heartbeats) beat(c Controller) {
 	t.at[c] = time.Now()
 }
 
-// end removes a controller that has stopped, such as a leader's at the end of its leadership.
+// end removes a controller that waits for long, or has stopped, such as a leader's at the end of its leadership.
 func (t *heartbeats) end(c Controller) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

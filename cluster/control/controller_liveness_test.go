@@ -74,3 +74,24 @@ func TestOneOfTwoControllersWithOneNameHangs(t *testing.T) {
 		running.Wait()
 	})
 }
+
+// hourlyController asks to run again in an hour.
+type hourlyController struct{}
+
+func (hourlyController) Name() string { return "hourly" }
+
+func (hourlyController) Reconcile(context.Context, *fsm.State) (time.Duration, error) {
+	return time.Hour, nil
+}
+
+// Without a leader, no change of the state ends such a wait.
+func TestALongWaitIsNoHang(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := NewManager(Config{Record: fsm.Member{ID: "m1"}, Cluster: newGroup(fsm.New(), nil)})
+		go m.Loop(t.Context(), hourlyController{})
+		time.Sleep(time.Minute)
+		if name, silent := m.Slowest(); silent > resync {
+			t.Errorf("got %v of silence from %q, want at most %v", silent, name, resync)
+		}
+	})
+}

@@ -71,6 +71,9 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 			}
 			again = min(again, resync)
 		}
+		if again > resync { // a long wait is no hang
+			m.heartbeats.end(c)
+		}
 		timer.Reset(again)
 		wait(ctx, timer.C, channels)
 	}
