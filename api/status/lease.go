@@ -98,6 +98,8 @@ func (s *Snapshot) leaseReason() string {
 		return reasonHeld
 	case s.State.Yielded != nil:
 		return control.Away(s.State)
+	case s.Peers[s.Self].Report.DisagreesWith != "":
+		return "this member's history contradicts that of " + s.Peers[s.Self].Report.DisagreesWith
 	case s.quorumLost(): // blocks that this member knows no lease for may be those of the others
 		return "a new lease needs a quorum; if the other members still reach each other, one of them may be signing"
 	case s.outdated():

@@ -1,7 +1,6 @@
 package status
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -32,32 +31,64 @@ func (s *Snapshot) signsElsewhere() bool {
 }
 
 func (s *Snapshot) checkLogs(alerts *Alerts) {
+	s.checkHistories(alerts)
 	for _, id := range s.State.MemberIDs() {
-		if p := s.Peers[id]; p.Alive && p.Report.DisagreesWith != "" {
-			s.addDisagreement(alerts, id, p.Report.DisagreesWith)
-		} else if problem := s.logProblem(id); problem != "" {
+		if problem := s.logProblem(id); problem != "" && s.Peers[id].Report.DisagreesWith == "" {
 			alerts.Add(wire.AlertLogStuck, "the raft log of member %s does not advance", id).Detail(": %s", problem).Member(id)
 		}
 	}
 }
 
-// addDisagreement reports two histories of which neither has won yet. A missing member may decide between them.
-func (s *Snapshot) addDisagreement(alerts *Alerts, id, other string) {
-	d := alerts.Add(wire.AlertHistoriesDiffer, "members %s and %s disagree about the past", id, other).Member(id).
+// knownMembers includes those of raft's configuration: after a restart without a leader, the state may be empty.
+func (s *Snapshot) knownMembers() []string {
+	ids := s.State.MemberIDs()
+	for _, server := range s.Servers {
+		ids = append(ids, server.ID)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// disagreement returns a live member that refuses another's history, and that other member; "" if there is none.
+func (s *Snapshot) disagreement() (id, other string) {
+	for _, id := range s.knownMembers() {
+		if p := s.Peers[id]; p.Alive && p.Report.DisagreesWith != "" {
+			return id, p.Report.DisagreesWith
+		}
+	}
+	return "", ""
+}
+
+// checkHistories reports two histories of which neither has won yet. A missing member may decide between them.
+func (s *Snapshot) checkHistories(alerts *Alerts) {
+	id, other := s.disagreement()
+	if id == "" {
+		return
+	}
+	d := alerts.Add(wire.AlertHistoriesDiffer, "members %s and %s disagree about the past", min(id, other), max(id, other)).
 		Detail(", as happens when hosts are put back from images; the history that has a majority wins")
-	missing := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool { return s.Peers[id].Alive })
-	switch {
-	case !s.Leaderless() || s.signsElsewhere():
+	if !s.Leaderless() || s.signsElsewhere() {
 		d.Severity(wire.Warning).Detail(", once %s can reach the raft port of %s", id, other)
 		return
-	case len(missing) > 0:
+	}
+	var missing []string
+	longest := id
+	for _, member := range s.knownMembers() {
+		if p := s.Peers[member]; !p.Alive {
+			missing = append(missing, member)
+		} else if p.Report.Committed > s.Peers[longest].Report.Committed {
+			longest = member
+		}
+	}
+	if len(missing) > 0 {
 		d.Detail(", so start %s if you can", strings.Join(missing, ", "))
 	}
-	alive := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool { return !s.Peers[id].Alive })
-	longest := slices.MaxFunc(alive, func(a, b string) int {
-		return cmp.Compare(s.Peers[a].Report.Committed, s.Peers[b].Report.Committed)
-	})
-	others := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool { return id == longest })
-	d.Detail("; otherwise stop all members and recover on %s, which has the longest history", longest).
-		Hint("roundtable recover --lost %s", strings.Join(others, ","))
+	lost := slices.DeleteFunc(s.knownMembers(), func(id string) bool { return id == longest })
+	command := "roundtable recover --lost " + strings.Join(lost, ",")
+	d.Detail("; otherwise stop all members and recover on the host of %s, which has the longest history", longest)
+	if longest == s.Self {
+		d.Hint("%s", command)
+	} else {
+		d.Detail(": %s", command)
+	}
 }

@@ -87,7 +87,7 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 
 func (s *Snapshot) addNoHolder(alerts *Alerts) {
 	summary := "no member may sign"
-	if s.outdated() {
+	if id, _ := s.disagreement(); s.outdated() && id == "" {
 		summary = "this member is cut off; as far as it knows, " + summary
 	}
 	d, l := alerts.Add(wire.AlertNoHolder, "%s", summary).Detail(": %s", s.leaseReason()), s.State.Lease

@@ -192,6 +192,8 @@ func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now
 		return "is not alive in gossip"
 	case now.Sub(p.Seen) > Fresh:
 		return fmt.Sprintf("its last report is %.1f s old", now.Sub(p.Seen).Seconds())
+	case r.DisagreesWith != "":
+		return "its history contradicts that of " + r.DisagreesWith
 	case r.Incarnation != m.Incarnation:
 		return "was restarted and has not joined again yet"
 	case r.Sealed != "":

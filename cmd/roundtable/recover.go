@@ -58,7 +58,7 @@ no job sends an action that one may have sent. The command is safe to rerun if i
 Afterward, start the survivor's manager. It runs alone, and starts to produce about a minute and one
 to three rounds after the recovery, once a window of your producer has stayed empty.
 
-Then bring the lost members back. On each one, stop the manager, delete DIR/raft and start the
+Then bring the lost members back. On each one, stop the manager, rename DIR/raft and start the
 manager again. It joins as a new member. For the founder, first set manager.join in its config.toml.`,
 		Example: "roundtable recover --home /var/lib/roundtable --lost m2,m3 --look\n" +
 			"roundtable recover --home /var/lib/roundtable --lost m2,m3 --confirm-off m2,m3",
@@ -356,7 +356,7 @@ func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lo
 	}
 	con.out.Line("  2. Once it is back in service, bring back %s. %s", strings.Join(lost, ", "),
 		term.Red.Paint("Switch on one machine at a time, and never run `roundtable takeover` on the old group."))
-	con.out.Line("     On each, stop the manager, delete HOME/raft (nothing else), and start the manager.")
+	con.out.Line("     On each, stop the manager, move HOME/raft aside (nothing else), and start the manager.")
 	con.out.Line("     If its config.toml has no manager.join, add this first: %s.", join)
 	con.out.Line("     Wait until `roundtable raft` lists it as a voter. " +
 		"Until three members vote, another loss stops the cluster again.")
