@@ -10,7 +10,8 @@ import (
 // marked copy of the job if its firing was due before a majority of the managers started.
 func (r *run) markUnfinalized(ctx context.Context, job fsm.Job) (fsm.Job, error) {
 	state, _ := r.cfg.Cluster.View()
-	if state.Continuity.At != 0 || state.Understood(fsm.ReportAttempt{End: fsm.EndInDoubt}) != nil {
+	canReportDoubt := state.Understood(fsm.ReportAttempt{End: fsm.EndInDoubt}) == nil
+	if state.Continuity.At != 0 || !canReportDoubt {
 		return job, nil
 	}
 	f, restarted := *job.Firing, state.MajorityStarted()
