@@ -38,7 +38,7 @@ It also restarts the node with a key that the manager has left out because anoth
 with it, or might. Stop that node for good first, and let this one catch up.`,
 		Example: "roundtable finalizer reset\nroundtable finalizer reset --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
-		err := con.confirm("let the node vote without the record of its votes", func() (string, error) {
+		err := con.confirm("reset the finalizer", func() (string, error) {
 			return "A node that votes against itself can help to finalize two chains. " +
 				"Are you sure that no other node has its key, and that the key's earlier votes no longer matter?", nil
 		})

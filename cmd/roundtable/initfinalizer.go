@@ -45,7 +45,8 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 		case standing == finalizerkey.Taken:
 			return o, exit.New(exit.Failed,
 				"another node has voted with the finalizer key "+key+", so this member runs without it",
-				"delete that key's line from your nodeos.ini and run this command again, which makes a new key; "+
+				"delete that key's line from your "+finalizerkey.Source(home, keys[i])+
+					" and run this command again, which makes a new key if none is left; "+
 					"or stop the other node for good, and run: roundtable finalizer reset"+flag)
 		case began.IsZero():
 			began, unchecked = con.now(), con.now()

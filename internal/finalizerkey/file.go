@@ -5,6 +5,7 @@ package finalizerkey
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -49,10 +50,16 @@ func Exists(home string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// Generate gives a new key to a home that lacks the File. The File comes last, so an interrupted call can be repeated.
+// Generate gives a new key to a home whose File is missing or has only comments, which it keeps. The File comes last,
+// so an interrupted call can be repeated.
 func Generate(home string) error {
+	path, start, write := filepath.Join(home, File), header, durable.Create
 	if Exists(home) {
-		return nil
+		text, err := textfile.Read(path)
+		if err != nil || len(Keys(string(text))) > 0 {
+			return err
+		}
+		start, write = strings.TrimSpace(string(text))+"\n", durable.Write
 	}
 	key, err := blskey.Generate(rand.Reader)
 	if err != nil {
@@ -64,7 +71,7 @@ func Generate(home string) error {
 	if err := SetStanding(home, key.Public, Own); err != nil {
 		return err
 	}
-	return durable.Create(filepath.Join(home, File), []byte(header+key.Provider()+"\n"))
+	return write(path, []byte(start+key.Provider()+"\n"))
 }
 
 // Generated returns the key that was generated for a home, if any.
@@ -178,3 +185,43 @@ func RetireLine(key string) string { return "# retire " + Short(key) }
 
 // IsRetired reports whether lines of config.ini contain a key's RetireLine.
 func IsRetired(ini, key string) bool { return strings.Contains(ini, RetireLine(key)) }
+
+// EvenIfActive follows a RetireLine to remove a key whatever the chain shows.
+const EvenIfActive = "even if active"
+
+// IsGivenUp reports whether lines of config.ini retire a key with EvenIfActive.
+func IsGivenUp(ini, key string) bool {
+	for line := range strings.Lines(ini) {
+		if IsRetired(line, key) && strings.Contains(line, EvenIfActive) {
+			return true
+		}
+	}
+	return false
+}
+
+// KeepRemoved saves the keys that the next config.ini lacks in a home's folder "replaced". The former config.ini may
+// have the only copy.
+func KeepRemoved(home, former, next string) error {
+	for _, key := range Keys(Without(former, Keys(next))) {
+		line := []byte(Line(former, key))
+		name := fmt.Sprintf("%s.%.8x", File, sha256.Sum256(line))
+		if err := durable.Write(filepath.Join(home, "replaced", name), line); err != nil {
+			return fmt.Errorf("keep a copy of the finalizer key %s...: %w", Short(key), err)
+		}
+	}
+	return nil
+}
+
+// Source names the files in which an operator finds a key's line.
+func Source(home, key string) string {
+	var names []string
+	for _, name := range []string{"nodeos.ini", File} {
+		if text, err := textfile.Read(filepath.Join(home, name)); err == nil && Line(string(text), key) != "" {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return "config.ini template"
+	}
+	return strings.Join(names, " and ")
+}

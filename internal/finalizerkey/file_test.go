@@ -35,3 +35,34 @@ func TestAddTo(t *testing.T) {
 		}
 	}
 }
+
+func TestGenerateFillsAFileWithoutAKey(t *testing.T) {
+	home := t.TempDir()
+	files.WriteMode(t, filepath.Join(home, File), RetireLine(ours), 0o600)
+	for range 2 {
+		if err := Generate(home); err != nil {
+			t.Fatal(err)
+		}
+		generated, _ := Generated(home)
+		got, err := AddTo("", home)
+		if err != nil || !slices.Equal(Keys(got), []string{generated.Key}) || !IsRetired(got, ours) {
+			t.Errorf("got keys %q, retired = %v and %v; want one new key and the comment", Keys(got), IsRetired(got, ours), err)
+		}
+	}
+}
+
+func TestTakenHint(t *testing.T) {
+	for _, tc := range []struct {
+		file, want string
+		all        []string
+	}{
+		{File, "your finalizer-key.ini and give", []string{ours}},
+		{"nodeos.ini", "your nodeos.ini; or stop", []string{ours, theirs}},
+	} {
+		home := t.TempDir()
+		files.Write(t, filepath.Join(home, tc.file), "signature-provider = "+ours+"=KEY:PVT_BLS_x")
+		if got := TakenHint(home, ours, tc.all); !strings.Contains(got, tc.want) {
+			t.Errorf("got %q, want it to contain %q", got, tc.want)
+		}
+	}
+}

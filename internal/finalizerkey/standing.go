@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"roundtable/durable"
@@ -24,9 +25,14 @@ const (
 // Usable reports whether the node may be started with the key.
 func (s Standing) Usable() bool { return s == Free || s == Own }
 
-// TakenHint is what an operator can do about a key that is Taken.
-const TakenHint = "delete its line from nodeos.ini and give this member its own key, as roundtable init --start " +
-	"does; or stop the other node for good, then run on this host: roundtable finalizer reset"
+// TakenHint says what an operator can do about a key that is Taken. all are the keys in the member's configuration.
+func TakenHint(home, key string, all []string) string {
+	text := "delete its line from your " + Source(home, key)
+	if !slices.ContainsFunc(all, func(other string) bool { return other != key && StandingOf(home, other) != Taken }) {
+		text += " and give this member its own key, as roundtable init --start does"
+	}
+	return text + "; or stop the other node for good, then run on this host: roundtable finalizer reset"
+}
 
 // standingPath gives each key its own file, because both init and a running manager write standings.
 func standingPath(home, key string) string {

@@ -68,9 +68,13 @@ func TestWatch(t *testing.T) {
 		"the node is behind": {ours, func(now chain.Slot) Sample {
 			return Sample{Now: now, Head: now - 100}
 		}, Unknown},
-		"there is no answer":                       {ours, func(chain.Slot) Sample { return Sample{} }, Unknown},
-		"there is no quorum":                       {ours, func(now chain.Slot) Sample { return sample(t, now, 0, start) }, Unknown},
-		"the key alone would be a quorum":          {theirs, func(now chain.Slot) Sample { return sample(t, now, 0, 0) }, Free},
+		"there is no answer": {ours, func(chain.Slot) Sample { return Sample{} }, Unknown},
+		"there is no quorum": {ours, func(now chain.Slot) Sample {
+			return sample(t, now, 0, start)
+		}, Unknown},
+		"the key alone would be a quorum": {theirs, func(now chain.Slot) Sample {
+			return sample(t, now, 0, 0)
+		}, Free},
 		"producers pause without the deciding key": {theirs, haltsAfter(10), Free},
 		"producers pause, perhaps for another key": {ours, haltsAfter(10), Unknown},
 		"the node loses its peers at once":         {theirs, haltsAfter(2), Unknown},

@@ -178,7 +178,11 @@ func (u *Updater) withheldProblem() string {
 		text := fmt.Sprintf("runs without the finalizer key %s...", finalizerkey.Short(key))
 		switch standing := u.standing(key); {
 		case standing == finalizerkey.Taken:
-			return text + ", because another node has voted with it: " + finalizerkey.TakenHint
+			if u.onDisk != "" && u.onDisk != u.configs.Adopted && !slices.Contains(u.brought.offered, key) {
+				return text + ", which its new configuration no longer has. To apply that, run: roundtable rollout"
+			}
+			return text + ", because another node has voted with it: " +
+				finalizerkey.TakenHint(u.Config().Manager.Home, key, finalizerkey.Keys(u.adopted.Template))
 		case u.Now().Sub(u.brought.advanced) < keyPatience:
 		case standing == finalizerkey.Unknown:
 			return text + ", because the chain shows no votes, so it is unknown whether another node uses the key. " +

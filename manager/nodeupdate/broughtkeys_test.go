@@ -63,7 +63,7 @@ func TestWhichKeysANodeStartsWith(t *testing.T) {
 		}, 1},
 		"retired and brought back": {func(r *rig) {
 			r.earlierRelease()
-			r.Template(finalizerkey.RetireLine(blsKey))
+			r.Template(finalizerkey.RetireLine(blsKey) + " " + finalizerkey.EvenIfActive)
 			r.prepare()
 			r.Template(blsLine)
 		}, 0},
@@ -126,7 +126,10 @@ func TestANewMemberDoesNotVoteWithTheOldNodesKey(t *testing.T) {
 	if keys, err := r.home.AllowFinalizer(); err == nil || slices.Contains(r.nodeKeys(), blsKey) {
 		t.Fatalf("while the old node votes: allowed %q, and the node has %q; want a refusal", keys, r.nodeKeys())
 	}
-	got := r.home.askRegistered(t.Context(), []string{blsKey, spare})
+	got, active := r.home.askRegistered(t.Context(), []string{blsKey, spare})
+	if len(active) != 2 || !active[blsKey] || active[spare] {
+		t.Errorf("got active = %v, want yes for the old key and no for the spare", active)
+	}
 	if len(got) != 2 || !got[blsKey] || got[spare] {
 		t.Errorf("got the registrations %v, want yes for the old key and no for the spare", got)
 	}
@@ -143,5 +146,19 @@ func TestResetFreesNoKeyWhileTheNodeIsDown(t *testing.T) {
 	u.setStanding(blsKey, finalizerkey.Taken)
 	if keys, err := u.AllowFinalizer(); err == nil || u.standing(blsKey) != finalizerkey.Taken {
 		t.Errorf("got %q, %v and the standing %q, want a refusal", keys, err, u.standing(blsKey))
+	}
+}
+
+func TestADeletedKeyOnlyNeedsARollout(t *testing.T) {
+	r := newIdleRig(t)
+	r.Template(blsLine)
+	u := r.prepare()
+	u.setStanding(blsKey, finalizerkey.Taken)
+	for template, want := range map[string]string{blsLine: "delete its line", "max-clients = 7": "roundtable rollout"} {
+		r.Template(template)
+		u.checkDisk()
+		if got := u.withheldProblem(); !strings.Contains(got, want) {
+			t.Errorf("got %q, want it to contain %q", got, want)
+		}
 	}
 }

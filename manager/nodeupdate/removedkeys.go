@@ -14,7 +14,7 @@ import (
 )
 
 // A configuration that lacks one of the node's finalizer keys is rejected, unless the chain shows that the key is not
-// registered or the operator has retired it.
+// registered, or the operator has retired it and the chain shows that it is not active.
 
 // keyFileVersion is the first entry version whose releases read finalizerkey.File.
 const keyFileVersion = 9
@@ -23,6 +23,7 @@ const keyFileVersion = 9
 type removedKeys struct {
 	missing    []string        // keys that the configuration on disk lacks
 	registered map[string]bool // the chain's answers about them; absent: unknown
+	active     map[string]bool // likewise: whether they are in the active or the pending policy
 }
 
 // guardedKeys returns the keys with which the node has run, and could still vote. The caller holds u.mu.
@@ -77,12 +78,18 @@ func (u *Updater) ownTemplate() (string, bool) {
 // checkRemovedKeys rejects a configuration that would take a registered key from the node. The caller holds u.mu.
 func (u *Updater) checkRemovedKeys(next configuration) error {
 	u.removed.missing = slices.DeleteFunc(u.guardedKeys(), func(key string) bool {
-		return slices.Contains(finalizerkey.Keys(next.Template), key) || finalizerkey.IsRetired(next.Template, key)
+		return slices.Contains(finalizerkey.Keys(next.Template), key) || finalizerkey.IsGivenUp(next.Template, key)
 	})
 	if len(u.removed.missing) == 0 {
-		u.removed.registered = nil
+		u.removed = removedKeys{}
 	}
 	for _, key := range u.removed.missing {
+		if finalizerkey.IsRetired(next.Template, key) {
+			if err := u.removed.checkRetired(key); err != nil {
+				return err
+			}
+			continue
+		}
 		verb := "is"
 		if registered, known := u.removed.registered[key]; !known {
 			verb = "may be"
@@ -97,6 +104,22 @@ func (u *Updater) checkRemovedKeys(next configuration) error {
 		}
 	}
 	return nil
+}
+
+// checkRetired rejects the removal of a key whose votes may still count.
+func (r removedKeys) checkRetired(key string) error {
+	verb := "is still"
+	if active, known := r.active[key]; !known {
+		verb = "may still be"
+	} else if !active {
+		return nil
+	}
+	return &node.ConfigError{
+		Key:  "signature-provider",
+		Text: fmt.Sprintf("the retired finalizer key %s... %s active", finalizerkey.Short(key), verb),
+		Hint: fmt.Sprintf("activate another key with actfinkey; or, to give up its votes, add %q to the retire comment",
+			finalizerkey.EvenIfActive),
+	}
 }
 
 // removesKeys reports whether the configuration on disk depends on what the chain says of a key.
@@ -115,33 +138,34 @@ func (u *Updater) checkDiskAndChain(ctx context.Context) {
 		missing = u.removed.missing
 	}
 	u.mu.Unlock()
-	registered := u.askRegistered(ctx, missing)
+	registered, active := u.askRegistered(ctx, missing)
 	u.mu.Lock()
-	u.removed.registered = registered
+	u.removed.registered, u.removed.active = registered, active
 	u.mu.Unlock()
 	u.checkDisk()
 }
 
-// askRegistered returns whether each key is registered, and leaves out those of which the chain cannot tell.
-func (u *Updater) askRegistered(ctx context.Context, keys []string) map[string]bool {
+// askRegistered returns whether each key is registered and active, and leaves out those of which the chain cannot tell.
+func (u *Updater) askRegistered(ctx context.Context, keys []string) (registered, active map[string]bool) {
 	if len(keys) == 0 {
-		return nil
+		return nil, nil
 	}
 	sample, err := u.sampleVotes(ctx)
 	if err != nil || !sample.Current() {
-		return nil
+		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, chainTimeout)
 	defer cancel()
 	table, err := finalizerkey.Registered(ctx, u.Node.Client, "")
-	answers := map[string]bool{}
+	registered, active = map[string]bool{}, map[string]bool{}
 	for _, key := range keys {
+		active[key] = sample.InPolicy(key)
 		switch {
-		case sample.InPolicy(key) || table[key]:
-			answers[key] = true
+		case active[key] || table[key]:
+			registered[key] = true
 		case err == nil && (table != nil || sample.Active == nil): // another contract may keep its finalizers elsewhere
-			answers[key] = false
+			registered[key] = false
 		}
 	}
-	return answers
+	return registered, active
 }

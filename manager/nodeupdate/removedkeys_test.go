@@ -1,6 +1,8 @@
 package nodeupdate
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -11,9 +13,11 @@ import (
 
 func TestATemplateWithoutTheNodesKey(t *testing.T) {
 	const next = "max-clients = 7\n"
+	retired := map[string]string{"nodeos.ini": finalizerkey.RetireLine(blsKey)}
 	for name, tc := range map[string]struct {
 		files      map[string]string
 		registered map[string]bool
+		active     map[string]bool
 		alarm      string // "": the configuration is offered
 		removed    bool   // by a restart of the manager, which cannot ask the chain
 	}{
@@ -23,7 +27,12 @@ func TestATemplateWithoutTheNodesKey(t *testing.T) {
 		"replaced": {
 			files: map[string]string{"nodeos.ini": "signature-provider = PUB_BLS_n=KEY:PVT_BLS_n"}, alarm: "may be registered",
 		},
-		"retired":                 {files: map[string]string{"nodeos.ini": finalizerkey.RetireLine(blsKey)}, removed: true},
+		"retired":            {files: retired, active: map[string]bool{blsKey: false}},
+		"retired but active": {files: retired, active: map[string]bool{blsKey: true}, alarm: "actfinkey"},
+		"retired, no answer": {files: retired, alarm: "may still be active"},
+		"given up": {
+			files: map[string]string{"nodeos.ini": "# retire " + blsKey + " even if active"}, removed: true,
+		},
 		"moved to the key file":   {files: map[string]string{finalizerkey.File: blsLine}},
 		"made by an earlier init": {files: map[string]string{"finalizer.json": `{"key": "` + blsKey + `"}`}},
 	} {
@@ -35,7 +44,7 @@ func TestATemplateWithoutTheNodesKey(t *testing.T) {
 			for file, text := range tc.files {
 				r.File(file, text)
 			}
-			u.removed.registered = tc.registered
+			u.removed.registered, u.removed.active = tc.registered, tc.active
 			u.checkDisk()
 			offered, alarms := u.View().Offers != "", strings.Join(r.Alarms(), "\n")
 			if offered != (tc.alarm == "") || !strings.Contains(alarms, tc.alarm) || strings.Contains(alarms, "PVT") {
@@ -43,6 +52,13 @@ func TestATemplateWithoutTheNodesKey(t *testing.T) {
 			}
 			if r.prepare(); slices.Contains(r.nodeKeys(), blsKey) == tc.removed {
 				t.Errorf("after a restart: got keys %q, want removed = %v", r.nodeKeys(), tc.removed)
+			}
+			var kept []byte
+			if copies, _ := filepath.Glob(filepath.Join(r.Cfg.Manager.Home, "replaced", "*")); len(copies) > 0 {
+				kept, _ = os.ReadFile(copies[0])
+			}
+			if strings.Contains(string(kept), strings.TrimSpace(blsLine)) != tc.removed {
+				t.Errorf("got %q in replaced/, want the key's line there = %v", kept, tc.removed)
 			}
 		})
 	}

@@ -13,6 +13,7 @@ import (
 
 	"roundtable/cluster/control/operations"
 	"roundtable/durable"
+	"roundtable/internal/finalizerkey"
 	"roundtable/internal/hint"
 	"roundtable/node"
 	"roundtable/node/versions"
@@ -94,8 +95,13 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	if len(b.Notes) > 0 {
 		u.Log.Info("lines of node.config_template are replaced", "lines", strings.Join(b.Notes, "; "))
 	}
+	ini := filepath.Join(u.Config().Node.ConfigDir, "config.ini")
+	former, _ := os.ReadFile(ini) // there is none before the first start
+	if err := finalizerkey.KeepRemoved(u.Config().Manager.Home, string(former), string(b.Text)); err != nil {
+		return err
+	}
 	if err := errors.Join(
-		durable.Write(filepath.Join(u.Config().Node.ConfigDir, "config.ini"), b.Text),
+		durable.Write(ini, b.Text),
 		durable.Write(filepath.Join(u.Config().Node.ConfigDir, "logging.json"), b.logging),
 		u.configs.note(func(k *kept) { k.Started = u.starting.Tag }),
 	); err != nil {

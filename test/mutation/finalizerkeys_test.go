@@ -26,6 +26,12 @@ var _ = register(
 		world: "a new nodeos.ini ends our vote",
 	},
 	mutant{
+		name: "updater: retires the active key", guard: keyStays, file: "manager/nodeupdate/removedkeys.go",
+		edits: []string{"else if !active {", "else if !active || known {"},
+		pkg:   "manager/nodeupdate", by: []string{"TestATemplateWithoutTheNodesKey"},
+		world: "a rollout ends our vote before another key is active",
+	},
+	mutant{
 		name: "updater: frees a key while its node is down", guard: oneVoter, file: "manager/nodeupdate/broughtkeys.go",
 		edits: []string{"if unanswered != nil || ", "if unanswered == nil && "},
 		pkg:   "manager/nodeupdate", by: []string{"TestResetFreesNoKeyWhileTheNodeIsDown"},

@@ -131,6 +131,12 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 		}
 	}
 	if len(members) == 0 {
+		for _, id := range s.MemberIDs() {
+			if p := peers[id]; p.Alive && p.Report.Problems&health.NodeConfigInvalid != 0 {
+				return 0, control.Refuse(ErrRollout, "the configuration of "+id+" has a problem"+lastConfigAlarm(s, id),
+					"correct it first; see roundtable status")
+			}
+		}
 		return 0, control.Refuse(ErrRollout, "no member has a pending configuration change",
 			"change node.config_template or the overlay first")
 	}

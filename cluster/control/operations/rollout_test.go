@@ -205,6 +205,11 @@ func TestRefusals(t *testing.T) {
 		"a hard fork too soon":       {nil, upgrade(UpgradeRequest{Upgrade: fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 70}}), ErrUpgrade, "the hard fork at block 70 is too close or has passed: the head is block 50"},
 		"a hard fork of some":        {nil, upgrade(UpgradeRequest{Members: []string{"a"}, Upgrade: fsm.Upgrade{Tag: "v2", HardFork: true, AtBlock: 1000}}), ErrUpgrade, "all members"},
 		"nothing to roll out":        {nil, rollout, ErrRollout, "no member has a pending configuration"},
+		"a rejected configuration": {func(_ *fsm.State, p map[string]health.Peer) {
+			b := p["b"]
+			b.Report.Problems = health.NodeConfigInvalid
+			p["b"] = b
+		}, rollout, ErrRollout, "the configuration of b has a problem"},
 		"what was refused, by hand": {func(s *fsm.State, _ map[string]health.Peer) {
 			s.Homes = map[string]fsm.Home{"b": {Refused: "n", Runs: fsm.Runs{Config: "o", Offers: "n"}}}
 		}, rollout, nil, ""},

@@ -158,8 +158,8 @@ func (e *exam) checkFinalizerKeys() {
 	l := e.about("finalizer key", "")
 	for _, key := range e.start.BLSKeys {
 		if finalizerkey.StandingOf(e.cfg.Manager.Home, key) == finalizerkey.Taken {
-			l.fail(finalizerkey.TakenHint, "another node has voted with %s..., so this one runs without it",
-				finalizerkey.Short(key))
+			l.fail(finalizerkey.TakenHint(e.cfg.Manager.Home, key, e.start.BLSKeys),
+				"another node has voted with %s..., so this one runs without it", finalizerkey.Short(key))
 			return
 		}
 	}
