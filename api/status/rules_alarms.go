@@ -105,12 +105,6 @@ func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 			Detail(": %s %s", e.Subject, e.Text).Member(key.member).Subject(key.subject).Since(e.At)
 		if problem != nil {
 			d.Hint("%s", problem.hint).onHost = true
-			switch {
-			case strings.HasPrefix(e.Text, "runs without the finalizer key"):
-				d.alert.Link = "operate.md#bring-a-key"
-			case strings.Contains(e.Text, "finalizer key"):
-				d.alert.Link = "operate.md#finalizer-keys"
-			}
 		}
 		if e.Details().Critical { // also if this version does not know the alarm
 			d.Severity(wire.Critical)

@@ -65,7 +65,8 @@ func (s *Snapshot) checkHistories(alerts *Alerts) {
 	if id == "" {
 		return
 	}
-	d := alerts.Add(wire.AlertHistoriesDiffer, "members %s and %s disagree about the past", min(id, other), max(id, other)).
+	d := alerts.Add(wire.AlertHistoriesDiffer, "members %s and %s disagree about the past",
+		min(id, other), max(id, other)).
 		Detail(", as happens when hosts are put back from images; the history that has a majority wins")
 	if !s.Leaderless() || s.signsElsewhere() {
 		d.Severity(wire.Warning).Detail(", once %s can reach the raft port of %s", id, other)
