@@ -1,6 +1,7 @@
 package status
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -85,7 +86,7 @@ func (s *Snapshot) checkHistories(alerts *Alerts) {
 		d.Detail(", so start %s if you can", strings.Join(missing, ", "))
 	}
 	lost := slices.DeleteFunc(s.knownMembers(), func(id string) bool { return id == longest })
-	command := "roundtable recover --lost " + strings.Join(lost, ",")
+	command := fmt.Sprintf("roundtable recover --lost %s", strings.Join(lost, ","))
 	d.Detail("; otherwise stop all members and recover on the host of %s, which has the longest history", longest)
 	if longest == s.Self {
 		d.Hint("%s", command)
