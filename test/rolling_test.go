@@ -185,6 +185,9 @@ func (b *sandbox) finalize() {
 			b.T.Fatalf("finalizing should change something: %v; the answer is %+v, %v", changes, v, err)
 		}
 	}
+	if alarms := b.Logged(time.Time{}, "has a different history|went back in time"); len(alarms) > 0 {
+		b.T.Errorf("got alarms about hosts that were put back at %v, want none among mixed releases", alarms)
+	}
 }
 
 // refused kills the managers, and counts the refused entries in their logs, by rule.
