@@ -8,7 +8,7 @@ const (
 var _ = register(mutant{
 	name: "raft: accepts a leader with another history", guard: oneHistory,
 	file: "cluster/divergence.go", edits: []string{`reason := conflict(); reason != ""`, "reason := conflict(); false"},
-	pkg: "test/sim", by: []string{"TestPutBackSeeds"},
+	pkg: "cluster", by: []string{"TestNoHistoryIsGivenUpWithoutAMajorityForTheOther"},
 	world: "members have different states under one index, and two of them hold a lease",
 }, mutant{
 	name: "raft: compares entries by index and term only", guard: oneHistory,
