@@ -176,7 +176,12 @@ func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	return t.NetworkTransport.InstallSnapshot(id, target, &stamped, resp, data)
 }
 
-// FollowedBy reports whether a member has accepted this leader's log in the current term, and so shares its history.
+// FollowedBy reports whether a member has accepted an entry of this leader's term, and so shares its history. An earlier
+// entry proves nothing: it may be common to both histories.
 func (c *Cluster) FollowedBy(id string) bool {
-	return id == c.cfg.ID || c.transport.hasStored(raft.ServerID(id), c.raft.CurrentTerm(), 0)
+	c.transport.mu.Lock()
+	stored := c.transport.stored[raft.ServerID(id)]
+	c.transport.mu.Unlock()
+	entry, ok := c.check.entry(stored.Index)
+	return id == c.cfg.ID || ok && entry.Term == stored.Term && stored.Term == c.raft.CurrentTerm()
 }
