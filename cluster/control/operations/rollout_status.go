@@ -89,8 +89,12 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 	case !s.Members[id].HasNode():
 		return RolloutStatus{State: RolloutApplied}
 	case current && runs.Offers == "":
-		if runs.Overlaid != 0 && runs.Config != s.Homes[id].Config && p.down(id) { // it took the overlay without a rollout
+		untried := runs.Overlaid != 0 && runs.Config != s.Homes[id].Config // it took the overlay without a rollout
+		switch {
+		case untried && p.down(id):
 			return blocked("the node of %s is not running", id)
+		case untried && p.peers[id].Report.Node == "starting": // it may still reject the configuration
+			return blocked("the node of %s has not started yet", id)
 		}
 		return RolloutStatus{State: RolloutApplied}
 	case !p.alive(id):

@@ -49,12 +49,20 @@ func TestStatusOfRollout(t *testing.T) {
 	alarm := func(w *operationFixture) {
 		w.s.History = append(w.s.History, fsm.Event{Kind: "alarm.config", Subject: "c", Text: "line 3"})
 	}
+	adopted := func(h *fsm.Home) { h.Config, h.Runs = "old", fsm.Runs{Config: "x", Overlaid: 40} }
+	starting := func(w *operationFixture) {
+		for id, p := range w.peers {
+			p.Report.Node = "starting"
+			w.peers[id] = p
+		}
+	}
 	refused := func(h *fsm.Home) { h.Refused = "x" }
 	for name, c := range map[string]struct {
 		w    *operationFixture
 		want string // state, operation, discarded and the start of the reason
 	}{
 		"not read yet":       {overlaid().homes("abc", unread).with(justSet), "due 0 0 the overlay is being read by a, b, c"},
+		"nodes start":        {overlaid().homes("abc", adopted).with(starting), "blocked 0 0 the node of a has not started"},
 		"offered":            {overlaid(), "due 0 0 a rollout is about to start"},
 		"another goes on":    {overlaid().beside(fsm.KindRestart, fsm.StepRestart), "due 0 0 another operation"},
 		"running":            {overlaid().rollout(fsm.Running), "running 50 0"},
