@@ -78,6 +78,9 @@
 // transaction, and fork switches. They go to the dmlog appender of logging.json, whose file is opened again at SIGHUP,
 // or to standard output if there is no logging.json.
 //
-// Not imitated: deep mind's operations on tables, RAM and limits, the state history, other transactions but
-// actfinkey, the signatures of finalizers, setprods.
+// With state_history_plugin, trace-history and chain-state-history write their logs and indexes in nodeos' framing, with
+// an empty list for each block. The logs outlast a replay, and the node ends at a block that would leave a gap in them.
+//
+// Not imitated: deep mind's operations on tables, RAM and limits; the state history's socket, strides and pruning;
+// trace_api_plugin; other transactions but actfinkey, the signatures of finalizers, setprods.
 package main

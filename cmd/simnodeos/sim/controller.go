@@ -38,6 +38,7 @@ type controller struct {
 	finalizers *finalizers
 	pool       []transaction
 	mind       *deepMind
+	history    *history
 
 	// Called on the main thread:
 	info     func()       // head or irreversible block changed
@@ -223,6 +224,9 @@ func loggedLib(n *node) uint32 {
 }
 
 func (c *controller) commit(n *node) {
+	if c.history.add(n) != nil {
+		return // the main loop ends
+	}
 	c.mind.block(n, n.parent)
 	c.head = n
 	votes := c.finalizers.applied(n)

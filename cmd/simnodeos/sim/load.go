@@ -341,6 +341,9 @@ func (n *Node) replay(rule finality, root *node) (*node, error) {
 		}
 		work(perBlock, n.term)
 		next := rule.extend(root, b)
+		if err := n.chain.history.add(next); err != nil {
+			return nil, err
+		}
 		n.chain.mind.block(next, root)
 		next.parent = nil
 		root = next

@@ -229,6 +229,9 @@ func (n *Node) startPlugins() error {
 	} else {
 		n.logInfo(site{"chain_plugin.cpp", 1168, "plugin_startup"}, "Blockchain started; head block is #%d", n.chain.head.num)
 	}
+	if err := n.chain.history.begin(n.chain.head); err != nil {
+		return err
+	}
 	n.apiLines("node", "chain_ro", "chain_rw")
 	safety, err := n.openSafety()
 	if err != nil {

@@ -63,6 +63,9 @@ func (n *Node) initialize() error {
 			return e
 		}
 	}
+	if err := n.initHistory(); err != nil {
+		return err
+	}
 	if n.plugin("prometheus") {
 		n.handlerLine("prometheus", "/v1/prometheus/metrics")
 	}
