@@ -135,7 +135,6 @@ func (m *Coordinator) Lead(ctx context.Context, since time.Time) {
 		&sweepController{Coordinator: m},
 		&rolloutController{Coordinator: m},
 		&wrongVersionController{Coordinator: m},
-		&upgradeResumer{Coordinator: m},
 	} {
 		wg.Go(func() { m.lease.Loop(ctx, c) })
 	}
