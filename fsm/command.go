@@ -119,6 +119,7 @@ var kinds = map[string]struct {
 	ClearFiring{}.Kind():   {decoder[ClearFiring], 8},
 	FenceHistory{}.Kind():  {decoder[FenceHistory], 9},
 	ConfirmLog{}.Kind():    {decoder[ConfirmLog], outageSince},
+	NoteCrash{}.Kind():     {decoder[NoteCrash], crashSince},
 }
 
 func decoder[C Command](b []byte) (Command, error) {
@@ -233,6 +234,9 @@ func (s *State) Apply(e Entry) (*State, Result) {
 		level := next.Level
 		next = *s
 		next.Index, next.Level = e.Index, level
+	}
+	if n := len(next.Operations); n > 0 && next.Operations[n-1].ID == e.Index { // it may have displaced an old one
+		next.keepDecisions(s.Operations)
 	}
 	if e.Key != "" {
 		next.Requests = appendBounded(s.Requests, Request{e.Key, e.Index, refusal}, maxRequests)

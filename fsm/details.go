@@ -31,6 +31,8 @@ const (
 	CauseHoldsLease    Cause = "holds_lease"    // it waits until production has moved away
 	CauseNeedsSnapshot Cause = "needs_snapshot" // staging found that the switch will take a chain snapshot
 	CauseRejected      Cause = "rejected"       // nodeos refused to start with the configuration
+	CauseCrashed       Cause = "crashed"        // the node crashed with the version or configuration
+	CauseDamaged       Cause = "damaged"        // the step left a node that cannot load its data
 	CauseGivenUp       Cause = "given_up"       // the leader ended the part, so the fault says nothing about the node
 )
 

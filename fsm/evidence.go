@@ -9,15 +9,19 @@ import "slices"
 const evidenceSince = 8
 
 // judgeConfig records whether a rollout's configuration is refused on a member that did not get through, and returns
-// that. Either nodeos rejects it and does not reject the previous one, or it has twice failed where that one works.
+// that. Either nodeos rejects it or crashes with it, and does not do so with the previous one, or it has twice failed
+// where that one works.
 func (s *State) judgeConfig(o Operation, member string) (refused bool) {
 	config := o.Roll.Configs[member]
-	failedBefore := slices.ContainsFunc(s.Operations, func(earlier Operation) bool {
+	failedBefore := slices.ContainsFunc(s.Remembered(), func(earlier Operation) bool {
 		return earlier.ID < o.ID && earlier.Kind == KindRollout && earlier.Roll.Configs[member] == config &&
 			earlier.curedByRollback(member)
 	})
-	refused = o.partAt(StepRestart, member).Has(CauseRejected) && !o.partAt(StepUndo, member).Has(CauseRejected) ||
-		failedBefore && o.curedByRollback(member)
+	onlyNew := func(cause Cause) bool {
+		return o.partAt(StepRestart, member).Has(cause) && !o.partAt(StepUndo, member).Has(cause)
+	}
+	refused = onlyNew(CauseRejected) || failedBefore && o.curedByRollback(member) ||
+		len(o.Roll.Crashed) > 0 || onlyNew(CauseCrashed) && s.useVersion(crashSince)
 	h := s.Homes[member]
 	if refused {
 		h.Refused = config
@@ -55,7 +59,7 @@ func (s *State) proveOverlay() {
 	passedACheck := func(o Operation) bool {
 		return o.Kind == KindRollout && o.Roll.OnEvidence && o.Roll.Overlaid == s.Cluster.Overlaid && len(o.Roll.Done) > 0
 	}
-	if s.Cluster.Proven != nil && slices.ContainsFunc(s.Operations, passedACheck) &&
+	if s.Cluster.Proven != nil && slices.ContainsFunc(s.Remembered(), passedACheck) &&
 		!slices.ContainsFunc(s.MemberIDs(), lacksIt) && !slices.ContainsFunc(s.RunningOperations(), Operation.Rolling) {
 		s.Cluster.Proven = nil
 	}

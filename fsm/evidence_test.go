@@ -33,6 +33,10 @@ func TestAConfigurationIsRefusedOnlyOnEvidence(t *testing.T) {
 	}{
 		"nodeos rejects it":                 {[]string{"restart b, bad b rejected, undo b ! x, ok b, failed"}, true},
 		"nodeos rejects the old one too":    {[]string{"restart b, bad b rejected, undo b ! x, bad b rejected, failed"}, false},
+		"nodeos crashes with it":            {[]string{"restart b, bad b crashed, undo b ! x, bad b damaged, failed"}, true},
+		"and with the old one too":          {[]string{"restart b, bad b crashed, undo b ! x, bad b crashed, failed"}, false},
+		"it crashes later":                  {[]string{"restart b, ok b, crash b, undo b ! x, ok b, failed"}, true},
+		"and its member is gone":            {[]string{"restart b, ok b, crash b, failed"}, true},
 		"one unclear failure":               {[]string{cured}, false},
 		"two that the rollback cures":       {[]string{cured, cured}, true},
 		"two that the rollback cannot cure": {[]string{notCured, notCured}, false},

@@ -185,6 +185,10 @@ func TestFreeze(t *testing.T) {
 	}}, "restart s")
 	start(CancelOperation{ID: newest(t, w.live).ID, EndBy: 1}, "canceled")
 	start(FenceHistory{LeaseEnd: w.live.Lease.Last, Lines: []int64{1000, 2000}, Ended: 3000})
+	start(StartOperation{Name: KindRollout, Deadline: int64(w.live.Index+9) * 1000, Roll: &Roll{
+		Members: []string{"s"}, Limit: 60_000, Configs: map[string]string{"s": "c3"}, OnEvidence: true,
+	}}, "restart s", "ok s")
+	start(NoteCrash{ID: newest(t, w.live).ID, Member: "s", Exit: "sigsegv"}, "failed")
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {

@@ -77,7 +77,9 @@ func (s *State) revertDesired(member, kind string, r Roll) {
 	h, before := s.Homes[member], r.Before[member]
 	switch kind {
 	case KindUpgrade:
-		h.Tag = firstNonEmpty(before.Tag, before.Runs.Tag)
+		if !s.FleesCrashes(r, member) || !s.useVersion(crashSince) {
+			h.Tag = firstNonEmpty(before.Tag, before.Runs.Tag)
+		}
 	case KindRollout:
 		h.Config = firstNonEmpty(before.Config, before.Runs.Config)
 		switch ran := before.Runs.Config; {
@@ -92,14 +94,16 @@ func (s *State) revertDesired(member, kind string, r Roll) {
 
 // endHomes cleans up after an operation that ends: members that were started but did not finish run their previous version
 // and configuration again, and an overlay that failed on a node is reverted. After a hard fork that one member has passed,
-// all stay on the new version.
+// all stay on the new version. Finished members go back too if they crashed later, and for a rollout if any of them did.
 func (s *State) endHomes(e Entry, o Operation) {
 	r, failed := o.Roll, false
 	if o.Kind == KindRestart {
 		return
 	}
 	for _, id := range o.touchedMembers() {
-		if !slices.Contains(r.Members, id) || slices.Contains(r.Done, id) {
+		_, crashed := r.Crashed[id]
+		goesBack := crashed || o.Kind == KindRollout && len(r.Crashed) > 0
+		if !slices.Contains(r.Members, id) || slices.Contains(r.Done, id) && !goesBack {
 			continue
 		}
 		failed = !r.OnEvidence || s.judgeConfig(o, id) || failed

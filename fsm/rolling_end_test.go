@@ -255,8 +255,8 @@ func TestNoRollingOperationBlocksTheNext(t *testing.T) {
 }
 
 // settled checks the state after the end of an operation. A member that was started should run the operation's version or
-// configuration only if it finished and no rollback of it started, or if another member passed the hard fork. Otherwise it
-// should run what it ran before its own step.
+// configuration only if it finished and neither a rollback nor a crash followed, or if another member passed the hard fork.
+// Otherwise it should run what it ran before its own step.
 func settled(t failer, at string, s *State, o Operation) {
 	t.Helper()
 	if o.Outcome == Running || !o.Rolling() || o.Kind == KindRestart {
@@ -268,6 +268,7 @@ func settled(t failer, at string, s *State, o Operation) {
 			t.Errorf("%s: %s is gone and in the operation", at, id)
 		}
 		h, before, done := s.Homes[id], o.Roll.Before[id], slices.Contains(o.Roll.Done, id)
+		done = done && o.Roll.Crashed[id] == "" && (o.Kind != KindRollout || len(o.Roll.Crashed) == 0)
 		is, was, want := h.Config, firstNonEmpty(before.Config, before.Runs.Config), o.Roll.Configs[id]
 		if u := o.Roll.Upgrade; u != nil {
 			is, was, want = h.Tag, firstNonEmpty(before.Tag, before.Runs.Tag), u.Tag

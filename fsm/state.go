@@ -78,6 +78,8 @@ type State struct {
 	// Entry version 9.
 	LostLeaseEnd chain.Slot `json:"lost_lease_end,omitempty"` // the last slot that a lost history may have leased [S15]
 	Continuity   Continuity `json:"continuity,omitzero"`
+	// Decisions are the operations that have left Operations and still decide something, oldest first (decisions.go).
+	Decisions []Operation `json:"decisions,omitempty"`
 }
 
 // Request remembers the result of an entry with an idempotency key.

@@ -51,7 +51,10 @@ func (s *State) mayTask(kind string, t Task, e Entry) error {
 	case KindBackup:
 		return s.mayMake(t)
 	case KindRestore, KindVerify:
-		return s.mayRead(kind, t, e)
+		if err := s.mayRead(kind, t); err != nil {
+			return err
+		}
+		return s.mayRestoreNow(t, e, promptRestores)
 	}
 	if t.Backup != "" {
 		return ErrAsked.with("a %s works on a whole repository and takes no backup ID", kind)
@@ -74,7 +77,7 @@ func (s *State) mayMake(t Task) error {
 }
 
 // mayRead returns the reason to refuse a restore or verification, or nil.
-func (s *State) mayRead(kind string, t Task, e Entry) error {
+func (s *State) mayRead(kind string, t Task) error {
 	b, known := s.Backups[t.Backup]
 	switch {
 	case !known:
@@ -88,25 +91,40 @@ func (s *State) mayRead(kind string, t Task, e Entry) error {
 	case s.Cluster.ChainID != "" && b.Of.ChainID != s.Cluster.ChainID:
 		return ErrBackup.with("%q belongs to chain %s, but the cluster is on chain %s",
 			t.Backup, b.Of.ChainID, s.Cluster.ChainID)
+	}
+	return nil
+}
+
+// mayRestoreNow returns the reason to refuse an automatic restore, or nil.
+func (s *State) mayRestoreNow(t Task, e Entry, budget int) error {
+	switch {
 	case t.Auto && e.By != t.Member:
 		return ErrAsked.with("a member can request an automatic restore only for its own node")
-	case t.Auto && s.restoredLately(t.Member, e.At) && (!t.Prompt || s.restoredOften(t.Member, e.At)):
+	case t.Auto && s.restoredLately(t.Member, e.At) && (!t.Prompt || s.restoresOfDay(t.Member, e.At) >= budget):
 		return ErrBackup.with("a restore of the node of %q was already attempted in the last hour", t.Member)
 	}
 	return nil
 }
 
-// restoredOften reports whether a member has used up the automatic restores of a day that need not wait. A second crash
-// soon after a restore is bad luck, but a series suggests that restoring does not help.
-func (s *State) restoredOften(member string, at int64) bool {
-	const allowed, day = 3, 24 * 60 * 60 * 1000
-	count := 0
-	for _, o := range s.Operations {
+// promptRestores is the number of automatic restores in a day that need not wait. A second crash soon after a restore is
+// bad luck, but a series suggests that restoring does not help.
+const promptRestores = 3
+
+// restoresOfDay counts a member's automatic restores in the 24 hours before a time.
+func (s *State) restoresOfDay(member string, at int64) (count int) {
+	const day = 24 * 60 * 60 * 1000
+	for _, o := range s.Remembered() {
 		if o.Kind == KindRestore && o.Task.Auto && o.Task.Member == member && at-o.Started < day {
 			count++
 		}
 	}
-	return count >= allowed
+	return count
+}
+
+// MayRestorePromptly reports whether a member's next automatic restore can use Task.Prompt. Before entry version 9, the
+// last one of the budget is accepted and then never begins, because its first step counts it again.
+func (s *State) MayRestorePromptly(member string, at int64) bool {
+	return s.VersionInUse() >= decisionsSince || s.restoresOfDay(member, at)+1 < promptRestores
 }
 
 // restoredLately reports whether a member's node was restored, or the member tried an automatic restore, within the last
@@ -115,7 +133,7 @@ func (s *State) restoredLately(member string, at int64) bool {
 	if h := s.Homes[member]; h.Restored != 0 && at-h.Restored < autoRestore {
 		return true
 	}
-	return slices.ContainsFunc(s.Operations, func(o Operation) bool {
+	return slices.ContainsFunc(s.Remembered(), func(o Operation) bool {
 		return o.Kind == KindRestore && o.Task != nil && o.Task.Auto && o.Task.Member == member && o.Outcome != Running && at-o.Ended < autoRestore
 	})
 }

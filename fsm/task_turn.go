@@ -67,8 +67,15 @@ func (s *State) begin(o Operation, t Task, e Entry) error {
 			ID: t.Backup, Copies: t.Copies, Repository: t.Repository, State: BackupRunning, Member: t.Member, Operation: o.ID, Plan: t.Plan, Created: e.At,
 		})
 	case KindRestore, KindVerify:
+		if err := s.mayRead(o.Kind, t); err != nil {
+			return err
+		}
+		budget := promptRestores
+		if t.Auto && s.useVersion(decisionsSince) {
+			budget++ // the count includes this restore by now
+		}
 		e.By = t.Member // the requester was checked at the start
-		return s.mayRead(o.Kind, t, e)
+		return s.mayRestoreNow(t, e, budget)
 	}
 	return nil
 }

@@ -1,0 +1,46 @@
+package fsm
+
+import (
+	"errors"
+	"testing"
+)
+
+func TestACrashRulesOutSuccess(t *testing.T) {
+	s := play(t, must(t, withVersions(t), rollout(func(r *Roll) { r.Members, r.Configs = []string{"b"}, map[string]string{"b": "c2"} })),
+		"restart b")
+	if _, r := s.Apply(parseScriptLine(t, s, "crash b")); !errors.Is(r.Err, ErrStep) {
+		t.Errorf("the crash of an unfinished member: got %v, want %v", r.Err, ErrStep)
+	}
+	s = play(t, s, "ok b", "crash b")
+	if _, r := s.Apply(parseScriptLine(t, s, "done")); !errors.Is(r.Err, ErrStep) {
+		t.Errorf("done after a crash: got %v, want %v", r.Err, ErrStep)
+	}
+}
+
+func TestAllNodesLeaveAConfigurationThatCrashed(t *testing.T) {
+	s := playRollout(t, withVersions(t), "restart b, ok b, restart c, crash b, ok c, undo b ! x, ok b, failed")
+	for id, want := range map[string]Home{"a": {}, "b": {Config: "c1", Refused: "c2"}, "c": {Config: "c1", Refused: "c2"}} {
+		if got := s.Homes[id]; got.Config != want.Config || got.Refused != want.Refused {
+			t.Errorf("%s: got configuration %q and refused %q, want %q and %q", id, got.Config, got.Refused, want.Config, want.Refused)
+		}
+	}
+}
+
+func TestNoRollbackLeadsToAVersionThatCrashed(t *testing.T) {
+	for fault, want := range map[string]string{"crash b": "v1.0.0", "cancel": "v2.0.0"} {
+		s := play(t, must(t, withVersions(t), upgrade()), "stage a b c", "ok a", "ok b", "ok c", "switch b", "ok b", "switch c", "ok c", fault)
+		if fault != "cancel" {
+			s = play(t, s, "failed")
+			if got := s.Homes["b"].Tag; got != "v1.0.0" {
+				t.Errorf("the member that crashed: got version %q, want v1.0.0", got)
+			}
+		}
+		back := upgrade(func(u *Upgrade) { u.Tag = "v1.0.0" })
+		back.Roll.Members = []string{"c"}
+		s = must(t, s, PutHome{"c", Runs{Tag: "v2.0.0", Config: "c1"}}, back)
+		s = play(t, s, "stage c", "ok c", "switch c", "bad c its state is dirty", "failed")
+		if got := s.Homes["c"].Tag; got != want {
+			t.Errorf("after %q, and a way back that failed: got version %q, want %q", fault, got, want)
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// State.Operations is a record for people, and any 64 operations push an older one out of it. Some operations decide what
+// the cluster may do later: a canceled rollout, a version that crashed, a restore that counts toward a budget. Those move
+// to State.Decisions, and stay there until newer operations on the same subject have replaced them.
+//
+// These rules are part of entry version 9: replicas would differ if they changed without a new version.
+const decisionsSince = 9
+
+// A subject is something that later rules ask about. Its newest operations are kept.
+type subject struct {
+	what, of string
+	keep     int
+}
+
+// longestBackoff is the number of failures after which no delay grows any more.
+const longestBackoff = 8
+
+// subjectsOf returns what an ended operation decides. Members, repositories and plans that are gone have no subjects.
+func (s *State) subjectsOf(o Operation) (list []subject) {
+	add := func(applies bool, what, of string, keep int) {
+		if applies {
+			list = append(list, subject{what, of, keep})
+		}
+	}
+	failed := o.Outcome == Failed || o.Outcome == Expired
+	for id := range s.Members {
+		switch {
+		case o.Kind == KindRollout && slices.Contains(o.Roll.Members, id):
+			add(true, "rollout", id, longestBackoff)
+			add(o.Actor == "" && slices.Contains(o.Roll.Done, id), "automatic rollout", id, 4)
+			add(o.curedByRollback(id), "rolled back configuration", id, 1)
+		case o.Kind == KindUpgrade && slices.Contains(o.Roll.Done, id):
+			add(true, "upgrade", id, 1)
+			add(o.Roll.Before[id].Runs.Tag != o.Roll.Upgrade.Tag, "switch", id, 1)
+		case o.Kind == KindRestore && o.Task.Member == id:
+			add(o.Task.Auto, "automatic restore", id, promptRestores)
+			add(!o.Task.Auto, "restore", id, 1)
+			add(failed, "failed restore", id, longestBackoff)
+		}
+	}
+	if o.Kind == KindRollout {
+		add(o.Roll.Overlaid == s.Cluster.Overlaid && len(o.Roll.Done) > 0, "checked overlay", "", 1)
+	}
+	if t := o.Task; t != nil && s.usesRepository(t.Repository) {
+		_, planned := s.Plans[t.Plan]
+		add(o.Kind == KindSweep, "sweep", t.Repository, longestBackoff)
+		add(o.Kind == KindBackup && failed, "failed "+t.Copies+" backup", t.Repository, 1)
+		add(planned && o.Outcome != Done, "failed try", t.Plan, 3)
+	}
+	return list
+}
+
+// usesRepository reports whether a backup or a plan names a repository.
+func (s *State) usesRepository(name string) bool {
+	for _, b := range s.Backups {
+		if b.Repository == name {
+			return true
+		}
+	}
+	for _, p := range s.Plans {
+		if p.Task.Repository == name {
+			return true
+		}
+	}
+	return false
+}
+
+// keepDecisions follows a change of Operations, whose earlier content is before. It keeps the operations that have left
+// the list and still decide something.
+func (s *State) keepDecisions(before []Operation) {
+	left := slices.DeleteFunc(slices.Clone(before), func(o Operation) bool { return indexOf(s.Operations, o.ID) >= 0 })
+	if len(left) == 0 || !s.useVersion(decisionsSince) {
+		return
+	}
+	s.Decisions = slices.Concat(s.Decisions, left)
+	newer := map[subject]int{}
+	var kept []Operation
+	for _, o := range slices.Backward(s.Remembered()) {
+		if o.Outcome == Running {
+			continue
+		}
+		needed := false
+		for _, about := range s.subjectsOf(o) {
+			newer[about]++
+			needed = needed || newer[about] <= about.keep
+		}
+		if needed && indexOf(s.Operations, o.ID) < 0 {
+			kept = append(kept, o)
+		}
+	}
+	slices.Reverse(kept)
+	s.Decisions = kept
+}
+
+// Remembered returns Operations together with Decisions, oldest first. A rule that depends on an ended operation reads
+// these, and subjectsOf keeps what it needs. The caller must not modify the result.
+func (s *State) Remembered() []Operation {
+	if len(s.Decisions) == 0 {
+		return s.Operations
+	}
+	all := slices.Concat(s.Decisions, s.Operations)
+	slices.SortFunc(all, func(a, b Operation) int { return cmp.Compare(a.ID, b.ID) }) // a long operation may outlast later ones
+	return all
+}
+
+func indexOf(list []Operation, id uint64) int {
+	return slices.IndexFunc(list, func(o Operation) bool { return o.ID == id })
+}
