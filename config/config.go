@@ -113,7 +113,7 @@ type Node struct {
 	StopLimit   Duration `toml:"stop_limit" change:"live"`   // kill a stopping nodeos after this long, even if it is still writing state
 	// interval between the local chain snapshots from which the node recovers after a power loss; members take turns,
 	// and the holder hands production over if it must; if not set, 2h for each second that a snapshot takes, up to 24h;
-	// 0s: never
+	// 0s: never; on a cluster's only node, setting it accepts that the node stands still for each snapshot
 	SnapshotEvery Duration `toml:"snapshot_every" change:"live"`
 	// number of local chain snapshots to keep
 	SnapshotKeep int `toml:"snapshot_keep" change:"live"`
@@ -199,6 +199,9 @@ type Upgrade struct {
 	// how long a node may make no progress with its stop and start in a restart, upgrade or rollout; at most 1h; default:
 	// 10m, or node.stop_timeout plus 5m if longer
 	StepTimeout Duration `toml:"step_timeout" change:"live"`
+	// how long a node must run with a new version or configuration, without a crash, before the last unchanged node
+	// gets it; at most 30m; if not set, 5m, or 20s for a chain whose state is below 50 MiB; 0s: no wait
+	MinReady Duration `toml:"min_ready" change:"live"`
 	// how changes to the template, and to `node` keys in this file, reach the node: `auto`, or `manual` (run
 	// `roundtable rollout`)
 	Rollout string `toml:"rollout" change:"live"`
@@ -259,6 +262,7 @@ func Default() *Config {
 		Upgrade: Upgrade{
 			Binary: "nodeos", ConnectionRetries: 5, Keep: 3,
 			HookTimeout: Duration(5 * time.Minute), StepTimeout: Duration(10 * time.Minute), Rollout: RolloutAuto,
+			MinReady: Duration(minReadyLarge),
 		},
 		Backup: Backup{
 			StepLimit: Duration(6 * time.Hour), KeepOld: Duration(24 * time.Hour), HookTimeout: Duration(5 * time.Minute), AutoRestore: RestoreLast,

@@ -222,6 +222,7 @@ func TestBadInput(t *testing.T) {
 		{name: "a hook that is no program", flags: map[string]string{"upgrade.hook": "keys"}, key: "upgrade.hook", message: "cannot be run", hint: "chmod +x"},
 		{name: "no time for the hook", flags: map[string]string{"upgrade.hook_timeout": "10ms"}, key: "upgrade.hook_timeout", message: "1s to 1h", hint: "5m"},
 		{name: "no time to stop", flags: map[string]string{"upgrade.step_timeout": "2m"}, key: "upgrade.step_timeout", message: "more than node.stop_timeout (2m0s)", hint: "leave it out"},
+		{name: "too long a proof", flags: map[string]string{"upgrade.min_ready": "31m"}, key: "upgrade.min_ready", message: "0s to 30m", hint: "leave it out"},
 		{name: "too long a step", flags: map[string]string{"upgrade.step_timeout": "61m"}, key: "upgrade.step_timeout", message: "at most 1h", hint: "leave it out"},
 		{name: "a rollout of no kind", flags: map[string]string{"upgrade.rollout": "never"}, key: "upgrade.rollout", message: "not known", hint: "auto, manual"},
 		{name: "a repository's key", text: repository + "keep_lats = 3", key: "backup.repositories.main.keep_lats", message: "unknown key", hint: "keep_last"},

@@ -10,8 +10,13 @@ const (
 // SnapshotInterval returns the time between local chain snapshots that halt the node for the given time; 0 for never.
 // Unless node.snapshot_every is set, that is two hours for each second of the halt, up to a day.
 func (c *Config) SnapshotInterval(takes time.Duration) time.Duration {
-	if every := c.Node.SnapshotEvery.D(); c.set["node.snapshot_every"] || every != shortestSnapshotInterval {
-		return every
+	if c.SnapshotIntervalIsSet() {
+		return c.Node.SnapshotEvery.D()
 	}
 	return min(max(takes/time.Second, 1)*shortestSnapshotInterval, longestSnapshotInterval)
+}
+
+// SnapshotIntervalIsSet reports whether an operator has chosen node.snapshot_every.
+func (c *Config) SnapshotIntervalIsSet() bool {
+	return c.set["node.snapshot_every"] || c.Node.SnapshotEvery.D() != shortestSnapshotInterval
 }

@@ -380,6 +380,9 @@ func (c *Config) checkUpgrade(found *problems) {
 	if d := u.StepTimeout; d.D() > maxStep || d <= c.Node.StopTimeout {
 		found.add(c, "upgrade.step_timeout", "leave it out: it is 10m, or 5m more than node.stop_timeout", "must be more than node.stop_timeout (%s), and at most %s", c.Node.StopTimeout, maxStep)
 	}
+	if d := u.MinReady.D(); d < 0 || d > longestMinReady {
+		found.add(c, "upgrade.min_ready", "leave it out for 5m on a main net; 0s turns the wait off", "must be 0s to %s", longestMinReady)
+	}
 	c.oneOf(found, "upgrade.rollout", u.Rollout, RolloutAuto, RolloutManual)
 }
 
