@@ -17,6 +17,7 @@ const (
 	loopCrashes = 3
 	loopPeriod  = 15 * time.Minute
 	loopEnds    = 5 * time.Minute // after the last crash
+	newVersion  = 24 * time.Hour  // for so long after an upgrade, its version is the likely cause
 )
 
 // crashLoopFeature reports a manager or a node that keeps crashing. Each is back too soon for any other alert.
@@ -29,7 +30,7 @@ func (m *manager) crashLoopFeature() feature {
 			}
 		}
 		for seen := 0; m.local != nil && clock.Sleep(ctx, clock.NextTick(time.Second)) == nil; {
-			for ; seen < m.local.Supervisor.Status().Restarts; seen++ {
+			for ; seen < m.local.Supervisor.Status().Crashes; seen++ {
 				ofNode.Store(append(recentCrashes(ofNode.Load(), time.Now()), time.Now()))
 			}
 		}
@@ -38,9 +39,12 @@ func (m *manager) crashLoopFeature() feature {
 		report := func(process string, crashes []time.Time) {
 			recent := recentCrashes(crashes, time.Now())
 			if len(recent) >= loopCrashes && time.Since(recent[len(recent)-1]) < loopEnds {
-				alerts.Add("crash_loop", "the %s of %s keeps crashing", process, s.Self).
+				d := alerts.Add("crash_loop", "the %s of %s keeps crashing", process, s.Self).
 					Detail(": %d times in %s", len(recent), meter.FormatDuration(time.Since(recent[0]))).
 					Member(s.Self).Subject(process).SinceAbout(recent[0].UnixMilli()).Shared()
+				if process == "node" {
+					blameRecentUpgrade(s, d)
+				}
 			}
 		}
 		report("manager", ofManager.Load())
@@ -49,6 +53,16 @@ func (m *manager) crashLoopFeature() feature {
 	return feature{Name: "crash loops", Run: run, Extension: func(api.Config) api.Extension {
 		return api.Extension{Name: "crash loops", Alerts: status.Rule{Check: check}}
 	}}
+}
+
+// blameRecentUpgrade adds the way back to the alert about a node that keeps crashing, if its version is new.
+func blameRecentUpgrade(s *status.Snapshot, d *status.Draft) {
+	tag := s.State.Homes[s.Self].Runs.Tag
+	o, previous, _ := s.State.LastUpgrade(s.Self, tag)
+	if previous != "" && (o.Crashed() || s.Now.Sub(time.UnixMilli(o.Ended)) < newVersion) {
+		d.Detail("; it has run %s since upgrade %d", tag, o.ID).
+			Hint("roundtable upgrade %s --members %s --yes --wait", previous, s.Self)
+	}
 }
 
 func recentCrashes(crashes []time.Time, now time.Time) []time.Time {

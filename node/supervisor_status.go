@@ -34,6 +34,11 @@ type Status struct {
 	Hint      string    `json:"hint,omitempty"`
 	Next      time.Time `json:"next"` // when it is started again
 
+	// Crashes counts the exits that nobody asked for, of a node that was up or that died of a signal. A start that nodeos
+	// refuses is no crash, and neither is a stop for a full disk or at a block.
+	Crashes   int   `json:"-"`
+	LastCrash *Exit `json:"-"`
+
 	Sidecars []SidecarStatus `json:"sidecars,omitempty"` // of the current or last run
 
 	served  uint64 // the latest order this status reflects
