@@ -45,6 +45,7 @@ type LocalSnapshotter interface {
 // Snapshots is the state of a member's local chain snapshots.
 type Snapshots struct {
 	Every   time.Duration // 0: none are wanted
+	Chosen  bool          // an operator has set Every, and so accepts that an only node stands still
 	Newest  time.Time     // zero: there is none
 	Up      time.Time     // since when the node has answered; zero: it does not
 	Takes   time.Duration // how long the next one is expected to halt the node

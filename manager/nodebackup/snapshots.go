@@ -86,7 +86,8 @@ func (b *backups) collectSnapshot(ctx context.Context) error {
 	view, _ := b.node.Monitor.View()
 	takes := max(order.Took, time.Duration(view.DB.Used/snapshotRate)*time.Second)
 	state := capability.Snapshots{
-		Every: b.cfg().SnapshotInterval(takes), Takes: takes, Pending: slices.ContainsFunc(c.Leftovers, b.unfinished),
+		Every: b.cfg().SnapshotInterval(takes), Chosen: b.cfg().SnapshotIntervalIsSet(),
+		Takes: takes, Pending: slices.ContainsFunc(c.Leftovers, b.unfinished),
 	}
 	if st := b.node.Supervisor.Status(); st.State == node.StateRunning {
 		state.Up = st.Since

@@ -143,11 +143,15 @@ const (
 	clockTurn = 20 * time.Second
 	// currentSlots is the greatest age of a head that follows a live chain.
 	currentSlots = 10
+	// syncingSlots is the age of a head, ten minutes, beyond which a node that catches up is of no use to anybody.
+	syncingSlots = 1200
 )
 
 // snapshotPlan is a member's decision about a local chain snapshot.
 type snapshotPlan struct {
 	now     bool
+	alone   bool   // it needs no turn, since the node is far behind
+	sole    bool   // the only node stands still, as the operator has accepted
 	handoff string // the member that must take over first
 	blocked string // why it waits, unless that is only for its turn
 }
@@ -164,10 +168,14 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 	switch {
 	case !snapshotDue(own, p.at):
 		return snapshotPlan{}
+	case r.Node == "running" && r.Working && r.Head.Slot+syncingSlots < p.slot() && id != p.holder:
+		return snapshotPlan{now: true, alone: true}
+	case p.state.OnlyNode() == id && own.Chosen:
+		early := id != p.holder || farFromOurWindows(p.state, p.slot(), 1, true)
+		return snapshotPlan{now: early && p.mayTakeTurn(id, own), sole: true}
 	case !brief && p.silencesVote(id) != "":
 		return snapshotPlan{blocked: p.silencesVote(id)}
-	case !r.Fit, r.Head.Slot+currentSlots < p.slot(), p.awaitsClients(id),
-		p.state.MayStandStill(id, p.millis()) != nil, !p.isNext(id, own.Every), p.nearHardFork(own.Takes):
+	case !p.mayTakeTurn(id, own):
 		return snapshotPlan{}
 	case id == p.holder && p.untilOurSlot() >= 3*own.Takes+control.PassKeyTime:
 		return snapshotPlan{now: true}
@@ -185,6 +193,13 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 		return snapshotPlan{blocked: "no other member can produce meanwhile"}
 	}
 	return snapshotPlan{now: true, handoff: fit[0]}
+}
+
+// mayTakeTurn reports whether a member's node follows the chain, and nothing else in the cluster comes first.
+func (p *planView) mayTakeTurn(id string, own capability.Snapshots) bool {
+	r := p.peers[id].Report
+	return r.Fit && r.Head.Slot+currentSlots >= p.slot() && !p.awaitsClients(id) &&
+		p.state.MayStandStill(id, p.millis()) == nil && p.isNext(id, own.Every) && !p.nearHardFork(own.Takes)
 }
 
 // logsTurns reports whether a member's turns can go through the log.

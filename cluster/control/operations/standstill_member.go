@@ -45,8 +45,9 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 			err = m.inTurn(ctx, t.Halted, func(*turn) error { m.awaitCaughtUp(ctx, backFor); return nil })
 		case snapshotDue(own, m.now()):
 			if plan = m.planView(s, fsm.Operation{}).planSnapshot(m.id, own); plan.now {
-				m.snapshotWait.Store("")
-				err = m.inTurn(ctx, false, func(t *turn) error { return t.snapshot(ctx, local, plan.handoff) })
+				err = m.takeSnapshot(ctx, local, plan)
+			} else if plan.blocked != "" && s.OnlyNode() == m.id {
+				plan.blocked += "; to accept that, set node.snapshot_every"
 			}
 		default:
 			delays.Reset()
@@ -59,6 +60,15 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 			control.Sleep(ctx, min(max(delays.Next(), own.Takes), own.Every))
 		}
 	}
+}
+
+// takeSnapshot writes the local chain snapshot that a plan allows.
+func (m *Coordinator) takeSnapshot(ctx context.Context, local capability.LocalSnapshotter, plan snapshotPlan) error {
+	m.snapshotWait.Store("")
+	if plan.alone {
+		return local.WriteSnapshot(ctx)
+	}
+	return m.inTurn(ctx, false, func(t *turn) error { return t.snapshot(ctx, local, plan) })
 }
 
 // SnapshotReason returns why this member's local chain snapshot is put off, or "".
@@ -111,10 +121,11 @@ func (t *turn) setHalted(ctx context.Context, halted bool) error {
 	return t.propose(ctx, fsm.SetStandstill{Halted: halted})
 }
 
-// snapshot writes a local chain snapshot. If a deputy is named, it produces meanwhile.
-func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, deputy string) error {
-	long := local.LocalSnapshots().Takes >= briefSnapshot
-	if long { // first, so that production does not move in vain
+// snapshot writes a local chain snapshot. If the plan names a deputy, that produces meanwhile.
+func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, plan snapshotPlan) error {
+	deputy := plan.handoff
+	long := local.LocalSnapshots().Takes >= briefSnapshot && !plan.sole // an only node has nobody to give way to
+	if long {                                                           // first, so that production does not move in vain
 		if err := t.passKey(ctx, true); err != nil {
 			return err
 		}

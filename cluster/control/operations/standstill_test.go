@@ -16,6 +16,10 @@ func TestPlanSnapshot(t *testing.T) {
 	alone := snapshotPlan{blocked: "no other member can produce meanwhile"}
 	ago := func(minutes time.Duration) time.Time { return testNow.Add(-minutes * time.Minute) }
 	longGap := func(w *operationFixture) { w.s.Round.Schedule = append([]string{"us"}, make([]string, 20)...) }
+	onlyNode := func(w *operationFixture) { w.s.Members = map[string]fsm.Member{"a": w.s.Members["a"]} }
+	behind := func(w *operationFixture, lag time.Duration, gains bool) {
+		w.later(lag).sick("b").report("b", func(p *health.Peer) { p.Report.Working = gains })
+	}
 	for _, c := range []struct {
 		name, member string
 		change       func(*operationFixture, *own)
@@ -38,6 +42,12 @@ func TestPlanSnapshot(t *testing.T) {
 		{"the holder", "a", func(w *operationFixture, _ *own) { longGap(w) }, snapshotPlan{now: true, handoff: "b"}},
 		{"the holder of a small state", "a", func(w *operationFixture, o *own) { longGap(w); o.Takes = time.Second }, now},
 		{"the holder in maintenance", "a", func(w *operationFixture, _ *own) { w.s.Cluster.Maintenance = true }, alone},
+		{"the only node", "a", func(w *operationFixture, _ *own) { onlyNode(w) }, alone},
+		{"with consent", "a", func(w *operationFixture, o *own) { onlyNode(w); o.Chosen = true }, snapshotPlan{now: true, sole: true}},
+		{"which needs an only node", "a", func(w *operationFixture, o *own) { w.dead("b").dead("c"); o.Chosen = true }, alone},
+		{"a month behind", "b", func(w *operationFixture, _ *own) { behind(w, 720*time.Hour, true) }, snapshotPlan{now: true, alone: true}},
+		{"a minute behind", "b", func(w *operationFixture, _ *own) { behind(w, time.Minute, true) }, wait},
+		{"on a halted chain", "b", func(w *operationFixture, _ *own) { behind(w, time.Hour, false) }, wait},
 		{"the holder alone", "a", func(w *operationFixture, _ *own) { w.dead("b").dead("c") }, alone},
 	} {
 		w := rollingAt(fsm.KindRestart, fsm.StepValidate)
