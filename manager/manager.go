@@ -291,6 +291,7 @@ func (m *manager) openControl(context.Context) (err error) {
 	}
 	if m.local != nil {
 		conf.Node, conf.Gate, conf.Repositories = m.local.Node, m.local.ControlGate(), m.local.backup.Repositories
+		conf.Stability = m.local.update.Stability
 		if conf.Finalizer, err = localnode.OpenFinalizer(c.Finalizer, m.local.Client); err != nil {
 			return err
 		}

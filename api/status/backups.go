@@ -71,7 +71,7 @@ func BackupSummaries(state *fsm.State, now int64) []*BackupSummary {
 	for _, b := range Catalogue(state) {
 		summary(b.Repository, b.Copies).add(b, now)
 	}
-	for _, o := range slices.Backward(state.Operations) { // a sweep may have removed a failed backup from the catalogue
+	for _, o := range slices.Backward(state.Remembered()) { // a sweep may have removed a failed backup from the catalogue
 		if o.Kind != fsm.KindBackup || !failed(o) {
 			continue
 		}

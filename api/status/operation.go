@@ -19,7 +19,8 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 		Percent: percent(o), Message: message(state, o), WaitsFor: waitsFor(state, o),
 		Started: wire.FormatMillis(o.Started), Ended: wire.FormatMillis(o.Ended), Seconds: format.Seconds(o.Started, end),
 	}
-	if o.Outcome == fsm.Running {
+	overdue := o.Rolling() && o.Current().Over() && now > o.Deadline // the next step may wait longer, and says why
+	if o.Outcome == fsm.Running && !overdue {
 		view.Deadline = wire.FormatMillis(o.Deadline)
 	}
 	if h := o.Handoff; h != nil {

@@ -64,3 +64,20 @@ func TestAHalfDoneUpgradeIsReported(t *testing.T) {
 	f.want("warning versions_differ: the nodes run different versions of nodeos: a v1.2.2, b v1.2.2, c v1.2.3; " +
 		"upgrade 7 canceled; hint: roundtable upgrade v1.2.3 --yes --wait")
 }
+
+func TestAfterACrashTheHintNamesTheWayBack(t *testing.T) {
+	f := newFixture(t)
+	before := map[string]fsm.Home{}
+	for id, tag := range map[string]string{"a": "v1.2.2", "b": "v1.2.3", "c": "v1.2.3"} {
+		f.apply(fsm.PutHome{Member: id, Runs: fsm.Runs{Tag: tag}})
+		f.member(id, func(m *fsm.Member) { m.Node = tag })
+		before[id] = fsm.Home{Runs: fsm.Runs{Tag: "v1.2.2"}}
+	}
+	f.State.Decisions = []fsm.Operation{{ID: 7, Kind: fsm.KindUpgrade, Outcome: fsm.Failed, Roll: &fsm.Roll{
+		Upgrade: &fsm.Upgrade{Tag: "v1.2.3"}, Before: before, Done: []string{"b", "c"}, Crashed: map[string]string{"b": "sigsegv"},
+	}}}
+	f.want("warning versions_differ: *; upgrade 7 failed; go back to the previous one; " +
+		"hint: roundtable upgrade v1.2.2 --members b,c --yes --wait")
+	f.State.Decisions[0].Roll.Crashed = nil
+	f.want("warning versions_differ: *; upgrade 7 failed; hint: roundtable upgrade v1.2.3 --yes --wait")
+}

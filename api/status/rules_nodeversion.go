@@ -14,7 +14,7 @@ const configuredTag = "genesis"
 // checkNodeVersions reports nodes that run different versions while no operation is changing them.
 func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 	var last fsm.Operation // the last upgrade that has changed a node
-	for _, o := range s.State.Operations {
+	for _, o := range s.State.Remembered() {
 		switch {
 		case o.Kind != fsm.KindUpgrade:
 		case o.Outcome == fsm.Running && o.Disruptive():
@@ -44,7 +44,9 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 	if unfinished {
 		d.Detail("; upgrade %d %s", last.ID, last.Outcome)
 	}
-	switch {
+	switch back, members := s.wayBack(); {
+	case back != "":
+		d.Detail("; go back to the previous one").Hint("roundtable upgrade %s --members %s --yes --wait", back, strings.Join(members, ","))
 	case !differ(tags):
 		d.Detail("; install the same one on every host first").Hint("roundtable restart --rolling --wait")
 	case last.ID != 0 && slices.Contains(tags, last.Roll.Upgrade.Tag):
@@ -52,6 +54,28 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 	default:
 		d.Hint("roundtable upgrade %s --yes --wait", named[0])
 	}
+}
+
+// wayBack returns the members that a failed upgrade has left on a version that should not spread, and the one that
+// they ran before; "" if there are none.
+func (s *Snapshot) wayBack() (tag string, members []string) {
+	for _, id := range s.State.MemberIDs() {
+		o, previous, _ := s.State.LastUpgrade(id, s.State.Homes[id].Runs.Tag)
+		if previous != "" && (tag == "" || tag == previous) && shouldGoBack(s.State, o) {
+			tag, members = previous, append(members, id)
+		}
+	}
+	return tag, members
+}
+
+// shouldGoBack reports whether an upgrade failed because of its version, or was to be undone after any failure.
+func shouldGoBack(s *fsm.State, o fsm.Operation) bool {
+	if !failed(o) || o.Roll.Upgrade.HardFork || s.FleesCrashes(*o.Roll, o.Roll.Done[0]) {
+		return false
+	}
+	// A member that the leader gave up says nothing about the version.
+	curedByRollback := len(o.Roll.Undone) > 0 && !o.ChangeFailedBy(fsm.CauseGivenUp)
+	return o.Crashed() || curedByRollback || o.Roll.Upgrade.UndoAll
 }
 
 func differ(list []string) bool {

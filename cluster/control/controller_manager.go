@@ -29,6 +29,8 @@ type Config struct {
 	ConfigOK func() bool
 	// Problems returns health.Report.Problems; nil: none. It must not block.
 	Problems func() health.Problems
+	// Stability returns health.Report.Stability; nil: the node never has to prove itself. It must not block.
+	Stability func() health.Stability
 	// Told returns what its reports say of notifications; nil: there are none. It must not block.
 	Told func() (tells bool, told []byte)
 	// Heartbeat returns health.Report.Heartbeat; nil: there is none. It must not block.
@@ -75,6 +77,7 @@ type Manager struct {
 	repositories    func() []string
 	configOK        func() bool
 	problems        func() health.Problems
+	stability       func() health.Stability
 	told            func() (tells bool, told []byte)
 	reach           func() *health.Reach
 	heartbeat       func() health.Heartbeat
@@ -150,7 +153,7 @@ func NewManager(c Config) *Manager {
 		id: c.Record.ID, incarnation: c.Record.Incarnation, record: c.Record, first: c.First,
 		cluster: c.Cluster, node: c.Node, gate: c.Gate, repositories: c.Repositories, configOK: c.ConfigOK, told: c.Told, watched: c.Watch, finalizer: c.Finalizer, now: c.Now, log: c.Log, onFatal: c.OnFatal, hold: c.Hold, jumped: c.Jumped, minSlots: c.MinSlots,
 		last: c.Last, keepSettings: c.Keep, problems: c.Problems, heartbeat: c.Heartbeat, reader: c.Reader, outside: c.Outside,
-		reach: c.Reach, service: c.Service, awaitTakeover: c.AwaitTakeover,
+		reach: c.Reach, stability: c.Stability, service: c.Service, awaitTakeover: c.AwaitTakeover,
 		extensions: meter.NewHistogram(meter.Commits),
 	}
 	m.started = m.slotNow()

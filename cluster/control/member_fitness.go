@@ -234,7 +234,7 @@ func lastSignedSlot(s *fsm.State) chain.Slot {
 // restoredByOperator reports whether an operator restored a member's node after we had signed nothing for a while, and so
 // accepted the loss of newer blocks. If we were signing at the time, the node has to catch up first.
 func restoredByOperator(s *fsm.State, id string) bool {
-	return slices.ContainsFunc(s.Operations, func(o fsm.Operation) bool {
+	return slices.ContainsFunc(s.Remembered(), func(o fsm.Operation) bool {
 		return o.Kind == fsm.KindRestore && o.Task != nil && o.Task.Member == id && !o.Task.Auto && chain.SlotAt(o.Started) > lastSignedSlot(s)+2*chain.WindowSlots
 	})
 }

@@ -65,6 +65,9 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	if m.problems != nil {
 		r.Problems = m.problems()
 	}
+	if m.stability != nil {
+		r.Stability = m.stability()
+	}
 	if m.reach != nil {
 		r.Reach = m.reach()
 	}

@@ -85,15 +85,19 @@ func waitsForData(st node.Status) bool {
 }
 
 // Outlast takes an error of StartNode or Ended. If the host caused it, as by a kill or a full disk, Outlast waits for the
-// node to come back, and returns nil. patience limits the time without a process, and so does not count a rebuild.
+// node to come back, and returns nil. patience limits the time without a process, and so does not count a rebuild. It
+// gives up at the next crash, which may cost another rebuild each time.
 func (n *Node) Outlast(ctx context.Context, err error, patience time.Duration) error {
 	const interval = 100 * time.Millisecond
 	var first *exitError
 	if !errors.As(err, &first) || !first.exit.External() {
 		return err
 	}
+	crashes := n.Supervisor.Status().Crashes
 	for patience > 0 && clock.Sleep(ctx, interval) == nil {
 		switch st := n.Supervisor.Status(); {
+		case st.Crashes > crashes && st.LastCrash.Suspect:
+			return exited("the node ended again", st.LastCrash, node.ErrExited)
 		case st.State == node.StateRunning:
 			return nil
 		case st.State == node.StateStopped:
@@ -195,6 +199,9 @@ func (e *exitError) Summary() string { return e.summary }
 func (e *exitError) Rejected() bool {
 	return (e.exit.Cause == node.CauseConfig || e.exit.Cause == node.CauseBadSigner) && !e.exit.External()
 }
+
+// Damaged reports whether nodeos cannot load its data.
+func (e *exitError) Damaged() bool { return e.exit.Damaged() }
 
 // Unwrap returns the underlying errors.
 func (e *exitError) Unwrap() error { return e.err }

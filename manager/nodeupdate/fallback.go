@@ -72,7 +72,7 @@ func (u *Updater) missedRollback(s *fsm.State, st node.Status) string {
 	me, k := u.Config().Manager.ID, u.configs.kept
 	broughtIt := func(o fsm.Operation) bool { return o.Kind == fsm.KindRollout && o.Roll.Configs[me] == k.Adopted }
 	if _, known := u.State(); !known || !cannotStart(st) || k.Worked == k.Adopted || s.Homes[me].Config != k.Worked ||
-		!slices.ContainsFunc(s.Operations, broughtIt) {
+		!slices.ContainsFunc(s.Remembered(), broughtIt) {
 		return ""
 	}
 	u.pending = ""

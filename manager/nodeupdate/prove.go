@@ -19,19 +19,20 @@ import (
 // lookPeers is the interval of checks while peers are missing.
 const lookPeers = 250 * time.Millisecond
 
-// proveAttempts limits the health checks of a node that is killed again and again, as by the kernel for lack of memory.
+// proveAttempts limits the health checks of a node whose host keeps failing, as with a disk that fills again.
 const proveAttempts = 3
 
-// Prove returns once the node has recovered; peers reports whether its p2p peers are as required. If the node exits by its own fault, Prove
-// fails, even if the node restarts. After a fault of the host, the check starts over.
+// Prove returns once the node has recovered; peers reports whether its p2p peers are as required. If the node crashes,
+// Prove fails, even if the node restarts. After a single kill or another fault of the host, the check starts over.
 func (u *Updater) Prove(ctx context.Context, best func() chain.Slot, peers func() bool, say func(percent int, text string)) error {
+	began := u.Now()
 	for attempt := 1; ; attempt++ {
 		err := u.proveOneRun(ctx, best, peers, say)
-		if err == nil || attempt == proveAttempts {
-			return err
+		if err == nil || attempt == proveAttempts || u.crashedSince(began) {
+			return u.blameCrash(err)
 		}
 		if err := u.Node.Outlast(ctx, err, hostPatience); err != nil {
-			return err
+			return u.blameCrash(err)
 		}
 	}
 }

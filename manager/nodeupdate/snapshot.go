@@ -18,6 +18,7 @@ const finalityWait = time.Minute
 
 var (
 	errNodeDown       = errors.New("the node is down")
+	errNodeCrashes    = errors.New("the node keeps crashing")
 	errFinalityStands = errors.New("no block becomes irreversible")
 )
 
@@ -61,6 +62,9 @@ func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (what string, 
 func (u *Updater) awaitFinality(ctx context.Context) error {
 	if failsToStart(u.Node.Supervisor.Status()) || u.Node.Answers(ctx) != nil {
 		return errNodeDown
+	}
+	if u.Stability().Failing() && u.Restorable() { // it might never get through a snapshot
+		return errNodeCrashes
 	}
 	if err := u.Node.LockSnapshots(ctx); err != nil { // while nodeos writes a snapshot, it sees no blocks
 		return err

@@ -113,6 +113,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 		return err
 	}
 	u.show(func(v *operations.UpdaterView) { v.Runs, v.Config = u.starting.Tag, u.configs.Adopted })
+	u.observeStart()
 	return nil
 }
 

@@ -54,6 +54,9 @@ type Updater struct {
 	invalid    atomic.Bool // problem is not empty
 	unreadable atomic.Bool // an alarm says that the ConfigMap cannot be read
 
+	stability   stability
+	restartedAt notify.Value[time.Time] // when Become last stopped the node, or when this manager started
+
 	untidy atomic.Bool // there may be unused versions and configurations
 
 	mu       sync.Mutex
@@ -126,6 +129,8 @@ func Open(c *config.Config, o Options) (*Updater, error) {
 	if u.votes, err = openVotes(c.Manager.Home); err != nil {
 		return nil, err
 	}
+	u.restartedAt.Store(u.Now())
+	u.loadStability()
 	u.inheritKeys()
 	if err := u.open(); err != nil {
 		return nil, err
@@ -319,6 +324,7 @@ func (u *Updater) become(ctx context.Context, tag, config string, say func(perce
 	if err := u.Node.Supervisor.Stop(ctx); err != nil {
 		return errors.Join(fmt.Errorf("the node was not stopped: %w", err), u.Node.StartNode(ctx))
 	}
+	u.restartedAt.Store(u.Now())
 	err = u.turn(v, conf)
 	for until := u.Now().Add(hostPatience); errors.Is(err, syscall.ENOSPC) && u.Now().Before(until); err = u.turn(v, conf) {
 		if say(0, "waits for free space in its home"); clock.Sleep(ctx, time.Second) != nil {
@@ -330,7 +336,7 @@ func (u *Updater) become(ctx context.Context, tag, config string, say func(perce
 	}
 	say(50, strings.TrimSpace("starting the node "+v.Tag))
 	if err := u.Node.Outlast(ctx, u.Node.StartNode(ctx), hostPatience); err != nil {
-		return err
+		return u.blameCrash(err)
 	}
 	say(100, "the node answers")
 	u.untidy.Store(true)

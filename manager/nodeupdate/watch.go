@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"roundtable/clock"
@@ -32,6 +33,11 @@ type stateView interface {
 
 // Run follows the files and the cluster's state until ctx ends and offers a configuration that differs from the node's.
 func (u *Updater) Run(ctx context.Context, cluster stateView) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watching.Go(func() { u.watchStability(ctx) })
 	watched := u.files()
 	changed, stop := u.watch(ctx, watched)
 	defer func() { stop() }()

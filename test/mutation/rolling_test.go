@@ -124,7 +124,7 @@ var rollingMutants = []mutant{
 	},
 	{
 		name: "finish: done, and somebody is left", guard: wayBack, file: "fsm/rolling_end.go",
-		edits: []string{`case o.Roll.Fault != "" || len(s.Left(o)) > 0:`, `case o.Roll.Fault != "":`},
+		edits: []string{`case o.Roll.Fault != "" || len(s.Left(o)) > 0 ||`, `case o.Roll.Fault != "" ||`},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden", "TestWalks"},
 		world: "an upgrade is said to be done whose last member runs the old version",
 	},

@@ -95,6 +95,8 @@ func (c *operationLeader) do(ctx context.Context, s *fsm.State, o fsm.Operation,
 		c.log.Info("operation ends", "operation", o.ID, "kind", o.Kind, "outcome", d.finish.Outcome, logkey.Reason, d.finish.Reason)
 	case d.giveUp != nil:
 		command = *d.giveUp
+	case d.crash != nil:
+		command = *d.crash
 	case d.cancel != nil:
 		command = *d.cancel
 		c.log.Warn("operation is canceled", "operation", o.ID, "kind", o.Kind, logkey.Reason, d.cancel.Reason)
@@ -124,7 +126,8 @@ func (c *operationLeader) proposeFor(ctx context.Context, o fsm.Operation, comma
 		return false, err
 	}
 	c.log.Debug("refused", "operation", o.ID, logkey.Err, err)
-	if now := c.now(); now.UnixMilli() > o.Deadline && now.Sub(c.since) > hearTime {
+	s, _ := c.cluster.View()
+	if now := c.now(); now.UnixMilli() > max(o.Deadline, c.planView(s, o).afterProofs()) && now.Sub(c.since) > hearTime {
 		err = control.Expire(ctx, c.cluster, o)
 	}
 	return true, err

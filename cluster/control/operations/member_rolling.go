@@ -119,6 +119,7 @@ func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 // replace restarts the node with its new version or configuration and checks it.
 func (c *rollingMember) replace(ctx context.Context, j *stepRun) (string, error) {
 	tag, config, stop := c.target(j)
+	j.mayDamage = c.node.View().State == "running" || j.part.Incarnation != c.incarnation
 	if stop && j.step == fsm.StepRestart && tag != "" { // missing if the home folder was lost
 		if _, err := c.updater.Stage(ctx, fsm.Upgrade{Tag: tag}, func(percent int, text string) { j.say(percent/4, text) }); err != nil {
 			return "", fmt.Errorf("%s cannot be installed: %w", tag, err)

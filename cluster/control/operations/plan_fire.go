@@ -96,7 +96,7 @@ const tryAgain = time.Minute
 // failed returns the members that failed in the plan's last firing.
 func (in fireInput) failed() []string {
 	var list []string
-	for _, o := range in.state.Operations {
+	for _, o := range in.state.Remembered() {
 		if o.Task == nil || o.Task.Plan != in.plan.ID || o.Started < in.plan.Fired || o.Outcome == fsm.Done {
 			continue
 		}

@@ -21,11 +21,12 @@ type planInput struct {
 	since time.Time // when this leader began to lead
 }
 
-// decision is the next action: one of turn, handoff, giveUp, cancel and finish, or a reason to wait.
+// decision is the next action: one of turn, handoff, giveUp, crash, cancel and finish, or a reason to wait.
 type decision struct {
 	turn    *fsm.TurnOperation
 	handoff string               // the member to hand production to
 	giveUp  *fsm.ReportOperation // the failure of a part, which the leader reports for its member
+	crash   *fsm.NoteCrash
 	cancel  *fsm.CancelOperation
 	finish  *fsm.FinishOperation
 	wait    string
@@ -118,7 +119,7 @@ func (p *planView) waitUntil(deadline int64, reason string) decision {
 	if other := p.otherSnapshot(); other != "" {
 		return p.waitBecause("%s", other)
 	}
-	if p.millis() <= max(deadline, p.since.Add(hearTime).UnixMilli(), p.afterSnapshots()) {
+	if p.millis() <= max(deadline, p.since.Add(hearTime).UnixMilli(), p.afterSnapshots(), p.afterProofs()) {
 		return p.waitBecause("%s", reason)
 	}
 	return p.finish(fsm.Failed, reason)

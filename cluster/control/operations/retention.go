@@ -147,7 +147,7 @@ func planSweep(s *fsm.State, now time.Time) []string {
 // nextSweep returns the earliest time of a repository's next automatic sweep.
 func nextSweep(s *fsm.State, repository string) time.Time {
 	failures, ended := 0, int64(0)
-	for _, o := range slices.Backward(s.Operations) {
+	for _, o := range slices.Backward(s.Remembered()) {
 		if o.Kind != fsm.KindSweep || o.Task == nil || o.Task.Repository != repository || o.Outcome == fsm.Running {
 			continue
 		}

@@ -44,12 +44,16 @@ type rollPlan struct {
 //   - A members' step lasts until all its parts have ended or its deadline has passed.
 //   - Then the next member follows as soon as ready allows its node to stop. Standbys come first, the weakest candidate
 //     before the others. Before the holder's turn, production is handed over.
-//   - A failure is rolled back if there is anything to roll back, and ends the operation.
+//   - The last good node waits until another one has proved itself with the change (rolling_stability.go).
+//   - A failure is rolled back if there is anything to roll back, and ends the operation. So is a later crash.
 //
 // Reports may be outdated or wrong. Whatever they say, the state and the member itself (member_rolling.go) refuse to stop
 // a node that holds the lease.
 func planRolling(in planInput) decision {
 	p := rollPlan{planView: newPlanView(in), roll: *in.op.Roll}
+	if d, ok := p.noteCrash(); ok {
+		return d
+	}
 	if p.cancelIsDue() {
 		return p.finish(fsm.Canceled, canceledText(p.state, p.op))
 	}
@@ -67,6 +71,9 @@ func planRolling(in planInput) decision {
 		}
 		return p.next()
 	case fsm.StepTakeOver:
+		if fault := p.crashFault(); fault != "" {
+			return p.finish(fsm.Failed, fault)
+		}
 		return p.endOnLast()
 	case fsm.StepResume:
 		return p.resume()
@@ -93,7 +100,7 @@ func planRolling(in planInput) decision {
 		return p.finish(fsm.Failed, fault)
 	case fault != "":
 		return p.undo(fault)
-	case p.roll.Cancel && len(p.state.Left(p.op)) > 0:
+	case p.roll.Cancel && p.crashFault() == "" && len(p.state.Left(p.op)) > 0:
 		return p.finish(fsm.Canceled, canceledText(p.state, p.op))
 	}
 	return p.next()
@@ -231,6 +238,9 @@ func oneByOne(step string) bool {
 
 // next starts the next member, or ends the operation after the last.
 func (p *rollPlan) next() decision {
+	if fault := p.crashFault(); fault != "" {
+		return p.undo(fault)
+	}
 	left := p.state.Left(p.op)
 	if len(left) == 0 {
 		return p.endOnLast()
@@ -249,12 +259,16 @@ func (p *rollPlan) next() decision {
 		return p.waitUntil(p.planBy(), left[i]+" "+p.absenceReason(left[i]))
 	}
 	standbys := p.weakestFirst(slices.DeleteFunc(slices.Clone(left), func(id string) bool { return id == p.holder }))
-	if len(standbys) == 0 {
+	target := append(standbys, p.holder)[0]
+	d, waits := p.awaitProof(target)
+	if target == p.holder && !waits {
 		return p.moveProduction(p.roll.Done)
 	}
-	target := standbys[0]
 	if reason, culprit := p.stopBlocker(target, p.roll.Done); reason != "" {
 		return p.notReady(reason, culprit)
+	}
+	if waits {
+		return d
 	}
 	return p.turn(step, p.stepLimit(target), "", target)
 }

@@ -183,6 +183,8 @@ func (w *operationFixture) decide() string {
 		return text
 	case d.giveUp != nil:
 		return "give up " + d.giveUp.Member + ": " + d.giveUp.Fault
+	case d.crash != nil:
+		return "note the crash of " + d.crash.Member
 	case d.cancel != nil:
 		return "cancel: " + d.cancel.Reason
 	case d.finish != nil:

@@ -16,6 +16,9 @@ func (p *rollPlan) undo(fault string) decision {
 		gone = slices.DeleteFunc(slices.Clone(first), p.alive)
 		first = slices.DeleteFunc(slices.Clone(first), func(id string) bool { return slices.Contains(gone, id) })
 	}
+	if i := slices.IndexFunc(first, func(id string) bool { return p.state.FleesCrashes(p.roll, id) }); i >= 0 {
+		return p.finish(fsm.Failed, cmp.Or(fault, p.summary())+"; not rolled back: the previous version of "+first[i]+" has crashed")
+	}
 	left := first
 	if len(left) == 0 && p.roll.Upgrade != nil && p.roll.Upgrade.UndoAll {
 		left = slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool { return p.state.Members[id].ID == "" || p.previousVersionUnknown(id) })
@@ -60,9 +63,9 @@ func (p *rollPlan) previousVersionUnknown(id string) bool {
 	return p.op.Kind == fsm.KindUpgrade && before.Tag == "" && before.Runs.Tag == ""
 }
 
-// failing returns the members that failed and are not rolled back yet.
+// failing returns the members that failed or crashed later, and are not rolled back yet.
 func (p *rollPlan) failing() []string {
-	var list []string
+	list := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool { return p.crashOf(id) == "" })
 	for _, step := range p.op.Steps {
 		switch step.Name {
 		case fsm.StepRestart, fsm.StepSwitch, fsm.StepFork:
@@ -81,7 +84,10 @@ func (p *rollPlan) failing() []string {
 
 // planAfterRollback continues after a rollback, or ends the operation if that failed.
 func (p *rollPlan) planAfterRollback(fault string) decision {
-	if fault == "" {
+	switch {
+	case fault == "" && p.op.Kind == fsm.KindRollout: // the state sends other crashed members back when it ends
+		return p.finish(fsm.Failed, p.summary())
+	case fault == "":
 		return p.undo("")
 	}
 	return p.finish(fsm.Failed, p.summary()+"; not rolled back: "+fault)

@@ -72,7 +72,7 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 
 // planRollout returns the configurations to roll out automatically, by member: those that live members offer and that have
 // not failed there. It returns none during another operation or the cluster's maintenance. It skips a configuration whose
-// rollout an operator canceled, and for a while one whose rollout failed for another reason. While a failed configuration
+// rollout an operator canceled, and for a while one whose rollout failed harmlessly. While a failed configuration
 // is still on a member's disk it returns none at all: the other members' files may contain the same mistake, distributed a
 // minute later by a ConfigMap, for example.
 func planRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) map[string]string {
@@ -113,7 +113,7 @@ func RolloutAfter(s *fsm.State, member string) time.Time {
 
 // rolloutsOfOverlay returns the rollouts since the overlay last changed, newest first.
 func rolloutsOfOverlay(s *fsm.State) (list []fsm.Operation) {
-	for _, o := range slices.Backward(s.Operations) {
+	for _, o := range slices.Backward(s.Remembered()) {
 		if o.Kind == fsm.KindRollout && o.Roll != nil && o.ID >= s.Cluster.Overlaid {
 			list = append(list, o)
 		}
@@ -127,8 +127,26 @@ func failedOffer(s *fsm.State) string {
 		if h := s.Homes[id]; h.Refused != "" && (h.Runs.Offers == h.Refused || h.Runs.Config == h.Refused) {
 			return id
 		}
+		if o, tried := lastRollout(s, id, s.Homes[id].Runs.Offers); tried && o.ID >= s.Cluster.Overlaid && didHarm(o) {
+			return id
+		}
 	}
 	return ""
+}
+
+// didHarm reports whether a failed rollout has crashed or damaged a node, however its rollback went. Only an operator
+// repeats such a rollout.
+func didHarm(o fsm.Operation) bool {
+	passedOnce := func(id string) bool {
+		return slices.ContainsFunc(o.Steps, func(step fsm.Step) bool {
+			part, _ := step.Part(id)
+			return step.Name == fsm.StepRestart && part.Ended != 0 && part.Fault == ""
+		})
+	}
+	// That may have been a hang or, before entry version 9, a crash.
+	failedLater := func(id string) bool { return passedOnce(id) && !slices.Contains(o.Roll.Done, id) }
+	return o.Outcome != fsm.Running &&
+		(o.Crashed() || o.ChangeFailedBy(fsm.CauseDamaged) || slices.ContainsFunc(o.Roll.Members, failedLater))
 }
 
 // disrupted reports whether a running operation rules out other disruptive ones.
@@ -150,7 +168,10 @@ func postponed(s *fsm.State, member, config string, now time.Time) bool {
 
 // lastRollout returns the last rollout of a configuration to a member.
 func lastRollout(s *fsm.State, member, config string) (fsm.Operation, bool) {
-	for _, o := range slices.Backward(s.Operations) {
+	if config == "" {
+		return fsm.Operation{}, false
+	}
+	for _, o := range slices.Backward(s.Remembered()) {
 		if o.Kind == fsm.KindRollout && o.Roll != nil && o.Roll.Configs[member] == config {
 			return o, true
 		}

@@ -147,7 +147,7 @@ func discardedBy(s *fsm.State) uint64 {
 	if _, ok := overlayEvent(s, "cluster.overlay"); !ok {
 		return 0
 	}
-	for _, o := range slices.Backward(s.Operations) {
+	for _, o := range slices.Backward(s.Remembered()) {
 		if o.Kind == fsm.KindRollout && o.ID < s.Cluster.Overlaid && o.Roll.Overlaid != 0 && o.Outcome != fsm.Running {
 			return o.ID
 		}

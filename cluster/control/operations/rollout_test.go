@@ -32,6 +32,12 @@ func TestPlanRollout(t *testing.T) {
 			}}
 		}
 	}
+	failedBy := func(cause fsm.Cause) func(*fsm.State, map[string]health.Peer) {
+		return func(s *fsm.State, p map[string]health.Peer) {
+			before(fsm.Failed, "new", time.Hour)(s, p)
+			s.Operations[0].Steps = []fsm.Step{{Name: fsm.StepRestart, Parts: []fsm.Part{{Member: "b", Cause: cause}}}}
+		}
+	}
 	for name, c := range map[string]struct {
 		change func(*fsm.State, map[string]health.Peer)
 		want   string
@@ -52,6 +58,13 @@ func TestPlanRollout(t *testing.T) {
 		"not what is not with the present overlay": {func(s *fsm.State, _ map[string]health.Peer) {
 			s.Cluster.Overlaid = 9
 			home(s, "c", func(h *fsm.Home) { h.Runs.Overlaid = 9 })
+		}, "c"},
+		"nobody after damage":          {failedBy(fsm.CauseDamaged), ""},
+		"nobody after a crash":         {failedBy(fsm.CauseCrashed), ""},
+		"all after a harmless failure": {failedBy(fsm.CauseGivenUp), "b c"},
+		"not what was canceled long ago": {func(s *fsm.State, p map[string]health.Peer) {
+			before(fsm.Canceled, "new", time.Hour)(s, p)
+			s.Operations, s.Decisions = nil, s.Operations
 		}, "c"},
 		"not what was canceled":    {before(fsm.Canceled, "new", time.Hour), "c"},
 		"not what has just failed": {before(fsm.Failed, "new", 9*time.Second), "c"},

@@ -30,6 +30,7 @@ type stepRun struct {
 	workedAt    time.Time // the same
 
 	resultCause fsm.Cause // reported with a successful end; only for the work's goroutine
+	mayDamage   bool      // damaged data at its end counts against the step; the same
 
 	mu   sync.Mutex
 	now  progress
@@ -115,10 +116,22 @@ func (j *stepRun) ended(ctx context.Context, text string, err error) {
 		if errors.As(err, &long) {
 			j.now.summary = long.Summary()
 		}
-		var exit interface{ Rejected() bool }
-		if errors.As(err, &exit) && exit.Rejected() {
-			j.now.cause = fsm.CauseRejected
-		}
 	}
-	j.now.stored = nil
+	j.now.stored, j.now.cause = nil, j.causeOf(err)
+}
+
+// causeOf returns what the error of a step says about the node; "" if nothing.
+func (j *stepRun) causeOf(err error) fsm.Cause {
+	var crash interface{ Crashed() bool }
+	var exit interface{ Rejected() bool }
+	var data interface{ Damaged() bool }
+	switch {
+	case errors.As(err, &crash) && crash.Crashed():
+		return fsm.CauseCrashed
+	case errors.As(err, &exit) && exit.Rejected():
+		return fsm.CauseRejected
+	case errors.As(err, &data) && data.Damaged() && j.mayDamage:
+		return fsm.CauseDamaged
+	}
+	return ""
 }

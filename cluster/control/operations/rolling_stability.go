@@ -1,0 +1,121 @@
+package operations
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/fsm"
+	"roundtable/meter"
+)
+
+// A change proves itself before it takes the last good node. The rule goes by the members' reports and not by the
+// operation's own members, so it also holds for a change that arrives in several operations.
+
+const (
+	// haltedSlots is the age of the best head at which the chain counts as halted: 20 s, as in a node's health check.
+	haltedSlots chain.Slot = 40
+	// longestProof bounds the wait for nodes that are restarted again and again, and so never finish their proof.
+	longestProof = time.Hour
+)
+
+// crashOf returns how a finished member's node has crashed with the change; "" if it has not.
+func (p *rollPlan) crashOf(id string) string {
+	if p.op.Kind == fsm.KindRestart || !slices.Contains(p.roll.Done, id) {
+		return ""
+	}
+	if exit, noted := p.roll.Crashed[id]; noted {
+		return exit
+	}
+	report := p.peers[id].Report.Stability
+	for _, step := range p.op.Steps {
+		if _, own := step.Part(id); own && oneByOne(step.Name) && report.CrashedAt > step.Since {
+			return report.Exit
+		}
+	}
+	return ""
+}
+
+// noteCrash puts a reported crash into the log, where it outlasts its member. Before entry version 9 the report has to do.
+func (p *rollPlan) noteCrash() (d decision, ok bool) {
+	for _, id := range p.roll.Done {
+		note := fsm.NoteCrash{ID: p.op.ID, Member: id, Exit: p.crashOf(id)}
+		if _, noted := p.roll.Crashed[id]; !noted && note.Exit != "" && p.state.Understood(note) == nil {
+			return decision{crash: &note}, true
+		}
+	}
+	return d, false
+}
+
+// crashFault describes the crash of a finished member; "" if there is none.
+func (p *rollPlan) crashFault() string {
+	change := "configuration"
+	if p.roll.Upgrade != nil {
+		change = "version"
+	}
+	for _, id := range p.roll.Done {
+		if exit := p.crashOf(id); exit != "" {
+			return fmt.Sprintf("%s: its node passed the health check, and then crashed with the new %s: %s", id, change, exit)
+		}
+	}
+	return ""
+}
+
+// changes reports whether the operation gives a member's node another version or configuration.
+func (p *rollPlan) changes(id string) bool {
+	runs := p.state.Homes[id].Runs
+	return p.op.Kind == fsm.KindRollout && runs.Config != p.roll.Configs[id] ||
+		p.op.Kind == fsm.KindUpgrade && runs.Tag != p.roll.Upgrade.Tag
+}
+
+// provingNode returns the member that has to prove itself before the target's node may be changed; "" if there is none.
+// Nothing is gained by waiting if the target is no good itself, if a proven node stays, or if the chain has halted.
+func (p *rollPlan) provingNode(target string) (first string) {
+	if !p.changes(target) || !p.state.Members[target].TakesTransactions() || p.unhealthyReason(target) != "" ||
+		p.peers[target].Report.Stability.Failing() || p.best+haltedSlots <= p.slot() {
+		return ""
+	}
+	sooner := func(a, b int64) bool { return a != 0 && (b == 0 || a < b) }
+	for _, id := range p.state.MemberIDs() {
+		switch own := p.peers[id].Report.Stability; {
+		case id == target || !p.state.Members[id].TakesTransactions() || p.state.Unconfirmed(id):
+		case !own.Unproven && p.alive(id) && p.unhealthyReason(id) == "":
+			return ""
+		case !own.Unproven:
+		case first == "" || sooner(own.ReadyAt, p.peers[first].Report.Stability.ReadyAt):
+			first = id
+		}
+	}
+	return first
+}
+
+// awaitProof returns the decision for a target that has to wait for another node's proof.
+func (p *rollPlan) awaitProof(target string) (d decision, waits bool) {
+	id := p.provingNode(target)
+	if id == "" {
+		return d, false
+	}
+	own := p.peers[id].Report.Stability
+	reason := fmt.Sprintf("%s is the last good node, and waits until %s has run", target, id)
+	if left := time.UnixMilli(own.ReadyAt).Sub(p.at); own.ReadyAt != 0 && p.alive(id) {
+		reason += " for another " + meter.FormatDuration(max(left, time.Second).Round(time.Second))
+	} else {
+		reason += " for a while"
+	}
+	if reason += " without a crash (upgrade.min_ready)"; own.CrashedAt > p.op.Started {
+		return p.finish(fsm.Failed, fmt.Sprintf("%s is the last good node, and that of %s has crashed: %s", target, id, own.Exit)), true
+	}
+	return p.waitUntil(p.planBy(), reason), true
+}
+
+// afterProofs returns the earliest deadline for an operation that may have waited for a node's proof.
+func (p *planView) afterProofs() (deadline int64) {
+	if p.op.Kind != fsm.KindUpgrade && p.op.Kind != fsm.KindRollout {
+		return 0
+	}
+	for id := range p.state.Members {
+		deadline = max(deadline, p.peers[id].Report.Stability.ReadyAt)
+	}
+	return min(deadline, max(p.step.Since, p.lastReport())+longestProof.Milliseconds()) + fsm.PlanTime
+}

@@ -1,0 +1,95 @@
+package operations
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// proving reports nodes that have to run for some more time.
+func (w *operationFixture) proving(left time.Duration, ids ...string) *operationFixture {
+	for _, id := range ids {
+		w.report(id, func(p *health.Peer) {
+			p.Report.Stability = health.Stability{Unproven: left > 0, ReadyAt: w.at.Add(left).UnixMilli()}
+		})
+	}
+	return w
+}
+
+// crashed reports a node that has crashed, and is running again.
+func (w *operationFixture) crashed(id string, ago time.Duration) *operationFixture {
+	return w.proving(5*time.Minute, id).report(id, func(p *health.Peer) {
+		p.Report.Stability.CrashedAt, p.Report.Stability.Exit = w.at.Add(-ago).UnixMilli(), "sigsegv"
+	})
+}
+
+func (w *operationFixture) atVersion(version uint32) *operationFixture {
+	for id, m := range w.s.Members {
+		m.EntryVersion = version
+		w.s.Members[id] = m
+	}
+	return w
+}
+
+func TestAChangeProvesItselfBeforeTheLastGoodNode(t *testing.T) {
+	// Both standbys have the change, and only the holder a is left.
+	twoDone := func(kind string) *operationFixture {
+		step := map[bool]string{true: fsm.StepSwitch, false: fsm.StepRestart}[kind == fsm.KindUpgrade]
+		w := rollingAt(kind, step, "c").ended("c", "").done("b", "c").atVersion(fsm.EntryVersion)
+		w.op.Started = w.at.Add(-time.Minute).UnixMilli()
+		return w.proving(4*time.Minute, "b").proving(5*time.Minute, "c")
+	}
+	upgrade := func() *operationFixture { return twoDone(fsm.KindUpgrade) }
+	noted := func(w *operationFixture) { w.op.Roll.Crashed = map[string]string{"c": "sigsegv"} }
+	halted := func(w *operationFixture) {
+		for id := range w.peers {
+			w.report(id, func(p *health.Peer) { p.Report.Head.Slot -= 2 * haltedSlots })
+		}
+	}
+	alone := func(w *operationFixture) { // the last of three rollouts, one for each member's file
+		w.op.Roll.Members, w.op.Roll.Done, w.op.Steps = []string{"a"}, nil, w.op.Steps[:1]
+	}
+	const (
+		waits    = "wait: a is the last good node, and waits until b has run for another 4"
+		goesOn   = "turn hand over"
+		rollback = "turn roll back of c for 1m0s, fault: c: its node passed the health check, and then crashed with the new"
+	)
+	for name, c := range map[string]struct {
+		*operationFixture
+		want string
+	}{
+		"an upgrade":                   {upgrade(), waits},
+		"a rollout":                    {twoDone(fsm.KindRollout), waits},
+		"a rollout of its own":         {twoDone(fsm.KindRollout).with(alone), waits},
+		"not a restart":                {twoDone(fsm.KindRestart), goesOn},
+		"not once a node is proven":    {upgrade().proving(-time.Second, "b"), goesOn},
+		"not on a halted chain":        {upgrade().with(halted), goesOn},
+		"not for a node that crashes":  {upgrade().crashed("a", time.Minute), goesOn},
+		"not for a node that has it":   {upgrade().with(func(w *operationFixture) { w.s.Homes["a"] = fsm.Home{Runs: fsm.Runs{Tag: "v2"}} }), goesOn},
+		"beyond the step's deadline":   {upgrade().later(3*time.Minute).with(followChain).proving(4*time.Minute, "b", "c"), waits},
+		"but not for ever":             {upgrade().later(2*time.Hour).with(followChain).proving(4*time.Minute, "b", "c"), "failed: a is the last"},
+		"a hiccup after the wait":      {upgrade().later(4*time.Minute).with(followChain).proving(-time.Second, "b").sick("c"), "wait: c was done"},
+		"a crash goes into the log":    {upgrade().crashed("c", time.Second), "note the crash of c"},
+		"and outlasts the report":      {upgrade().with(noted), rollback + " version: sigsegv"},
+		"also in a rollout":            {twoDone(fsm.KindRollout).with(noted), rollback + " configuration"},
+		"and after the last member":    {upgrade().with(noted).done("a", "b", "c"), rollback},
+		"and after a cancel":           {upgrade().with(noted).with(func(w *operationFixture) { w.op.Roll.Cancel = true }), rollback},
+		"the report does at version 8": {upgrade().atVersion(8).crashed("c", time.Second), rollback},
+		"an earlier crash is not ours": {upgrade().crashed("c", time.Hour), waits},
+		"a crash in another rollout":   {twoDone(fsm.KindRollout).with(alone).crashed("b", time.Second).crashed("c", time.Second), "failed: a is the last"},
+	} {
+		if got := c.decide(); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// followChain moves all heads to the present.
+func followChain(w *operationFixture) {
+	for id := range w.peers {
+		w.report(id, func(p *health.Peer) { p.Report.Head.Slot, p.Report.At = w.s.Lease.Last-1, w.at.UnixMilli() })
+	}
+}

@@ -1,0 +1,28 @@
+package mutation
+
+const (
+	provenChange    = "a change proves itself before it takes the last good node"
+	lastingDecision = "a decision outlasts the list of operations"
+)
+
+var _ = register(mutant{
+	name: "rolling: the last good node does not wait", guard: provenChange,
+	file: "cluster/control/operations/rolling_stability.go", edits: []string{`if id == "" {`, `if id == "" || true {`},
+	pkg: "cluster/control/operations", by: []string{"TestAChangeProvesItselfBeforeTheLastGoodNode"},
+	world: "a version that crashes after three minutes reaches every node",
+}, mutant{
+	name: "rolling: goes on after a crash", guard: provenChange,
+	file: "cluster/control/operations/rolling.go", edits: []string{"fault != \"\" {\n\t\treturn p.undo(fault)\n\t}\n\tleft", "false {\n\t\treturn p.undo(fault)\n\t}\n\tleft"},
+	pkg: "cluster/control/operations", by: []string{"TestAChangeProvesItselfBeforeTheLastGoodNode"},
+	world: "an upgrade reports success while its first node keeps crashing",
+}, mutant{
+	name: "rollout: repeats what damaged a node", guard: provenChange,
+	file: "cluster/control/operations/rollout.go", edits: []string{"&& didHarm(o)", "&& false && didHarm(o)"},
+	pkg: "cluster/control/operations", by: []string{"TestPlanRollout"},
+	world: "each restore is followed by the rollout that made it necessary",
+}, mutant{
+	name: "operations: decisions leave with the list", guard: lastingDecision,
+	file: "fsm/decisions.go", edits: []string{"s.Decisions = kept", "s.Decisions = nil"},
+	pkg: "fsm", by: []string{"TestDecisionsOutlastTheListOfOperations", "TestTheBudgetOfRestoresOutlastsTheList"},
+	world: "a canceled rollout comes back after a week of backups",
+})
