@@ -46,6 +46,7 @@ func (s *State) subjectsOf(o Operation) (list []subject) {
 	}
 	if o.Kind == KindRollout {
 		add(o.Roll.Overlaid == s.Cluster.Overlaid && len(o.Roll.Done) > 0, "checked overlay", "", 1)
+		add(o.Roll.Discarded != 0, "discarded overlay", "", 1)
 	}
 	if t := o.Task; t != nil && s.usesRepository(t.Repository) {
 		_, planned := s.Plans[t.Plan]
@@ -96,6 +97,17 @@ func (s *State) keepDecisions(before []Operation) {
 	}
 	slices.Reverse(kept)
 	s.Decisions = kept
+}
+
+// noteDiscard records in a rollout that it has just discarded the overlay.
+func (s *State) noteDiscard(o Operation) {
+	if !s.useVersion(decisionsSince) {
+		return
+	}
+	o.Roll = new(*o.Roll)
+	o.Roll.Discarded = s.Cluster.Overlaid
+	s.Operations = slices.Clone(s.Operations)
+	s.Operations[indexOf(s.Operations, o.ID)] = o
 }
 
 // Remembered returns Operations together with Decisions, oldest first. A rule that depends on an ended operation reads

@@ -16,7 +16,7 @@ func frozenEvents(t *testing.T, version, level uint32) (lines []Event) {
 			t.Fatal(err)
 		}
 		if put, ok := e.Command.(PutMember); ok {
-			put.Member.EntryVersion = EntryVersion // or the level would refuse it
+			put.Member.EntryVersion = detailsVersion // or the level would refuse it
 			e.Command = put
 		}
 		e.Index = s.Index + 1

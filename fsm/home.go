@@ -119,6 +119,7 @@ func (s *State) endHomes(e Entry, o Operation) {
 	case failed:
 		c.Overlay, c.Proven, c.Overlaid = *c.Proven, nil, e.Index
 		s.addHistory(e, "cluster.overlay", c.Name, "taken back: %s %d failed with it", o.Kind, o.ID)
+		s.noteDiscard(o)
 	}
 	s.proveOverlay()
 }

@@ -57,13 +57,14 @@ type Roll struct {
 
 	// The state sets the following fields.
 
-	Before   map[string]Home   `json:"before,omitempty"`   // what each member was meant to run, and ran: recorded at the start, and again before its own step
-	Done     []string          `json:"done,omitempty"`     // finished members in order, without those whose rollback has started
-	Undone   []string          `json:"undone,omitempty"`   // members that were rolled back
-	Fault    string            `json:"fault,omitempty"`    // why no further member is started; from then on the operation only rolls back
-	Cancel   bool              `json:"cancel,omitempty"`   // an operator asked to stop after the current member
-	Overlaid uint64            `json:"overlaid,omitempty"` // of a rollout: Cluster.Overlaid at its start, if the rollout brings that overlay to its members
-	Crashed  map[string]string `json:"crashed,omitempty"`  // finished members whose nodes crashed later, and how. Version 9
+	Before    map[string]Home   `json:"before,omitempty"`    // what each member was meant to run, and ran: recorded at the start, and again before its own step
+	Done      []string          `json:"done,omitempty"`      // finished members in order, without those whose rollback has started
+	Undone    []string          `json:"undone,omitempty"`    // members that were rolled back
+	Fault     string            `json:"fault,omitempty"`     // why no further member is started; from then on the operation only rolls back
+	Cancel    bool              `json:"cancel,omitempty"`    // an operator asked to stop after the current member
+	Overlaid  uint64            `json:"overlaid,omitempty"`  // of a rollout: Cluster.Overlaid at its start, if the rollout brings that overlay to its members
+	Crashed   map[string]string `json:"crashed,omitempty"`   // finished members whose nodes crashed later, and how. Version 9
+	Discarded uint64            `json:"discarded,omitempty"` // index of the entry at which its failure restored the previous overlay. Version 9
 }
 
 // Upgrade selects the version, the time and the handling of failures.

@@ -8,7 +8,8 @@ import (
 // startRolling completes the operation from the state, and refuses what cannot be done.
 func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 	r := *c.Roll
-	r.Before, r.Done, r.Undone, r.Fault, r.Cancel, r.Overlaid, r.Crashed = nil, nil, nil, "", false, 0, nil
+	r.Before, r.Done, r.Undone, r.Fault, r.Cancel, r.Overlaid = nil, nil, nil, "", false, 0
+	r.Crashed, r.Discarded = nil, 0
 	if len(r.Members) == 0 {
 		r.Members = nil // the command's own list must not be modified
 		for _, id := range s.MemberIDs() {

@@ -144,11 +144,10 @@ func overlayEvent(s *fsm.State, kinds ...string) (fsm.Event, bool) {
 
 // discardedBy returns the rollout whose failure was the last change of the overlay; 0 if an operator changed it last.
 func discardedBy(s *fsm.State) uint64 {
-	if _, ok := overlayEvent(s, "cluster.overlay"); !ok {
-		return 0
-	}
+	_, inHistory := overlayEvent(s, "cluster.overlay") // before entry version 9, nothing else tells
 	for _, o := range slices.Backward(s.Remembered()) {
-		if o.Kind == fsm.KindRollout && o.ID < s.Cluster.Overlaid && o.Roll.Overlaid != 0 && o.Outcome != fsm.Running {
+		if o.Kind == fsm.KindRollout && o.ID < s.Cluster.Overlaid && o.Roll.Overlaid != 0 && o.Outcome != fsm.Running &&
+			(inHistory || o.Roll.Discarded == s.Cluster.Overlaid) {
 			return o.ID
 		}
 	}
