@@ -141,7 +141,7 @@ func (s *Supervisor) ended(exit Exit) Exit {
 	}
 	s.set(func(st *Status) {
 		st.PID, st.LastExit, st.Replaying = 0, &exit, false
-		if !exit.Asked && (exit.up || exit.Signal != 0) && exit.Cause != CauseStopBlock && !exit.forFullDisk() {
+		if isCrash(exit) {
 			st.Crashes, st.LastCrash = st.Crashes+1, &exit
 		}
 		if st.State == StateRunning { // a dead node never shows as running

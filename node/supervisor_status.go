@@ -34,9 +34,7 @@ type Status struct {
 	Hint      string    `json:"hint,omitempty"`
 	Next      time.Time `json:"next"` // when it is started again
 
-	// Crashes counts the exits that nobody asked for, of a node that was up or that died of a signal. A start that nodeos
-	// refuses is no crash, and neither is a stop for a full disk or at a block.
-	Crashes   int   `json:"-"`
+	Crashes   int   `json:"-"` // see isCrash
 	LastCrash *Exit `json:"-"`
 
 	Sidecars []SidecarStatus `json:"sidecars,omitempty"` // of the current or last run
@@ -44,6 +42,13 @@ type Status struct {
 	served  uint64 // the latest order this status reflects
 	restart uint64 // the restart order the current process belongs to
 	over    bool   // Run has returned
+}
+
+// isCrash reports whether a node died. A start that nodeos refuses, as on a dirty state, is no crash. Neither is a stop on
+// request, for a full disk or at a block.
+func isCrash(e Exit) bool {
+	died := e.up || e.Signal != 0 || e.Cause == CauseUnknown || e.Suspect && !e.Damaged()
+	return died && !e.Asked && e.Cause != CauseStopBlock && !e.forFullDisk()
 }
 
 // String is the status as JSON, for logs and tests.

@@ -75,7 +75,7 @@ func shouldGoBack(s *fsm.State, o fsm.Operation) bool {
 	}
 	// A member that the leader gave up says nothing about the version.
 	curedByRollback := len(o.Roll.Undone) > 0 && !o.ChangeFailedBy(fsm.CauseGivenUp)
-	return o.Crashed() || curedByRollback || o.Roll.Upgrade.UndoAll
+	return o.Crashed() || o.ChangeFailedBy(fsm.CauseDamaged) || curedByRollback || o.Roll.Upgrade.UndoAll
 }
 
 func differ(list []string) bool {
