@@ -43,8 +43,8 @@ func (b *backups) restoreSelf(kind, parameter string) Handler {
 	}
 }
 
-// findOfKind finds a backup by its id, or the newest good one if id is "latest" or empty. Those that this member's
-// nodeos is known to read come first.
+// findOfKind finds a backup by its id, or the newest good one if id is "latest" or empty. Those that fit the history
+// of this member's node come first, then those that its nodeos is known to read.
 func (b *backups) findOfKind(kind, id string) (fsm.Backup, error) {
 	if id != "" && id != "latest" {
 		backup, err := b.find(id)
@@ -57,6 +57,11 @@ func (b *backups) findOfKind(kind, id string) (fsm.Backup, error) {
 	good := slices.DeleteFunc(status.Catalogue(s), func(backup fsm.Backup) bool {
 		return backup.State != fsm.BackupDone || backup.Copies != kind || backup.Suspect
 	})
+	history := b.cfg.Cluster.Peers()[b.cfg.Self].Report.Watch.History
+	loses := func(backup fsm.Backup) bool { return !history.AllowsBackup(kind == fsm.CopiesSnapshot, backup.Of.Head) }
+	if fitting := slices.DeleteFunc(slices.Clone(good), loses); len(fitting) > 0 {
+		good = fitting
+	}
 	readable := func(backup fsm.Backup) bool {
 		return nodeformat.Reads(s.Members[b.cfg.Self].Node, kind, backup.Of.Version)
 	}

@@ -82,7 +82,9 @@ func (b *backups) restore(r *Request) (Response, error) {
 	if err != nil {
 		return Response{}, err
 	}
-	req := operations.RestoreRequest{Backup: backup.ID, Member: body.Member, Limit: d.limit, Queue: d.queue}
+	req := operations.RestoreRequest{
+		Backup: backup.ID, Member: body.Member, Limit: d.limit, Queue: d.queue, ReplaceHistory: body.ReplaceHistory,
+	}
 	return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
 		return b.cfg.Operations.Restore(ctx, req, key)
 	})

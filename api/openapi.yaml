@@ -430,6 +430,9 @@ paths:
       description: |
         While the node runs, the member checks free space, then downloads the backup next to the node's data and verifies it. The node then restarts
         on the backup. If it does not become healthy, the old data is put back. `finalizers/` is never touched.
+
+        Check the member's `history` first. If it has one, a snapshot that fits replaces only the state. Any other backup shortens the history, and so
+        does a snapshot that turns out to be on another fork.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -1684,6 +1687,7 @@ components:
         id: {type: string}
         role: {type: string, enum: [holder, standby, witness, reader, relay]}
         leader: {type: boolean}
+        history: {$ref: "#/components/schemas/NodeHistory"}
         alive: {type: boolean, description: Reachable by gossip and reported recently}
         seen_seconds: {type: number, description: "Time since its last report; -1: never"}
         fit: {type: boolean, description: "True if the member could be given the lease; always false for a witness or a reader"}
@@ -2633,12 +2637,22 @@ components:
         keep: {type: string, description: "Backup lifetime, such as 30d, up to 3650d; empty: repository retention applies"}
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
+    NodeHistory:
+      type: object
+      description: The history that a node keeps; absent if it keeps none. Only the restore of a snapshot from `fits_from` to `fits_to` leaves it whole.
+      required: [keeps, fits_from, fits_to, loss]
+      properties:
+        keeps: {type: array, items: {type: string, enum: [full block log, state history, traces]}}
+        fits_from: {type: integer, description: "Block number; 0 if no snapshot fits"}
+        fits_to: {type: integer, description: "Block number; 0 if no snapshot fits"}
+        loss: {type: string, description: What any other restore does}
     RestoreRequest:
       type: object
       additionalProperties: false
       required: [member]
       properties:
         member: {type: string, description: The member to restore}
+        replace_history: {type: boolean, description: "Set the node's block log and state history aside even if the backup fits them, to leave a wrong fork"}
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     VerifyRequest:

@@ -54,6 +54,8 @@ type Task struct {
 	Prompt bool `json:"prompt,omitempty"`
 	// Downtime lets it stop the only node of its cluster, even if that holds the lease. Version 8.
 	Downtime bool `json:"downtime,omitempty"`
+	// ReplaceHistory makes a restore replace the node's logs even if the backup is a snapshot that fits them. Version 9.
+	ReplaceHistory bool `json:"replace_history,omitempty"`
 
 	// The state sets the following fields.
 

@@ -50,14 +50,21 @@ func withDisks(l api.Local, disks []watchdog.Space) api.Local {
 	return l
 }
 
-// withKept adds the data that the node has set aside to what the watchdog sees.
+// withKept adds the history that the node keeps, and the data that it has set aside, to what the watchdog sees.
 func (m *manager) withKept(w health.Watch) health.Watch {
 	k := m.local.backup.Kept()
-	w.Kept = health.Kept{Folders: k.Folders, Dir: k.Dir, What: k.What, MiB: (k.Bytes + 1<<20 - 1) >> 20}
-	if extra := len(k.Dir) - maxKeptDir; extra > 0 { // the end tells the folders apart
-		w.Kept.Dir = "..." + strings.ToValidUTF8(k.Dir[extra+len("..."):], "")
-	}
+	w.Kept = health.Kept{Folders: k.Folders, Dir: shortPath(k.Dir), What: k.What, MiB: (k.Bytes + 1<<20 - 1) >> 20}
+	w.History = m.local.backup.History()
+	w.History.Folder = shortPath(w.History.Folder)
 	return w
+}
+
+// shortPath cuts a path for a report. It keeps the end, which tells folders apart.
+func shortPath(path string) string {
+	if extra := len(path) - maxKeptDir; extra > 0 {
+		return "..." + strings.ToValidUTF8(path[extra+len("..."):], "")
+	}
+	return path
 }
 
 // maxKeptDir bounds a path in a report, in bytes.

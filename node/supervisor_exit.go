@@ -31,6 +31,7 @@ const (
 	CauseCorruptState   Cause = "corrupt_state"   // code 254: state/shared_memory.bin or state/chain_head.dat
 	CauseOtherBuild     Cause = "other_build"     // code 254: the state was written by a build with another format
 	CauseCorruptBlocks  Cause = "corrupt_blocks"  // code 254: blocks.log or its index
+	CauseTornHistory    Cause = "torn_history"    // code 0 or 254: the state history does not reach the state's block (fact 69)
 	CauseReplayRequired Cause = "replay_required" // code 254: fork_db.dat or chain_head.dat is missing
 	CauseReplayRefused  Cause = "replay_refused"  // code 254: no full blocks.log (fact 19)
 	CauseBadSnapshot    Cause = "bad_snapshot"    // code 254
@@ -111,11 +112,16 @@ func (e Exit) Dirty() bool { return e.Cause == CauseDirty && e.Code == 2 }
 // repairs: the rebuild from a chain snapshot, the replay and the automatic restore.
 func (e Exit) Damaged() bool {
 	switch e.Cause {
-	case CauseDirty, CauseCorruptState, CauseCorruptBlocks, CauseOtherBuild, CauseReplayRequired, CauseReplayRefused:
+	case CauseDirty, CauseCorruptState, CauseCorruptBlocks, CauseOtherBuild, CauseReplayRequired, CauseReplayRefused,
+		CauseTornHistory:
 		return true
 	}
 	return e.Cause == CauseStartTimeout && e.Suspect // fact 21
 }
+
+// relapsed reports damage that showed after a rebuild had brought the node up. The next rebuild waits for its turn in
+// the crash budget, since it may not help either.
+func (e Exit) relapsed() bool { return e.Cause == CauseTornHistory && e.up && e.rebuilt > 0 }
 
 // StateMayBeSound reports that the fault lies with the program or the block log. A replay would delete the state, which
 // the other repairs only set aside.
@@ -152,6 +158,7 @@ var hints = map[Cause]string{
 	CauseCorruptState:   "the state is damaged: restore a chain snapshot, or start with --replay-blockchain",
 	CauseOtherBuild:     "this build of nodeos cannot read the state that another one wrote: it has to start from a chain snapshot, which \"roundtable upgrade TAG --snapshot\" makes first; or go back to the former version",
 	CauseCorruptBlocks:  "blocks.log or blocks.index is damaged: repair it with spring-util block-log, or restore a backup",
+	CauseTornHistory:    "the state history does not continue at the state's block: rebuild the state from a chain snapshot within it",
 	CauseReplayRequired: "start with --replay-blockchain, or restore a chain snapshot",
 	CauseReplayRefused:  "blocks.log does not begin at block 1: restore a chain snapshot",
 	CauseBadSnapshot:    "the snapshot is missing, damaged, or of a version that this nodeos cannot read: use another one",
@@ -177,6 +184,7 @@ var exitMarks = []struct {
 	{0, "Database has reached an unsafe level of usage", CauseOutOfMemory},
 	{0, "reached configured maximum block", CauseStopBlock},
 	{0, "Reached configured maximum block", CauseStopBlock}, // up to Leap 4
+	{0, "state_history_write_exception", CauseTornHistory},
 	{1, "database memory exhausted", CauseOutOfMemory},
 	{1, "bad alloc", CauseOutOfMemory},
 	{2, "database dirty flag set", CauseDirty},
@@ -207,6 +215,7 @@ var exitMarks = []struct {
 	{254, "snapshot_validation_exception", CauseBadSnapshot},
 	{254, "Unsupported version of chain snapshot", CauseBadSnapshot},
 	{254, "Snapshot can only be used to initialize an empty database", CauseBadSnapshot},
+	{254, "state_history_write_exception", CauseTornHistory},
 	{254, "block_log_", CauseCorruptBlocks},
 	{254, "unlinkable_block_exception", CauseCorruptBlocks},
 	{254, "Genesis state, provided via command line arguments, does not match", CauseGenesis},
@@ -248,6 +257,9 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 		}
 		for i := len(lines) - 1; i >= 0; i-- {
 			if strings.Contains(lines[i], m.text) && !strings.HasPrefix(lines[i], "  ") { // indented lines are an exception's context
+				if m.cause == CauseTornHistory && (Exit{Lines: lines}).forFullDisk() { // the state history is whole
+					return CauseDiskFull, reason(lines, i), false
+				}
 				return m.cause, reason(lines, i), m.cause == CauseDirty || slices.ContainsFunc(outOfMemoryLines, func(words string) bool { return strings.Contains(lines[i], words) })
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"roundtable/internal/nodeargs"
+	"roundtable/internal/nodehistory"
 	"roundtable/logkey"
 	"roundtable/meter"
 )
@@ -25,7 +26,7 @@ func (s *Supervisor) outside(ctx context.Context, exit Exit) bool {
 			return true
 		}
 	}
-	if s.cfg.Rescue == nil {
+	if s.cfg.Rescue == nil || exit.relapsed() {
 		return false
 	}
 	again, wait := s.cfg.Rescue(exit)
@@ -67,7 +68,7 @@ func (s *Supervisor) recovery(p plan, exit Exit) (next plan, failure string) {
 		damage = "its state is dirty"
 	}
 	switch {
-	case !exit.Damaged() || s.cfg.Recover == RecoverNone:
+	case !exit.Damaged() || exit.relapsed() || s.cfg.Recover == RecoverNone:
 		return plan{}, ""
 	case s.cfg.Recover == RecoverStay:
 		return plan{}, damage
@@ -82,6 +83,8 @@ func (s *Supervisor) recovery(p plan, exit Exit) (next plan, failure string) {
 		return plan{}, err.Error()
 	case !c.Replayable() && (c.Log || !namesGenesis(s.program.Args)):
 		return plan{}, damage + ", and the blocks for a replay are not all there"
+	case !HistoryOf(nodehistory.Load(s.cfg.ConfigDir, s.cfg.DataDir, "", s.program.Args)).AllowsReplay():
+		return plan{}, damage + ", and a replay from block 1 would not continue its history"
 	}
 	s.log.Warn("state is dirty, replaying blocks.log; reversible blocks come from peers", "args", replayFlag, "cause", exit.Cause)
 	return plan{args: []string{replayFlag}, replay: true}, ""

@@ -38,7 +38,7 @@ func (s *Snapshot) Member(id string) wire.Member {
 		view.SeenSeconds = max(0, float64(s.Now.Sub(p.Seen).Milliseconds())/1000)
 	}
 	if m.HasNode() {
-		view.Lag = s.Lag(r.Head)
+		view.Lag, view.History = s.Lag(r.Head), historyView(r)
 	}
 	if m.Reader {
 		view.Reader, view.Firehose = &wire.ReaderSummary{State: wire.ReaderUnknown}, m.Firehose

@@ -36,6 +36,7 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
 		{true, s.checkReplacements},
 		{true, s.checkWatchdogs},
 		{true, s.checkDataSetAside},
+		{true, s.checkNodeHistories},
 		{producing, s.checkRegistration},
 		{producing, s.checkSchedule},
 		{producing, s.checkMissedSlots},

@@ -139,6 +139,10 @@ func (s *Snapshot) suggestRepair(id string, d *Draft) {
 	switch r := s.Peers[id].Report; {
 	case r.Problems&health.NodeOutdated != 0:
 		d.Hint(hintRollout)
+	case r.Watch.History.Waits(): // checkNodeHistories says what it needs; a restore of any other backup loses history
+	case r.Forked && r.Watch.History.Kept():
+		d.Detail("; a restore takes it off that fork, but %s", r.Watch.History.Loss()).Hint(restore, id)
+	case r.Problems&health.NodeDamaged != 0 && r.Watch.History.Kept():
 	case r.Problems&health.NodeDamaged != 0:
 		d.Detail("; it needs a backup, or a chain snapshot in its snapshots folder").Hint(restore, id)
 	case r.Forked:

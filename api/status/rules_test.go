@@ -11,6 +11,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/nodehistory"
 )
 
 var never time.Time
@@ -359,6 +360,18 @@ func TestWatchdogAlerts(t *testing.T) {
 			space(f, "c", health.Room{Left: 800, Size: 16384})
 			f.want("warning state_full: the state database of member c is nearly full: 800 MiB are left*" +
 				"echo chain-state-db-size-mb = 32768) | roundtable config set --overlay -")
+		},
+		"a node that waits rather than lose its history": func(f *fixture) {
+			h := nodehistory.Report{Folder: "/data/snapshots", History: nodehistory.History{
+				Kinds: nodehistory.StateHistory | nodehistory.Traces, Fit: nodehistory.Range{From: 10, To: 117},
+			}}
+			watch(f, health.Watch{History: h}, "b")
+			f.want("warning snapshot_needed: the node of member b*state history and traces*from 10 to 117*/data/snapshots")
+			h.Rejected = true
+			watch(f, health.Watch{History: h}, "b")
+			f.want("warning snapshot_needed: *spring-util")
+			watch(f, health.Watch{History: nodehistory.Report{History: h.History}}, "b")
+			f.want()
 		},
 		"data set aside": func(f *fixture) {
 			watch(f, health.Watch{Kept: health.Kept{Folders: 1, Dir: "/aside/7", What: "state history", MiB: 900}}, "b")

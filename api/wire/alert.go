@@ -74,6 +74,7 @@ const (
 	AlertChainStands         = "chain_stands"
 	AlertDiskFull            = "disk_full"
 	AlertStateFull           = "state_full"
+	AlertSnapshotNeeded      = "snapshot_needed"
 	AlertDataSetAside        = "data_set_aside"
 	AlertVersionsDiffer      = "versions_differ"
 	AlertUpgradeUnfinalized  = "upgrade_unfinalized"

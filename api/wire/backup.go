@@ -81,6 +81,9 @@ type RestoreRequest struct {
 	Member string `json:"member"` // the member whose node's data is replaced
 	Limit  string `json:"limit,omitempty"`
 	Queue  string `json:"queue,omitempty"`
+
+	// ReplaceHistory sets the node's block log and state history aside even if the backup fits them.
+	ReplaceHistory bool `json:"replace_history,omitempty"`
 }
 
 // VerifyRequest is the body of POST /cluster/backups/:id/verify.

@@ -49,6 +49,8 @@ type Member struct {
 	Started       string  `json:"started"`
 	Home          *Home   `json:"home,omitempty"` // omitted until the member reports one
 
+	History *NodeHistory `json:"history,omitempty"` // omitted if its node keeps none
+
 	Reader   *ReaderSummary `json:"reader,omitempty"`   // of a reader only
 	Firehose string         `json:"firehose,omitempty"` // host:port of a reader's gRPC service
 
@@ -56,6 +58,15 @@ type Member struct {
 	// "active" is about the key, not the node: a member that is down stays active until another key is activated.
 	Finalizer  string `json:"finalizer,omitempty"`
 	LastVoteAt string `json:"last_vote_at,omitempty"` // of an active finalizer: see Finality.LastVoteAt
+}
+
+// NodeHistory is the history that a member's node keeps. A restore of a chain snapshot of a block from FitsFrom to
+// FitsTo replaces only the node's state. Any other restore shortens the history.
+type NodeHistory struct {
+	Keeps    []string `json:"keeps"`     // full block log, state history, traces
+	FitsFrom uint32   `json:"fits_from"` // both are 0 if no snapshot fits
+	FitsTo   uint32   `json:"fits_to"`
+	Loss     string   `json:"loss"` // what any other restore does, for people
 }
 
 // Block identifies a block.

@@ -1,6 +1,10 @@
 package health
 
-import "slices"
+import (
+	"slices"
+
+	"roundtable/internal/nodehistory"
+)
 
 // Watch is what a member's watchdog (manager/watchdog) sees at its node. Times are in seconds.
 type Watch struct {
@@ -10,6 +14,8 @@ type Watch struct {
 	Still     int    `json:"s,omitempty"` // how long no member's node has received a block, if that is too long
 	Rooms     []Room `json:"m,omitempty"` // what runs out of room, the worst first; at most MaxRooms
 	Kept      Kept   `json:"k,omitzero"`
+
+	History nodehistory.Report `json:"h,omitzero"`
 }
 
 // Kept is former data of the node that may exist nowhere else, and that only an operator removes.

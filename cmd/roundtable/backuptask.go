@@ -61,9 +61,13 @@ checks for free space, then downloads and verifies the backup. It then stops the
 data aside and starts the node from the backup. If the node does not come back, the old data is put
 back. The holder cannot be restored: hand production over first.
 
+If the node keeps a history (state history, traces, or a relay's full block log), a snapshot that fits
+it replaces only the state. Any other backup shortens the history, and the command says so first.
+
 The ID "latest" means the newest good backup that the member's nodeos is known to read: a data backup
-of the same version, or a snapshot of the same or an earlier one. Needs the operate role. Prints the
-operation's ID and returns; --wait waits for the operation to finish.
+of the same version, or a snapshot of the same or an earlier one. Backups that fit the node's history
+come first. Needs the operate role. Prints the operation's ID and returns; --wait waits for the
+operation to finish.
 
 With --url, the command reads a repository directly, without a manager. It restores to the folder
 named by --to, which a node can then use as its data folder.`,
@@ -78,7 +82,7 @@ named by --to, which a node can then use as its data folder.`,
 		case from.url == "" && req.Member == "":
 			return exit.Usagef("add --member ID: the node that gets the backup", "no member is named to restore")
 		}
-		if err := from.validate(cmd, "member", "limit", "queue"); err != nil {
+		if err := from.validate(cmd, "member", "limit", "queue", "replace-history"); err != nil {
 			return err
 		}
 		if from.url != "" {
@@ -88,8 +92,12 @@ named by --to, which a node can then use as its data folder.`,
 		if err != nil {
 			return err
 		}
+		stateOnly, err := announceHistory(cmd.Context(), con, cl, id, req)
+		if err != nil {
+			return err
+		}
 		if err := con.confirm("replace the data of a node", func() (string, error) {
-			return restorePrompt(cmd.Context(), cl, id, req.Member, con.now())
+			return restorePrompt(cmd.Context(), cl, id, req.Member, stateOnly, con.now())
 		}); err != nil {
 			return err
 		}
@@ -97,19 +105,25 @@ named by --to, which a node can then use as its data folder.`,
 	}), backupWait))
 	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, "`ID` of the member to restore")
 	from.addFlags(cmd)
+	cmd.Flags().BoolVar(&req.ReplaceHistory, "replace-history", false,
+		"set the block log and state history aside even if the backup fits them, to leave a wrong fork")
 	cmd.Flags().StringVar(&folder, "to", "", "with --url: `DIR` to restore to, which must be new or empty")
 	return cmd
 }
 
 // restorePrompt returns the confirmation prompt for a restore.
-func restorePrompt(ctx context.Context, cl *client.Client, id, member string, now time.Time) (string, error) {
+func restorePrompt(ctx context.Context, cl *client.Client, id, member string, stateOnly bool, now time.Time) (string, error) {
 	b, err := cl.Backup(ctx, id)
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("Replace the data of %s's node with %s: %s of block %s, made %s? "+
-		"The node is stopped meanwhile, and its current data is moved aside.",
-		member, b.ID, b.Kind, view.HeadBlock(b), view.Relative(b.Created, now)), nil
+	what := "data"
+	if stateOnly {
+		what = "state"
+	}
+	return fmt.Sprintf("Replace the %s of %s's node with %s: %s of block %s, made %s? "+
+		"The node is stopped meanwhile, and its current %s is moved aside.",
+		what, member, b.ID, b.Kind, view.HeadBlock(b), view.Relative(b.Created, now), what), nil
 }
 
 func backupSweepCommand() *cobra.Command {

@@ -145,7 +145,7 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 		}
 		st, b := s.node.Supervisor.Status(), s.cfg().Bootstrap
 		held := st.State == node.StateBackoff && st.LastExit != nil && st.LastExit.Cause == node.CauseNoChain
-		wanted = held && (b != tried || s.now().Sub(triedAt) > maxBootPause) && s.wantsBootstrap()
+		wanted = s.startBlocked() || held && (b != tried || s.now().Sub(triedAt) > maxBootPause) && s.wantsBootstrap()
 	}
 }
 
@@ -159,6 +159,7 @@ func (s *starter) bootstrap(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		s.noteBootMisfit(err)
 		if err == nil {
 			s.blockStart("")
 			s.node.Changing.Lock()
@@ -193,6 +194,9 @@ func (s *starter) boot(ctx context.Context) error {
 		return err
 	}
 	begin := func(why, staging, snapshot, genesis string) error {
+		if l, _ := readLogs(s.paths); l.Kept() { // the history allows for an error
+			return s.bootOnHistory(l, label, staging, snapshot)
+		}
 		s.log.Info("the node begins anew", "from", label, logkey.Reason, why)
 		return s.data.Replace(0, label, staging, snapshot, genesis)
 	}
@@ -220,6 +224,9 @@ func (s *starter) boot(ctx context.Context) error {
 				return err
 			}
 			return begin("bootstrap.snapshot is set", "", file, "")
+		}
+		if err := s.checkBootBackup(cmp.Or(b.Backup, b.Snapshot)); err != nil {
+			return err
 		}
 		staging, snapshot, err := s.bootBackup(ctx, cmp.Or(b.Backup, b.Snapshot), b.Backup == "")
 		if err != nil {
@@ -333,6 +340,7 @@ func (s *starter) repository() string {
 // latest finds the newest chain snapshot of the cluster's chain; "" if there is none. The catalogue decides. The
 // repository is listed only if the catalogue never had a backup of it, as in a new cluster.
 func (s *starter) latest(ctx context.Context) (string, error) {
+	l, _ := readLogs(s.paths) // a node without blocks may still have a history
 	chain, err := s.chain()
 	if err != nil {
 		return "", err
@@ -341,7 +349,8 @@ func (s *starter) latest(ctx context.Context) (string, error) {
 	state, _ := s.clusterState()
 	if hadBackup(state, repository) {
 		best, _ := operations.BestBackup(state, func(b fsm.Backup) bool {
-			return b.Repository == repository && b.Copies == fsm.CopiesSnapshot && (chain == "" || b.Of.ChainID == chain)
+			return b.Repository == repository && b.Copies == fsm.CopiesSnapshot && (chain == "" || b.Of.ChainID == chain) &&
+				l.takes(b)
 		}, func(fsm.Backup) bool { return false })
 		return best.ID, nil
 	}

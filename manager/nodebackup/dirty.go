@@ -7,6 +7,7 @@ import (
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/internal/backoff"
+	"roundtable/internal/nodehistory"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -49,6 +50,9 @@ func (s *starter) dirtyReason() (reason string, restore bool) {
 		return "", false
 	}
 	c := s.cfg().Backup
+	if r := s.rejected(); r != nil && r.restored { // every further backup would meet the same block log
+		return reason, false
+	}
 	return reason, c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
 }
 
@@ -71,7 +75,7 @@ func (s *starter) untilReplay() time.Duration {
 		switch {
 		case restoring(state, s.cfg().Manager.ID):
 			return restoreCheckInterval
-		case d.replays == 0 && !hasDoneBackup(state):
+		case d.replays == 0 && !hasDoneBackup(state, s.paths.History()):
 			return 0
 		}
 	}
@@ -90,9 +94,9 @@ func restoring(s *fsm.State, member string) bool {
 }
 
 // hasDoneBackup reports whether the catalogue has a backup from which a node could be restored.
-func hasDoneBackup(s *fsm.State) bool {
+func hasDoneBackup(s *fsm.State, h nodehistory.History) bool {
 	for _, b := range s.Backups {
-		if b.State == fsm.BackupDone {
+		if b.State == fsm.BackupDone && h.AllowsBackup(b.Copies == fsm.CopiesSnapshot, b.Of.Head) {
 			return true
 		}
 	}
@@ -110,7 +114,7 @@ func (s *starter) replay() {
 	}
 	c, err := s.node.Supervisor.Layout().Holds()
 	keep := s.node.Supervisor.Status().LastExit.StateMayBeSound()
-	if err != nil || !c.Replayable() || keep || !s.node.Changing.TryLock() {
+	if err != nil || !c.Replayable() || keep || !s.paths.History().AllowsReplay() || !s.node.Changing.TryLock() {
 		s.log.Warn("the node's database is dirty, and its blocks cannot be replayed", logkey.Reason, d.reason,
 			"first", c.First, "last", c.Last)
 		return

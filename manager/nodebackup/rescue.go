@@ -16,7 +16,8 @@ import (
 )
 
 // A state that nodeos cannot load after a kill or a power loss is moved aside and rebuilt from a local chain snapshot
-// and the block log (fact 18). If the log does not fit either, the snapshot is used alone and the log is kept aside.
+// and the block log (fact 18). If the log does not fit either, the snapshot is used alone and the log is kept aside,
+// unless the node keeps a history (history.go).
 // All of this is a swap, so a crash at any point leaves one of the two data sets complete. finalizers/ stays.
 
 // Descriptions of the source of a rebuilt state, for the log and the journal.
@@ -47,11 +48,14 @@ func (s *starter) rescue(exit node.Exit) (again bool, wait string) {
 	tx := s.lock()
 	defer s.unlock(tx)
 	swap, unsettled := tx.Unsettled()
-	if s.blocked != "" || unsettled && !swap.Rescue {
-		return false, "" // a restore or a bootstrap is in progress
-	}
+	s.noteRejection(exit, swap)
 	var err error
 	switch {
+	case s.blocked != "":
+	case unsettled && !swap.Rescue: // a restore or a bootstrap is in progress
+		if swap.Operation == 0 && len(swap.Only) > 0 && !swap.Up && repairFailed(exit) {
+			err = s.takeBackBootstrap(tx, swap, exit)
+		}
 	case !unsettled:
 		again, wait, err = s.beginRescue(tx, exit)
 	case swap.Up:
@@ -75,12 +79,13 @@ func (s *starter) beginRescue(tx nodedata.Tx, exit node.Exit) (again bool, wait 
 	if !fresh && !exit.Damaged() {
 		return false, "", nil
 	}
-	c, err := s.paths.Contents()
+	l, err := readLogs(s.paths)
 	if err != nil {
 		return false, "", err
 	}
+	c := l.blocks
 	source, snapshot, only := fromBlocks, "", []string{"state"}
-	switch snapshots := s.usable(c); {
+	switch snapshots := s.usable(l); {
 	case len(snapshots) > 0:
 		source, snapshot = fromSnapshotFile+snapshots[0].Path, snapshots[0].Path
 		if wait = s.space.stateShortage(); wait != "" {
@@ -95,9 +100,9 @@ func (s *starter) beginRescue(tx nodedata.Tx, exit node.Exit) (again bool, wait 
 			}
 		}
 	case fresh && c.Unindexed: // nodeos will say what the block log lacks
-	case fresh && c.Last <= 1: // a chain without blocks
+	case fresh && c.Last <= 1 && !l.Kept(): // a chain without blocks
 		only, source = []string{"state", "blocks"}, "nothing: its first start failed"
-	case fresh && c.Replayable():
+	case fresh && c.Replayable() && l.AllowsReplay():
 	default:
 		return false, "", nil
 	}
@@ -118,25 +123,26 @@ func (s *starter) beginRescue(tx nodedata.Tx, exit node.Exit) (again bool, wait 
 	return true, "", nil
 }
 
-// nextRescue tries the snapshot before the one that failed, and the newest one without the block log if all fail.
+// nextRescue tries the snapshot before the one that failed, and the newest one without the block log if all fail and the
+// node keeps no history.
 func (s *starter) nextRescue(tx nodedata.Tx, exit node.Exit) (again bool, err error) {
 	next, _ := tx.Unsettled()
 	if next.Snapshot == "" {
 		return false, nil
 	}
 	next.Tried = append(slices.Clone(next.Tried), next.Snapshot)
-	c, err := s.paths.Contents()
+	l, err := readLogs(s.paths)
 	if err != nil {
 		return false, err
 	}
 	tried := func(f node.SnapshotFile) bool { return slices.Contains(next.Tried, f.Path) }
-	left := slices.DeleteFunc(s.usable(c), tried)
+	left := slices.DeleteFunc(s.usable(l), tried)
 	switch {
 	case len(next.Only) == 0: // already without the block log
 		if left = nil; exit.Cause == node.CauseBadSnapshot {
-			left = slices.DeleteFunc(s.snapshots(), tried)
+			left = slices.DeleteFunc(s.snapshots(false), tried)
 		}
-	case len(left) == 0:
+	case len(left) == 0 && !l.Kept():
 		return s.withoutLog(tx, exit, next.Tried)
 	}
 	if len(left) == 0 {
@@ -151,7 +157,7 @@ func (s *starter) nextRescue(tx nodedata.Tx, exit node.Exit) (again bool, err er
 
 // withoutLog starts from the newest snapshot alone and keeps the block log aside. The state to be replaced stays aside.
 func (s *starter) withoutLog(tx nodedata.Tx, exit node.Exit, tried []string) (again bool, err error) {
-	snapshots := s.snapshots()
+	snapshots := s.snapshots(false)
 	if exit.Cause == node.CauseBadSnapshot {
 		snapshots = slices.DeleteFunc(snapshots, func(f node.SnapshotFile) bool { return slices.Contains(tried, f.Path) })
 	}
@@ -175,11 +181,11 @@ func (s *starter) rebuildState(tx nodedata.Tx) error {
 	if _, unsettled := tx.Unsettled(); unsettled {
 		return nil
 	}
-	c, err := s.paths.Contents()
-	if err != nil || c.Memory || c.Last <= 1 {
+	l, err := readLogs(s.paths)
+	if err != nil || l.blocks.Memory || l.blocks.Last <= 1 && !l.Kept() {
 		return nil //nolint:nilerr // nodeos will say what is wrong
 	}
-	snapshots := s.usable(c)
+	snapshots := s.usable(l)
 	if len(snapshots) == 0 {
 		return nil
 	}
@@ -187,25 +193,22 @@ func (s *starter) rebuildState(tx nodedata.Tx) error {
 	return tx.Rescue(fromSnapshotFile+snapshots[0].Path, snapshots[0].Path, []string{"state"}, nodedata.SuffixDirty)
 }
 
-// usable are the chain snapshots that fit the block log, newest first: nodeos needs the snapshot's block, or the one
-// after it, in the log.
-func (s *starter) usable(c node.Contents) []node.SnapshotFile {
-	return slices.DeleteFunc(s.snapshots(), func(f node.SnapshotFile) bool {
-		return f.Num != 0 && c.Last != 0 && (f.Num > c.Last || f.Num+1 < c.First)
-	})
+// usable are the chain snapshots that fit the node's logs, newest first.
+func (s *starter) usable(l logs) []node.SnapshotFile {
+	return slices.DeleteFunc(s.snapshots(l.Kept()), func(f node.SnapshotFile) bool { return !l.fits(f) })
 }
 
 // restorable implements Runner.Restorable.
 func (s *starter) restorable() bool {
 	tx := s.lock()
 	defer s.unlock(tx)
-	c, err := s.paths.Contents()
-	return err == nil && len(s.usable(c)) > 0
+	l, err := readLogs(s.paths)
+	return err == nil && len(s.usable(l)) > 0
 }
 
 // snapshots are all local chain snapshots that have not failed lately, newest first: Roundtable's, the operator's, and those
-// in the configuration. The caller holds s.mu.
-func (s *starter) snapshots() []node.SnapshotFile {
+// in the configuration. With anyName, the operator's need not be named as nodeos names them. The caller holds s.mu.
+func (s *starter) snapshots(anyName bool) []node.SnapshotFile {
 	layout := s.paths.Layout()
 	var all []node.SnapshotFile
 	for _, dir := range append([]string{s.paths.LocalFolder(), layout.Snapshots}, s.paths.UpgradeFolders()...) {
@@ -214,24 +217,31 @@ func (s *starter) snapshots() []node.SnapshotFile {
 			all = append(all, c.Snapshots...)
 		}
 	}
-	for _, file := range []string{s.paths.BootSnapshot(), s.cfg().Bootstrap.Snapshot, s.argSnapshot} {
+	given := []string{s.paths.BootSnapshot(), s.cfg().Bootstrap.Snapshot, s.argSnapshot}
+	if anyName {
+		given = append(given, givenSnapshots(s.paths.Layout().Snapshots)...)
+	}
+	for _, file := range given {
+		if slices.ContainsFunc(all, func(f node.SnapshotFile) bool { return f.Path == file }) {
+			continue
+		}
 		if info, err := os.Stat(file); err == nil && filepath.IsAbs(file) && info.Mode().IsRegular() && snapshotfile.Readable(file) {
-			all = append(all, node.SnapshotFile{Path: file, Size: info.Size()})
+			all = append(all, describeSnapshot(file))
 		}
 	}
 	slices.SortStableFunc(all, func(a, b node.SnapshotFile) int { return cmp.Compare(b.Num, a.Num) })
 	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool { return s.failedSnapshots.has(s.now(), f.Path) })
 }
 
-// newestUsable returns the newest chain snapshot that fits the block log.
+// newestUsable returns the newest chain snapshot that fits the node's logs.
 func (s *starter) newestUsable() (node.SnapshotFile, error) {
 	tx := s.lock()
 	defer s.unlock(tx)
-	c, err := s.paths.Contents()
+	l, err := readLogs(s.paths)
 	if err != nil {
 		return node.SnapshotFile{}, err
 	}
-	usable := s.usable(c)
+	usable := s.usable(l)
 	if len(usable) == 0 {
 		return node.SnapshotFile{}, errors.New("no chain snapshot fits the block log")
 	}

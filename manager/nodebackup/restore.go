@@ -28,6 +28,9 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 		j.Stage == stageFetched && nodedata.Exists(staging):
 		return nil // already fetched, or already in place
 	}
+	if l, _ := readLogs(b.paths); t.Auto && !l.takes(t.Record) { // the history allows for an error
+		return &misfitError{"backup " + t.Backup, l.History}
+	}
 	if err := b.save(j, "fetch"); err != nil { // Forget removes the leftovers
 		return err
 	}
@@ -60,7 +63,7 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 		return errors.Join(fmt.Errorf("the node does not run with backup %s: putting its former data back", t.Backup),
 			b.startOnFormer(ctx, t))
 	case ok && s.Operation == t.Operation, j.Stage == stageKept:
-		return b.startSwapped(ctx, report)
+		return b.startSwapped(ctx, t, report)
 	}
 	if t.Auto {
 		if err := b.stillDown(ctx); err != nil {
@@ -91,6 +94,10 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 	if err := b.stop(ctx); err != nil {
 		return errors.Join(err, b.start(ctx))
 	}
+	stateOnly, err := b.planReplace(t, snapshot, j.Meta.Head)
+	if err != nil {
+		return errors.Join(err, b.start(ctx))
+	}
 	if dropState {
 		tx := b.data.Lock()
 		err = tx.DeleteState()
@@ -98,17 +105,39 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 			return errors.Join(err, b.start(ctx))
 		}
 	}
-	report(10, "moving the node's data aside")
-	if t.Auto && snapshot != "" && b.joinsLog(j.Meta.Head) {
+	if stateOnly {
+		report(10, "moving the node's state aside")
 		err = b.data.ReplaceState(t.Operation, t.Backup, staging, snapshot)
 	} else {
+		report(10, "moving the node's data aside")
 		err = b.data.Replace(t.Operation, t.Backup, staging, snapshot, "")
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("the node's data was not replaced: %w", err), b.start(ctx))
 	}
 	b.log.Info("the node's data was replaced", "backup", t.Backup, "head", j.Meta.Head)
-	return b.startSwapped(ctx, report)
+	return b.startSwapped(ctx, t, report)
+}
+
+// planReplace reports whether a restore replaces only the state of the stopped node, so that its logs stay in place.
+// snapshot is "" for a data backup. It refuses an automatic restore that would shorten a history; an operator has been
+// warned of that.
+func (b *backups) planReplace(t operations.BackupTask, snapshot string, head uint32) (stateOnly bool, err error) {
+	l, err := readLogs(b.paths)
+	if !l.Kept() {
+		return t.Auto && snapshot != "" && b.joinsLog(head), nil
+	}
+	fits := snapshot != "" && l.fits(node.SnapshotFile{Num: head, ID: t.Record.Of.HeadID})
+	switch {
+	case err != nil:
+		return false, err
+	case fits && !t.ReplaceHistory:
+		return true, nil
+	case t.Auto:
+		return false, &misfitError{"backup " + t.Backup, l.History}
+	}
+	b.log.Warn("the restore shortens the node's history", "backup", t.Backup, "history", l.Kinds.String())
+	return false, nil
 }
 
 // planRoom checks the disks that a fetched backup is going to, and reports whether the node's state must be deleted to
@@ -167,10 +196,10 @@ func (b *backups) stillDown(ctx context.Context) error {
 	}
 }
 
-func (b *backups) startSwapped(ctx context.Context, report progressFunc) error {
+func (b *backups) startSwapped(ctx context.Context, t operations.BackupTask, report progressFunc) error {
 	report(20, "starting the node")
 	err := b.start(ctx)
-	if s, ok := b.data.Unsettled(); err != nil && ctx.Err() == nil && ok && len(s.Only) > 0 && !s.Up {
+	if s, ok := b.data.Unsettled(); err != nil && ctx.Err() == nil && ok && len(s.Only) > 0 && !s.Up && b.mayDropLog(t) {
 		b.log.Warn("the node does not start from the backup with its block log: retrying without the log", logkey.Err, err)
 		err = b.startWithoutLog(ctx, s)
 	}
@@ -184,8 +213,14 @@ func (b *backups) startSwapped(ctx context.Context, report progressFunc) error {
 	return nil
 }
 
-// joinsLog reports whether the node's block log can continue a chain snapshot of a block. Its blocks and its state
-// history then stay in place.
+// mayDropLog reports whether a restore may go on without the logs, after the node has failed to start with them. A
+// history is given up only by an operator, and only for being on another fork than the backup.
+func (b *backups) mayDropLog(t operations.BackupTask) bool {
+	last := b.node.Supervisor.Status().LastExit
+	return !b.paths.History().Kept() || !t.Auto && last != nil && unlinkable(*last)
+}
+
+// joinsLog reports whether the node's block log can continue a chain snapshot of a block.
 func (b *backups) joinsLog(num uint32) bool {
 	if last := b.node.Supervisor.Status().LastExit; last != nil && last.Cause == node.CauseCorruptBlocks {
 		return false

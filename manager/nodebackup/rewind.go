@@ -61,11 +61,14 @@ func (s *starter) rewindPoint(first, limit uint32) (node.SnapshotFile, error) {
 	if _, unsettled := tx.Unsettled(); unsettled || s.blocked != "" {
 		return node.SnapshotFile{}, errors.New("its data is being replaced")
 	}
-	c, err := s.paths.Contents()
+	l, err := readLogs(s.paths)
 	if err != nil {
 		return node.SnapshotFile{}, err
 	}
-	snapshot, err := planRewind(c, s.usable(c), first, limit)
+	snapshot, err := planRewind(l.blocks, s.usable(l), first, limit)
+	if err == nil && snapshot.Path == "" && !l.AllowsReplay() {
+		err = &misfitError{"a replay from block 1", l.History}
+	}
 	if err == nil && s.space.stateShortage() != "" {
 		err = fmt.Errorf("%w for a second state in %s", errNoRoom, s.paths.Layout().State)
 	}

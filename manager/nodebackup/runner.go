@@ -13,6 +13,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/capability"
 	"roundtable/internal/fsutil"
+	"roundtable/internal/nodehistory"
 	"roundtable/internal/panics"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
@@ -106,8 +107,10 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 		paths: paths, data: data, space: space, repos: repos,
 		unpacker: &unpacker{paths: paths, data: data, space: space, now: sys.now, step: sys.step, log: log},
 		alarm:    alarm, now: sys.now, step: sys.step, pause: sys.bootPause, log: log,
+		historyChanged: make(chan struct{}, 1),
 	}
 	s.dirty.Store(new(dirtyState))
+	s.history.Store(&nodehistory.Report{History: paths.History()})
 	b := &backups{
 		node: n, cfg: u.Config, clusterState: u.State, chosenProgram: u.Chosen,
 		paths: paths, data: data, space: space, repos: repos, newestUsable: s.newestUsable,
@@ -265,6 +268,9 @@ func (r *Runner) ReclaimSnapshots(dir string) (removed string, err error) {
 func (r *Runner) ReclaimAside(dir string) (removed string, err error) {
 	return r.data.ReclaimAside(dir)
 }
+
+// History returns the result of the last look at the history that the node keeps. It never blocks.
+func (r *Runner) History() nodehistory.Report { return *r.starter.history.Load() }
 
 // Kept describes the former data that only an operator removes.
 type Kept struct {

@@ -45,8 +45,8 @@ func (s *starter) preferRestore(exit node.Exit) bool {
 		return false
 	}
 	local, _ := s.newestUsable() // without one, a replay begins at block 1
-	c, _ := s.paths.Contents()
-	if len(conf.Repositories) == 0 || !restoreIsSooner(fsm.Backup{Of: fsm.Stored{Head: c.Last}}, local.Num) {
+	l, _ := readLogs(s.paths)
+	if len(conf.Repositories) == 0 || !restoreIsSooner(fsm.Backup{Of: fsm.Stored{Head: l.blocks.Last}}, local.Num) {
 		return false
 	}
 	state, known := s.clusterState()
@@ -58,7 +58,8 @@ func (s *starter) preferRestore(exit node.Exit) bool {
 		}
 	}
 	best, _ := operations.BestBackup(state, func(b fsm.Backup) bool {
-		return b.Of.ChainID == state.Cluster.ChainID && slices.Contains(conf.RepositoryNames(), b.Repository)
+		return b.Of.ChainID == state.Cluster.ChainID && slices.Contains(conf.RepositoryNames(), b.Repository) &&
+			l.takes(b)
 	}, func(fsm.Backup) bool { return false })
 	if !restoreIsSooner(best, local.Num) {
 		return false
@@ -76,18 +77,21 @@ func (s *starter) preferRestore(exit node.Exit) bool {
 func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 	cfg := func() *config.Config { return c }
 	paths := nodedata.Paths{Config: cfg}
-	data, err := paths.Contents()
+	l, err := readLogs(paths)
+	data := l.blocks
 	if err != nil || data.Empty() {
 		return "the node has no data to recover yet", err
 	}
 	const advice = "roundtable status says why none is made; see also node.snapshot_every"
-	usable := (&starter{now: time.Now, cfg: cfg, paths: paths}).usable(data)
+	usable := (&starter{now: time.Now, cfg: cfg, paths: paths}).usable(l)
 	usable = slices.DeleteFunc(usable, func(f node.SnapshotFile) bool { return snapshotfile.Verify(f.Path) != nil })
 	if len(usable) == 0 {
 		text := fmt.Sprintf("there is no chain snapshot: after a crash the node replays all %d blocks", data.Last)
 		switch {
 		case !data.Replayable():
 			return "", hint.New("no chain snapshot fits the block log: after a crash the node needs a backup", advice)
+		case !l.AllowsReplay():
+			return "", hint.New("after a crash the node waits: "+l.Needs(), advice)
 		case time.Duration(data.Last)*blockTime > restoreMargin:
 			return "", hint.New(text, advice)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/nodehistory"
 	"roundtable/internal/panics"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
@@ -38,6 +39,11 @@ type starter struct {
 
 	dirty        atomic.Pointer[dirtyState]
 	restoreFirst atomic.Bool // a restore was preferred for the current dirty state
+
+	history        atomic.Pointer[nodehistory.Report]
+	historyChanged chan struct{}             // capacity 1
+	rejection      atomic.Pointer[rejection] // see rejected
+	bootMisfit     atomic.Bool               // the source in [bootstrap] does not fit the node's history
 
 	mu              sync.Mutex  // taken before the lock of data, never after it
 	blocked         string      // why the node may not start yet; "" if it may
@@ -67,10 +73,11 @@ func (s *starter) run(ctx context.Context) {
 			s.log.Warn("cannot delete an unused download", logkey.Err, err)
 		}
 	}
-	var bootstraps sync.WaitGroup
-	defer bootstraps.Wait()
+	var all sync.WaitGroup
+	defer all.Wait()
 	defer panics.Recover(ctx)
-	bootstraps.Go(func() { s.serveBootstraps(ctx) })
+	all.Go(func() { s.serveBootstraps(ctx) })
+	all.Go(func() { s.reportHistory(ctx) })
 	s.follow(ctx)
 }
 

@@ -13,6 +13,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/backoff"
 	"roundtable/internal/nodeformat"
+	"roundtable/internal/nodehistory"
 	"roundtable/logkey"
 )
 
@@ -51,7 +52,8 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		return dirtyEvery, nil
 	}
 	s, _ = c.cluster.View()
-	backup, why := planDirty(s, c.id, c.backups.Repositories(), newestBlock(c.cluster.Peers()))
+	peers := c.cluster.Peers()
+	backup, why := planDirty(s, c.id, c.backups.Repositories(), newestBlock(peers), peers[c.id].Report.Watch.History.History)
 	switch {
 	case why == noBackup:
 		return dirtyEvery, c.raiseOnce(ctx, reason, why, "start the node from a chain snapshot, or let it sync from genesis")
@@ -98,10 +100,11 @@ func (c *dirtyController) raiseOnce(ctx context.Context, reason, why, hint strin
 }
 
 // planDirty returns the backup for an automatic restore of a member's node, or the reason to wait. Candidates are done
-// backups of the cluster's chain in the member's repositories. Those whose restore has failed on this member come last, and
+// backups of the cluster's chain in the member's repositories that cost its node no history.
+// Those whose restore has failed on this member come last, and
 // so do those beyond newest, the newest block that a node has reported, and those that its nodeos may be unable to read.
 // There is no restore while the member holds the lease or another operation works on its node.
-func planDirty(s *fsm.State, member string, repositories []string, newest uint32) (fsm.Backup, string) {
+func planDirty(s *fsm.State, member string, repositories []string, newest uint32, history nodehistory.History) (fsm.Backup, string) {
 	if l := s.Lease; l.Open() && l.Holder == member && l.Incarnation == s.Members[member].Incarnation {
 		return fsm.Backup{}, "it holds the lease"
 	}
@@ -121,7 +124,8 @@ func planDirty(s *fsm.State, member string, repositories []string, newest uint32
 		}
 	}
 	wanted := func(b fsm.Backup) bool {
-		return b.Of.ChainID == s.Cluster.ChainID && slices.Contains(repositories, b.Repository)
+		return b.Of.ChainID == s.Cluster.ChainID && slices.Contains(repositories, b.Repository) &&
+			history.AllowsBackup(b.Copies == fsm.CopiesSnapshot, b.Of.Head)
 	}
 	avoid := func(b fsm.Backup) bool { return failed[b.ID] || newest != 0 && b.Of.Head > newest }
 	best, ok := BestBackup(s, func(b fsm.Backup) bool {
@@ -130,7 +134,10 @@ func planDirty(s *fsm.State, member string, repositories []string, newest uint32
 	if !ok {
 		best, ok = BestBackup(s, wanted, avoid)
 	}
-	if !ok {
+	switch {
+	case !ok && history.Kept(): // status names the snapshots that would fit
+		return best, "no backup fits its history"
+	case !ok:
 		return best, noBackup
 	}
 	return best, ""

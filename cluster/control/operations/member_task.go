@@ -273,6 +273,8 @@ const settleTime = 5 * time.Minute
 
 // replace installs a backup's data in the node and checks the node. If the check fails, the previous data is restored.
 func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
+	own := c.cluster.Peers()[c.id].Report
+	t.ReplaceHistory = !t.Auto && (t.ReplaceHistory || own.Forked) // its logs would lead it back to that fork
 	limited, cancel := c.stoppedContext(ctx, j)
 	defer cancel()
 	begun, err := c.runWithNodeStopped(limited, j, func() error { return c.backups.Replace(limited, t, j.reportFirstHalf) })
@@ -289,7 +291,12 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 		if back := c.putBack(keep, t); back != nil {
 			return "", fmt.Errorf("%w; the node did not come back with its previous data either: %w", err, back)
 		}
-		return "", fmt.Errorf("%w; its node has its previous data again", err)
+		err = fmt.Errorf("%w; its node has its previous data again", err)
+		if h := own.Watch.History; h.Kept() && !t.Auto && !t.ReplaceHistory && !errors.Is(err, errCanceled) &&
+			h.AllowsBackup(t.Record.Copies == fsm.CopiesSnapshot, t.Record.Of.Head) {
+			err = hint.With(err, "if its logs are damaged or on a wrong fork, add --replace-history, which "+h.Loss())
+		}
+		return "", err
 	}
 	if err := c.backups.Settle(keep, t, false); err != nil {
 		c.log.Warn("cleaning up after the restore failed", "operation", j.op, logkey.Err, err)

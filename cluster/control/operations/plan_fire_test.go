@@ -13,6 +13,7 @@ import (
 	"roundtable/clock/due"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/nodehistory"
 )
 
 func TestNextDue(t *testing.T) {
@@ -476,7 +477,7 @@ func TestPlanDirty(t *testing.T) {
 			if c.change != nil {
 				c.change(s)
 			}
-			b, why := planDirty(s, "b", []string{"main"}, 100)
+			b, why := planDirty(s, "b", []string{"main"}, 100, nodehistory.History{})
 			if b.ID != c.want || why != c.reason {
 				t.Errorf("%q, %q", b.ID, why)
 			}

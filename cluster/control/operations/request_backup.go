@@ -32,6 +32,8 @@ type RestoreRequest struct {
 	Member string
 	Limit  time.Duration
 	Queue  time.Duration
+	// ReplaceHistory replaces the node's logs even if the backup fits them, as a node on a wrong fork needs.
+	ReplaceHistory bool
 }
 
 // VerifyRequest requests to check a backup.
@@ -68,7 +70,8 @@ func (m *Coordinator) Backup(ctx context.Context, r BackupRequest, key string) (
 
 // Restore starts a restore and returns the operation's id.
 func (m *Coordinator) Restore(ctx context.Context, r RestoreRequest, key string) (uint64, error) {
-	return m.startTask(ctx, fsm.KindRestore, fsm.Task{Backup: r.Backup, Member: r.Member}, r.Limit, r.Queue, key)
+	t := fsm.Task{Backup: r.Backup, Member: r.Member, ReplaceHistory: r.ReplaceHistory}
+	return m.startTask(ctx, fsm.KindRestore, t, r.Limit, r.Queue, key)
 }
 
 // Verify starts a verification and returns the operation's id.

@@ -8,6 +8,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/internal/nodedirs"
+	"roundtable/internal/nodehistory"
 	"roundtable/node"
 )
 
@@ -42,6 +43,15 @@ func (p Paths) history() string {
 	c := p.Config().Node
 	dirs, _ := nodedirs.Load(c.ConfigDir, c.DataDir, c.Args) // as for Layout
 	return dirs.StateHistory
+}
+
+// History is the history that the node keeps now.
+func (p Paths) History() nodehistory.History {
+	c := p.Config()
+	template, _ := c.Template()
+	n := nodehistory.Load(c.Node.ConfigDir, c.Node.DataDir, template, c.Node.Args)
+	n.Relay = c.Cluster.NoProducer && !c.Manager.Reader
+	return node.HistoryOf(n)
 }
 
 // Contents describes the data that the node has now.

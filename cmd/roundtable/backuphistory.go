@@ -1,0 +1,57 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+// keepsHistory reports whether the restore of a backup leaves a node's history whole. h may be nil.
+func keepsHistory(h *wire.NodeHistory, b wire.Backup) bool {
+	return h == nil || b.Kind == fsm.CopiesSnapshot && h.FitsTo != 0 && h.FitsFrom <= b.Head && b.Head <= h.FitsTo
+}
+
+// preferFitting returns the backups that leave the history of a member's node whole, or all if none does.
+func preferFitting(con *console, list []wire.Backup, m wire.Member) []wire.Backup {
+	fitting := slices.DeleteFunc(slices.Clone(list), func(b wire.Backup) bool { return !keepsHistory(m.History, b) })
+	if len(fitting) == 0 {
+		return list
+	}
+	if fitting[0].ID != list[0].ID {
+		con.err.Line("skipping newer backups: they would shorten the history of %s", m.ID)
+	}
+	return fitting
+}
+
+// announceHistory says what a restore does to the history of the member's node, if that keeps one. It does so even
+// with --yes.
+func announceHistory(
+	ctx context.Context, con *console, cl *client.Client, id string, req wire.RestoreRequest,
+) (stateOnly bool, err error) {
+	m, err := cl.Member(ctx, req.Member)
+	if err != nil || m.History == nil {
+		return false, err
+	}
+	b, err := cl.Backup(ctx, id)
+	if err != nil {
+		return false, err
+	}
+	h := m.History
+	keeps := strings.Join(h.Keeps, ", ")
+	if keepsHistory(h, b) && !req.ReplaceHistory {
+		con.err.Line("the snapshot fits the history of %s (%s), so only the state is replaced; "+
+			"if the node turns out to be on another fork, the restore %s", m.ID, keeps, h.Loss)
+		return true, nil
+	}
+	instead := ""
+	if h.FitsTo != 0 && !req.ReplaceHistory {
+		instead = fmt.Sprintf("; a snapshot of a block from %d to %d would keep it", h.FitsFrom, h.FitsTo)
+	}
+	con.err.Line("warning: this restore shortens the history of %s (%s): it %s%s", m.ID, keeps, h.Loss, instead)
+	return false, nil
+}

@@ -1,0 +1,121 @@
+// Package nodehistory defines the history that a node keeps, and the chain snapshots that fit it. History is what no
+// backup holds and only a replay from the genesis brings back: state history, traces, and a relay's full block log.
+// A snapshot fits if nodeos can go on from it without losing a block of these logs or leaving a gap in them.
+//
+// The package only reads. Begin with history.go; read.go looks at a node's files.
+package nodehistory
+
+import (
+	"fmt"
+	"math"
+	"strings"
+)
+
+// Kinds is a set of the logs that count as history.
+type Kinds uint8
+
+// The kinds of history. The values are part of the members' reports.
+const (
+	BlockLog Kinds = 1 << iota // of a relay, from block 1
+	StateHistory
+	Traces
+)
+
+// Names lists the kinds for people.
+func (k Kinds) Names() (names []string) {
+	for i, name := range []string{"full block log", "state history", "traces"} {
+		if k&(1<<i) != 0 {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// String names the kinds in a sentence, such as "state history and traces".
+func (k Kinds) String() string {
+	names := k.Names()
+	if len(names) < 2 {
+		return strings.Join(names, "")
+	}
+	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
+}
+
+// Range is the blocks from From to To. It is empty if To is 0 or less than From.
+type Range struct {
+	From uint32 `json:"f,omitempty"`
+	To   uint32 `json:"t,omitempty"`
+}
+
+// everything is the Range of a log that allows any snapshot.
+var everything = Range{To: math.MaxUint32}
+
+// continuing returns the snapshots from which a log of the blocks first to last goes on without a gap.
+func continuing(first, last uint32) Range { return Range{max(first, 1) - 1, last} }
+
+// Empty reports whether the range has no block.
+func (r Range) Empty() bool { return r.To == 0 || r.To < r.From }
+
+// Has reports whether a block is in the range.
+func (r Range) Has(num uint32) bool { return num != 0 && r.From <= num && num <= r.To }
+
+func (r Range) intersect(other Range) Range {
+	return Range{max(r.From, other.From), min(r.To, other.To)}
+}
+
+// String completes "a chain snapshot of".
+func (r Range) String() string { return fmt.Sprintf("a block from %d to %d", max(r.From, 1), r.To) }
+
+// History is the history that a node keeps. The zero value is a node without one. The JSON keys are short because it
+// travels in the members' reports.
+type History struct {
+	Kinds Kinds `json:"k,omitempty"`
+	Fit   Range `json:"r,omitzero"` // the blocks whose snapshots fit; empty if one of the logs cannot be read
+}
+
+// Kept reports whether the node keeps a history.
+func (h History) Kept() bool { return h.Kinds != 0 }
+
+// Allows reports whether the node loses no history if its state is rebuilt from the snapshot of a block.
+func (h History) Allows(num uint32) bool { return !h.Kept() || h.Fit.Has(num) }
+
+// AllowsReplay is Allows for a replay from the genesis.
+func (h History) AllowsReplay() bool { return h.Allows(1) }
+
+// AllowsBackup is Allows for a backup with that head. A data backup always replaces the logs.
+func (h History) AllowsBackup(snapshot bool, head uint32) bool {
+	return !h.Kept() || snapshot && h.Fit.Has(head)
+}
+
+// Needs says which snapshots fit.
+func (h History) Needs() string {
+	if h.Fit.Empty() {
+		return "no chain snapshot fits, because a log cannot be read or the logs have no block in common"
+	}
+	return "only a chain snapshot of " + h.Fit.String() + " fits"
+}
+
+// Loss says what happens to the history if all of the node's data is replaced. It completes "the restore".
+func (h History) Loss() string {
+	text := "sets the node's block log aside"
+	if h.Kinds&StateHistory != 0 {
+		text = "sets the node's block log and state history aside"
+	}
+	if h.Kinds&Traces != 0 {
+		text += ", and may leave a gap in its traces"
+	}
+	return text
+}
+
+// Report is what a member tells the others about its node's history.
+type Report struct {
+	History
+	// Folder is set while the node is down for lack of a snapshot that fits. It is where to put one.
+	Folder string `json:"d,omitempty"`
+	// Rejected means that nodeos has refused the block log as it is now.
+	Rejected bool `json:"x,omitempty"`
+	// Bootstrap means that the node is down because the source in [bootstrap] does not fit.
+	Bootstrap bool `json:"b,omitempty"`
+}
+
+// Waits reports whether the node is down until its state can be rebuilt without a loss of history.
+func (r Report) Waits() bool { return r.Folder != "" }

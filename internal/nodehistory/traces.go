@@ -1,0 +1,62 @@
+package nodehistory
+
+import (
+	"encoding/binary"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// The format of a slice's index (fact 70): a version, then entries that each begin with their kind.
+const (
+	traceVersion = 1
+
+	blockEntry, blockEntrySize = 0, 1 + 32 + 4 + 8 // block id, number, position
+	libEntry, libEntrySize     = 1, 1 + 4
+)
+
+// lastTrace returns the highest block that the trace API has stored. Traces put no lower limit on a snapshot, because
+// nodeos stores a block again if it executes it again.
+func lastTrace(dir string) (uint32, error) {
+	names, err := list(dir)
+	if err != nil {
+		return 0, err
+	}
+	indexed := false
+	for _, name := range slices.Backward(names) { // their numbers have a fixed width
+		if !strings.HasPrefix(name, "trace_index_") || !strings.HasSuffix(name, ".log") {
+			continue
+		}
+		indexed = true
+		if last, err := lastInSlice(filepath.Join(dir, name)); err != nil || last != 0 {
+			return last, err
+		}
+	}
+	if !indexed && slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "trace_") }) {
+		return 0, fmt.Errorf("the traces in %s have no index", dir)
+	}
+	return 0, errNoBlocks
+}
+
+// lastInSlice returns the highest block in the index of a slice, 0 for none. It ignores a torn end.
+func lastInSlice(path string) (last uint32, err error) {
+	b, err := os.ReadFile(path)
+	if err != nil || len(b) < 4 {
+		return 0, err
+	}
+	if version := binary.LittleEndian.Uint32(b); version != traceVersion {
+		return 0, fmt.Errorf("%s has the unknown version %d", path, version)
+	}
+	for b = b[4:]; ; {
+		switch {
+		case len(b) >= blockEntrySize && b[0] == blockEntry:
+			last, b = max(last, binary.LittleEndian.Uint32(b[1+32:])), b[blockEntrySize:]
+		case len(b) >= libEntrySize && b[0] == libEntry:
+			b = b[libEntrySize:]
+		default:
+			return last, nil
+		}
+	}
+}

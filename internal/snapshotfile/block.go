@@ -1,0 +1,69 @@
+package snapshotfile
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/hex"
+	"io"
+	"os"
+)
+
+// The sections that name a snapshot's block (fact 71).
+const (
+	headerSection = "eosio::chain::chain_snapshot_header\x00"
+	blockSection  = "eosio::chain::block_state\x00"
+
+	firstSpringVersion = 7
+	sectionHead        = 1 << 20 // bytes of a section that are searched; the block's id comes early
+	previousAfterID    = 32 + 14 // the id is followed by the block's header, which names its predecessor
+)
+
+// Block returns the number and the id of the block at which a chain snapshot was made, whatever the file's name. It
+// returns 0 and "" if the file does not tell.
+func Block(path string) (num uint32, id string) {
+	f, err := os.Open(path)
+	if err != nil {
+		return 0, ""
+	}
+	defer f.Close()
+	header, state := section(f, headerSection), section(f, blockSection)
+	if len(header) < 4 || len(state) < 6 {
+		return 0, ""
+	}
+	switch spring := binary.LittleEndian.Uint32(header) >= firstSpringVersion; {
+	case !spring:
+		num = binary.LittleEndian.Uint32(state)
+	case state[0] == 1: // the state from before Savanna is present
+		num = binary.LittleEndian.Uint32(state[1:])
+	default:
+		num = binary.BigEndian.Uint32(state[2:])
+	}
+	for ; num > 0 && len(state) >= previousAfterID+4; state = state[1:] {
+		if binary.BigEndian.Uint32(state) == num && binary.BigEndian.Uint32(state[previousAfterID:]) == num-1 {
+			return num, hex.EncodeToString(state[:32])
+		}
+	}
+	return 0, ""
+}
+
+// section returns the beginning of the rows in a section, nil if there is no such section. Each has its size, its
+// number of rows and its name.
+func section(f *os.File, name string) []byte {
+	head := make([]byte, 16+len(name))
+	if _, err := f.ReadAt(head, 0); err != nil || !bytes.HasPrefix(head, []byte(Magic)) {
+		return nil
+	}
+	for at := int64(8); ; {
+		_, err := f.ReadAt(head, at)
+		size := int64(binary.LittleEndian.Uint64(head))
+		if err != nil || size <= 0 {
+			return nil
+		}
+		if string(head[16:]) == name {
+			length := min(max(size+8-int64(len(head)), 0), sectionHead)
+			rows, _ := io.ReadAll(io.NewSectionReader(f, at+int64(len(head)), length)) // what is missing tells nothing
+			return rows
+		}
+		at += 8 + size
+	}
+}

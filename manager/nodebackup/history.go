@@ -1,0 +1,181 @@
+package nodebackup
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/fsm"
+	"roundtable/internal/nodehistory"
+	"roundtable/internal/panics"
+	"roundtable/internal/snapshotfile"
+	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/node"
+)
+
+// Nothing automatic shortens the history that a node keeps (package nodehistory). Every path that rebuilds a state asks
+// logs.fits. If no snapshot fits, a node with a history waits, and its report says what it needs.
+
+// logs are the node's logs as they are on disk.
+type logs struct {
+	nodehistory.History
+	blocks node.Contents
+	layout node.Layout
+}
+
+// readLogs looks at the node's logs. Even with an error it returns the history, which then fits no snapshot.
+func readLogs(paths nodedata.Paths) (logs, error) {
+	c, err := paths.Contents()
+	return logs{paths.History(), c, paths.Layout()}, err
+}
+
+// fits reports whether nodeos can rebuild its state from a chain snapshot while all logs stay in place. It needs the
+// snapshot's block, or the one after it, in the block log.
+func (l logs) fits(f node.SnapshotFile) bool {
+	c := l.blocks
+	switch {
+	case f.Num == 0: // nodeos refuses one beyond the block log, but would leave a gap in a log that ends earlier
+		return l.Allows(c.Last)
+	case c.Last != 0 && (f.Num > c.Last || f.Num+1 < c.First), !l.Allows(f.Num):
+		return false
+	}
+	own := l.layout.BlockID(f.Num)
+	return own == "" || f.ID == "" || own == f.ID
+}
+
+// takes reports whether a backup can be restored without a loss of history.
+func (l logs) takes(b fsm.Backup) bool {
+	return !l.Kept() || b.Copies == fsm.CopiesSnapshot && l.fits(node.SnapshotFile{Num: b.Of.Head, ID: b.Of.HeadID})
+}
+
+// misfitError refuses a source that would shorten the node's history.
+type misfitError struct {
+	source  string
+	history nodehistory.History
+}
+
+func (e *misfitError) Error() string {
+	return fmt.Sprintf("%s does not continue the node's %s: %s", e.source, e.history.Kinds, e.history.Needs())
+}
+
+// describeSnapshot returns a chain snapshot with the block that the file itself names, if it does.
+func describeSnapshot(path string) node.SnapshotFile {
+	f := node.SnapshotFile{Path: path}
+	if info, err := os.Stat(path); err == nil {
+		f.Size = info.Size()
+	}
+	f.Num, f.ID = snapshotfile.Block(path)
+	return f
+}
+
+// givenSnapshots lists the files in a folder that an operator may have put there as chain snapshots, by any name.
+func givenSnapshots(dir string) (paths []string) {
+	entries, _ := os.ReadDir(dir) // it need not exist
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), ".bin") && !strings.HasPrefix(e.Name(), ".") {
+			paths = append(paths, filepath.Join(dir, e.Name()))
+		}
+	}
+	return paths
+}
+
+// rejection is a block log that nodeos has refused. It ends when somebody changes the log.
+type rejection struct {
+	log, index time.Time // when they were last modified
+	restored   bool      // a backup did not help either
+}
+
+func rejectionOf(l node.Layout) rejection {
+	return rejection{
+		log: modTime(filepath.Join(l.Blocks, "blocks.log")), index: modTime(filepath.Join(l.Blocks, "blocks.index")),
+	}
+}
+
+// rejected returns the rejection of the present block log, nil if there is none.
+func (s *starter) rejected() *rejection {
+	r := s.rejection.Load()
+	if r == nil {
+		return nil
+	}
+	if now := rejectionOf(s.paths.Layout()); !now.log.Equal(r.log) || !now.index.Equal(r.index) {
+		return nil
+	}
+	return r
+}
+
+// noteRejection records that nodeos has refused the block log of a node with a history. Once the log has been mended,
+// the snapshots that failed with it get another chance. The caller holds s.mu.
+func (s *starter) noteRejection(exit node.Exit, swap nodedata.Swap) {
+	known := s.rejected()
+	if known == nil && s.rejection.Swap(nil) != nil {
+		s.failedSnapshots = nil
+	}
+	if exit.Cause == node.CauseCorruptBlocks && s.paths.History().Kept() {
+		r := rejectionOf(s.paths.Layout())
+		r.restored = known != nil && known.restored || swap.Operation != 0 && !unlinkable(exit)
+		s.rejection.Store(&r)
+	}
+}
+
+// unlinkable reports that the block log does not continue the state: they are on different forks.
+func unlinkable(e node.Exit) bool {
+	return e.Cause == node.CauseCorruptBlocks && slices.ContainsFunc(e.Lines, func(line string) bool {
+		return strings.Contains(line, "unlinkable_block_exception")
+	})
+}
+
+const (
+	historyInterval = 10 * time.Second // between two looks at the logs of a node whose process does not change
+	retryTime       = 20 * time.Second // a waiting node is tried again and again; such a start has failed by then
+)
+
+// reportHistory keeps s.history up to date until ctx ends.
+func (s *starter) reportHistory(ctx context.Context) {
+	defer panics.Recover(ctx)
+	for ctx.Err() == nil {
+		st, changed := s.node.Supervisor.Watch()
+		s.history.Store(s.historyReport(st))
+		select {
+		case <-changed:
+		case <-s.historyChanged:
+		case <-time.After(historyInterval):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// historyReport describes the node's history, and whether the node waits because of it.
+func (s *starter) historyReport(st node.Status) *nodehistory.Report {
+	l, _ := readLogs(s.paths) // the history allows for an error
+	r := &nodehistory.Report{History: l.History}
+	if !l.Kept() || st.State == node.StateRunning {
+		return r
+	}
+	r.Rejected, r.Bootstrap = s.rejected() != nil, s.bootMisfit.Load()
+	if r.Bootstrap || s.lacksSnapshot(st, l) {
+		r.Folder = l.layout.Snapshots
+	}
+	return r
+}
+
+// lacksSnapshot reports whether the node is down because it has no state, and nothing to rebuild one from.
+func (s *starter) lacksSnapshot(st node.Status, l logs) bool {
+	tx := s.lock()
+	defer s.unlock(tx)
+	if _, unsettled := tx.Unsettled(); unsettled || st.Replaying || st.LastExit == nil {
+		return false
+	}
+	switch st.State {
+	case node.StateFailed, node.StateBackoff:
+		stateless := !l.blocks.Memory && !l.blocks.Replayable()
+		return (stateless || st.State == node.StateFailed && st.LastExit.Damaged()) && len(s.usable(l)) == 0
+	case node.StateStarting:
+		return s.history.Load().Waits() && s.now().Sub(st.StartedAt) < retryTime
+	default:
+		return false
+	}
+}

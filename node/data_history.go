@@ -1,0 +1,63 @@
+package node
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+
+	"roundtable/internal/nodehistory"
+)
+
+// HistoryOf returns the history that a node keeps. A block log that cannot be inspected counts as one of unknown
+// blocks.
+func HistoryOf(n nodehistory.Node) nodehistory.History {
+	c, err := layoutOf(n.Dirs).Holds()
+	return n.Read(nodehistory.Blocks{First: c.First, Last: c.Last, Pruned: c.Pruned, Unknown: c.Unindexed || err != nil})
+}
+
+// The positions of fields in a block's header, with which each block in the log begins (fact 71).
+const (
+	headerPrevious  = 4 + 8 + 2
+	headerProducers = headerPrevious + 3*32 + 4 // an optional schedule; the extensions follow
+)
+
+// BlockID returns the id that the block log has for a block, or for the one before its first. It returns "" if the log
+// does not tell, as a pruned one never does.
+func (l Layout) BlockID(num uint32) string {
+	for _, log := range l.logFiles() {
+		if next := readBlock(log, num+1); follows(next, num) {
+			return hex.EncodeToString(next[headerPrevious:][:32])
+		}
+		if block := readBlock(log, num); follows(block, num-1) {
+			if size := headerSize(block); size > 0 {
+				id := sha256.Sum256(block[:size])
+				binary.BigEndian.PutUint32(id[:], num)
+				return hex.EncodeToString(id[:])
+			}
+		}
+	}
+	return ""
+}
+
+// follows reports whether bytes begin with the header of the block after num.
+func follows(block []byte, num uint32) bool {
+	return len(block) > headerProducers+1 && binary.BigEndian.Uint32(block[headerPrevious:]) == num
+}
+
+// headerSize returns the length of a block's header; 0 if it is cut off, or has a schedule in the format of old chains.
+func headerSize(block []byte) int {
+	at := headerProducers + 1
+	count, n := binary.Uvarint(block[at:])
+	if block[headerProducers] != 0 || n <= 0 {
+		return 0
+	}
+	for at += n; count > 0; count-- {
+		at += 2 // the extension's type
+		size, n := binary.Uvarint(block[min(at, len(block)):])
+		if n <= 0 || size > uint64(len(block)-at-n) {
+			return 0
+		}
+		at += n + int(size)
+	}
+	return at
+}
