@@ -49,6 +49,7 @@ func (s *starter) takeBackBootstrap(tx nodedata.Tx, swap nodedata.Swap, exit nod
 	s.log.Error("the node does not start from the snapshot and its logs", "from", swap.Backup, logkey.Reason, exit.String())
 	s.failedSnapshots.add(s.now(), []string{swap.Snapshot})
 	s.blocked = "nodeos has refused the " + swap.Backup
+	s.bootMisfit.Store(true)
 	return tx.Revert()
 }
 

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -62,15 +64,24 @@ func (e *misfitError) Error() string {
 	return fmt.Sprintf("%s does not continue the node's %s: %s", e.source, e.history.Kinds, e.history.Needs())
 }
 
-// describeSnapshot returns a chain snapshot with the block that the file itself names, if it does.
+// describeSnapshot returns a chain snapshot with its block, if the file or its name tells.
 func describeSnapshot(path string) node.SnapshotFile {
 	f := node.SnapshotFile{Path: path}
 	if info, err := os.Stat(path); err == nil {
 		f.Size = info.Size()
 	}
-	f.Num, f.ID = snapshotfile.Block(path)
+	if f.Num, f.ID = snapshotfile.Block(path); f.Num != 0 {
+		return f
+	}
+	if m := snapshotName.FindStringSubmatch(filepath.Base(path)); m != nil {
+		num, _ := strconv.ParseUint(m[1][:8], 16, 32) // the pattern allows nothing else
+		f.Num, f.ID = uint32(num), m[1]
+	}
 	return f
 }
+
+// snapshotName matches the name that nodeos gives a chain snapshot, with the id of its block.
+var snapshotName = regexp.MustCompile(`^snapshot-([0-9a-f]{64})\.bin$`)
 
 // givenSnapshots lists the files in a folder that an operator may have put there as chain snapshots, by any name.
 func givenSnapshots(dir string) (paths []string) {

@@ -188,7 +188,9 @@ func TestBootstrapOfANodeWithHistory(t *testing.T) {
 	r.End()
 	before := r.runner.paths.History()
 
-	r.Cfg.Bootstrap = config.Bootstrap{Snapshot: early}
+	nameless := filepath.Join(t.TempDir(), "today.bin") // the stand-in's snapshots do not tell their block: nodeos judges
+	r.copyFile(early, nameless)
+	r.Cfg.Bootstrap = config.Bootstrap{Snapshot: nameless}
 	if err := r.OpenHome(); err != nil {
 		t.Fatal(err)
 	}
