@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -34,6 +36,9 @@ func announceHistory(
 	ctx context.Context, con *console, cl *client.Client, id string, req wire.RestoreRequest,
 ) (stateOnly bool, err error) {
 	m, err := cl.Member(ctx, req.Member)
+	if e, ok := errors.AsType[*wire.Error](err); ok && e.Status == http.StatusNotFound {
+		return false, nil // the restore itself is refused, with a better hint
+	}
 	if err != nil || m.History == nil {
 		return false, err
 	}
