@@ -63,7 +63,7 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	c.next = c.now().Add(backoff.Delay(dirtyAgain, dirtyMost, c.tries))
 	c.tries++
 	t := fsm.Task{Member: c.id, Auto: true, Backup: backup.ID, Repository: backup.Repository, Limit: c.taskTime(fsm.KindRestore, 0).Milliseconds()}
-	if t.Prompt = true; s.Understood(fsm.StartOperation{Task: &t}) != nil {
+	if t.Prompt = s.MayRestorePromptly(c.id, c.now().UnixMilli()); s.Understood(fsm.StartOperation{Task: &t}) != nil {
 		t.Prompt = false
 	}
 	err := control.Propose(ctx, c.cluster, c.newTask(fsm.KindRestore, t, 0), "")
@@ -117,8 +117,8 @@ func planDirty(s *fsm.State, member string, repositories []string, newest uint32
 	if s.Cluster.ChainID == "" {
 		return fsm.Backup{}, "the cluster's chain is not known"
 	}
-	failed := map[string]bool{} // as far as the state remembers operations
-	for _, o := range s.Operations {
+	failed := map[string]bool{}
+	for _, o := range s.Remembered() {
 		if o.Kind == fsm.KindRestore && o.Task.Member == member && (o.Outcome == fsm.Failed || o.Outcome == fsm.Expired) {
 			failed[o.Task.Backup] = true
 		}
