@@ -36,7 +36,7 @@ func announceHistory(
 	ctx context.Context, con *console, cl *client.Client, id string, req wire.RestoreRequest,
 ) (stateOnly bool, err error) {
 	m, err := cl.Member(ctx, req.Member)
-	if e, ok := errors.AsType[*wire.Error](err); ok && e.Status == http.StatusNotFound {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
 		return false, nil // the restore itself is refused, with a better hint
 	}
 	if err != nil || m.History == nil {
