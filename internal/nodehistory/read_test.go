@@ -82,7 +82,7 @@ func TestRead(t *testing.T) {
 			traces, files{slice: append(traceIndex(39, 40, 38), 0, 7), "traces/trace_index_0000010000-0000020000.log": nil},
 			full, false, History{Traces, Range{0, 40}},
 		},
-		"traces without an index": {traces, files{"traces/trace_0000000000-0000010000.log": nil}, full, false, History{Kinds: Traces}},
+		"traces of an unknown format": {traces, files{slice: []byte("junk")}, full, false, History{Kinds: Traces}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

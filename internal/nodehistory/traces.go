@@ -24,20 +24,15 @@ func lastTrace(dir string) (uint32, error) {
 	if err != nil {
 		return 0, err
 	}
-	indexed := false
 	for _, name := range slices.Backward(names) { // their numbers have a fixed width
 		if !strings.HasPrefix(name, "trace_index_") || !strings.HasSuffix(name, ".log") {
 			continue
 		}
-		indexed = true
 		if last, err := lastInSlice(filepath.Join(dir, name)); err != nil || last != 0 {
 			return last, err
 		}
 	}
-	if !indexed && slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "trace_") }) {
-		return 0, fmt.Errorf("the traces in %s have no index", dir)
-	}
-	return 0, errNoBlocks
+	return 0, errNoBlocks // nodeos serves only what an index lists
 }
 
 // lastInSlice returns the highest block in the index of a slice, 0 for none. It ignores a torn end.
