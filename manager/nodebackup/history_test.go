@@ -236,3 +236,32 @@ func TestATornStateHistoryIsRebuilt(t *testing.T) {
 	r.grow(before.Fit.To)
 	r.expectHistory(before)
 }
+
+func TestOnlyAnOperatorTakesANodeOffItsFork(t *testing.T) {
+	t.Parallel()
+	r, _ := withHistory(t)
+	other := r.beside(t) // it makes other blocks from the same genesis
+	other.Up()
+	other.grow(r.runner.paths.History().Fit.From)
+	shot := task(1, fsm.KindBackup, fsm.CopiesSnapshot, "20260101-000000-fork")
+	of := other.backUp(shot)
+	r.head(of.Head + 3)
+	if err := r.Supervisor.Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	before := r.runner.paths.History()
+
+	auto := restoreOf(2, shot, of, true)
+	if err := errors.Join(r.runner.Fetch(t.Context(), auto, quiet), r.runner.Replace(t.Context(), auto, quiet)); err == nil {
+		t.Error("got an automatic restore of another fork, want an error")
+	}
+	if err := r.runner.Settle(t.Context(), auto, true); err != nil {
+		t.Fatal(err)
+	}
+	r.expectHistory(before)
+
+	r.restore(restoreOf(3, shot, of, false))
+	if got := r.head(0); got.HeadID != of.HeadID {
+		t.Errorf("got the head %s, want the snapshot's block %s", got.HeadID, of.HeadID)
+	}
+}
