@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"time"
 )
 
 func TestBlockID(t *testing.T) {
@@ -33,6 +34,18 @@ func TestBlockID(t *testing.T) {
 		if got := l.BlockID(num); got != id {
 			t.Errorf("block %d: got the id %q, want %q", num, got, id)
 		}
+	}
+}
+
+func TestATornHistoryRightAfterARebuildWaitsItsTurn(t *testing.T) {
+	s := &Supervisor{cfg: Config{Rescue: func(Exit) (bool, string) { return true, "" }}}
+	exit := Exit{Cause: CauseTornHistory, up: true}
+	if !s.outside(t.Context(), exit) {
+		t.Error("got no rescue of a torn history, want one")
+	}
+	exit.rebuilt = time.Minute
+	if next, _ := s.recovery(plan{}, exit); s.outside(t.Context(), exit) || next.replay {
+		t.Error("got another rebuild at once, want a pause first")
 	}
 }
 

@@ -100,7 +100,8 @@ func (n Node) mayBeFull(b Blocks) bool {
 	}
 	return slices.ContainsFunc([]string{n.Dirs.RetainedBlocks, n.Dirs.ArchivedBlocks}, func(dir string) bool {
 		names, err := list(dir)
-		return err != nil || slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "blocks-1-") })
+		first := func(name string) bool { return strings.HasPrefix(name, "blocks-1-") }
+		return err != nil || slices.ContainsFunc(names, first)
 	})
 }
 

@@ -50,21 +50,48 @@ func TestRead(t *testing.T) {
 		relay  bool
 		want   History
 	}{
-		"a producer":                   {"#", nil, full, false, History{}},
-		"a relay":                      {"#", nil, full, true, History{BlockLog, Range{0, 55}}},
-		"a relay from a snapshot":      {"#", nil, Blocks{First: 9, Last: 55}, true, History{}},
-		"a relay with a pruned log":    {"#", nil, Blocks{First: 1, Last: 55, Pruned: true}, true, History{}},
-		"a relay with an unknown log":  {"#", nil, Blocks{Unknown: true}, true, History{Kinds: BlockLog}},
-		"a plugin that is off":         {"trace-history = true", files{path + ".log": log, slice: traceIndex(5)}, full, false, History{}},
-		"a plugin without a log":       {ship + traces, nil, full, false, History{}},
-		"no config.ini yet":            {"", files{path + ".log": log}, full, false, History{StateHistory, Range{10, 55}}},
-		"a log beyond the block log":   {ship, files{path + ".log": log}, full, false, History{StateHistory, Range{10, 55}}},
-		"no block log":                 {ship, files{path + ".log": log}, Blocks{}, false, History{StateHistory, Range{10, 60}}},
-		"a block log that begins late": {ship, files{path + ".log": log}, Blocks{First: 30, Last: 55}, false, History{StateHistory, Range{29, 55}}},
-		"a torn log":                   {ship, files{path + ".log": log[:len(log)/2+9], path + ".index": index}, full, false, History{StateHistory, Range{10, 35}}},
-		"a torn log without its index": {ship, files{path + ".log": log[:len(log)/2+9]}, full, false, History{StateHistory, Range{10, 35}}},
-		"a pruned log":                 {ship, files{path + ".log": pruned}, full, false, History{StateHistory, Range{40, 55}}},
-		"an unreadable log":            {ship, files{path + ".log": []byte("junk")}, full, false, History{StateHistory, Range{0, 0}}},
+		"a producer":                  {"#", nil, full, false, History{}},
+		"a relay":                     {"#", nil, full, true, History{BlockLog, Range{0, 55}}},
+		"a relay from a snapshot":     {"#", nil, Blocks{First: 9, Last: 55}, true, History{}},
+		"a relay with a pruned log":   {"#", nil, Blocks{First: 1, Last: 55, Pruned: true}, true, History{}},
+		"a relay with an unknown log": {"#", nil, Blocks{Unknown: true}, true, History{Kinds: BlockLog}},
+		"a plugin that is off": {
+			"trace-history = true", files{path + ".log": log, slice: traceIndex(5)}, full, false,
+			History{},
+		},
+		"a plugin without a log": {ship + traces, nil, full, false, History{}},
+		"no config.ini yet": {
+			"", files{path + ".log": log}, full, false,
+			History{StateHistory, Range{10, 55}},
+		},
+		"a log beyond the block log": {
+			ship, files{path + ".log": log}, full, false,
+			History{StateHistory, Range{10, 55}},
+		},
+		"no block log": {
+			ship, files{path + ".log": log}, Blocks{}, false,
+			History{StateHistory, Range{10, 60}},
+		},
+		"a block log that begins late": {
+			ship, files{path + ".log": log}, Blocks{First: 30, Last: 55}, false,
+			History{StateHistory, Range{29, 55}},
+		},
+		"a torn log": {
+			ship, files{path + ".log": log[:len(log)/2+9], path + ".index": index}, full, false,
+			History{StateHistory, Range{10, 35}},
+		},
+		"a torn log without its index": {
+			ship, files{path + ".log": log[:len(log)/2+9]}, full, false,
+			History{StateHistory, Range{10, 35}},
+		},
+		"a pruned log": {
+			ship, files{path + ".log": pruned}, full, false,
+			History{StateHistory, Range{40, 55}},
+		},
+		"an unreadable log": {
+			ship, files{path + ".log": []byte("junk")}, full, false,
+			History{StateHistory, Range{0, 0}},
+		},
 		"a relay with an archive": {
 			"blocks-log-stride = 10", files{"blocks/archive/blocks-1-10.log": nil}, Blocks{First: 11, Last: 55}, true,
 			History{BlockLog, Range{10, 55}},
@@ -75,7 +102,10 @@ func TestRead(t *testing.T) {
 		},
 		"strides in a folder of their own": {
 			ship + "state-history-dir = ship\nstate-history-stride = 10",
-			files{"ship/trace_history.log": nil, "ship/retained/trace_history-3-10.log": nil, "ship/retained/trace_history-11-20.log": nil},
+			files{
+				"ship/trace_history.log":               nil,
+				"ship/retained/trace_history-3-10.log": nil, "ship/retained/trace_history-11-20.log": nil,
+			},
 			full, false, History{StateHistory, Range{2, 20}},
 		},
 		"traces that were replayed and torn": {

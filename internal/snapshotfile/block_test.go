@@ -26,7 +26,8 @@ func TestBlock(t *testing.T) {
 		"cut off":        {8, append([]byte{0, 1}, id...), 0},
 	} {
 		file := []byte(Magic + "\x01\x00\x00\x00")
-		for _, s := range []string{headerSection + string(le.AppendUint32(nil, c.version)), "other\x00", blockSection + string(c.state)} {
+		header := headerSection + string(le.AppendUint32(nil, c.version))
+		for _, s := range []string{header, "other\x00", blockSection + string(c.state)} {
 			file = append(le.AppendUint64(le.AppendUint64(file, uint64(8+len(s))), 1), s...)
 		}
 		path := filepath.Join(t.TempDir(), "today.bin")

@@ -114,7 +114,7 @@ func TestANodeWithHistoryWaitsForASnapshotThatFits(t *testing.T) {
 	r.expectHistory(before)
 
 	r.copyFile(fitting, filepath.Join(folder, "today.bin"))
-	r.Node.OrderStart() // instead of waiting for the next attempt
+	r.OrderStart() // instead of waiting for the next attempt
 	r.grow(r.comesBack(pid).HeadNum)
 	r.expectHistory(before)
 }
@@ -131,7 +131,7 @@ func TestARejectedBlockLogStaysUntilItIsMended(t *testing.T) {
 	before := r.runner.paths.History()
 	index := noderig.Must[[]byte](t)(os.ReadFile(r.runner.paths.Data("blocks", "blocks.index")))
 	r.File("blocks/blocks.index", string(bytes.Repeat([]byte{0xff}, len(index))), r.Cfg.Node.DataDir+"/")
-	r.Node.OrderStart()
+	r.OrderStart()
 	if got := r.waitsForSnapshot(); !got.Rejected {
 		t.Errorf("got the report %+v, want a rejected block log", got)
 	}
@@ -139,7 +139,7 @@ func TestARejectedBlockLogStaysUntilItIsMended(t *testing.T) {
 
 	r.File("blocks/blocks.index", string(index), r.Cfg.Node.DataDir+"/")
 	r.File("state/chain_head.dat", "damaged", r.Cfg.Node.DataDir+"/") // so that it needs the snapshot that has failed
-	r.Node.OrderStart()
+	r.OrderStart()
 	r.comesBack(pid)
 	r.expectHistory(before)
 }
