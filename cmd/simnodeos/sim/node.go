@@ -140,8 +140,12 @@ func (n *Node) run(argErr error) int {
 func print1(text string) { _, _ = os.Stdout.WriteString(text) }
 
 // signals arranges SIGTERM and SIGINT (quit), SIGHUP (logging.json again) and SIGPIPE, which nodeos takes as quit when sent by
-// hand. They act on the main thread, so a blocked one does not see them.
+// hand. They act on the main thread, so a blocked one does not see them. SIGSEGV and SIGABRT from outside end the process
+// at once: Go would exit with 2, which is nodeos' code for a dirty state.
 func (n *Node) signals() {
+	fatal := make(chan os.Signal, 1)
+	signal.Notify(fatal, syscall.SIGSEGV, syscall.SIGABRT)
+	go func() { dieOf((<-fatal).(syscall.Signal)) }()
 	ch := make(chan os.Signal, 8)
 	signal.Notify(ch, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
 	go func() {
