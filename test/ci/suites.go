@@ -82,6 +82,7 @@ var fullTier = []suite{
 	}},
 	{"episodes", []step{
 		{flags: "-parallel=6", tests: []selection{{packages: "test/episodes", names: "KnownEpisodes"}}},
+		{tests: []selection{{packages: "test/episodes", names: "TheDefaultWaitOutlastsALateCrash"}}},
 		{flags: "-parallel=6", env: freshSeeds, tests: []selection{{packages: "test/episodes"}}},
 		{extra: true, flags: "-parallel=6", env: append(freshSeeds, "ROUNDTABLE_TEST_NO_PRODUCER=1"),
 			tests: []selection{{packages: "test/episodes", names: "Random.*"}}},

@@ -30,13 +30,21 @@ type cluster struct {
 	tags  map[string]string // of the versions, by kind
 	story *log.Logger       // steps, commands and changes of the status, for whoever reads a failure
 
+	history *history // nil without that trait
+
 	view      atomic.Pointer[wire.Overview] // the newest
 	lastBlock atomic.Int64                  // Unix ms at which the rest of the chain last had our block as its head
 	serial    atomic.Int64                  // makes each change of a configuration unique
 	summary   string                        // of the last view; only for observe
-	badFile   bool                          // an episode has had one
+	tally     atomic.Pointer[tally]         // of this episode
 
-	mayHaveDiverged bool // in this episode or an earlier one
+	// Only for the test's own goroutine:
+	ready            time.Time // when the setup was done
+	played           []steps   // the episodes, including this one
+	messages         int       // that were sent before this episode
+	weakened         bool      // by TestOKMeansThatAnyHostMayDie
+	mayHaveDiverged  bool      // in this episode or an earlier one
+	mayHaveDiscarded bool      // an overlay, in an earlier episode
 
 	lostTime  atomic.Int64  // time.Duration: how far the log may have gone back in this episode
 	bonuses   atomic.Uint64 // that were ordered
@@ -44,6 +52,7 @@ type cluster struct {
 
 	mu         sync.Mutex
 	complaints []string
+	flaws      []*flaw // of all episodes
 }
 
 // within reports whether a condition comes true in time. Stalls of the machine do not count.
@@ -109,6 +118,9 @@ func (c *cluster) observe() {
 	for _, h := range c.working() {
 		if o, err := h.overview(); err == nil && (o.Index >= c.view.Load().Index || c.mayHaveLostHistory()) {
 			c.view.Store(&o)
+			for _, op := range o.Operations {
+				c.tally.Load().addOperation(op)
+			}
 			for _, h := range c.hosts {
 				if c.busy(h) {
 					h.turns.Add(1)
@@ -188,5 +200,6 @@ func (c *cluster) run(h *host, limit time.Duration, line string) (output string,
 	c.story.Printf("%s$ %s", h.ID, line)
 	out, err := cmd.CombinedOutput()
 	c.story.Printf("%s$ %s: %v\n\t%s", h.ID, line, cmd.ProcessState, strings.ReplaceAll(string(out), "\n", "\n\t"))
+	c.history.notice(string(out))
 	return string(out), err == nil
 }

@@ -42,8 +42,8 @@ func (e *episode) command(s step, on *host, line string, promise func() bool) {
 // allRun reports whether every running node was started with a version, or with a line in its config.ini.
 func (c *cluster) allRun(text string) bool {
 	return !slices.ContainsFunc(c.nodes, func(h *host) bool {
-		version, ini := h.runs()
-		return version != "" && version != text && !strings.Contains(ini, text)
+		s := h.runs()
+		return s.version != "" && !s.has(text)
 	})
 }
 
@@ -103,14 +103,23 @@ func (e *episode) overlay(s step) {
 		text += mistake
 	}
 	e.must(os.WriteFile(file, []byte(text), 0o600))
+	arrived := func() bool { return s.args[0] == "good" && e.allRun(line) }
+	if s.isFlawed() {
+		f := e.addFlaw(s, line)
+		arrived = func() bool { return e.mayTakeEveryNode(f) }
+	}
 	e.command(s, nil, "config set --wait --overlay "+file, func() bool {
-		return s.args[0] == "good" && (e.allRun(line) || e.serial.Load() != n)
+		return arrived() || !s.isBroken() && e.serial.Load() != n
 	})
 }
 
 // edit changes nodeos.ini. The operator corrects a mistake after a while.
 func (e *episode) edit(s step) {
 	line := fmt.Sprintf("sync-fetch-span = %d\n", 100+e.serial.Add(1))
+	if s.isFlawed() {
+		e.editWithFlaw(s, line)
+		return
+	}
 	for _, h := range e.chooseAmong(e.nodes, s.args[0]) {
 		save := func(more string) {
 			h.mu.Lock()
@@ -149,7 +158,12 @@ func (e *episode) upgrade(s step) {
 	if flags == "--hard-fork" {
 		flags += fmt.Sprint(" --at-block ", e.head()+60)
 	}
-	e.command(s, nil, "upgrade "+tag+" --yes --wait "+flags, func() bool { return e.allRun(tag) })
+	promise := func() bool { return e.allRun(tag) }
+	if s.isFlawed() && tag != e.tags["first"] {
+		f := e.addFlaw(s, tag)
+		promise = func() bool { return e.mayTakeEveryNode(f) }
+	}
+	e.command(s, nil, "upgrade "+tag+" --yes --wait "+flags, promise)
 }
 
 func (e *episode) backup(s step) {
@@ -168,6 +182,7 @@ func (e *episode) backup(s step) {
 func (e *episode) restore(s step) {
 	h := e.choose(s.args[0])
 	h.restored.Store(true)
+	e.tally.Load().addUpset(h)
 	e.command(s, nil, "backup restore latest --yes --wait --member "+h.ID, restarted(h))
 }
 

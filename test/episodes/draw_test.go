@@ -31,6 +31,12 @@ var (
 		{"restore standby|busy", "fetch|replace"},
 		{"verify", "check"},
 	}
+	lastingFaults = []struct{ command, phases string }{
+		{"upgrade late|late|killed", "switch|switch#2|roll-back"},
+		{"upgrade late --snapshot|--undo=all", "switch|switch#2|roll-back"},
+		{"overlay late|late|killed", "restart|restart#2|roll-back"},
+		{"edit all late|late|killed", "restart|restart#2|roll-back"},
+	}
 	shortCommands = []string{
 		"handoff standby|busy|other", "handoff busy", "maintenance WHO|all TIME", "cancel", "cancel", "prune", "leader WHO",
 		"reload WHO", "reload WHO",
@@ -65,7 +71,7 @@ func fill(r *rand.Rand, template string) string {
 
 // drawEpisode returns one long operation, and two to four commands and faults that fall into it. The first of those is
 // aimed at one of its phases: by the clock alone, it would rarely meet the later ones. One episode in eight puts hosts
-// back instead.
+// back instead, and in one of four the operation brings a fault that lasts.
 func drawEpisode(t *testing.T, seed uint64) steps {
 	t.Helper()
 	if r := rand.New(rand.NewPCG(seed, 2)); r.IntN(8) == 0 || *alwaysPutBack {
@@ -93,6 +99,9 @@ func drawEpisode(t *testing.T, seed uint64) steps {
 		others[i] = fmt.Sprintf("%.1f %s", 4*r.Float64(), others[i])
 	}
 	first := pick(r, operations...)
+	if r.IntN(7) < 2 {
+		first = pick(r, lastingFaults...)
+	}
 	s, err := parseScript(fmt.Sprintf("%s; @%s %s", command(first.command), fill(r, first.phases), strings.Join(others, "; ")))
 	box.Must(t, err)
 	return s.episodes[0]

@@ -41,25 +41,30 @@ func requireHosts(t *testing.T) {
 
 // judge plays an episode, and checks the cluster afterwards.
 func (c *cluster) judge(list steps) outcome {
-	e := &episode{cluster: c}
+	e := &episode{cluster: c, steps: list, began: time.Now()}
 	c.T.Cleanup(e.tasks.Wait)
 	c.story.Print("EPISODE ", list)
-	c.badFile = c.badFile || list.badFile()
+	c.played = append(c.played, list)
+	c.tally.Store(newTally())
 	for _, h := range c.hosts {
 		h.faults.Store(0)
 	}
 	c.lostTime.Store(0)
-	e.play(list)
+	checkProduction := e.watchProduction()
+	e.play()
 	c.mayHaveDiverged = c.mayHaveDiverged || c.mayHaveLostHistory()
 	result, problems := e.heal()
-	causedByOperator := list.badFile() || e.canceled.Load() || c.mayHaveLostHistory()
-	if result != alone && (result != byHints || !causedByOperator) {
-		c.complain("needed help: %s", strings.Join(problems, "; "))
+	c.mayHaveDiscarded = c.mayHaveDiscarded || c.mayDiscardOverlay()
+	if result == byHand || result == never || slices.ContainsFunc(e.followed, func(h string) bool { return !e.mayNeed(h) }) {
+		c.complain("needed help: %s; the hints were %q", strings.Join(problems, "; "), e.followed)
 	}
 	c.checkSafety()
+	e.withdrawFlaws(func(*flaw, *host) bool { return result != never })
+	defer e.checkFlaws() // last, so that a flaw has time to come back
 	if result == never {
 		return result
 	}
+	checkProduction()
 	if !within(30*time.Second, func() bool { return e.running.Load() == 0 }) {
 		c.complain("hang: a command still waits, although the cluster is sound")
 	}
@@ -67,9 +72,13 @@ func (c *cluster) judge(list steps) outcome {
 		result = byHints
 	}
 	c.checkBackups()
+	c.history.check()
 	for _, h := range c.hosts {
 		h.checkWarning()
 		h.checkLeaks()
+	}
+	if result != byHand { // that has restarted everything
+		e.checkLimits()
 	}
 	return result
 }
@@ -176,6 +185,13 @@ func TestKnownEpisodes(t *testing.T) {
 		"a handoff meets an upload":       "witness: backup data; @store handoff busy",
 		"a restore follows a new format":  "backup data; @idle upgrade format; @idle restore standby +must",
 
+		"a version crashes late":               "upgrade late",
+		"an overlay crashes late":              "overlay late",
+		"a file crashes late":                  "edit all late",
+		"an overlay is killed again and again": "overlay killed",
+		"only a backup repairs those kills":    "no-block-log no-snapshots no-genesis: overlay killed",
+		"a history has no local snapshot":      "history no-block-log no-snapshots no-genesis: backup data; @idle kill node m2",
+
 		"the host that votes is put back": "image m1 running; @idle 15 back 0",
 		"all hosts forget a transfer":     "bonus cron 15; @idle image all stopped; @idle back 0",
 		"two hosts are put back and meet the third late": "image m1,m2 stopped; @idle 15 handoff m1; @idle 35 handoff m3; " +
@@ -184,6 +200,22 @@ func TestKnownEpisodes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s, err := parseScript(line)
+			box.Must(t, err)
+			check(t, s)
+		})
+	}
+}
+
+// TestTheDefaultWaitOutlastsALateCrash takes minutes, because its nodes crash only after three.
+func TestTheDefaultWaitOutlastsALateCrash(t *testing.T) {
+	requireHosts(t)
+	if realNodeos != "" {
+		t.Skip("only the stand-in has the main-net profile: unset ROUNDTABLE_TEST_NODEOS")
+	}
+	for _, line := range []string{"upgrade late", "overlay late"} {
+		t.Run(line, func(t *testing.T) {
+			t.Parallel()
+			s, err := parseScript("mainnet default-wait: " + line)
 			box.Must(t, err)
 			check(t, s)
 		})

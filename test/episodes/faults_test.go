@@ -20,6 +20,10 @@ func (e *episode) beginFault(h *host, s step) (end func()) {
 	h.mu.Lock()
 	h.faulty.Store(true)
 	h.faults.Add(1)
+	h.countCrashes(s)
+	if s.verb != "kill" || s.args[0] != "manager" { // a node outlives its manager
+		e.tally.Load().addUpset(h)
+	}
 	e.story.Printf("  begins on %s: %s", h.ID, s.text)
 	return func() {
 		e.story.Printf("  ends on %s: %s", h.ID, s.text)

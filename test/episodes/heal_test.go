@@ -31,10 +31,21 @@ const patience = 100 * time.Second
 
 // heal waits for the cluster to become sound, and helps it if it does not. problems are those that needed help.
 func (e *episode) heal() (result outcome, problems []string) {
-	if problems = e.settle(); len(problems) == 0 {
-		return alone, nil
+	for result = alone; ; result = byHints {
+		var hint string
+		left := e.settleUnless(func() bool { hint = e.waitsForUpgrade(); return hint != "" })
+		if len(left) == 0 {
+			return result, problems
+		}
+		problems = left
+		e.run(nil, commandLimit, "status") // for the story
+		if hint == "" {
+			break
+		}
+		if out, ok := e.follow(hint); !ok {
+			e.complain("failure: the hint %q said: %s", hint, out)
+		}
 	}
-	e.run(nil, commandLimit, "status") // for the story
 	if e.followHints() && len(e.settle()) == 0 {
 		return byHints, problems
 	}
@@ -49,7 +60,11 @@ func (e *episode) heal() (result outcome, problems []string) {
 			return ok || !h.hasNode
 		})
 	}
-	if version, _ := e.nodes[0].runs(); version != "" && !e.allRun(version) {
+	version := e.nodes[0].runs().version
+	if e.flawOf(start{version: version}) != nil {
+		version = e.tags["first"]
+	}
+	if version != "" && !e.allRun(version) {
 		e.run(nil, patience, "upgrade --yes --wait --queue 2m "+version)
 	}
 	e.run(nil, patience, "rollout --wait --queue 2m")
@@ -60,24 +75,74 @@ func (e *episode) heal() (result outcome, problems []string) {
 }
 
 // cures matches the hints that change something.
-var cures = regexp.MustCompile(`^roundtable ((rollout|upgrade|maintenance|takeover|handoff|restart|job run|backup restore)\b.*)`)
+var cures = regexp.MustCompile(`^roundtable (rollout|upgrade|maintenance|takeover|handoff|restart|job run|backup restore)\b`)
 
 var confirmed = strings.NewReplacer("restore", "restore --yes", "takeover", "takeover --yes")
 
-// followHints runs the commands that status suggests, and reports whether there were any.
-func (c *cluster) followHints() bool {
-	done := map[string]bool{}
-	for _, a := range c.view.Load().Alerts {
-		if lost, ok := strings.CutPrefix(a.Hint, "roundtable recover --lost "); ok {
-			c.recoverOn(c.hosts[slices.IndexFunc(c.hosts, func(h *host) bool { return !strings.Contains(lost, h.ID) })])
-			return true
-		}
-		if m := cures.FindStringSubmatch(a.Hint); m != nil && !done[m[1]] && !c.isRecord(a) {
-			done[m[1]] = true
-			c.run(nil, commandLimit, confirmed.Replace(m[1]))
+var homeFlag = regexp.MustCompile(` --home \S+`)
+
+// hintOf returns an alert's hint in the form that is the same on all hosts.
+func hintOf(a wire.Alert) string { return homeFlag.ReplaceAllString(a.Hint, "") }
+
+// waitsForUpgrade returns the hint of a cluster that rightly waits for an upgrade to a sound version, or "". Waiting
+// longer would only let the nodes with a flaw crash more often.
+func (e *episode) waitsForUpgrade() string {
+	view := e.view.Load()
+	recovers := func(m wire.Member) bool {
+		h := e.hosts[slices.IndexFunc(e.hosts, func(h *host) bool { return h.ID == m.ID })]
+		return isUnfit(m) && e.flawOf(h.runs()) == nil
+	}
+	if e.running.Load() > 0 || len(view.Operations) > 0 || slices.ContainsFunc(view.Members, recovers) {
+		return ""
+	}
+	sound := []string{"genesis", e.tags["first"], e.tags["good"], e.tags["format"]}
+	for _, a := range view.Alerts {
+		hint := hintOf(a)
+		m := upgradeHint.FindStringSubmatch(hint)
+		if m != nil && slices.Contains(sound, m[1]) && e.mayNeed(hint) && !slices.Contains(e.followed, hint) {
+			return hint
 		}
 	}
-	return len(done) > 0
+	return ""
+}
+
+// followHints runs the commands that status suggests, and reports whether there were any.
+func (e *episode) followHints() bool {
+	before := len(e.followed)
+	if e.history.waitsRightly() {
+		e.history.restored.Store(true)
+		e.follow(giveUpHistory)
+	}
+	for _, a := range e.view.Load().Alerts {
+		if lost, ok := strings.CutPrefix(a.Hint, "roundtable recover --lost "); ok {
+			e.followed = append(e.followed, a.Hint)
+			e.recoverOn(e.hosts[slices.IndexFunc(e.hosts, func(h *host) bool { return !strings.Contains(lost, h.ID) })])
+			return true
+		}
+		if hint := hintOf(a); cures.MatchString(hint) && !slices.Contains(e.followed[before:], hint) && !e.isRecord(a) {
+			e.follow(hint)
+		}
+	}
+	return len(e.followed) > before
+}
+
+// follow runs the command of a hint. One that changes the version must lead away from a flaw, and for good.
+func (e *episode) follow(hint string) (output string, ok bool) {
+	e.followed = append(e.followed, hint)
+	upgrade := upgradeHint.FindStringSubmatch(hint)
+	if upgrade != nil {
+		if f := e.flawOf(start{version: upgrade[1]}); f != nil && f.crashes.Load() > 0 {
+			e.complain("bad hint: %q names the version that has crashed", hint)
+			return "", false
+		}
+	}
+	output, ok = e.run(nil, commandLimit, confirmed.Replace(strings.TrimPrefix(hint, "roundtable ")))
+	if ok && upgrade != nil {
+		e.withdrawFlaws(func(f *flaw, h *host) bool {
+			return f.isVersion() && (upgrade[2] == "" || strings.Contains(upgrade[2], h.ID))
+		})
+	}
+	return output, ok
 }
 
 var (
@@ -112,32 +177,16 @@ func (c *cluster) recoverOn(survivor *host) {
 	}
 }
 
-// isRecord reports whether an alert tells of the past, and so rightly outlasts an episode.
-func (c *cluster) isRecord(a wire.Alert) bool {
-	switch a.Code {
-	case wire.AlertBackupFailed, wire.AlertSlotsMissed, wire.AlertLeaderFlapping, wire.AlertJobEventsDropped, "crash_loop":
-		return true
-	case "snapshot_old": // the member that votes relies on backups
-		return a.Severity == wire.Info && c.shape.has(noFinalizer)
-	case "alarm.diverged":
-		return c.mayHaveDiverged
-	case wire.AlertConfigurationFailed:
-		return a.Subject == "overlay" && c.badFile
-	case wire.AlertJobStuck, wire.AlertJobInDoubt: // left to checkTransfers
-		return c.asksToSettle(a)
-	case wire.AlertDataSetAside: // the block log that an operator has replaced may be the only copy
-		return slices.ContainsFunc(c.nodes, func(h *host) bool { return h.ID == a.Member && h.restored.Load() })
-	}
-	return false
-}
-
 var numbers = regexp.MustCompile(`\b[\d.]+ ?(ms|s|min)?\b`)
 
 // settle waits until the cluster has been sound for a while. It returns the problems if they have stopped changing.
-func (c *cluster) settle() []string {
+func (c *cluster) settle() []string { return c.settleUnless(func() bool { return false }) }
+
+// settleUnless is settle that also returns the problems once the cluster has been waiting for the operator for a while.
+func (c *cluster) settleUnless(waits func() bool) []string {
 	const steady = 4 * time.Second
 	began := time.Now()
-	seen, changed, unsound := map[string]bool{}, began, began
+	seen, changed, unsound, active := map[string]bool{}, began, began, began
 	for ; ; time.Sleep(time.Second) {
 		problems := c.reportedProblems()
 		if len(problems) == 0 {
@@ -156,10 +205,18 @@ func (c *cluster) settle() []string {
 				seen[kind], changed = true, time.Now()
 			}
 		}
-		if len(problems) > 0 && box.Ran(changed) > patience {
+		if !waits() {
+			active = time.Now()
+		}
+		if len(problems) > 0 && (box.Ran(changed) > max(patience, 2*c.crashDelay()) || time.Since(active) > steady/2) {
 			return problems
 		}
 	}
+}
+
+func isUnfit(m wire.Member) bool {
+	canBeFit := m.Role != wire.RoleWitness && m.Role != wire.RoleReader
+	return !m.Alive || canBeFit && !m.Fit
 }
 
 // reportedProblems returns what any member says is wrong or unfinished.
@@ -171,8 +228,7 @@ func (c *cluster) reportedProblems() []string {
 			problems[h.ID+" does not answer with all members"] = true
 		}
 		for _, m := range o.Members {
-			canBeFit := m.Role != wire.RoleWitness && m.Role != wire.RoleReader
-			if !m.Alive || canBeFit && !m.Fit {
+			if isUnfit(m) {
 				problems[fmt.Sprintf("%s is unfit: %s", m.ID, m.Reason)] = true
 			}
 		}
@@ -197,13 +253,16 @@ func (c *cluster) hiddenProblems() (problems []string) {
 	edits := func(ini string) string {
 		return strings.Join(slices.Sorted(slices.Values(editedLines.FindAllString(ini, -1))), ", ")
 	}
-	first, _ := c.nodes[0].runs()
+	first := c.nodes[0].runs().version
 	for _, h := range c.nodes {
-		version, ini := h.runs()
-		if version == "" || version != first {
-			problems = append(problems, fmt.Sprintf("%s runs version %q, and %s runs %q", h.ID, version, c.nodes[0].ID, first))
+		s := h.runs()
+		if s.version == "" || s.version != first {
+			problems = append(problems, fmt.Sprintf("%s runs version %q, and %s runs %q", h.ID, s.version, c.nodes[0].ID, first))
 		}
-		if got, want := edits(ini), edits(h.edit.Load().(string)+settings.Overlay); got != want {
+		if f := c.flawOf(s); f != nil {
+			problems = append(problems, fmt.Sprintf("%s runs the flaw of %q", h.ID, f.step.text))
+		}
+		if got, want := edits(s.ini), edits(h.edit.Load().(string)+settings.Overlay); got != want {
 			problems = append(problems, fmt.Sprintf("%s runs with %q, want %q", h.ID, got, want))
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -36,6 +35,9 @@ type host struct {
 	faults   atomic.Int32 // in this episode
 	restored atomic.Bool  // by an operator
 	turns    atomic.Int32 // rises while an operation works on the host
+
+	nodeCrashes    atomic.Int32 // that the episodes have caused
+	managerCrashes atomic.Int32
 
 	image    atomic.Pointer[image] // nil: there is none to put back
 	putBack  atomic.Bool           // in this episode
@@ -126,13 +128,6 @@ func (h *host) node() int {
 func groupOf(pid int) int {
 	group, _ := syscall.Getpgid(pid) // it may have exited
 	return group
-}
-
-// runs returns the version and the config.ini with which the node was really started; "" if none is running.
-func (h *host) runs() (version, ini string) {
-	record, _ := os.ReadFile(filepath.Join(h.cluster.Dir, startsFolder, strconv.Itoa(h.node())))
-	version, ini, _ = strings.Cut(string(record), "\n")
-	return version, ini
 }
 
 func (h *host) overview() (wire.Overview, error) {

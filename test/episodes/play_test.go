@@ -9,30 +9,42 @@ import (
 	"roundtable/api/wire"
 )
 
-// verbs has the commands and faults. A usage is a regular expression for the arguments: see placeholders.
-var verbs = map[string]struct {
+// A verb is a command or a fault. Its usage is a regular expression for the arguments: see placeholders.
+type verb struct {
 	usage string
 	play  func(*episode, step)
-}{
+}
+
+// verbOf returns the zero verb if there is none of that name.
+func verbOf(s step) verb {
+	if v, ok := hostFaults[s.verb]; ok {
+		return v
+	}
+	return otherVerbs[s.verb]
+}
+
+var otherVerbs = map[string]verb{
+	"away":        {"TIME", (*episode).hideRepository},
 	"backup":      {"(data|snapshot)", (*episode).backup},
 	"bonus":       {"(block|cron) TIME", (*episode).addBonus},
 	"cancel":      {"", (*episode).cancel},
-	"edit":        {"(WHO|all) (good|bad)", (*episode).edit},
+	"edit":        {"(WHO (good|bad)|all (good|bad|late|killed))", (*episode).edit},
 	"handoff":     {"WHO", (*episode).handoff},
 	"key":         {"", (*episode).toggleKey},
 	"leader":      {"WHO", (*episode).moveLeader},
 	"maintenance": {"(WHO|all) TIME", (*episode).maintenance},
-	"overlay":     {"(good|bad)", (*episode).overlay},
+	"overlay":     {"(good|bad|late|killed)", (*episode).overlay},
 	"prune":       {"", (*episode).prune},
 	"recover":     {"WHO", func(e *episode, s step) { e.recoverOn(e.choose(s.args[0])) }},
 	"reload":      {"WHO", (*episode).reload},
 	"restart":     {"(WHO|all)", (*episode).restart},
 	"restore":     {"WHO", (*episode).restore},
 	"takeover":    {"WHO", (*episode).takeOver},
-	"upgrade":     {"(good|format|exits|dies)( --.+)?", (*episode).upgrade},
+	"upgrade":     {"(good|format|exits|dies|late|killed)( --.+)?", (*episode).upgrade},
 	"verify":      {"", (*episode).verify},
+}
 
-	"away":   {"TIME", (*episode).hideRepository},
+var hostFaults = map[string]verb{
 	"back":   {"TIME", (*episode).putBack},
 	"cut":    {"WHO TIME (members|everybody)", (*episode).cut},
 	"deaf":   {"WHO TIME", (*episode).dropGossip},
@@ -49,6 +61,9 @@ var verbs = map[string]struct {
 // An episode is a few steps that overlap, on a cluster that was sound before.
 type episode struct {
 	*cluster
+	steps    steps
+	began    time.Time
+	followed []string // the hints; only for the test's own goroutine
 	tasks    sync.WaitGroup
 	running  atomic.Int32         // steps that have not ended
 	waiting  atomic.Int32         // those of them that only wait for a command's result
@@ -58,13 +73,13 @@ type episode struct {
 }
 
 // play starts the steps, and returns when all faults have ended. Commands may still be waiting for their operations.
-func (e *episode) play(list steps) {
+func (e *episode) play() {
 	e.same.Store(e.hosts[0])
-	for _, s := range list {
+	for _, s := range e.steps {
 		e.awaitPhase(s)
 		time.Sleep(s.delay)
 		e.story.Print("STEP ", s.text)
-		e.spawn(func() { verbs[s.verb].play(e, s) })
+		e.spawn(func() { verbOf(s).play(e, s) })
 	}
 	if !within(commandLimit, func() bool { return e.running.Load() == e.waiting.Load() }) {
 		e.complain("hang: the steps have not ended after %s", commandLimit)

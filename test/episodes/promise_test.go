@@ -83,6 +83,7 @@ func (c *cluster) holderFirst() []*host {
 // weaken plants weaknesses, and returns those with which some member's status is ok.
 func (c *cluster) weaken(names []string) []string {
 	var repairs []func()
+	c.weakened = true
 	hosts := c.holderFirst()
 	for _, name := range names {
 		c.story.Print("WEAKNESS ", name)

@@ -28,10 +28,16 @@ const (
 	noFinalizer = "no-finalizer"
 	noSnapshots = "no-snapshots" // no periodic ones
 	mainNet     = "mainnet"      // the stand-in's profile
+	withHistory = "history"      // on one node
 	noProducer  = "no-producer"  // relays; only -no-producer draws it
+	defaultWait = "default-wait" // upgrade.min_ready is not set, and a flaw takes minutes
+	noGenesis   = "no-genesis"   // it is only in [bootstrap], so that no node repairs itself by syncing from the first block
 )
 
-var traits = shape{withWitness, withReader, noBlockLog, noFinalizer, noSnapshots, mainNet}
+var (
+	traits    = shape{withWitness, withReader, noBlockLog, noFinalizer, noSnapshots, mainNet, withHistory} // drawn at random
+	allTraits = slices.Concat(traits, shape{noProducer, defaultWait, noGenesis})
+)
 
 func (s shape) has(trait string) bool { return slices.Contains(s, trait) }
 
@@ -60,8 +66,8 @@ func parseStep(text string) (step, error) {
 	nth, _ := strconv.Atoi(m[2]) // optional
 	words := strings.Fields(m[4])
 	s := step{text, strings.ReplaceAll(m[1], "-", " "), max(nth, 1), seconds(m[3]), words[0], words[1:], m[5]}
-	v, known := verbs[s.verb]
-	if !known {
+	v := verbOf(s)
+	if v.play == nil {
 		return s, fmt.Errorf("step %q: unknown verb %q", text, s.verb)
 	}
 	if !regexp.MustCompile("^" + placeholders.Replace(v.usage) + "$").MatchString(strings.Join(s.args, " ")) {
@@ -84,8 +90,8 @@ func parseScript(line string) (s script, err error) {
 		s.shape, line = strings.Fields(before), after
 	}
 	for _, trait := range s.shape {
-		if !traits.has(trait) && trait != noProducer {
-			return s, fmt.Errorf("unknown shape %q: want some of %s", trait, traits)
+		if !allTraits.has(trait) {
+			return s, fmt.Errorf("unknown shape %q: want some of %s", trait, allTraits)
 		}
 	}
 	for episode := range strings.SplitSeq(line, "//") {
@@ -118,11 +124,24 @@ func (s script) String() string {
 	return strings.TrimPrefix(strings.Join(s.shape, " ")+": "+strings.Join(texts, " // "), ": ")
 }
 
-// badFile reports whether the operator supplies a broken configuration or version.
-func (list steps) badFile() bool {
-	return slices.ContainsFunc(list, func(s step) bool {
-		return slices.ContainsFunc(s.args, func(arg string) bool { return arg == "bad" || arg == "exits" || arg == "dies" })
-	})
+// isBroken reports whether the step supplies a configuration or a version that fails the health check.
+func (s step) isBroken() bool {
+	return slices.ContainsFunc(s.args, func(arg string) bool { return arg == "bad" || arg == "exits" || arg == "dies" })
+}
+
+// isFlawed reports whether the step supplies one that fails later.
+func (s step) isFlawed() bool { return slices.ContainsFunc(s.args, isFlawed) }
+
+func (s step) changesConfiguration() bool {
+	return s.verb == "overlay" || s.verb == "edit" || s.verb == "key"
+}
+
+func (s step) isHostFault() bool { return hostFaults[s.verb].play != nil }
+
+func (list steps) badFile() bool { return slices.ContainsFunc(list, step.isBroken) }
+
+func (list steps) has(verb string) bool {
+	return slices.ContainsFunc(list, func(s step) bool { return s.verb == verb })
 }
 
 // shrink drops episodes, steps and traits, one at a time, as long as the script still fails.

@@ -24,9 +24,6 @@ var (
 	contracts  = os.Getenv("ROUNDTABLE_TEST_CONTRACTS")
 )
 
-// startsFolder has a file for each nodeos that a member has started: see host.runs.
-const startsFolder = "starts"
-
 // startCluster starts a cluster with TLS, finalizer keys, jobs and a backup, on a chain with three producers.
 func startCluster(t *testing.T, s shape) *cluster {
 	t.Helper()
@@ -49,7 +46,9 @@ func startCluster(t *testing.T, s shape) *cluster {
 	t.Cleanup(func() { _ = story.Close() })
 	c.story = log.New(story, "", log.Ltime|log.Lmicroseconds|log.LUTC)
 	c.view.Store(new(wire.Overview))
+	c.tally.Store(newTally())
 	c.writeVersions()
+	hook := c.writeHook()
 	for _, m := range c.Managers() {
 		h := &host{Member: m, cluster: c, hasNode: slices.Contains(c.Members, m) || slices.Contains(c.Readers, m)}
 		h.usage = map[string]float64{}
@@ -57,6 +56,7 @@ func startCluster(t *testing.T, s shape) *cluster {
 		c.hosts = append(c.hosts, h)
 		// Longer timeouts keep a busy machine from adding elections and failovers of its own.
 		box.EditConfig(t, m, map[string]string{`\[raft\]`: "[lease]\nslots = 8\n[raft]\nheartbeat = \"1s\"\nelection = \"1s\""})
+		box.EditConfig(t, m, map[string]string{`\[cluster\]`: fmt.Sprintf("[notify]\non_event = %q\n$0", hook)})
 		if s.has(noProducer) {
 			box.EditConfig(t, m, map[string]string{`producers = .*`: "no_producer = true"})
 		}
@@ -77,12 +77,18 @@ func startCluster(t *testing.T, s shape) *cluster {
 	background.Go(func() { c.every(300*time.Millisecond, c.observe) })
 	background.Go(func() { c.every(2*time.Second, c.restartServices) })
 	background.Go(func() { c.every(700*time.Millisecond, c.watchPayments()) })
+	for _, h := range c.nodes {
+		background.Go(func() { c.every(250*time.Millisecond, h.watchNode()) })
+	}
 	c.requireSound()
 	c.addJobs()
 	if out, ok := c.run(nil, commandLimit, "backup create --kind snapshot --queue 2m --wait"); !ok {
 		t.Fatalf("the first backup failed: %s", out)
 	}
 	c.requireSound()
+	c.history.check()
+	c.newMessages()
+	c.ready = time.Now()
 	return c
 }
 
@@ -94,11 +100,11 @@ func (c *cluster) requireSound() {
 }
 
 // writeVersions writes a script for each version of nodeos. A broken one passes the trial on a temporary chain, and
-// fails on a member's data. A real nodeos is the same program under all tags.
+// fails on a member's data; one with a flaw is crashed by watchNode. A real nodeos is the same program under all tags.
 func (c *cluster) writeVersions() {
 	c.tags = map[string]string{}
 	starts := files.Mkdir(c.T, c.Dir, startsFolder)
-	for i, kind := range []string{"first", "good", "format", "exits", "dies"} {
+	for i, kind := range []string{"first", "good", "format", "exits", "dies", late, killed} {
 		tag := fmt.Sprint("v1.2.", 2+i)
 		program := fmt.Sprintf("exec %s/simnodeos --sim-version %s", built, tag)
 		if kind == "format" { // it cannot read the state of the others
@@ -114,7 +120,8 @@ func (c *cluster) writeVersions() {
 		c.tags[kind] = tag
 		files.WriteMode(c.T, filepath.Join(c.Dir, tag), fmt.Sprintf(`#!/bin/sh
 case "$2" in %s/??/node/config)
-	{ echo %s; cat "$2/config.ini"; } > %s/$$
+	home=${2%%/node/config}
+	{ echo %s; cat "$2/config.ini"; } > %s/${home##*/}/$$
 	%s
 esac
 %s "$@"
@@ -139,6 +146,14 @@ func (c *cluster) configureNode(h *host) {
 		`\[backup.repositories.default\]`: fmt.Sprintf(
 			"[backup]\nkeep_old = \"1m\"\n$0\nkeep_last = 2\nupload_limit = %q\ndownload_limit = %[1]q", bandwidth),
 	}
+	box.EditConfig(t, h.Member, map[string]string{`(?m)^(\[upgrade\]\nmin_ready = .*\n)?`: ""}) // the sandbox's own
+	if !c.shape.has(defaultWait) {
+		changes[`\z`] = fmt.Sprintf("\n[upgrade]\nmin_ready = %q\n", minReady)
+	}
+	if c.shape.has(noGenesis) {
+		changes[`"--genesis-json", "[^"]*", `] = ""
+		changes[`\[raft\]`] = fmt.Sprintf("[bootstrap]\ngenesis = %q\n$0", filepath.Join(c.Dir, "genesis.json"))
+	}
 	if realNodeos == "" {
 		speed := `"--sim-slow-stop=2s", "--sim-slow-start=1s", `
 		if c.shape.has(mainNet) {
@@ -162,7 +177,12 @@ func (c *cluster) configureNode(h *host) {
 			changes[`\[finalizer\]\n.*\n.*\n`] = ""
 		}
 	}
+	if c.shape.has(withHistory) && h.ID == historyHost {
+		h.baseINI += historyINI()
+		c.history = &history{host: h, first: map[string]uint32{}, aside: map[string]bool{}}
+	}
 	box.EditConfig(t, h.Member, changes)
+	files.Mkdir(t, h.startsDir())
 	files.WriteMode(t, h.iniFile(), h.baseINI, 0o600)
 	for _, tag := range c.tags {
 		files.Write(t, filepath.Join(files.Mkdir(t, h.Home, "versions", tag), "run.toml"),
