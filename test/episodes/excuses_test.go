@@ -131,9 +131,9 @@ func (e *episode) mayNeed(hint string) bool {
 	case e.steps.badFile(), e.canceled.Load(), e.mayHaveLostHistory(), hint == giveUpHistory:
 		return true
 	case upgradeHint.MatchString(hint): // nothing resumes an upgrade, whatever has ended it
-		return e.steps.has("upgrade") && flawed
+		return e.steps.has("upgrade") && (flawed || slices.ContainsFunc(e.steps, step.isHostFault))
 	case strings.HasPrefix(hint, "roundtable rollout"):
-		return slices.ContainsFunc(e.steps, good) && flawed
+		return slices.ContainsFunc(e.steps, good) && (flawed || e.tally.Load().looksLikeABadConfiguration())
 	}
 	return false
 }
