@@ -1905,6 +1905,7 @@ components:
         done: {type: array, items: {type: string}, description: "Finished members, in order"}
         undone: {type: array, items: {type: string}, description: Members rolled back}
         fault: {type: string, description: Why the remaining members are skipped}
+        way_back: {type: string, description: "Of a failed upgrade: the command that takes the upgraded nodes back"}
         canceling: {type: boolean, description: "The operation was canceled, and ends once the current member finishes or its node is back"}
     Step:
       type: object

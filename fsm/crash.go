@@ -62,9 +62,9 @@ func (s *State) LastUpgrade(member, tag string) (last Operation, previous string
 	return last, previous, ok
 }
 
-// FleesCrashes reports whether an upgrade takes a member away from a version that has crashed. If the member fails, it is
+// LeavesCrashedVersion reports whether an upgrade takes a member away from a version that has crashed. If the member fails, it is
 // not rolled back to that version: its node is most likely just too damaged to start.
-func (s *State) FleesCrashes(r Roll, member string) bool {
+func (s *State) LeavesCrashedVersion(r Roll, member string) bool {
 	before := r.Before[member]
 	last, _, ok := s.LastUpgrade(member, firstNonEmpty(before.Tag, before.Runs.Tag))
 	return r.Upgrade != nil && ok && last.Crashed() && s.VersionInUse() >= crashSince

@@ -77,7 +77,7 @@ func (s *State) revertDesired(member, kind string, r Roll) {
 	h, before := s.Homes[member], r.Before[member]
 	switch kind {
 	case KindUpgrade:
-		if !s.FleesCrashes(r, member) || !s.useVersion(crashSince) {
+		if !s.LeavesCrashedVersion(r, member) || !s.useVersion(crashSince) {
 			h.Tag = firstNonEmpty(before.Tag, before.Runs.Tag)
 		}
 	case KindRollout:

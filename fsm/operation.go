@@ -92,9 +92,9 @@ func (o Operation) Disruptive() bool {
 
 // Operation returns the operation with an id.
 func (s *State) Operation(id uint64) (Operation, bool) {
-	for _, o := range s.Operations {
-		if o.ID == id {
-			return o, true
+	for _, list := range [][]Operation{s.Operations, s.Decisions} {
+		if i := indexOf(list, id); i >= 0 {
+			return list[i], true
 		}
 	}
 	return Operation{}, false
@@ -175,7 +175,8 @@ func (c StartOperation) minVersion() uint32 {
 	return max(sinceIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), sinceIf(4, c.Task != nil), sinceIf(6, c.Vacant),
 		sinceIf(7, c.Strict), sinceIf(evidenceSince, c.Roll != nil && c.Roll.OnEvidence),
 		sinceIf(8, c.Task != nil && c.Task.Prompt || acceptsDowntime(c.Roll, c.Task)),
-		sinceIf(9, c.Task != nil && c.Task.ReplaceHistory))
+		sinceIf(9, c.Task != nil && c.Task.ReplaceHistory),
+		sinceIf(9, c.Roll != nil && (len(c.Roll.Crashed) > 0 || c.Roll.Discarded != 0)))
 }
 
 func (c FinishOperation) minVersion() uint32 { return sinceIf(3, c.Number != 0) }

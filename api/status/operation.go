@@ -29,6 +29,11 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 	if o.Roll != nil {
 		addRoll(&view, o.Roll)
 	}
+	if o.Kind == fsm.KindUpgrade && failed(o) {
+		if command, upgrade := wayBack(state); upgrade == o.ID {
+			view.WayBack = command
+		}
+	}
 	if t := o.Task; t != nil {
 		view.Repository, view.Copies, view.Backup, view.Member = t.Repository, t.Copies, t.Backup, t.Member
 		view.Plan, view.Trial, view.Unknown, view.Auto, view.Avoid = t.Plan, t.Trial, t.Unknown, t.Auto, t.Avoid

@@ -78,6 +78,9 @@ func TestAfterACrashTheHintNamesTheWayBack(t *testing.T) {
 	}}}
 	f.want("warning versions_differ: *; upgrade 7 failed; go back to the previous one; " +
 		"hint: roundtable upgrade v1.2.2 --members b,c --yes --wait")
+	if got, want := Operation(f.State, f.State.Decisions[0], 0).WayBack, "roundtable upgrade v1.2.2 --members b,c --yes --wait"; got != want {
+		t.Errorf("the operation's way back: got %q, want %q", got, want)
+	}
 	f.State.Decisions[0].Roll.Crashed = nil
 	f.want("warning versions_differ: *; upgrade 7 failed; hint: roundtable upgrade v1.2.3 --yes --wait")
 }

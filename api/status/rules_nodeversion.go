@@ -1,6 +1,8 @@
 package status
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -44,9 +46,9 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 	if unfinished {
 		d.Detail("; upgrade %d %s", last.ID, last.Outcome)
 	}
-	switch back, members := s.wayBack(); {
+	switch back, _ := wayBack(s.State); {
 	case back != "":
-		d.Detail("; go back to the previous one").Hint("roundtable upgrade %s --members %s --yes --wait", back, strings.Join(members, ","))
+		d.Detail("; go back to the previous one").Hint("%s", back)
 	case !differ(tags):
 		d.Detail("; install the same one on every host first").Hint("roundtable restart --rolling --wait")
 	case last.ID != 0 && slices.Contains(tags, last.Roll.Upgrade.Tag):
@@ -56,21 +58,27 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 	}
 }
 
-// wayBack returns the members that a failed upgrade has left on a version that should not spread, and the one that
-// they ran before; "" if there are none.
-func (s *Snapshot) wayBack() (tag string, members []string) {
-	for _, id := range s.State.MemberIDs() {
-		o, previous, _ := s.State.LastUpgrade(id, s.State.Homes[id].Runs.Tag)
-		if previous != "" && (tag == "" || tag == previous) && shouldGoBack(s.State, o) {
-			tag, members = previous, append(members, id)
+// wayBack returns the command for the members that a failed upgrade has left on a version that should not spread, and
+// that upgrade's id; "" if there are none.
+func wayBack(s *fsm.State) (command string, upgrade uint64) {
+	var tag string
+	var members []string
+	for _, id := range s.MemberIDs() {
+		h := s.Homes[id]
+		o, previous, _ := s.LastUpgrade(id, cmp.Or(h.Tag, h.Runs.Tag))
+		if previous != "" && (tag == "" || tag == previous) && shouldGoBack(s, o) {
+			tag, members, upgrade = previous, append(members, id), max(upgrade, o.ID)
 		}
 	}
-	return tag, members
+	if tag == "" {
+		return "", 0
+	}
+	return fmt.Sprintf("roundtable upgrade %s --members %s --yes --wait", tag, strings.Join(members, ",")), upgrade
 }
 
 // shouldGoBack reports whether an upgrade failed because of its version, or was to be undone after any failure.
 func shouldGoBack(s *fsm.State, o fsm.Operation) bool {
-	if !failed(o) || o.Roll.Upgrade.HardFork || s.FleesCrashes(*o.Roll, o.Roll.Done[0]) {
+	if !failed(o) || o.Roll.Upgrade.HardFork || s.LeavesCrashedVersion(*o.Roll, o.Roll.Done[0]) {
 		return false
 	}
 	// A member that the leader gave up says nothing about the version.

@@ -23,7 +23,7 @@ var featuresByVersion = map[uint32][]string{
 		"the full check of jobs after all hosts were down",
 		"guarding against the leases and jobs of a lost history",
 		"remembering a canceled or harmful rollout beyond 64 operations",
-		"refusing a configuration after its first crash",
+		"refusing a configuration after its first crash", "backup restore --replace-history",
 	},
 }
 

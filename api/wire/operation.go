@@ -55,6 +55,7 @@ type Operation struct {
 	Undone    []string `json:"undone,omitempty"`    // members that were rolled back
 	Fault     string   `json:"fault,omitempty"`     // why no further member is started
 	Canceling bool     `json:"canceling,omitempty"` // it stops after the current member, or once its node is back
+	WayBack   string   `json:"way_back,omitempty"`  // of a failed upgrade: the command that takes the upgraded nodes back
 }
 
 // Values of Operation.Undo and UpgradeRequest.Undo.

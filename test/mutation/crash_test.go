@@ -1,4 +1,4 @@
-package mutation
+package mutation_test
 
 const (
 	provenChange    = "a change proves itself before it takes the last good node"

@@ -16,7 +16,7 @@ func (p *rollPlan) undo(fault string) decision {
 		gone = slices.DeleteFunc(slices.Clone(first), p.alive)
 		first = slices.DeleteFunc(slices.Clone(first), func(id string) bool { return slices.Contains(gone, id) })
 	}
-	if i := slices.IndexFunc(first, func(id string) bool { return p.state.FleesCrashes(p.roll, id) }); i >= 0 {
+	if i := slices.IndexFunc(first, func(id string) bool { return p.state.LeavesCrashedVersion(p.roll, id) }); i >= 0 {
 		return p.finish(fsm.Failed, cmp.Or(fault, p.summary())+"; not rolled back: the previous version of "+first[i]+" has crashed")
 	}
 	left := first

@@ -178,6 +178,9 @@ func Failure(o wire.Operation, consequence string) error {
 	if hasParts(o) {
 		hint = "see: roundtable operations " + o.ID
 	}
+	if o.WayBack != "" {
+		hint = "to take the upgraded nodes back: " + o.WayBack
+	}
 	message := fmt.Sprintf("%s %s %s%s: %s%s", o.Kind, o.ID, o.Outcome, step, markedReason(o), consequence)
 	if states := memberStates(o); states != "" {
 		message += "\n" + states
