@@ -28,7 +28,7 @@ func TestARealNodeKeepsItsHistory(t *testing.T) {
 	const wait = " --wait --queue 1m"
 
 	t.Log("a kill, with only a data backup")
-	n.command("backup create --kind data --accept-downtime" + wait)
+	n.command("backup create --kind data --yes" + wait)
 	snapshot := n.snapshot()
 	n.kill()
 	n.awaitStatus("waits for a chain snapshot", fmt.Sprintf("a block from %d to", n.first-1))
@@ -56,7 +56,7 @@ func TestARealNodeKeepsItsHistory(t *testing.T) {
 	n.expectServed()
 
 	t.Log("an operator's restore")
-	n.command("backup create --kind snapshot --accept-downtime" + wait)
+	n.command("backup create --kind snapshot --yes" + wait)
 	if said := n.command("backup restore latest --member h1 --yes" + wait); !strings.Contains(said, "only the state") {
 		t.Errorf("got %q, want it to say that only the state is replaced", said)
 	}

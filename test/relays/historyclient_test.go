@@ -26,7 +26,7 @@ func post(ctx context.Context, address, path, body string, answer any) error {
 		return err
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
+	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusCreated { // the producer API says 201
 		return fmt.Errorf("%s for %s %s", resp.Status, path, body)
 	}
 	return json.NewDecoder(resp.Body).Decode(answer)
