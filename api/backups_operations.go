@@ -83,7 +83,8 @@ func (b *backups) restore(r *Request) (Response, error) {
 		return Response{}, err
 	}
 	req := operations.RestoreRequest{
-		Backup: backup.ID, Member: body.Member, Limit: d.limit, Queue: d.queue, ReplaceHistory: body.ReplaceHistory,
+		Backup: backup.ID, Member: body.Member, Limit: d.limit, Queue: d.queue,
+		ReplaceHistory: body.ReplaceHistory, AcceptHistoryLoss: body.AcceptHistoryLoss,
 	}
 	return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
 		return b.cfg.Operations.Restore(ctx, req, key)

@@ -2653,6 +2653,7 @@ components:
       required: [member]
       properties:
         member: {type: string, description: The member to restore}
+        accept_history_loss: {type: boolean, description: "Allow a backup that does not fit the node's history, and so shortens it"}
         replace_history: {type: boolean, description: "Set the node's block log and state history aside even if the backup fits them, to leave a wrong fork"}
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}

@@ -175,7 +175,7 @@ func (c StartOperation) minVersion() uint32 {
 	return max(sinceIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), sinceIf(4, c.Task != nil), sinceIf(6, c.Vacant),
 		sinceIf(7, c.Strict), sinceIf(evidenceSince, c.Roll != nil && c.Roll.OnEvidence),
 		sinceIf(8, c.Task != nil && c.Task.Prompt || acceptsDowntime(c.Roll, c.Task)),
-		sinceIf(9, c.Task != nil && c.Task.ReplaceHistory),
+		sinceIf(9, c.Task.mentionsHistory()),
 		sinceIf(9, c.Roll != nil && (len(c.Roll.Crashed) > 0 || c.Roll.Discarded != 0)))
 }
 

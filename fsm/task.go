@@ -56,12 +56,17 @@ type Task struct {
 	Downtime bool `json:"downtime,omitempty"`
 	// ReplaceHistory makes a restore replace the node's logs even if the backup is a snapshot that fits them. Version 9.
 	ReplaceHistory bool `json:"replace_history,omitempty"`
+	// KeepHistory makes a restore fail if the backup lies outside the node's logs by the time that it is fetched. Version 9.
+	KeepHistory bool `json:"keep_history,omitempty"`
 
 	// The state sets the following fields.
 
 	Why    string `json:"why,omitempty"`    // why Member was chosen
 	Cancel bool   `json:"cancel,omitempty"` // an operator asked to stop; the member restarts its node first
 }
+
+// mentionsHistory reports whether a task, which may be nil, has a field of entry version 9.
+func (t *Task) mentionsHistory() bool { return t != nil && (t.ReplaceHistory || t.KeepHistory) }
 
 // The kinds of backup content.
 const (

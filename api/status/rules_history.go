@@ -40,17 +40,13 @@ func (s *Snapshot) beingRestored(id string) bool {
 
 // historyView returns the history of a member's node as a restore would find it; nil if it keeps none.
 func historyView(r health.Report) *wire.NodeHistory {
-	h := r.Watch.History
+	h := r.History()
 	if !h.Kept() {
 		return nil
 	}
 	view := &wire.NodeHistory{Keeps: h.Kinds.Names(), Loss: h.Loss()}
-	if h.Fit.Empty() || r.Forked {
-		return view
-	}
-	view.FitsFrom, view.FitsTo = max(h.Fit.From, 1), h.Fit.To
-	if r.Node == "running" { // its logs have grown since the member looked at them
-		view.FitsTo = max(view.FitsTo, r.LIB)
+	if !h.Fit.Empty() {
+		view.FitsFrom, view.FitsTo = max(h.Fit.From, 1), h.Fit.To
 	}
 	return view
 }

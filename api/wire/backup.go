@@ -84,6 +84,8 @@ type RestoreRequest struct {
 
 	// ReplaceHistory sets the node's block log and state history aside even if the backup fits them.
 	ReplaceHistory bool `json:"replace_history,omitempty"`
+	// AcceptHistoryLoss allows a backup that does not fit the node's history (Member.History).
+	AcceptHistoryLoss bool `json:"accept_history_loss,omitempty"`
 }
 
 // VerifyRequest is the body of POST /cluster/backups/:id/verify.

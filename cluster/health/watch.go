@@ -18,6 +18,18 @@ type Watch struct {
 	History nodehistory.Report `json:"h,omitzero"`
 }
 
+// History returns the history of the member's node as a restore would find it. No snapshot fits a forked node.
+func (r Report) History() nodehistory.History {
+	h := r.Watch.History.History
+	switch {
+	case r.Forked:
+		h.Fit = nodehistory.Range{}
+	case r.Node == "running" && !h.Fit.Empty(): // its logs have grown since the member looked at them
+		h.Fit.To = max(h.Fit.To, r.LIB)
+	}
+	return h
+}
+
 // Kept is former data of the node that may exist nowhere else, and that only an operator removes.
 type Kept struct {
 	Folders int    `json:"n"` // 0: there is none

@@ -31,9 +31,9 @@ func preferFitting(con *console, list []wire.Backup, m wire.Member) []wire.Backu
 }
 
 // announceHistory says what a restore does to the history of the member's node, if that keeps one. It does so even
-// with --yes.
+// with --yes. The request accepts a loss only after the warning.
 func announceHistory(
-	ctx context.Context, con *console, cl *client.Client, id string, req wire.RestoreRequest,
+	ctx context.Context, con *console, cl *client.Client, id string, req *wire.RestoreRequest,
 ) (stateOnly bool, err error) {
 	m, err := cl.Member(ctx, req.Member)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
@@ -53,6 +53,7 @@ func announceHistory(
 			"if the node turns out to be on another fork, the restore %s", m.ID, keeps, h.Loss)
 		return true, nil
 	}
+	req.AcceptHistoryLoss = true
 	instead := ""
 	if h.FitsTo != 0 && !req.ReplaceHistory {
 		instead = fmt.Sprintf("; a snapshot of a block from %d to %d would keep it", h.FitsFrom, h.FitsTo)

@@ -92,7 +92,7 @@ named by --to, which a node can then use as its data folder.`,
 		if err != nil {
 			return err
 		}
-		stateOnly, err := announceHistory(cmd.Context(), con, cl, id, req)
+		stateOnly, err := announceHistory(cmd.Context(), con, cl, id, &req)
 		if err != nil {
 			return err
 		}

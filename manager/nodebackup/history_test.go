@@ -171,6 +171,11 @@ func TestRestoresOfANodeWithHistory(t *testing.T) {
 	if _, refused := errors.AsType[*misfitError](r.runner.Replace(t.Context(), auto, quiet)); !refused {
 		t.Error("got an automatic restore of a data backup, want a refusal")
 	}
+	unwarned := restoreOf(4, data, ofData, false)
+	unwarned.KeepHistory = true
+	if _, refused := errors.AsType[*misfitError](r.runner.Replace(t.Context(), unwarned, quiet)); !refused {
+		t.Error("got the restore of a data backup without consent, want a refusal")
+	}
 	r.expectHistory(before)
 
 	whole := restoreOf(5, shot, ofShot, false)

@@ -120,8 +120,8 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 }
 
 // planReplace reports whether a restore replaces only the state of the stopped node, so that its logs stay in place.
-// snapshot is "" for a data backup. It refuses an automatic restore that would shorten a history; an operator has been
-// warned of that.
+// snapshot is "" for a data backup. It refuses to shorten a history, unless an operator has been warned of that. The
+// warning for a snapshot within the logs is that they may be on another fork.
 func (b *backups) planReplace(t operations.BackupTask, snapshot string, head uint32) (stateOnly bool, err error) {
 	l, err := readLogs(b.paths)
 	if !l.Kept() {
@@ -133,7 +133,7 @@ func (b *backups) planReplace(t operations.BackupTask, snapshot string, head uin
 		return false, err
 	case fits && !t.ReplaceHistory:
 		return true, nil
-	case t.Auto:
+	case t.Auto, t.KeepHistory && !l.AllowsBackup(snapshot != "", head):
 		return false, &misfitError{"backup " + t.Backup, l.History}
 	}
 	b.log.Warn("the restore shortens the node's history", "backup", t.Backup, "history", l.Kinds.String())

@@ -34,6 +34,8 @@ type RestoreRequest struct {
 	Queue  time.Duration
 	// ReplaceHistory replaces the node's logs even if the backup fits them, as a node on a wrong fork needs.
 	ReplaceHistory bool
+	// AcceptHistoryLoss allows a backup that does not fit the history of the node. ReplaceHistory implies it.
+	AcceptHistoryLoss bool
 }
 
 // VerifyRequest requests to check a backup.
@@ -71,6 +73,15 @@ func (m *Coordinator) Backup(ctx context.Context, r BackupRequest, key string) (
 // Restore starts a restore and returns the operation's id.
 func (m *Coordinator) Restore(ctx context.Context, r RestoreRequest, key string) (uint64, error) {
 	t := fsm.Task{Backup: r.Backup, Member: r.Member, ReplaceHistory: r.ReplaceHistory}
+	if !r.AcceptHistoryLoss && !r.ReplaceHistory {
+		s, _ := m.cluster.View()
+		h := m.cluster.Peers()[r.Member].Report.History()
+		if b, ok := s.Backups[r.Backup]; ok && !h.AllowsBackup(b.Copies == fsm.CopiesSnapshot, b.Of.Head) {
+			return 0, control.Refuse(ErrBackupRefused, fmt.Sprintf("the restore %s, and %s", h.Loss(), h.Needs()),
+				"to accept that, use roundtable backup restore (API: accept_history_loss)")
+		}
+		t.KeepHistory = s.Understood(fsm.StartOperation{Task: &fsm.Task{KeepHistory: true}}) == nil
+	}
 	return m.startTask(ctx, fsm.KindRestore, t, r.Limit, r.Queue, key)
 }
 
