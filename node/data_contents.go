@@ -167,6 +167,7 @@ func (l Layout) strides() ([]stride, error) {
 // has.
 type logHead struct {
 	first, last uint32 // 0, 0 without blocks
+	begins      uint32 // the first block according to the header, also without an index
 	pruned      bool
 }
 
@@ -195,6 +196,7 @@ func readLogHead(path string) (logHead, error) {
 	if version == 1 {
 		first = 1
 	}
+	h.begins = first
 	index, err := os.Stat(indexOf(path))
 	if err != nil || index.Size() < 8 {
 		return h, nil

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -11,8 +12,12 @@ import (
 // HistoryOf returns the history that a node keeps. A block log that cannot be inspected counts as one of unknown
 // blocks.
 func HistoryOf(n nodehistory.Node) nodehistory.History {
-	c, err := layoutOf(n.Dirs).Holds()
-	return n.Read(nodehistory.Blocks{First: c.First, Last: c.Last, Pruned: c.Pruned, Unknown: c.Unindexed || err != nil})
+	l := layoutOf(n.Dirs)
+	c, err := l.Holds()
+	head, _ := readLogHead(l.log()) // an unreadable header leaves the beginning unknown
+	return n.Read(nodehistory.Blocks{
+		First: cmp.Or(c.First, head.begins), Last: c.Last, Pruned: c.Pruned, Unknown: c.Unindexed || err != nil,
+	})
 }
 
 // The positions of fields in a block's header, with which each block in the log begins (fact 71).

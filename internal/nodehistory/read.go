@@ -42,7 +42,7 @@ func readINI(path string) ([]nodeargs.Setting, error) {
 
 // Blocks describes a block log with its retained strides.
 type Blocks struct {
-	First, Last uint32 // 0, 0: none are known
+	First, Last uint32 // 0: unknown, or there are none
 	Pruned      bool
 	Unknown     bool // it may hold blocks that First and Last do not include
 }
@@ -95,7 +95,7 @@ func (n Node) mayBeFull(b Blocks) bool {
 	switch {
 	case b.Pruned:
 		return false
-	case b.Last == 0 && b.Unknown, b.First == 1 && b.Last > 1:
+	case b.Last == 0 && b.Unknown && b.First <= 1, b.First == 1 && b.Last > 1:
 		return true
 	}
 	return slices.ContainsFunc([]string{n.Dirs.RetainedBlocks, n.Dirs.ArchivedBlocks}, func(dir string) bool {

@@ -50,11 +50,12 @@ func TestRead(t *testing.T) {
 		relay  bool
 		want   History
 	}{
-		"a producer":                  {"#", nil, full, false, History{}},
-		"a relay":                     {"#", nil, full, true, History{BlockLog, Range{0, 55}}},
-		"a relay from a snapshot":     {"#", nil, Blocks{First: 9, Last: 55}, true, History{}},
-		"a relay with a pruned log":   {"#", nil, Blocks{First: 1, Last: 55, Pruned: true}, true, History{}},
-		"a relay with an unknown log": {"#", nil, Blocks{Unknown: true}, true, History{Kinds: BlockLog}},
+		"a producer":                   {"#", nil, full, false, History{}},
+		"a relay":                      {"#", nil, full, true, History{BlockLog, Range{0, 55}}},
+		"a relay from a snapshot":      {"#", nil, Blocks{First: 9, Last: 55}, true, History{}},
+		"a relay with a pruned log":    {"#", nil, Blocks{First: 1, Last: 55, Pruned: true}, true, History{}},
+		"a relay with an unknown log":  {"#", nil, Blocks{Unknown: true}, true, History{Kinds: BlockLog}},
+		"a short log without an index": {"#", nil, Blocks{First: 90, Unknown: true}, true, History{}},
 		"a plugin that is off": {
 			"trace-history = true", files{path + ".log": log, slice: traceIndex(5)}, full, false,
 			History{},
