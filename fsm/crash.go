@@ -8,7 +8,8 @@ import "slices"
 const crashSince = 9
 
 // NoteCrash records that the node of a finished member has crashed with the change that an upgrade or a rollout brought.
-// The operation can then only fail, whatever becomes of that member. Version 9.
+// A running operation can then only fail, whatever becomes of that member. One that has ended keeps its outcome, but the
+// configuration of a rollout is refused all the same. Version 9.
 type NoteCrash struct {
 	ID     uint64 `json:"id"`
 	Member string `json:"member"`
@@ -19,10 +20,11 @@ type NoteCrash struct {
 func (NoteCrash) Kind() string { return "operation.crash" }
 
 func (c NoteCrash) apply(s *State, e Entry) error {
-	o, err := s.operationAtStep(c.ID, 0)
-	if err != nil {
-		return err
+	i := indexOf(s.Operations, c.ID)
+	if i < 0 {
+		return ErrOperation.with("%d", c.ID)
 	}
+	o := s.Operations[i]
 	if !o.Rolling() || o.Kind == KindRestart || !slices.Contains(o.Roll.Done, c.Member) {
 		return ErrStep.with("operation %d has not changed the node of %q", c.ID, clip(c.Member))
 	}
@@ -30,10 +32,34 @@ func (c NoteCrash) apply(s *State, e Entry) error {
 		return nil
 	}
 	s.addHistory(e, "operation.fault", c.Member, "%s %d: its node crashed after the change: %s", o.Kind, o.ID, c.Exit)
-	return s.changeOperation(c.ID, "", func(o *Operation) {
-		o.Roll = new(*o.Roll)
-		o.Roll.Crashed = withKey(o.Roll.Crashed, c.Member, cut(c.Exit, maxSaid))
-	})
+	o.Roll = new(*o.Roll)
+	o.Roll.Crashed = withKey(o.Roll.Crashed, c.Member, cut(c.Exit, maxSaid))
+	s.replaceOperation(o)
+	if o.Outcome != Running && o.Kind == KindRollout {
+		s.refuseAfterEnd(e, o, c.Member)
+	}
+	return nil
+}
+
+// refuseAfterEnd sends a member back whose node crashed with the configuration of an ended rollout. If that rollout
+// was not done, its other members follow, and an overlay that no rollout has proven is discarded.
+func (s *State) refuseAfterEnd(e Entry, o Operation, crashed string) {
+	for _, id := range o.Roll.Done {
+		h, exists := s.Homes[id]
+		if exists && h.Config == o.Roll.Configs[id] && (id == crashed || o.Outcome != Done) {
+			s.judgeConfig(o, id)
+			s.revertDesired(id, o.Kind, *o.Roll)
+		}
+	}
+	if c := s.Cluster; c.Proven != nil && c.Overlaid == o.Roll.Overlaid {
+		s.discardOverlay(e, o)
+	}
+}
+
+// replaceOperation stores a changed copy of an operation in Operations.
+func (s *State) replaceOperation(o Operation) {
+	s.Operations = slices.Clone(s.Operations)
+	s.Operations[indexOf(s.Operations, o.ID)] = o
 }
 
 // Crashed reports whether a node crashed with the change of a rolling operation, during its health check or later.
@@ -62,10 +88,11 @@ func (s *State) LastUpgrade(member, tag string) (last Operation, previous string
 	return last, previous, ok
 }
 
-// LeavesCrashedVersion reports whether an upgrade takes a member away from a version that has crashed. If the member fails, it is
-// not rolled back to that version: its node is most likely just too damaged to start.
+// LeavesCrashedVersion reports whether an upgrade has taken a member back from a version that crashed. If the member
+// fails, it is not rolled back to that version: its node is most likely just too damaged to start.
 func (s *State) LeavesCrashedVersion(r Roll, member string) bool {
 	before := r.Before[member]
-	last, _, ok := s.LastUpgrade(member, firstNonEmpty(before.Tag, before.Runs.Tag))
-	return r.Upgrade != nil && ok && last.Crashed() && s.VersionInUse() >= crashSince
+	last, previous, ok := s.LastUpgrade(member, firstNonEmpty(before.Tag, before.Runs.Tag))
+	return r.Upgrade != nil && ok && last.Crashed() && r.Upgrade.Tag == previous && s.Homes[member].Runs.Tag == previous &&
+		s.VersionInUse() >= crashSince
 }

@@ -37,7 +37,7 @@ func (s *State) subjectsOf(o Operation) (list []subject) {
 			add(o.curedByRollback(id), "rolled back configuration", id, 1)
 		case o.Kind == KindUpgrade && slices.Contains(o.Roll.Done, id):
 			add(true, "upgrade", id, 1)
-			add(o.Roll.Before[id].Runs.Tag != o.Roll.Upgrade.Tag, "switch", id, 1)
+			add(o.Roll.Before[id].Runs.Tag != o.Roll.Upgrade.Tag, "switch", id, 2)
 		case o.Kind == KindRestore && o.Task.Member == id:
 			add(o.Task.Auto, "automatic restore", id, promptRestores)
 			add(!o.Task.Auto, "restore", id, 1)
@@ -97,17 +97,6 @@ func (s *State) keepDecisions(before []Operation) {
 	}
 	slices.Reverse(kept)
 	s.Decisions = kept
-}
-
-// noteDiscard records in a rollout that it has just discarded the overlay.
-func (s *State) noteDiscard(o Operation) {
-	if !s.useVersion(decisionsSince) {
-		return
-	}
-	o.Roll = new(*o.Roll)
-	o.Roll.Discarded = s.Cluster.Overlaid
-	s.Operations = slices.Clone(s.Operations)
-	s.Operations[indexOf(s.Operations, o.ID)] = o
 }
 
 // Remembered returns Operations together with Decisions, oldest first. A rule that depends on an ended operation reads

@@ -117,11 +117,21 @@ func (s *State) endHomes(e Entry, o Operation) {
 	case o.Outcome == Done:
 		c.Proven = nil
 	case failed:
-		c.Overlay, c.Proven, c.Overlaid = *c.Proven, nil, e.Index
-		s.addHistory(e, "cluster.overlay", c.Name, "taken back: %s %d failed with it", o.Kind, o.ID)
-		s.noteDiscard(o)
+		s.discardOverlay(e, o)
 	}
 	s.proveOverlay()
+}
+
+// discardOverlay restores the previous overlay, because a rollout has failed with the present one.
+func (s *State) discardOverlay(e Entry, o Operation) {
+	c := &s.Cluster
+	c.Overlay, c.Proven, c.Overlaid = *c.Proven, nil, e.Index
+	s.addHistory(e, "cluster.overlay", c.Name, "taken back: %s %d failed with it", o.Kind, o.ID)
+	if s.useVersion(decisionsSince) {
+		o.Roll = new(*o.Roll)
+		o.Roll.Discarded = e.Index
+		s.replaceOperation(o)
+	}
 }
 
 // forgetMember removes a deleted member from what nodes should run and from the running operations. Its unfinished part fails if

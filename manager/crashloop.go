@@ -29,10 +29,15 @@ func (m *manager) crashLoopFeature() feature {
 				ofManager.Store(kept.Crashed)
 			}
 		}
-		for seen := 0; m.local != nil && clock.Sleep(ctx, clock.NextTick(time.Second)) == nil; {
-			for ; seen < m.local.Supervisor.Status().Crashes; seen++ {
+		for seen, tag := 0, ""; m.local != nil && clock.Sleep(ctx, clock.NextTick(time.Second)) == nil; {
+			st := m.local.Supervisor.Status()
+			for ; seen < st.Crashes; seen++ {
 				ofNode.Store(append(recentCrashes(ofNode.Load(), time.Now()), time.Now()))
 			}
+			if st.Tag != tag && tag != "" { // those were the crashes of another version
+				ofNode.Store(nil)
+			}
+			tag = st.Tag
 		}
 	}
 	check := func(s *status.Snapshot, alerts *status.Alerts) {
@@ -59,7 +64,11 @@ func (m *manager) crashLoopFeature() feature {
 func blameRecentUpgrade(s *status.Snapshot, d *status.Draft) {
 	tag := s.State.Homes[s.Self].Runs.Tag
 	o, previous, _ := s.State.LastUpgrade(s.Self, tag)
-	if previous != "" && (o.Crashed() || s.Now.Sub(time.UnixMilli(o.Ended)) < newVersion) {
+	_, beforeThat, _ := s.State.LastUpgrade(s.Self, previous)
+	if previous == "" || beforeThat == tag || o.Roll.Upgrade.HardFork { // that was the way back, or there is none
+		return
+	}
+	if o.Crashed() || s.Now.Sub(time.UnixMilli(o.Ended)) < newVersion {
 		d.Detail("; it has run %s since upgrade %d", tag, o.ID).
 			Hint("roundtable upgrade %s --members %s --yes --wait", previous, s.Self)
 	}

@@ -58,7 +58,7 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 	}
 }
 
-// wayBack returns the command for the members that a failed upgrade has left on a version that should not spread, and
+// wayBack returns the command for the members that an upgrade has left on a version that should not spread, and
 // that upgrade's id; "" if there are none.
 func wayBack(s *fsm.State) (command string, upgrade uint64) {
 	var tag string
@@ -76,14 +76,15 @@ func wayBack(s *fsm.State) (command string, upgrade uint64) {
 	return fmt.Sprintf("roundtable upgrade %s --members %s --yes --wait", tag, strings.Join(members, ",")), upgrade
 }
 
-// shouldGoBack reports whether an upgrade failed because of its version, or was to be undone after any failure.
+// shouldGoBack reports whether an upgrade's version has failed on a node, or was to be undone after any failure.
 func shouldGoBack(s *fsm.State, o fsm.Operation) bool {
-	if !failed(o) || o.Roll.Upgrade.HardFork || s.LeavesCrashedVersion(*o.Roll, o.Roll.Done[0]) {
+	if o.Roll.Upgrade.HardFork || s.LeavesCrashedVersion(*o.Roll, o.Roll.Done[0]) {
 		return false
 	}
-	// A member that the leader gave up says nothing about the version.
-	curedByRollback := len(o.Roll.Undone) > 0 && !o.ChangeFailedBy(fsm.CauseGivenUp)
-	return o.Crashed() || o.ChangeFailedBy(fsm.CauseDamaged) || curedByRollback || o.Roll.Upgrade.UndoAll
+	// It does not matter how a rollback went. But a member that the leader gave up says nothing about the version.
+	rolledBack := slices.ContainsFunc(o.Steps, func(step fsm.Step) bool { return step.Name == fsm.StepUndo }) &&
+		!o.ChangeFailedBy(fsm.CauseGivenUp)
+	return o.Crashed() || rolledBack || failed(o) && o.Roll.Upgrade.UndoAll
 }
 
 func differ(list []string) bool {

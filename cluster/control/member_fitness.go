@@ -56,6 +56,7 @@ func rankBy(s *fsm.State, peers map[string]health.Peer, now time.Time, planned b
 			-CompareBool(a.Fit, b.Fit),
 			cmp.Compare(releasedEpoch(s, a.ID, now), releasedEpoch(s, b.ID, now)),
 			-CompareBool(a.ID == s.Lease.Holder, b.ID == s.Lease.Holder),
+			CompareBool(peers[a.ID].Report.Stability.Failing(), peers[b.ID].Report.Stability.Failing()),
 			cmp.Compare(lost[a.ID], lost[b.ID]),
 			CompareBool(peers[a.ID].Report.Watch.Tight(), peers[b.ID].Report.Watch.Tight()),
 			CompareBool(hasBackupTask(s, a.ID), hasBackupTask(s, b.ID)),

@@ -11,6 +11,7 @@ type Stability struct {
 	// CrashedAt is the time of a recent crash: an exit by the node's own fault, or a repeated end by its host.
 	CrashedAt int64  `json:"c,omitempty"`
 	Exit      string `json:"e,omitempty"` // how it ended
+	Early     bool   `json:"y,omitempty"` // it crashed before it had ever proved this version and configuration
 }
 
 // Failing reports whether the node has crashed, and has not proved itself since.

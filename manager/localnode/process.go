@@ -23,7 +23,9 @@ func (n *Node) StartNode(ctx context.Context) error {
 	}
 	text := "the node did not start"
 	st := n.Supervisor.Status()
-	if exit := st.LastExit; exit != nil && !exit.Asked && (errors.Is(err, node.ErrExited) || errors.Is(err, node.ErrFailed)) {
+	failed := errors.Is(err, node.ErrExited) || errors.Is(err, node.ErrFailed) ||
+		errors.Is(err, node.ErrOvertaken) && waitsForData(st)
+	if exit := st.LastExit; exit != nil && !exit.Asked && failed {
 		return exited(text, exit, err)
 	}
 	return fmt.Errorf("%s: %w", text, err)

@@ -39,7 +39,8 @@ type runRecord struct {
 	// Of Setup:
 	Ended   time.Time `json:"ended,omitzero"` // the last exit that nobody asked for
 	Crashed time.Time `json:"crashed,omitzero"`
-	Exit    string    `json:"exit,omitempty"` // of that crash
+	Exit    string    `json:"exit,omitempty"`   // of that crash
+	Passed  bool      `json:"passed,omitempty"` // it was proven once
 }
 
 // start notes the setup of a node that starts, or is adopted.
@@ -58,7 +59,7 @@ func (r *runRecord) end(exit node.Exit) {
 		exit.Detail = "" // reports are small
 		r.Crashed, r.Exit = exit.At, exit.String()
 		if r.Proven == r.Setup {
-			r.Proven = ""
+			r.Proven, r.Passed = "", true
 		}
 	}
 	r.Ended = exit.At
@@ -72,7 +73,7 @@ func (r *runRecord) report(readyAt, now time.Time) (s health.Stability) {
 		s.ReadyAt = r.ProvenAt.UnixMilli()
 	}
 	if !r.Crashed.IsZero() && (s.Unproven || now.Sub(r.Crashed) < crashMemory) {
-		s.CrashedAt, s.Exit = r.Crashed.UnixMilli(), r.Exit
+		s.CrashedAt, s.Exit, s.Early = r.Crashed.UnixMilli(), r.Exit, !r.Passed
 	}
 	return s
 }

@@ -33,12 +33,16 @@ func TestWhatCountsAsACrash(t *testing.T) {
 			r.end(e)
 			r.start("new")
 		}
-		if got := r.report(time.Time{}, began); got.Failing() != c.want || !got.Unproven {
+		if got := r.report(time.Time{}, began); got.Failing() != c.want || got.Early != c.want || !got.Unproven {
 			t.Errorf("%s: got %+v, want unproven, and failing %t", name, got, c.want)
 		}
 		r.start("old")
 		if got := r.report(time.Time{}, began); got.Unproven || got.CrashedAt != 0 {
 			t.Errorf("%s, after the rollback: got %+v, want a proven node", name, got)
+		}
+		r.end(exit(node.CauseSIGSEGV, 0))
+		if got := r.report(time.Time{}, began); !got.Failing() || got.Early {
+			t.Errorf("%s, after a crash of the proven node: got %+v, want it failing, but not early", name, got)
 		}
 	}
 }

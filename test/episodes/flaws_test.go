@@ -177,6 +177,11 @@ func (e *episode) checkFlaws() {
 		}
 	}
 	for _, f := range e.allFlaws() {
+		for _, a := range e.view.Load().Alerts { // those that are excused, whose hints nobody has followed
+			if m := upgradeHint.FindStringSubmatch(hintOf(a)); m != nil && m[1] == f.mark && f.crashes.Load() > 0 {
+				e.complain("bad hint: %q of the alert %s names the version that has crashed", a.Hint, a.Code)
+			}
+		}
 		for h, at := range f.withdrawn {
 			if times := h.startsWith(f.mark, at); len(times) > 0 {
 				e.complain("relapse: %s was started with %q at %s, after the remedy at %s",

@@ -245,6 +245,9 @@ func (p *rollPlan) next() decision {
 	if len(left) == 0 {
 		return p.endOnLast()
 	}
+	if reason := p.refusedElsewhere(); reason != "" {
+		return p.finish(fsm.Failed, reason)
+	}
 	step := fsm.StepRestart
 	if p.op.Kind == fsm.KindUpgrade {
 		step = fsm.StepSwitch

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/meter"
 )
@@ -28,11 +29,63 @@ func (p *rollPlan) crashOf(id string) string {
 	if exit, noted := p.roll.Crashed[id]; noted {
 		return exit
 	}
-	report := p.peers[id].Report.Stability
-	for _, step := range p.op.Steps {
-		if _, own := step.Part(id); own && oneByOne(step.Name) && report.CrashedAt > step.Since {
-			return report.Exit
+	if report := p.peers[id].Report.Stability; crashedSinceStep(p.op, id, report) {
+		return report.Exit
+	}
+	return ""
+}
+
+// crashedSinceStep reports whether a member's node has crashed since an operation began to restart it.
+func crashedSinceStep(o fsm.Operation, id string, report health.Stability) bool {
+	return slices.ContainsFunc(o.Steps, func(step fsm.Step) bool {
+		_, own := step.Part(id)
+		return own && oneByOne(step.Name) && report.CrashedAt > step.Since
+	})
+}
+
+// crashAfterEnd returns the note for a node that crashed before it had proved the change of an operation that has ended.
+func crashAfterEnd(s *fsm.State, peers map[string]health.Peer) (fsm.NoteCrash, bool) {
+	for _, id := range s.MemberIDs() {
+		report, runs := peers[id].Report.Stability, s.Homes[id].Runs
+		if !report.Early {
+			continue
 		}
+		o := lastChange(s, id)
+		if o.ID == 0 || o.Outcome == fsm.Running || !slices.Contains(o.Roll.Done, id) || o.Roll.Crashed[id] != "" {
+			continue
+		}
+		hasIt := o.Roll.Configs[id] == runs.Config || o.Roll.Upgrade != nil && o.Roll.Upgrade.Tag == runs.Tag
+		note := fsm.NoteCrash{ID: o.ID, Member: id, Exit: report.Exit}
+		if hasIt && crashedSinceStep(o, id, report) && s.Understood(note) == nil {
+			return note, true
+		}
+	}
+	return fsm.NoteCrash{}, false
+}
+
+// lastChange returns the last upgrade or rollout that has worked on a member's node; the zero Operation if the list
+// has none.
+func lastChange(s *fsm.State, id string) fsm.Operation {
+	restarts := func(step fsm.Step) bool { return oneByOne(step.Name) && step.Assignee == id }
+	for _, o := range slices.Backward(s.Operations) {
+		if o.Rolling() && o.Kind != fsm.KindRestart && slices.ContainsFunc(o.Steps, restarts) {
+			return o
+		}
+	}
+	return fsm.Operation{}
+}
+
+// refusedElsewhere returns why a rollout stops for the failure of an earlier one, or "". Its overlay was discarded since
+// it began or, if it is automatic, the file of a member outside it was refused: its own may have the same mistake.
+func (p *rollPlan) refusedElsewhere() string {
+	if p.op.Kind != fsm.KindRollout {
+		return ""
+	}
+	if by := discardedBy(p.state); by != 0 && p.op.ID < p.state.Cluster.Overlaid {
+		return fmt.Sprintf("its overlay was discarded, because rollout %d failed with it", by)
+	}
+	if id := failedOffer(p.state); id != "" && p.op.Actor == "" && !slices.Contains(p.roll.Members, id) {
+		return "the new configuration of " + id + " has failed meanwhile"
 	}
 	return ""
 }
@@ -72,15 +125,16 @@ func (p *rollPlan) changes(id string) bool {
 // provingNode returns the member that has to prove itself before the target's node may be changed; "" if there is none.
 // Nothing is gained by waiting if the target is no good itself, if a proven node stays, or if the chain has halted.
 func (p *rollPlan) provingNode(target string) (first string) {
-	if !p.changes(target) || !p.state.Members[target].TakesTransactions() || p.unhealthyReason(target) != "" ||
-		p.peers[target].Report.Stability.Failing() || p.best+haltedSlots <= p.slot() {
+	own := p.peers[target].Report // a running node counts as good, since a moment of overload must not end the wait
+	good := own.Node == "running" && !p.down(target) && !own.Stability.Failing()
+	if !p.changes(target) || !p.state.Members[target].TakesTransactions() || !good || p.best+haltedSlots <= p.slot() {
 		return ""
 	}
 	sooner := func(a, b int64) bool { return a != 0 && (b == 0 || a < b) }
 	for _, id := range p.state.MemberIDs() {
 		switch own := p.peers[id].Report.Stability; {
 		case id == target || !p.state.Members[id].TakesTransactions() || p.state.Unconfirmed(id):
-		case !own.Unproven && p.alive(id) && p.unhealthyReason(id) == "":
+		case !own.Unproven && p.alive(id) && p.unhealthyReason(id) == "" && (id == p.holder || mayFailOver(p.state.Members[id])):
 			return ""
 		case !own.Unproven:
 		case first == "" || sooner(own.ReadyAt, p.peers[first].Report.Stability.ReadyAt):
@@ -89,6 +143,9 @@ func (p *rollPlan) provingNode(target string) (first string) {
 	}
 	return first
 }
+
+// mayFailOver reports whether no operator has excluded a member from failovers.
+func mayFailOver(m fsm.Member) bool { return !m.NoFailover && !m.Maintenance && !m.Paused }
 
 // awaitProof returns the decision for a target that has to wait for another node's proof.
 func (p *rollPlan) awaitProof(target string) (d decision, waits bool) {

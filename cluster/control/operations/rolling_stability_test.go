@@ -52,6 +52,12 @@ func TestAChangeProvesItselfBeforeTheLastGoodNode(t *testing.T) {
 	alone := func(w *operationFixture) { // the last of three rollouts, one for each member's file
 		w.op.Roll.Members, w.op.Roll.Done, w.op.Steps = []string{"a"}, nil, w.op.Steps[:1]
 	}
+	excluded := func(w *operationFixture) {
+		m := w.s.Members["c"]
+		m.NoFailover = true
+		w.s.Members["c"] = m
+	}
+	refused := func(w *operationFixture) { w.s.Homes["b"] = fsm.Home{Refused: "x", Runs: fsm.Runs{Config: "x"}} }
 	const (
 		waits    = "wait: a is the last good node, and waits until b has run for another 4"
 		goesOn   = "turn hand over"
@@ -61,25 +67,28 @@ func TestAChangeProvesItselfBeforeTheLastGoodNode(t *testing.T) {
 		*operationFixture
 		want string
 	}{
-		"an upgrade":                   {upgrade(), waits},
-		"a rollout":                    {twoDone(fsm.KindRollout), waits},
-		"a rollout of its own":         {twoDone(fsm.KindRollout).with(alone), waits},
-		"not a restart":                {twoDone(fsm.KindRestart), goesOn},
-		"not once a node is proven":    {upgrade().proving(-time.Second, "b"), goesOn},
-		"not on a halted chain":        {upgrade().with(halted), goesOn},
-		"not for a node that crashes":  {upgrade().crashed("a", time.Minute), goesOn},
-		"not for a node that has it":   {upgrade().with(func(w *operationFixture) { w.s.Homes["a"] = fsm.Home{Runs: fsm.Runs{Tag: "v2"}} }), goesOn},
-		"beyond the step's deadline":   {upgrade().later(3*time.Minute).with(followChain).proving(4*time.Minute, "b", "c"), waits},
-		"but not for ever":             {upgrade().later(2*time.Hour).with(followChain).proving(4*time.Minute, "b", "c"), "failed: a is the last"},
-		"a hiccup after the wait":      {upgrade().later(4*time.Minute).with(followChain).proving(-time.Second, "b").sick("c"), "wait: c was done"},
-		"a crash goes into the log":    {upgrade().crashed("c", time.Second), "note the crash of c"},
-		"and outlasts the report":      {upgrade().with(noted), rollback + " version: sigsegv"},
-		"also in a rollout":            {twoDone(fsm.KindRollout).with(noted), rollback + " configuration"},
-		"and after the last member":    {upgrade().with(noted).done("a", "b", "c"), rollback},
-		"and after a cancel":           {upgrade().with(noted).with(func(w *operationFixture) { w.op.Roll.Cancel = true }), rollback},
-		"the report does at version 8": {upgrade().atVersion(8).crashed("c", time.Second), rollback},
-		"an earlier crash is not ours": {upgrade().crashed("c", time.Hour), waits},
-		"a crash in another rollout":   {twoDone(fsm.KindRollout).with(alone).crashed("b", time.Second).crashed("c", time.Second), "failed: a is the last"},
+		"an upgrade":                     {upgrade(), waits},
+		"a rollout":                      {twoDone(fsm.KindRollout), waits},
+		"a rollout of its own":           {twoDone(fsm.KindRollout).with(alone), waits},
+		"despite a moment of overload":   {upgrade().with(asRelays(health.Serving, health.Serving, health.Serving)).sick("a"), waits},
+		"if the proven node is excluded": {upgrade().proving(-time.Second, "c").with(excluded), waits},
+		"a refusal in another rollout":   {twoDone(fsm.KindRollout).with(alone).with(refused), "failed: the new configuration of b"},
+		"not a restart":                  {twoDone(fsm.KindRestart), goesOn},
+		"not once a node is proven":      {upgrade().proving(-time.Second, "b"), goesOn},
+		"not on a halted chain":          {upgrade().with(halted), goesOn},
+		"not for a node that crashes":    {upgrade().crashed("a", time.Minute), goesOn},
+		"not for a node that has it":     {upgrade().with(func(w *operationFixture) { w.s.Homes["a"] = fsm.Home{Runs: fsm.Runs{Tag: "v2"}} }), goesOn},
+		"beyond the step's deadline":     {upgrade().later(3*time.Minute).with(followChain).proving(4*time.Minute, "b", "c"), waits},
+		"but not for ever":               {upgrade().later(2*time.Hour).with(followChain).proving(4*time.Minute, "b", "c"), "failed: a is the last"},
+		"a hiccup after the wait":        {upgrade().later(4*time.Minute).with(followChain).proving(-time.Second, "b").sick("c"), "wait: c was done"},
+		"a crash goes into the log":      {upgrade().crashed("c", time.Second), "note the crash of c"},
+		"and outlasts the report":        {upgrade().with(noted), rollback + " version: sigsegv"},
+		"also in a rollout":              {twoDone(fsm.KindRollout).with(noted), rollback + " configuration"},
+		"and after the last member":      {upgrade().with(noted).done("a", "b", "c"), rollback},
+		"and after a cancel":             {upgrade().with(noted).with(func(w *operationFixture) { w.op.Roll.Cancel = true }), rollback},
+		"the report does at version 8":   {upgrade().atVersion(8).crashed("c", time.Second), rollback},
+		"an earlier crash is not ours":   {upgrade().crashed("c", time.Hour), waits},
+		"a crash in another rollout":     {twoDone(fsm.KindRollout).with(alone).crashed("b", time.Second).crashed("c", time.Second), "failed: a is the last"},
 	} {
 		if got := c.decide(); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
@@ -91,5 +100,25 @@ func TestAChangeProvesItselfBeforeTheLastGoodNode(t *testing.T) {
 func followChain(w *operationFixture) {
 	for id := range w.peers {
 		w.report(id, func(p *health.Peer) { p.Report.Head.Slot, p.Report.At = w.s.Lease.Last-1, w.at.UnixMilli() })
+	}
+}
+
+func TestACrashAfterTheEndIsNotedUntilTheNodeIsProven(t *testing.T) {
+	for name, c := range map[string]struct {
+		early  bool
+		config string
+		want   bool
+	}{
+		"an early crash":               {true, "x", true},
+		"the crash of a proven node":   {false, "x", false},
+		"one with a later file's text": {true, "y", false},
+	} {
+		w := rollingAt(fsm.KindRollout, fsm.StepRestart, "b").ended("b", "").done("b").atVersion(fsm.EntryVersion).crashed("b", time.Second)
+		w.report("b", func(p *health.Peer) { p.Report.Stability.Early = c.early })
+		w.now().Assignee, w.op.Outcome = "b", fsm.Done
+		w.s.Operations, w.s.Homes["b"] = []fsm.Operation{w.op}, fsm.Home{Runs: fsm.Runs{Config: c.config}}
+		if _, got := crashAfterEnd(w.s, w.peers); got != c.want {
+			t.Errorf("%s: got a note %t, want %t", name, got, c.want)
+		}
 	}
 }

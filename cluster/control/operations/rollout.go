@@ -42,10 +42,13 @@ type rolloutController struct {
 
 func (*rolloutController) Name() string { return "rollout" }
 
-// Reconcile starts the rollout of planRollout.
+// Reconcile starts the rollout of planRollout, once the crashes that would rule it out are in the log.
 func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
-	now := c.now()
-	offers := planRollout(s, c.cluster.Peers(), now)
+	now, peers := c.now(), c.cluster.Peers()
+	if note, ok := crashAfterEnd(s, peers); ok {
+		return planAgain, control.Propose(ctx, c.cluster, note, "")
+	}
+	offers := planRollout(s, peers, now)
 	if !maps.Equal(offers, c.offers) {
 		c.offers, c.since = offers, now
 	}
@@ -121,10 +124,11 @@ func rolloutsOfOverlay(s *fsm.State) (list []fsm.Operation) {
 	return list
 }
 
-// failedOffer returns a member whose failed configuration is still on disk or running; "" for none.
+// failedOffer returns a member whose failed configuration is still on disk, or running with no other one to
+// replace it; "" for none.
 func failedOffer(s *fsm.State) string {
 	for _, id := range s.MemberIDs() {
-		if h := s.Homes[id]; h.Refused != "" && (h.Runs.Offers == h.Refused || h.Runs.Config == h.Refused) {
+		if h := s.Homes[id]; h.Refused != "" && (h.Runs.Offers == h.Refused || h.Runs.Config == h.Refused && h.Runs.Offers == "") {
 			return id
 		}
 		if o, tried := lastRollout(s, id, s.Homes[id].Runs.Offers); tried && o.ID >= s.Cluster.Overlaid && didHarm(o) {

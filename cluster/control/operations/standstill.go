@@ -127,7 +127,7 @@ func (p *planView) expectsStandby(id string, expected func(id string) bool) bool
 	}
 	return slices.ContainsFunc(p.state.MemberIDs(), func(other string) bool {
 		m := p.state.Members[other]
-		eligible := m.MaySign() && !m.NoFailover && !m.Maintenance && !m.Paused
+		eligible := m.MaySign() && mayFailOver(m)
 		return other != p.holder && other != fit[0] && eligible && expected(other)
 	})
 }
@@ -145,6 +145,7 @@ const (
 	currentSlots = 10
 	// syncingSlots is the age of a head, ten minutes, beyond which a node that catches up is of no use to anybody.
 	syncingSlots = 1200
+	daySlots     = 172_800
 )
 
 // snapshotPlan is a member's decision about a local chain snapshot.
@@ -164,11 +165,11 @@ func snapshotDue(own capability.Snapshots, now time.Time) bool {
 
 // planSnapshot decides whether a member takes its turn now.
 func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
-	r, brief := p.peers[id].Report, own.Takes < briefSnapshot
+	brief := own.Takes < briefSnapshot
 	switch {
 	case !snapshotDue(own, p.at):
 		return snapshotPlan{}
-	case r.Node == "running" && r.Working && r.Head.Slot+syncingSlots < p.slot() && id != p.holder:
+	case p.syncsForLong(id):
 		return snapshotPlan{now: true, alone: true}
 	case p.state.OnlyNode() == id && own.Chosen:
 		early := id != p.holder || farFromOurWindows(p.state, p.slot(), 1, true)
@@ -188,11 +189,23 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 	case brief && own.Age(p.at) < own.Every: // a small state is rebuilt quickly, so its first snapshot is not worth a handoff
 		return snapshotPlan{}
 	}
-	fit := p.standbys(id)
+	fit := slices.DeleteFunc(p.standbys(id), func(deputy string) bool { return p.peers[deputy].Report.Stability.Unproven })
 	if len(fit) == 0 || p.state.Cluster.Maintenance || p.state.Yielded != nil {
 		return snapshotPlan{blocked: "no other member can produce meanwhile"}
 	}
 	return snapshotPlan{now: true, handoff: fit[0]}
+}
+
+// syncsForLong reports whether a member's node is catching up from far behind, and nobody is waiting for it. After an
+// outage everybody is, unless the node needs so long that a crash would cost more than a snapshot.
+func (p *planView) syncsForLong(id string) bool {
+	r := p.peers[id].Report
+	if r.Node != "running" || !r.Working || id == p.holder {
+		return false
+	}
+	_, awaited := p.state.Working(id)
+	covered := p.best+syncingSlots >= p.slot() && !awaited
+	return r.Head.Slot+daySlots < p.slot() || r.Head.Slot+syncingSlots < p.slot() && covered
 }
 
 // mayTakeTurn reports whether a member's node follows the chain, and nothing else in the cluster comes first.

@@ -17,6 +17,9 @@ func TestPlanSnapshot(t *testing.T) {
 	ago := func(minutes time.Duration) time.Time { return testNow.Add(-minutes * time.Minute) }
 	longGap := func(w *operationFixture) { w.s.Round.Schedule = append([]string{"us"}, make([]string, 20)...) }
 	onlyNode := func(w *operationFixture) { w.s.Members = map[string]fsm.Member{"a": w.s.Members["a"]} }
+	onlyBehind := func(w *operationFixture) {
+		w.report("a", func(p *health.Peer) { p.Report.Head.Slot = w.s.Lease.Last })
+	}
 	behind := func(w *operationFixture, lag time.Duration, gains bool) {
 		w.later(lag).sick("b").report("b", func(p *health.Peer) { p.Report.Working = gains })
 	}
@@ -46,6 +49,9 @@ func TestPlanSnapshot(t *testing.T) {
 		{"with consent", "a", func(w *operationFixture, o *own) { onlyNode(w); o.Chosen = true }, snapshotPlan{now: true, sole: true}},
 		{"which needs an only node", "a", func(w *operationFixture, o *own) { w.dead("b").dead("c"); o.Chosen = true }, alone},
 		{"a month behind", "b", func(w *operationFixture, _ *own) { behind(w, 720*time.Hour, true) }, snapshotPlan{now: true, alone: true}},
+		{"an hour behind", "b", func(w *operationFixture, _ *own) { behind(w, time.Hour, true); onlyBehind(w) }, snapshotPlan{now: true, alone: true}},
+		{"after an outage", "b", func(w *operationFixture, _ *own) { behind(w, time.Hour, true) }, wait},
+		{"no deputy is proven", "a", func(w *operationFixture, _ *own) { longGap(w); w.proving(time.Minute, "b", "c") }, alone},
 		{"a minute behind", "b", func(w *operationFixture, _ *own) { behind(w, time.Minute, true) }, wait},
 		{"on a halted chain", "b", func(w *operationFixture, _ *own) { behind(w, time.Hour, false) }, wait},
 		{"the holder alone", "a", func(w *operationFixture, _ *own) { w.dead("b").dead("c") }, alone},
