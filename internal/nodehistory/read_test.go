@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -84,6 +85,10 @@ func TestRead(t *testing.T) {
 		"a torn log without its index": {
 			ship, files{path + ".log": log[:len(log)/2+9]}, full, false,
 			History{StateHistory, Range{10, 35}},
+		},
+		"a log that ends with zeros": {
+			ship, files{path + ".log": slices.Concat(log, make([]byte, 64)), path + ".index": index}, full, false,
+			History{Kinds: StateHistory},
 		},
 		"a pruned log": {
 			ship, files{path + ".log": pruned}, full, false,

@@ -88,8 +88,10 @@ func blocksOfLog(path string) (Range, error) {
 	}
 	log := logFile{f, info.Size()}
 	first, ok := log.headerAt(0)
+	lastPosition, _ := wordAt(f, log.size-8)
 	switch {
 	case !ok:
+	case !first.pruned && lastPosition == 0 && first.end < log.size: // nodeos would take it for a log of one block
 	case first.pruned: // it ends with the number of its blocks, and nodeos does not mend it
 		count, _ := wordAt(f, log.size-8)
 		if last, ok := log.entryBefore(log.size - 4); ok && count>>32 > 0 && count>>32 <= uint64(last.num) {

@@ -228,7 +228,7 @@ func TestATornStateHistoryIsRebuilt(t *testing.T) {
 	for _, file := range []string{fitting, beyond} {
 		r.copyFile(file, filepath.Join(r.runner.paths.Layout().Snapshots, filepath.Base(file)))
 	}
-	if err := os.Truncate(log, size+5); err != nil {
+	if err := os.Truncate(log, size+12); err != nil {
 		t.Fatal(err)
 	}
 	r.begins()

@@ -67,7 +67,7 @@ func TestARealNodeKeepsItsHistory(t *testing.T) {
 	size := len(files.Read(t, torn))
 	n.expectServed()
 	n.stop()
-	box.Must(t, os.Truncate(torn, int64(size+5)))
+	box.Must(t, os.Truncate(torn, int64(size+12)))
 	n.start()
 	n.expectServed()
 	if said := files.Read(t, filepath.Join(n.home, "manager.log")); !strings.Contains(said, "cause=torn_history") {
