@@ -21,7 +21,7 @@ func (s *Snapshot) checkNodeHistories(alerts *Alerts) {
 		case h.Fit.Empty() && !h.Rejected:
 			d.Detail("; repair the logs, a block log with spring-util block-log")
 		case !h.Fit.Empty():
-			d.Detail("; put one into %s, as a .bin file", h.Folder)
+			d.Detail("; put one into %s, as an uncompressed .bin file", h.Folder)
 		}
 		if h.Rejected {
 			d.Detail("; nodeos rejects the block log, which stays in place: repair it with spring-util block-log")

@@ -161,6 +161,9 @@ func Readable(path string) bool {
 	return inflate.Format(head[:n]) == "" && inflate.Foreign(head[:n]) == ""
 }
 
+// ErrIncomplete is the error of Verify for a file that begins like a chain snapshot, such as an unfinished copy.
+var ErrIncomplete = errors.New("cut off or damaged")
+
 // Verify checks that a file is a complete chain snapshot: its sections, each preceded by its size, lead from
 // the header to the end mark. The format has no checksum.
 func Verify(path string) error {
@@ -179,7 +182,7 @@ func Verify(path string) error {
 		case err == nil && size == -1:
 			return nil
 		case err != nil || size <= 0:
-			return fmt.Errorf("the chain snapshot %s is cut off or damaged at byte %d", path, at)
+			return fmt.Errorf("the chain snapshot %s is %w at byte %d", path, ErrIncomplete, at)
 		default:
 			at += int64(len(word)) + size
 		}

@@ -2,6 +2,7 @@ package nodebackup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"roundtable/internal/nodehistory"
 	"roundtable/internal/panics"
 	"roundtable/internal/snapshotfile"
+	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
@@ -147,9 +149,15 @@ const (
 // reportHistory keeps s.history up to date until ctx ends.
 func (s *starter) reportHistory(ctx context.Context) {
 	defer panics.Recover(ctx)
-	for ctx.Err() == nil {
+	for told := ""; ctx.Err() == nil; {
 		st, changed := s.node.Supervisor.Watch()
-		s.history.Store(s.historyReport(st))
+		report := s.historyReport(st)
+		s.history.Store(report)
+		if unused := s.unusedSnapshots(report.Folder); unused != told {
+			if told = unused; unused != "" {
+				s.log.Warn("the node cannot use the chain snapshots in its folder", logkey.Reason, unused)
+			}
+		}
 		select {
 		case <-changed:
 		case <-s.historyChanged:
@@ -157,6 +165,31 @@ func (s *starter) reportHistory(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// unusedSnapshots says what is wrong with the files in the folder of a node that waits for a snapshot. folder is "" for
+// any other node.
+func (s *starter) unusedSnapshots(folder string) string {
+	if folder == "" {
+		return ""
+	}
+	l, _ := readLogs(s.paths) // the history allows for an error
+	var reasons []string
+	for _, path := range givenSnapshots(folder) {
+		why := ""
+		switch f := describeSnapshot(path); {
+		case !snapshotfile.Readable(path):
+			why = "is compressed or unreadable"
+		case errors.Is(snapshotfile.Verify(path), snapshotfile.ErrIncomplete):
+			why = "is incomplete"
+		case f.Num != 0 && !l.fits(f):
+			why = fmt.Sprintf("is of block %d, which the logs do not continue", f.Num)
+		default:
+			continue
+		}
+		reasons = append(reasons, filepath.Base(path)+" "+why)
+	}
+	return strings.Join(reasons, "; ")
 }
 
 // historyReport describes the node's history, and whether the node waits because of it.

@@ -230,7 +230,10 @@ func (s *starter) snapshots(anyName bool) []node.SnapshotFile {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b node.SnapshotFile) int { return cmp.Compare(b.Num, a.Num) })
-	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool { return s.failedSnapshots.has(s.now(), f.Path) })
+	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool {
+		// nodeos reports an incomplete file like a wrong option, so no other snapshot would be tried.
+		return s.failedSnapshots.has(s.now(), f.Path) || errors.Is(snapshotfile.Verify(f.Path), snapshotfile.ErrIncomplete)
+	})
 }
 
 // newestUsable returns the newest chain snapshot that fits the node's logs.

@@ -33,6 +33,13 @@ func TestARealNodeKeepsItsHistory(t *testing.T) {
 	n.kill()
 	n.awaitStatus("waits for a chain snapshot", fmt.Sprintf("a block from %d to", n.first-1))
 	n.expectNothingAside()
+	files.Write(t, n.data("snapshots", "interrupted.bin"), files.Read(t, snapshot)[:20_000])
+	box.Eventually(t, patience, "the log to name an incomplete snapshot", func(context.Context) error {
+		if !strings.Contains(files.Read(t, filepath.Join(n.home, "manager.log")), "interrupted.bin is incomplete") {
+			return errors.New("it does not")
+		}
+		return nil
+	})
 	given := n.data("snapshots", "today.bin")
 	files.Write(t, given, files.Read(t, snapshot))
 	n.expectServed()
