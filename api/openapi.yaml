@@ -431,8 +431,8 @@ paths:
         While the node runs, the member checks free space, then downloads the backup next to the node's data and verifies it. The node then restarts
         on the backup. If it does not become healthy, the old data is put back. `finalizers/` is never touched.
 
-        Check the member's `history` first. If it has one, a snapshot that fits replaces only the state. Any other backup shortens the history, and so
-        does a snapshot that turns out to be on another fork.
+        Check the member's `history` first. If it has one, a snapshot that fits replaces only the state. Any other backup shortens the history, and is
+        refused without `accept_history_loss` or `replace_history`. A snapshot that turns out to be on another fork shortens it too.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}

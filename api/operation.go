@@ -13,7 +13,7 @@ import (
 
 // operationView adds to an operation's view why it is blocked, which only the leader knows.
 func (s *Server) operationView(state *fsm.State, o fsm.Operation) wire.Operation {
-	v := status.Operation(state, o, s.cfg.Now().UnixMilli())
+	v := status.LiveOperation(state, o, s.cfg.Cluster.Peers(), s.cfg.Now())
 	if o.Outcome == fsm.Running && v.Reason == "" {
 		v.Reason = s.cfg.Operations.OperationReason(o.ID)
 	}

@@ -2,10 +2,15 @@ package status
 
 import (
 	"cmp"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"roundtable/api/internal/format"
 	"roundtable/api/wire"
+	"roundtable/cluster/control/operations"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -28,6 +33,9 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 	}
 	if o.Roll != nil {
 		addRoll(&view, o.Roll)
+		if o.Outcome == fsm.Done { // the reason of any other outcome is still true
+			view.Reason = cmp.Or(crashText(o.Roll), o.Reason)
+		}
 	}
 	if o.Kind == fsm.KindUpgrade && failed(o) {
 		if command, upgrade := wayBack(state); upgrade == o.ID {
@@ -40,6 +48,24 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 		view.Limit, view.Keep, view.Canceling, view.Why = format.Length(t.Limit), format.Length(t.Keep), t.Cancel, t.Why
 	}
 	return view
+}
+
+// LiveOperation is Operation with what the members' reports add: the wait for a node to prove itself.
+func LiveOperation(state *fsm.State, o fsm.Operation, peers map[string]health.Peer, now time.Time) wire.Operation {
+	view := Operation(state, o, now.UnixMilli())
+	if wait := operations.ProofWait(state, o, peers, now); wait != "" {
+		view.Message, view.Reason = wait+rollText(o), wait
+	}
+	return view
+}
+
+// crashText describes the nodes that crashed after their health check; "" if none did.
+func crashText(r *fsm.Roll) string {
+	var list []string
+	for _, id := range slices.Sorted(maps.Keys(r.Crashed)) {
+		list = append(list, "the node of "+id+" crashed afterwards: "+r.Crashed[id])
+	}
+	return strings.Join(list, "; ")
 }
 
 func addRoll(view *wire.Operation, r *fsm.Roll) {

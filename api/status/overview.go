@@ -22,7 +22,7 @@ func (e *Evaluator) Overview(s *Snapshot) wire.Overview {
 		o.Alarms = append(o.Alarms, a.Text+format.Prefixed("; hint: ", a.Hint))
 	}
 	for _, op := range s.State.RunningOperations() {
-		view := Operation(s.State, op, now)
+		view := LiveOperation(s.State, op, s.Peers, s.Now)
 		if view.Reason == "" && s.OperationReason != nil {
 			view.Reason = s.OperationReason(op.ID)
 		}

@@ -84,8 +84,11 @@ func (s *Snapshot) checkNodeConfigs(alerts *Alerts, rollout operations.RolloutSt
 				d.Detail(" until %s, because it changes so often", timeText(postponed.UnixMilli()))
 			}
 		case rollout.State == operations.RolloutBlocked:
-			alerts.Add(wire.AlertConfigurationWaits, "member %s waits for a rollout of its configuration", id).
+			d := alerts.Add(wire.AlertConfigurationWaits, "member %s waits for a rollout of its configuration", id).
 				Detail(": %s", rollout.Reason).Member(id)
+			if slices.ContainsFunc(s.State.MemberIDs(), s.offersFailedConfig) { // a rollout would repeat the failure
+				d.Hint("roundtable history --kind operation")
+			}
 		}
 	}
 }

@@ -46,8 +46,11 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 	if unfinished {
 		d.Detail("; upgrade %d %s", last.ID, last.Outcome)
 	}
-	switch back, _ := wayBack(s.State); {
+	switch back, id := wayBack(s.State); {
 	case back != "":
+		if o, _ := s.State.Operation(id); o.Crashed() {
+			d.Detail("; %s has crashed", o.Roll.Upgrade.Tag)
+		}
 		d.Detail("; go back to the previous one").Hint("%s", back)
 	case !differ(tags):
 		d.Detail("; install the same one on every host first").Hint("roundtable restart --rolling --wait")

@@ -31,6 +31,7 @@ type decision struct {
 	finish  *fsm.FinishOperation
 	wait    string
 	lacks   bool // wait is a problem, not just work in progress
+	proof   bool // wait is for a node to prove itself
 }
 
 // planView is a snapshot of an operation and the members, as the planners see it.

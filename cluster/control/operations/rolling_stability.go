@@ -154,16 +154,28 @@ func (p *rollPlan) awaitProof(target string) (d decision, waits bool) {
 		return d, false
 	}
 	own := p.peers[id].Report.Stability
-	reason := fmt.Sprintf("%s is the last good node, and waits until %s has run", target, id)
-	if left := time.UnixMilli(own.ReadyAt).Sub(p.at); own.ReadyAt != 0 && p.alive(id) {
-		reason += " for another " + meter.FormatDuration(max(left, time.Second).Round(time.Second))
-	} else {
-		reason += " for a while"
-	}
-	if reason += " without a crash (upgrade.min_ready)"; own.CrashedAt > p.op.Started {
+	if own.CrashedAt > p.op.Started {
 		return p.finish(fsm.Failed, fmt.Sprintf("%s is the last good node, and that of %s has crashed: %s", target, id, own.Exit)), true
 	}
-	return p.waitUntil(p.planBy(), reason), true
+	reason := "waits"
+	if left := time.UnixMilli(own.ReadyAt).Sub(p.at); own.ReadyAt != 0 && p.alive(id) {
+		reason += " " + meter.FormatDuration(max(left, time.Second).Round(time.Second))
+	}
+	reason += fmt.Sprintf(" for %s to run without a crash (upgrade.min_ready), since %s is the last good node", id, target)
+	d = p.waitUntil(p.planBy(), reason)
+	d.proof = d.wait == reason
+	return d, true
+}
+
+// ProofWait says that a running operation waits for a node to prove itself; "" if it does not. Any member can tell.
+func ProofWait(s *fsm.State, o fsm.Operation, peers map[string]health.Peer, now time.Time) string {
+	if !o.Rolling() || o.Outcome != fsm.Running {
+		return ""
+	}
+	if d := planRolling(planInput{state: s, op: o, peers: peers, at: now}); d.proof {
+		return d.wait
+	}
+	return ""
 }
 
 // afterProofs returns the earliest deadline for an operation that may have waited for a node's proof.

@@ -52,6 +52,7 @@ func TestAChangeProvesItselfBeforeTheLastGoodNode(t *testing.T) {
 	alone := func(w *operationFixture) { // the last of three rollouts, one for each member's file
 		w.op.Roll.Members, w.op.Roll.Done, w.op.Steps = []string{"a"}, nil, w.op.Steps[:1]
 	}
+	hadIt := func(w *operationFixture) { w.op.Roll.Before["c"] = fsm.Home{Runs: fsm.Runs{Tag: "v2"}} }
 	excluded := func(w *operationFixture) {
 		m := w.s.Members["c"]
 		m.NoFailover = true
@@ -59,7 +60,7 @@ func TestAChangeProvesItselfBeforeTheLastGoodNode(t *testing.T) {
 	}
 	refused := func(w *operationFixture) { w.s.Homes["b"] = fsm.Home{Refused: "x", Runs: fsm.Runs{Config: "x"}} }
 	const (
-		waits    = "wait: a is the last good node, and waits until b has run for another 4"
+		waits    = "wait: waits 4 min for b to run without a crash (upgrade.min_ready), since a is the last good node"
 		goesOn   = "turn hand over"
 		rollback = "turn roll back of c for 1m0s, fault: c: its node passed the health check, and then crashed with the new"
 	)
@@ -79,8 +80,9 @@ func TestAChangeProvesItselfBeforeTheLastGoodNode(t *testing.T) {
 		"not for a node that crashes":    {upgrade().crashed("a", time.Minute), goesOn},
 		"not for a node that has it":     {upgrade().with(func(w *operationFixture) { w.s.Homes["a"] = fsm.Home{Runs: fsm.Runs{Tag: "v2"}} }), goesOn},
 		"beyond the step's deadline":     {upgrade().later(3*time.Minute).with(followChain).proving(4*time.Minute, "b", "c"), waits},
-		"but not for ever":               {upgrade().later(2*time.Hour).with(followChain).proving(4*time.Minute, "b", "c"), "failed: a is the last"},
+		"but not for ever":               {upgrade().later(2*time.Hour).with(followChain).proving(4*time.Minute, "b", "c"), "failed: waits 4 min"},
 		"a hiccup after the wait":        {upgrade().later(4*time.Minute).with(followChain).proving(-time.Second, "b").sick("c"), "wait: c was done"},
+		"a node that had it before":      {upgrade().with(noted).with(hadIt), "failed: c: its node passed"},
 		"a crash goes into the log":      {upgrade().crashed("c", time.Second), "note the crash of c"},
 		"and outlasts the report":        {upgrade().with(noted), rollback + " version: sigsegv"},
 		"also in a rollout":              {twoDone(fsm.KindRollout).with(noted), rollback + " configuration"},
@@ -92,6 +94,9 @@ func TestAChangeProvesItselfBeforeTheLastGoodNode(t *testing.T) {
 	} {
 		if got := c.decide(); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+		if got := ProofWait(c.s, c.op, c.peers, c.at); (got != "") != (c.want == waits) {
+			t.Errorf("%s: got the progress %q, want one only for the wait", name, got)
 		}
 	}
 }

@@ -65,7 +65,10 @@ func (p *rollPlan) previousVersionUnknown(id string) bool {
 
 // failing returns the members that failed or crashed later, and are not rolled back yet.
 func (p *rollPlan) failing() []string {
-	list := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool { return p.crashOf(id) == "" })
+	list := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool {
+		hadIt := p.roll.Upgrade != nil && p.roll.Before[id].Runs.Tag == p.roll.Upgrade.Tag // a rollback would change nothing
+		return p.crashOf(id) == "" || hadIt
+	})
 	for _, step := range p.op.Steps {
 		switch step.Name {
 		case fsm.StepRestart, fsm.StepSwitch, fsm.StepFork:

@@ -37,7 +37,7 @@ func Purpose(o wire.Operation) string {
 // Activity describes what an operation is doing, and why it is blocked if it is. An older manager sends only the step.
 func Activity(o wire.Operation) string {
 	text := cmp.Or(o.Message, o.Step)
-	if o.Outcome == fsm.Running && o.Reason != "" {
+	if o.Outcome == fsm.Running && !strings.Contains(text, o.Reason) {
 		text += "; " + o.Reason
 	}
 	return text

@@ -15,10 +15,14 @@ import (
 // ReportEvery is how often progress is printed without a terminal.
 const ReportEvery = 5 * time.Second
 
+// waitEvery is how often the reason for a wait is printed without a terminal, if its text changes.
+const waitEvery = 30 * time.Second
+
 // Tracker prints the progress of one operation from successive states of it. The zero value is ready to use.
 type Tracker struct {
 	steps    int // number of steps printed
 	reported map[partKey]report
+	wait     report // the last reason for a wait
 }
 
 type partKey struct {
@@ -49,6 +53,10 @@ func (t *Tracker) Show(p *term.Progress, o wire.Operation, now time.Time) {
 		for _, part := range step.Parts {
 			t.part(p, partKey{i, part.Member}, step, part, now)
 		}
+	}
+	if !p.Live() && o.Outcome == fsm.Running && o.Reason != "" && o.Reason != t.wait.text && now.Sub(t.wait.at) >= waitEvery {
+		p.Keep("              %s", o.Reason)
+		t.wait = report{o.Reason, now}
 	}
 	if p.Live() && o.Outcome == fsm.Running {
 		head := o.Kind + " " + o.ID + ": " + Activity(o)
