@@ -74,12 +74,13 @@ func TestAfterACrashTheHintNamesTheWayBack(t *testing.T) {
 		before[id] = fsm.Home{Runs: fsm.Runs{Tag: "v1.2.2"}}
 	}
 	f.State.Decisions = []fsm.Operation{{ID: 7, Kind: fsm.KindUpgrade, Outcome: fsm.Failed, Roll: &fsm.Roll{
-		Upgrade: &fsm.Upgrade{Tag: "v1.2.3"}, Before: before, Done: []string{"b", "c"}, Crashed: map[string]string{"b": "sigsegv"},
+		Upgrade: &fsm.Upgrade{Tag: "v1.2.3"}, Before: before, Done: []string{"b", "c"},
+		Crashed: map[string]string{"b": "sigsegv"},
 	}}}
-	f.want("warning versions_differ: *; upgrade 7 failed; v1.2.3 has crashed; go back to the previous one; " +
-		"hint: roundtable upgrade v1.2.2 --members b,c --yes --wait")
-	if got, want := Operation(f.State, f.State.Decisions[0], 0).WayBack, "roundtable upgrade v1.2.2 --members b,c --yes --wait"; got != want {
-		t.Errorf("the operation's way back: got %q, want %q", got, want)
+	const back = "roundtable upgrade v1.2.2 --members b,c --yes --wait"
+	f.want("warning versions_differ: *; upgrade 7 failed; v1.2.3 has crashed; go back to the previous one; hint: " + back)
+	if got := Operation(f.State, f.State.Decisions[0], 0).WayBack; got != back {
+		t.Errorf("the operation's way back: got %q, want %q", got, back)
 	}
 	f.State.Decisions[0].Roll.Crashed = nil
 	f.want("warning versions_differ: *; upgrade 7 failed; hint: roundtable upgrade v1.2.3 --yes --wait")

@@ -176,7 +176,7 @@ func (s *starter) unusedSnapshots(folder string) string {
 	l, _ := readLogs(s.paths) // the history allows for an error
 	var reasons []string
 	for _, path := range givenSnapshots(folder) {
-		why := ""
+		var why string
 		switch f := describeSnapshot(path); {
 		case !snapshotfile.Readable(path):
 			why = "is compressed or unreadable"

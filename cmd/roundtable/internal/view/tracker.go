@@ -54,7 +54,8 @@ func (t *Tracker) Show(p *term.Progress, o wire.Operation, now time.Time) {
 			t.part(p, partKey{i, part.Member}, step, part, now)
 		}
 	}
-	if !p.Live() && o.Outcome == fsm.Running && o.Reason != "" && o.Reason != t.wait.text && now.Sub(t.wait.at) >= waitEvery {
+	waits := o.Outcome == fsm.Running && o.Reason != ""
+	if waits && !p.Live() && o.Reason != t.wait.text && now.Sub(t.wait.at) >= waitEvery {
 		p.Keep("              %s", o.Reason)
 		t.wait = report{o.Reason, now}
 	}
