@@ -106,8 +106,9 @@ func (b *sandbox) staysDown(m *drill.Member, restores int) {
 		return false
 	})
 	for end := time.Now().Add(6 * time.Second); time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
-		if list := b.Operations(fsm.KindRestore); len(list) != restores {
-			b.T.Fatalf("there are %d restores, and not %d: %s", len(list), restores, box.OperationText(list[len(list)-1]))
+		// A manager that has just started lists fewer operations until it has applied the log.
+		if list := b.Operations(fsm.KindRestore); len(list) > restores {
+			b.T.Fatalf("got %d restores, want %d: %s", len(list), restores, box.OperationText(list[len(list)-1]))
 		}
 		if info, err := box.NodeInfo(b.T.Context(), m.NodeHTTP()); err == nil {
 			b.T.Fatalf("its node runs, at block %d", info.HeadNum)

@@ -1,6 +1,8 @@
 package reader
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -35,9 +37,13 @@ func TestAGapIsFilledByAReplay(t *testing.T) {
 	box.EditConfig(t, r.reader, map[string]string{`max_replay = 0\n`: ""})
 	r.await("the gap is filled", func(s wire.Reader) bool { return len(s.Gaps) == 0 && !s.Replaying })
 	r.awaitAlert(wire.AlertReaderGap, false)
-	if log := files.Read(t, filepath.Join(r.reader.Home, "manager.log")); !strings.Contains(log, `from="the chain snapshot`) {
-		t.Error("the replay did not begin at the snapshot")
-	}
+	// The manager logs this once the node answers, which can be after the replay has filled the gap.
+	r.Eventually(patience, "the replay began at the snapshot", func(context.Context) error {
+		if log := files.Read(t, filepath.Join(r.reader.Home, "manager.log")); !strings.Contains(log, `from="the chain snapshot`) {
+			return errors.New("the log names no chain snapshot")
+		}
+		return nil
+	})
 	r.servesAll(2)
 }
 
