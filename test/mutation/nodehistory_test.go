@@ -17,7 +17,7 @@ var _ = register(
 	},
 	mutant{
 		name: "history: the member trusts the choice of an automatic restore", guard: historyStays,
-		file: backupPkg + "/restore.go", edits: []string{"\tcase t.Auto:\n", "\tcase false:\n"},
+		file: backupPkg + "/restore.go", edits: []string{"\tcase t.Auto, ", "\tcase "},
 		pkg: backupPkg, by: []string{"TestRestoresOfANodeWithHistory"},
 		world: "another member's data backup replaces a longer history",
 	},
