@@ -27,7 +27,7 @@ import (
 // command runs the binary to completion and returns its exit code and complete output.
 func command(t *testing.T, args ...string) (code int, output string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // a rollout also waits for upgrade.min_ready
 	defer cancel()
 	c := exec.CommandContext(ctx, filepath.Join(built, "roundtable"), args...)
 	out, err := c.CombinedOutput()
