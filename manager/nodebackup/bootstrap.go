@@ -194,7 +194,7 @@ func (s *starter) boot(ctx context.Context) error {
 		return err
 	}
 	begin := func(why, staging, snapshot, genesis string) error {
-		if l, _ := readLogs(s.paths); l.Kept() { // the history allows for an error
+		if l, _ := readLogs(s.paths); l.Kept() { // after an error, no snapshot fits
 			return s.bootOnHistory(l, label, staging, snapshot)
 		}
 		s.log.Info("the node begins anew", "from", label, logkey.Reason, why)

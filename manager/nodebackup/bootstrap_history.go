@@ -23,7 +23,7 @@ func (s *starter) checkBootBackup(id string) error {
 	if !known {
 		return nil
 	}
-	l, _ := readLogs(s.paths) // the history allows for an error
+	l, _ := readLogs(s.paths) // after an error, no snapshot fits
 	if b := state.Backups[id]; b.Of.Head != 0 && !l.takes(b) {
 		return bootMisfit(l, "backup "+id)
 	}

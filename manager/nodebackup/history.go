@@ -173,7 +173,7 @@ func (s *starter) unusedSnapshots(folder string) string {
 	if folder == "" {
 		return ""
 	}
-	l, _ := readLogs(s.paths) // the history allows for an error
+	l, _ := readLogs(s.paths) // after an error, no snapshot fits
 	var reasons []string
 	for _, path := range givenSnapshots(folder) {
 		var why string
@@ -194,7 +194,7 @@ func (s *starter) unusedSnapshots(folder string) string {
 
 // historyReport describes the node's history, and whether the node waits because of it.
 func (s *starter) historyReport(st node.Status) *nodehistory.Report {
-	l, _ := readLogs(s.paths) // the history allows for an error
+	l, _ := readLogs(s.paths) // after an error, no snapshot fits
 	r := &nodehistory.Report{History: l.History}
 	if !l.Kept() || st.State == node.StateRunning {
 		return r

@@ -28,7 +28,7 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 		j.Stage == stageFetched && nodedata.Exists(staging):
 		return nil // already fetched, or already in place
 	}
-	if l, _ := readLogs(b.paths); t.Auto && !l.takes(t.Record) { // the history allows for an error
+	if l, _ := readLogs(b.paths); t.Auto && !l.takes(t.Record) { // after an error, no snapshot fits
 		return &misfitError{"backup " + t.Backup, l.History}
 	}
 	if err := b.save(j, "fetch"); err != nil { // Forget removes the leftovers

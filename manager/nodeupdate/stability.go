@@ -180,6 +180,6 @@ func (u *Updater) blameCrash(err error) error {
 // crashError is the error of a node that has crashed.
 type crashError struct{ error }
 
-// Crashed tells package operations.
+// Crashed makes the step fail with fsm.CauseCrashed.
 func (crashError) Crashed() bool   { return true }
 func (e crashError) Unwrap() error { return e.error }

@@ -100,9 +100,9 @@ func (c *dirtyController) raiseOnce(ctx context.Context, reason, why, hint strin
 }
 
 // planDirty returns the backup for an automatic restore of a member's node, or the reason to wait. Candidates are done
-// backups of the cluster's chain in the member's repositories that cost its node no history.
-// Those whose restore has failed on this member come last, and
-// so do those beyond newest, the newest block that a node has reported, and those that its nodeos may be unable to read.
+// backups of the cluster's chain in the member's repositories that cost its node no history. Those whose restore has
+// failed on this member come last, and so do those beyond newest, the newest block that a node has reported, and those
+// that its nodeos may be unable to read.
 // There is no restore while the member holds the lease or another operation works on its node.
 func planDirty(s *fsm.State, member string, repositories []string, newest uint32, history nodehistory.History) (fsm.Backup, string) {
 	if l := s.Lease; l.Open() && l.Holder == member && l.Incarnation == s.Members[member].Incarnation {

@@ -45,7 +45,7 @@ type rollPlan struct {
 //   - Then the next member follows as soon as ready allows its node to stop. Standbys come first, the weakest candidate
 //     before the others. Before the holder's turn, production is handed over.
 //   - The last good node waits until another one has proved itself with the change (rolling_stability.go).
-//   - A failure is rolled back if there is anything to roll back, and ends the operation. So is a later crash.
+//   - A failure or a later crash is rolled back if there is anything to roll back, and ends the operation.
 //
 // Reports may be outdated or wrong. Whatever they say, the state and the member itself (member_rolling.go) refuse to stop
 // a node that holds the lease.

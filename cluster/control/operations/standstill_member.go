@@ -125,7 +125,8 @@ func (t *turn) setHalted(ctx context.Context, halted bool) error {
 func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, plan snapshotPlan) error {
 	deputy := plan.handoff
 	long := local.LocalSnapshots().Takes >= briefSnapshot && !plan.sole // an only node has nobody to give way to
-	if long {                                                           // first, so that production does not move in vain
+	if long {
+		// The key moves first, so that production does not move in vain.
 		if err := t.passKey(ctx, true); err != nil {
 			return err
 		}

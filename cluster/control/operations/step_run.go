@@ -30,7 +30,7 @@ type stepRun struct {
 	workedAt    time.Time // the same
 
 	resultCause fsm.Cause // reported with a successful end; only for the work's goroutine
-	mayDamage   bool      // damaged data at its end counts against the step; the same
+	mayDamage   bool      // damaged data at its end is blamed on the step; only for the work's goroutine
 
 	mu   sync.Mutex
 	now  progress
