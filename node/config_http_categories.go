@@ -5,22 +5,12 @@ import (
 	"net"
 	"slices"
 	"strings"
+
+	"roundtable/internal/nodeargs"
 )
 
 // byCategory is the http-server-address of a node whose API is split over several addresses.
 const byCategory = "http-category-address"
-
-// category is a part of nodeos' API.
-type category struct {
-	name, plugin string
-	private      bool // changes the node: never for everybody
-}
-
-var categories = []category{
-	{"chain_ro", "chain_api", false}, {"chain_rw", "chain_api", false}, {"db_size", "db_size_api", false}, {"net_ro", "net_api", false}, {"net_rw", "net_api", true},
-	{"producer_ro", "producer_api", false}, {"producer_rw", "producer_api", true}, {"snapshot", "producer_api", true}, {"trace_api", "trace_api", false},
-	{"prometheus", "prometheus", false}, {"test_control", "test_control", true},
-}
 
 // split returns the values of http-category-address: the template's, and all categories at the manager's own address. Errors are what nodeos would
 // refuse at startup, and private categories that others could reach.
@@ -33,11 +23,11 @@ func split(theirs []string, ours string, plugins []string) ([]string, error) {
 	}
 	for _, value := range theirs {
 		name, address, ok := strings.Cut(value, ",")
-		i := slices.IndexFunc(categories, func(c category) bool { return c.name == name })
+		i := slices.IndexFunc(nodeargs.Categories, func(c nodeargs.Category) bool { return c.Name == name })
 		if !ok || i < 0 {
 			return nil, refuse(value, "names no category of nodeos' API", "such as chain_ro,0.0.0.0:8889")
 		}
-		if plugin := "eosio::" + categories[i].plugin + "_plugin"; !slices.Contains(plugins, plugin) {
+		if plugin := "eosio::" + nodeargs.Categories[i].Plugin; !slices.Contains(plugins, plugin) {
 			return nil, refuse(value, "is nothing without its plugin", "add: plugin = "+plugin)
 		}
 		if strings.HasPrefix(address, "/") || strings.HasPrefix(address, "./") || strings.HasPrefix(address, "../") {
@@ -55,13 +45,13 @@ func split(theirs []string, ours string, plugins []string) ([]string, error) {
 			return nil, refuse(value, "has the port of "+net.JoinHostPort(other, port), hint)
 		}
 		hosts[port] = host
-		if categories[i].private && !onLoopback(host) {
+		if nodeargs.Categories[i].Private && !onLoopback(host) {
 			return nil, refuse(value, "would let anybody change what this producer does", "use a loopback address or a unix socket")
 		}
 	}
-	for _, c := range categories {
-		if slices.Contains(plugins, "eosio::"+c.plugin+"_plugin") {
-			theirs = append(theirs, c.name+","+ours)
+	for _, c := range nodeargs.Categories {
+		if slices.Contains(plugins, "eosio::"+c.Plugin) {
+			theirs = append(theirs, c.Name+","+ours)
 		}
 	}
 	return union(theirs, nil), nil

@@ -60,7 +60,7 @@ func (n Node) Read(blocks Blocks) History {
 		h.Kinds, h.Fit = h.Kinds|kind, h.Fit.intersect(fit)
 	}
 	for _, log := range stateHistoryLogs {
-		if n.Unsure || n.hasPlugin("state_history_plugin") && n.isOn(log.option) {
+		if n.Unsure || nodeargs.HasPlugin(n.Settings, "state_history_plugin") && n.isOn(log.option) {
 			fit, err := readStateHistory(n.Dirs, log.name)
 			if log.restarts {
 				fit.From = 0
@@ -68,7 +68,7 @@ func (n Node) Read(blocks Blocks) History {
 			add(StateHistory, fit, err)
 		}
 	}
-	if n.Unsure || n.hasPlugin("trace_api_plugin") {
+	if n.Unsure || nodeargs.HasPlugin(n.Settings, "trace_api_plugin") {
 		last, err := lastTrace(n.Dirs.Traces)
 		add(Traces, Range{To: last}, err)
 	}
@@ -102,12 +102,6 @@ func (n Node) mayBeFull(b Blocks) bool {
 		names, err := list(dir)
 		first := func(name string) bool { return strings.HasPrefix(name, "blocks-1-") }
 		return err != nil || slices.ContainsFunc(names, first)
-	})
-}
-
-func (n Node) hasPlugin(name string) bool {
-	return slices.ContainsFunc(n.Settings, func(s nodeargs.Setting) bool {
-		return s.Key == "plugin" && strings.Contains(s.Value, name)
 	})
 }
 

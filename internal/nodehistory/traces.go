@@ -35,6 +35,19 @@ func lastTrace(dir string) (uint32, error) {
 	return 0, errNoBlocks // nodeos serves only what an index lists
 }
 
+// FirstTrace returns the first block of the node's oldest slice of traces, which may itself begin later. It returns 0 if
+// there is none, or if the folder cannot be read.
+func (n Node) FirstTrace() uint32 {
+	names, _ := list(n.Dirs.Traces)
+	for _, name := range names {
+		var first, last uint32
+		if _, err := fmt.Sscanf(name, "trace_index_%d-%d.log", &first, &last); err == nil {
+			return max(first, 1)
+		}
+	}
+	return 0
+}
+
 // lastInSlice returns the highest block in the index of a slice, 0 for none. It ignores a torn end.
 func lastInSlice(path string) (last uint32, err error) {
 	b, err := os.ReadFile(path)

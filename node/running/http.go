@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -12,12 +11,7 @@ import (
 )
 
 // Has reports whether a plugin is loaded, such as producer_api_plugin. One that another plugin needs is loaded without being named.
-func (n *Node) Has(plugin string) bool {
-	return slices.ContainsFunc(n.All("plugin"), func(value string) bool {
-		names := strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(" \t,", r) })
-		return slices.Contains(names, "eosio::"+plugin)
-	})
-}
+func (n *Node) Has(plugin string) bool { return nodeargs.HasPlugin(n.Settings, plugin) }
 
 // Default address of nodeos' HTTP API.
 const defaultHTTP = "127.0.0.1:8888"

@@ -1,0 +1,32 @@
+package nodeargs
+
+import (
+	"slices"
+	"strings"
+)
+
+// HasPlugin reports whether the settings turn a plugin on. name is like "chain_api_plugin".
+func HasPlugin(settings []Setting, name string) bool {
+	return slices.ContainsFunc(settings, func(s Setting) bool {
+		names := strings.FieldsFunc(s.Value, func(r rune) bool { return strings.ContainsRune(" \t,", r) })
+		return s.Key == "plugin" && slices.Contains(names, "eosio::"+name)
+	})
+}
+
+// Category is a part of nodeos' API, which http-category-address can put on an address of its own.
+type Category struct {
+	Name, Plugin string
+	Private      bool // it changes the node, so it is never for everybody
+}
+
+// Categories lists them all.
+var Categories = []Category{
+	{"chain_ro", "chain_api_plugin", false}, {"chain_rw", "chain_api_plugin", false},
+	{"db_size", "db_size_api_plugin", false},
+	{"net_ro", "net_api_plugin", false}, {"net_rw", "net_api_plugin", true},
+	{"producer_ro", "producer_api_plugin", false}, {"producer_rw", "producer_api_plugin", true},
+	{"snapshot", "producer_api_plugin", true},
+	{"trace_api", "trace_api_plugin", false},
+	{"prometheus", "prometheus_plugin", false},
+	{"test_control", "test_control_plugin", true},
+}

@@ -1,0 +1,196 @@
+// Package offer describes what a member gives to clients and peers, and decides whether another member can stand in
+// for it. An offer travels in the members' reports, which is why its JSON keys are short.
+package offer
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Offer is what a member gives to clients and peers. A nil Offer is that of an older program, which reports none.
+type Offer struct {
+	Port     uint16   `json:"p,omitempty"` // of its public API; 0: it has none
+	Paths    []byte   `json:"x,omitempty"` // short hashes of public_api.paths
+	ReadMode string   `json:"m,omitempty"` // "": head
+	Features Features `json:"f,omitempty"`
+
+	FirstBlock   uint32 `json:"b,omitempty"` // the oldest block that it has; 0: unknown
+	FirstHistory uint32 `json:"h,omitempty"` // the same for its state history and traces
+	Retains      uint32 `json:"r,omitempty"` // how many blocks it keeps; 0: all
+}
+
+// Substitute is a member that may answer a request for another one.
+type Substitute struct {
+	Address      string // of its public API
+	HasAllBlocks bool   // see HasBlocksOf
+}
+
+// Features is a set of optional services of nodeos.
+type Features uint16
+
+// The features. Their values are part of the gossip format.
+const (
+	Transactions Features = 1 << iota
+	ReadOnlyTransactions
+	TransactionRetry
+	TransactionStatus
+	AccountQueries
+	Traces
+	TraceHistory
+	StateHistory
+	FinalityHistory
+	DirectAPI // nodeos serves the chain API on a port or socket that is not the manager's
+)
+
+var featureNames = []string{
+	"a way to send transactions", "read-only transactions", "transaction retry", "the status of transactions",
+	"account queries", "the trace API", "state history of traces", "state history of tables",
+	"state history of finality data", "a chain API on a port of nodeos",
+}
+
+const (
+	// throughAPI are the features that are of no use without an HTTP API.
+	throughAPI = Transactions | ReadOnlyTransactions | TransactionRetry | TransactionStatus | AccountQueries
+	// withHistory are those that FirstHistory applies to.
+	withHistory = Traces | TraceHistory | StateHistory | FinalityHistory
+)
+
+// usual is assumed of a member whose program reports no offer. Its blocks are unknown, so see HasBlocksOf.
+var usual = Offer{Port: 1, Features: Transactions | ReadOnlyTransactions}
+
+const (
+	// secondBlock is where the logs of a node begin at the latest, if it started from the genesis.
+	secondBlock = 2
+	// rangeSlack is how much later a log may begin and still count as equal: a day of blocks. Nodes start from different
+	// snapshots, and prune at different moments.
+	rangeSlack = 172_800
+)
+
+// Missing names the first part of this offer that another one lacks, or returns "" if the other one covers it.
+func (o *Offer) Missing(other *Offer) string {
+	if o == nil {
+		return ""
+	}
+	if other == nil {
+		other = &usual
+	}
+	wanted := o.Features
+	if o.Port == 0 && wanted&DirectAPI == 0 {
+		wanted &^= throughAPI
+	}
+	if other.Port != 0 { // behind a load balancer, one chain API is as good as the other
+		wanted &^= DirectAPI
+	}
+	switch {
+	case o.Port != 0 && other.Port == 0:
+		return "a public API"
+	case o.ReadMode != other.ReadMode:
+		return "read-mode = " + o.readMode()
+	case wanted&^other.Features != 0:
+		return (wanted &^ other.Features).first()
+	case o.Port != 0 && !other.hasPaths(o.Paths):
+		return "all of its public_api.paths"
+	}
+	return o.missingBlocks(other)
+}
+
+func (o *Offer) missingBlocks(other *Offer) string {
+	switch {
+	case other.Retains != 0 && (o.Retains == 0 || o.Retains > other.Retains):
+		return "a block log that is kept as long"
+	case !reaches(other.FirstBlock, o.FirstBlock, o.Retains == 0):
+		return fmt.Sprintf("the blocks from %d on", o.FirstBlock)
+	case o.Features&withHistory != 0 && !reaches(other.FirstHistory, o.FirstHistory, true):
+		return fmt.Sprintf("the history from block %d on", o.FirstHistory)
+	}
+	return ""
+}
+
+// reaches reports whether a log that begins at first is as good as one that begins at wanted. A log that has the whole
+// chain, and keeps it, is matched only by another whole one.
+func reaches(first, wanted uint32, kept bool) bool {
+	switch {
+	case first == 0 || wanted == 0:
+		return true
+	case kept && wanted <= secondBlock:
+		return first <= secondBlock
+	}
+	return first <= wanted+rangeSlack
+}
+
+// HasBlocksOf reports whether this offer is known to have every block of another one. If not, its "unknown block" may be
+// the wrong answer for the other one's client. Where traces begin is never known to the block.
+func (o *Offer) HasBlocksOf(other *Offer) bool {
+	return o != nil && other != nil && other.Features&Traces == 0 &&
+		o.FirstBlock != 0 && o.FirstBlock <= max(other.FirstBlock, 1)
+}
+
+// Answers reports whether this offer serves one path as another one does, whatever else it lacks.
+func (o *Offer) Answers(path string, like *Offer) bool {
+	if o == nil {
+		o = &usual
+	}
+	wanted := Offer{Port: like.Port, ReadMode: like.ReadMode, Features: like.Features & featuresOf(path)}
+	if hash := HashPaths([]string{path}); like.hasPaths(hash) {
+		wanted.Paths = hash
+	}
+	wanted.Retains = o.Retains // HasBlocksOf is the judge of blocks
+	return wanted.Missing(o) == ""
+}
+
+// featuresOf returns the features that the answer for a path depends on.
+func featuresOf(path string) Features {
+	switch name := strings.TrimPrefix(path, "/v1/chain/"); {
+	case strings.HasPrefix(path, "/v1/trace_api/"):
+		return Traces
+	case name == "get_accounts_by_authorizers":
+		return AccountQueries
+	case name == "get_transaction_status":
+		return TransactionStatus
+	case name == "send_read_only_transaction":
+		return ReadOnlyTransactions
+	case strings.HasPrefix(name, "push_"), strings.HasPrefix(name, "send_"):
+		return Transactions | TransactionRetry
+	}
+	return 0
+}
+
+func (o *Offer) readMode() string {
+	if o.ReadMode == "" {
+		return "head"
+	}
+	return o.ReadMode
+}
+
+func (f Features) first() string {
+	for i, name := range featureNames {
+		if f&(1<<i) != 0 {
+			return name
+		}
+	}
+	return "a feature of a newer release"
+}
+
+// hashSize is each path's share of Offer.Paths.
+const hashSize = 3
+
+// HashPaths returns the value of Offer.Paths.
+func HashPaths(paths []string) (hashes []byte) {
+	for _, path := range slices.Compact(slices.Sorted(slices.Values(paths))) {
+		sum := sha256.Sum256([]byte(path))
+		hashes = append(hashes, sum[:hashSize]...)
+	}
+	return hashes
+}
+
+func (o *Offer) hasPaths(hashes []byte) bool {
+	own := slices.Collect(slices.Chunk(o.Paths, hashSize))
+	for hash := range slices.Chunk(hashes, hashSize) {
+		if !slices.ContainsFunc(own, func(h []byte) bool { return slices.Equal(h, hash) }) {
+			return false
+		}
+	}
+	return true
+}
