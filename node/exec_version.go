@@ -39,6 +39,7 @@ func ParseVersion(s string) (Version, error) {
 		switch {
 		case commitRE.MatchString(part):
 			v.Commit = part
+		case part == "dirty" && v.Commit != "": // built with local changes, which only --full-version shows
 		case part != "":
 			pre = append(pre, part)
 		}
