@@ -49,7 +49,7 @@ func (s *System) endpoints(ctx context.Context, n *running.Node) (apiEndpoints, 
 const httpPort, p2pPort = 8888, 9876
 
 // chooseAddresses decides where the new node listens. Its API has no authentication and can pause production, so it
-// stays on loopback, and the public API takes over any other address.
+// stays on loopback, and the public API takes over a chain API at any other address. No address offers more than before.
 func (p *Plan) chooseAddresses(ctx context.Context, ctr *container) (err error) {
 	n := &p.Node
 	if !n.Isolated {
@@ -88,27 +88,29 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, ctr *container) (err error
 		host, port = publishedAddress(ctr, port, "", "")
 	}
 	number, _ := strconv.Atoi(port)
+	if host == "localhost" { // nodeos refuses that name in a request's Host header
+		host = "127.0.0.1"
+	}
+	address, n := net.JoinHostPort(host, port), &p.Node
+	grows := slices.ContainsFunc(managerPlugins, func(plugin string) bool { return !n.Has(plugin) })
+	hasSocket := n.Get("unix-socket-path") != ""
 	switch {
 	case number == 0: // off, by category, or only inside a container
 		p.HTTP, err = p.freeAddress(ctx, httpPort)
 		p.Settings.change("nodeos also serves its whole API on %s, for the manager", p.HTTP)
-	case !isLoopback(host):
-		p.Public = net.JoinHostPort(host, port)
+	case !isLoopback(host) && n.Has("chain_api_plugin"):
+		p.Public = address
 		p.HTTP, err = p.freeAddress(ctx, number+1)
-	case host == "localhost": // nodeos refuses that name in a request's Host header
-		p.HTTP = net.JoinHostPort("127.0.0.1", port)
+	case isLoopback(host) && (!grows || !p.hasHTTP()):
+		p.HTTP = address
 	default:
-		p.HTTP = net.JoinHostPort(host, port)
+		p.HTTP, err = p.freeAddress(ctx, number+1)
+		p.kept = address
+		p.keepAPIsAt(address, isLoopback(host))
+		p.Settings.change("nodeos also serves its whole API on %s, for the manager: keep proxies away from it", p.HTTP)
 	}
-	var added []string
-	for _, name := range []string{"producer", "net"} {
-		if !p.Node.Has(name + "_api_plugin") {
-			added = append(added, "/v1/"+name+"/")
-		}
-	}
-	if number != 0 && p.Public == "" && len(added) > 0 {
-		p.Settings.change("%s also serves %s, for the manager: a proxy must not expose these paths",
-			p.HTTP, strings.Join(added, " and "))
+	if hasSocket && (grows || p.kept != "") {
+		p.keepSocket()
 	}
 	return err
 }
@@ -174,7 +176,7 @@ func (p *Plan) freeAddress(ctx context.Context, first int) (string, error) {
 // privileged reports whether the new node or the public API listens on a port below 1024.
 func (p *Plan) privileged() bool {
 	ports := p.configuredPorts()
-	for _, address := range []string{p.HTTP, p.P2P, p.Public} {
+	for _, address := range []string{p.HTTP, p.P2P, p.Public, p.kept} {
 		_, port, _ := net.SplitHostPort(address)
 		number, _ := strconv.Atoi(port)
 		ports = append(ports, number)

@@ -16,6 +16,11 @@ func (r *Record) Back(keep bool) string {
 	switch {
 	case r.Step == Preparing:
 		return fmt.Sprintf("%s keeps its node. The manager is stopped, its home is kept under another name.", r.Owner)
+	case r.Relay && keep:
+		return fmt.Sprintf("%s leaves the cluster. %s stays stopped.", r.Member, r.Owner)
+	case r.Relay:
+		return fmt.Sprintf("%s leaves the cluster and is stopped. %s starts with its old configuration. "+
+			"Its ports are closed in between, which takes minutes with a large state.", r.Member, r.Owner)
 	case keep:
 		return fmt.Sprintf("%s leaves the cluster, which continues to produce. %s stays stopped.", r.Member, r.Owner)
 	case r.Others:
@@ -241,7 +246,7 @@ func (m *move) keepProduction(ctx context.Context) (string, error) {
 		return "", &Problem{"there is no other member that could keep production", "leave --keep-production out"}
 	case r.Step != Attached && m.signs && state.holder() == "" && state.Lease != nil:
 		return "", &Problem{"the cluster does not produce, so there is nothing to keep", "first finish the attach: repeat it"}
-	case state.holder() == "" && state.Lease != nil:
+	case state.holder() == "" && state.Lease != nil && !r.Relay:
 		m.Say("no member holds the lease, and this command does not change that")
 	}
 	ctx = context.WithoutCancel(ctx)

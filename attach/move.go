@@ -150,6 +150,10 @@ func (m *move) describeSigners(ctx context.Context) string {
 	switch runs := len(old) > 0; {
 	case err != nil:
 		return fmt.Sprintf("%s: cannot list this host's processes (%v).", signerUnknown, err)
+	case m.r.Relay && runs:
+		return "The old node runs as " + processList(old) + "."
+	case m.r.Relay:
+		return "The old node is stopped."
 	case !m.signs && runs:
 		return fmt.Sprintf("%s. It runs as %s.", notAtStake, processList(old))
 	case !m.signs:

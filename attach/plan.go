@@ -57,6 +57,7 @@ type Plan struct {
 	PublicSettings PublicSettings    // for Public
 	Env            map[string]string // node.env; the values may be secret
 
+	kept    string // the old API's address, if nodeos goes on serving only the old paths there
 	record  *Record
 	service map[string]string // files by path below /etc; nil: systemd does not run the manager
 	unit    service           // what they are made from
@@ -300,7 +301,7 @@ func (p *Plan) fillRecord(s *System, o Options, nodeOwner Owner) {
 	paused := !produced && len(e.accounts) > 0 && (e.paused == yes || e.paused == unknown)
 	p.record = &Record{
 		Version: 1, Began: time.Now().UTC().Format(time.RFC3339), Member: o.Member, Home: o.Home, Founded: o.Cluster != "",
-		Produced: produced, Paused: paused && !e.startsPaused, Resumed: produced && e.startsPaused,
+		Relay: p.NoProducer, Produced: produced, Paused: paused && !e.startsPaused, Resumed: produced && e.startsPaused,
 		PID: n.PID, Process: n.Process(), Dir: n.OnHost(n.Dir), Config: n.ConfigFile, Data: n.DataDir, Owner: nodeOwner,
 		Accounts: e.accounts, Keys: e.keys, ChainID: p.info.ChainID, OneStart: oneStart(n),
 		ChainAPI: p.api.chain, ProducerAPI: p.api.producer, ResumeAPI: p.api.resume,

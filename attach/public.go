@@ -44,12 +44,7 @@ func (p *Plan) publicAPI() {
 	s.change("%s is served by Roundtable's public API, with the same CORS origin (%s); nodeos listens on %s",
 		p.Public, cmp.Or(public.AllowOrigin, "none"), p.HTTP)
 
-	var closed []string
-	if n.Has("chain_api_plugin") {
-		closed = append(closed, "/v1/chain/push_block")
-	} else {
-		s.change("%s also serves /v1/chain/", p.Public)
-	}
+	closed := []string{"/v1/chain/push_block"}
 	for _, plugin := range []struct{ name, path string }{
 		{"producer_api", "producer"}, {"net_api", "net"}, {"db_size_api", "db_size"}, {"prometheus", "prometheus"},
 		{"test_control_api", "test_control"}, {"history_api", "history"}, {"login", "login"},
@@ -59,7 +54,7 @@ func (p *Plan) publicAPI() {
 		}
 	}
 	if len(closed) > 0 {
-		s.drop("%s no longer serves %s; they stay at %s", p.Public, strings.Join(closed, ", "), p.HTTP)
+		s.drop("%s no longer serves %s; nodeos has that at %s", p.Public, strings.Join(closed, ", "), p.HTTP)
 	}
 	if parseSwitch(n.Get("http-validate-host"), true) {
 		s.drop("http-validate-host: %s accepts any Host header", p.Public)

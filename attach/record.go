@@ -72,6 +72,7 @@ type Record struct {
 	OneStartInFiles  []string `json:"one_start_in_files,omitempty"` // those that attach found in the start line
 	PausedByArgument bool     `json:"paused_by_argument,omitempty"` // its command line has --pause-on-startup
 	Relayed          bool     `json:"relayed,omitempty"`            // the manager's public API takes over ChainAPI's port
+	Relay            bool     `json:"relay,omitempty"`              // its cluster has no producer
 
 	OldSeen  time.Time       `json:"old_seen,omitzero"` // when the old node was last seen running
 	Ending   running.Process `json:"ending,omitzero"`   // its process at that time

@@ -143,7 +143,7 @@ func (m *move) prepare(ctx context.Context, p *Plan, createHome func() error) er
 	if err := p.verify(state); err != nil {
 		return err
 	}
-	if r.Produced || r.Founded && state.holder() == "" {
+	if r.Produced || r.Founded && !r.Relay && state.holder() == "" {
 		m.Say("the cluster leaves production to nodeos, pid %d, until it has ended", r.PID)
 		if err := m.yield(ctx, startTimeout); err != nil {
 			return err

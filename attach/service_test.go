@@ -147,7 +147,7 @@ func TestVolumesWithinTheDataDirectory(t *testing.T) {
 	m.link("data/snapshots", "/fast/snapshots")
 	m.contains(m.plan().Settings.Template,
 		`state-dir = "DIR/fast/state"`, `snapshots-dir = "DIR/fast/snapshots"`,
-		"unix-socket-path = DIR/fast/api.sock", "!blocks-dir")
+		"http-category-address = chain_ro,DIR/fast/api.sock", "!net_rw", "!unix-socket-path", "!blocks-dir")
 	m.write("proc/41/mountinfo", volumes+"5 3 0:70 / /data/state rw - tmpfs tmpfs rw\n")
 	m.refuses("state-dir: /data/state exists only inside")
 }

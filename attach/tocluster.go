@@ -38,9 +38,12 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 		}
 		return err
 	}
-	if m.signs {
+	switch {
+	case m.signs:
 		m.Say("%s", t.result)
-	} else {
+	case m.r.Relay:
+		m.Say("the node of %s is synced, and serves", m.r.Member)
+	default:
 		m.Say("the node of %s is ready to produce; it signs nothing until it gets the lease", m.r.Member)
 		if m.r.Founded && t.last.holder() == "" {
 			m.Say("production stays with the node outside of the cluster that has it, until roundtable takeover")

@@ -1,0 +1,64 @@
+package attach
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"roundtable/internal/nodeargs"
+)
+
+// The manager needs APIs that control the node. A proxy may pass on everything that the old port or socket has, also on
+// loopback, so those addresses must not gain them. nodeos can limit an address to some categories of its API.
+
+// managerPlugins are the plugins with an API that the manager turns on.
+var managerPlugins = []string{"chain_api_plugin", "producer_api_plugin", "net_api_plugin", "db_size_api_plugin"}
+
+// hasHTTP reports whether the old node has an API, or an address for one that a proxy may already point to.
+func (p *Plan) hasHTTP() bool {
+	has := func(c nodeargs.Category) bool { return p.Node.Has(c.Plugin) }
+	return p.Node.Get("http-server-address") != "" || slices.ContainsFunc(nodeargs.Categories, has)
+}
+
+// keepAPIsAt adds the lines that give an address the old node's categories. Those that control the node stay only at a
+// local address.
+func (p *Plan) keepAPIsAt(address string, local bool) {
+	s := p.Settings
+	var kept []string
+	for _, c := range nodeargs.Categories {
+		switch {
+		case !p.Node.Has(c.Plugin):
+		case c.Private && !local:
+			s.drop("%s no longer serves the API category %s, which controls the node", address, c.Name)
+		default:
+			kept = append(kept, c.Name)
+			s.Template += "http-category-address = " + c.Name + "," + address + "\n"
+		}
+	}
+	if len(kept) == 0 {
+		s.drop("%s is closed: it has no API that may stay there", address)
+		return
+	}
+	s.change("%s gains no path: http-category-address limits it to %s", address, strings.Join(kept, ", "))
+}
+
+// keepSocket replaces unix-socket-path, which serves every API, with the categories that the old node has.
+func (p *Plan) keepSocket() {
+	var path string
+	lines := slices.DeleteFunc(strings.SplitAfter(p.Settings.Template, "\n"), func(line string) bool {
+		one, _ := nodeargs.ParseINI(line) // the converter has parsed it
+		value, found := nodeargs.Lookup(one, "unix-socket-path")
+		if found {
+			path = value
+		}
+		return found
+	})
+	if path == "" {
+		return
+	}
+	if !filepath.IsAbs(path) {
+		path = "./" + filepath.Clean(path)
+	}
+	p.Settings.Template = strings.Join(lines, "")
+	p.keepAPIsAt(path, true)
+}
