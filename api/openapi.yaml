@@ -1998,7 +1998,7 @@ components:
       type: object
       required: [id, action, repository, missed, tries, disabled, count, skipped]
       properties:
-        accept_downtime: {type: boolean, description: "It may stop the only node of a cluster that has one"}
+        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for"}
         id: {type: string}
         action: {type: string, enum: [backup, verify, sweep, handoff]}
         kind: {type: string, enum: [data, snapshot], description: Backups only}
@@ -2597,7 +2597,7 @@ components:
       additionalProperties: false
       description: "Set either `member` or `rolling`."
       properties:
-        accept_downtime: {type: boolean, description: "It may stop the only node of a cluster that has one"}
+        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for"}
         member: {type: string, description: Member ID}
         rolling: {type: boolean, description: "All members that have a node, one after another"}
         limit: {type: string, description: "Time per member from stop to healthy, 1s to 1h; empty: as configured"}
@@ -2607,7 +2607,7 @@ components:
       additionalProperties: false
       required: [tag]
       properties:
-        accept_downtime: {type: boolean, description: "It may stop the only node of a cluster that has one"}
+        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for"}
         tag: {type: string, pattern: '^[0-9A-Za-z][0-9A-Za-z._+-]{0,63}$', description: The version's directory name}
         sha256: {type: string, pattern: '^([0-9a-fA-F]{64})?$', description: "Checksum of the download; empty: from the release's checksum file"}
         at_block: {type: integer, format: int64, minimum: 0, maximum: 4294967295, description: "Start at this head block; 0: immediately"}
@@ -2623,7 +2623,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        accept_downtime: {type: boolean, description: "It may stop the only node of a cluster that has one"}
+        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for"}
         limit: {type: string, description: "As for a restart"}
         queue: {type: string, description: "As for a restart"}
     BackupRequest:
@@ -2631,7 +2631,7 @@ components:
       additionalProperties: false
       required: [kind]
       properties:
-        accept_downtime: {type: boolean, description: "It may stop the only node of a cluster that has one"}
+        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for"}
         kind: {type: string, enum: [data, snapshot]}
         member: {type: string, description: "Member ID; default: the best standby"}
         repository: {type: string, description: "Name of a repository in config.toml; empty: the default repository"}
@@ -2694,7 +2694,7 @@ components:
       additionalProperties: false
       required: [id]
       properties:
-        accept_downtime: {type: boolean, description: "It may stop the only node of a cluster that has one"}
+        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for"}
         id: {type: string, pattern: '^[a-z0-9][a-z0-9-]{0,63}$'}
         action: {type: string, enum: ["", backup, verify, sweep], default: backup}
         kind: {type: string, enum: ["", data, snapshot], description: Required for backups}

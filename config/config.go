@@ -71,7 +71,8 @@ type Manager struct {
 	// host:port on which to answer HAProxy's agent-check with "up" or "down", in plain text and without a token; empty:
 	// off
 	AgentCheck string `toml:"agent_check" change:"manager"`
-	// the health check that agent_check reports: holder, standby, ready, synced, leader, live or public
+	// the health check that agent_check reports: holder, standby, ready, synced, leader, live or public; default in a
+	// cluster without a producer: ready
 	AgentCheckRole string `toml:"agent_check_role" change:"manager"`
 }
 
@@ -322,8 +323,8 @@ func (c *Config) fill() {
 	under(&c.Notify.OnEvent)
 	under(&c.Notify.WebhookFile)
 	under(&c.Notify.HeartbeatFile)
-	if c.Cluster.NoProducer && !c.set["manager.stop_delay"] {
-		c.Manager.StopDelay = Duration(relayStopDelay)
+	if c.Cluster.NoProducer {
+		c.fillRelay()
 	}
 	if !c.set["node.stop_limit"] {
 		c.Node.StopLimit = max(c.Node.StopLimit, c.Node.StopTimeout)

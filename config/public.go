@@ -10,14 +10,14 @@ import (
 	"roundtable/publicapi"
 )
 
-// PublicAPI lets anyone read the chain and send transactions through the local nodeos. It serves plain HTTP, and uses
-// the local node only while that node is in sync.
+// PublicAPI lets anyone read the chain and send transactions through the local nodeos. It serves plain HTTP, and passes
+// requests to another member while that one is better placed to answer.
 type PublicAPI struct {
 	Listen string `toml:"listen" change:"manager"` // listen host:port, such as `0.0.0.0:9999`; empty: off
 	// paths allowed besides the standard /v1/chain/ ones, such as `/v1/trace_api/get_block`
 	Paths []string `toml:"paths" change:"live"`
-	// host:port of the other members' public APIs, by member ID; they get the requests while this node is not in sync;
-	// default: their hosts, with the port of `listen`
+	// host:port of the other members' public APIs, by member ID; needed only if they are not reached at their own
+	// host and the port that they listen on
 	Members     map[string]string `toml:"members" change:"live"`
 	AllowOrigin string            `toml:"allow_origin" change:"live"` // allowed CORS origin, such as `https://wallet.example.org`; `*`: all, empty: no CORS headers at all
 	// request headers that pages of that origin may send, such as `*`; empty: only those that browsers always allow
@@ -31,7 +31,8 @@ type PublicAPI struct {
 	MaxConnections int `toml:"max_connections" change:"live"` // maximum busy connections; further requests get 503
 	// maximum number of concurrent requests to nodeos; further requests wait
 	MaxRequests int `toml:"max_requests" change:"manager"`
-	// time limit for nodeos to answer and for the client to read the answer; at most 1m
+	// time limit for nodeos to answer and for the client to read the answer; at most 1h; default in a cluster
+	// without a producer: 1m, and 15m for `send_transaction2`, which may wait for finality
 	Timeout Duration `toml:"timeout" change:"live"`
 	// size of the response cache, which keeps get_info for 100 ms and irreversible blocks for 10 minutes; 0: off
 	Cache Size `toml:"cache" change:"live"`
@@ -69,7 +70,7 @@ func (c *Config) checkPublicAPI(found *problems) {
 	}
 	c.between(found, "public_api.max_connections", p.MaxConnections, 1, 100_000, "1000 suits most")
 	c.between(found, "public_api.max_requests", p.MaxRequests, 1, 10_000, "64 suits most: nodeos answers most of them one after another")
-	if p.Timeout.D() < 100*time.Millisecond || p.Timeout.D() > time.Minute {
-		found.add(c, "public_api.timeout", "10s suits most", "must be 100ms to 1m")
+	if p.Timeout.D() < 100*time.Millisecond || p.Timeout.D() > time.Hour {
+		found.add(c, "public_api.timeout", "remove it to get the default", "must be 100ms to 1h")
 	}
 }

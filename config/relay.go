@@ -5,8 +5,36 @@ import (
 	"time"
 )
 
-// relayStopDelay is the default of manager.stop_delay in a cluster without a producer: a few checks of a load balancer.
-const relayStopDelay = 5 * time.Second
+// Defaults in a cluster without a producer.
+const (
+	relayStopDelay = 5 * time.Second // a few checks of a load balancer
+	relayTimeout   = time.Minute     // more than most clients and load balancers wait
+	// relayRetryTimeout covers a transaction's expiration and then finality, which takes three minutes before Savanna.
+	relayRetryTimeout = 15 * time.Minute
+)
+
+func (c *Config) fillRelay() {
+	if !c.set["manager.stop_delay"] {
+		c.Manager.StopDelay = Duration(relayStopDelay)
+	}
+	if !c.set["manager.agent_check_role"] {
+		c.Manager.AgentCheckRole = "ready"
+	}
+	if !c.set["public_api.timeout"] {
+		c.PublicAPI.Timeout = Duration(relayTimeout)
+	}
+}
+
+// StopDelayIsSet reports whether an operator has chosen manager.stop_delay.
+func (c *Config) StopDelayIsSet() bool { return !c.Cluster.NoProducer || c.set["manager.stop_delay"] }
+
+// RetryTimeout returns the public API's time limit for a transaction that nodeos may hold until it is irreversible.
+func (c *Config) RetryTimeout() time.Duration {
+	if c.Cluster.NoProducer && !c.set["public_api.timeout"] {
+		return relayRetryTimeout
+	}
+	return c.PublicAPI.Timeout.D()
+}
 
 // checkNoProducer keeps whatever could sign for a producer off a host that faces the public.
 func (c *Config) checkNoProducer(found *problems) {

@@ -49,6 +49,7 @@ type stage int
 
 const (
 	beforeNode   stage = iota // the home is locked
+	afterNode                 // the node is being started or adopted; the cluster is not open yet
 	afterCluster              // the node, the cluster and the operations are open; no controller runs yet
 	afterAPI                  // the API serves
 	afterLease                // the start is complete, so the stop closes the feature before it gives up the lease
@@ -74,7 +75,8 @@ func (m *manager) listFeatures() []feature {
 		Name: "ConfigMap", Essential: true, RunWithNode: func(ctx context.Context) { m.local.update.FollowMap(ctx) },
 	}
 	all := slices.Concat([]feature{
-		lease, operations, nodeData, configMap, m.readerFeature(), m.watchdogFeature(), m.publicFeature(),
+		lease, operations, nodeData, configMap, m.readerFeature(), m.watchdogFeature(),
+		m.serviceFeature(), m.publicFeature(),
 		{Name: "backup status", Extension: api.Backups}, m.jobsFeature(), m.blockTime(),
 		m.readerStatus(), m.notifications(), m.heartbeatFeature(), {Name: "support", Extension: m.recent.Extension},
 		{Name: "overlay", Extension: droppedLinesAlert}, {Name: "node status", Extension: m.nodeStatus},
@@ -90,7 +92,7 @@ func (m *manager) listFeatures() []feature {
 func (m *manager) dutyFeatures() []feature {
 	if m.cfg.Cluster.NoProducer {
 		m.beforeStandstill = m.drain
-		return []feature{m.serviceFeature()}
+		return []feature{{Name: "isolation", Extension: m.isolatedAlert}}
 	}
 	m.beforeStandstill = m.passOwnKey
 	return []feature{m.lastResort(), m.outsideView(), m.timelineFeature()}

@@ -64,7 +64,7 @@ func (m *manager) warnOfLostMajority(context.Context) error {
 // stopDelay is how long the node goes on before it stops, while this member says that it is not ready. Where production is not certain to be
 // elsewhere, nothing is delayed: slots may be waiting for the node's next start.
 func (m *manager) stopDelay() time.Duration {
-	if !m.mayDelay.Load() || m.service.drained.Load() {
+	if !m.mayDelay.Load() || m.service.drained.Load() || !m.announcesNodeStop() {
 		return 0
 	}
 	if s, _ := m.cluster.View(); !m.cfg.Cluster.NoProducer && (!s.Lease.Open() || m.control.Holds(s.Lease)) {
@@ -76,12 +76,11 @@ func (m *manager) stopDelay() time.Duration {
 // leave tells load balancers that this manager stops, and gives them manager.stop_delay. Production is handed over at once.
 func (m *manager) leave(ctx context.Context) error {
 	delay := m.config().Manager.StopDelay.D()
-	if delay <= 0 || m.local == nil {
+	if delay <= 0 || m.local == nil || !m.sendClientsAway(ctx) {
 		m.mayDelay.Store(false)
 		return nil
 	}
 	told := time.Now()
-	m.leaving.Store(true)
 	m.server.Drain()
 	bounded, cancel := context.WithTimeout(ctx, closeLease)
 	defer cancel()
@@ -89,6 +88,7 @@ func (m *manager) leave(ctx context.Context) error {
 	delay = m.stopDelay()
 	m.mayDelay.Store(false)
 	_ = clock.Sleep(ctx, delay-time.Since(told))
+	m.service.mustLeave.Store(true) // it is too late to return
 	return err
 }
 

@@ -142,12 +142,14 @@ type manager struct {
 	server      *api.Server
 	status      *status.Evaluator // shared by the API, the notifications and the heartbeat
 	hasStatus   atomic.Bool       // status is set; gossip starts before that
-	service     service           // in a cluster without a producer
+	hasCluster  atomic.Bool       // cluster is set; a relay serves before that
+	isolatedBy  error             // why the raft folder is not used; nil: it is
+	keptNode    bool              // the last manager has left its node running
+	service     service
 	// beforeStandstill hands the node's duty to other members: its vote, or its clients.
 	beforeStandstill func(context.Context)
 	passKeyOnce      sync.Once
 	mayDelay         atomic.Bool // the cluster is open, and the node does not stop with this manager
-	leaving          atomic.Bool // public requests go to other members
 }
 
 // fail ends the process.
@@ -181,10 +183,11 @@ func (m *manager) onRecordRefused(err error) {
 // open opens the parts in order; the node starts paused. They are closed in reverse order.
 func (m *manager) open(ctx context.Context) error {
 	m.log.Info("starting", "version", m.opts.Version, "config", m.cfg)
+	m.keptNode = m.opts.Keeper.Kept() != nil
 	m.features = m.listFeatures()
 	for _, step := range []func(context.Context) error{
 		m.checkConfig, m.openHome, m.listenAPI,
-		m.openFeatures(beforeNode), m.openNode, m.openControl, m.startNode,
+		m.openFeatures(beforeNode), m.openNode, m.openControl, m.startNode, m.openFeatures(afterNode),
 		m.openCluster, m.openOperations, m.openFeatures(afterCluster), m.startControllers,
 		m.openAPI, m.openFeatures(afterAPI), m.serveAgentCheck,
 		m.handOffAtStop, m.openFeatures(afterLease), m.delayStop,
@@ -231,7 +234,7 @@ func (m *manager) openHome(context.Context) error {
 	if m.founds, err = mayFound(c.Manager.Home); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
-	if err := cluster.MayStart(c.RaftDir(), m.founds, c.Manager.Join); err != nil {
+	if err := m.isolate(cluster.MayStart(c.RaftDir(), m.founds, c.Manager.Join)); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
 	return nil
@@ -410,10 +413,14 @@ func (m *manager) openCluster(ctx context.Context) error {
 	if c.Sandbox {
 		conf.Hold = stallFile(os.Getenv(EnvStall))
 	}
+	if m.isolatedBy != nil {
+		conf = conf.Isolated()
+	}
 	var err error
 	if m.cluster, err = wiring.OpenCluster(ctx, conf); err != nil {
 		return fmt.Errorf("manager: %w", err)
 	}
+	m.hasCluster.Store(true)
 	m.stack.push("cluster", closeGroup, m.cluster.Close)
 	if m.keeper != nil {
 		m.keeper.Know(func(member string) int64 {

@@ -1,11 +1,14 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/url"
 	"slices"
+	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -13,8 +16,11 @@ import (
 	"roundtable/api"
 	"roundtable/chain"
 	"roundtable/clock"
+	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/offer"
+	"roundtable/internal/serving"
 	"roundtable/logkey"
 	"roundtable/node"
 	"roundtable/publicapi"
@@ -23,18 +29,25 @@ import (
 // closePublic limits the shutdown of the public API.
 const closePublic = 5 * time.Second
 
-// publicLag is how many blocks the node may be behind another member's and still serve the public.
-const publicLag = 6
+func (m *manager) hasPublicAPI() bool { return m.cfg.PublicAPI.Listen != "" && m.cfg.HasNode() }
 
 // publicFeature serves nodeos' API to everybody, if that is configured.
 func (m *manager) publicFeature() feature {
-	if m.cfg.PublicAPI.Listen == "" || !m.cfg.HasNode() {
+	if !m.hasPublicAPI() {
 		return feature{Name: "public api"}
 	}
 	server := sync.OnceValue(m.newPublic)
 	m.service.public = server
+	opens := afterNode // and so closes last, which keeps a reload short
+	if m.cfg.MaySign() {
+		opens = afterLease
+	}
+	refusals := new(refusalLog)
 	return feature{
-		Name: "public api", Stage: afterLease, CloseTime: closePublic,
+		Name: "public api", Stage: opens, CloseTime: closePublic, Extension: refusals.extension,
+		Run: func(ctx context.Context) {
+			refusals.follow(ctx, func() map[string]uint64 { return server().Metrics().Requests })
+		},
 		Open: func(ctx context.Context) (func(context.Context) error, error) { return m.listenPublic(ctx, server()) },
 		Expose: func(c *api.Config, g *guard) {
 			s := server()
@@ -49,30 +62,35 @@ func (m *manager) publicFeature() feature {
 
 func (m *manager) newPublic() *publicapi.Server {
 	c := m.cfg
-	return publicapi.New(publicapi.Config{
-		Self: c.Manager.ID, Node: c.Node.HTTP, Requests: c.PublicAPI.MaxRequests, Now: m.opts.Now, Log: m.log.With(logkey.Part, "public"),
-		Running: func() bool { return m.local.Supervisor.Status().State == node.StateRunning && !m.turnsClientsAway() },
+	conf := publicapi.Config{
+		Self: c.Manager.ID, Node: c.Node.HTTP, Requests: c.PublicAPI.MaxRequests, Log: m.log.With(logkey.Part, "public"),
+		Running: func() bool {
+			state := m.local.Supervisor.Status().State // an adopted node counts as starting at first
+			return (state == node.StateRunning || state == node.StateStarting) && !m.turnsClientsAway()
+		},
 		Watch: func() (publicapi.Condition, <-chan struct{}) {
-			v, changed := m.local.Monitor.View()
-			return condition(v, m.cluster.Peers()), changed
+			v, changed := m.service.verdict.Watch()
+			view, _ := m.local.Monitor.View()
+			return publicapi.Condition{Down: v.Problem, Final: view.LIB}, changed
 		},
-		Members: func() []string {
-			state, _ := m.cluster.View()
-			return publicMembers(c.Manager.ID, c.PublicAPI.Listen, m.config().PublicAPI.Members, state, m.cluster.Peers())
-		},
+		Fallback:    func() bool { return m.local.Supervisor.Status().PID != 0 && !m.service.verdict.Load().yields },
+		Substitutes: m.substitutes,
 		Settings: func() publicapi.Settings {
 			p := m.config().PublicAPI
 			return publicapi.Settings{
 				Paths: p.Paths, Origin: p.AllowOrigin, Headers: p.AllowHeaders, Credentials: p.AllowCredentials,
 				MaxAge: p.MaxAge.D(), MaxBody: int64(p.MaxBody), Connections: p.MaxConnections, Timeout: p.Timeout.D(),
-				Cache: int64(p.Cache),
+				Cache: int64(p.Cache), RetryTimeout: m.config().RetryTimeout(),
 			}
 		},
-		Producing: func() bool {
+	}
+	if c.MaySign() {
+		conf.Producing = func() bool {
 			state, _ := m.cluster.View()
 			return producesSoon(state, c.Manager.ID, chain.SlotAt(m.opts.Now().UnixMilli()))
-		},
-	})
+		}
+	}
+	return publicapi.New(conf)
 }
 
 // producesSoon reports whether a member holds the lease, and one of our windows is under way or at most a window away.
@@ -108,6 +126,8 @@ func (m *manager) listenPublic(ctx context.Context, s *publicapi.Server) (func(c
 			return err
 		}
 		defer listener.Close() // in case Serve panics
+		m.service.listening.Store(true)
+		defer m.service.listening.Store(false)
 		return s.Serve(ctx, listener)
 	}, nil
 }
@@ -133,47 +153,39 @@ func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
 	}
 }
 
-// condition returns the state of the node for the public API.
-func condition(v *node.View, peers map[string]health.Peer) publicapi.Condition {
-	c := publicapi.Condition{Head: v.Head.Num, Made: time.UnixMilli(v.Head.Slot.UnixMilli()), Seen: v.HeadAt, Final: v.LIB}
-	if !v.Healthy {
-		c.Down = v.Reason
-		return c
+// substitutes returns the members that may answer a request for this one. A node that is merely spared for its blocks
+// is still there for the rest, so another one need only answer that path alike.
+func (m *manager) substitutes(path string, producing bool) []offer.Substitute {
+	others := m.otherMembers()
+	if len(others) == 0 {
+		return nil
 	}
-	for _, p := range peers {
-		if p.Alive && p.Report.Fit && p.Report.Head.Num > v.Head.Num+publicLag {
-			c.Down = "the node is behind the other members'"
+	view, _ := m.local.Monitor.View()
+	own := health.Report{Offer: m.service.offer.Load(), Head: view.Head}
+	maps.DeleteFunc(others, func(_ string, p health.Peer) bool {
+		if producing {
+			return !serving.InService(p) || !p.Report.Offer.Answers(path, own.Offer)
 		}
-	}
-	return c
+		return !serving.Covers(p, own)
+	})
+	state, _ := m.cluster.View()
+	return publicAddresses(own.Offer, others, m.config().PublicAPI.Members, state)
 }
 
-// publicMembers are the addresses of the other fit members' public APIs. The holder comes last: its node has blocks to produce.
-func publicMembers(self, listen string, configured map[string]string, state *fsm.State, peers map[string]health.Peer) []string {
-	_, port, _ := net.SplitHostPort(listen)
-	var ids []string
-	for id, p := range peers {
-		if id != self && p.Alive && p.Report.Fit && !p.Report.Leaving && state.Members[id].TakesTransactions() {
-			ids = append(ids, id)
-		}
-	}
-	slices.SortFunc(ids, func(a, b string) int {
-		switch state.Lease.Holder {
-		case a:
-			return 1
-		case b:
-			return -1
-		}
-		return 0
+// publicAddresses locates the public APIs of some members. The holder comes last: its node has blocks to produce.
+func publicAddresses(
+	own *offer.Offer, members map[string]health.Peer, configured map[string]string, state *fsm.State,
+) (list []offer.Substitute) {
+	ids := slices.SortedFunc(maps.Keys(members), func(a, b string) int {
+		return control.CompareBool(a == state.Lease.Holder, b == state.Lease.Holder)
 	})
-	var list []string
 	for _, id := range ids {
-		addr := configured[id]
-		if u, err := url.Parse(state.Members[id].API); addr == "" && err == nil && u.Hostname() != "" {
-			addr = net.JoinHostPort(u.Hostname(), port)
+		theirs, address := members[id].Report.Offer, configured[id]
+		if u, err := url.Parse(state.Members[id].API); address == "" && err == nil && u.Hostname() != "" {
+			address = net.JoinHostPort(u.Hostname(), strconv.Itoa(int(cmp.Or(theirs, own).Port)))
 		}
-		if addr != "" {
-			list = append(list, addr)
+		if address != "" {
+			list = append(list, offer.Substitute{Address: address, HasAllBlocks: theirs.HasBlocksOf(own)})
 		}
 	}
 	return list

@@ -3,59 +3,49 @@ package manager
 import (
 	"net"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/node"
+	"roundtable/internal/offer"
 )
 
-func TestPublicMembers(t *testing.T) {
-	peer := func(change func(*health.Peer)) health.Peer {
-		p := health.Peer{Alive: true, Report: health.Report{Fit: true}}
-		if change != nil {
-			change(&p)
-		}
-		return p
+func TestPublicAddresses(t *testing.T) {
+	own := &offer.Offer{Port: 9999, FirstBlock: 50}
+	members, state := map[string]health.Peer{}, &fsm.State{Members: map[string]fsm.Member{}}
+	for id, o := range map[string]*offer.Offer{
+		"holder": {Port: 9999, FirstBlock: 50}, "short": {Port: 8000, FirstBlock: 51},
+		"natted": {Port: 9999, FirstBlock: 1}, "older": nil,
+	} {
+		members[id] = health.Peer{Report: health.Report{Offer: o}}
+		state.Members[id] = fsm.Member{API: "https://" + id + ".example.org:9080"}
 	}
-	peers := map[string]health.Peer{
-		"m1": peer(nil), "m2": peer(nil), "m3": peer(nil), "m4": peer(nil),
-		"dead": peer(func(p *health.Peer) { p.Alive = false }), "unfit": peer(func(p *health.Peer) { p.Report.Fit = false }),
-		"leaving": peer(func(p *health.Peer) { p.Report.Leaving = true }), "witness": peer(nil), "unknown": peer(nil),
-		"reader": peer(nil),
+	state.Lease.Holder = "holder"
+	got := publicAddresses(own, members, map[string]string{"natted": "10.0.0.4:1"}, state)
+	want := []offer.Substitute{
+		{Address: "short.example.org:8000"}, {Address: "10.0.0.4:1", HasAllBlocks: true},
+		{Address: "older.example.org:9999"}, {Address: "holder.example.org:9999", HasAllBlocks: true},
 	}
-	state := &fsm.State{Members: map[string]fsm.Member{"witness": {Witness: true, API: "https://w:9080"}}}
-	for _, id := range []string{"m1", "m2", "m3", "m4", "dead", "unfit", "leaving"} {
-		state.Members[id] = fsm.Member{ID: id, API: "https://" + id + ".example.org:9080"}
-	}
-	state.Members["reader"] = fsm.Member{Reader: true, API: "https://r:9080"}
-	state.Lease.Holder = "m3"
-	got := publicMembers("m1", "0.0.0.0:9999", map[string]string{"m4": "10.0.0.4:1"}, state, peers)
-	if len(got) != 3 || got[2] != "m3.example.org:9999" || !slices.Contains(got, "m2.example.org:9999") || !slices.Contains(got, "10.0.0.4:1") {
-		t.Errorf("%q: want m2, m4 and then the holder, m3", got)
+	missing := slices.ContainsFunc(want, func(s offer.Substitute) bool { return !slices.Contains(got, s) })
+	if missing || len(got) != len(want) || got[3] != want[3] {
+		t.Errorf("got %v, want %v, with the holder last", got, want)
 	}
 }
 
-func TestPublicCondition(t *testing.T) {
-	v := node.View{Healthy: true, Head: chain.Block{Num: 100}}
-	at := func(num uint32, fit bool) map[string]health.Peer {
-		return map[string]health.Peer{"m2": {Alive: true, Report: health.Report{Fit: fit, Head: chain.Block{Num: num}}}}
+func TestRefusalsAreCountedForFiveMinutes(t *testing.T) {
+	var log refusalLog
+	log.add(map[string]uint64{"timeout": 100})
+	counts := map[string]uint64{"timeout": 107, "connections": 3, "unknown_path": 500}
+	for range refusalsPeriod / refusalsEvery {
+		log.add(counts)
+		if total, causes := log.recent(); total != 10 || len(causes) != 2 {
+			t.Fatalf("got %d refusals with the causes %q, want 10 with two causes", total, causes)
+		}
 	}
-	if c := condition(&v, at(100+publicLag, true)); c.Down != "" || c.Head != 100 {
-		t.Errorf("a little behind: %+v", c)
-	}
-	if c := condition(&v, at(101+publicLag, true)); !strings.Contains(c.Down, "behind") {
-		t.Errorf("behind: %+v", c)
-	}
-	if c := condition(&v, at(200, false)); c.Down != "" {
-		t.Errorf("behind a node that is not fit: %+v", c)
-	}
-	v.Healthy, v.Reason = false, "HTTP does not answer"
-	if c := condition(&v, nil); c.Down != v.Reason {
-		t.Errorf("not healthy: %+v", c)
+	log.add(counts)
+	if total, _ := log.recent(); total != 0 {
+		t.Errorf("got %d refusals after the period, want 0", total)
 	}
 }
 

@@ -2,14 +2,20 @@ package manager
 
 import (
 	"context"
-	"slices"
-	"strings"
+	"encoding/json"
+	"maps"
+	"os"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
 	"roundtable/clock"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
+	"roundtable/durable"
+	"roundtable/internal/offer"
+	"roundtable/internal/serving"
+	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/node"
 	"roundtable/notify"
@@ -18,116 +24,199 @@ import (
 
 const (
 	serviceEvery = 250 * time.Millisecond
-	// maxHeadAge is how old the newest block of a node that serves may be: five producers in a row may be absent.
-	maxHeadAge = 30 * time.Second
-	// reconnectTime is how long peers get to come back to a restarted node. nodeos dials a lost peer every 30 s.
-	reconnectTime = 35 * time.Second
+	// yieldTime is how long the public stays away from a node with a signing key, after its main thread was too busy.
+	yieldTime = 2 * time.Second
+	// adoptTime limits the wait for the supervisor to take over a running node.
+	adoptTime = time.Second
+	// syncMarkFile has a serving.Mark.
+	syncMarkFile = "synced.json"
 )
 
-// service is what a member of a cluster without a producer does in place of signing.
+// service is the duty of a member with clients: a relay, or any member with a public API. Package serving has the rule.
 type service struct {
-	public  func() *publicapi.Server // nil without a public API
-	drained atomic.Bool              // clients were sent to other members for a standstill
-	latest  notify.Value[serviceState]
+	public    func() *publicapi.Server // nil without a public API
+	listening atomic.Bool              // the public API has its port
+	offer     atomic.Pointer[offer.Offer]
+	verdict   notify.Value[verdict]
+	returned  atomic.Bool // see followReturn
+	drained   atomic.Bool // clients were sent to other members for a standstill
+	leaving   atomic.Bool // the same for a stop of the manager
+	mustLeave atomic.Bool // leaving holds even if no member covers for this one
 }
 
-type serviceState struct {
-	state   health.Service
-	problem string
+// verdict is the rule's result, with what only the manager knows.
+type verdict struct {
+	serving.Verdict
+	yields bool // the node is kept free for production
 }
 
-// serviceFeature reports whether this member serves. It needs no leader, so that nodes serve without a majority.
+func (m *manager) hasClients() bool { return m.record().Relay || m.hasPublicAPI() }
+
+// serviceFeature decides whether this member serves. It needs neither a leader nor an open cluster.
 func (m *manager) serviceFeature() feature {
-	f := feature{Name: "service", Essential: true, Run: m.followService, Report: func(c *control.Config, _ *guard) {
-		c.Service = func() (health.Service, string) {
-			latest := m.service.latest.Load()
-			return latest.state, latest.problem
-		}
-	}}
-	m.service.latest.Store(serviceState{health.NotServing, "its manager is starting"})
-	if !m.record().Relay {
-		m.service.latest.Store(serviceState{state: health.NotServing})
-		f.Run = nil
+	f := feature{Name: "service", Essential: true, Report: m.reportService}
+	m.service.verdict.Store(verdict{Verdict: serving.Verdict{Problem: "its manager is starting"}})
+	if m.hasClients() {
+		f.Stage, f.CloseTime, f.Open = afterNode, time.Second, m.openService
+	}
+	if m.record().Relay {
+		f.Run = m.followReturn
 	}
 	return f
 }
 
-func (m *manager) followService(ctx context.Context) {
-	var peers []string // those that the node had when it last served
-	var listed time.Time
-	state, since := health.NotServing, time.Now()
-	for clock.Sleep(ctx, serviceEvery) == nil {
-		// An operation that cannot end, for lack of a majority, must not keep the last node out of service.
-		if s, _ := m.cluster.View(); !s.StandsStill(m.cfg.Manager.ID, m.opts.Now().UnixMilli()) || !m.anotherServes() {
-			m.service.drained.Store(false)
-		}
-		problem := m.serviceProblem()
-		switch served := time.Since(since); {
+func (m *manager) reportService(c *control.Config, _ *guard) {
+	c.Offer = m.service.offer.Load
+	if !m.cfg.Cluster.NoProducer {
+		return
+	}
+	relay := m.record().Relay
+	c.Service = func() (health.Service, string) {
+		switch problem := m.serviceProblem(); {
+		case !relay:
+			return health.NotServing, ""
 		case problem != "":
-			state, since = health.NotServing, time.Now()
-		case state == health.NotServing:
-			state = health.Returning
-		case served >= m.config().Manager.StopDelay.D() && time.Since(listed) >= time.Second:
-			now, err := m.connectedPeers(ctx)
-			missing := slices.ContainsFunc(peers, func(peer string) bool { return !slices.Contains(now, peer) })
-			if listed = time.Now(); err == nil && (state == health.Serving || !missing || served >= reconnectTime) {
-				state, peers = health.Serving, now
-			}
+			return health.NotServing, problem
+		case !m.service.returned.Load():
+			return health.Returning, ""
 		}
-		m.service.latest.Store(serviceState{state, problem})
+		return health.Serving, ""
 	}
 }
 
 // serviceProblem returns why this member does not serve, or "".
 func (m *manager) serviceProblem() string {
-	v, _ := m.local.Monitor.View()
-	c := condition(v, m.cluster.Peers())
-	switch state := m.local.Supervisor.Status().State; {
-	case state != node.StateRunning:
-		return "the node is " + localnode.StateText(state)
-	case m.turnsClientsAway():
-		return "it has sent its clients to other members"
-	case c.Down != "":
-		return c.Down
-	case m.opts.Now().Sub(c.Made) > maxHeadAge:
-		return "the node has no recent block"
-	case m.service.public != nil:
-		return m.service.public().Closed()
+	if problem := m.service.verdict.Load().Problem; problem != "" || m.service.public == nil {
+		return problem
 	}
-	return ""
+	if !m.service.listening.Load() {
+		return "its public API is not listening"
+	}
+	return m.service.public().Closed()
 }
 
-// connectedPeers returns the addresses that the node's peers announce.
-func (m *manager) connectedPeers(ctx context.Context) (peers []string, err error) {
-	connections, err := m.local.Client.Connections(ctx)
-	for _, c := range connections {
-		if address, _, _ := strings.Cut(c.Handshake.Address, " - "); c.Connected() {
-			peers = append(peers, address)
+// openService has a verdict before the public API listens, so that a reload does not close the port for a node that
+// serves.
+func (m *manager) openService(ctx context.Context) (func(context.Context) error, error) {
+	for began := time.Now(); m.keptNode && m.local.Supervisor.Status().PID == 0 && time.Since(began) < adoptTime; {
+		if err := clock.Sleep(ctx, time.Millisecond); err != nil {
+			return nil, err
 		}
 	}
-	return peers, err
-}
-
-func (m *manager) anotherServes() bool {
-	for id, p := range m.cluster.Peers() {
-		if id != m.cfg.Manager.ID && p.Serves() {
-			return true
-		}
+	w := &serviceWatcher{manager: m, markFile: filepath.Join(m.cfg.Manager.Home, syncMarkFile)}
+	text, err := os.ReadFile(w.markFile)
+	if err == nil && json.Unmarshal(text, &w.saved) == nil && w.saved.At.Before(m.opts.Now()) {
+		w.judge.Sync.Mark = w.saved // without one, the node proves itself again
 	}
-	return false
+	w.look()
+	return w.run, nil
 }
 
-func (m *manager) turnsClientsAway() bool { return m.leaving.Load() || m.service.drained.Load() }
+// serviceWatcher keeps the verdict and the offer up to date.
+type serviceWatcher struct {
+	*manager
+	judge    serving.Judge
+	offers   offerReader
+	stuckAt  time.Time
+	markFile string
+	saved    serving.Mark
+}
 
-// drain reports "not ready" before a standstill, and returns when load balancers have had time to notice, and the node
-// has answered its last request. The last node that serves does so until it stops.
-func (m *manager) drain(ctx context.Context) {
-	if m.service.latest.Load().state == health.NotServing || !m.anotherServes() {
+func (w *serviceWatcher) run(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-w.local.Changed():
+		case <-time.After(clock.NextTick(serviceEvery)):
+		}
+		w.look()
+		w.saveMark()
+	}
+}
+
+func (w *serviceWatcher) look() {
+	st := w.local.Supervisor.Status()
+	view, _ := w.local.Monitor.View()
+	w.service.offer.Store(w.offers.read(w.config(), st, view, w.local.backup.History().History))
+	in := w.input(st, view)
+	v := verdict{Verdict: w.judge.Decide(in)}
+	w.local.CaughtUp.Store(v.CaughtUp && !w.cfg.MaySign())
+	w.returnToService(v.Covered)
+
+	if view.Stuck {
+		w.stuckAt = in.Now
+	}
+	busy := in.Now.Sub(w.stuckAt) < yieldTime
+	v.yields = w.cfg.MaySign() && (busy || !v.CaughtUp)
+	switch {
+	case in.Down != "":
+	case w.turnsClientsAway():
+		v.Problem = "it has sent its clients to other members"
+	case v.yields && busy:
+		v.Problem = "the main thread does not answer, and production comes first"
+	}
+	if v != w.service.verdict.Load() {
+		w.service.verdict.Store(v)
+	}
+}
+
+func (w *serviceWatcher) input(st node.Status, view *node.View) serving.Input {
+	in := serving.Input{
+		Now: w.opts.Now(), Offer: w.service.offer.Load(), Others: w.otherMembers(),
+		Node: serving.Node{Started: st.StartedAt, PeersKnown: view.PeersKnown, PeerHead: view.PeerHead},
+	}
+	answered := view.Running || view.Stuck && view.HeadAt.After(st.StartedAt)
+	if answered { // otherwise the head is that of an earlier process
+		in.Node.Head = view.Head
+	}
+	if view.LastReceivedAt.After(st.StartedAt) {
+		in.Received = view.LastReceived.Num
+	}
+	if reach := w.peers()[w.cfg.Manager.ID].Report.Reach; reach != nil && reach.Links != nil {
+		in.Node.OutsidePeer = len(reach.Links.Outside)+len(reach.Links.Hosts) > 0
+	}
+	// A node that served under the last manager does so until the new one sees otherwise.
+	adopted := view.HeadAt.IsZero() && st.PID != 0 && w.judge.Sync.Proven(st.StartedAt)
+	switch {
+	case st.State != node.StateRunning && (st.State != node.StateStarting || !adopted):
+		in.Down = "the node is " + localnode.StateText(st.State)
+	case !view.Running && !view.Stuck && !adopted:
+		in.Down = "HTTP does not answer"
+	}
+	return in
+}
+
+func (w *serviceWatcher) saveMark() {
+	mark := w.judge.Sync.Mark
+	if mark == w.saved {
 		return
 	}
-	m.service.drained.Store(true)
-	busy := func() bool { return m.service.drained.Load() && m.service.public != nil && m.service.public().Busy() }
-	for pause := m.config().Manager.StopDelay.D(); clock.Sleep(ctx, pause) == nil && busy(); {
-		pause = serviceEvery // each request ends by public_api.timeout
+	w.saved = mark
+	text, _ := json.Marshal(mark) // never fails
+	if err := durable.Write(w.markFile, text); err != nil {
+		w.log.Warn("cannot record that the node is synced: after a reload it has to prove that again", logkey.Err, err)
 	}
+}
+
+// peers returns the members' reports, and none before the cluster has opened.
+func (m *manager) peers() map[string]health.Peer {
+	if !m.hasCluster.Load() {
+		return nil
+	}
+	return m.cluster.Peers()
+}
+
+// otherMembers returns the other members that clients could be sent to: no witness and no reader.
+func (m *manager) otherMembers() map[string]health.Peer {
+	others := maps.Clone(m.peers())
+	if len(others) == 0 {
+		return nil
+	}
+	state, _ := m.cluster.View()
+	maps.DeleteFunc(others, func(id string, _ health.Peer) bool {
+		record, known := state.Members[id]
+		return id == m.cfg.Manager.ID || !known || !record.TakesTransactions()
+	})
+	return others
 }

@@ -43,6 +43,8 @@ type Info struct {
 	LIBID         string `json:"last_irreversible_block_id"`
 	LIBTime       Time   `json:"last_irreversible_block_time"`
 	Earliest      uint32 `json:"earliest_available_block_num"`
+	ForkHeadNum   uint32 `json:"fork_db_head_block_num"` // the newest block that it has, applied or not
+	ForkHeadID    string `json:"fork_db_head_block_id"`
 }
 
 // Head returns the head block.

@@ -43,6 +43,10 @@ type MonitorConfig struct {
 	// wait is shorter than Slow, but several in a row are not. nil = there are none.
 	Waits func() uint64
 
+	// CaughtUp reports whether the node is known to have caught up since its start. Late blocks then do not make it count as
+	// syncing. nil = only the clock decides.
+	CaughtUp func() bool
+
 	Log *slog.Logger     // nil = discard
 	Now func() time.Time // nil = time.Now
 }
@@ -85,6 +89,9 @@ func NewMonitor(cfg MonitorConfig) *Monitor {
 	}
 	if cfg.Waits == nil {
 		cfg.Waits = func() uint64 { return 0 }
+	}
+	if cfg.CaughtUp == nil {
+		cfg.CaughtUp = func() bool { return false }
 	}
 	m := &Monitor{cfg: cfg, poke: make(chan struct{}, 1), kick: make(chan struct{}, 1)}
 	m.view.Store(&View{Reason: "not asked yet"})
@@ -143,7 +150,7 @@ func (m *Monitor) update(change func(*View)) {
 	old := m.view.Load()
 	next := *old
 	change(&next)
-	next.Syncing = next.Running && next.syncing(m.cfg.Producers, m.cfg.Now())
+	next.Syncing = next.Running && next.syncing(m.cfg.Producers, m.cfg.Now()) && !m.cfg.CaughtUp()
 	next.judge(m.process)
 	if next.Healthy != old.Healthy || next.Reason != old.Reason {
 		m.cfg.Log.Info("node health", "healthy", next.Healthy, "reason", next.Reason, "head", next.Head.Num)
@@ -169,7 +176,8 @@ func equalViews(a, b *View) bool {
 		x.PausedSince.Equal(y.PausedSince) && x.Stalled == y.Stalled && x.Stuck == y.Stuck && x.Syncing == y.Syncing && x.PeersKnown == y.PeersKnown &&
 		x.Peers == y.Peers && x.PeerHead == y.PeerHead && x.ScheduleKnown == y.ScheduleKnown && x.Savanna == y.Savanna && x.DB == y.DB &&
 		x.LastProduced == y.LastProduced && x.LastReceived == y.LastReceived && x.LastNotProducing == y.LastNotProducing &&
-		x.LastNotProducingAt.Equal(y.LastNotProducingAt) && x.LIBAt.Equal(y.LIBAt) && x.Votes == y.Votes && x.Skipped == y.Skipped
+		x.LastNotProducingAt.Equal(y.LastNotProducingAt) && x.LIBAt.Equal(y.LIBAt) && x.Votes == y.Votes && x.Skipped == y.Skipped &&
+		x.Earliest == y.Earliest && x.Irreversible == y.Irreversible
 }
 
 func equalSchedules(a, b Schedule) bool {
@@ -260,13 +268,21 @@ func (m *Monitor) pollHead(ctx context.Context, f *follower) {
 		return
 	}
 	answered(info.Head())
-	now := m.cfg.Now()
 	before, _ := m.View()
 	fresh := !before.Running
+	head, irreversible := info.Head(), len(m.cfg.Producers) == 0 && info.holdsBlocksBack()
+	if irreversible {
+		if before.Irreversible && !fresh {
+			head = before.Head
+		}
+		head = m.newestBlock(ctx, info, head)
+	}
+	now := m.cfg.Now()
 	m.update(func(v *View) {
-		if head := info.Head(); v.Head != head {
+		if v.Head != head {
 			v.Head, v.HeadAt = head, now
 		}
+		v.Irreversible, v.Earliest = irreversible, info.Earliest
 		if v.LIB != info.LIBNum || v.LIBAt.IsZero() {
 			v.LIBAt = now
 		}
@@ -276,7 +292,7 @@ func (m *Monitor) pollHead(ctx context.Context, f *follower) {
 		v.LIBSlot = chain.SlotAt(info.LIBTime.UnixMilli())
 		v.Stalled = v.PausedKnown && !v.Paused && stalled(v.Schedule.Names(), m.cfg.Producers, v.Head.Slot, v.PausedSince, now, m.cfg.StallSlots)
 	})
-	if after, _ := m.View(); fresh || after.Head != m.doubted && after.outdated(now) {
+	if after, _ := m.View(); fresh || !irreversible && after.Head != m.doubted && after.outdated(now) {
 		m.doubted = after.Head
 		m.Poke()
 	}

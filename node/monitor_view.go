@@ -22,6 +22,9 @@ type View struct {
 	LIBAt        time.Time // when this LIB was first seen, by the manager's clock; zero without one
 	ChainID      string
 	Version      string // v1.2.2
+	Earliest     uint32 // the oldest block that it has
+	// Irreversible means that it applies only final blocks. Head is then the newest block that it has received.
+	Irreversible bool
 
 	PausedKnown bool
 	Paused      bool
@@ -63,7 +66,7 @@ func (v *View) still() *View {
 	s.LastProduced, s.LastProducedAt, s.LastReceived, s.LastReceivedAt = chain.Block{}, time.Time{}, chain.Block{}, time.Time{}
 	s.LIBAt, s.LastNotProducingAt = time.Time{}, time.Time{}
 	s.Votes.Own, s.Votes.Others, s.Voters = 0, 0, nil
-	s.DB, s.PeerHead, s.LIBSlot = DBSize{}, 0, 0
+	s.DB, s.PeerHead, s.LIBSlot, s.Earliest = DBSize{}, 0, 0, 0
 	return &s
 }
 

@@ -47,8 +47,11 @@ var writes = []string{
 	"/v1/chain/push_transaction",
 	"/v1/chain/push_transactions",
 	"/v1/chain/send_transaction",
-	"/v1/chain/send_transaction2",
+	retryPath,
 }
+
+// retryPath takes transactions that nodeos may answer only when their block is irreversible.
+const retryPath = "/v1/chain/send_transaction2"
 
 // private are the parts of nodeos' API that control the node or expose its internals. No configuration opens them.
 var private = []string{"db_size", "login", "net", "producer", "producer_ha", "prometheus", "snapshot", "test_control", "wallet"}
@@ -93,6 +96,12 @@ func allow(more []string) paths {
 		all[path] = true
 	}
 	return all
+}
+
+// searchesHistory reports whether the answer for a path depends on how far back the node's blocks go. Of a path that an
+// operator has added, that must be assumed.
+func searchesHistory(path string) bool {
+	return blockPaths[path] != "" || !slices.Contains(reads, path) && !slices.Contains(writes, path)
 }
 
 // canonical returns the path of a request, if it may pass. There is one spelling of each, as in nodeos: nothing is

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"roundtable/internal/offer"
 	"roundtable/logkey"
 )
 
@@ -21,17 +22,20 @@ const (
 	dialTimeout     = time.Second
 	nodeIdleTimeout = 30 * time.Second
 	avoidFor        = 10 * time.Second // how long a member that failed is tried last
-	maxQueueTime    = 2 * time.Second  // a longer wait for the node fails the health check
+	maxQueueTime    = 2 * time.Second  // a longer wait for the node fails the health check beside a signing key
+	// waitingAfter is when a request gives up its permit, if it only waits for its client or for finality by then.
+	waitingAfter = time.Second
 )
 
 var errClosed = errors.New("no node is ready")
 
-// relay sends queries to the local node, or to a fit member if that node is closed, fails or is producing.
+// relay sends queries to the local node, or to a substitute if that node is closed, fails or is producing.
 type relay struct {
 	server    *Server
 	transport *http.Transport
 	permits   chan struct{} // semaphore for requests to the local node
 	queuedAt  atomic.Int64  // Unix ns when the request that last got a permit began to wait
+	active    atomic.Int64  // requests that the node has, or whose answers are being read
 
 	mu       sync.Mutex
 	failedAt map[string]time.Time // by member address
@@ -42,7 +46,6 @@ func newRelay(s *Server) *relay {
 		server: s, failedAt: map[string]time.Time{}, permits: make(chan struct{}, s.cfg.Requests),
 		transport: &http.Transport{ // without a proxy from the environment
 			DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
-			MaxConnsPerHost:     s.cfg.Requests,
 			MaxIdleConnsPerHost: s.cfg.Requests,
 			IdleConnTimeout:     nodeIdleTimeout,
 			DisableCompression:  true,
@@ -54,45 +57,79 @@ func newRelay(s *Server) *relay {
 func (r *relay) send(ctx context.Context, q query) (response, error) {
 	s := r.server
 	open := s.Closed() == ""
-	if open && !q.forwarded && s.cfg.Producing() { // the public must not cost the node its blocks
-		responsive, _ := r.split(s.cfg.Members())
+	switch {
+	case q.forwarded && !open:
+		return response{}, errClosed
+	case q.forwarded:
+		return r.askNode(ctx, q)
+	case open && s.signs() && s.cfg.Producing(): // the public must not cost the node its blocks
+		responsive, _ := r.split(s.cfg.Substitutes(q.path, true))
 		if resp, done, err := r.sendToMembers(ctx, q, responsive); done {
 			return resp, err
 		}
 	}
-	failure := errClosed
-	if open {
-		resp, err := r.sendToNode(ctx, q)
-		if err == nil {
-			s.outcomes.Add(byNode, 1)
-			return resp, nil
-		}
-		if failure = err; !q.repeatable(ctx, err) {
-			return response{}, q.cause(ctx, err)
-		}
+	if !open {
+		return r.sendWhileClosed(ctx, q)
 	}
-	if q.forwarded {
-		return response{}, errClosed
+	resp, failure := r.askNode(ctx, q)
+	if failure == nil || !q.repeatable(ctx, failure) {
+		return resp, failure
 	}
-	responsive, failed := r.split(s.cfg.Members())
+	responsive, failed := r.split(s.cfg.Substitutes(q.path, false))
 	if resp, done, err := r.sendToMembers(ctx, q, append(responsive, failed...)); done {
 		return resp, err
 	}
 	return response{}, failure
 }
 
+// sendWhileClosed prefers other members, but a node that runs is better than none.
+func (r *relay) sendWhileClosed(ctx context.Context, q query) (response, error) {
+	responsive, failed := r.split(r.server.cfg.Substitutes(q.path, false))
+	if resp, done, err := r.sendToMembers(ctx, q, responsive); done {
+		return resp, err
+	}
+	if r.server.cfg.Fallback() {
+		if resp, err := r.askNode(ctx, q); err == nil || !q.repeatable(ctx, err) {
+			return resp, err
+		}
+	}
+	if resp, done, err := r.sendToMembers(ctx, q, failed); done {
+		return resp, err
+	}
+	return response{}, errClosed
+}
+
+// askNode returns the local node's response, or errClosed if the node does not listen.
+func (r *relay) askNode(ctx context.Context, q query) (response, error) {
+	resp, err := r.sendToNode(ctx, q)
+	switch {
+	case err == nil:
+		r.server.outcomes.Add(byNode, 1)
+	case notConnected(err):
+		err = errClosed
+	}
+	return resp, q.cause(ctx, err)
+}
+
+func notConnected(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial" || errors.Is(err, errClosed)
+}
+
 // repeatable reports whether a query that failed with err may be sent to another node.
 func (q query) repeatable(ctx context.Context, err error) bool {
-	var op *net.OpError
-	return q.expired(ctx) == nil && (q.read || errors.As(err, &op) && op.Op == "dial")
+	return q.expired(ctx) == nil && (q.read || notConnected(err))
 }
 
 // sendToMembers tries other members in turn. done is false if none responded and the query may be sent elsewhere.
-func (r *relay) sendToMembers(ctx context.Context, q query, members []string) (_ response, done bool, _ error) {
-	for _, addr := range members {
-		resp, err := r.post(ctx, q, addr)
+func (r *relay) sendToMembers(
+	ctx context.Context, q query, members []offer.Substitute,
+) (_ response, done bool, _ error) {
+	for _, member := range members {
+		resp, err := r.post(ctx, q, member.Address)
+		mayLackBlock := resp.status >= http.StatusBadRequest && !member.HasAllBlocks && searchesHistory(q.path)
 		switch {
-		case err == nil && !resp.declined:
+		case err == nil && !resp.declined && !mayLackBlock:
 			r.server.outcomes.Add(byMember, 1)
 			return resp, true, nil
 		case err == nil:
@@ -101,8 +138,8 @@ func (r *relay) sendToMembers(ctx context.Context, q query, members []string) (_
 		case ctx.Err() != nil: // the client left, which must not count against the member
 			return response{}, true, ctx.Err()
 		}
-		r.server.cfg.Log.Debug("the public API of a member does not answer", logkey.Peer, addr, logkey.Err, err)
-		if r.avoid(addr); !q.repeatable(ctx, err) {
+		r.server.cfg.Log.Debug("the public API of a member does not answer", logkey.Peer, member.Address, logkey.Err, err)
+		if r.avoid(member.Address); !q.repeatable(ctx, err) {
 			return response{}, true, q.cause(ctx, err)
 		}
 	}
@@ -124,8 +161,19 @@ func (r *relay) sendToNode(ctx context.Context, q query) (response, error) {
 		return response{}, context.DeadlineExceeded
 	}
 	r.queuedAt.Store(queuedAt.UnixNano())
+	r.active.Add(1)
+	release := sync.OnceFunc(func() { <-r.permits })
+	if q.path == retryPath && !r.server.signs() {
+		defer time.AfterFunc(waitingAfter, release).Stop()
+	}
 	resp, err := r.post(ctx, q, r.server.cfg.Node)
-	resp.whenDone(func() { <-r.permits })
+	if resp.stream != nil && !r.server.signs() {
+		time.AfterFunc(waitingAfter, release)
+	}
+	resp.whenDone(func() {
+		release()
+		r.active.Add(-1)
+	})
 	return resp, err
 }
 
@@ -161,15 +209,15 @@ func (r *relay) avoid(addr string) {
 }
 
 // split separates the members that recently failed from the others.
-func (r *relay) split(members []string) (responsive, failed []string) {
+func (r *relay) split(members []offer.Substitute) (responsive, failed []offer.Substitute) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, addr := range members {
-		if at, ok := r.failedAt[addr]; ok && time.Since(at) < avoidFor {
-			failed = append(failed, addr)
+	for _, member := range members {
+		if at, ok := r.failedAt[member.Address]; ok && time.Since(at) < avoidFor {
+			failed = append(failed, member)
 		} else {
-			delete(r.failedAt, addr)
-			responsive = append(responsive, addr)
+			delete(r.failedAt, member.Address)
+			responsive = append(responsive, member)
 		}
 	}
 	return responsive, failed

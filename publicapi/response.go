@@ -16,6 +16,8 @@ const (
 	smallResponse = 256 << 10
 	// writeGrace lets a client read a response that was made at the deadline, such as a timeout.
 	writeGrace = time.Second
+	// writeStall is how long a client may read nothing, however far away the deadline is.
+	writeStall = 10 * time.Second
 )
 
 // query is all that is kept of a client's request. nodeos accepts any method and ignores headers.
@@ -88,11 +90,22 @@ func (r *response) close() {
 	}
 }
 
-// write sends the response and closes it. A client that has not read it shortly after the deadline is disconnected,
-// because it occupies memory or one of the node's permits.
+// clientWriter disconnects a client that stops reading, or has not finished shortly after the deadline. Such a client
+// occupies memory, here and in nodeos.
+type clientWriter struct {
+	to       http.ResponseWriter
+	deadline time.Time
+}
+
+func (c clientWriter) Write(p []byte) (int, error) {
+	limit := time.Now().Add(min(time.Until(c.deadline), writeStall) + writeGrace)
+	_ = http.NewResponseController(c.to).SetWriteDeadline(limit) // if it fails, so does the write
+	return c.to.Write(p)
+}
+
+// write sends the response and closes it.
 func (r response) write(w http.ResponseWriter, deadline time.Time) {
 	defer r.close()
-	_ = http.NewResponseController(w).SetWriteDeadline(deadline.Add(writeGrace)) // if it fails, so does the write
 	header := w.Header()
 	if r.contentType != "" {
 		header.Set("Content-Type", r.contentType)
@@ -105,9 +118,9 @@ func (r response) write(w http.ResponseWriter, deadline time.Time) {
 		header.Set("Retry-After", "1")
 	}
 	w.WriteHeader(r.status)
-	if r.stream == nil {
-		_, _ = w.Write(r.body)
-	} else if _, err := io.Copy(w, r.stream); err != nil {
+	if client := (clientWriter{w, deadline}); r.stream == nil {
+		_, _ = client.Write(r.body)
+	} else if _, err := io.Copy(client, r.stream); err != nil {
 		panic(http.ErrAbortHandler) // the client must not mistake a part for the whole
 	}
 }

@@ -95,8 +95,7 @@ func TestStopWithOpenRequests(t *testing.T) {
 	waiting := w.dial(post(getAccount))
 	w.dial(post(getRows))
 	w.until("both requests are in progress", func() bool { return len(w.relay.permits) == 2 })
-	go w.end()
-	w.until("the stop begins", func() bool { return w.Closed() != "" })
+	w.beginStop()
 	close(proceed)
 	if got := w.receive(waiting); got.body != "late" {
 		t.Errorf("the request in progress got %+v", got)

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"roundtable/internal/offer"
 	"roundtable/internal/panics"
 	"roundtable/meter"
 )
@@ -28,13 +29,13 @@ const (
 	smallBody      = 64 << 10
 	maxLargeBodies = 32 // bodies beyond smallBody that are in memory at a time
 
-	headerTimeout   = 10 * time.Second
-	readTimeout     = 30 * time.Second // for the whole request
-	idleTimeout     = 75 * time.Second
-	shutdownTimeout = 3 * time.Second
+	headerTimeout = 10 * time.Second
+	readTimeout   = 30 * time.Second // for the whole request
+	idleTimeout   = 75 * time.Second
 )
 
-// HealthPath returns 200 while the local node serves the public, and 503 with the reason if it is closed or overloaded.
+// HealthPath returns 200 while the local node serves the public, and 503 with the reason if it is closed. Beside a
+// signing key, overload fails it too.
 const HealthPath = "/v1/health"
 
 // Settings may change while the server runs.
@@ -48,6 +49,16 @@ type Settings struct {
 	Connections int           // how many are served at a time; new ones replace idle ones
 	Timeout     time.Duration // for the node to respond, and for the client to read the response
 	Cache       int64         // bytes of cached responses; 0: no cache
+
+	// RetryTimeout replaces a shorter Timeout for a transaction that nodeos may hold until its block is irreversible.
+	RetryTimeout time.Duration
+}
+
+func (s Settings) timeoutFor(path string) time.Duration {
+	if path == retryPath {
+		return max(s.Timeout, s.RetryTimeout)
+	}
+	return s.Timeout
 }
 
 // corsHeaders are sent with every response, not only with a preflight's, as nodeos does: the validator that grades
@@ -69,22 +80,40 @@ func (s Settings) corsHeaders() http.Header {
 	return header
 }
 
-// Config connects a Server to its node and to the other members. Only Members and Producing are optional. The functions
-// must not block.
+// Config connects a Server to its node and to the other members. The functions must not block.
 type Config struct {
 	Self     string                              // this member's id
 	Node     string                              // host:port of nodeos' API, as in its http-server-address
 	Requests int                                 // concurrent requests to the node; others wait
 	Running  func() bool                         // whether the node runs and is not being stopped; called per request
 	Watch    func() (Condition, <-chan struct{}) // the channel is closed when the condition may have changed
-	Members  func() []string                     // host:port of fit members' public APIs, the best first
 	Settings func() Settings                     // called about once a second
-	Now      func() time.Time
 	Log      *slog.Logger
 
+	// Substitutes returns the members that may answer a request for a path, the best first. producing is set if the node
+	// is open, and only to be spared. nil: Members.
+	Substitutes func(path string, producing bool) []offer.Substitute
+	// Members returns the host:port of the public APIs that may answer any request; nil: there are none.
+	Members func() []string
+
+	// Fallback reports whether the closed node may still be asked, if no member answers; nil: never.
+	Fallback func() bool
+
 	// Producing reports whether the node produces blocks now or soon. Other members serve the public meanwhile, if
-	// they can. It is called for each request; nil: never.
+	// they can. It is called for each request; nil: the member has no signing key.
 	Producing func() bool
+
+	Now func() time.Time // Deprecated: it is ignored.
+}
+
+// substitutes is the default of Substitutes.
+func (c Config) substitutes(string, bool) (list []offer.Substitute) {
+	if c.Members != nil {
+		for _, address := range c.Members() {
+			list = append(list, offer.Substitute{Address: address, HasAllBlocks: true})
+		}
+	}
+	return list
 }
 
 // rules are the settings, prepared for use by requests.
@@ -97,7 +126,7 @@ type rules struct {
 // Server serves the public API.
 type Server struct {
 	cfg         Config
-	gate        gate
+	closed      atomic.Pointer[string] // why the gate is closed; nil: it is open
 	rules       atomic.Pointer[rules]
 	relay       *relay
 	connections connections
@@ -111,13 +140,13 @@ type Server struct {
 	seconds  *meter.Histogram
 }
 
-// New returns a Server that is closed until Serve has seen the node synced.
+// New returns a Server that is closed until Serve has seen that the node serves.
 func New(cfg Config) *Server {
-	if cfg.Members == nil {
-		cfg.Members = func() []string { return nil }
+	if cfg.Substitutes == nil {
+		cfg.Substitutes = cfg.substitutes
 	}
-	if cfg.Producing == nil {
-		cfg.Producing = func() bool { return false }
+	if cfg.Fallback == nil {
+		cfg.Fallback = func() bool { return false }
 	}
 	s := &Server{
 		cfg:         cfg,
@@ -128,7 +157,7 @@ func New(cfg Config) *Server {
 	for _, outcome := range outcomes {
 		s.outcomes.Add(outcome, 0)
 	}
-	s.gate.closed.Store(new(notSynced))
+	s.closed.Store(new(notSynced))
 	s.configure(cfg.Settings())
 	s.relay = newRelay(s)
 	return s
@@ -159,11 +188,12 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	}
 	var watching sync.WaitGroup
 	defer watching.Wait()
-	ctx, stop := context.WithCancel(ctx)
+	open, stop := context.WithCancel(context.WithoutCancel(ctx)) // the gate stays open for the last requests
 	defer stop()
+	s.look()
 	watching.Go(func() {
 		defer panics.Recover(ctx)
-		s.watch(ctx)
+		s.watch(open)
 	})
 	defer s.relay.transport.CloseIdleConnections()
 	served := make(chan error, 1)
@@ -176,12 +206,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		return fmt.Errorf("publicapi: %w", err)
 	case <-ctx.Done():
 	}
-	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
-	defer cancel()
-	if err := server.Shutdown(closing); err != nil {
-		return server.Close() // disconnects slow clients
-	}
-	return nil
+	return s.shutDown(open, server)
 }
 
 // connKey is the context key of a request's net.Conn.
@@ -233,7 +258,7 @@ func (s *Server) proxy(w http.ResponseWriter, r *http.Request, path string, set 
 	}
 	body, release, err := s.readBody(w, r, set.MaxBody)
 	defer release()
-	deadline := time.Now().Add(set.Timeout)
+	deadline := time.Now().Add(set.timeoutFor(path))
 	if err != nil {
 		w.Header().Set("Connection", "close") // or net/http would wait for the rest of the body
 		s.refuse(bodyRefusal(err)).write(w, deadline)
@@ -274,8 +299,15 @@ func (s *Server) health(set *rules) response {
 	return response{status: status, contentType: "text/plain; charset=utf-8", body: []byte(cmp.Or(problem, "ok") + "\n")}
 }
 
-// overload returns why a new request would be refused or held up, or "".
+// signs reports whether the member has a signing key. Its node must then be left time for blocks.
+func (s *Server) signs() bool { return s.cfg.Producing != nil }
+
+// overload returns why a load balancer should spare a node that may have to produce, or "". A relay never asks for that:
+// load reaches all relays together, and all would leave together.
 func (s *Server) overload(set *rules) string {
+	if !s.signs() {
+		return ""
+	}
 	if open, busy := s.connections.count(); open > 0 && busy >= set.Connections {
 		return "overloaded: all connections are busy"
 	}

@@ -75,7 +75,6 @@ type world struct {
 	node      *standIn
 	addr      string
 	condition notify.Value[Condition]
-	looked    atomic.Uint32 // the newest block that the gate was told of
 	stopped   atomic.Bool
 	producing atomic.Bool
 	members   notify.Value[[]string]
@@ -83,26 +82,30 @@ type world struct {
 	end       func()
 }
 
-func newWorld(t testing.TB) *world {
+func newWorld(t testing.TB, changes ...func(*Config)) *world {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	w := &world{TB: t, node: newStandIn(t), addr: l.Addr().String()}
-	w.serve(l, w.node.addr())
+	w.serve(l, w.node.addr(), changes...)
 	return w
 }
 
 // serve runs the server until the test ends.
-func (w *world) serve(l net.Listener, node string) {
+func (w *world) serve(l net.Listener, node string, changes ...func(*Config)) {
 	w.settings.Store(Settings{Origin: "*", Headers: "Content-Type", Connections: 100, Timeout: 10 * time.Second})
 	w.condition.Store(Condition{Down: "the node is starting"})
-	w.Server = New(Config{
-		Self: "m1", Node: node, Requests: 8, Running: func() bool { return !w.stopped.Load() }, Watch: w.watched,
-		Members: w.members.Load, Settings: w.settings.Load, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+	conf := Config{
+		Self: "m1", Node: node, Requests: 8, Running: func() bool { return !w.stopped.Load() }, Watch: w.condition.Watch,
+		Members: w.members.Load, Settings: w.settings.Load, Log: slog.New(slog.DiscardHandler),
 		Producing: w.producing.Load,
-	})
+	}
+	for _, change := range changes {
+		change(&conf)
+	}
+	w.Server = New(conf)
 	ctx, cancel := context.WithCancel(w.Context())
 	served := make(chan error, 1)
 	go func() { served <- w.Serve(ctx, l) }()
@@ -115,26 +118,20 @@ func (w *world) serve(l net.Listener, node string) {
 	w.Cleanup(w.end)
 }
 
-func (w *world) watched() (Condition, <-chan struct{}) {
-	c, changed := w.condition.Watch()
-	w.looked.Store(c.Head)
-	return c, changed
-}
-
-// block tells the gate of a block and waits until it has heard.
-func (w *world) block(number uint32, at time.Time) {
-	w.Helper()
-	w.condition.Store(Condition{Head: number, Made: at, Seen: at, Final: number - 2})
-	w.until("the gate looks at the block", func() bool { return w.looked.Load() == number })
-}
-
-// sync opens the gate, without the time that blocks take.
+// sync opens the gate. Block 103 is the last irreversible one.
 func (w *world) sync() {
 	w.Helper()
-	now := time.Now()
-	w.block(100, now)
-	w.block(100+syncBlocks, now.Add(syncSpan))
+	w.condition.Store(Condition{Final: 103})
 	w.until("the gate opens", func() bool { return w.Closed() == "" })
+}
+
+// beginStop returns when the server has begun to stop, which it shows by closing idle connections.
+func (w *world) beginStop() {
+	w.Helper()
+	idle := w.dial(post(HealthPath))
+	w.receive(idle)
+	go w.end()
+	_, _ = idle.Read(make([]byte, 1))
 }
 
 // set changes the settings and waits until they apply.
@@ -373,7 +370,7 @@ func TestMembers(t *testing.T) {
 	other.sync()
 	w.expect(http.StatusOK, "of "+other.node.addr(), http.MethodGet, "/v1/chain/get_info", "")
 	w.expect(http.StatusOK, "of "+other.node.addr(), http.MethodPost, "/v1/chain/send_transaction", "{}")
-	if got, _ := w.relay.split([]string{gone.addr(), other.addr}); got[0] != other.addr {
+	if got, _ := w.relay.split(w.cfg.Substitutes("", false)); got[0].Address != other.addr {
 		t.Error("the silent member is asked first again")
 	}
 	w.sync()
@@ -429,45 +426,5 @@ func TestOpens(t *testing.T) {
 	w.end()
 	if w.Closed() == "" {
 		t.Error("still open after the end")
-	}
-}
-
-func TestGateUpdate(t *testing.T) {
-	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	type step struct {
-		at   time.Duration // now
-		head uint32
-		lag  time.Duration // from the block's time to its arrival
-		down string
-		want string // part of the reason; "": open
-	}
-	const no = "not synced"
-	live := []step{{0, 10, 0, "", no}, {500, 11, 100, "", no}, {1000, 12, -40, "", no}, {1500, 13, 0, "", no}, {2000, 14, 0, "", ""}}
-	for name, steps := range map[string][]step{
-		"a live chain": live,
-		"a node that catches up": {{0, 10, 9e6, "", no}, {500, 900, 8e6, "", no}, {1000, 2900, 7e6, "", no},
-			{1500, 5000, 6e6, "", no}, {2000, 7000, 5e6, "", no}},
-		"many at the end of catching up": {{0, 10, 1900, "", no}, {100, 12, 1000, "", no}, {200, 15, 0, "", no},
-			{700, 16, 0, "", no}, {1200, 17, 0, "", no}, {1700, 18, 0, "", ""}},
-		"a block that comes late": {{0, 10, 0, "", no}, {500, 11, 0, "", no}, {1000, 12, 0, "", no},
-			{3500, 13, 2100, "", no}, {4000, 14, 0, "", no}, {4500, 15, 0, "", no}},
-		"the node stops and comes back": append(slices.Clone(live), step{2100, 14, 0, "stopping", "stopping"},
-			step{9000, 14, 0, "", no}, step{9100, 15, 0, "", no}, step{9600, 16, 0, "", no}),
-		"a producer is missing":            append(slices.Clone(live), step{8000, 14, 0, "", ""}, step{8500, 15, 0, "", ""}),
-		"no block for long, then some":     append(slices.Clone(live), step{33_000, 14, 0, "", "no new block"}, step{33_500, 15, 0, "", no}),
-		"the head is the only one for now": {{0, 10, 0, "", no}, {2000, 10, 0, "", no}, {4000, 10, 0, "", no}},
-	} {
-		var g gate
-		var c Condition
-		for i, s := range steps {
-			now := start.Add(s.at * time.Millisecond)
-			if s.head != c.Head {
-				c.Head, c.Seen, c.Made = s.head, now, now.Add(-s.lag*time.Millisecond)
-			}
-			c.Down = s.down
-			if got := g.update(c, now); (got == "") != (s.want == "") || !strings.Contains(got, s.want) {
-				t.Errorf("%s, step %d: %q, want %q", name, i, got, s.want)
-			}
-		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
+	"roundtable/internal/serving"
 )
 
 // maxSyncedLag is how many slots a synced node may be behind. Package control uses the same limit for candidates.
@@ -20,7 +21,7 @@ const maxSyncedLag = 2
 //	leader   it leads the raft group
 //	yielded  it knows the leader, production was yielded to a node outside the cluster, and no member may sign
 //
-// A relay is ready and synced while it serves, with or without a majority.
+// A relay is ready while it serves, with or without a majority. For synced, see relaySyncProblem.
 func (s *Snapshot) Health(check string) (problem string, known bool) {
 	type condition struct {
 		met     bool
@@ -33,6 +34,9 @@ func (s *Snapshot) Health(check string) (problem string, known bool) {
 
 	var conditions []condition
 	if isRelay := report.Unserved != "" || s.Peers[s.Self].Serves(); isRelay && (check == "ready" || check == "synced") {
+		if check == "synced" && report.Unserved == "" {
+			return s.relaySyncProblem(report), true
+		}
 		return report.Unserved, true
 	}
 	switch check {
@@ -68,6 +72,19 @@ func (s *Snapshot) Health(check string) (problem string, known bool) {
 		}
 	}
 	return "", true
+}
+
+// relaySyncProblem is the strict check of a relay that serves. It fails even if no other member is better.
+func (s *Snapshot) relaySyncProblem(r health.Report) string {
+	switch {
+	case !r.Fit:
+		return "the node is not healthy: " + r.Reason
+	case s.hasOldHead(r):
+		return "the node has no recent block"
+	case s.Lag(r.Head) > serving.MaxLag:
+		return "the head is behind"
+	}
+	return ""
 }
 
 // staleAndAlone reports whether head is more than a round old while no other node is visible. The local head is then

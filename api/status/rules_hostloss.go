@@ -8,6 +8,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/internal/hostloss"
+	"roundtable/internal/serving"
 )
 
 // without returns what the cluster would lack if a member's host died now.
@@ -33,7 +34,11 @@ func (s *Snapshot) StopRisk(member string) string {
 	if s.NoProducer() {
 		need = hostloss.Standby
 	}
-	if risk := hostloss.Warning(s.without(member), need); risk != "" && len(s.voters()) > 1 {
+	risk := hostloss.Warning(s.without(member), need)
+	if unique := serving.Unique(s.State, s.Peers, member); unique != "" && s.Peers[member].Serves() {
+		risk = cmp.Or(risk, "no other node offers "+unique)
+	}
+	if risk != "" && len(s.voters()) > 1 {
 		return fmt.Sprintf("without the manager of %s, %s", member, risk)
 	}
 	return ""

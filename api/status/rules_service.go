@@ -5,9 +5,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"roundtable/api/wire"
+	"roundtable/chain"
 	"roundtable/cluster/control"
+	"roundtable/cluster/health"
+	"roundtable/internal/serving"
 )
 
 // NoProducer reports whether the cluster only serves. A member that starts without a majority may have no state yet.
@@ -34,9 +38,36 @@ func (s *Snapshot) checkService(alerts *Alerts) {
 		alerts.Add("none_serving", "no node serves").Detail(": %s", strings.Join(reasons, "; ")).
 			Planned(s.acceptedDowntime())
 	}
+	s.checkOldHeads(alerts)
 	if !s.checkElections(alerts) && s.Leaderless() {
 		alerts.Add("management_stopped", "the members have no leader").
 			Detail(": their nodes keep serving, but operations and jobs wait until a majority reach each other")
+	}
+}
+
+func (s *Snapshot) hasOldHead(r health.Report) bool { return r.Head.Slot+serving.MaxHeadAge < s.slot() }
+
+// checkOldHeads reports nodes that serve old data, because no member that covers for them has newer blocks.
+func (s *Snapshot) checkOldHeads(alerts *Alerts) {
+	all := s.Serving()
+	var old []string
+	var newest chain.Slot
+	for _, id := range all {
+		if r := s.Peers[id].Report; r.Head.Slot != 0 && s.hasOldHead(r) && !s.plannedOutage(id) {
+			old, newest = append(old, id), max(newest, r.Head.Slot)
+		}
+	}
+	if len(old) == 0 {
+		return
+	}
+	age := s.Now.Sub(time.UnixMilli(newest.UnixMilli()))
+	d := alerts.Add("old_head", "clients get old data from %s", strings.Join(old, ", ")).
+		Detail(": the newest block is %s old", secondsText(age.Seconds())).
+		SinceAbout((newest + serving.MaxHeadAge).UnixMilli())
+	if len(old) < len(all) {
+		d.Detail(", and no other member offers as much").Severity(wire.Warning)
+	} else {
+		d.Detail("; the chain has halted, or the nodes are cut off or overloaded")
 	}
 }
 

@@ -73,7 +73,7 @@ type BackupRequest struct {
 	Limit      string `json:"limit,omitempty"`      // time limit per step; default: as configured
 	Queue      string `json:"queue,omitempty"`      // how long to wait for another operation; default: do not wait
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop the cluster's only node
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop a node that no other can cover for
 }
 
 // RestoreRequest is the body of POST /cluster/backups/:id/restore.

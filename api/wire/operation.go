@@ -107,7 +107,7 @@ type RestartRequest struct {
 	Limit   string `json:"limit,omitempty"`   // time limit per member; default: as configured
 	Queue   string `json:"queue,omitempty"`   // how long to wait for another operation; default: fail if one is running
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop the cluster's only node
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop a node that no other can cover for
 }
 
 // UpgradeRequest is the body of POST /cluster/upgrade. Limit and Queue are as in RestartRequest.
@@ -124,7 +124,7 @@ type UpgradeRequest struct {
 	Limit    string    `json:"limit,omitempty"`
 	Queue    string    `json:"queue,omitempty"`
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop the cluster's only node
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop a node that no other can cover for
 }
 
 // RolloutRequest is the body of POST /cluster/rollout. Limit and Queue are as in RestartRequest.
@@ -132,5 +132,5 @@ type RolloutRequest struct {
 	Limit string `json:"limit,omitempty"`
 	Queue string `json:"queue,omitempty"`
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop the cluster's only node
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop a node that no other can cover for
 }

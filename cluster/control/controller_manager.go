@@ -12,6 +12,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/internal/capability"
+	"roundtable/internal/offer"
 	"roundtable/meter"
 )
 
@@ -43,6 +44,8 @@ type Config struct {
 	Reader func() health.Reader
 	// Service returns health.Report.Service and Unserved; nil: the cluster has a producer. It must not block.
 	Service func() (health.Service, string)
+	// Offer returns health.Report.Offer; nil: the member has no clients. It must not block.
+	Offer func() *offer.Offer
 	// AwaitTakeover makes a cluster that this member founds begin with production yielded.
 	AwaitTakeover bool
 	// Outside returns what the chain APIs outside the cluster say, for its reports; nil: nothing. It must not block.
@@ -84,6 +87,7 @@ type Manager struct {
 	watched         func() health.Watch
 	reader          func() health.Reader
 	service         func() (health.Service, string)
+	offer           func() *offer.Offer
 	awaitTakeover   bool
 	outside         func() health.Outside
 	now             func() time.Time
@@ -153,7 +157,7 @@ func NewManager(c Config) *Manager {
 		id: c.Record.ID, incarnation: c.Record.Incarnation, record: c.Record, first: c.First,
 		cluster: c.Cluster, node: c.Node, gate: c.Gate, repositories: c.Repositories, configOK: c.ConfigOK, told: c.Told, watched: c.Watch, finalizer: c.Finalizer, now: c.Now, log: c.Log, onFatal: c.OnFatal, hold: c.Hold, jumped: c.Jumped, minSlots: c.MinSlots,
 		last: c.Last, keepSettings: c.Keep, problems: c.Problems, heartbeat: c.Heartbeat, reader: c.Reader, outside: c.Outside,
-		reach: c.Reach, stability: c.Stability, service: c.Service, awaitTakeover: c.AwaitTakeover,
+		reach: c.Reach, stability: c.Stability, service: c.Service, offer: c.Offer, awaitTakeover: c.AwaitTakeover,
 		extensions: meter.NewHistogram(meter.Commits),
 	}
 	m.started = m.slotNow()

@@ -74,6 +74,9 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	if m.service != nil {
 		r.Service, r.Unserved = m.service()
 	}
+	if m.offer != nil {
+		r.Offer = m.offer()
+	}
 	if m.outside != nil {
 		r.Outside = m.outside()
 	}

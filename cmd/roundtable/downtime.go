@@ -12,7 +12,7 @@ import (
 	"roundtable/internal/downtime"
 )
 
-// bindWithDowntime is bind for an operation that may need the cluster's only node. If the cluster says so, it has the
+// bindWithDowntime is bind for an operation that may need a node that no other can cover for. If the cluster says so, it has the
 // operator confirm the cost, sets accept, which is a field of req, and asks again.
 func bindWithDowntime[R any](
 	con *console, send func(context.Context, R, ...client.Option) (wire.Started, error), req *R, accept *bool,
@@ -24,7 +24,7 @@ func bindWithDowntime[R any](
 			return started, err
 		}
 		con.err.Line("%s", refusal.Message)
-		if err := con.confirm("stop the only node", func() (string, error) { return "Go on?", nil }); err != nil {
+		if err := con.confirm("stop that node", func() (string, error) { return "Go on?", nil }); err != nil {
 			return started, err
 		}
 		*accept = true
@@ -34,6 +34,6 @@ func bindWithDowntime[R any](
 
 // withDowntimeYes adds --yes to a command whose only question is that of bindWithDowntime.
 func withDowntimeYes(cmd *cobra.Command) *cobra.Command {
-	withYes(cmd).Flag("yes").Usage = "in a cluster with one node, accept the downtime without being asked"
+	withYes(cmd).Flag("yes").Usage = "accept the downtime of a node that no other can cover for, without being asked"
 	return cmd
 }

@@ -108,7 +108,8 @@ Each data backup stops a node, so data backups must be at least 10 minutes, or 1
 	addDuration(cmd, &p.Limit, "limit", "time limit per step, up to 7d (default: backup.step_limit at run time)")
 	f.StringVar(&p.Member, "member", "", "`ID` of the member that does the work (default: any fit member)")
 	f.BoolVar(&p.Trial, "trial", false, "for verify: restore to a scratch directory and start a node there")
-	f.BoolVar(&p.AcceptDowntime, "accept-downtime", false, "while the cluster has only one node, interrupt that for the plan")
+	f.BoolVar(&p.AcceptDowntime, "accept-downtime", false,
+		"let the plan interrupt a node that no other can cover for")
 	f.BoolVar(&p.Unknown, "unknown", false, "for sweep: also remove backups unknown to the cluster; needs the admin role")
 	f.BoolVar(&p.Disabled, "disabled", false, "add the plan, but leave it disabled")
 	completeFlag(cmd, "member", completeMembers)

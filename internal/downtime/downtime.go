@@ -1,4 +1,5 @@
-// Package downtime carries an operator's consent to stopping a cluster's only node, from a request to its operation.
+// Package downtime carries an operator's consent to stopping a node that no other can cover for, from a request to its
+// operation.
 package downtime
 
 import (
@@ -8,7 +9,7 @@ import (
 )
 
 // ErrUnconfirmed refuses an operation that needs that consent. Its message states the cost.
-var ErrUnconfirmed = &fsm.Refusal{Rule: "operation.downtime", Message: "this cluster has only one node"}
+var ErrUnconfirmed = &fsm.Refusal{Rule: "operation.downtime", Message: "no other node can cover for this one"}
 
 type key struct{}
 

@@ -1,25 +1,36 @@
 package hostloss
 
-import "roundtable/api/wire"
+import (
+	"roundtable/api/wire"
+	"roundtable/internal/serving"
+)
 
-// checkService requires another node that serves, and has its own way to the chain, in a cluster without a producer.
+// checkService requires another node that covers for the lost one, and has its own way to the chain, in a cluster without
+// a producer.
 func (l *loss) checkService() {
 	if !l.Peers[l.lost].Serves() {
 		return
 	}
-	serving, connected, known := false, false, true
+	served, covered, connected, known := false, false, false, true
 	for _, id := range l.survivors {
 		if l.Peers[id].Serves() {
 			peers, complete := l.outsidePeers(id, l.lost)
-			serving, connected, known = true, connected || peers > 0, known && complete
+			served, connected, known = true, connected || peers > 0, known && complete
+			covered = covered || serving.Covers(l.Peers[id], l.Peers[l.lost].Report)
 		}
 	}
-	switch {
+	switch unique := serving.Unique(l.State, l.Peers, l.lost); {
 	case l.State.OnlyNode() != "": // which is the operator's choice
 		l.add(Standby, wire.Info, "there is no other node")
-	case !serving:
+	case !served:
 		l.add(Standby, wire.Warning, "no other node serves")
-	case connected:
+	case unique != "": // and so is this
+		l.add(Standby, wire.Info, "no other node offers %s", unique)
+	case !covered:
+		l.add(Standby, wire.Warning, "no other node that offers as much serves")
+	}
+	switch {
+	case !served, connected:
 	case !known:
 		l.add(Chain, Unknown, "the p2p peers of the other nodes are not known")
 	default:

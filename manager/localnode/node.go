@@ -34,6 +34,7 @@ type Node struct {
 	Saw, Heard func(b chain.Block, producer string)
 	Mismatch   func(b chain.Block, producer, problem string)
 	StopDelay  func() time.Duration // see node.Config; set before Run
+	CaughtUp   atomic.Bool          // see node.MonitorConfig; only a relay's manager sets it
 
 	cfg    *config.Config // as at startup
 	keys   []string       // the signer's public keys at the start; keySet has the current ones
@@ -192,6 +193,7 @@ func (n *Node) Supervise(s Start) (err error) {
 	n.Monitor = node.NewMonitor(node.MonitorConfig{
 		Client: n.Client, Watch: n.Supervisor.Watch, Producers: c.Node.Producers, Log: log, Now: n.now, Back: lookBack, MaxGap: lookBack,
 		Finalizer: c.Finalizer.Account, OnBlock: n.applied, Waits: waits, ExpectHead: expectHead,
+		CaughtUp: n.CaughtUp.Load,
 	})
 	if n.Gate == nil {
 		return nil

@@ -173,7 +173,8 @@ func (b *backups) copyStopped(ctx context.Context, t operations.BackupTask, j *j
 		return fmt.Errorf("nothing was copied: %w", err)
 	}
 	view, _ := b.node.Monitor.View()
-	if view.ChainID == j.Meta.ChainID && view.Head.Num > j.Meta.Head && len(view.Head.ID) == len(j.Meta.HeadID) {
+	newer := view.Head.Num > j.Meta.Head && !view.Irreversible // the state of such a node is not at that block
+	if view.ChainID == j.Meta.ChainID && newer && len(view.Head.ID) == len(j.Meta.HeadID) {
 		j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime = view.Head.Num, view.Head.ID, view.Head.Slot.UnixMilli()
 		j.Meta.LIB = min(max(j.Meta.LIB, view.LIB), j.Meta.Head)
 	}

@@ -3,47 +3,72 @@ package operations
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
 	"roundtable/internal/downtime"
+	"roundtable/internal/serving"
 )
 
 // A cluster with one node has nobody to cover for it. An operator may accept that for an operation, which is then planned
-// as if there were no holder.
+// as if there were no holder. The same consent lets a relay stop that offers more than any other (serving.go).
 
-// askForDowntime returns the refusal that states the cost, unless the request has accepted it.
-func askForDowntime(ctx context.Context, s *fsm.State) error {
+// isIrreplaceable reports whether no other member could ever cover for this one.
+func (m *Coordinator) isIrreplaceable(s *fsm.State) bool {
+	return s.OnlyNode() == m.id || serving.Unique(s, m.cluster.Peers(), m.id) != ""
+}
+
+// askForDowntime returns the refusal that states the cost of stopping some members, unless the request has accepted it.
+// Without members, it is about all of them.
+func (m *Coordinator) askForDowntime(ctx context.Context, s *fsm.State, members ...string) error {
 	if downtime.Accepted(ctx) {
 		return nil
 	}
-	cost := "your slots are missed"
-	if s.Cluster.NoProducer {
+	id, cost := s.OnlyNode(), "your slots are missed"
+	if id == "" {
+		if !slices.ContainsFunc(members, func(id string) bool { return id != "" }) {
+			members = s.MemberIDs()
+		}
+		p := m.planView(s, fsm.Operation{})
+		id = p.firstUnique(members)
+		cost = "no other node offers " + p.unique(id)
+	} else if s.Cluster.NoProducer {
 		cost = "nothing is served"
 	}
 	return control.Refuse(downtime.ErrUnconfirmed,
-		fmt.Sprintf("%s while %s stands still, which on a main net takes minutes", cost, s.OnlyNode()),
+		fmt.Sprintf("%s while %s stands still, which on a main net takes minutes", cost, id),
 		"to accept that, add --yes (API: accept_downtime)")
 }
 
-// admitRoll refuses a rolling operation that cannot run, and marks one that may interrupt the only node.
+// mayAskForDowntime reports whether there is a member whose standstill only an operator's consent can allow.
+func (m *Coordinator) mayAskForDowntime(s *fsm.State) bool {
+	return s.OnlyNode() != "" || m.planView(s, fsm.Operation{}).firstUnique(s.MemberIDs()) != ""
+}
+
+// admitRoll refuses a rolling operation that cannot run, and marks one that may interrupt a node without cover.
 func (m *Coordinator) admitRoll(ctx context.Context, s *fsm.State, roll *fsm.Roll, refusal *fsm.Refusal) error {
 	reason := m.mayRoll(s, roll)
 	if reason == "" {
 		return nil
 	}
-	if roll.Downtime = true; s.OnlyNode() == "" || m.mayRoll(s, roll) != "" {
+	if !m.mayAskForDowntime(s) {
 		return control.Refuse(refusal, reason, rollHint)
 	}
-	return askForDowntime(ctx, s)
+	roll.Downtime = true
+	if reason = m.mayRoll(s, roll); reason != "" {
+		return control.Refuse(refusal, reason, rollHint)
+	}
+	return m.askForDowntime(ctx, s, roll.Members...)
 }
 
-// needsDowntime reports whether a backup can be made only by interrupting the only node.
+// needsDowntime reports whether a backup can be made only by interrupting a node without cover.
 func (m *Coordinator) needsDowntime(s *fsm.State, t fsm.Task) bool {
 	accepted := t
 	accepted.Downtime = true
-	return s.OnlyNode() != "" && m.cannotTask(s, fsm.KindBackup, t) != "" && m.cannotTask(s, fsm.KindBackup, accepted) == ""
+	return m.mayAskForDowntime(s) && m.cannotTask(s, fsm.KindBackup, t) != "" &&
+		m.cannotTask(s, fsm.KindBackup, accepted) == ""
 }
 
 // giveUpLease releases the only node's lease for a stop, early in a gap between our windows. The member stays unfit

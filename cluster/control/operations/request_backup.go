@@ -119,7 +119,7 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 	t.Limit = m.taskTime(kind, limit).Milliseconds()
 	t.Downtime = kind == fsm.KindRestore && s.Cluster.NoProducer // whoever restores a node knows that it stops
 	if kind == fsm.KindBackup && m.needsDowntime(s, t) {
-		if err := askForDowntime(ctx, s); err != nil {
+		if err := m.askForDowntime(ctx, s, t.Member); err != nil {
 			return 0, err
 		}
 		t.Downtime = true

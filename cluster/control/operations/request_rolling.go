@@ -224,6 +224,9 @@ func (p *planView) cannotRoll(members []string) string {
 	if i := slices.IndexFunc(members, func(id string) bool { return isHeldReader(p.peers[id]) }); i >= 0 {
 		return "the reader of " + members[i] + " keeps its node stopped"
 	}
+	if id := p.firstUnique(members); id != "" && !p.acceptsLoss(id) {
+		return p.endsService(id) + "; an operator has to accept that, with --yes"
+	}
 	if !slices.ContainsFunc(members, func(id string) bool { return p.state.Members[id].Relay && !p.peers[id].Serves() }) {
 		for _, id := range members { // otherwise the broken node goes first, and may then cover for the others
 			if reason := p.endsService(id); reason != "" {

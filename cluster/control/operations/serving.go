@@ -7,28 +7,64 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/serving"
 )
 
-// endsService returns a reason if a member is the last one that serves, in a cluster without a producer; or "".
+// endsService returns a reason if no other member would cover for a relay that serves; or "".
 func (p *planView) endsService(id string) string {
-	if !p.peers[id].Serves() || p.interrupts || p.otherRelay(id, health.Peer.Serves) {
+	if !p.peers[id].Serves() || p.interrupts || len(p.substitutes(id)) > 0 {
 		return ""
 	}
-	return fmt.Sprintf("no other node would serve while that of %s stands still", id)
+	if unique := p.unique(id); unique != "" && !p.acceptsLoss(id) {
+		return fmt.Sprintf("no other node offers %s while that of %s stands still", unique, id)
+	}
+	return fmt.Sprintf("no other node would serve the clients of %s while it stands still", id)
 }
 
 // awaitsClients reports whether a member must keep serving until peers and load balancers have returned to another one.
 func (p *planView) awaitsClients(id string) bool {
 	settled := func(other health.Peer) bool { return other.Report.Service == health.Serving }
-	return p.peers[id].Serves() && p.otherRelay(id, health.Peer.Serves) && !p.otherRelay(id, settled)
+	others := p.substitutes(id)
+	return p.peers[id].Serves() && len(others) > 0 && !slices.ContainsFunc(others, settled)
 }
 
-// otherRelay reports whether a live member besides one, which no operation has taken out of service, passes a test.
-func (p *planView) otherRelay(besides string, test func(health.Peer) bool) bool {
-	return slices.ContainsFunc(p.state.MemberIDs(), func(id string) bool {
-		_, stopped := p.state.Working(id)
-		return id != besides && p.alive(id) && !stopped && test(p.peers[id])
-	})
+// substitutes returns the live members that would cover for a relay, and that no operation has taken out of service. Once
+// the loss of what only this relay offers is accepted, any member that serves will do.
+func (p *planView) substitutes(id string) (others []health.Peer) {
+	anyWillDo := p.acceptsLoss(id) && p.unique(id) != ""
+	for _, other := range p.state.MemberIDs() {
+		_, stopped := p.state.Working(other)
+		peer := p.peers[other]
+		if other != id && p.alive(other) && !stopped && peer.Serves() && (anyWillDo || serving.Covers(peer, p.peers[id].Report)) {
+			others = append(others, peer)
+		}
+	}
+	return others
+}
+
+func (p *planView) unique(id string) string { return serving.Unique(p.state, p.peers, id) }
+
+// acceptsLoss reports whether the operator has accepted that what only this relay offers is gone while it stands still.
+// A rolling operation was asked before it began. If it makes the members differ on its way, it must still end.
+func (p *planView) acceptsLoss(id string) bool {
+	switch roll, task := p.op.Roll, p.op.Task; {
+	case roll != nil:
+		return roll.Downtime || p.op.ID != 0
+	case task != nil:
+		covered := func(other string) bool { return p.state.Members[other].Relay && p.unique(other) == "" }
+		return task.Downtime && (task.Member == id || !slices.ContainsFunc(p.state.MemberIDs(), covered))
+	}
+	return p.snapshotChosen
+}
+
+// firstUnique returns the first of some members that serves, and that no other member could cover for; or "".
+func (p *planView) firstUnique(members []string) string {
+	for _, id := range members {
+		if p.peers[id].Serves() && p.unique(id) != "" {
+			return id
+		}
+	}
+	return ""
 }
 
 // reopenTime is how long an operation waits for a healthy relay to serve again, so that the operator's next command is

@@ -166,6 +166,7 @@ func snapshotDue(own capability.Snapshots, now time.Time) bool {
 // planSnapshot decides whether a member takes its turn now.
 func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
 	brief := own.Takes < briefSnapshot
+	p.snapshotChosen = own.Chosen
 	switch {
 	case !snapshotDue(own, p.at):
 		return snapshotPlan{}

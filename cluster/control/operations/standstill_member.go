@@ -46,7 +46,7 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 		case snapshotDue(own, m.now()):
 			if plan = m.planView(s, fsm.Operation{}).planSnapshot(m.id, own); plan.now {
 				err = m.takeSnapshot(ctx, local, plan)
-			} else if plan.blocked != "" && s.OnlyNode() == m.id {
+			} else if plan.blocked != "" && !own.Chosen && m.isIrreplaceable(s) {
 				plan.blocked += "; to accept that, set node.snapshot_every"
 			}
 		default:

@@ -1,0 +1,50 @@
+// Package serving has the rule for members that serve clients: a running node steps back only for a better member.
+// Requests, health checks, planned stops and the question "what if this host dies?" all use it.
+//
+// cover.go says which member can stand in for which, sync.go whether a node is still catching up, and judge.go whether a
+// member serves now.
+package serving
+
+import (
+	"slices"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// MaxHeadAge is the age, in slots, beyond which a head counts as old: five producers in a row may be absent.
+const MaxHeadAge chain.Slot = 60
+
+// InService reports whether a member serves clients, and is not about to stop. Only relays report that. A member of a
+// cluster with a producer is in service while it is fit.
+func InService(p health.Peer) bool {
+	if p.Report.Service == "" {
+		return p.Alive && p.Report.Fit && !p.Report.Leaving
+	}
+	return p.Serves() && !p.Report.Leaving
+}
+
+// Covers reports whether a member can stand in for another one now: it is in service, offers at least as much, and is
+// not far behind.
+func Covers(p health.Peer, other health.Report) bool {
+	return InService(p) && other.Offer.Missing(p.Report.Offer) == "" && p.Report.Head.Slot+MaxHeadAge >= other.Head.Slot
+}
+
+// Unique names something that a relay offers, and that no other relay would offer even if all of them were in service.
+// It returns "" if some relay offers as much, or if there is no other.
+func Unique(s *fsm.State, peers map[string]health.Peer, id string) string {
+	var missing []string
+	for _, other := range s.MemberIDs() {
+		if other != id && s.Members[other].Relay {
+			missing = append(missing, peers[id].Report.Offer.Missing(peers[other].Report.Offer))
+		}
+	}
+	if !s.Members[id].Relay || len(missing) == 0 || slices.Contains(missing, "") {
+		return ""
+	}
+	if missing = slices.Compact(missing); len(missing) > 1 {
+		return "both " + missing[0] + " and " + missing[1]
+	}
+	return missing[0]
+}

@@ -1,0 +1,84 @@
+package serving
+
+import (
+	"time"
+
+	"roundtable/chain"
+)
+
+const (
+	// liveHead is the greatest age of a block that proves a node to have caught up.
+	liveHead = 6 * time.Second
+	// minGain is how much a node must gain on the clock to count as catching up.
+	minGain = 2 * time.Second
+	// steadyTime is how long a node with an old head must have gained nothing, before the chain is taken for the cause.
+	steadyTime = 5 * time.Second
+	// farBehind is the age of a head from which a node has to catch up anew, although it has been synced since its start.
+	farBehind = 10 * time.Minute
+)
+
+// Node is one look at the local node.
+type Node struct {
+	Started time.Time   // of its process
+	Head    chain.Block // zero until the process has answered
+
+	PeersKnown  bool
+	PeerHead    uint32 // the highest that a p2p peer has announced
+	OutsidePeer bool   // one of its peers is no member's node
+}
+
+// Mark records that a node was seen to be synced. It is stored, so that the next manager knows it too.
+type Mark struct {
+	At   time.Time `json:"at"`
+	Head uint32    `json:"head"`
+}
+
+// Sync decides whether a node is still catching up. Once a process has caught up, an old head does not change that: the
+// chain may have halted, blocks may be late, or the node may be slow.
+type Sync struct {
+	Mark Mark
+
+	started  time.Time     // of the process that the next three are about
+	since    time.Time     // the first look at its head
+	lag      time.Duration // of its head, at the most since gainedAt
+	gainedAt time.Time     // when it last gained on the clock
+}
+
+// Proven reports whether the process that started at this time is known to have caught up.
+func (s *Sync) Proven(started time.Time) bool { return !started.IsZero() && s.Mark.At.After(started) }
+
+// CaughtUp takes a new look at the node. level says that a member in service has no newer head.
+func (s *Sync) CaughtUp(n Node, level bool, now time.Time) bool {
+	if n.Head.Slot == 0 {
+		return s.Proven(n.Started)
+	}
+	lag := now.Sub(time.UnixMilli(n.Head.Slot.UnixMilli()))
+	gains := s.gains(n.Started, lag, now)
+	if s.Proven(n.Started) {
+		if !gains || lag < farBehind {
+			return true
+		}
+		s.Mark.At = time.Time{}
+	}
+	atTheEnd := !gains && n.PeerHead <= n.Head.Num
+	steady := atTheEnd && n.PeersKnown && now.Sub(s.since) >= steadyTime
+	if lag <= liveHead || steady && n.OutsidePeer {
+		s.Mark = Mark{At: now, Head: n.Head.Num}
+		return true
+	}
+	// Nobody outside confirms this head, so the answer changes if newer blocks turn up.
+	return atTheEnd && level || steady && s.Mark.Head != 0 && s.Mark.Head <= n.Head.Num
+}
+
+// gains reports whether the node has recently gained on the clock.
+func (s *Sync) gains(started time.Time, lag time.Duration, now time.Time) bool {
+	switch {
+	case !started.Equal(s.started) || s.since.IsZero():
+		s.started, s.since, s.lag, s.gainedAt = started, now, lag, time.Time{}
+	case lag+minGain < s.lag:
+		s.lag, s.gainedAt = lag, now
+	default:
+		s.lag = max(s.lag, lag)
+	}
+	return now.Sub(s.gainedAt) < steadyTime
+}

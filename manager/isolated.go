@@ -1,0 +1,29 @@
+package manager
+
+import (
+	"roundtable/api"
+	"roundtable/api/status"
+	"roundtable/internal/hint"
+	"roundtable/logkey"
+)
+
+// isolate lets a relay start although its raft folder cannot be used, because serving needs no cluster. It returns the
+// error for any other member, which has nothing to do without one.
+func (m *manager) isolate(err error) error {
+	if err == nil || !m.record().Relay {
+		return err
+	}
+	m.isolatedBy = err
+	m.log.Error("the raft log cannot be used: this relay serves, but stays out of the cluster", logkey.Err, err)
+	return nil
+}
+
+func (m *manager) isolatedAlert(api.Config) api.Extension {
+	check := func(s *status.Snapshot, alerts *status.Alerts) {
+		if m.isolatedBy != nil {
+			alerts.Add("relay_isolated", "relay %s stays out of the cluster", s.Self).
+				Detail(", and only runs its node: %s", hint.Text(m.isolatedBy)).Member(s.Self)
+		}
+	}
+	return api.Extension{Name: "isolation", Alerts: status.Rule{Check: check}}
+}

@@ -1,0 +1,45 @@
+package manager
+
+import (
+	"net"
+	"strconv"
+	"time"
+
+	"roundtable/config"
+	"roundtable/internal/nodehistory"
+	"roundtable/internal/offer"
+	"roundtable/node"
+)
+
+// offerEvery is how often the files behind an offer are read again while the node's process stays the same.
+const offerEvery = time.Minute
+
+// offerReader finds out what this member offers. It also works while the node is down, which is when others stand in.
+type offerReader struct {
+	state   node.State
+	readAt  time.Time
+	ofFiles offer.Offer
+}
+
+func (r *offerReader) read(c *config.Config, st node.Status, view *node.View, kept nodehistory.History) *offer.Offer {
+	if st.State != r.state || time.Since(r.readAt) >= offerEvery {
+		template, _ := c.Template()
+		n := nodehistory.Load(c.Node.ConfigDir, c.Node.DataDir, template, c.Node.Args)
+		r.state, r.readAt, r.ofFiles = st.State, time.Now(), offer.OfNode(n.Settings, c.Node.HTTP)
+		if r.ofFiles.Features&offer.Traces != 0 {
+			r.ofFiles.FirstHistory = n.FirstTrace()
+		}
+	}
+	o := r.ofFiles
+	if _, port, err := net.SplitHostPort(c.PublicAPI.Listen); err == nil {
+		number, _ := strconv.ParseUint(port, 10, 16) // the configuration was validated
+		o.Port, o.Paths = uint16(number), offer.HashPaths(c.PublicAPI.Paths)
+	}
+	if o.FirstBlock = view.Earliest; o.FirstBlock == 0 && kept.Kinds&nodehistory.BlockLog != 0 {
+		o.FirstBlock = 1
+	}
+	if kept.Kinds&nodehistory.StateHistory != 0 && !kept.Fit.Empty() {
+		o.FirstHistory = max(o.FirstHistory, kept.Fit.From+1)
+	}
+	return &o
+}

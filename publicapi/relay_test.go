@@ -1,0 +1,92 @@
+package publicapi
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/internal/offer"
+)
+
+// asRelay configures a server without a signing key.
+func asRelay(c *Config) { c.Producing = nil }
+
+func TestABusyRelayPassesTheHealthCheck(t *testing.T) {
+	w := newWorld(t, asRelay)
+	w.sync()
+	w.set(Settings{Connections: 1, Timeout: time.Minute})
+	slow := w.dial(strings.TrimSuffix(post(getAccount), "}"))
+	defer slow.Close()
+	w.awaitBusy(1)
+	w.expectHealth(http.StatusOK, "ok")
+}
+
+func TestAClosedNodeAnswersIfNoMemberDoes(t *testing.T) {
+	w, other := newWorld(t, func(c *Config) { c.Fallback = func() bool { return true } }), newWorld(t)
+	w.members.Store([]string{other.addr})
+	w.expect(http.StatusOK, w.node.addr(), http.MethodPost, getAccount, "{}")
+	w.expectHealth(http.StatusServiceUnavailable, "the node is")
+	other.sync()
+	w.expect(http.StatusOK, other.node.addr(), http.MethodPost, getAccount, "{}")
+	other.end()
+	w.node.Close()
+	w.expect(http.StatusServiceUnavailable, "no node is synced", http.MethodPost, "/v1/chain/send_transaction", "{}")
+}
+
+func TestAShorterLogMayNotDenyABlock(t *testing.T) {
+	for hasAll, want := range map[bool]int{true: http.StatusBadRequest, false: http.StatusServiceUnavailable} {
+		other := newStandIn(t)
+		other.answers(func(rw http.ResponseWriter, _ *http.Request) { http.Error(rw, "unknown", http.StatusBadRequest) })
+		w := newWorld(t, func(c *Config) {
+			c.Substitutes = func(string, bool) []offer.Substitute {
+				return []offer.Substitute{{Address: other.addr(), HasAllBlocks: hasAll}}
+			}
+		})
+		w.expect(want, "", http.MethodPost, "/v1/chain/get_block", `{"block_num_or_id":3}`)
+		w.expect(http.StatusBadRequest, "unknown", http.MethodPost, getAccount, "{}")
+	}
+}
+
+func TestTransactionsThatWaitForFinalityHoldNobodyUp(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for the permits")
+	}
+	w := newWorld(t, asRelay)
+	w.sync()
+	w.set(Settings{Connections: 100, Timeout: 3 * waitingAfter, RetryTimeout: time.Minute})
+	final := make(chan struct{})
+	w.node.answers(func(rw http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == retryPath {
+			<-final
+		}
+		_, _ = io.WriteString(rw, "done")
+	})
+	first := w.dial(post(retryPath))
+	for range cap(w.relay.permits) - 1 {
+		w.dial(post(retryPath))
+	}
+	w.awaitBusy(cap(w.relay.permits))
+	w.expect(http.StatusOK, "done", http.MethodPost, getAccount, "{}")
+	time.Sleep(3 * waitingAfter)
+	close(final)
+	if got := w.receive(first); got.status != http.StatusOK {
+		t.Errorf("got %+v after the usual timeout, want the node's answer", got)
+	}
+}
+
+func TestAStopAcceptsRequestsWhileOneIsInProgress(t *testing.T) {
+	w := newWorld(t, asRelay)
+	w.sync()
+	slow := w.dial(strings.TrimSuffix(post(getAccount), "}"))
+	w.awaitBusy(1)
+	w.beginStop()
+	if got := w.raw(post(getAccount)); got != http.StatusOK {
+		t.Errorf("got %d for a new request, want 200", got)
+	}
+	_, _ = io.WriteString(slow, "}")
+	if got := w.receive(slow); got.status != http.StatusOK {
+		t.Errorf("got %+v for the request in progress, want 200", got)
+	}
+}

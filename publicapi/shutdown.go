@@ -1,0 +1,33 @@
+package publicapi
+
+import (
+	"context"
+	"net/http"
+	"time"
+)
+
+const (
+	// shutdownTimeout is how long a stop waits for a pause between requests.
+	shutdownTimeout = 3 * time.Second
+	// lastRequestsTime is how long the requests in progress get once the port is closed. During a reload, no new
+	// request is accepted for that long.
+	lastRequestsTime = 500 * time.Millisecond
+	quietPoll        = 2 * time.Millisecond
+)
+
+// shutDown stops a server. It goes on accepting requests until none is in progress, so that the port is closed no longer
+// than the next manager needs to open it.
+func (s *Server) shutDown(ctx context.Context, server *http.Server) error {
+	server.SetKeepAlivesEnabled(false)
+	for began := time.Now(); time.Since(began) < shutdownTimeout; time.Sleep(quietPoll) {
+		if _, busy := s.connections.count(); busy == 0 {
+			break
+		}
+	}
+	closing, cancel := context.WithTimeout(ctx, lastRequestsTime)
+	defer cancel()
+	if err := server.Shutdown(closing); err != nil {
+		return server.Close() // disconnects slow clients
+	}
+	return nil
+}
