@@ -19,15 +19,21 @@ import (
 	"roundtable/test/files"
 )
 
-// startHAProxy balances over the relays as the manual does, and returns its address.
-func startHAProxy(t *testing.T, relays ...*relay) string {
+// serverHeader is added to the manual's configuration. It names the server that answered.
+const serverHeader = "X-Server"
+
+type server struct{ name, address string }
+
+// startBalancer runs HAProxy as the manual does, with a path for its health check, and returns its address.
+func startBalancer(t *testing.T, check string, servers ...server) string {
 	t.Helper()
 	address := box.FreeAddress(t)
 	manual := files.Read(t, "../../docs/reference/public-api.md")
 	config := regexp.MustCompile("(?s)```haproxy\n(.*?\n) +server ").FindStringSubmatch(manual)[1]
 	config = regexp.MustCompile(`bind .*`).ReplaceAllString(config, "bind "+address)
-	for _, r := range relays {
-		config += fmt.Sprintf("    server %s %s\n", r.id, r.public)
+	config = strings.Replace(config, "/v1/health", check, 1) + "    http-response set-header " + serverHeader + " %s\n"
+	for _, s := range servers {
+		config += fmt.Sprintf("    server %s %s\n", s.name, s.address)
 	}
 	proxy := exec.CommandContext(t.Context(), "haproxy", "-db", "-f", files.Write(t, filepath.Join(t.TempDir(), "cfg"), config))
 	box.Must(t, proxy.Start())

@@ -84,23 +84,27 @@ func (r *relay) create(b *box.Box, other *relay, sections string, flags ...strin
 	files.Write(r.t, filepath.Join(r.home, "nodeos.ini"), "read-only-threads = 2\n"+
 		"abi-serializer-max-time-ms = 5000\nhttp-max-response-time-ms = 5000\n"+ // for a nodeos without optimization
 		"p2p-peer-address = "+b.Rest().P2P()+"\n")
-	flags = append(flags, "--no-producer", "--advertise", "127.0.0.1", "--nodeos", nodeos(), "--p2p", r.p2p,
-		"--public-api", r.public, "--http", r.http)
-	for _, flag := range []string{"--api", "--raft", "--gossip"} {
-		flags = append(flags, flag, box.FreeAddress(r.t))
-	}
 	for _, arg := range b.OutsideArgs(r.home)[2:] { // without the genesis
 		flags = append(flags, "--node-arg="+arg)
 	}
-	args := append([]string{"init", "--home", r.home}, flags...)
-	if out, err := exec.CommandContext(r.t.Context(), r.program, args...).CombinedOutput(); err != nil {
-		r.t.Fatalf("roundtable init: %v\n%s", err, out)
-	}
+	r.init(flags...)
 	box.EditConfig(r.t, &drill.Member{Home: r.home}, map[string]string{
 		`(?m)^\[public_api\]`: fmt.Sprintf("$0\nmembers = { %s = %q }", other.id, other.public),
 		`\z`: fmt.Sprintf("[backup.repositories.relays]\nurl = \"file://%s\"\n%s",
 			files.Mkdir(r.t, b.Dir, "relays", "backups"), sections),
 	})
+}
+
+func (r *relay) init(flags ...string) {
+	r.t.Helper()
+	args := append([]string{"init", "--home", r.home, "--no-producer", "--advertise", "127.0.0.1", "--nodeos", nodeos(),
+		"--p2p", r.p2p, "--public-api", r.public, "--http", r.http}, flags...)
+	for _, flag := range []string{"--api", "--raft", "--gossip"} {
+		args = append(args, flag, box.FreeAddress(r.t))
+	}
+	if out, err := exec.CommandContext(r.t.Context(), r.program, args...).CombinedOutput(); err != nil {
+		r.t.Fatalf("roundtable init: %v\n%s", err, out)
+	}
 }
 
 func (r *relay) start() {

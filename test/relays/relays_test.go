@@ -36,13 +36,13 @@ func TestProducersBehindRelays(t *testing.T) {
 	b.Up()
 	joinFromProducersBackup(b, r2, r1)
 
-	proxy := startHAProxy(t, r1, r2)
+	proxy := startBalancer(t, "/v1/health", server{r1.id, r1.public}, server{r2.id, r2.public})
 	stopLoad := startLoad(t, proxy)
 	defer stopLoad()
 	b.First = drill.SlotNow() + 1
 	addVersion(t, r1.home)
 	for _, command := range []string{
-		"restart --rolling", "upgrade --yes " + addVersion(t, r2.home), "backup create --kind data", "backup create --kind snapshot",
+		"restart --rolling --yes", "upgrade --yes " + addVersion(t, r2.home), "backup create --kind data", "backup create --kind snapshot",
 	} {
 		t.Log(run(t, r1.home, strings.Fields(command+" --wait --queue 1m")...))
 	}
