@@ -159,8 +159,8 @@ func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 	for _, step := range []func() error{
 		func() error { return p.checkProgram(ctx) },
 		func() error { return p.convert(ctx, layout) },
-		func() error { return p.chooseAddresses(ctx, ctr) },
 		func() error { return p.chooseKind(o) },
+		func() error { return p.chooseAddresses(ctx, ctr) },
 		func() error { return p.checkTemplate(o.Home) },
 		func() error { return p.decide(o) },
 		func() error { return p.chooseSigner(ctx, o.KeyFile) },

@@ -29,7 +29,8 @@ type PublicAPI struct {
 	MaxBody Size `toml:"max_body" change:"live"`
 
 	MaxConnections int `toml:"max_connections" change:"live"` // maximum busy connections; further requests get 503
-	// maximum number of concurrent requests to nodeos; further requests wait
+	// maximum number of concurrent requests to nodeos; further requests wait; on a relay, those that only wait for
+	// finality or for a slow client do not count
 	MaxRequests int `toml:"max_requests" change:"manager"`
 	// time limit for nodeos to answer and for the client to read the answer; at most 1h; default in a cluster
 	// without a producer: 1m, and 15m for `send_transaction2`, which may wait for finality

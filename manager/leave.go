@@ -81,7 +81,9 @@ func (m *manager) leave(ctx context.Context) error {
 		return nil
 	}
 	told := time.Now()
-	m.server.Drain()
+	if !m.record().Relay { // whose readiness follows its service, which it may take up again
+		m.server.Drain()
+	}
 	bounded, cancel := context.WithTimeout(ctx, closeLease)
 	defer cancel()
 	err := m.control.StepAside(bounded)

@@ -56,6 +56,7 @@ func (m *manager) hasClients() bool { return m.record().Relay || m.hasPublicAPI(
 func (m *manager) serviceFeature() feature {
 	f := feature{Name: "service", Essential: true, Report: m.reportService}
 	m.service.verdict.Store(verdict{Verdict: serving.Verdict{Problem: "its manager is starting"}})
+	m.service.offer.Store(&offer.Offer{}) // nil would pass for an older program, which may have clients
 	if m.hasClients() {
 		f.Stage, f.CloseTime, f.Open = afterNode, time.Second, m.openService
 	}
@@ -117,7 +118,7 @@ type serviceWatcher struct {
 	*manager
 	judge    serving.Judge
 	offers   offerReader
-	stuckAt  time.Time
+	stalls   stallWatch
 	markFile string
 	saved    serving.Mark
 }
@@ -144,10 +145,7 @@ func (w *serviceWatcher) look() {
 	w.local.CaughtUp.Store(v.CaughtUp && !w.cfg.MaySign())
 	w.returnToService(v.Covered)
 
-	if view.Stuck {
-		w.stuckAt = in.Now
-	}
-	busy := in.Now.Sub(w.stuckAt) < yieldTime
+	busy := in.Now.Sub(w.stalls.stuckAt) < yieldTime
 	v.yields = w.cfg.MaySign() && (busy || !v.CaughtUp)
 	switch {
 	case in.Down != "":
@@ -166,6 +164,11 @@ func (w *serviceWatcher) input(st node.Status, view *node.View) serving.Input {
 		Now: w.opts.Now(), Offer: w.service.offer.Load(), Others: w.otherMembers(),
 		Node: serving.Node{Started: st.StartedAt, PeersKnown: view.PeersKnown, PeerHead: view.PeerHead},
 	}
+	var answers uint64
+	if view.Stuck && w.service.public != nil {
+		answers = w.service.public().Metrics().Requests["node"]
+	}
+	in.Stuck, in.Mute = w.stalls.look(view, answers, in.Now)
 	answered := view.Running || view.Stuck && view.HeadAt.After(st.StartedAt)
 	if answered { // otherwise the head is that of an earlier process
 		in.Node.Head = view.Head

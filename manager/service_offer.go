@@ -22,13 +22,15 @@ type offerReader struct {
 }
 
 func (r *offerReader) read(c *config.Config, st node.Status, view *node.View, kept nodehistory.History) *offer.Offer {
-	if st.State != r.state || time.Since(r.readAt) >= offerEvery {
+	every := offerEvery
+	if r.ofFiles.KeepsHistory() && r.ofFiles.FirstHistory == 0 { // its logs are about to get their first block
+		every = time.Second
+	}
+	if st.State != r.state || time.Since(r.readAt) >= every {
 		template, _ := c.Template()
 		n := nodehistory.Load(c.Node.ConfigDir, c.Node.DataDir, template, c.Node.Args)
 		r.state, r.readAt, r.ofFiles = st.State, time.Now(), offer.OfNode(n.Settings, c.Node.HTTP)
-		if r.ofFiles.Features&offer.Traces != 0 {
-			r.ofFiles.FirstHistory = n.FirstTrace()
-		}
+		r.ofFiles.FirstHistory = n.FirstBlock()
 	}
 	o := r.ofFiles
 	if _, port, err := net.SplitHostPort(c.PublicAPI.Listen); err == nil {
@@ -37,9 +39,6 @@ func (r *offerReader) read(c *config.Config, st node.Status, view *node.View, ke
 	}
 	if o.FirstBlock = view.Earliest; o.FirstBlock == 0 && kept.Kinds&nodehistory.BlockLog != 0 {
 		o.FirstBlock = 1
-	}
-	if kept.Kinds&nodehistory.StateHistory != 0 && !kept.Fit.Empty() {
-		o.FirstHistory = max(o.FirstHistory, kept.Fit.From+1)
 	}
 	return &o
 }

@@ -163,7 +163,7 @@ func (r *relay) sendToNode(ctx context.Context, q query) (response, error) {
 	r.queuedAt.Store(queuedAt.UnixNano())
 	r.active.Add(1)
 	release := sync.OnceFunc(func() { <-r.permits })
-	if q.path == retryPath && !r.server.signs() {
+	if q.waitsForFinality() && !r.server.signs() {
 		defer time.AfterFunc(waitingAfter, release).Stop()
 	}
 	resp, err := r.post(ctx, q, r.server.cfg.Node)

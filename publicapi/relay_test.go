@@ -63,9 +63,10 @@ func TestTransactionsThatWaitForFinalityHoldNobodyUp(t *testing.T) {
 		}
 		_, _ = io.WriteString(rw, "done")
 	})
-	first := w.dial(post(retryPath))
+	const retry = "POST " + retryPath + " HTTP/1.1\r\nHost: x\r\nContent-Length: 18\r\n\r\n" + `{"retry_trx":true}`
+	first := w.dial(retry)
 	for range cap(w.relay.permits) - 1 {
-		w.dial(post(retryPath))
+		w.dial(retry)
 	}
 	w.awaitBusy(cap(w.relay.permits))
 	w.expect(http.StatusOK, "done", http.MethodPost, getAccount, "{}")

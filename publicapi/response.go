@@ -3,6 +3,7 @@ package publicapi
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -27,6 +28,14 @@ type query struct {
 	read      bool // it changes nothing, so it may be repeated
 	forwarded bool // it comes from another member
 	deadline  time.Time
+}
+
+// waitsForFinality reports whether the query asks nodeos to retry a transaction, and to answer only once it is final.
+func (q query) waitsForFinality() bool {
+	var options struct {
+		Retry bool `json:"retry_trx"`
+	}
+	return q.path == retryPath && json.Unmarshal(q.body, &options) == nil && options.Retry
 }
 
 // expired returns why the client no longer waits, or nil.

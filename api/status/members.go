@@ -49,8 +49,10 @@ func (s *Snapshot) Member(id string) wire.Member {
 	for _, c := range s.Candidates {
 		if c.ID == id {
 			view.Fit, view.Reason = c.Fit, c.Reason
-			view.Returning = c.Fit && s.Peers[c.ID].Report.Service == health.Returning
 		}
+	}
+	if _, stopped := s.State.Working(id); p.Serves() && !stopped { // a slow relay is not fit for an operation, but serves
+		view.Fit, view.Reason, view.Returning = true, "", r.Service == health.Returning
 	}
 	if h, ok := s.State.Homes[id]; ok {
 		view.Home = &wire.Home{

@@ -14,12 +14,14 @@ import (
 // Vitals returns whether the cluster is seen to be alive and producing, and otherwise why not. That takes a leader, a
 // fit holder, and more than half of the slots signed in the latest window of each scheduled producer: a failover
 // or a late neighbor passes, an outage does not. A producer outside the schedule has no slots, so being ready to sign
-// is enough. Whatever is unknown counts as not producing. Without a producer, a node must serve.
+// is enough. Whatever is unknown counts as not producing. Without a producer, a node must serve recent blocks.
 func (s *Snapshot) Vitals() (ok bool, problem string) {
-	if len(s.Serving()) > 0 {
+	if s.NoProducer() {
+		current := func(id string) bool { return !s.hasOldHead(s.Peers[id].Report) }
+		if !slices.ContainsFunc(s.Serving(), current) {
+			return false, "no node serves recent blocks"
+		}
 		return true, ""
-	} else if s.NoProducer() {
-		return false, "no node serves"
 	}
 	holder := s.State.Lease.Holder
 	peer := s.Peers[holder]

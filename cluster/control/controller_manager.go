@@ -44,7 +44,7 @@ type Config struct {
 	Reader func() health.Reader
 	// Service returns health.Report.Service and Unserved; nil: the cluster has a producer. It must not block.
 	Service func() (health.Service, string)
-	// Offer returns health.Report.Offer; nil: the member has no clients. It must not block.
+	// Offer returns health.Report.Offer; nil: it is unknown. It must not block.
 	Offer func() *offer.Offer
 	// AwaitTakeover makes a cluster that this member founds begin with production yielded.
 	AwaitTakeover bool

@@ -135,7 +135,7 @@ func warnOfRemoval(ctx context.Context, con *console, cl *client.Client, id stri
 	o, _ := cl.Overview(ctx) // the removal reports a cluster that does not answer
 	for _, loss := range o.HostLosses {
 		for _, risk := range loss.Risks {
-			protected := risk.Need == hostloss.Majority || risk.Need == hostloss.Standby
+			protected := risk.Need == hostloss.Majority || risk.Need == hostloss.Standby && !o.NoProducer
 			if loss.Member == id && !protected && risk.Severity != hostloss.Unknown {
 				con.err.Para(term.Yellow, "warning: ", "without "+id+", "+risk.Text)
 			}

@@ -86,6 +86,23 @@ func (n Node) Read(blocks Blocks) History {
 	return h
 }
 
+// FirstBlock returns the block from which the node has all of its state history and traces; 0 if it has none that can be
+// read.
+func (n Node) FirstBlock() (first uint32) {
+	for _, log := range stateHistoryLogs {
+		if !nodeargs.HasPlugin(n.Settings, "state_history_plugin") || !n.isOn(log.option) {
+			continue
+		}
+		if fit, err := readStateHistory(n.Dirs, log.name); err == nil {
+			first = max(first, fit.From+1)
+		}
+	}
+	if nodeargs.HasPlugin(n.Settings, "trace_api_plugin") {
+		first = max(first, firstTrace(n.Dirs.Traces))
+	}
+	return first
+}
+
 // errNoBlocks is returned for a log that is missing or empty.
 var errNoBlocks = errors.New("the log has no blocks")
 

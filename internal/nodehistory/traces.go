@@ -35,10 +35,10 @@ func lastTrace(dir string) (uint32, error) {
 	return 0, errNoBlocks // nodeos serves only what an index lists
 }
 
-// FirstTrace returns the first block of the node's oldest slice of traces, which may itself begin later. It returns 0 if
-// there is none, or if the folder cannot be read.
-func (n Node) FirstTrace() uint32 {
-	names, _ := list(n.Dirs.Traces)
+// firstTrace returns the first block of the oldest slice, whose traces may begin later. It returns 0 if there is none, or
+// if the folder cannot be read.
+func firstTrace(dir string) uint32 {
+	names, _ := list(dir)
 	for _, name := range names {
 		var first, last uint32
 		if _, err := fmt.Sscanf(name, "trace_index_%d-%d.log", &first, &last); err == nil {

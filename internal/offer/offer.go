@@ -102,11 +102,14 @@ func (o *Offer) missingBlocks(other *Offer) string {
 		return "a block log that is kept as long"
 	case !reaches(other.FirstBlock, o.FirstBlock, o.Retains == 0):
 		return fmt.Sprintf("the blocks from %d on", o.FirstBlock)
-	case o.Features&withHistory != 0 && !reaches(other.FirstHistory, o.FirstHistory, true):
+	case o.KeepsHistory() && !reaches(other.FirstHistory, o.FirstHistory, true):
 		return fmt.Sprintf("the history from block %d on", o.FirstHistory)
 	}
 	return ""
 }
+
+// KeepsHistory reports whether the offer includes state history or traces.
+func (o *Offer) KeepsHistory() bool { return o.Features&withHistory != 0 }
 
 // reaches reports whether a log that begins at first is as good as one that begins at wanted. A log that has the whole
 // chain, and keeps it, is matched only by another whole one.

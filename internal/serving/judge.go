@@ -15,6 +15,8 @@ const (
 	MaxLag = 6
 	// lagTime is how long it may be further behind. Blocks can arrive in bursts, and on one node before the other.
 	lagTime = time.Second
+	// hangTime is how long a node may show no sign of life, beyond the 2 or 3 s that a request waits for it.
+	hangTime = 5 * time.Second
 	// SettleTime is how long a member must have been in service before load balancers are sure to have noticed.
 	SettleTime = 3 * time.Second
 )
@@ -26,8 +28,12 @@ type Input struct {
 	Node Node
 	// Received is the newest block in the node's log. A busy node writes that long before its API shows the block.
 	Received uint32
-	Offer    *offer.Offer
-	Others   map[string]health.Peer // the other members that have clients
+	// Stuck is for how long its main thread has neither answered nor applied a block, and Mute for how long not even
+	// get_info or a client has had an answer.
+	Stuck, Mute time.Duration
+
+	Offer  *offer.Offer
+	Others map[string]health.Peer // the other members that have clients
 }
 
 // Verdict is what follows for the local member.
@@ -52,11 +58,11 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 	j.noteService(in)
 	own := health.Report{Offer: in.Offer, Head: in.Node.Head}
 	head := max(in.Node.Head.Num, in.Received)
-	var better string
-	var level bool
+	var better, answering string
+	var newest uint32
 	for _, id := range slices.Sorted(maps.Keys(j.seenSince)) {
 		p := in.Others[id]
-		level = level || p.Report.Head.Num == in.Node.Head.Num
+		newest = max(newest, p.Report.Head.Num)
 		if !Covers(p, own) {
 			continue
 		}
@@ -65,6 +71,9 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 		if settled && head != 0 && p.Report.Head.Num > head+MaxLag {
 			better = id
 		}
+		if settled && p.Report.Fit {
+			answering = id
+		}
 	}
 	if better == "" {
 		j.behindSince = time.Time{}
@@ -72,10 +81,14 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 		j.behindSince = in.Now
 	}
 
-	v.CaughtUp = in.Down == "" && j.Sync.CaughtUp(in.Node, level, in.Now)
+	v.CaughtUp = in.Down == "" && j.Sync.CaughtUp(in.Node, newest, in.Now)
 	switch {
 	case in.Down != "":
 		v.Problem = in.Down
+	case in.Mute >= hangTime:
+		v.Problem = "the node does not answer at all"
+	case in.Stuck >= hangTime && answering != "":
+		v.Problem = "the node hangs, and that of " + answering + " does not"
 	case !v.CaughtUp:
 		v.Problem = catchingUp(in.Node)
 	case better != "" && (!j.serves || in.Now.Sub(j.behindSince) >= lagTime):

@@ -99,14 +99,45 @@ func TestAStartWhileTheChainIsHaltedOrLate(t *testing.T) {
 	}
 }
 
-func TestAnOldHeadWithoutPeers(t *testing.T) {
-	s := newScene(t, time.Hour)
-	s.in.Node.OutsidePeer = false
-	s.expect(notSynced, time.Minute, 0) // it comes from a snapshot, and has never reached the chain
+func TestARestartWithoutPeers(t *testing.T) {
+	restart := func(s *scene) {
+		s.in.Now = s.in.Now.Add(time.Minute)
+		s.in.Node.Started, s.in.Node.OutsidePeer = s.in.Now, false
+	}
+	s := newScene(t, 0)
+	s.expect("", time.Minute, 1)
+	restart(s)
+	s.expect(notSynced, time.Minute, 0) // the chain has probably gone on
 
-	s.judge.Sync.Mark = Mark{At: begin.Add(-time.Hour), Head: s.in.Node.Head.Num}
+	s = newScene(t, 0)
 	s.expect("", time.Minute, 0)
+	restart(s)
+	s.expect(notSynced, steadyTime, 0)
+	s.expect("", time.Minute, 0) // it had halted before
 	s.expect(notSynced, time.Second, 100)
+}
+
+func TestAMemberWithNewerBlocksShowsThatTheChainRuns(t *testing.T) {
+	s := newScene(t, time.Hour)
+	s.addMember(health.Serving, offer.Offer{})
+	s.expect(notSynced, time.Minute, 0)
+}
+
+func TestAHungNode(t *testing.T) {
+	s := newScene(t, 0)
+	s.in.Stuck = time.Hour
+	s.expect("", time.Second, 0) // it is all there is
+
+	s.addMember(health.Serving, offer.Offer{Port: 9999})
+	s.expect("", time.Second, 1) // the other one is stuck too
+	other := s.in.Others["m2"]
+	other.Report.Fit = true
+	s.in.Others["m2"] = other
+	s.expect("hangs", time.Second, 1)
+
+	delete(s.in.Others, "m2")
+	s.in.Mute = hangTime
+	s.expect("does not answer at all", time.Second, 0)
 }
 
 func TestTheNextManagerKnowsThatTheNodeWasSynced(t *testing.T) {

@@ -29,8 +29,8 @@ type Node struct {
 
 // Mark records that a node was seen to be synced. It is stored, so that the next manager knows it too.
 type Mark struct {
-	At   time.Time `json:"at"`
-	Head uint32    `json:"head"`
+	At     time.Time `json:"at"`
+	Halted uint32    `json:"halted,omitempty"` // the block at which its head was last seen to stand still
 }
 
 // Sync decides whether a node is still catching up. Once a process has caught up, an old head does not change that: the
@@ -42,32 +42,41 @@ type Sync struct {
 	since    time.Time     // the first look at its head
 	lag      time.Duration // of its head, at the most since gainedAt
 	gainedAt time.Time     // when it last gained on the clock
+
+	head   uint32
+	headAt time.Time // when it was first seen
 }
 
 // Proven reports whether the process that started at this time is known to have caught up.
 func (s *Sync) Proven(started time.Time) bool { return !started.IsZero() && s.Mark.At.After(started) }
 
-// CaughtUp takes a new look at the node. level says that a member in service has no newer head.
-func (s *Sync) CaughtUp(n Node, level bool, now time.Time) bool {
+// CaughtUp takes a new look at the node. others is the newest block of the members in service; 0: there are none.
+func (s *Sync) CaughtUp(n Node, others uint32, now time.Time) bool {
 	if n.Head.Slot == 0 {
 		return s.Proven(n.Started)
+	}
+	if n.Head.Num != s.head {
+		s.head, s.headAt = n.Head.Num, now
 	}
 	lag := now.Sub(time.UnixMilli(n.Head.Slot.UnixMilli()))
 	gains := s.gains(n.Started, lag, now)
 	if s.Proven(n.Started) {
+		if lag > liveHead && now.Sub(s.headAt) >= steadyTime {
+			s.Mark.Halted = n.Head.Num
+		}
 		if !gains || lag < farBehind {
 			return true
 		}
-		s.Mark.At = time.Time{}
+		s.Mark = Mark{}
 	}
-	atTheEnd := !gains && n.PeerHead <= n.Head.Num
+	atTheEnd := !gains && n.PeerHead <= n.Head.Num && others <= n.Head.Num+MaxLag
 	steady := atTheEnd && n.PeersKnown && now.Sub(s.since) >= steadyTime
 	if lag <= liveHead || steady && n.OutsidePeer {
-		s.Mark = Mark{At: now, Head: n.Head.Num}
+		s.Mark = Mark{At: now}
 		return true
 	}
 	// Nobody outside confirms this head, so the answer changes if newer blocks turn up.
-	return atTheEnd && level || steady && s.Mark.Head != 0 && s.Mark.Head <= n.Head.Num
+	return atTheEnd && others == n.Head.Num || steady && s.Mark.Halted == n.Head.Num
 }
 
 // gains reports whether the node has recently gained on the clock.

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -180,5 +182,49 @@ func TestCleosWaitsForFinalityOnARealNode(t *testing.T) {
 		"--skip-sign", "--retry-irreversible", files.Write(t, filepath.Join(c.dir, "trx.json"), signed)).CombinedOutput()
 	if err != nil || time.Since(began) < finality {
 		t.Errorf("got %v after %s, want success after %s:\n%.2000s", err, time.Since(began), finality, out)
+	}
+}
+
+func TestAFrozenNodeIsDown(t *testing.T) {
+	t.Parallel()
+	m := startChain(t).addRelay("m1", nil, "", "")
+	m.awaitHealth("synced")
+	box.Must(t, syscall.Kill(m.nodePID(), syscall.SIGSTOP))
+	m.awaitStatus("no node serves")
+	m.expectAnswers(http.StatusServiceUnavailable, getHealth)
+	box.Must(t, syscall.Kill(m.nodePID(), syscall.SIGCONT))
+	m.awaitHealth("synced")
+}
+
+func TestRelaysThatReloadTogetherStayReady(t *testing.T) {
+	t.Parallel()
+	c := startChain(t)
+	m1 := c.addRelay("m1", nil, "", "")
+	m1.awaitHealth("synced")
+	m2 := c.addRelay("m2", m1, "", "")
+	m1.awaitStatus(`serving +m1, m2`)
+	var reloads sync.WaitGroup
+	defer reloads.Wait()
+	for _, m := range []*relay{m1, m2} {
+		reloads.Go(func() {
+			if _, err := try(t.Context(), m.home, "reload"); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	var without excuse.Period // the longest time in which neither was ready
+	for began, seen := time.Now(), time.Now(); time.Since(began) < 10*time.Second; time.Sleep(100 * time.Millisecond) {
+		ready := func(m *relay) bool {
+			_, err := try(t.Context(), m.home, "healthcheck", "--role", "ready")
+			return err == nil
+		}
+		if ready(m1) || ready(m2) {
+			seen = time.Now()
+		} else if time.Since(seen) > without.To.Sub(without.From) {
+			without = box.Since(seen)
+		}
+	}
+	if !without.From.IsZero() {
+		box.ErrorIfSlow(t, without, 3*time.Second, "the time in which neither relay was ready")
 	}
 }

@@ -48,7 +48,7 @@ func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	if note, ok := crashAfterEnd(s, peers); ok {
 		return planAgain, control.Propose(ctx, c.cluster, note, "")
 	}
-	offers := planRollout(s, peers, now)
+	offers := withoutUnique(s, peers, planRollout(s, peers, now))
 	if !maps.Equal(offers, c.offers) {
 		c.offers, c.since = offers, now
 	}

@@ -50,7 +50,7 @@ func (p *planView) rolloutStatus() RolloutStatus {
 	if reading := p.readingOverlay(); len(reading) > 0 {
 		return RolloutStatus{State: RolloutDue, Reason: "the overlay is being read by " + strings.Join(reading, ", ")}
 	}
-	if offers := planRollout(p.state, p.peers, p.at); len(offers) > 0 {
+	if offers := withoutUnique(p.state, p.peers, planRollout(p.state, p.peers, p.at)); len(offers) > 0 {
 		members := slices.Sorted(maps.Keys(offers))
 		if reason := p.cannotRoll(members); reason != "" {
 			return RolloutStatus{State: RolloutBlocked, Reason: reason}

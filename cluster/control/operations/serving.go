@@ -2,6 +2,7 @@ package operations
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -65,6 +66,17 @@ func (p *planView) firstUnique(members []string) string {
 		}
 	}
 	return ""
+}
+
+// withoutUnique takes the relays that need an operator's consent out of an automatic rollout, so that they do not hold up
+// the others. If only such relays are left, they stay, and the rollout's refusal says why.
+func withoutUnique(s *fsm.State, peers map[string]health.Peer, offers map[string]string) map[string]string {
+	covered := maps.Clone(offers)
+	maps.DeleteFunc(covered, func(id, _ string) bool { return peers[id].Serves() && serving.Unique(s, peers, id) != "" })
+	if len(covered) == 0 {
+		return offers
+	}
+	return covered
 }
 
 // reopenTime is how long an operation waits for a healthy relay to serve again, so that the operator's next command is

@@ -58,7 +58,7 @@ def rollout_problems(member):
     if rolled_back(member):
         return [f"the new configuration of {member['id']} failed and was rolled back: see `roundtable operations`"]
     if home.get("offers") and home.get("auto"):
-        return [f"{member['id']} waits for the rollout of its configuration"]
+        return [f"{member['id']} waits for the rollout of its configuration: see `roundtable status`"]
     return []
 
 
