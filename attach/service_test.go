@@ -229,7 +229,7 @@ func TestAddressesAreKept(t *testing.T) {
 	} {
 		p := &Plan{Settings: &Settings{}}
 		p.Node.Settings = []node.Setting{
-			{Key: "http-server-address", Value: listen},
+			{Key: "http-server-address", Value: listen}, {Key: "plugin", Value: "eosio::" + strings.Join(managerPlugins, " eosio::")},
 			{Key: "p2p-listen-endpoint", Value: "0.0.0.0:9875:trx"}, {Key: "p2p-listen-endpoint", Value: "[::]:876:blk:1MB/s"},
 		}
 		err := p.chooseAddresses(t.Context(), nil)

@@ -172,14 +172,17 @@ func TestCleosWaitsForFinalityOnARealNode(t *testing.T) {
 	c := startChain(t)
 	m := c.addRelay("m1", nil, "", "transaction-retry-max-storage-size-gb = 1\n")
 	m.awaitHealth("synced")
-	signed, err := json.Marshal(c.signLargeABI())
+	packed, err := json.Marshal(c.signLargeABI())
+	box.Must(t, err)
+	signed, err := exec.CommandContext(t.Context(), cleos, "convert", "unpack_transaction",
+		files.Write(t, filepath.Join(c.dir, "packed.json"), packed)).Output()
 	box.Must(t, err)
 	const finality = 70 * time.Second // longer than the limit for other requests
 	c.halt()
 	defer time.AfterFunc(finality, c.resume).Stop()
 	began := time.Now()
 	out, err := exec.CommandContext(t.Context(), cleos, "--url", "http://"+m.public, "--no-auto-keosd", "push", "transaction",
-		"--skip-sign", "--retry-irreversible", files.Write(t, filepath.Join(c.dir, "trx.json"), signed)).CombinedOutput()
+		"--skip-sign", "--retry-irreversible=true", files.Write(t, filepath.Join(c.dir, "trx.json"), signed)).CombinedOutput()
 	if err != nil || time.Since(began) < finality {
 		t.Errorf("got %v after %s, want success after %s:\n%.2000s", err, time.Since(began), finality, out)
 	}
