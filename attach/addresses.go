@@ -104,7 +104,7 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, ctr *container) (err error
 	case isLoopback(host) && (!grows && !p.NoProducer || !p.hasHTTP()): // a relay's own port shows that it has clients
 		p.HTTP = address
 	default:
-		p.HTTP, err = p.freeAddress(ctx, number+1)
+		p.HTTP, err = p.freeAddress(ctx, distantPort(number))
 		p.kept = address
 		p.keepAPIsAt(address, isLoopback(host))
 		p.Settings.change("nodeos also serves its whole API on %s, for the manager: keep proxies away from it", p.HTTP)
@@ -113,6 +113,13 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, ctr *container) (err error
 		p.keepSocket()
 	}
 	return err
+}
+
+// distantPort returns a port for the whole API that is not next to the old one. Those belong to the host's other nodes,
+// which may be stopped right now, and a proxy may point to them.
+func distantPort(old int) int {
+	const first, count = 10_000, 20_000 // below the ports that Linux hands out to clients
+	return first + old%count
 }
 
 // splitListener splits a p2p-listen-endpoint, host:port[:trx|:blk][:rate]. The suffix starts with its colon.
