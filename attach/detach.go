@@ -20,7 +20,8 @@ func (r *Record) Back(keep bool) string {
 		return fmt.Sprintf("%s leaves the cluster. %s stays stopped.", r.Member, r.Owner)
 	case r.Relay:
 		return fmt.Sprintf("%s leaves the cluster and is stopped. %s starts with its old configuration. "+
-			"Its ports are closed in between, which takes minutes with a large state.", r.Member, r.Owner)
+			"Its ports are closed in between, which takes minutes with a large state. "+
+			"A public API that you have added ends: point your proxy back at nodeos.", r.Member, r.Owner)
 	case keep:
 		return fmt.Sprintf("%s leaves the cluster, which continues to produce. %s stays stopped.", r.Member, r.Owner)
 	case r.Others:

@@ -113,11 +113,13 @@ func (m *manager) listenPublic(ctx context.Context, s *publicapi.Server) (func(c
 		return nil, err
 	}
 	if err != nil {
+		m.service.portTaken.Store(true)
 		m.log.Warn("the public API waits for its port, which another process has", "addr", m.cfg.PublicAPI.Listen)
 	}
 	return func(ctx context.Context) error {
 		if listener == nil {
 			listener, err = listenWhenFree(ctx, "public_api.listen", m.cfg.PublicAPI.Listen)
+			m.service.portTaken.Store(false)
 		}
 		switch {
 		case ctx.Err() != nil && listener == nil: // the manager stops

@@ -92,7 +92,8 @@ type Answer struct {
 const answerTime = 2 * time.Second
 
 // Answering tries every known address of the lost members: raft, API and the node's p2p, also those in raft's configuration. A member that
-// answers is not lost. Silence proves nothing.
+// answers is not lost. Silence proves nothing. Without a producer only raft counts: a relay may go on serving, as long as
+// it takes no part in the old group.
 func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
 	f := r.Found()
 	var asked []Answer
@@ -104,7 +105,7 @@ func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
 		}
 		seen := map[string]bool{"": true}
 		for _, a := range []Answer{{id, "raft", m.Raft}, {id, "raft", f.Address(id)}, {id, "its API", api}, {id, "its node's p2p", m.P2P}} {
-			if !seen[a.Address] {
+			if !seen[a.Address] && (a.What == "raft" || !f.State.Cluster.NoProducer) {
 				seen[a.Address] = true
 				asked = append(asked, a)
 			}

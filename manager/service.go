@@ -36,6 +36,7 @@ const (
 type service struct {
 	public    func() *publicapi.Server // nil without a public API
 	listening atomic.Bool              // the public API has its port
+	portTaken atomic.Bool              // another process has it
 	offer     atomic.Pointer[offer.Offer]
 	verdict   notify.Value[verdict]
 	returned  atomic.Bool // see followReturn
@@ -89,6 +90,9 @@ func (m *manager) reportService(c *control.Config, _ *guard) {
 func (m *manager) serviceProblem() string {
 	if problem := m.service.verdict.Load().Problem; problem != "" || m.service.public == nil {
 		return problem
+	}
+	if m.service.portTaken.Load() {
+		return "another process has the port of public_api.listen"
 	}
 	if !m.service.listening.Load() {
 		return "its public API is not listening"

@@ -30,7 +30,8 @@ func attachCommand() *cobra.Command {
 		Short: "Add a running local nodeos to a cluster, keeping its data and production",
 		Long: `Moves a local nodeos into a cluster, whether systemd, a container or a script runs it. The command
 first shows what it will change. The node's data stays where it is. If the node is producing, the
-cluster takes over in the gap after your producer's window.
+cluster takes over in the gap after your producer's window. A node without a producer-name becomes
+a relay.
 
 The command succeeds once the cluster has signed a block or, if your next window is far away, is
 ready to sign. Otherwise it returns to the old setup. It is safe to rerun if interrupted. To undo

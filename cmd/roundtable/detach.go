@@ -96,6 +96,9 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 		return nil
 	}
 	con.printf("The old node runs again, with its old configuration. The manager's home is kept: %s", to)
+	if r.Relay {
+		con.printf("If your proxy uses a public API that you added, or checks /v1/health, point it back at nodeos.")
+	}
 	return nil
 }
 

@@ -119,7 +119,7 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 		if err := confirmClock(con, o.clockChecked); err != nil {
 			return err
 		}
-		if err := confirmOff(con, lost, o.off); err != nil {
+		if err := confirmOff(con, lost, o.off, r.Found().State.Cluster.NoProducer); err != nil {
 			return err
 		}
 		o.off, o.clockChecked = lost, true
@@ -300,8 +300,13 @@ func confirmClock(con *console, checked bool) error {
 	return nil
 }
 
-// confirmOff requires confirmation, by flag or prompt, that each lost member's node is off.
-func confirmOff(con *console, lost, off []string) error {
+// confirmOff requires confirmation, by flag or prompt, that each lost member's node is off. A relay's node may run.
+func confirmOff(con *console, lost, off []string, relays bool) error {
+	what, state, risk := "nodes", "off", "If a node of a lost member still runs, slots may be signed twice."
+	if relays {
+		what, state = "managers", "off or without a raft log"
+		risk = "If lost members still use their raft logs, jobs and plans may run twice."
+	}
 	missing := func(list []string) (ids []string) {
 		for _, id := range lost {
 			if !slices.Contains(list, id) {
@@ -320,12 +325,13 @@ func confirmOff(con *console, lost, off []string) error {
 		return nil
 	}
 	if len(off) > 0 || term.Columns(con.stdin) == 0 {
-		return exit.Usagef("when you have made sure that each of these nodes is off, add --confirm-off "+
-			strings.Join(lost, ","), "confirm that the nodes of %s are off", strings.Join(unconfirmedIDs, ", "))
+		hint := fmt.Sprintf("when you have made sure that each of these %s is %s, add --confirm-off %s",
+			what, state, strings.Join(lost, ","))
+		return exit.Usagef(hint, "confirm that the %s of %s are %s", what, strings.Join(unconfirmedIDs, ", "), state)
 	}
 	con.err.Line("")
-	con.err.Line("%s", term.Red.Paint("If a node of a lost member still runs, slots may be signed twice."))
-	fmt.Fprint(con.err, "Make sure that the lost members are off, then type their IDs ("+
+	con.err.Line("%s", term.Red.Paint(risk))
+	fmt.Fprint(con.err, "Make sure that the lost members are "+state+", then type their IDs ("+
 		term.Printable(strings.Join(lost, ","))+"): ")
 	answer, _ := bufio.NewReader(con.stdin).ReadString('\n')
 	typed := strings.FieldsFunc(answer, func(r rune) bool { return r == ',' || r == ' ' || r == '\n' || r == '\r' })
@@ -353,6 +359,12 @@ func printRecoverySteps(con *console, self, join string, r *manager.Recovery, lo
 	if s.Cluster.Maintenance {
 		con.out.Line("     %s", term.Yellow.Paint("The cluster is in maintenance: nothing is produced until you end it "+
 			"(roundtable maintenance off)."))
+	}
+	if s.Cluster.NoProducer {
+		con.out.Line("  2. Once it serves again, bring back %s, one at a time.", strings.Join(lost, ", "))
+		con.out.Line("     If its config.toml has no manager.join, add this first: %s.", join)
+		con.out.Line("     Move HOME/raft aside (nothing else), and start the manager, or reload it if it runs.")
+		return
 	}
 	con.out.Line("  2. Once it is back in service, bring back %s. %s", strings.Join(lost, ", "),
 		term.Red.Paint("Switch on one machine at a time, and never run `roundtable takeover` on the old group."))

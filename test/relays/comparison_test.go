@@ -23,6 +23,8 @@ const (
 	heavyTime      = 20 * time.Second
 	// rejoinTime lets HAProxy take a server back before the next step.
 	rejoinTime = 4 * time.Second
+	// plainCheck is HAProxy's health check for nodeos, which refuses a request without a Host header.
+	plainCheck = "/v1/chain/get_info\n    http-check send hdr Host localhost"
 )
 
 // setup is two nodes behind HAProxy, with what their operator does.
@@ -157,10 +159,15 @@ func judgeRow(t *testing.T, name string, runs []pair[result]) string {
 	if spread := slices.Max(failed.plain) - slices.Min(failed.plain); median(failed.members) > median(failed.plain)+spread {
 		t.Errorf("%s: the members failed %v requests, want no more than the plain nodes' %v", name, failed.members, failed.plain)
 	}
+	if median(failed.plain) > asked/len(runs)/2 && median(heavy.plain) == 0 {
+		t.Fatalf("%s: the plain nodes failed %v requests, so their setup is broken", name, failed.plain)
+	}
 	if wrong > 0 {
 		t.Errorf("%s: got %d wrong answers, want 0", name, wrong)
 	}
-	lines := fmt.Sprintf("| %s | %d | %s | %s | %d |\n", name, asked/len(runs), list(failed.plain), list(failed.members), wrong)
+	lines := fmt.Sprintf("| %s | %d | %s | %s | %d |\n",
+		name, asked/len(runs), list(failed.plain), list(failed.members), wrong)
+	t.Log(lines)
 	if median(heavy.plain) > 0 {
 		ratio := float64(median(heavy.members)) / float64(median(heavy.plain))
 		t.Logf("heavy requests answered: plain %s, members %s; ratio of the medians %.2f", list(heavy.plain), list(heavy.members), ratio)
@@ -205,7 +212,7 @@ func plainSetup(c *plainChain, snapshot string) setup {
 		time.Sleep(rejoinTime)
 	}
 	return setup{
-		balancer: startBalancer(c.t, "/v1/chain/get_info", server{name1, first.http}, server{name2, second.http}),
+		balancer: startBalancer(c.t, plainCheck, server{name1, first.http}, server{name2, second.http}),
 		first:    first.http,
 		kill:     func() { restart(second, syscall.SIGKILL, "--replay-blockchain") },
 		restartAll: func() {

@@ -2,7 +2,9 @@ package relays
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -61,6 +63,11 @@ func TestAShortLogDoesNotCoverForAnArchive(t *testing.T) {
 	short := c.addRelay("short", archive, c.snapshot(), "")
 	archive.awaitStatus(`(?s)cannot spare archive\b.*serving +archive, short|serving +archive, short.*cannot spare archive\b`)
 	archive.expectRefusal("restart archive", "no other node offers the blocks from 1 on")
+	repository := fmt.Sprintf("[backup.repositories.main]\nurl = \"file://%s\"\n", files.Mkdir(t, c.dir, "backups"))
+	box.EditConfig(t, &drill.Member{Home: archive.home}, map[string]string{`\z`: repository})
+	archive.command("reload")
+	archive.awaitStatus("serving +archive, short")
+	archive.expectRefusal("plan add nightly --every 1d --member archive", "--accept-downtime")
 
 	stop := keepAsking(t.Context(), short.public, 50*time.Millisecond, getAccount)
 	short.command("restart short --wait")
@@ -119,6 +126,32 @@ func TestARelayServesWithADamagedRaftLog(t *testing.T) {
 	if got := m.nodePID(); got != pid {
 		t.Errorf("got the node's pid %d after the repair, want %d", got, pid)
 	}
+}
+
+func TestTwoRelaysRecoverFromADamagedLogWithoutAnOutage(t *testing.T) {
+	t.Parallel()
+	c := startChain(t)
+	sound := c.addRelay("m1", nil, "", "")
+	sound.awaitHealth("synced")
+	damaged := c.addRelay("m2", sound, "", "")
+	sound.awaitStatus("serving +m1, m2")
+	damaged.stop()
+	raft := filepath.Join(damaged.home, "raft")
+	files.Write(t, filepath.Join(raft, "raft.db"), strings.Repeat("\x00", 32768))
+	damaged.start()
+	damaged.awaitHealth("synced")
+
+	stop := keepAsking(t.Context(), damaged.public, 50*time.Millisecond, getAccount)
+	sound.stop()
+	sound.command("recover --lost m2 --confirm-off m2 --clock-checked")
+	sound.start()
+	sound.awaitHealth("synced")
+	if got := countStatuses(stop()); len(got) != 1 || got[http.StatusOK] == 0 {
+		t.Errorf("got the statuses %v from m2 during the recovery, want only 200", got)
+	}
+	box.Must(t, os.Rename(raft, raft+".damaged"))
+	damaged.command("reload")
+	sound.awaitStatus("serving +m1, m2")
 }
 
 func TestARelayThatCannotCatchUpIsNotSynced(t *testing.T) {

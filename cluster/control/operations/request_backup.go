@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -129,6 +130,10 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 		_, queued = s.WaitsFor(fsm.Operation{Kind: kind, Task: &t})
 	}
 	if reason := m.cannotTask(s, kind, t); reason != "" && !queued {
+		if kind == fsm.KindBackup && s.OnlyNode() == "" && m.mayAskForDowntime(s) {
+			t.Downtime = true // name the obstacle that consent would not remove
+			reason = cmp.Or(m.cannotTask(s, kind, t), reason)
+		}
 		return 0, control.Refuse(ErrBackupRefused, reason, m.taskHint(s, kind, t))
 	}
 	return m.cluster.Propose(ctx, m.strictIf(limit, m.newTask(kind, t, queue)), key)

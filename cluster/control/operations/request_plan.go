@@ -21,6 +21,10 @@ func (m *Coordinator) PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error)
 	if known := m.repositories(); len(known) > 0 && !slices.Contains(known, p.Task.Repository) {
 		return p, control.Refuse(fsm.ErrPlan, fmt.Sprintf("no member has a repository %q", p.Task.Repository), repositoryHint(known))
 	}
+	if !known && p.Name == fsm.KindBackup && !p.Task.Downtime && s.OnlyNode() == "" && m.needsDowntime(s, p.Task) {
+		return p, control.Refuse(fsm.ErrPlan, "it could never run: "+m.cannotTask(s, p.Name, p.Task),
+			"to accept that, add --accept-downtime (API: accept_downtime)")
+	}
 	switch {
 	case p.Due != 0 || p.DueBlock != 0: // set by the caller
 	case known && !old.Disabled && old.Every == p.Every && old.Cron == p.Cron && old.Blocks == p.Blocks:

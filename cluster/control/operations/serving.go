@@ -17,7 +17,7 @@ func (p *planView) endsService(id string) string {
 		return ""
 	}
 	if unique := p.unique(id); unique != "" && !p.acceptsLoss(id) {
-		return fmt.Sprintf("no other node offers %s while that of %s stands still", unique, id)
+		return fmt.Sprintf("no other node offers %s if %s stands still", unique, id)
 	}
 	return fmt.Sprintf("no other node would serve the clients of %s while it stands still", id)
 }
