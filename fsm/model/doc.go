@@ -4,9 +4,10 @@
 // it checks, records, closes and forgets. The environment is hostile: proposals are lost, duplicated, delayed and
 // reordered; any member proposes grants from a stale state, as a deposed leader may; members apply the log late and freeze
 // for any length of time; managers crash and lose their memory; the signer answers late, after the gate gave up, closed or
-// died; a request waits for an extension across all of this, and nodeos may give it up. There is no clock.
+// died; a request waits for an extension across all of this, and nodeos may give it up; a leader's answers
+// arrive early, late or unasked. There is no clock.
 //
-// The invariant: no slot is signed twice. Each of the rules S1 to S4, S6, S11 and S12 of docs/design/lease.md is a
+// The invariant: no slot is signed twice. Each of the rules S1 to S4, S6, S11, S12 and S16 of docs/design/lease.md is a
 // switch, and the tests show that the invariant fails without any one of them. Read world_test.go first, then
 // explore_test.go.
 //

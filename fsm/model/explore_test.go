@@ -85,6 +85,8 @@ var without = []struct {
 	{"S6", broken(func(r *Rules) { r.S6 = false }), waiting, true},
 	{"S12", broken(func(r *Rules) { r.S12 = false }), waiting, true},
 	{"an applied extension", broken(func(r *Rules) { r.Applied = false }), waiting, false},
+	{"a committed answer", broken(func(r *Rules) { r.Committed = false }), answered, false},
+	{"an answer of the applied epoch", broken(func(r *Rules) { r.SameEpoch = false }), answered, true},
 }
 
 func broken(change func(*Rules)) Rules {
@@ -99,17 +101,23 @@ var (
 		{Members: 2, Slots: 2, Log: 4, Sent: 4, Crashes: 1, Late: 1, Length: 1},
 		{Members: 2, Slots: 3, Log: 4, Sent: 3, Crashes: 1, Length: 1, Yield: true},
 		{Members: 2, Slots: 3, Log: 4, Sent: 3, Crashes: 1, Length: 1, Wait: true},
+		{Members: 2, Slots: 3, Log: 4, Sent: 3, Crashes: 1, Length: 1, Answers: true},
 	}
-	waiting = Bounds{Members: 2, Slots: 3, Log: 4, Sent: 2, Length: 1, Wait: true} // a part of the last of them
-	large   = []Bounds{                                                            // ROUNDTABLE_MODEL=large: 5.5 million worlds, some minutes
+	answered = Bounds{Members: 2, Slots: 3, Log: 4, Sent: 2, Length: 1, Answers: true}
+	waiting  = Bounds{Members: 2, Slots: 3, Log: 4, Sent: 2, Length: 1, Wait: true} // a part of the third
+	large    = []Bounds{                                                            // ROUNDTABLE_MODEL=large: millions of worlds, some minutes
 		{Members: 2, Slots: 2, Log: 4, Sent: 3, Crashes: 1, Late: 1, Length: 2},
 		{Members: 2, Slots: 3, Log: 4, Sent: 3, Crashes: 1, Late: 1, Length: 2},
 		{Members: 2, Slots: 2, Log: 5, Sent: 5, Crashes: 1, Late: 1, Length: 1},
 		{Members: 2, Slots: 3, Log: 5, Sent: 4, Crashes: 1, Late: 1, Length: 2},
 		{Members: 3, Slots: 2, Log: 4, Sent: 3, Crashes: 1, Late: 1, Length: 1},
 		{Members: 2, Slots: 3, Log: 5, Sent: 4, Crashes: 2, Late: 2, Length: 2},
+		{Members: 2, Slots: 3, Log: 4, Sent: 3, Crashes: 1, Length: 1, Yield: true, Wait: true, Answers: true},
 	}
-	wide = Bounds{Members: 3, Slots: 8, Log: maxLog - 1, Sent: maxSent, Crashes: maxCrashes, Late: 4, Length: 3, Yield: true, Wait: true} // for random walks
+	wide = Bounds{ // for random walks
+		Members: 3, Slots: 8, Log: maxLog - 1, Sent: maxSent, Crashes: maxCrashes, Late: 4, Length: 3,
+		Yield: true, Wait: true, Answers: true,
+	}
 )
 
 var isLarge = os.Getenv("ROUNDTABLE_MODEL") == "large"

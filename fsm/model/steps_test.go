@@ -43,6 +43,9 @@ func (t *table) steps(w world, out []step) []step {
 		if t.bounds.Wait {
 			out = t.waiterSteps(w, m, out)
 		}
+		if t.bounds.Answers {
+			out = t.answerSteps(w, m, out)
+		}
 	}
 	return out
 }
@@ -50,7 +53,7 @@ func (t *table) steps(w world, out []step) []step {
 // managerSteps lists the possible steps of manager m.
 func (t *table) managerSteps(w world, m int, out []step) []step {
 	me, s := w.members[m], t.view(w, m)
-	mine := t.holds(w, m)
+	mine, l := t.holds(w, m), t.knownLease(w, m)
 	add := func(to world, format string, args ...any) {
 		out = append(out, step{to, func() string { return who(process(m, me.incarnation)) + " " + fmt.Sprintf(format, args...) }})
 	}
@@ -66,8 +69,8 @@ func (t *table) managerSteps(w world, m int, out []step) []step {
 	}
 
 	// The gate: check and record under one lock; the signer answers at any later time.
-	if mine && me.asking == 0 && me.waiting.slot == 0 && s.Lease.Epoch > uint64(me.closed) {
-		for slot := max(uint8(s.Lease.First), me.highest+1); slot <= uint8(min(s.Lease.Last, chain.Slot(t.bounds.Slots))); slot++ {
+	if mine && me.asking == 0 && me.waiting.slot == 0 && l.Epoch > uint64(me.closed) {
+		for slot := max(uint8(l.First), me.highest+1); slot <= uint8(min(l.Last, chain.Slot(t.bounds.Slots))); slot++ {
 			to := w
 			to.members[m].asking = slot
 			if t.rules.S4 {
@@ -87,8 +90,7 @@ func (t *table) managerSteps(w world, m int, out []step) []step {
 	}
 
 	// The holder: extend; close and release; close and transfer.
-	if mine && s.Lease.Epoch > uint64(me.closed) {
-		l := s.Lease
+	if mine && l.Epoch > uint64(me.closed) {
 		if int(l.Last) < t.bounds.Slots {
 			propose(w, "", proposal{kind: "extend", epoch: l.Epoch, incarnation: l.Incarnation, last: uint8(l.Last) + 1})
 		}
@@ -114,7 +116,6 @@ func (t *table) managerSteps(w world, m int, out []step) []step {
 
 	// The leader: any manager, since each may be a deposed leader. It grants after the range, or tries to take over within
 	// it.
-	l := s.Lease
 	for other := range t.bounds.Members {
 		to := s.Members[name(other)]
 		for _, first := range []chain.Slot{l.Last + 1, l.First + 1} {

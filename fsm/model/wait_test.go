@@ -17,7 +17,7 @@ type waiter struct {
 // waiterSteps lists the steps of a request that waits at manager m, or begins to. Any other step of anybody may come in
 // between; a crash ends the wait.
 func (t *table) waiterSteps(w world, m int, out []step) []step {
-	me, l := w.members[m], t.view(w, m).Lease
+	me, l := w.members[m], t.knownLease(w, m)
 	mine := t.holds(w, m)
 	open := mine && l.Epoch > uint64(me.closed)
 	add := func(to world, format string, args ...any) {

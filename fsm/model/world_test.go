@@ -19,9 +19,12 @@ type Rules struct {
 	S12 bool // a request that has waited is checked in full
 
 	Applied bool // the extension that ends a wait is applied, not merely proposed
+
+	Committed bool // [S16] an answer shows a lease of the log, not a proposal
+	SameEpoch bool // [S16] an answer counts only within the epoch that its receiver has applied
 }
 
-var allRules = Rules{true, true, true, true, true, true, true, true}
+var allRules = Rules{true, true, true, true, true, true, true, true, true, true}
 
 // Bounds keep the world finite.
 type Bounds struct {
@@ -34,6 +37,7 @@ type Bounds struct {
 	Length  int  // of a granted range
 	Yield   bool // production may be given to a node outside of the cluster
 	Wait    bool // requests may wait for an extension
+	Answers bool // the holder may learn of extensions from a leader's answer
 }
 
 const (
@@ -67,6 +71,7 @@ type manager struct {
 	highest     uint8 // the highest slot the gate has recorded
 	asking      uint8 // the slot requested from the signer, or 0
 	waiting     waiter
+	answer      answer
 }
 
 // proposal is a proposed entry. Unlike some of fsm's commands it is comparable.

@@ -1,0 +1,25 @@
+// Package leaseanswer has the rules for the lease that a leader sends with its answer to an extension [S16]. That lease
+// is committed, so the holder need not wait for its own disk.
+package leaseanswer
+
+import "roundtable/fsm"
+
+// sinceVersion is the first entry version whose members can read such an answer.
+const sinceVersion = 9
+
+// InUse reports whether leaders send the lease.
+func InUse(s *fsm.State) bool { return s.EntryVersion() >= sinceVersion }
+
+// IsNewer reports whether an answer replaces an earlier one. Answers can arrive in any order.
+func IsNewer(answer, earlier fsm.Lease) bool {
+	return answer.Epoch > earlier.Epoch || answer.Epoch == earlier.Epoch && answer.Last > earlier.Last
+}
+
+// Extend returns an applied lease with the extensions that an answer shows. It only ever moves the end of an open lease:
+// any other change must come from this member's own log.
+func Extend(applied, answer fsm.Lease) fsm.Lease {
+	if applied.Open() && answer.Open() && answer.Epoch == applied.Epoch && answer.Incarnation == applied.Incarnation {
+		applied.Last = max(applied.Last, answer.Last)
+	}
+	return applied
+}
