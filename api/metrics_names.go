@@ -28,10 +28,10 @@ var (
 			"all members, production has stopped: run roundtable status.")
 	metricHolder    = coreMetrics.Gauge("lease_holder", "1 for the holder, unless it has released the lease.", "id")
 	metricSlotsLeft = coreMetrics.Gauge("lease_slots_left",
-		"Leased slots after the current one; 0 or 1 is normal. If negative, check the leader and holder.")
+		"Leased slots after the current one; 1 or 2 is normal in our window. If negative, check the leader and holder.")
 	metricReserve = coreMetrics.Gauge("lease_reserve_seconds",
 		"How early the holder extends its lease, or the length of a fixed lease; absent if unknown. Each 0.5 s "+
-			"adds a slot to the cost of a failover. To see why it has grown, run roundtable lease.")
+			"adds a slot to the cost of a failover. To see its reason, run roundtable lease.")
 	metricFixed = coreMetrics.Gauge("lease_fixed",
 		"1 if the lease always reaches lease.slots ahead: fixed_lease is on, or a member runs an older version.")
 	metricExtensions = coreMetrics.Counter("lease_extensions_total",
@@ -40,8 +40,8 @@ var (
 		"This member's lease extensions that were not committed within a slot. If this rises steadily, check "+
 			"raft_apply_seconds, the leader's disk and the network.")
 	metricExtend = coreMetrics.Histogram("lease_extend_seconds",
-		"Time from proposing a lease extension to applying it. The reserve grows with this time. If it nears 0.5 "+
-			"s, check the leader's disk and the network.")
+		"Time from proposing a lease extension until it is known to be committed. If it nears 0.5 s, "+
+			"check the leader's disk and the network.")
 	metricLeaseRefuse = coreMetrics.Counter("lease_refused_total",
 		"This member's proposals refused by a lease rule. "+
 			"A few are normal when the holder changes; report a steady rate as a bug.", "rule")

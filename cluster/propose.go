@@ -20,7 +20,7 @@ const (
 
 // Propose proposes a command to the group. It sets time and proposer and, if this member does not lead, forwards the
 // command once. It returns when the entry is applied on this member, with the index under which it took effect (an earlier
-// one if the key was seen before).
+// one if the key was seen before). An extension of the lease returns as soon as AnsweredLease shows it.
 //
 // key is an idempotency key, "" for none. The state applies a key at most once, so after a lost answer the proposal can be
 // repeated, until ctx ends. The state remembers the newest 256 keys.
@@ -53,6 +53,9 @@ func (c *Cluster) propose(ctx context.Context, cmd fsm.Command, key string, harm
 		c.count.refused.Add(refusal.Rule, 1)
 	case err != nil:
 		return 0, err
+	}
+	if c.isAnswered(cmd) { // this member's disk is not needed
+		return index, err
 	}
 	if werr := c.WaitIndex(ctx, index); werr != nil && err == nil {
 		return index, fmt.Errorf("%w: index %d: %w", ErrLagging, index, werr)

@@ -63,6 +63,7 @@ type response struct {
 	Text    string        `json:"text,omitempty"`
 	Blocks  []chain.Block `json:"blocks,omitempty"`
 	Stance  *motionReply  `json:"stance,omitempty"`
+	Lease   *fsm.Lease    `json:"lease,omitempty"` // propose_answer.go
 }
 
 // codes maps the errors that are sent by name, so that errors.Is works on the other side.
@@ -150,7 +151,7 @@ func (c *Cluster) handleRequest(ctx context.Context, from string, req request) r
 		return response{Number: req.Number, Stance: new(c.handleMotion(from, *req.Motion))}
 	}
 	index, err := c.serve(ctx, from, req)
-	resp := response{Number: req.Number, Index: index}
+	resp := response{Number: req.Number, Index: index, Lease: c.leaseToAnswer(from, req)}
 	if err == nil {
 		return resp
 	}
@@ -253,6 +254,7 @@ func (c *Cluster) askMember(ctx context.Context, id, address string, req request
 	if err != nil {
 		return 0, err
 	}
+	c.noteAnswer(id, resp.Lease)
 	switch {
 	case resp.Refusal != nil:
 		return resp.Index, resp.Refusal

@@ -154,11 +154,11 @@ type Finalizer struct {
 
 // Lease is how far ahead the holder may sign. This section is used only when the cluster is created.
 type Lease struct {
-	// limit of the reserve, or length of a fixed lease, in slots of 500 ms; to change it in a running cluster, use
-	// `roundtable config set slots=N`
+	// limit of the reserve, or length of a fixed lease, in slots of 500 ms; each slot above 4 also adds one to the usual
+	// reserve; to change it in a running cluster, use `roundtable config set slots=N`
 	Slots int `toml:"slots" change:"manager"`
-	// always extend the lease `slots` ahead: the lease then outlasts longer stalls, but a failover costs that many
-	// slots; to change it in a running cluster, use `roundtable config set fixed_lease=true`
+	// always extend the lease `slots` ahead: a failover then costs that many slots, and hosts that stall lose
+	// more; to change it in a running cluster, use `roundtable config set fixed_lease=true`
 	Fixed bool `toml:"fixed" change:"manager"`
 }
 

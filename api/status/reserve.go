@@ -11,8 +11,8 @@ import (
 	"roundtable/cluster/health"
 )
 
-// Reserve returns how early the holder extends the lease, and why. Only the holder knows an adaptive reserve, so that
-// is taken from its report.
+// Reserve returns how early the holder extends the lease, and why. Unless the lease is fixed, only the holder
+// knows that, so it is taken from its report.
 func (s *Snapshot) Reserve() wire.Reserve {
 	limit := int64(s.State.Cluster.Slots) * chain.SlotMillis
 	unknown := func(format string, args ...any) wire.Reserve {
@@ -54,6 +54,8 @@ func (s *Snapshot) Reserve() wire.Reserve {
 
 func (s *Snapshot) reserveReason(holder string, cause health.ReserveCause) string {
 	switch cause {
+	case health.ReserveConstant:
+		return "it is the same on every day, and grows only with the setting slots"
 	case health.ReserveCommit:
 		return "it covers the second slowest commit of the last day"
 	case health.ReservePause:

@@ -24,6 +24,7 @@ var featuresByVersion = map[uint32][]string{
 		"guarding against the leases and jobs of a lost history",
 		"remembering a canceled or harmful rollout beyond 64 operations",
 		"refusing a configuration after its first crash", "backup restore --replace-history",
+		"failover in one or two slots on hosts that stall",
 	},
 }
 

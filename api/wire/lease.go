@@ -33,6 +33,7 @@ type Reserve struct {
 
 // Values of Reserve.Cause. A newer holder may report others.
 const (
+	ReserveConstant    = "constant"     // one slot, and one more for each that ClusterConfig.Slots has above 4
 	ReserveCommit      = "commit"       // slow commits of extensions
 	ReservePause       = "pause"        // pauses of the holder's manager
 	ReserveAlone       = "alone"        // no other member could take over

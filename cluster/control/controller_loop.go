@@ -47,7 +47,7 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 		for i, w := range wakes {
 			channels[i+1] = w() // taken before reading the world, so that no change is missed
 		}
-		again, err := c.Reconcile(ctx, state)
+		again, err := c.Reconcile(ctx, m.withAnswer(state))
 		if ctx.Err() != nil {
 			return
 		}

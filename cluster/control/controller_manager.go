@@ -166,7 +166,7 @@ func NewManager(c Config) *Manager {
 }
 
 // SetCluster sets the manager's cluster. It must be called before Run. A wrapper around a *cluster.Cluster should pass
-// on its Insist method, too [L15].
+// on its methods Insist [L15] and AnsweredLease [S16], too.
 func (m *Manager) SetCluster(c Cluster) { m.cluster = c }
 
 func (m *Manager) slotNow() chain.Slot { return chain.SlotAt(m.now().UnixMilli()) }
@@ -205,7 +205,7 @@ func (m *Manager) Doubled() uint64 { return m.doubled.Load() }
 // Extensions has statistics of the lease extensions that this member proposed.
 type Extensions struct {
 	Failed  uint64             // not committed within a slot
-	Seconds meter.Distribution // from the proposal until applied here
+	Seconds meter.Distribution // from the proposal until it is known here to be committed
 }
 
 // Extensions returns the statistics since the start.
@@ -257,7 +257,7 @@ func (m *Manager) Run(ctx context.Context) {
 	}
 	start(&forkController{m}, m.node.Changed)
 	if m.record.MaySign() {
-		start(&permitController{m})
+		start(&permitController{m}, m.answerChanged)
 		start(&productionController{Manager: m}, m.node.Changed, m.gate.Changed)
 		start(&extendController{Manager: m}, m.gate.Changed)
 		start(&releaseController{Manager: m}, m.node.Changed, m.gate.Changed)

@@ -17,8 +17,9 @@ const (
 	// aheadSlots is how far the block being built is ahead of slot(now) in normal production: each block is finished up to
 	// 450 ms before its slot's time, and the next one starts at once.
 	aheadSlots = 2
-	// insistTime bounds one attempt to extend.
-	insistTime = 2 * slotTime
+	// insistTime bounds one attempt to extend. It outlasts an election: giving up on a new leader that is about to answer
+	// would lose that answer, and the stream to it.
+	insistTime = 6 * slotTime
 	// reattemptWait is short, since nodeos may be waiting; it is not zero, since an error may return at once.
 	reattemptWait = 10 * time.Millisecond
 )
@@ -60,8 +61,8 @@ func planFixedExtend(slots uint64, now, started chain.Slot) chain.Slot {
 	return min(reach, now+fsm.MaxLease)
 }
 
-// extendController extends the lease while this member holds it. As a standby it measures its own pauses, so that a busy
-// host begins a lease with a fitting reserve.
+// extendController extends the lease while this member holds it. It also measures its delays, as a standby too: they are
+// the stalls that it reports, and the source of a learned reserve.
 type extendController struct {
 	*Manager
 	delays  delays
@@ -90,10 +91,10 @@ func (c *extendController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 		c.endDelay(s, at, health.ReserveCommit)
 		c.retries = false
 	}
-	applies := !c.cluster.Stalled() && c.cluster.Peers()[c.id].Report.LogProblem == ""
+	learns := c.usesAnswers(s) || !c.cluster.Stalled() && c.cluster.Peers()[c.id].Report.LogProblem == "" // of extensions
 	// jumped must come after reading the clock.
-	if !c.maySign(s.Lease, gate) || !c.node.View().Healthy || !applies || c.jumped() {
-		if c.retries && !applies { // the delay goes on
+	if !c.maySign(s.Lease, gate) || !c.node.View().Healthy || !learns || c.jumped() {
+		if c.retries && !learns { // the delay goes on
 			return untilNextSlot(at), nil
 		}
 		c.reserve.Store(nil)
@@ -103,8 +104,8 @@ func (c *extendController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	if reach <= s.Lease.Last {
 		return c.sleep(at, reserve), nil
 	}
-	// An extension that was not applied here is repeated as it was. It may be committed, and a holder that is heard but
-	// applies nothing would otherwise take slot after slot without signing one. After a long outage no extension reaches the
+	// An extension that had no result here is repeated as it was. It may be committed, and a holder that is heard but
+	// learns nothing would otherwise take slot after slot without signing one. After a long outage no extension reaches the
 	// present, and a grant follows the refusal.
 	if c.from == s.Lease && !c.longLease(s) && reach <= s.Lease.Last+fsm.MaxLease {
 		reach = min(reach, c.asked)
@@ -122,7 +123,7 @@ func (c *extendController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	}
 	c.endDelay(s, done, cause)
 	// A refusal usually means that the lease changed hands, or that an earlier attempt was committed.
-	if next, _ := c.cluster.View(); err != nil && next.Lease == s.Lease {
+	if next, _ := c.cluster.View(); err != nil && c.withAnswer(next).Lease == s.Lease {
 		return 0, err // nothing has changed, so the same proposal would be refused again
 	}
 	return time.Millisecond, nil
@@ -145,7 +146,7 @@ func (c *extendController) plan(s *fsm.State, gate GateView, at time.Time) (chai
 		return s.Within(throughGap(s, now, planFixedExtend(s.Cluster.Slots, now, gate.Started))), 0
 	}
 	day := c.delays.lastDay(at)
-	reserve, cause := planReserve(s, day, len(successors(s, c.cluster.Peers(), at)) > 0)
+	reserve, cause := planReserve(s, day, len(successors(s, c.cluster.Peers(), at)) > 0, c.usesAnswers(s))
 	c.reserve.Store(&health.Reserve{Ms: reserve.Milliseconds(), Cause: cause, Stalls: day.stalls})
 	return s.Within(planExtend(s, gate, at, reserve)), reserve
 }

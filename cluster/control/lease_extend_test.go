@@ -88,7 +88,7 @@ func TestPlanReserve(t *testing.T) {
 		now := testNow.Add(c.at + c.delay)
 		d.add(s, testNow.Add(c.at), now, health.ReserveCommit)
 		day := d.lastDay(now)
-		if got, _ := planReserve(s, day, true); got != c.want || day.stalls != c.stalls {
+		if got, _ := planReserve(s, day, true, false); got != c.want || day.stalls != c.stalls {
 			t.Errorf("%s: got a reserve of %v and %d stalls, want %v and %d", c.name, got, day.stalls, c.want, c.stalls)
 		}
 	}

@@ -40,10 +40,11 @@ type releaseInput struct {
 	withheld  string                          // why nodeos stays paused although it may produce; "" if it does not
 	final     string                          // member whose node sees newer final blocks than this one; "" if there is none
 	at        time.Time
-	long      bool       // see longLease
-	outcome   string     // why it should give way because its blocks are lost [L18]; "" if they are not
-	relief    bool       // another member can take over, and has not just given up itself
-	excused   chain.Slot // newest slot that passed without a lease, or while this process was held up
+	logLag    time.Duration // see logLag
+	long      bool          // see longLease
+	outcome   string        // why it should give way because its blocks are lost [L18]; "" if they are not
+	relief    bool          // another member can take over, and has not just given up itself
+	excused   chain.Slot    // newest slot that passed without a lease, or while this process was held up
 }
 
 // planRelease returns why the holder should release the lease, or "".
@@ -60,6 +61,8 @@ func planRelease(in releaseInput) string {
 		return "production is given to a node outside of this cluster"
 	case in.clock != 0:
 		return fmt.Sprintf("clock %d ms off the median", in.clock.Milliseconds())
+	case in.logLag >= maxLogLag && (in.gate.Given > in.now || !ours(in.state, in.now+1) || in.logLag >= maxLogLag+slotTime):
+		return "its raft log does not advance" // right after a block, which leaves the successor the most time
 	case in.cutOff != "":
 		return in.cutOff
 	case in.node.State != "running" || !in.node.Healthy && ourSlotWithin(in.state, in.now, awakeAhead): // else it has cutOffTime
@@ -136,6 +139,7 @@ type releaseController struct {
 	excused  chain.Slot
 	apart    time.Time // since when the node is cut off from the chain; zero: it is not
 	delivery delivery
+	logLag   logLag
 }
 
 // cutOffTime is how long a holder's node may be cut off from the chain. Such a node builds on its own head and looks
@@ -193,8 +197,10 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	}
 	in.cutOff = c.cutOff(s)
 	if c.epoch != l.Epoch {
-		c.epoch, c.resumed, c.delivery = l.Epoch, 0, delivery{punctual: c.delivery.punctual}
+		c.epoch, c.resumed, c.delivery, c.logLag = l.Epoch, 0, delivery{punctual: c.delivery.punctual}, logLag{}
 	}
+	applied, _ := c.cluster.View()
+	in.logLag = c.logLag.observe(applied.Lease, l, at)
 	if in.withheld = c.Withheld(); in.withheld != "" {
 		c.resumed, in.final = 0, c.finalElsewhere(s)
 	}

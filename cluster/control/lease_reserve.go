@@ -8,13 +8,13 @@ import (
 	"roundtable/fsm"
 )
 
-// The reserve is the second longest delay of the last day [L12]. One stall may be an accident. A host that stalls twice
-// a day would lose far more slots to a short lease than that lease saves in the few failures of a year.
+// The reserve is one slot [L12]. Until every member supports the leader's answers, the holder must also outlast its own
+// disk, so it learns its reserve: the second longest delay of the last day. One stall may be an accident.
 
 // stallTime is the delay from which a lease without a reserve loses slots.
 const stallTime = 700 * time.Millisecond
 
-// delay is the time from when an extension was due until it was applied here.
+// delay is the time from when an extension was due until it was known here to be committed.
 type delay struct {
 	began  time.Time
 	length time.Duration
@@ -85,9 +85,12 @@ func outageSlots(s *fsm.State) chain.Slot { return chain.Slot(2 * s.Cluster.Slot
 
 // planReserve returns how much earlier than one slot ahead the holder asks for a slot, and why [L12]. A short lease only
 // serves a successor, so a holder without one takes the limit.
-func planReserve(s *fsm.State, day delaySummary, hasSuccessor bool) (time.Duration, health.ReserveCause) {
-	if !hasSuccessor {
+func planReserve(s *fsm.State, day delaySummary, hasSuccessor, answered bool) (time.Duration, health.ReserveCause) {
+	switch {
+	case !hasSuccessor:
 		return reserveLimit(s), health.ReserveAlone
+	case answered: // each slot that an operator adds to the setting is one more
+		return slotTime + max(0, reserveLimit(s)-fsm.DefaultSlots*slotTime), health.ReserveConstant
 	}
 	return min(day.second.length, reserveLimit(s)), day.second.cause
 }

@@ -18,12 +18,12 @@ func (m *Manager) maySign(l fsm.Lease, g GateView) bool {
 	return m.Holds(l) && g.Closed < l.Epoch && g.Sealed == ""
 }
 
-// permitController passes the applied lease to the gate. It never blocks, so it cannot lag behind the other controllers.
+// permitController passes the committed lease to the gate. It never blocks, so it cannot lag behind the other controllers.
 type permitController struct{ *Manager }
 
 func (*permitController) Name() string { return "permit" }
 
-// Reconcile passes the applied lease to the gate.
+// Reconcile passes the lease to the gate.
 func (c *permitController) Reconcile(_ context.Context, s *fsm.State) (time.Duration, error) {
 	if l := s.Lease; c.maySign(l, c.gate.View()) {
 		c.gate.Permit(l.Epoch, l.First, l.Last)

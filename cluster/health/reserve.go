@@ -14,6 +14,7 @@ type ReserveCause string
 
 // The causes of a reserve.
 const (
+	ReserveConstant ReserveCause = "constant" // one slot, or more by the setting
 	ReserveCommit   ReserveCause = "commit"   // extensions have repeatedly taken this long
 	ReservePause    ReserveCause = "pause"    // this manager has repeatedly been held up
 	ReserveAlone    ReserveCause = "alone"    // no other member could take over, so the limit is used

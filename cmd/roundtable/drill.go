@@ -55,9 +55,9 @@ These are the limits. Those in parentheses apply with --fixed-lease, or with --l
   the leader's disk hangs                           0 (4, or 12 with --full-blocks)
 
 Before a fault whose limit is 2 or 3, the drill waits up to 45 s for a holder that is not the leader
-and has a reserve of less than one slot. It fails if that does not happen on a quiet machine. Without
-a standby or a third voter, those limits are 7. Slots missed because of other faults are reported,
-but do not fail the drill.
+and has a fit standby. It fails if that does not happen on a quiet machine. Without a standby or a
+third voter, those limits are 7. Slots missed because of other faults are reported, but do not fail
+the drill.
 
 ` + stallHelp,
 		Args:      cobra.MinimumNArgs(1),
@@ -215,7 +215,7 @@ func writeReport(file string, write func(io.Writer) error) error {
 // sandboxFlags adds the flags of the commands that start a sandbox.
 func sandboxFlags(c *cobra.Command, o *drill.Options) {
 	clusterFlags(c, o)
-	c.Flags().BoolVar(&o.FixedLease, "fixed-lease", false, "use the fixed lease instead of the adaptive one")
+	c.Flags().BoolVar(&o.FixedLease, "fixed-lease", false, "use the fixed lease instead of the default one")
 }
 
 // clusterFlags adds those of sandboxFlags that do not concern the lease.

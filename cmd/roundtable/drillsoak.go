@@ -19,8 +19,8 @@ func drillSoakCommand() *cobra.Command {
 	var file string
 	c := &cobra.Command{
 		Use:   "soak",
-		Short: "Compare the adaptive and the fixed lease on a busy machine",
-		Long: `Runs two clusters side by side, one with the adaptive lease and one with the fixed lease, while
+		Short: "Compare the default and the fixed lease on a busy machine",
+		Long: `Runs two clusters side by side, one with the default lease and one with the fixed lease, while
 transactions and jobs run and every core is kept busy. For each cluster, it reports the slots missed
 and signed twice, the failovers and the elections. It also reports the machine's CPU use. After
 Ctrl-C, it reports the results so far.

@@ -22,9 +22,8 @@ func leaseCommand() *cobra.Command {
 for the next lease, and earlier leases.
 
 The holder extends the lease one slot at a time. The reserve is the safety margin by which it
-extends earlier than strictly needed. The reserve is the second longest delay of the last day, by a
-slow raft commit or a pause of the manager. Each 500 ms of reserve adds one slot to the cost of a
-failure within our window.`,
+extends earlier than strictly needed. It is one slot, and one more for each that the setting slots
+has above 4. Each 500 ms of reserve adds one slot to the cost of a failure within our window.`,
 		Example: "roundtable lease",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		return get(cmd.Context(), con, cl.Lease, view.Lease)

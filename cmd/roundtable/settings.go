@@ -113,13 +113,13 @@ func configSetCommand() *cobra.Command {
 
   producers    the accounts that the cluster signs for, separated by commas; change them in every
                member's config.toml first
-  slots        the limit of the reserve, in slots
+  slots        the limit of the reserve; each slot above 4 also adds one to the usual reserve
   fixed_lease  true or false: whether the lease always reaches that limit
   chain_id     the chain that the cluster is bound to
 
-When raft commits are slow, the lease may reach up to "slots" past the current slot. A fixed lease
-always reaches that far: it outlasts longer stalls, but a failover costs that many slots. Change
-chain_id after a first start with the wrong data; at least one node must be on the new chain.
+A larger reserve outlasts longer stalls, but each slot of it is lost in a failover. A fixed lease
+always reaches "slots" ahead, and loses the most on hosts that stall. Change chain_id after a first
+start with the wrong data; at least one node must be on the new chain.
 
 --overlay sets config.ini lines for every node. They override each node's own template, and a
 rollout applies them to one node after another. With --take-over, production moves after a rollout

@@ -20,6 +20,11 @@ type Insister interface {
 	Insist(ctx context.Context, c fsm.Command, patience time.Duration) error
 }
 
+// AnswerKeeper is a control.Cluster that learns of committed extensions before it has applied them [S16].
+type AnswerKeeper interface {
+	AnsweredLease() (fsm.Lease, <-chan struct{})
+}
+
 // VoteReader is a control.Node that can read the votes on demand; those in its view may be some seconds old. V is
 // control.Votes, which this package cannot import.
 type VoteReader[V any] interface {

@@ -15,9 +15,10 @@ import (
 type Cluster interface {
 	control.Cluster
 	capability.Insister
+	capability.AnswerKeeper
 }
 
-// SetCluster is control.Manager.SetCluster for a cluster that can insist [L15].
+// SetCluster is control.Manager.SetCluster for a cluster that can insist [L15] and keeps answers [S16].
 func SetCluster(m *control.Manager, c Cluster) { m.SetCluster(c) }
 
 // OpenCluster is cluster.Open with all rules on.

@@ -193,7 +193,8 @@ func (e *exam) checkStalls() {
 	case r.Ms == nil:
 		l.unknown("%s", r.Reason)
 	case r.Stalls >= maxStalls:
-		l.warn("give each member dedicated CPU cores and a local SSD for its home, and look for packet loss between them",
+		l.warn("give each member dedicated CPU cores and a local SSD for its home, and look for packet loss between them; "+
+			"if several disks stall at once, as on shared storage, add a slot of reserve: roundtable config set slots=5",
 			count+", which costs slots", lease.Holder, r.Stalls)
 	default:
 		l.ok(count+" (limit %d)", lease.Holder, r.Stalls, maxStalls)

@@ -1,0 +1,56 @@
+package control
+
+import (
+	"time"
+
+	"roundtable/chain"
+	"roundtable/fsm"
+	"roundtable/internal/capability"
+	"roundtable/internal/leaseanswer"
+)
+
+// usesAnswers reports whether the leader's answers extend this member's lease [S16].
+func (m *Manager) usesAnswers(s *fsm.State) bool {
+	return leaseanswer.InUse(s) && capability.Has[capability.AnswerKeeper](m.cluster)
+}
+
+// withAnswer returns a state whose lease has the extensions that are committed, but not yet applied here.
+func (m *Manager) withAnswer(s *fsm.State) *fsm.State {
+	cluster, ok := m.cluster.(capability.AnswerKeeper)
+	if !ok || !m.Holds(s.Lease) {
+		return s
+	}
+	answer, _ := cluster.AnsweredLease()
+	l := leaseanswer.Extend(s.Lease, answer)
+	if l == s.Lease {
+		return s
+	}
+	extended := *s
+	extended.Lease = l
+	return &extended
+}
+
+// answerChanged returns a channel that is closed at the next answer with a newer lease.
+func (m *Manager) answerChanged() (changed <-chan struct{}) {
+	if cluster, ok := m.cluster.(capability.AnswerKeeper); ok {
+		_, changed = cluster.AnsweredLease()
+	}
+	return changed
+}
+
+// maxLogLag is how long a holder goes on by answers alone. Meanwhile it sees no order, such as a handoff [L19].
+const maxLogLag = 4 * time.Second
+
+// logLag measures how long the holder's own log takes to catch up with an answer.
+type logLag struct {
+	awaited chain.Slot // the end of the lease in that answer
+	since   time.Time
+}
+
+// observe returns how long the oldest watched extension has been known, but not applied.
+func (g *logLag) observe(applied, known fsm.Lease, now time.Time) time.Duration {
+	if applied.Last >= g.awaited || applied.Epoch != known.Epoch {
+		g.awaited, g.since = known.Last, now
+	}
+	return now.Sub(g.since)
+}

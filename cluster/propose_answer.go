@@ -1,0 +1,44 @@
+package cluster
+
+import (
+	"roundtable/fsm"
+	"roundtable/internal/leaseanswer"
+)
+
+// AnsweredLease returns the newest lease of this process that a leader has sent with its answer to an extension, and a
+// channel that is closed when it changes. That lease is committed, but may not be applied here yet [S16].
+func (c *Cluster) AnsweredLease() (fsm.Lease, <-chan struct{}) { return c.answered.Watch() }
+
+// leaseToAnswer returns the lease that goes with the answer to a request, or nil. It comes from the applied state, so it
+// is committed whatever became of the request, and even if this member no longer leads.
+func (c *Cluster) leaseToAnswer(from string, req request) *fsm.Lease {
+	s, _ := c.View()
+	l := s.Lease
+	if req.Op != opPropose || !leaseanswer.InUse(s) || !l.Open() || l.Holder != from {
+		return nil
+	}
+	e, err := fsm.Decode(req.Entry)
+	if extension, ok := e.Command.(fsm.Extend); err != nil || !ok || extension.Incarnation != l.Incarnation {
+		return nil
+	}
+	return &l
+}
+
+// noteAnswer keeps the lease from a member's answer, unless that member has another history [S14].
+func (c *Cluster) noteAnswer(from string, l *fsm.Lease) {
+	if l == nil || c.rivals.has(from) {
+		return
+	}
+	c.answering.Lock()
+	defer c.answering.Unlock()
+	if leaseanswer.IsNewer(*l, c.answered.Load()) {
+		c.answered.Store(*l)
+	}
+}
+
+// isAnswered reports whether a command is an extension that an answer shows to be committed.
+func (c *Cluster) isAnswered(cmd fsm.Command) bool {
+	e, ok := cmd.(fsm.Extend)
+	l := c.answered.Load()
+	return ok && l.Epoch == e.Epoch && l.Last >= e.Last
+}

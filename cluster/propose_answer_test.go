@@ -1,0 +1,64 @@
+package cluster_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"roundtable/fsm"
+)
+
+// setEntryVersion records every member with an entry version.
+func (w *leasedWorld) setEntryVersion(version uint32) error {
+	s, _ := w.members["m1"].View()
+	for _, id := range w.ids {
+		record := s.Members[id]
+		record.EntryVersion = version
+		if _, err := w.members[id].Propose(context.Background(), fsm.PutMember{Member: record}, ""); err != nil {
+			return err
+		}
+	}
+	return w.arrange()
+}
+
+// extendBesideStalls has the holder ask for one more slot while some disks hang, and checks what the answer showed.
+func (w *leasedWorld) extendBesideStalls(wantAnswered bool, stalled ...string) error {
+	for _, id := range stalled {
+		w.stall(id, 2*time.Second)
+	}
+	holder := w.members["m2"]
+	before, _ := holder.View()
+	extend := fsm.Extend{Epoch: 1, Incarnation: before.Lease.Incarnation, Last: before.Lease.Last + 1}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	err := holder.Insist(ctx, extend, time.Minute)
+	if s, _ := holder.View(); s.Lease != before.Lease {
+		return errors.New("the holder has applied the extension, although its disk hangs")
+	}
+	answer, _ := holder.AnsweredLease()
+	if answered := answer.Last == extend.Last; answered != wantAnswered || (err == nil) != wantAnswered {
+		return fmt.Errorf("got the answer %+v and the error %w; want it extended: %v", answer, err, wantAnswered)
+	}
+	return nil
+}
+
+func TestVirtualAnAnswerDoesNotWaitForTheHoldersDisk(t *testing.T) {
+	leased(t, 3, func(w *leasedWorld) error {
+		return errors.Join(w.setEntryVersion(fsm.EntryVersion), w.extendBesideStalls(true, "m2"))
+	})
+}
+
+func TestVirtualAnUncommittedExtensionIsNotAnswered(t *testing.T) {
+	leased(t, 3, func(w *leasedWorld) error {
+		return errors.Join(w.setEntryVersion(fsm.EntryVersion), w.extendBesideStalls(false, "m2", "m3"))
+	})
+}
+
+// An older member would reject an answer with a field that it does not know.
+func TestVirtualAnswersWaitForEntryVersion9(t *testing.T) {
+	leased(t, 3, func(w *leasedWorld) error {
+		return errors.Join(w.setEntryVersion(8), w.extendBesideStalls(false, "m2"))
+	})
+}
