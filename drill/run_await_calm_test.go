@@ -17,11 +17,11 @@ func viewOf(holder, leader string, reserveMs int64) View {
 }
 
 func TestAtRest(t *testing.T) {
-	if err := viewOf("m1", "m2", 499).atRest(); err != nil {
+	if err := viewOf("m1", "m2", 500).atRest(); err != nil {
 		t.Error(err)
 	}
 	for _, v := range []View{
-		viewOf("m1", "m2", 500), viewOf("m1", "m1", 0), viewOf("m1", "", 0), {Holder: "m1", Leader: "m2"},
+		viewOf("m1", "m2", 501), viewOf("m1", "m1", 0), viewOf("m1", "", 0), {Holder: "m1", Leader: "m2"},
 	} {
 		if v.atRest() == nil {
 			t.Errorf("%+v counts as at rest", v)
@@ -45,8 +45,8 @@ func TestAFaultWaitsForRest(t *testing.T) {
 		want        time.Duration // when the fault comes; suitable moments are 6 s apart
 		wantErr     string
 	}{
-		"at rest":               {want: 6 * time.Second},
-		"a reserve that decays": {unrest: viewOf("m1", "m2", 900), until: 34 * time.Second, want: 36 * time.Second},
+		"at rest":              {want: 6 * time.Second},
+		"a standby comes back": {unrest: viewOf("m1", "m2", 900), until: 34 * time.Second, want: 36 * time.Second},
 		"unrest at the moment": {
 			unrest: viewOf("m1", "m1", 0), from: time.Second, until: 7 * time.Second, want: 12 * time.Second,
 		},

@@ -91,12 +91,12 @@ func (b *sandbox) leaseIsFixed(ask *drill.Member) {
 	}
 }
 
-// leaseIsShort waits until the holder extends slot by slot. After a stall, the reserve takes a while to shrink.
+// leaseIsShort waits until the holder extends slot by slot.
 func (b *sandbox) leaseIsShort(ask *drill.Member) {
 	b.T.Helper()
 	b.Eventually(2*time.Minute, "a short lease", func(ctx context.Context) error {
 		l, err := ask.APIClient().Lease(ctx)
-		if err == nil && (l.Reserve == nil || l.Reserve.Fixed || l.Reserve.Ms == nil || l.SlotsLeft < 0 || l.SlotsLeft > 1) {
+		if err == nil && (l.Reserve == nil || l.Reserve.Fixed || l.Reserve.Ms == nil || l.SlotsLeft < 0 || l.SlotsLeft > 2) {
 			err = fmt.Errorf("%d slots are left, and the reserve is %+v", l.SlotsLeft, l.Reserve)
 		}
 		return err

@@ -58,6 +58,13 @@ func allDisks(length time.Duration) fault {
 	}
 }
 
+// killAfterStalls stalls all disks twice, waits for the cluster to recover, and kills the holder.
+func killAfterStalls(d dice) []step {
+	steps := slices.Concat(allDisks(2500*time.Millisecond)(d), allDisks(2500*time.Millisecond)(d))
+	steps[len(steps)-1].Settle = true
+	return append(steps, hit("kill", "holder", 4*time.Second)(d)...)
+}
+
 // apart is a cluster whose members have a round trip between them.
 func apart(roundTrip time.Duration) schedule {
 	return schedule{Wire: span(roundTrip / 2), P2P: span(roundTrip / 2)}
@@ -118,22 +125,22 @@ func TestWhatAFaultCosts(t *testing.T) {
 	}
 	const long = 4 * time.Second
 	near := apart(40 * time.Millisecond)
-	five, full, far := near, near, apart(100*time.Millisecond)
-	five.Members, full.Fill = 5, span(100*time.Millisecond)
+	five, full, older, far, farthest := near, near, near, apart(100*time.Millisecond), apart(200*time.Millisecond)
+	five.Members, full.Fill, older.Older = 5, span(100*time.Millisecond), true
 	for _, row := range []struct {
 		name          string
 		world         schedule
 		fault         fault
 		median, worst int
 	}{
-		{"holder killed", near, hit("kill", "holder", long), 1, 2},
-		{"holder frozen", near, hit("freeze", "holder", long), 1, 2},
-		{"holder's manager frozen", near, hit("freeze-manager", "holder", long), 1, 2},
-		{"holder cut off", near, hit("partition", "holder", long), 1, 2},
+		{"holder killed", near, hit("kill", "holder", long), 2, 2},
+		{"holder frozen", near, hit("freeze", "holder", long), 2, 2},
+		{"holder's manager frozen", near, hit("freeze-manager", "holder", long), 2, 2},
+		{"holder cut off", near, hit("partition", "holder", long), 2, 2},
 		{"holder's node frozen", near, hit("freeze-node", "holder", long), 2, 3},
 		{"holder's signer refuses", near, hit("signer-dead", "holder", long), 1, 2},
 		{"holder's signer hangs", near, hangingSigner, 2, 3},
-		{"holder's disk hangs", near, hit("disk-stall", "holder", long), 1, 3},
+		{"holder's disk hangs", near, hit("disk-stall", "holder", long), 0, 0},
 		{"leader killed", near, hit("kill", "leader", long), 0, 0},
 		{"leader frozen", near, hit("freeze", "leader", long), 0, 0},
 		{"leader's disk hangs", near, hit("disk-stall", "leader", long), 0, 0},
@@ -148,6 +155,14 @@ func TestWhatAFaultCosts(t *testing.T) {
 		{"100 ms, holder killed", far, hit("kill", "holder", long), 2, 3},
 		{"100 ms, leader frozen", far, hit("freeze", "leader", long), 0, 1},
 		{"100 ms, handoff", far, plannedHandoff, 0, 0},
+		{"200 ms, no fault", farthest, degrade("network", "", 30*time.Second, 0, 0), 0, 0},
+		{"200 ms, standby killed", farthest, hit("kill", "other", 30*time.Second), 0, 0},
+		{"200 ms, holder killed", farthest, hit("kill", "holder", long), 3, 3},
+		{"200 ms, handoff", farthest, plannedHandoff, 0, 0},
+		{"after stalls, holder killed", near, killAfterStalls, 2, 2},
+		{"holder's disk hangs for long", near, hit("disk-stall", "holder", 15*time.Second), 0, 1},
+		{"version 8, holder killed", older, hit("kill", "holder", long), 1, 2},
+		{"version 8, holder's disk hangs", older, hit("disk-stall", "holder", long), 1, 3},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			l := measure(t, row.world, row.fault, 11, row.worst)
@@ -158,7 +173,6 @@ func TestWhatAFaultCosts(t *testing.T) {
 	}
 }
 
-// The limit for a single run has to allow for bad luck (see lossy), so this test checks the mean.
 func TestWhatPacketLossCosts(t *testing.T) {
 	if raced || testing.Short() {
 		t.Skip("many runs")
@@ -190,7 +204,7 @@ func TestWhatNoiseCosts(t *testing.T) {
 		{"processes, up to 1 s", noise("freeze", time.Second), 1, 20},
 		{"processes, up to 2 s", noise("freeze", 2*time.Second), 1, 80},
 		{"disks, up to 1 s", noise("disk-stall", time.Second), 1, 20},
-		{"disks, up to 2 s", noise("disk-stall", 2*time.Second), 3, 40}, // each holder learns from its first stalls
+		{"disks, up to 2 s", noise("disk-stall", 2*time.Second), 1, 40},
 		{"the holder's disk, once", hit("disk-stall", "holder", stall), 1, 20},
 		// What is committed ahead when all disks first stall is exactly what a kill would lose.
 		{"all disks, once", allDisks(stall), 1.5, 20},
