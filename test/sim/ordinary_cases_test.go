@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/internal/slotloss"
 )
 
 // ordinaryDay returns a day among 21 producers. ROUNDTABLE_SEED sets its seed and ROUNDTABLE_DAY its length, which by
@@ -46,17 +45,21 @@ func TestOrdinaryDay(t *testing.T) {
 				if got.votes > 0 || got.switches > 2 {
 					t.Errorf("got %d missed votes and %d finalizer switches, want 0 and at most 2", got.votes, got.switches)
 				}
-				switch h {
-				case metalHosts, cloudHosts:
-					wantQuiet(t, got, plain.slots+1)
-				case farHosts: // lost packets stall the log so often that one may hit a new holder, which has no reserve yet
-					if got.failovers > 2 || len(got.notifications) > got.failovers || got.slots > plain.slots+slotloss.Tolerated {
-						t.Errorf("got %v, want at most two failovers, no other message, and %d slots", got, plain.slots+slotloss.Tolerated)
-					}
+				// A failover that saves slots is right, even on such a day.
+				if got.slots > plain.slots+1 || h != poorHosts && len(got.notifications) > got.failovers {
+					t.Errorf("got %v, want at most %d slots, and messages only about failovers", got, plain.slots+1)
 				}
 			})
 		}
 	}
+	// The days above have too few slots of ours to show a weak lease.
+	t.Run("dense", func(t *testing.T) {
+		d := noisyDay(t, farHosts.times(12), 10*time.Minute)
+		got, plain := overSeeds(t, d, 4, day.bareCluster), overSeeds(t, d, 4, day.plain)
+		if t.Logf("cluster: %v; plain: %v", got, plain); got.slots() > plain.slots() {
+			t.Errorf("got %d missed slots, want at most the plain nodeos' %d", got.slots(), plain.slots())
+		}
+	})
 }
 
 func wantQuiet(t *testing.T, got dayResult, mostSlots int) {
@@ -133,25 +136,4 @@ func TestOptionalWorkKeepsTheLastStandby(t *testing.T) {
 	}
 	wantAlert(t, got, "snapshot_old", wire.Info, "no fit standby would be left: m3")
 	wantAlert(t, got, wire.AlertPlanLate, wire.Warning, "no fit standby would be left: m3")
-}
-
-// TestLeasesOverAYear estimates the slots that each lease loses beyond those of a plain nodeos without failures. With
-// two producers, stalls meet our windows about ten times as often as with 21, and the result is scaled down by that.
-func TestLeasesOverAYear(t *testing.T) {
-	if os.Getenv("ROUNDTABLE_DAY") == "" {
-		t.Skip("ROUNDTABLE_DAY is not set")
-	}
-	const failures, scale = 4, 2.0 / 21 // of the holder in a year
-	for _, h := range allHosts {
-		for _, lease := range []string{"adaptive", "fixed"} {
-			t.Run(h.name+"/"+lease, func(t *testing.T) {
-				d := ordinaryDay(t, h, switchableKey)
-				d.producers, d.neighbors, d.fixedLease = 2, neighbors{}, lease == "fixed"
-				got, plain := d.cluster(t), d.plain(t)
-				byNoise := float64(got.slots-plain.slots) * scale * 365 * 24 / d.length.Hours()
-				t.Logf("%v; plain: %d slots; a year: %.0f slots by noise, %.1f by failures",
-					got, plain.slots, byNoise, failures*got.exposed*scale)
-			})
-		}
-	}
 }
