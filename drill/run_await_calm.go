@@ -8,16 +8,16 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/cluster/health"
 	"roundtable/internal/excuse"
 )
 
-// The limits hold for a cluster at rest: its holder does not lead [L14], and has a reserve of less than one slot [L12].
+// The limits hold for a cluster at rest: its holder does not lead [L14], and has a successor, and so a reserve of one
+// slot [L12].
 // A healthy cluster on a quiet machine gets there by itself, so the drill waits for that before a fault, and fails if
 // it does not happen.
 
 const (
-	// restReserve is the reserve from which a fault costs one more slot.
+	// restReserve is the reserve of a holder with a fit standby.
 	restReserve = 500 * time.Millisecond
 	// restTime is how long the drill waits for the roles to part and for a fit standby.
 	restTime = 45 * time.Second
@@ -37,7 +37,7 @@ func (v View) atRest() error {
 		return fmt.Errorf("the holder %s is also the raft leader", v.Holder)
 	case v.reserve.Ms == nil:
 		return errors.New("the holder's reserve is unknown")
-	case *v.reserve.Ms >= restReserve.Milliseconds():
+	case *v.reserve.Ms > restReserve.Milliseconds():
 		return fmt.Errorf("the holder's reserve is %d ms", *v.reserve.Ms)
 	}
 	return nil
@@ -69,9 +69,6 @@ func (d *drill) awaitMomentAtRest(
 	began := time.Now()
 	var unrest error
 	for range restAttempts {
-		if err := d.forgetStalls(ctx); err != nil {
-			return false, err
-		}
 		if unrest = d.awaitRest(ctx); unrest != nil {
 			break
 		}
@@ -92,19 +89,6 @@ func (d *drill) awaitMomentAtRest(
 	return true, awaitMoment(ctx)
 }
 
-// forgetStalls restarts the managers if they keep a long lease because of stalls [L12], which would last for a day.
-// It does so only after a fault of the drill or a measured stall, so a cluster that imagines stalls still fails.
-func (d *drill) forgetStalls(ctx context.Context) error {
-	v, err := d.look(ctx)
-	explained := d.lasting > 0 || len(d.stalls()) > 0
-	long := v.reserve.Ms != nil && *v.reserve.Ms >= restReserve.Milliseconds()
-	if err == nil && long && v.reserve.Cause != string(health.ReserveAlone) && explained {
-		_, err := d.rolling(ctx)
-		return err
-	}
-	return ctx.Err()
-}
-
 // awaitRest waits up to restTime until the cluster is at rest. On an overloaded machine it gives up after
 // overloadedTime.
 func (d *drill) awaitRest(ctx context.Context) error {
@@ -122,7 +106,7 @@ func (d *drill) awaitRest(ctx context.Context) error {
 }
 
 // preventsRest reports whether stalls explain why a cluster did not come to rest: the machine was overloaded during the
-// wait, or one stall was long enough to renew the reserve.
+// wait, or one stall was long enough to move a role.
 func preventsRest(stalls []excuse.Stall, waited excuse.Period) bool {
 	return overloaded(stalls, waited) || slices.ContainsFunc(stalls, func(s excuse.Stall) bool {
 		return s.To.After(waited.From) && s.To.Sub(s.From) >= restReserve
@@ -150,24 +134,6 @@ func (d *drill) noteLease(ctx context.Context, e *Event) string {
 	}
 	e.HolderLed, e.ReserveMs = v.Leader == v.Holder && d.system == (roundtableSystem{}), v.reserve.Ms
 	return v.Holder
-}
-
-// clearTraces prepares the next run of a scenario with limits. It restarts the manager that the previous run delayed,
-// so that the drill's faults do not add up to a reserve. previous is zero before the first run.
-func (d *drill) clearTraces(ctx context.Context, s scenario, previous Event) error {
-	if s.limits == nil || d.system != (roundtableSystem{}) || d.opts.FixedLease || d.opts.windowSoon {
-		return nil
-	}
-	v, err := d.look(ctx)
-	if err != nil {
-		return err
-	}
-	delayed := s.limits == holderLost || s.limits == holderDiskHung
-	m, err := d.Member(previous.From)
-	if err == nil && delayed && m.ID != v.Holder && m.process.started.Before(previous.At) {
-		return d.restartManager(ctx, m)
-	}
-	return ctx.Err()
 }
 
 // restartManager stops a member gracefully, starts it again, and waits until the cluster has settled.

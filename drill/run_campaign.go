@@ -203,14 +203,9 @@ func (c campaign) runInSandbox(ctx context.Context, o Options, runs []int) (done
 	}
 	first := slotAt(time.Now()) + 1
 	var broken error
-	var former Event
 	for _, run := range runs {
 		d.rand = rand.New(rand.NewPCG(uint64(c.Seed), uint64(run)))
-		e, failed := Event{What: "preparation"}, d.clearTraces(ctx, c.scenario, former)
-		if failed == nil {
-			e, failed = d.runOnce(ctx, c.scenario)
-		}
-		former = e
+		e, failed := d.runOnce(ctx, c.scenario)
 		if broken = ctx.Err(); broken != nil {
 			break // the completed runs are still checked
 		}

@@ -17,8 +17,8 @@ var (
 	leaderDiskHung   = &limits{adaptive: 0, fixed: 4, adaptiveFull: 0, fixedFull: 12}
 )
 
-// nearby is the longest one-way latency for which the adaptive limits hold. Beyond it the reserve grows towards the
-// fixed lease.
+// nearby is the longest one-way latency for which the adaptive limits hold. Beyond it, those of the fixed lease
+// apply.
 const nearby = 20 * time.Millisecond
 
 // in returns the limit for a sandbox.
