@@ -234,6 +234,7 @@ sim:
 	test/sim/exact/overlay.sh $(SIM)
 	ROUNDTABLE_SEEDS=$(SEEDS) ROUNDTABLE_SHRINK=1 go test -overlay $(SIM)/overlay.json -count=1 -timeout 60m -v -run 'TestSeeds|TestSchedules|TestShrink|TestHistories' ./test/sim
 	ROUNDTABLE_SEEDS=$(PUT_BACK_SEEDS) go test -overlay $(SIM)/overlay.json -count=1 -timeout 60m -v -run TestPutBackSeeds ./test/sim
+	ROUNDTABLE_REPEATS=100 go test -overlay $(SIM)/overlay.json -count=1 -v -run TestRepeats ./test/sim
 
 sim-day:
 	ROUNDTABLE_DAY=24h go test -count=1 -timeout 60m -v -run TestClusterDay ./test/sim

@@ -25,6 +25,7 @@ jobs:
           - ansible
           - containers
           - packaging
+          - noise
           - exhaustive
           - mutants
           - race

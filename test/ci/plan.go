@@ -26,9 +26,11 @@ type step struct {
 	// clusters, if set, compiles the tests first. Then each runs in its own process, in the order of the selections,
 	// with at most this many clusters at a time and with their files in memory.
 	clusters int
-	flags    string // of go test, for a step without clusters
-	env      []string
-	command  string // runs before the tests, if any
+	// exact runs the tests on a Go runtime in which a seed fixes a simulation's outcome. Only for a step without clusters.
+	exact   bool
+	flags   string // of go test, for a step without clusters
+	env     []string
+	command string // runs before the tests, if any
 }
 
 // selection names tests. A test's place is the first selection that names it, in a step that is not extra. Selections

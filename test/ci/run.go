@@ -57,8 +57,12 @@ func (r *runner) runStep(ctx context.Context, p plannedStep) {
 
 // runPackages gives whole packages to one go test, and each partly selected package or other module to its own.
 func (r *runner) runPackages(ctx context.Context, p plannedStep) {
+	flags := strings.Fields(p.flags)
+	if p.exact {
+		flags = append(flags, r.overlayFlags(ctx)...)
+	}
 	goTest := func(dir string, tests []test, args ...string) {
-		args = slices.Concat([]string{"test", "-json", "-timeout=" + timeout}, buildFlags, strings.Fields(p.flags), args)
+		args = slices.Concat([]string{"test", "-json", "-timeout=" + timeout}, buildFlags, flags, args)
 		if !slices.Contains(args, "-short") {
 			args = slices.Insert(args, 1, "-count=1") // the cache does not know the programs that tests start
 		}
@@ -81,6 +85,17 @@ func (r *runner) runPackages(ctx context.Context, p plannedStep) {
 	if len(whole) > 0 {
 		goTest(".", whole, folders...)
 	}
+}
+
+// overlayFlags returns the flags for the exact runtime. With a Go that the overlay does not fit, it says so and returns none.
+func (r *runner) overlayFlags(ctx context.Context) []string {
+	const dir = "bin/overlay"
+	script := `test/sim/exact/overlay.sh "$PWD/$0" && go build -trimpath -overlay="$0/overlay.json" context`
+	if out, err := command(ctx, nil, "sh", "-c", script, dir).CombinedOutput(); err != nil {
+		fmt.Fprintf(r.out, "test/sim/exact/overlay.sh does not fit this Go, so simulations will not repeat exactly: %v\n%s", err, out)
+		return nil
+	}
+	return []string{"-overlay=" + dir + "/overlay.json"}
 }
 
 // runClusters compiles all tests before the first one starts, because a compiler beside a cluster costs it slots.

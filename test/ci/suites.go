@@ -46,8 +46,8 @@ var fastTier = []suite{
 	}}}},
 	{"core", []step{
 		{extra: true, flags: "-short", tests: []selection{{packages: "test/sim test/mutation"}}},
-		{tests: []selection{{packages: "test/sim", names: "Seeds PutBackSeeds Schedules What.*Costs"}}},
-		{tests: []selection{{packages: "test/sim", names: "OrdinaryDay NeighborsMoveNothing OptionalWork.*"}}},
+		{exact: true, tests: []selection{{packages: "test/sim", names: "Repeats Seeds PutBackSeeds Schedules What.*Costs"}}},
+		{exact: true, tests: []selection{{packages: "test/sim", names: "OrdinaryDay NeighborsMoveNothing OptionalWork.*"}}},
 		{tests: []selection{{packages: "fsm/... test/wiring"}}},
 		{extra: true, flags: "-race -short", env: withRace, tests: []selection{{packages: "cluster/... node/gate"}}},
 	}},
@@ -76,6 +76,7 @@ var fullTier = []suite{
 	{"clusters", []step{
 		{command: "make -s versitygw grpcurl"},
 		{clusters: clustersAtOnce, tests: []selection{
+			{packages: "test/drills", names: "KillsAfterStalls", clusters: 4},
 			{packages: "test/backup", names: "SeededKills", clusters: 2},
 			{packages: clusterPackages},
 		}},
@@ -114,8 +115,10 @@ var fullTier = []suite{
 	{"packaging", []step{
 		{command: "make lint-kubernetes lint-workflows", tests: []selection{{packages: "test/deploy test/kubernetes"}}},
 	}},
+	{"noise", []step{{exact: true, tests: []selection{{packages: "test/sim", names: "DenseNoise AYear Tail"}}}}},
 	{"exhaustive", []step{
-		{tests: []selection{{packages: exhaustivePackages + " backup/worker test/sim"}}},
+		{tests: []selection{{packages: exhaustivePackages + " backup/worker"}}},
+		{exact: true, tests: []selection{{packages: "test/sim"}}},
 		{extra: true, flags: "-race -short", env: withRace, tests: []selection{
 			{packages: exhaustivePackages + " node/reader/internal/archive"},
 		}},
@@ -140,7 +143,7 @@ var fullTier = []suite{
 		{extra: true, command: `echo "To repeat: ` + seed.Variable + `=$RAPID_SEED .ci/full seeds"`, env: freshSeeds,
 			flags: "-short -p=4", tests: []selection{{packages: unitPackages}}},
 		{extra: true, env: freshSeeds, tests: []selection{{packages: "backup/worker", names: "AnyRepository.*"}}},
-		{extra: true, env: append(freshSeeds, fmt.Sprintf("ROUNDTABLE_SEEDS=%d-%d", freshSeed, freshSeed+199)),
+		{extra: true, exact: true, env: append(freshSeeds, fmt.Sprintf("ROUNDTABLE_SEEDS=%d-%d", freshSeed, freshSeed+199)),
 			tests: []selection{{packages: "test/sim", names: "Seeds"}}},
 		{extra: true, env: freshSeeds, clusters: clustersAtOnce, tests: []selection{
 			{packages: "test", names: "KillAtEveryStep", clusters: 3},

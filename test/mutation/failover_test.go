@@ -3,7 +3,9 @@ package mutation_test
 // The rules that make a failover cost one slot.
 const (
 	slotBySlot   = "one slot at a time [L11]"
-	ownReserve   = "the reserve adapts [L12]"
+	ownReserve   = "the reserve [L12]"
+	answers      = "only a committed answer extends the applied lease [S16]"
+	ownLog       = "a holder whose log stays behind gives way [L19]"
 	detector     = "the missing extension is the failure detector [L13]"
 	rolesApart   = "the leader is not the holder [L14]"
 	earlyRelease = "a holder that cannot sign releases at once [L16]"
@@ -18,6 +20,32 @@ func inControl(guard, name, file, old, changed, test, world string) mutant {
 }
 
 var _ = register(
+	mutant{
+		name: "leader: answers with an extension that is not committed", guard: answers, file: "cluster/propose_answer.go",
+		edits: []string{"	return &l\n", "	l.Last = e.Command.(fsm.Extend).Last\n	return &l\n"},
+		pkg:   "cluster", by: []string{"TestVirtualAnUncommittedExtensionIsNotAnswered"},
+		world: "the holder signs a slot that the next leader grants to another member",
+	},
+	mutant{
+		name: "holder: trusts an answer of another epoch", guard: answers, file: "internal/leaseanswer/leaseanswer.go",
+		edits: []string{"answer.Open() && answer.Epoch == applied.Epoch &&", "answer.Open() &&"},
+		pkg:   "fsm/model", by: []string{"TestNoSlotIsSignedTwice"},
+		world: "a holder that gets the lease back signs the slots of the holder in between",
+	},
+	mutant{
+		name: "leader: sends the lease to an older member", guard: answers, file: "cluster/propose_answer.go",
+		edits: []string{" || !leaseanswer.InUse(s)", ""},
+		pkg:   "cluster", by: []string{"TestVirtualAnswersWaitForEntryVersion9"},
+		world: "an older holder rejects every answer",
+	},
+	inControl(ownLog, "holder: goes on by answers alone", "lease_release.go",
+		"case in.logLag >= maxLogLag &&", "case false &&", "TestAHolderWhoseLogStaysBehindGivesWay",
+		"no handoff or stop ever reaches it"),
+	mutant{
+		name: "holder: has no reserve", guard: ownReserve, file: "cluster/control/lease_reserve.go",
+		edits: []string{"return slotTime + max(", "return max("}, pkg: "test/sim", by: []string{"TestOrdinaryDay"},
+		world: "short stalls cost slots and failovers",
+	},
 	inControl(slotBySlot, "holder: takes our slots ahead like those of others", "lease_extend.go",
 		"now+ahead && !ours(s, reach+1)", "now+ahead", "TestPlanExtend",
 		"its death costs 4 or 5 slots"),

@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,6 +47,9 @@ func (w *world) start(m *member) error {
 		Node:   m.node, Gate: m.gate, Now: m.clock.Now, Log: logger, Jumped: func() bool { return g.checkClocks() != 0 },
 		OnFatal: c.OnFatal, MinSlots: uint64(config.Default().Raft.MinSlots()),
 	}
+	if w.sched.Older {
+		conf.Record.EntryVersion = 8
+	}
 	m.homeNow = newHome(m)
 	ops := operations.Config{ID: m.id, Incarnation: c.Incarnation, Node: m.node, Gate: m.gate, Updater: m.homeNow, Now: m.clock.Now, Log: logger}
 	if w.store != nil {
@@ -61,7 +65,8 @@ func (w *world) start(m *member) error {
 	}
 	conf.Hold = func(step string) bool { return w.hold.holds(m.id, step) }
 	if m == w.members[0] {
-		conf.First = fsm.Cluster{Name: "sim", Producers: []string{producer}, Slots: fsm.DefaultSlots, FixedLease: w.sched.Fixed}
+		conf.First = fsm.Cluster{Name: "sim", Producers: []string{producer}, FixedLease: w.sched.Fixed}
+		conf.First.Slots = cmp.Or(w.sched.Slots, fsm.DefaultSlots)
 	}
 	var err error
 	if m.manager, err = wiring.NewControl(conf); err != nil {

@@ -31,14 +31,14 @@ const (
 // day is a time without a failure, in the world of the simulated week: main-net nodes with default settings, a daily
 // backup and a job. Its hosts and its neighbors are noisy.
 type day struct {
-	seed       uint64
-	length     time.Duration
-	producers  int
-	finality   finality
-	hosts      hosts
-	neighbors  neighbors
-	fixedLease bool
-	fault      func(*world) error // begins with the day; nil: none
+	seed      uint64
+	length    time.Duration
+	producers int
+	finality  finality
+	hosts     hosts
+	neighbors neighbors
+	older     bool               // see schedule.Older
+	fault     func(*world) error // begins with the day; nil: none
 }
 
 // dayResult is what a day has cost, and what was done in it.
@@ -71,7 +71,7 @@ func (d day) inWorld(t *testing.T, story func(*world) error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	mathrand.Seed(int64(d.seed)) //nolint:staticcheck // the libraries use the global generator
 	s := apart(d.hosts.roundTrip)
-	s.Seed, s.Producers, s.Fixed = d.seed, d.producers, d.fixedLease
+	s.Seed, s.Producers, s.Older = d.seed, d.producers, d.older
 	var w *world
 	var err error
 	bubble(t, func() {
@@ -170,6 +170,21 @@ func (d day) cluster(t *testing.T) (r dayResult) {
 		epoch := w.newest().Lease.Epoch
 		err = errors.Join(d.live(w, &r), w.rest(), w.safe(), chat.close(&r))
 		w.countWork(&r, epoch)
+		return err
+	})
+	return r
+}
+
+// bareCluster runs the day with three members that have no work but production.
+func (d day) bareCluster(t *testing.T) (r dayResult) {
+	d.inWorld(t, func(w *world) error {
+		w.store = nil
+		if err := errors.Join(w.startAll(w.members...), w.settle()); err != nil {
+			return err
+		}
+		epoch := w.newest().Lease.Epoch
+		err := errors.Join(d.live(w, &r), w.rest(), w.safe())
+		r.failovers = int(w.newest().Lease.Epoch - epoch)
 		return err
 	})
 	return r
