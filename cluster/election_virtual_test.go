@@ -130,13 +130,13 @@ func (w *leasedWorld) partition(ids ...string) {
 	}
 }
 
-// extend has the holder insist on one more slot, which must be applied there within a limit.
+// extend has the holder insist on one more slot, which it must know to be committed within a limit.
 func (w *leasedWorld) extend(patience, limit time.Duration) error {
 	holder, start := w.members["m2"], time.Now()
-	s, _ := holder.View()
-	extend := fsm.Extend{Epoch: 1, Incarnation: s.Lease.Incarnation, Last: s.Lease.Last + 1}
+	l := w.knownLease()
+	extend := fsm.Extend{Epoch: 1, Incarnation: l.Incarnation, Last: l.Last + 1}
 	err := holder.Insist(context.Background(), extend, patience)
-	if s, _ = holder.View(); s.Lease.Last != extend.Last || err != nil && !errors.Is(err, fsm.ErrRange) {
+	if w.knownLease().Last != extend.Last || err != nil && !errors.Is(err, fsm.ErrRange) {
 		return errors.Join(errors.New("not extended"), err)
 	}
 	if took := time.Since(start); took > limit {

@@ -8,7 +8,15 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/leaseanswer"
 )
+
+// knownLease returns the lease by which the holder would sign.
+func (w *leasedWorld) knownLease() fsm.Lease {
+	s, _ := w.members["m2"].View()
+	answer, _ := w.members["m2"].AnsweredLease()
+	return leaseanswer.Extend(s.Lease, answer)
+}
 
 // setEntryVersion records every member with an entry version.
 func (w *leasedWorld) setEntryVersion(version uint32) error {
@@ -52,7 +60,16 @@ func TestVirtualAnAnswerDoesNotWaitForTheHoldersDisk(t *testing.T) {
 
 func TestVirtualAnUncommittedExtensionIsNotAnswered(t *testing.T) {
 	leased(t, 3, func(w *leasedWorld) error {
-		return errors.Join(w.setEntryVersion(fsm.EntryVersion), w.extendBesideStalls(false, "m2", "m3"))
+		if err := w.setEntryVersion(fsm.EntryVersion); err != nil {
+			return err
+		}
+		before := w.knownLease()
+		tooFar := fsm.Extend{Epoch: 1, Incarnation: before.Incarnation, Last: before.Last + fsm.MaxLease + 1}
+		err := w.members["m2"].Insist(context.Background(), tooFar, time.Minute)
+		if got := w.knownLease(); !errors.Is(err, fsm.ErrRange) || got != before {
+			return fmt.Errorf("got the lease %+v and the error %w, want %+v and a refusal", got, err, before)
+		}
+		return w.extendBesideStalls(false, "m2", "m3") // no majority can write
 	})
 }
 

@@ -8,9 +8,6 @@ import (
 	"roundtable/fsm"
 )
 
-// insistAttempt is the time that one leader gets before the command is sent again, on a new stream if the old one was silent.
-const insistAttempt = time.Second
-
 // Insist is Propose for the holder's extension, which is harmless to repeat [L15]. It sends the command again as soon as
 // another leader is known, so a refusal may mean that an earlier attempt took effect.
 //
@@ -19,8 +16,6 @@ const insistAttempt = time.Second
 func (c *Cluster) Insist(ctx context.Context, cmd fsm.Command, patience time.Duration) error {
 	start := time.Now()
 	_, err := c.propose(ctx, cmd, "", true, func(ctx context.Context, s leaderState, e fsm.Entry) (uint64, error) {
-		ctx, end := context.WithTimeout(ctx, insistAttempt)
-		defer end()
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		go func() {

@@ -9,9 +9,9 @@ import (
 	"roundtable/internal/leaseanswer"
 )
 
-// usesAnswers reports whether the leader's answers extend this member's lease [S16].
+// usesAnswers reports whether this member relies on the leader's answers to extend its lease [S16].
 func (m *Manager) usesAnswers(s *fsm.State) bool {
-	return leaseanswer.InUse(s) && capability.Has[capability.AnswerKeeper](m.cluster)
+	return leaseanswer.InUse(s) && !s.FixedLease() && capability.Has[capability.AnswerKeeper](m.cluster)
 }
 
 // withAnswer returns a state whose lease has the extensions that are committed, but not yet applied here.

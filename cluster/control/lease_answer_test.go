@@ -82,6 +82,29 @@ func TestTheReserveIsConstant(t *testing.T) {
 	}
 }
 
+// If it asked for ever later slots, it would keep the lease and sign none of them.
+func TestAHolderWithoutAnswersOrLogAsksForNoMore(t *testing.T) {
+	for name, change := range map[string]func(*fsm.State){
+		"by default":     func(*fsm.State) {},
+		"with 5 slots":   func(s *fsm.State) { s.Cluster.Slots = 5 },
+		"in maintenance": func(s *fsm.State) { s.Cluster.Maintenance = true },
+		"a fixed lease":  func(s *fsm.State) { s.Cluster.FixedLease = true },
+	} {
+		e, _ := newAnswered(t, change)
+		var asked chain.Slot
+		e.group.DiskStalled = true
+		e.group.Before = func(c fsm.Command) error { asked = c.(fsm.Extend).Last; return errLost }
+		e.at(t, 104, 0)
+		first := asked
+		for slot := chain.Slot(105); slot < 114; slot++ {
+			e.at(t, slot, 0)
+		}
+		if asked != first {
+			t.Errorf("%s: got a request for slot %d, want none beyond %d", name, asked, first)
+		}
+	}
+}
+
 func TestAHolderWhoseLogStaysBehindGivesWay(t *testing.T) {
 	for lag, want := range map[chain.Slot]bool{0: false, 6: false, 100: true} {
 		var watched logLag

@@ -17,9 +17,10 @@ const (
 	// aheadSlots is how far the block being built is ahead of slot(now) in normal production: each block is finished up to
 	// 450 ms before its slot's time, and the next one starts at once.
 	aheadSlots = 2
-	// insistTime bounds one attempt to extend. It outlasts an election: giving up on a new leader that is about to answer
-	// would lose that answer, and the stream to it.
-	insistTime = 6 * slotTime
+	// leaderTime is the least that one leader gets to answer an extension.
+	leaderTime = 2 * slotTime
+	// insistTime bounds one attempt to extend, however often the leader changes.
+	insistTime = 3 * leaderTime
 	// reattemptWait is short, since nodeos may be waiting; it is not zero, since an error may return at once.
 	reattemptWait = 10 * time.Millisecond
 )
@@ -91,7 +92,8 @@ func (c *extendController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 		c.endDelay(s, at, health.ReserveCommit)
 		c.retries = false
 	}
-	learns := c.usesAnswers(s) || !c.cluster.Stalled() && c.cluster.Peers()[c.id].Report.LogProblem == "" // of extensions
+	applies := !c.cluster.Stalled() && c.cluster.Peers()[c.id].Report.LogProblem == ""
+	learns := applies || c.usesAnswers(s) // of the extensions that it asks for
 	// jumped must come after reading the clock.
 	if !c.maySign(s.Lease, gate) || !c.node.View().Healthy || !learns || c.jumped() {
 		if c.retries && !learns { // the delay goes on
@@ -174,7 +176,20 @@ func (c *extendController) extend(ctx context.Context, s *fsm.State, reach chain
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	leader, _ := c.cluster.Leader()
+	go c.cancelUnlessElected(ctx, cancel, leader)
 	return cluster.Insist(ctx, extension, 0)
+}
+
+// cancelUnlessElected ends an attempt once a leader has had its time. Giving up on a new leader that is about to answer
+// would lose that answer, and the stream to it.
+func (c *extendController) cancelUnlessElected(ctx context.Context, cancel context.CancelFunc, leader string) {
+	for Sleep(ctx, leaderTime) {
+		before := leader
+		if leader, _ = c.cluster.Leader(); leader == before {
+			cancel()
+		}
+	}
 }
 
 // count records an attempt for the metrics, and the outage that it may have ended for the history.

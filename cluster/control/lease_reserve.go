@@ -95,8 +95,8 @@ func planReserve(s *fsm.State, day delaySummary, hasSuccessor, answered bool) (t
 	return min(day.second.length, reserveLimit(s)), day.second.cause
 }
 
-// longLease reports whether this holder's lease is meant to outlast stalls.
+// longLease reports whether this holder's lease is meant to outlast stalls of its own disk and host.
 func (m *Manager) longLease(s *fsm.State) bool {
 	r := m.reserve.Load()
-	return s.FixedLease() || r != nil && r.Ms >= stallTime.Milliseconds()
+	return s.FixedLease() || !m.usesAnswers(s) && r != nil && r.Ms >= stallTime.Milliseconds()
 }

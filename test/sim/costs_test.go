@@ -160,7 +160,6 @@ func TestWhatAFaultCosts(t *testing.T) {
 		{"200 ms, holder killed", farthest, hit("kill", "holder", long), 3, 3},
 		{"200 ms, handoff", farthest, plannedHandoff, 0, 0},
 		{"after stalls, holder killed", near, killAfterStalls, 2, 2},
-		{"holder's disk hangs for long", near, hit("disk-stall", "holder", 15*time.Second), 0, 1},
 		{"version 8, holder killed", older, hit("kill", "holder", long), 1, 2},
 		{"version 8, holder's disk hangs", older, hit("disk-stall", "holder", long), 1, 3},
 	} {
@@ -170,6 +169,31 @@ func TestWhatAFaultCosts(t *testing.T) {
 				t.Errorf("want a median of %d and %d at worst", row.median, row.worst)
 			}
 		})
+	}
+}
+
+// The holder signs on by the leader's answers, and gives way if its own log stays behind [L19].
+func TestWhatAHungDiskCosts(t *testing.T) {
+	near := apart(40 * time.Millisecond)
+	full := near
+	full.Fill = span(100 * time.Millisecond)
+	for name, c := range map[string]struct {
+		world schedule
+		stall time.Duration
+		epoch uint64
+	}{
+		"a short stall":             {near, 3 * time.Second, 1},
+		"a long stall":              {near, 6 * time.Second, 2},
+		"a long stall, full blocks": {full, 6 * time.Second, 2},
+	} {
+		s := c.world
+		s.Seed = 1
+		s.Steps = hit("disk-stall", "holder", c.stall)(dice{rand.New(rand.NewPCG(s.Seed, 5))})
+		r := run(t, s, options{})
+		if missed := r.events[len(r.events)-1].missed; r.verdict != nil || r.epoch != c.epoch || len(missed) > 0 {
+			t.Errorf("%s: got epoch %d, the missed slots %v and the verdict %v; want epoch %d and none",
+				name, r.epoch, missed, r.verdict, c.epoch)
+		}
 	}
 }
 
