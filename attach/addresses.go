@@ -49,7 +49,8 @@ func (s *System) endpoints(ctx context.Context, n *running.Node) (apiEndpoints, 
 const httpPort, p2pPort = 8888, 9876
 
 // chooseAddresses decides where the new node listens. Its API has no authentication and can pause production, so it
-// stays on loopback, and the public API takes over a chain API at any other address. No address offers more than before.
+// stays on loopback, and the public API takes over a chain API at any other address. No address offers more than
+// before.
 func (p *Plan) chooseAddresses(ctx context.Context, ctr *container) (err error) {
 	n := &p.Node
 	if !n.Isolated {

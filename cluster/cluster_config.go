@@ -59,8 +59,8 @@ type Config struct {
 	names *dnsCache // of the members' hosts; nil: with the real network they are in Dir
 }
 
-// Isolated returns the configuration for a member whose raft folder cannot be used. It leaves that folder alone, reaches
-// no other member and never has a state, so it can neither vote nor found a second group.
+// Isolated returns the configuration for a member whose raft folder cannot be used. It leaves that folder alone,
+// reaches no other member and never has a state, so it can neither vote nor found a second group.
 func (c Config) Isolated() Config {
 	const anyLocalPort = "127.0.0.1:0"
 	c.Dir, c.Stores, c.Found, c.Join = "", MemoryStores(), false, nil

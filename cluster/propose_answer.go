@@ -9,8 +9,8 @@ import (
 // channel that is closed when it changes. That lease is committed, but may not be applied here yet [S16].
 func (c *Cluster) AnsweredLease() (fsm.Lease, <-chan struct{}) { return c.answered.Watch() }
 
-// leaseToAnswer returns the lease that goes with the answer to a request, or nil. It comes from the applied state, so it
-// is committed whatever became of the request, and even if this member no longer leads.
+// leaseToAnswer returns the lease that goes with the answer to a request, or nil. It comes from the applied state, so
+// it is committed whatever became of the request, and even if this member no longer leads.
 func (c *Cluster) leaseToAnswer(from string, req request) *fsm.Lease {
 	s, _ := c.View()
 	l := s.Lease

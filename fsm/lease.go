@@ -18,8 +18,8 @@ const maxSlot = chain.Slot(1) << 40
 // grows. Safety rests on one invariant: the slots that two epochs may *sign* never overlap. Its proof assumes nothing
 // about clocks, timeouts, pauses or partitions.
 //
-// An epoch may sign the range First..Last as set by its own committed entries. A granted range may overlap the next epoch's
-// only where the holder shrank its own range by a release or transfer after closing its gate.
+// An epoch may sign the range First..Last as set by its own committed entries. A granted range may overlap the next
+// epoch's only where the holder shrank its own range by a release or transfer after closing its gate.
 type Lease struct {
 	Epoch       uint64     `json:"epoch"`       // 0: no lease yet
 	Holder      string     `json:"holder"`      // member id

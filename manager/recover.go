@@ -92,8 +92,8 @@ type Answer struct {
 const answerTime = 2 * time.Second
 
 // Answering tries every known address of the lost members: raft, API and the node's p2p, also those in raft's configuration. A member that
-// answers is not lost. Silence proves nothing. Without a producer only raft counts: a relay may go on serving, as long as
-// it takes no part in the old group.
+// answers is not lost. Silence proves nothing. Without a producer only raft counts: a relay may go on serving, as long
+// as it takes no part in the old group.
 func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
 	f := r.Found()
 	var asked []Answer

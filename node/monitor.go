@@ -43,8 +43,8 @@ type MonitorConfig struct {
 	// wait is shorter than Slow, but several in a row are not. nil = there are none.
 	Waits func() uint64
 
-	// CaughtUp reports whether the node is known to have caught up since its start. Late blocks then do not make it count as
-	// syncing. nil = only the clock decides.
+	// CaughtUp reports whether the node is known to have caught up since its start. Late blocks then do not make it count
+	// as syncing. nil = only the clock decides.
 	CaughtUp func() bool
 
 	Log *slog.Logger     // nil = discard

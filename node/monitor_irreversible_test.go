@@ -22,12 +22,13 @@ func TestAnIrreversibleNodeIsMeasuredByItsNewestBlock(t *testing.T) {
 		var asked struct {
 			Num uint32 `json:"block_num"`
 		}
-		if json.NewDecoder(r.Body).Decode(&asked) != nil || asked.Num == 0 {
+		switch {
+		case json.NewDecoder(r.Body).Decode(&asked) != nil || asked.Num == 0:
 			fmt.Fprintf(w, `{"head_block_num":%d,"last_irreversible_block_num":%[1]d,"head_block_time":%q,`+
 				`"fork_db_head_block_num":%d}`, final, timeOf(final), inInfo)
-		} else if asked.Num <= newest {
+		case asked.Num <= newest:
 			fmt.Fprintf(w, `{"block_num":%d,"timestamp":%q}`, asked.Num, timeOf(asked.Num))
-		} else {
+		default:
 			http.Error(w, `{"error":{"code":3100002,"name":"unknown_block_exception"}}`, http.StatusBadRequest)
 		}
 	}))

@@ -302,8 +302,8 @@ func (s *Server) health(set *rules) response {
 // signs reports whether the member has a signing key. Its node must then be left time for blocks.
 func (s *Server) signs() bool { return s.cfg.Producing != nil }
 
-// overload returns why a load balancer should spare a node that may have to produce, or "". A relay never asks for that:
-// load reaches all relays together, and all would leave together.
+// overload returns why a load balancer should spare a node that may have to produce, or "". A relay never asks for
+// that: load reaches all relays together, and all would leave together.
 func (s *Server) overload(set *rules) string {
 	if !s.signs() {
 		return ""

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"time"
+
+	"roundtable/clock"
 )
 
 const (
@@ -15,12 +17,12 @@ const (
 	quietPoll        = 2 * time.Millisecond
 )
 
-// shutDown stops a server. It goes on accepting requests until none is in progress, so that the port is closed no longer
-// than the next manager needs to open it.
+// shutDown stops a server. It goes on accepting requests until none is in progress, so that the port is closed no
+// longer than the next manager needs to open it.
 func (s *Server) shutDown(ctx context.Context, server *http.Server) error {
 	server.SetKeepAlivesEnabled(false)
-	for began := time.Now(); time.Since(began) < shutdownTimeout; time.Sleep(quietPoll) {
-		if _, busy := s.connections.count(); busy == 0 {
+	for began := time.Now(); time.Since(began) < shutdownTimeout; {
+		if _, busy := s.connections.count(); busy == 0 || clock.Sleep(ctx, quietPoll) != nil {
 			break
 		}
 	}

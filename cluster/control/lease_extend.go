@@ -62,8 +62,8 @@ func planFixedExtend(slots uint64, now, started chain.Slot) chain.Slot {
 	return min(reach, now+fsm.MaxLease)
 }
 
-// extendController extends the lease while this member holds it. It also measures its delays, as a standby too: they are
-// the stalls that it reports, and the source of a learned reserve.
+// extendController extends the lease while this member holds it. It also measures its delays, as a standby too: they
+// are the stalls that it reports, and the source of a learned reserve.
 type extendController struct {
 	*Manager
 	delays  delays
@@ -107,8 +107,8 @@ func (c *extendController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 		return c.sleep(at, reserve), nil
 	}
 	// An extension that had no result here is repeated as it was. It may be committed, and a holder that is heard but
-	// learns nothing would otherwise take slot after slot without signing one. After a long outage no extension reaches the
-	// present, and a grant follows the refusal.
+	// learns nothing would otherwise take slot after slot without signing one. After a long outage no extension reaches
+	// the present, and a grant follows the refusal.
 	if c.from == s.Lease && !c.longLease(s) && reach <= s.Lease.Last+fsm.MaxLease {
 		reach = min(reach, c.asked)
 	}

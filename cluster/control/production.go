@@ -18,7 +18,8 @@ func (m *Manager) maySign(l fsm.Lease, g GateView) bool {
 	return m.Holds(l) && g.Closed < l.Epoch && g.Sealed == ""
 }
 
-// permitController passes the committed lease to the gate. It never blocks, so it cannot lag behind the other controllers.
+// permitController passes the committed lease to the gate. It never blocks, so it cannot lag behind the other
+// controllers.
 type permitController struct{ *Manager }
 
 func (*permitController) Name() string { return "permit" }

@@ -12,8 +12,8 @@ import (
 	"roundtable/internal/downtime"
 )
 
-// bindWithDowntime is bind for an operation that may need a node that no other can cover for. If the cluster says so, it has the
-// operator confirm the cost, sets accept, which is a field of req, and asks again.
+// bindWithDowntime is bind for an operation that may need a node that no other can cover for. If the cluster says so,
+// it has the operator confirm the cost, sets accept, which is a field of req, and asks again.
 func bindWithDowntime[R any](
 	con *console, send func(context.Context, R, ...client.Option) (wire.Started, error), req *R, accept *bool,
 ) request[wire.Started] {

@@ -15,8 +15,8 @@ func (a answer) lease(m int) fsm.Lease {
 	return fsm.Lease{Epoch: uint64(a.epoch), Incarnation: process(m, a.incarnation), Last: chain.Slot(a.last)}
 }
 
-// answerSteps lists the answers that may reach manager m: any open lease of its member that the log has ever had, however
-// late, and even if it never asked.
+// answerSteps lists the answers that may reach manager m: any open lease of its member that the log has ever had,
+// however late, and even if it never asked.
 func (t *table) answerSteps(w world, m int, out []step) []step {
 	me := w.members[m]
 	receive := func(epoch uint64, incarnation string, last uint8) {

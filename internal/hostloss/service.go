@@ -5,8 +5,8 @@ import (
 	"roundtable/internal/serving"
 )
 
-// checkService requires another node that covers for the lost one, and has its own way to the chain, in a cluster without
-// a producer.
+// checkService requires another node that covers for the lost one, and has its own way to the chain, in a cluster
+// without a producer.
 func (l *loss) checkService() {
 	if !l.Peers[l.lost].Serves() {
 		return

@@ -86,8 +86,8 @@ func (n Node) Read(blocks Blocks) History {
 	return h
 }
 
-// FirstBlock returns the block from which the node has all of its state history and traces; 0 if it has none that can be
-// read.
+// FirstBlock returns the block from which the node has all of its state history and traces; 0 if it has none that can
+// be read.
 func (n Node) FirstBlock() (first uint32) {
 	for _, log := range stateHistoryLogs {
 		if !nodeargs.HasPlugin(n.Settings, "state_history_plugin") || !n.isOn(log.option) {

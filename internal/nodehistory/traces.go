@@ -35,8 +35,8 @@ func lastTrace(dir string) (uint32, error) {
 	return 0, errNoBlocks // nodeos serves only what an index lists
 }
 
-// firstTrace returns the first block of the oldest slice, whose traces may begin later. It returns 0 if there is none, or
-// if the folder cannot be read.
+// firstTrace returns the first block of the oldest slice, whose traces may begin later. It returns 0 if there is none,
+// or if the folder cannot be read.
 func firstTrace(dir string) uint32 {
 	names, _ := list(dir)
 	for _, name := range names {

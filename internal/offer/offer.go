@@ -123,8 +123,8 @@ func reaches(first, wanted uint32, kept bool) bool {
 	return first <= wanted+rangeSlack
 }
 
-// HasBlocksOf reports whether this offer is known to have every block of another one. If not, its "unknown block" may be
-// the wrong answer for the other one's client. Where traces begin is never known to the block.
+// HasBlocksOf reports whether this offer is known to have every block of another one. If not, its "unknown block" may
+// be the wrong answer for the other one's client. Where traces begin is never known to the block.
 func (o *Offer) HasBlocksOf(other *Offer) bool {
 	return o != nil && other != nil && other.Features&Traces == 0 &&
 		o.FirstBlock != 0 && o.FirstBlock <= max(other.FirstBlock, 1)

@@ -36,7 +36,8 @@ func newScene(t *testing.T, age time.Duration) *scene {
 
 // addMember adds m2, with the newest block.
 func (s *scene) addMember(service health.Service, o offer.Offer) {
-	s.in.Others["m2"] = health.Peer{Alive: true, Report: health.Report{Service: service, Offer: &o, Head: blockAt(s.in.Now)}}
+	report := health.Report{Service: service, Offer: &o, Head: blockAt(s.in.Now)}
+	s.in.Others["m2"] = health.Peer{Alive: true, Report: report}
 }
 
 // pass lets time go by, in which the node gets so many blocks for each slot, and m2 gets one. It returns the problems.

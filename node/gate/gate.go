@@ -166,8 +166,8 @@ func (g *Gate) holds(key k1.PublicKey) bool {
 	return g.keys[key] != ""
 }
 
-// Permit follows the committed lease. It ignores an epoch older than one already permitted, and a closed epoch never opens again. The zero
-// Permit revokes the permission.
+// Permit follows the committed lease. It ignores an epoch older than one already permitted, and a closed epoch never
+// opens again. The zero Permit revokes the permission.
 func (g *Gate) Permit(p Permit) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -36,7 +36,7 @@ var oneConnectionEach = &http.Client{Timeout: 30 * time.Second, Transport: &http
 // send makes one attempt.
 func (r request) send(address string) answer {
 	a := answer{request: r, sent: time.Now()}
-	resp, err := oneConnectionEach.Post("http://"+address+"/v1/"+r.path, "", strings.NewReader(r.body)) //nolint:noctx // the client has a time limit
+	resp, err := oneConnectionEach.Post("http://"+address+"/v1/"+r.path, "", strings.NewReader(r.body))
 	if err != nil {
 		return a
 	}

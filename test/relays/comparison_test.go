@@ -170,7 +170,8 @@ func judgeRow(t *testing.T, name string, runs []pair[result]) string {
 	t.Log(lines)
 	if median(heavy.plain) > 0 {
 		ratio := float64(median(heavy.members)) / float64(median(heavy.plain))
-		t.Logf("heavy requests answered: plain %s, members %s; ratio of the medians %.2f", list(heavy.plain), list(heavy.members), ratio)
+		t.Logf("heavy requests answered: plain %s, members %s; ratio of the medians %.2f",
+			list(heavy.plain), list(heavy.members), ratio)
 		if ratio < 0.95 {
 			t.Errorf("%s: the members answered %.2f times as many heavy requests, want at least 0.95", name, ratio)
 		}

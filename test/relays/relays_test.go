@@ -42,7 +42,8 @@ func TestProducersBehindRelays(t *testing.T) {
 	b.First = drill.SlotNow() + 1
 	addVersion(t, r1.home)
 	for _, command := range []string{
-		"restart --rolling --yes", "upgrade --yes " + addVersion(t, r2.home), "backup create --kind data", "backup create --kind snapshot",
+		"restart --rolling --yes", "upgrade --yes " + addVersion(t, r2.home),
+		"backup create --kind data", "backup create --kind snapshot",
 	} {
 		t.Log(run(t, r1.home, strings.Fields(command+" --wait --queue 1m")...))
 	}

@@ -29,8 +29,8 @@ func (p *planView) awaitsClients(id string) bool {
 	return p.peers[id].Serves() && len(others) > 0 && !slices.ContainsFunc(others, settled)
 }
 
-// substitutes returns the live members that would cover for a relay, and that no operation has taken out of service. Once
-// the loss of what only this relay offers is accepted, any member that serves will do.
+// substitutes returns the live members that would cover for a relay, and that no operation has taken out of service.
+// Once the loss of what only this relay offers is accepted, any member that serves will do.
 func (p *planView) substitutes(id string) (others []health.Peer) {
 	anyWillDo := p.acceptsLoss(id) && p.unique(id) != ""
 	for _, other := range p.state.MemberIDs() {
@@ -68,8 +68,8 @@ func (p *planView) firstUnique(members []string) string {
 	return ""
 }
 
-// withoutUnique takes the relays that need an operator's consent out of an automatic rollout, so that they do not hold up
-// the others. If only such relays are left, they stay, and the rollout's refusal says why.
+// withoutUnique takes the relays that need an operator's consent out of an automatic rollout, so that they do not hold
+// up the others. If only such relays are left, they stay, and the rollout's refusal says why.
 func withoutUnique(s *fsm.State, peers map[string]health.Peer, offers map[string]string) map[string]string {
 	covered := maps.Clone(offers)
 	maps.DeleteFunc(covered, func(id, _ string) bool { return peers[id].Serves() && serving.Unique(s, peers, id) != "" })
