@@ -1702,6 +1702,7 @@ components:
         rtt_ms: {type: number}
         sealed: {type: string, description: Why its gate is closed until the manager restarts}
         stalled: {type: boolean, description: Its disk is unresponsive}
+        stalls: {type: integer, description: "How often its manager, or one of its extensions of the lease, was delayed by 0.7 s or more in the last day"}
         doubled: {type: integer, format: int64, description: "Number of your producers' blocks, as seen by this member, that this cluster did not sign or signed differently"}
         priority: {type: integer, description: Higher is preferred as holder}
         nofailover: {type: boolean, description: Gets the lease only by planned handoff}

@@ -39,6 +39,7 @@ var siblings = map[string]string{
 	"internal/hostloss":      "chain fsm api/wire cluster/health cluster/control",
 	"internal/serving":       "chain fsm cluster/health",
 	"internal/capability":    "fsm",
+	"internal/leaseanswer":   "fsm",
 	"internal/downtime":      "fsm",
 	"internal/storemark":     "backup backup/store",
 	"internal/jobs":          "chain fsm api/wire cluster/health cluster/control",

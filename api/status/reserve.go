@@ -55,7 +55,7 @@ func (s *Snapshot) Reserve() wire.Reserve {
 func (s *Snapshot) reserveReason(holder string, cause health.ReserveCause) string {
 	switch cause {
 	case health.ReserveConstant:
-		return "it is the same on every day, and grows only with the setting slots"
+		return "the setting slots fixes it while a standby can take over"
 	case health.ReserveCommit:
 		return "it covers the second slowest commit of the last day"
 	case health.ReservePause:
@@ -65,6 +65,9 @@ func (s *Snapshot) reserveReason(holder string, cause health.ReserveCause) strin
 		return cmp.Or(strings.Join(stalled, ", "), "a member") +
 			" had a stall within the last 5 minutes, so a failover now costs as much as with the fixed lease"
 	case health.ReserveAlone:
+		if s.State.Cluster.Maintenance {
+			return "no other member takes over during maintenance"
+		}
 		return "no other member could take over"
 	}
 	return fmt.Sprintf("%s reports the cause %q", holder, cause)

@@ -31,6 +31,7 @@ type Member struct {
 	RTTMs         float64 `json:"rtt_ms"`
 	Sealed        string  `json:"sealed,omitempty"` // why its gate is permanently closed
 	Stalled       bool    `json:"stalled,omitempty"`
+	Stalls        int     `json:"stalls,omitempty"` // its delays of 0.7 s or more in the last day
 	Doubled       uint64  `json:"doubled"`
 	Priority      int     `json:"priority"`
 	NoFailover    bool    `json:"nofailover"`

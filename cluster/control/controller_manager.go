@@ -113,6 +113,7 @@ type Manager struct {
 	leaving    atomic.Uint64 // epoch of the newest release that was logged
 	decision   atomic.Pointer[leaseDecision]
 	reserve    atomic.Pointer[health.Reserve] // nil unless this member extends the lease slot by slot
+	stalls     atomic.Int64                   // see health.Report.Stalls
 	admitted   atomic.Pointer[fsm.Extend]     // the newest extension that this member appended as the leader
 	isolation  atomic.Pointer[health.Isolation]
 	forkCheck  atomic.Pointer[forkCheck]

@@ -92,6 +92,7 @@ func (c *extendController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 		c.endDelay(s, at, health.ReserveCommit)
 		c.retries = false
 	}
+	c.stalls.Store(int64(c.delays.lastDay(at).stalls))
 	applies := !c.cluster.Stalled() && c.cluster.Peers()[c.id].Report.LogProblem == ""
 	learns := applies || c.usesAnswers(s) // of the extensions that it asks for
 	// jumped must come after reading the clock.

@@ -106,6 +106,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	if reserve := m.reserve.Load(); reserve != nil {
 		r.Reserve = *reserve
 	}
+	r.Stalls = int(m.stalls.Load())
 	m.sights.noteSchedule(n)
 	r.Foreign, r.Unsure = m.foreignReport(s, n), m.foreignUnknownReason(s, n)
 	if r.Fit && MissesPeers(s, n) {

@@ -30,10 +30,10 @@ func doctorCommand() *cobra.Command {
 	cmd := atHomeAsRoot(&cobra.Command{
 		Use: "doctor", Short: "Check this host and its home, before the first start or while the manager runs",
 		Args: cobra.NoArgs,
-		Long: `Checks config.toml, permissions, disk space and latency, the clock, ports, the other members, nodeos
-and its configuration, the chain id, the signing and finalizer keys, jobs, backup repositories and a
-reader's store. Each line has the measured value and, for a problem, the fix. A check that could not
-be made is "unknown" and says why.
+		Long: `Checks config.toml, permissions, disk space and latency, the clock, ports, the other members and
+their stalls, nodeos and its configuration, the chain id, the signing and finalizer keys, jobs, backup
+repositories and a reader's store. Each line has the measured value and, for a problem, the fix. A
+check that could not be made is "unknown" and says why.
 
 Run it on every host. Under root it checks as the owner of the home. It is safe on the holder: it
 starts nodeos for a trial only while this member's node is down. Until the node is in sync, keys

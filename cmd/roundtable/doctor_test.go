@@ -85,6 +85,12 @@ func TestDoctorNamesMistakes(t *testing.T) {
 		"hosts that stall": {warning, "stalls", "dedicated CPU", func(p *patient) {
 			p.run(func(o *wire.Overview) { o.Lease.Reserve = &wire.Reserve{Ms: new(int64(2000)), Stalls: 5000} })
 		}},
+		"a standby that stalls": {warning, "stalls", "m9 has the most delays", func(p *patient) {
+			p.run(func(o *wire.Overview) {
+				o.Lease.Reserve = &wire.Reserve{Ms: new(int64(500)), Stalls: 1}
+				o.Members = append(o.Members, wire.Member{ID: "m9", Alive: true, Stalls: 100})
+			})
+		}},
 		"no NTP": {warning, "clock", "chrony", func(p *patient) {
 			p.host.Synced = func() (bool, error) { return false, nil }
 		}},

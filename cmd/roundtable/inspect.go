@@ -23,7 +23,8 @@ for the next lease, and earlier leases.
 
 The holder extends the lease one slot at a time. The reserve is the safety margin by which it
 extends earlier than strictly needed. It is one slot, and one more for each that the setting slots
-has above 4. Each 500 ms of reserve adds one slot to the cost of a failure within our window.`,
+has above 4. Without a fit standby, or in maintenance, it is as long as that setting. Each 500 ms of
+reserve adds one slot to the cost of a failure within our window.`,
 		Example: "roundtable lease",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		return get(cmd.Context(), con, cl.Lease, view.Lease)

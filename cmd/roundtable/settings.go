@@ -113,13 +113,13 @@ func configSetCommand() *cobra.Command {
 
   producers    the accounts that the cluster signs for, separated by commas; change them in every
                member's config.toml first
-  slots        the limit of the reserve; each slot above 4 also adds one to the usual reserve
-  fixed_lease  true or false: whether the lease always reaches that limit
+  slots        4 to 14: how far the lease may reach; each slot above 4 adds one to the reserve
+  fixed_lease  true or false: whether the lease always reaches that far
   chain_id     the chain that the cluster is bound to
 
-A larger reserve outlasts longer stalls, but each slot of it is lost in a failover. A fixed lease
-always reaches "slots" ahead, and loses the most on hosts that stall. Change chain_id after a first
-start with the wrong data; at least one node must be on the new chain.
+A larger reserve helps if several disks stall at once, but each slot of it is lost in a failover. A
+fixed lease loses the most on hosts that stall. Change chain_id after a first start with the wrong
+data; at least one node must be on the new chain.
 
 --overlay sets config.ini lines for every node. They override each node's own template, and a
 rollout applies them to one node after another. With --take-over, production moves after a rollout
@@ -127,7 +127,7 @@ to the member whose node was restarted last.
 
 Only a change of the overlay takes time. With --wait, the exit code is 0 once every node runs with
 the new overlay, and 1 if the rollout fails or cannot start.`,
-		Example: "roundtable config set slots=6\nroundtable config set fixed_lease=true\n" +
+		Example: "roundtable config set slots=5\n" +
 			"roundtable config set producers=alice,bob\n" +
 			"roundtable config set --overlay overlay.ini --wait\nroundtable config set --take-over=false",
 		ValidArgs: []string{"producers=", "slots=", "fixed_lease=", "chain_id="},

@@ -178,26 +178,34 @@ func (e *exam) checkClock() {
 	}
 }
 
-// maxStalls is the number of stalls a day from which some cost slots in spite of the reserve.
-const maxStalls = 2000
+// maxStalls is the number of stalls a day from which a cluster loses more slots to them than a plain nodeos.
+const maxStalls = 100
 
-// checkStalls judges the hosts by the delays that the holder has met, which a short measurement would miss.
+// checkStalls judges the hosts by the delays that the members have met, which a short measurement would miss. A stall
+// often moves the lease, so the holder's count alone would hide the host that is at fault.
 func (e *exam) checkStalls() {
 	if e.cluster == nil || e.cluster.NoProducer || e.cluster.Lease.Reserve == nil {
 		return
 	}
-	l, lease := e.about("stalls", ""), e.cluster.Lease
-	const count = "the holder %s was delayed by 0.7 s or more %d times in the last day"
-	switch r := lease.Reserve; {
-	case r.Fixed: // it does not report them
-	case r.Ms == nil:
-		l.unknown("%s", r.Reason)
-	case r.Stalls >= maxStalls:
+	l, r := e.about("stalls", ""), e.cluster.Lease.Reserve
+	worst, stalls := e.cluster.Lease.Holder, r.Stalls // an older member reports them only as the holder
+	for _, m := range e.cluster.Members {
+		if m.Stalls > stalls {
+			worst, stalls = m.ID, m.Stalls
+		}
+	}
+	const count = "%s has the most delays of 0.7 s or more: %d in the last day"
+	switch {
+	case stalls >= maxStalls:
 		l.warn("give each member dedicated CPU cores and a local SSD for its home, and look for packet loss between them; "+
 			"if several disks stall at once, as on shared storage, add a slot of reserve: roundtable config set slots=5",
-			count+", which costs slots", lease.Holder, r.Stalls)
+			count+", which costs slots", worst, stalls)
+	case stalls > 0:
+		l.ok(count+" (limit %d a day)", worst, stalls, maxStalls)
+	case r.Ms == nil || r.Cause == wire.ReserveOlderMember:
+		l.unknown("%s", r.Reason)
 	default:
-		l.ok(count+" (limit %d)", lease.Holder, r.Stalls, maxStalls)
+		l.ok("no member has reported a delay of 0.7 s or more in the last day")
 	}
 }
 
