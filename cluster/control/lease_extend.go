@@ -8,6 +8,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/internal/capability"
+	"roundtable/internal/leaseanswer"
 )
 
 // What a holder may sign is lost with it, so it asks for each slot as late as it can afford. Nothing in this file bears on
@@ -32,7 +33,8 @@ func planExtend(s *fsm.State, gate GateView, at time.Time, reserve time.Duration
 	if gate.Given >= now+aheadSlots { // blocks fill, so nodeos runs through its window: commit while it builds the next one
 		reach = max(reach, min(gate.Given+1+chain.Slot(reserve/slotTime), gate.Given.WindowLast()))
 	}
-	if ours(s, reach+1) && !ours(s, reach+2) { // the block before another producer's must not be late
+	// The block before another producer's must not be late. A constant reserve of a slot sees to that.
+	if early := leaseanswer.InUse(s) && reserve >= slotTime; !early && ours(s, reach+1) && !ours(s, reach+2) {
 		reach++
 	}
 	return throughGap(s, now, reach)

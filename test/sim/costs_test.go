@@ -172,6 +172,24 @@ func TestWhatAFaultCosts(t *testing.T) {
 	}
 }
 
+// Among other producers, a failure may come at the start or the end of our window.
+func TestWhatAKillCostsAmongProducers(t *testing.T) {
+	if raced || testing.Short() {
+		t.Skip("many runs")
+	}
+	world := apart(40 * time.Millisecond)
+	world.Producers = 2
+	for who, most := range map[string]int{"holder": 2, "leader": 0} {
+		kill := func(d dice) []step {
+			return []step{{After: d.between(3*time.Second, 15*time.Second), Kind: "kill", Who: who, For: span(4 * time.Second)}}
+		}
+		got := measure(t, world, kill, 100, most)
+		if t.Logf("%s: %v", who, got); got.worst() > most {
+			t.Errorf("%s: got %d missed slots at worst, want at most %d", who, got.worst(), most)
+		}
+	}
+}
+
 // The holder signs on by the leader's answers, and gives way if its own log stays behind [L19].
 func TestWhatAHungDiskCosts(t *testing.T) {
 	near := apart(40 * time.Millisecond)

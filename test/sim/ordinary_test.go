@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"roundtable/api/wire"
@@ -68,7 +69,9 @@ const warmUp = 30 * time.Second
 func (d day) inWorld(t *testing.T, story func(*world) error) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // see live
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(memory))
+	runtime.GC()
 	mathrand.Seed(int64(d.seed)) //nolint:staticcheck // the libraries use the global generator
 	s := apart(d.hosts.roundTrip)
 	s.Seed, s.Producers, s.Older = d.seed, d.producers, d.older
@@ -111,6 +114,10 @@ func (d day) live(w *world, r *dayResult) error {
 		err = errors.Join(err, d.fault(w))
 	}
 	for i := 0; i < seconds && err == nil; i++ {
+		if i%120 == 0 { // a collection at any other moment would reorder the goroutines
+			synctest.Wait()
+			runtime.GC()
+		}
 		d.hosts.disturb(w, noise)
 		w.later(time.Duration(noise.between(0, time.Second)), func() error {
 			r.exposed += float64(w.exposedSlots()) / float64(seconds)
