@@ -64,10 +64,11 @@ func TestDenseNoise(t *testing.T) {
 		})
 	}
 	t.Run(poorHosts.name, func(t *testing.T) {
+		const seeds = 3 * noiseSeeds // on these hosts, the sums of eight differ by more than the two leases do
 		d := noisyDay(t, poorHosts.times(2), length)
-		got, plain := overSeeds(t, d, noiseSeeds, day.bareCluster), overSeeds(t, d, noiseSeeds, day.plain)
+		got, plain := overSeeds(t, d, seeds, day.bareCluster), overSeeds(t, d, seeds, day.plain)
 		d.older = true
-		learned := overSeeds(t, d, noiseSeeds, day.bareCluster)
+		learned := overSeeds(t, d, seeds, day.bareCluster)
 		if t.Logf("cluster: %v; plain: %v; learned reserve: %v", got, plain, learned); got.slots() >= learned.slots() {
 			t.Errorf("got %d missed slots, want fewer than the %d with a learned reserve", got.slots(), learned.slots())
 		}
