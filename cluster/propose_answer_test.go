@@ -47,7 +47,7 @@ func (w *leasedWorld) extendBesideStalls(wantAnswered bool, stalled ...string) e
 	}
 	answer, _ := holder.AnsweredLease()
 	if answered := answer.Last == extend.Last; answered != wantAnswered || (err == nil) != wantAnswered {
-		return fmt.Errorf("got the answer %+v and the error %w; want it extended: %v", answer, err, wantAnswered)
+		return errors.Join(fmt.Errorf("got the answer %+v, want it extended: %v", answer, wantAnswered), err)
 	}
 	return nil
 }

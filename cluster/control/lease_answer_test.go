@@ -69,6 +69,15 @@ type permitRecorder struct {
 
 func (g *permitRecorder) Permit(_ uint64, _, last chain.Slot) { g.last = last }
 
+func TestTheEndOfAWindowRisksNoThirdSlot(t *testing.T) {
+	e, _ := newAnswered(t, func(s *fsm.State) { s.Round.Schedule = []string{"x", "y", "bp"} }) // our window is 96..107
+	for gate, want := range map[GateView]chain.Slot{{Given: 104}: 105, {Given: 105}: 112, {Wanted: 106}: 112} {
+		if got := planExtend(e.group.State, gate, timeOf(104), slotTime); got != want {
+			t.Errorf("given %d, wanted %d: got slot %d, want %d", gate.Given, gate.Wanted, got, want)
+		}
+	}
+}
+
 func TestTheReserveIsConstant(t *testing.T) {
 	for slots, want := range map[uint64]int64{fsm.DefaultSlots: 500, 5: 1000} {
 		e, _ := newAnswered(t, func(s *fsm.State) { s.Cluster.Slots = slots })

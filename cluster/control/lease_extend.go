@@ -33,9 +33,12 @@ func planExtend(s *fsm.State, gate GateView, at time.Time, reserve time.Duration
 	if gate.Given >= now+aheadSlots { // blocks fill, so nodeos runs through its window: commit while it builds the next one
 		reach = max(reach, min(gate.Given+1+chain.Slot(reserve/slotTime), gate.Given.WindowLast()))
 	}
-	// The block before another producer's must not be late, so its slot is taken early. But a third unsigned slot would
-	// raise the cost of a failure, which only a learned reserve may do.
-	if ours(s, reach+1) && !ours(s, reach+2) && (gate.Given >= reach-1 || !leaseanswer.InUse(s)) {
+	// The block before another producer's must not be late, so a window's last two slots are taken together. With a
+	// constant reserve they wait for the signature before them, or a failure would cost three.
+	if ours(s, reach+1) && !ours(s, reach+2) {
+		if leaseanswer.InUse(s) && reserve >= slotTime && max(gate.Given+1, gate.Wanted) < reach {
+			return min(reach-1, now+fsm.MaxLease)
+		}
 		reach++
 	}
 	return throughGap(s, now, reach)

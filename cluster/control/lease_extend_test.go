@@ -34,7 +34,7 @@ func TestPlanExtend(t *testing.T) {
 		{"but not into the next window, for which nodeos waits", alone, 100, 0, 0, GateView{Given: 107}, 107},
 		{"a wanted slot beyond belief is bounded", alone, 100, 0, 0, GateView{Wanted: 1000}, 116},
 		{"within our window", shared, 104, 0, 0, GateView{}, 105},
-		{"its last two slots together, and those of others", shared, 105, 0, 0, GateView{Given: 105}, 113},
+		{"its last two slots together, and those of others", shared, 105, 0, 0, GateView{}, 113},
 		{"between our windows", shared, 110, 0, 0, GateView{}, 118},
 		{"up to our next one", shared, 130, 0, 0, GateView{}, 131},
 		{"and into it slot by slot", shared, 131, 0, 0, GateView{}, 132},

@@ -50,7 +50,7 @@ var _ = register(
 		"now+ahead && !ours(s, reach+1)", "now+ahead", "TestPlanExtend",
 		"its death costs 4 or 5 slots"),
 	inControl(slotBySlot, "holder: asks for the last slot of a window on its own", "lease_extend.go",
-		"if ours(s, reach+1) && !ours(s, reach+2) &&", "if false &&", "TestPlanExtend",
+		"if ours(s, reach+1) && !ours(s, reach+2) {", "if false {", "TestPlanExtend",
 		"an election delays that block until the next producer has built without it"),
 	inControl(slotBySlot, "holder: ignores the slot that nodeos waits for", "lease_extend.go",
 		"max(slotAt(at.Add(reserve))+1, gate.Wanted)", "slotAt(at.Add(reserve)) + 1", "TestPlanExtend",
