@@ -46,7 +46,9 @@ var fastTier = []suite{
 	}}}},
 	{"core", []step{
 		{extra: true, flags: "-short", tests: []selection{{packages: "test/sim test/mutation"}}},
-		{exact: true, tests: []selection{{packages: "test/sim", names: "Repeats Seeds PutBackSeeds Schedules What.*Costs.*"}}},
+		{exact: true, tests: []selection{
+			{packages: "test/sim", names: "Repeats Seeds PutBackSeeds Schedules What.*Costs.*"},
+		}},
 		{exact: true, tests: []selection{{packages: "test/sim", names: "OrdinaryDay NeighborsMoveNothing OptionalWork.*"}}},
 		{tests: []selection{{packages: "fsm/... test/wiring"}}},
 		{extra: true, flags: "-race -short", env: withRace, tests: []selection{{packages: "cluster/... node/gate"}}},

@@ -43,13 +43,19 @@ func (results dayResults) slots() (sum int) {
 	return sum
 }
 
+func (results dayResults) failovers() (sum int) {
+	for _, r := range results {
+		sum += r.failovers
+	}
+	return sum
+}
+
 func (results dayResults) String() string {
 	var slots []int
-	failovers := 0
 	for _, r := range results {
-		slots, failovers = append(slots, r.slots), failovers+r.failovers
+		slots = append(slots, r.slots)
 	}
-	return fmt.Sprintf("%d slots %v and %d failovers", results.slots(), slots, failovers)
+	return fmt.Sprintf("%d slots %v and %d failovers", results.slots(), slots, results.failovers())
 }
 
 func TestDenseNoise(t *testing.T) {

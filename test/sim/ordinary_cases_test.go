@@ -59,6 +59,9 @@ func TestOrdinaryDay(t *testing.T) {
 		if t.Logf("cluster: %v; plain: %v", got, plain); got.slots() > plain.slots() {
 			t.Errorf("got %d missed slots, want at most the plain nodeos' %d", got.slots(), plain.slots())
 		}
+		if got.failovers() > 5 { // there are about 2, and 13 without the reserve
+			t.Errorf("got %d failovers, want at most 5", got.failovers())
+		}
 	})
 }
 
