@@ -40,11 +40,7 @@ func (s *Snapshot) checkService(alerts *Alerts) {
 	}
 	s.checkOldHeads(alerts)
 	if !s.checkElections(alerts) && s.Leaderless() {
-		headline := "the members have no leader"
-		if len(s.State.Members) == 0 { // without a state, this member cannot speak for the others
-			headline = "this member knows no leader"
-		}
-		alerts.Add("management_stopped", "%s", headline).
+		alerts.Add("management_stopped", "the members have no leader").
 			Detail(": their nodes keep serving, but operations and jobs wait until a majority reach each other")
 	}
 }
