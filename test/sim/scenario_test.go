@@ -70,7 +70,7 @@ func (w *world) signersDuring(d time.Duration) (map[string]int, error) {
 			continue
 		}
 		by := w.peers.by(slot)
-		if len(by) == 0 {
+		if len(by) == 0 && slot < chain.SlotAt(time.Now().UnixMilli()) { // a slow clock may still sign the current one
 			count[""]++
 		}
 		for _, id := range by {
