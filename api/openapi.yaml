@@ -1081,7 +1081,7 @@ paths:
         worker's first report on that work. Without a key, that work is handed out again after `silence_ms`. A member
         that is stopping ends the wait with 204.
       parameters:
-        - {name: wait, in: query, description: "Time to wait for work, such as 20s (Go duration, maximum 1h)", schema: {type: string}}
+        - {name: wait, in: query, description: "Time to wait for work, such as 20s (maximum 1h)", schema: {type: string}}
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ClaimRequest"}}}}
       responses:
@@ -1480,7 +1480,7 @@ components:
     backup: {name: id, in: path, required: true, description: Backup ID, schema: {type: string}}
     plan: {name: id, in: path, required: true, description: Plan ID, schema: {type: string}}
     job: {name: id, in: path, required: true, description: Name of the job, schema: {type: string}}
-    wait: {name: wait, in: query, description: "Time to wait for completion, such as 30s (Go duration, maximum 1h)", schema: {type: string}}
+    wait: {name: wait, in: query, description: "Time to wait for completion, such as 30s (maximum 1h)", schema: {type: string}}
     sync: {name: sync, in: query, description: "`true` waits up to an hour for completion and returns 500 unless successful", schema: {type: string, enum: ["true", "false"]}}
     idempotencyKey: {name: Idempotency-Key, in: header, description: "1 to 100 printable ASCII characters, such as a UUID", schema: {type: string, maxLength: 100}}
   responses:
@@ -2901,7 +2901,7 @@ components:
       properties:
         name: {type: string, pattern: '^[a-zA-Z0-9][a-zA-Z0-9._-]{0,62}$'}
         role: {type: string, enum: [read, operate, admin, worker]}
-        ttl: {type: string, description: "Lifetime as a Go duration, such as 2160h, at least 1m; empty: unlimited"}
+        ttl: {type: string, description: "Lifetime, such as 90d, at least 1m; empty: unlimited"}
     NewToken:
       type: object
       required: [id, name, role, token, expires]

@@ -12,6 +12,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/duration"
 )
 
 // Request is an admitted request. Its context carries the client's name, which the history records with each change.
@@ -79,7 +80,7 @@ func (r *Request) Wait() (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
-	wait, err := time.ParseDuration(text)
+	wait, err := duration.Parse(text)
 	if err != nil || wait <= 0 || wait > maxWait {
 		return 0, badInput("such as ?wait=30s", "wait must be a duration up to %s, not %.32q", maxWait, text)
 	}

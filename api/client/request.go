@@ -20,6 +20,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/clock"
+	"roundtable/internal/duration"
 )
 
 const (
@@ -91,7 +92,7 @@ func (c *Client) newRequest(method, path string, body any, opts []Option) (*requ
 		r.hedge = yieldHedge
 	}
 	r.timeout = cmp.Or(c.cfg.Timeout, r.timeout)
-	if wait, err := time.ParseDuration(u.Query().Get("wait")); err == nil && wait > 0 {
+	if wait, err := duration.Parse(u.Query().Get("wait")); err == nil && wait > 0 {
 		r.timeout += wait
 		r.hedge += wait
 	}

@@ -116,8 +116,8 @@ the drill.
 	f := c.Flags()
 	f.IntVar(&p.Runs, "runs", 10, "number of runs")
 	f.IntVar(&p.Only, "only", 0, "repeat only the run with this number")
-	f.DurationVar(&p.Length, "length", 0, "fault duration (default: random)")
-	f.DurationVar(&p.Longest, "longest", 0, "maximum fault duration (default: no cap)")
+	durationVar(f, &p.Length, "length", 0, "fault duration (default: random)")
+	durationVar(f, &p.Longest, "longest", 0, "maximum fault duration (default: no cap)")
 	f.IntVar(&p.Parallel, "parallel", 1, "number of clusters that share the runs, in parallel")
 	f.BoolVar(&p.Baselines, "baselines", false, "compare with conventional setups")
 	f.BoolVar(&p.InWindow, "in-window", false,
@@ -235,7 +235,7 @@ func clusterFlags(c *cobra.Command, o *drill.Options) {
 	f.StringVar(&o.NodeosNext, "nodeos-next", "",
 		"nodeos binary to upgrade to (default: another simulator version, or the same nodeos under a new tag)")
 	f.BoolVar(&o.Secure, "tls", false, "use TLS, tokens and encrypted gossip, as in production")
-	f.DurationVar(&o.Latency, "latency", 0, "one-way latency between members")
+	durationVar(f, &o.Latency, "latency", 0, "one-way latency between members")
 	f.StringVar(&o.LogLevel, "log-level", "info", "manager log level: debug, info, warn, error")
 }
 

@@ -56,8 +56,8 @@ is 1 otherwise, and 2 for a usage error. Missed slots and failovers do not affec
 		},
 	}
 	f := c.Flags()
-	f.DurationVar(&p.Length, "for", 10*time.Minute, "how long to run")
-	f.DurationVar(&p.Every, "every", time.Minute, "time between progress lines")
+	durationVar(f, &p.Length, "for", 10*time.Minute, "how long to run")
+	durationVar(f, &p.Every, "every", time.Minute, "time between progress lines")
 	f.StringVar(&file, "json", "", "write a JSON report to this file")
 	clusterFlags(c, &p.Sandbox)
 	return c

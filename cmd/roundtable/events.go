@@ -17,6 +17,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/duration"
 )
 
 // eventFilter selects events by --since and --kind.
@@ -54,14 +55,13 @@ func parseFilter(from, kind string, now time.Time) (eventFilter, error) {
 			return w, nil
 		}
 	}
-	text, err := apiDuration("--since", from)
-	if err != nil {
+	length, err := duration.Parse(from)
+	if err != nil || length <= 0 {
 		return w, exit.Usagef("such as 1h, 3d, 2026-11-21, 2026-11-21T12:00:00Z, or the id of an event such as 1520.1",
 			"--since %q is neither a time nor an event id", from)
 	}
-	length, err := time.ParseDuration(text)
 	w.from = now.Add(-length)
-	return w, err
+	return w, nil
 }
 
 // fetchHistory returns all events or incidents, newest first, both decoded and as received.

@@ -65,7 +65,7 @@ and the kill cost at most 2 slots (7 with --fixed-lease).
 	sandboxFlags(c, &o)
 	c.Flags().IntVar(&o.Readers, "readers", 0, "number of additional members that serve blocks as files and over gRPC")
 	c.Flags().BoolVar(&demo, "demo", false, "demonstrate handoffs and a failover, then exit")
-	c.Flags().DurationVar(&idle, "bench-idle", 0, "measure an idle manager's resource use for this long, then exit")
-	c.Flags().DurationVar(&length, "for", 0, "how long to run (default: until Ctrl-C)")
+	durationVar(c.Flags(), &idle, "bench-idle", 0, "measure an idle manager's resource use for this long, then exit")
+	durationVar(c.Flags(), &length, "for", 0, "how long to run (default: until Ctrl-C)")
 	return c
 }

@@ -30,7 +30,7 @@ const pollInterval = 150 * time.Millisecond
 // withWait adds --wait and --timeout to a command whose change takes time.
 func withWait(cmd *cobra.Command, timeout time.Duration) *cobra.Command {
 	cmd.Flags().Bool("wait", false, "show progress until done; the exit code reports the result")
-	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "how long to wait; the operation continues after a timeout")
+	durationVar(cmd.Flags(), &timeout, "timeout", timeout, "how long to wait; the operation continues after a timeout")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if timeout <= 0 {
 			return exit.Usagef("such as --timeout 30s", "--timeout must be more than 0, not %s", timeout)
