@@ -9,6 +9,7 @@ import (
 
 	"roundtable/durable"
 	"roundtable/internal/nodeargs"
+	"roundtable/internal/textlimit"
 	"roundtable/textfile"
 )
 
@@ -50,7 +51,7 @@ func (r *Record) guarded() (bool, error) {
 	if r.Config == "" {
 		return true, nil
 	}
-	text, err := os.ReadFile(r.Config)
+	text, err := textlimit.ReadFile(r.Config)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}

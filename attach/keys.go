@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
+	"roundtable/internal/textlimit"
 	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/node/k1"
@@ -77,7 +77,7 @@ func (p *Plan) chooseSigner(ctx context.Context, keyFile string) error {
 const keyFileHint = "pass the producer's private key in a file with mode 0600: --key-file FILE"
 
 func (s *Settings) addKeyFile(file string) error {
-	text, err := os.ReadFile(file)
+	text, err := textlimit.ReadFile(file)
 	if err != nil {
 		return &Problem{"--key-file: " + err.Error(), keyFileHint}
 	}

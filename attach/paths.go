@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"roundtable/internal/nodedirs"
+	"roundtable/internal/textlimit"
 	"roundtable/node"
 	"roundtable/node/running"
 	"roundtable/textfile"
@@ -90,7 +91,7 @@ func (p *Plan) readFeatures() error {
 		if filepath.Ext(e.Name()) != ".json" || e.IsDir() {
 			continue
 		}
-		if p.features[e.Name()], err = os.ReadFile(filepath.Join(dir, e.Name())); err != nil {
+		if p.features[e.Name()], err = textlimit.ReadFile(filepath.Join(dir, e.Name())); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"roundtable/durable"
 	"roundtable/internal/fsutil"
+	"roundtable/internal/textlimit"
 	"roundtable/node/running"
 )
 
@@ -100,7 +101,7 @@ type Manager struct {
 
 // ReadRecord reads the record of a home; fs.ErrNotExist if it has none.
 func ReadRecord(home string) (*Record, error) {
-	text, err := os.ReadFile(filepath.Join(home, RecordName))
+	text, err := textlimit.ReadFile(filepath.Join(home, RecordName))
 	if err != nil {
 		return nil, err
 	}

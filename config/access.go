@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"roundtable/internal/hint"
+	"roundtable/internal/textlimit"
 	"roundtable/security"
 	"roundtable/textfile"
 )
@@ -71,10 +72,14 @@ func (c *Config) opened(path string) []*security.OpenError {
 
 func (c *Config) tolerated(o *security.OpenError) bool { return o.Volume && o.Path == c.Manager.Home }
 
-// checkTemplate refuses a template with a private key in it that other users may read.
+// checkTemplate refuses a template that is too large, or that has a private key and that other users may read.
 func (c *Config) checkTemplate(found *problems) {
 	const key = "node.config_template"
 	text, err := textfile.Read(c.Node.ConfigTemplate)
+	if errors.Is(err, textlimit.ErrTooLarge) {
+		message, fix := hint.Split(err)
+		found.add(c, key, fix, "%s", message)
+	}
 	if err != nil || !bytes.Contains(text, []byte("=KEY:")) {
 		return // an unreadable file is reported elsewhere
 	}
@@ -86,5 +91,5 @@ func (c *Config) checkTemplate(found *problems) {
 
 // notPrivate is the error for a secret file that other users may read.
 func notPrivate(file string, mode fs.FileMode) error {
-	return hint.Withf(fmt.Errorf("others may read %s, mode %04o", file, mode.Perm()), "chmod 600 %s", file)
+	return hint.Withf(fmt.Errorf("others may read %s, mode %04o", file, mode.Perm()), "chmod 600 %s", hint.Quote(file))
 }

@@ -314,11 +314,7 @@ func ReadKey(file string) (string, error) {
 	if info.Mode().Perm()&0o077 != 0 {
 		return "", notPrivate(file, info.Mode())
 	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return "", err
-	}
-	text, err = textfile.Decode(text)
+	text, err := textfile.Read(file)
 	return string(text), err
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
+	"roundtable/internal/textlimit"
 	"roundtable/textfile"
 )
 
@@ -33,9 +34,10 @@ func Load(file string, environ []string, flags map[string]string) (*Config, erro
 	case err != nil:
 		return nil, &Problem{File: file, Message: err.Error(), Hint: "the file must be readable by the user that runs roundtable"}
 	case info.Size() > maxFile:
-		return nil, &Problem{File: file, Message: fmt.Sprintf("%d bytes are too many for a configuration file", info.Size()), Hint: "is it the right file?"}
+		return nil, &Problem{File: file, Message: fmt.Sprintf("it is larger than %d MiB", maxFile>>20),
+			Hint: "is it the right file?"}
 	}
-	text, err := os.ReadFile(file)
+	text, err := textlimit.ReadFile(file)
 	if err != nil {
 		return nil, &Problem{File: file, Message: err.Error(), Hint: "the file must be readable by the user that runs roundtable"}
 	}
@@ -58,7 +60,7 @@ func Parse(file string, text []byte, environ []string, flags map[string]string) 
 		return nil, &Problem{File: file, Message: err.Error(), Hint: "the file must be UTF-8 text"}
 	}
 	var doc map[string]any
-	if err := toml.Unmarshal(text, &doc); err != nil {
+	if err := textlimit.UnmarshalTOML(text, &doc); err != nil {
 		p := &Problem{File: file, Message: strings.TrimPrefix(err.Error(), "toml: "), Hint: "the file must be TOML: key = value lines under [section] headings"}
 		var at *toml.DecodeError
 		if errors.As(err, &at) {
@@ -171,7 +173,7 @@ func (c *Config) parse(key, value, origin string, found *problems) {
 	c.origin[key] = origin
 	if _, ok := tableOf(f.value.Type()); ok {
 		var doc struct{ V any }
-		if err := toml.Unmarshal([]byte("V = "+value), &doc); err != nil {
+		if err := textlimit.UnmarshalTOML([]byte("V = "+value), &doc); err != nil {
 			*found = append(*found, &Problem{File: origin, Key: key, Message: "is not valid TOML", Hint: `such as { NAME = { url = "file:///folder" } }`})
 			return
 		}

@@ -106,7 +106,7 @@ func readSecretURL(file, format string) (*url.URL, error) {
 	case err != nil:
 		return nil, err
 	case !info.Mode().IsRegular() || info.Size() > maxWebhookFile:
-		return nil, fmt.Errorf("%s is not a file with a URL", file)
+		return nil, fmt.Errorf("%s is not a file with a URL, of at most %d KiB", file, maxWebhookFile>>10)
 	case info.Mode().Perm()&0o077 != 0:
 		return nil, notPrivate(file, info.Mode())
 	}

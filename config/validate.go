@@ -18,6 +18,7 @@ import (
 
 	"roundtable/internal/authority"
 	"roundtable/internal/chainname"
+	"roundtable/internal/hint"
 	"roundtable/node"
 	"roundtable/node/options"
 	"roundtable/node/versions"
@@ -418,7 +419,7 @@ func (c *Config) readable(found *problems, key, file string, private bool) {
 	case !info.Mode().IsRegular():
 		found.add(c, key, "name a file", "%s is not a file", file)
 	case private && info.Mode().Perm()&0o077 != 0:
-		found.add(c, key, "chmod 600 "+file, "others may read %s (mode %04o)", file, info.Mode().Perm())
+		found.add(c, key, "chmod 600 "+hint.Quote(file), "others may read %s (mode %04o)", file, info.Mode().Perm())
 	}
 }
 

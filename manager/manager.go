@@ -204,7 +204,7 @@ func (m *manager) checkConfig(context.Context) error {
 	c := m.cfg
 	if err := c.OpenVolume(); err != nil {
 		m.log.Warn("the home is a volume that other users of this machine can change", logkey.Err, err, "hint",
-			"on a host with other users: chmod go-w "+c.Manager.Home)
+			"on a host with other users: chmod go-w "+hint.Quote(c.Manager.Home))
 	}
 	if c.Node.Fence == "pause" && c.MaySign() {
 		return hint.New(`manager: node.fence = "pause" is not available in this version`,

@@ -15,6 +15,7 @@ import (
 	"roundtable/clock"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
+	"roundtable/internal/textlimit"
 	"roundtable/logkey"
 	"roundtable/node"
 	"roundtable/node/options"
@@ -60,8 +61,8 @@ func (m *manager) hasCAKey() *bool {
 	if m.cfg.Plain() || !m.cfg.TLS.Renew {
 		return nil
 	}
-	key, keyErr := os.ReadFile(m.cfg.TLS.CAKey)
-	bundle, bundleErr := os.ReadFile(m.cfg.TLS.CA)
+	key, keyErr := textlimit.ReadFile(m.cfg.TLS.CAKey)
+	bundle, bundleErr := textlimit.ReadFile(m.cfg.TLS.CA)
 	_, err := security.LoadCA(bundle, key)
 	return new(errors.Join(keyErr, bundleErr, err) == nil)
 }

@@ -13,6 +13,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 )
 
 // tokensFile holds the hashed first tokens from init until the founder has added them to the cluster's state.
@@ -92,7 +93,8 @@ func (m *manager) propose(ctx context.Context, list []fsm.Token) bool {
 			list = list[1:]
 			continue
 		case errors.As(err, &refusal):
-			m.log.Error("the first tokens are refused; the manager's own socket needs none", "err", err, "hint", "move "+tokensFile+" away and make others: roundtable token create --home "+m.cfg.Manager.Home)
+			m.log.Error("the first tokens are refused; the manager's own socket needs none", "err", err, "hint",
+				"move "+tokensFile+" away and make others: roundtable token create --home "+hint.Quote(m.cfg.Manager.Home))
 			return false
 		case err.Error() != last && ctx.Err() == nil:
 			last = err.Error()

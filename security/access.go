@@ -14,6 +14,7 @@ import (
 
 	"roundtable/durable"
 	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
 )
 
 // OpenError reports that users other than its owner and root have access to a file.
@@ -59,7 +60,10 @@ func OpenToWriters(path string) (open []*OpenError) {
 		if shared = mode.IsDir() && mode&fs.ModeSticky != 0; shared {
 			return nil
 		}
-		open = append(open, &OpenError{Path: at, Mode: mode, Hint: "chmod go-w " + at, Volume: mode.IsDir() && int(ownerOf(info)) != os.Geteuid() && isMountPoint(at) && !inService()})
+		open = append(open, &OpenError{
+			Path: at, Mode: mode, Hint: "chmod go-w " + hint.Quote(at),
+			Volume: mode.IsDir() && int(ownerOf(info)) != os.Geteuid() && isMountPoint(at) && !inService(),
+		})
 		return nil
 	})
 	return open
@@ -72,7 +76,7 @@ func ClosedToReaders(file string) error {
 	if err != nil || !info.Mode().IsRegular() || !othersHave(file, info, mayRead) {
 		return err
 	}
-	return &OpenError{Path: file, Mode: info.Mode(), Reads: true, Hint: "chmod 600 " + file}
+	return &OpenError{Path: file, Mode: info.Mode(), Reads: true, Hint: "chmod 600 " + hint.Quote(file)}
 }
 
 // othersHave reports whether a user other than root, the owner and this process's user has a permission on a file. It

@@ -17,6 +17,7 @@ import (
 
 	"roundtable/durable"
 	"roundtable/internal/fsutil"
+	"roundtable/internal/textlimit"
 )
 
 // Files holds the paths of a member's files. CAKey exists on the member that founded the cluster, and wherever the
@@ -81,7 +82,7 @@ func (m *credentials) leaf() *x509.Certificate { return m.pair.Leaf }
 func (f Files) read() (*credentials, error) {
 	m := &credentials{}
 	for i, file := range []string{f.CA, f.Cert, f.Key} {
-		b, err := os.ReadFile(file)
+		b, err := textlimit.ReadFile(file)
 		if err != nil {
 			return nil, fmt.Errorf("security: %w", err)
 		}
@@ -89,7 +90,7 @@ func (f Files) read() (*credentials, error) {
 	}
 	pair, err := tls.X509KeyPair(m.text[1], m.text[2])
 	if err != nil {
-		if b, missing := os.ReadFile(f.nextKey()); missing == nil {
+		if b, missing := textlimit.ReadFile(f.nextKey()); missing == nil {
 			if pair, err = tls.X509KeyPair(m.text[1], b); err == nil {
 				m.text[2] = b
 				if err := os.Rename(f.nextKey(), f.Key); err != nil {
@@ -214,14 +215,14 @@ func (f Files) lock() (unlock func(), err error) {
 
 // ca loads the CA with its key, and the bundle of trusted CAs.
 func (f Files) ca() (ca *CA, bundle []byte, err error) {
-	key, err := os.ReadFile(f.CAKey)
+	key, err := textlimit.ReadFile(f.CAKey)
 	if errors.Is(err, fs.ErrNotExist) || f.CAKey == "" {
 		return nil, nil, ErrNoCA
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("security: %w", err)
 	}
-	if bundle, err = os.ReadFile(f.CA); err != nil {
+	if bundle, err = textlimit.ReadFile(f.CA); err != nil {
 		return nil, nil, fmt.Errorf("security: %w", err)
 	}
 	ca, err = LoadCA(bundle, key)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"roundtable/durable"
+	"roundtable/internal/textlimit"
 )
 
 // Found creates a cluster's CA and gossip key in the home of its first member, and returns the CA and the content of
@@ -103,7 +104,7 @@ func (f Files) Put(issued Issued, gossipKey []byte) error {
 
 // readOrCreate reads a file, creating it if it is missing.
 func readOrCreate(file string, make func() ([]byte, error)) ([]byte, error) {
-	switch b, err := os.ReadFile(file); {
+	switch b, err := textlimit.ReadFile(file); {
 	case err == nil:
 		return b, nil
 	case !errors.Is(err, fs.ErrNotExist):

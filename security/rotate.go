@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"roundtable/durable"
+	"roundtable/internal/textlimit"
 )
 
 // A cluster rotates its CA in three steps, during which any two members can always connect. NewCA makes one member
@@ -32,7 +33,7 @@ func (f Files) LastCA() string {
 // NewCA generates the next CA alongside the signing one, and adds it to this member's trusted CAs. It is idempotent,
 // and does not need the old key, which may be lost.
 func (f Files) NewCA(cluster string, now time.Time) error {
-	bundle, err := os.ReadFile(f.CA)
+	bundle, err := textlimit.ReadFile(f.CA)
 	if err != nil {
 		return fmt.Errorf("security: %w", err)
 	}
@@ -65,21 +66,21 @@ func (f Files) NewCA(cluster string, now time.Time) error {
 
 // UseCA makes the next CA the signing one. The previous CA's key is kept next to it.
 func (f Files) UseCA() error {
-	next, err := os.ReadFile(f.nextCA())
+	next, err := textlimit.ReadFile(f.nextCA())
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("security: there is no next CA: %s", f.nextCA())
 	}
 	if err != nil {
 		return fmt.Errorf("security: %w", err)
 	}
-	bundle, err := os.ReadFile(f.CA)
+	bundle, err := textlimit.ReadFile(f.CA)
 	if err != nil {
 		return fmt.Errorf("security: %w", err)
 	}
 	if _, err := LoadCA(bundle, next); err != nil {
 		return err
 	}
-	last, err := os.ReadFile(f.CAKey)
+	last, err := textlimit.ReadFile(f.CAKey)
 	if err == nil {
 		err = durable.Write(f.lastCA(), last)
 	}

@@ -7,8 +7,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"os"
 	"unicode/utf16"
+
+	"roundtable/internal/textlimit"
 )
 
 // ErrEncoding means that a file's first bytes indicate no known encoding. It contains none of the file's text.
@@ -34,9 +35,9 @@ func Decode(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// Read reads and decodes a file written by a person.
+// Read reads and decodes a file written by a person. It refuses one of more than 16 MiB.
 func Read(file string) ([]byte, error) {
-	text, err := os.ReadFile(file)
+	text, err := textlimit.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}

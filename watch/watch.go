@@ -19,6 +19,7 @@ import (
 	"github.com/fsnotify/fsnotify"
 
 	"roundtable/clock"
+	"roundtable/internal/textlimit"
 )
 
 const (
@@ -128,7 +129,7 @@ func sum(path string) string {
 	}
 	var b []byte
 	if err == nil {
-		b, err = os.ReadFile(path)
+		b, err = textlimit.ReadFile(path)
 	}
 	if err != nil {
 		return "error: " + reason(err).Error()

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"roundtable/internal/hint"
 	"roundtable/textfile"
 )
 
@@ -38,7 +39,9 @@ func ReadEnv(path string) ([]string, error) {
 	case !info.Mode().IsRegular():
 		return nil, problem(BadEnv, errors.New("it is not a regular file"), "%s", path)
 	case info.Mode().Perm()&0o077 != 0:
-		return nil, &Problem{Code: BadEnv, Message: path, Hint: "chmod 600 " + path, Err: errors.New("other users may read it")}
+		return nil, &Problem{
+			Code: BadEnv, Message: path, Hint: "chmod 600 " + hint.Quote(path), Err: errors.New("other users may read it"),
+		}
 	case ok && s.Uid != 0 && int(s.Uid) != os.Geteuid():
 		return nil, &Problem{Code: BadEnv, Message: path, Hint: "chown it to the user that roundtable runs as",
 			Err: errors.New("it belongs to another user")}

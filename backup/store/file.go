@@ -21,6 +21,7 @@ import (
 	"roundtable/backup"
 	"roundtable/durable"
 	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
 )
 
 // unfinished is the folder, within the store, of files being written. They are renamed once they are complete and
@@ -372,7 +373,8 @@ func (f *folder) diagnose(err error) verdict {
 	}
 	switch {
 	case errors.Is(err, errNoRoot), is(syscall.ENOTDIR):
-		return verdict{code: NoBucket, hint: "is the disk mounted? If the folder is new: mkdir -p " + f.root + ", or create_dir=true in the URL"}
+		return verdict{code: NoBucket, hint: "is the disk mounted? If the folder is new: mkdir -p " + hint.Quote(f.root) +
+			", or create_dir=true in the URL"}
 	case errors.Is(err, durable.ErrForeign):
 		return verdict{code: Permission, hint: "root must not write to another user's folder: run the command as the folder's owner"}
 	case errors.Is(err, errTooBig):

@@ -6,13 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
 
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
+
+	"roundtable/internal/textlimit"
 )
 
 // googleScope permits a token to read, write and delete objects.
@@ -34,7 +35,7 @@ func googleCredentials(ctx context.Context, env *environment) (*google.Credentia
 	if path == "" {
 		return google.FindDefaultCredentials(ctx, googleScope)
 	}
-	data, err := os.ReadFile(path)
+	data, err := textlimit.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}

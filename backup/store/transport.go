@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"sync/atomic"
 	"time"
 
 	"roundtable/download"
+	"roundtable/internal/textlimit"
 )
 
 // errStalled aborts a transfer without progress.
@@ -34,7 +34,7 @@ func newTransport(o Options, caFile string) (*transport, error) {
 	base.MaxIdleConnsPerHost = 32
 	base.DisableCompression = true // objects must arrive exactly as stored
 	if caFile != "" {
-		pem, err := os.ReadFile(caFile)
+		pem, err := textlimit.ReadFile(caFile)
 		if err != nil {
 			return nil, err
 		}

@@ -16,6 +16,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/target"
+	"roundtable/internal/hint"
 	"roundtable/security"
 )
 
@@ -92,7 +93,8 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 	}
 	if r.Step == attach.Kept {
 		con.printf("The cluster continues without this host, and the old node stays stopped.")
-		con.printf("To start it, run roundtable yield on a member, then here: roundtable detach --home %s", to)
+		con.printf("To start it, run roundtable yield on a member, then here: roundtable detach --home %s",
+			hint.Quote(to))
 		return nil
 	}
 	con.printf("The old node runs again, with its old configuration. The manager's home is kept: %s", to)

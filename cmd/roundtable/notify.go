@@ -10,6 +10,7 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/hint"
 	"roundtable/manager/announce"
 )
 
@@ -43,7 +44,7 @@ responses. The heartbeat is sent even if the cluster is not producing.`,
 		}
 		if owner, ok := ownerOf(home); ok && owner != os.Geteuid() { // the test must run with the manager's permissions
 			return exit.New(exit.Failed, home+" belongs to another user, which the manager runs as",
-				"sudo roundtable notify test --home "+home)
+				"sudo roundtable notify test --home "+hint.Quote(home))
 		}
 		c, err := loadConfig(home)
 		if err != nil {

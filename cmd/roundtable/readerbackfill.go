@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/textlimit"
 	"roundtable/node/reader"
 )
 
@@ -92,7 +92,7 @@ Kubernetes. Each needs the memory and the disk for a state of the chain.`,
 		if out == "" || !cmd.Flags().Changed("index") {
 			return exit.Usagef("add --out STORE and --index NUMBER", "a backfill needs a store and a range")
 		}
-		plan, err := os.ReadFile(args[0])
+		plan, err := textlimit.ReadFile(args[0])
 		if err != nil {
 			return exit.New(exit.Failed, err.Error(), "make the plan with: roundtable reader plan")
 		}
@@ -104,7 +104,7 @@ Kubernetes. Each needs the memory and the disk for a state of the chain.`,
 			return exit.From(exit.Usage, err)
 		}
 		if template != "" {
-			text, err := os.ReadFile(template)
+			text, err := textlimit.ReadFile(template)
 			if err != nil {
 				return exit.New(exit.Failed, err.Error(), "--nodeos-config names a file like nodeos' config.ini")
 			}

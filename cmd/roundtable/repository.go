@@ -60,10 +60,7 @@ func (f *directRepository) validate(cmd *cobra.Command, managerFlags ...string) 
 func (f directRepository) repository() (worker.Repository, error) {
 	r := worker.Repository{URL: f.url}
 	if f.keyFile != "" {
-		text, err := os.ReadFile(f.keyFile)
-		if err == nil {
-			text, err = textfile.Decode(text)
-		}
+		text, err := textfile.Read(f.keyFile)
 		if err != nil {
 			return r, exit.Usagef("check the path in --key-file or encryption_key_file, and that this user can read the file",
 				"encryption key: %v", err)

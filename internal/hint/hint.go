@@ -7,7 +7,7 @@
 //
 //	hint.New("it is a web page", "use the direct download link") // in place of errors.New
 //	hint.With(fmt.Errorf("%s: %w", path, err), "remove this file")
-//	hint.Withf(ErrOpen, "chmod 600 %s", path)
+//	hint.Withf(ErrOpen, "chmod 600 %s", hint.Quote(path))
 //	hint.Format(text, "try again") // for a string, or in an Error method
 //	hint.Text(err)                 // flattens an error whose Error method may omit its hint
 //

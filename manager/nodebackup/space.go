@@ -13,6 +13,7 @@ import (
 	"roundtable/internal/fsutil"
 	"roundtable/internal/hint"
 	"roundtable/internal/nodeargs"
+	"roundtable/internal/textlimit"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/meter"
@@ -69,7 +70,7 @@ func (d diskSpace) unknownThreshold() bool {
 		return false
 	}
 	file, _ := d.paths.Config().Template()
-	template, _ := os.ReadFile(file)
+	template, _ := textlimit.ReadFile(file)
 	const prefix = "resource-monitor-"
 	inArgs := func(o nodeargs.Option) bool { return strings.HasPrefix(o.Name, prefix) }
 	return strings.Contains(string(template), prefix) || slices.ContainsFunc(nodeargs.Parse(c.Args), inArgs)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"syscall"
 
+	"roundtable/internal/hint"
 	"roundtable/node/k1"
 )
 
@@ -77,13 +78,15 @@ func ReadKeys(path string) ([]*k1.PrivateKey, error) {
 
 func checkKeyFile(path string, info fs.FileInfo) error {
 	if !info.Mode().IsRegular() || info.Size() > 64<<10 {
-		return fmt.Errorf("%w %s: not a small regular file", ErrKeyFile, path)
+		return fmt.Errorf("%w %s: not a regular file of at most 64 KiB", ErrKeyFile, path)
 	}
 	if mode := info.Mode().Perm(); mode&0o077 != 0 {
-		return fmt.Errorf("%w %s: mode %04o lets others read or change it; run: chmod 600 %s", ErrKeyFile, path, mode, path)
+		return fmt.Errorf("%w %s: mode %04o lets others read or change it; run: chmod 600 %s",
+			ErrKeyFile, path, mode, hint.Quote(path))
 	}
 	if st, ok := info.Sys().(*syscall.Stat_t); ok && int(st.Uid) != os.Geteuid() {
-		return fmt.Errorf("%w %s: it belongs to user %d, not to this process' user %d; run: chown %d %s", ErrKeyFile, path, st.Uid, os.Geteuid(), os.Geteuid(), path)
+		return fmt.Errorf("%w %s: it belongs to user %d, not to this process' user %d; run: chown %d %s",
+			ErrKeyFile, path, st.Uid, os.Geteuid(), os.Geteuid(), hint.Quote(path))
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"roundtable/download"
 	"roundtable/durable"
 	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
 )
 
 // Names in a home.
@@ -239,7 +240,7 @@ func sameFolder(a, b string) bool {
 
 // relinkHint returns the hint for an invalid link.
 func (h *Home) relinkHint() string {
-	return "link it to the version that was running: ln -sfn versions/TAG " + h.link()
+	return "link it to the version that was running: ln -sfn versions/TAG " + hint.Quote(h.link())
 }
 
 // Load reads an installed version and checks the files that its run.toml names, without running anything. It returns
@@ -312,7 +313,7 @@ func (h *Home) Remove(tag string) error {
 		return problem(ErrInUse, "it needs no room", "%s stays: a home whose link is lost begins with it", tag)
 	}
 	if _, err := os.Lstat(h.folder(tag)); errors.Is(err, fs.ErrNotExist) {
-		return problem(ErrUnknown, "see which there are: ls "+h.versions(), "there is no version %s", tag)
+		return problem(ErrUnknown, "see which there are: ls "+hint.Quote(h.versions()), "there is no version %s", tag)
 	}
 	gone := h.folder(removedPrefix + tag)
 	if err := os.RemoveAll(gone); err != nil {

@@ -14,6 +14,8 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/hint"
+	"roundtable/internal/textlimit"
 	"roundtable/textfile"
 )
 
@@ -74,7 +76,11 @@ const (
 func parseRun(name string, text []byte) (runFile, error) {
 	var r runFile
 	d := toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields()
-	if err := d.Decode(&r); err != nil {
+	err := textlimit.CheckTOML(text)
+	if err == nil {
+		err = d.Decode(&r)
+	}
+	if err != nil {
 		var unknown *toml.StrictMissingError
 		var at *toml.DecodeError
 		switch {
@@ -147,7 +153,8 @@ func load(dir, tag string) (Version, error) {
 	info, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return v, problem(ErrUnknown, "see which there are: ls "+filepath.Dir(dir), "there is no version %s: no folder %s", tag, dir)
+		return v, problem(ErrUnknown, "see which there are: ls "+hint.Quote(filepath.Dir(dir)),
+			"there is no version %s: no folder %s", tag, dir)
 	case err != nil:
 		return v, problem(ErrHome, "the folder must belong to the user that runs roundtable", "version %s", tag).Because(err)
 	case !info.IsDir():
@@ -214,7 +221,8 @@ func resolvePath(root *os.Root, name, key, path string, executable bool) (string
 		return "", problem(ErrRunFile, "name a file", "%s: %s = %q: is not a file", name, key, path)
 	}
 	if executable && unix.Access(full, unix.X_OK) != nil {
-		return "", problem(ErrRunFile, "chmod +x "+full+", unless the file system is mounted noexec", "%s: %s = %q: cannot be executed", name, key, path)
+		return "", problem(ErrRunFile, "chmod +x "+hint.Quote(full)+", unless the file system is mounted noexec",
+			"%s: %s = %q: cannot be executed", name, key, path)
 	}
 	return full, nil
 }

@@ -17,6 +17,7 @@ import (
 
 	"roundtable/download"
 	"roundtable/durable"
+	"roundtable/internal/hint"
 )
 
 // stagedName is the file in a version's folder that records its origin. Folders created by an operator have none.
@@ -152,7 +153,8 @@ func (h *Home) checkInstalled(ctx context.Context, req Request) (Staged, error) 
 		return s, err
 	}
 	if want != "" && s.SHA256 != "" && want != s.SHA256 {
-		return s, problem(ErrChecksum, "if the new one is right, remove the version and stage it again: rm -r "+v.Dir,
+		return s, problem(ErrChecksum,
+			"if the new one is right, remove the version and stage it again: rm -r "+hint.Quote(v.Dir),
 			"version %s is there, from an asset with SHA-256 %s, and %s was asked for", req.Tag, s.SHA256, want)
 	}
 	s.How, s.Unchecked = HowFolder, want != "" && s.SHA256 == ""

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/fsutil"
+	"roundtable/internal/hint"
 )
 
 // writes returns the folders that the manager and its node write to. They need not exist yet.
@@ -93,7 +94,8 @@ func (e *exam) checkPermissions() {
 	}
 	e.checkAccess(writes, nil)
 	if err := e.cfg.OpenVolume(); err != nil {
-		e.about("permissions", "").warn("on a host with other users: chmod go-w "+e.cfg.Manager.Home, "%v", err)
+		e.about("permissions", "").warn("on a host with other users: chmod go-w "+hint.Quote(e.cfg.Manager.Home),
+			"%v", err)
 	}
 }
 
@@ -137,6 +139,9 @@ func (e *exam) accessFix(who string, denied []string) string {
 		if slices.ContainsFunc(denied, covers) && !slices.ContainsFunc(dirs, func(d string) bool { return within(dir, d) }) {
 			dirs = append(dirs, dir)
 		}
+	}
+	for i, dir := range dirs {
+		dirs[i] = hint.Quote(dir)
 	}
 	list := strings.Join(dirs, " ")
 	return fmt.Sprintf("mkdir -p %s && chown -R %s: %[1]s", list, who)

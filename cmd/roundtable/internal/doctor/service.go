@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"roundtable/attach"
+	"roundtable/internal/hint"
 	"roundtable/internal/instance"
 	"roundtable/manager"
 )
@@ -29,7 +30,7 @@ func (e *exam) checkService(ctx context.Context) {
 	before := len(e.checks)
 	e.checkUnitStarts(l, name, unit)
 	if u := unit.User(); u != userName() && u != strconv.Itoa(os.Geteuid()) {
-		l.warn(fmt.Sprintf("chown -R %s: %s, and run this again as root", u, e.cfg.Manager.Home),
+		l.warn(fmt.Sprintf("chown -R %s: %s, and run this again as root", u, hint.Quote(e.cfg.Manager.Home)),
 			"it runs as user %s, but these checks ran as %s", u, userName())
 	}
 	jobReads, jobWrites := manager.JobPaths(e.cfg)

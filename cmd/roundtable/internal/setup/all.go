@@ -15,6 +15,7 @@ import (
 	"roundtable/drill"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/textlimit"
 	"roundtable/manager"
 	"roundtable/node/k1"
 	"roundtable/security"
@@ -163,7 +164,7 @@ func (opts Options) writeKeys(founder, m homeSpec, now time.Time) error {
 			return []byte(k.Export() + "\n"), nil
 		})
 	} else {
-		key, err = os.ReadFile(opts.KeyFile)
+		key, err = textlimit.ReadFile(opts.KeyFile)
 	}
 	if err != nil {
 		return err
@@ -192,7 +193,7 @@ func (opts Options) writeKeys(founder, m homeSpec, now time.Time) error {
 
 // readOrCreate reads a file, or creates it with the result of generate.
 func readOrCreate(file string, generate func() ([]byte, error)) ([]byte, error) {
-	b, err := os.ReadFile(file)
+	b, err := textlimit.ReadFile(file)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return b, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/durable"
+	"roundtable/internal/textlimit"
 	"roundtable/security"
 )
 
@@ -38,7 +39,7 @@ func copyHome(host Host, opts Options) error {
 			"create one with: roundtable init --dir DIR --members ...")
 	}
 	for _, name := range append(slices.Delete(files, i, i+1), last) {
-		content, err := os.ReadFile(filepath.Join(opts.From, name))
+		content, err := textlimit.ReadFile(filepath.Join(opts.From, name))
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 	"roundtable/internal/instance"
 	"roundtable/manager"
 	"roundtable/security"
@@ -125,5 +126,5 @@ func printNextSteps(host Host, m homeSpec) {
 		host.printf("  Start it: systemctl enable --now %s", name.Service())
 		return
 	}
-	host.printf("  Start it: roundtable run --home %s", m.home)
+	host.printf("  Start it: roundtable run --home %s", hint.Quote(m.home))
 }

@@ -17,6 +17,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/durable"
+	"roundtable/internal/hint"
 	"roundtable/internal/instance"
 	"roundtable/manager/nodeupdate"
 )
@@ -287,7 +288,7 @@ func CheckUnused(home string) error {
 	switch _, err := os.Stat(filepath.Join(home, "config.toml")); {
 	case err == nil:
 		return exit.New(exit.Failed, home+" is a manager's home already: nothing was changed",
-			"start it with: roundtable run --home "+home+"; or choose another folder, or another --instance")
+			"start it with: roundtable run --home "+hint.Quote(home)+"; or choose another folder, or another --instance")
 	case !errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("check %s: %w", home, err)
 	}

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -20,6 +19,7 @@ import (
 	"roundtable/internal/finalizerkey"
 	"roundtable/internal/hint"
 	"roundtable/internal/instance"
+	"roundtable/internal/textlimit"
 	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/textfile"
@@ -184,7 +184,7 @@ func readText(open Input) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
-	text, err := io.ReadAll(file)
+	text, err := textlimit.ReadAll(file, "--config-template")
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
+	"roundtable/internal/textlimit"
 	"roundtable/manager"
 	"roundtable/security"
 	"roundtable/textfile"
@@ -66,7 +67,7 @@ func TLSConfig(ca string) (*tls.Config, error) {
 	if ca == "" {
 		return cfg, nil
 	}
-	text, err := os.ReadFile(ca)
+	text, err := textlimit.ReadFile(ca)
 	if err != nil {
 		return nil, exit.Usagef(CAHint, "%v", err)
 	}

@@ -16,6 +16,8 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/durable"
+	"roundtable/internal/hint"
+	"roundtable/internal/textlimit"
 )
 
 // Contexts is the file contexts.toml: named profiles, one of them current. It may contain tokens, so only its owner may
@@ -53,9 +55,16 @@ func LoadContexts(environ func(string) string) (*Contexts, error) {
 	}
 	if info.Mode().Perm()&0o077 != 0 {
 		return nil, exit.New(exit.Failed, all.file+": others may read or change it, and it may hold a token",
-			"chmod 600 "+all.file+"; if others could read a token there, revoke it: roundtable token revoke")
+			"chmod 600 "+hint.Quote(all.file)+"; if others could read a token there, revoke it: roundtable token revoke")
 	}
-	d := toml.NewDecoder(f).DisallowUnknownFields()
+	text, err := textlimit.ReadAll(f, all.file)
+	if err != nil {
+		return nil, err
+	}
+	if err := textlimit.CheckTOML(text); err != nil {
+		return nil, exit.New(exit.Failed, all.file+": "+err.Error(), "create it again: roundtable context add")
+	}
+	d := toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields()
 	if err := d.Decode(all); err != nil {
 		return nil, exit.New(exit.Failed, all.file+": "+describeSyntaxError(err),
 			"its keys are current, and contexts.NAME with servers, home, ca, token, token_file; "+

@@ -13,6 +13,7 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 
 	"roundtable/fsm"
+	"roundtable/internal/textlimit"
 	"roundtable/textfile"
 )
 
@@ -48,13 +49,16 @@ func decode(id string, text []byte) (*document, *Error) {
 	}
 	// Line ends must not change a string of several lines.
 	doc.text = []byte(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)))
-	if err := toml.Unmarshal(doc.text, &doc.values); err != nil {
+	if err := textlimit.UnmarshalTOML(doc.text, &doc.values); err != nil {
 		return nil, doc.syntaxError(err)
 	}
 	return doc, nil
 }
 
 func (d *document) syntaxError(err error) *Error {
+	if errors.Is(err, textlimit.ErrTooDeep) {
+		return &Error{File: d.file, Cause: err.Error(), Hint: "is it the right file?"}
+	}
 	cause := quoted.ReplaceAllString(strings.TrimPrefix(err.Error(), "toml: "), "")
 	e := &Error{File: d.file, Cause: "it is not valid TOML: " + printable(cause),
 		Hint: `write key = value, with text and durations in quotes, such as every = "1m"`}

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/fsm"
+	"roundtable/internal/hint"
 )
 
 // maxFiles bounds the work of one look at the folder.
@@ -129,21 +130,21 @@ func readFile(path string) reading {
 
 // checkWriters refuses what another user could change, and so run a program as the manager's user.
 func checkWriters(path, name string, info fs.FileInfo) *Error {
-	var cause, hint string
+	var cause, fix string
 	switch owner, ok := info.Sys().(*syscall.Stat_t); {
 	case ok && owner.Uid != 0 && int(owner.Uid) != os.Geteuid():
 		cause = fmt.Sprintf("it belongs to user %d", owner.Uid)
-		hint = "give it to root or the manager's user with chown"
+		fix = "give it to root or the manager's user with chown"
 	case info.Mode()&0o002 != 0, info.Mode()&0o020 != 0 && (!ok || !privateGroup(owner.Uid, owner.Gid)):
 		cause = fmt.Sprintf("other users can write it (mode %04o)", info.Mode().Perm())
-		hint = "chmod go-w " + printable(path)
+		fix = "chmod go-w " + hint.Quote(printable(path))
 	default:
 		return nil
 	}
 	if errors.Is(unix.Access(path, unix.W_OK), unix.EROFS) { // Kubernetes mounts a ConfigMap read-only with mode 0777
 		return nil
 	}
-	return &Error{File: name, Cause: cause, Hint: hint}
+	return &Error{File: name, Cause: cause, Hint: fix}
 }
 
 // privateGroup reports whether a group is the user's own. Such users commonly have the umask 002.
