@@ -13,6 +13,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/fsm"
 	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 )
 
 func newError(status int, code, message, hint string) *wire.Error {
@@ -110,7 +111,8 @@ func toError(err error) *wire.Error {
 
 // writeError sends an error response, and logs the details that the client does not get.
 func (s *Server) writeError(w http.ResponseWriter, r *http.Request, err error) {
-	e := toError(err)
+	e := new(*toError(err))
+	e.Message = redact.Text(e.Message)
 	status := e.Status
 	if status < http.StatusBadRequest { // a handler left it out; an error must never look like a success
 		status = http.StatusInternalServerError

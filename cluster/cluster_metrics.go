@@ -10,6 +10,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/redact"
 	"roundtable/meter"
 )
 
@@ -140,7 +141,7 @@ func (c *Cluster) Publish(r health.Report) {
 	if c.deaf.Load() {
 		r.DeafAt = c.gossip.address()
 	}
-	c.gossip.setReport(r)
+	c.gossip.setReport(redact.Fields(r))
 }
 
 // Peers returns the members as seen through gossip, by id, including this one. The map is shared and must not be modified.

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"roundtable/fsm"
+	"roundtable/internal/redact"
 )
 
 const (
@@ -41,7 +42,7 @@ func (c *Cluster) propose(ctx context.Context, cmd fsm.Command, key string, harm
 	defer cancel()
 	c.count.proposals.Add(1)
 	state := c.machine.view.Load()
-	cmd = state.Compatible(cmd)
+	cmd = state.Compatible(redact.Fields(cmd))
 	if err := state.Understood(cmd); err != nil { // an older leader would not know what it refuses
 		return 0, err
 	}

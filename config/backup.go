@@ -52,10 +52,10 @@ type Backup struct {
 type Repository struct {
 	URL string `toml:"url" secret:"url"` // `file:///folder`, `s3://bucket/prefix?region=...&endpoint=...`, `gs://bucket/prefix` or `azblob://container/prefix`
 	// file with [credentials](#backup-credentials) as NAME=value lines in shell syntax, mode 0600
-	EnvFile string `toml:"env_file"`
+	EnvFile string `toml:"env_file" secret:"file"`
 	// file with the age identities that encrypt and decrypt backups (see `roundtable backup keygen`), mode 0600, the
 	// same on all members; default: not encrypted
-	EncryptionKeyFile string   `toml:"encryption_key_file"`
+	EncryptionKeyFile string   `toml:"encryption_key_file" secret:"file"`
 	Recipients        []string `toml:"recipients"` // extra age recipients, such as an offline key; must be post-quantum if encryption_key_file is
 	KeepLast          int      `toml:"keep_last"`  // keep the newest N backups of each kind
 	// keep the newest backup of each of the last N days that have a backup

@@ -137,7 +137,7 @@ type Signer struct {
 	// `file`, or `keosd` for any server that implements keosd's get_public_keys and sign_digest
 	Kind string `toml:"kind" change:"manager"`
 	// for kind = "file": file with the private keys, one per line, mode 0600; default: `keys` in the home
-	KeyFile string   `toml:"key_file" change:"manager"`
+	KeyFile string   `toml:"key_file" change:"manager" secret:"file"`
 	URL     string   `toml:"url" change:"manager" secret:"url"` // for kind = "keosd": http://127.0.0.1:6666, unix:///path/keosd.sock, or https://host:port if remote
 	Timeout Duration `toml:"timeout" change:"manager"`          // time limit per signature; a slower remote signer counts as down, and the holder gives up the lease
 }
@@ -149,7 +149,7 @@ type Finalizer struct {
 	// a permission of that account that is linked only to eosio::actfinkey
 	Permission string `toml:"permission" change:"manager"`
 	// file with that permission's private key, mode 0600; empty: never switch the active key
-	KeyFile string `toml:"key_file" change:"manager"`
+	KeyFile string `toml:"key_file" change:"manager" secret:"file"`
 }
 
 // Lease is how far ahead the holder may sign. This section is used only when the cluster is created.
@@ -186,7 +186,7 @@ type Upgrade struct {
 	Checksums string `toml:"checksums" change:"live" secret:"url"`
 	Binary    string `toml:"binary" change:"live"` // path of nodeos in the asset, or a name to search for
 	// file with a bearer token for the source, mode 0600
-	TokenFile string `toml:"token_file" change:"live"`
+	TokenFile string `toml:"token_file" change:"live" secret:"file"`
 	// how many times a download reconnects without making progress before it fails
 	ConnectionRetries int `toml:"connection_retries" change:"live"`
 	// the directory of each version, by tag, to use instead of versions/TAG
@@ -221,11 +221,12 @@ type TLS struct {
 	CA string `toml:"ca" change:"manager"`
 	// the CA's private key, mode 0600; a member without it gets its certificates from a member that has it; default:
 	// tls/ca.key in the home, if present
-	CAKey string `toml:"ca_key" change:"manager"`
+	CAKey string `toml:"ca_key" change:"manager" secret:"file"`
 	Cert  string `toml:"cert" change:"manager"` // this member's certificate; default: tls/cert.pem in the home
 	// the certificate's private key, mode 0600; default: tls/key.pem in the home
-	Key       string `toml:"key" change:"manager"`
-	GossipKey string `toml:"gossip_key" change:"manager"` // gossip encryption key file (32 bytes, base64), mode 0600; default: tls/gossip.key in the home
+	Key string `toml:"key" change:"manager" secret:"file"`
+	// gossip encryption key file (32 bytes, base64), mode 0600; default: tls/gossip.key in the home
+	GossipKey string `toml:"gossip_key" change:"manager" secret:"file"`
 	// renew the certificate when a third of its lifetime is left; false: replace the files yourself
 	Renew bool     `toml:"renew" change:"manager"`
 	Hosts []string `toml:"hosts" change:"live"` // extra names and addresses for this member's API, such as a load balancer's

@@ -22,7 +22,7 @@ type LastResort struct {
 	// PRODUCER@PERMISSION; the permission must be linked to eosio::unregprod and nothing else
 	Permission string `toml:"permission" change:"manager"`
 	// file with that permission's private key, mode 0600
-	KeyFile string `toml:"key_file" change:"manager"`
+	KeyFile string `toml:"key_file" change:"manager" secret:"file"`
 }
 
 // Limits of the last resort. A single missed round may be no more than a failover.

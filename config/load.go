@@ -185,7 +185,7 @@ func (c *Config) parse(key, value, origin string, found *problems) {
 
 // showRaw is a value of the wrong kind for a message.
 func (f field) showRaw(v any) string {
-	if f.secret != notSecret {
+	if f.secret.hidesValue() {
 		return notShown
 	}
 	if s, ok := v.(string); ok {

@@ -20,14 +20,15 @@ type Notify struct {
 	OnEvent string `toml:"on_event" change:"live"`
 	// kill on_event after this long, which counts as a failure
 	HookTimeout Duration `toml:"hook_timeout" change:"live"`
-	WebhookFile string   `toml:"webhook_file" change:"live"` // file with the URL to post messages to, mode 0600
-	Format      string   `toml:"format" change:"live"`       // webhook format: json, slack, discord, telegram, ntfy
-	Severity    string   `toml:"severity" change:"live"`     // minimum severity: critical, warning, info
+	// file with the URL to post messages to, mode 0600
+	WebhookFile string `toml:"webhook_file" change:"live" secret:"file"`
+	Format      string `toml:"format" change:"live"`   // webhook format: json, slack, discord, telegram, ntfy
+	Severity    string `toml:"severity" change:"live"` // minimum severity: critical, warning, info
 	// kinds of history events to send as well, such as `lease.transferred`, or their prefixes, such as `operation`
 	History []string `toml:"history" change:"live"`
 
 	// file with the URL of an outside monitor, which is called while the cluster produces; mode 0600
-	HeartbeatFile string `toml:"heartbeat_file" change:"live"`
+	HeartbeatFile string `toml:"heartbeat_file" change:"live" secret:"file"`
 	// time between calls of the heartbeat URL, for the whole cluster; 5s to 1h
 	HeartbeatInterval Duration `toml:"heartbeat_interval" change:"live"`
 }

@@ -16,14 +16,14 @@ type Reader struct {
 	// where block files go: a URL like that of a backup repository; default: reader/store in the home
 	Store string `toml:"store" change:"manager" secret:"url"`
 	// file with the store's [credentials](#backup-credentials) as NAME=value lines in shell syntax, mode 0600
-	EnvFile string `toml:"env_file" change:"live"`
+	EnvFile string `toml:"env_file" change:"live" secret:"file"`
 	// gRPC listen host:port; default: manager.api's host, port 10015
 	Listen string `toml:"listen" change:"manager"`
 	// serve gRPC with TLS; off in a cluster without TLS, unless cert is set
 	TLS bool `toml:"tls" change:"manager"`
 	// certificate for gRPC clients, such as one from a public CA; default: this member's
 	Cert string `toml:"cert" change:"manager"`
-	Key  string `toml:"key" change:"manager"` // the certificate's private key, mode 0600
+	Key  string `toml:"key" change:"manager" secret:"file"` // the certificate's private key, mode 0600
 	// require a cluster token of any role, or a member's certificate; false: anybody may read
 	Auth bool `toml:"auth" change:"live"`
 	// the chain's name in EndpointInfo, such as `eos`; default: cluster.name

@@ -27,6 +27,7 @@ import (
 	"roundtable/internal/fsutil"
 	"roundtable/internal/hint"
 	"roundtable/internal/keeper"
+	"roundtable/internal/redact"
 	"roundtable/internal/wiring"
 	"roundtable/logkey"
 	"roundtable/manager/internal/reading"
@@ -78,9 +79,10 @@ func Run(ctx, hurry context.Context, c *config.Config, o Options) (err error) {
 	m := &manager{cfg: c, opts: o, log: o.Log, clock: shifted, fatal: make(chan error, 4), stack: &stack{log: o.Log},
 		alarms: make(chan fsm.RaiseAlarm, maxAlarms), incarnation: drawIncarnation()}
 	m.recent = support.NewLog(m.config)
-	o.Log = slog.New(m.recent.Handler(o.Log.Handler()))
+	o.Log = slog.New(redact.Handler(m.recent.Handler(o.Log.Handler())))
 	m.log, m.stack.log, m.stopSaving = o.Log, o.Log, func() {}
 	m.reload = newConfigReloader(c, m.apply, m.offer, m.raiseAlarm, o.Log)
+	support.HideSecrets(m.config)
 	defer func() {
 		if errors.Is(err, errFatal) {
 			m.stopSaving()

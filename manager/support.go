@@ -56,5 +56,8 @@ func (s Saved) Logs(after int64, last int, since time.Time, level, source string
 	return s.log.Page(support.Query{After: after, Last: last, Since: since, Level: level, Source: source})
 }
 
+// HideSecrets makes this process hide a member's secrets in the output of the programs and servers that it calls.
+func HideSecrets(c *config.Config) { support.HideSecrets(func() *config.Config { return c }) }
+
 // RedactJSON hides whatever has the form of a secret in a JSON document.
 func RedactJSON(document []byte) string { return support.RedactJSON(string(document)) }

@@ -15,6 +15,7 @@ import (
 	"roundtable/chain"
 	"roundtable/internal/child"
 	"roundtable/internal/nodeargs"
+	"roundtable/internal/redact"
 	"roundtable/node/gate"
 	"roundtable/node/k1"
 )
@@ -194,7 +195,7 @@ func endedEarly(c *child.Process, stderrPath string) error {
 		why = lines[len(lines)-1] // of the loader or a wrapper
 	}
 	if why != "" {
-		why = ": " + Mask(why)
+		why = ": " + redact.Output(why)
 	}
 	return fmt.Errorf("it ended before its first block (%s%s); it must start on an empty data directory, and a wrapper "+
 		"script must pass on its arguments and wait for it", exitOf(c), why)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/redact"
 )
 
 const (
@@ -59,6 +61,7 @@ func RunHookInput(ctx context.Context, path string, args, env []string, input []
 		return nil, &HookError{Path: path, Text: err.Error(), Err: err}
 	}
 	defer stdin.Close()
+	redact.Refresh()
 	begun := time.Now()
 	var lines []string // owned by the reader until finish
 	c, finish, err := startHelper(path, args, helperEnv(nil, env), stdin, func(b []byte) { lines = lastLines(lines, b) })
@@ -73,6 +76,10 @@ func RunHookInput(ctx context.Context, path string, args, env []string, input []
 		<-c.Done()
 	}
 	finish()
+	redact.Refresh() // the hook may have renewed a credential
+	for i, line := range lines {
+		lines[i] = redact.Output(line)
+	}
 	code, signal := c.Exit()
 	if code == 0 {
 		return lines, nil

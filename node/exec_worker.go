@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/proc"
+	"roundtable/internal/redact"
 )
 
 const (
@@ -143,7 +144,7 @@ func lowPriority(pgid int) {
 
 // lastLines adds a line, masked and cut, and keeps the last ones.
 func lastLines(lines []string, b []byte) []string {
-	text := Mask(string(trimEnd(b)))
+	text := redact.Output(string(trimEnd(b)))
 	if lines = append(lines, text[:min(len(text), hookLine)]); len(lines) > hookLines {
 		lines = append(lines[:0], lines[1:]...)
 	}

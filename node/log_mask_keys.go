@@ -1,48 +1,6 @@
 package node
 
-import (
-	"regexp"
-	"strings"
-)
+import "roundtable/internal/redact"
 
-// secrets matches data that must never be kept: the private part of a signature-provider, a PVT_ key, a bare WIF key (51 characters; also
-// shorter ones, because long lines are truncated).
-var secrets = regexp.MustCompile(`KEY:[^\s"',\]}]+|PVT_[A-Z0-9]+_[A-Za-z0-9_\-+/=]+|\b5[HJK][1-9A-HJ-NP-Za-km-z]{20,}`)
-
-// optionsLine starts the line with all options nodeos was started with. nodeos masks only private keys in it, not other values from node.args
-// that may be secret.
-const optionsLine = "Non-default options: "
-
-// Mask replaces private keys in nodeos' output, and its list of options, by ***. nodeos prints a signature-provider that fails to parse or
-// match in full (fact 6).
-func Mask(s string) string {
-	if !maySecret(s) {
-		return s
-	}
-	if before, _, found := strings.Cut(s, optionsLine); found {
-		return before + optionsLine + "***"
-	}
-	return secrets.ReplaceAllStringFunc(s, func(m string) string {
-		if strings.HasPrefix(m, "KEY:") {
-			return "KEY:***"
-		}
-		return "***"
-	})
-}
-
-// maySecret reports whether s contains a capital letter without which nothing in it is masked. They are rare in a log, and looking for a
-// letter costs a fraction of looking for a word.
-func maySecret(s string) bool {
-	has := func(letter byte, words ...string) bool {
-		if strings.IndexByte(s, letter) < 0 {
-			return false
-		}
-		for _, w := range words {
-			if strings.Contains(s, w) {
-				return true
-			}
-		}
-		return false
-	}
-	return has('K', "KEY:", "5K") || has('V', "PVT_") || has('J', "5J") || has('H', "5H") || has('N', optionsLine)
-}
+// Mask replaces private keys in nodeos' output, and its list of options, by ***.
+func Mask(s string) string { return redact.NodeLine(s) }

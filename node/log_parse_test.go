@@ -120,9 +120,6 @@ func FuzzParseLogLine(f *testing.F) {
 	}
 	shared := new(times) // as in a pipeline: it remembers the last line
 	f.Fuzz(func(t *testing.T, s string) {
-		if !maySecret(s) && (secrets.MatchString(s) || strings.Contains(s, optionsLine)) {
-			t.Fatalf("%q would not be masked", s)
-		}
 		s = Mask(s)
 		var l LogLine
 		ok := shared.line(s, &l)

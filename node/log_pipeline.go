@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"roundtable/internal/redact"
 )
 
 const (
@@ -100,7 +102,7 @@ func (p *Pipeline) Close() {
 // SidecarLine consumes one line of a sidecar and does not keep the bytes. It is not a line of nodeos: it never triggers an event and is not
 // among the last lines, which explain an exit. It never blocks: a line that does not fit into the queue is dropped.
 func (p *Pipeline) SidecarLine(name string, b []byte) {
-	text := Mask(strings.TrimRight(string(b), "\r\n"))
+	text := redact.Output(strings.TrimRight(string(b), "\r\n"))
 	if text == "" {
 		return
 	}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 	"unsafe"
+
+	"roundtable/internal/redact"
 )
 
 // stream consumes the lines of one of nodeos' outputs, in order.
@@ -111,7 +113,7 @@ func (s *stream) consume(b []byte) {
 		return
 	}
 	text := strings.TrimSuffix(view(b), "\n")
-	suspect := maySecret(text)
+	suspect := redact.MayHoldKey(text)
 	other, differs := s.other[:0], false // the text as it is kept, if that differs
 	lines := 0
 	for from := 0; from <= len(text); lines++ {

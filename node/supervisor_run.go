@@ -16,6 +16,7 @@ import (
 	"roundtable/internal/backoff"
 	"roundtable/internal/hang"
 	"roundtable/internal/nodeargs"
+	"roundtable/internal/redact"
 	"roundtable/logkey"
 )
 
@@ -109,6 +110,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 		exit.rebuilt = max(exit.Ran-exit.upFor, time.Millisecond)
 	}
 	exit.Cause, exit.Detail, exit.Suspect = classify(code, signal, lines)
+	exit.Detail = redact.Text(exit.Detail)
 	if forced != "" { // a nodeos that still handled SIGTERM has left its data intact
 		exit.Cause, exit.Suspect = forced, signal == syscall.SIGKILL
 	}

@@ -37,6 +37,7 @@ var siblings = map[string]string{
 	"internal/alert":         "api/wire",
 	"internal/finalizerkey":  "chain durable node security textfile",
 	"internal/hostloss":      "chain fsm api/wire cluster/health cluster/control",
+	"internal/redact":        "",
 	"internal/serving":       "chain fsm cluster/health",
 	"internal/capability":    "fsm",
 	"internal/leaseanswer":   "fsm",

@@ -14,6 +14,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/internal/alert"
 	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 )
 
 // flapWindow is how long an alert may be absent and still keep its start time.
@@ -76,6 +77,7 @@ func (t *Tracker) Evaluate(now time.Time, check func(*Alerts)) []wire.Alert {
 	t.shared = nil
 	for _, d := range alerts.drafts {
 		a, start := d.alert, t.track(d, at)
+		a.Summary, a.Text = redact.Text(a.Summary), redact.Text(a.Text)
 		a.Since = wire.FormatMillis(start)
 		if d.planned || at-start < d.grace.Milliseconds() {
 			a.Severity = lessSevere[a.Severity]

@@ -46,7 +46,7 @@ responses. The heartbeat is sent even if the cluster is not producing.`,
 			return exit.New(exit.Failed, home+" belongs to another user, which the manager runs as",
 				"sudo roundtable notify test --home "+hint.Quote(home))
 		}
-		c, err := loadConfig(home)
+		c, err := enterConfig(home)
 		if err != nil {
 			return err
 		}
@@ -61,7 +61,7 @@ responses. The heartbeat is sent even if the cluster is not producing.`,
 		for _, o := range announce.Try(cmd.Context(), c, con.now()) {
 			t := deliveryResult{Outcome: o, OK: o.Err == nil}
 			if o.Err != nil {
-				t.Error = o.Err.Error()
+				t.Error = exit.Scrub(o.Err.Error())
 				failed++
 			}
 			list = append(list, t)

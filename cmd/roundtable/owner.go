@@ -15,6 +15,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/durable"
+	"roundtable/manager"
 )
 
 // enterHome makes root the owner of a home, and returns that as an absolute path: the working directory may be closed
@@ -93,11 +94,15 @@ func becomeOwner(home string) error {
 	return nil
 }
 
-// enterConfig is loadConfig as the home's owner.
+// enterConfig is loadConfig as the home's owner. From then on, the home's secrets are hidden.
 func enterConfig(home string) (*config.Config, error) {
 	home, err := enterHome(home)
 	if err != nil {
 		return nil, err
 	}
-	return loadConfig(home)
+	c, err := loadConfig(home)
+	if c != nil {
+		manager.HideSecrets(c)
+	}
+	return c, err
 }

@@ -17,6 +17,7 @@ import (
 	"roundtable/internal/nodedirs"
 	"roundtable/manager/internal/jobs/command"
 	"roundtable/manager/internal/jobs/spec"
+	"roundtable/manager/internal/secrets"
 	"roundtable/textfile"
 )
 
@@ -31,14 +32,11 @@ var credentialFiles = strings.Fields(`AWS_CONFIG_FILE AWS_CONTAINER_AUTHORIZATIO
 	AWS_WEB_IDENTITY_TOKEN_FILE AZURE_CLIENT_CERTIFICATE_PATH AZURE_FEDERATED_TOKEN_FILE
 	GOOGLE_APPLICATION_CREDENTIALS`)
 
-// SecretFiles lists the files with secrets that a configuration names; an unset one is "". A new setting that names
-// such a file belongs here: commands are kept from it, and its contents are hidden in logs.
+// SecretFiles lists the files with secrets that a configuration names. Commands are kept from them, and their contents
+// are hidden.
 func SecretFiles(c *config.Config) []string {
-	files := append(credentials(os.Environ()), c.Signer.KeyFile, c.Finalizer.KeyFile, c.TLS.CAKey, c.TLS.Key,
-		c.TLS.GossipKey, c.Upgrade.TokenFile, c.Notify.WebhookFile, c.Notify.HeartbeatFile, c.LastResort.KeyFile,
-		c.Reader.Key)
+	files := append(credentials(os.Environ()), secrets.Tagged(c, "file")...)
 	for _, r := range stores(c) {
-		files = append(files, r.EnvFile, r.EncryptionKeyFile)
 		if env, err := store.ReadEnv(r.EnvFile); err == nil {
 			files = append(files, credentials(env)...)
 		}
@@ -54,14 +52,14 @@ func stores(c *config.Config) []config.Repository {
 // guard lists what commands are kept from.
 func guard(c *config.Config, jobsDir string, jobs []fsm.JobSpec) command.Guard {
 	g := command.Guard{Jobs: jobsDir, Shared: nodeFiles(c)}
-	secrets := slices.Concat(hostSecrets, SecretFiles(c),
+	paths := slices.Concat(hostSecrets, SecretFiles(c),
 		[]string{c.Manager.Home, c.File(), c.Node.ConfigDir, c.Node.ConfigTemplate})
 	if instance.InUse(instance.DefaultHome) {
-		secrets = append(secrets, instance.DefaultHome)
+		paths = append(paths, instance.DefaultHome)
 	}
 	if home, err := os.UserHomeDir(); err == nil {
 		for _, name := range []string{".aws", ".azure", ".config/gcloud", ".config/roundtable", "eosio-wallet"} {
-			secrets = append(secrets, filepath.Join(home, name))
+			paths = append(paths, filepath.Join(home, name))
 		}
 	}
 	for _, r := range stores(c) {
@@ -71,10 +69,10 @@ func guard(c *config.Config, jobsDir string, jobs []fsm.JobSpec) command.Guard {
 	}
 	for _, job := range jobs {
 		for _, file := range spec.KeyFiles(job) {
-			secrets = append(secrets, spec.Path(jobsDir, file))
+			paths = append(paths, spec.Path(jobsDir, file))
 		}
 	}
-	for _, path := range secrets {
+	for _, path := range paths {
 		if absolute, err := filepath.Abs(path); err == nil && path != "" {
 			g.Secrets = append(g.Secrets, absolute)
 		}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/internal/redact"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -27,7 +28,7 @@ func (r *relay) line(text []byte) {
 	var fields map[string]json.RawMessage
 	var level slog.Level
 	if json.Unmarshal(text, &fields) != nil || level.UnmarshalJSON(fields[slog.LevelKey]) != nil {
-		if said := node.Mask(string(bytes.TrimSpace(text))); said != "" {
+		if said := redact.Output(string(bytes.TrimSpace(text))); said != "" {
 			r.complaint = cmp.Or(r.complaint, said)
 			r.log.Warn("the reader printed", "line", said)
 		}

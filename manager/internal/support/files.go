@@ -5,7 +5,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/internal/nodeargs"
-	"roundtable/manager/internal/redact"
+	"roundtable/internal/redact"
+	"roundtable/manager/internal/secrets"
 )
 
 // ConfigFiles returns the member's configuration, without secrets.
@@ -15,7 +16,7 @@ func (l *Log) ConfigFiles() []wire.SupportFile {
 	if !c.HasNode() {
 		return files
 	}
-	text, err := redact.ReadFile(nodeConfigFile(c))
+	text, err := secrets.ReadFile(nodeConfigFile(c))
 	return append(files,
 		l.file("nodeos-args.txt", listOptions(nodeargs.Parse(c.Node.Args).Settings()), nil),
 		l.optionsFile("config.ini", text, err))

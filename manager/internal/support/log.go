@@ -4,7 +4,7 @@
 // and keep their own position, so a slow one loses lines and never delays the manager or nodeos.
 //
 // Configurations are listed by allow-lists. All other text is searched for the exact values of the member's secrets
-// (secrets.go), and then for anything with the form of one (redact.go). Start with log.go.
+// (secrets.go), and then for anything with the form of one. Start with log.go.
 package support
 
 import (
@@ -20,7 +20,6 @@ import (
 	"roundtable/api/wire"
 	"roundtable/config"
 	"roundtable/logkey"
-	"roundtable/manager/internal/redact"
 )
 
 // Sizes in bytes.
@@ -34,8 +33,6 @@ const (
 // Log is a member's recent log. It is safe for concurrent use.
 type Log struct {
 	settings func() *config.Config
-	secrets  redact.Redactor
-	learning sync.Mutex // held while the secrets are read from disk
 
 	mu      sync.Mutex
 	lines   []wire.LogLine // by ID, not yet redacted
@@ -147,13 +144,6 @@ func (l *Log) await(ctx context.Context, after int64) {
 	case <-changed:
 	case <-ctx.Done():
 	}
-}
-
-// learnSecrets reads the member's current secrets.
-func (l *Log) learnSecrets() {
-	l.learning.Lock()
-	defer l.learning.Unlock()
-	l.secrets.Learn(secretsOf(l.settings()))
 }
 
 // Handler returns a handler that records what next accepts, and then passes it on.

@@ -7,7 +7,7 @@ import (
 	"unicode"
 
 	"roundtable/internal/nodeargs"
-	"roundtable/manager/internal/redact"
+	"roundtable/internal/redact"
 )
 
 // printable replaces control characters other than newline and tab.
@@ -26,7 +26,7 @@ func RedactJSON(document string) string {
 }
 
 // redact hides the member's secrets in a text, and makes it printable.
-func (l *Log) redact(text string) string { return printable(l.secrets.Redact(text)) }
+func (l *Log) redact(text string) string { return printable(redact.Output(text)) }
 
 // plainOptions are the options of nodeos whose texts are no secret.
 var plainOptions = strings.Fields(`access-control-allow-origin allowed-connection database-map-mode eos-vm-oc-enable

@@ -12,6 +12,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/clock"
+	"roundtable/internal/redact"
 )
 
 const (
@@ -24,7 +25,7 @@ func savedFile(home string) string { return filepath.Join(home, "log", "recent.j
 // Load reads the member's secrets, and puts the saved lines of earlier runs before those of this one. It returns the
 // ID of the last saved line.
 func (l *Log) Load(home string) (saved int64, err error) {
-	l.learnSecrets()
+	redact.Learn(secretsOf(l.settings()))
 	earlier := NewLog(nil)
 	for _, file := range []string{savedFile(home) + ".1", savedFile(home)} {
 		text, readErr := os.ReadFile(file)
@@ -54,7 +55,7 @@ func (l *Log) Save(ctx context.Context, home string, after int64) {
 	for last := false; !last; _ = clock.Sleep(ctx, clock.NextTick(saveEvery)) {
 		l.await(ctx, after)
 		last = ctx.Err() != nil
-		l.learnSecrets()
+		redact.Learn(secretsOf(l.settings()))
 		page := l.Page(Query{After: after})
 		for end := page.Newest; after < end && appendLines(savedFile(home), page.Lines) == nil; {
 			after = page.Next

@@ -67,6 +67,7 @@ func Examine(ctx context.Context, o Options) Report {
 		e.about("other checks", "").unknown("they need a config.toml that can be read")
 		return e.report()
 	}
+	manager.HideSecrets(e.cfg)
 	e.running = manager.Runs(ctx, e.cfg)
 	e.askCluster(ctx)
 	e.checkManager()

@@ -6,6 +6,7 @@ import (
 	"regexp"
 
 	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 )
 
 // The exit codes are a contract: see docs/reference/cli.md.
@@ -71,4 +72,4 @@ func Usagef(hint, format string, args ...any) error {
 var secrets = regexp.MustCompile(`\b(rti?1_[0-9A-Za-z]+_|rtj1_)[0-9A-Za-z_+/=.-]+`)
 
 // Scrub hides secrets in an error message, which may quote a mistyped command line.
-func Scrub(s string) string { return secrets.ReplaceAllString(s, "${1}(hidden)") }
+func Scrub(s string) string { return redact.Text(secrets.ReplaceAllString(s, "${1}(hidden)")) }

@@ -9,8 +9,9 @@ import (
 	"strings"
 
 	"roundtable/internal/nodedirs"
+	"roundtable/internal/redact"
 	"roundtable/manager/internal/jobs/spec"
-	"roundtable/manager/internal/redact"
+	"roundtable/manager/internal/secrets"
 	"roundtable/node"
 	"roundtable/node/gate"
 )
@@ -173,7 +174,7 @@ func keyFiles(jobs string, requested []string) (found []string) {
 // isKeyFile reports whether the key reader accepts a file, or one of its lines is a private key of any kind. A program
 // or a configuration that contains a key of its own is no key file.
 func isKeyFile(path string) bool {
-	text, _ := redact.ReadFile(path)
+	text, _ := secrets.ReadFile(path)
 	if _, err := gate.ParseKeys([]byte(text)); err == nil {
 		return true
 	}

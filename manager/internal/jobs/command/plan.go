@@ -14,7 +14,7 @@ import (
 
 	"roundtable/internal/nodedirs"
 	"roundtable/manager/internal/jobs/spec"
-	"roundtable/manager/internal/redact"
+	"roundtable/manager/internal/secrets"
 )
 
 const (
@@ -93,7 +93,7 @@ func (p plan) checkStart(path string) error {
 	if err := p.checkExecutable(p.Program); err != nil {
 		return err
 	}
-	text, _ := redact.ReadFile(p.Program) // a binary need not be readable
+	text, _ := secrets.ReadFile(p.Program) // a binary need not be readable
 	first, _, _ := strings.Cut(text, "\n")
 	line, isScript := strings.CutPrefix(first, "#!")
 	words := strings.Fields(line)

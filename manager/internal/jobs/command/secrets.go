@@ -13,8 +13,9 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/internal/jobs/runner"
+	"roundtable/internal/redact"
 	"roundtable/manager/internal/jobs/spec"
-	"roundtable/manager/internal/redact"
+	"roundtable/manager/internal/secrets"
 )
 
 // maxReason is how many bytes of a result's text are kept. It is cut only after its secrets are hidden.
@@ -29,11 +30,11 @@ func Secrets(c spec.Command) (values []string) {
 	for _, args := range [][]string{c.Run, c.Remove} {
 		for i, arg := range args {
 			name, value, _ := strings.Cut(arg, "=")
-			values = slices.Concat(values, redact.InURL(arg, false), redact.InURL(value, false))
-			if redact.IsSecretName(name) {
+			values = slices.Concat(values, secrets.InURL(arg, false), secrets.InURL(value, false))
+			if secrets.IsSecretName(name) {
 				values = append(values, secretsInValue(value)...)
 			}
-			if i > 0 && strings.HasPrefix(args[i-1], "-") && redact.IsSecretName(args[i-1]) {
+			if i > 0 && strings.HasPrefix(args[i-1], "-") && secrets.IsSecretName(args[i-1]) {
 				values = append(values, secretsInValue(arg)...)
 			}
 		}
@@ -48,11 +49,11 @@ func secretsInValue(value string) []string {
 			return nil
 		}
 	}
-	return append([]string{value}, redact.InText(value)...)
+	return append([]string{value}, secrets.InText(value)...)
 }
 
-// Redacting returns an executor that hides the secrets of a job's command in all that inner passes on: output, reports
-// and the result. A job without a command is left as it is.
+// Redacting returns an executor that hides the secrets of a job's command, and those of the member, in all that inner
+// passes on: output, reports and the result. A job without a command is left as it is.
 func (e *Executor) Redacting(inner runner.Executor) runner.Executor {
 	return redacting{inner, e.cfg.Lookup}
 }
@@ -67,20 +68,21 @@ func (r redacting) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 	if job.Command == nil {
 		return r.inner.Execute(ctx, a)
 	}
-	secrets := new(redact.Redactor)
-	secrets.Learn(Secrets(*job.Command))
+	own := new(redact.Redactor)
+	own.Learn(Secrets(*job.Command))
 	for _, path := range job.Command.Read {
-		secrets.Learn(redact.InPrivateFiles(path))
+		own.Learn(secrets.InPrivateFiles(path))
 	}
+	hide := func(text string) string { return redact.Text(own.Redact(text)) }
 	names, report := newPlaceholders(job.Command.Env), a.Report
 	a.Work = names.fill(a.Work)
-	a.Log = redactedLines{a.Log, secrets}
+	a.Log = redactedLines{a.Log, hide}
 	a.Report = func(w wire.WorkReport) error {
-		w.Message, w.Error = secrets.Redact(w.Message), secrets.Redact(w.Error)
+		w.Message, w.Error = hide(w.Message), hide(w.Error)
 		return report(names.replace(w))
 	}
 	result := r.inner.Execute(ctx, a)
-	text := secrets.Redact(result.Text)
+	text := hide(result.Text)
 	result.Text = strings.ToValidUTF8(text[:min(len(text), maxReason)], "?")
 	return result
 }
@@ -88,11 +90,11 @@ func (r redacting) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 // redactedLines hides secrets in whole lines.
 type redactedLines struct {
 	io.Writer
-	secrets *redact.Redactor
+	hide func(string) string
 }
 
 func (w redactedLines) Write(lines []byte) (int, error) {
-	_, err := io.WriteString(w.Writer, w.secrets.Redact(string(lines)))
+	_, err := io.WriteString(w.Writer, w.hide(string(lines)))
 	return len(lines), err
 }
 
@@ -107,9 +109,9 @@ var harmless = regexp.MustCompile(`^([a-z1-5.]{1,12}|\d{1,10}|\w+://[\w.:-]*(/[a
 func newPlaceholders(env map[string]string) placeholders {
 	names, values := map[string]string{}, map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(env)) {
-		password := redact.InURL(env[name], false)
+		password := secrets.InURL(env[name], false)
 		for i, part := range secretsInValue(env[name]) {
-			certain := redact.IsSecretName(name) || slices.Contains(password, part)
+			certain := secrets.IsSecretName(name) || slices.Contains(password, part)
 			if len(part) < redact.MinSecret || names[part] != "" || harmless.MatchString(part) && !certain {
 				continue
 			}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/redact"
 	"roundtable/logkey"
 )
 
@@ -145,6 +146,9 @@ func (r *round) putHost(ctx context.Context) {
 		return
 	}
 	slices.SortStableFunc(r.faults, func(a, b fsm.FileFault) int { return strings.Compare(a.File, b.File) })
+	for i, fault := range r.faults {
+		r.faults[i] = redact.Fields(fault)
+	}
 	host := fsm.JobHost{Faults: r.faults, Unconfined: r.cfg.Unconfined()}.Clipped()
 	if !known || host.Unconfined != stored.Unconfined || !slices.Equal(host.Faults, stored.Faults) {
 		r.propose(ctx, fsm.PutJobHost{Host: host})

@@ -1,4 +1,5 @@
-package redact
+// Package secrets finds the secrets in files, texts and URLs, so that package redact can hide them.
+package secrets
 
 import (
 	"io"

@@ -1,5 +1,7 @@
-// Package redact hides secrets in the texts that leave a member: its logs, its support files, and whatever the commands
-// of its jobs print. It knows a secret by its value or by its form.
+// Package redact hides secrets in the texts that leave a member. It knows a secret by its value or by its form.
+//
+// A process serves one member, and has one redactor: see member.go. Output is for what another program wrote, and is
+// applied before that is cut. Text is the second line of defense, at the log, the raft log, gossip and the API.
 package redact
 
 import (
@@ -12,8 +14,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-
-	"roundtable/node"
 )
 
 const (
@@ -32,20 +32,38 @@ var (
 		`(the argument \(')[^']*`, // nodeos quotes a value that it rejects
 		`(unrecognised option '[^='\s]*=)[^']*`,
 		`()PW5[1-9A-HJ-NP-Za-km-z]{40,}`, // a wallet's password
+		`PVT_[A-Z0-9]+_[\w+/=-]{20,}|\b5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b`,
 	}, "|"))
 	login = regexp.MustCompile(`://[^/\s"]+@`)
 	query = regexp.MustCompile(`(://[^\s"?]*\?)[^\s"]+`)
 )
 
-// Keys hides private keys and tokens.
-func Keys(text string) string {
-	return credentials.ReplaceAllString(node.Mask(text), "${1}${2}${3}${4}${5}"+Hidden)
+// credentialMarks has a part of each alternative of credentials. Looking for these is much faster than matching.
+var credentialMarks = []string{
+	"rt1_", "rti1_", "rtj1_", "-KEY-", " KEY-", "argument ('", "option '", "PW5", "PVT_", "5H", "5J", "5K",
 }
+
+func hideCredentials(text string) string {
+	if !slices.ContainsFunc(credentialMarks, func(mark string) bool { return strings.Contains(text, mark) }) {
+		return text
+	}
+	return credentials.ReplaceAllString(text, "${1}${2}${3}${4}${5}"+Hidden)
+}
+
+func hideLogins(text string) string {
+	if !strings.Contains(text, "://") {
+		return text
+	}
+	return login.ReplaceAllString(text, "://"+Hidden+"@")
+}
+
+// Keys hides private keys and tokens.
+func Keys(text string) string { return hideCredentials(NodeLine(text)) }
 
 // Forms hides whatever has the form of a secret: private keys, tokens, and the logins and queries of URLs.
 func Forms(text string) string {
 	if text = Keys(text); strings.Contains(text, "://") {
-		text = query.ReplaceAllString(login.ReplaceAllString(text, "://"+Hidden+"@"), "${1}"+Hidden)
+		text = query.ReplaceAllString(hideLogins(text), "${1}"+Hidden)
 	}
 	return text
 }
@@ -69,10 +87,21 @@ func JSON(document string, redact func(string) string) string {
 // Redactor hides the values of secrets. It never forgets one: a replaced secret may be in old lines. The zero value is
 // ready for use, and it is safe for concurrent use.
 type Redactor struct {
-	mu       sync.Mutex
-	known    map[string]bool
-	replacer atomic.Pointer[strings.Replacer]
+	mu        sync.Mutex
+	known     map[string]bool
+	replacers atomic.Pointer[replacers]
 }
+
+type replacers struct{ all, unusual *strings.Replacer }
+
+// ordinary matches values that our own sentences may contain by chance: a short name or word, a number, a host, a
+// public key, and a path or URL made of such names.
+var ordinary = regexp.MustCompile(`^(?:` + strings.Join([]string{
+	`[a-z0-9._-]{1,12}`,
+	`[a-z0-9-]+(\.[a-z0-9-]+)+(:\d+)?`,
+	`(EOS|PUB_)[\w-]{50,}`,
+	`(\w+://[\w.:-]*)?(/[a-z0-9._-]{0,20})*`,
+}, "|") + `)$`)
 
 // Learn adds secrets.
 func (r *Redactor) Learn(values []string) {
@@ -89,16 +118,26 @@ func (r *Redactor) Learn(values []string) {
 		}
 	}
 	if len(r.known) > before {
-		r.replacer.Store(Replacer(r.known, func(string) string { return Hidden }))
+		hidden, unusual := func(string) string { return Hidden }, maps.Clone(r.known)
+		maps.DeleteFunc(unusual, func(value string, _ bool) bool { return ordinary.MatchString(value) })
+		r.replacers.Store(&replacers{Replacer(r.known, hidden), Replacer(unusual, hidden)})
 	}
 }
 
 // Redact hides the secrets that it has learned, and whatever has the form of one.
 func (r *Redactor) Redact(text string) string {
-	if replacer := r.replacer.Load(); replacer != nil {
-		text = replacer.Replace(text)
+	if known := r.replacers.Load(); known != nil {
+		text = known.all.Replace(text)
 	}
 	return Forms(text)
+}
+
+// redactOwn is Redact for a text that is mostly our own. It leaves ordinary words, and the queries of URLs.
+func (r *Redactor) redactOwn(text string) string {
+	if known := r.replacers.Load(); known != nil {
+		text = known.unusual.Replace(text)
+	}
+	return hideLogins(hideCredentials(text))
 }
 
 // Replacer replaces each key of a map by what with returns for it. Of two keys that begin alike, the longer one wins.

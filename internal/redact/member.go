@@ -1,0 +1,137 @@
+package redact
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"reflect"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+var (
+	member Redactor
+	source atomic.Pointer[secretSource]
+)
+
+type secretSource struct {
+	read func() []string
+	busy chan struct{} // has an element while read runs
+}
+
+// refreshTimeout is how long Refresh waits for a disk that hangs.
+const refreshTimeout = 2 * time.Second
+
+// Follow names the function that reads the member's secrets, and learns them.
+func Follow(read func() []string) {
+	source.Store(&secretSource{read, make(chan struct{}, 1)})
+	Refresh()
+}
+
+// Learn adds to the member's secrets.
+func Learn(values []string) { member.Learn(values) }
+
+// Refresh reads the member's secrets again. Call it before running a program that may print them.
+func Refresh() {
+	s := source.Load()
+	if s == nil {
+		return
+	}
+	timeout := time.After(refreshTimeout)
+	select {
+	case s.busy <- struct{}{}:
+	case <-timeout:
+		return
+	}
+	done := make(chan struct{})
+	go func() {
+		defer func() { <-s.busy; close(done) }()
+		Learn(s.read())
+	}()
+	select {
+	case <-done:
+	case <-timeout:
+	}
+}
+
+// Output hides the member's secrets in what another program or a server has said.
+func Output(text string) string { return member.Redact(text) }
+
+// Text hides the member's secrets in a sentence of our own, which may quote others. A setting whose value looks like an
+// ordinary word does not garble it.
+func Text(text string) string { return member.redactOwn(text) }
+
+// proseFields are the names of the fields that hold sentences rather than data.
+var proseFields = []string{"Detail", "Error", "LogProblem", "Problem", "Reason", "Text", "Trouble", "Unserved", "Why"}
+
+// Fields returns a struct with Text applied to its sentences, including those of the structs that it contains or
+// points to. It does not look into lists and maps, and leaves v unchanged.
+func Fields[T any](v T) T {
+	hideFields(reflect.ValueOf(&v).Elem())
+	return v
+}
+
+func hideFields(v reflect.Value) {
+	switch kind := v.Kind(); {
+	case !v.CanSet():
+	case kind == reflect.Struct:
+		for i := range v.NumField() {
+			if field := v.Field(i); field.Kind() != reflect.String {
+				hideFields(field)
+			} else if field.Len() > 0 && slices.Contains(proseFields, v.Type().Field(i).Name) {
+				field.SetString(Text(field.String()))
+			}
+		}
+	case (kind == reflect.Pointer || kind == reflect.Interface) && !v.IsNil():
+		clone := reflect.New(v.Elem().Type())
+		clone.Elem().Set(v.Elem())
+		if hideFields(clone.Elem()); kind == reflect.Interface {
+			clone = clone.Elem()
+		}
+		v.Set(clone)
+	}
+}
+
+// Handler returns a handler that applies Text to messages and attributes.
+func Handler(next slog.Handler) slog.Handler { return handler{next} }
+
+type handler struct{ slog.Handler }
+
+func (h handler) Handle(ctx context.Context, r slog.Record) error {
+	clean := slog.NewRecord(r.Time, r.Level, Text(r.Message), r.PC)
+	r.Attrs(func(a slog.Attr) bool {
+		clean.AddAttrs(hideAttr(a))
+		return true
+	})
+	return h.Handler.Handle(ctx, clean)
+}
+
+func (h handler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return handler{h.Handler.WithAttrs(hideAttrs(attrs))}
+}
+
+func (h handler) WithGroup(name string) slog.Handler { return handler{h.Handler.WithGroup(name)} }
+
+func hideAttrs(attrs []slog.Attr) []slog.Attr {
+	clean := make([]slog.Attr, len(attrs))
+	for i, a := range attrs {
+		clean[i] = hideAttr(a)
+	}
+	return clean
+}
+
+func hideAttr(a slog.Attr) slog.Attr {
+	switch a.Value = a.Value.Resolve(); a.Value.Kind() {
+	case slog.KindGroup:
+		a.Value = slog.GroupValue(hideAttrs(a.Value.Group())...)
+	case slog.KindString:
+		a.Value = slog.StringValue(Text(a.Value.String()))
+	case slog.KindAny:
+		if text := fmt.Sprintf("%+v", a.Value.Any()); Text(text) != text { // otherwise it keeps its type
+			a.Value = slog.StringValue(Text(text))
+		}
+	default:
+	}
+	return a
+}

@@ -1,0 +1,74 @@
+package redact
+
+import (
+	"bytes"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+)
+
+const secret = "Zq7marker0fTheStoreKey41"
+
+func TestOwnSentencesKeepOrdinaryWords(t *testing.T) {
+	publicKey := "EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV"
+	values := []string{"production", "eosproducer1", "s3.example.org", "/var/lib/nodeos", "https://example.org/v1", publicKey}
+	Learn(append(values, secret))
+	for _, value := range values {
+		if got := Text("with " + value); got != "with "+value {
+			t.Errorf("Text hides %q: got %q", value, got)
+		}
+		if got := Output("with " + value); got != "with ***" {
+			t.Errorf("Output shows %q: got %q", value, got)
+		}
+	}
+	for text, want := range map[string]string{
+		"KEY=" + secret:                      "KEY=***",
+		"https://me:password@example.org/?a": "https://***@example.org/?a",
+		"the argument ('x') is invalid":      "the argument ('***') is invalid",
+		"PVT_K1_" + strings.Repeat("a", 50):  "***",
+		"write PUBLIC=KEY:PRIVATE":           "write PUBLIC=KEY:PRIVATE",
+	} {
+		if got := Text(text); got != want {
+			t.Errorf("Text(%q) = %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestFieldsHidesOnlySentences(t *testing.T) {
+	Learn([]string{secret})
+	type part struct{ Problem string }
+	type command struct {
+		ID, Reason string
+		Part       *part
+	}
+	original := command{secret, secret, &part{secret}}
+	got := Fields[any](original).(command)
+	if got.ID != secret || got.Reason != Hidden || got.Part.Problem != Hidden {
+		t.Errorf("got %+v with %+v, want the ID kept and both sentences hidden", got, got.Part)
+	}
+	if original.Part.Problem != secret {
+		t.Errorf("the original changed to %q", original.Part.Problem)
+	}
+}
+
+func TestHandler(t *testing.T) {
+	Learn([]string{secret})
+	var out bytes.Buffer
+	log := slog.New(Handler(slog.NewJSONHandler(&out, nil))).With("with", secret).WithGroup("g")
+	log.Info(secret, "err", errors.New(secret), "lines", []string{secret}, slog.Group("inner", "text", secret),
+		"numbers", []int{1})
+	if got := out.String(); strings.Contains(got, secret) || !strings.Contains(got, `"numbers":[1]`) {
+		t.Errorf("got %s, want no secret, and the numbers as a list", got)
+	}
+}
+
+func TestRefreshLearnsARotatedSecret(t *testing.T) {
+	current := "FirstSecretOfTheStore"
+	Follow(func() []string { return []string{current} })
+	current = "SecondSecretOfTheStore"
+	Refresh()
+	if got := Output("FirstSecretOfTheStore SecondSecretOfTheStore"); got != "*** ***" {
+		t.Errorf("got %q, want both hidden", got)
+	}
+}

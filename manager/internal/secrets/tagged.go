@@ -1,0 +1,27 @@
+package secrets
+
+import "reflect"
+
+// Tagged returns the strings of a configuration's keys whose tag "secret" has the given value.
+func Tagged(config any, tag string) []string { return collect(reflect.ValueOf(config), tag, false) }
+
+func collect(v reflect.Value, tag string, wanted bool) (found []string) {
+	switch v = reflect.Indirect(v); v.Kind() {
+	case reflect.String:
+		if wanted && v.Len() > 0 {
+			found = []string{v.String()}
+		}
+	case reflect.Slice, reflect.Map:
+		for _, element := range v.Seq2() {
+			found = append(found, collect(element, tag, wanted)...)
+		}
+	case reflect.Struct:
+		for field, value := range v.Fields() {
+			if field.IsExported() {
+				found = append(found, collect(value, tag, field.Tag.Get("secret") == tag)...)
+			}
+		}
+	default:
+	}
+	return found
+}
