@@ -39,6 +39,9 @@ func (r *Record) Back(keep bool) string {
 // returns to the cluster. With keep the other members continue to produce, and the old node stays stopped. A run that
 // was interrupted is finished.
 func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, err error) {
+	if err := s.System.vet(ctx, r); err != nil {
+		return "", err
+	}
 	m := s.newMove(r, "detach")
 	old, err := m.oldNodesWithoutOrphans(ctx)
 	switch {

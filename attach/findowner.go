@@ -125,8 +125,8 @@ func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
 			continue
 		}
 		if _, err := os.Stat(scripts[1]); err == nil {
-			hint = fmt.Sprintf("name the commands that start and stop it, which run as root; for example: "+
-				"--start-command 'runuser -u USER %s' --stop-command %s", scripts[0], scripts[1])
+			hint = fmt.Sprintf("name the commands that start and stop it, which run as its user; for example: "+
+				"--start-command %s --stop-command %s", shellQuoted(scripts[0]), shellQuoted(scripts[1]))
 			break
 		}
 	}

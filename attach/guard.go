@@ -22,6 +22,9 @@ const guardText = `# The data of this node belongs to the Roundtable manager in 
 managed-by-roundtable = HOME
 `
 
+// guardMark comes before the home in a guard file.
+const guardMark = "\nmanaged-by-roundtable = "
+
 // installGuard replaces the old config.ini by one that nodeos refuses.
 func (r *Record) installGuard() error {
 	if r.Config == "" {
@@ -55,7 +58,7 @@ func (r *Record) guarded() (bool, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	return strings.Contains(string(text), "\nmanaged-by-roundtable = "), err
+	return strings.Contains(string(text), guardMark), err
 }
 
 // restoreConfig restores the old config.ini: the same file, with its owner, mode and time.

@@ -88,7 +88,7 @@ func (localHost) reserve(dataDir string) (release func(), err error) {
 	} else if err != nil {
 		return nil, err
 	}
-	release = func() { _, _ = os.Remove(path), f.Close() }
+	release = func() { _, _ = asOwner(dataDir, func() error { return os.Remove(path) }), f.Close() }
 	if err := errors.Join(f.Chmod(0o644), fsutil.TryRecordLock(f)); err != nil {
 		release()
 		return nil, &fs.PathError{Op: "lock", Path: path, Err: err}

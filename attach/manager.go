@@ -49,7 +49,7 @@ func (m *move) startManager(ctx context.Context) error {
 
 func (m *move) runManager(ctx context.Context) error {
 	if line := m.r.Manager.Start; line != "" {
-		return m.System.shell(ctx, m.r.Manager.Dir, line)
+		return m.System.shell(ctx, m.r, m.r.managerCommand(line))
 	}
 	if err := m.System.checkUnitIsFree(m.r.Home); err != nil {
 		return err
@@ -133,7 +133,7 @@ func (m *move) stopManager(ctx context.Context) error {
 	began := m.Now()
 	stop := m.launch(ctx, func(ctx context.Context) error {
 		if script {
-			return m.System.shell(ctx, m.r.Manager.Dir, m.r.Manager.Stop)
+			return m.System.shell(ctx, m.r, m.r.managerCommand(m.r.Manager.Stop))
 		}
 		_, err := m.System.Run(ctx, "systemctl", "disable", "--now", m.r.unit())
 		return err

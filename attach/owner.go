@@ -12,17 +12,6 @@ import (
 	"roundtable/node/running"
 )
 
-// shell runs one of the operator's command lines in dir; "" is the current folder.
-func (s *System) shell(ctx context.Context, dir, line string) error {
-	if dir != "" {
-		line = "cd " + shellQuoted(dir) + " || cd /; " + line
-	}
-	_, err := s.Run(ctx, "/bin/sh", "-c", line)
-	return err
-}
-
-func shellQuoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
-
 // Owner is what starts and stops the old node: a systemd unit, a container, or two commands.
 type Owner struct {
 	Unit      string `json:"unit,omitempty"`
@@ -96,7 +85,7 @@ func (s *System) stop(ctx context.Context, r *Record, runs bool) error {
 		_, err := s.Run(ctx, o.Engine, "stop", "--time", "600", o.Container) // killed earlier, its database would be dirty
 		return err
 	case runs:
-		return s.shell(ctx, r.Dir, o.Stop)
+		return s.shell(ctx, r, r.nodeCommand(o.Stop))
 	}
 	return nil
 }
@@ -150,7 +139,7 @@ func (s *System) start(ctx context.Context, r *Record, runs bool) error {
 	case runs:
 		return nil
 	}
-	return s.shell(ctx, r.Dir, o.Start)
+	return s.shell(ctx, r, r.nodeCommand(o.Start))
 }
 
 // unblockUnit lets a unit start again.

@@ -62,6 +62,7 @@ type Plan struct {
 	service map[string]string // files by path below /etc; nil: systemd does not run the manager
 	unit    service           // what they are made from
 
+	groups     []int // the old node's supplementary ones
 	api        apiEndpoints
 	info       node.Info
 	evidence   evidence
@@ -120,7 +121,9 @@ func Look(ctx context.Context, s *System, o Options) (*Plan, error) {
 		return nil, err
 	}
 	if !p.NoProducer {
-		if err := node.CheckGateOf(ctx, node.Program{Path: p.Program, Env: p.environ()}); err != nil {
+		if err := asUserWithGroups(p.Node.UID, p.Node.GID, p.groups, func() error {
+			return node.CheckGateOf(ctx, node.Program{Path: p.Program, Env: p.environ()})
+		}); err != nil {
 			return nil, &Problem{Text: err.Error()}
 		}
 	}
@@ -150,6 +153,7 @@ func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 		return nil, err
 	}
 	p := &Plan{Node: *n, Program: cmp.Or(o.Program, n.Program), Settings: &Settings{}, api: endpoints(n, ctr), role: o.Role}
+	p.groups = s.Proc.Tuning(n.PID).Groups
 	layout, err := p.readFiles()
 	if err != nil {
 		return nil, err
@@ -175,7 +179,7 @@ func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 	p.notePeers(ctx)
 	p.noteUnitCommands(ctx, s, nodeOwner.Unit)
 	p.fillRecord(s, o, nodeOwner)
-	return p, nil
+	return p, p.record.checkCommands()
 }
 
 // containerOf returns the container that a node runs in, nil if there is none.
@@ -306,6 +310,9 @@ func (p *Plan) fillRecord(s *System, o Options, nodeOwner Owner) {
 		Accounts: e.accounts, Keys: e.keys, ChainID: p.info.ChainID, OneStart: oneStart(n),
 		ChainAPI: p.api.chain, ProducerAPI: p.api.producer, ResumeAPI: p.api.resume,
 		Manager: Manager{Start: o.ManagerStart, Stop: o.ManagerStop, UID: n.UID, GID: n.GID},
+	}
+	if o.ManagerStart != "" {
+		p.record.Manager.Dir, _ = os.Getwd() // without one, the caller's folder of each later run
 	}
 	if !n.Has("producer_api_plugin") {
 		p.record.ProducerAPI, p.record.ResumeAPI = Endpoint{}, Endpoint{}

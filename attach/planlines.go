@@ -35,9 +35,9 @@ func (p *Plan) Lines() []string {
 	if r.Manager.Start == "" {
 		add("started: %s, as user %s, also at boot", r.unit(), userName(n.UID))
 	} else {
-		add("started: `%s`", r.Manager.Start)
+		add("started: `%s`%s", r.Manager.Start, r.describeUser(r.managerCommand(r.Manager.Start)))
 	}
-	add("stopped: %s%s", r.Owner, p.describeStop())
+	add("stopped: %s%s%s", r.Owner, r.describeUser(r.nodeCommand(r.Owner.Stop)), p.describeStop())
 	if r.Produced && p.round().gap() > 0 {
 		add("cost: %s", p.describeCost())
 	}

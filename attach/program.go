@@ -9,18 +9,20 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/internal/child"
 	"roundtable/node"
 )
 
-// runNodeos runs nodeos with an option that only prints something.
+// runNodeos runs nodeos as its user, with an option that only prints something.
 func (p *Plan) runNodeos(ctx context.Context, option string) (string, error) {
 	const limit = 10 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, p.Program, option)
-	cmd.Env, cmd.WaitDelay = p.environ(), time.Second
-	out, err := cmd.Output()
-	return string(out), err
+	var out strings.Builder
+	cmd.Env, cmd.Stdout, cmd.WaitDelay = p.environ(), &out, time.Second
+	err := child.Run(cmd, child.Options{User: credential(p.Node.UID, p.Node.GID, p.groups)})
+	return out.String(), err
 }
 
 // checkProgram finds nodeos on this host, in the version that wrote the state.

@@ -3,7 +3,6 @@ package attach
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -82,6 +81,8 @@ type Record struct {
 	APIs     []string        `json:"apis,omitempty"`    // their URLs, after detach --keep-production
 	Found    []string        `json:"found,omitempty"`   // the entries that the home had before attach
 	Retired  string          `json:"retired,omitempty"` // the name under which the home is kept after detach
+
+	untrusted bool // root has read it, and another user could have written it: see vet
 }
 
 // Endpoint is where a nodeos serves a part of its API. The zero value means that it has none, or that it is unknown.
@@ -101,57 +102,45 @@ type Manager struct {
 
 // ReadRecord reads the record of a home; fs.ErrNotExist if it has none.
 func ReadRecord(home string) (*Record, error) {
-	text, err := textlimit.ReadFile(filepath.Join(home, RecordName))
+	path := filepath.Join(home, RecordName)
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	text, err := textlimit.ReadAll(f, path)
 	if err != nil {
 		return nil, err
 	}
 	var r Record
 	if err := json.Unmarshal(text, &r); err != nil || r.Version != 1 {
 		return nil, &Problem{
-			filepath.Join(home, RecordName) + " is damaged, or from a later version",
-			"restore a copy, or use the version of roundtable that wrote it",
+			path + " is damaged, or from a later version", "restore a copy, or use the version of roundtable that wrote it",
 		}
 	}
 	r.Home = home // it may have been moved
+	if os.Geteuid() == 0 && !onlyRootWrites(info) {
+		return &r, r.distrust(info)
+	}
 	return &r, nil
 }
 
-// write records the next step.
+// write records the next step. Root keeps the file as its own, which tells a later run that the home's owner has not
+// changed it.
 func (r *Record) write(step Step) error {
 	r.Step = step
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return err
 	}
-	return r.Manager.asUser(func() error { return durable.Write(filepath.Join(r.Home, RecordName), append(text, '\n')) })
-}
-
-// asUser runs do as the manager's user, so that it owns the files, and root never writes into another user's folder.
-func (m Manager) asUser(do func() error) error { return asUser(m.UID, m.GID, do) }
-
-func asUser(uid, gid int, do func() error) (err error) {
-	if os.Geteuid() != 0 || uid == 0 {
-		return do()
+	if text = append(text, '\n'); os.Geteuid() == 0 && !r.untrusted {
+		return writeAsRoot(r.Home, RecordName, text)
 	}
-	// This affects the whole process.
-	if err := errors.Join(syscall.Setresgid(-1, gid, -1), syscall.Setresuid(-1, uid, -1)); err != nil {
-		return fmt.Errorf("attach: become user %d: %w", uid, err)
-	}
-	defer func() { err = errors.Join(err, syscall.Setresuid(-1, 0, -1), syscall.Setresgid(-1, 0, -1)) }()
-	return do()
-}
-
-// asOwner runs do as the user that owns dir.
-func asOwner(dir string, do func() error) error {
-	info, err := os.Stat(dir)
-	if err != nil {
-		return err
-	}
-	owner, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return do()
-	}
-	return asUser(int(owner.Uid), int(owner.Gid), do)
+	return r.Manager.asUser(func() error { return durable.Write(filepath.Join(r.Home, RecordName), text) })
 }
 
 // Lock excludes a second attach or detach of the same home or data, until it is released or the process ends.

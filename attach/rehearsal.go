@@ -92,7 +92,7 @@ func executionDirectives(name instance.Name, unit string) (all []directive) {
 	prefixes := []string{
 		"Protect", "Private", "Restrict", "SystemCall", "Limit", "Capability", "Ambient", "NoNewPrivileges", "LockPersonality",
 		"MemoryDeny", "UMask", "KeyringMode", "ReadOnlyPaths", "ReadWritePaths", "InaccessiblePaths", "NoExecPaths", "ExecPaths",
-		"Bind", "TemporaryFileSystem", "IPAddress", "Environment", "SupplementaryGroups", "ProcSubset",
+		"Bind", "TemporaryFileSystem", "IPAddress", "Environment", "SupplementaryGroups", "ProcSubset", "User", "Group",
 	}
 	section := ""
 	for line := range strings.Lines(strings.ReplaceAll(unit, "\\\n", " ")) {
@@ -196,29 +196,29 @@ func (p *Plan) rehearsalCommand(ctx context.Context, s *System, dir string, sand
 	script := filepath.Join(dir, "start")
 	if sandbox == nil {
 		command := directTrial(exec.CommandContext(ctx, "/bin/sh", script))
-		if os.Geteuid() == 0 && p.Node.UID != 0 {
-			user := &syscall.Credential{Uid: uint32(p.Node.UID), Gid: uint32(p.Node.GID)}
-			for _, group := range p.unit.groups {
-				user.Groups = append(user.Groups, uint32(group))
-			}
-			command.options.User = user
-		}
+		command.options.User = credential(p.Node.UID, p.Node.GID, p.unit.groups)
 		return command
 	}
 	unit := strings.TrimPrefix(filepath.Base(dir), ".") + ".service"
-	args := []string{"--quiet", "--wait", "--pipe", "--collect", "--unit=" + unit}
-	for _, d := range append(sandbox,
+	args := append(transientUnit(append(sandbox,
 		directive{"ReadWritePaths", quoted(dir)}, directive{"KillSignal", "SIGKILL"},
 		directive{"RuntimeMaxSec", fmt.Sprint(rehearsalTimeout.Seconds())}, // in case this process dies
-	) {
-		args = append(args, "--property="+d.key+"="+d.value)
-	}
+	)), "--unit="+unit)
 	cmd := exec.CommandContext(ctx, "systemd-run", append(args, "/bin/sh", strings.ReplaceAll(script, "$", "$$"))...)
 	return trialCommand{cmd: cmd, stop: func(c *child.Process) {
 		if _, err := s.Run(ctx, "systemctl", "stop", unit); err != nil {
 			c.Kill()
 		}
 	}}
+}
+
+// transientUnit returns the options with which systemd-run waits for a command in a sandbox.
+func transientUnit(sandbox []directive) []string {
+	args := []string{"--quiet", "--wait", "--pipe", "--collect"}
+	for _, d := range sandbox {
+		args = append(args, "--property="+d.key+"="+d.value)
+	}
+	return args
 }
 
 // runUntilAPIAnswers runs a nodeos until its main thread answers at an address, and then stops it.

@@ -103,9 +103,6 @@ func (p *Plan) begin() error {
 	r := p.record
 	r.Relayed = p.Public != ""
 	r.PausedByArgument = startsPaused(nodeargs.Parse(p.Node.Args).Settings())
-	if r.Manager.Start != "" {
-		r.Manager.Dir, _ = os.Getwd() // without one, the caller's folder of each later run
-	}
 	if err := r.makeHome(); err != nil {
 		return err
 	}
@@ -174,6 +171,9 @@ func (s *Steps) Resume(ctx context.Context, r *Record) error {
 		}
 	case r.Others, !r.installed(), r.Step == Returned, r.Step == Kept, r.Step == Detached:
 		return &Problem{r.Home + " is being detached", "finish that first: roundtable detach"}
+	}
+	if err := s.System.vet(ctx, r); err != nil {
+		return err
 	}
 	m := s.newMove(r, "attach")
 	if err := m.startManager(context.WithoutCancel(ctx)); err != nil {

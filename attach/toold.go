@@ -102,7 +102,8 @@ func (m *move) noMemberCanSign() bool {
 
 // dropDataLock removes the stopped manager's lock file from the data directory.
 func (r *Record) dropDataLock() error {
-	if err := os.Remove(filepath.Join(r.Data, node.LockName)); !errors.Is(err, fs.ErrNotExist) {
+	err := asOwner(r.Data, func() error { return os.Remove(filepath.Join(r.Data, node.LockName)) })
+	if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

@@ -34,7 +34,7 @@ const referenceHead = `# Configuration: config.toml
 - A changed file is validated as a whole. The *change* column says when a change takes effect:
   - ` + "`live`" + `: immediately.
   - ` + "`node`" + `: when the node next starts. A [rollout](../operate.md#change-nodeos-configuration) restarts it.
-  - ` + "`manager`" + `: after ` + "`systemctl restart roundtable`" + `.
+  - ` + "`manager`" + `: after ` + "`roundtable reload`" + `, which keeps nodeos running. Until then, the member has a warning.
 - Secrets go in separate files.
 `
 

@@ -40,5 +40,5 @@ func maySetProducers(s *fsm.State, self fsm.Member, want []string) error {
 		return nil
 	}
 	return Refuse(fsm.ErrConfig, strings.Join(problems, ", "), "on one member at a time, set the producers in "+
-		"config.toml, add any new signing key, and restart the manager; then repeat this command")
+		"config.toml, add any new signing key, and run roundtable reload; then repeat this command")
 }

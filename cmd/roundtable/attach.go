@@ -52,7 +52,8 @@ it, run "roundtable detach".`,
 	f.IntVar(&o.PID, "pid", 0, "`PID` of nodeos")
 	f.StringVar(&o.StartCommand, "start-command", "", "`COMMAND` that starts nodeos, if it has no unit or container")
 	f.StringVar(&o.StopCommand, "stop-command", "",
-		"`COMMAND` that stops nodeos; it and --start-command run in nodeos' working directory")
+		"`COMMAND` that stops nodeos; it and --start-command run in nodeos' working directory, and as its user "+
+			"unless they call a tool that needs root")
 	f.StringVar(&o.Role, "role", "", "the node's `ROLE`, producer or standby, if attach cannot detect it")
 	f.StringVar(&l.Cluster, "cluster", "", "create a cluster called `NAME`, with this node as its first member")
 	f.StringVar(&l.Join, "join", "", "join a cluster with the `STRING` from roundtable members add; - reads it from stdin")

@@ -32,7 +32,7 @@ func (r *runner) run(ctx context.Context, program string, args ...string) (strin
 	c := exec.CommandContext(ctx, program, args...)
 	c.Stdout, c.Stderr = out, out
 	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
-	failed := child.Run(c, child.Options{NewSession: true, SpareGroup: true})
+	failed := child.Run(c, child.Options{NewSession: true, SpareGroup: true, User: child.UserOf(ctx)})
 	text, err := os.ReadFile(out.Name())
 	forget := func() {
 		r.track(out.Name(), "")

@@ -29,8 +29,8 @@ func configCheckCommand() *cobra.Command {
 	return atHomeAsRoot(&cobra.Command{
 		Use: "check [FILE]", Short: "Validate a config.toml and the files it names", Args: cobra.MaximumNArgs(1),
 		Long: `Reads the home's config.toml, or FILE, as a starting manager would, and lists every problem. It
-needs no running manager and changes nothing. ROUNDTABLE_SECTION_KEY variables apply. The exit code
-is 0 for a valid file and 1 otherwise.
+needs no running manager and changes nothing. ROUNDTABLE_SECTION_KEY variables apply, including
+those in the service's environment file. The exit code is 0 for a valid file and 1 otherwise.
 
 Under root, file permissions are checked for the owner of the file's folder. It does not check
 nodeos' own options: a rollout tries those on a standby first.`,
@@ -39,6 +39,9 @@ nodeos' own options: a rollout tries those on a standby first.`,
 		file := filepath.Join(homeOf(cmd), "config.toml")
 		if len(args) == 1 {
 			file = args[0]
+			if con.environment.Pairs == nil {
+				con.environment = con.adoptEnvironment(filepath.Dir(file))
+			}
 		}
 		dir, err := enterHome(filepath.Dir(file))
 		if err != nil {
@@ -57,6 +60,9 @@ func checkConfig(con *console, file string) error {
 	err := con.showValue(verdict, func(w *term.Printer) {
 		if !verdict.OK {
 			return
+		}
+		if con.environment.Err != nil {
+			defer w.Line("not checked: the service's environment file (%v); for that, run this as root", con.environment.Err)
 		}
 		w.Line("%s is valid", file)
 		if owner, ok := ownerOf(c.Manager.Home); ok && owner != os.Geteuid() {

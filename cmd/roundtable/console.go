@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
@@ -26,7 +27,8 @@ type console struct {
 	out, err *term.Printer
 	yes      bool
 
-	beforePrompt func() // may be nil
+	beforePrompt func()             // may be nil
+	environment  doctor.Environment // of the home's service, for a command that works in a home
 }
 
 // newConsole validates the output flags. A command without them prints for people.
@@ -112,7 +114,10 @@ func atHome(cmd *cobra.Command, f localFunc) *cobra.Command {
 // atHomeAsRoot is atHome for a command that needs root's rights at first, and calls becomeOwner itself.
 func atHomeAsRoot(cmd *cobra.Command, f localFunc) *cobra.Command {
 	cmd.Flags().String("home", "", "the manager's home `DIR` (env: ROUNDTABLE_HOME)")
-	return local(cmd, f)
+	return local(cmd, func(cmd *cobra.Command, args []string, con *console) error {
+		con.environment = con.adoptEnvironment(homeOf(cmd))
+		return f(cmd, args, con)
+	})
 }
 
 func homeOf(cmd *cobra.Command) string {

@@ -44,7 +44,7 @@ not be made.`,
 		Example: "roundtable doctor\nroundtable doctor --chain-api https://api.example.org\n" +
 			"roundtable doctor --home /var/lib/roundtable --strict --output json",
 	}, func(cmd *cobra.Command, _ []string, con *console) (err error) {
-		o, err := doctorOptions(con, homeOf(cmd))
+		o, err := doctorOptions(cmd.Context(), con, homeOf(cmd))
 		if err != nil {
 			return err
 		}
@@ -76,12 +76,13 @@ not be made.`,
 	return cmd
 }
 
-// doctorOptions looks up what only root can see: the other instances and their nodes.
-func doctorOptions(con *console, home string) (o doctor.Options, err error) {
+// doctorOptions looks up what only root can see: the other instances, their nodes, and the service's variables.
+func doctorOptions(ctx context.Context, con *console, home string) (o doctor.Options, err error) {
 	o = doctor.Options{Host: doctor.ThisHost(), Repository: diagnoseRepository}
 	if o.Home, err = filepath.Abs(home); err != nil {
 		return o, err
 	}
+	o.Environment = con.environment.WithRunning(ctx, o.Host, o.Home)
 	nodes, hidden, nodesErr := o.Host.Nodes()
 	o.Host.Nodes = func() ([]running.Node, int, error) { return nodes, hidden, nodesErr }
 	o.Neighbors, err = neighbor.Find(con.root, o.Home)

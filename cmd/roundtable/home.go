@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/internal/instance"
@@ -82,8 +83,8 @@ func homeAllowCommand() *cobra.Command {
 	return atHomeAsRoot(&cobra.Command{
 		Use: "allow DIR", Short: "Let the service write to a folder outside its home", Args: cobra.ExactArgs(1),
 		Long: `Gives a new or empty folder to the home's owner, and opens it in the sandbox of the systemd service. A
-folder with content must belong to that user already. It needs root, and takes effect at the service's
-next start.`,
+folder with content must belong to that user already. The command succeeds only if a trial in that
+sandbox can write there. It needs root, and takes effect at the service's next start.`,
 		Example: "roundtable home allow /mnt/backups",
 	}, func(cmd *cobra.Command, args []string, con *console) error {
 		name, err := serviceOf(homeOf(cmd))
@@ -94,8 +95,8 @@ next start.`,
 		if err != nil {
 			return err
 		}
-		if err := setup.Allow(cmd.Context(), name, dir); err != nil {
-			return err
+		if err := attach.ThisSystem(new(runner).run).Allow(cmd.Context(), name.Home(), dir); err != nil {
+			return explainAttach(err)
 		}
 		return con.showLine(homePath{dir}, "%s may write to %s after: systemctl restart %s", name.Unit(), dir, name.Service())
 	})

@@ -54,7 +54,7 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	if err != nil {
 		return err
 	}
-	exam, err := doctorOptions(con, o.Home)
+	exam, err := doctorOptions(cmd.Context(), con, o.Home)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,9 @@ import (
 	"github.com/pelletier/go-toml/v2"
 )
 
+// SettingWaits is the code of a changed setting that needs a reload. Its subject is the section of config.toml.
+const SettingWaits = "setting_waits"
+
 // Type is what all alerts with one code have in common.
 type Type struct {
 	Code     string // programs depend on it, so it never changes

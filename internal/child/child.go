@@ -43,6 +43,9 @@ func (o Options) start(cmd *exec.Cmd) error {
 	if o.Around != nil {
 		return o.Around(cmd.Start)
 	}
+	if actsAsUser() {
+		return startAsEffectiveUser(attr, cmd.Start)
+	}
 	return cmd.Start()
 }
 

@@ -21,7 +21,7 @@ type secretSource struct {
 }
 
 // refreshTimeout is how long Refresh waits for a disk that hangs.
-const refreshTimeout = 2 * time.Second
+const refreshTimeout = time.Second
 
 // Follow names the function that reads the member's secrets, and learns them.
 func Follow(read func() []string) {

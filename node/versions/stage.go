@@ -80,7 +80,7 @@ func (h *Home) check(req Request) error {
 		return err
 	}
 	if req.Tag == Genesis {
-		return problem(ErrUnknown, "restart the manager, which makes it", "%s is not there, and is not fetched", Genesis)
+		return problem(ErrUnknown, "the manager makes it at its start: roundtable reload", "%s is not there, and is not fetched", Genesis)
 	}
 	if req.Source == "" {
 		return problem(ErrMissing, "put it into versions/"+req.Tag+" of each home, or configure where versions come from",

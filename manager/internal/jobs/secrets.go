@@ -23,7 +23,7 @@ import (
 
 // hostSecrets are the places of credentials that no setting names, including those of the host's other instances.
 var hostSecrets = []string{
-	"/etc/roundtable/environment", "/run/credentials", "/run/secrets", "/var/run/secrets",
+	instance.Default.EnvironmentFile(), "/run/credentials", "/run/secrets", "/var/run/secrets",
 	instance.HomesDir, instance.EnvironmentDir,
 }
 

@@ -27,10 +27,11 @@ import (
 
 // Options says what to examine.
 type Options struct {
-	Home      string       // absolute
-	ChainAPI  *node.Client // stands in for the member's node while that is not in sync; may be nil
-	Host      Host
-	Neighbors []neighbor.Neighbor
+	Home        string       // absolute
+	ChainAPI    *node.Client // stands in for the member's node while that is not in sync; may be nil
+	Host        Host
+	Neighbors   []neighbor.Neighbor
+	Environment Environment
 	// Repository tests a backup repository and returns a Check without a name.
 	Repository func(ctx context.Context, name string, r config.Repository) Check
 }
@@ -79,6 +80,7 @@ func Examine(ctx context.Context, o Options) Report {
 	e.checkCertificate()
 	e.checkPermissions()
 	e.checkService(ctx)
+	e.checkEnvironment()
 	e.checkNeighbors()
 	e.checkSpace()
 	e.checkFsync(ctx)

@@ -2,10 +2,12 @@ package doctor
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/alert"
 	"roundtable/manager"
 	"roundtable/node"
 )
@@ -72,5 +74,16 @@ func (e *exam) checkLastResort(ctx context.Context) {
 		e.blocked(l, "last_resort.apis", "last_resort.chain_id", "last_resort.key_file", "last_resort.permission") {
 		return
 	}
-	l.verdict(manager.CheckLastResort(ctx, e.cfg, e.keys, e.Host.Now))
+	v := manager.CheckLastResort(ctx, e.cfg, e.keys, e.Host.Now)
+	if v.Problem == "" && v.Warning == "" && e.awaitsReload("last_resort") {
+		v.Warning, v.Hint = "the running manager does not have these settings yet", "roundtable reload"
+	}
+	l.verdict(v)
+}
+
+// awaitsReload reports whether the running manager has yet to apply a section of config.toml.
+func (e *exam) awaitsReload(section string) bool {
+	return e.running && e.cluster != nil && slices.ContainsFunc(e.cluster.Alerts, func(a wire.Alert) bool {
+		return a.Code == alert.SettingWaits && a.Member == e.cfg.Manager.ID && a.Subject == section
+	})
 }

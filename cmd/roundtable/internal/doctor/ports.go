@@ -67,7 +67,7 @@ func (e *exam) checkPorts(ctx context.Context) {
 	switch l := e.about("ports", ""); {
 	case len(good) == 0:
 	case e.running:
-		l.ok("%s: open, as they should be while the manager runs", strings.Join(good, ", "))
+		l.ok("%s: listening on this host; whether a firewall lets others in is not tested", strings.Join(good, ", "))
 	default:
 		l.ok("%s: free", strings.Join(good, ", "))
 	}
@@ -116,7 +116,7 @@ func (e *exam) checkOpen(ctx context.Context, l line, p neighbor.Listener) bool 
 	case p.OfNode && self.Node != "running":
 		l.unknown("the node is not running")
 	case err != nil:
-		l.warn("if config.toml has changed, restart the manager; otherwise read its log", "%v", err)
+		l.warn("if config.toml has changed: roundtable reload; otherwise read its log", "%v", err)
 	default:
 		return true
 	}

@@ -109,7 +109,7 @@ func (m homeSpec) render() []byte {
 	p("api = %q", m.API)
 	p("raft = %q", m.Raft)
 	p("gossip = %q", m.Gossip)
-	p("# The host at which other members reach these ports. If it changes, edit it here and restart the manager.")
+	p("# The host at which other members reach these ports. If it changes, edit it here, and run roundtable reload.")
 	p("advertise = %q", m.advertise)
 	if len(m.joins) == 0 {
 		p("# This member founds the cluster. Later it finds the others through its raft folder. If that is lost,")

@@ -23,7 +23,7 @@ var holdReasons = map[string]string{
 }
 
 var readerAdvice = map[string]string{
-	wire.AdviceNoConsole: "a contract has printed too much: set reader.console = false, and restart the manager",
+	wire.AdviceNoConsole: "a contract has printed too much: set reader.console = false, and run roundtable reload",
 	wire.AdviceOneBlocks: "a relayer is connected, and needs reader.one_blocks = true",
 }
 

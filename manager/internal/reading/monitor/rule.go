@@ -89,7 +89,7 @@ func (r reader) checkSettings() {
 	case wire.AdviceNoConsole:
 		r.add(wire.AlertReaderSetting, "the node of reader %s cannot pass a block").
 			Detail(": a contract has printed more than nodeos can write to deep mind").
-			Detail("; set console = false under [reader] in its config.toml, and restart its manager")
+			Detail("; set console = false under [reader] in its config.toml, and run roundtable reload there")
 	case wire.AdviceOneBlocks:
 		r.add(wire.AlertReaderSetting, "reader %s serves a relayer without one-block files").
 			Detail(": a relayer that misses blocks for long stops for good").

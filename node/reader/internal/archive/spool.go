@@ -44,7 +44,7 @@ func (s *spool) search(number uint32) (int, bool) {
 func (s *spool) tooLarge(base uint32) error {
 	if i, ok := s.search(base); ok && s.bundles[i].size > MaxBundle {
 		return fmt.Errorf("%s has %d MiB, and the reader uploads and serves bundles of at most %d MiB: "+
-			"move it to %s in the store yourself, and restart the manager",
+			"move it to %s in the store yourself, and run roundtable reload",
 			s.path(base), s.bundles[i].size>>20, MaxBundle>>20, dbin.Bundles)
 	}
 	return nil

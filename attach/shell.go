@@ -1,0 +1,179 @@
+package attach
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"roundtable/durable"
+	"roundtable/internal/child"
+	"roundtable/internal/nodedirs"
+)
+
+// Root runs a command line of the operator as root only if it has to, and never if that would run a program which
+// another user can change.
+
+var (
+	// userSwitch matches the start of a command that runs its arguments as another user.
+	userSwitch = regexp.MustCompile(`^(\S*/)?(runuser|su|setpriv|gosu|su-exec|chpst|setuidgid|daemonize|` +
+		`start-stop-daemon|(sudo|doas)(\s+-\w+)*\s+(-\w*u|--user))(\s|=)`)
+	// rootTool matches a program that only root can use for a node.
+	rootTool = regexp.MustCompile(`(?m)(^|[\s;&|(/])(runuser|su|sudo|doas|setpriv|gosu|su-exec|chpst|setuidgid|` +
+		`daemonize|start-stop-daemon|systemctl|systemd-run|service|rc-service|supervisorctl|monit|sv|s6-svc|pm2|` +
+		`docker|docker-compose|podman|lxc|machinectl|chroot|nsenter)\s`)
+	commandEnd = regexp.MustCompile("[;&|()`\n]")
+)
+
+// shellCommand is one of the operator's command lines.
+type shellCommand struct {
+	line, dir string // dir "" is the current folder
+	forNode   bool   // it starts or stops the old node, rather than the manager, which gives up root itself
+}
+
+func (r *Record) nodeCommand(line string) shellCommand { return shellCommand{line, r.Dir, true} }
+
+func (r *Record) managerCommand(line string) shellCommand {
+	return shellCommand{line, r.Manager.Dir, false}
+}
+
+// asRoot reports whether root runs a command with its own rights.
+func (r *Record) asRoot(c shellCommand) bool {
+	if r.Manager.UID == 0 {
+		return true
+	}
+	return !r.untrusted && foreignProgram(c.line, c.dir) == "" && (!c.forNode || needsRoot(c.line, c.dir))
+}
+
+// checkCommands refuses a command line that works neither as root nor as the node's user.
+func (r *Record) checkCommands() error {
+	for _, c := range []shellCommand{
+		r.nodeCommand(r.Owner.Start), r.nodeCommand(r.Owner.Stop),
+		r.managerCommand(r.Manager.Start), r.managerCommand(r.Manager.Stop),
+	} {
+		if os.Geteuid() == 0 && !r.asRoot(c) && needsRoot(withoutSwitchTo(r.Manager.UID, c.line), c.dir) {
+			return &Problem{
+				fmt.Sprintf("`%s` needs root, but other users can change %s", c.line, foreignProgram(c.line, c.dir)),
+				"name a command that works as user " + userName(r.Manager.UID) + ", or move that file to a folder of root's",
+			}
+		}
+	}
+	return nil
+}
+
+// describeUser says as whom a command runs, if that is not the caller.
+func (r *Record) describeUser(c shellCommand) string {
+	if c.line == "" || os.Geteuid() != 0 || r.asRoot(c) {
+		return ""
+	}
+	return ", as user " + userName(r.Manager.UID)
+}
+
+// shell runs a command line.
+func (s *System) shell(ctx context.Context, r *Record, c shellCommand) error {
+	line, m := c.line, r.Manager
+	if as := credential(m.UID, m.GID, groupsOf(m.UID)); as != nil && !r.asRoot(c) {
+		ctx, line = child.WithUser(ctx, as), loginOf(m.UID)+withoutSwitchTo(m.UID, line)
+	}
+	if c.dir != "" {
+		line = "cd " + shellQuoted(c.dir) + " || cd /; " + line
+	}
+	_, err := s.Run(ctx, "/bin/sh", "-c", line)
+	return err
+}
+
+func shellQuoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
+
+// loginOf returns the shell command that sets a user's variables. nodeos finds its default folders through HOME.
+func loginOf(uid int) string {
+	account, err := user.LookupId(strconv.Itoa(uid))
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("export HOME=%s USER=%s LOGNAME=%[2]s; ", shellQuoted(account.HomeDir), shellQuoted(account.Username))
+}
+
+// withoutSwitchTo removes a leading change to a user, which that user could not make.
+func withoutSwitchTo(uid int, line string) string {
+	name := regexp.QuoteMeta(userName(uid))
+	line = regexp.MustCompile(`^\s*(runuser|sudo)\s+-u\s+`+name+`\s+(--\s+)?`).ReplaceAllString(line, "")
+	return regexp.MustCompile(`^\s*(su|runuser)\s+(-l?\s+)?`+name+`\s+-c\s+`).ReplaceAllLiteralString(line, `/bin/sh -c `)
+}
+
+// needsRoot reports whether a command line, or a script of root's that it names, calls a tool that needs root.
+func needsRoot(line, dir string) bool {
+	const maxDepth = 3
+	var search func(text string, depth int) bool
+	search = func(text string, depth int) bool {
+		if text = shellComment.ReplaceAllString(text, ""); rootTool.MatchString(text) {
+			return true
+		}
+		return depth < maxDepth && slices.ContainsFunc(pathWord.FindAllString(text, -1), func(word string) bool {
+			path := nodedirs.Under(dir, word)
+			script, ok := readScript(path)
+			return ok && isRoots(path) && search(script, depth+1)
+		})
+	}
+	return search(line, 0)
+}
+
+// foreignProgram returns a program that a command line would run with the caller's rights, and that not only root can
+// change; "" if it finds none.
+func foreignProgram(line, dir string) string {
+	for _, command := range commandEnd.Split(line, -1) {
+		if command = strings.TrimSpace(command); userSwitch.MatchString(command) {
+			continue
+		}
+		words := shellWords(command)
+		if len(words) == 2 && words[0] == "cd" {
+			dir = nodedirs.Under(dir, words[1])
+			continue
+		}
+		for i, word := range words {
+			path := nodedirs.Under(dir, word)
+			isProgram := i == 0 && strings.Contains(word, "/") && !strings.Contains(word, "=")
+			if info, err := os.Stat(path); i > 0 && err == nil && info.Mode().IsRegular() {
+				isProgram = info.Mode()&0o111 != 0 || isInterpreter(words[i-1]) || strings.HasSuffix(word, ".sh")
+			}
+			if isProgram && !isRoots(path) {
+				return path
+			}
+		}
+	}
+	return ""
+}
+
+var shellWord = regexp.MustCompile(`'([^']*)'|"([^"]*)"|([^\s'"]+)`)
+
+// shellWords splits a command into its words, and adds the words within quoted ones, as in sh -c 'exec ./start'.
+func shellWords(command string) (words []string) {
+	var inner []string
+	for _, m := range shellWord.FindAllStringSubmatch(command, -1) {
+		word := m[1] + m[2] + m[3]
+		if words = append(words, word); strings.Contains(word, " ") && words[0] != "cd" {
+			inner = append(inner, strings.Fields(word)...)
+		}
+	}
+	return append(words, inner...)
+}
+
+func isInterpreter(word string) bool {
+	name := strings.TrimRight(filepath.Base(word), "0123456789.")
+	return word == "." || slices.Contains(wrappers, name) || slices.Contains([]string{"source", "python", "perl", "node"}, name)
+}
+
+// isRoots reports whether only root can change what a path leads to.
+func isRoots(path string) bool {
+	return durable.Walk(path, func(_ string, info fs.FileInfo) error {
+		if !onlyRootWrites(info) {
+			return durable.ErrForeign
+		}
+		return nil
+	}) == nil
+}

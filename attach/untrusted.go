@@ -1,0 +1,121 @@
+package attach
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"roundtable/internal/hint"
+	"roundtable/internal/nodedirs"
+	"roundtable/internal/textlimit"
+	"roundtable/node"
+)
+
+// Earlier releases gave the record to the home's owner, who can also replace root's. Root acts on such a record only as
+// that user, or where files of its own confirm it.
+
+// distrust marks a record as written by the owner of its file, or else of its home.
+func (r *Record) distrust(file fs.FileInfo) error {
+	uid, _ := ownerOf(file)
+	if home, err := os.Stat(r.Home); uid == 0 && err == nil {
+		uid, _ = ownerOf(home)
+	}
+	if uid == 0 {
+		path := filepath.Join(r.Home, RecordName)
+		return &Problem{"other users can change " + path, "check it, then run: chmod go-w " + hint.Quote(path)}
+	}
+	gid := r.Manager.GID
+	if !slices.Contains(groupsOf(int(uid)), gid) {
+		_, fileGID := ownerOf(file)
+		gid = int(fileGID)
+		if account, err := user.LookupId(strconv.Itoa(int(uid))); err == nil {
+			gid, _ = strconv.Atoi(account.Gid)
+		}
+	}
+	r.untrusted, r.Manager.UID, r.Manager.GID = true, int(uid), gid
+	return nil
+}
+
+// vet removes from an untrusted record what root can work out itself, and refuses one that it cannot confirm.
+func (s *System) vet(ctx context.Context, r *Record) error {
+	if !r.untrusted {
+		return nil
+	}
+	if len(r.Files) > 0 {
+		r.Files = []string{filepath.Join(s.Etc, dropInFile(r.Home)), filepath.Join(s.Etc, tmpfilesFile(r.Home))}
+	}
+	if r.Retired != filepath.Base(r.Retired) || !strings.Contains(r.Retired, detachedMarker) {
+		r.Retired = ""
+	}
+	doubt := s.unconfirmed(ctx, r)
+	if doubt == "" {
+		return nil
+	}
+	path := filepath.Join(r.Home, RecordName)
+	return &Problem{
+		fmt.Sprintf("user %s can change %s, and it %s: nothing was changed", userName(r.Manager.UID), path, doubt),
+		fmt.Sprintf("copy it with cp %s /root/, and read the copy; if its commands, names and paths are yours, "+
+			"make it root's with install -m 644 /root/%s %[1]s, and repeat this command", hint.Quote(path), RecordName),
+	}
+}
+
+// unconfirmed describes the first order of a record that would need root's rights without root's evidence, or "".
+func (s *System) unconfirmed(ctx context.Context, r *Record) string {
+	o := r.Owner
+	for _, line := range []string{o.Start, o.Stop, r.Manager.Start, r.Manager.Stop} {
+		if needsRoot(withoutSwitchTo(r.Manager.UID, line), r.Dir) {
+			return fmt.Sprintf("has the command %q, which needs root", line)
+		}
+	}
+	switch {
+	case !r.userControls(r.Data) && !r.userControls(filepath.Join(r.Data, node.LockName)):
+		return fmt.Sprintf("names the data folder %q, which is not that user's", r.Data)
+	case !r.userControls(filepath.Dir(r.Config)) && !r.namedIn(r.Config, guardMark):
+		return fmt.Sprintf("names the file %q, which attach has not replaced", r.Config)
+	case o.Unit != "" && (o.Unit != filepath.Base(o.Unit) || !r.namedIn(s.dropIn(o.Unit), "the manager in ")):
+		return fmt.Sprintf("names the unit %q, which attach has not blocked", o.Unit)
+	case o.Unit == "" && o.Container != "" && !s.containerHasGuard(ctx, r):
+		return fmt.Sprintf("names the container %q, whose config.ini attach has not replaced", o.Container)
+	}
+	return ""
+}
+
+// userControls reports whether root would act on a path as the manager's user.
+func (r *Record) userControls(path string) bool {
+	uid, _, err := controllerOf(path)
+	return err == nil && int(uid) == r.Manager.UID
+}
+
+// namedIn reports whether a file names the record's home after a prefix.
+func (r *Record) namedIn(file, prefix string) bool {
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	text, _ := textlimit.ReadFile(file)
+	return strings.Contains(string(text), prefix+r.Home+" ") || strings.Contains(string(text), prefix+r.Home+"\n")
+}
+
+func (s *System) containerHasGuard(ctx context.Context, r *Record) bool {
+	o := r.Owner
+	if o.Engine != "docker" && o.Engine != "podman" || strings.HasPrefix(o.Container, "-") ||
+		!r.namedIn(r.Config, guardMark) {
+		return false
+	}
+	type mount struct{ Source string }
+	var mounts []mount
+	out, err := s.Run(ctx, o.Engine, "inspect", "--type", "container", "--format", "{{json .Mounts}}", o.Container)
+	if err != nil || json.Unmarshal([]byte(out), &mounts) != nil {
+		return false
+	}
+	return slices.ContainsFunc(mounts, func(m mount) bool {
+		source := nodedirs.Resolve(m.Source)
+		return m.Source != "" && source != "/" && nodedirs.Within(nodedirs.Resolve(r.Config), source)
+	})
+}

@@ -1,0 +1,52 @@
+package doctor
+
+import (
+	"context"
+	"os"
+	"slices"
+	"strings"
+
+	"roundtable/internal/instance"
+)
+
+// Environment is what only root can know of the service's variables.
+type Environment struct {
+	Pairs   []string // NAME=value, from the environment file; this process has adopted them
+	Running []string // those of the service's process; nil if it does not run
+	Err     error    // why either is unknown
+}
+
+// WithRunning adds the variables of a home's running service.
+func (env Environment) WithRunning(ctx context.Context, host Host, home string) Environment {
+	if len(env.Pairs) == 0 {
+		return env
+	}
+	unit, _ := host.Unit(ctx, instance.Of(home).Unit()) // checkService reports that error
+	if pid := unit["MainPID"]; pid != "" && pid != "0" {
+		var text []byte
+		if text, env.Err = os.ReadFile("/proc/" + pid + "/environ"); env.Err == nil {
+			env.Running = strings.Split(string(text), "\x00")
+		}
+	}
+	return env
+}
+
+// checkEnvironment compares the environment file with what the running service got from it.
+func (e *exam) checkEnvironment() {
+	l, env, name := e.about("environment", ""), e.Environment, instance.Of(e.Home)
+	var changed []string
+	for _, pair := range env.Pairs {
+		if variable, _, _ := strings.Cut(pair, "="); env.Running != nil && !slices.Contains(env.Running, pair) {
+			changed = append(changed, variable)
+		}
+	}
+	switch {
+	case env.Err != nil:
+		l.unknown("%v; run this as root", env.Err)
+	case len(changed) > 0:
+		l.warn("systemctl restart "+name.Service()+"; that also restarts nodeos, so take one host at a time",
+			"%s has values that the running service lacks: %s", name.EnvironmentFile(), strings.Join(changed, ", "))
+	case len(env.Pairs) > 0:
+		l.ok("these checks use the variables in %s, as the service does", name.EnvironmentFile())
+	}
+}

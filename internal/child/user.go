@@ -1,0 +1,52 @@
+package child
+
+import (
+	"context"
+	"os"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+type userKey struct{}
+
+// WithUser asks whoever starts a program under the returned context to start it as that user.
+func WithUser(ctx context.Context, user *syscall.Credential) context.Context {
+	return context.WithValue(ctx, userKey{}, user)
+}
+
+// UserOf returns the user that WithUser has named, or nil.
+func UserOf(ctx context.Context) *syscall.Credential {
+	user, _ := ctx.Value(userKey{}).(*syscall.Credential)
+	return user
+}
+
+// actsAsUser reports whether root has taken another user's rights for a while. A child would inherit the right to take
+// root's back.
+func actsAsUser() bool { return os.Getuid() == 0 && os.Geteuid() != 0 }
+
+// startAsEffectiveUser starts a child that is the effective user for good. The calling thread must be locked.
+func startAsEffectiveUser(attr *syscall.SysProcAttr, start func() error) error {
+	groups, err := os.Getgroups()
+	if err != nil {
+		return err
+	}
+	user := &syscall.Credential{Uid: uint32(os.Geteuid()), Gid: uint32(os.Getegid())}
+	for _, group := range groups {
+		user.Groups = append(user.Groups, uint32(group))
+	}
+	attr.Credential = user
+	if err := setThreadEUID(0); err != nil { // only root may set all three IDs
+		return err
+	}
+	defer func() { _ = setThreadEUID(user.Uid) }() // root may become anybody
+	return start()
+}
+
+func setThreadEUID(uid uint32) error {
+	const unchanged = ^uintptr(0)
+	if _, _, errno := unix.RawSyscall(unix.SYS_SETRESUID, unchanged, uintptr(uid), unchanged); errno != 0 {
+		return errno
+	}
+	return nil
+}

@@ -1,0 +1,59 @@
+package instance
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"roundtable/textfile"
+)
+
+// EnvironmentFile returns the file from which systemd takes the service's variables.
+func (n Name) EnvironmentFile() string {
+	if n == Default {
+		return "/etc/roundtable/environment"
+	}
+	return filepath.Join(EnvironmentDir, string(n)+".env")
+}
+
+// Environment returns the NAME=value pairs in the environment file of the service that runs a home, in the file system
+// at root. There are none if no service runs that home.
+func Environment(root, home string) ([]string, error) {
+	name := Of(filepath.Join("/", strings.TrimPrefix(home, root)))
+	if filepath.Join(root, name.ConfiguredHome(filepath.Join(root, "etc"))) != home {
+		return nil, nil
+	}
+	text, err := textfile.Read(filepath.Join(root, name.EnvironmentFile()))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return parseEnvironment(string(text)), err
+}
+
+// The syntax of systemd.exec(5). A value is quoted parts, and then unquoted text in which quotes mean nothing.
+const quotedPart = `'[^']*'|"(?:[^"\\]|\\.)*"`
+
+var (
+	assignment = regexp.MustCompile(`(?ms)^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*((?:(?:` + quotedPart + `)[ \t]*)*)` +
+		`((?:[^\\\n]|\\.)*)`)
+	quotedParts     = regexp.MustCompile(`(?s)` + quotedPart)
+	escapeInQuotes  = regexp.MustCompile("\\\\(?:([\"\\\\`$])|\n)")
+	escapeElsewhere = regexp.MustCompile(`\\(?:(.)|\n)`)
+)
+
+func parseEnvironment(text string) (pairs []string) {
+	for _, m := range assignment.FindAllStringSubmatch(strings.ReplaceAll(text, "\r\n", "\n"), -1) {
+		pair := m[1] + "="
+		for _, part := range quotedParts.FindAllString(m[2], -1) {
+			if inner := part[1 : len(part)-1]; part[0] == '"' {
+				pair += escapeInQuotes.ReplaceAllString(inner, "$1")
+			} else {
+				pair += inner
+			}
+		}
+		pairs = append(pairs, pair+escapeElsewhere.ReplaceAllString(strings.TrimRight(m[3], " \t"), "$1"))
+	}
+	return pairs
+}

@@ -1,0 +1,42 @@
+package instance
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+func TestParseEnvironment(t *testing.T) {
+	for text, want := range map[string][]string{
+		"# A=1\n; B=2\n\nexport C=3\nnothing": nil,
+		" A = one two \r\nB=\n":               {"A=one two", "B="},
+		`A="x \" \n $y" 'z\'`:                 {`A=x " \n $yz\`},
+		`A=["a", "b"] # stays`:                {`A=["a", "b"] # stays`},
+		"A=one\\\ntwo\nB='x\nC=y'":            {"A=onetwo", "B=x\nC=y"},
+	} {
+		if got := parseEnvironment(text); !slices.Equal(got, want) {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestEnvironmentIsThatOfTheHomesService(t *testing.T) {
+	root := t.TempDir()
+	for _, name := range []Name{Default, "test"} {
+		file := filepath.Join(root, name.EnvironmentFile())
+		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(file, []byte("OF="+name.String()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for home, want := range map[string][]string{
+		DefaultHome: {"OF=default"}, Name("test").Home(): {"OF=test"}, Name("other").Home(): nil, "/srv/home": nil,
+	} {
+		if got, err := Environment(root, filepath.Join(root, home)); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, %v; want %q", home, got, err, want)
+		}
+	}
+}
