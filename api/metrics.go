@@ -89,7 +89,11 @@ func (c *collector) alerts(out metrics.Writer) { collectAlerts(c.server.status.L
 
 func collectAlerts(alerts []wire.Alert, out metrics.Writer) {
 	counts, rules := map[[2]string]uint64{}, map[string]bool{}
+	ofMembers := map[[3]string]uint64{}
 	for _, a := range alerts {
+		if a.Member != "" {
+			ofMembers[[3]string{a.Code, a.Severity, a.Member}]++
+		}
 		if rule := alert.Of(a.Code).Rule; rule != "" && !rules[a.Code] {
 			rules[a.Code] = true
 			out.Count(metricAlertRule, 1, a.Code, rule)
@@ -98,6 +102,9 @@ func collectAlerts(alerts []wire.Alert, out metrics.Writer) {
 	}
 	for labels, n := range counts {
 		out.Count(metricAlerts, n, labels[:]...)
+	}
+	for labels, n := range ofMembers {
+		out.Count(metricMemberAlerts, n, labels[:]...)
 	}
 }
 

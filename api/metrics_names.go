@@ -14,8 +14,10 @@ var (
 	metricBuild = coreMetrics.Gauge("build_info",
 		"Roundtable version; always 1. If the versions of the members differ for long, an upgrade is unfinished.",
 		"version")
-	metricMember    = coreMetrics.Gauge("member_info", "Member and cluster identity; always 1.", "id", "cluster")
-	metricAlerts    = coreMetrics.Gauge("alerts", "Current alerts; see roundtable status.", "code", "severity")
+	metricMember       = coreMetrics.Gauge("member_info", "Member and cluster identity; always 1.", "id", "cluster")
+	metricAlerts       = coreMetrics.Gauge("alerts", "Current alerts; see roundtable status.", "code", "severity")
+	metricMemberAlerts = coreMetrics.Gauge("member_alerts",
+		"Those of the current alerts that are about one member.", "code", "severity", "id")
 	metricAlertRule = coreMetrics.Gauge("alert_rule",
 		"1 for each current alert that has a Prometheus rule of its own, so that it is not forwarded as well.",
 		"code", "alertname")

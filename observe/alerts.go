@@ -19,7 +19,7 @@ const (
 	maxLIBAge      = 30 * time.Second // without instant finality, the LIB advances only once per window
 	finalizerGrace = 15 * time.Second // a restarted node votes again within this time
 	maxHeadLead    = time.Second      // a block's time can be half a second ahead of the clock
-	minFreePercent = 10               // of the state database
+	minFreePercent = 5                // of the state database, as for a member
 )
 
 // The codes of the alerts that a manager does not have.

@@ -15,13 +15,14 @@ import (
 // planGrace is how late a plan may start without an alert. A blackout or another operation can delay it.
 const planGrace = time.Hour
 
-// BackupRule returns the rule for damaged and failed backups, a full catalogue, and plans that fail or are late.
+// BackupRule returns the rule for damaged, failed and old backups, a full catalogue, and plans that fail or are late.
 func BackupRule() Rule {
 	return Rule{
 		Check: func(s *Snapshot, alerts *Alerts) {
 			reported := s.checkBackups(alerts)
 			s.checkCatalogue(alerts)
 			s.checkPlans(alerts, reported)
+			s.checkBackupAges(alerts)
 		},
 	}
 }

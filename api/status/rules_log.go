@@ -24,6 +24,12 @@ func (s *Snapshot) logProblem(id string) string {
 // the present.
 func (s *Snapshot) outdated() bool { return s.quorumLost() || s.logProblem(s.Self) != "" }
 
+// fromEarlierRun reports whether the state is still the one that this manager has loaded from its disk.
+func (s *Snapshot) fromEarlierRun() bool {
+	recorded, own := s.State.Members[s.Self].Incarnation, s.Peers[s.Self].Report.Incarnation
+	return recorded != "" && recorded != own
+}
+
 // signsElsewhere reports whether another member says that its node is producing.
 func (s *Snapshot) signsElsewhere() bool {
 	return slices.ContainsFunc(s.State.MemberIDs(), func(id string) bool {

@@ -20,6 +20,7 @@ func (s *Snapshot) checkProduction(alerts *Alerts) {
 		s.addQuorumLost(alerts)
 	}
 	switch {
+	case s.fromEarlierRun() && s.Leaderless() && s.State.Yielded != nil: // production may have been taken over since
 	case s.State.Yielded != nil:
 		s.addYielded(alerts)
 	case !s.Held():
@@ -95,6 +96,9 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 		s.explainUnfit(d)
 	}
 	_, command, _ := control.ExplainVacancy(s.State, s.Peers, s.Now)
+	if s.fromEarlierRun() { // the saved lease may be many minutes older than the last one
+		return
+	}
 	if command != "" && !s.outdated() && !s.deaf(s.Self) {
 		d.Hint("%s", command)
 	}

@@ -1,4 +1,4 @@
-# What both the alerts and the dashboard ask for. A member that is cut off sees everybody else dead: so the best view of all
+# What the dashboard asks for. A member that is cut off sees everybody else dead: so the best view of all
 # members is taken, never the worst.
 groups:
   - name: roundtable-records

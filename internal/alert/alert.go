@@ -34,7 +34,7 @@ type Type struct {
 	Hint     string    // a shell line, in which MEMBER stands for the affected member; a rule may give a better one
 	OnHost   bool      `toml:"on_host"` // Hint is for the host of the affected member
 	Link     string    // to a section of the manual, relative to docs
-	Rule     string    // the Prometheus alert that tells of the same problem, if there is one
+	Rule     string    // the Prometheus alert that forwards it; without one, StatusAlert does
 	Messages []Message `toml:"message"`
 }
 

@@ -1,7 +1,9 @@
 package alert
 
 import (
+	"regexp"
 	"slices"
+	"strings"
 
 	"roundtable/api/wire"
 )
@@ -24,10 +26,22 @@ func follows(effect, cause string) bool {
 	})
 }
 
-// Covers reports whether an alert may be folded under another: nothing is hidden behind a note, or a lesser problem.
+// Covers reports whether an alert may be folded under another: nothing is hidden behind a note or a lesser problem, and
+// no action of its own is hidden at all.
 func Covers(cause, effect wire.Alert) bool {
 	asSevere := cause.Severity == wire.Critical || cause.Severity == wire.Warning && effect.Severity != wire.Critical
-	return asSevere && Explains(cause, effect)
+	return asSevere && Explains(cause, effect) && (!NeedsAction(effect) || effect.Hint == cause.Hint)
+}
+
+// inspection matches the commands that only show something.
+var inspection = regexp.MustCompile(`^roundtable (\w+ (show|list)|status|members|operations|history|logs|doctor)\b`)
+
+// NeedsAction reports whether an alert's rule has worked out a command that repairs it. A declared hint does not count:
+// it is general advice, which the repair of a declared cause replaces.
+func NeedsAction(a wire.Alert) bool {
+	declared := strings.ReplaceAll(Of(a.Code).Hint, "MEMBER", a.Member)
+	isDeclared := declared != "" && strings.HasPrefix(a.Hint, declared) // a flag may name the cluster
+	return a.Severity != wire.Info && a.Hint != "" && !isDeclared && !inspection.MatchString(a.Hint)
 }
 
 // Roots returns for each alert the index of the one at the start of its chain of causes, which may be its own.

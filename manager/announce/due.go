@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/api/wire"
-	"roundtable/internal/alert"
 	"roundtable/internal/backoff"
 )
 
@@ -49,7 +47,7 @@ func (t *tracker) dueHistory(delay time.Duration, now time.Time) (list []notific
 		case h.isLoss && outage:
 			h.dueAt = now
 		case now.Sub(h.dueAt) >= delay:
-			h.queued, t.failoverOurs = true, t.failoverOurs || h.isLoss
+			h.queued = true
 			list = append(list, notification{event: h.event, id: h.id, at: now})
 		}
 	}
@@ -67,11 +65,8 @@ func (t *tracker) dueBegins(alerts []*trackedAlert, delay time.Duration, now tim
 	for _, a := range alerts {
 		switch {
 		case a.Closed || a.BeginSent || a.unsent() && now.Sub(a.Began) < minAlertAge+delay:
-		case t.causedByFailover(a): // the failover's message covers its start, but not its end
-			a.Ours = t.failoverOurs
-			t.markSent(a.beginID, now)
 		case !a.unsent() || !a.Gone.IsZero():
-		case causeOf(a, alerts, now) != nil:
+		case t.holds(a, alerts, now):
 			a.heldAt = now
 		case now.Sub(a.heldAt) >= delay:
 			begin(a, "")
@@ -97,6 +92,7 @@ func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input)
 	end := func(a *trackedAlert, cause string) {
 		a.beginQueued, a.endQueued = true, true
 		n := notification{event: a.event(Ended), id: a.endID, at: in.now, replaces: a.beginID}
+		n.event.takeTimesFrom(in.history)
 		n.event.Cause = cause
 		list = append(list, n)
 	}
@@ -121,13 +117,4 @@ func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input)
 		}
 	}
 	return list
-}
-
-// causedByFailover reports whether an alert is about the member of the last failover, or follows from the moment
-// without a holder. Critical alerts never count.
-func (t *tracker) causedByFailover(a *trackedAlert) bool {
-	follows := a.Alert.Member == "" && a.Alert.Subject == "" &&
-		slices.Contains(alert.Of(a.Alert.Code).Follows, wire.AlertNoHolder)
-	return a.Alert.Severity != wire.Critical && a.Began.Sub(t.failoverAt).Abs() < failoverWindow &&
-		(a.Alert.Member == t.failedMember || follows)
 }

@@ -142,13 +142,13 @@ func (e Event) follows(cause Event) bool {
 }
 
 // help returns the lines below an event: its hint, alone so that it can be pasted, the manual's section, and its
-// consequences. It omits the manual's file name, which a chat could mistake for a host name.
+// consequences. It omits the extension of the manual's page, with which a chat could mistake it for a host name.
 func (e Event) help(all []Event) (lines []string) {
 	if e.Hint != "" {
 		lines = append(lines, "  "+e.Hint)
 	}
-	if _, anchor, _ := strings.Cut(e.Link, "#"); anchor != "" {
-		lines = append(lines, "  see the manual: "+strings.ReplaceAll(anchor, "-", " "))
+	if page, anchor, _ := strings.Cut(e.Link, "#"); anchor != "" {
+		lines = append(lines, "  see the manual: "+strings.TrimSuffix(page, ".md")+", "+strings.ReplaceAll(anchor, "-", " "))
 	}
 	for _, effect := range all {
 		if effect.follows(e) {

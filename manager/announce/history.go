@@ -76,7 +76,7 @@ func (t *tracker) readHistory(in input) {
 			}
 		}
 		if h.isLoss && age < failoverWindow {
-			t.failoverAt, t.failedMember, t.failoverOurs = at, lost, false
+			t.failoverAt, t.failedMember = at, lost
 		}
 		if !t.hasCursor || age > maxEventAge || in.peersCanSend && age > sentRetention {
 			continue // this member is new or was down, so the others have sent it
@@ -86,6 +86,25 @@ func (t *tracker) readHistory(in input) {
 		}
 	}
 	t.hasCursor = t.hasCursor || !in.startingUp // until then, a new member is still receiving the old history
+}
+
+// takeTimesFrom gives the end of an outage the times that the history has for it. A member that was restarted, or cut
+// off, knows neither when it began nor when it ended.
+func (e *Event) takeTimesFrom(history []fsm.Event) {
+	kind := map[string]string{
+		wire.AlertNoLeader: fsm.QuorumLost, wire.AlertNoMajority: fsm.QuorumLost, wire.AlertNoHolder: fsm.QuorumLost,
+		wire.AlertProductionWithheld: fsm.ProductionWithheld,
+	}[e.Code]
+	since, until := "", ""
+	for _, line := range history {
+		from, to := wire.FormatMillis(line.Since), wire.FormatMillis(line.Until)
+		if kind != "" && line.Kind == kind && line.Until != 0 && from <= e.Until && to >= e.Since {
+			since, until = cmp.Or(since, from), to
+		}
+	}
+	if since != "" {
+		e.Since, e.Until = since, until
+	}
 }
 
 // wants reports whether notify.history selects a kind of line.

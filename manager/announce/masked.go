@@ -8,7 +8,31 @@ import (
 	"roundtable/internal/alert"
 )
 
-// An outage is one message, and one more when it is over. So a consequence is never sent apart from its cause.
+// holds reports whether a message that was sent, or is about to be, explains an alert for now. An alert that lasts
+// longer is sent after all, except during an outage: that is one message, and one more when it is over.
+func (t *tracker) holds(a *trackedAlert, among []*trackedAlert, now time.Time) bool {
+	cause := causeOf(a, among, now)
+	switch {
+	case cause != nil && (cause.unsent() || alert.Of(cause.Alert.Code).Outage):
+		return true
+	case cause == nil && !t.followsFailover(a):
+		return false
+	}
+	since := a.Began
+	if cause == nil {
+		since = t.failoverAt
+	}
+	return now.Sub(since) < failoverWindow || alert.Of(a.Alert.Code).Routine // missed slots are no news by then
+}
+
+// followsFailover reports whether a warning began near the last failover, and is about the member that failed or
+// follows from the moment without a holder.
+func (t *tracker) followsFailover(a *trackedAlert) bool {
+	follows := a.Alert.Member == "" && a.Alert.Subject == "" &&
+		slices.Contains(alert.Of(a.Alert.Code).Follows, wire.AlertNoHolder)
+	return a.Alert.Severity != wire.Critical && !alert.NeedsAction(a.Alert) &&
+		a.Began.Sub(t.failoverAt).Abs() < failoverWindow && (a.Alert.Member == t.failedMember || follows)
+}
 
 // masked reports whether an alert may have disappeared only because a related one hides it. It is not resolved then.
 func masked(gone wire.Alert, present []wire.Alert) bool {

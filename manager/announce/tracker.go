@@ -16,7 +16,7 @@ const (
 	minAlertAge     = 6 * time.Second  // before an alert is sent; some become critical after 5 s
 	resolveDelay    = 30 * time.Second // an alert must be gone this long to be resolved; doubles with each recurrence
 	maxResolveDelay = time.Hour
-	failoverWindow  = 2 * time.Minute  // alerts this close to a failover may be its consequences
+	failoverWindow  = 2 * time.Minute  // how long a consequence is held back; also how close to a failover it begins
 	backupDelay     = time.Minute      // how long the second member waits for the first one to send
 	backupDelayStep = 20 * time.Second // added for each further member
 	noLeaderDelay   = 15 * time.Second // added without a leader: the other members may have one, and send
@@ -100,7 +100,6 @@ type tracker struct {
 
 	failoverAt   time.Time // of the last failover
 	failedMember string
-	failoverOurs bool        // this member sent it
 	losses       []time.Time // the latest losses of production
 	batchUntil   time.Time   // further losses are held until then
 }
