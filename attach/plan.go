@@ -121,9 +121,7 @@ func Look(ctx context.Context, s *System, o Options) (*Plan, error) {
 		return nil, err
 	}
 	if !p.NoProducer {
-		if err := asUserWithGroups(p.Node.UID, p.Node.GID, p.groups, func() error {
-			return node.CheckGateOf(ctx, node.Program{Path: p.Program, Env: p.environ()})
-		}); err != nil {
+		if err := p.checkGate(ctx); err != nil {
 			return nil, &Problem{Text: err.Error()}
 		}
 	}

@@ -25,6 +25,13 @@ func (p *Plan) runNodeos(ctx context.Context, option string) (string, error) {
 	return out.String(), err
 }
 
+// checkGate tries nodeos with a signing gate, as its user.
+func (p *Plan) checkGate(ctx context.Context) error {
+	return asUserWithGroups(p.Node.UID, p.Node.GID, p.groups, func() error {
+		return node.CheckGateOf(ctx, node.Program{Path: p.Program, Env: p.environ()})
+	})
+}
+
 // checkProgram finds nodeos on this host, in the version that wrote the state.
 func (p *Plan) checkProgram(ctx context.Context) error {
 	if found, err := exec.LookPath(p.Program); err == nil { // the service has another PATH and another working directory

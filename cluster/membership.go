@@ -258,7 +258,8 @@ func (c *Cluster) verifyAddresses(ctx context.Context, p *proofs, state *fsm.Sta
 	for id, err := range failed {
 		n := nodes[id]
 		if err != nil && ctx.Err() == nil {
-			c.log.Warn("a manager named in gossip did not prove its identity", logkey.Peer, id, "address", n.Raft, logkey.Err, err)
+			c.log.Warn("a manager named in gossip did not prove its identity", logkey.Peer, id, "address", n.Raft,
+				logkey.Err, err, "hint", "if it is a new member, check its firewall and its manager.advertise")
 		}
 		n.Raft = ""
 		nodes[id] = n

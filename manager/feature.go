@@ -81,7 +81,7 @@ func (m *manager) listFeatures() []feature {
 		m.readerStatus(), m.notifications(), m.heartbeatFeature(), {Name: "support", Extension: m.recent.Extension},
 		{Name: "overlay", Extension: droppedLinesAlert}, {Name: "node status", Extension: m.nodeStatus},
 		{Name: "feature status", Extension: m.stoppedFeaturesAlert}, m.reachFeature(), m.crashLoopFeature(),
-		{Name: "settings", Extension: m.waitingSettingsAlert},
+		{Name: "settings", Extension: m.waitingSettingsAlert}, m.firstStartFeature(),
 	}, m.dutyFeatures(), m.opts.features)
 	for i := range all {
 		all[i].guard = newGuard(m.onPanic(all[i]))

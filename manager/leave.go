@@ -2,10 +2,12 @@ package manager
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"roundtable/clock"
+	"roundtable/cluster"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
 	"roundtable/logkey"
@@ -14,12 +16,22 @@ import (
 // handOffAtStop adds the steps of a stop that give production away.
 func (m *manager) handOffAtStop(context.Context) error {
 	m.stack.push("finalizer key", control.PassKeyTime, m.passKey)
-	m.stack.push("lease", closeLease, m.control.StepAside) // the API is still up and shows the progress
+	m.stack.push("lease", closeLease, m.stepAside) // the API is still up and shows the progress
 	m.stack.push("readiness", time.Second, func(context.Context) error {
 		m.server.Drain()
 		return nil
 	})
 	return nil
+}
+
+// stepAside gives production away. Without a leader the lease just runs out, and the stop is still an orderly one.
+func (m *manager) stepAside(ctx context.Context) error {
+	err := m.control.StepAside(ctx)
+	if errors.Is(err, cluster.ErrNoLeader) {
+		m.log.Warn("the lease is left to run out", logkey.Err, err)
+		return nil
+	}
+	return err
 }
 
 // delayStop adds the first steps of a stop, during which everything still runs.
@@ -86,7 +98,7 @@ func (m *manager) leave(ctx context.Context) error {
 	}
 	bounded, cancel := context.WithTimeout(ctx, closeLease)
 	defer cancel()
-	err := m.control.StepAside(bounded)
+	err := m.stepAside(bounded)
 	delay = m.stopDelay()
 	m.mayDelay.Store(false)
 	_ = clock.Sleep(ctx, delay-time.Since(told))

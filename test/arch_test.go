@@ -36,6 +36,7 @@ var siblings = map[string]string{
 	"internal":               "chain textfile node/k1",
 	"internal/alert":         "api/wire",
 	"internal/finalizerkey":  "chain durable node security textfile",
+	"internal/firststart":    "api/wire durable node",
 	"internal/hostloss":      "chain fsm api/wire cluster/health cluster/control",
 	"internal/redact":        "",
 	"internal/serving":       "chain fsm cluster/health",

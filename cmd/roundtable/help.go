@@ -13,25 +13,26 @@ import (
 )
 
 var groups = []*cobra.Group{
+	{ID: "begin", Title: "Get started:"},
 	{ID: "daily", Title: "Every day:"},
 	{ID: "inspect", Title: "Inspect the cluster:"},
 	{ID: "change", Title: "Change the cluster:"},
 	{ID: "run", Title: "Run a manager:"},
-	{ID: "try", Title: "Try and test it on this machine:"},
+	{ID: "try", Title: "Test it on this machine:"},
 	{ID: "self", Title: "This program:"},
 }
 
-// dailyOrder is the order of the group "daily". The other groups are alphabetical.
-var dailyOrder = []string{"status", "handoff", "history", "logs", "doctor", "maintenance"}
+// firstCommands is the order of the first two groups. The others are alphabetical.
+var firstCommands = []string{"init", "attach", "sandbox", "status", "handoff", "history", "logs", "doctor", "maintenance"}
 
 // commandsOf returns the subcommands that the help lists in a group.
 func commandsOf(cmd *cobra.Command, group string) []*cobra.Command {
 	list := slices.DeleteFunc(slices.Clone(cmd.Commands()), func(c *cobra.Command) bool {
 		return c.GroupID != group || !c.IsAvailableCommand() && c.Name() != "help"
 	})
-	if group == "daily" {
+	if group == "begin" || group == "daily" {
 		slices.SortStableFunc(list, func(a, b *cobra.Command) int {
-			return slices.Index(dailyOrder, a.Name()) - slices.Index(dailyOrder, b.Name())
+			return slices.Index(firstCommands, a.Name()) - slices.Index(firstCommands, b.Name())
 		})
 	}
 	return list

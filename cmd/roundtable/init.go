@@ -25,8 +25,8 @@ func initCommand() *cobra.Command {
 		Short: "Set up a member on this host, or only create its home (configuration, certificates, keys)",
 		Long: `With --start, root takes a new host to a running member: the command copies the key, nodeos.ini and
 the snapshot into the home, runs doctor, starts the service, and waits until the node is in sync. On a
-terminal it asks for what is missing. Run it again after any failure. Nothing signs before
-"roundtable takeover".
+terminal it asks for what is missing. After a failure, run it again with corrected options or files: that
+works until the member has been ready once. Nothing signs before "roundtable takeover".
   roundtable init --start --cluster NAME --producers ACCOUNT
   roundtable init --start --cluster NAME --no-producer
   roundtable init --start --join -

@@ -2,15 +2,20 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"fmt"
 	"os"
+	"os/user"
 	"path/filepath"
 	"strings"
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/config"
+	"roundtable/internal/hint"
+	"roundtable/internal/instance"
+	"roundtable/node/gate"
+	"roundtable/security"
 )
 
 // interview asks an operator on a terminal for what the flags of init --start leave open. Elsewhere it takes the
@@ -21,21 +26,64 @@ type interview struct {
 	home    string
 }
 
-func (v interview) ask(question, byDefault string) string {
+// ask repeats a question until check accepts the answer. An empty answer takes the default, and is not checked.
+func (v interview) ask(question, byDefault string, check func(answer string) error) string {
 	if term.Columns(v.stdin) == 0 {
 		return byDefault
 	}
 	if byDefault != "" {
 		question += " [" + byDefault + "]"
 	}
-	fmt.Fprint(v.err, question+": ")
-	answer, _ := v.answers.ReadString('\n') // the end of the input takes the default
-	return cmp.Or(strings.TrimSpace(answer), byDefault)
+	for {
+		fmt.Fprint(v.err, question+": ")
+		line, _ := v.answers.ReadString('\n') // the end of the input takes the default
+		answer := strings.TrimSpace(line)
+		if answer == "" {
+			return byDefault
+		}
+		err := check(answer)
+		if err == nil {
+			return answer
+		}
+		v.err.Line("%s", exit.Scrub(hint.Text(err)))
+	}
 }
 
-func (v interview) askSecret(question string) string {
+func (v interview) askSecret(question string, check func(answer string) error) string {
 	defer term.HideInput(v.stdin)()
-	return v.ask(question, "")
+	return v.ask(question, "", check)
+}
+
+// checkOption returns a check of an answer as one option among valid ones.
+func checkOption(set func(o *setup.Options, answer string)) func(string) error {
+	return func(answer string) error {
+		d := config.Default()
+		o := setup.Options{
+			Home: instance.DefaultHome, ID: "m1", Cluster: "c", Producers: []string{"p"}, Advertise: "localhost",
+			Nodeos: "nodeos", API: d.Manager.API, Raft: d.Manager.Raft, Gossip: d.Manager.Gossip, HTTP: d.Node.HTTP,
+			P2P: d.Node.P2P,
+		}
+		set(&o, answer)
+		return o.Validate()
+	}
+}
+
+func setProducers(o *setup.Options, answer string) {
+	if o.Producers, o.NoProducer = nil, answer == "-"; !o.NoProducer {
+		o.Producers = strings.Fields(strings.ReplaceAll(answer, ",", " "))
+	}
+}
+
+// expandHome replaces a leading ~ as a shell would have. Under sudo, it means the user who typed it.
+func (v interview) expandHome(path string) string {
+	rest, found := strings.CutPrefix(path, "~/")
+	if !found {
+		return path
+	}
+	if caller, err := user.Lookup(v.environ("SUDO_USER")); err == nil {
+		return filepath.Join(caller.HomeDir, rest)
+	}
+	return filepath.Join(v.environ("HOME"), rest)
 }
 
 func (v interview) homeHas(name string) bool {
@@ -43,30 +91,32 @@ func (v interview) homeHas(name string) bool {
 	return err == nil
 }
 
-// askFile returns the path of a file that the home lacks.
-func (v interview) askFile(name, question string) string {
+// askFile returns the path of a file that the home lacks. set puts an answer into the options.
+func (v interview) askFile(name, question string, set func(o *setup.StartOptions, path string)) string {
 	if v.homeHas(name) {
 		return ""
 	}
-	return v.ask(question, "")
+	check := checkOption(func(o *setup.Options, answer string) { set(&o.Start, v.expandHome(answer)) })
+	return v.expandHome(v.ask(question, "", check))
 }
 
 // askCluster completes the options that say which member of which cluster this is.
 func (v interview) askCluster(o *setup.Options) {
 	if o.Join == "" && o.Cluster == "" {
-		if o.Cluster = v.ask("Name of the new cluster, or nothing to join one", ""); o.Cluster == "" {
-			o.Join = v.askSecret("Paste the join string")
+		o.Cluster = v.ask("Name of the new cluster, or nothing to join one", "",
+			checkOption(func(o *setup.Options, name string) { o.Cluster = name }))
+		if o.Cluster == "" {
+			o.Join = v.askSecret("Paste the join string", checkOption(func(o *setup.Options, text string) {
+				o.Join, o.ID, o.Cluster, o.Producers = text, "", "", nil
+			}))
 		}
 	}
 	if o.Join == "" && len(o.Producers) == 0 && !o.NoProducer {
-		answer := v.ask(`Producer account, or "-" for relays and API nodes`, "")
-		if o.NoProducer = answer == "-"; !o.NoProducer {
-			o.Producers = strings.Fields(strings.ReplaceAll(answer, ",", " "))
-		}
+		setProducers(o, v.ask(`Producer account, or "-" for relays and API nodes`, "", checkOption(setProducers)))
 	}
 	if o.Advertise == "" {
 		hostname, _ := os.Hostname() // Options.Check reports the lack of one
-		o.Advertise = v.ask("Name or address at which the other members reach this host", hostname)
+		o.Advertise = v.ask("Name or address at which the other members reach this host", hostname, security.CheckHost)
 	}
 }
 
@@ -74,10 +124,12 @@ func (v interview) askCluster(o *setup.Options) {
 func (v interview) askInputs(o *setup.Options) (in setup.Inputs, err error) {
 	s, isNew := &o.Start, !o.Witness && !setup.IsComplete(v.home)
 	if isNew && s.Template == "" {
-		s.Template = v.askFile(setup.TemplateFile, "File with your lines of nodeos' config.ini, such as its peers")
+		s.Template = v.askFile(setup.TemplateFile, "File with your lines of nodeos' config.ini, such as its peers",
+			func(o *setup.StartOptions, path string) { o.Template = path })
 	}
 	if isNew && s.Snapshot == "" {
-		s.Snapshot = v.askFile(setup.SnapshotFile, "Chain snapshot, a file or an https:// URL")
+		s.Snapshot = v.askFile(setup.SnapshotFile, "Chain snapshot, a file or an https:// URL",
+			func(o *setup.StartOptions, path string) { o.Snapshot = path })
 	}
 	if !o.Signs() && o.KeyFile != "" {
 		return in, exit.Usagef("leave --key-file out", "this member never signs, so it must not have the producer's key")
@@ -86,7 +138,10 @@ func (v interview) askInputs(o *setup.Options) (in setup.Inputs, err error) {
 		return in, err
 	}
 	if isNew && o.Signs() && in.Keys == nil && !v.homeHas(setup.KeysFile) {
-		key := v.askSecret("Paste the producer's private block-signing key")
+		key := v.askSecret("Paste the producer's private block-signing key", func(text string) error {
+			_, err := gate.ParseKeys([]byte(text))
+			return err
+		})
 		if key == "" {
 			return in, exit.Usagef("add --key-file FILE; for a relay, add --no-producer", "the producer's key is missing")
 		}

@@ -4,16 +4,13 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"fmt"
 	"os/exec"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
-	"roundtable/clock"
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
@@ -22,9 +19,6 @@ import (
 	"roundtable/internal/instance"
 	"roundtable/internal/keeper"
 )
-
-// syncPatience is how long init --start waits for a member that shows no progress.
-const syncPatience = 2 * time.Minute
 
 // initAndStart takes a host to a running member. Root only opens the operator's files and starts the service.
 func initAndStart(cmd *cobra.Command, o setup.Options) error {
@@ -39,6 +33,7 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	if err != nil {
 		return err
 	}
+	con.environment = con.adoptEnvironment(o.Home)
 	v := interview{con, bufio.NewReader(con.stdin), o.Home}
 	if o.Cluster != "" || o.Join != "" || !setup.IsComplete(o.Home) {
 		v.askCluster(&o)
@@ -60,17 +55,17 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	}
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
-	startService, err := setup.PrepareStart(ctx, name)
+	service, err := setup.OpenService(ctx, name)
 	if err != nil {
 		return err
 	}
+	stop := func() error { return stopForCorrection(ctx, con, o.Home, service) }
 
 	for _, step := range []func() error{
 		func() error { return becomeOwner(o.Home) },
-		func() error { return setup.Install(ctx, con.setupHost(), o, inputs) },
-		func() error { return checkNewHost(ctx, con, exam) },
-		startService,
-		func() error { return setup.Started(o.Home) },
+		func() error { return setup.Install(ctx, con.setupHost(), o, inputs, stop) },
+		func() error { service.ClearFailure(); return checkNewHost(ctx, con, exam) },
+		service.Start,
 	} {
 		if err := step(); err != nil {
 			return err
@@ -84,6 +79,22 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	return err
 }
 
+// stopForCorrection stops a member that has never been ready, unless production depends on it.
+func stopForCorrection(ctx context.Context, con *console, home string, service *setup.Service) error {
+	if cl, err := (target.Profile{Home: home}).Connect(client.Config{}, con.stdin, con.now); err == nil {
+		defer cl.Close()
+		if o, err := cl.Overview(ctx); err == nil {
+			if s := stateOf(o); s.Needed && s.Lease.Holder != "" && s.Lease.Yielded == 0 {
+				return exit.New(exit.Failed, "the cluster produces, and has no majority without this member: it was not stopped",
+					"first take its vote away with roundtable members demote "+o.Member+instance.Flag(home)+
+						"; give it back afterwards with members promote")
+			}
+			con.printf("Stopping the member, which has never been ready, to apply the correction.")
+		}
+	}
+	return service.Stop()
+}
+
 // checkNewHost runs doctor before a start. A manager that runs already takes corrected files by itself.
 func checkNewHost(ctx context.Context, con *console, exam doctor.Options) error {
 	if _, err := keeper.Inspect(exam.Home); err == nil {
@@ -95,74 +106,6 @@ func checkNewHost(ctx context.Context, con *console, exam doctor.Options) error 
 		return exit.New(exit.Failed, "the service was not started", "correct what has failed, and run this command again")
 	}
 	return nil
-}
-
-// awaitReady shows the progress of a home's member until it is in sync and votes.
-func awaitReady(ctx context.Context, con *console, home string) (wire.Overview, error) {
-	cl, err := target.Profile{Home: home}.Connect(client.Config{}, con.stdin, con.now)
-	if err != nil {
-		return wire.Overview{}, err
-	}
-	display := con.err.Progress()
-	defer display.Clear()
-	head, last := uint32(0), ""
-	for began, advanced, shown := con.now(), con.now(), (time.Time{}); ; {
-		o, err := cl.Overview(ctx)
-		var self wire.Member
-		if i := slices.IndexFunc(o.Members, func(m wire.Member) bool { return m.ID == o.Member }); i >= 0 {
-			self = o.Members[i]
-		}
-		waitsFor := memberProgress(o, self)
-		if err != nil {
-			waitsFor = err.Error()
-		}
-		catchesUp := self.Head.Num > head && isBehind(o, self)
-		downloads := self.Node == "stopped" && waitsFor != last
-		if head, last = self.Head.Num, waitsFor; catchesUp || downloads || self.Node == "starting" {
-			advanced = con.now()
-		}
-		switch {
-		case waitsFor == "":
-			return o, nil
-		// A node that had failed before this run is tried again within 30 s.
-		case con.now().Sub(advanced) > syncPatience, self.Node == "failed" && con.now().Sub(began) > time.Minute:
-			return o, exit.New(exit.Failed, "the member is not ready: "+waitsFor,
-				"the service keeps trying: see roundtable status"+instance.Flag(home)+", then run this command again")
-		case display.Live() || con.now().Sub(shown) >= progressLineEvery:
-			shown = con.now()
-			display.Show(waitsFor)
-		}
-		if err := clock.Sleep(ctx, time.Second); err != nil {
-			return o, err
-		}
-	}
-}
-
-// memberProgress returns what a new member still waits for, or "".
-func memberProgress(o wire.Overview, self wire.Member) string {
-	unconfirmed := slices.ContainsFunc(o.Alerts, func(a wire.Alert) bool {
-		return a.Code == wire.AlertMemberUnconfirmed && a.Member == self.ID
-	})
-	// These are never fit, however well their node is.
-	excluded := self.Role == wire.RoleReader || self.NoFailover || unconfirmed
-	works := self.Fit || excluded && self.Node == "running" && self.Head.Num > 0
-	switch {
-	case self.ID == "":
-		return "joining the cluster"
-	case self.Role != wire.RoleWitness && !works:
-		return fmt.Sprintf("the node is %s, at block %d: %s", self.Node, self.Head.Num, self.Reason)
-	case self.Role != wire.RoleWitness && isBehind(o, self): // a node without peers is fit, so that it can restart a chain
-		return fmt.Sprintf("the node is at block %d, which is not recent, and has %d peers", self.Head.Num, self.Peers)
-	case self.Suffrage != "voter" && !unconfirmed:
-		return "waiting for its vote"
-	}
-	return ""
-}
-
-// isBehind reports whether a member's newest block is more than a minute old.
-func isBehind(o wire.Overview, m wire.Member) bool {
-	now, err := time.Parse(time.RFC3339, o.At)
-	return err != nil || now.Sub(time.UnixMilli(m.Head.Slot.UnixMilli())) > time.Minute
 }
 
 func printNextStep(con *console, home string, o wire.Overview) {

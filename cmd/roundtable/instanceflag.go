@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/internal/instance"
 )
 
@@ -93,7 +94,16 @@ func noteAfterError(cmd *cobra.Command, m machine, f *exit.Error) string {
 	if f.Code == exit.Unreachable && cmd.Flag("instance") != nil && rivalFlag(cmd) == "" {
 		if names := strings.Join(m.instanceNames(), ", "); names != "" && names != instance.Default.String() {
 			return "note: choose one of this host's instances with --instance: " + names + "\n"
+		} else if names == "" && !namesCluster(m) {
+			return "note: this host has no member yet. For a new node, run: roundtable init --start\n" +
+				"      for a nodeos that runs here: roundtable attach; to try it out: roundtable sandbox\n"
 		}
 	}
 	return ""
+}
+
+// namesCluster reports whether the environment or a saved context selects a cluster.
+func namesCluster(m machine) bool {
+	contexts, err := target.LoadContexts(m.environ)
+	return err != nil || len(contexts.Contexts) > 0 || m.environ("ROUNDTABLE_SERVER")+m.environ("ROUNDTABLE_HOME") != ""
 }

@@ -75,6 +75,7 @@ func rootCommand() *cobra.Command {
 	root.SetHelpFunc(printHelp)
 	root.AddGroup(groups...)
 	for group, commands := range map[string][]*cobra.Command{
+		"begin": {initCommand(), attachCommand(), sandboxCommand()},
 		"daily": {statusCommand(), handoffCommand(), historyCommand(), logsCommand(), doctorCommand(), maintenanceCommand()},
 		"inspect": {
 			clustersCommand(), watchNodeCommand(), dashboardCommand(), membersCommand(), leaseCommand(), roundCommand(),
@@ -86,11 +87,11 @@ func rootCommand() *cobra.Command {
 			jobCommand(), tokenCommand(), clusterVersionCommand(),
 		},
 		"run": {
-			initCommand(), attachCommand(), changesHome(detachCommand()), runCommand(), certificateCommand(),
+			changesHome(detachCommand()), runCommand(), certificateCommand(),
 			healthcheckCommand(), notifyCommand(), changesHome(recoverCommand()), readerCommand(),
 			homeCommand(), instanceCommand(), changesHome(reloadCommand()),
 		},
-		"try":  {sandboxCommand(), drillCommand()},
+		"try":  {drillCommand()},
 		"self": {contextCommand(), versionCommand()},
 	} {
 		for _, c := range commands {

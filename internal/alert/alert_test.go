@@ -52,3 +52,23 @@ func TestFold(t *testing.T) {
 		}
 	}
 }
+
+func TestAnActionIsNeverFolded(t *testing.T) {
+	down := wire.Alert{Code: wire.AlertMemberDown, Severity: wire.Warning, Member: "m1"}
+	for _, tc := range []struct {
+		code, hint string
+		folded     bool
+	}{
+		{wire.AlertFinalizerSilent, "cleos push action eosio actfinkey", false},
+		{wire.AlertMemberUnfit, "roundtable restart m1 --wait", false},
+		{wire.AlertFinalizerSilent, "", true},
+		{wire.AlertMemberUnfit, "roundtable members --instance test", true},
+		{wire.AlertPlanFailed, "roundtable operations 12", true},
+		{SettingWaits, "roundtable reload", true},
+	} {
+		effect := wire.Alert{Code: tc.code, Severity: wire.Warning, Member: "m1", Hint: tc.hint}
+		if got := Covers(down, effect); got != tc.folded {
+			t.Errorf("%s with the hint %q: got folded = %v, want %v", tc.code, tc.hint, got, tc.folded)
+		}
+	}
+}

@@ -2,10 +2,12 @@ package announce
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/fsm"
 )
 
 func TestAnAllClearCountsFromBeforeARestart(t *testing.T) {
@@ -34,5 +36,72 @@ func TestAnAllClearCountsFromBeforeARestart(t *testing.T) {
 		if len(events) != 2 || events[1].State != Ended || events[1].Since != began {
 			t.Errorf("down for %v: %+v", down, events)
 		}
+	}
+}
+
+// play runs a tracker for ten minutes, and returns the second at which each event was sent, by "STATE CODE".
+func play(t *testing.T, at func(second int, now time.Time) ([]wire.Alert, []fsm.Event)) (map[string]int, []Event) {
+	t.Helper()
+	tr, sent := newTracker(), map[string]int{}
+	tr.filter.severity = wire.Warning
+	var events []Event
+	for second := range 600 {
+		in := input{now: time.Unix(1e9+int64(second), 0)}
+		in.alerts, in.history = at(second, in.now)
+		for _, n := range tr.update(in) {
+			tr.markSent(n.id, in.now)
+			sent[n.event.State+" "+n.event.Code], events = second, append(events, n.event)
+		}
+	}
+	return sent, events
+}
+
+func TestAHeldWarningIsSentIfItLasts(t *testing.T) {
+	down := wire.Alert{Code: wire.AlertMemberDown, Severity: wire.Warning, Member: "m1"}
+	lostVote := wire.Alert{Code: wire.AlertFinalizerSilent, Severity: wire.Warning, Member: "m1"}
+	withCure := lostVote
+	withCure.Hint = "cleos push action eosio actfinkey"
+	keyFile := wire.Alert{Code: "key_file_problem", Severity: wire.Warning, Member: "m1"}
+	for name, tc := range map[string]struct {
+		cause    []wire.Alert // without one, m1 gives up production at second 10
+		alert    wire.Alert   // from second 30
+		lasts    int
+		wantedAt int // 0: never
+	}{
+		"a short one near a failover":   {alert: keyFile, lasts: 60},
+		"a lasting one near a failover": {alert: keyFile, lasts: 600, wantedAt: 130},
+		"an action near a failover":     {alert: withCure, lasts: 600, wantedAt: 36},
+		"a short consequence":           {cause: []wire.Alert{down}, alert: lostVote, lasts: 60},
+		"a lasting consequence":         {cause: []wire.Alert{down}, alert: lostVote, lasts: 600, wantedAt: 150},
+		"a consequence with an action":  {cause: []wire.Alert{down}, alert: withCure, lasts: 600, wantedAt: 36},
+	} {
+		sent, _ := play(t, func(second int, _ time.Time) (alerts []wire.Alert, history []fsm.Event) {
+			if alerts = tc.cause; tc.cause == nil && second >= 10 {
+				history = []fsm.Event{{Index: 1, At: (1e9 + 10) * 1000, Kind: "lease.released", Subject: "m1"}}
+			}
+			if second >= 30 && second < 30+tc.lasts {
+				alerts = append([]wire.Alert{tc.alert}, alerts...)
+			}
+			return alerts, history
+		})
+		if got := sent["begins "+tc.alert.Code]; got != tc.wantedAt {
+			t.Errorf("%s: got a message at second %d, want %d (0: none)", name, got, tc.wantedAt)
+		}
+	}
+}
+
+func TestAnOutageIsAsLongAsInTheHistory(t *testing.T) {
+	const since, until = (1e9 - 9) * 1000, (1e9 + 20) * 1000
+	_, events := play(t, func(second int, now time.Time) ([]wire.Alert, []fsm.Event) {
+		if second < 22 {
+			return []wire.Alert{{Code: wire.AlertNoLeader, Severity: wire.Critical, Since: wire.FormatTime(now)}}, nil
+		}
+		return nil, []fsm.Event{
+			{Index: 1, At: since - 600_000, Kind: fsm.QuorumLost, Since: since - 900_000, Until: since - 600_000},
+			{Index: 2, At: until, Kind: fsm.QuorumLost, Since: since, Until: until},
+		}
+	})
+	if len(events) != 2 || !strings.HasPrefix(events[1].line(), "resolved after 29 s") {
+		t.Errorf("got %+v, want an outage that is resolved after 29 s", events)
 	}
 }

@@ -32,7 +32,10 @@ var undrilled = map[string]string{
 	"VersionsDiffer":       "the same nodeos everywhere",
 	"ConfigurationWaits":   "nothing is changed here",
 	"ConfigurationInvalid": "nothing is changed here",
-	"VerifyOld":            "it takes two weeks",
+	"VerifyOld":            "TestAMonthOfPlans covers it",
+	"BackupOld":            "TestAMonthOfPlans covers it",
+	"LeaderFlapping":       "status waits two minutes",
+	"NodeBehind":           "status waits a minute, and restarts a node that hangs",
 	"PlanMissed":           "it takes an hour",
 	"CatalogueFull":        "it takes hundreds of backups",
 	"JobFailing":           "it takes five minutes",
@@ -51,13 +54,12 @@ var undrilled = map[string]string{
 
 // The alerts that each drill causes; any other alert is a failure, unless the drill itself allows it.
 var (
-	nuisances = []string{"GateRefusals", "GateSlow", "FailoverOff", "MaintenanceForgotten", "LeaseFlapping", "LeaderFlapping", "UnknownNodeosLines", "APIRefusals", "BackupFailed", "BackupDamaged", "BackupOld"}
+	nuisances = []string{"GateRefusals", "GateSlow", "FailoverOff", "MaintenanceForgotten", "LeaseFlapping", "UnknownNodeosLines", "APIRefusals", "BackupFailed", "BackupDamaged"}
 	oneDown   = []string{"ManagerCrashLoop", "ScrapeDown", "MemberDown", "NoQuorumMargin"}
 	noStandby = []string{"NoFitStandby"}
 	twoDown   = []string{"NoLeader", "NobodySigns", "SlotsNotCounted"}
 	twoBack   = []string{"SlotsMissed"}
 	nodeOff   = []string{"NodeCrashLoop", "NodeDown"}
-	nodeStuck = []string{"NodeBehind"}
 	clockOff  = []string{"ClockOff"}
 	diskOff   = []string{"DiskStall"}
 	keyStolen = []string{"DoubleSigned", "GateSealed"}
@@ -65,7 +67,7 @@ var (
 
 // TestEveryAlertHasItsDrill compares the lists above with the deployed rules.
 func TestEveryAlertHasItsDrill(t *testing.T) {
-	drilled := slices.Concat(nuisances, oneDown, noStandby, twoDown, twoBack, nodeOff, nodeStuck, clockOff, diskOff, keyStolen)
+	drilled := slices.Concat(nuisances, oneDown, noStandby, twoDown, twoBack, nodeOff, clockOff, diskOff, keyStolen)
 	known := map[string]bool{}
 	for _, a := range alerts(t) {
 		known[a.Alert] = true
@@ -128,9 +130,6 @@ func TestHealthyAndNuisances(t *testing.T) {
 	}
 	for range 8 {
 		b.handoff()
-	}
-	for range 8 + 8 { // each handoff explains one election
-		b.TransferLeadership(holder, "")
 	}
 	p.fires(t, 40*time.Second, nuisances...)
 	p.onlyFired(t, nuisances...)
@@ -248,16 +247,12 @@ func TestMachinesOfOneMember(t *testing.T) {
 	b.Up()
 	m := b.bystander()
 	t.Run("node", func(t *testing.T) {
-		p := b.watch(t, slices.Concat(nodeStuck, nodeOff)...)
-		box.Must(t, b.HangNode(t.Context(), m, 9*time.Second))
-		p.fires(t, 30*time.Second, nodeStuck...)
-		p.onlyFired(t, nodeStuck...)
-		b.AwaitHealthy()
+		p := b.watch(t, nodeOff...)
 		b.crash(t, m, 3, "roundtable_node_restarts_total")
 		p.fires(t, 30*time.Second, "NodeCrashLoop")
 		b.crash(t, m, 1, "roundtable_node_state", `state="failed"`) // the pause before a restart can be too short for NodeDown
-		p.fires(t, 30*time.Second, nodeOff...)
-		p.onlyFired(t, slices.Concat(nodeStuck, nodeOff)...)
+		p.fires(t, 90*time.Second, nodeOff...)                      // status waits a minute
+		p.onlyFired(t, nodeOff...)
 	})
 	b.RunOperation(box.Restart(wire.RestartRequest{Member: m.ID}), time.Minute)
 	b.AwaitHealthy()

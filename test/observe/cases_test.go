@@ -45,6 +45,12 @@ func (s series) alert(code, severity, values string) {
 	}
 }
 
+// alertAbout is alert for one that is about a member.
+func (s series) alertAbout(id, code, severity, values string) {
+	s.alert(code, severity, values)
+	s.one("m2", "roundtable_member_alerts", fmt.Sprintf("code=%q,severity=%q,id=%q", code, severity, id), values)
+}
+
 func always(v string) func(string, string) string {
 	return func(string, string) string { return v + forever }
 }
@@ -66,6 +72,9 @@ func healthy() series {
 		"roundtable_raft_canary_errors_total", "roundtable_node_lag", "roundtable_node_restarts_total", "roundtable_node_log_unknown_total",
 	} {
 		s.each(name, "", "0"+forever)
+	}
+	for _, id := range []string{"m1", "m2", "m3"} {
+		s.one(id, "roundtable_member_info", `id="`+id+`"`, "1"+forever)
 	}
 	s.each("roundtable_node_lib", "", "0+10"+forever)
 	s.each("roundtable_raft_voters", "", "3"+forever)
@@ -152,22 +161,8 @@ var ruleCases = []ruleCase{
 		turn: func(s series) { s[`up{job="roundtable@test",cluster="c",instance="m1:9081"}`] = "1" + forever },
 	},
 	{
-		name: "sealed", quiet: "55s", end: "1m5s", fires: []string{"GateSealed/critical"},
-		turn: func(s series) { s.one("m2", "roundtable_gate_sealed", "", "0x11 1"+forever) },
-	},
-	{
-		name: "no relay serves", quiet: "1m5s", end: "1m15s", fires: []string{"NobodyServes/critical"},
-		turn: func(s series) {
-			s.each("roundtable_lease_held", "", "_"+forever)
-			s.each("roundtable_nodes_serving", "", "2x11 0"+forever)
-		},
-	},
-	{
-		name: "no lease", quiet: "1m5s", end: "1m15s", fires: []string{"NobodySigns/critical"},
-		turn: func(s series) { s.each("roundtable_lease_held", "", "1x11 0"+forever) },
-	},
-	{
-		name: "one that is cut off knows of no lease, leader or member", quiet: "55s", end: "30m",
+		name: "one that is cut off knows of no lease, leader or member", quiet: "1m40s", end: "30m",
+		fires: []string{"StatusAlert/critical"},
 		turn: func(s series) {
 			s.one("m3", "roundtable_lease_held", "", "1x11 0"+forever)
 			s.one("m3", "roundtable_raft_leader_known", "", "1x11 0"+forever)
@@ -176,6 +171,7 @@ var ruleCases = []ruleCase{
 			s.one("m3", "roundtable_member_fit", `id="m1"`, "1x11 0"+forever)
 			s.one("m3", "roundtable_member_fit", `id="m2"`, "1x11 0"+forever)
 			s.one("m3", "roundtable_raft_voters_alive", "", "3x11 1"+forever)
+			s.one("m3", "roundtable_alerts", `code="no_holder",severity="critical"`, "_x12 1"+forever)
 		},
 	},
 	{
@@ -203,10 +199,32 @@ var ruleCases = []ruleCase{
 		},
 	},
 	{
-		name: "misses without an end", quiet: "55s", end: "3m", fires: []string{"SlotsMissed/critical", "SlotsMissed/warning"},
+		name: "no relay can be asked", quiet: "1m5s", end: "30m", fires: []string{"NobodyServes/critical", "ScrapeDown/warning"},
 		turn: func(s series) {
-			s.each("roundtable_slots_missed_total", "", "0x11 0+2"+forever)
-			s.alert("slots_missed", "critical", "_x12 1"+forever)
+			s.each("up", "", "1x11 0"+forever)
+			s.each("roundtable_nodes_serving", "", "2x11 stale")
+		},
+	},
+	{
+		name: "what status has judged is not judged again", step: "1m", quiet: "1m", end: "5h",
+		turn: func(s series) {
+			s.one("m2", "nodeos_db_size_info_bytes", `metric="free"`, "80"+forever)
+			s.each("roundtable_lease_held", "", "0"+forever) // as after a yield
+			s.each("roundtable_backup_last_verified_timestamp_seconds", of, "0"+forever)
+		},
+	},
+	{
+		name: "a node that is down", quiet: "55s", end: "5m", fires: []string{"NodeDown/warning"},
+		turn: func(s series) {
+			s.one("m3", "roundtable_node_up", "", "1x11 0"+forever)
+			s.alertAbout("m3", "member_unfit", "warning", "_x12 1"+forever)
+		},
+	},
+	{
+		name: "a node behind", quiet: "55s", end: "2m", fires: []string{"NodeBehind/warning"},
+		turn: func(s series) {
+			s.one("m3", "roundtable_node_lag", "", "0x11 11"+forever)
+			s.alertAbout("m3", "member_unfit", "warning", "_x12 1"+forever)
 		},
 	},
 	{
@@ -252,14 +270,7 @@ var ruleCases = []ruleCase{
 	{
 		name: "a backup without an end", step: "10m", quiet: "13h", end: "15h", fires: []string{"OperationLong/warning"},
 		turn: func(s series) {
-			wellBackedUp(s, "10m")
 			s.each("roundtable_operation_age_seconds", `kind="backup"`, "0x11 0+600"+forever)
-		},
-	},
-	{
-		name: "a backup that fails", quiet: "55s", end: "1m20s", fires: []string{"BackupFailed/warning"},
-		turn: func(s series) {
-			s.each("roundtable_operations_total", `kind="backup",outcome="failed"`, "0x11 1"+forever)
 		},
 	},
 	{
@@ -270,69 +281,10 @@ var ruleCases = []ruleCase{
 		},
 	},
 	{
-		name: "a damaged backup", quiet: "55s", end: "1m5s", fires: []string{"BackupDamaged/warning"},
-		turn: func(s series) { s.each("roundtable_backups", of+`,state="damaged"`, "0x11 1"+forever) },
-	},
-	{
-		name: "a backup every day, which one member has not heard of", step: "10m", quiet: "2h", end: "60h",
-		turn: func(s series) {
-			wellBackedUp(s, "10m")
-			s.one("m3", "roundtable_backup_last_success_timestamp_seconds", of, "0"+forever)
-			s.one("m3", "roundtable_backup_last_verified_timestamp_seconds", of, "0"+forever)
-		},
-	},
-	{
-		name: "no backup any more", step: "10m", quiet: "48h", end: "50h", fires: []string{"BackupOld/warning"},
-		turn: func(s series) {
-			wellBackedUp(s, "10m")
-			s.each("roundtable_backup_last_success_timestamp_seconds", of, "0"+forever)
-		},
-	},
-	{
-		name: "nothing verified any more", step: "2h", quiet: "340h", end: "370h", fires: []string{"VerifyOld/warning"},
-		turn: func(s series) {
-			wellBackedUp(s, "2h")
-			s.each("roundtable_backup_last_verified_timestamp_seconds", of, "0"+forever)
-		},
-	},
-	{
-		name: "nothing to verify", step: "2h", quiet: "340h", end: "390h",
-		turn: func(s series) {
-			wellBackedUp(s, "2h")
-			s.each("roundtable_backup_last_verified_timestamp_seconds", of, "0"+forever)
-			s.each("roundtable_backups", of+`,state="done"`, "0"+forever)
-		},
-	},
-	{
-		name: "a catalogue that fills up", quiet: "55s", end: "1m5s", fires: []string{"CatalogueFull/warning"},
-		turn: func(s series) {
-			s.each("roundtable_backups", of+`,state="done"`, "400x11 440"+forever)
-			s.each("roundtable_backups", `repository="default",kind="snapshot",state="done"`, "9"+forever)
-			s.each("roundtable_backups", `repository="default",kind="snapshot",state="expired"`, "60"+forever)
-		},
-	},
-	{
-		name: "a plan that is left out", quiet: "55s", end: "1m20s", fires: []string{"PlanMissed/warning"},
-		turn: func(s series) { s.each("roundtable_plan_skipped_total", nightly, "2x11 3"+forever) },
-	},
-	{
-		name: "a job that keeps failing", step: "1m", quiet: "8m", end: "12m", fires: []string{"JobFailing/warning"},
-		turn: func(s series) { s.each("roundtable_job_failing", `name="oracle"`, "0 1 1 0 0 1"+forever) },
-	},
-	{
 		name: "a job that is behind", step: "1m", quiet: "4m", end: "8m", fires: []string{"JobNeedsAttention/warning"},
 		turn: func(s series) {
 			s.alert("job_behind", "info", "1x4 stale")
 			s.alert("job_behind", "warning", "_x5 1"+forever)
-		},
-	},
-	{
-		name: "a reader that has failed", step: "1m", quiet: "3m", end: "8m", fires: []string{"ReaderDown/warning"},
-		turn: func(s series) {
-			s.one("m3", "roundtable_reader_state", `state="running"`, "1x3 0"+forever)
-			s.one("m3", "roundtable_reader_state", `state="failed"`, "0x3 1"+forever)
-			s.one("m3", "roundtable_reader_node_held", `reason="failure"`, "0x3 1"+forever)
-			s.one("m3", "roundtable_node_up", "", "1x3 0"+forever) // no NodeDown
 		},
 	},
 	{
@@ -341,14 +293,6 @@ var ruleCases = []ruleCase{
 			s.one("m3", "roundtable_reader_state", `state="running"`, "1"+forever)
 			s.one("m3", "roundtable_reader_restarts_total", "", "0x3 1+1"+forever)
 		},
-	},
-	{
-		name: "a gap that stays", step: "1m", quiet: "8m", end: "12m", fires: []string{"ReaderGap/warning"},
-		turn: func(s series) { s.one("m3", "roundtable_reader_missing_blocks", "", "0 9 9 0 0 70"+forever) },
-	},
-	{
-		name: "a store that is away", step: "1m", quiet: "5m", end: "8m", fires: []string{"ReaderUploadsLate/warning"},
-		turn: func(s series) { s.one("m3", "roundtable_reader_spool_age_seconds", "", "0+60"+forever) },
 	},
 	{
 		name: "a reader that is behind", step: "1m", quiet: "4m", end: "8m", fires: []string{"ReaderNeedsAttention/warning"},
@@ -390,43 +334,10 @@ var ruleCases = []ruleCase{
 		},
 	},
 	{
-		name: "a last resort without an API", step: "1m", quiet: "8m", end: "12m", fires: []string{"LastResortUnready/warning"},
-		turn: func(s series) { s.one("m2", "roundtable_last_resort_ready", "", "1 0 0 1 1 0"+forever) },
-	},
-	{
-		name: "a plan that does not come", step: "1m", quiet: "1h", end: "1h20m", fires: []string{"PlanMissed/warning"},
-		turn: func(s series) { s.each("roundtable_plan_due_timestamp_seconds", nightly, "600"+forever) },
-	},
-	{
-		name: "two versions of nodeos while one is rolled out", step: "10m", quiet: "2h", end: "24h", turn: twoVersions,
-	},
-	{
-		name: "two versions of nodeos", step: "10m", quiet: "24h", end: "28h", fires: []string{"VersionsDiffer/warning"}, turn: twoVersions,
-	},
-	{
 		name: "two versions of roundtable", step: "10m", quiet: "24h", end: "28h", fires: []string{"VersionsDiffer/warning"},
 		turn: func(s series) {
 			s.one("m3", "roundtable_build_info", `version="v1"`, "1x11 stale")
 			s.one("m3", "roundtable_build_info", `version="v2"`, "_x11 1"+forever)
-		},
-	},
-	{
-		name: "a configuration that waits", step: "1m", quiet: "1h5m", end: "1h20m", fires: []string{"ConfigurationWaits/warning"},
-		turn: func(s series) {
-			for _, by := range []string{"m1", "m2", "m3"} {
-				s.one(by, "roundtable_member_config_waits", `id="m2"`, "0x11 1"+forever)
-			}
-		},
-	},
-	{
-		name: "no standby", quiet: "1m55s", end: "2m10s", fires: []string{"NoFitStandby/warning"},
-		turn: func(s series) {
-			s.seen("roundtable_member_fit", func(_, id string) string {
-				if id == "m1" {
-					return "1" + forever
-				}
-				return "1x11 0" + forever
-			})
 		},
 	},
 	{
@@ -437,17 +348,6 @@ var ruleCases = []ruleCase{
 	{
 		name: "failover is switched off", quiet: "55s", end: "1m", fires: []string{"FailoverOff/warning"},
 		turn: func(s series) { s.each("roundtable_failover_off", "", "0x11 1"+forever) },
-	},
-	{
-		name: "an invalid configuration", step: "1m", quiet: "10m", end: "5h", fires: []string{"ConfigurationInvalid/warning"},
-		turn: func(s series) { s.each("roundtable_member_config_ok", `id="m3"`, "1x11 0"+forever) },
-	},
-	{
-		name: "first one member cannot count, then none", quiet: "2m", end: "4m", fires: []string{"SlotsNotCounted/warning"},
-		turn: func(s series) {
-			s.each("roundtable_slots_uncounted_seconds", "", "0x30 12+5"+forever)
-			s.one("m1", "roundtable_slots_uncounted_seconds", "", "12+5"+forever)
-		},
 	},
 	{
 		name: "maintenance of a member", step: "1m", quiet: "1h55m", end: "2h20m", fires: []string{"MaintenanceForgotten/warning"},
@@ -486,42 +386,6 @@ var ruleCases = []ruleCase{
 		turn: func(s series) { gone(s, "m3") },
 	},
 	{
-		name: "a cluster of two has no margin", quiet: "50s", end: "5m", fires: []string{"NoQuorumMargin/warning"},
-		turn: func(s series) {
-			for name := range s {
-				if strings.Contains(name, "m3") {
-					delete(s, name)
-				}
-			}
-			s.each("roundtable_raft_voters", "", "2"+forever)
-			s.each("roundtable_raft_voters_alive", "", "2"+forever)
-			for name := range s {
-				if strings.Contains(name, "m3") {
-					delete(s, name)
-				}
-			}
-		},
-	},
-	{
-		name: "no leader", quiet: "1m10s", end: "1m20s", fires: []string{"NoLeader/critical"},
-		turn: func(s series) { s.each("roundtable_raft_leader_known", "", "1x11 0"+forever) },
-	},
-	{
-		name: "elections", quiet: "1m10s", end: "2m", fires: []string{"LeaderFlapping/warning"},
-		turn: func(s series) {
-			s.one("m1", "roundtable_raft_elections_total", "", "1x11 2 3 4 5"+forever)
-			s.one("m2", "roundtable_raft_elections_total", "", "1x12 3 3 5"+forever)
-		},
-	},
-	{
-		name: "elections after handoffs", quiet: "1m10s", end: "2m",
-		turn: func(s series) {
-			s.each("roundtable_lease_changes_total", `kind="transfer"`, "2x11 3 4 5 6"+forever)
-			s.one("m1", "roundtable_raft_elections_total", "", "1x11 2 3 4 5"+forever)
-			s.one("m2", "roundtable_raft_elections_total", "", "1x12 3 3 5"+forever)
-		},
-	},
-	{
 		name: "a stalled disk", quiet: "1m", end: "1m10s", fires: []string{"DiskStall/warning"},
 		turn: func(s series) { s.one("m2", "roundtable_raft_disk_stall", "", "0x11 1"+forever) },
 	},
@@ -542,59 +406,12 @@ var ruleCases = []ruleCase{
 		turn: func(s series) { s.one("m2", "process_start_time_seconds", "", "1000x11 1001 1002 1003"+forever) },
 	},
 	{
-		name: "a node that is down", quiet: "1m55s", end: "2m10s", fires: []string{"NodeDown/warning"},
-		turn: func(s series) { s.one("m2", "roundtable_node_up", "", "1x11 0"+forever) },
-	},
-	{
 		name: "a node that ends", quiet: "1m5s", end: "2m", fires: []string{"NodeCrashLoop/warning"},
 		turn: func(s series) { s.one("m2", "roundtable_node_restarts_total", "", "0x11 1 2 3"+forever) },
 	},
 	{
 		name: "a node that stays down", quiet: "55s", end: "1m10s", fires: []string{"NodeCrashLoop/warning"},
 		turn: func(s series) { s.one("m2", "roundtable_node_state", `state="failed"`, "0x11 1"+forever) },
-	},
-	{
-		name: "a node behind", quiet: "1m55s", end: "2m10s", fires: []string{"NodeBehind/warning"},
-		turn: func(s series) { s.one("m2", "roundtable_node_lag", "", "0x11 11"+forever) },
-	},
-	{
-		name: "a node that is still behind after its snapshot", quiet: "3m55s", end: "4m10s",
-		fires: []string{"NodeBehind/warning"},
-		turn: func(s series) {
-			s.one("m2", "roundtable_node_lag", "", "0x11 11"+forever)
-			s.one("m2", "roundtable_node_standstill", "", "1x35 0"+forever)
-		},
-	},
-	{
-		name: "a node that does not run is not behind", quiet: "1m50s", end: "2m10s", fires: []string{"NodeDown/warning"},
-		turn: func(s series) {
-			s.one("m2", "roundtable_node_lag", "", "0x11 11"+forever)
-			s.one("m2", "roundtable_node_up", "", "1x11 0"+forever)
-		},
-	},
-	{
-		name: "finality stands", quiet: "2m45s", end: "3m15s", fires: []string{"FinalityStands/warning"},
-		turn: func(s series) { s.each("roundtable_node_lib", "", "0+10x11 110"+forever) },
-	},
-	{
-		name: "finality stands for one that is cut off", quiet: "1m", end: "10m",
-		turn: func(s series) { s.one("m2", "roundtable_node_lib", "", "0+10x11 110"+forever) },
-	},
-	{
-		name: "a full database", quiet: "1m55s", end: "2m10s", fires: []string{"StateDatabaseFull/warning"},
-		turn: func(s series) { s.one("m2", "nodeos_db_size_info_bytes", `metric="free"`, "900x11 90"+forever) },
-	},
-	{
-		name: "a full disk", quiet: "5m50s", end: "6m10s", fires: []string{"DiskFull/warning"},
-		turn: func(s series) {
-			s.one("m2", "roundtable_node_disk_bytes", `dir="/data",metric="left"`, "400x11 40"+forever)
-		},
-	},
-	{
-		name: "a disk that fills up within a week", step: "1m", quiet: "3h", end: "3h10m", fires: []string{"DiskFull/warning"},
-		turn: func(s series) {
-			s.one("m2", "roundtable_node_disk_bytes", `dir="/data",metric="left"`, "400-0.05"+forever)
-		},
 	},
 	{
 		name: "a new nodeos", quiet: "1m5s", end: "3m", fires: []string{"UnknownNodeosLines/warning"},
@@ -604,26 +421,6 @@ var ruleCases = []ruleCase{
 		name: "somebody guesses", quiet: "1m10s", end: "2m", fires: []string{"APIRefusals/warning"},
 		turn: func(s series) { s.one("m2", "roundtable_api_refused_total", `reason="no_token"`, "3x11 3+5"+forever) },
 	},
-	{
-		name: "a certificate not renewed", step: "1m", quiet: "1h5m", end: "1h20m", fires: []string{"CertificateExpires/warning"},
-		turn: func(s series) {
-			s.one("m2", "roundtable_certificate_expiry_seconds", `certificate="member"`, fmt.Sprintf("%dx11 %d%s", 60*86400, 10*86400, forever))
-		},
-	},
-	{
-		name: "a certificate that ends", step: "1m", quiet: "10m", end: "1h20m", fires: []string{"CertificateExpires/critical", "CertificateExpires/warning"},
-		turn: func(s series) {
-			s.one("m2", "roundtable_certificate_expiry_seconds", `certificate="member"`, fmt.Sprintf("%dx11 %d%s", 60*86400, 86400, forever))
-		},
-	},
-}
-
-// twoVersions gives one member another nodeos version.
-func twoVersions(s series) {
-	for _, by := range []string{"m1", "m2", "m3"} {
-		s.one(by, "roundtable_member_node_info", `id="m3",version="v1.2.2"`, "1x11 stale")
-		s.one(by, "roundtable_member_node_info", `id="m3",version="v1.2.3"`, "_x11 1"+forever)
-	}
 }
 
 // gone stops a member after a minute: it is no longer scraped, and the others report it missing.
@@ -641,12 +438,6 @@ func gone(s series, member string) {
 			s.one(by, "roundtable_raft_voters_alive", "", "3x11 2"+forever)
 		}
 	}
-}
-
-// wellBackedUp is a cluster that continuously makes and verifies backups, with samples at this interval.
-func wellBackedUp(s series, step string) {
-	seconds := map[string]string{"10m": "600", "2h": "7200"}[step]
-	s.each("roundtable_backup_last_success_timestamp_seconds", of, "0+"+seconds+forever)
-	s.each("roundtable_backup_last_verified_timestamp_seconds", of, "0+"+seconds+forever)
-	s.each("roundtable_plan_due_timestamp_seconds", nightly, "600+"+seconds+forever)
+	s.alertAbout(member, "member_down", "warning", "_x12 1"+forever)
+	s.alert("no_quorum_margin", "warning", "_x12 1"+forever)
 }

@@ -68,7 +68,7 @@ func readRules(t *testing.T, file string) (all ruleFile) {
 func alerts(t *testing.T) (list []rule) {
 	t.Helper()
 	for _, g := range readRules(t, "alerts.yml").Groups {
-		list = append(list, g.Rules...)
+		list = append(list, slices.DeleteFunc(g.Rules, func(r rule) bool { return r.Alert == "" })...)
 	}
 	return list
 }

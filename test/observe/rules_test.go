@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -144,6 +145,10 @@ func TestAlertRules(t *testing.T) {
 	for _, a := range alerts(t) {
 		untested[a.Alert+"/"+a.Labels["severity"]] = true
 	}
+	for _, t := range alert.Types() { // TestEveryAlertReachesPrometheus has these
+		delete(untested, t.Rule+"/warning")
+		delete(untested, t.Rule+"/critical")
+	}
 	byStep := map[string][]unit{}
 	for _, c := range ruleCases {
 		c.step = cmp.Or(c.step, "5s")
@@ -175,24 +180,48 @@ func runUnits(t *testing.T, step string, units []unit) {
 	promtool(t, "test", "rules", cases)
 }
 
+// TestRulesForwardTheDeclaredCodes keeps alerts.yml in step with alerts.toml.
+func TestRulesForwardTheDeclaredCodes(t *testing.T) {
+	declared := map[string][]string{}
+	for _, a := range alert.Types() {
+		declared[a.Rule] = append(declared[a.Rule], a.Code)
+	}
+	selector := regexp.MustCompile(`^max by \([\w, ]+\) \(cluster_id:roundtable_alerts:max\{code=~?"([^"]+)"`)
+	for _, r := range alerts(t) {
+		got := ""
+		if m := selector.FindStringSubmatch(r.Expr); m != nil {
+			got = m[1]
+		}
+		if want := strings.Join(declared[r.Alert], "|"); got != want {
+			t.Errorf("%s forwards the codes %q, want %q", r.Alert, got, want)
+		}
+	}
+}
+
 // A rule may change an alert's severity, so every code is tried with both.
 func TestEveryAlertReachesPrometheus(t *testing.T) {
 	short(t)
 	t.Parallel()
-	rules := map[string]bool{"": true}
+	rules, waits := map[string][]string{"": nil}, map[string]time.Duration{}
 	for _, a := range alerts(t) {
-		rules[a.Alert] = true
+		rules[a.Alert] = append(rules[a.Alert], a.Labels["severity"])
+		waits[a.Alert], _ = time.ParseDuration(a.For) // TestAlertsAreWhole checks it
 	}
 	var units []unit
 	for _, a := range alert.Types() {
-		if !rules[a.Rule] {
+		if _, known := rules[a.Rule]; !known {
 			t.Errorf("%s names the rule %s, which does not exist", a.Code, a.Rule)
 		}
 		for severity, atLeast := range map[string]string{"critical": "critical", "warning": "warning|critical"} {
 			s := series{}
 			s.alert(a.Code, severity, "1x10")
 			firing := fmt.Sprintf(`group(ALERTS{alertstate="firing",cluster="c",severity=~%q})`, atLeast)
-			units = append(units, unit{"1m", a.Code + " " + severity, s.input(), []exprTest{{firing, "4m", []sampleValue{{Value: 1}}}}})
+			tests := []exprTest{{firing, "4m", []sampleValue{{Value: 1}}}}
+			if slices.Contains(rules[a.Rule], severity) && waits[a.Rule] < time.Hour { // under its own name
+				named := fmt.Sprintf(`group(ALERTS{alertstate="firing",alertname=%q,severity=%q})`, a.Rule, severity)
+				tests = append(tests, exprTest{named, "6m", []sampleValue{{Value: 1}}})
+			}
+			units = append(units, unit{"1m", a.Code + " " + severity, s.input(), tests})
 		}
 	}
 	runUnits(t, "1m", units)

@@ -3,11 +3,16 @@ package support
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
+	"slices"
+	"strconv"
 	"time"
 
 	"roundtable/api"
 	"roundtable/api/wire"
+	"roundtable/fsm"
 	"roundtable/internal/redact"
 )
 
@@ -78,4 +83,59 @@ func (s server) getSupport(r *api.Request) (api.Response, error) {
 		files = append(files, s.log.file(d[0], string(text), err))
 	}
 	return api.Response{Body: files}, nil
+}
+
+func (s server) forward(r *api.Request, wait time.Duration, into any) error {
+	state, _ := s.Cluster.View()
+	id := r.PathValue("id")
+	member, known := state.Members[id]
+	if !known || r.Forwarded() {
+		return &wire.Error{
+			Status: http.StatusNotFound, Code: fsm.ErrMember.Rule, Hint: fsm.ErrMember.Hint,
+			Message: fmt.Sprintf("no such member: %.64q", id),
+		}
+	}
+	switch err := r.GetFromMember(member.API, memberTimeout+wait, into); {
+	case errors.Is(err, api.StatusError(http.StatusNotFound)):
+		return &wire.Error{
+			Status: http.StatusNotImplemented, Code: wire.CodeNotImplemented,
+			Message: fmt.Sprintf("%s runs Roundtable %s, which does not serve its log", id, member.Version),
+			Hint:    "upgrade it, or run on its host: journalctl -u roundtable",
+		}
+	case err != nil:
+		return &wire.Error{
+			Status: http.StatusServiceUnavailable, Code: wire.CodeMemberUnreachable,
+			Message: fmt.Sprintf("%s cannot reach %s: %v", s.Self, id, err),
+			Hint:    "run the command on its host, where it works without a running manager",
+		}
+	}
+	return nil
+}
+
+func parseQuery(r *api.Request) (q Query, err error) {
+	values := r.URL.Query()
+	invalid := func(name, want string) (Query, error) {
+		return q, &wire.Error{
+			Status: http.StatusBadRequest, Code: wire.CodeBadInput, Hint: "see: roundtable logs --help",
+			Message: fmt.Sprintf("%s must be %s, not %.32q", name, want, values.Get(name)),
+		}
+	}
+	if q.After, err = strconv.ParseInt(cmp.Or(values.Get("after"), "0"), 10, 60); err != nil || q.After < 0 {
+		return invalid("after", `the "next" of a page`)
+	}
+	if q.Last, err = strconv.Atoi(cmp.Or(values.Get("last"), "0")); err != nil || q.Last < 0 {
+		return invalid("last", "a number of lines")
+	}
+	if since := values.Get("since"); since != "" {
+		if q.Since, err = time.Parse(time.RFC3339, since); err != nil {
+			return invalid("since", "a time in RFC 3339")
+		}
+	}
+	if q.Level = values.Get("level"); q.Level != "" && !slices.Contains(levels, q.Level) {
+		return invalid("level", "debug, info, warn or error")
+	}
+	if q.Source = values.Get("source"); !slices.Contains([]string{"", wire.SourceManager, wire.SourceNodeos}, q.Source) {
+		return invalid("source", "manager or nodeos")
+	}
+	return q, nil
 }

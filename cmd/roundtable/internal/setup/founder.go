@@ -8,6 +8,7 @@ import (
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
+	"roundtable/internal/firststart"
 	"roundtable/internal/hint"
 	"roundtable/internal/instance"
 	"roundtable/manager"
@@ -35,11 +36,8 @@ func Found(host Host, opts Options) error {
 	if err := ca.Admit(files, m.id, m.sans(), gossipKey, host.Now()); err != nil {
 		return err
 	}
-	tokens, err := firstTokens(host, home, opts.TokenDir)
+	tokens, err := prepareFounding(host, home, opts.TokenDir)
 	if err != nil {
-		return err
-	}
-	if err := manager.PermitFounding(home); err != nil {
 		return err
 	}
 	if err := m.complete(); err != nil {
@@ -55,6 +53,32 @@ func Found(host Host, opts Options) error {
 	printNextSteps(host, m)
 	host.printf("  For each further member: roundtable members add ID%s", instance.Flag(home))
 	return nil
+}
+
+// prepareFounding lets a home found its cluster, with new tokens unless an earlier run of init has printed some.
+func prepareFounding(host Host, home, tokenDir string) (printTokens func(), err error) {
+	last, err := readAttempt(home)
+	if err != nil {
+		return nil, err
+	}
+	if len(last.Tokens) > 0 {
+		printTokens = func() { host.printf("The tokens of the first run stay valid.") }
+		if exists(home, "raft") { // the cluster has them
+			return printTokens, nil
+		}
+		return printTokens, permitFounding(home, last.Tokens)
+	}
+	if printTokens, err = firstTokens(host, home, tokenDir); err != nil {
+		return nil, err
+	}
+	return printTokens, manager.PermitFounding(home)
+}
+
+func permitFounding(home string, tokens []fsm.Token) error {
+	if err := manager.KeepTokens(home, tokens); err != nil {
+		return err
+	}
+	return manager.PermitFounding(home)
 }
 
 // firstTokens creates one token per role. Their hashes stay in the founder's home until it has stored them in the
@@ -78,6 +102,9 @@ func firstTokens(host Host, home, dir string, more ...fsm.Token) (printTokens fu
 		return nil, err
 	}
 	return func() {
+		if firststart.Pending(home) { // after an error, a correction prints new ones
+			defer func() { _ = updateAttempt(home, func(a *attempt) { a.Tokens = kept }) }()
+		}
 		if dir != "" {
 			host.printf("The tokens are in %s, one file for each role.", dir)
 			return

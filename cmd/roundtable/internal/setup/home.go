@@ -17,6 +17,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/durable"
+	"roundtable/internal/firststart"
 	"roundtable/internal/hint"
 	"roundtable/internal/instance"
 	"roundtable/manager/nodeupdate"
@@ -292,7 +293,7 @@ func CheckUnused(home string) error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("check %s: %w", home, err)
 	}
-	if _, err := os.Stat(filepath.Join(home, "raft")); err == nil {
+	if exists(home, "raft") && !firststart.Pending(home) {
 		return exit.New(exit.Failed, home+" holds the raft log of a member, and no config.toml: nothing was changed",
 			"put its config.toml back; for a new member choose an empty folder")
 	}

@@ -15,8 +15,8 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
-	"roundtable/durable"
 	"roundtable/internal/finalizerkey"
+	"roundtable/internal/firststart"
 	"roundtable/internal/hint"
 	"roundtable/internal/instance"
 	"roundtable/internal/textlimit"
@@ -37,9 +37,9 @@ const (
 // Inputs are the operator's files for a home. With nil, the home's own file stays.
 type Inputs struct{ Keys, Template, Snapshot Input }
 
-// Install fills a home and completes it, as its owner. A repetition takes corrected files, and until the member's first
-// start also corrected options.
-func Install(ctx context.Context, host Host, opts Options, in Inputs) error {
+// Install fills a home and completes it, as its owner. A repetition takes corrected files. Until the member has been
+// ready, it also takes corrected options and another snapshot; for those it calls stop, which stops the manager.
+func Install(ctx context.Context, host Host, opts Options, in Inputs, stop func() error) error {
 	opts.Guided, opts.KeyFile, opts.Start.Template = true, "", ""
 	if in.Snapshot != nil {
 		opts.Start.Snapshot = ""
@@ -48,16 +48,13 @@ func Install(ctx context.Context, host Host, opts Options, in Inputs) error {
 	if err != nil {
 		return err
 	}
-	if err := reopen(opts, record); err != nil {
+	if firststart.Pending(opts.Home) || !IsComplete(opts.Home) {
+		return installPending(ctx, host, opts, in, record, stop)
+	}
+	if err := checkSameOptions(opts, record); err != nil {
 		return err
 	}
-	if err := putInputs(ctx, host, opts, in); err != nil || IsComplete(opts.Home) {
-		return err
-	}
-	if err := durable.Write(filepath.Join(opts.Home, optionsFile), record); err != nil {
-		return err
-	}
-	return Run(ctx, host, opts)
+	return putInputs(ctx, host, opts, in)
 }
 
 // fingerprint returns a digest of the options that config.toml is made from.
@@ -70,29 +67,22 @@ func fingerprint(opts Options, in Inputs) ([]byte, error) {
 	return fmt.Appendf(nil, "%x\n", sha256.Sum256(text)), err
 }
 
-// reopen sets the config.toml of an earlier run aside if the options have changed.
-// It refuses any other home that is in use.
-func reopen(opts Options, record []byte) error {
-	earlier, err := os.ReadFile(filepath.Join(opts.Home, optionsFile))
-	_, notStarted := os.Stat(filepath.Join(opts.Home, "raft"))
-	switch {
-	case err != nil || !IsComplete(opts.Home):
-		return CheckUnused(opts.Home)
-	case bytes.Equal(earlier, record), opts.Cluster == "" && opts.Join == "":
-		return nil
-	case notStarted == nil:
-		return exit.New(exit.Failed,
-			opts.Home+" is the home of a member that has started with other options: nothing was changed",
-			"edit its config.toml, and go on with: roundtable init --start"+instance.Flag(opts.Home))
-	}
-	if err := keepCopy(opts.Home, "config.toml"); err != nil {
-		return err
-	}
-	return os.RemoveAll(filepath.Join(opts.Home, "config.toml"))
-}
+// hasOptions reports whether a run describes the member. One that does not takes the home as it is.
+func (opts Options) hasOptions() bool { return opts.Cluster != "" || opts.Join != "" }
 
-// Started ends an installation: the member runs, so its home is never made again.
-func Started(home string) error { return os.RemoveAll(filepath.Join(home, joinedFile)) }
+// checkSameOptions refuses to change the options of a home that is in use.
+func checkSameOptions(opts Options, record []byte) error {
+	earlier, err := os.ReadFile(filepath.Join(opts.Home, optionsFile))
+	switch {
+	case err != nil:
+		return CheckUnused(opts.Home)
+	case bytes.Equal(earlier, record), !opts.hasOptions():
+		return nil
+	}
+	return exit.New(exit.Failed,
+		opts.Home+" is the home of a member that has started with other options: nothing was changed",
+		"edit its config.toml, and apply that with: roundtable reload"+instance.Flag(opts.Home))
+}
 
 func putInputs(ctx context.Context, host Host, opts Options, in Inputs) error {
 	if in.Keys != nil {

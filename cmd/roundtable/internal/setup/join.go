@@ -19,14 +19,11 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/durable"
+	"roundtable/internal/firststart"
 	"roundtable/security"
 )
 
-const (
-	// joinedFile keeps the cluster's response until the home is complete, because the invitation works only once.
-	joinedFile  = "joined.json"
-	joinTimeout = 30 * time.Second
-)
+const joinTimeout = 30 * time.Second
 
 // Join creates the home of an invited member.
 func Join(ctx context.Context, host Host, opts Options) error {
@@ -34,9 +31,9 @@ func Join(ctx context.Context, host Host, opts Options) error {
 	if err != nil {
 		return err
 	}
-	join, err := security.ParseJoin(text)
+	join, err := parseJoin(text)
 	if err != nil {
-		return exit.Usagef("copy the whole string that roundtable members add printed", "%v", err)
+		return err
 	}
 	home, err := filepath.Abs(opts.Home)
 	if err != nil {
@@ -46,12 +43,7 @@ func Join(ctx context.Context, host Host, opts Options) error {
 		return err
 	}
 	opts.ID = join.Member
-	m := opts.spec(home, opts.ID, opts.Advertise)
-	// Placeholders, until the cluster has responded.
-	m.Cluster, m.Producers, m.joins = "unknown", []string{"unknown"}, []string{"unknown:1"}
-	if m.NoProducer {
-		m.Producers = nil
-	}
+	m := opts.spec(home, opts.ID, opts.Advertise).invited(join)
 	if err := m.check(); err != nil {
 		return err
 	}
@@ -88,10 +80,10 @@ func Join(ctx context.Context, host Host, opts Options) error {
 		return err
 	}
 	host.printf("%s is the home of %s, a member of cluster %s. Others reach it at %s.", home, m.id, m.Cluster, m.advertise)
-	if m.Guided { // it may make config.toml again until the member has started
+	if m.Guided { // it may make config.toml again until the member has been ready
 		return nil
 	}
-	if err := errors.Join(os.Remove(filepath.Join(home, joinedFile)), durable.Sync(home)); err != nil {
+	if err := errors.Join(os.Remove(filepath.Join(home, firststart.JoinedFile)), durable.Sync(home)); err != nil {
 		return err
 	}
 	if m.Attached == nil {
@@ -100,9 +92,26 @@ func Join(ctx context.Context, host Host, opts Options) error {
 	return nil
 }
 
+func parseJoin(text string) (security.Join, error) {
+	join, err := security.ParseJoin(text)
+	if err != nil {
+		return join, exit.Usagef("copy the whole string that roundtable members add printed", "%v", err)
+	}
+	return join, nil
+}
+
+// invited returns the home of an invited member, with placeholders for what only the cluster's response has.
+func (m homeSpec) invited(join security.Join) homeSpec {
+	m.id, m.Cluster, m.Producers, m.joins = join.Member, "unknown", []string{"unknown"}, []string{"unknown:1"}
+	if m.NoProducer {
+		m.Producers = nil
+	}
+	return m
+}
+
 // joinOnce joins the cluster, or reuses the response that an interrupted run saved.
 func joinOnce(ctx context.Context, host Host, m homeSpec, join security.Join, key []byte) (wire.Joined, error) {
-	file := filepath.Join(m.home, joinedFile)
+	file := filepath.Join(m.home, firststart.JoinedFile)
 	var j wire.Joined
 	switch b, err := os.ReadFile(file); {
 	case err == nil:

@@ -62,7 +62,7 @@ func (opts *Options) Check() error {
 	}
 	switch {
 	case forms != 1:
-		return exit.Usagef(seeHelp,
+		return exit.Usagef("to set up this host, run: roundtable init --start; for the other forms, "+seeHelp,
 			"name either --id (the first member), or --join (an invited one), or --dir and --members (all at once)")
 	case opts.Dir == "" != (len(opts.Members) == 0):
 		return exit.Usagef(seeHelp, "--dir and --members go together")
@@ -113,6 +113,22 @@ func (opts *Options) Check() error {
 		return err
 	}
 	return opts.checkKeyFile()
+}
+
+// Validate is Check, and also refuses the values that config.toml would not accept.
+func (opts Options) Validate() error {
+	if err := opts.Check(); err != nil {
+		return err
+	}
+	m := opts.spec(opts.Home, opts.ID, opts.Advertise)
+	if opts.Join == "" {
+		return m.check()
+	}
+	join, err := parseJoin(opts.Join)
+	if err != nil {
+		return err
+	}
+	return m.invited(join).check()
 }
 
 // checkKeyFile reads the key file the way a manager will.

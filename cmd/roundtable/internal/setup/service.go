@@ -1,34 +1,66 @@
 package setup
 
 import (
-	"bytes"
+	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os/exec"
+	"strings"
 
 	"roundtable/internal/hint"
 	"roundtable/internal/instance"
 )
 
-// PrepareStart returns a function that enables and starts an instance's service, and works even after this process has
-// given up root: a shell waits with root's rights for that one order, until ctx ends.
-func PrepareStart(ctx context.Context, name instance.Name) (start func() error, err error) {
-	var output bytes.Buffer
-	shell := exec.CommandContext(ctx, "sh", "-c", `read -r _ && exec systemctl enable --now "$0"`, name.Service())
-	shell.Stdout, shell.Stderr = &output, &output
-	order, err := shell.StdinPipe()
+// Service starts and stops an instance's unit, even after this process has given up root: a shell waits with root's
+// rights for these few orders, and for no other.
+type Service struct {
+	name    instance.Name
+	orders  io.Writer
+	answers *bufio.Reader
+}
+
+const serviceShell = `while read -r order; do
+	case $order in
+	start) systemctl enable --now "$0" ;;
+	stop) systemctl stop "$0" ;;
+	clear) systemctl is-active --quiet "$0" || { systemctl stop "$0"; systemctl reset-failed "$0"; } ;;
+	esac </dev/null 2>&1
+	printf '\0%s\n' $?
+done`
+
+// OpenService returns the Service of an instance. It works until ctx ends.
+func OpenService(ctx context.Context, name instance.Name) (*Service, error) {
+	shell := exec.CommandContext(ctx, "sh", "-c", serviceShell, name.Service())
+	orders, err := shell.StdinPipe()
 	if err != nil {
 		return nil, err
 	}
-	shell.Cancel = order.Close
-	return func() error {
-		_, err := io.WriteString(order, "\n")
-		if err = errors.Join(err, shell.Wait()); err != nil {
-			return hint.With(fmt.Errorf("%s did not start: %w\n%s", name.Unit(), err, &output),
-				"see why with journalctl -u "+name.Service()+", then run this command again")
-		}
-		return nil
-	}, shell.Start()
+	answers, err := shell.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	shell.Cancel = orders.Close
+	return &Service{name, orders, bufio.NewReader(answers)}, shell.Start()
+}
+
+// Start enables and starts the unit.
+func (s *Service) Start() error { return s.order("start") }
+
+// Stop returns when the unit has stopped.
+func (s *Service) Stop() error { return s.order("stop") }
+
+// ClearFailure stops a unit that keeps failing, and forgets its failures. It leaves a running one alone.
+func (s *Service) ClearFailure() {
+	_ = s.order("clear") // fails for a unit that never ran; doctor reports one that is still failed
+}
+
+func (s *Service) order(verb string) error {
+	_, _ = io.WriteString(s.orders, verb+"\n") // a shell that has ended gives no answer either
+	output, _ := s.answers.ReadString(0)
+	if status, _ := s.answers.ReadString('\n'); status != "0\n" {
+		return hint.With(fmt.Errorf("%s did not %s: %s", s.name.Unit(), verb, strings.Trim(output, "\n\x00")),
+			"see why with journalctl -u "+s.name.Service()+", then run this command again")
+	}
+	return nil
 }

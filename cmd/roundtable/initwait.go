@@ -1,0 +1,150 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/clock"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/target"
+	"roundtable/config"
+	"roundtable/internal/firststart"
+	"roundtable/internal/instance"
+	"roundtable/node"
+)
+
+// How long init --start waits.
+const (
+	syncTimeout    = 2 * time.Minute  // for a member that shows no progress
+	failureTimeout = time.Minute      // for a node that has failed; one from before this run is tried again within 30 s
+	refusalTimeout = 20 * time.Second // for a node whose peers are on another chain to find one that is not
+)
+
+// obstacle is what a new member still waits for.
+type obstacle struct {
+	text    string
+	fix     string        // "": see the status
+	timeout time.Duration // how long it may last without progress
+}
+
+// awaitReady shows the progress of a home's member until it is in sync, votes, and has found its accounts.
+func awaitReady(ctx context.Context, con *console, home string) (wire.Overview, error) {
+	c, err := loadConfig(home)
+	if c == nil {
+		return wire.Overview{}, err
+	}
+	cl, err := target.Profile{Home: home}.Connect(client.Config{}, con.stdin, con.now)
+	if err != nil {
+		return wire.Overview{}, err
+	}
+	display := con.err.Progress()
+	defer display.Clear()
+	head, last := uint32(0), ""
+	for advanced, shown := con.now(), (time.Time{}); ; {
+		o, err := cl.Overview(ctx)
+		next := &obstacle{text: fmt.Sprint(err), timeout: syncTimeout}
+		if err == nil {
+			next = findObstacle(ctx, cl, c, o)
+		}
+		if next == nil {
+			return o, firststart.Finish(home)
+		}
+		_, self := firststart.StageOf(o)
+		catchesUp := self.Head.Num > head && firststart.IsBehind(o, self)
+		downloads := self.Node == "stopped" && next.text != last
+		if head, last = self.Head.Num, next.text; catchesUp || downloads || self.Node == "starting" {
+			advanced = con.now()
+		}
+		if con.now().Sub(advanced) >= next.timeout {
+			return o, exit.New(exit.Failed, "the member is not ready: "+next.text, next.hint(home))
+		}
+		if display.Live() || con.now().Sub(shown) >= progressLineEvery {
+			shown = con.now()
+			display.Show(next.text)
+		}
+		if err := clock.Sleep(ctx, time.Second); err != nil {
+			return o, err
+		}
+	}
+}
+
+func (o obstacle) hint(home string) string {
+	if o.fix == "" {
+		return "the service keeps trying: see roundtable status" + instance.Flag(home) + ", then run this command again"
+	}
+	return o.fix + ", then run this command again"
+}
+
+// findObstacle returns what keeps a member from being ready, with its likely cause; nil if it is ready.
+func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wire.Overview) *obstacle {
+	switch stage, self := firststart.StageOf(o); stage {
+	case firststart.Joining:
+		return unreachable("joining the cluster", c)
+	case firststart.Voting:
+		return unreachable("waiting for its vote", c)
+	case firststart.Syncing:
+		return nodeObstacle(self, firststart.IsBehind(o, self), self.Peers == 0 && peersHaveAnotherChain(ctx, cl, self))
+	case firststart.Synced:
+	}
+	if !c.MaySign() {
+		return nil
+	}
+	api, err := node.NewClient(node.ClientConfig{Addr: c.Node.HTTP, Timeout: chainAPITimeout})
+	if err == nil {
+		defer api.Close()
+		err = firststart.CheckAccounts(ctx, api, c.Node.Producers)
+	}
+	switch {
+	case errors.Is(err, firststart.ErrUnknownAccount):
+		return &obstacle{err.Error(), "correct the founder's --producers, or the snapshot and the peers if this is the " +
+			"wrong chain", 0}
+	case err != nil:
+		return &obstacle{text: err.Error(), timeout: syncTimeout}
+	}
+	return nil
+}
+
+func unreachable(step string, c *config.Config) *obstacle {
+	host, raft, _ := net.SplitHostPort(c.RaftAddr())
+	_, gossip, _ := net.SplitHostPort(c.GossipAddr())
+	_, api, _ := net.SplitHostPort(c.Manager.API)
+	return &obstacle{
+		fmt.Sprintf("%s, for which the members must reach this host at %s on the ports %s (TCP and UDP), %s and %s: "+
+			"check the firewall and --advertise", step, host, gossip, raft, api),
+		"open those ports on all hosts, or correct --advertise", syncTimeout,
+	}
+}
+
+func nodeObstacle(self wire.Member, behind, anotherChain bool) *obstacle {
+	state := fmt.Sprintf("the node is %s, at block %d", self.Node, self.Head.Num)
+	switch running := self.Node == "running"; {
+	case self.Node == "failed":
+		return &obstacle{text: state + ": " + self.Reason, timeout: failureTimeout}
+	case running && anotherChain:
+		return &obstacle{state + ", and its peers are on another chain",
+			"take a snapshot of your chain for --snapshot, or correct p2p-peer-address", refusalTimeout}
+	case running && behind && self.Peers == 0:
+		return &obstacle{state + ", which is not recent, and has no peers",
+			"check p2p-peer-address in your nodeos.ini, and that the firewall lets this host reach them", syncTimeout}
+	case running && behind:
+		return &obstacle{text: fmt.Sprintf("%s, which is not recent, and has %d peers", state, self.Peers), timeout: syncTimeout}
+	}
+	return &obstacle{text: state + ": " + self.Reason, timeout: syncTimeout}
+}
+
+// peersHaveAnotherChain reports whether nodeos has logged that refusal since its manager started.
+func peersHaveAnotherChain(ctx context.Context, cl *client.Client, self wire.Member) bool {
+	const lines = 100
+	started, _ := time.Parse(time.RFC3339, self.Started)
+	page, _ := cl.Logs(ctx, self.ID, client.LogFilter{Last: lines, Since: started, Source: wire.SourceNodeos})
+	return slices.ContainsFunc(page.Lines, func(l wire.LogLine) bool {
+		return strings.Contains(l.Message, "wrong chain") || strings.Contains(l.Message, "on a different chain")
+	})
+}

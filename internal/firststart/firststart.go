@@ -1,0 +1,101 @@
+// Package firststart decides when a member that init --start has made is ready for the first time. Until then a file
+// marks its home, and init may make the home again. The manager removes the mark too, since nobody need wait for init.
+package firststart
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/durable"
+	"roundtable/node"
+)
+
+// The files of a home that has never been ready.
+const (
+	MarkFile   = "init.pending"
+	JoinedFile = "joined.json" // the cluster's response, because an invitation works only once
+)
+
+// Pending reports whether a home is known never to have been ready.
+func Pending(home string) bool {
+	_, err := os.Stat(filepath.Join(home, MarkFile))
+	return err == nil
+}
+
+// Finish records that a home's member has been ready.
+func Finish(home string) error {
+	for _, name := range []string{MarkFile, JoinedFile} {
+		if err := os.Remove(filepath.Join(home, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return durable.Sync(home)
+}
+
+// Stage is what a new member waits for.
+type Stage int
+
+// The stages, in their order.
+const (
+	Joining Stage = iota
+	Syncing       // its node is not running, not fit, or behind the chain
+	Voting
+	Synced // only CheckAccounts is left
+)
+
+// StageOf returns the stage of the member that made an overview, and its status if it has one.
+func StageOf(o wire.Overview) (Stage, wire.Member) {
+	i := slices.IndexFunc(o.Members, func(m wire.Member) bool { return m.ID == o.Member })
+	if i < 0 {
+		return Joining, wire.Member{}
+	}
+	self := o.Members[i]
+	unconfirmed := slices.ContainsFunc(o.Alerts, func(a wire.Alert) bool {
+		return a.Code == wire.AlertMemberUnconfirmed && a.Member == self.ID
+	})
+	// These are never fit, however well their node is.
+	excluded := self.Role == wire.RoleReader || self.NoFailover || unconfirmed
+	works := self.Fit || excluded && self.Node == "running" && self.Head.Num > 0
+	switch {
+	// A node without peers is fit, so that it can restart a chain.
+	case self.Role != wire.RoleWitness && (!works || IsBehind(o, self)):
+		return Syncing, self
+	case self.Suffrage != "voter" && !unconfirmed:
+		return Voting, self
+	}
+	return Synced, self
+}
+
+// IsBehind reports whether a member's newest block is more than a minute old.
+func IsBehind(o wire.Overview, m wire.Member) bool {
+	now, err := time.Parse(time.RFC3339, o.At)
+	return err != nil || now.Sub(time.UnixMilli(m.Head.Slot.UnixMilli())) > time.Minute
+}
+
+// ErrUnknownAccount means that a producer's account does not exist.
+var ErrUnknownAccount = errors.New("the chain has no such account")
+
+// CheckAccounts asks a node that is in sync for the producers' accounts.
+func CheckAccounts(ctx context.Context, api *node.Client, accounts []string) error {
+	var unknown []string
+	for _, account := range accounts {
+		_, err := api.Permissions(ctx, account)
+		if refusal, ok := errors.AsType[*node.APIError](err); ok && refusal.Name == "account_query_exception" {
+			unknown = append(unknown, account)
+		} else if err != nil {
+			return fmt.Errorf("the account %s cannot be looked up: %w", account, err)
+		}
+	}
+	if len(unknown) > 0 {
+		return fmt.Errorf("%w: %s", ErrUnknownAccount, strings.Join(unknown, ", "))
+	}
+	return nil
+}

@@ -1,0 +1,42 @@
+package manager
+
+import (
+	"context"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/internal/firststart"
+	"roundtable/logkey"
+)
+
+// firstStartFeature records when a member of init --start is ready for the first time. From then on, init leaves its
+// home alone.
+func (m *manager) firstStartFeature() feature {
+	run := func(ctx context.Context) error {
+		for home := m.cfg.Manager.Home; firststart.Pending(home) && clock.Sleep(ctx, time.Second) == nil; {
+			if !m.hasProvedItself(ctx) {
+				continue
+			}
+			if err := firststart.Finish(home); err != nil {
+				m.log.Debug("cannot record that this member is ready", logkey.Err, err)
+			}
+		}
+		<-ctx.Done()
+		return nil
+	}
+	return feature{
+		Name: "first start", Stage: afterAPI, CloseTime: time.Second,
+		Open: func(context.Context) (func(context.Context) error, error) { return run, nil },
+	}
+}
+
+// hasProvedItself reports whether this member is ready, or has signed a block although it does not look ready.
+func (m *manager) hasProvedItself(ctx context.Context) bool {
+	if m.cfg.MaySign() && m.local.Gate.Brief().Signatures > 0 {
+		return true
+	}
+	if stage, _ := firststart.StageOf(m.status.Overview(m.status.Snapshot())); stage != firststart.Synced {
+		return false
+	}
+	return !m.cfg.MaySign() || firststart.CheckAccounts(ctx, m.local.Client, m.cfg.Node.Producers) == nil
+}
