@@ -121,6 +121,7 @@ func newMachine(t *testing.T, config string, args ...string) *machine {
 	m := &machine{t: t, dir: nodedirs.Resolve(t.TempDir()), answers: map[string]string{
 		"systemctl show --property=MainPID": "MainPID=41\n",
 	}}
+	must(t, os.Chmod(filepath.Dir(m.dir), 0o755), os.Chmod(m.dir, 0o755)) // root runs nodeos as its user
 	for i := range m.keys {
 		key, err := k1.Generate(rand.Reader)
 		must(t, err)

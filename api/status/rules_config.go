@@ -76,8 +76,13 @@ func (s *Snapshot) checkNodeConfigs(alerts *Alerts, rollout operations.RolloutSt
 		}
 		switch {
 		case s.offersFailedConfig(id):
-			alerts.Add(wire.AlertConfigurationFailed, "the new configuration of member %s failed and was rolled back", id).
-				Detail(": fix it, or if the cause lay elsewhere, try it again: roundtable rollout").Member(id)
+			d := alerts.Add(wire.AlertConfigurationFailed, "the new configuration of member %s failed and was rolled back", id)
+			const advice = "fix it, or if the cause lay elsewhere, try it again: roundtable rollout"
+			if o, ok := s.State.Operation(rollout.Operation); ok && failed(o) && o.Summary() != "" {
+				d.Detail(": %s; %s", o.Summary(), advice).Member(id)
+			} else {
+				d.Detail(": %s", advice).Member(id)
+			}
 		case !runs.Auto || s.Now.Before(postponed):
 			d := alerts.Add(wire.AlertConfigurationWaits, "member %s waits for a rollout of its configuration", id).Member(id)
 			if runs.Auto {

@@ -222,8 +222,8 @@ func TestAlertAndItsEndAreSentOnce(t *testing.T) {
 	})
 }
 
-// TestFailover: the sender holds the lease and dies. Another member sends the failover once, without separate messages
-// for its consequences.
+// TestFailover: the sender holds the lease and dies. Another member sends the failover once, and its consequences
+// only when they have lasted.
 func TestFailover(t *testing.T) {
 	simulate(t, 3, func(t *testing.T, w *world) {
 		w.members["m1"].stop()
@@ -233,8 +233,10 @@ func TestFailover(t *testing.T) {
 			w.raise("member_down", wire.Warning, "m1")
 			w.raise("no_quorum_margin", wire.Warning, "")
 			w.raise("slots_missed", wire.Warning, "")
-		}, 10*time.Minute)
+		}, 100*time.Second)
 		w.want("m2, happened failover m1")
+		time.Sleep(10 * time.Minute)
+		w.want("m2, begins member_down m1, begins no_quorum_margin")
 		w.start("m1")
 		time.Sleep(5 * time.Second)
 		w.change(func() {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/internal/alert"
 	"roundtable/internal/backoff"
 )
 
@@ -66,6 +67,8 @@ func (t *tracker) dueBegins(alerts []*trackedAlert, delay time.Duration, now tim
 		switch {
 		case a.Closed || a.BeginSent || a.unsent() && now.Sub(a.Began) < minAlertAge+delay:
 		case !a.unsent() || !a.Gone.IsZero():
+		case alert.Of(a.Alert.Code).Routine && t.followsFailover(a): // missed slots are part of the failover's news
+			t.markSent(a.beginID, now)
 		case t.holds(a, alerts, now):
 			a.heldAt = now
 		case now.Sub(a.heldAt) >= delay:

@@ -148,7 +148,8 @@ func (e Event) help(all []Event) (lines []string) {
 		lines = append(lines, "  "+e.Hint)
 	}
 	if page, anchor, _ := strings.Cut(e.Link, "#"); anchor != "" {
-		lines = append(lines, "  see the manual: "+strings.TrimSuffix(page, ".md")+", "+strings.ReplaceAll(anchor, "-", " "))
+		path := slices.Compact([]string{strings.TrimSuffix(page, ".md"), strings.ReplaceAll(anchor, "-", " ")})
+		lines = append(lines, "  see the manual: "+strings.Join(path, ", "))
 	}
 	for _, effect := range all {
 		if effect.follows(e) {

@@ -22,7 +22,7 @@ func (t *tracker) holds(a *trackedAlert, among []*trackedAlert, now time.Time) b
 	if cause == nil {
 		since = t.failoverAt
 	}
-	return now.Sub(since) < failoverWindow || alert.Of(a.Alert.Code).Routine // missed slots are no news by then
+	return now.Sub(since) < failoverWindow
 }
 
 // followsFailover reports whether a warning began near the last failover, and is about the member that failed or

@@ -2,6 +2,7 @@ package install
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -62,10 +63,11 @@ func (c *cluster) service() {
 
 // upgrade brings all hosts to another version by the commands of the manual, the holder last.
 func (c *cluster) upgrade(to release) {
-	install, restart, _ := strings.Cut(read(c.t, "operate.md", "## Upgrade Roundtable").take("", 0), "\n")
+	install, restart, _ := strings.Cut(read(c.t, "operate.md", "## Upgrade Roundtable").take("", 0,
+		"roundtable_NEW.deb", filepath.Base(to.deb)), "\n")
 	holder, standbys := c.sort()
 	for i, m := range append(standbys, holder) {
-		m.run("rm roundtable_*.deb")
+		m.run("rm roundtable_*.deb") // later steps install the only one
 		m.put(to.deb, "/root/")
 		before := m.run("systemctl show -P MainPID roundtable")
 		m.expect(install, "systemctl reload roundtable")
