@@ -41,24 +41,17 @@ func TestFailuresTellNoSecret(t *testing.T) {
 	box.Call(t, b.API().AddJob, wire.JobRequest{ID: aJob, TOML: "[worker]\n"})
 
 	l := newLeaks(b)
-	m1, m2, m3 := b.Members[0], b.Members[1], b.Members[2]
+	m1, m3 := b.Members[0], b.Members[2]
 	for _, m := range b.Managers() {
 		b.Stop(m)
-		l.plant(m)
-		if m == m3 {
-			box.Must(t, os.RemoveAll(filepath.Join(m.Home, "node", "data")))
-		}
+		l.plant(m, "")
+		l.enable(m)
 		box.Must(t, b.StartMember(m))
-		if m != m3 {
-			b.Eventually(time.Minute, m.ID+" follows the chain", func(ctx context.Context) error { return b.CheckHead(ctx, m) })
-		}
+		b.Eventually(time.Minute, m.ID+" follows the chain", func(ctx context.Context) error { return b.CheckHead(ctx, m) })
 	}
-	l.await("outside_apis", "last_resort.apis", "notify.webhook_file", "notify.on_event", "bootstrap.snapshot", "reader.env_file")
-	l.set(m3, "bootstrap.snapshot", nil)
-	l.await("bootstrap.archive")
-	l.set(m3, "bootstrap.archive", nil)
-	l.set(m3, "bootstrap.script", l.hook(m3, "bootstrap.script"))
-	l.await("bootstrap.script")
+	b.AwaitHealthy()
+	l.await("cluster.outside_apis", "last_resort.apis", "notify.webhook_file", "notify.heartbeat_file", "notify.on_event",
+		"reader.env_file")
 
 	fail := func(r box.Request, evidence ...string) {
 		t.Helper()
@@ -67,7 +60,7 @@ func TestFailuresTellNoSecret(t *testing.T) {
 		}
 		l.await(evidence...)
 	}
-	standby := b.Other(m3.ID, b.View().Holder())
+	standby := b.Other(b.View().Holder())
 	for _, key := range []string{"backup.pre_hook", "backup.post_hook", "backup.volume_driver"} {
 		l.setLive(standby, key, l.hook(standby, key))
 		fail(box.Backup(wire.BackupRequest{Kind: "data", Member: standby.ID}), key)
@@ -76,12 +69,27 @@ func TestFailuresTellNoSecret(t *testing.T) {
 	out, _ := b.command("backup", "check", "--home", m1.Home)
 	l.check("backup check", []byte(out))
 	l.await("backup.repositories.far.env_file")
-	for _, m := range []*drill.Member{m1, m2} {
+	for _, m := range b.Members {
 		files.Write(t, filepath.Join(m.Home, "versions", "v9", "run.toml"),
 			fmt.Sprintf("name = \"v9\"\n[node]\nbinary = %q\n", filepath.Join(built, "simnodeos")))
 	}
 	fail(box.Upgrade(wire.UpgradeRequest{Tag: "v8", Members: []string{standby.ID}}), "upgrade.source")
 	fail(box.Upgrade(wire.UpgradeRequest{Tag: "v9", Members: []string{standby.ID}}), "upgrade.hook")
+
+	b.Stop(m3)
+	box.Must(t, os.RemoveAll(filepath.Join(m3.Home, "node", "data")))
+	l.plant(m3, "bootstrap")
+	l.set(m3, "bootstrap.archive", nil) // the sources of its data take turns
+	l.set(m3, "bootstrap.sha256", strings.Repeat("a", 64))
+	box.Must(t, b.StartMember(m3))
+	l.await("bootstrap.snapshot")
+	l.set(m3, "bootstrap.archive", l.secretURL("bootstrap.archive"))
+	l.set(m3, "bootstrap.snapshot", nil)
+	l.await("bootstrap.archive")
+	l.set(m3, "bootstrap.sha256", nil)
+	l.set(m3, "bootstrap.archive", nil)
+	l.set(m3, "bootstrap.script", l.hook(m3, "bootstrap.script"))
+	l.await("bootstrap.script")
 
 	for _, m := range b.Managers() {
 		for where, text := range b.everything(m) {
@@ -108,8 +116,9 @@ func TestFailuresTellNoSecret(t *testing.T) {
 // leaks has the markers of a cluster, and the programs and the server that tell them.
 type leaks struct {
 	*sandbox
-	server *httptest.Server
-	chat   string // the file with all messages
+	server   *httptest.Server
+	producer string
+	chat     string // the file with all messages
 
 	mu       sync.Mutex
 	markers  map[string][]string // by key
@@ -118,6 +127,9 @@ type leaks struct {
 
 func newLeaks(b *sandbox) *leaks {
 	l := &leaks{sandbox: b, chat: filepath.Join(b.T.TempDir(), "chat"), markers: map[string][]string{}}
+	overview, err := b.API().Overview(b.T.Context())
+	box.Must(b.T, err)
+	l.producer = overview.Producers[0]
 	l.server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		head, _ := httputil.DumpRequest(r, false)
 		user, password, _ := r.BasicAuth()
@@ -158,8 +170,8 @@ func (l *leaks) marker(key string) string {
 	return l.markers[key][0]
 }
 
-// plant fills all secret keys of a member, and adds what they need to be in use.
-func (l *leaks) plant(m *drill.Member) {
+// plant fills a member's secret keys in one section, or else in all but bootstrap, which would replace its data.
+func (l *leaks) plant(m *drill.Member, only string) {
 	current, err := config.Load(filepath.Join(m.Home, "config.toml"), nil, nil)
 	box.Must(l.T, err)
 	inUse := map[string]string{
@@ -169,20 +181,24 @@ func (l *leaks) plant(m *drill.Member) {
 	for key, field := range secretKeys(reflect.TypeFor[config.Config](), "", map[string]reflect.StructField{}) {
 		section, _, _ := strings.Cut(key, ".")
 		switch isReader := current.Manager.Reader; {
+		case section != only && (only != "" || section == "bootstrap"):
 		case inUse[key] != "":
 			l.noteContent(key, inUse[key])
 		case section == "reader" && !isReader, (section == "signer" || section == "finalizer") && isReader:
-		case section == "bootstrap" && m != l.Members[2]:
 		default:
 			l.set(m, key, l.value(m, current, key, field))
 		}
 	}
+}
+
+// enable adds what the secret keys need to be in use.
+func (l *leaks) enable(m *drill.Member) {
 	l.set(m, "notify.on_event", l.hook(m, "notify.on_event"))
 	l.set(m, "upgrade.hook", l.hook(m, "upgrade.hook"))
 	l.set(m, "upgrade.auto_install", true)
 	l.set(m, "last_resort.missed_rounds", 100)
 	l.set(m, "last_resort.chain_id", strings.Repeat("a", 64))
-	l.set(m, "last_resort.permission", current.Cluster.Producers[0]+"@unreg")
+	l.set(m, "last_resort.permission", l.producer+"@unreg")
 }
 
 // noteContent makes a marker of the secret that a file already has, if the member has that file.
@@ -225,11 +241,15 @@ func (l *leaks) value(m *drill.Member, current *config.Config, key string, field
 	case field.Tag.Get("secret") == "file":
 		return inFile(l.server.URL + "/" + l.marker(key))
 	case field.Tag.Get("secret") == "url":
-		return strings.Replace(l.server.URL, "://", "://user:"+l.marker(key)+"@", 1) + "/file.tar?token=" + l.marker(key+" again")
+		return l.secretURL(key)
 	case field.Type.Kind() == reflect.Slice:
 		return []string{l.server.URL + "/" + l.marker(key)}
 	}
 	return l.server.URL + "/" + l.marker(key)
+}
+
+func (l *leaks) secretURL(key string) string {
+	return strings.Replace(l.server.URL, "://", "://user:"+l.marker(key)+"@", 1) + "/file.tar?token=" + l.marker(key+" again")
 }
 
 // hook returns a program that prints the secrets of its member's files and settings, and fails.

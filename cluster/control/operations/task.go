@@ -217,7 +217,7 @@ func (p *planView) unable(kind string, t fsm.Task, id string) string {
 	case p.absenceReason(id) != "":
 		return p.absenceReason(id)
 	case known != nil && !slices.Contains(known, t.Repository):
-		return fmt.Sprintf("has no repository %q in its configuration, or only a read_only one", t.Repository)
+		return fmt.Sprintf("has no repository %q in its configuration", t.Repository)
 	case id == p.holder && kind == fsm.KindRestore && p.state.Lease.Incarnation != p.state.Members[id].Incarnation:
 		return "" // its lease belongs to an earlier process and cannot be used, and its node may be the only one
 	case id == p.holder && kind == fsm.KindRestore:
