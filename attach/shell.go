@@ -26,9 +26,10 @@ var (
 		`start-stop-daemon|(sudo|doas)(\s+-\w+)*\s+(-\w*u|--user))(\s|=)`)
 	// rootTool matches a program that only root can use for a node.
 	rootTool = regexp.MustCompile(`(?m)(^|[\s;&|(/])(runuser|su|sudo|doas|setpriv|gosu|su-exec|chpst|setuidgid|` +
-		`daemonize|start-stop-daemon|systemctl|systemd-run|service|rc-service|supervisorctl|monit|sv|s6-svc|pm2|` +
+		`daemonize|start-stop-daemon|systemctl|systemd-run|service|rc-service|supervisorctl|monit|sv|s6-svc|` +
 		`docker|docker-compose|podman|lxc|machinectl|chroot|nsenter)\s`)
-	commandEnd = regexp.MustCompile("[;&|()`\n]")
+	redirection = regexp.MustCompile(`>>?\s*([^\s&;|]+)`)
+	commandEnd  = regexp.MustCompile("[;&|()`\n]")
 )
 
 // shellCommand is one of the operator's command lines.
@@ -48,7 +49,7 @@ func (r *Record) asRoot(c shellCommand) bool {
 	if r.Manager.UID == 0 {
 		return true
 	}
-	return !r.untrusted && foreignProgram(c.line, c.dir) == "" && (!c.forNode || needsRoot(c.line, c.dir))
+	return !r.untrusted && r.foreignFile(c) == "" && (!c.forNode || needsRoot(c.line, c.dir))
 }
 
 // checkCommands refuses a command line that works neither as root nor as the node's user.
@@ -59,7 +60,7 @@ func (r *Record) checkCommands() error {
 	} {
 		if os.Geteuid() == 0 && !r.asRoot(c) && needsRoot(withoutSwitchTo(r.Manager.UID, c.line), c.dir) {
 			return &Problem{
-				fmt.Sprintf("`%s` needs root, but other users can change %s", c.line, foreignProgram(c.line, c.dir)),
+				fmt.Sprintf("`%s` needs root, but other users can change %s", c.line, r.foreignFile(c)),
 				"name a command that works as user " + userName(r.Manager.UID) + ", or move that file to a folder of root's",
 			}
 		}
@@ -123,30 +124,56 @@ func needsRoot(line, dir string) bool {
 	return search(line, 0)
 }
 
-// foreignProgram returns a program that a command line would run with the caller's rights, and that not only root can
-// change; "" if it finds none.
-func foreignProgram(line, dir string) string {
-	for _, command := range commandEnd.Split(line, -1) {
-		if command = strings.TrimSpace(command); userSwitch.MatchString(command) {
-			continue
-		}
+// foreignFile returns a file that a command line would run, obey or overwrite with the caller's rights, and that not
+// only root can change; "" if it finds none.
+func (r *Record) foreignFile(c shellCommand) string {
+	dir := c.dir
+	for _, command := range commandEnd.Split(c.line, -1) {
+		command = strings.TrimSpace(command)
 		words := shellWords(command)
 		if len(words) == 2 && words[0] == "cd" {
 			dir = nodedirs.Under(dir, words[1])
 			continue
 		}
-		for i, word := range words {
-			path := nodedirs.Under(dir, word)
-			isProgram := i == 0 && strings.Contains(word, "/") && !strings.Contains(word, "=")
-			if info, err := os.Stat(path); i > 0 && err == nil && info.Mode().IsRegular() {
-				isProgram = info.Mode()&0o111 != 0 || isInterpreter(words[i-1]) || strings.HasSuffix(word, ".sh")
+		var used []string
+		for _, m := range redirection.FindAllStringSubmatch(command, -1) {
+			if target := strings.Trim(m[1], `'"`); !strings.HasPrefix(target, "/dev/") {
+				used = append(used, target)
 			}
-			if isProgram && !isRoots(path) {
+		}
+		if !r.switchesToUser(command) {
+			used = append(used, filesRun(words, dir, rootTool.MatchString(command))...)
+		}
+		for _, file := range used {
+			if path := nodedirs.Under(dir, file); !isRoots(path) {
 				return path
 			}
 		}
 	}
 	return ""
+}
+
+// switchesToUser reports whether a command runs its arguments as the manager's user.
+func (r *Record) switchesToUser(command string) bool {
+	user := regexp.QuoteMeta(userName(r.Manager.UID)) + "|" + strconv.Itoa(r.Manager.UID)
+	return userSwitch.MatchString(command) && regexp.MustCompile(`[\s=](`+user+`)([\s:]|$)`).MatchString(command)
+}
+
+// filesRun returns those words of a command that name a program. A tool of root's may take its orders from any file.
+func filesRun(words []string, dir string, isTool bool) (files []string) {
+	for i, word := range words {
+		info, err := os.Stat(nodedirs.Under(dir, word))
+		switch {
+		case i == 0 && strings.Contains(word, "/") && !strings.Contains(word, "="):
+			files = append(files, word)
+		case isTool && strings.HasSuffix(word, "compose") && !slices.Contains(words, "-f"):
+			files = append(files, "compose.yaml")
+		case i == 0 || err != nil || !info.Mode().IsRegular():
+		case isTool, info.Mode()&0o111 != 0, isInterpreter(words[i-1]), strings.HasSuffix(word, ".sh"):
+			files = append(files, word)
+		}
+	}
+	return files
 }
 
 var shellWord = regexp.MustCompile(`'([^']*)'|"([^"]*)"|([^\s'"]+)`)

@@ -49,6 +49,12 @@ func TestWhoRunsACommand(t *testing.T) {
 		"runuser -u nobody ./start.sh":             {root, root},
 		"sudo -iu nobody USERS/start.sh":           {root, root},
 		"runuser -u nobody true; ./start.sh":       {user, user},
+		"runuser -u nobody ./start.sh > out.log":   {user, user},
+		"runuser -u root ROOTS/plain.sh":           {root, root},
+		"su -c ./start.sh":                         {refused, refused},
+		"sudo -u root ./start.sh":                  {refused, refused},
+		"docker compose up -d":                     {refused, refused},
+		"supervisorctl -c start.sh start nodeos":   {refused, refused},
 		"sudo ./start.sh":                          {refused, refused},
 		"systemctl start mounts && USERS/start.sh": {refused, refused},
 	} {

@@ -46,7 +46,7 @@ func (r *Record) distrust(file fs.FileInfo) error {
 // vet removes from an untrusted record what root can work out itself, and refuses one that it cannot confirm.
 func (s *System) vet(ctx context.Context, r *Record) error {
 	if !r.untrusted {
-		return nil
+		return r.checkCommands()
 	}
 	if len(r.Files) > 0 {
 		r.Files = []string{filepath.Join(s.Etc, dropInFile(r.Home)), filepath.Join(s.Etc, tmpfilesFile(r.Home))}
@@ -56,6 +56,8 @@ func (s *System) vet(ctx context.Context, r *Record) error {
 	}
 	doubt := s.unconfirmed(ctx, r)
 	if doubt == "" {
+		// Detach removes the evidence, and may have to be repeated. So root adopts a record without command lines.
+		r.untrusted = r.Owner.Start+r.Owner.Stop+r.Manager.Start+r.Manager.Stop != ""
 		return nil
 	}
 	path := filepath.Join(r.Home, RecordName)

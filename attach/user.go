@@ -110,7 +110,7 @@ func writeAsRoot(dir, name string, text []byte) error {
 	if err != nil {
 		return err
 	}
-	defer folder.Close()
+	defer func() { _ = folder.Close() }()
 	draft := "." + name + "." + rand.Text()
 	f, err := folder.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {

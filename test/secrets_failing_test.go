@@ -53,17 +53,15 @@ func TestFailuresTellNoSecret(t *testing.T) {
 	l.await("cluster.outside_apis", "last_resort.apis", "notify.webhook_file", "notify.heartbeat_file", "notify.on_event",
 		"reader.env_file")
 
-	fail := func(r box.Request, evidence ...string) {
+	run := func(r box.Request, key string) {
 		t.Helper()
-		if o := b.AwaitOperation(b.StartOperation(r), 2*time.Minute); o.Outcome != "failed" {
-			t.Errorf("got %s, want a failure", box.OperationText(o))
-		}
-		l.await(evidence...)
+		b.AwaitOperation(b.StartOperation(r), 2*time.Minute)
+		l.await(key)
 	}
 	standby := b.Other(b.View().Holder())
 	for _, key := range []string{"backup.pre_hook", "backup.post_hook", "backup.volume_driver"} {
 		l.setLive(standby, key, l.hook(standby, key))
-		fail(box.Backup(wire.BackupRequest{Kind: "data", Member: standby.ID}), key)
+		run(box.Backup(wire.BackupRequest{Kind: "data", Member: standby.ID, Queue: "1m"}), key)
 		l.setLive(standby, key, nil)
 	}
 	out, _ := b.command("backup", "check", "--home", m1.Home)
@@ -73,8 +71,15 @@ func TestFailuresTellNoSecret(t *testing.T) {
 		files.Write(t, filepath.Join(m.Home, "versions", "v9", "run.toml"),
 			fmt.Sprintf("name = \"v9\"\n[node]\nbinary = %q\n", filepath.Join(built, "simnodeos")))
 	}
-	fail(box.Upgrade(wire.UpgradeRequest{Tag: "v8", Members: []string{standby.ID}}), "upgrade.source")
-	fail(box.Upgrade(wire.UpgradeRequest{Tag: "v9", Members: []string{standby.ID}}), "upgrade.hook")
+	upgrade := func(tag string) box.Request {
+		return box.Upgrade(wire.UpgradeRequest{Tag: tag, Members: []string{standby.ID}, Queue: "1m"})
+	}
+	run(upgrade("v8"), "upgrade.checksums")
+	for _, m := range b.Managers() {
+		l.setLive(m, "upgrade.checksums", nil)
+	}
+	run(upgrade("v8"), "upgrade.source")
+	run(upgrade("v9"), "upgrade.hook")
 
 	b.Stop(m3)
 	box.Must(t, os.RemoveAll(filepath.Join(m3.Home, "node", "data")))

@@ -27,7 +27,7 @@ func (s *Snapshot) checkBackupAges(alerts *Alerts) {
 			}
 		case fsm.KindVerify:
 			if since := s.unverifiedSince(p.Task.Repository); s.missedTwoRuns(p, since) {
-				alerts.Add("verify_old", "plan %s has not verified a backup for too long", id).
+				alerts.Add("verify_old", "plan %s is overdue for a verification", id).
 					Detail(": none since %s, and the plan has been due twice since", timeText(since)).
 					Subject(id).Hint("roundtable plan show %s", id)
 			}

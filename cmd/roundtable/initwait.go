@@ -103,8 +103,8 @@ func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wi
 	}
 	switch {
 	case errors.Is(err, firststart.ErrUnknownAccount):
-		return &obstacle{err.Error(), "correct the founder's --producers, or the snapshot and the peers if this is the " +
-			"wrong chain", 0}
+		return &obstacle{err.Error(), "correct --producers on the founder's host, which must then invite the others " +
+			"anew; or, if this is the wrong chain, correct the snapshot and the peers", 0}
 	case err != nil:
 		return &obstacle{text: err.Error(), timeout: syncTimeout}
 	}
@@ -116,7 +116,7 @@ func unreachable(step string, c *config.Config) *obstacle {
 	_, gossip, _ := net.SplitHostPort(c.GossipAddr())
 	_, api, _ := net.SplitHostPort(c.Manager.API)
 	return &obstacle{
-		fmt.Sprintf("%s, for which the members must reach this host at %s on the ports %s (TCP and UDP), %s and %s: "+
+		fmt.Sprintf("%s: the members must be able to reach %s on ports %s (TCP and UDP), %s and %s; "+
 			"check the firewall and --advertise", step, host, gossip, raft, api),
 		"open those ports on all hosts, or correct --advertise", syncTimeout,
 	}
@@ -131,10 +131,10 @@ func nodeObstacle(self wire.Member, behind, anotherChain bool) *obstacle {
 		return &obstacle{state + ", and its peers are on another chain",
 			"take a snapshot of your chain for --snapshot, or correct p2p-peer-address", refusalTimeout}
 	case running && behind && self.Peers == 0:
-		return &obstacle{state + ", which is not recent, and has no peers",
+		return &obstacle{state + ", behind the chain and without peers",
 			"check p2p-peer-address in your nodeos.ini, and that the firewall lets this host reach them", syncTimeout}
 	case running && behind:
-		return &obstacle{text: fmt.Sprintf("%s, which is not recent, and has %d peers", state, self.Peers), timeout: syncTimeout}
+		return &obstacle{text: fmt.Sprintf("%s, behind the chain, with %d peers", state, self.Peers), timeout: syncTimeout}
 	}
 	return &obstacle{text: state + ": " + self.Reason, timeout: syncTimeout}
 }

@@ -88,7 +88,8 @@ groups:
       - alert: FailoverOff
         expr: >-
           max by (cluster) (cluster_id:roundtable_alerts:max{code="maintenance", id=""}) unless on (cluster) last_over_time(roundtable_nodes_serving[1d])
-          or max by (cluster) (roundtable_failover_off) == 1 unless on (cluster) last_over_time(roundtable_nodes_serving[1d])
+          or max by (cluster) (roundtable_failover_off or roundtable_maintenance) == 1
+          unless on (cluster) last_over_time(roundtable_nodes_serving[1d])
         labels: {severity: warning}
         annotations:
           summary: 'Automatic failover of {{ $labels.cluster }} is OFF'

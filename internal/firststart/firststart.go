@@ -68,7 +68,7 @@ func StageOf(o wire.Overview) (Stage, wire.Member) {
 	// A node without peers is fit, so that it can restart a chain.
 	case self.Role != wire.RoleWitness && (!works || IsBehind(o, self)):
 		return Syncing, self
-	case self.Suffrage != "voter" && !unconfirmed:
+	case self.Suffrage != "voter" && !unconfirmed && !self.Nonvoter:
 		return Voting, self
 	}
 	return Synced, self

@@ -12,7 +12,8 @@ const secret = "Zq7marker0fTheStoreKey41"
 
 func TestOwnSentencesKeepOrdinaryWords(t *testing.T) {
 	publicKey := "EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV"
-	values := []string{"production", "eosproducer1", "s3.example.org", "/var/lib/nodeos", "https://example.org/v1", publicKey}
+	values := []string{"production", "eosproducer1", "s3.example.org", "/var/lib/nodeos", "https://example.org/v1"}
+	values = append(values, publicKey)
 	Learn(append(values, secret))
 	for _, value := range values {
 		if got := Text("with " + value); got != "with "+value {

@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// nodeKeys matches data that must never be kept: the private part of a signature-provider, a PVT_ key, a bare WIF key (51 characters; also
-// shorter ones, because long lines are truncated).
+// nodeKeys matches data that must never be kept: the private part of a signature-provider, a PVT_ key, a bare WIF key
+// (51 characters; also shorter ones, because long lines are truncated).
 var nodeKeys = regexp.MustCompile(`KEY:[^\s"',\]}]+|PVT_[A-Z0-9]+_[A-Za-z0-9_\-+/=]+|\b5[HJK][1-9A-HJ-NP-Za-km-z]{20,}`)
 
-// optionsLine starts the line with all options nodeos was started with. nodeos masks only private keys in it, not other values from node.args
-// that may be secret.
+// optionsLine starts the line with all options nodeos was started with. nodeos masks only private keys in it, not other
+// values from node.args that may be secret.
 const optionsLine = "Non-default options: "
 
-// NodeLine replaces private keys in nodeos' output, and its list of options, by ***. nodeos prints a signature-provider that fails to parse or
-// match in full (fact 6).
+// NodeLine replaces private keys in nodeos' output, and its list of options, by ***. nodeos prints a signature-provider
+// that fails to parse or match in full (fact 6).
 func NodeLine(s string) string {
 	if !MayHoldKey(s) {
 		return s
@@ -30,8 +30,8 @@ func NodeLine(s string) string {
 	})
 }
 
-// MayHoldKey reports whether s contains a capital letter without which nothing in it is masked. They are rare in a log, and looking for a
-// letter costs a fraction of looking for a word.
+// MayHoldKey reports whether s contains a capital letter without which nothing in it is masked. They are rare in a log,
+// and looking for a letter costs a fraction of looking for a word.
 func MayHoldKey(s string) bool {
 	has := func(letter byte, words ...string) bool {
 		if strings.IndexByte(s, letter) < 0 {

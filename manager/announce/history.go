@@ -95,15 +95,18 @@ func (e *Event) takeTimesFrom(history []fsm.Event) {
 		wire.AlertNoLeader: fsm.QuorumLost, wire.AlertNoMajority: fsm.QuorumLost, wire.AlertNoHolder: fsm.QuorumLost,
 		wire.AlertProductionWithheld: fsm.ProductionWithheld,
 	}[e.Code]
-	since, until := "", ""
+	began, _ := time.Parse(time.RFC3339, e.Since)
+	ended, _ := time.Parse(time.RFC3339, e.Until)
+	var since, until int64
 	for _, line := range history {
-		from, to := wire.FormatMillis(line.Since), wire.FormatMillis(line.Until)
-		if kind != "" && line.Kind == kind && line.Until != 0 && from <= e.Until && to >= e.Since {
-			since, until = cmp.Or(since, from), to
+		if kind != "" && line.Kind == kind && line.Since <= ended.UnixMilli() && line.Until >= began.UnixMilli() {
+			since, until = cmp.Or(since, line.Since), line.Until
 		}
 	}
-	if since != "" {
-		e.Since, e.Until = since, until
+	// A lost quorum may be only a short part of a time without a holder.
+	unexplained := ended.Sub(began) - time.Duration(until-since)*time.Millisecond
+	if since != 0 && (e.Code != wire.AlertNoHolder || unexplained < resolveDelay) {
+		e.Since, e.Until = wire.FormatMillis(since), wire.FormatMillis(until)
 	}
 }
 

@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -11,8 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
-	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
@@ -21,7 +20,6 @@ import (
 	"roundtable/internal/firststart"
 	"roundtable/internal/hint"
 	"roundtable/node"
-	"roundtable/security"
 )
 
 // attempt is the content of a home's mark: what a member that has never been ready was last set up with.
@@ -30,6 +28,7 @@ type attempt struct {
 	Snapshot string `json:"snapshot"` // a checksum, or a URL
 	Files    string `json:"files"`    // a checksum of the keys, nodeos.ini and config.toml
 
+	Founds string      `json:"founds,omitempty"` // see Options.founds
 	Join   string      `json:"join,omitempty"`   // so that it need not be pasted again
 	Tokens []fsm.Token `json:"tokens,omitempty"` // the hashes of those that were printed
 }
@@ -53,14 +52,11 @@ func updateAttempt(home string, change func(*attempt)) error {
 	return durable.Write(filepath.Join(home, firststart.MarkFile), text)
 }
 
-// installPending makes a home, or makes again the parts of it that a corrected run changes. It deletes nothing. The mark
-// is brought up to date last, so that an interrupted run is finished by the next one.
+// installPending makes a home, or makes again the parts of it that a corrected run changes. It deletes nothing. The
+// mark is brought up to date last, so that an interrupted run is finished by the next one.
 func installPending(ctx context.Context, host Host, opts Options, in Inputs, options []byte, stop func() error) error {
 	home := opts.Home
 	last, err := readAttempt(home)
-	if err == nil && !firststart.Pending(home) {
-		err = CheckUnused(home)
-	}
 	if err == nil {
 		opts.Join, err = joinString(host, opts.Join, last.Join)
 	}
@@ -68,15 +64,15 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 		return err
 	}
 	old, _ := readConfig(home) // nil if there is none
-	sameGroup := !firststart.Pending(home) || !opts.hasOptions() || isSameGroup(host, opts, last)
+	sameGroup := !firststart.Pending(home) || !opts.hasOptions() || opts.Join == last.Join
 	remake := !IsComplete(home) || opts.hasOptions() && (string(options) != last.Options || !sameGroup)
-	if err := checkCorrection(opts, in, old, remake); err != nil {
+	if err := checkCorrection(opts, last, remake); err != nil {
 		return err
 	}
 	if err := putInputs(ctx, host, opts, in); err != nil {
 		return err
 	}
-	snapshot := snapshotOf(opts, old, remake)
+	snapshot := cmp.Or(snapshotOf(opts, old, remake), last.Snapshot) // it may have been deleted to free space
 	newChain := last.Snapshot != "" && snapshot != last.Snapshot
 	if !remake && !newChain && filesOf(home) == last.Files {
 		return nil
@@ -111,52 +107,51 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 // joinString returns the join string that was given, or else the last one if "-" finds none on stdin.
 func joinString(host Host, given, last string) (string, error) {
 	text, err := ReadJoinString(host, given)
-	if given != "" && last != "" && len(bytes.TrimSpace([]byte(text))) == 0 {
+	if text = strings.TrimSpace(text); given != "" && text == "" && last != "" {
 		return last, nil
 	}
 	return text, err
 }
 
-// isSameGroup reports whether options ask for the place in a cluster that a home already has.
-func isSameGroup(host Host, opts Options, last attempt) bool {
-	if opts.Join == "" || last.Join == "" {
-		return opts.Join == last.Join
+// founds describes what the first start of a founder fixes for all members; "" if the options join a cluster.
+func (opts Options) founds() string {
+	if opts.Join != "" {
+		return ""
 	}
-	join, err := security.ParseJoin(opts.Join)
-	if err != nil {
-		return true // checkCorrection refuses it
-	}
-	var joined wire.Joined
-	text, _ := os.ReadFile(filepath.Join(opts.Home, firststart.JoinedFile))
-	key, _ := os.ReadFile(security.InHome(opts.Home).Key)
-	if json.Unmarshal(text, &joined) != nil {
-		return false
-	}
-	issued := security.Issued{Cert: []byte(joined.Certificate), CA: []byte(joined.CA)}
-	return issued.Check(key, join.Member, join.CAs, host.Now()) == nil
+	return fmt.Sprint(opts.Cluster, " ", opts.ID, " ", opts.Producers)
 }
 
-// checkCorrection refuses a run before it has changed anything.
-func checkCorrection(opts Options, in Inputs, old *config.Config, remake bool) error {
-	home := opts.Home
-	if remake {
-		if err := opts.Validate(); err != nil {
-			return err
-		}
+// checkCorrection refuses options before anything has changed.
+func checkCorrection(opts Options, last attempt, remake bool) error {
+	if !remake {
+		return nil
 	}
-	if old != nil && remake && len(old.Manager.Join) == 0 && hasOtherMembers(home) && (opts.Join != "" ||
-		opts.ID != old.Manager.ID || opts.Cluster != old.Cluster.Name || !slices.Equal(opts.Producers, old.Cluster.Producers)) {
-		return exit.New(exit.Failed,
-			"other members have joined this one, so --cluster, --id and --producers cannot change: nothing was changed",
-			"remove the others with roundtable members remove ID, and run this command again")
+	if err := opts.Validate(); err != nil || opts.founds() == last.Founds || !hasOtherMembers(opts.Home) {
+		return err
 	}
-	dir := dataDir(home, old)
+	if last.Join != "" {
+		return exit.New(exit.Failed, "this host has joined a cluster, and would found a second one: nothing was changed",
+			"correct the cluster on its founder's host; to found one here, remove this member there, stop the service, "+
+				"and empty "+hint.Quote(opts.Home))
+	}
+	return exit.New(exit.Failed,
+		"other members have joined this one, so --cluster, --id and --producers cannot change: nothing was changed",
+		"remove the others with roundtable members remove ID, run this command again, and invite them anew")
+}
+
+// protectData keeps a snapshot from replacing chain data that the manager did not install itself.
+func protectData(opts Options, in Inputs) error {
+	old, _ := readConfig(opts.Home) // nil if there is none
+	dir := dataDir(opts.Home, old)
 	data, err := node.Holds(dir)
-	if err == nil && (in.Snapshot != nil || opts.Start.Snapshot != "") && !data.Empty() && !hasBootstrapped(home) {
+	switch {
+	case err != nil || data.Empty() || hasBootstrapped(opts.Home):
+		return err
+	case in.Snapshot != nil, opts.Start.Snapshot != "", !opts.hasOptions() && old != nil && old.Bootstrap.Snapshot != "":
 		return exit.New(exit.Failed, dir+" has chain data that init did not put there: nothing was changed",
-			"leave out --snapshot to use that data, or move it away first")
+			"to use that data, repeat the options without --snapshot; otherwise move it away first")
 	}
-	return err
+	return setAside(opts.Home, SnapshotFile) // the new config.toml would name it
 }
 
 func hasOtherMembers(home string) bool {
@@ -192,10 +187,11 @@ func snapshotOf(opts Options, old *config.Config, remake bool) string {
 	if !remake && old != nil {
 		source = old.Bootstrap.Snapshot
 	}
-	if sum, err := checksum(cmp.Or(source, filepath.Join(opts.Home, SnapshotFile))); err == nil {
-		return fmt.Sprintf("%x", sum)
+	if strings.Contains(source, "://") {
+		return source
 	}
-	return source
+	sum, _ := checksum(cmp.Or(source, filepath.Join(opts.Home, SnapshotFile))) // there may be none
+	return fmt.Sprintf("%x", sum)
 }
 
 func filesOf(home string) (sums string) {
@@ -251,7 +247,9 @@ func reopenGroup(home string, last attempt, sameGroup, remake bool) error {
 
 // remakeConfig sets an earlier config.toml aside, and completes the home.
 func remakeConfig(ctx context.Context, host Host, opts Options, options []byte) error {
-	if err := updateAttempt(opts.Home, func(a *attempt) { a.Options, a.Join = "", opts.Join }); err != nil {
+	if err := updateAttempt(opts.Home, func(a *attempt) {
+		a.Options, a.Join, a.Founds = "", opts.Join, opts.founds()
+	}); err != nil {
 		return err
 	}
 	if err := setAside(opts.Home, "config.toml"); err != nil {

@@ -30,7 +30,10 @@ func newFounder(t *testing.T) *founder {
 
 func (f *founder) install() error {
 	host := Host{Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Now: time.Now}
-	in := Inputs{Template: Text("max-clients = 1\n"), Snapshot: Text(f.snapshot)}
+	in := Inputs{Template: Text("max-clients = 1\n")}
+	if f.snapshot != "" {
+		in.Snapshot = Text(f.snapshot)
+	}
 	return Install(f.t.Context(), host, f.opts, in, func() error { f.stops++; return nil })
 }
 
@@ -49,7 +52,7 @@ func (f *founder) run() {
 func TestCorrections(t *testing.T) {
 	account := func(f *founder) { f.opts.Producers = []string{"mybp"} }
 	addMember := func(f *founder) {
-		files.Write(f.t, f.path("raft/apis.json"), `{"m1": "https://a:1", "m2": "https://b:1"}`)
+		files.Write(f.t, f.path("raft/apis.json"), `{"m1": "https://a", "m2": "https://b"}`)
 	}
 	for name, tc := range map[string]struct {
 		change           func(*founder)
@@ -64,7 +67,17 @@ func TestCorrections(t *testing.T) {
 		"a file":       {change: func(f *founder) { files.Write(f.t, f.path(KeysFile), "# new") }, stops: 1},
 		"a bad value":  {change: func(f *founder) { f.opts.Producers = []string{"MYBP"} }, refusal: "MYBP"},
 
-		"the address, with other members": {change: func(f *founder) { addMember(f); f.opts.Advertise = "127.0.0.1" }, stops: 1},
+		"the snapshot was deleted": {change: func(f *founder) {
+			f.snapshot, f.opts.Cluster = "", ""
+			_ = os.Remove(f.path(SnapshotFile))
+		}},
+		"the account, with other members, after an interruption": {
+			change:  func(f *founder) { addMember(f); account(f); _ = os.Remove(f.path("config.toml")) },
+			refusal: "other members",
+		},
+		"the address, with other members": {
+			change: func(f *founder) { addMember(f); f.opts.Advertise = "127.0.0.1" }, stops: 1,
+		},
 		"the account, with other members": {change: func(f *founder) { addMember(f); account(f) }, refusal: "other members"},
 		"the account, after it was ready": {
 			change: func(f *founder) { _ = firststart.Finish(f.opts.Home); account(f) }, refusal: "other options",
@@ -103,8 +116,16 @@ func TestCorrections(t *testing.T) {
 
 func TestASnapshotReplacesNoDataOfTheOperator(t *testing.T) {
 	f := newFounder(t)
+	if err := f.install(); err != nil {
+		t.Fatal(err)
+	}
 	files.Write(t, f.path("node/data/state/shared_memory.bin"), "mine")
-	if err := f.install(); err == nil || !strings.Contains(err.Error(), "did not put there") || IsComplete(f.opts.Home) {
-		t.Errorf("got %v, want a refusal, and no home", err)
+	if err := f.install(); err == nil || !strings.Contains(err.Error(), "did not put there") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+	f.snapshot = "" // as its hint says
+	err := f.install()
+	if c, _ := readConfig(f.opts.Home); err != nil || c.Bootstrap.Snapshot != "" {
+		t.Errorf("got %v and %+v, want a home without a snapshot", err, c.Bootstrap)
 	}
 }

@@ -44,11 +44,22 @@ func Install(ctx context.Context, host Host, opts Options, in Inputs, stop func(
 	if in.Snapshot != nil {
 		opts.Start.Snapshot = ""
 	}
+	pending := firststart.Pending(opts.Home) || !IsComplete(opts.Home)
+	if !IsComplete(opts.Home) {
+		if err := CheckUnused(opts.Home); err != nil {
+			return err
+		}
+	}
+	if pending {
+		if err := protectData(opts, in); err != nil {
+			return err
+		}
+	}
 	record, err := fingerprint(opts, in)
 	if err != nil {
 		return err
 	}
-	if firststart.Pending(opts.Home) || !IsComplete(opts.Home) {
+	if pending {
 		return installPending(ctx, host, opts, in, record, stop)
 	}
 	if err := checkSameOptions(opts, record); err != nil {
