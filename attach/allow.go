@@ -76,7 +76,7 @@ func giveFolder(dir string, home fs.FileInfo) error {
 	}
 	if err := durable.Walk(dir, func(at string, info fs.FileInfo) error {
 		if owner, _ := ownerOf(info); owner != 0 { // who could turn it into a link to anywhere
-			return &Problem{at + " does not belong to root", "choose a folder below one of root's"}
+			return &Problem{at + " does not belong to root", "choose a folder below one that root owns"}
 		}
 		return nil
 	}); err != nil {
@@ -96,7 +96,7 @@ func giveFolder(dir string, home fs.FileInfo) error {
 		return err
 	}
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" }) {
-		return &Problem{dir + " is not empty", "choose a new folder"}
+		return &Problem{dir + " is not empty", "choose a new folder, or give this one to the home's owner with chown -R"}
 	}
 	return os.Chown(dir, int(uid), int(gid))
 }

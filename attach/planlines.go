@@ -38,6 +38,9 @@ func (p *Plan) Lines() []string {
 		add("started: `%s`%s", r.Manager.Start, r.describeUser(r.managerCommand(r.Manager.Start)))
 	}
 	add("stopped: %s%s%s", r.Owner, r.describeUser(r.nodeCommand(r.Owner.Stop)), p.describeStop())
+	if start := r.nodeCommand(r.Owner.Start); start.line != "" {
+		add("the way back: `%s`%s", start.line, r.describeUser(start))
+	}
 	if r.Produced && p.round().gap() > 0 {
 		add("cost: %s", p.describeCost())
 	}

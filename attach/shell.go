@@ -2,6 +2,7 @@ package attach
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -58,14 +59,33 @@ func (r *Record) checkCommands() error {
 		r.nodeCommand(r.Owner.Start), r.nodeCommand(r.Owner.Stop),
 		r.managerCommand(r.Manager.Start), r.managerCommand(r.Manager.Stop),
 	} {
+		if program := c.missingProgram(); program != "" {
+			return &Problem{
+				fmt.Sprintf("`%s` cannot run: there is no %s", c.line, program),
+				"correct the command; after an attach, it is in " + filepath.Join(r.Home, RecordName),
+			}
+		}
 		if os.Geteuid() == 0 && !r.asRoot(c) && needsRoot(withoutSwitchTo(r.Manager.UID, c.line), c.dir) {
 			return &Problem{
 				fmt.Sprintf("`%s` needs root, but other users can change %s", c.line, r.foreignFile(c)),
-				"name a command that works as user " + userName(r.Manager.UID) + ", or move that file to a folder of root's",
+				"name a command that works as user " + userName(r.Manager.UID) + ", or move that file to a folder that root owns",
 			}
 		}
 	}
 	return nil
+}
+
+// missingProgram returns the path with which a command line begins, if there is no such file.
+func (c shellCommand) missingProgram() string {
+	first, _, _ := strings.Cut(strings.TrimSpace(c.line), " ")
+	if !strings.Contains(first, "/") || pathWord.FindString(first) != first {
+		return ""
+	}
+	path := nodedirs.Under(c.dir, first)
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		return ""
+	}
+	return path
 }
 
 // describeUser says as whom a command runs, if that is not the caller.

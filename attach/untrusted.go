@@ -64,7 +64,7 @@ func (s *System) vet(ctx context.Context, r *Record) error {
 	return &Problem{
 		fmt.Sprintf("user %s can change %s, and it %s: nothing was changed", userName(r.Manager.UID), path, doubt),
 		fmt.Sprintf("copy it with cp %s /root/, and read the copy; if its commands, names and paths are yours, "+
-			"make it root's with install -m 644 /root/%s %[1]s, and repeat this command", hint.Quote(path), RecordName),
+			"make root its owner with install -m 644 /root/%s %[1]s, and repeat this command", hint.Quote(path), RecordName),
 	}
 }
 

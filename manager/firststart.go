@@ -35,7 +35,8 @@ func (m *manager) hasProvedItself(ctx context.Context) bool {
 	if m.cfg.MaySign() && m.local.Gate.Brief().Signatures > 0 {
 		return true
 	}
-	if stage, _ := firststart.StageOf(m.status.Overview(m.status.Snapshot())); stage != firststart.Synced {
+	o := m.status.Overview(m.status.Snapshot())
+	if stage, _ := firststart.StageOf(o); stage != firststart.Synced || firststart.CheckAddress(ctx, o) != nil {
 		return false
 	}
 	return !m.cfg.MaySign() || firststart.CheckAccounts(ctx, m.local.Client, m.cfg.Node.Producers) == nil

@@ -68,8 +68,8 @@ func TestFailuresTellNoSecret(t *testing.T) {
 	l.check("backup check", []byte(out))
 	l.await("backup.repositories.far.env_file")
 	for _, m := range b.Members {
-		files.Write(t, filepath.Join(m.Home, "versions", "v9", "run.toml"),
-			fmt.Sprintf("name = \"v9\"\n[node]\nbinary = %q\n", filepath.Join(built, "simnodeos")))
+		files.Write(t, filepath.Join(m.Home, "versions", "v1.2.2", "run.toml"),
+			fmt.Sprintf("name = \"v1.2.2\"\n[node]\nbinary = %q\n", filepath.Join(built, "simnodeos")))
 	}
 	upgrade := func(tag string) box.Request {
 		return box.Upgrade(wire.UpgradeRequest{Tag: tag, Members: []string{standby.ID}, Queue: "1m"})
@@ -79,7 +79,7 @@ func TestFailuresTellNoSecret(t *testing.T) {
 		l.setLive(m, "upgrade.checksums", nil)
 	}
 	run(upgrade("v8"), "upgrade.source")
-	run(upgrade("v9"), "upgrade.hook")
+	run(upgrade("v1.2.2"), "upgrade.hook")
 
 	b.Stop(m3)
 	box.Must(t, os.RemoveAll(filepath.Join(m3.Home, "node", "data")))
@@ -254,7 +254,8 @@ func (l *leaks) value(m *drill.Member, current *config.Config, key string, field
 }
 
 func (l *leaks) secretURL(key string) string {
-	return strings.Replace(l.server.URL, "://", "://user:"+l.marker(key)+"@", 1) + "/file.tar?token=" + l.marker(key+" again")
+	withLogin := strings.Replace(l.server.URL, "://", "://user:"+l.marker(key)+"@", 1)
+	return withLogin + "/file.tar?token=" + l.marker(key+" again")
 }
 
 // hook returns a program that prints the secrets of its member's files and settings, and fails.
@@ -315,7 +316,7 @@ func (l *leaks) await(keys ...string) {
 		for _, key := range keys {
 			_, notRun := os.Stat(l.chat + "." + key)
 			isSeen := func(marker string) bool { return strings.Contains(l.requests.String(), marker) }
-			if notRun != nil && !slices.ContainsFunc(l.markers[key], isSeen) {
+			if notRun != nil && !slices.ContainsFunc(slices.Concat(l.markers[key], l.markers[key+" again"]), isSeen) {
 				return fmt.Errorf("%s has not been used", key)
 			}
 		}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"os"
 	"path/filepath"
 
@@ -10,6 +11,7 @@ import (
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
+	"roundtable/internal/instance"
 )
 
 // configVerdict is the output of config check for programs.
@@ -61,8 +63,10 @@ func checkConfig(con *console, file string) error {
 		if !verdict.OK {
 			return
 		}
-		if con.environment.Err != nil {
-			defer w.Line("not checked: the service's environment file (%v); for that, run this as root", con.environment.Err)
+		if err := con.environment.Err; errors.Is(err, instance.ErrExport) {
+			defer w.Line("warning: %v", err)
+		} else if err != nil {
+			defer w.Line("not checked: the service's environment file (%v); for that, run this as root", err)
 		}
 		w.Line("%s is valid", file)
 		if owner, ok := ownerOf(c.Manager.Home); ok && owner != os.Geteuid() {

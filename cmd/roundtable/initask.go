@@ -14,8 +14,11 @@ import (
 	"roundtable/config"
 	"roundtable/internal/hint"
 	"roundtable/internal/instance"
+	"roundtable/internal/snapshotfile"
+	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/security"
+	"roundtable/textfile"
 )
 
 // interview asks an operator on a terminal for what the flags of init --start leave open. Elsewhere it takes the
@@ -91,19 +94,43 @@ func (v interview) homeHas(name string) bool {
 	return err == nil
 }
 
-// askFile returns the path of a file that the home lacks. set puts an answer into the options.
-func (v interview) askFile(name, question string, set func(o *setup.StartOptions, path string)) string {
+// askFile returns the path of a file that the home lacks.
+func (v interview) askFile(name, question string, check func(path string) error) string {
 	if v.homeHas(name) {
 		return ""
 	}
-	check := checkOption(func(o *setup.Options, answer string) { set(&o.Start, v.expandHome(answer)) })
-	return v.expandHome(v.ask(question, "", check))
+	return v.expandHome(v.ask(question, "", func(answer string) error { return check(v.expandHome(answer)) }))
+}
+
+func checkTemplate(path string) error {
+	text, err := textfile.Read(path)
+	if err == nil {
+		_, err = node.ParseINI(string(text))
+	}
+	return err
+}
+
+func checkSnapshot(source string) error {
+	if strings.Contains(source, "://") {
+		return checkOption(func(o *setup.Options, url string) { o.Start.Snapshot = url })(source)
+	}
+	f, err := os.Open(source)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	content, err := snapshotfile.Decompress(f)
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	return snapshotfile.CheckFormat(content.Head)
 }
 
 // askCluster completes the options that say which member of which cluster this is.
 func (v interview) askCluster(o *setup.Options) {
 	if o.Join == "" && o.Cluster == "" {
-		o.Cluster = v.ask("Name of the new cluster, or nothing to join one", "",
+		o.Cluster = v.ask("Name of the new cluster (leave empty to join an existing one)", "",
 			checkOption(func(o *setup.Options, name string) { o.Cluster = name }))
 		if o.Cluster == "" {
 			o.Join = v.askSecret("Paste the join string", checkOption(func(o *setup.Options, text string) {
@@ -125,11 +152,10 @@ func (v interview) askInputs(o *setup.Options) (in setup.Inputs, err error) {
 	s, isNew := &o.Start, !o.Witness && !setup.IsComplete(v.home)
 	if isNew && s.Template == "" {
 		s.Template = v.askFile(setup.TemplateFile, "File with your lines of nodeos' config.ini, such as its peers",
-			func(o *setup.StartOptions, path string) { o.Template = path })
+			checkTemplate)
 	}
 	if isNew && s.Snapshot == "" {
-		s.Snapshot = v.askFile(setup.SnapshotFile, "Chain snapshot, a file or an https:// URL",
-			func(o *setup.StartOptions, path string) { o.Snapshot = path })
+		s.Snapshot = v.askFile(setup.SnapshotFile, "Chain snapshot, a file or an https:// URL", checkSnapshot)
 	}
 	if !o.Signs() && o.KeyFile != "" {
 		return in, exit.Usagef("leave --key-file out", "this member never signs, so it must not have the producer's key")

@@ -24,7 +24,8 @@ import (
 const (
 	syncTimeout    = 2 * time.Minute  // for a member that shows no progress
 	failureTimeout = time.Minute      // for a node that has failed; one from before this run is tried again within 30 s
-	refusalTimeout = 20 * time.Second // for a node whose peers are on another chain to find one that is not
+	refusalTimeout = 20 * time.Second // for a likely mistake, such as peers on another chain
+	adviceDelay    = 10 * time.Second // without progress, before it names a likely cause
 )
 
 // obstacle is what a new member still waits for.
@@ -67,12 +68,19 @@ func awaitReady(ctx context.Context, con *console, home string) (wire.Overview, 
 		}
 		if display.Live() || con.now().Sub(shown) >= progressLineEvery {
 			shown = con.now()
-			display.Show(next.text)
+			display.Show(next.progress(con.now().Sub(advanced)))
 		}
 		if err := clock.Sleep(ctx, time.Second); err != nil {
 			return o, err
 		}
 	}
+}
+
+func (o obstacle) progress(waited time.Duration) string {
+	if o.fix == "" || waited < adviceDelay {
+		return o.text
+	}
+	return o.text + "; if this lasts, " + o.fix
 }
 
 func (o obstacle) hint(home string) string {
@@ -92,6 +100,9 @@ func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wi
 	case firststart.Syncing:
 		return nodeObstacle(self, firststart.IsBehind(o, self), self.Peers == 0 && peersHaveAnotherChain(ctx, cl, self))
 	case firststart.Synced:
+	}
+	if err := firststart.CheckAddress(ctx, o); err != nil {
+		return &obstacle{err.Error(), "correct --advertise, or add the name to the DNS", refusalTimeout}
 	}
 	if !c.MaySign() {
 		return nil
@@ -115,18 +126,16 @@ func unreachable(step string, c *config.Config) *obstacle {
 	host, raft, _ := net.SplitHostPort(c.RaftAddr())
 	_, gossip, _ := net.SplitHostPort(c.GossipAddr())
 	_, api, _ := net.SplitHostPort(c.Manager.API)
-	return &obstacle{
-		fmt.Sprintf("%s: the members must be able to reach %s on ports %s (TCP and UDP), %s and %s; "+
-			"check the firewall and --advertise", step, host, gossip, raft, api),
-		"open those ports on all hosts, or correct --advertise", syncTimeout,
-	}
+	return &obstacle{step, fmt.Sprintf("check the firewall and --advertise: the members must reach %s on ports "+
+		"%s (TCP and UDP), %s and %s", host, gossip, raft, api), syncTimeout}
 }
 
 func nodeObstacle(self wire.Member, behind, anotherChain bool) *obstacle {
+	const correctFiles = "correct --snapshot, --config-template or --key-file"
 	state := fmt.Sprintf("the node is %s, at block %d", self.Node, self.Head.Num)
 	switch running := self.Node == "running"; {
 	case self.Node == "failed":
-		return &obstacle{text: state + ": " + self.Reason, timeout: failureTimeout}
+		return &obstacle{self.Reason, correctFiles, failureTimeout}
 	case running && anotherChain:
 		return &obstacle{state + ", and its peers are on another chain",
 			"take a snapshot of your chain for --snapshot, or correct p2p-peer-address", refusalTimeout}
@@ -135,8 +144,10 @@ func nodeObstacle(self wire.Member, behind, anotherChain bool) *obstacle {
 			"check p2p-peer-address in your nodeos.ini, and that the firewall lets this host reach them", syncTimeout}
 	case running && behind:
 		return &obstacle{text: fmt.Sprintf("%s, behind the chain, with %d peers", state, self.Peers), timeout: syncTimeout}
+	case self.Node == "starting":
+		return &obstacle{text: state, timeout: syncTimeout}
 	}
-	return &obstacle{text: state + ": " + self.Reason, timeout: syncTimeout}
+	return &obstacle{state + ": " + self.Reason, correctFiles, syncTimeout}
 }
 
 // peersHaveAnotherChain reports whether nodeos has logged that refusal since its manager started.

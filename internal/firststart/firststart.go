@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -48,7 +49,7 @@ const (
 	Joining Stage = iota
 	Syncing       // its node is not running, not fit, or behind the chain
 	Voting
-	Synced // only CheckAccounts is left
+	Synced // only CheckAddress and CheckAccounts are left
 )
 
 // StageOf returns the stage of the member that made an overview, and its status if it has one.
@@ -78,6 +79,18 @@ func StageOf(o wire.Overview) (Stage, wire.Member) {
 func IsBehind(o wire.Overview, m wire.Member) bool {
 	now, err := time.Parse(time.RFC3339, o.At)
 	return err != nil || now.Sub(time.UnixMilli(m.Head.Slot.UnixMilli())) > time.Minute
+}
+
+// CheckAddress looks up the name that a founder advertises while it is alone: no other member has tried it yet.
+func CheckAddress(ctx context.Context, o wire.Overview) error {
+	if len(o.Members) != 1 {
+		return nil
+	}
+	host, _, _ := net.SplitHostPort(o.Members[0].Raft)
+	if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil {
+		return fmt.Errorf("the name %s, at which other members must reach this one, does not resolve", host)
+	}
+	return nil
 }
 
 // ErrUnknownAccount means that a producer's account does not exist.

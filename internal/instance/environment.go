@@ -2,6 +2,7 @@ package instance
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"regexp"
@@ -18,6 +19,9 @@ func (n Name) EnvironmentFile() string {
 	return filepath.Join(EnvironmentDir, string(n)+".env")
 }
 
+// ErrExport means that an environment file has a shell's export. Its other lines are valid.
+var ErrExport = errors.New(`systemd ignores a line that begins with "export"`)
+
 // Environment returns the NAME=value pairs in the environment file of the service that runs a home, in the file system
 // at root. There are none if no service runs that home.
 func Environment(root, home string) ([]string, error) {
@@ -29,6 +33,9 @@ func Environment(root, home string) ([]string, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
+	if exportLine.Match(text) {
+		err = fmt.Errorf("%s: %w", name.EnvironmentFile(), ErrExport)
+	}
 	return parseEnvironment(string(text)), err
 }
 
@@ -38,6 +45,7 @@ const quotedPart = `'[^']*'|"(?:[^"\\]|\\.)*"`
 var (
 	assignment = regexp.MustCompile(`(?ms)^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*((?:(?:` + quotedPart + `)[ \t]*)*)` +
 		`((?:[^\\\n]|\\.)*)`)
+	exportLine      = regexp.MustCompile(`(?m)^[ \t]*export[ \t]+\w+=`)
 	quotedParts     = regexp.MustCompile(`(?s)` + quotedPart)
 	escapeInQuotes  = regexp.MustCompile("\\\\(?:([\"\\\\`$])|\n)")
 	escapeElsewhere = regexp.MustCompile(`\\(?:(.)|\n)`)

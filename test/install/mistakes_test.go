@@ -31,7 +31,7 @@ func TestMistakesAreCorrected(t *testing.T) {
 	guide := read(t, "install.md", "## Three hosts")
 	found, join := guide.take("1.", 0), guide.take("2.", 1)
 	with := func(command string, pairs ...string) string { return strings.NewReplacer(pairs...).Replace(command) }
-	interrupted := func(command string) string { return "! timeout 15 " + command }
+	interrupted := func(command string) string { return "! timeout 30 " + command }
 	const keys = "cat /var/lib/roundtable/{keys,finalizer-key.ini,tls/ca.key} | sha256sum"
 
 	first := bp1.run("! " + with(found, "snapshot.bin", "other.bin", "--producers mybp", "--producers mybq"))
@@ -40,6 +40,7 @@ func TestMistakesAreCorrected(t *testing.T) {
 	}
 	firstKeys := bp1.run(keys)
 	bp1.expect("! "+with(found, "--producers mybp", "--producers mybq"), "no such account: mybq")
+	bp1.expect("! "+with(found, "bp1.example.org", "bp11.invalid"), "bp11.invalid.*does not resolve")
 	bp1.expect(found, "m1 is ready")
 	bp1.expect("roundtable config get producers", "^mybp$")
 	bp1.expect(keys, regexp.QuoteMeta(firstKeys))
@@ -57,7 +58,7 @@ func TestMistakesAreCorrected(t *testing.T) {
 		must(t, "nsenter", "--target", pid, "--net", "nft", rule)
 	}
 	firewall("table inet closed { chain in { type filter hook input priority 0; tcp dport 9070 drop; }; }")
-	bp2.expect(interrupted(join), `(?s)9070.*firewall`)
+	bp2.expect(interrupted(join), `firewall.*9070`)
 	firewall("delete table inet closed")
 	bp2.expect(join, "m2 is ready")
 
@@ -76,6 +77,7 @@ func TestMistakesAreCorrected(t *testing.T) {
 		bp1.run("systemctl restart roundtable; nsenter --target $(systemctl show -P MainPID roundtable) --mount " +
 			"setpriv --reuid roundtable touch " + dir + "/written; test -e " + dir + "/written")
 	}
+	bp1.expect("roundtable home allow /srv/late; roundtable doctor || true", "newer than the running service")
 	bp1.expect("! roundtable home allow /root/data", "cannot write to /root/data")
 
 	t.Log("settings that are not in force")

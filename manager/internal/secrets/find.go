@@ -22,6 +22,8 @@ const (
 
 var secretName = regexp.MustCompile(`(?i)(KEY|KEY_ID|SECRET|TOKEN|PASS|PASSWD|PASSWORD|PWD|CONNECTION_STRING)$`)
 
+var variableName = regexp.MustCompile(`^[A-Z]+(_[A-Z][A-Z0-9]*)+$`)
+
 // IsSecretName reports whether the name of a variable or an option says that its value is a secret.
 func IsSecretName(name string) bool {
 	return secretName.MatchString(name) && name != "PWD" && name != "OLDPWD"
@@ -41,7 +43,7 @@ func InText(text string) (values []string) {
 		}
 		words := strings.FieldsFunc(line, isSeparator)
 		for i, word := range words {
-			if len(word) >= minWord || i > 0 && IsSecretName(words[i-1]) {
+			if len(word) >= minWord && !variableName.MatchString(word) || i > 0 && IsSecretName(words[i-1]) {
 				values = append(values, word)
 			}
 			if word != line {

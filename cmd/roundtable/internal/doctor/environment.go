@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"os"
 	"slices"
 	"strings"
@@ -18,7 +19,7 @@ type Environment struct {
 
 // WithRunning adds the variables of a home's running service.
 func (env Environment) WithRunning(ctx context.Context, host Host, home string) Environment {
-	if len(env.Pairs) == 0 {
+	if len(env.Pairs) == 0 || env.Err != nil {
 		return env
 	}
 	unit, _ := host.Unit(ctx, instance.Of(home).Unit()) // checkService reports that error
@@ -41,11 +42,12 @@ func (e *exam) checkEnvironment() {
 		}
 	}
 	switch {
+	case errors.Is(env.Err, instance.ErrExport):
+		l.warn("write NAME=value", "%v", env.Err)
 	case env.Err != nil:
 		l.unknown("%v; run this as root", env.Err)
 	case len(changed) > 0:
-		l.warn("systemctl restart "+name.Service()+"; that also restarts nodeos, so take one host at a time",
-			"%s has values that the running service lacks: %s", name.EnvironmentFile(), strings.Join(changed, ", "))
+		l.warn(restartFix(name), "%s has values that the running service lacks: %s", name.EnvironmentFile(), strings.Join(changed, ", "))
 	case len(env.Pairs) > 0:
 		l.ok("these checks use the variables in %s, as the service does", name.EnvironmentFile())
 	}

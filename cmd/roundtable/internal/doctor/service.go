@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"roundtable/attach"
 	"roundtable/internal/hint"
@@ -29,6 +32,7 @@ func (e *exam) checkService(ctx context.Context) {
 	}
 	before := len(e.checks)
 	e.checkUnitStarts(l, name, unit)
+	e.checkDropIns(l, name, unit)
 	if u := unit.User(); u != userName() && u != strconv.Itoa(os.Geteuid()) {
 		l.warn(fmt.Sprintf("chown -R %s: %s, and run this again as root", u, hint.Quote(e.cfg.Manager.Home)),
 			"it runs as user %s, but these checks ran as %s", u, userName())
@@ -53,6 +57,25 @@ func (e *exam) checkService(ctx context.Context) {
 	if len(e.checks) == before {
 		l.ok("the sandbox of %s allows the paths in config.toml and in the job files", name.Unit())
 	}
+}
+
+// checkDropIns reports additions to the unit, such as those of home allow, that are newer than the running service.
+func (e *exam) checkDropIns(l line, name instance.Name, unit attach.Unit) {
+	var uptime unix.Timespec
+	micros, _ := strconv.ParseInt(unit["ExecMainStartTimestampMonotonic"], 10, 64)
+	if micros == 0 || unit["ActiveState"] != "active" || unix.ClockGettime(unix.CLOCK_MONOTONIC, &uptime) != nil {
+		return
+	}
+	started := e.Host.Now().Add(time.Duration(micros)*time.Microsecond - time.Duration(uptime.Nano()))
+	for file := range strings.FieldsSeq(unit["DropInPaths"]) {
+		if info, err := os.Stat(file); err == nil && info.ModTime().After(started) {
+			l.warn(restartFix(name), "%s is newer than the running service, and not in force", file)
+		}
+	}
+}
+
+func restartFix(name instance.Name) string {
+	return "systemctl restart " + name.Service() + "; that also restarts nodeos, so take one host at a time"
 }
 
 // checkUnitStarts reports a unit that fails, and the folders whose absence would make it fail.

@@ -92,7 +92,8 @@ func checkSameOptions(opts Options, record []byte) error {
 	}
 	return exit.New(exit.Failed,
 		opts.Home+" is the home of a member that has started with other options: nothing was changed",
-		"edit its config.toml, and apply that with: roundtable reload"+instance.Flag(opts.Home))
+		"edit its config.toml, and apply that with: roundtable reload"+instance.Flag(opts.Home)+
+			"; for another cluster, stop the service, move the home's content away, and run this command again")
 }
 
 func putInputs(ctx context.Context, host Host, opts Options, in Inputs) error {

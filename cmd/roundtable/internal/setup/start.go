@@ -47,7 +47,7 @@ func resolveFile(flag string, path *string) (err error) {
 	if *path, err = filepath.Abs(*path); err != nil {
 		return err
 	}
-	const hint = "put the file into the home first, and make it readable for the manager's user"
+	const hint = "check the path; without --start, the manager's user must be able to read it there"
 	if info, err := os.Stat(*path); err == nil && !info.Mode().IsRegular() {
 		return exit.Usagef(hint, "%s: %s is not a file", flag, *path)
 	}
