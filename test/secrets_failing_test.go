@@ -97,8 +97,10 @@ func TestFailuresTellNoSecret(t *testing.T) {
 	l.await("bootstrap.script")
 
 	for _, m := range b.Managers() {
-		for where, text := range b.everything(m) {
-			l.check(where+" of "+m.ID, text)
+		if m != m3 { // whose node is down; the support bundle has its answers
+			for where, text := range b.everything(m) {
+				l.check(where+" of "+m.ID, text)
+			}
 		}
 		for _, line := range []string{"doctor", "notify test", "status", "history"} {
 			out, err := b.command(append(strings.Fields(line), "--home", m.Home)...)
