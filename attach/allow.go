@@ -82,14 +82,8 @@ func giveFolder(dir string, home fs.FileInfo) error {
 	}); err != nil {
 		return err
 	}
-	existing := fsutil.NearestExisting(dir)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := mkdirWorldReadable(dir); err != nil {
 		return err
-	}
-	for made := dir; made != existing; made = filepath.Dir(made) {
-		if err := os.Chmod(made, 0o755); err != nil { // whatever the umask is
-			return err
-		}
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -99,4 +93,18 @@ func giveFolder(dir string, home fs.FileInfo) error {
 		return &Problem{dir + " is not empty", "choose a new folder, or give this one to the home's owner with chown -R"}
 	}
 	return os.Chown(dir, int(uid), int(gid))
+}
+
+// mkdirWorldReadable creates the missing folders of a path so that all users can enter them, whatever the umask is.
+func mkdirWorldReadable(dir string) error {
+	existing := fsutil.NearestExisting(dir)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	for made := dir; made != existing; made = filepath.Dir(made) {
+		if err := os.Chmod(made, 0o755); err != nil {
+			return err
+		}
+	}
+	return nil
 }

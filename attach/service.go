@@ -313,7 +313,7 @@ func (s *System) install(ctx context.Context, files map[string]string) error {
 
 // writeWorldReadable writes a world-readable file.
 func (s *System) writeWorldReadable(file, text string) error {
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+	if err := mkdirWorldReadable(filepath.Dir(file)); err != nil {
 		return err
 	}
 	return errors.Join(durable.Write(file, []byte(text)), os.Chmod(file, 0o644))

@@ -68,7 +68,10 @@ func (e *exam) checkDropIns(l line, name instance.Name, unit attach.Unit) {
 	}
 	started := e.Host.Now().Add(time.Duration(micros)*time.Microsecond - time.Duration(uptime.Nano()))
 	for file := range strings.FieldsSeq(unit["DropInPaths"]) {
-		if info, err := os.Stat(file); err == nil && info.ModTime().After(started) {
+		switch info, err := os.Stat(file); {
+		case err != nil:
+			l.unknown("whether an addition to the unit is in force: %v", err)
+		case info.ModTime().After(started):
 			l.warn(restartFix(name), "%s is newer than the running service, and not in force", file)
 		}
 	}
