@@ -74,7 +74,7 @@ func warnOfVote(con *console, o wire.Overview) {
 	default:
 		con.err.Line("warning: it is not known yet whether a member has your active finalizer key")
 	}
-	advice := "Give a member a finalizer key: see operate.md#finalizer-keys in the manual"
+	advice := "Give a member a finalizer key: see finalizer.md#finalizer-keys in the manual"
 	for _, m := range o.Members {
 		wentBack := func(a wire.Alert) bool { return a.Code == wire.AlertFinalizerWentBack && a.Member == m.ID }
 		if slices.ContainsFunc(o.Alerts, wentBack) {

@@ -109,7 +109,7 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 	if c.KeyFile == "" || e.blocked(l, "finalizer.key_file", "finalizer.account", "finalizer.permission") {
 		return
 	}
-	const fix = "see Finalizer keys in operate.md"
+	const fix = "see finalizer.md"
 	finalizer, err := localnode.OpenFinalizer(c, e.chain.api)
 	checker, canCheck := finalizer.(control.FinalizerChecker)
 	switch {
