@@ -260,7 +260,7 @@ func checkSchedule(p fsm.Plan, now time.Time) (err error) {
 	}
 	tooOften := interval > 0 && interval < minDataInterval || p.Blocks > 0 && p.Blocks < minDataBlocks
 	if p.Task.Copies == fsm.CopiesData && tooOften {
-		return badInput(`each one stops a node, and 24h suits most; for frequent backups use "kind":"snapshot"`,
+		return badInput(`each one stops a node, so 24h is usual; for frequent backups use "kind":"snapshot"`,
 			`a data backup must not run more often than "every":"%s", or "blocks":%d`,
 			format.Length(minDataInterval.Milliseconds()), minDataBlocks)
 	}

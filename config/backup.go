@@ -179,11 +179,11 @@ func (c *Config) checkBackup(found *problems) {
 		least, most time.Duration
 		hint        string
 	}{
-		{"backup.step_limit", b.StepLimit, time.Minute, maxTask, "6h suits most"},
-		{"backup.keep_old", b.KeepOld, 0, 365 * 24 * time.Hour, "24h suits most"},
-		{"backup.hook_timeout", b.HookTimeout, time.Second, maxStep, "5m suits most"},
-		{"backup.trial_limit", b.TrialLimit, time.Second, maxTask, "30m suits most"},
-		{"backup.snapshot_timeout", b.SnapshotTimeout, time.Second, maxTask, "15m suits most"},
+		{"backup.step_limit", b.StepLimit, time.Minute, maxTask, "the default is 6h"},
+		{"backup.keep_old", b.KeepOld, 0, 365 * 24 * time.Hour, "the default is 24h"},
+		{"backup.hook_timeout", b.HookTimeout, time.Second, maxStep, "the default is 5m"},
+		{"backup.trial_limit", b.TrialLimit, time.Second, maxTask, "the default is 30m"},
+		{"backup.snapshot_timeout", b.SnapshotTimeout, time.Second, maxTask, "the default is 15m"},
 	}
 	for _, l := range limits {
 		if l.d.D() < l.least || l.d.D() > l.most {
@@ -279,7 +279,9 @@ func (c *Config) Missing() error {
 		case err != nil:
 			found.add(c, at+"encryption_key_file", "make one with: roundtable backup keygen", "is not an age identity file")
 		case mixed(keys, r.Recipients):
-			found.add(c, at+"recipients", "take post-quantum ones only (age1pq1...), or none, here and in encryption_key_file", "mix post-quantum and classic keys, which age does not support")
+			found.add(c, at+"recipients",
+				"use only post-quantum keys (age1pq1...), or none, here and in encryption_key_file",
+				"mix post-quantum and classic keys, which age does not support")
 		}
 	}
 	return found.join()
@@ -354,7 +356,8 @@ func (c *Config) checkBootstrap(found *problems) {
 		found.add(c, "bootstrap.sha256", "sha256sum FILE shows it: 64 hex digits", "is not a SHA-256 checksum")
 	}
 	if b.SHA256 != "" && b.Archive == "" && !b.SnapshotFile() {
-		found.add(c, "bootstrap.archive", "name the archive, or take bootstrap.sha256 out", "is missing, although bootstrap.sha256 is set")
+		found.add(c, "bootstrap.archive", "name the archive, or remove bootstrap.sha256",
+			"is missing, although bootstrap.sha256 is set")
 	}
 	if scheme := c.fetched(found, "bootstrap.archive", b.Archive, ".tar.zst"); scheme != "" && b.SHA256 == "" {
 		found.add(c, "bootstrap.sha256", "give the archive's SHA-256, from a source that you trust", "is missing: a downloaded archive must have a checksum")

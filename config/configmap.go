@@ -37,20 +37,22 @@ func (c *Config) checkConfigMap(found *problems) {
 	n := c.Node
 	if n.ConfigMap == "" {
 		if c.set["node.config_map_key"] {
-			found.add(c, key, "name the ConfigMap, or take node.config_map_key out", "is missing")
+			found.add(c, key, "name the ConfigMap, or remove node.config_map_key", "is missing")
 		}
 		return
 	}
 	if n.ConfigTemplate != "" {
-		found.add(c, key, "take one of the two out", "node.config_template is set, too: a node has one template")
+		found.add(c, key, "remove one of the two", "node.config_template is set, too: a node has one template")
 	}
 	if !mapPattern.MatchString(n.ConfigMap) {
 		found.add(c, key, `write "NAME" for one in the pod's namespace, or "NAMESPACE/NAME"`, "is not the name of a ConfigMap")
 	}
 	if !keyPattern.MatchString(n.ConfigMapKey) {
-		found.add(c, "node.config_map_key", "config.ini suits most; a key has letters, digits, dots, dashes and underscores", "is not a key of a ConfigMap")
+		found.add(c, "node.config_map_key",
+			"the default is config.ini; a key has letters, digits, dots, dashes and underscores",
+			"is not a key of a ConfigMap")
 	}
 	if _, err := kube.Here(); err != nil {
-		found.add(c, key, "in a pod it is set; elsewhere use a file: node.config_template", "%v", err)
+		found.add(c, key, "this works only in a Kubernetes pod; elsewhere, use node.config_template", "%v", err)
 	}
 }

@@ -36,7 +36,7 @@ func Load(file string, environ []string, flags map[string]string) (*Config, erro
 		return nil, &Problem{File: file, Message: err.Error(), Hint: "the file must be readable by the user that runs roundtable"}
 	case info.Size() > maxFile:
 		return nil, &Problem{File: file, Message: fmt.Sprintf("it is larger than %d MiB", maxFile>>20),
-			Hint: "is it the right file?"}
+			Hint: "check that this is the right file"}
 	}
 	text, err := textlimit.ReadFile(file)
 	if err != nil {

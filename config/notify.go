@@ -50,10 +50,10 @@ var kindPattern = regexp.MustCompile(`^[a-z]+(\.[a-z_]+)?$`)
 func (c *Config) checkNotify(found *problems) {
 	n := c.Notify
 	if n.HookTimeout.D() < time.Second || n.HookTimeout.D() > maxNotify {
-		found.add(c, "notify.hook_timeout", "30s suits most", "must be 1s to %s", maxNotify)
+		found.add(c, "notify.hook_timeout", "the default is 30s", "must be 1s to %s", maxNotify)
 	}
 	if d := n.HeartbeatInterval.D(); n.HeartbeatFile != "" && (d < 5*time.Second || d > time.Hour) {
-		found.add(c, "notify.heartbeat_interval", "1m suits most", "must be 5s to 1h")
+		found.add(c, "notify.heartbeat_interval", "the default is 1m", "must be 5s to 1h")
 	}
 	c.oneOf(found, "notify.format", n.Format, FormatJSON, FormatSlack, FormatDiscord, FormatTelegram, FormatNtfy)
 	c.oneOf(found, "notify.severity", n.Severity, "critical", "warning", "info")

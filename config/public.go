@@ -64,13 +64,14 @@ func (c *Config) checkPublicAPI(found *problems) {
 		found.add(c, "public_api.allow_headers", "write *, or names separated by commas", "has a control character")
 	}
 	if p.MaxAge < 0 {
-		found.add(c, "public_api.max_age", "2h suits most", "must not be negative")
+		found.add(c, "public_api.max_age", "the default is 2h", "must not be negative")
 	}
 	if p.MaxBody < 1 {
 		found.add(c, "public_api.max_body", "2MiB is nodeos' default", "must be 1 byte or more")
 	}
-	c.between(found, "public_api.max_connections", p.MaxConnections, 1, 100_000, "1000 suits most")
-	c.between(found, "public_api.max_requests", p.MaxRequests, 1, 10_000, "64 suits most: nodeos answers most of them one after another")
+	c.between(found, "public_api.max_connections", p.MaxConnections, 1, 100_000, "the default is 1000")
+	c.between(found, "public_api.max_requests", p.MaxRequests, 1, 10_000,
+		"the default is 64: nodeos answers most of them one after another")
 	if p.Timeout.D() < 100*time.Millisecond || p.Timeout.D() > time.Hour {
 		found.add(c, "public_api.timeout", "remove it to get the default", "must be 100ms to 1h")
 	}

@@ -88,7 +88,8 @@ func (c *Config) checkReader(found *problems) {
 	switch {
 	case !c.Manager.Reader:
 		if c.set["reader"] {
-			found.add(c, "reader", "set manager.reader = true, or take the [reader] section out", "this member is not a reader")
+			found.add(c, "reader", "set manager.reader = true, or remove the [reader] section",
+				"this member is not a reader")
 		}
 		return
 	case c.Manager.Witness:
@@ -118,17 +119,18 @@ func (c *Config) checkReader(found *problems) {
 		found.add(c, "reader.stop_block", "leave it out for no limit", "is before the first block, %d", max(r.StartBlock, 2))
 	}
 	if r.MaxBacklog < minBacklog {
-		found.add(c, "reader.max_backlog", "8GiB suits most", "must be %s or more", Size(minBacklog))
+		found.add(c, "reader.max_backlog", "the default is 8GiB", "must be %s or more", Size(minBacklog))
 	}
 	c.between(found, "reader.max_replay", r.MaxReplay, 0, math.MaxInt32, "1000000 blocks are almost six days of a chain")
-	c.between(found, "reader.max_streams", r.MaxStreams, 1, 10_000, "100 suits most")
+	c.between(found, "reader.max_streams", r.MaxStreams, 1, 10_000, "the default is 100")
 }
 
 // checkReaderRole refuses what only a member that signs needs.
 func (c *Config) checkReaderRole(found *problems) {
 	for _, section := range []string{"signer", "finalizer"} {
 		if c.set[section] {
-			found.add(c, section, "take the ["+section+"] section out, or set manager.reader = false", "a reader never signs")
+			found.add(c, section, "remove the ["+section+"] section, or set manager.reader = false",
+				"a reader never signs")
 		}
 	}
 	if c.PublicAPI.Listen != "" {
@@ -140,7 +142,7 @@ func (c *Config) checkReaderRole(found *problems) {
 	}
 	for _, arg := range c.Node.Args {
 		if strings.Contains(arg, "signature-provider") || strings.Contains(arg, "=KEY:") {
-			found.add(c, "node.args", "take the key out, or set manager.reader = false",
+			found.add(c, "node.args", "remove the key, or set manager.reader = false",
 				"names a key, and a reader never signs")
 			return
 		}
@@ -167,7 +169,7 @@ func (c *Config) checkReaderAccess(found *problems) {
 	case (r.Cert == "") != (r.Key == ""):
 		found.add(c, "reader.cert", "name both, or neither for this member's certificate", "goes together with reader.key")
 	case r.Cert != "" && !r.TLS:
-		found.add(c, "reader.cert", "take it out, or set reader.tls = true", "is of no use without TLS")
+		found.add(c, "reader.cert", "remove it, or set reader.tls = true", "is of no use without TLS")
 	case r.Cert != "":
 		c.readable(found, "reader.cert", r.Cert, false)
 		c.readable(found, "reader.key", r.Key, true)

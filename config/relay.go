@@ -40,17 +40,17 @@ func (c *Config) RetryTimeout() time.Duration {
 func (c *Config) checkNoProducer(found *problems) {
 	const reason = "a cluster without a producer signs nothing"
 	if len(c.Cluster.Producers) > 0 {
-		found.add(c, "cluster.producers", "take it out, and give the producers a cluster of their own", reason)
+		found.add(c, "cluster.producers", "remove it, and give the producers a cluster of their own", reason)
 	}
 	if c.Cluster.AwaitTakeover {
-		found.add(c, "cluster.await_takeover", "take it out", reason)
+		found.add(c, "cluster.await_takeover", "remove it", reason)
 	}
 	for _, section := range []string{"signer", "finalizer", "last_resort"} {
 		if c.set[section] {
-			found.add(c, section, "take the ["+section+"] section out, and delete its key from this host", reason)
+			found.add(c, section, "remove the ["+section+"] section, and delete its key from this host", reason)
 		}
 	}
 	if slices.ContainsFunc(c.Node.Args, secondSigner) {
-		found.add(c, "node.args", "take the signature-provider out", reason)
+		found.add(c, "node.args", "remove the signature-provider", reason)
 	}
 }

@@ -70,7 +70,8 @@ func (c *Config) validate() error {
 	if !c.HasNode() {
 		for _, section := range []string{"node", "signer", "finalizer", "upgrade", "backup", "bootstrap", "public_api"} {
 			if c.set[section] {
-				found.add(c, section, "take the ["+section+"] section out, or set manager.witness = false", "a witness votes and has no node")
+				found.add(c, section, "remove the ["+section+"] section, or set manager.witness = false",
+					"a witness votes and has no node")
 			}
 		}
 	} else {
@@ -168,17 +169,19 @@ func (c *Config) checkAddresses(found *problems) {
 			continue
 		}
 		if other, taken := ports[port]; taken && port != "0" {
-			found.add(c, key, "give each its own port", "has the port of %s", other)
+			found.add(c, key, "use a different port for each", "has the port of %s", other)
 		}
 		ports[port] = key
 		switch {
 		case loopback(host):
 		case c.Sandbox:
-			found.add(c, key, "listen on 127.0.0.1, or take sandbox = true out and set up TLS", "a sandbox has no TLS and stays on loopback")
+			found.add(c, key, "listen on 127.0.0.1, or remove sandbox = true and set up TLS",
+				"a sandbox has no TLS and stays on loopback")
 		case key == "node.http":
 			found.add(c, key, "listen on 127.0.0.1: this API can pause production and asks for no password", "nodeos' API must not be reachable from other machines")
 		case key != "node.p2p" && c.TLS.Off:
-			found.add(c, key, "listen on 127.0.0.1, or take tls.off = true out and set up [tls]", "without TLS only loopback addresses may be listened on")
+			found.add(c, key, "listen on 127.0.0.1, or remove tls.off = true and set up [tls]",
+				"without TLS only loopback addresses may be listened on")
 		case unspecified(host) && c.Manager.Advertise == "" && key != "manager.agent_check" && key != "public_api.listen":
 			found.add(c, key, "set manager.advertise to the name or address that the other members reach this one by", "listens on all addresses, so it is unknown which one the other members should use")
 		}
@@ -196,16 +199,18 @@ func (c *Config) checkAddresses(found *problems) {
 func (c *Config) checkTiming(found *problems) {
 	r := c.Raft
 	if r.Heartbeat.D() < minHeartbeat || r.Heartbeat.D() > time.Minute {
-		found.add(c, "raft.heartbeat", "300ms suits most machines", "must be 100ms to 1m: a shorter one causes needless elections on a busy machine")
+		found.add(c, "raft.heartbeat", "the default is 300ms",
+			"must be 100ms to 1m: a shorter one causes needless elections on a busy machine")
 	}
 	if r.Election < r.Heartbeat || r.Election.D() > time.Minute {
-		found.add(c, "raft.election", "set it as long as raft.heartbeat", "must be raft.heartbeat (%s) to 1m", r.Heartbeat)
+		found.add(c, "raft.election", "set it to the value of raft.heartbeat", "must be raft.heartbeat (%s) to 1m",
+			r.Heartbeat)
 	}
 	if r.SnapshotThreshold < 16 || r.TrailingLogs < 16 || r.TrailingLogs > 1<<20 || r.SnapshotThreshold > 1<<20 {
 		found.add(c, "raft.snapshot_threshold", "leave raft.snapshot_threshold and raft.trailing_logs out", "it and raft.trailing_logs must be 16 to 1048576")
 	}
 	if n := c.Lease.Slots; n < 1 || n > maxLeaseSlots {
-		found.add(c, "lease.slots", "4 suits raft timeouts of 300ms", "must be 1 to %d", maxLeaseSlots)
+		found.add(c, "lease.slots", "the default is 4, for raft timeouts of 300ms", "must be 1 to %d", maxLeaseSlots)
 	} else if least := r.MinSlots(); n < least {
 		hint := fmt.Sprintf("set lease.slots = %d, or shorten raft.election", least)
 		if least > maxLeaseSlots {
@@ -248,27 +253,32 @@ func (c *Config) checkNode(found *problems) {
 		found.add(c, "node.stop_timeout", "2m lets nodeos write its state to disk; killing it leaves the database dirty", "must be 1s or more")
 	}
 	if n.StartTimeout.D() < time.Second {
-		found.add(c, "node.start_timeout", "1m suits most", "must be 1s or more")
+		found.add(c, "node.start_timeout", "the default is 1m", "must be 1s or more")
 	}
 	if n.StartLimit < n.StartTimeout {
-		found.add(c, "node.start_limit", "6h suits most: nodeos can take hours to load a large state without logging a line", "must be node.start_timeout (%s) or more", n.StartTimeout)
+		found.add(c, "node.start_limit",
+			"the default is 6h: nodeos can take hours to load a large state without logging a line",
+			"must be node.start_timeout (%s) or more", n.StartTimeout)
 	}
 	if n.StopLimit < n.StopTimeout {
-		found.add(c, "node.stop_limit", "leave it out: it is 1h, or node.stop_timeout", "must be node.stop_timeout (%s) or more", n.StopTimeout)
+		found.add(c, "node.stop_limit", "the default is 1h, or node.stop_timeout",
+			"must be node.stop_timeout (%s) or more", n.StopTimeout)
 	}
 	if n.SnapshotEvery != 0 && n.SnapshotEvery.D() < time.Minute && !c.Sandbox || n.SnapshotEvery < 0 {
-		found.add(c, "node.snapshot_every", "leave it out to let it follow what a snapshot costs; 0s switches it off",
+		found.add(c, "node.snapshot_every", "by default it depends on how long a snapshot takes; 0s turns snapshots off",
 			"must be 1m or more")
 	}
-	c.between(found, "node.snapshot_keep", n.SnapshotKeep, 1, 1000, "3 suits most: if one is damaged, the one before it is used")
+	c.between(found, "node.snapshot_keep", n.SnapshotKeep, 1, 1000,
+		"the default is 3: if one is damaged, the one before it is used")
 	if n.CrashBudget < 1 {
-		found.add(c, "node.crash_budget", "5 suits most", "must be 1 or more")
+		found.add(c, "node.crash_budget", "the default is 5", "must be 1 or more")
 	}
 	if n.CrashWindow.D() < time.Second {
-		found.add(c, "node.crash_window", "10m suits most", "must be 1s or more")
+		found.add(c, "node.crash_window", "the default is 10m", "must be 1s or more")
 	}
 	if err := node.CheckArgs(n.Args); err != nil && !slices.ContainsFunc(n.Args, secondSigner) {
-		found.add(c, "node.args", "roundtable sets this one itself: there is a key for it here, or put it into node.config_template", "%v", err)
+		found.add(c, "node.args", "roundtable sets this option: use its key in config.toml, or node.config_template",
+			"%v", err)
 	}
 	if !c.MaySign() {
 		return // it has no gate
@@ -293,7 +303,9 @@ func (c *Config) checkSigner(found *problems) {
 		return
 	}
 	if s.Timeout.D() < 10*time.Millisecond || s.Timeout.D() > maxSignerTimeout {
-		found.add(c, "signer.timeout", "300ms suits most: a signer that takes over 400 ms makes the holder give up the lease", "must be 10ms to %s", maxSignerTimeout)
+		found.add(c, "signer.timeout",
+			"the default is 300ms: a signer that takes over 400 ms makes the holder give up the lease",
+			"must be 10ms to %s", maxSignerTimeout)
 	}
 	switch s.Kind {
 	case "file":
@@ -321,7 +333,9 @@ func (c *Config) checkFinalizer(found *problems) {
 	if f.KeyFile == "" {
 		for _, key := range []string{"finalizer.account", "finalizer.permission"} {
 			if c.set[key] {
-				found.add(c, "finalizer.key_file", "name the file with the private key of that permission, or take the [finalizer] section out", "is missing")
+				found.add(c, "finalizer.key_file",
+					"name the file with the private key of that permission, or remove the [finalizer] section",
+					"is missing")
 				return
 			}
 		}
@@ -352,11 +366,13 @@ func (c *Config) checkUpgrade(found *problems) {
 	if u.Source != "" {
 		wrong("upgrade.source", versions.CheckSource(u.Source))
 	} else if u.AutoInstall {
-		found.add(c, "upgrade.source", "name where versions come from, such as github.com/OWNER/REPO, or take upgrade.auto_install out", "is missing: with upgrade.auto_install there is nothing to fetch from")
+		found.add(c, "upgrade.source",
+			"name where versions come from, such as github.com/OWNER/REPO, or remove upgrade.auto_install",
+			"is missing: with upgrade.auto_install there is nothing to fetch from")
 	}
 	wrong("upgrade.asset", versions.CheckAsset(u.Asset))
 	if u.Binary == "" {
-		found.add(c, "upgrade.binary", "nodeos suits most", "is missing")
+		found.add(c, "upgrade.binary", "the default is nodeos", "is missing")
 	}
 	if u.TokenFile != "" {
 		c.readable(found, "upgrade.token_file", u.TokenFile, true)
@@ -365,21 +381,23 @@ func (c *Config) checkUpgrade(found *problems) {
 		wrong("upgrade.folders", versions.CheckTag(tag))
 		switch {
 		case tag == versions.Genesis:
-			found.add(c, "upgrade.folders", "set node.path: that is what it runs", "%s is the name of the initial version", tag)
+			found.add(c, "upgrade.folders", "that version runs node.path, so set that instead",
+				"%s is the name of the initial version", tag)
 		case u.Folders[tag] == "":
 			found.add(c, "upgrade.folders", "name the folder that has it", "%q has no folder", tag)
 		}
 	}
-	c.between(found, "upgrade.connection_retries", u.ConnectionRetries, 0, 1000, "5 suits most")
-	c.between(found, "upgrade.keep", u.Keep, 0, 1000, "3 suits most")
+	c.between(found, "upgrade.connection_retries", u.ConnectionRetries, 0, 1000, "the default is 5")
+	c.between(found, "upgrade.keep", u.Keep, 0, 1000, "the default is 3")
 	if u.Hook != "" {
 		c.executable(found, "upgrade.hook", u.Hook)
 	}
 	if u.HookTimeout.D() < time.Second || u.HookTimeout.D() > maxStep {
-		found.add(c, "upgrade.hook_timeout", "5m suits most", "must be 1s to %s", maxStep)
+		found.add(c, "upgrade.hook_timeout", "the default is 5m", "must be 1s to %s", maxStep)
 	}
 	if d := u.StepTimeout; d.D() > maxStep || d <= c.Node.StopTimeout {
-		found.add(c, "upgrade.step_timeout", "leave it out: it is 10m, or 5m more than node.stop_timeout", "must be more than node.stop_timeout (%s), and at most %s", c.Node.StopTimeout, maxStep)
+		found.add(c, "upgrade.step_timeout", "the default is 10m, or 5m more than node.stop_timeout",
+			"must be more than node.stop_timeout (%s), and at most %s", c.Node.StopTimeout, maxStep)
 	}
 	if d := u.MinReady.D(); d < 0 || d > longestMinReady {
 		found.add(c, "upgrade.min_ready", "leave it out for 5m on a main net; 0s turns the wait off", "must be 0s to %s", longestMinReady)
