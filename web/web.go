@@ -31,7 +31,10 @@ const policy = "default-src 'none'; script-src 'self'; worker-src 'self'; style-
 	"connect-src 'self'; manifest-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
 	"require-trusted-types-for 'script'; trusted-types worker"
 
-const index = "index.html"
+const (
+	index    = "index.html"
+	pageList = "pages.txt" // the manual's pages, one path on each line
+)
 
 type file struct {
 	contentType, etag string
@@ -52,6 +55,9 @@ var prepared = sync.OnceValue(func() map[string]file {
 			return err
 		})
 	}
+	pages, _ := fs.Glob(docs.Pages, "*.md") // the patterns are valid
+	reference, _ := fs.Glob(docs.Pages, "reference/*.md")
+	all[pageList] = prepare(pageList, []byte(strings.Join(append(pages, reference...), "\n")))
 	// The page's ETag covers all files, so that an open page can detect an upgrade of the program.
 	etags := ""
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -68,6 +74,8 @@ func prepare(name string, text []byte) file {
 	switch path.Ext(name) { // the system's MIME table may have other types for these
 	case ".js":
 		contentType = "text/javascript; charset=utf-8"
+	case ".txt":
+		contentType = "text/plain; charset=utf-8"
 	case ".md":
 		contentType = "text/markdown; charset=utf-8"
 	}

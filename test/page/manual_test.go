@@ -26,3 +26,45 @@ func TestManual(t *testing.T) {
 		b.expectNone(page+" shows raw Markdown", markupScript)
 	}
 }
+
+func TestManualSearch(t *testing.T) {
+	s, b := newFakeServer(t, nil), openBrowser(t)
+	b.open(s.URL + "/page/manual.html")
+	b.awaitScript("the list of pages", `
+		const titles = [...document.querySelectorAll('main li')].map(item => item.textContent)
+		return ['Finalizer keys', 'Last resort', 'Limits'].filter(title => !titles.includes(title)).join()`)
+	b.picture("manual-pages", laptop, "light")
+	const typeScript = `
+		const field = document.getElementById('search')
+		field.value = arguments[0]
+		field.dispatchEvent(new Event('input'))`
+	for query, want := range map[string]string{
+		"finalizer": "finalizer.md#finalizer-keys", "firewall": "troubleshooting.md#a-firewall-blocks-a-port",
+		"disk full": "troubleshooting.md#disk", "no_holder": "troubleshooting.md#no-member-may-sign",
+		"setting_waits": "operate.md#change-configtoml", "NobodySigns": "alerts.md#alert-nobodysigns",
+		"unregprod": "last-resort.md#last-resort",
+	} {
+		b.eval(typeScript, nil, query)
+		b.awaitScript("the first three results for "+query, `
+			const links = [...document.querySelectorAll('#results a')].slice(0, 3).map(a => a.href.split('?')[1])
+			return links.includes(arguments[0]) ? '' : 'got ' + links`, want)
+		b.picture("manual-search-"+strings.Fields(query)[0], laptop, "light")
+	}
+	b.eval(typeScript, nil, "<img src=x> zzzz")
+	b.awaitText("results", "No section has all of these words.")
+}
+
+// Releases have printed these links in their alerts.
+func TestReleasedLinksLeadToTheMovedPages(t *testing.T) {
+	s, b := newFakeServer(t, nil), openBrowser(t)
+	for link, want := range map[string]string{
+		"operate.md#finalizer-keys": "finalizer.md", "operate.md#let-the-cluster-switch-the-key": "finalizer.md",
+		"jobs.md#last-resort": "last-resort.md",
+	} {
+		b.open(s.URL + "/page/manual.html?" + link)
+		b.awaitScript("the link at "+link, `
+			const target = document.getElementById(location.hash.slice(1))
+			const link = (target?.closest('p') ?? target?.nextElementSibling)?.querySelector('a[href]')
+			return link?.href.endsWith('?' + arguments[0]) ? '' : 'got ' + link?.href`, want)
+	}
+}

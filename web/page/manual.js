@@ -1,8 +1,10 @@
 // Renders a Markdown page of the manual and scrolls to the section in the URL. It supports only the syntax that the
 // manual uses, and never interprets HTML.
 import {$, make, manualURL, setText} from './dom.js'
+import {slug} from './manual-index.js'
+import {showPages} from './manual-search.js'
 
-const name = decodeURIComponent(location.search.slice(1)) || 'troubleshooting.md'
+const name = decodeURIComponent(location.search.slice(1))
 
 // Inline: code, bold, links.
 const inline = /`([^`]+)`|\*\*(.+?)\*\*|\[((?:`[^`]*`|[^\]])+)\]\(([^)\s]+)\)|<a id="([\w-]+)"><\/a>/g
@@ -29,8 +31,6 @@ function makeLink(link) {
   a.href = local ? manualURL(link).replace('page/', '') : link
   return a
 }
-
-const slug = text => text.toLowerCase().replace(/<[^>]*>/g, '').replace(/[^\p{L}\p{N}\s_-]/gu, '').trim().replace(/\s/g, '-')
 
 const cells = row => row.trim().replace(/^\||\|$/g, '').split(/(?<!\\)\|/).map(c => c.trim().replaceAll('\\|', '|'))
 
@@ -107,12 +107,14 @@ function show(text) {
 }
 
 try {
-  const response = await fetch(encodeURIComponent(name))
-  if (!response.ok) throw new Error(response.status)
-  show(await response.text())
+  if (name) {
+    const response = await fetch(encodeURIComponent(name))
+    if (!response.ok) throw new Error(response.status)
+    show(await response.text())
+  } else await showPages($('text'))
   document.title = document.querySelector('h1')?.textContent ?? name
   const place = document.getElementById(decodeURIComponent(location.hash.slice(1)))
   if (place) location.replace(location.hash) // the target did not exist when the page loaded
 } catch {
-  setText($('text'), `The manual has no page ${name}, or the server does not answer.`)
+  setText($('text'), name ? `The manual has no page ${name}, or the server does not answer.` : 'The server does not answer.')
 }

@@ -1,0 +1,93 @@
+// Loads the whole manual from this server, splits it into sections, and ranks them for a query.
+
+export const slug = text =>
+  text.toLowerCase().replace(/<[^>]*>/g, '').replace(/[^\p{L}\p{N}\s_-]/gu, '').trim().replace(/\s/g, '-')
+
+// plain removes Markdown's syntax.
+const plain = text => text.replace(/<!--.*?-->|<a id[^>]*><\/a>/gs, '').replace(/\[([^\]]*)\]\([^)\s]*\)/g, '$1')
+  .replace(/```\w*|[`*]|\|?(-{2,}:?\|)+/g, '').replace(/\s*\|\s*/g, ' · ').replace(/\s+/g, ' ').replace(/^[ ·]+|[ ·]+$/g, '')
+
+// words drops the commonest endings, so that "keys" finds "key".
+const words = text => (text.toLowerCase().match(/[\p{L}\p{N}_]+/gu) ?? []).map(w => w.replace(/(?<=\w{3})(s|ed|ing)$/, ''))
+
+// A row that defines a name, such as an alert's code or a key of config.toml. The name may link to its section.
+const definition = /^\| (?:<a id="([\w-]+)"><\/a>(\w+)|\[?`([\w.-]+)`(?:\]\((?:\.\.\/)?([^)]+)\))?) \|/
+
+function split(path, markdown) {
+  const file = path.split('/').pop(), page = {file, reference: file !== path, sections: []}
+  let fenced = false, section = null
+  for (const line of markdown.split('\n')) {
+    fenced = fenced !== /^\s*```/.test(line)
+    const heading = !fenced && /^#+\s+(.*)$/.exec(line), row = !fenced && definition.exec(line)
+    if (heading) {
+      section = {page, title: plain(heading[1]), link: `${file}#${slug(heading[1])}`, text: ''}
+      page.title ??= section.title
+      page.sections.push(section)
+    } else if (section) section.text += line + '\n'
+    if (row && section && page.reference) {
+      const [, anchor, rule, name, link] = row
+      const target = anchor ? `${file}#${anchor}` : link?.startsWith('#') ? file + link : link ?? section.link
+      page.sections.push({page, title: rule ?? name, link: target, text: line.slice(row[0].length), isName: true})
+    }
+  }
+  for (const s of page.sections) {
+    s.text = plain(s.text)
+    s.words = words(s.text)
+    s.titleWords = words(s.title)
+  }
+  return page
+}
+
+async function fetchText(name) {
+  const response = await fetch(name)
+  if (!response.ok) throw new Error(`${name}: ${response.status}`)
+  return response.text()
+}
+
+let loading = null
+
+// loadPages returns all pages. After a failure, the next call tries again.
+export function loadPages() {
+  loading ??= fetchText('pages.txt')
+    .then(list => Promise.all(list.split('\n').map(async path => split(path, await fetchText(path.split('/').pop())))))
+    .catch(error => {
+      loading = null
+      throw error
+    })
+  return loading
+}
+
+// Pages that an operator rarely means.
+const asides = ['contributing.md', 'measurements.md', 'api.md', 'upgrading.md']
+const typicalWords = 150 // of a section
+
+// score is 0 unless a section has all terms. A word may go on after a term, so that results appear while typing.
+function score(section, terms, query) {
+  if (section.isName) return section.title.toLowerCase() === query ? 100 : 0
+  const count = (list, term) => list.filter(w => w.startsWith(term)).length
+  let sum = 0
+  for (const term of terms) {
+    const inTitle = count(section.titleWords, term), inText = count(section.words, term)
+    if (!inTitle && !inText) return 0
+    const frequency = inText / (inText + 0.5 + section.words.length / typicalWords)
+    sum += 2 * frequency + (inTitle ? 1 + 1 / section.titleWords.length : 0)
+  }
+  const together = new RegExp(terms.join('\\S* (\\S+ )?'))
+  if (terms.length > 1 && together.test(section.words.join(' '))) sum += 1
+  return sum * (asides.includes(section.page.file) ? 0.4 : section.page.reference ? 0.7 : 1)
+}
+
+// search returns the sections that match, the best first, each with an excerpt.
+export function search(pages, text) {
+  const query = text.trim().toLowerCase(), terms = words(query)
+  if (!terms.length) return []
+  return pages.flatMap(page => page.sections).map(section => ({section, score: score(section, terms, query)}))
+    .filter(hit => hit.score > 0).sort((a, b) => b.score - a.score)
+    .map(({section}) => ({...section, excerpt: excerpt(section.text, terms[0])}))
+}
+
+function excerpt(text, term) {
+  const before = 60, length = 220
+  const at = text.toLowerCase().indexOf(term), from = at > before ? text.indexOf(' ', at - before) + 1 : 0
+  return (from ? '… ' : '') + text.slice(from, from + length) + (from + length < text.length ? ' …' : '')
+}

@@ -1,0 +1,54 @@
+// The manual's list of pages, and its search field.
+import {$, make, manualURL, setText, setVisible} from './dom.js'
+import {loadPages, search} from './manual-index.js'
+
+const maxResults = 20
+
+function add(parent, tag, text) {
+  const element = parent.appendChild(make(tag))
+  if (text) setText(element, text)
+  return element
+}
+
+function addLink(parent, text, link) {
+  const a = add(parent, 'a', text)
+  a.href = manualURL(link).replace('page/', '')
+  return a
+}
+
+export async function showPages(main) {
+  const pages = await loadPages()
+  add(main, 'h1', 'Manual')
+  for (const [heading, reference] of [['Guides', false], ['Reference', true]]) {
+    add(main, 'h2', heading)
+    const list = add(main, 'ul'), own = pages.filter(page => page.reference === reference)
+    for (const page of own.sort((a, b) => a.title.localeCompare(b.title))) addLink(add(list, 'li'), page.title, page.file)
+  }
+}
+
+async function showResults() {
+  const pages = await loadPages().catch(() => null)
+  const query = $('search').value.trim(), results = $('results')
+  setVisible($('text'), !query)
+  setVisible(results, query)
+  results.replaceChildren()
+  const hits = pages ? search(pages, query) : []
+  if (!hits.length) add(results, 'p', pages ? 'No section has all of these words.' : 'The server does not answer.')
+  const list = add(results, 'ol')
+  for (const hit of hits.slice(0, maxResults)) {
+    const item = add(list, 'li'), title = hit.title === hit.page.title ? hit.title : `${hit.page.title}: ${hit.title}`
+    addLink(item, title, hit.link).addEventListener('click', closeResults) // a section of this page loads nothing
+    add(item, 'p', hit.excerpt)
+  }
+}
+
+function closeResults() {
+  $('search').value = ''
+  setVisible($('results'), false)
+  setVisible($('text'), true)
+}
+
+$('search').addEventListener('input', showResults)
+$('search').addEventListener('keydown', event => {
+  if (event.key === 'Enter') $('results').querySelector('a')?.click()
+})
