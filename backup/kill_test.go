@@ -122,7 +122,8 @@ func TestBackupKilled(t *testing.T) {
 func TestWhatIsStoredIsUsed(t *testing.T) {
 	for _, cache := range []bool{false, true} {
 		t.Run(fmt.Sprint("cache ", cache), func(t *testing.T) {
-			o := backup.Options{Create: true, PackBytes: 300 << 10}
+			// With several workers, the order in which segments finish decides how many packs they fill.
+			o := backup.Options{Create: true, PackBytes: 300 << 10, Parallel: 1}
 			if cache {
 				o.Cache = t.TempDir()
 			}
