@@ -14,6 +14,7 @@ import (
 	"roundtable/config"
 	"roundtable/internal/instance"
 	"roundtable/manager"
+	"roundtable/test/tools"
 )
 
 const unitFile = "../../deploy/systemd/roundtable.service"
@@ -21,11 +22,7 @@ const unitFile = "../../deploy/systemd/roundtable.service"
 // tool finds one of systemd's programs; the test is skipped if it is not installed.
 func tool(t *testing.T, name string) string {
 	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		t.Skipf("skipped: %s is not installed (Debian: apt-get install systemd)", name)
-	}
-	return path
+	return tools.Find(t, name, "systemd")
 }
 
 // unit reads the unit: its lines by key, where the last one counts.
@@ -96,6 +93,7 @@ func TestInstanceUnit(t *testing.T) {
 // TestUnitIsHardened: 0 is closed, 10 is open; systemd itself calls up to 2.0 OK.
 func TestUnitIsHardened(t *testing.T) {
 	analyze := tool(t, "systemd-analyze")
+	tools.NeedOption(t, "--offline", analyze)
 	out, err := exec.Command(analyze, "security", "--offline=yes", "--no-pager", "--threshold=20", unitFile).CombinedOutput()
 	if err != nil {
 		t.Errorf("systemd-analyze security: %v\n%s", err, out)

@@ -21,6 +21,7 @@ import (
 
 	"roundtable/internal/excuse"
 	"roundtable/test/box"
+	"roundtable/test/tools"
 )
 
 // deployed is the folder of the tested files.
@@ -29,16 +30,7 @@ const deployed = "../../deploy"
 // tool finds a program of Debian's package prometheus. If it is missing, the test is skipped, except in CI.
 func tool(t *testing.T, name string) string {
 	t.Helper()
-	path, err := exec.LookPath(name)
-	switch {
-	case err == nil:
-		return path
-	case os.Getenv("CI") == "true":
-		t.Fatalf("%s is missing: apt-get install prometheus", name)
-	default:
-		t.Skipf("%s is missing: apt-get install prometheus", name)
-	}
-	return ""
+	return tools.Find(t, name, "prometheus")
 }
 
 type ruleFile struct {

@@ -18,6 +18,7 @@ import (
 
 	"roundtable/internal/alert"
 	"roundtable/test/box"
+	"roundtable/test/tools"
 )
 
 // promtool runs promtool, which must succeed.
@@ -57,6 +58,7 @@ func (b *sandbox) lintMetrics(t *testing.T) {
 
 // TestDeployedFiles checks the deployed files with promtool, together with the secrets that the configuration names.
 func TestDeployedFiles(t *testing.T) {
+	tools.NeedOption(t, "--lint-fatal", tool(t, "promtool"), "check", "rules")
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(filepath.Join(deployed, "prometheus"))); err != nil {
 		t.Fatal(err)

@@ -1,0 +1,36 @@
+// Package tools finds the programs that tests need.
+package tools
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// Find returns the path of a program of a Debian package. If it is missing, the test is skipped, except in CI.
+func Find(t *testing.T, name, debianPackage string) string {
+	t.Helper()
+	path, err := exec.LookPath(name)
+	if err != nil {
+		missing(t, name+" is missing: apt-get install "+debianPackage)
+	}
+	return path
+}
+
+// NeedOption treats a program as missing if its help does not list an option.
+func NeedOption(t *testing.T, option, program string, args ...string) {
+	t.Helper()
+	help, _ := exec.CommandContext(t.Context(), program, append(args, "--help")...).CombinedOutput() // some exit with 1
+	if !strings.Contains(string(help), strings.TrimLeft(option, "-")) {
+		missing(t, program+" is too old: it has no "+option)
+	}
+}
+
+func missing(t *testing.T, why string) {
+	t.Helper()
+	if os.Getenv("CI") == "true" {
+		t.Fatal(why)
+	}
+	t.Skip(why)
+}
