@@ -10,9 +10,13 @@ permissions:
 
 jobs:
   fast:
-    runs-on: ubuntu-22.04
+    runs-on: ubuntu-24.04
+    container:
+      image: debian:12
+      options: --privileged --init --shm-size=4g # tests make namespaces, and keep clusters in /dev/shm
     timeout-minutes: 60
     steps:
+      - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git make
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # for the version, and for the tests of upgrades

@@ -22,15 +22,38 @@ jobs:
           - stores
           - browser
           - releases
-          - ansible
-          - containers
-          - packaging
           - noise
           - exhaustive
           - mutants
           - race
           - seeds
-    runs-on: ubuntu-22.04
+    runs-on: ubuntu-24.04
+    container:
+      image: debian:12
+      options: --privileged --init --shm-size=4g # tests make namespaces, and keep clusters in /dev/shm
+    timeout-minutes: 90
+    steps:
+      - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git make
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # for the version, and for the tests of upgrades
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+          cache: false
+      - run: .ci/as-root .ci/full ${{ matrix.suite }}
+
+  docker: # these suites start containers themselves
+    strategy:
+      fail-fast: false
+      matrix:
+        suite:
+          - ansible
+          - containers
+          - packaging
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
@@ -45,7 +68,7 @@ jobs:
       - run: .ci/as-root .ci/full ${{ matrix.suite }}
 
   vulnerabilities:
-    runs-on: ubuntu-22.04
+    runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5

@@ -9,7 +9,7 @@ permissions:
 
 jobs:
   packages:
-    runs-on: ubuntu-22.04
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
