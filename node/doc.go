@@ -1,7 +1,8 @@
-// Package node runs one local nodeos: the lock on its data directory, its process, its log, its HTTP API, and its config.ini and logging.json.
+// Package node runs one local nodeos: the lock on its data directory, its process, its log, its HTTP API, and its
+// config.ini and logging.json.
 //
-// It does not depend on raft, leases or other members and imports only leaf packages such as roundtable/chain (not its own sub-packages
-// node/gate, node/k1 and node/versions). It never unpauses a node: every start is paused (`-x`), and only a controller calls Client.Resume.
+// It does not depend on raft, leases or other members and uses node/gate only to try a nodeos (CheckGate).
+// It never unpauses a node: every start is paused (`-x`), and only a controller calls Client.Resume.
 // It never deletes chain data; at most it moves a state directory aside. It never logs a private key.
 //
 // Files are grouped by prefix:

@@ -15,7 +15,7 @@ const MaxSize = 16 << 20
 
 // ErrTooLarge means that a text exceeds MaxSize.
 var ErrTooLarge = hint.New(fmt.Sprintf("it is larger than %d MiB, the limit of a text file", MaxSize>>20),
-	"is it the right file?")
+	"check that this is the right file")
 
 // ReadFile is os.ReadFile up to MaxSize.
 func ReadFile(name string) ([]byte, error) {
