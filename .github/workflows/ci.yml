@@ -13,7 +13,10 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       image: debian:12
-      options: --privileged --init --shm-size=4g # tests make namespaces, and keep clusters in /dev/shm
+      # Tests make namespaces and mounts, and keep clusters in /dev/shm.
+      options: >-
+        --init --shm-size=4g --cap-add SYS_ADMIN --cap-add NET_ADMIN
+        --security-opt seccomp=unconfined --security-opt apparmor=unconfined
     timeout-minutes: 60
     steps:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git make
