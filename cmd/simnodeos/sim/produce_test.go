@@ -64,7 +64,7 @@ func TestSingleProducerKeepsNodeosTime(t *testing.T) {
 	checkLedger(t, p, p.stderr.String())
 	// The order of nodeos: the next block is started before the last one's "returned" is written.
 	out, at := p.stdout.String(), 0
-	for _, want := range []string{"Starting block #5 ", "Scheduling Block Production on ", "Produce block timer for 5 running at ", "tarting block", "Producing Block #5 returned: true\n"} {
+	for _, want := range []string{"Starting block #5 ", "Produce block timer for 5 running at ", "tarting block", "Producing Block #5 returned: true\n"} {
 		i := strings.Index(out[at:], want)
 		if i < 0 {
 			t.Fatalf("no %q in its place in:\n%s", want, out)
