@@ -81,10 +81,10 @@ func (n *Node) endpoints() map[string]handler {
 	p := func(fn func()) func([]byte) response {
 		return onMain(func([]byte) response { fn(); return ok201(resultOK) })
 	}
-	set("/v1/producer/pause", noParams, p(func() { n.prod.pause() }))
-	set("/v1/producer/resume", noParams, p(func() { n.prod.resume() }))
+	set("/v1/producer/pause", noParams, p(func() { /* SEAM 6 */ }))
+	set("/v1/producer/resume", noParams, p(func() { /* SEAM 6 */ }))
 	set("/v1/producer/paused", noParams, onMain(func([]byte) response {
-		return ok201(strconv.FormatBool(n.prod.paused || n.chain.finalizers.pause(n.clock.now(), "") != ""))
+		return ok201(strconv.FormatBool(seam7))
 	}))
 	if !n.chain.leap {
 		set("/v1/producer/pause_at_block", requiredParams, onMain(n.pauseAtBlock))
@@ -142,7 +142,7 @@ func (n *Node) endpoints() map[string]handler {
 }
 
 func validJSON(s string) bool {
-	// fc reads bare words as strings, so do we.
+	// nodeos reads bare words as strings, so do we.
 	return json.Valid([]byte(s)) || !strings.ContainsAny(s, "{}[]\"")
 }
 

@@ -1,7 +1,7 @@
 // Package sim is the stand-in for nodeos behind cmd/simnodeos: a chain without WebAssembly that shows a manager the face of
 // nodeos v1.2.2. It owns everything the double does and is used by nothing in the product: only cmd/simnodeos, the tests and the
-// drills run it, as a process of its own. Read node.go first (the process and its main loop), then producer.go (when blocks are
-// started, signed and given up), forkdb.go, peer.go. Facts: docs/design/nodeos.md, and nodeos' source.
+// drills run it, as a process of its own. Read node.go first (the process and its main loop), then forkdb.go and
+// peer.go. Facts: docs/design/nodeos.md and docs/design/standin.md.
 package sim
 
 import (
@@ -35,7 +35,7 @@ func (h *Hash) UnmarshalText(b []byte) error {
 	return err
 }
 
-// less is fc's sha256_less: four 64-bit words in machine order. It breaks ties between equally good fork heads.
+// less compares four 64-bit words in machine order. It breaks ties between equally good fork heads.
 func (h Hash) less(o Hash) bool {
 	for i := 0; i < 32; i += 8 {
 		a, b := binary.LittleEndian.Uint64(h[i:]), binary.LittleEndian.Uint64(o[i:])

@@ -19,7 +19,7 @@ import (
 // position of its last block; the index has 8 bytes per block. What stands between is the double's own. Used by the main
 // thread, and by network threads for reading.
 //
-// Recorded is the plain log alone. Strides are as Spring's source has them (libraries/chain/block_log.cpp and its log_catalog): the log is
+// Recorded is the plain log alone. Strides (read in Spring's source, not recorded): the log is
 // renamed to <retained>/blocks-<first>-<last>.log once a block's number is a multiple of the stride, and an empty one takes its place.
 type blockLog struct {
 	dirs    folders

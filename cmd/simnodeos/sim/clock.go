@@ -44,5 +44,5 @@ func slotStart(slot uint32) time.Time { return time.UnixMilli(chain.Slot(slot).U
 // stall blocks the calling thread, as work or a slow disk would.
 func stall(d time.Duration) { <-time.After(d) }
 
-// nextSlot is the first slot after t, as block_timestamp(t).next() has it.
+// nextSlot is the first slot after t.
 func nextSlot(t time.Time) uint32 { return uint32(chain.SlotAt(t.UnixMilli())) + 1 }

@@ -118,14 +118,7 @@ func (c *controller) blockAt(num uint32) *Block {
 	return nil
 }
 
-// applyBlocks moves the head to the best block the fork database has, as controller::apply_blocks does, and returns how
-// many blocks were applied.
-func (c *controller) applyBlocks() int {
-	best, _ := c.forks.heads()
-	return c.applyUpTo(best)
-}
-
-// applyUpTo moves the head to a block of the fork database.
+// applyUpTo moves the head to a block of the fork database, and returns how many blocks it applied.
 func (c *controller) applyUpTo(best *node) int {
 	if c.limit != 0 && best.num > c.limit {
 		if c.head.num >= c.limit {
@@ -255,19 +248,6 @@ func (c *controller) store(b *Block) error {
 	c.diskMu.Lock()
 	defer c.diskMu.Unlock()
 	return c.disk.append(b)
-}
-
-// headDescendsFromPendingLib reports whether the applied head stands on what the best branch calls irreversible. A
-// producing node does not apply received blocks before that fails (producer_plugin.cpp, process_pending_blocks): so it stays
-// on its own branch for up to two blocks.
-func (c *controller) headDescendsFromPendingLib() bool {
-	best, root := c.forks.heads()
-	if best.lib <= root.num {
-		return true
-	}
-	want := c.forks.ancestor(best, best.lib)
-	have := c.forks.ancestor(c.head, best.lib)
-	return want != nil && have != nil && want.id == have.id
 }
 
 // close writes what a clean shutdown leaves: chain_head.dat and fork_db.dat.

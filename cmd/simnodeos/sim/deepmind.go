@@ -26,7 +26,7 @@ type deepMind struct {
 	tear   atomic.Bool // the process is to die in the middle of the next block
 }
 
-// initDeepMind is chain_plugin's part for the option deep-mind.
+// initDeepMind handles the option deep-mind.
 func (n *Node) initDeepMind() error {
 	if !n.opts.flag("deep-mind") {
 		return nil

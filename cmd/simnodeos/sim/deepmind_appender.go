@@ -12,7 +12,7 @@ import (
 // logDeepMind is the logger of deep-mind lines. Without it, an existing logging.json silences them.
 const logDeepMind = "deep-mind"
 
-// dmlogAppender is fc's appender of that name. Each load of logging.json opens its files anew, which is how they are
+// dmlogAppender is the appender of that name in logging.json. Each load of logging.json opens its files anew, which is how they are
 // rotated. Main thread only.
 type dmlogAppender struct {
 	fds []int

@@ -71,7 +71,7 @@ func (n *Node) features() error {
 }
 
 // activatedFeatures lists those of --sim-feature-file: none without it, as recorded. Bounds and order that a request asks for are
-// ignored. The keys and their order are those of protocol_feature::to_variant; no chain with an active one was recorded.
+// ignored. The keys and their order were read in Spring's source; no chain with an active one was recorded.
 func (n *Node) activatedFeatures([]byte) response {
 	var parts []string
 	for line := range strings.Lines(readSim(n.opts.get("sim-feature-file"))) {

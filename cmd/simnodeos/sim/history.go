@@ -25,7 +25,7 @@ const (
 	offsetSize   = 8
 )
 
-// history is what state_history_plugin writes. It has no strides, is never pruned, and serves no client. A nil one
+// history is the logs of the state history. It has no strides, is never pruned, and serves no client. A nil one
 // does nothing.
 type history struct {
 	log          *logger

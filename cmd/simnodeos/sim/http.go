@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// httpServer is http_plugin: any method for any path, headers in nodeos' order, keep-alive. Each connection has its own
+// httpServer serves the API: any method for any path, headers in nodeos' order, keep-alive. Each connection has its own
 // goroutine, as nodeos has http threads; only get_info, net and the like are answered on it, the rest by the main thread.
 type httpServer struct {
 	node     *Node

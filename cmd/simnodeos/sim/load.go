@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// loadChain is chain_plugin's plugin_initialize: which of state, block log, snapshot and genesis make the chain, and what
+// loadChain decides which of state, block log, snapshot and genesis make the chain, and what
 // is wrong with them. The order of checks and the messages are nodeos', as recorded.
 func (n *Node) loadChain() error {
 	o, f := n.opts, n.dirs
@@ -186,7 +186,7 @@ func (n *Node) loadSnapshot(path string) error {
 }
 
 // fits refuses a snapshot of another chain than the block log's, and one that the log does not reach (from Spring's source, not
-// recorded: chain_plugin.cpp and controller.cpp, read_from_snapshot).
+// recorded).
 func (n *Node) fits(snap *snapshotFile, d *blockLog) error {
 	if string(d.genesis) != string(snap.Genesis) {
 		return configError(fmt.Sprintf("snapshot chain ID (%s) does not match the chain ID (of another genesis) in the block log", snap.Chain), "", chainSite(832))
@@ -244,7 +244,7 @@ func (n *Node) repairLog() error {
 	return errors.Join(old.close(), fresh.close())
 }
 
-// startChain is controller::startup: it ends with a head, a fork database and the block log in place.
+// startChain ends with a head, a fork database and the block log in place.
 func (n *Node) startChain() error {
 	c := n.chain
 	rule := finality{c.sched.names, c.savanna, c.finalizers != nil, uint32(n.opts.num("sim-lib-lag"))}
@@ -388,7 +388,7 @@ func (n *Node) resumeChain(rule finality) error {
 	if forksErr != nil || forks.Root.Block == nil {
 		return failed("No existing fork database despite existing chain state. Replay required.")
 	}
-	// From here on nothing is recorded: a head that is not the state's, and a log that does not fit (Spring's source, controller.cpp).
+	// From here on nothing is recorded: a head that is not the state's, and a log that does not fit (Spring's source).
 	if head.Head != c.state.head.Head {
 		return failed(fmt.Sprintf("fork database head (%d) is inconsistent with state (%s)", head.Num, c.state.head.Head.Short()))
 	}

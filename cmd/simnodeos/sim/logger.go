@@ -20,7 +20,7 @@ const (
 	logHTTP     = "http_plugin"
 )
 
-// level orders as fc's: a logger writes what is at or above its own.
+// level is a severity: a logger writes what is at or above its own.
 type level int
 
 const (
@@ -48,7 +48,7 @@ type site struct {
 	fn   string
 }
 
-// mainThread is the name of the main thread: the file name of the executable, links resolved (logger_config.cpp).
+// mainThread is the name of the main thread: the file name of the executable, links resolved (fact 54).
 var mainThread = func() string {
 	exe, err := os.Readlink("/proc/self/exe")
 	if err != nil {
@@ -63,8 +63,8 @@ type sink struct {
 	files []string // of its dmlog appenders
 }
 
-// logger is fc's console logging: one record is the text in one write(2) and the newline in a second one (console_appender.cpp:
-// print flushes, then "\n" is printed and flushed). Writes block, as nodeos' do: a reader that stops
+// logger writes nodeos' log: one record is the text in one write(2) and the newline in a second one.
+// Writes block, as nodeos' do: a reader that stops
 // reading blocks the logging thread. A closed reader is ignored until the end of the process (fact 13).
 type logger struct {
 	clock   clock
@@ -257,7 +257,7 @@ func cut(s string, n int) string {
 	return s
 }
 
-// chainError is an exception of nodeos with its log entries, printed as fc's to_detail_string prints it.
+// chainError is an exception of nodeos with its log entries, printed as its log shows it.
 type chainError struct {
 	code    int64
 	name    string

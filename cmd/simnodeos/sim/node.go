@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -27,7 +26,6 @@ type Node struct {
 	dirs      folders
 	producers []string
 	chain     *controller
-	prod      *producer
 	net       *network
 	http      *httpServer
 	snaps     *snapshots
@@ -224,7 +222,7 @@ func (n *Node) fail(err error) {
 	n.quit()
 }
 
-// startPlugins is every plugin's startup; HTTP comes up last, as a task of the main loop.
+// startPlugins starts the services; HTTP comes up last, as a task of the main loop.
 func (n *Node) startPlugins() error {
 	n.logInfo(site{"chain_plugin.cpp", 1160, "plugin_startup"}, "starting chain in read/write mode")
 	if n.freshState && n.snapshot == nil {
@@ -246,7 +244,7 @@ func (n *Node) startPlugins() error {
 		return configError("node cannot have any producer-name configured because no block production is possible "+
 			"with no [api|p2p]-accepted-transactions", "", prodSite(1592, "plugin_startup"))
 	}
-	n.prod.startup()
+	// SEAM 2: the line LAUNCH.
 	n.apiLines("producer_ro", "producer_rw", "snapshot")
 	if err := n.startNetwork(); err != nil {
 		return err
@@ -263,7 +261,7 @@ func (n *Node) startPlugins() error {
 			return
 		}
 		n.exitAfter(n.opts.duration("sim-exit-after"))
-		n.prod.loop()
+		// SEAM 3: production starts.
 	})
 	return nil
 }
@@ -305,14 +303,16 @@ func (n *Node) startNetwork() error {
 	}
 	nw.ctx, nw.cancel = context.WithCancel(context.Background())
 	n.net, nw.relayed = nw, n.relayed
-	var waiting atomic.Bool // on_incoming_block is posted once, however many blocks came
+	var waiting atomic.Bool // the main thread is told once, however many blocks came
 	nw.incoming = func() {
 		if waiting.CompareAndSwap(false, true) {
-			n.post(func() { waiting.Store(false); n.prod.onIncoming() })
+			n.post(func() {
+				waiting.Store(false)
+				// SEAM 5: blocks have arrived.
+			})
 		}
 	}
 	n.chain.voted = func(votes []vote) { nw.vote(nil, votes...) }
-	n.prod.broadcast = func(nd *node) { n.produced.Add(1); nw.broadcast(nd, nil) }
 	_, _ = rand.Read(nw.nodeID[:])
 	n.log.log(logNet, levelInfo, netSite(4518, "plugin_startup"), "my node_id is %s", nw.nodeID)
 	n.log.log(logNet, levelInfo, netSite(4605, "plugin_startup"), "setting block_sync_rate_limit to 0.00000000000000000 megabytes per second")
@@ -347,28 +347,15 @@ func (n *Node) cannotListen(endpoint string, err error) {
 	n.log.log(logDefault, levelError, site{"listener.hpp", 255, "create_listener"}, "none of the addresses resolved from %s can be listened to", endpoint)
 }
 
-// loop is nodeos' main loop: the production timer first, then whatever was posted, until quit.
+// loop runs whatever was posted, until quit.
 func (n *Node) loop() {
-	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
 	for !n.quitted {
-		p := n.prod
-		wait := time.Hour
-		if p.timerFn != nil {
-			if wait = time.Until(n.clock.real(p.timerAt)); wait <= 0 && !n.interrupted() {
-				fn := p.timerFn
-				p.timerFn = nil
-				fn()
-				continue
-			}
-		}
-		timer.Reset(wait)
+		// SEAM 4: production needs the main thread at certain times.
 		select {
 		case <-n.term:
 			n.quit()
 		case f := <-n.tasks:
 			f()
-		case <-timer.C:
 		}
 	}
 }

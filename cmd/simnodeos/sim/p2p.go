@@ -13,7 +13,7 @@ import (
 	boost "roundtable/node/options"
 )
 
-// network is net_plugin: listening, connecting, and who is connected. Its goroutines put blocks into the fork database
+// network is the p2p side: listening, connecting, and who is connected. Its goroutines put blocks into the fork database
 // themselves and tell the main thread afterwards, as nodeos' net threads do. Safe for concurrent use.
 type network struct {
 	clock     clock
@@ -31,7 +31,7 @@ type network struct {
 	cuts      *cuts
 	relayed   func(*peer, signedTransaction)
 	mute      atomic.Bool // see watchdogs.go
-	incoming  func()      // posts on_incoming_block to the main thread
+	incoming  func()      // tells the main thread that blocks have arrived
 	listeners []net.Listener
 	ctx       context.Context // done when the network closes
 	cancel    context.CancelFunc

@@ -71,7 +71,7 @@ func parseProvider(spec string, timeout time.Duration) (k1.PublicKey, provider, 
 	return pub, nil, configError(fmt.Sprintf("Unsupported key provider type %q", kind), "", at(57))
 }
 
-// keosdProvider asks a wallet for each signature: fc's http_client (post_sync), as recorded (facts 40 to 45).
+// keosdProvider asks a wallet for each signature, as recorded (facts 40 to 45).
 // It is used by the main thread only and blocks it.
 type keosdProvider struct {
 	pub     k1.PublicKey
@@ -118,9 +118,8 @@ func (p *keosdProvider) sign(digest Hash) (string, error) {
 	return p.read(status, body)
 }
 
-// findSocket is get_unix_url: it strips file names off the path until a socket is left. std::filesystem::path::
-// remove_filename leaves the final slash, so where the path itself is no socket (a URL path stands behind it, or the signer is not
-// there yet) the loop never ends: 100 % CPU for ever, SIGTERM ignored (fact 47). Found once, the socket is remembered.
+// findSocket hangs where the path is no socket, because a URL path stands behind it or the signer is not there yet:
+// 100 % CPU for ever, SIGTERM ignored (fact 47). Found once, the socket is remembered.
 func (p *keosdProvider) findSocket() {
 	for p.socket == "" {
 		if st, err := os.Stat(p.after); err == nil && st.Mode()&os.ModeSocket != 0 {
@@ -279,7 +278,7 @@ func (p *keosdProvider) read(status int, body string) (string, error) {
 	return text, nil
 }
 
-// looseString is fc's forgiving JSON as a string; kind names what cannot be cast.
+// looseString reads an answer as a string, as forgivingly as nodeos; kind names what cannot be cast.
 func looseString(body string) (text, kind string) {
 	body = strings.TrimSpace(body)
 	switch {

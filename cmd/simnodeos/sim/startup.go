@@ -1,10 +1,10 @@
 package sim
 
 import (
-	"cmp"
 	_ "embed"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -16,6 +16,8 @@ const devKey = "EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV=KEY:5KQwrP
 
 func mainSite(line int, fn string) site { return site{"main.cpp", line, cut(fn, 20)} }
 
+func prodSite(line int, fn string) site { return site{"producer_plugin.cpp", line, cut(fn, 20)} }
+
 func chainSite(line int) site { return site{"chain_plugin.cpp", line, "plugin_initialize"} }
 
 func (n *Node) logInfo(at site, format string, args ...any) {
@@ -26,7 +28,7 @@ func (n *Node) logInfo(at site, format string, args ...any) {
 var knownPlugins = strings.Fields("chain_plugin chain_api_plugin producer_plugin producer_api_plugin net_plugin net_api_plugin http_plugin " +
 	"db_size_api_plugin prometheus_plugin resource_monitor_plugin signature_provider_plugin state_history_plugin trace_api_plugin test_control_plugin test_control_api_plugin")
 
-// initialize is what nodeos does before its main loop: every plugin's initialize, in order, with its log lines.
+// initialize checks the options and opens the data, with the log lines of a recorded start.
 func (n *Node) initialize() error {
 	if len(n.opts.redundant) > 0 {
 		n.log.raw("APPBASE: Warning: The following configuration items in the config.ini file are redundantly set to\n" +
@@ -77,7 +79,7 @@ func (n *Node) initialize() error {
 	return nil
 }
 
-// checkHTTP is http_plugin's rule for addresses by category.
+// checkHTTP is nodeos' rule for addresses by category.
 func (n *Node) checkHTTP() error {
 	o := n.opts
 	if !o.set("http-category-address") || o.get("http-server-address") == "http-category-address" && !o.set("unix-socket-path") {
@@ -103,7 +105,7 @@ func (n *Node) calibrate() {
 	n.logInfo(site{"platform_timer_accurac", 63, "compute_and_print_timer_accuracy"[:20]}, "Checktime timer accuracy: min:10us max:2953us mean:31us stddev:59us")
 }
 
-// pluginFailed logs an exception the way chain_plugin and producer_plugin do and adds the rethrow entry.
+// pluginFailed logs an exception as a failed start of nodeos does, and adds the rethrow entry.
 func (n *Node) pluginFailed(plugin string, err error, at site) error {
 	var e *chainError
 	if !errors.As(err, &e) {
@@ -140,7 +142,7 @@ func (n *Node) resourceMonitorLines() {
 	line(103, "Warning interval set to %s", n.opts.get("resource-monitor-warning-interval"))
 }
 
-// initProducer is producer_plugin's plugin_initialize: names, keys, the sim options.
+// initProducer reads the keys and the options of production.
 func (n *Node) initProducer() error {
 	o := n.opts
 	specs := o.all("signature-provider")
@@ -159,20 +161,19 @@ func (n *Node) initProducer() error {
 	if lerr != nil {
 		return lerr
 	}
-	p := &producer{
-		clock: n.clock, log: n.log, chain: n.chain, names: n.producers, signers: provs, ledger: led, agent: o.get("agent-name"),
-		offset: time.Duration(o.num("produce-block-offset-ms")) * time.Millisecond, maxLibAge: time.Duration(o.num("max-irreversible-block-age")) * time.Second,
-		failing: o.profile().Failing,
-		trxRate: o.float("sim-trx-rate"), full: o.flag("sim-full-blocks"), fill: int(max(min(o.num("sim-block-bytes"), maxFill), 0)), terminate: uint32(o.num("terminate-at-block")),
-		watermarks: map[string]watermark{}, enabled: o.flag("enable-stale-production"), paused: o.flag("pause-on-startup"),
-		quit: n.quit, startLine: o.get("sim-start-line"),
-	}
-	if n.chain.leap {
-		p.startLine = cmp.Or(p.startLine, "leap5")
-	}
-	n.prod = p
-	n.chain.accepted = p.note
+	// SEAM 1: set production up, with provs and led.
 	return nil
+}
+
+// cleanNames trims the names, and drops empty and repeated ones.
+func cleanNames(names []string) []string {
+	var out []string
+	for _, n := range names {
+		if n = strings.TrimSpace(n); n != "" && !slices.Contains(out, n) {
+			out = append(out, n)
+		}
+	}
+	return out
 }
 
 func contains(list []string, s string) bool {

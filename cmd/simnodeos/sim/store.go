@@ -70,7 +70,7 @@ type savedHead struct {
 }
 
 // snapshotFile is the first line in the last section of a chain snapshot; the state's data follows. The header and the section that names the chain are as
-// nodeos writes them (from Spring's source: snapshot.cpp, chain_snapshot.hpp). Those of an earlier version of this program are that last section alone.
+// nodeos writes them (from Spring's source). Those of an earlier version of this program are that last section alone.
 type snapshotFile struct {
 	Magic   string          `json:"magic"`
 	Genesis json.RawMessage `json:"genesis"`

@@ -18,7 +18,7 @@ type tableRow struct {
 	Row   json.RawMessage `json:"row"` // null: the table is there, and has no row for this line
 }
 
-// getTableRows answers from --sim-table, read at each request. Keys of results and errors are those of nodeos' chain_plugin.cpp; no
+// getTableRows answers from --sim-table, read at each request. Keys of results and errors were read in Spring's source; no
 // chain with a contract was recorded. Only the primary index is there, and binary rows are the JSON's bytes.
 func (n *Node) getTableRows(body []byte) response {
 	q := struct {

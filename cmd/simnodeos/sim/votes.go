@@ -47,24 +47,6 @@ type finalizers struct {
 	votes   map[Hash]map[string]bool // of the newest blocks, by key
 	order   []Hash
 	tracked map[string]certificate // by key: the newest certificate that its vote is in
-
-	// nodeos' pause for missing votes: see production_pause_vote_tracker.hpp, whose rules these are.
-	ours, others awaited
-}
-
-// awaited is when a finalizer's last vote came, and the first block after it.
-type awaited struct{ vote, block time.Time }
-
-func (a *awaited) blockCame(at time.Time) {
-	const tolerance = time.Second // a vote may be faster than its block
-	if !at.Add(-tolerance).After(a.vote) || a.block.After(a.vote) && !a.block.After(at) {
-		return
-	}
-	a.block = at
-}
-
-func (a *awaited) missing(now time.Time, timeout time.Duration) bool {
-	return a.block.After(a.vote) && a.block.Before(now.Add(-timeout))
 }
 
 func (n *Node) newFinalizers() *finalizers {
@@ -115,11 +97,7 @@ func (f *finalizers) take(v vote) bool {
 		}
 	}
 	f.votes[v.ID][v.Key] = true
-	if slices.Contains(f.names, name) {
-		f.ours.vote = f.clock.now()
-	} else {
-		f.others.vote = f.clock.now()
-	}
+	// SEAM 9: a vote of the finalizer called name has come.
 	return true
 }
 
@@ -133,12 +111,7 @@ func (f *finalizers) applied(n *node) (mine []vote) {
 		f.promote(c.Num)
 	}
 	policy, now := f.active(), f.clock.now()
-	at := slotStart(n.block.Slot)
-	if now.Before(at) {
-		at = now
-	}
-	f.ours.blockCame(at)
-	f.others.blockCame(at)
+	// SEAM 9: n has become the head.
 	if c := n.block.Certificate; c != nil {
 		for _, key := range c.Keys {
 			f.tracked[key] = *c
@@ -181,44 +154,6 @@ func (f *finalizers) certify(parent *node) *certificate {
 		}
 	}
 	return nil
-}
-
-// pause is whose votes nodeos misses, in the words of its log after `Not producing block because `; "" where it does not pause itself.
-func (f *finalizers) pause(now time.Time, block string) string {
-	if f == nil || f.timeout == 0 {
-		return ""
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	ours, others := false, false
-	for _, k := range f.active() {
-		if slices.Contains(f.names, k.name) {
-			ours = f.ours.missing(now, f.timeout)
-		} else {
-			others = f.others.missing(now, f.timeout)
-		}
-	}
-	own := fmt.Sprintf("last producer vote %s, conflict block %s", formatTime(f.ours.vote), formatTime(f.ours.block))
-	rest := fmt.Sprintf("other votes %s, conflict block %s", formatTime(f.others.vote), formatTime(f.others.block))
-	switch {
-	case ours && others:
-		return fmt.Sprintf("no recent votes, block %s, %s, %s", block, own, rest)
-	case ours:
-		return fmt.Sprintf("no recent votes received from configured producer, block %s, %s", block, own)
-	case others:
-		return fmt.Sprintf("no recent votes received from others, block %s, %s", block, rest)
-	}
-	return ""
-}
-
-// resume makes it wait for votes anew.
-func (f *finalizers) resume() {
-	if f == nil {
-		return
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.ours.block, f.others.block = time.Time{}, time.Time{}
 }
 
 // finalizerInfo answers get_finalizer_info.

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mapMode is database-map-mode. All but mapped keep what changes in memory, and write the state at the end (chainbase, pinnable_mapped_file.cpp).
+// mapMode is database-map-mode. All but mapped keep what changes in memory, and write the state at the end.
 func (n *Node) mapMode() string { return n.opts.get("database-map-mode") }
 
 // preload is what the modes that read the whole state print at a start.
