@@ -25,43 +25,7 @@ type Signature struct{ data [65]byte }
 // (elliptic_secp256k1.cpp), nonces follow RFC 6979 beginning with the *second* one, and the next one is used until the signature is
 // canonical, as the chain requires.
 func (k *PrivateKey) Sign(digest [32]byte) Signature {
-	secret := k.key.Key.Bytes()
-	defer clear(secret[:])
-	for attempt := uint32(1); ; attempt++ {
-		nonce := secp256k1.NonceRFC6979(secret[:], digest[:], nil, nil, attempt)
-		sig, ok := signWith(&k.key.Key, nonce, digest)
-		nonce.Zero()
-		if ok && sig.Canonical() {
-			return sig
-		}
-	}
-}
-
-// signWith is textbook ECDSA with low S; false for an unusable nonce (R or S is zero).
-func signWith(key, nonce *secp256k1.ModNScalar, digest [32]byte) (sig Signature, ok bool) {
-	var point secp256k1.JacobianPoint
-	secp256k1.ScalarBaseMultNonConst(nonce, &point)
-	point.ToAffine()
-	var r, e secp256k1.ModNScalar
-	overflow := r.SetBytes(point.X.Bytes())
-	if r.IsZero() {
-		return sig, false
-	}
-	recovery := byte(overflow<<1) | byte(point.Y.IsOddBit())
-	e.SetBytes(&digest)
-	s := new(secp256k1.ModNScalar).Mul2(key, &r).Add(&e)
-	s.Mul(new(secp256k1.ModNScalar).InverseValNonConst(nonce))
-	if s.IsZero() {
-		return sig, false
-	}
-	if s.IsOverHalfOrder() {
-		s.Negate()
-		recovery ^= 1 // -S belongs to the mirrored point
-	}
-	sig.data[0] = compactOffset + recovery
-	r.PutBytesUnchecked(sig.data[1:33])
-	s.PutBytesUnchecked(sig.data[33:65])
-	return sig, true
+	panic("to be written")
 }
 
 // Canonical reports whether the chain accepts the signature's form: R and S have no sign bit and no unnecessary leading zero byte (fc

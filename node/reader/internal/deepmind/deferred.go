@@ -95,7 +95,6 @@ func (b *openBlock) readDeferred(w *words) {
 	op := antelope.DTrxOp_Operation(w.enum("operation", deferredOperations))
 	action := w.uint32("action index")
 	if op == antelope.DTrxOp_OPERATION_FAILED {
-		b.pending.revert() // the line itself appears in no trace
 		return
 	}
 	o := &b.pending.deferred

@@ -32,16 +32,9 @@ type operations struct {
 }
 
 func (o *operations) reset() {
-	o.revert()
 	o.limits.Reset()
-	o.ram.reset()
-}
-
-// revert drops what nodeos undoes when a deferred transaction fails. It still bills the resources, and still removes
-// the transaction from its queue.
-func (o *operations) revert() {
 	o.plain.Reset()
-	o.ram.revert()
+	o.ram.reset()
 	o.rows.reset()
 	o.deferred.reset()
 	o.creations = o.creations[:0]

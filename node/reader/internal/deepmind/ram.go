@@ -68,26 +68,6 @@ func (o *ramOps) reset() {
 	o.removals = o.removals[:0]
 }
 
-// revert keeps only the removal of the transaction that is running.
-func (o *ramOps) revert() {
-	if len(o.removals) == 0 {
-		o.Reset()
-		return
-	}
-	o.Buf = append(o.Buf[:0], o.removals[0].of(o.Buf)...)
-	o.removals = append(o.removals[:0], span{0, len(o.Buf)})
-}
-
-// moveRemovals moves the removals of deferred transactions to another trace.
-func (o *ramOps) moveRemovals(out *protobuf.Writer) {
-	kept, from := o.Buf[:0], 0
-	for _, removal := range o.removals {
-		out.Buf = append(out.Buf, removal.of(o.Buf)...)
-		kept, from = append(kept, o.Buf[from:removal.from]...), removal.to
-	}
-	o.Buf, o.removals = append(kept, o.Buf[from:]...), o.removals[:0]
-}
-
 // readRAMCorrection reads: action id key payer delta.
 func readRAMCorrection(out *protobuf.Writer, w *words) {
 	w.actionIndex() // the message has no field for it

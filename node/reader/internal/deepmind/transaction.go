@@ -19,12 +19,6 @@ func (d *Decoder) applyTransaction(w *words) {
 	if w.check("trace", r.Finish()); !w.end() {
 		return
 	}
-	if t.onerror {
-		d.addFailedDeferred()
-		if !t.hasReceipt || t.receipt.Status == antelope.TransactionStatus_TRANSACTIONSTATUS_HARDFAIL {
-			b.pending.revert()
-		}
-	}
 	ops, out := &b.pending, &b.traces
 	if t.committed() && len(ops.creations) > 0 && len(ops.creations) != len(t.actions) {
 		w.failf("%w", errCreations)
@@ -42,20 +36,6 @@ func (d *Decoder) applyTransaction(w *words) {
 		d.abis.undoTo(mark)
 	}
 	ops.reset()
-}
-
-// addFailedDeferred adds the deferred transaction whose failure led to an onerror handler, as a trace of its own. Its
-// only operation is its removal from the queue.
-func (d *Decoder) addFailedDeferred() {
-	b, t := &d.open, &d.open.failed
-	if !t.hasReceipt {
-		t.hasReceipt, t.receipt.Status = true, antelope.TransactionStatus_TRANSACTIONSTATUS_SOFTFAIL
-	}
-	mark := d.abis.startTransaction()
-	d.writeTrace(t, &transactionOps{})
-	d.abis.undoTo(mark)
-	b.pending.ram.moveRemovals(&b.traces)
-	b.traceEnds = append(b.traceEnds, traceEnd{offset: len(b.traces.Buf)})
 }
 
 // writeTrace writes the fields of a trace. It applies each change of an ABI when it reaches the action that made it, so
