@@ -21,15 +21,74 @@ const compactOffset = 27 + 4
 // Signature is a compact signature: recovery id + 31, R, S. It is comparable; the zero value is not a signature.
 type Signature struct{ data [65]byte }
 
-// Sign signs a digest deterministically: the same key and digest always give the same signature, byte-equal to keosd's. As in fc
-// (elliptic_secp256k1.cpp), nonces follow RFC 6979 beginning with the *second* one, and the next one is used until the signature is
-// canonical, as the chain requires.
+// Sign signs a digest deterministically: the same key and digest always give the same signature, byte-equal to keosd's.
+// Nonces follow RFC 6979 beginning with the *second* one, and the next one is used until the signature is canonical, as
+// the chain requires.
 func (k *PrivateKey) Sign(digest [32]byte) Signature {
-	panic("to be written")
+	var secret [32]byte
+	defer clear(secret[:])
+	k.key.Key.PutBytes(&secret)
+	var z secp256k1.ModNScalar
+	z.SetBytes(&digest)
+
+	for skipped := uint32(1); ; skipped++ {
+		nonce := secp256k1.NonceRFC6979(secret[:], digest[:], nil, nil, skipped)
+		r, id := commitTo(nonce)
+		s := k.solve(nonce, &r, &z)
+		nonce.Zero()
+		// Canonical also rejects an R or S of zero, which ECDSA forbids.
+		if sig := compact(r, s, id); sig.Canonical() {
+			return sig
+		}
+	}
 }
 
-// Canonical reports whether the chain accepts the signature's form: R and S have no sign bit and no unnecessary leading zero byte (fc
-// public_key::is_canonical).
+// recoveryID says what R alone does not about the point nonce * G.
+type recoveryID byte
+
+const (
+	oddY     recoveryID = 1 << iota
+	reducedX            // x is R plus the order of the group
+)
+
+// commitTo returns R, the x of nonce * G modulo the order of the group, and the id that leads back to that point.
+func commitTo(nonce *secp256k1.ModNScalar) (r secp256k1.ModNScalar, id recoveryID) {
+	var point secp256k1.JacobianPoint
+	secp256k1.ScalarBaseMultNonConst(nonce, &point)
+	point.ToAffine()
+	if point.Y.IsOdd() {
+		id |= oddY
+	}
+	if r.SetBytes(point.X.Bytes()) != 0 {
+		id |= reducedX
+	}
+	return r, id
+}
+
+// solve returns the S for which S * nonce = z + R * key, where z is the digest.
+func (k *PrivateKey) solve(nonce, r, z *secp256k1.ModNScalar) (s secp256k1.ModNScalar) {
+	var inverse secp256k1.ModNScalar
+	defer inverse.Zero()
+	inverse.InverseValNonConst(nonce)
+	s.Mul2(r, &k.key.Key).Add(z).Mul(&inverse)
+	return s
+}
+
+// compact encodes a signature with the lower of S and -S. The latter belongs to the negated nonce, whose point has the
+// same x and a y of the other parity.
+func compact(r, s secp256k1.ModNScalar, id recoveryID) (sig Signature) {
+	if s.IsOverHalfOrder() {
+		s.Negate()
+		id ^= oddY
+	}
+	sig.data[0] = compactOffset + byte(id)
+	r.PutBytesUnchecked(sig.data[1:33])
+	s.PutBytesUnchecked(sig.data[33:65])
+	return sig
+}
+
+// Canonical reports whether the chain accepts the signature's form: R and S have no sign bit and no unnecessary leading
+// zero byte (fc public_key::is_canonical).
 func (s Signature) Canonical() bool {
 	fits := func(b []byte) bool { return b[0]&0x80 == 0 && (b[0] != 0 || b[1]&0x80 != 0) }
 	return fits(s.data[1:33]) && fits(s.data[33:65])
