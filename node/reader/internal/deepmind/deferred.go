@@ -56,7 +56,10 @@ func (o *transactionOps) add(w *words, kind *transactionKind, action uint32, fro
 	w.check("transaction", kind.write(scratch, kind.transaction, op.transaction.of(o.Buf), nil))
 }
 
-// write writes the operations up to those of an action, except the ones that it has written before.
+// skip keeps the operations read so far from being written.
+func (o *transactionOps) skip() { o.written = len(o.list) }
+
+// write writes the operations up to those of an action, except the ones that were written or skipped before.
 func (o *transactionOps) write(out *protobuf.Writer, action uint32, json unpack.ActionJSON) {
 	for ; o.written < len(o.list) && o.list[o.written].action <= action; o.written++ {
 		op := &o.list[o.written]
@@ -95,6 +98,7 @@ func (b *openBlock) readDeferred(w *words) {
 	op := antelope.DTrxOp_Operation(w.enum("operation", deferredOperations))
 	action := w.uint32("action index")
 	if op == antelope.DTrxOp_OPERATION_FAILED {
+		b.pending.markFailure()
 		return
 	}
 	o := &b.pending.deferred

@@ -29,6 +29,23 @@ type operations struct {
 	rows      rowOps
 	deferred  transactionOps
 	creations []creation
+	undone    marks
+}
+
+// marks are positions in the buffers and lists of operations.
+type marks struct{ plain, rows, creations int }
+
+// markFailure notes that nodeos has undone the operations so far. Only the resource limits and the first removal of a
+// deferred transaction will be written.
+func (o *operations) markFailure() {
+	o.ram.markFailure()
+	o.skipChanges()
+}
+
+// skipChanges keeps the operations read so far from being written, except those of RAM and resource limits.
+func (o *operations) skipChanges() {
+	o.undone = marks{plain: len(o.plain.Buf), rows: len(o.rows.list), creations: len(o.creations)}
+	o.deferred.skip()
 }
 
 func (o *operations) reset() {
@@ -38,6 +55,7 @@ func (o *operations) reset() {
 	o.rows.reset()
 	o.deferred.reset()
 	o.creations = o.creations[:0]
+	o.undone = marks{}
 }
 
 // readOperation reports whether kind is that of an operation.

@@ -41,7 +41,8 @@ func (w *words) enum(what string, values enum) int64 {
 // ramOps are the RAM operations of one transaction.
 type ramOps struct {
 	protobuf.Writer
-	removals []span // the operations that take a deferred transaction off the queue
+	removals []span // the operations that take a deferred transaction off the queue, without those that a failure drops
+	undone   int    // in the buffer before this position, only what removals lists is written
 }
 
 // read reads: action key namespace change tag payer usage delta.
@@ -65,7 +66,37 @@ func (o *ramOps) read(w *words) {
 
 func (o *ramOps) reset() {
 	o.Reset()
-	o.removals = o.removals[:0]
+	o.removals, o.undone = o.removals[:0], 0
+}
+
+// markFailure drops the operations so far, except the first removal.
+func (o *ramOps) markFailure() {
+	o.removals, o.undone = o.removals[:min(1, len(o.removals))], len(o.Buf)
+}
+
+// ramSelection is a set of kinds of RAM operations.
+type ramSelection uint8
+
+const (
+	ramRemovals ramSelection = 1 << iota
+	ramOthers
+)
+
+// write writes the selected operations in the order of their lines.
+func (o *ramOps) write(out *protobuf.Writer, selected ramSelection) {
+	next := o.undone
+	for _, removal := range o.removals {
+		if selected&ramOthers != 0 && next < removal.from {
+			out.Buf = append(out.Buf, o.Buf[next:removal.from]...)
+		}
+		if selected&ramRemovals != 0 {
+			out.Buf = append(out.Buf, removal.of(o.Buf)...)
+		}
+		next = max(next, removal.to)
+	}
+	if selected&ramOthers != 0 {
+		out.Buf = append(out.Buf, o.Buf[next:]...)
+	}
 }
 
 // readRAMCorrection reads: action id key payer delta.

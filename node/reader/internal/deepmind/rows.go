@@ -74,9 +74,9 @@ func (o *rowOps) writeData(w *words, f protobuf.Field, text []byte) span {
 	return span{from, len(o.Buf)}
 }
 
-// write writes the operations as fields of a trace, with the JSON that the present ABIs give.
-func (o *rowOps) write(out *protobuf.Writer, abis *abis) {
-	for i := range o.list {
+// write writes the operations from an index on as fields of a trace, with the JSON that the present ABIs give.
+func (o *rowOps) write(out *protobuf.Writer, first int, abis *abis) {
+	for i := first; i < len(o.list); i++ {
 		row := &o.list[i]
 		start := out.Begin(field.TransactionTrace_DbOps)
 		out.Buf = append(out.Buf, row.fields.of(o.Buf)...)

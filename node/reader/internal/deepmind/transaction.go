@@ -20,22 +20,46 @@ func (d *Decoder) applyTransaction(w *words) {
 		return
 	}
 	ops, out := &b.pending, &b.traces
-	if t.committed() && len(ops.creations) > 0 && len(ops.creations) != len(t.actions) {
+	ram := ramRemovals | ramOthers
+	if t.onerror {
+		d.addFailed()
+		ram = ramOthers
+		if !t.hasReceipt || t.receipt.Status == antelope.TransactionStatus_TRANSACTIONSTATUS_HARDFAIL {
+			ram = 0
+			ops.skipChanges()
+		}
+	}
+	creations := ops.creations[ops.undone.creations:]
+	if t.committed() && len(creations) > 0 && len(creations) != len(t.actions) {
 		w.failf("%w", errCreations)
 	}
 
 	mark := d.abis.startTransaction()
 	d.writeTrace(t, &ops.deferred)
-	ops.rows.write(out, &d.abis)
-	out.Buf = append(out.Buf, ops.plain.Buf...)
-	out.Buf = append(out.Buf, ops.ram.Buf...)
+	ops.rows.write(out, ops.undone.rows, &d.abis)
+	out.Buf = append(out.Buf, ops.plain.Buf[ops.undone.plain:]...)
+	ops.ram.write(out, ram)
 	out.Buf = append(out.Buf, ops.limits.Buf...)
-	w.check("creation tree", b.tree.write(out, ops.creations))
+	w.check("creation tree", b.tree.write(out, creations))
 	b.traceEnds = append(b.traceEnds, traceEnd{offset: len(out.Buf), onerror: t.onerror})
 	if !t.committed() {
 		d.abis.undoTo(mark)
 	}
 	ops.reset()
+}
+
+// addFailed adds the deferred transaction that an onerror handler's trace embeds to the block, as an entry of its own.
+// Its only operations are the removals.
+func (d *Decoder) addFailed() {
+	b, t := &d.open, &d.open.failed
+	if !t.hasReceipt {
+		t.hasReceipt, t.receipt.Status = true, antelope.TransactionStatus_TRANSACTIONSTATUS_SOFTFAIL
+	}
+	mark := d.abis.startTransaction()
+	d.writeTrace(t, &transactionOps{})
+	d.abis.undoTo(mark)
+	b.pending.ram.write(&b.traces, ramRemovals)
+	b.traceEnds = append(b.traceEnds, traceEnd{offset: len(b.traces.Buf)})
 }
 
 // writeTrace writes the fields of a trace. It applies each change of an ABI when it reaches the action that made it, so

@@ -166,6 +166,77 @@ func TestOperationsOfDeferredAndFailedTransactions(t *testing.T) {
 	}
 }
 
+func TestWhichOperationsSurviveAFailure(t *testing.T) {
+	withReceipt := trace{status: executed, actions: []action{setabi("app", abiWith("lost"))}}
+	handler := func(status byte, failed *trace) trace {
+		return trace{status: status, actions: []action{act}, deferred: failed}
+	}
+	const (
+		everything = " corrections:1 rows:1 tree:1"
+		nothing    = " corrections:0 rows:0 tree:0"
+	)
+	for name, c := range map[string]struct {
+		trace trace
+		want  []string
+	}{
+		"no handler": {trace{status: hardFail}, []string{"HARDFAIL r1 o4 r5 o6 r7 o8 limits:2" + everything}},
+		"the handler succeeds": {handler(softFail, &failedDeferred), []string{
+			"SOFTFAIL r1 r5 r7 limits:0" + nothing, "SOFTFAIL o4 o6 o8 limits:2" + everything,
+		}},
+		"the handler fails": {handler(hardFail, &failedDeferred), []string{
+			"SOFTFAIL r1 r5 r7 limits:0" + nothing, "HARDFAIL limits:2" + nothing,
+		}},
+		"the handler has no receipt": {handler(noReceipt, &failedDeferred), []string{
+			"SOFTFAIL r1 r5 r7 limits:0" + nothing, "NONE limits:2" + nothing,
+		}},
+		"the failed one has a receipt": {handler(softFail, &withReceipt), []string{
+			"EXECUTED r1 r5 r7 limits:0" + nothing, "SOFTFAIL o4 o6 o8 limits:2" + everything,
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := started(abiWith("v1"))
+			ram := func(keys ...string) {
+				for _, key := range keys {
+					kind := map[byte]string{'r': "deferred_trx remove", 'o': "deferred_trx cancel", 't': "table remove"}
+					s.line("RAM_OP 0 %s %s . alice 1 -1", key, kind[key[0]])
+				}
+			}
+			changes := func() {
+				s.line("CREATION_OP ROOT 0")
+				s.line("RAM_CORRECTION_OP 0 6 7 bob 340")
+				s.line("DB_OP INS 0 alice app app rows a 07")
+				s.usage("alice")
+			}
+			s.start(10)
+			ram("t0", "o0", "r1", "r2")
+			s.line("DTRX_OP FAILED 0")
+			ram("r3", "o3")
+			changes()
+			s.line("DTRX_OP FAILED 0")
+			ram("o4", "r5", "o6", "r7", "o8")
+			changes()
+			s.apply(c.trace)
+			ram("o9")
+			changes()
+			s.apply(trace{actions: []action{act}})
+			s.accept()
+
+			var got []string
+			traces := s.traces(t)
+			for _, entry := range traces {
+				text := entry.GetReceipt().GetStatus().String()[len("TRANSACTIONSTATUS_"):]
+				for _, op := range entry.RamOps {
+					text += " " + op.UniqueKey
+				}
+				got = append(got, text+fmt.Sprintf(" limits:%d corrections:%d rows:%d tree:%d",
+					len(entry.RlimitOps), len(entry.RamCorrectionOps), len(entry.DbOps), len(entry.CreationTree)))
+			}
+			equal(t, "traces", got, append(c.want, "EXECUTED o9 limits:1"+everything))
+			equal(t, "JSON afterwards", traces[len(traces)-1].ActionTraces[0].Action.JsonData, `{"v1":7}`)
+		})
+	}
+}
+
 func TestAFailedDeferredTransactionIsATraceAndPartOfItsHandler(t *testing.T) {
 	s := started(abiWith("v1"))
 	s.start(10)
