@@ -81,10 +81,10 @@ func (n *Node) endpoints() map[string]handler {
 	p := func(fn func()) func([]byte) response {
 		return onMain(func([]byte) response { fn(); return ok201(resultOK) })
 	}
-	set("/v1/producer/pause", noParams, p(func() { /* SEAM 6 */ }))
-	set("/v1/producer/resume", noParams, p(func() { /* SEAM 6 */ }))
+	set("/v1/producer/pause", noParams, p(n.production.pause))
+	set("/v1/producer/resume", noParams, p(n.production.resume))
 	set("/v1/producer/paused", noParams, onMain(func([]byte) response {
-		return ok201(strconv.FormatBool(seam7))
+		return ok201(strconv.FormatBool(n.production.isPaused()))
 	}))
 	if !n.chain.leap {
 		set("/v1/producer/pause_at_block", requiredParams, onMain(n.pauseAtBlock))

@@ -52,7 +52,7 @@ func jsonList[T string | []string](items []T) string {
 func (n *Node) createSnapshot([]byte) response {
 	answer := make(chan response, 1)
 	n.post(func() {
-		seam10(func(at *node, err error) {
+		n.snaps.create(func(at *node, err error) {
 			var exists errSnapshotExists
 			if errors.As(err, &exists) {
 				answer <- failure(500, "Internal Service Error", 3170008, "snapshot_exists_exception", "snapshot already exists",

@@ -1,7 +1,8 @@
 // Package sim is the stand-in for nodeos behind cmd/simnodeos: a chain without WebAssembly that shows a manager the face of
 // nodeos v1.2.2. It owns everything the double does and is used by nothing in the product: only cmd/simnodeos, the tests and the
-// drills run it, as a process of its own. Read node.go first (the process and its main loop), then forkdb.go and
-// peer.go. Facts: docs/design/nodeos.md and docs/design/standin.md.
+// drills run it, as a process of its own. Read node.go first (the process and its main loop), then plan.go
+// (what production does next), production.go and the production_*.go files (how it does that), forkdb.go and peer.go.
+// Facts: docs/design/nodeos.md and docs/design/standin.md.
 package sim
 
 import (

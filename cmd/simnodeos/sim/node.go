@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -30,6 +31,8 @@ type Node struct {
 	http      *httpServer
 	snaps     *snapshots
 	state     *stateFile
+
+	production *production
 
 	freshState bool
 	snapshot   *snapshotFile
@@ -244,7 +247,7 @@ func (n *Node) startPlugins() error {
 		return configError("node cannot have any producer-name configured because no block production is possible "+
 			"with no [api|p2p]-accepted-transactions", "", prodSite(1592, "plugin_startup"))
 	}
-	// SEAM 2: the line LAUNCH.
+	n.production.launch()
 	n.apiLines("producer_ro", "producer_rw", "snapshot")
 	if err := n.startNetwork(); err != nil {
 		return err
@@ -261,7 +264,7 @@ func (n *Node) startPlugins() error {
 			return
 		}
 		n.exitAfter(n.opts.duration("sim-exit-after"))
-		// SEAM 3: production starts.
+		n.production.start()
 	})
 	return nil
 }
@@ -308,7 +311,7 @@ func (n *Node) startNetwork() error {
 		if waiting.CompareAndSwap(false, true) {
 			n.post(func() {
 				waiting.Store(false)
-				// SEAM 5: blocks have arrived.
+				n.production.blocksArrived()
 			})
 		}
 	}
@@ -347,15 +350,32 @@ func (n *Node) cannotListen(endpoint string, err error) {
 	n.log.log(logDefault, levelError, site{"listener.hpp", 255, "create_listener"}, "none of the addresses resolved from %s can be listened to", endpoint)
 }
 
-// loop runs whatever was posted, until quit.
+// loop runs production and whatever was posted, until quit. A signal goes first, and then a block that is due (B6).
 func (n *Node) loop() {
 	for !n.quitted {
-		// SEAM 4: production needs the main thread at certain times.
-		select {
-		case <-n.term:
+		switch wait := n.production.untilStep(); {
+		case n.interrupted():
 			n.quit()
-		case f := <-n.tasks:
-			f()
+		case wait <= 0:
+			n.production.step()
+		default:
+			n.runTask(wait)
+		}
+	}
+}
+
+// runTask runs one posted task, if one comes in time.
+func (n *Node) runTask(wait time.Duration) {
+	select {
+	case <-n.term:
+	case <-time.After(wait):
+	case task := <-n.tasks:
+		// If the process was frozen while it waited here, a block may have become due, and that goes first (fact 30).
+		if n.production.untilStep() <= 0 && !n.interrupted() {
+			n.production.step()
+		}
+		if !n.quitted {
+			task()
 		}
 	}
 }

@@ -37,7 +37,7 @@ func (c *controller) pack(parent *node, slot uint32) (packed []transaction, e ef
 // admit checks a transaction against the head and the pool. Unless it is a dry run, it then adds it to the pool and
 // sends it to all peers but the one it came from.
 func (n *Node) admit(t transaction, from *peer, dry bool) *chainRefusal {
-	c, slot := n.chain, seam8
+	c, slot := n.chain, n.production.situation().slot()
 	_, pending := c.pack(c.head, slot)
 	if _, duplicate := pending.Recent[t.id]; duplicate && !t.expires.Before(slotStart(slot)) {
 		return duplicateRefusal(t.id)

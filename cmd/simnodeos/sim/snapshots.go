@@ -12,6 +12,8 @@ type snapshots struct {
 	node   *Node
 	asked  []*snapshotRequest
 	nextID int
+
+	pending []*pendingSnapshot
 }
 
 type snapshotRequest struct {
@@ -54,12 +56,12 @@ func (s *snapshots) write(head *node) error {
 
 // irreversible finishes the snapshots up to that block and starts the scheduled ones.
 func (s *snapshots) irreversible(n *node) {
-	// SEAM 11: n has become irreversible.
+	s.settle(n)
 	head := s.node.chain.head.num
 	var left []*snapshotRequest
 	for _, r := range s.asked {
 		if head >= r.Start && head <= r.End && (r.Spacing == 0 || (head-r.Start)%r.Spacing == 0) {
-			// SEAM 10: a snapshot that nobody waits for.
+			s.create(func(*node, error) {}) // nobody waits for a scheduled one
 			if r.Spacing == 0 {
 				continue // a finished one-shot disappears from the list
 			}

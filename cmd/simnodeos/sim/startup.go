@@ -161,7 +161,8 @@ func (n *Node) initProducer() error {
 	if lerr != nil {
 		return lerr
 	}
-	// SEAM 1: set production up, with provs and led.
+	n.production = newProduction(n, provs, led)
+	n.chain.accepted = n.production.remember
 	return nil
 }
 

@@ -47,6 +47,8 @@ type finalizers struct {
 	votes   map[Hash]map[string]bool // of the newest blocks, by key
 	order   []Hash
 	tracked map[string]certificate // by key: the newest certificate that its vote is in
+
+	ours, others voterGroup
 }
 
 func (n *Node) newFinalizers() *finalizers {
@@ -97,7 +99,7 @@ func (f *finalizers) take(v vote) bool {
 		}
 	}
 	f.votes[v.ID][v.Key] = true
-	// SEAM 9: a vote of the finalizer called name has come.
+	f.groupOf(name).voted(f.clock.now())
 	return true
 }
 
@@ -111,7 +113,7 @@ func (f *finalizers) applied(n *node) (mine []vote) {
 		f.promote(c.Num)
 	}
 	policy, now := f.active(), f.clock.now()
-	// SEAM 9: n has become the head.
+	f.expectVotes(n, now)
 	if c := n.block.Certificate; c != nil {
 		for _, key := range c.Keys {
 			f.tracked[key] = *c

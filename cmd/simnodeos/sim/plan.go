@@ -1,0 +1,164 @@
+package sim
+
+import (
+	"fmt"
+	"time"
+
+	"roundtable/chain"
+)
+
+// This file decides what production does next. It reads no clock and changes nothing.
+// "B7" and the like refer to docs/design/standin.md.
+
+// syncingAge is the age from which a block is history, which the node passes over in silence (B17, B29).
+const syncingAge = 5 * time.Minute
+
+// position is the place of a block in the chain and in time.
+type position struct{ num, slot uint32 }
+
+func (n *node) position() position { return position{n.num, n.block.Slot} }
+
+// productionRules are the options that a decision depends on.
+type productionRules struct {
+	hasProducer        bool
+	leap               bool
+	offset             time.Duration // produce-block-offset-ms
+	maxIrreversibleAge time.Duration // negative: no limit
+	terminateAt        uint32        // 0: never
+}
+
+// situation is everything that a decision depends on.
+type situation struct {
+	productionRules
+	now          time.Time
+	head         position
+	irreversible position
+	limit        uint32 // of pause_at_block; 0: none
+	stale        bool   // B14
+	paused       bool
+	votes        missingVotes
+
+	// These describe the producer of the slot that slot() gives.
+	producer  string
+	ours      bool
+	authority authority
+	hasKey    bool
+	highest   position // its highest block that the node has produced or applied (B16)
+}
+
+type plannedAction int
+
+const (
+	actionFollow    plannedAction = iota // the node will not sign the slot
+	actionProduce                        // it begins a block
+	actionWait                           // it will sign the slot, but may not begin yet (B3)
+	actionHold                           // it has reached pause_at_block (B22)
+	actionTerminate                      // it has reached terminate-at-block (B23)
+)
+
+// plan is a decision about the next slot.
+type plan struct {
+	action   plannedAction
+	slot     uint32
+	obstacle *obstacle // why a slot of ours is not signed
+	wake     time.Time // when production acts again; zero if only a block or a request can give it work
+}
+
+func (p plan) signs() bool { return p.action == actionProduce || p.action == actionWait }
+
+// obstacle is a row of the table of B13.
+type obstacle struct {
+	level   level
+	reason  string
+	details string // what Leap leaves out (B30)
+}
+
+// slot is the slot of a block that is begun now (B1).
+func (s situation) slot() uint32 {
+	if !s.hasProducer {
+		return s.head.slot + 1
+	}
+	return max(s.head.slot+1, nextSlot(s.now))
+}
+
+// dueTime is when the block of a slot is signed (B2).
+func (r productionRules) dueTime(slot uint32) time.Time {
+	return slotStart(slot).Add(-r.offset * time.Duration(slot%chain.WindowSlots+1) / chain.WindowSlots)
+}
+
+func (s situation) plan() plan {
+	p := plan{slot: s.slot()}
+	switch {
+	case s.terminateAt != 0 && s.head.num >= s.terminateAt:
+		p.action = actionTerminate
+	case s.limit != 0 && s.head.num >= s.limit:
+		p.action, p.wake = actionHold, s.nextLook()
+	case !s.ours:
+		p.action, p.wake = actionFollow, s.nextLook()
+	default:
+		p.obstacle = s.obstacle()
+		windowOpens := slotStart(p.slot - 1)
+		switch {
+		case p.obstacle != nil:
+			p.action, p.wake = actionFollow, s.now.Add(slotDuration)
+		case p.slot%chain.WindowSlots == 0 && s.now.Before(windowOpens):
+			p.action, p.wake = actionWait, windowOpens
+		default:
+			p.action, p.wake = actionProduce, s.dueTime(p.slot)
+		}
+	}
+	return p
+}
+
+// nextLook is when a node that has nothing to sign decides again. A producer does so at every slot, because the
+// schedule and the limit can change unannounced. That also begins its window on time (B5).
+func (s situation) nextLook() time.Time {
+	if !s.hasProducer {
+		return time.Time{}
+	}
+	return slotStart(nextSlot(s.now))
+}
+
+// obstacle returns the first reason not to sign a slot of ours, or nil (B13).
+func (s situation) obstacle() *obstacle {
+	slot := s.slot()
+	block := ", block " + slotTime(slot)
+	age := s.now.Sub(slotStart(s.irreversible.slot))
+	switch {
+	case s.stale:
+		return &obstacle{levelError, "stale production not enabled", block}
+	case !s.hasKey:
+		return &obstacle{levelError, "I don't have any private keys relevant to authority: " + s.authority.json(), block}
+	case s.paused:
+		return &obstacle{levelWarn, "production is explicitly paused", block}
+	case s.maxIrreversibleAge >= 0 && age >= s.maxIrreversibleAge:
+		return &obstacle{levelError, fmt.Sprintf("the irreversible block is too old [age:%ds, max:%ds]",
+			age/time.Second, s.maxIrreversibleAge/time.Second), block}
+	case s.votes.any():
+		reason, times := s.votes.describe()
+		return &obstacle{levelError, reason, block + times}
+	case s.highest.num > s.head.num:
+		return &obstacle{level: levelError, reason: fmt.Sprintf(
+			"%q signed a block at a higher block number (%d) than the current fork's head (%d)",
+			s.producer, s.highest.num, s.head.num)}
+	case s.highest.slot >= slot:
+		return &obstacle{level: levelError, reason: fmt.Sprintf(
+			"%q signed a block at the next block time or later (%s) than the pending block time (%s)",
+			s.producer, slotTime(s.highest.slot), slotTime(slot))}
+	}
+	return nil
+}
+
+// announcesUnsigned reports whether a slot that the node will not sign gets a START line (B17, B26). prompted means
+// that more has happened than the passing of time: the node has started, was resumed, or has a new head.
+func (s situation) announcesUnsigned(prompted bool) bool {
+	age := s.now.Sub(slotStart(s.head.slot))
+	switch {
+	case s.leap && age > leapSyncing:
+		return false
+	case s.ours:
+		return true
+	default:
+		return age <= syncingAge && (prompted || s.paused || s.stale)
+	}
+}

@@ -1,0 +1,74 @@
+package sim
+
+// When and how production applies the blocks of others.
+
+// blocksArrived is called after peers have put new blocks into the fork database.
+func (p *production) blocksArrived() {
+	switch {
+	case !p.started: // start applies them
+	case !p.producing:
+		if p.catchUp() {
+			p.takeUpSlot(true)
+		}
+	case !p.rules.leap:
+		best, _ := p.node.chain.forks.heads()
+		p.log.busy(best)
+	}
+}
+
+// mustCatchUp reports whether waiting blocks go before a plan that was made for the present head (B18, B19).
+func (p *production) mustCatchUp(next plan) bool {
+	if next.action == actionHold || next.action == actionTerminate || p.node.quitted {
+		return false
+	}
+	return !p.producing || !next.signs() || p.node.chain.headLacksIrreversible()
+}
+
+// headLacksIrreversible reports whether the best branch makes a block irreversible that the head is not built on.
+func (c *controller) headLacksIrreversible() bool {
+	best, _ := c.forks.heads()
+	return c.forks.ancestor(c.head, best.lib) != c.forks.ancestor(best, best.lib)
+}
+
+// catchUp applies the waiting blocks, and reports whether a START line is owed for them (B17, B29).
+func (p *production) catchUp() bool {
+	c := p.node.chain
+	if !c.leap {
+		best, _ := c.forks.heads()
+		return p.moveHead(best)
+	}
+	blocks := c.arrived.take()
+	for _, n := range blocks {
+		// A block that has waited may be on a branch that has been dropped since.
+		if c.forks.find(n.id) != nil && better(n, c.head) {
+			p.moveHead(n)
+		}
+		if p.node.quitted {
+			break
+		}
+		p.log.receivedByLeap(n, c.head)
+	}
+	return len(blocks) > 0
+}
+
+// moveHead goes as far towards a received block as B22 and B23 allow, and reports whether the head has moved.
+func (p *production) moveHead(target *node) bool {
+	c := p.node.chain
+	before := c.head
+	for _, last := range []uint32{c.limit, p.rules.terminateAt} {
+		if last != 0 && before.num >= last {
+			return false
+		}
+		if last != 0 && target.num > last {
+			target = c.forks.ancestor(target, last)
+		}
+	}
+	c.applyUpTo(target)
+	if c.head == before {
+		return false
+	}
+	if slotStart(c.head.block.Slot + 1).After(p.node.clock.now()) {
+		p.stale = false // B14
+	}
+	return true
+}

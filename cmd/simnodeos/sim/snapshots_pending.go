@@ -1,0 +1,78 @@
+package sim
+
+import (
+	"errors"
+	"os"
+)
+
+// snapshotAnswer receives the outcome of a request for a snapshot, and the block that the snapshot is of.
+type snapshotAnswer func(block *node, err error)
+
+// pendingSnapshot is a file that waits for its block to become irreversible, and the requests that share it (B32).
+type pendingSnapshot struct {
+	block   *node
+	answers []snapshotAnswer
+}
+
+// create makes a snapshot of the head (B31). It answers at once only if it fails.
+func (s *snapshots) create(answer snapshotAnswer) {
+	head := s.node.chain.head
+	if final := s.node.snapshotPath(head.id, ""); s.node.dirs.exists(final) {
+		answer(head, errSnapshotExists(final))
+		return
+	}
+	for _, p := range s.pending {
+		if p.block.id == head.id {
+			p.answers = append(p.answers, answer)
+			return
+		}
+	}
+	at := func(line int) site { return site{"snapshot_scheduler.cpp", line, "create_snapshot"} }
+	s.node.logInfo(at(217), "Starting snapshot creation at block %d", head.num)
+	if err := s.write(head); err != nil {
+		answer(head, err)
+		return
+	}
+	s.node.logInfo(at(226),
+		"Snapshot creation at block %d complete; snapshot will be available once block becomes irreversible", head.num)
+	s.pending = append(s.pending, &pendingSnapshot{head, []snapshotAnswer{answer}})
+}
+
+// settle answers the requests up to the height of a block that has become irreversible.
+func (s *snapshots) settle(irreversible *node) {
+	var left []*pendingSnapshot
+	for _, p := range s.pending {
+		var err error
+		switch {
+		case p.block.num > irreversible.num:
+			left = append(left, p)
+			continue
+		case p.block.num == irreversible.num && p.block.id != irreversible.id:
+			err = s.discard(p.block)
+		default: // no height is skipped, so a lower block was irreversible before its snapshot was made
+			err = s.publish(p.block)
+		}
+		for _, answer := range p.answers {
+			answer(p.block, err)
+		}
+	}
+	s.pending = left
+}
+
+func (s *snapshots) publish(block *node) error {
+	final := s.node.snapshotPath(block.id, "")
+	if err := os.Rename(s.node.snapshotPath(block.id, ".pending-"), final); err != nil {
+		return err
+	}
+	s.node.logInfo(site{"pending_snapshot.hpp", 67, "finalize"},
+		"Snapshot created at block %d available at %s", block.num, final)
+	return nil
+}
+
+// discard removes the snapshot of a block that was forked out (B33).
+func (s *snapshots) discard(block *node) error {
+	err := removeIfThere(s.node.snapshotPath(block.id, ".pending-"))
+	s.node.logInfo(site{"pending_snapshot.hpp", 57, "finalize"},
+		"Snapshot created at block id %s invalidated because block was forked out", block.id)
+	return errors.Join(errForkedOut, err)
+}

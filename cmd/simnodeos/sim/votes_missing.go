@@ -1,0 +1,101 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// A producer stops while its own finalizers, or all the others, leave blocks unanswered (B15).
+
+// voteGrace is how long a vote also answers the blocks that come after it.
+const voteGrace = time.Second
+
+// voterGroup is what the node has heard from a group of finalizers.
+type voterGroup struct {
+	lastVote   time.Time
+	unanswered time.Time // when the first unanswered block came; zero if there is none
+}
+
+func (g *voterGroup) voted(at time.Time) { *g = voterGroup{lastVote: at} }
+
+func (g *voterGroup) sawBlock(at time.Time) {
+	if g.unanswered.IsZero() && at.Sub(g.lastVote) > voteGrace {
+		g.unanswered = at
+	}
+}
+
+func (g *voterGroup) overdue(now time.Time, timeout time.Duration) bool {
+	return timeout > 0 && !g.unanswered.IsZero() && now.Sub(g.unanswered) >= timeout
+}
+
+func (g *voterGroup) describe(label string) string {
+	last := g.lastVote
+	if last.IsZero() {
+		last = time.Unix(0, 0)
+	}
+	return fmt.Sprintf(", %s %s, conflict block %s", label, formatTime(last), formatTime(g.unanswered))
+}
+
+// missingVotes has the groups whose votes are overdue; the others are nil.
+type missingVotes struct{ ours, others *voterGroup }
+
+func (m missingVotes) any() bool { return m.ours != nil || m.others != nil }
+
+// describe returns the two parts of the reason in B13. At least one group must be missing.
+func (m missingVotes) describe() (reason, times string) {
+	const ours, others = "last producer vote", "other votes"
+	switch {
+	case m.others == nil:
+		return "no recent votes received from configured producer", m.ours.describe(ours)
+	case m.ours == nil:
+		return "no recent votes received from others", m.others.describe(others)
+	default:
+		return "no recent votes", m.ours.describe(ours) + m.others.describe(others)
+	}
+}
+
+// groupOf returns the group of a finalizer. The lock is held.
+func (f *finalizers) groupOf(name string) *voterGroup {
+	if slices.Contains(f.names, name) {
+		return &f.ours
+	}
+	return &f.others
+}
+
+// expectVotes takes note of a new head. Only groups that have a member owe a vote. The lock is held.
+func (f *finalizers) expectVotes(n *node, now time.Time) {
+	came := now
+	if at := slotStart(n.block.Slot); at.Before(now) {
+		came = at
+	}
+	for _, k := range f.active() {
+		f.groupOf(k.name).sawBlock(came)
+	}
+}
+
+func (f *finalizers) missing() missingVotes {
+	if f == nil {
+		return missingVotes{}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	ifOverdue := func(g *voterGroup) *voterGroup {
+		hasMember := slices.ContainsFunc(f.active(), func(k finalizerKey) bool { return f.groupOf(k.name) == g })
+		if !hasMember || !g.overdue(f.clock.now(), f.timeout) {
+			return nil
+		}
+		copied := *g // votes go on arriving once the lock is released
+		return &copied
+	}
+	return missingVotes{ifOverdue(&f.ours), ifOverdue(&f.others)}
+}
+
+func (f *finalizers) forgetUnanswered() {
+	if f == nil {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.ours.unanswered, f.others.unanswered = time.Time{}, time.Time{}
+}
