@@ -128,7 +128,8 @@ func (s situation) obstacle() *obstacle {
 	case s.stale:
 		return &obstacle{levelError, "stale production not enabled", block}
 	case !s.hasKey:
-		return &obstacle{levelError, "I don't have any private keys relevant to authority: " + s.authority.json(), block}
+		reason := "I don't have any private keys relevant to authority: " + s.authority.json()
+		return &obstacle{levelError, reason, block}
 	case s.paused:
 		return &obstacle{levelWarn, "production is explicitly paused", block}
 	case s.maxIrreversibleAge >= 0 && age >= s.maxIrreversibleAge:

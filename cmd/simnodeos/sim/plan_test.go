@@ -36,7 +36,8 @@ func TestPlan(t *testing.T) {
 			plan{action: actionFollow, slot: 8}},
 		{"at the limit", func(s *situation) { s.limit, s.paused = 10, true },
 			plan{action: actionHold, slot: slot, wake: slotStart(slot)}},
-		{"at the end", func(s *situation) { s.limit, s.terminateAt = 10, 10 }, plan{action: actionTerminate, slot: slot}},
+		{"at the end", func(s *situation) { s.limit, s.terminateAt = 10, 10 },
+			plan{action: actionTerminate, slot: slot}},
 	} {
 		s := readyToProduce(slot)
 		c.change(&s)
@@ -58,9 +59,11 @@ func TestObstaclesInOrder(t *testing.T) {
 		want string
 	}{
 		{func() { s.highest.slot++ }, `"eosio" signed a block at the next block time or later`},
-		{func() { s.highest.num++ }, `"eosio" signed a block at a higher block number (11) than the current fork's head (10)`},
+		{func() { s.highest.num++ },
+			`"eosio" signed a block at a higher block number (11) than the current fork's head (10)`},
 		{func() { s.votes.others = &voterGroup{} }, "no recent votes received from others, block"},
-		{func() { s.votes = missingVotes{ours: &voterGroup{}} }, "no recent votes received from configured producer, block"},
+		{func() { s.votes = missingVotes{ours: &voterGroup{}} },
+			"no recent votes received from configured producer, block"},
 		{func() { s.votes.others = &voterGroup{} }, "no recent votes, block"},
 		{func() { s.maxIrreversibleAge = 0 }, "the irreversible block is too old [age:0s, max:0s], block"},
 		{func() { s.paused = true }, "production is explicitly paused, block"},

@@ -108,5 +108,6 @@ func randomBytes(count int64) []byte {
 // duplicateBlockError is the exception of B11, as in the recording f3-double-production-in-3-producer-schedule.
 func duplicateBlockError(id Hash) *chainError {
 	return newError(3020000, "fork_database_exception", "Fork database exception",
-		"duplicate block added: "+id.String(), fmt.Sprintf(`{"id":"%s"}`, id), site{"fork_database.cpp", 290, "add_impl"})
+		"duplicate block added: "+id.String(), fmt.Sprintf(`{"id":"%s"}`, id),
+		site{"fork_database.cpp", 290, "add_impl"})
 }
