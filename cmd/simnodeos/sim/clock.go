@@ -20,9 +20,6 @@ type clock struct {
 
 func (c clock) now() time.Time { return time.Now().Add(c.offset + c.moved.Shift()) }
 
-// real turns a time of this clock into one of the machine's, as the clock stands now.
-func (c clock) real(t time.Time) time.Time { return t.Add(-c.offset - c.moved.Shift()) }
-
 // clockOf is the clock that the options ask for.
 func clockOf(o *options) (clock, error) {
 	c := clock{offset: o.duration("sim-clock-offset")}

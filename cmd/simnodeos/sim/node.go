@@ -358,9 +358,21 @@ func (n *Node) loop() {
 			n.quit()
 		case wait <= 0:
 			n.production.step()
+			if n.production.failed && !n.quitted {
+				n.runWaitingTask()
+			}
 		default:
 			n.runTask(wait)
 		}
+	}
+}
+
+// runWaitingTask keeps requests from starving while each failed block is followed by one that is due at once (B27).
+func (n *Node) runWaitingTask() {
+	select {
+	case task := <-n.tasks:
+		task()
+	default:
 	}
 }
 

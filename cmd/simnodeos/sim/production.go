@@ -20,6 +20,7 @@ type production struct {
 	paused    bool
 	stale     bool                // B14
 	producing bool                // it "counts as producing", so received blocks wait (B19)
+	failed    bool                // the last step dropped a block
 	highest   map[string]position // by producer of ours (B16)
 
 	draft *draft    // the block that is begun, if any
@@ -72,6 +73,7 @@ func (p *production) untilStep() time.Duration {
 // step does what is due: it finishes the block that is begun, if any, and goes on to the next slot.
 func (p *production) step() {
 	d := p.draft
+	p.failed = false
 	if d == nil {
 		p.takeUpSlot(false)
 		return
@@ -79,10 +81,11 @@ func (p *production) step() {
 	p.draft = nil
 	p.log.timer(d.num())
 	err := p.finish(d)
-	if err != nil {
+	p.failed = err != nil
+	if p.failed {
 		p.log.failed(err)
 	}
-	if err != nil && !p.rules.leap { // Leap tries again at once (B27)
+	if p.failed && !p.rules.leap { // Leap tries again at once (B27)
 		p.wake = slotStart(p.situation().slot())
 		p.log.waitingAfterFailure(p.wake)
 	} else {
