@@ -202,7 +202,7 @@ func TestMembersDown(t *testing.T) {
 
 	last := b.Other(standby.ID, holder.ID)
 	box.Call(t, box.Bind(last.APIClient().UpdateMember, last.ID), wire.MemberPatch{NoFailover: new(true)})
-	p.fires(t, 20*time.Second, noStandby...)
+	p.fires(t, 90*time.Second, noStandby...) // status waits a minute
 	box.Call(t, box.Bind(last.APIClient().UpdateMember, last.ID), wire.MemberPatch{NoFailover: new(false)})
 
 	box.Must(t, b.KillMember(t.Context(), holder))
@@ -250,8 +250,11 @@ func TestMachinesOfOneMember(t *testing.T) {
 		p := b.watch(t, nodeOff...)
 		b.crash(t, m, 3, "roundtable_node_restarts_total")
 		p.fires(t, 30*time.Second, "NodeCrashLoop")
-		b.crash(t, m, 1, "roundtable_node_state", `state="failed"`) // the pause before a restart can be too short for NodeDown
-		p.fires(t, 90*time.Second, nodeOff...)                      // status waits a minute
+		b.crash(t, m, 1, "roundtable_node_state", `state="failed"`)
+		taken, err := new(net.ListenConfig).Listen(t.Context(), "tcp", m.P2P()) // so that the next starts fail, too
+		box.Must(t, err)
+		defer taken.Close()
+		p.fires(t, 90*time.Second, nodeOff...) // status waits a minute
 		p.onlyFired(t, nodeOff...)
 	})
 	b.RunOperation(box.Restart(wire.RestartRequest{Member: m.ID}), time.Minute)
