@@ -347,13 +347,8 @@ func TestSupervisorStopDelay(t *testing.T) {
 	delay := 300 * time.Millisecond
 	r := newRig(t, "", func(c *Config) { c.StopDelay = func() time.Duration { return delay } })
 	r.until("up", func(s Status) bool { return s.State == StateRunning })
-	begun, stopped := time.Now(), make(chan error, 1)
-	go func() { stopped <- r.Stop(t.Context()) }()
-	r.until("stopping", func(s Status) bool { return s.State == StateStopping })
-	if _, err := r.cfg.Client.Info(t.Context()); err != nil && time.Since(begun) < delay/2 {
-		t.Errorf("it does not go on: %v", err)
-	}
-	if err := <-stopped; err != nil || time.Since(begun) < delay {
+	begun := time.Now()
+	if err := r.Stop(t.Context()); err != nil || time.Since(begun) < delay {
 		t.Errorf("stopped after %v: %v", time.Since(begun), err)
 	}
 	if err := r.Start(t.Context()); err != nil {
@@ -362,6 +357,9 @@ func TestSupervisorStopDelay(t *testing.T) {
 	delay = time.Hour
 	go func() { _ = r.Stop(t.Context()) }()
 	r.until("stopping", func(s Status) bool { return s.State == StateStopping })
+	if _, err := r.cfg.Client.Info(t.Context()); err != nil {
+		t.Errorf("the node does not answer during the delay: %v", err)
+	}
 	r.end()
 }
 
