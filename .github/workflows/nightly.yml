@@ -32,8 +32,8 @@ jobs:
       image: debian:12
       # Tests make namespaces and mounts, and keep clusters in /dev/shm.
       options: >-
-        --init --shm-size=4g --cap-add SYS_ADMIN --cap-add NET_ADMIN
-        --security-opt seccomp=unconfined --security-opt apparmor=unconfined
+        --init --tmpfs /dev/shm:rw,exec,size=4g --cap-add SYS_ADMIN --cap-add NET_ADMIN
+        --security-opt seccomp=unconfined --security-opt apparmor=unconfined --security-opt systempaths=unconfined
     timeout-minutes: 90
     steps:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git make
