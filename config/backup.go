@@ -172,7 +172,7 @@ func (c *Config) checkBackup(found *problems) {
 		}
 		found.add(c, "backup.repository", hint, "there is no such repository")
 	}
-	c.between(found, "backup.parallel", b.Parallel, 0, 64, "leave it out")
+	c.between(found, "backup.parallel", b.Parallel, 0, 64, "the default, 0, depends on the number of CPUs")
 	limits := []struct {
 		key         string
 		d           Duration

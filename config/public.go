@@ -71,7 +71,7 @@ func (c *Config) checkPublicAPI(found *problems) {
 	}
 	c.between(found, "public_api.max_connections", p.MaxConnections, 1, 100_000, "the default is 1000")
 	c.between(found, "public_api.max_requests", p.MaxRequests, 1, 10_000,
-		"the default is 64: nodeos answers most of them one after another")
+		"the default is 64: nodeos answers most requests one at a time")
 	if p.Timeout.D() < 100*time.Millisecond || p.Timeout.D() > time.Hour {
 		found.add(c, "public_api.timeout", "remove it to get the default", "must be 100ms to 1h")
 	}

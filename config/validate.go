@@ -261,7 +261,7 @@ func (c *Config) checkNode(found *problems) {
 			"must be node.start_timeout (%s) or more", n.StartTimeout)
 	}
 	if n.StopLimit < n.StopTimeout {
-		found.add(c, "node.stop_limit", "the default is 1h, or node.stop_timeout",
+		found.add(c, "node.stop_limit", "the default is 1h, or node.stop_timeout if that is longer",
 			"must be node.stop_timeout (%s) or more", n.StopTimeout)
 	}
 	if n.SnapshotEvery != 0 && n.SnapshotEvery.D() < time.Minute && !c.Sandbox || n.SnapshotEvery < 0 {
@@ -396,11 +396,12 @@ func (c *Config) checkUpgrade(found *problems) {
 		found.add(c, "upgrade.hook_timeout", "the default is 5m", "must be 1s to %s", maxStep)
 	}
 	if d := u.StepTimeout; d.D() > maxStep || d <= c.Node.StopTimeout {
-		found.add(c, "upgrade.step_timeout", "the default is 10m, or 5m more than node.stop_timeout",
+		found.add(c, "upgrade.step_timeout", "the default is 10m, or node.stop_timeout plus 5m if that is longer",
 			"must be more than node.stop_timeout (%s), and at most %s", c.Node.StopTimeout, maxStep)
 	}
 	if d := u.MinReady.D(); d < 0 || d > longestMinReady {
-		found.add(c, "upgrade.min_ready", "leave it out for 5m on a main net; 0s turns the wait off", "must be 0s to %s", longestMinReady)
+		found.add(c, "upgrade.min_ready", "the default is 5m on a main net; 0s turns the wait off",
+			"must be 0s to %s", longestMinReady)
 	}
 	c.oneOf(found, "upgrade.rollout", u.Rollout, RolloutAuto, RolloutManual)
 }

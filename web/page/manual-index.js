@@ -7,8 +7,9 @@ export const slug = text =>
 const plain = text => text.replace(/<!--.*?-->|<a id[^>]*><\/a>/gs, '').replace(/\[([^\]]*)\]\([^)\s]*\)/g, '$1')
   .replace(/```\w*|[`*]|\|?(-{2,}:?\|)+/g, '').replace(/\s*\|\s*/g, ' · ').replace(/\s+/g, ' ').replace(/^[ ·]+|[ ·]+$/g, '')
 
-// words drops the commonest endings, so that "keys" finds "key".
-const words = text => (text.toLowerCase().match(/[\p{L}\p{N}_]+/gu) ?? []).map(w => w.replace(/(?<=\w{3})(s|ed|ing)$/, ''))
+// stem drops the commonest endings, so that "keys" finds "key".
+const stem = word => word.replace(/(?<=ss)es$|(?<=\w\w[^s])s$/, '').replace(/(?<=\w{3})(ed|ing)$/, '')
+const words = text => (text.toLowerCase().match(/[\p{L}\p{N}_]+/gu) ?? []).map(stem)
 
 // A row that defines a name, such as an alert's code or a key of config.toml. The name may link to its section.
 const definition = /^\| (?:<a id="([\w-]+)"><\/a>(\w+)|\[?`([\w.-]+)`(?:\]\((?:\.\.\/)?([^)]+)\))?) \|/

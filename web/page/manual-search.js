@@ -32,6 +32,7 @@ async function showResults() {
   setVisible($('text'), !query)
   setVisible(results, query)
   results.replaceChildren()
+  if (!query) return
   const hits = pages ? search(pages, query) : []
   if (!hits.length) add(results, 'p', pages ? 'No section has all of these words.' : 'The server does not answer.')
   const list = add(results, 'ol')
@@ -44,6 +45,7 @@ async function showResults() {
 
 function closeResults() {
   $('search').value = ''
+  $('results').replaceChildren()
   setVisible($('results'), false)
   setVisible($('text'), true)
 }

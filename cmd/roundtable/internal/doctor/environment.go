@@ -47,7 +47,8 @@ func (e *exam) checkEnvironment() {
 	case env.Err != nil:
 		l.unknown("%v; run this as root", env.Err)
 	case len(changed) > 0:
-		l.warn(restartFix(name), "%s has values that the running service lacks: %s", name.EnvironmentFile(), strings.Join(changed, ", "))
+		l.warn(restartFix(name), "%s has values that the running service lacks: %s",
+			name.EnvironmentFile(), strings.Join(changed, ", "))
 	case len(env.Pairs) > 0:
 		l.ok("these checks use the variables in %s, as the service does", name.EnvironmentFile())
 	}

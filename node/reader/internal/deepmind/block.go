@@ -155,7 +155,7 @@ func (d *Decoder) accept(w *words, header block.Header) *block.Block {
 		w.failf("block %d has the id %s and the parent %s", b.number, header.ID, header.Parent)
 	case d.headID != block.ID{} && header.Parent != d.headID:
 		w.failf("block %d has the parent %s, but follows %s: lines were lost", b.number, header.Parent, d.headID)
-	case len(b.pending.creations) > 0:
+	case len(b.pending.creations) > b.pending.undone.creations:
 		w.failf("the last transaction of block %d has no trace: lines were lost", b.number)
 	}
 	if w.err != nil {
