@@ -15,7 +15,8 @@ return texts.filter(n => n.nodeType === 3 && /\*\*|\]\(|^#+ |^\||<!--/.test(n.da
 func TestManual(t *testing.T) {
 	s, b := newFakeServer(t, nil), openBrowser(t)
 	for page, heading := range map[string]string{
-		"troubleshooting.md#lost-quorum": "Lost quorum", "operate.md#witness": "Witness", "config.md#tls": "[tls]",
+		"troubleshooting.md#lost-quorum": "Lost quorum", "operate.md#restart-nodeos": "Restart nodeos",
+		"config.md#tls": "[tls]",
 		"monitoring.md": "Monitoring", "runbook.md": "Runbook",
 	} {
 		b.open(s.URL + "/page/manual.html?" + page)
@@ -42,11 +43,12 @@ func TestManualSearch(t *testing.T) {
 		"finalizer": "finalizer.md#finalizer-keys", "firewall": "troubleshooting.md#a-firewall-blocks-a-port",
 		"disk full": "troubleshooting.md#disk", "no_holder": "troubleshooting.md#no-member-may-sign",
 		"setting_waits": "operate.md#change-configtoml", "NobodySigns": "alerts.md#alert-nobodysigns",
-		"unregprod": "last-resort.md#last-resort",
+		"unregprod": "last-resort.md#last-resort", "finalzer": "finalizer.md#finalizer-keys",
+		"how do I restart nodeos?": "operate.md#restart-nodeos", "no space left on device": "troubleshooting.md#disk",
 	} {
 		b.eval(typeScript, nil, query)
 		b.awaitScript("the first three results for "+query, `
-			const links = [...document.querySelectorAll('#results a')].slice(0, 3).map(a => a.href.split('?')[1])
+			const links = [...document.querySelectorAll('#results ol a')].slice(0, 3).map(a => a.href.split('?')[1])
 			return links.includes(arguments[0]) ? '' : 'got ' + links`, want)
 		b.picture("manual-search-"+strings.Fields(query)[0], laptop, "light")
 	}

@@ -58,33 +58,55 @@ export function loadPages() {
   return loading
 }
 
-// Pages that an operator rarely means.
-const asides = ['contributing.md', 'measurements.md', 'api.md', 'upgrading.md']
+// An operator who searches is often in trouble, and rarely means a page for developers.
+const pageWeights = {
+  'runbook.md': 1.2, 'troubleshooting.md': 1.2, 'operate.md': 1.1,
+  'contributing.md': 0.4, 'measurements.md': 0.4, 'api.md': 0.4, 'upgrading.md': 0.4,
+}
+const fillers = new Set(words('a an the how do does i my is are to of on in what why'))
 const typicalWords = 150 // of a section
+const shortestGuess = 5 // letters
 
-// score is 0 unless a section has all terms. A word may go on after a term, so that results appear while typing.
-function score(section, terms, query) {
-  if (section.isName) return section.title.toLowerCase() === query ? 100 : 0
-  const count = (list, term) => list.filter(w => w.startsWith(term)).length
+// A word may go on after a term, so that results appear while typing.
+const count = (list, term) => list.filter(word => word.startsWith(term)).length
+const has = (section, term) => count(section.titleWords, term) + count(section.words, term) > 0
+
+// known shortens a term that no section has, which gets past a typo near its end.
+function known(sections, term) {
+  for (let guess = term; guess === term || guess.length >= shortestGuess; guess = guess.slice(0, -1)) {
+    if (sections.some(section => has(section, guess))) return guess
+  }
+  return term
+}
+
+function score(section, terms) {
   let sum = 0
   for (const term of terms) {
     const inTitle = count(section.titleWords, term), inText = count(section.words, term)
-    if (!inTitle && !inText) return 0
     const frequency = inText / (inText + 0.5 + section.words.length / typicalWords)
     sum += 2 * frequency + (inTitle ? 1 + 1 / section.titleWords.length : 0)
   }
   const together = new RegExp(terms.join('\\S* (\\S+ )?'))
   if (terms.length > 1 && together.test(section.words.join(' '))) sum += 1
-  return sum * (asides.includes(section.page.file) ? 0.4 : section.page.reference ? 0.7 : 1)
+  return sum * (pageWeights[section.page.file] ?? (section.page.reference ? 0.7 : 1))
 }
 
-// search returns the sections that match, the best first, each with an excerpt.
+// search returns the definitions of a name, and then the sections with the most words of the query, the best first.
+// complete says whether those have all of the words.
 export function search(pages, text) {
-  const query = text.trim().toLowerCase(), terms = words(query)
-  if (!terms.length) return []
-  return pages.flatMap(page => page.sections).map(section => ({section, score: score(section, terms, query)}))
-    .filter(hit => hit.score > 0).sort((a, b) => b.score - a.score)
-    .map(({section}) => ({...section, excerpt: excerpt(section.text, terms[0])}))
+  const query = text.trim().toLowerCase(), all = pages.flatMap(page => page.sections)
+  const sections = all.filter(section => !section.isName)
+  const terms = words(query).filter(word => !fillers.has(word)).map(word => known(sections, word))
+  const names = all.filter(section => section.isName && section.title.toLowerCase() === query)
+  const matches = sections.map(section => ({section, found: terms.filter(term => has(section, term))}))
+  const most = Math.max(1, ...matches.map(({found}) => found.length))
+  const best = matches.filter(({found}) => found.length === most)
+    .map(({section, found}) => ({...section, score: score(section, found), excerpt: excerpt(section.text, found[0])}))
+    .sort((a, b) => b.score - a.score)
+  return {
+    hits: [...names.map(name => ({...name, excerpt: excerpt(name.text, '')})), ...best],
+    complete: names.length > 0 || most === terms.length && best.length > 0,
+  }
 }
 
 function excerpt(text, term) {

@@ -33,8 +33,13 @@ async function showResults() {
   setVisible(results, query)
   results.replaceChildren()
   if (!query) return
-  const hits = pages ? search(pages, query) : []
-  if (!hits.length) add(results, 'p', pages ? 'No section has all of these words.' : 'The server does not answer.')
+  if (!pages) return add(results, 'p', 'The server does not answer.')
+  const {hits, complete} = search(pages, query)
+  if (!complete) {
+    const note = add(results, 'p', 'No section has all of these words. If production is down, go to the ')
+    addLink(note, 'runbook', 'runbook.md')
+    note.append('.')
+  }
   const list = add(results, 'ol')
   for (const hit of hits.slice(0, maxResults)) {
     const item = add(list, 'li'), title = hit.title === hit.page.title ? hit.title : `${hit.page.title}: ${hit.title}`
@@ -50,7 +55,18 @@ function closeResults() {
   setVisible($('text'), true)
 }
 
-$('search').addEventListener('input', showResults)
+$('search').addEventListener('input', () => {
+  history.replaceState({query: $('search').value}, '')
+  showResults()
+})
+// Going back from a result shows the search again.
+for (const event of ['pageshow', 'popstate']) {
+  addEventListener(event, () => {
+    if (!history.state?.query) return closeResults()
+    $('search').value = history.state.query
+    showResults()
+  })
+}
 $('search').addEventListener('keydown', event => {
-  if (event.key === 'Enter') $('results').querySelector('a')?.click()
+  if (event.key === 'Enter') $('results').querySelector('ol a')?.click()
 })
