@@ -62,7 +62,8 @@ func Parse(file string, text []byte, environ []string, flags map[string]string) 
 	}
 	var doc map[string]any
 	if err := textlimit.UnmarshalTOML(text, &doc); err != nil {
-		p := &Problem{File: file, Message: strings.TrimPrefix(err.Error(), "toml: "), Hint: "the file must be TOML: key = value lines under [section] headings"}
+		p := &Problem{File: file, Message: strings.TrimPrefix(err.Error(), "toml: "),
+			Hint: "the file must be TOML: key = value lines, text in quotes, and each [section] only once"}
 		var at *toml.DecodeError
 		if errors.As(err, &at) {
 			row, col := at.Position()

@@ -91,4 +91,4 @@ func names(fields []field) []string {
 	return list
 }
 
-const seeReference = "see the configuration keys in the documentation"
+const seeReference = "see the configuration keys in the documentation: reference/config.md"

@@ -165,7 +165,7 @@ func (c *Config) checkAddresses(found *problems) {
 		}
 		host, port, err := splitAddr(addr, c.Sandbox)
 		if err != nil {
-			found.add(c, key, "write host:port, such as 127.0.0.1:9080", "%v", err)
+			found.add(c, key, "write only host:port, such as 127.0.0.1:9080, without http://", "%v", err)
 			continue
 		}
 		if other, taken := ports[port]; taken && port != "0" {
@@ -187,7 +187,8 @@ func (c *Config) checkAddresses(found *problems) {
 		}
 	}
 	if a := c.Manager.Advertise; a != "" && security.CheckHost(a) != nil {
-		found.add(c, "manager.advertise", "write a host name or an address, without a port", "is not a host that others could reach")
+		found.add(c, "manager.advertise", "write a host name or an address, without a port or http://",
+			"is not a host that others could reach")
 	}
 	for _, a := range c.Manager.Join {
 		if host, _, err := splitAddr(a, false); err != nil || unspecified(host) {
@@ -352,7 +353,9 @@ func (c *Config) checkFinalizer(found *problems) {
 	case authority.ControlsAccount(f.Permission): // such a key on each host is worth stealing
 		found.add(c, "finalizer.permission", "make one that can do nothing but actfinkey: see the manual, Finalizer keys", "%q may do anything with the account", f.Permission)
 	case len(f.Permission) > 12 || !chainname.Valid(f.Permission):
-		found.add(c, "finalizer.permission", "a permission is 1 to 12 of the characters a-z, 1-5 and dot", "%q is not the name of a permission", f.Permission)
+		found.add(c, "finalizer.permission",
+			"write only the permission, without the account: 1 to 12 of the characters a-z, 1-5 and dot",
+			"%q is not the name of a permission", f.Permission)
 	}
 }
 

@@ -47,7 +47,7 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 		home, m := homeOf(cmd), machineOf(cmd)
 		if _, err := keeper.Inspect(home); err != nil {
 			return exit.New(exit.Unreachable, err.Error(),
-				"use sudo and the right --home; a manager that was started before reload existed needs one restart")
+				"run this on the member's host, with sudo and its --home; if its manager is too old to reload, restart it")
 		}
 		cl, err := target.Profile{Home: home}.Connect(client.Config{}, m.stdin, m.now)
 		if err != nil {
