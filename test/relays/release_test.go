@@ -2,11 +2,13 @@ package relays
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/files"
 )
 
 // firstWithRelays is the first release that can create a cluster without a producer.
@@ -31,4 +33,29 @@ func TestRollsARelaysHome(t *testing.T) {
 	}
 	await(t, r.home, "cluster-version", "finalize", "--yes")
 	await(t, r.home, "healthcheck", "--role", "ready")
+}
+
+// TestRollsRelaysByReloads replaces the managers of a live cluster, goes back, goes forward again, and finalizes.
+func TestRollsRelaysByReloads(t *testing.T) {
+	c := startChain(t)
+	old, current := box.BuildAt(t, built, firstWithRelays), filepath.Join(built, "roundtable")
+	c.program = files.WriteMode(t, filepath.Join(c.dir, "roundtable"), files.Read(t, old), 0o755)
+	m1 := c.addRelay("m1", nil, "", "")
+	m1.awaitHealth("synced")
+	m2 := c.addRelay("m2", m1, "", "")
+	m2.awaitHealth("synced")
+	pids := map[*relay]int{m1: m1.nodePID(), m2: m2.nodePID()}
+	for _, program := range []string{current, old, current} {
+		box.Must(t, os.Rename(files.WriteMode(t, c.program+".new", files.Read(t, program), 0o755), c.program))
+		for _, m := range []*relay{m1, m2} {
+			m1.awaitStatus(`serving +m1, m2`)
+			m.command("reload")
+			m.awaitHealth("synced")
+			if got := m.nodePID(); got != pids[m] {
+				t.Errorf("nodeos of %s: got pid %d, want %d", m.id, got, pids[m])
+			}
+		}
+	}
+	await(t, m1.home, "cluster-version", "finalize", "--yes") // which is refused while a manager is old
+	m1.awaitStatus(`serving +m1, m2`)
 }
