@@ -41,6 +41,10 @@ need_basics() {
 	need curl curl
 	need python3 python3
 	need zstd zstd
+	need bzip2 bzip2
+	need xz xz-utils
+	need lz4 lz4
+	need zip zip
 	need b3sum b3sum
 	need age age
 	need shellcheck shellcheck

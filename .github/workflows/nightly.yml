@@ -30,9 +30,10 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       image: debian:12
-      # Tests make namespaces and mounts, and keep clusters in /dev/shm.
+      # Tests make namespaces and mounts, listen on ::1, keep clusters in /dev/shm, and need sparse files in /tmp.
       options: >-
-        --init --tmpfs /dev/shm:rw,exec,size=4g --cap-add SYS_ADMIN --cap-add NET_ADMIN
+        --init --tmpfs /dev/shm:rw,exec,size=4g --volume /tmp --sysctl net.ipv6.conf.all.disable_ipv6=0
+        --cap-add SYS_ADMIN --cap-add NET_ADMIN
         --security-opt seccomp=unconfined --security-opt apparmor=unconfined --security-opt systempaths=unconfined
     timeout-minutes: 90
     steps:
