@@ -88,14 +88,14 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 func (c *collector) alerts(out metrics.Writer) { collectAlerts(c.server.status.LatestAlerts(), out) }
 
 func collectAlerts(alerts []wire.Alert, out metrics.Writer) {
-	counts, rules := map[[2]string]uint64{}, map[string]bool{}
+	counts, rules := map[[2]string]uint64{}, map[[2]string]bool{}
 	ofMembers := map[[3]string]uint64{}
 	for _, a := range alerts {
 		if a.Member != "" {
 			ofMembers[[3]string{a.Code, a.Severity, a.Member}]++
 		}
-		if rule := alert.Of(a.Code).Rule; rule != "" && !rules[a.Code] {
-			rules[a.Code] = true
+		if rule := alert.Of(a.Code).RuleFor(a.Subject); rule != "" && !rules[[2]string{a.Code, rule}] {
+			rules[[2]string{a.Code, rule}] = true
 			out.Count(metricAlertRule, 1, a.Code, rule)
 		}
 		counts[[2]string{a.Code, a.Severity}]++

@@ -131,6 +131,7 @@ groups:
       - alert: ManagerCrashLoop
         expr: >-
           max by (cluster, id) (cluster_id:roundtable_alerts:max{code="crash_loop"})
+          and on (cluster) roundtable_alert_rule{alertname="ManagerCrashLoop"}
           or changes(process_start_time_seconds{job=~"roundtable(@.+)?"}[15m]) > 2
         labels: {severity: warning}
         annotations:

@@ -3,6 +3,7 @@
 package alert
 
 import (
+	"cmp"
 	_ "embed"
 	"strings"
 	"sync"
@@ -36,7 +37,12 @@ type Type struct {
 	Link     string    // to a section of the manual, relative to docs
 	Rule     string    // the Prometheus alert that forwards it; without one, StatusAlert does
 	Messages []Message `toml:"message"`
+	// RuleBySubject has the subjects for which another Prometheus alert replaces Rule.
+	RuleBySubject map[string]string `toml:"rule_by_subject"`
 }
+
+// RuleFor returns the Prometheus alert that stands for an alert of this type with a subject, if there is one.
+func (t Type) RuleFor(subject string) string { return cmp.Or(t.RuleBySubject[subject], t.Rule) }
 
 // Message is a row of the reference.
 type Message struct {
