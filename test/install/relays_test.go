@@ -18,8 +18,9 @@ func TestRelays(t *testing.T) {
 	guide, third := read(t, "relays.md", introduction), hosts[2]
 	invitation := hosts[0].run(guide.take("", 0, "relay1", "bp1"))
 	hosts[1].enter(guide.take("", 1, "relay2", "bp2"), lastLine(invitation)+"\n")
+	third.run(guide.take("", 2, "relay1", "bp1"))
 	guide.complete()
-	third.run("curl -fsS bp1.example.org:9999/v1/health && curl -fsS bp2.example.org:9999/v1/chain/get_info")
+	third.run("curl -fsS bp2.example.org:9999/v1/chain/get_info")
 
 	third.write("/etc/nodeos/genesis.json", "644", n.peer.run("cat /etc/nodeos/genesis.json"))
 	third.write("/etc/nodeos/config.ini", "644", nodeosINI+"http-server-address = 127.0.0.1:8888\n"+
