@@ -33,12 +33,13 @@ func (s *System) Allow(ctx context.Context, home, dir string) error {
 		fmt.Fprintf(&text, "%s=%s\n", d.key, strings.ReplaceAll(d.value, "%", "%%"))
 	}
 	dropIn := fmt.Sprintf("%s/allow-%.4x.conf", name.DropInDir(), sha256.Sum256([]byte(dir)))
-	_, isNew := os.Stat(filepath.Join(s.Etc, dropIn))
+	_, err = os.Stat(filepath.Join(s.Etc, dropIn))
+	isNew := err != nil
 	if err := s.install(ctx, map[string]string{dropIn: text.String()}); err != nil {
 		return err
 	}
 	err = s.tryWriting(ctx, name, dir)
-	if err != nil && isNew != nil {
+	if err != nil && isNew {
 		removeErr := os.Remove(filepath.Join(s.Etc, dropIn))
 		_, reloadErr := s.Run(ctx, "systemctl", "daemon-reload")
 		return errors.Join(err, removeErr, reloadErr)
@@ -75,7 +76,7 @@ func giveFolder(dir string, home fs.FileInfo) error {
 		}
 	}
 	if err := durable.Walk(dir, func(at string, info fs.FileInfo) error {
-		if owner, _ := ownerOf(info); owner != 0 { // who could turn it into a link to anywhere
+		if owner, _ := ownerOf(info); owner != 0 { // its owner could turn it into a link to anywhere
 			return &Problem{at + " does not belong to root", "choose a folder below one that root owns"}
 		}
 		return nil

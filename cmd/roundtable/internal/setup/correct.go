@@ -19,6 +19,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/firststart"
 	"roundtable/internal/hint"
+	"roundtable/internal/nodedirs"
 	"roundtable/node"
 )
 
@@ -175,10 +176,7 @@ func dataDir(home string, c *config.Config) string {
 	if c != nil {
 		dir = cmp.Or(c.Node.DataDir, dir)
 	}
-	if filepath.IsAbs(dir) {
-		return dir
-	}
-	return filepath.Join(home, dir)
+	return nodedirs.Under(home, dir)
 }
 
 // snapshotOf identifies the snapshot that the node is to start from; "" if there is none.
