@@ -15,9 +15,11 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/target"
+	"roundtable/config"
 	"roundtable/internal/finalizerkey"
 	"roundtable/internal/instance"
 	"roundtable/internal/keeper"
+	"roundtable/manager"
 )
 
 // initAndStart takes a host to a running member. Root only opens the operator's files and starts the service.
@@ -59,7 +61,7 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	if err != nil {
 		return err
 	}
-	stop := func() error { return stopForCorrection(ctx, con, o.Home, service) }
+	stop := func() error { return stopForCorrection(ctx, con, o.Home, service.Stop) }
 
 	for _, step := range []func() error{
 		func() error { return becomeOwner(o.Home) },
@@ -79,20 +81,30 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	return err
 }
 
-// stopForCorrection stops a member that has never been ready, unless production depends on it.
-func stopForCorrection(ctx context.Context, con *console, home string, service *setup.Service) error {
-	if cl, err := (target.Profile{Home: home}).Connect(client.Config{}, con.stdin, con.now); err == nil {
-		defer cl.Close()
-		if o, err := cl.Overview(ctx); err == nil {
-			if s := stateOf(o); s.Needed && s.Lease.Holder != "" && s.Lease.Yielded == 0 {
-				return exit.New(exit.Failed, "the cluster produces, and has no majority without this member: it was not stopped",
-					"first take its vote away with roundtable members demote "+o.Member+instance.Flag(home)+
-						"; give it back afterwards with members promote")
-			}
-			con.printf("Stopping the member, which has never been ready, to apply the correction.")
-		}
+// stopForCorrection stops a member that has never been ready, unless production depends on it, or that is unknown.
+func stopForCorrection(ctx context.Context, con *console, home string, stop func() error) error {
+	if !manager.Runs(ctx, &config.Config{Manager: config.Manager{Home: home}}) {
+		return stop() // the unit may be about to start it again
 	}
-	return service.Stop()
+	cl, err := (target.Profile{Home: home}).Connect(client.Config{}, con.stdin, con.now)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	o, err := cl.Overview(ctx)
+	if err != nil {
+		return exit.New(exit.Failed,
+			"the member was not stopped, because it is unknown whether production needs its vote: "+err.Error(),
+			"run this command again; if it still does not answer, and the other members have a majority without it, "+
+				"first run systemctl stop "+instance.Of(home).Service())
+	}
+	if s := stateOf(o); s.Needed && s.Lease.Holder != "" && s.Lease.Yielded == 0 {
+		return exit.New(exit.Failed, "the cluster produces, and has no majority without this member: it was not stopped",
+			"first take its vote away with roundtable members demote "+o.Member+instance.Flag(home)+
+				"; give it back afterwards with members promote")
+	}
+	con.printf("Stopping the member, which has never been ready, to apply the correction.")
+	return stop()
 }
 
 // checkNewHost runs doctor before a start. A manager that runs already takes corrected files by itself.

@@ -1,11 +1,19 @@
 package main
 
 import (
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/internal/firststart"
 )
 
@@ -18,5 +26,46 @@ func TestANewMemberIsReadyOnlyWithARecentBlock(t *testing.T) {
 		if got, _ := firststart.StageOf(o); (got == firststart.Synced) != want {
 			t.Errorf("with a head that is %v old: got stage %d, want ready = %v", age, got, want)
 		}
+	}
+}
+
+func TestStopForCorrection(t *testing.T) {
+	withMembers := func(n int) http.HandlerFunc {
+		o := exampleOverview()
+		o.Members = o.Members[:n]
+		for i := range o.Members {
+			o.Members[i].Alive, o.Members[i].Suffrage = true, "voter"
+		}
+		return func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(o) }
+	}
+	for name, tc := range map[string]struct {
+		api     http.HandlerFunc // nil if no manager runs
+		refusal string
+	}{
+		"not running":  {},
+		"one of three": {api: withMembers(3)},
+		"one of two":   {withMembers(2), "no majority without this member"},
+		"no answer":    {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "it is unknown"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			home := t.TempDir()
+			if tc.api != nil {
+				listener, err := net.Listen("unix", filepath.Join(home, "api.sock"))
+				must(t, err)
+				server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: tc.api}}
+				server.Start()
+				defer server.Close()
+			}
+			quiet := &term.Printer{Writer: io.Discard}
+			con := &console{machine: machine{now: time.Now, stdout: io.Discard}, out: quiet, err: quiet}
+			stopped := false
+			err := stopForCorrection(t.Context(), con, home, func() error { stopped = true; return nil })
+			if (err != nil) != (tc.refusal != "") || err != nil && !strings.Contains(err.Error(), tc.refusal) {
+				t.Errorf("got %v, want the refusal %q", err, tc.refusal)
+			}
+			if want := tc.refusal == ""; stopped != want {
+				t.Errorf("stopped: got %v, want %v", stopped, want)
+			}
+		})
 	}
 }
