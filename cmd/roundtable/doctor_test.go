@@ -67,6 +67,9 @@ func TestDoctorNamesMistakes(t *testing.T) {
 		"a unit that fails": {failed, "service", "status 226", func(p *patient) {
 			p.service("ActiveState=activating\nSubState=auto-restart\nResult=exit-code\nExecMainStatus=226")
 		}},
+		"a unit without a start time": {doctor.Unknown, "service", "start time", func(p *patient) {
+			p.service("ActiveState=active\nDropInPaths=" + p.write("allow.conf", ""))
+		}},
 		"a share that is not mounted": {failed, "service", "cannot start while /mnt/rt-test is missing", func(p *patient) {
 			p.service("ReadWritePaths=/mnt/rt-test")
 		}},

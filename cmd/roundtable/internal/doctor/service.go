@@ -61,9 +61,13 @@ func (e *exam) checkService(ctx context.Context) {
 
 // checkDropIns reports additions to the unit, such as those of home allow, that are newer than the running service.
 func (e *exam) checkDropIns(l line, name instance.Name, unit attach.Unit) {
+	if unit["ActiveState"] != "active" || unit["DropInPaths"] == "" {
+		return
+	}
 	var uptime unix.Timespec
 	micros, _ := strconv.ParseInt(unit["ExecMainStartTimestampMonotonic"], 10, 64)
-	if micros == 0 || unit["ActiveState"] != "active" || unix.ClockGettime(unix.CLOCK_MONOTONIC, &uptime) != nil {
+	if micros == 0 || unix.ClockGettime(unix.CLOCK_MONOTONIC, &uptime) != nil {
+		l.unknown("whether the additions to the unit are in force: the service's start time is not available")
 		return
 	}
 	started := e.Host.Now().Add(time.Duration(micros)*time.Microsecond - time.Duration(uptime.Nano()))
