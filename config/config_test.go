@@ -153,6 +153,8 @@ func TestBadInput(t *testing.T) {
 		{name: "not a number", text: "[lease]\nslots = \"four\"", key: "lease.slots", message: "whole number", hint: "documentation"},
 		{name: "not a duration", text: "[raft]\nheartbeat = 300", key: "raft.heartbeat", message: "must be a duration", hint: "documentation"},
 		{name: "not a list", text: "!node.producers = \"alice\"", key: "node.producers", message: "list of strings", hint: "documentation"},
+		{name: "negative duration", text: "[raft]\nheartbeat = \"-1s\"", key: "raft.heartbeat",
+			message: "must not be negative", hint: "documentation"},
 		{name: "variable unknown", env: []string{"ROUNDTABLE_MANAGER_IDD=x"}, key: "ROUNDTABLE_MANAGER_IDD", message: "unknown key", hint: "ROUNDTABLE_MANAGER_ID"},
 		{name: "variable bad", env: []string{"ROUNDTABLE_LEASE_SLOTS=x"}, key: "lease.slots", message: "whole number", hint: "documentation"},
 		{name: "flag unknown", flags: map[string]string{"lease.slot": "5"}, key: "lease.slot", message: "unknown key", hint: "lease.slots"},

@@ -213,9 +213,12 @@ func (c *Config) checkTiming(found *problems) {
 	if n := c.Lease.Slots; n < 1 || n > maxLeaseSlots {
 		found.add(c, "lease.slots", "the default is 4, for raft timeouts of 300ms", "must be 1 to %d", maxLeaseSlots)
 	} else if least := r.MinSlots(); n < least {
-		hint := fmt.Sprintf("set lease.slots = %d, or shorten raft.election", least)
+		const shorten = "shorten raft.heartbeat and raft.election"
+		hint := fmt.Sprintf("set lease.slots = %d", least)
 		if least > maxLeaseSlots {
-			hint = "shorten raft.heartbeat and raft.election"
+			hint = shorten
+		} else if fastest := (Raft{Heartbeat: Duration(minHeartbeat)}); n >= fastest.MinSlots() {
+			hint += ", or " + shorten
 		}
 		found.add(c, "lease.slots", hint, "%d slots limit the lease to %s; an election (up to %s with raft.election = %s) and 2 slots take %s, so an election could move production",
 			n, time.Duration(n)*slot, r.WorstElection().Round(time.Millisecond), r.Election, (r.WorstElection() + 2*slot).Round(time.Millisecond))
