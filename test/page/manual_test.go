@@ -1,6 +1,7 @@
 package page_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -25,6 +26,28 @@ func TestManual(t *testing.T) {
 			return top?.textContent === arguments[0] ? '' : 'got ' + top?.textContent`, heading)
 		b.picture("manual-"+strings.ToLower(strings.Fields(heading)[0]), laptop, "light")
 		b.expectNone(page+" shows raw Markdown", markupScript)
+	}
+}
+
+func TestManualLinksOnlyToItsOwnPages(t *testing.T) {
+	s, b := newFakeServer(t, nil), openBrowser(t)
+	const linkedPages = `[...document.querySelectorAll('main a[href^="manual.html?"]')].map(a => a.search.slice(1))`
+	open := func(page string) (linked []string) {
+		b.open(s.URL + "/page/manual.html?" + page)
+		b.awaitScript("the page "+page, `return document.querySelector('h1') ? '' : 'it has no heading'`)
+		b.eval("return "+linkedPages, &linked)
+		return linked
+	}
+	pages := open("")
+	if !slices.Contains(pages, "security.md") {
+		t.Fatalf("got the pages %q, want security.md among them", pages)
+	}
+	for _, page := range pages {
+		for _, linked := range open(page) {
+			if !slices.Contains(pages, linked) {
+				t.Errorf("%s links to %s, which the manual does not have", page, linked)
+			}
+		}
 	}
 }
 

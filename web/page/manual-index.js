@@ -5,7 +5,7 @@ export const slug = text =>
 
 // plain removes Markdown's syntax.
 const plain = text => text.replace(/<!--.*?-->|<a id[^>]*><\/a>/gs, '').replace(/\[([^\]]*)\]\([^)\s]*\)/g, '$1')
-  .replace(/```\w*|[`*]|\|?(-{2,}:?\|)+/g, '').replace(/\s*\|\s*/g, ' · ').replace(/\s+/g, ' ').replace(/^[ ·]+|[ ·]+$/g, '')
+  .replace(/```\w*|[`*]|\|?(-{2,}:?\|)+/g, '').replace(/\s*\|[\s|]*/g, ' · ').replace(/\s+/g, ' ').replace(/^[ ·]+|[ ·]+$/g, '')
 
 // stem drops the commonest endings, so that "keys" finds "key".
 const stem = word => word.replace(/(?<=ss)es$|(?<=\w\w[^s])s$/, '').replace(/(?<=\w{3})(ed|ing)$/, '')

@@ -25,7 +25,7 @@ function write(parent, text) {
 }
 
 function makeLink(link) {
-  const local = /^(\.\.\/|reference\/)?[\w-]+\.md(#.*)?$/.test(link) && !link.startsWith('../README')
+  const local = /^(\.\.\/|reference\/)?[a-z\d-]+\.md(#.*)?$/.test(link) // not README.md and its neighbors
   if (!local && !/^(https:\/\/|#)/.test(link)) return make('span') // a file that is not in the manual
   const a = make('a')
   a.href = local ? manualURL(link).replace('page/', '') : link
