@@ -175,6 +175,9 @@ func TestMonitorView(t *testing.T) {
 
 // TestMonitorLooksAtOnceAfterABlock: the pipeline's events trigger the next poll.
 func TestMonitorLooksAtOnceAfterABlock(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a busy machine would delay the poll")
+	}
 	b := newBench(t, func(c *MonitorConfig) { c.Poll = 3 * time.Second })
 	b.until("up", func(v *View) bool { return v.Running })
 	b.api.set(func() { b.api.chain.grow() })

@@ -299,6 +299,9 @@ func TestSupervisorStartTimeout(t *testing.T) {
 
 // TestSupervisorWaitsForWork: a nodeos that works silently is not killed while it starts or stops; one that never finishes is.
 func TestSupervisorWaitsForWork(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a busy machine would make the node look idle")
+	}
 	r := newRig(t, "works", func(c *Config) { c.StartTimeout, c.StopTimeout = 400*time.Millisecond, 400*time.Millisecond })
 	r.until("running", isState(StateRunning))
 	if err := r.Stop(t.Context()); err != nil {

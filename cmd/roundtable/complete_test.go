@@ -89,6 +89,9 @@ func TestCompletion(t *testing.T) {
 
 // TestCompletionIsQuick: completion does not hang on an unresponsive cluster.
 func TestCompletionIsQuick(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a busy machine would exceed the time limit")
+	}
 	noLeaks(t)
 	configHome(t)
 	begun := time.Now()

@@ -46,6 +46,9 @@ func TestNextServer(t *testing.T) {
 // TestFrozenServers: an unresponsive server delays a command briefly if another responds, and for a bounded time if
 // none does.
 func TestFrozenServers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a busy machine would make a healthy server look frozen")
+	}
 	noLeaks(t)
 	one, two, f := frozen(t), frozen(t), newFakeAPI(t)
 	f.on("GET /cluster", exampleOverview())

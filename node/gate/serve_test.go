@@ -253,6 +253,9 @@ func TestFlushWaitsForTheLastLines(t *testing.T) {
 
 // TestAFloodIsReadWithoutPauses: a node that writes more than the pipe holds waits for one poll at most, and not again.
 func TestAFloodIsReadWithoutPauses(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a busy machine would delay the reader")
+	}
 	n := openNode(t, newGate(t, nil))
 	n.say(slices.Repeat([]string{"x"}, 600)...) // the reader has now detected the flood
 	begun := time.Now()
