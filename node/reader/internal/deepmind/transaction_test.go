@@ -166,6 +166,16 @@ func TestOperationsOfDeferredAndFailedTransactions(t *testing.T) {
 	}
 }
 
+func TestUndoneActionsAtTheEndOfABlockNeedNoTrace(t *testing.T) {
+	s := started(abiWith("v1"))
+	s.start(10)
+	s.apply(trace{actions: []action{act}})
+	s.line("CREATION_OP ROOT 0")
+	s.line("DTRX_OP FAILED 0")
+	s.accept()
+	equal(t, "traces", summaries(s.traces(t)), []string{"EXECUTED tables:0 deferred:0 tree:0"})
+}
+
 func TestWhichOperationsSurviveAFailure(t *testing.T) {
 	withReceipt := trace{status: executed, actions: []action{setabi("app", abiWith("lost"))}}
 	handler := func(status byte, failed *trace) trace {
