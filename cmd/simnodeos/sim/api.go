@@ -1,8 +1,9 @@
 package sim
 
 import (
-	"bytes"
+	"cmp"
 	"encoding/binary"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -146,49 +147,26 @@ func validJSON(s string) bool {
 	return json.Valid([]byte(s)) || !strings.ContainsAny(s, "{}[]\"")
 }
 
-// blockRef finds the block that a request names by height or id.
+// blockRef returns the block that a request names, or else the answer of the recordings 10, 12 and 84 in
+// testdata/http. line and method are those of the endpoint's error for an unknown block.
 func (n *Node) blockRef(body []byte, line int, method string) (*Block, *response) {
-	var q struct {
-		Ref any `json:"block_num_or_id"`
-		Num any `json:"block_num"`
+	var request struct {
+		NumOrID json.RawMessage `json:"block_num_or_id"`
+		Num     json.RawMessage `json:"block_num"`
 	}
-	d := json.NewDecoder(bytes.NewReader(body))
-	d.UseNumber()
-	_ = d.Decode(&q) // a wrong type is an empty reference
-	if q.Ref == nil {
-		q.Ref = q.Num
+	_ = json.Unmarshal(body, &request) // any other body names no block
+	ref := strings.Trim(cmp.Or(string(request.NumOrID), string(request.Num)), `"`)
+	switch b := n.chain.lookUp(ref); {
+	case b != nil:
+		return b, nil
+	case ref == "" || len(ref) > hex.EncodedLen(len(Hash{})):
+		const invalid = "Invalid Block number or ID, must be greater than 0 and less than 65 characters"
+		return nil, new(failure(500, "Internal Service Error", 3010008, "block_id_type_exception", "Invalid block ID",
+			httpDetail{invalid, "chain_plugin.cpp", 1949, "get_raw_block"}))
+	default:
+		return nil, new(failure(400, "Unknown Block", 3100002, "unknown_block_exception", "Unknown block",
+			httpDetail{"Could not find block: " + ref, "chain_plugin.cpp", line, method}))
 	}
-	ref := ""
-	if q.Ref != nil {
-		ref = fmt.Sprint(q.Ref)
-	}
-	if ref == "" || len(ref) > 64 {
-		r := failure(500, "Internal Service Error", 3010008, "block_id_type_exception", "Invalid block ID",
-			httpDetail{"Invalid Block number or ID, must be greater than 0 and less than 65 characters", "chain_plugin.cpp", 1949, method})
-		return nil, &r
-	}
-	var b *Block
-	if num, err := strconv.ParseUint(ref, 10, 32); err == nil {
-		b = n.chain.blockAt(uint32(num))
-		if nd := n.chain.forks.ancestor(n.chain.head, uint32(num)); nd != nil {
-			b = nd.block // the applied branch, where it differs from the best
-		}
-	} else {
-		var id Hash
-		if id.UnmarshalText([]byte(ref)) == nil {
-			if nd := n.chain.forks.find(id); nd != nil {
-				b = nd.block
-			} else if c := n.chain.blockAt(binary.BigEndian.Uint32(id[:4])); c != nil && c.ID() == id {
-				b = c
-			}
-		}
-	}
-	if b == nil {
-		r := failure(400, "Unknown Block", 3100002, "unknown_block_exception", "Unknown block",
-			httpDetail{"Could not find block: " + ref, "chain_plugin.cpp", line, method})
-		return nil, &r
-	}
-	return b, nil
 }
 
 func headerFields(b *Block) string {

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"roundtable/chain"
+	"roundtable/internal/chainname"
 )
 
 // Hash is a SHA-256 value: a block id, a transaction id or a digest. As text it is 64 hex digits.
@@ -140,24 +141,10 @@ func actionRoot(previous Hash, slot uint32) Hash {
 	return Hash(sha256.Sum256(binary.LittleEndian.AppendUint32(previous[:], slot)))
 }
 
-// nameValue is an account name as the chain's 64-bit number; characters that are not allowed count as a dot.
-func nameValue(s string) uint64 {
-	const alphabet = ".12345abcdefghijklmnopqrstuvwxyz"
-	var v uint64
-	for i := 0; i < 13; i++ {
-		var c uint64
-		if i < len(s) {
-			if p := strings.IndexByte(alphabet, s[i]); p > 0 {
-				c = uint64(p)
-			}
-		}
-		if i < 12 {
-			v |= (c & 0x1f) << (64 - 5*(i+1))
-		} else {
-			v |= c & 0x0f
-		}
-	}
-	return v
+// nameValue returns the 64 bits of a name, or 0 if text is not one.
+func nameValue(text string) uint64 {
+	value, _ := chainname.Parse(text)
+	return value
 }
 
 func validName(s string) bool {

@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -114,6 +116,32 @@ func (c *controller) blockAt(num uint32) *Block {
 	}
 	if num == root.num {
 		return root.block
+	}
+	return nil
+}
+
+// lookUp returns the block with an id, or the one at a height, preferring the head's branch; nil if there is none.
+func (c *controller) lookUp(idOrHeight string) *Block {
+	var id Hash
+	if id.UnmarshalText([]byte(idOrHeight)) == nil {
+		return c.blockWithID(id)
+	}
+	height, err := strconv.ParseUint(idOrHeight, 10, 32)
+	if err != nil {
+		return nil
+	}
+	if applied := c.forks.ancestor(c.head, uint32(height)); applied != nil {
+		return applied.block
+	}
+	return c.blockAt(uint32(height))
+}
+
+func (c *controller) blockWithID(id Hash) *Block {
+	if reversible := c.forks.find(id); reversible != nil {
+		return reversible.block
+	}
+	if final := c.blockAt(binary.BigEndian.Uint32(id[:4])); final != nil && final.ID() == id {
+		return final
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"regexp"
 	"slices"
@@ -230,6 +231,24 @@ func TestLeapRetriesAtOnce(t *testing.T) {
 	const want = `^W*S(TP(Sy|W+yW*S)){2}TEASnTP`
 	if got, _ := spell(p.stderr.String()); !regexp.MustCompile(want).MatchString(got) {
 		t.Errorf("got the lines %s, want %s (see slotLines)", got, want)
+	}
+}
+
+func TestLeapServesRequestsWhileEveryBlockFails(t *testing.T) {
+	t.Parallel()
+	signer := newRawSigner(t, "tcp", "127.0.0.1:0")
+	signer.set(func(string) string { return httpAnswer("500 Internal Server Error", "", "{}") })
+	r := newRig(t, "a", writeGenesis(t), keosdConfig("http://"+signer.l.Addr().String()))
+	p := r.start("-e", "--genesis-json", r.genesis, "--sim-leap", "--sim-full-blocks") // each block is due at once
+	p.stderr.wait(t, 3, `maybe_produce_block`)
+	client := http.Client{Timeout: 30 * time.Second}
+	answer, err := client.Post("http://"+r.http+"/v1/producer/pause", "application/json", nil)
+	if err != nil {
+		t.Fatalf("pause: got %v, want an answer", err)
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusCreated {
+		t.Errorf("pause: got status %d, want 201", answer.StatusCode)
 	}
 }
 

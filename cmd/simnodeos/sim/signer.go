@@ -2,7 +2,6 @@ package sim
 
 import (
 	"bufio"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -222,80 +221,6 @@ func asioError(err error) string {
 		return no.Error()
 	}
 	return err.Error()
-}
-
-// read turns the answer into a signature. Any status but 500 and 404 is as good as 200 (fact 41).
-func (p *keosdProvider) read(status int, body string) (string, error) {
-	switch status {
-	case 500:
-		var answer struct {
-			Error *struct {
-				Code    json.Number `json:"code"`
-				Name    *string     `json:"name"`
-				What    *string     `json:"what"`
-				Details []struct {
-					Message string `json:"message"`
-				} `json:"details"`
-			} `json:"error"`
-		}
-		at := clientSite(315, "post_sync")
-		if json.Unmarshal([]byte(body), &answer) == nil && answer.Error != nil && answer.Error.Name != nil && answer.Error.What != nil {
-			if code, err := answer.Error.Code.Int64(); err == nil {
-				e := &chainError{code: code, name: *answer.Error.Name, what: *answer.Error.What}
-				for _, d := range answer.Error.Details {
-					e.entries = append(e.entries, errorEntry{d.Message, "", at})
-				}
-				return "", e
-			}
-		}
-		return "", newError(0, "exception", "unspecified", "Request failed with 500 response, but response was not parseable", "",
-			clientSite(325, "post_sync"))
-	case 404:
-		return "", newError(0, "exception", "unspecified", "URL not found: "+p.url, fmt.Sprintf(`{"url":%q}`, p.url), clientSite(328, "post_sync"))
-	}
-	text, kind := looseString(body)
-	if kind != "" {
-		return "", newError(7, "bad_cast_exception", "Bad Cast", "Invalid cast from "+kind+" to string",
-			fmt.Sprintf(`{"type":%q}`, kind), site{"variant.cpp", 498, "as_string"})
-	}
-	data := `{"str":` + quoteJSON(text) + `}`
-	parseSite := site{"signature.cpp", 24, "sig_parse_base58"}
-	if !strings.Contains(text, "_") {
-		return "", assertError("pivot != std::string::npos: No delimiter in string, cannot determine type: "+text, data, parseSite).
-			with("error parsing signature", data, site{"signature.cpp", 32, "sig_parse_base58"})
-	}
-	if _, err := k1.ParseSignature(text); err != nil {
-		if !strings.HasPrefix(text, "SIG_K1_") {
-			return "", assertError("prefix mismatch: Signature Key has invalid prefix: "+text, data, parseSite).
-				with("error parsing signature", data, site{"signature.cpp", 32, "sig_parse_base58"})
-		}
-		return "", newError(8, "out_of_range_exception", "Out of Range", "read datastream of length 6 over by -5",
-			`{"method":"read","len":6,"over":-5}`, site{"datastream.cpp", 6, "throw_datastream_range_error"}).
-			with("fc::array<uint8_t,65>", `{"type":"uint8_t","length":65}`, site{"raw.hpp", 176, "unpack"}).
-			with("Error unpacking field data", `{"field":"data"}`, site{"raw.hpp", 358, "operator()"}).
-			with("error parsing signature", data, site{"signature.cpp", 32, "sig_parse_base58"})
-	}
-	return text, nil
-}
-
-// looseString reads an answer as a string, as forgivingly as nodeos; kind names what cannot be cast.
-func looseString(body string) (text, kind string) {
-	body = strings.TrimSpace(body)
-	switch {
-	case strings.HasPrefix(body, "{"):
-		return "", "object_type"
-	case strings.HasPrefix(body, "["):
-		return "", "array_type"
-	case strings.HasPrefix(body, `"`):
-		if json.Unmarshal([]byte(body), &text) != nil {
-			return "", ""
-		}
-		return text, ""
-	case body == "null":
-		return "", ""
-	}
-	text, _, _ = strings.Cut(body, " ")
-	return text, ""
 }
 
 // signers are this node's signature providers by key.

@@ -87,22 +87,10 @@ func (n *Node) getTableRows(body []byte) response {
 	return ok200(`{"rows":[` + strings.Join(parts, ",") + `],"more":` + strconv.FormatBool(next != "") + `,"next_key":"` + next + `"}`)
 }
 
-// tableKey is a primary key: a number, or a name as nodeos packs it, five bits for each of twelve characters and four for the last.
-func tableKey(s string) uint64 {
-	if n, err := strconv.ParseUint(s, 10, 64); err == nil {
-		return n
+// tableKey returns the value of a primary key, which is a decimal number or a name.
+func tableKey(text string) uint64 {
+	if number, err := strconv.ParseUint(text, 10, 64); err == nil {
+		return number
 	}
-	var v uint64
-	for i := range 13 {
-		c := uint64(0)
-		if i < len(s) {
-			c = uint64(max(0, strings.IndexByte(".12345abcdefghijklmnopqrstuvwxyz", s[i])))
-		}
-		if i < 12 {
-			v |= (c & 0x1f) << (64 - 5*(i+1))
-		} else {
-			v |= c & 0x0f
-		}
-	}
-	return v
+	return nameValue(text)
 }

@@ -5,8 +5,9 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
-	"strings"
 	"time"
+
+	"roundtable/internal/chainname"
 )
 
 // signedTransaction is a transaction as clients send it, and as it travels between nodes and stands in a block.
@@ -84,13 +85,4 @@ func (r *unpacker) length() uint64 {
 func (r *unpacker) uint64() uint64 { return binary.LittleEndian.Uint64(r.take(8)) }
 
 // name is the reverse of nameValue.
-func (r *unpacker) name() string {
-	const alphabet = ".12345abcdefghijklmnopqrstuvwxyz"
-	v := r.uint64()
-	var text [13]byte
-	for i := range 12 {
-		text[i] = alphabet[v>>(64-5*(i+1))&0x1f]
-	}
-	text[12] = alphabet[v&0x0f]
-	return strings.TrimRight(string(text[:]), ".")
-}
+func (r *unpacker) name() string { return string(chainname.Append(nil, r.uint64())) }
