@@ -16,6 +16,17 @@ import (
 // program is the package whose dependencies are linked in.
 const program = "./cmd/roundtable"
 
+const preamble = `Roundtable, and the documentation in this folder, are licensed under the
+Apache License 2.0. %s
+
+The names and numbers of the reader's protobuf messages are those of Firehose.
+They are defined by pinax-network/firehose-antelope, streamingfast/bstream and
+streamingfast/proto, which have the same license.
+
+/usr/bin/roundtable contains the following modules as well. Their sources are
+available from the Go module proxy by these names and versions.
+`
+
 // common are long licences that each Debian system has below /usr/share/common-licenses. Its packages must refer to them instead of
 // repeating them. What a module's file says besides stays.
 var common = []struct {
@@ -39,8 +50,7 @@ func writeCopyright(root string, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "Roundtable, and the documentation in this folder, are licensed under the\nApache License 2.0. %s\n\n"+
-		"/usr/bin/roundtable contains the following modules as well. Their sources are\navailable from the Go module proxy by these names and versions.\n", where(common[0].file))
+	fmt.Fprintf(w, preamble, where(common[0].file))
 	for _, l := range licenses {
 		fmt.Fprintf(w, "\n%s\n\n%s\n\n%s\n", strings.Repeat("-", 78), strings.Join(l.modules, "\n"), l.text)
 	}
