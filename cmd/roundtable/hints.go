@@ -21,9 +21,12 @@ type clusterName struct {
 	flag    string // such as "instance"; "" if nothing was named
 	words   string // the flags with their values, after a space
 	service string // the systemd service of a named local instance, or ""
+
+	root *cobra.Command // for looking up commands; cobra never frees a tree, so status --watch must not build new ones
 }
 
 func clusterNameOf(cmd *cobra.Command) (n clusterName) {
+	n.root = cmd.Root()
 	if cmd.Flag("home") == nil {
 		return n
 	}
@@ -64,7 +67,7 @@ var (
 // inAlert replaces the manager's name for the cluster wherever a command can take the user's.
 func (n clusterName) inAlert(text string) string {
 	return hint.EditCommands(text, func(args string) string {
-		cmd, _, err := rootCommand().Find(strings.Fields(args))
+		cmd, _, err := n.root.Find(strings.Fields(args))
 		if err != nil || cmd.Flag(cmp.Or(n.flag, "context")) == nil {
 			return args
 		}
@@ -80,8 +83,11 @@ func (n clusterName) inAdvice(text string) string {
 	if n.service != "" {
 		text = serviceName.ReplaceAllString(text, "$1 "+n.service+"$2")
 	}
+	if n.flag == "" {
+		return text
+	}
 	return mentionedCommand.ReplaceAllStringFunc(text, func(clause string) string {
-		cmd, rest, err := rootCommand().Find(strings.Fields(clause)[1:])
+		cmd, rest, err := n.root.Find(strings.Fields(clause)[1:])
 		if err != nil || cmd.Flag(n.flag) == nil || clusterFlag.MatchString(clause) || slices.Contains(rest, "--help") {
 			return clause
 		}

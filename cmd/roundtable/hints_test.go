@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -94,5 +95,26 @@ func TestEveryHintCanBePasted(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// status --watch edits the hints at every refresh, for days.
+func TestEditingAHintKeepsNoMemory(t *testing.T) {
+	status, _, err := rootCommand().Find([]string{"status"})
+	must(t, err)
+	status.SetContext(context.WithValue(t.Context(), machineKey{}, machine{environ: os.Getenv}))
+	liveHeap := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	const refreshes, limit = 500, 4 << 20
+	before := liveHeap()
+	for range refreshes {
+		clusterNameOf(status).inAlert("roundtable handoff")
+	}
+	if grown := liveHeap() - before; grown > limit {
+		t.Errorf("after %d refreshes, the heap has grown by %d bytes, want at most %d", refreshes, grown, limit)
 	}
 }
