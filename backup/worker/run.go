@@ -87,7 +87,7 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 		// the parser's error might quote a secret
 		return hint.New("worker: stdin is not a valid job", "only the manager runs this command")
 	}
-	debug.SetMemoryLimit(max(j.Memory, defaultMemory))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(max(j.Memory, defaultMemory))) // the process may outlive the job
 	if j.Do == DoImage && j.Source != nil && j.Folder != "" {
 		return backup.Image(ctx, *j.Source, j.Folder, w.progress)
 	}
