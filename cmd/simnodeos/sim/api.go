@@ -151,11 +151,14 @@ func validJSON(s string) bool {
 // testdata/http. line and method are those of the endpoint's error for an unknown block.
 func (n *Node) blockRef(body []byte, line int, method string) (*Block, *response) {
 	var request struct {
-		NumOrID json.RawMessage `json:"block_num_or_id"`
-		Num     json.RawMessage `json:"block_num"`
+		NumOrID *json.RawMessage `json:"block_num_or_id"`
+		Num     *json.RawMessage `json:"block_num"`
 	}
 	_ = json.Unmarshal(body, &request) // any other body names no block
-	ref := strings.Trim(cmp.Or(string(request.NumOrID), string(request.Num)), `"`)
+	var ref string
+	if given := cmp.Or(request.NumOrID, request.Num); given != nil {
+		ref = strings.Trim(string(*given), `"`)
+	}
 	switch b := n.chain.lookUp(ref); {
 	case b != nil:
 		return b, nil

@@ -11,7 +11,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"strings"
 
 	"roundtable/chain"
 	"roundtable/internal/chainname"
@@ -145,10 +144,6 @@ func actionRoot(previous Hash, slot uint32) Hash {
 func nameValue(text string) uint64 {
 	value, _ := chainname.Parse(text)
 	return value
-}
-
-func validName(s string) bool {
-	return len(s) > 0 && len(s) <= 13 && strings.Trim(s, ".12345abcdefghijklmnopqrstuvwxyz") == ""
 }
 
 // slotTime is a slot's timestamp as the chain writes it: 2026-11-21T00:33:02.500.

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"roundtable/internal/chainname"
 	"roundtable/node/k1"
 )
 
@@ -199,7 +200,7 @@ func newSchedule(spec string, keys []string, g *genesis) (*schedule, error) {
 		return nil, fmt.Errorf("sim-schedule: %d producers, not 1 to 21", len(s.names))
 	}
 	for i, name := range s.names {
-		if !validName(name) || slices.Contains(s.names[:i], name) {
+		if !chainname.Valid(name) || slices.Contains(s.names[:i], name) {
 			return nil, fmt.Errorf("sim-schedule: bad or repeated name %q", name)
 		}
 		s.auths[name] = authority{keys: []k1.PublicKey{g.key}}

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"net/http"
 	"strings"
+
+	"roundtable/node/k1"
 )
 
 // This file turns a signer's answer into a signature, or into the exception that nodeos logs for that answer in the
@@ -51,8 +53,12 @@ func signatureIn(body string) (string, error) {
 		return "", newError(7, "bad_cast_exception", "Bad Cast", "Invalid cast from "+kind+" to string",
 			`{"type":"`+kind+`"}`, site{"variant.cpp", 498, "as_string"})
 	}
-	if strings.Contains(text, "_") {
+	if _, err := k1.ParseSignature(text); err == nil {
 		return text, nil
+	}
+	if strings.Contains(text, "_") { // the first entry of the one recorded case stands for all malformed signatures
+		return "", newError(8, "out_of_range_exception", "Out of Range", "read datastream of length 6 over by -5",
+			`{"method":"read","len":6,"over":-5}`, site{"datastream.cpp", 6, "throw_datastream_range_error"})
 	}
 	data := `{"str":` + quoteJSON(text) + `}`
 	at := func(line int) site { return site{"signature.cpp", line, "sig_parse_base58"} }

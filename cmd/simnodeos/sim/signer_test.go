@@ -235,6 +235,8 @@ func TestAnswersAreReadAsFcReadsThem(t *testing.T) {
 		{403, `{"code":403}`, "7 bad_cast_exception: Bad Cast\nInvalid cast from object_type to string\n    {\"type\":\"object_type\"}\n    nodeos  variant.cpp:498 as_string\n"},
 		{403, "no", "10 assert_exception: Assert Exception\npivot != std::string::npos: No delimiter in string, cannot determine type: no\n    {\"str\":\"no\"}\n    nodeos  signature.cpp:24 sig_parse_base58\n" +
 			"error parsing signature\n    {\"str\":\"no\"}\n    nodeos  signature.cpp:32 sig_parse_base58\n"},
+		{200, `"SIG_K1_garbage"`, "8 out_of_range_exception: Out of Range\nread datastream of length 6 over by -5\n" +
+			`    {"method":"read","len":6,"over":-5}` + "\n    nodeos  datastream.cpp:6 throw_datastream_range_error\n"},
 		{200, "null", "10 assert_exception: Assert Exception\npivot != std::string::npos: No delimiter in string, cannot determine type: \n    {\"str\":\"\"}\n    nodeos  signature.cpp:24 sig_parse_base58\n" +
 			"error parsing signature\n    {\"str\":\"\"}\n    nodeos  signature.cpp:32 sig_parse_base58\n"},
 	} {
