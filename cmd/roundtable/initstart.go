@@ -95,8 +95,8 @@ func stopForCorrection(ctx context.Context, con *console, home string, stop func
 	if err != nil {
 		return exit.New(exit.Failed,
 			"the member was not stopped, because it is unknown whether production needs its vote: "+err.Error(),
-			"run this command again; if it still does not answer, and the other members have a majority without it, "+
-				"first run systemctl stop "+instance.Of(home).Service())
+			"run this command again; if the member still does not answer, make sure that the cluster does not produce "+
+				"or has a majority without it, and first run systemctl stop "+instance.Of(home).Service())
 	}
 	if s := stateOf(o); s.Needed && s.Lease.Holder != "" && s.Lease.Yielded == 0 {
 		return exit.New(exit.Failed, "the cluster produces, and has no majority without this member: it was not stopped",
