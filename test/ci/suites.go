@@ -51,6 +51,12 @@ var fastTier = []suite{
 		}},
 		{exact: true, tests: []selection{{packages: "test/sim", names: "OrdinaryDay NeighborsMoveNothing OptionalWork.*"}}},
 		{tests: []selection{{packages: "fsm/... test/wiring"}}},
+		{extra: true, tests: []selection{ // their time limits are too short for a busy machine
+			{packages: "api", names: "ChangeFailsQuicklyWithoutALeader"},
+			{packages: "cmd/roundtable", names: "CompletionIsQuick FrozenServers"},
+			{packages: "node", names: "SupervisorWaitsForWork MonitorLooksAtOnceAfterABlock"},
+			{packages: "node/gate", names: "AFloodIsReadWithoutPauses"},
+		}},
 		{extra: true, flags: "-race -short", env: withRace, tests: []selection{{packages: "cluster/... node/gate"}}},
 	}},
 	{"compat", []step{{tests: []selection{{packages: "test/compat"}}}}},
