@@ -69,6 +69,9 @@ func checkConfig(con *console, file string) error {
 			defer w.Line("not checked: the service's environment file (%v); for that, run this as root", err)
 		}
 		w.Line("%s is valid", file)
+		if err := doctor.CheckNewSnapshot(c); err != nil {
+			w.Line("warning: %v", err)
+		}
 		if owner, ok := ownerOf(c.Manager.Home); ok && owner != os.Geteuid() {
 			w.Line("not checked: whether the home's owner can read the files; for that, run this as root on a file in the home")
 		}

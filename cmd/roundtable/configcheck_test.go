@@ -34,3 +34,20 @@ func TestConfigCheck(t *testing.T) {
 		})
 	}
 }
+
+func TestConfigCheckWarnsOfAMissingSnapshot(t *testing.T) {
+	p := newPatient(t)
+	p.edit(`genesis = "genesis.json"`, `snapshot = "/gone/snapshot.bin"`)
+	expect := func(when string, want bool) {
+		t.Helper()
+		out := mustRun(t, "config", "check", "--home", p.home)
+		if got := strings.Contains(out, "would keep the node stopped"); got != want {
+			t.Errorf("%s: got %q, want a warning: %v", when, out, want)
+		}
+	}
+	expect("without data", false)
+	p.write("node/data/state/shared_memory.bin", "state")
+	expect("with data", true)
+	p.write("backup/bootstrap.json", `{"applied": ["chain snapshot /gone/snapshot.bin"]}`)
+	expect("once it has been applied", false)
+}

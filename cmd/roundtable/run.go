@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/backup/worker"
+	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/internal/hang"
@@ -86,8 +87,11 @@ func manageCommand() *cobra.Command {
 				return exit.Usagef("restart the service", "the keeper's protocol %d is not supported", protocol)
 			}
 			conf, err := prepareProcess(home)
-			if err != nil || check {
+			if err != nil {
 				return err
+			}
+			if check {
+				return doctor.CheckNewSnapshot(conf)
 			}
 			link, err := keeper.Connect()
 			if err != nil {
