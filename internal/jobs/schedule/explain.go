@@ -37,6 +37,8 @@ func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Tim
 	}
 	if o.Block = next.block; next.at > 0 && next.block == 0 {
 		o.At = time.UnixMilli(next.at)
+	} else if next.command != nil && j.Spec.When.After != 0 { // its first firing is due at once
+		o.At = now
 	}
 	if d.stuck && d.at > 0 {
 		o.Since = time.UnixMilli(stuckSince(j, d.at))

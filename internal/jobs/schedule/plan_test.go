@@ -200,6 +200,13 @@ func TestRetriesAndAfter(t *testing.T) {
 	b.expect(time.Millisecond, "c")
 }
 
+func TestTheFirstFiringOfAfterIsDueNow(t *testing.T) {
+	b := newBench(t, fsm.JobSchedule{After: 3_600_000})
+	if got := Explain(b.state, b.job(), b.peers, b.now).At; !got.Equal(b.now) {
+		t.Errorf("got the next firing at %v, want %v", got, b.now)
+	}
+}
+
 func TestLaterEndsAtTheNextDueTime(t *testing.T) {
 	b := newBench(t, everyMinute, func(s *fsm.JobSpec) { s.Backoff = 3_600_000 })
 	b.expect(time.Minute, "b")

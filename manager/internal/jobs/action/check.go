@@ -8,6 +8,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/manager/internal/jobs/spec"
+	"roundtable/node"
 	"roundtable/node/k1"
 )
 
@@ -32,6 +33,7 @@ func (s *Sender) Check(ctx context.Context, job fsm.JobSpec) error {
 	_, notYet := errors.AsType[ending](err)
 	switch refused, isRefusal := errors.AsType[refusedError](err); {
 	case err == nil, notYet:
+	case errors.Is(err, node.ErrDuplicateTransaction): // the chain has just accepted the same actions
 	case !isRefusal:
 		return unchecked(err)
 	case refused.Name == "irrelevant_auth_exception" && len(actions) == 1 && len(job.Action.Cosigners) == 0:

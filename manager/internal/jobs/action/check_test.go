@@ -22,6 +22,20 @@ func TestAnyOtherRefusalIsShown(t *testing.T) {
 	})
 }
 
+func TestAnActionThatWasJustSentPassesTheCheck(t *testing.T) {
+	inWorld(t, "duplicate", func(t *testing.T, w *world) {
+		w.before = func(call string) error {
+			if call == "compute" {
+				return &node.APIError{Name: "tx_duplicate", Message: "duplicate transaction"}
+			}
+			return nil
+		}
+		if err := w.sender.Check(t.Context(), jobOf(testAction())); err != nil {
+			t.Errorf("got %v, want no error", err)
+		}
+	})
+}
+
 func TestCheck(t *testing.T) {
 	type spec = fsm.ActionSpec
 	const wholeContract = `{"account":"eosio"}`
