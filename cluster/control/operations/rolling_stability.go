@@ -50,29 +50,45 @@ func crashAfterEnd(s *fsm.State, peers map[string]health.Peer) (fsm.NoteCrash, b
 		if !report.Early {
 			continue
 		}
-		o := lastChange(s, id)
+		o := suspectedChange(s, id, report.CrashedAt)
 		if o.ID == 0 || o.Outcome == fsm.Running || !slices.Contains(o.Roll.Done, id) || o.Roll.Crashed[id] != "" {
 			continue
 		}
-		hasIt := o.Roll.Configs[id] == runs.Config || o.Roll.Upgrade != nil && o.Roll.Upgrade.Tag == runs.Tag
 		note := fsm.NoteCrash{ID: o.ID, Member: id, Exit: report.Exit}
-		if hasIt && crashedSinceStep(o, id, report) && s.Understood(note) == nil {
+		if hasChange(o, id, runs) && crashedSinceStep(o, id, report) && s.Understood(note) == nil {
 			return note, true
 		}
 	}
 	return fsm.NoteCrash{}, false
 }
 
-// lastChange returns the last upgrade or rollout that has worked on a member's node; the zero Operation if the list
-// has none.
-func lastChange(s *fsm.State, id string) fsm.Operation {
+// suspectedChange returns the upgrade or rollout that a node's crash counts against; the zero Operation if there is
+// none. That is the last one to work on the node. If it was undone before the crash, it is a recent one before it.
+func suspectedChange(s *fsm.State, id string, crashedAt int64) fsm.Operation {
 	restarts := func(step fsm.Step) bool { return oneByOne(step.Name) && step.Assignee == id }
+	runs := s.Homes[id].Runs
+	crashedAfterAll, skipped := true, false
 	for _, o := range slices.Backward(s.Operations) {
-		if o.Rolling() && o.Kind != fsm.KindRestart && slices.ContainsFunc(o.Steps, restarts) {
+		if !o.Rolling() || !slices.ContainsFunc(o.Steps, restarts) {
+			continue
+		}
+		crashedAfterAll = crashedAfterAll && o.Outcome != fsm.Running && crashedAt > o.Ended
+		switch before := o.Roll.Before[id].Runs; {
+		case o.Kind == fsm.KindRestart:
+		case crashedAfterAll && !hasChange(o, id, runs) && before.Tag == runs.Tag && before.Config == runs.Config:
+			skipped = true
+		case skipped && crashedAt-o.Ended > longestProof.Milliseconds():
+			return fsm.Operation{}
+		default:
 			return o
 		}
 	}
 	return fsm.Operation{}
+}
+
+// hasChange reports whether a member's node runs what an upgrade or a rollout was to give it.
+func hasChange(o fsm.Operation, id string, runs fsm.Runs) bool {
+	return o.Roll.Configs[id] == runs.Config || o.Roll.Upgrade != nil && o.Roll.Upgrade.Tag == runs.Tag
 }
 
 // refusedElsewhere returns why a rollout stops for the failure of an earlier one, or "". Its overlay was discarded since

@@ -127,3 +127,32 @@ func TestACrashAfterTheEndIsNotedUntilTheNodeIsProven(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUndoneRolloutDoesNotHideTheCrashOfAVersion(t *testing.T) {
+	const rolloutAgo = 3 * time.Second
+	for name, c := range map[string]struct {
+		upgradeAgo, crashAgo time.Duration
+		config               string
+		want                 bool
+	}{
+		"a crash after the rollback":    {time.Minute, time.Second, "old", true},
+		"a crash before the rollback":   {time.Minute, 5 * time.Second, "old", false},
+		"the rollback has failed":       {time.Minute, time.Second, "x", false},
+		"the node has yet another file": {time.Minute, time.Second, "y", false},
+		"the upgrade was a day ago":     {24 * time.Hour, time.Second, "old", false},
+	} {
+		w := rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").ended("b", "").done("b").atVersion(fsm.EntryVersion)
+		w.crashed("b", c.crashAgo).report("b", func(p *health.Peer) { p.Report.Stability.Early = true })
+		w.now().Assignee, w.op.Outcome, w.op.Ended = "b", fsm.Canceled, w.at.Add(-c.upgradeAgo).UnixMilli()
+
+		rollout := rollingAt(fsm.KindRollout, fsm.StepRestart, "b")
+		rollout.op.ID, rollout.op.Outcome, rollout.op.Ended = w.op.ID+1, fsm.Failed, w.at.Add(-rolloutAgo).UnixMilli()
+		rollout.now().Assignee, rollout.op.Roll.Before["b"] = "b", fsm.Home{Runs: fsm.Runs{Tag: "v2", Config: "old"}}
+
+		w.s.Operations = []fsm.Operation{w.op, rollout.op}
+		w.s.Homes["b"] = fsm.Home{Runs: fsm.Runs{Tag: "v2", Config: c.config}}
+		if note, got := crashAfterEnd(w.s, w.peers); got != c.want || got && note.ID != w.op.ID {
+			t.Errorf("%s: got %+v, want a note for the upgrade: %t", name, note, c.want)
+		}
+	}
+}
