@@ -45,7 +45,7 @@ func (c *cluster) judge(list steps) outcome {
 	c.T.Cleanup(e.tasks.Wait)
 	c.story.Print("EPISODE ", list)
 	c.played = append(c.played, list)
-	c.tally.Store(newTally())
+	c.tally.Store(newTally(c.tally.Load()))
 	for _, h := range c.hosts {
 		h.faults.Store(0)
 	}
@@ -187,6 +187,7 @@ func TestKnownEpisodes(t *testing.T) {
 
 		"a version crashes late":               "upgrade late",
 		"an overlay crashes late":              "overlay late",
+		"a crash follows an undone rollout":    "upgrade late; @switch 0.4 cancel; 0.1 overlay bad",
 		"a file crashes late":                  "edit all late",
 		"an overlay is killed again and again": "overlay killed",
 		"only a backup repairs those kills":    "no-block-log no-snapshots no-genesis: overlay killed",

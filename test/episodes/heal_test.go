@@ -119,12 +119,18 @@ func (e *episode) followHints() bool {
 			e.recoverOn(e.hosts[slices.IndexFunc(e.hosts, func(h *host) bool { return !strings.Contains(lost, h.ID) })])
 			return true
 		}
-		if hint := hintOf(a); cures.MatchString(hint) && !slices.Contains(e.followed[before:], hint) && !e.isRecord(a) {
+		hint := hintOf(a)
+		if strings.Contains(a.Text, "if the cause lay elsewhere") && slices.ContainsFunc(e.steps, isFlawedUpgrade) {
+			hint = "roundtable rollout --wait" // as the alert's text advises
+		}
+		if cures.MatchString(hint) && !slices.Contains(e.followed[before:], hint) && !e.isRecord(a) {
 			e.follow(hint)
 		}
 	}
 	return len(e.followed) > before
 }
+
+func isFlawedUpgrade(s step) bool { return s.verb == "upgrade" && s.isFlawed() }
 
 // follow runs the command of a hint. One that changes the version must lead away from a flaw, and for good.
 func (e *episode) follow(hint string) (output string, ok bool) {

@@ -46,7 +46,7 @@ func startCluster(t *testing.T, s shape) *cluster {
 	t.Cleanup(func() { _ = story.Close() })
 	c.story = log.New(story, "", log.Ltime|log.Lmicroseconds|log.LUTC)
 	c.view.Store(new(wire.Overview))
-	c.tally.Store(newTally())
+	c.tally.Store(newTally(nil))
 	c.writeVersions()
 	hook := c.writeHook()
 	for _, m := range c.Managers() {

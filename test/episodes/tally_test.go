@@ -11,6 +11,8 @@ import (
 
 // A tally counts what has happened in one episode. It is safe for concurrent use.
 type tally struct {
+	earlier *tally // of the previous episode, or nil
+
 	mu         sync.Mutex
 	starts     map[*host]int             // of nodes that came up
 	crashes    map[*host][]*flaw         // a flaw for each crash that it has caused
@@ -19,10 +21,10 @@ type tally struct {
 	operations map[string]wire.Operation // by id and start, since a log that is put back uses its ids again
 }
 
-func newTally() *tally {
+func newTally(earlier *tally) *tally {
 	return &tally{
 		starts: map[*host]int{}, crashes: map[*host][]*flaw{}, ends: map[*host]int{}, upset: map[*host]time.Time{},
-		operations: map[string]wire.Operation{},
+		operations: map[string]wire.Operation{}, earlier: earlier,
 	}
 }
 
@@ -38,8 +40,18 @@ func (t *tally) addCrash(h *host, f *flaw) {
 	t.locked(func() { t.crashes[h] = append(t.crashes[h], f) })
 }
 
+// addOperation ignores an operation of an earlier episode, which a member shows as running while it replays its log.
 func (t *tally) addOperation(op wire.Operation) {
-	t.locked(func() { t.operations[op.ID+" "+op.Started] = op })
+	if key := op.ID + " " + op.Started; !t.earlier.hasSeen(key) {
+		t.locked(func() { t.operations[key] = op })
+	}
+}
+
+func (t *tally) hasSeen(operation string) (seen bool) {
+	for ; t != nil && !seen; t = t.earlier {
+		t.locked(func() { _, seen = t.operations[operation] })
+	}
+	return seen
 }
 
 func (t *tally) addUpset(h *host) {
