@@ -23,6 +23,7 @@ func raftWith(id, suffrage string) wire.RaftStatus {
 // TestChangeCommands: records the request and output of each command that changes the cluster.
 func TestChangeCommands(t *testing.T) {
 	noLeaks(t)
+	timeOutByRequests(t)
 	f := newFakeAPI(t)
 	s := &transcript{t: t, server: f}
 	d := exampleMembers()[2]

@@ -163,6 +163,7 @@ func TestExitCodes(t *testing.T) {
 
 func TestHandoffWait(t *testing.T) {
 	noLeaks(t)
+	timeOutByRequests(t)
 	f := newFakeAPI(t)
 	f.answer("POST /cluster/handoff", http.StatusAccepted, wire.Started{Operation: "123"})
 	t.Run("done", func(t *testing.T) {

@@ -152,6 +152,7 @@ func TestJobAdd(t *testing.T) {
 // TestJobRun: the exit code is 0 only for a success of the very firing that was requested.
 func TestJobRun(t *testing.T) {
 	noLeaks(t)
+	timeOutByRequests(t)
 	defer func(n int) { lostAfter = n }(lostAfter)
 	lostAfter = 2
 	f := newFakeAPI(t)

@@ -53,6 +53,9 @@ type waiter struct {
 	timeout time.Duration // 0: none
 }
 
+// withWaitTimeout applies --timeout. Tests replace it with one that needs no clock.
+var withWaitTimeout = context.WithTimeout
+
 // newWaiter also returns the context to wait with, which ends on Ctrl-C and after the command's --timeout, if it has
 // one.
 func newWaiter(cmd *cobra.Command, con *console, cl *client.Client) (waiter, context.Context, func()) {
@@ -61,7 +64,7 @@ func newWaiter(cmd *cobra.Command, con *console, cl *client.Client) (waiter, con
 	if timeout == 0 {
 		return waiter{con, cl, 0}, ctx, stop
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := withWaitTimeout(ctx, timeout)
 	return waiter{con, cl, timeout}, ctx, func() { cancel(); stop() }
 }
 
@@ -91,7 +94,7 @@ func (w waiter) poll(ctx context.Context, s *subject, f pollFunc) error {
 		}
 		_ = clock.Sleep(ctx, pollInterval)
 	}
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
 		return exit.New(exit.Timeout, fmt.Sprintf("%s has not ended within %s%s", s.name, w.timeout, pending), s.check)
 	}
 	if !w.con.human() {
