@@ -204,6 +204,9 @@ func TestTrialStaysInItsFolder(t *testing.T) {
 
 // TestTrialOfAHangingNode (fact 21): it is killed after the silence, or at once when ctx ends, even if it ignores signals.
 func TestTrialOfAHangingNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a busy machine starves the trial, which runs at the lowest priority")
+	}
 	program := Program{Path: os.Args[0], Env: append(os.Environ(), "NODE_TEST_ROLE=nodeos")}
 	dir := t.TempDir()
 	put(t, DefaultLayout(dir+"/data"), "mode", []byte("hang"))

@@ -173,6 +173,9 @@ func TestSidecarThatEndsByItself(t *testing.T) {
 
 // TestStubbornSidecar does not keep the node from stopping.
 func TestStubbornSidecar(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a busy machine would kill the sidecar before it has noted the SIGTERM")
+	}
 	r := newSidecarRig(t, func(c *Config) { c.Patience = 100 * time.Millisecond }, "stubborn")
 	if err := r.Start(t.Context()); err != nil {
 		t.Fatal(err)

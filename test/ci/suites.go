@@ -54,7 +54,8 @@ var fastTier = []suite{
 		{extra: true, tests: []selection{ // their time limits are too short for a busy machine
 			{packages: "api", names: "ChangeFailsQuicklyWithoutALeader"},
 			{packages: "cmd/roundtable", names: "CompletionIsQuick FrozenServers"},
-			{packages: "node", names: "SupervisorWaitsForWork MonitorLooksAtOnceAfterABlock"},
+			{packages: "node", names: "SupervisorWaitsForWork MonitorLooksAtOnceAfterABlock " +
+				"StubbornSidecar TrialOfAHangingNode"},
 			{packages: "node/gate", names: "AFloodIsReadWithoutPauses"},
 		}},
 		{extra: true, flags: "-race -short", env: withRace, tests: []selection{{packages: "cluster/... node/gate"}}},
