@@ -63,7 +63,8 @@ func crashAfterEnd(s *fsm.State, peers map[string]health.Peer) (fsm.NoteCrash, b
 }
 
 // suspectedChange returns the upgrade or rollout that a node's crash counts against; the zero Operation if there is
-// none. That is the last one to work on the node. If it was undone before the crash, it is a recent one before it.
+// none. That is the last one to work on the node. If that one was undone, it is a recent upgrade before it, but never
+// a rollout: it may have been proven, and blaming it would revert the node.
 func suspectedChange(s *fsm.State, id string, crashedAt int64) fsm.Operation {
 	restarts := func(step fsm.Step) bool { return oneByOne(step.Name) && step.Assignee == id }
 	runs := s.Homes[id].Runs
@@ -77,7 +78,7 @@ func suspectedChange(s *fsm.State, id string, crashedAt int64) fsm.Operation {
 		case o.Kind == fsm.KindRestart:
 		case crashedAfterAll && !hasChange(o, id, runs) && before.Tag == runs.Tag && before.Config == runs.Config:
 			skipped = true
-		case skipped && crashedAt-o.Ended > longestProof.Milliseconds():
+		case skipped && (o.Kind != fsm.KindUpgrade || crashedAt-o.Ended > longestProof.Milliseconds()):
 			return fsm.Operation{}
 		default:
 			return o

@@ -154,5 +154,11 @@ func TestAnUndoneRolloutDoesNotHideTheCrashOfAVersion(t *testing.T) {
 		if note, got := crashAfterEnd(w.s, w.peers); got != c.want || got && note.ID != w.op.ID {
 			t.Errorf("%s: got %+v, want a note for the upgrade: %t", name, note, c.want)
 		}
+
+		first := &w.s.Operations[0]
+		first.Kind, first.Roll.Upgrade, first.Roll.Configs = fsm.KindRollout, nil, map[string]string{"b": "old"}
+		if note, got := crashAfterEnd(w.s, w.peers); got {
+			t.Errorf("%s, with a rollout in place of the upgrade: got %+v, want no note", name, note)
+		}
 	}
 }
