@@ -48,6 +48,8 @@ func TestConfigCheckWarnsOfAMissingSnapshot(t *testing.T) {
 	expect("without data", false)
 	p.write("node/data/state/shared_memory.bin", "state")
 	expect("with data", true)
+	p.write("nodeos.ini", "this is no option")
+	expect("with a broken nodeos.ini", true)
 	p.write("backup/bootstrap.json", `{"applied": ["chain snapshot /gone/snapshot.bin"]}`)
 	expect("once it has been applied", false)
 }

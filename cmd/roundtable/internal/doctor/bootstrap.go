@@ -10,14 +10,14 @@ import (
 )
 
 // CheckNewSnapshot returns an error if a new manager would stop a node that has data, to replace that data with a
-// local file that it cannot use. A snapshot that has been applied may be gone.
+// local file that cannot be read, or does not begin like a snapshot. One that has been applied may be gone.
 func CheckNewSnapshot(c *config.Config) error {
 	if !c.Bootstrap.SnapshotFile() {
 		return nil
 	}
 	start, err := nodeupdate.PreviewStart(c)
-	if err != nil {
-		return nil //nolint:nilerr // the manager reports a bad configuration of the node, which must not prevent a reload
+	if err != nil { // the manager reports that, and would apply the snapshot all the same
+		start.DataDir, start.Program.Args = c.Node.DataDir, c.Node.Args
 	}
 	origin, problem := nodebackup.PreviewOrigin(c, start.Setup)
 	if problem == nil || origin.File == "" {
