@@ -89,7 +89,7 @@ test-observe:
 	CI=true go test -count=1 -v ./test/observe
 
 lint: $(LINT)
-	@files="$$(gofmt -l .)"; test -z "$$files" || { echo "gofmt these: $$files"; exit 1; }
+	@files="$$(gofmt -l . | grep -v '^\.tools/')"; test -z "$$files" || { echo "gofmt these: $$files"; exit 1; }
 	$(LINT) run --allow-parallel-runners ./...
 
 lint-workflows:

@@ -90,7 +90,7 @@ func (r *runner) runPackages(ctx context.Context, p plannedStep) {
 // overlayFlags returns the flags for the exact runtime. With a Go that the overlay does not fit, it says so and returns
 // none.
 func (r *runner) overlayFlags(ctx context.Context) []string {
-	const dir = "bin/overlay"
+	const dir = ".tools/overlay" // hidden, so that ./... does not take it for a package
 	script := `test/sim/exact/overlay.sh "$PWD/$0" && go build -trimpath -overlay="$0/overlay.json" context`
 	if out, err := command(ctx, nil, "sh", "-c", script, dir).CombinedOutput(); err != nil {
 		fmt.Fprintf(r.out, "test/sim/exact/overlay.sh does not fit this Go, so simulations will not repeat exactly: %v\n%s",
