@@ -68,15 +68,15 @@ func crashAfterEnd(s *fsm.State, peers map[string]health.Peer) (fsm.NoteCrash, b
 func suspectedChange(s *fsm.State, id string, crashedAt int64) fsm.Operation {
 	restarts := func(step fsm.Step) bool { return oneByOne(step.Name) && step.Assignee == id }
 	runs := s.Homes[id].Runs
-	crashedAfterAll, skipped := true, false
+	endedBeforeCrash, skipped := true, false
 	for _, o := range slices.Backward(s.Operations) {
 		if !o.Rolling() || !slices.ContainsFunc(o.Steps, restarts) {
 			continue
 		}
-		crashedAfterAll = crashedAfterAll && o.Outcome != fsm.Running && crashedAt > o.Ended
+		endedBeforeCrash = endedBeforeCrash && o.Outcome != fsm.Running && crashedAt > o.Ended
 		switch before := o.Roll.Before[id].Runs; {
 		case o.Kind == fsm.KindRestart:
-		case crashedAfterAll && !hasChange(o, id, runs) && before.Tag == runs.Tag && before.Config == runs.Config:
+		case endedBeforeCrash && !hasChange(o, id, runs) && before.Tag == runs.Tag && before.Config == runs.Config:
 			skipped = true
 		case skipped && (o.Kind != fsm.KindUpgrade || crashedAt-o.Ended > longestProof.Milliseconds()):
 			return fsm.Operation{}
