@@ -66,14 +66,18 @@ func readJSON(path string, v any) error {
 	return nil
 }
 
-func (s *starter) readBootRecord() (b bootRecord, err error) {
-	err = readJSON(s.bootPath(), &b)
-	return b, err
+func readBootRecord(path string) (b bootRecord, err error) {
+	err = readJSON(path, &b)
+	if errors.Is(err, fs.ErrPermission) {
+		return b, hint.With(err, "the home's owner must be able to read this file")
+	}
+	return b, hint.With(err, "remove bootstrap.snapshot and bootstrap.backup from config.toml, and only then delete "+
+		"this file; otherwise they replace the node's data again")
 }
 
 // bootApplied records that the node came up with a source, so that it is not applied again.
 func (s *starter) bootApplied(label string) error {
-	b, err := s.readBootRecord()
+	b, err := readBootRecord(s.bootPath())
 	if err != nil || slices.Contains(b.Applied, label) {
 		return err
 	}
@@ -105,10 +109,12 @@ func (s *starter) wantsBootstrap() bool {
 		return false
 	}
 	swap, unsettled := s.data.Unsettled()
-	known, err := s.readBootRecord()
+	known, err := readBootRecord(s.bootPath())
 	label := sourceLabel(b)
 	done := slices.Contains(known.Applied, label) || unsettled && swap.Operation == 0 && swap.Backup == label
-	if err != nil || label != "" && !done {
+	if err != nil { // the source may have been applied long ago, so a node that has data keeps it
+		s.log.Warn("cannot tell whether [bootstrap] has been applied", logkey.Err, err)
+	} else if label != "" && !done {
 		s.blockStart("its initial data is not ready yet")
 		return true
 	}
@@ -189,7 +195,7 @@ func (s *starter) boot(ctx context.Context) error {
 	defer s.node.Changing.Unlock()
 	b := s.cfg().Bootstrap
 	label := sourceLabel(b)
-	known, err := s.readBootRecord()
+	known, err := readBootRecord(s.bootPath())
 	if err != nil {
 		return err
 	}

@@ -350,3 +350,24 @@ func FuzzUntar(f *testing.F) {
 		}
 	})
 }
+
+func TestADamagedBootRecordKeepsTheNodeAndItsData(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a node")
+	}
+	t.Parallel()
+	r := producing(t)
+	before := r.head(3)
+	r.End()
+	journal := filepath.Join(r.Cfg.Manager.Home, nodedata.JournalFolder)
+	if err := os.MkdirAll(journal, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(journal, "bootstrap.json"), []byte(`{"applied": [`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r.Cfg.Bootstrap.Snapshot = "/gone/snapshot.bin"
+	if got := r.begins(); got.HeadNum < before.HeadNum {
+		t.Errorf("got head %d, want at least %d", got.HeadNum, before.HeadNum)
+	}
+}

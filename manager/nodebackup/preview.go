@@ -34,15 +34,15 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	for _, option := range once {
 		o.OneOffs = append(o.OneOffs, option.name)
 	}
-	var known bootRecord
-	if err := readJSON(filepath.Join(c.Manager.Home, nodedata.JournalFolder, "bootstrap.json"), &known); err != nil {
-		return o, err
-	}
 	data, err := s.Layout().Holds()
 	if err != nil {
 		return o, err
 	}
 	b := c.Bootstrap
+	known, recordErr := readBootRecord(filepath.Join(c.Manager.Home, nodedata.JournalFolder, "bootstrap.json"))
+	if recordErr != nil && (sourceLabel(b) != "" || data.Empty()) {
+		return o, recordErr
+	}
 	pending := known.pending(b, data)
 	switch {
 	case pending && b.Backup == "" && b.SnapshotFile():
