@@ -11,6 +11,7 @@ import (
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
+	"roundtable/internal/hint"
 	"roundtable/internal/instance"
 )
 
@@ -19,6 +20,7 @@ type configVerdict struct {
 	File     string          `json:"file"`
 	OK       bool            `json:"ok"`
 	Problems []configProblem `json:"problems"`
+	Warnings []configProblem `json:"warnings,omitempty"`
 }
 
 type configProblem struct {
@@ -33,6 +35,7 @@ func configCheckCommand() *cobra.Command {
 		Long: `Reads the home's config.toml, or FILE, as a starting manager would, and lists every problem. It
 needs no running manager and changes nothing. ROUNDTABLE_SECTION_KEY variables apply, including
 those in the service's environment file. The exit code is 0 for a valid file and 1 otherwise.
+Warnings do not change it; the JSON output lists them under "warnings".
 
 Under root, file permissions are checked for the owner of the file's folder. It does not check
 nodeos' own options: a rollout tries those on a standby first.`,
@@ -59,22 +62,38 @@ func checkConfig(con *console, file string) error {
 	for _, p := range config.Problems(problems) {
 		verdict.Problems = append(verdict.Problems, configProblem{p.Key, p.Error(), p.Hint})
 	}
+	if verdict.OK {
+		verdict.Warnings = configWarnings(c, con.environment.Err)
+	}
 	err := con.showValue(verdict, func(w *term.Printer) {
 		if !verdict.OK {
 			return
 		}
-		if err := con.environment.Err; errors.Is(err, instance.ErrExport) {
-			defer w.Line("warning: %v", err)
-		} else if err != nil {
+		if err := con.environment.Err; err != nil && !errors.Is(err, instance.ErrExport) {
 			defer w.Line("not checked: the service's environment file (%v); for that, run this as root", err)
 		}
 		w.Line("%s is valid", file)
-		if err := doctor.CheckNewSnapshot(c); err != nil {
-			w.Line("warning: %v", err)
+		for _, warning := range verdict.Warnings {
+			w.Line("warning: %s", hint.Format(warning.Message, warning.Hint))
 		}
 		if owner, ok := ownerOf(c.Manager.Home); ok && owner != os.Geteuid() {
 			w.Line("not checked: whether the home's owner can read the files; for that, run this as root on a file in the home")
 		}
 	})
 	return cmp.Or(problems, err)
+}
+
+// configWarnings returns what is wrong although the file is valid. envErr is the error of the environment file.
+func configWarnings(c *config.Config, envErr error) (warnings []configProblem) {
+	warn := func(key string, err error) {
+		message, advice := hint.Split(err)
+		warnings = append(warnings, configProblem{key, message, advice})
+	}
+	if err := doctor.CheckBootstrap(c); err != nil {
+		warn("bootstrap", err)
+	}
+	if errors.Is(envErr, instance.ErrExport) {
+		warn("", hint.With(envErr, "write NAME=value"))
+	}
+	return warnings
 }

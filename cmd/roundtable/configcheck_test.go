@@ -38,18 +38,27 @@ func TestConfigCheck(t *testing.T) {
 func TestConfigCheckWarnsOfAMissingSnapshot(t *testing.T) {
 	p := newPatient(t)
 	p.edit(`genesis = "genesis.json"`, `snapshot = "/gone/snapshot.bin"`)
-	expect := func(when string, want bool) {
+	const missing = "would keep the node stopped"
+	expect := func(when, want string) {
 		t.Helper()
-		out := mustRun(t, "config", "check", "--home", p.home)
-		if got := strings.Contains(out, "would keep the node stopped"); got != want {
-			t.Errorf("%s: got %q, want a warning: %v", when, out, want)
+		for _, flags := range [][]string{nil, {"--output", "json"}} {
+			out := mustRun(t, append([]string{"config", "check", "--home", p.home}, flags...)...)
+			if strings.Contains(out, "warning") != (want != "") || !strings.Contains(out, want) {
+				t.Errorf("%s: got %q, want the warning %q", when, out, want)
+			}
 		}
 	}
-	expect("without data", false)
+	expect("without data", "")
 	p.write("node/data/state/shared_memory.bin", "state")
-	expect("with data", true)
+	expect("with data", missing)
 	p.write("nodeos.ini", "this is no option")
-	expect("with a broken nodeos.ini", true)
+	expect("with a broken nodeos.ini", missing)
 	p.write("backup/bootstrap.json", `{"applied": ["chain snapshot /gone/snapshot.bin"]}`)
-	expect("once it has been applied", false)
+	expect("once it has been applied", "")
+	p.write("backup/bootstrap.json", `{"applied": [`)
+	expect("with a damaged record", "only then delete this file")
+	p.edit(`snapshot = "/gone/snapshot.bin"`, `genesis = "genesis.json"`)
+	expect("with a source that needs no record", "")
+	p.write("node/data/blocks", "not a folder")
+	expect("with unreadable data", "cannot check [bootstrap]")
 }

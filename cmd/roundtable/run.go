@@ -91,7 +91,7 @@ func manageCommand() *cobra.Command {
 				return err
 			}
 			if check {
-				return doctor.CheckNewSnapshot(conf)
+				return doctor.CheckBootstrap(conf)
 			}
 			link, err := keeper.Connect()
 			if err != nil {

@@ -9,10 +9,11 @@ import (
 	"roundtable/manager/nodeupdate"
 )
 
-// CheckNewSnapshot returns an error if a new manager would stop a node that has data, to replace that data with a
-// local file that cannot be read, or does not begin like a snapshot. One that has been applied may be gone.
-func CheckNewSnapshot(c *config.Config) error {
-	if !c.Bootstrap.SnapshotFile() {
+// CheckBootstrap returns an error if a new manager would stop a node that has data, to replace that data with a local
+// file that cannot be read or does not begin like a snapshot. One that has been applied may be gone. It also returns
+// an error if it cannot tell.
+func CheckBootstrap(c *config.Config) error {
+	if c.Manager.Witness || c.Bootstrap == (config.Bootstrap{}) {
 		return nil
 	}
 	start, err := nodeupdate.PreviewStart(c)
@@ -20,11 +21,14 @@ func CheckNewSnapshot(c *config.Config) error {
 		start.DataDir, start.Program.Args = c.Node.DataDir, c.Node.Args
 	}
 	origin, problem := nodebackup.PreviewOrigin(c, start.Setup)
-	if problem == nil || origin.File == "" {
+	if problem == nil {
 		return nil
 	}
 	if data, err := start.Layout().Holds(); err == nil && data.Empty() {
 		return nil // the node is waiting for data already
+	}
+	if origin.File == "" {
+		return fmt.Errorf("cannot check [bootstrap]: %w", problem)
 	}
 	return hint.With(fmt.Errorf("bootstrap.snapshot would keep the node stopped: %w", problem),
 		"install the file with roundtable home put FILE, or correct or remove bootstrap.snapshot")
