@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 )
 
@@ -61,4 +63,12 @@ func TestConfigCheckWarnsOfAMissingSnapshot(t *testing.T) {
 	expect("with a source that needs no record", "")
 	p.write("node/data/blocks", "not a folder")
 	expect("with unreadable data", "cannot check [bootstrap]")
+}
+
+func TestDoctorWarnsOfAMissingSnapshotWhileTheNodeRuns(t *testing.T) {
+	p := newPatient(t)
+	p.edit(`genesis = "genesis.json"`, `snapshot = "/gone/snapshot.bin"`)
+	p.write("node/data/state/shared_memory.bin", "state")
+	p.run(func(*wire.Overview) {})
+	p.expect(doctor.Warning, "chain data", "would keep the node stopped")
 }

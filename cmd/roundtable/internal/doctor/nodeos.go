@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/hint"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"
@@ -162,6 +164,10 @@ func (e *exam) checkData() {
 	}
 	self, _ := e.self()
 	if self.Node == "running" {
+		if err := CheckBootstrap(e.cfg); err != nil {
+			message, advice := hint.Split(err)
+			l.warn(cmp.Or(advice, "check the data folder and its permissions"), "%s", message)
+		}
 		if self.Peers == 0 {
 			l.warn("check node.peers, and that firewalls allow the p2p ports", "the node is at block %d, and has no peer",
 				self.Head.Num)
