@@ -80,7 +80,7 @@ var fastTier = []suite{
 	}},
 }
 
-// fullTier has the suites of .ci/full. Alone on two cores, most take up to 20 minutes, and episodes about 40.
+// fullTier has the suites of .ci/full. On two cores, most take up to 20 minutes, and episodes about 40.
 var fullTier = []suite{
 	{"clusters", []step{
 		{command: "make -s versitygw grpcurl"},

@@ -155,6 +155,21 @@ func (c *cluster) mayTakeEveryNode(f *flaw) bool {
 	return last != nil && (slices.Contains(f.step.args, "--hard-fork") || c.tally.Load().wasUpsetBefore(last, at))
 }
 
+// sparedInTurn reports whether several changes have carried a flaw in the files, and one node was without it at all
+// times. A new overlay makes another configuration of a file that has failed, and its rollout may spare another node.
+func (e *episode) sparedInTurn(f *flaw) bool {
+	if f.step.verb != "edit" || !slices.ContainsFunc(e.steps, func(s step) bool { return s.verb == "overlay" }) {
+		return false
+	}
+	var nodes [][]start
+	for _, h := range e.nodes {
+		if !slices.Contains(e.Readers, h.Member) {
+			nodes = append(nodes, h.starts())
+		}
+	}
+	return !allHadAtOnce(nodes, f.mark)
+}
+
 // withdrawFlaws notes that the remedy for some of this episode's flaws has been applied.
 func (e *episode) withdrawFlaws(cured func(*flaw, *host) bool) {
 	for _, f := range e.newFlaws() {
@@ -169,7 +184,7 @@ func (e *episode) withdrawFlaws(cured func(*flaw, *host) bool) {
 // checkFlaws checks that this episode's flaws have spared a node, and that no flaw has come back.
 func (e *episode) checkFlaws() {
 	for _, f := range e.newFlaws() {
-		if last, at := e.lastTaken(f); last != nil && !e.mayTakeEveryNode(f) {
+		if last, at := e.lastTaken(f); last != nil && !e.mayTakeEveryNode(f) && !e.sparedInTurn(f) {
 			e.complain("no node was spared: %q took the last good one, %s, at %s", f.step.text, last.ID, clockTime(at))
 		}
 		if len(e.steps) == 1 && f.crashes.Load() == 0 {

@@ -5,8 +5,10 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"testing"
 	"time"
 )
 
@@ -41,17 +43,62 @@ func (h *host) startOf(pid int) (s start) {
 // runs returns the start of the host's present node, or the zero start if none is running.
 func (h *host) runs() start { return h.startOf(h.node()) }
 
-// startsWith returns the times after an instant at which the host's node was started with a version or a line.
-func (h *host) startsWith(text string, after time.Time) (times []time.Time) {
+// starts returns all starts of the host's node, the oldest first.
+func (h *host) starts() (all []start) {
 	entries, err := os.ReadDir(h.startsDir())
 	h.cluster.must(err)
 	for _, entry := range entries {
 		pid, _ := strconv.Atoi(entry.Name()) // there are no other files
-		if s := h.startOf(pid); s.has(text) && s.at.After(after) {
+		all = append(all, h.startOf(pid))
+	}
+	slices.SortFunc(all, func(a, b start) int { return a.at.Compare(b.at) })
+	return all
+}
+
+// startsWith returns the times after an instant at which the host's node was started with a version or a line.
+func (h *host) startsWith(text string, after time.Time) (times []time.Time) {
+	for _, s := range h.starts() {
+		if s.has(text) && s.at.After(after) {
 			times = append(times, s.at)
 		}
 	}
 	return times
+}
+
+// allHadAtOnce reports whether all nodes had a version or a line at the same time. It takes each node's starts, the
+// oldest first.
+func allHadAtOnce(nodes [][]start, text string) bool {
+	return slices.ContainsFunc(slices.Concat(nodes...), func(moment start) bool {
+		for _, starts := range nodes {
+			var latest start
+			for _, s := range starts {
+				if !s.at.After(moment.at) {
+					latest = s
+				}
+			}
+			if !latest.has(text) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+func TestAllHadAtOnce(t *testing.T) {
+	at := func(second int64, version string) start { return start{version: version, at: time.Unix(second, 0)} }
+	for name, tc := range map[string]struct {
+		other []start
+		want  bool
+	}{
+		"the other never had it":     {[]start{at(1, "good")}, false},
+		"the other went back before": {[]start{at(1, "bad"), at(4, "good")}, false},
+		"the other went back later":  {[]start{at(1, "bad"), at(6, "good")}, true},
+		"the other got it again":     {[]start{at(1, "bad"), at(4, "good"), at(6, "bad")}, true},
+	} {
+		if got := allHadAtOnce([][]start{{at(5, "bad")}, tc.other}, "bad"); got != tc.want {
+			t.Errorf("%s: got %v, want %v", name, got, tc.want)
+		}
+	}
 }
 
 // watchNode returns a function that looks at the host's node. It counts each nodeos that comes up, and crashes one with
