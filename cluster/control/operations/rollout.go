@@ -131,11 +131,17 @@ func failedOffer(s *fsm.State) string {
 		if h := s.Homes[id]; h.Refused != "" && (h.Runs.Offers == h.Refused || h.Runs.Config == h.Refused && h.Runs.Offers == "") {
 			return id
 		}
-		if o, tried := lastRollout(s, id, s.Homes[id].Runs.Offers); tried && o.ID >= s.Cluster.Overlaid && didHarm(o) {
+		if o, tried := lastRollout(s, id, s.Homes[id].Runs.Offers); tried && stillCounts(s, o, id) && didHarm(o) {
 			return id
 		}
 	}
 	return ""
+}
+
+// stillCounts reports whether the outcome of a rollout applies to what a member offers now. An operator who sets an
+// overlay asks for another try. A discarded overlay does not, although it brings earlier configurations back.
+func stillCounts(s *fsm.State, o fsm.Operation, member string) bool {
+	return o.ID >= s.Cluster.Overlaid || s.Homes[member].Runs.Overlaid == s.Cluster.Overlaid && discardedBy(s) != 0
 }
 
 // didHarm reports whether a failed rollout has crashed or damaged a node, however its rollback went. Only an operator

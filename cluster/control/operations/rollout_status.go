@@ -103,7 +103,7 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 		return blocked("the reader of %s keeps its node stopped", id)
 	case !current:
 		return blocked("%s has not accepted the overlay%s", id, lastConfigAlarm(s, id))
-	case tried && last.Outcome != fsm.Done && last.ID > s.Cluster.Overlaid &&
+	case tried && last.Outcome != fsm.Done && stillCounts(s, last, id) &&
 		(failedOffer(s) != "" || postponed(s, id, runs.Offers, p.at)):
 		return RolloutStatus{State: RolloutFailed, Operation: last.ID, Reason: fmt.Sprintf("rollout %d %s", last.ID, last.Outcome)}
 	case failedOffer(s) != "":

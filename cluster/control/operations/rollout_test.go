@@ -105,6 +105,35 @@ func TestPlanRollout(t *testing.T) {
 	}
 }
 
+func TestADiscardedOverlayDoesNotRepeatACrash(t *testing.T) {
+	const overlaid = 30
+	for name, c := range map[string]struct {
+		discarded uint64
+		want      string
+	}{
+		"the overlay was discarded":       {overlaid, RolloutFailed},
+		"an operator changed the overlay": {0, RolloutDue},
+	} {
+		s, peers := world()
+		s.Cluster.Overlaid = overlaid
+		unchanged := fsm.Home{Config: "old", Runs: fsm.Runs{Config: "old", Overlaid: overlaid}}
+		s.Homes = map[string]fsm.Home{"a": unchanged, "c": unchanged, "b": {
+			Refused: "bad with overlay", Runs: fsm.Runs{Config: "old", Offers: "bad", Auto: true, Overlaid: overlaid},
+		}}
+		crashed := func(id uint64, config string) fsm.Operation {
+			return fsm.Operation{ID: id, Kind: fsm.KindRollout, Outcome: fsm.Failed, Roll: &fsm.Roll{
+				Configs: map[string]string{"b": config}, Crashed: map[string]string{"b": "signal 6"},
+			}}
+		}
+		second := crashed(20, "bad with overlay")
+		second.Roll.Overlaid, second.Roll.Discarded = 15, c.discarded
+		s.Operations = []fsm.Operation{crashed(10, "bad"), second}
+		if got := StatusOfRollout(s, peers, testNow); got.State != c.want {
+			t.Errorf("%s: got %+v, want the state %q", name, got, c.want)
+		}
+	}
+}
+
 // TestRolloutAfter: a generator that writes the current time into a configuration must not keep the nodes restarting.
 func TestRolloutAfter(t *testing.T) {
 	many := func(count int, every time.Duration, change func(*fsm.Operation)) *fsm.State {
