@@ -10,6 +10,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/inflate"
+	"roundtable/internal/hint"
 	"roundtable/internal/snapshotfile"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
@@ -36,7 +37,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	}
 	data, err := s.Layout().Holds()
 	if err != nil {
-		return o, err
+		return o, hint.With(err, "check the data folder and its permissions")
 	}
 	b := c.Bootstrap
 	known, recordErr := readBootRecord(filepath.Join(c.Manager.Home, nodedata.JournalFolder, "bootstrap.json"))

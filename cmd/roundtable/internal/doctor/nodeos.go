@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -166,7 +165,7 @@ func (e *exam) checkData() {
 	if self.Node == "running" {
 		if err := CheckBootstrap(e.cfg); err != nil {
 			message, advice := hint.Split(err)
-			l.warn(cmp.Or(advice, "check the data folder and its permissions"), "%s", message)
+			l.warn(advice, "%s", message)
 		}
 		if self.Peers == 0 {
 			l.warn("check node.peers, and that firewalls allow the p2p ports", "the node is at block %d, and has no peer",
@@ -184,8 +183,9 @@ func (e *exam) checkData() {
 	case user != "":
 		l.fail("stop that nodeos, or bring it into the cluster with roundtable attach", "%s", user)
 	case e.originErr != nil:
-		l.fail(fmt.Sprintf("name a chain snapshot or the genesis in [bootstrap] of config.toml, or copy blocks and "+
-			"state into %s", e.start.DataDir), "%v", e.originErr)
+		message, advice := hint.Split(e.originErr)
+		l.fail(cmp.Or(advice, "name a chain snapshot or the genesis in [bootstrap] of config.toml, or copy blocks and "+
+			"state into "+e.start.DataDir), "%s", message)
 	case o.Dirty:
 		l.warn("if it is a copy, stop the source cleanly and copy it again; otherwise the manager tries to recover it",
 			"%s was not closed cleanly", o.Text)
