@@ -155,8 +155,8 @@ func (c *cluster) mayTakeEveryNode(f *flaw) bool {
 	return last != nil && (slices.Contains(f.step.args, "--hard-fork") || c.tally.Load().wasUpsetBefore(last, at))
 }
 
-// sparedInTurn reports whether several changes have carried a flaw in the files, and one node was without it at all
-// times. A new overlay makes another configuration of a file that has failed, and its rollout may spare another node.
+// sparedInTurn reports whether an overlay has met a flaw in the files, and the nodes never all had the flaw at
+// once. A new overlay makes another configuration of a file that has failed, and its rollout may spare another node.
 func (e *episode) sparedInTurn(f *flaw) bool {
 	if f.step.verb != "edit" || !slices.ContainsFunc(e.steps, func(s step) bool { return s.verb == "overlay" }) {
 		return false
