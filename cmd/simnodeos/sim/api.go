@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -126,16 +125,6 @@ func (n *Node) endpoints() map[string]handler {
 			delete(all, path)
 		}
 	}
-	all["/v1/node/get_supported_apis"] = handler{"node", anyParams, func([]byte) response {
-		var apis []string
-		for path := range n.http.handlers {
-			if !strings.HasPrefix(path, "/sim/") {
-				apis = append(apis, quoteJSON(path))
-			}
-		}
-		slices.Sort(apis)
-		return response{status: 200, late: true, body: `{"apis":[` + strings.Join(apis, ",") + `]}`}
-	}}
 	if n.opts.flag("sim-control") {
 		n.control(all)
 	}

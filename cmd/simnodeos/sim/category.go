@@ -19,6 +19,18 @@ func (f front) serves(h handler) bool {
 	return f.categories == nil || h.category == "node" || slices.Contains(f.categories, h.category)
 }
 
+// supportedAPIs lists the paths that an address serves.
+func (s *httpServer) supportedAPIs(f front) response {
+	var apis []string
+	for path, h := range s.handlers {
+		if f.serves(h) && !strings.HasPrefix(path, "/sim/") {
+			apis = append(apis, quoteJSON(path))
+		}
+	}
+	slices.Sort(apis)
+	return response{status: 200, late: true, body: `{"apis":[` + strings.Join(apis, ",") + `]}`}
+}
+
 // listenByCategory opens the addresses of http-category-address, in the order of their text.
 func (s *httpServer) listenByCategory() error {
 	by := map[string][]string{}

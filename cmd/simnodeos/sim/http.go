@@ -222,6 +222,9 @@ func (s *httpServer) answer(f front, method, path string, body []byte) response 
 	if method == http.MethodOptions {
 		return response{status: 200, body: "{}", late: true}
 	}
+	if path == "/v1/node/get_supported_apis" {
+		return s.supportedAPIs(f)
+	}
 	h, ok := s.handlers[path]
 	if !ok || !f.serves(h) {
 		return response{status: 404, late: true, body: `{"code":404,"message":"Not Found","error":{"code":0,"name":"exception","what":"unspecified",` +
