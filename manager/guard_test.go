@@ -203,8 +203,8 @@ func TestTheOrderOfTheStop(t *testing.T) {
 	want := []string{
 		"majority check",
 		"finalizer key of the last producer", "stop delay", "public api", "readiness", "lease", "finalizer key",
-		"agent-check", "heartbeat", "notifications", "api", "controllers", "maintenance", "watchdog", "configuration",
-		"config.toml", "alarms", "cluster", "node", "clocks", "api listener", "home",
+		"agent-check", "first start", "heartbeat", "notifications", "api", "controllers", "maintenance", "watchdog",
+		"configuration", "config.toml", "alarms", "cluster", "service", "node", "clocks", "api listener", "home",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)
