@@ -32,7 +32,7 @@ func TestRestoreIsSooner(t *testing.T) {
 	}
 }
 
-// On a disk with room for one state, the dirty one is deleted, but not for a snapshot that is cut off.
+// On a disk with room for one state, the dirty one is deleted, but not for a snapshot with a damaged header.
 func TestADirtyStateMakesRoomForAVerifiedSource(t *testing.T) {
 	t.Parallel()
 	r := newBackupRig(t)
@@ -61,7 +61,7 @@ func TestADirtyStateMakesRoomForAVerifiedSource(t *testing.T) {
 		t.Error("the preview accepts an overdue snapshot")
 	}
 	whole := noderig.Must[[]byte](t)(os.ReadFile(snapshot.Path))
-	if err := os.Truncate(snapshot.Path, snapshot.Size-1); err != nil {
+	if err := os.WriteFile(snapshot.Path, append([]byte{^whole[0]}, whole[1:]...), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	free.Store(0)
