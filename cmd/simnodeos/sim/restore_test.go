@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"roundtable/test/poll"
 )
 
 // copyData copies paths below the data directory to another node's.
@@ -258,6 +260,13 @@ func TestTruncatedStateHangs(t *testing.T) {
 	}
 	p = r.start("-e")
 	p.stderr.wait(t, 1, `initializing chain plugin`)
+	poll.True(t, time.Minute, "the hang, which begins after that line", func() bool {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
+		_, mask, _ := strings.Cut(string(status), "SigIgn:")
+		var ignored uint64
+		_, err := fmt.Sscanf(mask, "%x", &ignored)
+		return err == nil && ignored&(1<<(syscall.SIGTERM-1)) != 0
+	})
 	p.signal(syscall.SIGTERM)
 	select {
 	case <-p.done:
