@@ -2,10 +2,13 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -153,6 +156,10 @@ func TestMain(m *testing.M) {
 		_ = os.Unsetenv("ROUNDTABLE_" + name) // cannot fail for a valid name
 	}
 	_ = os.Setenv("XDG_CONFIG_HOME", home)
+	// The tests make up host names. A query to a real name server could outlast its test, and count as another's leak.
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		return nil, errors.New("the tests have no name server")
+	}}
 	code := m.Run()
 	_ = os.RemoveAll(home)
 	os.Exit(code)
