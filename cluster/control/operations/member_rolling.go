@@ -95,6 +95,9 @@ func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 	switch {
 	case j.step == fsm.StepSwitch:
 		tag = j.roll.Upgrade.Tag
+		if mustRevert(want, view.Config) && !revertFailed(s, c.id) { // its crashes would count against the new version
+			config = want.Config
+		}
 	case j.kind == fsm.KindRollout && j.step == fsm.StepRestart:
 		config = j.roll.Configs[c.id]
 	case j.step == fsm.StepUndo:

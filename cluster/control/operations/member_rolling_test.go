@@ -198,6 +198,7 @@ func TestMemberRunsRollingSteps(t *testing.T) {
 		return func(a *memberFixture) { a.home.view.Tag, a.home.view.Runs = tag, tag }
 	}
 	wanted := func(h fsm.Home) func(*operationFixture) { return func(w *operationFixture) { w.s.Homes["b"] = h } }
+	refused := wanted(fsm.Home{Config: "c0", Refused: "c1"})
 	for name, c := range map[string]struct {
 		w      *operationFixture
 		change func(*memberFixture)
@@ -209,8 +210,10 @@ func TestMemberRunsRollingSteps(t *testing.T) {
 		"the same, but its node is down":       {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(again), func(a *memberFixture) { a.node.view.State = "failed" }, "become ,; prove", ""},
 		"a restart that puts right":            {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(wanted(fsm.Home{Tag: "v0"})), nil, "stage v0; become v0,; prove", ""},
 		"the same, its process was restarted":  {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(again).with(wanted(fsm.Home{Tag: "v0"})), nil, "stage v0; become v0,; prove", ""},
-		"a configuration that is put right":    {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(wanted(fsm.Home{Config: "c0", Refused: "c1"})), nil, "become ,c0; prove", ""},
+		"a configuration that is put right":    {rollingAt(fsm.KindRestart, fsm.StepRestart, "b").with(refused), nil, "become ,c0; prove", ""},
 		"a switch":                             {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), nil, "ready; become v2,; prove", ""},
+		"a switch with a refused file":         {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").with(refused), nil, "ready; become v2,c0; prove", ""},
+		"a switch after a failed revert":       {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").with(refused).justFailed(fsm.KindRestart, "b"), nil, "ready; become v2,; prove", ""},
 		"a switch, it was made":                {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").with(again), runs("v2"), "prove", ""},
 		"a switch, it was not":                 {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b").with(again), nil, "ready; become v2,; prove", ""},
 		"a switch, half made":                  {rollingAt(fsm.KindUpgrade, fsm.StepSwitch, "b"), func(a *memberFixture) { a.home.view.Tag = "v2" }, "ready; become v2,; prove", ""},

@@ -187,9 +187,11 @@ func (p *rollPlan) begin() decision {
 			return p.waitUntil(p.planBy()+busyTime.Milliseconds(), fmt.Sprintf("%s %d must finish first", other.Kind, other.ID))
 		}
 	}
-	switch {
+	switch reverting := p.awaitedRevert(); {
 	case u.HardFork:
 		return p.turn(fsm.StepArm, armTime, "", p.state.Left(p.op)...)
+	case reverting != "":
+		return p.waitUntil(p.planBy()+busyTime.Milliseconds(), reverting+" must return to its previous configuration first")
 	case u.Snapshot && p.step.Name != fsm.StepSnapshot:
 		return p.firstSnapshot()
 	}

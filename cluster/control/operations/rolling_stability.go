@@ -19,6 +19,8 @@ const (
 	haltedSlots chain.Slot = 40
 	// longestProof bounds the wait for nodes that are restarted again and again, and so never finish their proof.
 	longestProof = time.Hour
+	// revertGap is the time that an upgrade leaves wrongVersionController to start a restart.
+	revertGap = 5 * wrongTime
 )
 
 // crashOf returns how a finished member's node has crashed with the change; "" if it has not.
@@ -105,6 +107,38 @@ func (p *rollPlan) refusedElsewhere() string {
 		return "the new configuration of " + id + " has failed meanwhile"
 	}
 	return ""
+}
+
+// awaitedRevert returns a standby that should leave a refused configuration before a staged upgrade goes on; "" if there
+// is none. Once the upgrade stops nodes, no restart can begin until it has ended.
+func (p *rollPlan) awaitedRevert() string {
+	idleSince := max(p.lastReport(), p.since.UnixMilli())
+	for _, o := range p.state.Operations {
+		if o.Rolling() || o.Kind == fsm.KindHandoff {
+			idleSince = max(idleSince, o.Ended)
+		}
+	}
+	if p.op.Disruptive() || p.outage() || p.millis()-idleSince > revertGap.Milliseconds() {
+		return ""
+	}
+	for _, id := range p.state.MemberIDs() {
+		h := p.state.Homes[id]
+		if mustRevert(h, h.Runs.Config) && !revertFailed(p.state, id) && id != p.holder && p.alive(id) {
+			return id
+		}
+	}
+	return ""
+}
+
+// revertFailed reports whether a member's last restart since its last rollout did not succeed. Its previous configuration
+// may be lost, and that must not prevent an upgrade.
+func revertFailed(s *fsm.State, id string) bool {
+	for _, o := range slices.Backward(s.Operations) {
+		if o.Rolling() && o.Kind != fsm.KindUpgrade && o.Outcome != fsm.Running && slices.Contains(o.Roll.Members, id) {
+			return o.Kind == fsm.KindRestart && !slices.Contains(o.Roll.Done, id)
+		}
+	}
+	return false
 }
 
 // noteCrash puts a reported crash into the log, where it outlasts its member. Before entry version 9 the report has to do.

@@ -101,6 +101,42 @@ func TestAChangeProvesItselfBeforeTheLastGoodNode(t *testing.T) {
 	}
 }
 
+// justFailed adds an operation on one member that has failed at this moment.
+func (w *operationFixture) justFailed(kind, id string) *operationFixture {
+	w.s.Operations = append(w.s.Operations, fsm.Operation{
+		ID: 40, Kind: kind, Roll: &fsm.Roll{Members: []string{id}}, Outcome: fsm.Failed, Ended: w.at.UnixMilli(),
+	})
+	return w
+}
+
+func TestAnUpgradeWaitsForTheRevertOfARefusedConfiguration(t *testing.T) {
+	staged := func(id, config string) *operationFixture {
+		w := rollingAt(fsm.KindUpgrade, fsm.StepStage, "a", "b", "c").ended("a", "").ended("b", "").ended("c", "")
+		w.s.Homes[id] = fsm.Home{Config: "good", Refused: "bad", Runs: fsm.Runs{Tag: "v1", Config: config}}
+		return w
+	}
+	afterTheGap := func() *operationFixture { return staged("b", "bad").later(revertGap).with(followChain) }
+	const waits, goesOn = "wait: b must return to its previous configuration first", "turn switch"
+	for name, c := range map[string]struct {
+		*operationFixture
+		want string
+	}{
+		"a standby runs it":             {staged("b", "bad"), waits},
+		"it has been reverted":          {staged("b", "good"), goesOn},
+		"the holder is never restarted": {staged("a", "bad"), goesOn},
+		"no restart has begun":          {afterTheGap(), goesOn},
+		"the rollout has just ended":    {afterTheGap().justFailed(fsm.KindRollout, "b"), waits},
+		"the leader is new":             {afterTheGap().with(func(w *operationFixture) { w.since = w.at.Add(-wrongTime) }), waits},
+		"its restart has failed":        {staged("b", "bad").justFailed(fsm.KindRestart, "b"), goesOn},
+		"another's restart has failed":  {staged("b", "bad").justFailed(fsm.KindRestart, "c"), waits},
+		"its manager is gone":           {staged("b", "bad").dead("b"), "wait: b is not alive"},
+	} {
+		if got := c.decide(); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
 // followChain moves all heads to the present.
 func followChain(w *operationFixture) {
 	for id := range w.peers {

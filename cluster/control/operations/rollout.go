@@ -204,7 +204,12 @@ func (m *Coordinator) limit(asked time.Duration) time.Duration {
 
 // runsWrong reports whether a member runs the wrong version or configuration because an operation ended while it was away.
 func runsWrong(want fsm.Home, runs fsm.Runs) bool {
-	return want.Tag != "" && runs.Tag != want.Tag || want.Refused != "" && want.Config != "" && runs.Config == want.Refused && want.Config != want.Refused
+	return want.Tag != "" && runs.Tag != want.Tag || mustRevert(want, runs.Config)
+}
+
+// mustRevert reports whether a configuration was refused on a member that has an earlier one to go back to.
+func mustRevert(want fsm.Home, config string) bool {
+	return want.Refused != "" && want.Config != "" && config == want.Refused && want.Config != want.Refused
 }
 
 // wrongVersionController restarts nodes that run the wrong version or configuration, one at a time and never the holder's.
