@@ -167,13 +167,13 @@ func disrupted(s *fsm.State) bool {
 // postponed reports whether a configuration's last rollout to a member was canceled, or ended too recently for another
 // try.
 func postponed(s *fsm.State, member, config string, now time.Time) bool {
-	tries := slices.DeleteFunc(rolloutsOfOverlay(s), func(o fsm.Operation) bool { return o.Roll.Configs[member] != config })
-	if len(tries) == 0 {
+	last, tried := lastRollout(s, member, config)
+	if !tried || !stillCounts(s, last, member) {
 		return false
 	}
-	last := tries[0]
+	tries := slices.DeleteFunc(rolloutsOfOverlay(s), func(o fsm.Operation) bool { return o.Roll.Configs[member] != config })
 	return last.Outcome == fsm.Canceled || last.Roll.Cancel && last.Outcome != fsm.Done ||
-		now.Sub(time.UnixMilli(last.Ended)) < backoff.Delay(rolloutAgain, rolloutMost, len(tries)-1)
+		len(tries) > 0 && now.Sub(time.UnixMilli(last.Ended)) < backoff.Delay(rolloutAgain, rolloutMost, len(tries)-1)
 }
 
 // lastRollout returns the last rollout of a configuration to a member.

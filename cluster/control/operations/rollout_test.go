@@ -105,7 +105,7 @@ func TestPlanRollout(t *testing.T) {
 	}
 }
 
-func TestADiscardedOverlayDoesNotRepeatACrash(t *testing.T) {
+func TestADiscardedOverlayRepeatsNoCrashedOrCanceledRollout(t *testing.T) {
 	const overlaid = 30
 	for name, c := range map[string]struct {
 		discarded uint64
@@ -127,9 +127,13 @@ func TestADiscardedOverlayDoesNotRepeatACrash(t *testing.T) {
 		}
 		second := crashed(20, "bad with overlay")
 		second.Roll.Overlaid, second.Roll.Discarded = 15, c.discarded
-		s.Operations = []fsm.Operation{crashed(10, "bad"), second}
-		if got := StatusOfRollout(s, peers, testNow); got.State != c.want {
-			t.Errorf("%s: got %+v, want the state %q", name, got, c.want)
+		canceled := crashed(10, "bad")
+		canceled.Outcome, canceled.Roll.Crashed = fsm.Canceled, nil
+		for _, first := range []fsm.Operation{crashed(10, "bad"), canceled} {
+			s.Operations = []fsm.Operation{first, second}
+			if got := StatusOfRollout(s, peers, testNow); got.State != c.want {
+				t.Errorf("%s after a %s rollout: got %+v, want the state %q", name, first.Outcome, got, c.want)
+			}
 		}
 	}
 }
