@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -21,6 +22,8 @@ type configVerdict struct {
 	OK       bool            `json:"ok"`
 	Problems []configProblem `json:"problems"`
 	Warnings []configProblem `json:"warnings,omitempty"`
+
+	NotChecked []string `json:"not_checked,omitempty"`
 }
 
 type configProblem struct {
@@ -35,7 +38,8 @@ func configCheckCommand() *cobra.Command {
 		Long: `Reads the home's config.toml, or FILE, as a starting manager would, and lists every problem. It
 needs no running manager and changes nothing. ROUNDTABLE_SECTION_KEY variables apply, including
 those in the service's environment file. The exit code is 0 for a valid file and 1 otherwise.
-Warnings do not change it; the JSON output lists them under "warnings".
+Warnings do not change it; the JSON output lists them under "warnings", and the checks that
+could not be made under "not_checked".
 
 Under root, file permissions are checked for the owner of the file's folder. It does not check
 nodeos' own options: a rollout tries those on a standby first.`,
@@ -64,20 +68,18 @@ func checkConfig(con *console, file string) error {
 	}
 	if verdict.OK {
 		verdict.Warnings = configWarnings(c, con.environment.Err)
+		verdict.NotChecked = skippedChecks(c, con.environment.Err)
 	}
 	err := con.showValue(verdict, func(w *term.Printer) {
 		if !verdict.OK {
 			return
 		}
-		if err := con.environment.Err; err != nil && !errors.Is(err, instance.ErrExport) {
-			defer w.Line("not checked: the service's environment file (%v); for that, run this as root", err)
-		}
 		w.Line("%s is valid", file)
 		for _, warning := range verdict.Warnings {
 			w.Line("warning: %s", hint.Format(warning.Message, warning.Hint))
 		}
-		if owner, ok := ownerOf(c.Manager.Home); ok && owner != os.Geteuid() {
-			w.Line("not checked: whether the home's owner can read the files; for that, run this as root on a file in the home")
+		for _, check := range verdict.NotChecked {
+			w.Line("not checked: %s", check)
 		}
 	})
 	return cmp.Or(problems, err)
@@ -96,4 +98,15 @@ func configWarnings(c *config.Config, envErr error) (warnings []configProblem) {
 		warn("", hint.With(envErr, "write NAME=value"))
 	}
 	return warnings
+}
+
+// skippedChecks returns what the current user cannot check. envErr is the error of the environment file.
+func skippedChecks(c *config.Config, envErr error) (checks []string) {
+	if owner, ok := ownerOf(c.Manager.Home); ok && owner != os.Geteuid() {
+		checks = append(checks, "whether the home's owner can read the files; for that, run this as root on a file in the home")
+	}
+	if envErr != nil && !errors.Is(envErr, instance.ErrExport) {
+		checks = append(checks, fmt.Sprintf("the service's environment file (%v); for that, run this as root", envErr))
+	}
+	return checks
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -9,16 +10,18 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/internal/instance"
 )
 
+const witnessConfig = "sandbox = true\n[cluster]\nname = \"demo\"\nproducers = [\"bp\"]\n[manager]\nid = \"w\"\nwitness = true\n" +
+	"api = \"127.0.0.1:9080\"\nraft = \"127.0.0.1:9070\"\ngossip = \"127.0.0.1:9060\"\n"
+
 func TestConfigCheck(t *testing.T) {
-	const witness = "sandbox = true\n[cluster]\nname = \"demo\"\nproducers = [\"bp\"]\n[manager]\nid = \"w\"\nwitness = true\n" +
-		"api = \"127.0.0.1:9080\"\nraft = \"127.0.0.1:9070\"\ngossip = \"127.0.0.1:9060\"\n"
 	for name, tc := range map[string]struct{ text, problem string }{
-		"valid":          {witness, ""},
-		"a typo":         {witness + "log_lvel = \"info\"\n", "did you mean manager.log_level?"},
-		"no TOML":        {witness + "[", "must be TOML"},
-		"a missing file": {witness + "[notify]\non_event = \"/gone\"\n", "notify.on_event"},
+		"valid":          {witnessConfig, ""},
+		"a typo":         {witnessConfig + "log_lvel = \"info\"\n", "did you mean manager.log_level?"},
+		"no TOML":        {witnessConfig + "[", "must be TOML"},
+		"a missing file": {witnessConfig + "[notify]\non_event = \"/gone\"\n", "notify.on_event"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			home := t.TempDir()
@@ -63,6 +66,18 @@ func TestConfigCheckWarnsOfAMissingSnapshot(t *testing.T) {
 	expect("with a source that needs no record", "")
 	p.write("node/data/blocks", "not a folder")
 	expect("with unreadable data", "cannot check [bootstrap]")
+}
+
+func TestConfigCheckSaysWhatItCouldNotCheck(t *testing.T) {
+	h := newSharedHost(t)
+	home := h.install(instance.Default, witnessConfig)
+	must(t, os.MkdirAll(filepath.Join(h.root, instance.Default.EnvironmentFile()), 0o700)) // a folder cannot be read
+	for format, want := range map[string]string{"table": "not checked:", "json": `"not_checked"`} {
+		code, out, errs := h.run("config check --output " + format + " --home " + home)
+		if code != exit.OK || !strings.Contains(out, want) || !strings.Contains(out, "environment file") {
+			t.Errorf("%s: got exit code %d and %q, want 0 and %s with the environment file", format, code, out+errs, want)
+		}
+	}
 }
 
 func TestDoctorWarnsOfAMissingSnapshotWhileTheNodeRuns(t *testing.T) {
