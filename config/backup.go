@@ -79,6 +79,9 @@ type Repository struct {
 // existing data is moved aside. If a source fails, the node stays stopped, and the manager raises an alarm with the
 // reason and retries. finalizers/ is never touched.
 //
+// Changes are live only while the node waits for data. A running node keeps its data until `roundtable reload` or a
+// restart of the service.
+//
 // An interrupted download resumes. It is kept in restore/ in the data directory until it is unpacked, and leaves 1 GiB
 // of the disk free, or more if nodeos requires it. The disk needs room for the download and for its contents, but not
 // for both at once: when space runs low, the parts of the download that are already unpacked are freed.

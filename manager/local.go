@@ -58,9 +58,11 @@ func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now 
 		return l, err
 	}
 	start := localnode.Start{
-		Program: l.backup.Program, Prepare: l.update.Prepare, Rescue: l.backup.Rescue, Recover: l.backup.Recover(), Down: l.backup.WantsBootstrap(),
+		Program: l.backup.Program, Prepare: l.update.Prepare, Rescue: l.backup.Rescue, Recover: l.backup.Recover(),
 		Peers: l.update.Peers, Finalizers: l.update.Finalizers, Ended: l.update.NoteVotes, Unrecorded: l.update.Unrecorded,
 		Keeper: link, Adopt: l.update.Adopt,
+		// A crash is no request to replace the node's data: a new source in [bootstrap] waits for a reload.
+		Down: !link.NodeSurvivedCrash() && l.backup.WantsBootstrap(),
 	}
 	if reader != nil {
 		start.Admit = reader.Admit

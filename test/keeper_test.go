@@ -3,9 +3,13 @@ package test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -86,4 +90,37 @@ func TestReloadRefusesAMissingSnapshot(t *testing.T) {
 	if restarted := box.RestartedNodes(nodes, b.NodePIDs()); len(restarted) > 0 || m.PID() != manager {
 		t.Errorf("got manager %d and the restarted nodes %q, want %d and none", m.PID(), restarted, manager)
 	}
+}
+
+func TestANewBootstrapSourceWaitsForAReload(t *testing.T) {
+	t.Parallel()
+	b := start(t, drill.Options{})
+	m := b.Get(b.View().Holder())
+	nodes := b.NodePIDs()
+	var requests atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+		http.NotFound(w, r)
+	}))
+	defer server.Close()
+	path := filepath.Join(m.Home, "config.toml")
+	source := fmt.Sprintf("\n[bootstrap]\nsnapshot = %q\nsha256 = %q\n", server.URL+"/new.bin", strings.Repeat("0", 64))
+	original := files.Read(t, path)
+	files.Write(t, path, original+source)
+
+	b.AwaitNewManager(m, func() error { return syscall.Kill(m.PID(), syscall.SIGKILL) })
+	b.AwaitHealthy()
+	if restarted := box.RestartedNodes(nodes, b.NodePIDs()); len(restarted) > 0 || requests.Load() > 0 {
+		t.Fatalf("after a crash: got the restarted nodes %q and %d downloads, want none", restarted, requests.Load())
+	}
+
+	_, out := command(t, "reload", "--home", m.Home)
+	b.Eventually(30*time.Second, "the download after a reload", func(context.Context) error {
+		if requests.Load() == 0 {
+			return fmt.Errorf("got no request; reload said %q", out)
+		}
+		return nil
+	})
+	files.Write(t, path, original)
+	b.AwaitHealthy()
 }

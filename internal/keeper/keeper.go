@@ -52,6 +52,7 @@ type keeper struct {
 	node     *keptNode       // nil if none runs
 	listener net.Listener
 	wasReady bool // any manager
+	crashed  bool // the last manager that was ready ended without being asked to
 	stopping bool
 	delays   backoff.Backoff
 	restart  <-chan time.Time
@@ -199,6 +200,9 @@ func (k *keeper) expectPing() {
 func (k *keeper) managerEnded() (code int, final bool) {
 	m := k.manager
 	k.manager, k.silence = nil, nil
+	if m.ready { // a reload still counts if its first manager fails to start
+		k.crashed = !m.reloading
+	}
 	if k.node != nil {
 		if err := k.node.drain(); err != nil {
 			k.Log.Error("cannot read the node's output", logkey.Err, err)

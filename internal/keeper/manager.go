@@ -63,7 +63,7 @@ func (k *keeper) startManager() (*managerProcess, error) {
 		_ = m.conn.Close()
 		return nil, err
 	}
-	hello := message{Kind: kindHello}
+	hello := message{Kind: kindHello, Crashed: k.crashed}
 	if k.node != nil {
 		hello.Node = &k.node.Node
 	}

@@ -77,6 +77,8 @@ type message struct {
 	Errno  syscall.Errno  `json:"errno,omitempty"`
 	Text   string         `json:"text,omitempty"`
 
+	Crashed bool `json:"crashed,omitempty"` // in a hello: the last manager ended unasked; an older keeper never says so
+
 	fds []int // the receiver must close them
 }
 

@@ -28,3 +28,20 @@ func TestProtocol1IsStillSpoken(t *testing.T) {
 		}
 	}
 }
+
+func TestAHelloSaysWhetherTheNodeSurvivedACrash(t *testing.T) {
+	for packet, want := range map[string]bool{
+		`{"kind":"hello","crashed":true,"node":{"pid":7}}`:                 true,
+		`{"kind":"hello","crashed":true,"node":{"pid":7,"stopping":true}}`: false,
+		`{"kind":"hello","crashed":true}`:                                  false,
+		`{"kind":"hello","node":{"pid":7}}`:                                false,
+	} {
+		var l Link
+		if err := json.Unmarshal([]byte(packet), &l.hello); err != nil {
+			t.Fatal(err)
+		}
+		if got := l.NodeSurvivedCrash(); got != want {
+			t.Errorf("%s: got %t, want %t", packet, got, want)
+		}
+	}
+}
