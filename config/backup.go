@@ -83,8 +83,8 @@ type Repository struct {
 // restart of the service.
 //
 // An interrupted download resumes. It is kept in restore/ in the data directory until it is unpacked, and leaves 1 GiB
-// of the disk free, or more if nodeos requires it. The disk needs room for the download and for its contents, but not
-// for both at once: when space runs low, the parts of the download that are already unpacked are freed.
+// of the disk free, or more if nodeos requires it. When space runs low, the parts that are already unpacked are freed,
+// so the disk need not hold the download and its contents at once.
 type Bootstrap struct {
 	Backup string `toml:"backup" change:"live"` // ID of a backup in backup.repository
 	// path or https:// URL of a chain snapshot (.bin, .bin.zst, .bin.gz, .tar.gz, ...), or a snapshot backup's ID

@@ -115,7 +115,7 @@ func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.
 	case s == http.StatusOK, s == http.StatusPartialContent, s == http.StatusRequestedRangeNotSatisfiable:
 		return resp, nil
 	case s == http.StatusNotFound, s == http.StatusGone:
-		err = NewProblem(ErrMissing, "look whether the file is there, and is named so", "%s answers %d: it is not there", name, s)
+		err = NewProblem(ErrMissing, "check the URL, and that the server has the file", "%s answers %d: it is not there", name, s)
 	case s == http.StatusUnauthorized, s == http.StatusForbidden:
 		err = NewProblem(ErrSource, "it may want a token, or another one, or have had too many requests", "%s answers %d", name, s)
 	case s == http.StatusTooManyRequests, s >= http.StatusInternalServerError:

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"roundtable/drill"
+	nodekeeper "roundtable/internal/keeper"
 	"roundtable/internal/proc"
 	"roundtable/test/box"
 	"roundtable/test/files"
@@ -114,13 +115,35 @@ func TestANewBootstrapSourceWaitsForAReload(t *testing.T) {
 		t.Fatalf("after a crash: got the restarted nodes %q and %d downloads, want none", restarted, requests.Load())
 	}
 
-	_, out := command(t, "reload", "--home", m.Home)
+	box.Must(t, nodekeeper.Reload(t.Context(), m.Home)) // the command would wait for the node
 	b.Eventually(30*time.Second, "the download after a reload", func(context.Context) error {
 		if requests.Load() == 0 {
-			return fmt.Errorf("got no request; reload said %q", out)
+			return errors.New("got no request")
 		}
 		return nil
 	})
 	files.Write(t, path, original)
 	b.AwaitHealthy()
+}
+
+func TestWithdrawingARefusedSnapshotBringsTheDataBack(t *testing.T) {
+	t.Parallel()
+	b := start(t, drill.Options{})
+	m := b.Get(b.View().Holder())
+	path, log := filepath.Join(m.Home, "config.toml"), filepath.Join(m.Home, "manager.log")
+	original := files.Read(t, path)
+	files.Write(t, filepath.Join(m.Home, "damaged.bin"), strings.Repeat("\x01", 1000))
+	files.Write(t, path, original+"\n[bootstrap]\nsnapshot = \"damaged.bin\"\n")
+	box.Must(t, nodekeeper.Reload(t.Context(), m.Home))
+	b.Eventually(30*time.Second, "nodeos' refusal", func(context.Context) error {
+		if !strings.Contains(files.Read(t, log), "bad_snapshot") {
+			return errors.New("the log does not have it")
+		}
+		return nil
+	})
+	files.Write(t, path, original)
+	b.AwaitHealthy()
+	if want := "the node's former data was put back"; !strings.Contains(files.Read(t, log), want) {
+		t.Errorf("got a log without %q", want)
+	}
 }

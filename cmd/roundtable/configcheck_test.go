@@ -11,6 +11,7 @@ import (
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/internal/instance"
+	"roundtable/internal/snapshotfile"
 )
 
 const witnessConfig = "sandbox = true\n[cluster]\nname = \"demo\"\nproducers = [\"bp\"]\n[manager]\nid = \"w\"\nwitness = true\n" +
@@ -66,6 +67,19 @@ func TestConfigCheckWarnsOfAMissingSnapshot(t *testing.T) {
 	expect("with a source that needs no record", "")
 	p.write("node/data/blocks", "not a folder")
 	expect("with unreadable data", "cannot check [bootstrap]")
+}
+
+func TestConfigCheckWarnsOfATruncatedSnapshot(t *testing.T) {
+	p := newPatient(t)
+	p.edit(`genesis = "genesis.json"`, `snapshot = "snapshot.bin"`)
+	p.write("node/data/state/shared_memory.bin", "state")
+	header, endMark := snapshotfile.Magic+"\x01\x00\x00\x00", strings.Repeat("\xff", 8)
+	for content, warns := range map[string]bool{header: true, header + endMark: false} {
+		p.write("snapshot.bin", content)
+		if out := mustRun(t, "config", "check", "--home", p.home); strings.Contains(out, "truncated") != warns {
+			t.Errorf("%d bytes: got %q, want a warning: %t", len(content), out, warns)
+		}
+	}
 }
 
 func TestConfigCheckSaysWhatItCouldNotCheck(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/backoff"
 	"roundtable/internal/hint"
+	"roundtable/internal/snapshotfile"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
@@ -128,7 +129,8 @@ func (s *starter) wantsBootstrap() bool {
 }
 
 // serveBootstraps performs the bootstrap that the node waits for, and later ones while the node is held back for lack
-// of a chain: [bootstrap] may be written meanwhile, or the repository may get its first chain snapshot.
+// of a chain: [bootstrap] may be written meanwhile, or the repository may get its first chain snapshot. It also
+// starts over when the operator withdraws a snapshot that nodeos has refused.
 func (s *starter) serveBootstraps(ctx context.Context) {
 	// An earlier manager's node may still use the data that a bootstrap replaces.
 	if s.startBlocked() && errors.Is(s.node.Supervisor.Stop(ctx), node.ErrClosed) || ctx.Err() != nil {
@@ -140,8 +142,7 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 	var triedAt time.Time
 	for wanted := s.startBlocked(); ; {
 		if wanted {
-			tried = s.cfg().Bootstrap
-			s.bootstrap(ctx)
+			tried = s.bootstrap(ctx)
 			triedAt = s.now()
 		}
 		select {
@@ -150,20 +151,44 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 			return
 		}
 		st, b := s.node.Supervisor.Status(), s.cfg().Bootstrap
+		if b != tried || triedAt.IsZero() {
+			s.stopIfWithdrawn(ctx, b)
+		}
 		held := st.State == node.StateBackoff && st.LastExit != nil && st.LastExit.Cause == node.CauseNoChain
 		wanted = s.startBlocked() || held && (b != tried || s.now().Sub(triedAt) > maxBootPause) && s.wantsBootstrap()
 	}
 }
 
+// stopIfWithdrawn leaves the node to the next bootstrap if it keeps failing on a snapshot that b no longer names.
+func (s *starter) stopIfWithdrawn(ctx context.Context, b config.Bootstrap) {
+	st := s.node.Supervisor.Status()
+	down := st.LastExit != nil && (st.State == node.StateBackoff || st.State == node.StateFailed)
+	if !down || !s.node.Changing.TryLock() { // an operation may be repairing the node
+		return
+	}
+	defer s.node.Changing.Unlock()
+	swap, unsettled := s.data.Unsettled()
+	if !unsettled || swap.Operation != 0 || swap.Rescue || swap.Up || swap.Backup == sourceLabel(b) {
+		return
+	}
+	// nodeos reports a truncated file like a wrong option.
+	truncated := errors.Is(snapshotfile.Verify(swap.Snapshot), snapshotfile.ErrIncomplete)
+	if (truncated || st.LastExit.Cause == node.CauseBadSnapshot) && s.node.Supervisor.Stop(ctx) == nil {
+		s.blockStart("its initial data is not ready yet")
+	}
+}
+
 // bootstrap puts the first data in place and starts the node. It retries until that works, because the configuration
-// may be corrected or the network may recover. The node never starts with other data.
-func (s *starter) bootstrap(ctx context.Context) {
+// may be corrected or the network may recover. The node never starts with other data. It returns the settings of its
+// last attempt.
+func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 	reported, began := "", s.now()
 	pauses := backoff.Backoff{First: s.pause, Max: maxBootPause}
 	for {
+		tried := s.cfg().Bootstrap
 		err := s.boot(ctx)
 		if ctx.Err() != nil {
-			return
+			return tried
 		}
 		s.noteBootMisfit(err)
 		if err == nil {
@@ -171,7 +196,7 @@ func (s *starter) bootstrap(ctx context.Context) {
 			s.node.Changing.Lock()
 			s.node.OrderStart()
 			s.node.Changing.Unlock()
-			return
+			return tried
 		}
 		text, pause := err.Error(), pauses.Next()
 		s.blockStart("its initial data could not be installed: %s", text)
@@ -183,8 +208,10 @@ func (s *starter) bootstrap(ctx context.Context) {
 			reported = text
 			s.alarm("bootstrap", fsm.CauseNodeNotStarted, "the node is not started: "+text)
 		}
-		if clock.Sleep(ctx, pause) != nil {
-			return
+		for ; pause > 0 && s.cfg().Bootstrap == tried; pause -= s.pause { // a correction does not wait
+			if clock.Sleep(ctx, min(pause, s.pause)) != nil {
+				return tried
+			}
 		}
 	}
 }

@@ -3,7 +3,6 @@ package nodebackup
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -77,7 +76,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 }
 
 // file sets a source that is a path or a URL. check may be nil.
-func (o *Origin) file(kind, name string, check func(io.Reader) error) error {
+func (o *Origin) file(kind, name string, check func(*os.File) error) error {
 	o.Text = kind + " " + redacted(name)
 	if o.Unseen = strings.Contains(name, "://"); o.Unseen {
 		return nil
@@ -99,9 +98,13 @@ func (o *Origin) file(kind, name string, check func(io.Reader) error) error {
 	return nil
 }
 
-// checkSnapshotFile refuses a file whose first bytes show that it holds no chain snapshot.
-func checkSnapshotFile(r io.Reader) error {
-	plain, err := snapshotfile.Decompress(r)
+// checkSnapshotFile refuses a file whose first bytes show that it holds no chain snapshot, and an uncompressed snapshot
+// that is truncated.
+func checkSnapshotFile(f *os.File) error {
+	if errors.Is(snapshotfile.Verify(f.Name()), snapshotfile.ErrIncomplete) {
+		return errors.New("it is truncated or damaged")
+	}
+	plain, err := snapshotfile.Decompress(f)
 	if err != nil {
 		return err
 	}

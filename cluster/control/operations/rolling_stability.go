@@ -131,7 +131,7 @@ func (p *rollPlan) awaitedRevert() string {
 }
 
 // revertFailed reports whether a member's last restart since its last rollout did not succeed. Its previous configuration
-// may be lost, and that must not prevent an upgrade.
+// may be lost, and that must not make every upgrade fail.
 func revertFailed(s *fsm.State, id string) bool {
 	for _, o := range slices.Backward(s.Operations) {
 		if o.Rolling() && o.Kind != fsm.KindUpgrade && o.Outcome != fsm.Running && slices.Contains(o.Roll.Members, id) {

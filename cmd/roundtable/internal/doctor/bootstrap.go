@@ -10,8 +10,8 @@ import (
 )
 
 // CheckBootstrap returns an error if a new manager would stop a node that has data, to replace that data with a local
-// file that cannot be read or does not begin like a snapshot. One that has been applied may be gone. It also returns
-// an error if it cannot tell.
+// file that cannot be read, is truncated or does not begin like a snapshot. One that has been applied may be gone. It
+// also returns an error if it cannot tell.
 func CheckBootstrap(c *config.Config) error {
 	if c.Manager.Witness || c.Bootstrap == (config.Bootstrap{}) {
 		return nil
