@@ -184,6 +184,7 @@ func TestKnownEpisodes(t *testing.T) {
 		"a restart meets a dirty node":    "mainnet: restart all; @restart 0.8 power busy 15",
 		"a handoff meets an upload":       "witness: backup data; @store handoff busy",
 		"a restore follows a new format":  "backup data; @idle upgrade format; @idle restore standby +must",
+		"a unique relay needs consent":    "history no-producer: overlay good +ctrl-c",
 
 		"a version crashes late":               "upgrade late",
 		"an overlay crashes late":              "overlay late",

@@ -132,6 +132,8 @@ func (e *episode) mayNeed(hint string) bool {
 		return true
 	case upgradeHint.MatchString(hint): // nothing resumes an upgrade, whatever has ended it
 		return e.steps.has("upgrade") && (flawed || slices.ContainsFunc(e.steps, step.isHostFault))
+	case hint == acceptDowntime:
+		return e.shape.has(noProducer) && e.shape.has(withHistory) && slices.ContainsFunc(e.steps, good)
 	case strings.HasPrefix(hint, "roundtable rollout"):
 		return slices.ContainsFunc(e.steps, good) && (flawed || e.tally.Load().looksLikeABadConfiguration())
 	}

@@ -79,6 +79,9 @@ var cures = regexp.MustCompile(`^roundtable (rollout|upgrade|maintenance|takeove
 
 var confirmed = strings.NewReplacer("restore", "restore --yes", "takeover", "takeover --yes")
 
+// acceptDowntime rolls a configuration out to a relay that no other can cover for.
+const acceptDowntime = "roundtable rollout --yes --wait"
+
 var homeFlag = regexp.MustCompile(` --home \S+`)
 
 // hintOf returns an alert's hint in the form that is the same on all hosts.
@@ -122,6 +125,9 @@ func (e *episode) followHints() bool {
 		hint := hintOf(a)
 		if strings.Contains(a.Text, "if the cause lay elsewhere") && slices.ContainsFunc(e.steps, isFlawedUpgrade) {
 			hint = "roundtable rollout --wait" // as the alert's text advises
+		}
+		if hint == "roundtable rollout" && strings.Contains(a.Text, "run the command with --yes") {
+			hint = acceptDowntime
 		}
 		if cures.MatchString(hint) && !slices.Contains(e.followed[before:], hint) && !e.isRecord(a) {
 			e.follow(hint)
