@@ -62,7 +62,7 @@ func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now 
 		Peers: l.update.Peers, Finalizers: l.update.Finalizers, Ended: l.update.NoteVotes, Unrecorded: l.update.Unrecorded,
 		Keeper: link, Adopt: l.update.Adopt,
 		// A crash is no request to replace the node's data: a new source in [bootstrap] waits for a reload.
-		Down: !link.NodeSurvivedCrash() && l.backup.WantsBootstrap(),
+		Down: !keeper.NodeSurvivedCrash(link) && l.backup.WantsBootstrap(),
 	}
 	if reader != nil {
 		start.Admit = reader.Admit

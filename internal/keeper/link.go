@@ -20,7 +20,7 @@ var errGone = errors.New("the keeper has ended")
 // Link stands for a manager without a keeper.
 type Link struct {
 	conn     *conn
-	hello    message
+	hello    *message
 	replies  chan message
 	process  atomic.Pointer[Process] // the newest
 	stopNode atomic.Bool
@@ -39,7 +39,7 @@ func Connect() (*Link, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to the keeper: %w", err)
 	}
-	l := &Link{conn: c, hello: hello, replies: make(chan message, 1)}
+	l := &Link{conn: c, hello: &hello, replies: make(chan message, 1)}
 	l.handle(hello)
 	go func() {
 		defer close(l.replies)
@@ -97,7 +97,8 @@ func (l *Link) Succeeds(home string) bool {
 }
 
 // NodeSurvivedCrash reports whether this manager replaces one that crashed and left its node running. l may be nil.
-func (l *Link) NodeSurvivedCrash() bool {
+// It is not a method, because manager.Options makes those of Link public.
+func NodeSurvivedCrash(l *Link) bool {
 	return l != nil && l.hello.Crashed && l.hello.Node != nil && !l.hello.Node.Stopping
 }
 
