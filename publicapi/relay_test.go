@@ -31,7 +31,7 @@ func TestAClosedNodeAnswersIfNoMemberDoes(t *testing.T) {
 	other.sync()
 	w.expect(http.StatusOK, other.node.addr(), http.MethodPost, getAccount, "{}")
 	other.end()
-	w.node.Close()
+	w.closeNode()
 	w.expect(http.StatusServiceUnavailable, "no node is synced", http.MethodPost, "/v1/chain/send_transaction", "{}")
 }
 

@@ -125,6 +125,13 @@ func (w *world) sync() {
 	w.until("the gate opens", func() bool { return w.Closed() == "" })
 }
 
+// closeNode makes the node refuse connections, and empties the server's pool. The pool notices a closed connection only
+// a moment later, and a transaction that is written to one rightly counts as possibly accepted.
+func (w *world) closeNode() {
+	w.node.Close()
+	w.relay.transport.CloseIdleConnections()
+}
+
 // beginStop returns when the server has begun to stop, which it shows by closing idle connections.
 func (w *world) beginStop() {
 	w.Helper()
@@ -399,7 +406,7 @@ func TestANodeThatBreaksOff(t *testing.T) {
 	if asked := other.node.taken(); len(asked) != 1 {
 		t.Errorf("the member's node was asked %q", asked)
 	}
-	w.node.Close()
+	w.closeNode()
 	w.expect(http.StatusOK, "of "+other.node.addr(), http.MethodPost, "/v1/chain/send_transaction", "{}")
 }
 
