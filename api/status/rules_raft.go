@@ -44,9 +44,8 @@ func (s *Snapshot) checkElections(alerts *Alerts) bool {
 	}
 	farthest, rtt := s.farthestVoter()
 	flapping := s.flapping()
-	tooFar := s.MinSlots != nil && rtt > maxRoundTrip(s.Heartbeat)
 	switch {
-	case tooFar && (flapping || s.Leaderless()):
+	case s.tooFar(rtt) && (flapping || s.Leaderless()):
 		heartbeat := heartbeatFor(rtt)
 		slots := s.MinSlots(heartbeat)
 		alerts.Add(wire.AlertMembersFarApart, "the members are too far apart to keep a raft leader").
@@ -81,6 +80,11 @@ func (s *Snapshot) farthestVoter() (id string, rtt time.Duration) {
 		}
 	}
 	return id, rtt
+}
+
+// tooFar reports whether a round trip is known to be too long for raft's timeouts.
+func (s *Snapshot) tooFar(rtt time.Duration) bool {
+	return s.MinSlots != nil && rtt > maxRoundTrip(s.Heartbeat)
 }
 
 // maxRoundTrip returns the longest round trip that a heartbeat timeout tolerates. A leader steps down when its

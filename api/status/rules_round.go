@@ -88,6 +88,11 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	d := alerts.Add(wire.AlertSlotsMissed, "%d of the last %d slots were missed%s",
 		missed, due, format.Prefixed(": ", cause))
 	d.optionalDetail("; ", detail).SinceAbout(first)
+	// The distance can cost slots while one leader stays, and then checkElections is silent.
+	if id, rtt := s.farthestVoter(); urgent && atStart+atEnd < missed && s.tooFar(rtt) {
+		d.Detail("; the members may be too far apart: the round trip to %s takes %d ms, raft.heartbeat is %s",
+			id, rtt.Milliseconds(), s.Heartbeat)
+	}
 	if atStart > 0 {
 		d.Detail("; %d at the start of a window, as when the previous producer is late", atStart)
 	}

@@ -237,6 +237,14 @@ func TestElectionAlerts(t *testing.T) {
 			f.Elections = 30
 			f.want("warning members_far_apart")
 		},
+		"far apart under one leader": func(f *fixture) {
+			f.apply(window(slotNow.WindowFirst(), 6))
+			f.State.History = nil
+			rtt(f, 200*time.Millisecond, "c")
+			f.want("warning slots_missed: *were missed; hint")
+			rtt(f, 262*time.Millisecond, "c")
+			f.want("warning slots_missed: *too far apart: the round trip to c takes 262 ms, raft.heartbeat is 300ms")
+		},
 		"flapping": func(f *fixture) {
 			f.State.Cluster.FixedLease, f.Elections = true, 3
 			f.want()
