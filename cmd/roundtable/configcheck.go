@@ -100,13 +100,16 @@ func configWarnings(c *config.Config, envErr error) (warnings []configProblem) {
 	return warnings
 }
 
-// skippedChecks returns what the current user cannot check. envErr is the error of the environment file.
+// skippedChecks returns what this command or its user cannot check. envErr is the error of the environment file.
 func skippedChecks(c *config.Config, envErr error) (checks []string) {
 	if owner, ok := ownerOf(c.Manager.Home); ok && owner != os.Geteuid() {
 		checks = append(checks, "whether the home's owner can read the files; for that, run this as root on a file in the home")
 	}
 	if envErr != nil && !errors.Is(envErr, instance.ErrExport) {
 		checks = append(checks, fmt.Sprintf("the service's environment file (%v); for that, run this as root", envErr))
+	}
+	if source := doctor.UncheckedBootstrap(c); source != "" {
+		checks = append(checks, source+"; if it is wrong, a reload or a restart of the service leaves the node stopped")
 	}
 	return checks
 }

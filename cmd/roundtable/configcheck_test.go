@@ -94,6 +94,30 @@ func TestConfigCheckSaysWhatItCouldNotCheck(t *testing.T) {
 	}
 }
 
+func TestConfigCheckListsAnUncheckedBootstrapSource(t *testing.T) {
+	const local = `snapshot = "snapshot.bin"`
+	checksum := "\nsha256 = \"" + strings.Repeat("0", 64) + `"`
+	for source, want := range map[string]string{
+		local:            "",
+		local + checksum: "not checked: the checksum of the chain snapshot",
+
+		`snapshot = "https://u:hunter2@example.com/s.bin?key=hunter2"`: "not checked: the chain snapshot https://",
+		`archive = "https://example.com/data.tar"` + checksum:          "", // a node with data does not use it
+	} {
+		p := newPatient(t)
+		p.edit(`genesis = "genesis.json"`, source)
+		p.write("node/data/state/shared_memory.bin", "state")
+		p.write("snapshot.bin", snapshotfile.Magic+"\x01\x00\x00\x00"+strings.Repeat("\xff", 8))
+		out := mustRun(t, "config", "check", "--home", p.home)
+		if strings.Contains(out, "leaves the node stopped") != (want != "") || !strings.Contains(out, want) {
+			t.Errorf("%s: got %q, want %q", source, out, want)
+		}
+		if strings.Contains(out, "hunter2") {
+			t.Errorf("got %q, want no secret in it", out)
+		}
+	}
+}
+
 func TestDoctorWarnsOfAMissingSnapshotWhileTheNodeRuns(t *testing.T) {
 	p := newPatient(t)
 	p.edit(`genesis = "genesis.json"`, `snapshot = "/gone/snapshot.bin"`)

@@ -1,30 +1,25 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 
 	"roundtable/config"
 	"roundtable/internal/hint"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
+	"roundtable/node"
 )
 
 // CheckBootstrap returns an error if a new manager would stop a node that has data, to replace that data with a local
 // file that cannot be read, is truncated or does not begin like a snapshot. One that has been applied may be gone. It
 // also returns an error if it cannot tell.
 func CheckBootstrap(c *config.Config) error {
-	if c.Manager.Witness || c.Bootstrap == (config.Bootstrap{}) {
-		return nil
-	}
-	start, err := nodeupdate.PreviewStart(c)
-	if err != nil { // the manager reports that, and would apply the snapshot all the same
-		start.DataDir, start.Program.Args = c.Node.DataDir, c.Node.Args
-	}
-	origin, problem := nodebackup.PreviewOrigin(c, start.Setup)
+	setup, origin, problem := previewBootstrap(c)
 	if problem == nil {
 		return nil
 	}
-	if data, err := start.Layout().Holds(); err == nil && data.Empty() {
+	if data, err := setup.Layout().Holds(); err == nil && data.Empty() {
 		return nil // the node is waiting for data already
 	}
 	if origin.File == "" {
@@ -32,4 +27,31 @@ func CheckBootstrap(c *config.Config) error {
 	}
 	return hint.With(fmt.Errorf("bootstrap.snapshot would keep the node stopped: %w", problem),
 		"install the file with roundtable home put FILE, or correct or remove bootstrap.snapshot")
+}
+
+// UncheckedBootstrap describes what only the node's next start will verify of its source in [bootstrap], or returns "".
+func UncheckedBootstrap(c *config.Config) string {
+	_, origin, err := previewBootstrap(c)
+	switch b := c.Bootstrap; {
+	case err != nil:
+		return ""
+	case origin.Unseen:
+		return origin.Text
+	case b.SHA256 != "" && origin.File != "" && origin.File == cmp.Or(b.Archive, b.Snapshot):
+		return "the checksum of " + origin.Text
+	}
+	return ""
+}
+
+// previewBootstrap returns the node's setup and the source of its next start. Both are empty without [bootstrap].
+func previewBootstrap(c *config.Config) (node.Setup, nodebackup.Origin, error) {
+	if c.Manager.Witness || c.Bootstrap == (config.Bootstrap{}) {
+		return node.Setup{}, nodebackup.Origin{}, nil
+	}
+	start, err := nodeupdate.PreviewStart(c)
+	if err != nil { // the manager reports that, and would apply the snapshot all the same
+		start.DataDir, start.Program.Args = c.Node.DataDir, c.Node.Args
+	}
+	origin, err := nodebackup.PreviewOrigin(c, start.Setup)
+	return start.Setup, origin, err
 }
