@@ -53,7 +53,7 @@ func (s *Snapshot) checkElections(alerts *Alerts) bool {
 				farthest, rtt.Milliseconds(), s.Heartbeat, s.Elections).
 			Detail(". Set raft.heartbeat and raft.election to %s and lease.slots to %d in config.toml of every member",
 				heartbeat, slots).
-			Detail(", restart them all, then: roundtable config set slots=%d", slots)
+			Detail(", reload each one, then: roundtable config set slots=%d", slots)
 	case flapping:
 		d := alerts.Add(wire.AlertLeaderFlapping, "the raft leader keeps changing: %d elections within a minute",
 			s.Elections)
@@ -80,6 +80,24 @@ func (s *Snapshot) farthestVoter() (id string, rtt time.Duration) {
 		}
 	}
 	return id, rtt
+}
+
+// majorityRoundTrip returns how long it takes from here to hear from a majority of the voters, or 0 if that is unknown.
+func (s *Snapshot) majorityRoundTrip() time.Duration {
+	voters := s.voters()
+	var trips []time.Duration
+	for _, id := range voters {
+		if p := s.Peers[id]; id == s.Self {
+			trips = append(trips, 0)
+		} else if p.Alive {
+			trips = append(trips, p.RTT)
+		}
+	}
+	if len(trips) <= len(voters)/2 {
+		return 0
+	}
+	slices.Sort(trips)
+	return trips[len(voters)/2]
 }
 
 // tooFar reports whether a round trip is known to be too long for raft's timeouts.

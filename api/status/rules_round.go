@@ -89,9 +89,9 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 		missed, due, format.Prefixed(": ", cause))
 	d.optionalDetail("; ", detail).SinceAbout(first)
 	// The distance can cost slots while one leader stays, and then checkElections is silent.
-	if id, rtt := s.farthestVoter(); urgent && atStart+atEnd < missed && s.tooFar(rtt) {
-		d.Detail("; the members may be too far apart: the round trip to %s takes %d ms, raft.heartbeat is %s",
-			id, rtt.Milliseconds(), s.Heartbeat)
+	if rtt := s.majorityRoundTrip(); urgent && atStart+atEnd < missed && s.tooFar(rtt) {
+		d.Detail("; the members may be too far apart: the round trip to a majority takes %d ms, raft.heartbeat is %s",
+			rtt.Milliseconds(), s.Heartbeat)
 	}
 	if atStart > 0 {
 		d.Detail("; %d at the start of a window, as when the previous producer is late", atStart)

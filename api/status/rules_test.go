@@ -240,10 +240,11 @@ func TestElectionAlerts(t *testing.T) {
 		"far apart under one leader": func(f *fixture) {
 			f.apply(window(slotNow.WindowFirst(), 6))
 			f.State.History = nil
-			rtt(f, 200*time.Millisecond, "c")
+			rtt(f, 200*time.Millisecond, "b", "c")
+			rtt(f, 262*time.Millisecond, "w") // a majority does not need it
 			f.want("warning slots_missed: *were missed; hint")
-			rtt(f, 262*time.Millisecond, "c")
-			f.want("warning slots_missed: *too far apart: the round trip to c takes 262 ms, raft.heartbeat is 300ms")
+			rtt(f, 262*time.Millisecond, "b", "c")
+			f.want("warning slots_missed: *too far apart: the round trip to a majority takes 262 ms")
 		},
 		"flapping": func(f *fixture) {
 			f.State.Cluster.FixedLease, f.Elections = true, 3
