@@ -25,6 +25,7 @@ import (
 	"roundtable/config"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/test/files"
 	"roundtable/test/noderig"
 )
 
@@ -229,9 +230,11 @@ func TestPublishedSnapshots(t *testing.T) {
 	var xzed bytes.Buffer
 	packInto(t, noderig.Must[*xz.Writer](t)(xz.NewWriter(&xzed)), want)
 	in := tarOf(t, "snapshots/snapshot-0d.bin", want)
+	decoy := tarOf(t, "other.bin", bytes.Repeat([]byte{1}, 2*len(want)))
 	for name, published := range map[string][]byte{
 		"snapshot.bin": want, "latest": zst(want), "latest.bin.gz": gz(want), "x.bin.xz": xzed.Bytes(),
 		"x.tar": in, "snapshot-5.bin.tar.gz": gz(in), "latest.tar.zst": zst(in),
+		"second-entry.tar": append(decoy[:len(decoy)-1024], in...),
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), name)
@@ -274,6 +277,12 @@ func TestPublishedSnapshots(t *testing.T) {
 			}
 			if nodedata.Exists(r.paths.BootSnapshot()) || nodedata.Exists(r.paths.BootSnapshot()+".part") {
 				t.Error("something of it is there")
+			}
+			r = fetcher(t, 1<<30)
+			files.Write(t, r.paths.BootSnapshot(), "previous")
+			_, err := r.starter.unpacker.chainSnapshot(t.Context(), config.Bootstrap{Snapshot: url})
+			if got := files.Read(t, r.paths.BootSnapshot()); err == nil || got != "previous" {
+				t.Errorf("got %d bytes and the error %v, want the previous snapshot and an error", len(got), err)
 			}
 		})
 	}

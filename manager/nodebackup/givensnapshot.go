@@ -47,12 +47,14 @@ func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (strin
 		if err != nil {
 			return "", err
 		}
-		err = plain.Unwrap(func(snapshot io.Reader) error {
-			return u.data.PlaceBootSnapshot(func(f *os.File) error { return fill(ctx, f, snapshot, d.take) })
+		// The previous file stays until the whole source has been read: the node may have no other to recover from.
+		return to, u.data.PlaceBootSnapshot(func(f *os.File) error {
+			return plain.Unwrap(func(snapshot io.Reader) error {
+				if err := f.Truncate(0); err != nil { // a better entry of a .tar replaces an earlier one
+					return err
+				}
+				return fill(ctx, f, snapshot, d.take)
+			})
 		})
-		if err != nil {
-			_ = u.data.DeleteSnapshot(to) // what follows it in the .tar may be wrong
-		}
-		return to, err
 	})
 }
