@@ -173,7 +173,10 @@ func (s *starter) stopIfWithdrawn(ctx context.Context, b config.Bootstrap) {
 	}
 	// nodeos reports a truncated file like a wrong option.
 	truncated := errors.Is(snapshotfile.Verify(swap.Snapshot), snapshotfile.ErrIncomplete)
-	if (truncated || st.LastExit.Cause == node.CauseBadSnapshot) && s.node.Supervisor.Stop(ctx) == nil {
+	refused := truncated || st.LastExit.Cause == node.CauseBadSnapshot
+	// Any other failure, such as a lack of memory, may pass, so a node with nothing else keeps trying.
+	hasAlternative := swap.Snapshot != "" && (len(swap.Old) > 0 || sourceLabel(b) != "")
+	if (refused || hasAlternative) && s.node.Supervisor.Stop(ctx) == nil {
 		s.blockStart("its initial data is not ready yet")
 	}
 }

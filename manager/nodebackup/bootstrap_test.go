@@ -119,6 +119,29 @@ func TestBootstrap(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 	})
+	t.Run("withdrawn after a failure that is no refusal", func(t *testing.T) {
+		t.Parallel()
+		r := first.beside(t)
+		r.Cfg.Bootstrap = config.Bootstrap{Backup: dataID}
+		r.begins()
+		r.settled()
+		r.End()
+		r.Cfg.Bootstrap = config.Bootstrap{Snapshot: shotID}
+		r.Cfg.Node.Args = append(slices.Clone(r.Cfg.Node.Args), "--no-such-option")
+		if err := r.OpenHome(); err != nil {
+			t.Fatal(err)
+		}
+		r.updater.cluster.Store(fsm.New())
+		r.RunNode()
+		r.Until("a failed start from the snapshot", func() bool {
+			_, unsettled := r.runner.starter.data.Unsettled()
+			return unsettled && r.Supervisor.Status().LastExit != nil
+		})
+		next := *r.Cfg
+		next.Bootstrap = config.Bootstrap{}
+		r.updater.Configure(&next)
+		r.Until("the old data", func() bool { return strings.Contains(r.Said(), "former data was put back") })
+	})
 	t.Run("a file as providers publish it", func(t *testing.T) {
 		t.Parallel()
 		r := first.beside(t)
