@@ -1,7 +1,9 @@
 package main
 
 import (
+	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -55,6 +57,9 @@ func TestConfigCheckWarnsOfAMissingSnapshot(t *testing.T) {
 		}
 	}
 	expect("without data", "")
+	if got, want := mustRun(t, "config", "check", "--home", p.home), "not usable yet"; !strings.Contains(got, want) {
+		t.Errorf("without data: got %q, want %q in it", got, want)
+	}
 	p.write("node/data/state/shared_memory.bin", "state")
 	expect("with data", missing)
 	p.write("nodeos.ini", "this is no option")
@@ -97,17 +102,25 @@ func TestConfigCheckSaysWhatItCouldNotCheck(t *testing.T) {
 func TestConfigCheckListsAnUncheckedBootstrapSource(t *testing.T) {
 	const local = `snapshot = "snapshot.bin"`
 	checksum := "\nsha256 = \"" + strings.Repeat("0", 64) + `"`
+	snapshot := snapshotfile.Magic + "\x01\x00\x00\x00" + strings.Repeat("\xff", 8)
+	var compressed strings.Builder
+	w := gzip.NewWriter(&compressed)
+	_, err := w.Write([]byte(snapshot))
+	must(t, errors.Join(err, w.Close()))
 	for source, want := range map[string]string{
 		local:            "",
 		local + checksum: "not checked: the checksum of the chain snapshot",
 
 		`snapshot = "https://u:hunter2@example.com/s.bin?key=hunter2"`: "not checked: the chain snapshot https://",
+		`snapshot = "https://u:123/hunter2@example.com/s.bin"`:         "not checked: the chain snapshot ***",
+		`snapshot = "snapshot.bin.gz"`:                                 "not checked: the contents of",
 		`archive = "https://example.com/data.tar"` + checksum:          "", // a node with data does not use it
 	} {
 		p := newPatient(t)
 		p.edit(`genesis = "genesis.json"`, source)
 		p.write("node/data/state/shared_memory.bin", "state")
-		p.write("snapshot.bin", snapshotfile.Magic+"\x01\x00\x00\x00"+strings.Repeat("\xff", 8))
+		p.write("snapshot.bin", snapshot)
+		p.write("snapshot.bin.gz", compressed.String())
 		out := mustRun(t, "config", "check", "--home", p.home)
 		if strings.Contains(out, "leaves the node stopped") != (want != "") || !strings.Contains(out, want) {
 			t.Errorf("%s: got %q, want %q", source, out, want)

@@ -11,6 +11,7 @@ import (
 	"roundtable/inflate"
 	"roundtable/internal/hint"
 	"roundtable/internal/snapshotfile"
+	"roundtable/internal/urlmask"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
@@ -77,11 +78,11 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 
 // file sets a source that is a path or a URL. check may be nil.
 func (o *Origin) file(kind, name string, check func(*os.File) error) error {
-	o.Text = kind + " " + redacted(name)
 	if o.Unseen = strings.Contains(name, "://"); o.Unseen {
+		o.Text = kind + " " + urlmask.Mask(name)
 		return nil
 	}
-	o.File = name
+	o.Text, o.File = kind+" "+name, name
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() { // opening a pipe would block
 		return fmt.Errorf("%s is not a file", o.Text)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/internal/hint"
+	"roundtable/internal/snapshotfile"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"
@@ -26,7 +27,7 @@ func CheckBootstrap(c *config.Config) error {
 		return fmt.Errorf("cannot check [bootstrap]: %w", problem)
 	}
 	return hint.With(fmt.Errorf("bootstrap.snapshot would keep the node stopped: %w", problem),
-		"install the file with roundtable home put FILE, or correct or remove bootstrap.snapshot")
+		"install a complete copy with roundtable home put FILE, or correct or remove bootstrap.snapshot")
 }
 
 // UncheckedBootstrap describes what only the node's next start will verify of its source in [bootstrap], or returns "".
@@ -34,10 +35,16 @@ func UncheckedBootstrap(c *config.Config) string {
 	_, origin, err := previewBootstrap(c)
 	switch b := c.Bootstrap; {
 	case err != nil:
-		return ""
+		if CheckBootstrap(c) == nil { // a node without data waits for its source, which may be installed later
+			problem, _ := hint.Split(err)
+			return "the source in [bootstrap], which is not usable yet (" + problem + ")"
+		}
 	case origin.Unseen:
 		return origin.Text
-	case b.SHA256 != "" && origin.File != "" && origin.File == cmp.Or(b.Archive, b.Snapshot):
+	case origin.File == "":
+	case !snapshotfile.Readable(origin.File): // it is compressed, or an archive
+		return "the contents of " + origin.Text
+	case b.SHA256 != "" && origin.File == cmp.Or(b.Archive, b.Snapshot):
 		return "the checksum of " + origin.Text
 	}
 	return ""
