@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -115,14 +116,20 @@ func TestANewBootstrapSourceWaitsForAReload(t *testing.T) {
 		t.Fatalf("after a crash: got the restarted nodes %q and %d downloads, want none", restarted, requests.Load())
 	}
 
-	box.Must(t, nodekeeper.Reload(t.Context(), m.Home)) // the command would wait for the node
-	b.Eventually(30*time.Second, "the download after a reload", func(context.Context) error {
-		if requests.Load() == 0 {
-			return errors.New("got no request")
+	stderr, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
+	box.Must(t, err)
+	defer stderr.Close()
+	reload := exec.CommandContext(t.Context(), filepath.Join(built, "roundtable"), "reload", "--home", m.Home)
+	reload.Stderr = stderr
+	box.Must(t, reload.Start())
+	b.Eventually(time.Minute, "the failed download after a reload", func(context.Context) error {
+		if got, want := files.Read(t, stderr.Name()), "answers 404"; !strings.Contains(got, want) {
+			return fmt.Errorf("got %q from reload, want %q in it", got, want)
 		}
 		return nil
 	})
 	files.Write(t, path, original)
+	box.Must(t, reload.Wait())
 	b.AwaitHealthy()
 }
 

@@ -36,7 +36,7 @@ func reloadCommand() *cobra.Command {
 		Long: `Replaces this host's manager with the installed program, as after an upgrade of Roundtable. It is
 what systemctl reload runs. A holder hands production over first. nodeos keeps following the chain
 and voting. A change of its configuration is left to a rollout, and the command says so.
-Only a new snapshot or backup in [bootstrap] stops the node, and replaces its data.
+Only a new snapshot or backup in [bootstrap] stops the node and replaces its data.
 
 Nothing is stopped if the installed program refuses config.toml. The command returns when the member
 is as healthy as it was before. A change of the service's environment needs a restart instead.
@@ -60,7 +60,7 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 		if err := keeper.Reload(ctx, home); err != nil {
 			return hint.With(err, "see the service's log")
 		}
-		if err := awaitCheck(ctx, cl, check); err != nil {
+		if err := awaitCheck(ctx, con, cl, check); err != nil {
 			return err
 		}
 		result := reloadResult{check, pendingChange(ctx, cl)}
@@ -122,20 +122,39 @@ func warnOfReload(ctx context.Context, con *console, cl *client.Client) {
 	}
 }
 
-// awaitCheck waits until the new manager has joined the cluster and passes a health check.
-func awaitCheck(ctx context.Context, cl *client.Client, check string) error {
-	for last := "no answer"; ; {
+// awaitCheck waits until the new manager has joined the cluster and passes a health check. A long wait is explained.
+func awaitCheck(ctx context.Context, con *console, cl *client.Client, check string) error {
+	const pause, pollsPerNotice = 500 * time.Millisecond, 20
+	shown := map[string]bool{}
+	for polls, last := 1, "no answer"; ; polls++ {
 		ok, reason, _ := cl.Health(ctx, check)
 		if ok && check == "synced" {
 			ok, reason, _ = cl.Health(ctx, "ready")
 		}
 		last = cmp.Or(reason, last)
 		// After a pass, this pause lets the member's report reach the others, one of which may be reloaded next.
-		if late := clock.Sleep(ctx, 500*time.Millisecond) != nil; ok {
+		if late := clock.Sleep(ctx, pause) != nil; ok {
 			return nil
 		} else if late {
 			return exit.New(exit.Timeout, fmt.Sprintf("the manager was replaced, but is not %s yet: %s", check, last),
 				"see: roundtable status")
+		}
+		if polls%pollsPerNotice == 0 {
+			explainWait(ctx, con, cl, shown)
+		}
+	}
+}
+
+// explainWait prints the alerts about this member whose codes are not in shown, and adds those codes.
+func explainWait(ctx context.Context, con *console, cl *client.Client, shown map[string]bool) {
+	status, err := cl.Overview(ctx)
+	if err != nil {
+		return // the manager is still starting, or the timeout will report it
+	}
+	for _, a := range status.Alerts {
+		if a.Member == status.Member && !shown[a.Code] {
+			shown[a.Code] = true
+			con.err.Line("still waiting: %s", a.Text)
 		}
 	}
 }
