@@ -69,7 +69,7 @@ type group struct {
 	configs map[string]Config
 }
 
-func newGroup(t testing.TB, n int) *group {
+func newGroup(t testing.TB, n int, changes ...func(*Config)) *group {
 	t.Helper()
 	t.TempDir() // the first TempDir registers the removal, which must run after the members have ended: cleanups run in reverse order
 	g := &group{t: t, ca: newCA(t), key: bytes.Repeat([]byte{7}, 32), members: map[string]*Cluster{}, configs: map[string]Config{}}
@@ -85,6 +85,9 @@ func newGroup(t testing.TB, n int) *group {
 		cfg.Found = i == 0
 		if i > 0 {
 			cfg.Join = []string{g.members[fmt.Sprintf("m%d", i)].GossipAddress()} // the newest one; any member will do
+		}
+		for _, change := range changes {
+			change(&cfg)
 		}
 		g.start(cfg)
 	}
@@ -267,9 +270,14 @@ func TestThreeMembers(t *testing.T) {
 	propose(t, g.members[old], alarm("back"))
 	g.waitVoters(3)
 	g.equal()
+}
 
-	// Any member can transfer the leadership to a given one.
-	ctx, cancel = within(5 * time.Second)
+func TestAnyMemberCanTransferTheLeadership(t *testing.T) {
+	// Raft abandons a transfer after one election timeout, and a busy machine can stall for longer than the default.
+	g := newGroup(t, 3, func(c *Config) { c.Heartbeat, c.Election = 2*time.Second, 2*time.Second })
+	propose(t, g.follower(), alarm("before the transfer"))
+	g.equal()
+	ctx, cancel := within(5 * time.Second)
 	defer cancel()
 	to := g.follower().cfg.ID
 	for _, c := range g.members {
