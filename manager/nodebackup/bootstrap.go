@@ -175,7 +175,7 @@ func (s *starter) stopIfWithdrawn(ctx context.Context, b config.Bootstrap) {
 	truncated := errors.Is(snapshotfile.Verify(swap.Snapshot), snapshotfile.ErrIncomplete)
 	refused := truncated || st.LastExit.Cause == node.CauseBadSnapshot
 	// Any other failure, such as a lack of memory, may pass, so a node with nothing else keeps trying.
-	hasAlternative := swap.Snapshot != "" && (len(swap.Old) > 0 || sourceLabel(b) != "")
+	hasAlternative := swap.Snapshot != "" && (swap.HadData || sourceLabel(b) != "")
 	if (refused || hasAlternative) && s.node.Supervisor.Stop(ctx) == nil {
 		s.blockStart("its initial data is not ready yet")
 	}

@@ -159,3 +159,14 @@ func TestARestoreEndsWhenItsDataIsDeleted(t *testing.T) {
 		r.must(os.RemoveAll(r.paths.Data()))
 	}
 }
+
+func TestABootstrapRecordsWhetherThereWasData(t *testing.T) {
+	for file, want := range map[string]bool{"state/shared_memory.bin": true, "state/.keep": false} {
+		r := newRecorder(t)
+		r.put(file)
+		r.must(r.Replace(0, "a chain snapshot", "", "snapshot.bin", ""))
+		if swap, _ := r.Unsettled(); swap.HadData != want {
+			t.Errorf("with %s: got HadData %t, want %t", file, swap.HadData, want)
+		}
+	}
+}

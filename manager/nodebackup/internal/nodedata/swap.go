@@ -43,6 +43,8 @@ type Swap struct {
 	Tried   []string          `json:"tried,omitempty"`   // chain snapshots with which a rescue failed
 	Spared  []string          `json:"spared,omitempty"`  // paths that never move, even in a replaced folder
 	Shared  bool              `json:"shared,omitempty"`  // the state's folder may have other owners, as /dev/shm has
+
+	HadData bool `json:"had_data,omitempty"` // a bootstrap saw chain data in Old, not just empty folders
 }
 
 // names are the entries of the data folder that the swap replaces.
@@ -148,6 +150,10 @@ func (m *Mover) exchange(next Swap, suffix string) (err error) {
 	s := &next
 	s.State, s.Aside = Moving, m.paths.Data(AsideFolder, m.asideName(suffix))
 	m.locate(s)
+	if s.Operation == 0 && !s.Rescue {
+		former, err := m.paths.Contents()
+		s.HadData = err == nil && !former.Empty()
+	}
 	for _, name := range s.names() {
 		if s.Fixed[name] != "" || Exists(m.paths.Data(name)) {
 			s.Old = append(s.Old, name)
