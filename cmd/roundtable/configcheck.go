@@ -109,7 +109,8 @@ func skippedChecks(c *config.Config, envErr error) (checks []string) {
 		checks = append(checks, fmt.Sprintf("the service's environment file (%v); for that, run this as root", envErr))
 	}
 	if source := doctor.UncheckedBootstrap(c); source != "" {
-		checks = append(checks, source+"; the next reload or service start installs it, or leaves the node stopped")
+		checks = append(checks, source+
+			"; the next reload or service start uses this source, and leaves the node stopped if it is unusable")
 	}
 	return checks
 }

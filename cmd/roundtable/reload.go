@@ -154,7 +154,7 @@ func explainWait(ctx context.Context, con *console, cl *client.Client, shown map
 	for _, a := range status.Alerts {
 		if a.Member == status.Member && !shown[a.Code] {
 			shown[a.Code] = true
-			con.err.Line("still waiting: %s", a.Text)
+			con.err.Line("still waiting, and status says: %s", a.Text)
 		}
 	}
 }
