@@ -41,6 +41,8 @@ var allowedUses = map[string][]string{
 	"unpackFile": {"root.OpenFile(name, os.O_CREATE | os.O_WRONLY | os.O_EXCL, 0o644)"},
 	"fill":       {"f.Truncate(at)"},
 
+	"chainSnapshot": {"f.Truncate(0)"}, // the temporary file that the Mover has just created
+
 	// Downloads.
 	"openSource": {"os.OpenFile(path, mode, 0)"},
 	"take":       {"download.Reclaim(d.from.File)"},
