@@ -2,6 +2,7 @@ package observe
 
 import (
 	"encoding/json"
+	"fmt"
 	"math"
 	"os"
 	"path/filepath"
@@ -126,7 +127,8 @@ func (p *prometheus) showsEverything(t *testing.T) {
 			if strings.Contains(target.Expr, "roundtable_finalizer_vote_age_seconds{") {
 				continue // this chain has no finalizers
 			}
-			expr := expand.Replace(target.Expr)
+			// Like a graph, look at a period: at one instant, such as during an election, a panel may rightly be empty.
+			expr := fmt.Sprintf("max_over_time((%s)[5s:500ms])", expand.Replace(target.Expr))
 			got, err := p.query(t.Context(), expr)
 			numbers := 0
 			for _, g := range got {
