@@ -68,9 +68,22 @@ func (m *manager) sendClientsAway(ctx context.Context) bool {
 	return v.Covered || insists
 }
 
+// usualPeers are the peers that a node had when it last served. A new manager does not know them: a producer that
+// depends on the node may not have dialed it yet.
+type usualPeers struct {
+	known     bool
+	addresses []string
+}
+
+// areBack reports whether all peers are connected to a node that has served for so long, or have had time to connect.
+func (u usualPeers) areBack(connected []string, served time.Duration) bool {
+	missing := func(peer string) bool { return !slices.Contains(connected, peer) }
+	return served >= reconnectTime || u.known && !slices.ContainsFunc(u.addresses, missing)
+}
+
 // followReturn notes when load balancers and peers have come back to a relay. Until then no other relay takes its turn.
 func (m *manager) followReturn(ctx context.Context) {
-	var peers []string // those that the node had when it last served
+	var usual usualPeers
 	var listed time.Time
 	for since := time.Now(); clock.Sleep(ctx, serviceEvery) == nil; {
 		switch served := time.Since(since); {
@@ -79,9 +92,8 @@ func (m *manager) followReturn(ctx context.Context) {
 			m.service.returned.Store(false)
 		case served >= m.config().Manager.StopDelay.D() && time.Since(listed) >= time.Second:
 			now, err := m.connectedPeers(ctx)
-			missing := slices.ContainsFunc(peers, func(peer string) bool { return !slices.Contains(now, peer) })
-			if listed = time.Now(); err == nil && (m.service.returned.Load() || !missing || served >= reconnectTime) {
-				peers = now
+			if listed = time.Now(); err == nil && (m.service.returned.Load() || usual.areBack(now, served)) {
+				usual = usualPeers{known: true, addresses: now}
 				m.service.returned.Store(true)
 			}
 		}
