@@ -75,7 +75,7 @@ type usualPeers struct {
 	addresses []string
 }
 
-// areBack reports whether all peers are connected to a node that has served for so long, or have had time to connect.
+// areBack reports whether the usual peers are connected, or have had time to connect.
 func (u usualPeers) areBack(connected []string, served time.Duration) bool {
 	missing := func(peer string) bool { return !slices.Contains(connected, peer) }
 	return served >= reconnectTime || u.known && !slices.ContainsFunc(u.addresses, missing)

@@ -130,7 +130,7 @@ func (s *starter) wantsBootstrap() bool {
 
 // serveBootstraps performs the bootstrap that the node waits for, and later ones while the node is held back for lack
 // of a chain: [bootstrap] may be written meanwhile, or the repository may get its first chain snapshot. It also
-// starts over when the operator withdraws a snapshot that nodeos has refused.
+// starts over when the operator withdraws a snapshot that nodeos cannot load.
 func (s *starter) serveBootstraps(ctx context.Context) {
 	// An earlier manager's node may still use the data that a bootstrap replaces.
 	if s.startBlocked() && errors.Is(s.node.Supervisor.Stop(ctx), node.ErrClosed) || ctx.Err() != nil {

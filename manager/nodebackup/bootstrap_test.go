@@ -119,7 +119,7 @@ func TestBootstrap(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 	})
-	t.Run("withdrawn after a failure that is no refusal", func(t *testing.T) {
+	t.Run("withdrawn after an unrelated start failure", func(t *testing.T) {
 		t.Parallel()
 		r := first.beside(t)
 		r.Cfg.Bootstrap = config.Bootstrap{Backup: dataID}
