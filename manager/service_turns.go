@@ -2,16 +2,11 @@ package manager
 
 import (
 	"context"
-	"slices"
-	"strings"
 	"time"
 
 	"roundtable/clock"
 	"roundtable/internal/serving"
 )
-
-// reconnectTime is how long peers get to come back to a restarted node. nodeos dials a lost peer every 30 s.
-const reconnectTime = 35 * time.Second
 
 func (m *manager) turnsClientsAway() bool {
 	return m.service.leaving.Load() || m.service.drained.Load()
@@ -54,6 +49,7 @@ func (m *manager) announcesNodeStop() bool {
 }
 
 // sendClientsAway begins the manager's stop, unless this member has to serve to the end. It reports whether it did.
+// It does not wait for another relay's peers: a supervisor that loses patience would kill the node.
 func (m *manager) sendClientsAway(ctx context.Context) bool {
 	insists := !m.hasClients() || m.config().StopDelayIsSet() && !m.opts.Keeper.KeepsNode()
 	v := m.service.verdict.Load()
@@ -66,47 +62,4 @@ func (m *manager) sendClientsAway(ctx context.Context) bool {
 	m.service.mustLeave.Store(insists)
 	m.service.leaving.Store(v.Covered || insists)
 	return v.Covered || insists
-}
-
-// usualPeers are the peers that a node had when it last served. A new manager does not know them: a producer that
-// depends on the node may not have dialed it yet.
-type usualPeers struct {
-	known     bool
-	addresses []string
-}
-
-// areBack reports whether the usual peers are connected, or have had time to connect.
-func (u usualPeers) areBack(connected []string, served time.Duration) bool {
-	missing := func(peer string) bool { return !slices.Contains(connected, peer) }
-	return served >= reconnectTime || u.known && !slices.ContainsFunc(u.addresses, missing)
-}
-
-// followReturn notes when load balancers and peers have come back to a relay. Until then no other relay takes its turn.
-func (m *manager) followReturn(ctx context.Context) {
-	var usual usualPeers
-	var listed time.Time
-	for since := time.Now(); clock.Sleep(ctx, serviceEvery) == nil; {
-		switch served := time.Since(since); {
-		case m.serviceProblem() != "":
-			since = time.Now()
-			m.service.returned.Store(false)
-		case served >= m.config().Manager.StopDelay.D() && time.Since(listed) >= time.Second:
-			now, err := m.connectedPeers(ctx)
-			if listed = time.Now(); err == nil && (m.service.returned.Load() || usual.areBack(now, served)) {
-				usual = usualPeers{known: true, addresses: now}
-				m.service.returned.Store(true)
-			}
-		}
-	}
-}
-
-// connectedPeers returns the addresses that the node's peers announce.
-func (m *manager) connectedPeers(ctx context.Context) (peers []string, err error) {
-	connections, err := m.local.Client.Connections(ctx)
-	for _, c := range connections {
-		if address, _, _ := strings.Cut(c.Handshake.Address, " - "); c.Connected() {
-			peers = append(peers, address)
-		}
-	}
-	return peers, err
 }

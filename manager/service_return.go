@@ -1,0 +1,94 @@
+package manager
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/clock"
+)
+
+// reconnectTime is how long peers get to come back to a restarted node. nodeos dials a lost peer every 30 s.
+const reconnectTime = 35 * time.Second
+
+// returnWatch works out whether the peers of a relay have come back. The zero value is ready for use.
+type returnWatch struct {
+	since    time.Time // when the node began to serve; zero while it does not
+	returned bool
+	// lastSeen has the peers to expect. It is nil while they are unknown, as they are to a new manager: a producer that
+	// depends on the node may not have dialed it yet.
+	lastSeen map[string]time.Time
+}
+
+// interrupt notes that the node does not serve.
+func (w *returnWatch) interrupt() { w.since, w.returned = time.Time{}, false }
+
+// served notes that the node serves, and returns for how long it has.
+func (w *returnWatch) served(now time.Time) time.Duration {
+	if w.since.IsZero() {
+		w.since = now
+	}
+	return now.Sub(w.since)
+}
+
+// observe takes the result of listing the node's peers. It reports whether they are back, or have had time to dial.
+func (w *returnWatch) observe(now time.Time, connected []string, err error) bool {
+	w.returned = w.returned || w.served(now) >= reconnectTime || err == nil && w.areAllIn(connected)
+	switch {
+	case w.returned && err != nil:
+		w.lastSeen = nil
+	case w.returned:
+		w.remember(now, connected)
+	}
+	return w.returned
+}
+
+func (w *returnWatch) areAllIn(connected []string) bool {
+	for peer := range w.lastSeen {
+		if !slices.Contains(connected, peer) {
+			return false
+		}
+	}
+	return w.lastSeen != nil
+}
+
+// remember keeps expecting a lost peer until it has had time to dial again.
+func (w *returnWatch) remember(now time.Time, connected []string) {
+	if w.lastSeen == nil {
+		w.lastSeen = map[string]time.Time{}
+	}
+	for _, peer := range connected {
+		w.lastSeen[peer] = now
+	}
+	maps.DeleteFunc(w.lastSeen, func(_ string, seen time.Time) bool { return now.Sub(seen) >= reconnectTime })
+}
+
+// followReturn notes when load balancers and peers have come back to a relay. Until then no other relay takes its turn.
+func (m *manager) followReturn(ctx context.Context) {
+	var watch returnWatch
+	var listed time.Time
+	for clock.Sleep(ctx, serviceEvery) == nil {
+		switch {
+		case m.serviceProblem() != "":
+			watch.interrupt()
+			m.service.returned.Store(false)
+		case watch.served(time.Now()) >= m.config().Manager.StopDelay.D() && time.Since(listed) >= time.Second:
+			connected, err := m.connectedPeers(ctx)
+			listed = time.Now()
+			m.service.returned.Store(watch.observe(listed, connected, err))
+		}
+	}
+}
+
+// connectedPeers returns the addresses that the node's peers announce.
+func (m *manager) connectedPeers(ctx context.Context) (peers []string, err error) {
+	connections, err := m.local.Client.Connections(ctx)
+	for _, c := range connections {
+		if address, _, _ := strings.Cut(c.Handshake.Address, " - "); c.Connected() {
+			peers = append(peers, address)
+		}
+	}
+	return peers, err
+}

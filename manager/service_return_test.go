@@ -1,0 +1,50 @@
+package manager
+
+import (
+	"errors"
+	"testing"
+	"time"
+)
+
+func TestWhenThePeersOfARelayAreBack(t *testing.T) {
+	type period struct {
+		length    time.Duration
+		connected []string
+		err       error
+	}
+	both, seed := []string{"seed", "producer"}, []string{"seed"}
+	withProducer, withoutProducer := period{time.Minute, both, nil}, period{time.Minute, seed, nil}
+	justLost := period{2 * time.Second, seed, nil}
+	unlisted := period{time.Minute, nil, errors.New("no answer")}
+	for name, tc := range map[string]struct {
+		before []period // the stop
+		after  period
+		want   time.Duration
+	}{
+		"a new manager knows no peers":       {nil, withProducer, reconnectTime},
+		"all are connected":                  {[]period{withProducer}, withProducer, 0},
+		"the producer is missing":            {[]period{withProducer}, withoutProducer, reconnectTime},
+		"it was lost just before the stop":   {[]period{withProducer, justLost}, withoutProducer, reconnectTime},
+		"it left long before the stop":       {[]period{withProducer, withoutProducer}, withoutProducer, 0},
+		"listing fails after the stop":       {[]period{withProducer}, unlisted, reconnectTime},
+		"listing had failed before the stop": {[]period{withoutProducer, unlisted}, withoutProducer, reconnectTime},
+	} {
+		var watch returnWatch
+		now := time.Now()
+		pass := func(p period) (waited time.Duration) {
+			for range p.length / time.Second {
+				if now = now.Add(time.Second); !watch.observe(now, p.connected, p.err) {
+					waited += time.Second
+				}
+			}
+			return waited
+		}
+		for _, p := range tc.before {
+			pass(p)
+		}
+		watch.interrupt()
+		if got := pass(tc.after); got != tc.want {
+			t.Errorf("%s: got a wait of %s, want %s", name, got, tc.want)
+		}
+	}
+}
