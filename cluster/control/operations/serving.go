@@ -22,11 +22,12 @@ func (p *planView) endsService(id string) string {
 	return fmt.Sprintf("no other node would serve the clients of %s while it stands still", id)
 }
 
-// awaitsClients reports whether a member must keep serving until peers and load balancers have returned to another one.
+// awaitsClients reports whether a member must keep serving until peers and load balancers have returned to the others.
+// One settled relay is not enough, because a producer may dial only some of them.
 func (p *planView) awaitsClients(id string) bool {
-	settled := func(other health.Peer) bool { return other.Report.Service == health.Serving }
-	others := p.substitutes(id)
-	return p.peers[id].Serves() && len(others) > 0 && !slices.ContainsFunc(others, settled)
+	return p.peers[id].Serves() && slices.ContainsFunc(p.state.MemberIDs(), func(other string) bool {
+		return other != id && p.alive(other) && p.peers[other].Report.Service == health.Returning
+	})
 }
 
 // substitutes returns the live members that would cover for a relay, and that no operation has taken out of service.

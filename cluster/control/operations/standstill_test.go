@@ -82,6 +82,8 @@ func TestAStopWaitsItsTurn(t *testing.T) {
 		"for a snapshot":              {restart().turnOf("c", time.Second), true},
 		"for a rebuild":               {restart().report("c", rebuilds), true},
 		"for the peers of a relay":    {restart().with(asRelays(health.Returning, health.Serving, health.NotServing)), true},
+		"even if a third one serves":  {restart().with(asRelays(health.Returning, health.Serving, health.Serving)), true},
+		"not for its own peers":       {restart().with(asRelays(health.Serving, health.Returning, health.Serving)), false},
 		"not once they are back":      {restart().with(asRelays(health.Serving, health.Serving, health.NotServing)), false},
 		"not for a turn that is over": {restart().turnOf("c", -time.Second), false},
 		"not if its node is down":     {restart().turnOf("c", time.Second).down("b"), false},
