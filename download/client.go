@@ -84,7 +84,7 @@ func Shown(s string) string { return urlmask.Label(s) }
 
 // get sends one request. It returns responses with status 200, 206 or 416; any other status is an error. Errors of the body are problems, too.
 func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.Response, error) {
-	name := Shown(r.URL.String())
+	name := urlmask.Mask(r.URL.String())
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(c.Stall, func() { cancel(ErrStalled) })
 	end := func() { timer.Stop(); cancel(nil) }

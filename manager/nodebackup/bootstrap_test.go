@@ -166,6 +166,21 @@ func TestBootstrap(t *testing.T) {
 			t.Error("the query is shown")
 		}
 	})
+	t.Run("credentials with an unescaped slash", func(t *testing.T) {
+		t.Parallel()
+		r := first.beside(t)
+		wrongHost := httptest.NewServer(http.NotFoundHandler()) // its address stands for the part before the slash
+		t.Cleanup(wrongHost.Close)
+		r.Cfg.Bootstrap = config.Bootstrap{Snapshot: wrongHost.URL + "/secret@example.org/latest"}
+		if err := r.OpenHome(); err != nil {
+			t.Fatal(err)
+		}
+		r.RunNode()
+		r.awaitAlarm("answers 404")
+		if got := r.Said() + strings.Join(r.Alarms(), "\n"); strings.Contains(got, "secret") {
+			t.Errorf("got this log and these alerts, want them without the password:\n%s", got)
+		}
+	})
 	t.Run("the latest", func(t *testing.T) {
 		t.Parallel()
 		r := first.beside(t)

@@ -16,6 +16,7 @@ import (
 	"roundtable/download"
 	"roundtable/inflate"
 	"roundtable/internal/hint"
+	"roundtable/internal/urlmask"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/meter"
 )
@@ -52,6 +53,14 @@ type sourceFile struct {
 func redacted(name string) string {
 	if strings.Contains(name, "://") {
 		return download.Shown(name)
+	}
+	return name
+}
+
+// masked is redacted for a source that has not answered yet, so that its host and path may be parts of a credential.
+func masked(name string) string {
+	if strings.Contains(name, "://") {
+		return urlmask.Mask(name)
 	}
 	return name
 }
@@ -131,7 +140,7 @@ func (u *unpacker) progress(name string) func(done, size int64, text string) {
 	return func(done, size int64, text string) {
 		if now := u.now(); text != reported || now.Sub(last) > time.Minute {
 			last, reported = now, text
-			u.log.Info("fetching the node's initial data", "from", redacted(name), "step", text, "done", meter.FormatSize(done),
+			u.log.Info("fetching the node's initial data", "from", masked(name), "step", text, "done", meter.FormatSize(done),
 				"of", meter.FormatSize(size))
 		}
 	}
@@ -207,7 +216,7 @@ func (u *unpacker) unpackOnce(
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		return "", fmt.Errorf("%s %s: %w", key, redacted(name), withHint(err))
+		return "", fmt.Errorf("%s %s: %w", key, masked(name), withHint(err))
 	}
 	return path, nil
 }
