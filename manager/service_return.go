@@ -15,27 +15,31 @@ const reconnectTime = 35 * time.Second
 
 // returnWatch works out whether the peers of a relay have come back. The zero value is ready for use.
 type returnWatch struct {
-	since    time.Time // when the node began to serve; zero while it does not
+	since    time.Time // when the wait began; zero until the node serves
 	returned bool
 	// lastSeen has the peers to expect. It is nil while they are unknown, as they are to a new manager: a producer that
 	// depends on the node may not have dialed it yet.
 	lastSeen map[string]time.Time
 }
 
-// interrupt notes that the node does not serve.
-func (w *returnWatch) interrupt() { w.since, w.returned = time.Time{}, false }
+// interrupt notes that the node does not serve. A wait that has begun starts over only if the node has halted, so that
+// one that keeps falling behind does not hold up the others forever.
+func (w *returnWatch) interrupt(halted bool) {
+	if halted || w.returned {
+		w.since, w.returned = time.Time{}, false
+	}
+}
 
-// served notes that the node serves, and returns for how long it has.
-func (w *returnWatch) served(now time.Time) time.Duration {
+// resume notes that the node serves.
+func (w *returnWatch) resume(now time.Time) {
 	if w.since.IsZero() {
 		w.since = now
 	}
-	return now.Sub(w.since)
 }
 
 // observe takes the result of listing the node's peers. It reports whether they are back, or have had time to dial.
 func (w *returnWatch) observe(now time.Time, connected []string, err error) bool {
-	w.returned = w.returned || w.served(now) >= reconnectTime || err == nil && w.areAllIn(connected)
+	w.returned = w.returned || now.Sub(w.since) >= reconnectTime || err == nil && w.areAllIn(connected)
 	switch {
 	case w.returned && err != nil:
 		w.lastSeen = nil
@@ -69,12 +73,15 @@ func (w *returnWatch) remember(now time.Time, connected []string) {
 func (m *manager) followReturn(ctx context.Context) {
 	var watch returnWatch
 	var listed time.Time
-	for clock.Sleep(ctx, serviceEvery) == nil {
-		switch {
-		case m.serviceProblem() != "":
-			watch.interrupt()
+	for opened := time.Now(); clock.Sleep(ctx, serviceEvery) == nil; {
+		if m.serviceProblem() != "" {
+			opened = time.Now()
+			watch.interrupt(m.service.drained.Load() || !m.service.verdict.Load().CaughtUp)
 			m.service.returned.Store(false)
-		case watch.served(time.Now()) >= m.config().Manager.StopDelay.D() && time.Since(listed) >= time.Second:
+			continue
+		}
+		watch.resume(time.Now())
+		if time.Since(opened) >= m.config().Manager.StopDelay.D() && time.Since(listed) >= time.Second {
 			connected, err := m.connectedPeers(ctx)
 			listed = time.Now()
 			m.service.returned.Store(watch.observe(listed, connected, err))

@@ -33,7 +33,9 @@ func TestWhenThePeersOfARelayAreBack(t *testing.T) {
 		now := time.Now()
 		pass := func(p period) (waited time.Duration) {
 			for range p.length / time.Second {
-				if now = now.Add(time.Second); !watch.observe(now, p.connected, p.err) {
+				now = now.Add(time.Second)
+				watch.resume(now)
+				if !watch.observe(now, p.connected, p.err) {
 					waited += time.Second
 				}
 			}
@@ -42,9 +44,22 @@ func TestWhenThePeersOfARelayAreBack(t *testing.T) {
 		for _, p := range tc.before {
 			pass(p)
 		}
-		watch.interrupt()
+		watch.interrupt(true)
 		if got := pass(tc.after); got != tc.want {
 			t.Errorf("%s: got a wait of %s, want %s", name, got, tc.want)
+		}
+	}
+}
+
+func TestOnlyAHaltProlongsTheWaitForPeers(t *testing.T) {
+	for halted, want := range map[bool]bool{false: true, true: false} {
+		var watch returnWatch
+		began := time.Now()
+		watch.resume(began)
+		watch.interrupt(halted)
+		watch.resume(began.Add(reconnectTime / 2))
+		if got := watch.observe(began.Add(reconnectTime), nil, nil); got != want {
+			t.Errorf("halted=%t: got returned=%t, want %t", halted, got, want)
 		}
 	}
 }
