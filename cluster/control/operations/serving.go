@@ -22,12 +22,15 @@ func (p *planView) endsService(id string) string {
 	return fmt.Sprintf("no other node would serve the clients of %s while it stands still", id)
 }
 
-// awaitsClients reports whether a member must keep serving until peers and load balancers have returned to the others.
+// awaitedRelay returns a relay that must get its peers and load balancers back before this member stops serving; or "".
 // One settled relay is not enough, because a producer may dial only some of them.
-func (p *planView) awaitsClients(id string) bool {
-	return p.peers[id].Serves() && slices.ContainsFunc(p.state.MemberIDs(), func(other string) bool {
-		return other != id && p.alive(other) && p.peers[other].Report.Service == health.Returning
-	})
+func (p *planView) awaitedRelay(id string) string {
+	for _, other := range p.state.MemberIDs() {
+		if other != id && p.peers[id].Serves() && p.alive(other) && p.peers[other].Report.Service == health.Returning {
+			return other
+		}
+	}
+	return ""
 }
 
 // substitutes returns the live members that would cover for a relay, and that no operation has taken out of service.

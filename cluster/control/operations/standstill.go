@@ -44,8 +44,8 @@ func takingTurns(in planInput, d decision) decision {
 	if reason := p.indispensable(id); reason != "" && d.turn.Step != fsm.StepHandOver {
 		return p.waitUntil(min(p.op.Deadline, max(p.step.Since, p.lastReport())+silenceLimit.Milliseconds()), reason)
 	}
-	if p.awaitsClients(id) {
-		return p.waitBecause("waiting for peers and load balancers to return to another node")
+	if other := p.awaitedRelay(id); other != "" {
+		return p.waitBecause("waiting for peers and load balancers to return to %s", other)
 	}
 	if p.expectsStandby(id, p.starting) {
 		return p.waitBecause("waiting for another standby, whose node is starting")
@@ -212,7 +212,7 @@ func (p *planView) syncsForLong(id string) bool {
 // mayTakeTurn reports whether a member's node follows the chain, and nothing else in the cluster comes first.
 func (p *planView) mayTakeTurn(id string, own capability.Snapshots) bool {
 	r := p.peers[id].Report
-	return r.Fit && r.Head.Slot+currentSlots >= p.slot() && !p.awaitsClients(id) &&
+	return r.Fit && r.Head.Slot+currentSlots >= p.slot() && p.awaitedRelay(id) == "" &&
 		p.state.MayStandStill(id, p.millis()) == nil && p.isNext(id, own.Every) && !p.nearHardFork(own.Takes)
 }
 
