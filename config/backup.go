@@ -330,7 +330,8 @@ func (c *Config) fetched(found *problems, key, value, ending string) (scheme str
 		return ""
 	}
 	if u, err := url.Parse(value); err != nil || u.Host == "" || scheme != "https" && scheme != "http" {
-		found.add(c, key, "write https://HOST/FILE"+ending+", or a path", "is not a URL that can be fetched")
+		found.add(c, key, "write https://HOST/FILE"+ending+", or a path; percent-encode / ? # and % in a password",
+			"is not a URL that can be fetched")
 		return ""
 	}
 	return scheme

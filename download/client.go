@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"time"
@@ -177,7 +178,11 @@ func (c *Client) lost(ctx context.Context, name string, err error) error {
 		err = u.Err // the outer error contains the full URL with its secrets
 	}
 	var untrusted *tls.CertificateVerificationError
+	var lookup *net.DNSError
 	switch {
+	case name == urlmask.Hidden && errors.As(err, &lookup): // the name that it looked up may be part of a credential
+		return NewProblem(ErrConnection, "check the host's name, and percent-encode / ? and # in credentials",
+			"the URL's host cannot be resolved: %s", lookup.Err)
 	case errors.As(err, &untrusted):
 		return NewProblem(ErrSource, "install the certificate of its CA on this machine, and look at the clock", "the certificate of %s is not trusted", name).Because(err)
 	case errors.Is(err, errDowngrade), errors.Is(err, errCircle):

@@ -57,7 +57,7 @@ func redacted(name string) string {
 	return name
 }
 
-// masked is redacted for a source that has not answered yet, so that its host and path may be parts of a credential.
+// masked is like redacted, but also hides a URL whose host and path may be parts of a credential.
 func masked(name string) string {
 	if strings.Contains(name, "://") {
 		return urlmask.Mask(name)
