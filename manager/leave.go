@@ -24,10 +24,11 @@ func (m *manager) handOffAtStop(context.Context) error {
 	return nil
 }
 
-// stepAside gives production away. Without a leader the lease just runs out, and the stop is still an orderly one.
+// stepAside gives production away. If there is no leader, or its answer is lost, the lease runs out at worst, and the
+// stop is still an orderly one.
 func (m *manager) stepAside(ctx context.Context) error {
 	err := m.control.StepAside(ctx)
-	if errors.Is(err, cluster.ErrNoLeader) {
+	if errors.Is(err, cluster.ErrNoLeader) || errors.Is(err, cluster.ErrUnknownOutcome) {
 		m.log.Warn("the lease is left to run out", logkey.Err, err)
 		return nil
 	}
