@@ -73,9 +73,10 @@ func (e *episode) awaitBonus() {
 // settle a firing, as an operator must when the log or the blocks that could tell its outcome are gone.
 func (e *episode) checkTransfers() (settled bool) {
 	settle := func(job wire.Job, done bool) {
-		asks := func(a wire.Alert) bool { return e.asksToSettle(a) && strings.Contains(a.Text, "job settle "+job.ID) }
+		asks := func(a wire.Alert) bool { return e.asksToSettle(a) && concernsOpenFiring(a, job) }
 		if slices.ContainsFunc(e.view.Load().Alerts, asks) {
-			e.run(nil, commandLimit, "job settle --yes "+job.ID+map[bool]string{true: " --done", false: " --not-done"}[done])
+			answer := map[bool]string{true: " --done", false: " --not-done"}[done]
+			e.run(e.hosts[0], commandLimit, "job settle --yes "+job.ID+answer) // on the host that the job is read from
 			settled = true
 		}
 	}
@@ -124,6 +125,14 @@ func (c *cluster) asksToSettle(a wire.Alert) bool {
 	lacksBlocks := c.shape.has(noBlockLog) && strings.Contains(a.Text, "lacks block")
 	return a.Code == wire.AlertJobStuck && lacksBlocks ||
 		a.Code == wire.AlertJobInDoubt && (lacksBlocks || c.mayHaveLostHistory())
+}
+
+// concernsOpenFiring reports whether an alert is about the job's open firing. The last status may still have the alert
+// of one that was just settled.
+func concernsOpenFiring(a wire.Alert, job wire.Job) bool {
+	f := job.Firing
+	return f != nil && strings.Contains(a.Text, "job settle "+job.ID) &&
+		(f.Doubt != "" || f.Transaction != "" && strings.Contains(a.Text, f.Transaction))
 }
 
 // watchPayments returns a function that looks at the job "pay" on every host. It complains if two transactions took
