@@ -15,31 +15,34 @@ const reconnectTime = 35 * time.Second
 
 // returnWatch works out whether the peers of a relay have come back. The zero value is ready for use.
 type returnWatch struct {
-	since    time.Time // when the wait began; zero until the node serves
+	served   time.Duration // since the wait began; peers may be unable to dial a node that does not serve
+	lastTick time.Time     // zero while the node does not serve
 	returned bool
 	// lastSeen has the peers to expect. It is nil while they are unknown, as they are to a new manager: a producer that
 	// depends on the node may not have dialed it yet.
 	lastSeen map[string]time.Time
 }
 
-// interrupt notes that the node does not serve. A wait that has begun starts over only if the node has halted, so that
-// one that keeps falling behind does not hold up the others forever.
+// interrupt notes that the node does not serve. A wait that has begun is paused. It starts over only if the node has
+// halted, so that one that keeps falling behind does not hold up the others forever.
 func (w *returnWatch) interrupt(halted bool) {
+	w.lastTick = time.Time{}
 	if halted || w.returned {
-		w.since, w.returned = time.Time{}, false
+		w.served, w.returned = 0, false
 	}
 }
 
-// resume notes that the node serves.
-func (w *returnWatch) resume(now time.Time) {
-	if w.since.IsZero() {
-		w.since = now
+// tick notes that the node serves.
+func (w *returnWatch) tick(now time.Time) {
+	if !w.lastTick.IsZero() {
+		w.served += now.Sub(w.lastTick)
 	}
+	w.lastTick = now
 }
 
 // observe takes the result of listing the node's peers. It reports whether they are back, or have had time to dial.
 func (w *returnWatch) observe(now time.Time, connected []string, err error) bool {
-	w.returned = w.returned || now.Sub(w.since) >= reconnectTime || err == nil && w.areAllIn(connected)
+	w.returned = w.returned || w.served >= reconnectTime || err == nil && w.areAllIn(connected)
 	switch {
 	case w.returned && err != nil:
 		w.lastSeen = nil
@@ -80,7 +83,7 @@ func (m *manager) followReturn(ctx context.Context) {
 			m.service.returned.Store(false)
 			continue
 		}
-		watch.resume(time.Now())
+		watch.tick(time.Now())
 		if time.Since(opened) >= m.config().Manager.StopDelay.D() && time.Since(listed) >= time.Second {
 			connected, err := m.connectedPeers(ctx)
 			listed = time.Now()

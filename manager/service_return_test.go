@@ -34,7 +34,7 @@ func TestWhenThePeersOfARelayAreBack(t *testing.T) {
 		pass := func(p period) (waited time.Duration) {
 			for range p.length / time.Second {
 				now = now.Add(time.Second)
-				watch.resume(now)
+				watch.tick(now)
 				if !watch.observe(now, p.connected, p.err) {
 					waited += time.Second
 				}
@@ -51,15 +51,24 @@ func TestWhenThePeersOfARelayAreBack(t *testing.T) {
 	}
 }
 
-func TestOnlyAHaltProlongsTheWaitForPeers(t *testing.T) {
-	for halted, want := range map[bool]bool{false: true, true: false} {
+func TestAnOutagePausesTheWaitForPeersAndAHaltRestartsIt(t *testing.T) {
+	const served, outage = 10 * time.Second, time.Minute
+	for halted, want := range map[bool]time.Duration{false: reconnectTime - served, true: reconnectTime} {
 		var watch returnWatch
 		began := time.Now()
-		watch.resume(began)
+		watch.tick(began)
+		watch.tick(began.Add(served))
 		watch.interrupt(halted)
-		watch.resume(began.Add(reconnectTime / 2))
-		if got := watch.observe(began.Add(reconnectTime), nil, nil); got != want {
-			t.Errorf("halted=%t: got returned=%t, want %t", halted, got, want)
+		var got time.Duration
+		for ; got <= reconnectTime; got += time.Second {
+			now := began.Add(served + outage + got)
+			watch.tick(now)
+			if watch.observe(now, nil, nil) {
+				break
+			}
+		}
+		if got != want {
+			t.Errorf("halted=%t: got a wait of %s after the outage, want %s", halted, got, want)
 		}
 	}
 }
