@@ -28,7 +28,10 @@ func (m *manager) handOffAtStop(context.Context) error {
 // stop is still an orderly one.
 func (m *manager) stepAside(ctx context.Context) error {
 	err := m.control.StepAside(ctx)
-	if errors.Is(err, cluster.ErrNoLeader) || errors.Is(err, cluster.ErrUnknownOutcome) {
+	switch {
+	case errors.Is(err, cluster.ErrLagging): // the release is committed
+		return nil
+	case errors.Is(err, cluster.ErrNoLeader), errors.Is(err, cluster.ErrUnknownOutcome):
 		m.log.Warn("the lease is left to run out", logkey.Err, err)
 		return nil
 	}
