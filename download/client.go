@@ -178,17 +178,31 @@ func (c *Client) lost(ctx context.Context, name string, err error) error {
 		err = u.Err // the outer error contains the full URL with its secrets
 	}
 	var untrusted *tls.CertificateVerificationError
-	var lookup *net.DNSError
 	switch {
-	case name == urlmask.Hidden && errors.As(err, &lookup): // the name that it looked up may be part of a credential
-		return NewProblem(ErrConnection, "check the host's name, and percent-encode / ? and # in credentials",
-			"the URL's host cannot be resolved: %s", lookup.Err)
 	case errors.As(err, &untrusted):
 		return NewProblem(ErrSource, "install the certificate of its CA on this machine, and look at the clock", "the certificate of %s is not trusted", name).Because(err)
 	case errors.Is(err, errDowngrade), errors.Is(err, errCircle):
 		return NewProblem(ErrSource, "somebody may be in between: name the final https address", "%s is refused", name).Because(err)
+	case name == urlmask.Hidden: // what was taken for the host and port may be part of a credential
+		return NewProblem(ErrConnection,
+			"check the network, the host's name and the proxy, and percent-encode / ? and # in credentials",
+			"the download failed: %s", withoutAddresses(err))
 	}
 	return NewProblem(ErrConnection, "look at the network, the name and the proxy; a repeat goes on where it was", "%s", name).Because(err)
+}
+
+// withoutAddresses describes a network error without its hosts and ports.
+func withoutAddresses(err error) string {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return op.Op + ": " + withoutAddresses(op.Err)
+	}
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
+		return lookup.Err
+	}
+	if address, ok := errors.AsType[*net.AddrError](err); ok {
+		return address.Err
+	}
+	return err.Error()
 }
 
 // again retries after a lost connection, with growing delays. try returns its progress, in any unit; an attempt that got further than all
