@@ -131,8 +131,8 @@ func (c *cluster) asksToSettle(a wire.Alert) bool {
 // of one that was just settled.
 func concernsOpenFiring(a wire.Alert, job wire.Job) bool {
 	f := job.Firing
-	return f != nil && strings.Contains(a.Text, "job settle "+job.ID) &&
-		(f.Doubt != "" || f.Transaction != "" && strings.Contains(a.Text, f.Transaction))
+	mentions := func(s string) bool { return s != "" && strings.Contains(a.Text, s) }
+	return f != nil && mentions("job settle "+job.ID) && (mentions(f.Doubt) || mentions(f.Transaction))
 }
 
 // watchPayments returns a function that looks at the job "pay" on every host. It complains if two transactions took
