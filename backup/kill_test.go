@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -141,15 +142,20 @@ func TestWhatIsStoredIsUsed(t *testing.T) {
 				t.Fatal("it is pending")
 			}
 			packs := s.Counts()["put"]
-			s.Hook(nil)
-			gets := s.Counts()["get"]
+			var packsRead atomic.Int64
+			s.Hook(func(operation, name string) error {
+				if operation == "get" && strings.HasPrefix(name, "packs/") {
+					packsRead.Add(1)
+				}
+				return nil
+			})
 			one := commitBackup(t, r, "one", src)
 			if again := s.Counts()["put"] - packs; packs < 8 || again > 5 {
 				// a table, whose first number is taken, pending, manifest, summary
 				t.Errorf("%d objects were written, and %d after it was called again", packs, again)
 			}
-			if read := s.Counts()["get"] - gets; cache && read > packs+8 { // Readback reads each once
-				t.Errorf("%d objects were read", read)
+			if read := int(packsRead.Load()); cache && read > packs { // Readback reads each once
+				t.Errorf("got %d reads of packs, want at most %d", read, packs)
 			}
 			sweep(t, r, backup.Keep{Keep: []string{"one"}})
 			expectNoGarbage(t, s, one)
