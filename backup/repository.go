@@ -101,8 +101,9 @@ func Open(ctx context.Context, s Store, o Options) (*Repository, error) {
 
 func newRepository(s Store, o Options) *Repository {
 	r := &Repository{
-		store: s, keys: keys{o.Identities, o.Recipients}.withRecipients(), log: o.Log, now: o.Now, parallel: o.Parallel,
-		pack: o.PackBytes, cache: o.Cache, pass: passEntries, reading: semaphore.NewWeighted(manifestBytes), reserve: o.Reserve, manifests: o.Manifests,
+		store: presentStore{s}, keys: keys{o.Identities, o.Recipients}.withRecipients(), log: o.Log, now: o.Now,
+		parallel: o.Parallel, pack: o.PackBytes, cache: o.Cache, pass: passEntries,
+		reading: semaphore.NewWeighted(manifestBytes), reserve: o.Reserve, manifests: o.Manifests,
 	}
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
