@@ -8,6 +8,9 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
+// ErrVanished is the error for a repository that disappears while it is open.
+var ErrVanished = errVanished
+
 // SetPass bounds how many entries a check holds in memory.
 func (r *Repository) SetPass(n int) { r.pass = n }
 

@@ -3,9 +3,17 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"iter"
+
+	"roundtable/internal/hint"
 )
+
+// errVanished differs from ErrNoRepository, which may mean that no backup was ever made.
+var errVanished = hint.New("the repository has disappeared from its store",
+	"check that its disk is mounted, and try again")
+
+// lookups is how often a lookup must find nothing, since the disk may come back between the first and its confirmation.
+const lookups = 2
 
 // presentStore is the store of an open repository. It reports an object as missing only while the repository itself is
 // there. A disk that gets unmounted looks like an empty store, in which every backup would seem damaged and every pack
@@ -13,40 +21,45 @@ import (
 type presentStore struct{ Store }
 
 // Get implements Store.
-func (s presentStore) Get(ctx context.Context, name string) ([]byte, error) {
-	object, err := s.Store.Get(ctx, name)
-	if !errors.Is(err, ErrNotFound) {
-		return object, err
+func (s presentStore) Get(ctx context.Context, name string) (object []byte, err error) {
+	for range lookups {
+		if object, err = s.Store.Get(ctx, name); !errors.Is(err, ErrNotFound) {
+			break
+		}
+		if err := s.confirm(ctx); err != nil {
+			return nil, err
+		}
 	}
-	if err := s.confirm(ctx); err != nil {
-		return nil, err
-	}
-	return s.Store.Get(ctx, name) // the disk may have come back just now
+	return object, err
 }
 
 // List implements Store.
 func (s presentStore) List(ctx context.Context, prefix string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		empty := true
-		for object, err := range s.Store.List(ctx, prefix) {
-			empty = false
-			if !yield(object, err) || err != nil {
+		for i := 0; i < lookups && empty; i++ {
+			for object, err := range s.Store.List(ctx, prefix) {
+				empty = false
+				if !yield(object, err) || err != nil {
+					return
+				}
+			}
+			if err := s.confirm(ctx); err != nil {
+				yield(Object{}, err)
 				return
 			}
-		}
-		if err := s.confirm(ctx); err != nil {
-			yield(Object{}, err)
-		} else if empty { // as in Get
-			s.Store.List(ctx, prefix)(yield)
 		}
 	}
 }
 
-// confirm returns ErrNoRepository if the repository is gone.
+// confirm fails unless the repository's format object exists.
 func (s presentStore) confirm(ctx context.Context) error {
 	_, err := s.Store.Get(ctx, formatName)
-	if errors.Is(err, ErrNotFound) {
-		return fmt.Errorf("%w in this store anymore", ErrNoRepository)
+	switch {
+	case errors.Is(err, ErrNotFound):
+		return errVanished
+	case errors.Is(err, ErrUnreadable):
+		return nil
 	}
 	return err
 }

@@ -50,8 +50,8 @@ func TestAnUnmountedDiskHarmsNoBackup(t *testing.T) {
 		for _, length := range []int64{1, 2, 1000} {
 			for first := int64(2); ; first++ { // the first read opens the repository
 				s := &unmountedStore{Store: whole.Clone(), first: first, length: length}
-				if err := operation(open(t, s, backup.Options{})); err != nil && !errors.Is(err, backup.ErrNoRepository) {
-					t.Errorf("%s, unmounted at read %d for %d: got %v, want nil or ErrNoRepository", name, first, length, err)
+				if err := operation(open(t, s, backup.Options{})); err != nil && !errors.Is(err, backup.ErrVanished) {
+					t.Errorf("%s, unmounted at read %d for %d: got %v, want nil or ErrVanished", name, first, length, err)
 				}
 				if err := open(t, s.Store, backup.Options{}).Verify(t.Context(), "one", nil); err != nil {
 					t.Errorf("%s, unmounted at read %d for %d: got %v, want an intact backup", name, first, length, err)
@@ -61,5 +61,26 @@ func TestAnUnmountedDiskHarmsNoBackup(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// unlistedManifests is a store whose listings leave out the manifests.
+type unlistedManifests struct{ backup.Store }
+
+func (s unlistedManifests) List(ctx context.Context, prefix string) iter.Seq2[backup.Object, error] {
+	if prefix == "manifests/" {
+		return new(backuptest.Memory).List(ctx, prefix)
+	}
+	return s.Store.List(ctx, prefix)
+}
+
+func TestASweepSparesTheBaseOfAnUnlistedBackup(t *testing.T) {
+	s, dir := &backuptest.Memory{}, tiny(t)
+	r := open(t, s, backup.Options{Create: true})
+	commitBackup(t, r, "one", backup.Source{Dir: dir, Meta: meta("a")})
+	commitBackup(t, r, "two", backup.Source{Dir: dir, Meta: meta("a"), Bases: []string{"one"}})
+	sweep(t, open(t, unlistedManifests{s}, backup.Options{}), backup.Keep{Keep: []string{"two"}, Drop: []string{"one"}})
+	if err := r.Verify(t.Context(), "two", nil); err != nil {
+		t.Errorf("got %v, want an intact backup", err)
 	}
 }

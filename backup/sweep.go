@@ -256,6 +256,11 @@ func (s *sweep) mark(ctx context.Context) error {
 			all = append(all, root{at, id})
 		}
 	}
+	for id := range s.keep {
+		if len(s.roots[id]) == 0 && validID(id) == nil { // it is running, or the listing was cut short
+			all = append(all, root{manifestsAt, id})
+		}
+	}
 	return forEach(ctx, maxRequests, all, func(ctx context.Context, m root) error {
 		err := s.markRoot(ctx, m)
 		if errors.Is(err, ErrNotFound) && m.at != manifestsAt { // it was committed, or failed, since the listing
@@ -265,6 +270,8 @@ func (s *sweep) mark(ctx context.Context) error {
 		switch {
 		case errors.Is(err, ErrNotFound): // nothing refers to its packs
 		case errors.As(err, &damage) && m.at == aheadAt: // it is abandoned
+		case errors.Is(err, errVanished):
+			return err
 		case err != nil:
 			return hint.Withf(fmt.Errorf("cannot determine which packs are still in use: %w", err),
 				"remove backup %s if you do not need it", m.id)
