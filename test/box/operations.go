@@ -89,13 +89,20 @@ func (b *Box) AwaitOperation(id string, limit time.Duration) wire.Operation {
 	return o
 }
 
-// RunOperation runs an operation, which must succeed.
+// RunOperation runs an operation, which must succeed. Afterwards, API shows its results.
 func (b *Box) RunOperation(r Request, limit time.Duration) wire.Operation {
 	b.T.Helper()
 	o := b.AwaitOperation(b.StartOperation(r), limit)
 	if o.Outcome != "done" {
 		b.T.Fatalf("%s %s is %s: %s", o.Kind, o.ID, o.Outcome, OperationText(o))
 	}
+	b.Eventually(limit, "the results of operation "+o.ID, func(ctx context.Context) error {
+		seen, err := b.API().Operation(ctx, o.ID) // this member may lag behind the one that reported the end
+		if err == nil && seen.Ended == "" {
+			return ProgressError(seen)
+		}
+		return err
+	})
 	return o
 }
 
