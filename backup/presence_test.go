@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"os"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -82,5 +84,25 @@ func TestASweepSparesTheBaseOfAnUnlistedBackup(t *testing.T) {
 	sweep(t, open(t, unlistedManifests{s}, backup.Options{}), backup.Keep{Keep: []string{"two"}, Drop: []string{"one"}})
 	if err := r.Verify(t.Context(), "two", nil); err != nil {
 		t.Errorf("got %v, want an intact backup", err)
+	}
+}
+
+// unreachableManifests is a store that times out on manifests and their summaries.
+type unreachableManifests struct{ backup.Store }
+
+func (s unreachableManifests) Get(ctx context.Context, name string) ([]byte, error) {
+	if strings.HasPrefix(name, "manifests/") || strings.HasPrefix(name, "summaries/") {
+		return nil, os.ErrDeadlineExceeded
+	}
+	return s.Store.Get(ctx, name)
+}
+
+func TestASweepDoesNotBlameABackupForAnOutage(t *testing.T) {
+	s := &backuptest.Memory{}
+	commitBackup(t, open(t, s, backup.Options{Create: true}), "one", backup.Source{Dir: tiny(t), Meta: meta("a")})
+	r := open(t, unreachableManifests{s}, backup.Options{})
+	_, err := r.Sweep(t.Context(), backup.Keep{Keep: []string{"one"}}, nil)
+	if !errors.Is(err, os.ErrDeadlineExceeded) || strings.Contains(err.Error(), "remove backup") {
+		t.Errorf("got %v, want the timeout without advice to remove a backup", err)
 	}
 }

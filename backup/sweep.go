@@ -270,11 +270,12 @@ func (s *sweep) mark(ctx context.Context) error {
 		switch {
 		case errors.Is(err, ErrNotFound): // nothing refers to its packs
 		case errors.As(err, &damage) && m.at == aheadAt: // it is abandoned
-		case errors.Is(err, errVanished):
-			return err
 		case err != nil:
-			return hint.Withf(fmt.Errorf("cannot determine which packs are still in use: %w", err),
-				"remove backup %s if you do not need it", m.id)
+			err = fmt.Errorf("cannot determine which packs are still in use: %w", err)
+			if damage != nil { // after any other error, the backup may well be intact
+				return hint.Withf(err, "remove backup %s if you do not need it", m.id)
+			}
+			return err
 		}
 		return nil
 	})
