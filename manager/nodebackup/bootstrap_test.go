@@ -119,6 +119,19 @@ func TestBootstrap(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 	})
+	t.Run("a URL without its scheme", func(t *testing.T) {
+		t.Parallel()
+		r := first.beside(t)
+		r.Cfg.Bootstrap = config.Bootstrap{Snapshot: filepath.Join(t.TempDir(), "user:hunter2@host/snap.bin")}
+		if err := r.OpenHome(); err != nil {
+			t.Fatal(err)
+		}
+		r.RunNode()
+		r.awaitAlarm("must start with https://")
+		if got := r.Said(); strings.Contains(got, "hunter2") {
+			t.Errorf("got the log %q, want no password in it", got)
+		}
+	})
 	t.Run("withdrawn after an unrelated start failure", func(t *testing.T) {
 		t.Parallel()
 		r := first.beside(t)

@@ -57,14 +57,6 @@ func redacted(name string) string {
 	return name
 }
 
-// masked is like redacted, but also hides a URL whose host and path may be parts of a credential.
-func masked(name string) string {
-	if strings.Contains(name, "://") {
-		return urlmask.Mask(name)
-	}
-	return name
-}
-
 // withHint adds the hint for a failed download or decompression.
 func withHint(err error) error {
 	if errors.Is(err, inflate.ErrMemory) {
@@ -81,6 +73,8 @@ func (u *unpacker) openSource(ctx context.Context, name, sum string) (*sourceFil
 		if path, err = u.download(ctx, name, sum); err != nil {
 			return nil, err
 		}
+	} else if err := urlmask.CheckPath(path); err != nil {
+		return nil, err
 	}
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
@@ -140,8 +134,8 @@ func (u *unpacker) progress(name string) func(done, size int64, text string) {
 	return func(done, size int64, text string) {
 		if now := u.now(); text != reported || now.Sub(last) > time.Minute {
 			last, reported = now, text
-			u.log.Info("fetching the node's initial data", "from", masked(name), "step", text, "done", meter.FormatSize(done),
-				"of", meter.FormatSize(size))
+			u.log.Info("fetching the node's initial data", "from", urlmask.Source(name), "step", text,
+				"done", meter.FormatSize(done), "of", meter.FormatSize(size))
 		}
 	}
 }
@@ -216,7 +210,7 @@ func (u *unpacker) unpackOnce(
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		return "", fmt.Errorf("%s %s: %w", key, masked(name), withHint(err))
+		return "", fmt.Errorf("%s %s: %w", key, urlmask.Source(name), withHint(err))
 	}
 	return path, nil
 }

@@ -78,11 +78,14 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 
 // file sets a source that is a path or a URL. check may be nil.
 func (o *Origin) file(kind, name string, check func(*os.File) error) error {
+	o.Text = kind + " " + urlmask.Source(name)
 	if o.Unseen = strings.Contains(name, "://"); o.Unseen {
-		o.Text = kind + " " + urlmask.Mask(name)
 		return nil
 	}
-	o.Text, o.File = kind+" "+name, name
+	o.File = urlmask.Source(name)
+	if err := urlmask.CheckPath(name); err != nil {
+		return fmt.Errorf("%s: %w", kind, err)
+	}
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() { // opening a pipe would block
 		return fmt.Errorf("%s is not a file", o.Text)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/internal/urlmask"
 )
 
 // StartOptions holds the flags of init that make a member ready to start without an edit of its config.toml.
@@ -35,6 +36,9 @@ func (opts *Options) checkStart() error {
 	}
 	if strings.Contains(s.Snapshot, "://") { // validated with the rest of the configuration
 		return nil
+	}
+	if err := urlmask.CheckPath(s.Snapshot); err != nil {
+		return exit.Usagef("check the path or the URL", "--snapshot: %v", err)
 	}
 	return resolveFile("--snapshot", &s.Snapshot)
 }
