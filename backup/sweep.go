@@ -273,7 +273,7 @@ func (s *sweep) mark(ctx context.Context) error {
 		case err != nil:
 			err = fmt.Errorf("cannot determine which packs are still in use: %w", err)
 			if damage != nil { // after any other error, the backup may well be intact
-				return hint.Withf(err, "remove backup %s if you do not need it", m.id)
+				return hint.Withf(err, "remove backup %s only if its manifest cannot be recovered", m.id)
 			}
 			return err
 		}
