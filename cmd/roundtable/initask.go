@@ -15,6 +15,7 @@ import (
 	"roundtable/internal/hint"
 	"roundtable/internal/instance"
 	"roundtable/internal/snapshotfile"
+	"roundtable/internal/urlmask"
 	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/security"
@@ -114,6 +115,9 @@ func checkSnapshot(source string) error {
 	if strings.Contains(source, "://") {
 		return checkOption(func(o *setup.Options, url string) { o.Start.Snapshot = url })(source)
 	}
+	if err := urlmask.CheckPath(source); err != nil {
+		return err
+	}
 	f, err := os.Open(source)
 	if err != nil {
 		return err
@@ -174,6 +178,9 @@ func (v interview) askInputs(o *setup.Options) (in setup.Inputs, err error) {
 		in.Keys = setup.Text(key + "\n")
 	}
 	if in.Template, err = prepareInput(v.console, v.home, s.Template); err == nil && !strings.Contains(s.Snapshot, "://") {
+		if err := urlmask.CheckPath(s.Snapshot); err != nil {
+			return in, exit.Usagef("check the path or the URL", "--snapshot: %v", err)
+		}
 		in.Snapshot, err = prepareInput(v.console, v.home, s.Snapshot)
 	}
 	return in, err

@@ -2,13 +2,10 @@ package urlmask
 
 import (
 	"errors"
+	"fmt"
 	"os"
-	"regexp"
 	"strings"
 )
-
-// credential matches a password or a query.
-var credential = regexp.MustCompile(`:.*@|\?.*=`)
 
 // Source is Mask for a setting that takes a path or a URL. It also hides a URL that was written without its scheme.
 func Source(name string) string {
@@ -21,11 +18,11 @@ func Source(name string) string {
 	return name
 }
 
-// CheckPath refuses a path that names no file and looks like a URL with a credential. Call it before opening the
+// CheckPath refuses a path that names no file and may be a URL with a credential. Call it before opening the
 // file, since that error would quote the path.
 func CheckPath(path string) error {
-	if _, err := os.Stat(path); err != nil && credential.MatchString(path) {
-		return errors.New("it is not a readable file, and a URL must start with https://")
+	if _, err := os.Stat(path); err != nil && strings.ContainsAny(path, "@?") {
+		return fmt.Errorf("%w (a URL must start with https://)", errors.Unwrap(err))
 	}
 	return nil
 }

@@ -16,7 +16,8 @@ func TestSource(t *testing.T) {
 		{"/home/user:secret@host/a.bin", Hidden},
 		{"/home/https:/user:sec/ret@host/a.bin", Hidden},
 		{"host/a.bin?key=secret", Hidden},
-		{"/var/lib/roundtable@test/12:00.bin", "/var/lib/roundtable@test/12:00.bin"},
+		{"secret@host/a.bin", Hidden},
+		{"/missing/12:00.bin", "/missing/12:00.bin"},
 		{existing, existing},
 	} {
 		if got := Source(c.given); got != c.want {

@@ -84,7 +84,7 @@ func (o *Origin) file(kind, name string, check func(*os.File) error) error {
 	}
 	o.File = urlmask.Source(name)
 	if err := urlmask.CheckPath(name); err != nil {
-		return fmt.Errorf("%s: %w", kind, err)
+		return fmt.Errorf("%s cannot be read: %w", kind, err)
 	}
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() { // opening a pipe would block
 		return fmt.Errorf("%s is not a file", o.Text)

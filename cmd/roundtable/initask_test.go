@@ -1,0 +1,19 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"roundtable/cmd/roundtable/internal/setup"
+)
+
+func TestInitHidesASnapshotURLThatLacksItsScheme(t *testing.T) {
+	const source = "user:hunter2@host/snapshot.bin"
+	opts := setup.Options{NoProducer: true, Start: setup.StartOptions{Template: "-", Snapshot: source}}
+	_, flagErr := interview{home: t.TempDir()}.askInputs(&opts)
+	for name, err := range map[string]error{"flag": flagErr, "answer": checkSnapshot(source)} {
+		if err == nil || strings.Contains(err.Error(), "hunter2") || !strings.Contains(err.Error(), "https://") {
+			t.Errorf("%s: got %v, want an error that suggests https:// and has no password", name, err)
+		}
+	}
+}
