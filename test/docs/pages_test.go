@@ -288,7 +288,7 @@ func TestLinksIntoTheManual(t *testing.T) {
 
 // TestGuidesNameNoCommit: only the page on upgrading tells the earlier builds apart.
 func TestGuidesNameNoCommit(t *testing.T) {
-	builds := regexp.MustCompile(`fc2fe94|7c0f58b|df4db59|21780e7|847a791`)
+	builds := regexp.MustCompile(`fc2fe94|7c0f58b|df4db59|21780e7|847a791|45b50b1`)
 	for _, p := range pages(t) {
 		for i, line := range p.lines {
 			if commit := builds.FindString(line); commit != "" && p.file != "docs/reference/upgrading.md" {
