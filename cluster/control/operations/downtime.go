@@ -9,6 +9,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/fsm"
 	"roundtable/internal/downtime"
+	"roundtable/internal/recheck"
 	"roundtable/internal/serving"
 )
 
@@ -47,20 +48,31 @@ func (m *Coordinator) mayAskForDowntime(s *fsm.State) bool {
 	return s.OnlyNode() != "" || m.planView(s, fsm.Operation{}).firstUnique(s.MemberIDs()) != ""
 }
 
+// admit repeats a check of the members' reports until it passes, or every live member has had time to report again.
+func (m *Coordinator) admit(ctx context.Context, check func(*fsm.State) error) error {
+	return recheck.For(ctx, control.Fresh, func() error {
+		s, _ := m.cluster.View()
+		return check(s)
+	})
+}
+
 // admitRoll refuses a rolling operation that cannot run, and marks one that may interrupt a node without cover.
-func (m *Coordinator) admitRoll(ctx context.Context, s *fsm.State, roll *fsm.Roll, refusal *fsm.Refusal) error {
-	reason := m.mayRoll(s, roll)
-	if reason == "" {
-		return nil
-	}
-	if !m.mayAskForDowntime(s) {
-		return control.Refuse(refusal, reason, rollHint)
-	}
-	roll.Downtime = true
-	if reason = m.mayRoll(s, roll); reason != "" {
-		return control.Refuse(refusal, reason, rollHint)
-	}
-	return m.askForDowntime(ctx, s, roll.Members...)
+func (m *Coordinator) admitRoll(ctx context.Context, roll *fsm.Roll, refusal *fsm.Refusal) error {
+	return m.admit(ctx, func(s *fsm.State) error {
+		roll.Downtime = false
+		reason := m.mayRoll(s, roll)
+		if reason == "" {
+			return nil
+		}
+		if !m.mayAskForDowntime(s) {
+			return control.Refuse(refusal, reason, rollHint)
+		}
+		roll.Downtime = true
+		if reason = m.mayRoll(s, roll); reason != "" {
+			return control.Refuse(refusal, reason, rollHint)
+		}
+		return m.askForDowntime(ctx, s, roll.Members...)
+	})
 }
 
 // needsDowntime reports whether a backup can be made only by interrupting a node without cover.

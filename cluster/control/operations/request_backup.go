@@ -118,25 +118,33 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 		}
 	}
 	t.Limit = m.taskTime(kind, limit).Milliseconds()
+	if err := m.admit(ctx, func(s *fsm.State) error { return m.checkTask(ctx, s, kind, &t, queue > 0) }); err != nil {
+		return 0, err
+	}
+	return m.cluster.Propose(ctx, m.strictIf(limit, m.newTask(kind, t, queue)), key)
+}
+
+// checkTask refuses a backup operation that cannot start, and marks one that may interrupt a node without cover.
+func (m *Coordinator) checkTask(ctx context.Context, s *fsm.State, kind string, t *fsm.Task, mayQueue bool) error {
 	t.Downtime = kind == fsm.KindRestore && s.Cluster.NoProducer // whoever restores a node knows that it stops
-	if kind == fsm.KindBackup && m.needsDowntime(s, t) {
+	if kind == fsm.KindBackup && m.needsDowntime(s, *t) {
 		if err := m.askForDowntime(ctx, s, t.Member); err != nil {
-			return 0, err
+			return err
 		}
 		t.Downtime = true
 	}
-	queued := false // then fitness is checked when it starts
-	if queue > 0 {
-		_, queued = s.WaitsFor(fsm.Operation{Kind: kind, Task: &t})
+	if _, waits := s.WaitsFor(fsm.Operation{Kind: kind, Task: t}); waits && mayQueue {
+		return nil // fitness is checked when it starts
 	}
-	if reason := m.cannotTask(s, kind, t); reason != "" && !queued {
-		if kind == fsm.KindBackup && s.OnlyNode() == "" && m.mayAskForDowntime(s) {
-			t.Downtime = true // name the obstacle that consent would not remove
-			reason = cmp.Or(m.cannotTask(s, kind, t), reason)
-		}
-		return 0, control.Refuse(ErrBackupRefused, reason, m.taskHint(s, kind, t))
+	reason := m.cannotTask(s, kind, *t)
+	if reason == "" {
+		return nil
 	}
-	return m.cluster.Propose(ctx, m.strictIf(limit, m.newTask(kind, t, queue)), key)
+	if kind == fsm.KindBackup && s.OnlyNode() == "" && m.mayAskForDowntime(s) {
+		t.Downtime = true // name the obstacle that consent would not remove
+		reason = cmp.Or(m.cannotTask(s, kind, *t), reason)
+	}
+	return control.Refuse(ErrBackupRefused, reason, m.taskHint(s, kind, *t))
 }
 
 // noDefaultRepository is the refusal of a request that names no repository, if there is none or several.

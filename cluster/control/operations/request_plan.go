@@ -89,10 +89,17 @@ func (m *Coordinator) RunPlan(ctx context.Context, id, key string) (uint64, erro
 		return 0, &fsm.Refusal{Rule: fsm.ErrNoPlan.Rule, Message: fmt.Sprintf("%s: %q", fsm.ErrNoPlan.Message, id), Hint: fsm.ErrNoPlan.Hint}
 	}
 	p.Blackout = 0 // an explicit request ignores the blackout
-	in := m.firing(s, p, time.Time{})
-	start, reason := in.start(nil)
-	if leader, _ := m.cluster.Leader(); start == nil || reason != "" && leader != "" {
-		return 0, control.Refuse(ErrBackupRefused, reason, rollHint)
+	var start *fsm.StartOperation
+	err := m.admit(ctx, func(s *fsm.State) error {
+		var reason string
+		start, reason = m.firing(s, p, time.Time{}).start(nil)
+		if leader, _ := m.cluster.Leader(); start == nil || reason != "" && leader != "" {
+			return control.Refuse(ErrBackupRefused, reason, rollHint)
+		}
+		return nil
+	})
+	if err != nil {
+		return 0, err
 	}
 	return m.cluster.Propose(ctx, fsm.FirePlan{ID: id, Now: true, Start: start}, key)
 }

@@ -48,7 +48,7 @@ func (m *Coordinator) Restart(ctx context.Context, r RestartRequest, key string)
 	} else {
 		roll.Members = allButHeld(s, m.cluster.Peers())
 	}
-	if err := m.admitRoll(ctx, s, roll, ErrRestart); err != nil {
+	if err := m.admitRoll(ctx, roll, ErrRestart); err != nil {
 		return 0, err
 	}
 	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindRestart, Roll: roll}, r.Limit, r.Queue, key)
@@ -77,7 +77,7 @@ func (m *Coordinator) Upgrade(ctx context.Context, r UpgradeRequest, key string)
 		if named {
 			return 0, control.Refuse(ErrUpgrade, "a hard fork must upgrade all members", "leave out --members")
 		}
-	} else if err := m.admitRoll(ctx, s, roll, ErrUpgrade); err != nil {
+	} else if err := m.admitRoll(ctx, roll, ErrUpgrade); err != nil {
 		return 0, err
 	}
 	if r.SHA256 == "" {
@@ -141,7 +141,7 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 			"change node.config_template or the overlay first")
 	}
 	roll := &fsm.Roll{Members: members, Limit: m.limit(limit).Milliseconds(), Configs: configs, TakeOver: s.Cluster.TakeOver}
-	if err := m.admitRoll(ctx, s, roll, ErrRollout); err != nil {
+	if err := m.admitRoll(ctx, roll, ErrRollout); err != nil {
 		return 0, err
 	}
 	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindRollout, Roll: roll}, limit, queue, key)

@@ -1,0 +1,23 @@
+// Package recheck keeps a request from being refused for a passing difference between the members' reports. Each member
+// reports at its own moment, so after a gap in the chain a sound node seems many slots behind until its next report.
+package recheck
+
+import (
+	"context"
+	"time"
+
+	"roundtable/clock"
+)
+
+const interval = 100 * time.Millisecond
+
+// For repeats a check until it passes, and returns its last error once patience or ctx has run out. The check must
+// read the reports anew, and change nothing in the cluster.
+func For(ctx context.Context, patience time.Duration, check func() error) error {
+	for deadline := time.Now().Add(patience); ; {
+		err := check()
+		if err == nil || !time.Now().Before(deadline) || clock.Sleep(ctx, interval) != nil {
+			return err
+		}
+	}
+}
