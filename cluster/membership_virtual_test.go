@@ -245,6 +245,36 @@ func TestVirtualStalledCanary(t *testing.T) {
 	})
 }
 
+func TestAStalledLeaderStaysUntilItCanBeReplaced(t *testing.T) {
+	var stall chan struct{}
+	var fatal chan error
+	virtualOf(t, 7, func(w *world) {
+		stall, fatal = make(chan struct{}), make(chan error, 1)
+		w.prepare = func(cfg *cluster.Config) {
+			if cfg.ID == "m1" {
+				log := newStallingLog(cfg.Stores.Log)
+				cfg.Stores.Log, cfg.OnFatal = log, func(err error) { fatal <- err }
+				w.stall = func() { log.set(stall) }
+			}
+		}
+	}, func(w *world) error {
+		defer close(stall)
+		w.hub.Isolate("m3")
+		time.Sleep(5 * time.Second)
+		w.stall()
+		if err := w.propose("m1", "stuck"); err == nil {
+			return errors.New("got a commit, want the leader's disk to hold it up")
+		}
+		select {
+		case err := <-fatal:
+			return fmt.Errorf("got an exit, want the leader to stay while the majority needs it: %w", err)
+		case <-time.After(20 * time.Second):
+		}
+		w.hub.Heal()
+		return w.until("the leader's exit after the third voter's return", func() bool { return len(fatal) > 0 })
+	})
+}
+
 func TestVirtualStuckLog(t *testing.T) {
 	var stall chan struct{}
 	var fatal chan error

@@ -114,7 +114,7 @@ func (d *diskMonitor) writeCanary(ctx context.Context) {
 }
 
 // guardDisk detects stalls and transfers the leadership of a stalled leader. If raft's main loop hangs too, the process
-// must exit: its heartbeats keep the others from electing.
+// must exit: its heartbeats keep the others from electing. A leader that the majority needs stays.
 func (c *Cluster) guardDisk(ctx context.Context) {
 	every := clock.TickPeriod(tick, c.cfg.StallAfter/2)
 	timer := time.NewTimer(every)
@@ -138,13 +138,38 @@ func (c *Cluster) guardDisk(ctx context.Context) {
 			}
 			poke(c.gossip.publish)
 		}
-		if stalled && c.raft.State() == raft.Leader && len(c.otherVoters()) > 0 {
+		if stalled && c.raft.State() == raft.Leader && c.replaceable(ctx) {
 			c.stepDown(ctx, busy)
 		}
 		if c.leadership.steppedDown.Load() {
 			return // the process is about to exit
 		}
 	}
+}
+
+// replaceable reports whether the other voters have elected a leader, or could elect one and commit without this member.
+func (c *Cluster) replaceable(ctx context.Context) bool {
+	if c.transport.rivalTerm.Load() > c.raft.CurrentTerm() {
+		return true
+	}
+	others, peers := c.otherVoters(), c.Peers()
+	needed := (len(others)+1)/2 + 1
+	var unheard []raft.Server
+	for _, s := range others {
+		if p := peers[string(s.ID)]; !p.Alive {
+			unheard = append(unheard, s)
+		} else if !p.Report.Stalled && p.Report.LogProblem == "" {
+			needed--
+		}
+	}
+	for i := 0; needed > 0 && needed <= len(unheard)-i; i++ { // only their gossip may be blocked
+		pingCtx, cancel := context.WithTimeout(ctx, c.cfg.StallAfter/2)
+		if c.isResponsive(pingCtx, unheard[i]) {
+			needed--
+		}
+		cancel()
+	}
+	return needed <= 0
 }
 
 // stepDown transfers the leadership because of a stalled disk, or ends the process.

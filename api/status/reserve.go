@@ -68,7 +68,7 @@ func (s *Snapshot) reserveReason(holder string, cause health.ReserveCause) strin
 		if s.State.Cluster.Maintenance {
 			return "no other member takes over during maintenance"
 		}
-		return "no other member could take over"
+		return "no other member could take over, for lack of a fit standby or a spare voter"
 	}
 	return fmt.Sprintf("%s reports the cause %q", holder, cause)
 }

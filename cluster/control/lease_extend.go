@@ -155,7 +155,7 @@ func (c *extendController) plan(s *fsm.State, gate GateView, at time.Time) (chai
 		return s.Within(throughGap(s, now, planFixedExtend(s.Cluster.Slots, now, gate.Started))), 0
 	}
 	day := c.delays.lastDay(at)
-	reserve, cause := planReserve(s, day, len(successors(s, c.cluster.Peers(), at)) > 0, c.usesAnswers(s))
+	reserve, cause := planReserve(s, day, canFailOver(s, c.cluster.Peers(), at), c.usesAnswers(s))
 	c.reserve.Store(&health.Reserve{Ms: reserve.Milliseconds(), Cause: cause, Stalls: day.stalls})
 	return s.Within(planExtend(s, gate, at, reserve)), reserve
 }

@@ -139,6 +139,30 @@ func TestWhichLeaseIsUsed(t *testing.T) {
 	}
 }
 
+func TestTheReserveIsLongWithoutASpareVoter(t *testing.T) {
+	for name, c := range map[string]struct {
+		third    func(*health.Peer)
+		wantLong bool
+	}{
+		"is down":            {func(p *health.Peer) { p.Alive = false }, true},
+		"has a stalled disk": {func(p *health.Peer) { p.Report.Stalled = true }, true},
+		"has a stuck log":    {func(p *health.Peer) { p.Report.LogProblem = "no space left" }, true},
+		"has an unfit node":  {func(p *health.Peer) { p.Report.Fit = false }, false},
+		"has a wrong clock":  {func(p *health.Peer) { p.Report.OffsetMs = 5000 }, false},
+	} {
+		e := newExtending(t, func(*fsm.State) {})
+		e.group.Report(func(id string, p *health.Peer) {
+			if id == "c" {
+				c.third(p)
+			}
+		})
+		e.at(t, 104, 0)
+		if got := e.report(e.group.State).Reserve; (got.Cause == health.ReserveAlone) != c.wantLong {
+			t.Errorf("the third member %s: got %+v, want the long reserve: %t", name, got, c.wantLong)
+		}
+	}
+}
+
 // changingLeader is a group whose leader a test can replace.
 type changingLeader struct {
 	*group

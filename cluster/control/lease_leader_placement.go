@@ -28,15 +28,7 @@ func planLeaderPlacement(s *fsm.State, peers map[string]health.Peer, self string
 	if handoff, _ := underWay(s); handoff || s.FixedLease() {
 		return "", false
 	}
-	voters, able := 0, []string{}
-	for _, id := range s.MemberIDs() {
-		if m := s.Members[id]; !m.Nonvoter && !s.Unconfirmed(id) {
-			voters++
-			if id != self && ableToLead(m, peers[id], now) {
-				able = append(able, id)
-			}
-		}
-	}
+	able, voters := otherVoters(s, self, func(id string) bool { return ableToLead(s.Members[id], peers[id], now) })
 	switch {
 	case len(able) <= voters/2:
 		return "", false
@@ -46,11 +38,29 @@ func planLeaderPlacement(s *fsm.State, peers map[string]health.Peer, self string
 	return able[0], true
 }
 
+// otherVoters returns the voters besides one member that pass a test, and the number of all voters.
+func otherVoters(s *fsm.State, self string, passes func(id string) bool) (others []string, voters int) {
+	for _, id := range s.MemberIDs() {
+		if !s.Members[id].Nonvoter && !s.Unconfirmed(id) {
+			voters++
+			if id != self && passes(id) {
+				others = append(others, id)
+			}
+		}
+	}
+	return others, voters
+}
+
+// ableToCommit reports whether a voter would store a new entry.
+func ableToCommit(m fsm.Member, p health.Peer, now time.Time) bool {
+	r := p.Report
+	return p.Alive && now.Sub(p.Seen) <= Fresh && r.Incarnation == m.Incarnation && !r.Stalled && r.LogProblem == ""
+}
+
 // ableToLead reports whether a voter would keep the leadership.
 func ableToLead(m fsm.Member, p health.Peer, now time.Time) bool {
 	r := p.Report
-	return p.Alive && now.Sub(p.Seen) <= Fresh && r.Incarnation == m.Incarnation && !r.Stalled && !r.Leaving &&
-		r.LogProblem == "" && r.DeafAt == "" && abs(r.OffsetMs) <= maxOffset.Milliseconds()
+	return ableToCommit(m, p, now) && !r.Leaving && r.DeafAt == "" && abs(r.OffsetMs) <= maxOffset.Milliseconds()
 }
 
 // apartLeader passes the leadership on while this member holds the lease; it runs only while this member leads.

@@ -83,6 +83,14 @@ func reserveLimit(s *fsm.State) time.Duration { return time.Duration(s.Cluster.S
 // outageSlots is the length from which a delay is no longer a stall, but a failure.
 func outageSlots(s *fsm.State) chain.Slot { return chain.Slot(2 * s.Cluster.Slots) }
 
+// canFailOver reports whether the holder would be replaced if it died. That takes a successor, and a majority without
+// the holder to commit the grant.
+func canFailOver(s *fsm.State, peers map[string]health.Peer, now time.Time) bool {
+	commits := func(id string) bool { return ableToCommit(s.Members[id], peers[id], now) }
+	others, voters := otherVoters(s, s.Lease.Holder, commits)
+	return len(others) > voters/2 && len(successors(s, peers, now)) > 0
+}
+
 // planReserve returns how much earlier than one slot ahead the holder asks for a slot, and why [L12]. A short lease only
 // serves a successor, so a holder without one takes the limit.
 func planReserve(s *fsm.State, day delaySummary, hasSuccessor, answered bool) (time.Duration, health.ReserveCause) {

@@ -69,6 +69,15 @@ func TestDenseNoise(t *testing.T) {
 			}
 		})
 	}
+	t.Run("one member down", func(t *testing.T) {
+		d := noisyDay(t, cloudHosts.times(12), length)
+		plain := overSeeds(t, d, noiseSeeds, day.plain)
+		d.fault = func(w *world) error { return w.kill(w.members[2]) }
+		got := overSeeds(t, d, noiseSeeds, day.bareCluster)
+		if t.Logf("cluster: %v; plain: %v", got, plain); float64(got.slots()) > 1.3*float64(plain.slots()) {
+			t.Errorf("got %d missed slots, want at most 1.3 times the plain nodeos' %d", got.slots(), plain.slots())
+		}
+	})
 	t.Run(poorHosts.name, func(t *testing.T) {
 		const seeds = 3 * noiseSeeds // on these hosts, the sums of eight differ by more than the two leases do
 		d := noisyDay(t, poorHosts.times(2), length)
