@@ -18,7 +18,7 @@ var reads = []string{
 	"/v1/chain/get_activated_protocol_features",
 	"/v1/chain/get_block",
 	"/v1/chain/get_block_header",
-	"/v1/chain/get_block_header_state",
+	headerStatePath,
 	"/v1/chain/get_block_info",
 	"/v1/chain/get_code",
 	"/v1/chain/get_code_hash",
@@ -49,6 +49,9 @@ var writes = []string{
 	"/v1/chain/send_transaction",
 	retryPath,
 }
+
+// headerStatePath reads a block too, but its answers are not cached.
+const headerStatePath = "/v1/chain/get_block_header_state"
 
 // retryPath takes transactions that nodeos may answer only when their block is irreversible.
 const retryPath = "/v1/chain/send_transaction2"
@@ -101,7 +104,8 @@ func allow(more []string) paths {
 // searchesHistory reports whether the answer for a path depends on how far back the node's blocks go. Of a path that an
 // operator has added, that must be assumed.
 func searchesHistory(path string) bool {
-	return blockPaths[path] != "" || !slices.Contains(reads, path) && !slices.Contains(writes, path)
+	return blockPaths[path] != "" || path == headerStatePath ||
+		!slices.Contains(reads, path) && !slices.Contains(writes, path)
 }
 
 // canonical returns the path of a request, if it may pass. There is one spelling of each, as in nodeos: nothing is

@@ -44,7 +44,11 @@ func TestAShorterLogMayNotDenyABlock(t *testing.T) {
 				return []offer.Substitute{{Address: other.addr(), HasAllBlocks: hasAll}}
 			}
 		})
-		w.expect(want, "", http.MethodPost, "/v1/chain/get_block", `{"block_num_or_id":3}`)
+		for _, path := range reads {
+			if strings.Contains(path, "_block") {
+				w.expect(want, "", http.MethodPost, path, `{"block_num_or_id":3}`)
+			}
+		}
 		w.expect(http.StatusBadRequest, "unknown", http.MethodPost, getAccount, "{}")
 	}
 }

@@ -60,13 +60,8 @@ const (
 // usual is assumed of a member whose program reports no offer. Its blocks are unknown, so see HasBlocksOf.
 var usual = Offer{Port: 1, Features: Transactions | ReadOnlyTransactions}
 
-const (
-	// secondBlock is where the logs of a node begin at the latest, if it started from the genesis.
-	secondBlock = 2
-	// rangeSlack is how much later a log may begin and still count as equal: a day of blocks. Nodes start from different
-	// snapshots, and prune at different moments.
-	rangeSlack = 172_800
-)
+// secondBlock is where the logs of a node begin at the latest, if it started from the genesis.
+const secondBlock = 2
 
 // Missing names the first part of this offer that another one lacks, or returns "" if the other one covers it.
 func (o *Offer) Missing(other *Offer) string {
@@ -100,9 +95,9 @@ func (o *Offer) missingBlocks(other *Offer) string {
 	switch {
 	case other.Retains != 0 && (o.Retains == 0 || o.Retains > other.Retains):
 		return "a block log that is kept as long"
-	case !reaches(other.FirstBlock, o.FirstBlock, o.Retains == 0):
+	case o.Retains == 0 && lacksArchive(o.FirstBlock, other.FirstBlock):
 		return fmt.Sprintf("the blocks from %d on", o.FirstBlock)
-	case o.KeepsHistory() && !reaches(other.FirstHistory, o.FirstHistory, true):
+	case o.KeepsHistory() && lacksArchive(o.FirstHistory, other.FirstHistory):
 		return fmt.Sprintf("the history from block %d on", o.FirstHistory)
 	}
 	return ""
@@ -111,16 +106,10 @@ func (o *Offer) missingBlocks(other *Offer) string {
 // KeepsHistory reports whether the offer includes state history or traces.
 func (o *Offer) KeepsHistory() bool { return o.Features&withHistory != 0 }
 
-// reaches reports whether a log that begins at first is as good as one that begins at wanted. A log that has the whole
-// chain, and keeps it, is matched only by another whole one.
-func reaches(first, wanted uint32, kept bool) bool {
-	switch {
-	case first == 0 || wanted == 0:
-		return true
-	case kept && wanted <= secondBlock:
-		return first <= secondBlock
-	}
-	return first <= wanted+rangeSlack
+// lacksArchive reports whether one log has the whole chain and another is known not to, given their first blocks. Any
+// later beginning is only the day on which a node was set up, and promises nothing.
+func lacksArchive(own, other uint32) bool {
+	return own != 0 && own <= secondBlock && other > secondBlock
 }
 
 // HasBlocksOf reports whether this offer is known to have every block of another one. If not, its "unknown block" may

@@ -39,8 +39,9 @@ func TestMissing(t *testing.T) {
 	}{
 		"equal":                    {plain, member(t, 500, "read-mode = head"), ""},
 		"more":                     {plain, member(t, 1, traces, tracePath), ""},
-		"a snapshot of today":      {plain, member(t, 500+rangeSlack, ""), ""},
-		"a much later snapshot":    {plain, member(t, 501+rangeSlack, ""), "the blocks from 500 on"},
+		"a much later snapshot":    {plain, member(t, 9_000_000, ""), ""},
+		"both with state history":  {member(t, 500, history), member(t, 9_000_000, history), ""},
+		"two archives":             {member(t, 1, history), member(t, 2, history), ""},
 		"an archive":               {member(t, 1, ""), member(t, 20, ""), "the blocks from 1 on"},
 		"a pruned log":             {plain, member(t, 500, "block-log-retain-blocks = 0"), "kept as long"},
 		"fewer strides":            {member(t, 500, strides+"9"), member(t, 500, strides+"2"), "kept as long"},
