@@ -114,8 +114,11 @@ type Node struct {
 	StopLimit   Duration `toml:"stop_limit" change:"live"`   // kill a stopping nodeos after this long, even if it is still writing state
 	// interval between the local chain snapshots from which the node recovers after a power loss; members take turns,
 	// and the holder hands production over if it must; if not set, 2h for each second that a snapshot takes, up to 24h;
-	// 0s: never; on a cluster's only node, setting it accepts that the node stands still for each snapshot
+	// 0s: never; on a relay, setting it implies snapshot_accept_downtime
 	SnapshotEvery Duration `toml:"snapshot_every" change:"live"`
+	// take local chain snapshots even if this is the cluster's only node, or a relay that offers more than all others;
+	// a producer then misses the slots and votes that fall into each snapshot
+	SnapshotAcceptDowntime bool `toml:"snapshot_accept_downtime" change:"live"`
 	// number of local chain snapshots to keep
 	SnapshotKeep int `toml:"snapshot_keep" change:"live"`
 	// intervene when the node receives no blocks, or when its disk or state database is nearly full; false: only raise

@@ -50,12 +50,14 @@ type LocalSnapshotter interface {
 // Snapshots is the state of a member's local chain snapshots.
 type Snapshots struct {
 	Every   time.Duration // 0: none are wanted
-	Chosen  bool          // an operator has set Every, and so accepts that an only node stands still
+	Chosen  bool          // an operator has set Every
 	Newest  time.Time     // zero: there is none
 	Up      time.Time     // since when the node has answered; zero: it does not
 	Takes   time.Duration // how long the next one is expected to halt the node
 	Pending bool          // nodeos has begun one that is not finished
 	Problem string        // why none can be made
+
+	AcceptDowntime bool // an operator accepts that the node stands still although no other can cover for it
 }
 
 // Age returns the age of the newest snapshot or, without one, how long the node has run. It is 0 without either.

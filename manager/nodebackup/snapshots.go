@@ -88,6 +88,7 @@ func (b *backups) collectSnapshot(ctx context.Context) error {
 	state := capability.Snapshots{
 		Every: b.cfg().SnapshotInterval(takes), Chosen: b.cfg().SnapshotIntervalIsSet(),
 		Takes: takes, Pending: slices.ContainsFunc(c.Leftovers, b.unfinished),
+		AcceptDowntime: b.cfg().Node.SnapshotAcceptDowntime,
 	}
 	if st := b.node.Supervisor.Status(); st.State == node.StateRunning {
 		state.Up = st.Since

@@ -41,8 +41,8 @@ type planView struct {
 	best   chain.Slot
 	holder string // of the open lease; "" if there is none, or if the operation need not spare it
 
-	interrupts     bool // the operation may stop the only node
-	snapshotChosen bool // the operator has set the interval of the local chain snapshot that is being planned
+	interrupts      bool // the operation may stop the only node
+	snapshotConsent bool // the operator accepts downtime for the local chain snapshot that is being planned
 }
 
 func newPlanView(in planInput) planView {

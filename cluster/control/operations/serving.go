@@ -59,7 +59,7 @@ func (p *planView) acceptsLoss(id string) bool {
 		covered := func(other string) bool { return p.state.Members[other].Relay && p.unique(other) == "" }
 		return task.Downtime && (task.Member == id || !slices.ContainsFunc(p.state.MemberIDs(), covered))
 	}
-	return p.snapshotChosen
+	return p.snapshotConsent
 }
 
 // firstUnique returns the first of some members that serves, and that no other member could cover for; or "".

@@ -163,29 +163,37 @@ func snapshotDue(own capability.Snapshots, now time.Time) bool {
 	return own.Every > 0 && settled && !own.Pending && own.Problem == "" && now.Sub(own.Newest) >= own.Every
 }
 
+// acceptsStandstill reports whether a member takes local chain snapshots without cover. An interval says nothing about
+// missed slots, so it is enough only for a relay.
+func acceptsStandstill(m fsm.Member, own capability.Snapshots) bool {
+	return own.AcceptDowntime || own.Chosen && m.Relay
+}
+
 // planSnapshot decides whether a member takes its turn now.
 func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPlan {
 	brief := own.Takes < briefSnapshot
-	p.snapshotChosen = own.Chosen
+	p.snapshotConsent = acceptsStandstill(p.state.Members[id], own)
+	// The only node gets a released lease back at once.
+	produces := id == p.holder || p.state.OnlyNode() == id && p.state.Lease.Holder == id && p.state.Yielded == nil
 	switch {
 	case !snapshotDue(own, p.at):
 		return snapshotPlan{}
 	case p.syncsForLong(id):
 		return snapshotPlan{now: true, alone: true}
-	case p.state.OnlyNode() == id && own.Chosen:
-		early := id != p.holder || farFromOurWindows(p.state, p.slot(), 1, true)
+	case p.state.OnlyNode() == id && p.snapshotConsent:
+		early := !produces || farFromOurWindows(p.state, p.slot(), 1, true)
 		return snapshotPlan{now: early && p.mayTakeTurn(id, own), sole: true}
 	case !brief && p.silencesVote(id) != "":
 		return snapshotPlan{blocked: p.silencesVote(id)}
 	case !p.mayTakeTurn(id, own):
 		return snapshotPlan{}
-	case id == p.holder && p.untilOurSlot() >= 3*own.Takes+control.PassKeyTime:
+	case produces && p.untilOurSlot() >= 3*own.Takes+control.PassKeyTime:
 		return snapshotPlan{now: true}
 	case !brief && p.takesLastStandby(id) != "":
 		return snapshotPlan{blocked: p.takesLastStandby(id)}
 	case !brief && p.indispensable(id) != "":
 		return snapshotPlan{blocked: p.indispensable(id)}
-	case id != p.holder:
+	case !produces:
 		return snapshotPlan{now: true}
 	case brief && own.Age(p.at) < own.Every: // a small state is rebuilt quickly, so its first snapshot is not worth a handoff
 		return snapshotPlan{}

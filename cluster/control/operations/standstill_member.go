@@ -46,8 +46,8 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 		case snapshotDue(own, m.now()):
 			if plan = m.planView(s, fsm.Operation{}).planSnapshot(m.id, own); plan.now {
 				err = m.takeSnapshot(ctx, local, plan)
-			} else if plan.blocked != "" && !own.Chosen && m.isIrreplaceable(s) {
-				plan.blocked += "; to accept that, set node.snapshot_every"
+			} else if plan.blocked != "" && !acceptsStandstill(s.Members[m.id], own) && m.isIrreplaceable(s) {
+				plan.blocked += "; to accept that, set node.snapshot_accept_downtime = true"
 			}
 		default:
 			delays.Reset()

@@ -14,9 +14,12 @@ func TestPlanSnapshot(t *testing.T) {
 	wait, now := snapshotPlan{}, snapshotPlan{now: true}
 	last := snapshotPlan{blocked: "no fit standby would be left: c is not alive in gossip"}
 	alone := snapshotPlan{blocked: "no other member can produce meanwhile"}
+	sole := snapshotPlan{now: true, sole: true}
+	unserved := snapshotPlan{blocked: "no other node would serve the clients of a while it stands still"}
 	ago := func(minutes time.Duration) time.Time { return testNow.Add(-minutes * time.Minute) }
 	longGap := func(w *operationFixture) { w.s.Round.Schedule = append([]string{"us"}, make([]string, 20)...) }
 	onlyNode := func(w *operationFixture) { w.s.Members = map[string]fsm.Member{"a": w.s.Members["a"]} }
+	onlyRelay := func(w *operationFixture) { onlyNode(w.with(asRelays(health.Serving, health.Serving, health.Serving))) }
 	onlyBehind := func(w *operationFixture) {
 		w.report("a", func(p *health.Peer) { p.Report.Head.Slot = w.s.Lease.Last })
 	}
@@ -46,8 +49,13 @@ func TestPlanSnapshot(t *testing.T) {
 		{"the holder of a small state", "a", func(w *operationFixture, o *own) { longGap(w); o.Takes = time.Second }, now},
 		{"the holder in maintenance", "a", func(w *operationFixture, _ *own) { w.s.Cluster.Maintenance = true }, alone},
 		{"the only node", "a", func(w *operationFixture, _ *own) { onlyNode(w) }, alone},
-		{"with consent", "a", func(w *operationFixture, o *own) { onlyNode(w); o.Chosen = true }, snapshotPlan{now: true, sole: true}},
-		{"which needs an only node", "a", func(w *operationFixture, o *own) { w.dead("b").dead("c"); o.Chosen = true }, alone},
+		{"an interval is no consent", "a", func(w *operationFixture, o *own) { onlyNode(w); o.Chosen = true }, alone},
+		{"between two leases", "a", func(w *operationFixture, _ *own) { onlyNode(w); w.s.Lease.Released = true }, alone},
+		{"if it is free", "a", func(w *operationFixture, o *own) { onlyNode(w); longGap(w); o.Takes = time.Second }, now},
+		{"with consent", "a", func(w *operationFixture, o *own) { onlyNode(w); o.AcceptDowntime = true }, sole},
+		{"not for outages", "a", func(w *operationFixture, o *own) { w.dead("b").dead("c"); o.AcceptDowntime = true }, alone},
+		{"the only relay", "a", func(w *operationFixture, _ *own) { onlyRelay(w) }, unserved},
+		{"with an interval", "a", func(w *operationFixture, o *own) { onlyRelay(w); o.Chosen = true }, sole},
 		{"a month behind", "b", func(w *operationFixture, _ *own) { behind(w, 720*time.Hour, true) }, snapshotPlan{now: true, alone: true}},
 		{"an hour behind", "b", func(w *operationFixture, _ *own) { behind(w, time.Hour, true); onlyBehind(w) }, snapshotPlan{now: true, alone: true}},
 		{"after an outage", "b", func(w *operationFixture, _ *own) { behind(w, time.Hour, true) }, wait},
