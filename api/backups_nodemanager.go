@@ -12,6 +12,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
+	"roundtable/internal/downtime"
 	"roundtable/internal/nodeformat"
 )
 
@@ -20,8 +21,13 @@ import (
 
 func (b *backups) backUpSelf(kind string) Handler {
 	return func(r *Request) (Response, error) {
+		accepted, err := acceptsDowntime(r)
+		if err != nil {
+			return Response{}, err
+		}
+		req := operations.BackupRequest{Copies: kind, Member: b.cfg.Self}
 		return startCommand(r, func(ctx context.Context, key string) (uint64, error) {
-			return b.cfg.Operations.Backup(ctx, operations.BackupRequest{Copies: kind, Member: b.cfg.Self}, key)
+			return b.cfg.Operations.Backup(downtime.Accept(ctx, accepted), req, key)
 		})
 	}
 }
@@ -37,8 +43,13 @@ func (b *backups) restoreSelf(kind, parameter string) Handler {
 		if err != nil {
 			return Response{}, err
 		}
+		req := operations.RestoreRequest{Backup: backup.ID, Member: b.cfg.Self}
+		req.AcceptHistoryLoss, err = parseSwitch(r, "accept_history_loss", false, "lets it shorten the node's history")
+		if err != nil {
+			return Response{}, err
+		}
 		return startCommand(r, func(ctx context.Context, key string) (uint64, error) {
-			return b.cfg.Operations.Restore(ctx, operations.RestoreRequest{Backup: backup.ID, Member: b.cfg.Self}, key)
+			return b.cfg.Operations.Restore(ctx, req, key)
 		})
 	}
 }
@@ -58,7 +69,9 @@ func (b *backups) findOfKind(kind, id string) (fsm.Backup, error) {
 		return backup.State != fsm.BackupDone || backup.Copies != kind || backup.Suspect
 	})
 	history := b.cfg.Cluster.Peers()[b.cfg.Self].Report.Watch.History
-	loses := func(backup fsm.Backup) bool { return !history.AllowsBackup(kind == fsm.CopiesSnapshot, backup.Of.Head) }
+	loses := func(backup fsm.Backup) bool {
+		return !history.Survives(kind == fsm.CopiesSnapshot, backup.Of.First, backup.Of.Head)
+	}
 	if fitting := slices.DeleteFunc(slices.Clone(good), loses); len(fitting) > 0 {
 		good = fitting
 	}

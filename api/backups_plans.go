@@ -132,7 +132,7 @@ func patchedPlan(p fsm.Plan, c wire.PlanPatch) wire.PlanRequest {
 		ID: v.ID, Action: v.Action, Kind: valueOr(c.Kind, v.Kind), Keep: valueOr(c.Keep, v.Keep),
 		Repository: valueOr(c.Repository, v.Repository), Member: valueOr(c.Member, v.Member),
 		Trial: valueOr(c.Trial, v.Trial), Unknown: valueOr(c.Unknown, v.Unknown), Limit: valueOr(c.Limit, v.Limit),
-		AcceptDowntime: v.AcceptDowntime,
+		AcceptDowntime: valueOr(c.AcceptDowntime, v.AcceptDowntime),
 		Every:          valueOr(c.Every, v.Every), Cron: valueOr(c.Cron, v.Cron), Blocks: valueOr(c.Blocks, v.Blocks),
 		Jitter: valueOr(c.Jitter, v.Jitter), Blackout: valueOr(c.Blackout, v.Blackout),
 		Missed: valueOr(c.Missed, v.Missed), Late: valueOr(c.Late, v.Late),

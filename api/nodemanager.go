@@ -17,6 +17,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/downtime"
 )
 
 // nodeManagerRoutes lists the routes of dfuse's and StreamingFast's node-manager, except those for backups. They keep
@@ -30,9 +31,9 @@ func (s *Server) nodeManagerRoutes() []Route {
 		get("/v1/is_running", wire.None, s.getIsRunning),
 		get("/v1/start_command", wire.Read, s.getStartCommand),
 		s.commandRoute("maintenance", s.haltNode),
-		s.commandRoute("resume", s.resumeNode, "debug-firehose-logs"),
-		s.commandRoute("reload", s.reloadNode),
-		s.commandRoute("safely_reload", s.reloadNode),
+		s.commandRoute("resume", s.resumeNode, "debug-firehose-logs", "accept_downtime"),
+		s.commandRoute("reload", s.reloadNode, "accept_downtime"),
+		s.commandRoute("safely_reload", s.reloadNode, "accept_downtime"),
 		s.commandRoute("safely_pause_production", s.pauseProduction),
 		s.commandRoute("safely_resume_production", s.resumeProduction),
 	}
@@ -137,14 +138,26 @@ func (s *Server) commandRoute(name string, start func(*Request) (pendingCommand,
 
 // parseSync returns how long the client waits, according to ?sync=.
 func parseSync(r *Request) (time.Duration, error) {
-	text := cmp.Or(r.URL.Query().Get("sync"), "false")
-	switch sync, err := strconv.ParseBool(text); {
-	case err != nil:
-		return 0, badInput("?sync=true waits until it is done", `"sync" must be true or false, not %.32q`, text)
-	case sync:
-		return maxWait, nil
+	if sync, err := parseSwitch(r, "sync", false, "waits until it is done"); !sync {
+		return 0, err
 	}
-	return 0, nil
+	return maxWait, nil
+}
+
+// acceptsDowntime reports whether a command may stop this member's node without cover. Sending it to a relay is consent
+// enough. A producer would miss slots, which the caller must accept explicitly.
+func acceptsDowntime(r *Request) (bool, error) {
+	return parseSwitch(r, "accept_downtime", r.server.self().Relay, "lets it stop a node that no other can cover for")
+}
+
+// parseSwitch reads a boolean parameter. effect completes the hint "?name=true".
+func parseSwitch(r *Request, name string, fallback bool, effect string) (bool, error) {
+	text := cmp.Or(r.URL.Query().Get(name), strconv.FormatBool(fallback))
+	on, err := strconv.ParseBool(text)
+	if err != nil {
+		return false, badInput("?"+name+"=true "+effect, "%q must be true or false, not %.32q", name, text)
+	}
+	return on, nil
 }
 
 func (s *Server) awaitCommand(r *Request, c pendingCommand, wait time.Duration) error {
@@ -302,8 +315,13 @@ func (s *Server) reloadNode(r *Request) (c pendingCommand, err error) {
 	if s.self().Maintenance && s.node().State != "running" {
 		return c, conflict(operations.ErrRestart.Rule, "the node is stopped for maintenance", "start it with POST /v1/resume")
 	}
+	accepted, err := acceptsDowntime(r)
+	if err != nil {
+		return c, err
+	}
+	req := operations.RestartRequest{Member: s.cfg.Self, Queue: maxWait}
 	c.operation, err = r.Change(nil, func(ctx context.Context, key string) (uint64, error) {
-		return s.cfg.Operations.Restart(ctx, operations.RestartRequest{Member: s.cfg.Self, Queue: maxWait}, key)
+		return s.cfg.Operations.Restart(downtime.Accept(ctx, accepted), req, key)
 	})
 	return c, err
 }

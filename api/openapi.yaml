@@ -533,6 +533,7 @@ paths:
       description: "See `POST /cluster/backup`. Stops the node temporarily; refused on the holder."
       parameters:
         - {$ref: "#/components/parameters/sync"}
+        - {$ref: "#/components/parameters/acceptDowntime"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
         "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
@@ -630,6 +631,7 @@ paths:
       description: A running node is left alone.
       parameters:
         - {$ref: "#/components/parameters/sync"}
+        - {$ref: "#/components/parameters/acceptDowntime"}
         - {name: debug-firehose-logs, in: query, description: "Only `false` is supported", schema: {type: string, enum: ["false"]}}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
@@ -647,6 +649,7 @@ paths:
       description: "See `POST /cluster/restart`; a holder hands off first."
       parameters:
         - {$ref: "#/components/parameters/sync"}
+        - {$ref: "#/components/parameters/acceptDowntime"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
         "200": {$ref: "#/components/responses/Completed"}
@@ -663,6 +666,7 @@ paths:
       description: Both requests are equally safe.
       parameters:
         - {$ref: "#/components/parameters/sync"}
+        - {$ref: "#/components/parameters/acceptDowntime"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
         "200": {$ref: "#/components/responses/Completed"}
@@ -724,6 +728,7 @@ paths:
       description: "See `POST /cluster/backup`."
       parameters:
         - {$ref: "#/components/parameters/sync"}
+        - {$ref: "#/components/parameters/acceptDowntime"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
         "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
@@ -742,6 +747,7 @@ paths:
       description: "See `POST /cluster/backups/{id}/restore`."
       parameters:
         - {$ref: "#/components/parameters/sync"}
+        - {$ref: "#/components/parameters/acceptHistoryLoss"}
         - {name: backupTag, in: query, description: "Only `default`: backups have no tags", schema: {type: string}}
         - {name: forceVerify, in: query, description: "Ignored: every restore verifies what it reads", schema: {type: string}}
         - {name: backupName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one", schema: {type: string}}
@@ -764,6 +770,7 @@ paths:
       description: "See `POST /cluster/backups/{id}/restore`."
       parameters:
         - {$ref: "#/components/parameters/sync"}
+        - {$ref: "#/components/parameters/acceptHistoryLoss"}
         - {name: forceVerify, in: query, description: "Ignored: every restore verifies what it reads", schema: {type: string}}
         - {name: snapshotName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one", schema: {type: string}}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -1482,6 +1489,8 @@ components:
     job: {name: id, in: path, required: true, description: Name of the job, schema: {type: string}}
     wait: {name: wait, in: query, description: "Time to wait for completion, such as 30s (maximum 1h)", schema: {type: string}}
     sync: {name: sync, in: query, description: "`true` waits up to an hour for completion and returns 500 unless successful", schema: {type: string, enum: ["true", "false"]}}
+    acceptDowntime: {name: accept_downtime, in: query, description: "`true` lets it stop a node that no other can cover for; the default on a relay", schema: {type: string, enum: ["true", "false"]}}
+    acceptHistoryLoss: {name: accept_history_loss, in: query, description: "`true` allows a backup that shortens the node's history", schema: {type: string, enum: ["true", "false"]}}
     idempotencyKey: {name: Idempotency-Key, in: header, description: "1 to 100 printable ASCII characters, such as a UUID", schema: {type: string, maxLength: 100}}
   responses:
     Completed:
@@ -2735,6 +2744,7 @@ components:
         late: {type: string, description: "Such as 1h; empty: until the next run is due", nullable: true}
         tries: {type: integer, minimum: 0, maximum: 16, nullable: true}
         disabled: {type: boolean, nullable: true}
+        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for", nullable: true}
     Started:
       type: object
       required: [operation]

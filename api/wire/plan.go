@@ -90,6 +90,8 @@ type PlanPatch struct {
 	Late       *string `json:"late,omitempty"`
 	Tries      *int    `json:"tries,omitempty"`
 	Disabled   *bool   `json:"disabled,omitempty"`
+
+	AcceptDowntime *bool `json:"accept_downtime,omitempty"`
 }
 
 // PlanSet is the response to a request that adds or changes a plan.

@@ -11,11 +11,18 @@ import (
 	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/nodehistory"
 )
 
 // keepsHistory reports whether the restore of a backup leaves a node's history whole. h may be nil.
 func keepsHistory(h *wire.NodeHistory, b wire.Backup) bool {
-	return h == nil || b.Kind == fsm.CopiesSnapshot && h.FitsTo != 0 && h.FitsFrom <= b.Head && b.Head <= h.FitsTo
+	if h == nil {
+		return true
+	}
+	if b.Kind == fsm.CopiesData {
+		return b.First == 1 && slices.Equal(h.Keeps, nodehistory.BlockLog.Names())
+	}
+	return h.FitsTo != 0 && h.FitsFrom <= b.Head && b.Head <= h.FitsTo
 }
 
 // preferFitting returns the backups that leave the history of a member's node whole, or all if none does.
@@ -48,6 +55,12 @@ func announceHistory(
 	}
 	h := m.History
 	keeps := strings.Join(h.Keeps, ", ")
+	if keepsHistory(h, b) && b.Kind == fsm.CopiesData {
+		req.AcceptHistoryLoss = true // an older manager asks for that with any data backup
+		con.err.Line("the backup has the blocks from 1 to %d, so %s keeps a full block log; the restore %s",
+			b.Head, m.ID, h.Loss)
+		return false, nil
+	}
 	if keepsHistory(h, b) && !req.ReplaceHistory {
 		con.err.Line("the snapshot fits the history of %s (%s), so only the state is replaced; "+
 			"if the node turns out to be on another fork, the restore %s", m.ID, keeps, h.Loss)

@@ -1,5 +1,5 @@
 // Package nodehistory defines the history that a node keeps, and the chain snapshots that fit it. History is what no
-// backup holds and only a replay from the genesis brings back: state history, traces, and a relay's full block log.
+// snapshot holds and only a replay from the genesis rebuilds: state history, traces, and a relay's full block log.
 // A snapshot fits if nodeos can go on from it without losing a block of these logs or leaving a gap in them.
 //
 // The package only reads. Begin with history.go; read.go looks at a node's files.
@@ -84,6 +84,13 @@ func (h History) AllowsReplay() bool { return h.Allows(1) }
 // AllowsBackup is Allows for a backup with that head. A data backup always replaces the logs.
 func (h History) AllowsBackup(snapshot bool, head uint32) bool {
 	return !h.Kept() || snapshot && h.Fit.Has(head)
+}
+
+// Survives reports whether the history is still whole after the restore of a backup with the blocks from first to head.
+// A data backup may have a full block log, to which peers add the rest, but it has no state history or traces.
+// Automatic restores go by AllowsBackup, because they leave the logs in place.
+func (h History) Survives(snapshot bool, first, head uint32) bool {
+	return h.AllowsBackup(snapshot, head) || !snapshot && h.Kinds == BlockLog && first == 1
 }
 
 // Needs says which snapshots fit.

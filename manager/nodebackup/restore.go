@@ -128,13 +128,16 @@ func (b *backups) planReplace(t operations.BackupTask, snapshot string, head uin
 		return t.Auto && snapshot != "" && b.joinsLog(head), nil
 	}
 	fits := snapshot != "" && l.fits(node.SnapshotFile{Num: head, ID: t.Record.Of.HeadID})
+	survives := l.Survives(snapshot != "", t.Record.Of.First, head)
 	switch {
 	case err != nil:
 		return false, err
 	case fits && !t.ReplaceHistory:
 		return true, nil
-	case t.Auto, t.KeepHistory && !l.AllowsBackup(snapshot != "", head):
+	case t.Auto, t.KeepHistory && !survives:
 		return false, &misfitError{"backup " + t.Backup, l.History}
+	case survives && snapshot == "":
+		return false, nil
 	}
 	b.log.Warn("the restore shortens the node's history", "backup", t.Backup, "history", l.Kinds.String())
 	return false, nil

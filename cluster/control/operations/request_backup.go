@@ -77,7 +77,7 @@ func (m *Coordinator) Restore(ctx context.Context, r RestoreRequest, key string)
 	if !r.AcceptHistoryLoss && !r.ReplaceHistory {
 		s, _ := m.cluster.View()
 		h := m.cluster.Peers()[r.Member].Report.History()
-		if b, ok := s.Backups[r.Backup]; ok && !h.AllowsBackup(b.Copies == fsm.CopiesSnapshot, b.Of.Head) {
+		if b, ok := s.Backups[r.Backup]; ok && !h.Survives(b.Copies == fsm.CopiesSnapshot, b.Of.First, b.Of.Head) {
 			return 0, control.Refuse(ErrBackupRefused, fmt.Sprintf("the restore %s, and %s", h.Loss(), h.Needs()),
 				"to accept that, use roundtable backup restore (API: accept_history_loss)")
 		}

@@ -225,7 +225,7 @@ func (p *planView) cannotRoll(members []string) string {
 		return "the reader of " + members[i] + " keeps its node stopped"
 	}
 	if id := p.firstUnique(members); id != "" && !p.acceptsLoss(id) {
-		return p.endsService(id) + "; to accept that, run the command with --yes"
+		return p.endsService(id) + "; to accept that, run: roundtable rollout --yes" // admitRoll asks a request itself
 	}
 	if !slices.ContainsFunc(members, func(id string) bool { return p.state.Members[id].Relay && !p.peers[id].Serves() }) {
 		for _, id := range members { // otherwise the broken node goes first, and may then cover for the others
