@@ -137,12 +137,8 @@ func (in fireInput) start(avoid []string) (*fsm.StartOperation, string) {
 		return nil, fmt.Sprintf("%s %d must finish first", other.Kind, other.ID)
 	}
 	_, _, reason := in.choose(p.Name, t)
-	if reason != "" && p.Name == fsm.KindBackup && !t.Downtime {
-		if in.state.OnlyNode() != "" {
-			reason += "; with one node, the plan needs --accept-downtime"
-		} else if in.firstUnique(in.state.MemberIDs()) != "" {
-			reason += "; to stop a relay that offers more than the others, the plan needs --accept-downtime"
-		}
+	if reason != "" && p.Name == fsm.KindBackup && !t.Downtime && in.state.OnlyNode() != "" {
+		reason += "; with one node, the plan needs --accept-downtime (API: accept_downtime)"
 	}
 	if reason == "" && p.Blackout > 0 && !farFromOurWindows(in.state, in.slot(), chain.Slot(p.Blackout/chain.SlotMillis), false) {
 		return nil, "too close to the producer's window"

@@ -21,8 +21,9 @@ func (m *Coordinator) PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error)
 	if known := m.repositories(); len(known) > 0 && !slices.Contains(known, p.Task.Repository) {
 		return p, control.Refuse(fsm.ErrPlan, fmt.Sprintf("no member has a repository %q", p.Task.Repository), repositoryHint(known))
 	}
-	if !known && p.Name == fsm.KindBackup && !p.Task.Downtime && s.OnlyNode() == "" && m.needsDowntime(s, p.Task) {
-		return p, control.Refuse(fsm.ErrPlan, "it could never run: "+m.cannotTask(s, p.Name, p.Task),
+	asked := known && old.Name == p.Name && old.Task.Member == p.Task.Member
+	if !asked && p.Name == fsm.KindBackup && !p.Task.Downtime && s.OnlyNode() == "" && m.needsDowntime(s, p.Task) {
+		return p, control.Refuse(fsm.ErrPlan, "its backups need downtime: "+m.cannotTask(s, p.Name, p.Task),
 			"to accept that, add --accept-downtime (API: accept_downtime)")
 	}
 	switch {

@@ -50,14 +50,20 @@ func (p *planView) substitutes(id string) (others []health.Peer) {
 func (p *planView) unique(id string) string { return serving.Unique(p.state, p.peers, id) }
 
 // acceptsLoss reports whether the operator has accepted that what only this relay offers is gone while it stands still.
-// A rolling operation was asked before it began. If it makes the members differ on its way, it must still end.
+// A rolling operation was asked before it began, and a plan when it was added. If the members have come to differ since,
+// the operation must still end, and the backups must go on.
 func (p *planView) acceptsLoss(id string) bool {
 	switch roll, task := p.op.Roll, p.op.Task; {
 	case roll != nil:
 		return roll.Downtime || p.op.ID != 0
 	case task != nil:
-		covered := func(other string) bool { return p.state.Members[other].Relay && p.unique(other) == "" }
-		return task.Downtime && (task.Member == id || !slices.ContainsFunc(p.state.MemberIDs(), covered))
+		better := func(other string) bool { // it could do the task, and has cover
+			m := p.state.Members[other]
+			return m.Relay && !m.Maintenance && p.alive(other) && !p.lacksRepository(other, task.Repository) &&
+				p.unique(other) == ""
+		}
+		accepted := task.Downtime || task.Plan != ""
+		return accepted && (task.Member == id || !slices.ContainsFunc(p.state.MemberIDs(), better))
 	}
 	return p.snapshotConsent
 }

@@ -1,8 +1,10 @@
 package operations
 
 import (
+	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
@@ -79,5 +81,59 @@ func TestAnArchiveStandsStillOnlyWithCoverOrConsent(t *testing.T) {
 		if got := w.decide(); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+// unequalRelays makes a, b and c relays that each have an option which the others lack.
+func unequalRelays(w *operationFixture) {
+	w.with(asRelays(health.Serving, health.Serving, health.Serving))
+	for id, feature := range map[string]offer.Features{
+		"a": offer.AccountQueries, "b": offer.TransactionRetry, "c": offer.TransactionStatus,
+	} {
+		w.report(id, func(p *health.Peer) { p.Report.Offer = &offer.Offer{Port: 9999, Features: feature} })
+	}
+}
+
+func TestAStoredPlanRunsOnUnequalRelays(t *testing.T) {
+	plain := func(p *health.Peer) { p.Report.Offer.Features = 0 }
+	elsewhere := func(p *health.Peer) { p.Report.Repositories = []string{"other"} }
+	for name, c := range map[string]struct {
+		change func(*operationFixture)
+		want   string
+	}{
+		"none has cover":         {func(*operationFixture) {}, "turn chain snapshot of c"},
+		"one has cover":          {func(w *operationFixture) { w.report("b", plain) }, "turn chain snapshot of b"},
+		"but not the repository": {func(w *operationFixture) { w.report("b", plain).report("b", elsewhere) }, "turn chain"},
+		"no other one serves":    {func(w *operationFixture) { w.dead("a").dead("b") }, "wait: no member can do it"},
+	} {
+		w := backup(fsm.CopiesSnapshot, fsm.StepValidate, "").with(unequalRelays).with(c.change).
+			with(withTask(func(task *fsm.Task) { task.Plan = "nightly" }))
+		if got := w.decide(); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAPlanIsAskedForDowntimeOnlyOnce(t *testing.T) {
+	m := memberWithRepository(t, unequalRelays)
+	wantRefusal := func(p fsm.Plan) {
+		t.Helper()
+		if _, err := m.PutPlan(t.Context(), p); !errors.Is(err, fsm.ErrPlan) {
+			t.Errorf("a plan for the member %q: got %v, want a request for consent", p.Task.Member, err)
+		}
+	}
+	stored := nightlyPlan("")
+	wantRefusal(stored)
+	stored.Due = testNow.UnixMilli()
+	if err := mustSet(t, m.group, fsm.PutPlan{Plan: stored}); err != nil { // as a release did that never asked
+		t.Fatal(err)
+	}
+	wantRefusal(nightlyPlan("b"))
+	if _, err := m.PutPlan(t.Context(), stored); err != nil {
+		t.Errorf("got %v, want the stored plan to be saved again", err)
+	}
+	m.reconcile(t, &planLeader{Coordinator: m.Coordinator, since: testNow.Add(-time.Hour)})
+	if got := m.group.State.Plans[stored.ID].Count; got != 1 {
+		t.Errorf("got %d runs and the reason %q, want 1 run", got, m.PlanReason(stored.ID))
 	}
 }

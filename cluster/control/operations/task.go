@@ -161,7 +161,7 @@ func (p *planView) slot() chain.Slot { return chain.SlotAt(p.millis()) }
 // unknown. why explains the choice. reason says why the task cannot start now, or is ""; if no member is able, it lists
 // the reason for each.
 func (p *planView) choose(kind string, t fsm.Task) (id, why, reason string) {
-	if t.Downtime && p.op.Task == nil { // a request or a plan, which is no operation yet
+	if p.op.Task == nil { // a request or a plan, which is no operation yet
 		in := p.planInput
 		in.op.Task = &t
 		p = new(newPlanView(in))
@@ -211,12 +211,11 @@ func (p *planView) choose(kind string, t fsm.Task) (id, why, reason string) {
 
 // unable returns why a member cannot do a task, or "".
 func (p *planView) unable(kind string, t fsm.Task, id string) string {
-	known := p.peers[id].Report.Repositories
 	other, stopped := p.state.Working(id)
 	switch {
 	case p.absenceReason(id) != "":
 		return p.absenceReason(id)
-	case known != nil && !slices.Contains(known, t.Repository):
+	case p.lacksRepository(id, t.Repository):
 		return fmt.Sprintf("has no repository %q in its configuration", t.Repository)
 	case id == p.holder && kind == fsm.KindRestore && p.state.Lease.Incarnation != p.state.Members[id].Incarnation:
 		return "" // its lease belongs to an earlier process and cannot be used, and its node may be the only one
@@ -241,6 +240,12 @@ func (p *planView) unable(kind string, t fsm.Task, id string) string {
 		return fmt.Sprintf("takes part in handoff %d", handoff.ID)
 	}
 	return ""
+}
+
+// lacksRepository reports whether a member is known not to have a repository.
+func (p *planView) lacksRepository(id, name string) bool {
+	known := p.peers[id].Report.Repositories
+	return known != nil && !slices.Contains(known, name)
 }
 
 // occupied reports whether a member is busy with another backup operation.
