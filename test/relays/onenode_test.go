@@ -3,6 +3,7 @@ package relays
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -28,6 +29,11 @@ func TestTheOnlyProducerStopsOnlyWithConsent(t *testing.T) {
 					t.Fatalf("%s: got %q, want a refusal that states the cost", command, out)
 				}
 				run(t, home, append(args, "--yes")...)
+				b.AwaitHealthy()
+			}
+			for _, path := range []string{"/v1/safely_reload", "/v1/snapshot"} {
+				expectAnswer(t, home, path, http.StatusConflict, "accept_downtime")
+				expectAnswer(t, home, path+"?sync=true&accept_downtime=true", http.StatusOK, "")
 				b.AwaitHealthy()
 			}
 			run(t, home, "upgrade", tag, "--snapshot", "--yes", "--wait")

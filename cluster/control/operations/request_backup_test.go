@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/nodehistory"
 )
 
 // memberWithRepository returns member a of a cluster of three that all have a repository.
@@ -168,6 +170,46 @@ func TestRequestWithoutARepositorySaysWhatToDo(t *testing.T) {
 		r, ok := errors.AsType[*fsm.Refusal](noDefaultRepository(known))
 		if !ok || !strings.Contains(r.Hint, want) || strings.HasPrefix(r.Message, "no backup repository") != (known == nil) {
 			t.Errorf("%v: %+v", known, r)
+		}
+	}
+}
+
+func TestARestoreShortensAHistoryOnlyWithConsent(t *testing.T) {
+	const blocks, both = nodehistory.BlockLog, nodehistory.BlockLog | nodehistory.StateHistory
+	const data, snapshot = fsm.CopiesData, fsm.CopiesSnapshot
+	for name, c := range map[string]struct {
+		keeps        nodehistory.Kinds
+		copies       string
+		first, head  uint32
+		needsConsent bool
+	}{
+		"no history":                 {0, data, 30, 40, false},
+		"a snapshot within the logs": {both, snapshot, 0, 40, false},
+		"a snapshot beyond them":     {blocks, snapshot, 0, 60, true},
+		"data from block 1":          {blocks, data, 1, 40, false},
+		"data from a later block":    {blocks, data, 30, 40, true},
+		"data with unknown blocks":   {blocks, data, 0, 40, true},
+		"data, but no state history": {both, data, 1, 40, true},
+	} {
+		for _, r := range []RestoreRequest{{}, {AcceptHistoryLoss: true}, {ReplaceHistory: true}} {
+			m := memberWithRepository(t, func(w *operationFixture) {
+				b := w.s.Backups["done"]
+				b.Copies, b.Of.First, b.Of.Head = c.copies, c.first, c.head
+				w.s.Backups["done"] = b
+				w.atVersion(fsm.EntryVersion).report("b", func(p *health.Peer) {
+					p.Report.Watch.History.History = nodehistory.History{Kinds: c.keeps, Fit: nodehistory.Range{To: 50}}
+				})
+			})
+			consent := r != RestoreRequest{}
+			r.Backup, r.Member = "done", "b"
+			id, err := m.Restore(t.Context(), r, "")
+			o, started := m.group.State.Operation(id)
+			switch wantRefusal := c.needsConsent && !consent; {
+			case started == wantRefusal || errors.Is(err, ErrBackupRefused) != wantRefusal:
+				t.Errorf("%s, %+v: got %v, want a refusal: %t", name, r, err, wantRefusal)
+			case started && o.Task.KeepHistory == consent:
+				t.Errorf("%s, %+v: got KeepHistory %t, want %t", name, r, consent, !consent)
+			}
 		}
 	}
 }
