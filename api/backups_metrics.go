@@ -5,6 +5,7 @@ import (
 
 	"roundtable/api/internal/format"
 	"roundtable/api/status"
+	"roundtable/fsm"
 	"roundtable/internal/metrics"
 )
 
@@ -20,6 +21,9 @@ var (
 	metricBackupVerified = backupMetrics.Gauge("backup_last_verified_timestamp_seconds",
 		"Unix time a valid backup last passed verification; 0 if never. Schedule one with roundtable plan add.",
 		"repository", "kind")
+	metricBackupPlanned = backupMetrics.Gauge("backup_planned",
+		"1 if an enabled plan makes (action backup) or verifies (action verify) such backups.",
+		"repository", "kind", "action")
 	metricBackupBytes = backupMetrics.Gauge("backup_bytes",
 		"Bytes of the newest valid backup: size (apparent file size), data (without sparse holes) and stored "+
 			"(added to the repository).",
@@ -51,6 +55,9 @@ func (b *backups) Collect(ch chan<- prometheus.Metric) {
 		out.Value(metricBackupLast, format.Seconds(0, s.Newest.Ended), s.Repository, s.Kind)
 		out.Value(metricBackupVerified, format.Seconds(0, s.VerifiedAt), s.Repository, s.Kind)
 		out.Value(metricBackupStored, float64(s.Stored), s.Repository, s.Kind)
+		for _, action := range []string{fsm.KindBackup, fsm.KindVerify} {
+			out.Flag(metricBackupPlanned, isPlanned(state, action, s.Repository, s.Kind), s.Repository, s.Kind, action)
+		}
 		if s.Last == "" {
 			continue
 		}
@@ -68,4 +75,15 @@ func (b *backups) Collect(ch chan<- prometheus.Metric) {
 		out.Count(metricPlanSkipped, p.Skipped, id, p.Name)
 		out.Flag(metricPlanFailing, !p.Disabled && status.PlanFailing(state, p), id, p.Name)
 	}
+}
+
+// isPlanned reports whether an enabled plan has an action for a kind of backup in a repository.
+func isPlanned(state *fsm.State, action, repository, kind string) bool {
+	for _, p := range state.Plans {
+		ofKind := p.Task.Copies == kind || p.Task.Copies == "" // a verification takes any kind
+		if !p.Disabled && p.Name == action && p.Task.Repository == repository && ofKind {
+			return true
+		}
+	}
+	return false
 }

@@ -16,6 +16,13 @@ groups:
             roundtable_alerts{severity!="info"}) > 0
             unless on (cluster, instance)
             (roundtable_raft_leader_known == 0 and on (cluster) roundtable_raft_leader_known == 1))
+      # The same with the scrape target of that member, not of the one that reports the alert. A member that Prometheus
+      # has not reached for a day has none.
+      - record: instance:roundtable_alerts:max
+        expr: >-
+          cluster_id:roundtable_alerts:max * on (cluster, id) group_left (instance, job) topk by (cluster, id)
+          (1, roundtable_member_info or on (cluster, id) last_over_time(roundtable_member_info[1d]))
+          or on (cluster, id) cluster_id:roundtable_alerts:max
       - alert: DoubleSigned
         expr: >-
           max by (cluster) (cluster_id:roundtable_alerts:max{code=~"double_signed|alarm.doubled", severity="critical"})
@@ -27,7 +34,7 @@ groups:
           runbook_url: file:///usr/share/doc/roundtable/runbook.md
           reference_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-doublesigned
       - alert: GateSealed
-        expr: max by (cluster, id) (cluster_id:roundtable_alerts:max{code="gate_sealed", severity="critical"})
+        expr: max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="gate_sealed", severity="critical"})
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.cluster }}: the gate of {{ $labels.id }} is closed until it is restarted'
@@ -130,9 +137,9 @@ groups:
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-leaderflapping
       - alert: ManagerCrashLoop
         expr: >-
-          max by (cluster, id) (cluster_id:roundtable_alerts:max{code="crash_loop"})
+          max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="crash_loop"})
           and on (cluster) roundtable_alert_rule{alertname="ManagerCrashLoop"}
-          or changes(process_start_time_seconds{job=~"roundtable(@.+)?"}[15m]) > 2
+          or on (cluster, instance) changes(process_start_time_seconds{job=~"roundtable(@.+)?"}[15m]) > 2
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.cluster }}: the manager of {{ or $labels.id $labels.instance }} keeps restarting'
@@ -140,7 +147,7 @@ groups:
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-managercrashloop
       - alert: NodeDown
         expr: >-
-          max by (cluster, id) (cluster_id:roundtable_alerts:max{code="member_unfit"})
+          max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="member_unfit"})
           unless on (cluster, id) (roundtable_member_info and on (cluster, instance) roundtable_node_up == 1)
         labels: {severity: warning}
         annotations:
@@ -149,8 +156,8 @@ groups:
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-nodedown
       - alert: NodeBehind
         expr: >-
-          max by (cluster, id) (cluster_id:roundtable_alerts:max{code="node_without_blocks"})
-          or max by (cluster, id) (cluster_id:roundtable_alerts:max{code="member_unfit"}) and on (cluster, id)
+          max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="node_without_blocks"})
+          or max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="member_unfit"}) and on (cluster, id)
           (roundtable_member_info and on (cluster, instance) (roundtable_node_lag > 10 and roundtable_node_up == 1))
         labels: {severity: warning}
         annotations:
@@ -166,7 +173,7 @@ groups:
           description: 'The last irreversible block does not advance, which makes producers pause. roundtable status shows whether your finalizer is missing.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-finalitystands
       - alert: StateDatabaseFull
-        expr: max by (cluster, id) (cluster_id:roundtable_alerts:max{code="state_full"})
+        expr: max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="state_full"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -174,7 +181,7 @@ groups:
           description: 'nodeos stops when it is full. roundtable status shows the command that raises chain-state-db-size-mb.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-statedatabasefull
       - alert: DiskFull
-        expr: max by (cluster, id) (cluster_id:roundtable_alerts:max{code="disk_full"})
+        expr: max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="disk_full"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -217,11 +224,16 @@ groups:
           description: 'It waits for a rollout, or the configuration failed and was rolled back. roundtable members shows which; roundtable rollout applies it, or tries it again.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-configurationwaits
       - alert: BackupOld
-        expr: max by (cluster) (cluster_id:roundtable_alerts:max{code="backup_old"})
+        # Without an enabled plan, as with cron, a manager cannot know what is too old. Set the limit to suit your schedule.
+        expr: >-
+          max by (cluster) (cluster_id:roundtable_alerts:max{code="backup_old"})
+          or time() - max by (cluster, repository, kind) (roundtable_backup_last_success_timestamp_seconds) > 49 * 3600
+          and on (cluster, repository, kind) roundtable_backup_last_success_timestamp_seconds offset 1h
+          unless on (cluster, repository, kind) roundtable_backup_planned{action="backup"} == 1
         labels: {severity: warning}
         annotations:
-          summary: 'The newest backup of a plan of {{ $labels.cluster }} is too old'
-          description: 'The plan has been due twice since. roundtable status names it.'
+          summary: 'The newest backup of {{ $labels.cluster }} is too old'
+          description: 'Its plan has been due twice since, or it has no enabled plan and is over two days old. See roundtable backup list.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-backupold
       - alert: BackupFailed
         expr: >-
@@ -255,11 +267,18 @@ groups:
           description: 'It was skipped, or is more than an hour overdue. roundtable status names it and the reason.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-planmissed
       - alert: VerifyOld
-        expr: max by (cluster) (cluster_id:roundtable_alerts:max{code="verify_old"})
+        # The same goes for verifications. Planned backups that nobody verifies are left alone.
+        expr: >-
+          max by (cluster) (cluster_id:roundtable_alerts:max{code="verify_old"})
+          or time() - max by (cluster, repository, kind) (roundtable_backup_last_verified_timestamp_seconds) > 15 * 86400
+          and on (cluster, repository, kind) (roundtable_backups{state="done"} > 0 and roundtable_backups offset 1d > 0)
+          unless on (cluster, repository, kind) roundtable_backup_planned{action="verify"} == 1
+          unless on (cluster, repository, kind) (roundtable_backup_planned{action="backup"} == 1
+          and ignoring (action) roundtable_backup_last_verified_timestamp_seconds == 0)
         labels: {severity: warning}
         annotations:
-          summary: 'No backup of {{ $labels.cluster }} was verified as planned'
-          description: 'The plan has been due twice since the last verification. roundtable status names it.'
+          summary: 'No backup of {{ $labels.cluster }} was verified lately'
+          description: 'The plan has been due twice since the last verification, or there is no enabled plan and 15 days have passed. See roundtable backup list.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-verifyold
       - alert: JobFailing
         expr: max by (cluster) (cluster_id:roundtable_alerts:max{code="job_failing"})
@@ -311,7 +330,7 @@ groups:
           runbook_url: file:///usr/share/doc/roundtable/runbook.md
           reference_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-lastresortsent
       - alert: LastResortUnready
-        expr: max by (cluster, id) (cluster_id:roundtable_alerts:max{code="last_resort_unready"})
+        expr: max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="last_resort_unready"})
         for: 4m
         labels: {severity: warning}
         annotations:
@@ -320,8 +339,8 @@ groups:
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-lastresortunready
       - alert: ReaderDown
         expr: >-
-          max by (cluster, id) (cluster_id:roundtable_alerts:max{code="reader_down"})
-          or on (cluster) increase(roundtable_reader_restarts_total[15m]) > 2.5
+          max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="reader_down"})
+          or on (cluster, instance) increase(roundtable_reader_restarts_total[15m]) > 2.5
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -329,7 +348,7 @@ groups:
           description: 'Production is not affected, but its clients get no blocks. roundtable reader status has the error.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-readerdown
       - alert: ReaderGap
-        expr: max by (cluster, id) (cluster_id:roundtable_alerts:max{code="reader_gap"})
+        expr: max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="reader_gap"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -337,7 +356,7 @@ groups:
           description: 'No stream passes a gap. roundtable reader status shows it, and whether a replay is filling it.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-readergap
       - alert: ReaderUploadsLate
-        expr: max by (cluster, id) (cluster_id:roundtable_alerts:max{code="reader_uploads_late"})
+        expr: max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="reader_uploads_late"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -354,7 +373,7 @@ groups:
           description: 'Production is not affected. roundtable status names the reader and the reason.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-readerneedsattention
       - alert: CertificateExpires
-        expr: max by (cluster, id) (cluster_id:roundtable_alerts:max{code="certificate_ends", severity="critical"})
+        expr: max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="certificate_ends", severity="critical"})
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.cluster }}: a certificate of {{ $labels.id }} expires soon'
@@ -362,7 +381,7 @@ groups:
           runbook_url: file:///usr/share/doc/roundtable/runbook.md
           reference_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-certificateexpires
       - alert: CertificateExpires
-        expr: max by (cluster, id) (cluster_id:roundtable_alerts:max{code="certificate_ends"})
+        expr: max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="certificate_ends"})
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.cluster }}: a certificate of {{ $labels.id }} expires soon'

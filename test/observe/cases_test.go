@@ -108,6 +108,9 @@ func healthy() series {
 	for _, state := range []string{"running", "done", "damaged", "failed", "expired"} {
 		s.each("roundtable_backups", of+fmt.Sprintf(",state=%q", state), map[bool]string{true: "3", false: "0"}[state == "done"]+forever)
 	}
+	for _, action := range []string{"backup", "verify"} {
+		s.each("roundtable_backup_planned", of+fmt.Sprintf(",action=%q", action), "1"+forever)
+	}
 	s.each("roundtable_plan_due_timestamp_seconds", nightly, "10000000"+forever)
 	s.each("roundtable_plan_skipped_total", nightly, "2"+forever)
 	s.each("roundtable_build_info", `version="v1"`, "1"+forever)

@@ -188,7 +188,7 @@ func TestRulesForwardTheDeclaredCodes(t *testing.T) {
 	for _, a := range alert.Types() {
 		declared[a.Rule] = append(declared[a.Rule], a.Code)
 	}
-	selector := regexp.MustCompile(`^max by \([\w, ]+\) \(cluster_id:roundtable_alerts:max\{code=~?"([^"]+)"`)
+	selector := regexp.MustCompile(`^max by \([\w, ]+\) \(\w+:roundtable_alerts:max\{code=~?"([^"]+)"`)
 	for _, r := range alerts(t) {
 		got := ""
 		if m := selector.FindStringSubmatch(r.Expr); m != nil {
