@@ -51,6 +51,7 @@ var fastTier = []suite{
 		}},
 		{exact: true, tests: []selection{{packages: "test/sim", names: "OrdinaryDay NeighborsMoveNothing OptionalWork.*"}}},
 		{tests: []selection{{packages: "fsm/... test/wiring"}}},
+		{flags: "-p=3", tests: []selection{{packages: "manager/..."}}},
 		{extra: true, tests: []selection{ // their time limits are too short for a busy machine
 			{packages: "api", names: "ChangeFailsQuicklyWithoutALeader"},
 			{packages: "cmd/roundtable", names: "CompletionIsQuick FrozenServers"},
@@ -147,6 +148,7 @@ var fullTier = []suite{
 		// This test measures milliseconds, so nothing compiles beside it.
 		{flags: "-race", env: withRace, tests: []selection{{packages: "node/gate", names: "BurstDoesNotHoldNodeos"}}},
 		{flags: "-race -p=3", env: withRace, tests: []selection{{packages: "..."}}},
+		{extra: true, flags: "-race -p=3", env: withRace, tests: []selection{{packages: "manager/..."}}},
 	}},
 	{"seeds", []step{
 		{extra: true, command: `echo "To repeat: ` + seed.Variable + `=$RAPID_SEED .ci/full seeds"`, env: freshSeeds,
