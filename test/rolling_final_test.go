@@ -45,9 +45,14 @@ const beforeEvidence = "21780e7"
 // beforeOutages is a release whose program cannot read a confirmation of the log.
 const beforeOutages = "847a791"
 
+// beforeExpiringDoubt is a release whose program keeps every firing in doubt until it is settled.
+const beforeExpiringDoubt = "45b50b1"
+
 func TestRollsToEntryVersion8(t *testing.T) { rollByReloads(t, beforeEvidence) }
 
 func TestRollsToEntryVersion9(t *testing.T) { rollByReloads(t, beforeOutages) }
+
+func TestRollsToEntryVersion10(t *testing.T) { rollByReloads(t, beforeExpiringDoubt) }
 
 // rollByReloads replaces the managers below a release's keepers, which must keep their nodes. After a rollout it takes
 // all members back, which an entry of a newer version would prevent. Jobs and a reader work throughout.

@@ -14,6 +14,9 @@ import (
 // firstWithRelays is the first release that can create a cluster without a producer.
 const firstWithRelays = "847a791"
 
+// firstWithOffers is the first release whose relays report what they offer.
+const firstWithOffers = "45b50b1"
+
 // TestRollsARelaysHome opens the home that the release has made, goes back, and then finalizes.
 func TestRollsARelaysHome(t *testing.T) {
 	b := box.New(t, built, drill.Options{Nodeos: realNodeos, Managers: 1, Producers: 4, Savanna: true})
@@ -35,10 +38,17 @@ func TestRollsARelaysHome(t *testing.T) {
 	await(t, r.home, "healthcheck", "--role", "ready")
 }
 
-// TestRollsRelaysByReloads replaces the managers of a live cluster, goes back, goes forward again, and finalizes.
 func TestRollsRelaysByReloads(t *testing.T) {
+	for _, release := range []string{firstWithRelays, firstWithOffers} {
+		t.Run(release, func(t *testing.T) { rollByReloads(t, release) })
+	}
+}
+
+// rollByReloads replaces the managers of a live cluster, goes back, goes forward again, and finalizes.
+func rollByReloads(t *testing.T, release string) {
+	t.Helper()
 	c := startChain(t)
-	old, current := box.BuildAt(t, built, firstWithRelays), filepath.Join(built, "roundtable")
+	old, current := box.BuildAt(t, built, release), filepath.Join(built, "roundtable")
 	c.program = files.WriteMode(t, filepath.Join(c.dir, "roundtable"), files.Read(t, old), 0o755)
 	m1 := c.addRelay("m1", nil, "", "")
 	m1.awaitHealth("synced")
