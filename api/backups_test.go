@@ -77,6 +77,24 @@ func backupsContract(t *testing.T, w *world, call func(role wire.Role, method, p
 	call(wire.Admin, http.MethodDelete, "/cluster/backups/"+data, "", http.StatusOK)
 }
 
+func TestADisabledPlanLeavesItsBackupsUnplanned(t *testing.T) {
+	w := newWorld(t)
+	w.backUp(t, fsm.CopiesData, "default")
+	for _, p := range []fsm.Plan{
+		{ID: "nightly", Name: fsm.KindBackup, Task: fsm.Task{Copies: fsm.CopiesData}, Disabled: true},
+		{ID: "snapshots", Name: fsm.KindBackup, Task: fsm.Task{Copies: fsm.CopiesSnapshot}},
+		{ID: "proof", Name: fsm.KindVerify},
+	} {
+		p.Every = 3_600_000
+		if _, err := w.PutPlan(t.Context(), p); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expectMetrics(t, listen(t, w.server(t)),
+		`roundtable_backup_planned{action="backup",kind="data",repository="default"} 0`,
+		`roundtable_backup_planned{action="verify",kind="data",repository="default"} 1`)
+}
+
 func TestBackupMetrics(t *testing.T) {
 	w := newWorld(t)
 	srv := listen(t, w.server(t))
@@ -91,6 +109,8 @@ func TestBackupMetrics(t *testing.T) {
 	of := `{kind="data",repository="default"}`
 	expectMetrics(t, srv, "roundtable_backup_last_success_timestamp_seconds"+of+" 0",
 		`roundtable_plan_due_timestamp_seconds{action="backup",plan="nightly"} `+due,
+		`roundtable_backup_planned{action="backup",kind="data",repository="default"} 1`,
+		`roundtable_backup_planned{action="verify",kind="data",repository="default"} 0`,
 		`roundtable_plan_fired_timestamp_seconds{action="backup",plan="nightly"} 0`, `roundtable_plan_failing{action="backup",plan="nightly"} 0`)
 
 	id := w.backUp(t, fsm.CopiesData, "default")
