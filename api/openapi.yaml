@@ -1650,7 +1650,7 @@ components:
       properties:
         fixed: {type: boolean, description: The lease always reaches the limit}
         ms: {type: integer, format: int64, description: Absent if unknown}
-        limit_ms: {type: integer, format: int64, description: The setting `slots`}
+        limit_ms: {type: integer, format: int64, description: "The setting `slots`, and two more without a spare voter"}
         cause: {type: string, description: "What sets the reserve. `constant`: one slot, and one more for each that `slots` has above 4; `commit` and `pause`, before entry version 9: slow raft commits or pauses of the holder's manager in the last day; `alone`: no other member could take over; `unsteady`, from an older holder: a member had a stall within the last 5 minutes; `switch`: `fixed_lease` is on; `older_member`: the lease is fixed until every member is upgraded; `unknown`: there is no holder, or it has not reported recently"}
         reason: {type: string, description: The cause in words}
         stalls: {type: integer, description: "How often the holder was delayed by 0.7 s or more in the last day"}

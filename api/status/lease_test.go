@@ -115,9 +115,11 @@ func TestReserve(t *testing.T) {
 		"700 pause: it covers repeated pauses of the manager of b": func(f *fixture) {
 			reports(f, 700, health.ReservePause)
 		},
-		"2000 alone: no other member could take over, for lack of a fit standby or a spare voter;" +
-			" this is the limit, lease.slots": func(f *fixture) {
+		"2000 alone: no other member could take over; this is the limit, lease.slots": func(f *fixture) {
 			reports(f, 2000, health.ReserveAlone)
+		},
+		"3000 alone: no failover is possible without a spare voter": func(f *fixture) {
+			reports(f, 3000, health.ReserveAlone)
 		},
 		`5 moon: b reports the cause "moon"`: func(f *fixture) { reports(f, 5, "moon") },
 		"fixed 2000 switch: the setting fixed_lease is on": func(f *fixture) {

@@ -46,7 +46,9 @@ func (s *Snapshot) Reserve() wire.Reserve {
 	}
 	r := p.Report.Reserve
 	reason := s.reserveReason(l.Holder, r.Cause)
-	if r.Ms >= limit {
+	if r.Ms > limit {
+		reason, limit = "no failover is possible without a spare voter", r.Ms
+	} else if r.Ms == limit {
 		reason += "; this is the limit, lease.slots"
 	}
 	return wire.Reserve{Ms: &r.Ms, LimitMs: limit, Cause: string(r.Cause), Reason: reason, Stalls: r.Stalls}
@@ -68,7 +70,7 @@ func (s *Snapshot) reserveReason(holder string, cause health.ReserveCause) strin
 		if s.State.Cluster.Maintenance {
 			return "no other member takes over during maintenance"
 		}
-		return "no other member could take over, for lack of a fit standby or a spare voter"
+		return "no other member could take over"
 	}
 	return fmt.Sprintf("%s reports the cause %q", holder, cause)
 }

@@ -25,7 +25,7 @@ type Lease struct {
 type Reserve struct {
 	Fixed   bool   `json:"fixed"`
 	Ms      *int64 `json:"ms,omitempty"` // nil: unknown
-	LimitMs int64  `json:"limit_ms"`     // lease.slots
+	LimitMs int64  `json:"limit_ms"`     // lease.slots, and two more without a spare voter
 	Cause   string `json:"cause"`
 	Reason  string `json:"reason"`           // the cause in words
 	Stalls  int    `json:"stalls,omitempty"` // of the holder, in the last day

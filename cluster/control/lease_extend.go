@@ -154,8 +154,11 @@ func (c *extendController) plan(s *fsm.State, gate GateView, at time.Time) (chai
 		now := slotAt(at)
 		return s.Within(throughGap(s, now, planFixedExtend(s.Cluster.Slots, now, gate.Started))), 0
 	}
-	day := c.delays.lastDay(at)
-	reserve, cause := planReserve(s, day, canFailOver(s, c.cluster.Peers(), at), c.usesAnswers(s))
+	day, peers := c.delays.lastDay(at), c.cluster.Peers()
+	reserve, cause := planReserve(s, day, len(successors(s, peers, at)) > 0, c.usesAnswers(s))
+	if lacksSpareVoter(s, peers, at) {
+		reserve, cause = reserveLimit(s)+noSpareMargin, health.ReserveAlone
+	}
 	c.reserve.Store(&health.Reserve{Ms: reserve.Milliseconds(), Cause: cause, Stalls: day.stalls})
 	return s.Within(planExtend(s, gate, at, reserve)), reserve
 }

@@ -157,7 +157,7 @@ func TestTheReserveIsLongWithoutASpareVoter(t *testing.T) {
 			}
 		})
 		e.at(t, 104, 0)
-		if got := e.report(e.group.State).Reserve; (got.Cause == health.ReserveAlone) != c.wantLong {
+		if got := e.report(e.group.State).Reserve; (got.Ms == 3000) != c.wantLong {
 			t.Errorf("the third member %s: got %+v, want the long reserve: %t", name, got, c.wantLong)
 		}
 	}

@@ -83,12 +83,15 @@ func reserveLimit(s *fsm.State) time.Duration { return time.Duration(s.Cluster.S
 // outageSlots is the length from which a delay is no longer a stall, but a failure.
 func outageSlots(s *fsm.State) chain.Slot { return chain.Slot(2 * s.Cluster.Slots) }
 
-// canFailOver reports whether the holder would be replaced if it died. That takes a successor, and a majority without
-// the holder to commit the grant.
-func canFailOver(s *fsm.State, peers map[string]health.Peer, now time.Time) bool {
+// noSpareMargin is added to the limit while every working voter is needed. A stall of any of them then stops the log,
+// and a pause is followed by an election. It is small, because a manager that crashes must wait for its old lease.
+const noSpareMargin = 2 * slotTime
+
+// lacksSpareVoter reports whether there are several voters, but too few of them work to commit without the holder.
+func lacksSpareVoter(s *fsm.State, peers map[string]health.Peer, now time.Time) bool {
 	commits := func(id string) bool { return ableToCommit(s.Members[id], peers[id], now) }
 	others, voters := otherVoters(s, s.Lease.Holder, commits)
-	return len(others) > voters/2 && len(successors(s, peers, now)) > 0
+	return voters > 1 && len(others) <= voters/2
 }
 
 // planReserve returns how much earlier than one slot ahead the holder asks for a slot, and why [L12]. A short lease only
