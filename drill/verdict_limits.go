@@ -6,15 +6,16 @@ import "time"
 // on the reserve or the roles that the cluster chose: a bug in that choice must not raise its own limit.
 type limits struct {
 	adaptive, fixed         int
-	adaptiveFull, fixedFull int // with full blocks
+	adaptiveFull, fixedFull int  // with full blocks
+	sparesHolder            bool // the fault hits another member, so no failover is needed
 }
 
 var (
 	holderLost       = &limits{adaptive: 2, fixed: 7, adaptiveFull: 3, fixedFull: 12}
 	holderCannotSign = &limits{adaptive: 3, fixed: 6, adaptiveFull: 3, fixedFull: 12} // its node or its signer fails
-	holderDiskHung   = &limits{adaptive: 3, fixed: 4, adaptiveFull: 3, fixedFull: 12}
+	holderDiskHung   = &limits{adaptive: 0, fixed: 4, adaptiveFull: 0, fixedFull: 12}
 	oneWindow        = &limits{adaptive: 12, fixed: 12, adaptiveFull: 12, fixedFull: 12}
-	leaderDiskHung   = &limits{adaptive: 0, fixed: 4, adaptiveFull: 0, fixedFull: 12}
+	leaderDiskHung   = &limits{adaptive: 0, fixed: 4, adaptiveFull: 0, fixedFull: 12, sparesHolder: true}
 )
 
 // nearby is the longest one-way latency for which the adaptive limits hold. Beyond it, those of the fixed lease
@@ -28,7 +29,7 @@ func (l *limits) in(o Options) int {
 		return l.fixedFull
 	case fixed:
 		return l.fixed
-	case l.adaptive > 0 && o.tooSmall():
+	case !l.sparesHolder && o.tooSmall():
 		return max(holderLost.fixed, l.adaptive)
 	case o.FullBlocks:
 		return l.adaptiveFull
@@ -38,7 +39,7 @@ func (l *limits) in(o Options) int {
 
 // needRest reports whether the limit in a sandbox assumes a short reserve and a holder that does not lead.
 func (l *limits) needRest(o Options) bool {
-	return l != nil && l.adaptive > 0 && l.adaptive < l.fixed && !o.FixedLease && o.Latency <= nearby && !o.tooSmall()
+	return l != nil && !l.sparesHolder && l.adaptive < l.fixed && !o.FixedLease && o.Latency <= nearby && !o.tooSmall()
 }
 
 // tooSmall reports whether the topology rules out a quick failover. A holder without a standby takes the longest

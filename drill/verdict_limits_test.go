@@ -21,6 +21,8 @@ func TestAFaultMayCostItsLimitAndNoMore(t *testing.T) {
 		{"kill-holder", Options{Managers: 2, Witnesses: 1}, 2},
 		{"freeze-node", Options{Managers: 2}, 7},
 		{"disk-stall-leader", Options{Managers: 2}, 0},
+		{"disk-stall", Options{}, 0},
+		{"disk-stall", Options{Managers: 2}, 7},
 		{"signer-dead", Options{}, 3},
 		{"disk-stall-leader", Options{}, 0},
 	} {

@@ -94,8 +94,8 @@ func (b *sandbox) untouched(m *drill.Member, nodes map[string]int, files map[str
 		if strings.HasPrefix(name, filepath.Join(data(m), "restore")) { // fetched earlier
 			continue
 		}
-		if filepath.Dir(name) == filepath.Join(data(m), "snapshots") && filepath.Ext(name) == ".bin" {
-			continue // a routine snapshot, on its way to snapshots/local
+		if snapshots := filepath.Join(data(m), "snapshots"); filepath.Dir(name) == snapshots && now[name] == 0 {
+			name = filepath.Join(snapshots, "local", filepath.Base(name)) // where a routine snapshot is kept
 		}
 		if now[name] != inode {
 			b.T.Errorf("%s was file %d and is %d", name, inode, now[name])

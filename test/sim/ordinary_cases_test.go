@@ -45,9 +45,10 @@ func TestOrdinaryDay(t *testing.T) {
 				if got.votes > 0 || got.switches > 2 {
 					t.Errorf("got %d missed votes and %d finalizer switches, want 0 and at most 2", got.votes, got.switches)
 				}
-				// A failover that saves slots is right, even on such a day.
-				if got.slots > plain.slots+1 || h != poorHosts && len(got.notifications) > got.failovers {
-					t.Errorf("got %v, want at most %d slots, and messages only about failovers", got, plain.slots+1)
+				if h == metalHosts || h == cloudHosts {
+					wantQuiet(t, got, plain.slots)
+				} else if got.slots > plain.slots || got.failovers > 1 || len(got.notifications) > got.failovers {
+					t.Errorf("got %v, want at most %d slots, and one failover for lost packets", got, plain.slots)
 				}
 			})
 		}
