@@ -27,6 +27,9 @@ type Job struct {
 
 	Lost      LostLog `json:"lost,omitzero"`        // version 7
 	LostSince int64   `json:"lost_since,omitempty"` // Unix ms: where that part begins; 0: unknown. Version 8
+	// Unproven is set if the job goes on although no blocks have shown that it did not run in that part. Its success
+	// then marks its followers [J6]. Version 10.
+	Unproven bool `json:"unproven,omitempty"`
 
 	Firing *Firing `json:"firing,omitempty"` // the one in progress
 	Runner string  `json:"runner,omitempty"` // the member or worker that got the last attempt

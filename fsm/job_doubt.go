@@ -21,15 +21,21 @@ const (
 // InDoubt reports whether the job's action may have taken effect by a transaction that its record lacks.
 func (j Job) InDoubt() bool { return j.Firing != nil && j.Firing.Doubt != "" }
 
-// Unsettled reports whether it is unknown if the job's firing has taken effect. Such a firing neither fails nor is
-// skipped.
+// Unsettled reports whether it is unknown if the job's firing has taken effect. Such a firing does not fail.
 func (j Job) Unsettled() bool { return j.InDoubt() || j.Firing != nil && j.Firing.Tx != nil }
+
+// DoubtExpires reports whether the job's firing is in doubt, but may be skipped once it is late: it has no transaction,
+// and the schedule brings another one.
+func (j Job) DoubtExpires() bool {
+	return j.InDoubt() && j.Firing.Tx == nil && j.Firing.Trigger.Kind == TriggerSchedule &&
+		j.Spec.When.Periodic() && !j.Spec.CatchUp
+}
 
 // MayHaveFired reports whether the lost part of the log may have a firing that the job's record lacks.
 func (j Job) MayHaveFired() bool {
 	mayRepeat := func(t Trigger) bool { return t.MayRepeat }
 	return j.Firing != nil && mayRepeat(j.Firing.Trigger) || slices.ContainsFunc(j.Queue, mayRepeat) ||
-		!j.Disabled && j.dueInLostLog()
+		j.Unproven || !j.Disabled && j.dueInLostLog()
 }
 
 // dueInLostLog reports whether the next scheduled firing may have been due in the lost part of the log.
@@ -155,7 +161,7 @@ func (c SettleFiring) apply(s *State, e Entry) error {
 		s.endFiring(&j, e, JobResult{Outcome: JobDone})
 		s.addHistory(e, "job.settled", c.ID, "firing %d is done", c.Firing)
 	} else {
-		s.clearMark(&j, e)
+		s.clearMark(&j, e, true)
 		f.Tx, f.Doubt, f.Settled = nil, "", true
 		s.addHistory(e, "job.settled", c.ID, "firing %d is not done", c.Firing)
 	}

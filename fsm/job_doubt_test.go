@@ -154,3 +154,29 @@ func TestThePiecesMayGrowDuringAFiring(t *testing.T) {
 		t.Errorf("the next piece is %+v", p)
 	}
 }
+
+var doubt = reportOn(0, ReportAttempt{End: EndInDoubt, Text: "no proof"})
+
+func skipDoubt(s *State) Command {
+	return CancelFiring{ID: "j", Firing: s.Jobs["j"].NextFiring(), Outcome: JobSkipped, Reason: "late", InDoubt: true}
+}
+
+func TestSkippingAFiringInDoubt(t *testing.T) {
+	periodic := recovered(walkJob(t, leased(t), putJob()))
+	signed := recovered(heldAt(7, walkJob(t, leased(t), putJob(), fireJob(), signTx("a"))))
+	for name, c := range map[string]struct {
+		from  *State
+		steps []step
+		want  error
+	}{
+		"a periodic firing":           {periodic, steps(fireJob(), doubt, skipDoubt), nil},
+		"by an entry of version 9":    {periodic, steps(fireJob(), doubt, cancelAs(JobSkipped)), ErrJobInDoubt},
+		"after the operator's answer": {periodic, steps(fireJob(), doubt, settle(false), skipDoubt), ErrJobStale},
+		"a request":                   {periodic, steps(request, fireJob(), doubt, skipDoubt), ErrJobStale},
+		"with a transaction":          {heldAt(EntryVersion, signed), steps(abandonPiece(0), skipDoubt), ErrJobStale},
+	} {
+		if _, err := after(t, c.from, c.steps...); !errors.Is(err, c.want) {
+			t.Errorf("%s: got %v, want %v", name, err, c.want)
+		}
+	}
+}

@@ -147,6 +147,8 @@ type CancelFiring struct {
 	Item    string     `json:"item,omitempty"` // of a removal, which has no number of its own
 	Outcome JobOutcome `json:"outcome"`        // anything but done; unknown if and only if a transaction is unresolved
 	Reason  string     `json:"reason"`
+	// InDoubt skips a firing for which Job.DoubtExpires holds. It loses against the operator's answer. Version 10.
+	InDoubt bool `json:"in_doubt,omitempty"`
 }
 
 func (QueueJob) Kind() string { return "job.queue" }
@@ -156,6 +158,8 @@ func (FireJob) Kind() string { return "job.fire" }
 func (c FireJob) minVersion() uint32 { return sinceIf(8, c.Displaced != 0) }
 
 func (CancelFiring) Kind() string { return "job.cancel" }
+
+func (c CancelFiring) minVersion() uint32 { return sinceIf(10, c.InDoubt) }
 
 func (c FireJob) clipped() Command {
 	c.Skip = clip(c.Skip)
@@ -349,7 +353,9 @@ func (c CancelFiring) apply(s *State, e Entry) error {
 		return err
 	case j.Firing == nil || c.Firing != j.NextFiring() || c.Item != j.Firing.Item() || j.Firing.Running() > 0:
 		return ErrJobStale.with("firing %d of %q is running or has ended", c.Firing, c.ID)
-	case j.InDoubt():
+	case c.InDoubt && (!j.DoubtExpires() || c.Outcome != JobSkipped):
+		return ErrJobStale.with("firing %d of %q has no doubt that can expire", c.Firing, c.ID)
+	case j.InDoubt() && !c.InDoubt:
 		return ErrJobInDoubt.with("%q", c.ID)
 	case !slices.Contains([]JobOutcome{JobFailed, JobSkipped, JobCanceled, JobUnknown}, c.Outcome),
 		(j.Firing.Tx != nil) != (c.Outcome == JobUnknown):
@@ -387,10 +393,14 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	if n := len(j.Results); n > 1 {
 		j.Results[n-2].Text = jobText(j.Results[n-2].Text, maxOlderText)
 	}
+	mayRepeat := f.Trigger.MayRepeat || j.Unproven
+	// With After, the next firing stands in for one that has not succeeded.
+	retried := j.Spec.When.After != 0 && r.Outcome != JobDone && r.Outcome != JobUnneeded
+	j.Unproven = mayRepeat && retried && s.useVersion(unprovenSince)
 	switch r.Outcome {
 	case JobDone:
 		j.Counts.Done, j.Succeeded, j.Failures = j.Counts.Done+1, e.At, 0
-		s.queueFollowers(j.Spec.ID, e, r.Block, f.Trigger.MayRepeat)
+		s.queueFollowers(j.Spec.ID, e, r.Block, mayRepeat)
 	case JobUnneeded:
 		j.Counts.Skipped, j.Succeeded, j.Failures = j.Counts.Skipped+1, e.At, 0
 	case JobFailed, JobUnknown:

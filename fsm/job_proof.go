@@ -8,6 +8,9 @@ import (
 // Before it, the action is in doubt at once.
 const proofSince = 8
 
+// unprovenSince is the entry version from which only blocks spare a job's followers their own proof.
+const unprovenSince = 10
+
 // Unrecorded is a time of which the log has no record, in Unix ms. A Since of 0 means that its beginning is unknown.
 type Unrecorded struct {
 	Since int64 `json:"since,omitempty"`
@@ -16,10 +19,18 @@ type Unrecorded struct {
 
 // followedBy returns next, joined with u if the members have had no time to offer their job files between the two.
 func (u Unrecorded) followedBy(next Unrecorded) Unrecorded {
-	if u.Until == 0 || next.Since > u.Until+settleAfter {
+	if next.Since > u.Until+settleAfter {
 		return next
 	}
-	return Unrecorded{Since: min(u.Since, next.Since), Until: max(u.Until, next.Until)}
+	return u.joined(next)
+}
+
+// joined returns the shortest time that covers both. u may be empty.
+func (u Unrecorded) joined(other Unrecorded) Unrecorded {
+	if u.Until == 0 {
+		return other
+	}
+	return Unrecorded{Since: min(u.Since, other.Since), Until: max(u.Until, other.Until)}
 }
 
 // NeedsProof reports whether the job's firing must not sign, because it may repeat an action that the log lacks [J6].
@@ -111,11 +122,11 @@ func (s *State) SpanOfDoubt(j Job) Unrecorded {
 	span := Unrecorded{Since: f.Started - clockMargin}
 	if f.Trigger.MayRepeat {
 		span = Unrecorded{Until: f.Started + settleAfter}
-		jobs := withKey(s.Jobs, j.Spec.ID, j)
-		for _, id := range followedJobs(jobs, j.Spec.ID) { // a follower may have only the mark that it inherited
+		jobs, lost := withKey(s.Jobs, j.Spec.ID, j), Unrecorded{}
+		for _, id := range followedJobs(jobs, j.Spec.ID) { // an inherited mark may be wider than the follower's own
 			if marked := jobs[id]; marked.Lost.Until != 0 {
-				span = Unrecorded{Since: max(marked.LostSince-clockMargin, 0), Until: marked.Lost.Until + settleAfter}
-				break
+				lost = lost.joined(Unrecorded{Since: marked.LostSince, Until: marked.Lost.Until})
+				span = Unrecorded{Since: max(lost.Since-clockMargin, 0), Until: lost.Until + settleAfter}
 			}
 		}
 	}
@@ -151,9 +162,13 @@ func (s *State) afterLastTransaction(j Job) int64 {
 type ClearFiring struct {
 	ID      string `json:"id"`
 	Attempt uint64 `json:"attempt"`
+	// Unproven is set if the contract shows only that a repeat is harmless, not that there is none. Version 10.
+	Unproven bool `json:"unproven,omitempty"`
 }
 
 func (ClearFiring) Kind() string { return "job.clear" }
+
+func (c ClearFiring) minVersion() uint32 { return sinceIf(unprovenSince, c.Unproven) }
 
 func (c ClearFiring) apply(s *State, e Entry) error {
 	j, _, err := s.attempt(c.ID, c.Attempt)
@@ -165,13 +180,16 @@ func (c ClearFiring) apply(s *State, e Entry) error {
 	case c.Attempt <= j.Firing.Marked:
 		return ErrJobStale.with("the time that %q must search has changed during attempt %d", c.ID, c.Attempt)
 	}
-	s.clearMark(&j, e)
+	s.clearMark(&j, e, c.Unproven)
 	s.putJob(j)
 	return nil
 }
 
-// clearMark records that the job's firing repeats nothing.
-func (s *State) clearMark(j *Job, e Entry) {
+// clearMark lets the job's firing sign. unproven is set unless blocks have shown that it never ran.
+func (s *State) clearMark(j *Job, e Entry, unproven bool) {
+	if j.NeedsProof() {
+		j.Unproven = unproven && s.useVersion(unprovenSince)
+	}
 	scheduled := j.Firing.Trigger.Kind == TriggerSchedule
 	if j.NeedsProof() && scheduled && j.Spec.When.After != 0 && s.useVersion(proofSince) {
 		j.Fired = max(e.At, j.Lost.Until+1) // nor does the next one

@@ -4,6 +4,15 @@ import "testing"
 
 func clearFiring(s *State) Command { return ClearFiring{ID: "j", Attempt: attemptAt(s, 0).ID} }
 
+func clearByContract(s *State) Command {
+	return ClearFiring{ID: "j", Attempt: attemptAt(s, 0).ID, Unproven: true}
+}
+
+func fireFollower(s *State) Command {
+	k := s.Jobs["k"]
+	return FireJob{ID: "k", Revision: k.Revision, Firing: 1, Queued: k.Queue[0].Index}
+}
+
 const thirtyDays = 30 * 24 * 3_600_000
 
 // newCluster was founded at lostUntil.
@@ -45,10 +54,6 @@ func TestANewClusterMarksOlderFiles(t *testing.T) {
 }
 
 func TestAFollowerHasTheSpanOfTheJobThatItFollows(t *testing.T) {
-	fireFollower := func(s *State) Command {
-		k := s.Jobs["k"]
-		return FireJob{ID: "k", Revision: k.Revision, Firing: 1, Queued: k.Queue[0].Index}
-	}
 	s, err := after(t, newCluster(t), follower("k", "j"), putFile(JobSchedule{After: thirtyDays}, 1), fireJob(),
 		failPiece(0), startPiece(0), failPiece(0), settle(true), fireFollower)
 	if err != nil {
@@ -71,5 +76,51 @@ func TestEveryDroppedFiringIsListed(t *testing.T) {
 	}
 	if want := events - maxJobQueue; listed != want || len(k.Displaced) != maxDisplaced {
 		t.Errorf("got %d firings in %d lines, want %d in %d", listed, len(k.Displaced), want, maxDisplaced)
+	}
+}
+
+func TestOnlyBlocksSpareAFollowerItsProof(t *testing.T) {
+	monthly := scheduled(JobSchedule{After: thirtyDays})
+	periodic, claim, report := putJob(), putJob(monthly), putJob(monthly, byCommand)
+	fail, retry, sign := failPiece(0), startPiece(0), signTx("a")
+	for name, c := range map[string]struct {
+		version uint32
+		put     step
+		steps   []step
+		want    bool
+	}{
+		"blocks":             {10, periodic, steps(clearFiring, sign), false},
+		"the contract":       {10, periodic, steps(clearByContract, sign), true},
+		"a repeated entry":   {10, periodic, steps(clearByContract, clearFiring, sign), true},
+		"the operator":       {10, periodic, steps(doubt, settle(false), retry, sign), true},
+		"the next success":   {10, claim, steps(clearByContract, signTx("b"), succeed, request, fireJob(), sign), false},
+		"another firing":     {10, periodic, steps(clearByContract, fail, retry, fail, request, fireJob(), sign), false},
+		"a failed claim":     {10, claim, steps(clearByContract, fail, retry, fail, fireJob(), sign), true},
+		"a failed command":   {10, report, steps(fail, retry, fail, fireJob()), true},
+		"held: the operator": {9, periodic, steps(doubt, settle(false), retry, sign), false},
+		"held: a command":    {9, report, steps(fail, retry, fail, fireJob()), false},
+	} {
+		s := recovered(walkJob(t, heldAt(c.version, leased(t)), follower("k", "j"), c.put))
+		s = atMinute(t, 1, atMinute(t, 1, s, fireJob()), append(c.steps, succeed)...)
+		queue := s.Jobs["k"].Queue
+		if got := queue[len(queue)-1].MayRepeat; got != c.want {
+			t.Errorf("%s: the follower is marked: got %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestAFollowerSearchesBackToTheFirstLoss(t *testing.T) {
+	for name, first := range map[string][]step{
+		"a second outage": steps(putJob(scheduled(JobSchedule{})), request, confirmLog(true), fireJob(), clearByContract,
+			signTx("a"), confirmLog(true)),
+		"an old file after an outage": steps(confirmLog(true), confirmLog(true), putFile(JobSchedule{After: thirtyDays}, 1),
+			fireJob(), clearByContract, signTx("a")),
+	} {
+		s := atMinute(t, 0, newCluster(t), confirmLog(false), follower("k", "j"))
+		s = atMinute(t, 5, s, append(first, succeed, fireFollower)...)
+		if k := s.Jobs["k"]; !k.NeedsProof() || s.SpanOfDoubt(k).Since > lostUntil {
+			t.Errorf("%s: got the span %+v (needs a proof: %t), want it to begin by %d",
+				name, s.SpanOfDoubt(k), k.NeedsProof(), int64(lostUntil))
+		}
 	}
 }

@@ -394,5 +394,9 @@ func frozenJobSteps() []step {
 
 		// Version 9.
 		confirmLog(false), request, fireJob(), confirmLog(true), clearFiring, failPiece(0), as(ConfirmLog{}),
+
+		// Version 10.
+		startPiece(0), clearByContract, signTx("d"), succeed, fireJob(), skipDoubt, doubt, skipDoubt,
+		fireJob(), clearByContract,
 	)
 }

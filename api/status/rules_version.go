@@ -26,6 +26,7 @@ var featuresByVersion = map[uint32][]string{
 		"refusing a configuration after its first crash", "backup restore --replace-history",
 		"failover in one or two slots on hosts that stall",
 	},
+	10: {"skipping a periodic firing that is in doubt", "a separate proof for each job that follows another"},
 }
 
 // ClusterVersion returns the state of an upgrade of Roundtable.
