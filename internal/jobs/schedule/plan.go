@@ -79,6 +79,8 @@ const (
 // refused [J2].
 func (l *look) plan(j fsm.Job) decision {
 	switch {
+	case lacksBound(j) && l.headTime > j.Lost.Until: // also during a firing, or its wait would put the next one in doubt
+		return l.boundLostLog(j)
 	case j.Firing != nil:
 		return l.proceed(j)
 	case j.Disabled:
@@ -118,7 +120,7 @@ func (l *look) fire(j fsm.Job) decision {
 		return decision{wait: orphaned, stuck: true}
 	case when.Follows != "" && l.state.Jobs[when.Follows].Revision == 0:
 		return decision{wait: fmt.Sprintf("there is no job %q, which it follows", when.Follows), stuck: true}
-	case when.ByBlock() && j.Lost.Until != 0 && j.Lost.Head == 0:
+	case lacksBound(j):
 		return l.boundLostLog(j)
 	case r.To != 0 && j.Cursor >= r.To:
 		return decision{}
@@ -136,6 +138,10 @@ func followedBlock(j fsm.Job, t fsm.Trigger) uint32 {
 		return 0
 	}
 	return t.Block
+}
+
+func lacksBound(j fsm.Job) bool {
+	return j.Spec.When.ByBlock() && j.Lost.Until != 0 && j.Lost.Head == 0
 }
 
 // boundLostLog waits for a block that is newer than the mark. Only later blocks are certain not to have fired [J6].

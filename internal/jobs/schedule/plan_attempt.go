@@ -18,7 +18,7 @@ func (l *look) proceed(j fsm.Job) decision {
 	p, at, ok := l.nextPiece(j)
 	switch {
 	case j.InDoubt() && f.Tx == nil:
-		return decision{wait: "the operator must say whether it took effect"}
+		return l.awaitAnswer(j)
 	case !ok:
 		return decision{}
 	case l.millis() < at && p.Laters > 0:
@@ -35,6 +35,29 @@ func (l *look) proceed(j fsm.Job) decision {
 		return decision{at: at, wait: reason, stuck: f.Running() == 0 && l.millis()-at > WorkerSilence.Milliseconds()}
 	}
 	return decision{command: newStart(j, p, *on), starts: true, at: at}
+}
+
+// awaitAnswer plans a firing in doubt. A periodic one is skipped once it is late, since that cannot pay twice. A job
+// that cannot fire keeps the question: nothing waits behind it, and it has no alert for dropped firings.
+func (l *look) awaitAnswer(j fsm.Job) decision {
+	skip := fsm.CancelFiring{
+		ID: j.Spec.ID, Firing: j.NextFiring(), Outcome: fsm.JobSkipped, InDoubt: true,
+		Reason: "it may have been sent already: " + j.Firing.Doubt,
+	}
+	expires := j.DoubtExpires() && !j.Disabled && !j.Orphaned() && l.state.Understood(skip) == nil
+	if expires && j.Firing.Running() == 0 && (l.dueAgain(j) || l.pastLate(j)) {
+		return decision{command: skip}
+	}
+	return decision{wait: "the operator must say whether it took effect"}
+}
+
+// pastLate reports whether the job's Late has passed since its scheduled firing was due.
+func (l *look) pastLate(j fsm.Job) bool {
+	now := l.millis()
+	if j.Due = j.Firing.Trigger.At; j.Spec.When.ByBlock() {
+		now, j.Due = int64(l.head), int64(j.Firing.Trigger.Block)
+	}
+	return j.Spec.Late != 0 && now-firesAt(j) > j.Spec.Late/unit(j.Spec.When)
 }
 
 func newStart(j fsm.Job, p fsm.Piece, on fsm.Runner) fsm.StartAttempt {
@@ -67,8 +90,8 @@ func (l *look) readyAt(j fsm.Job, p fsm.Piece) int64 {
 	return l.pauseEnd(p.Ended, pause)
 }
 
-// giveUp returns how a firing without a running attempt ends, or "" if it goes on. One whose outcome is unknown always
-// goes on [J4].
+// giveUp returns how a firing without a running attempt ends, or "" if it goes on. One whose outcome is unknown is not
+// given up here [J4].
 func (l *look) giveUp(j fsm.Job) (fsm.JobOutcome, string) {
 	f := j.Firing
 	if j.Unsettled() || f.Running() > 0 {
