@@ -188,10 +188,26 @@ func (r *run) prove(ctx context.Context, job fsm.Job) error {
 	if err != nil {
 		return err
 	}
+	cmd := fsm.ClearFiring{ID: job.Spec.ID, Attempt: r.attempt.Work.Attempt, Unproven: doubt != ""}
+	if state, _ := r.cfg.Cluster.View(); cmd.Unproven && state.Understood(cmd) != nil {
+		if leadsToAction(state, job.Spec.ID) { // until the upgrade is finalized, that action would lose its mark
+			return r.inDoubt(job, doubt)
+		}
+		cmd.Unproven = false
+	}
 	r.log("the chain shows that this firing repeats no action")
-	cmd := fsm.ClearFiring{ID: job.Spec.ID, Attempt: r.attempt.Work.Attempt}
 	_, err = r.propose(ctx, cmd, nil, func(f *fsm.Firing) bool { return !f.Trigger.MayRepeat })
 	return err
+}
+
+// leadsToAction reports whether an action follows a job, directly or through other jobs.
+func leadsToAction(state *fsm.State, id string) bool {
+	for name, j := range state.Jobs {
+		if j.Spec.When.Follows == id && (j.Spec.Kind == fsm.JobAction || leadsToAction(state, name)) {
+			return true
+		}
+	}
+	return false
 }
 
 // askContract returns nil if the action would succeed now, and its contract would refuse a repeat. A firing that has
@@ -211,6 +227,11 @@ func (r *run) askContract(ctx context.Context, job fsm.Job, doubt string) error 
 	if guarded, err := r.refusesRepeats(ctx, info, d, actions); guarded || err != nil {
 		return err
 	}
+	return r.inDoubt(job, doubt)
+}
+
+// inDoubt returns the ending of an attempt that has found no proof.
+func (r *run) inDoubt(job fsm.Job, doubt string) error {
 	cause := "the job's file is older than this cluster's log"
 	if state, _ := r.cfg.Cluster.View(); state.Unrecorded.Until != 0 || !state.Jobs[job.Spec.ID].NeedsProof() {
 		cause = "the cluster was down or lost a part of its log"

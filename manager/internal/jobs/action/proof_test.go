@@ -63,3 +63,32 @@ func TestTheSpanIncludesTheLostPayment(t *testing.T) {
 		})
 	}
 }
+
+func TestTheContractsWordDoesNotClearAFollower(t *testing.T) {
+	for name, c := range map[string]struct {
+		version        uint32
+		paid, followed bool
+		want           fsm.Ending
+		marked         bool
+	}{
+		"blocks":                   {10, false, true, fsm.EndFinal, false},
+		"the contract":             {10, true, true, fsm.EndFinal, true},
+		"held: blocks":             {9, false, true, fsm.EndFinal, false},
+		"held: the contract":       {9, true, true, fsm.EndInDoubt, false},
+		"held: without a follower": {9, true, false, fsm.EndFinal, false},
+	} {
+		inWorld(t, name, func(t *testing.T, w *world) {
+			if share := w.job().Spec; c.followed {
+				share.ID, share.When = "share", fsm.JobSchedule{Follows: "pay"}
+				must(t, w.apply(fsm.PutJob{Spec: share, File: &fsm.JobFile{Digest: "1"}}))
+			}
+			w.loseLog(c.paid)
+			w.state.Members["m1"] = fsm.Member{ID: "m1", EntryVersion: c.version}
+			w.refusals = map[string]string{"repeat": "already claimed today"}
+			w.want(c.want, "")
+			if got := w.state.Jobs["share"].MayHaveFired(); got != c.marked {
+				t.Errorf("the follower is marked: got %t, want %t", got, c.marked)
+			}
+		})
+	}
+}
