@@ -11,6 +11,7 @@ const (
 	jobOutage    = "a log is not believed across an outage [J7]"
 
 	jobPlanner = "internal/jobs/schedule"
+	jobActions = "manager/internal/jobs/action"
 )
 
 var _ = register(
@@ -61,6 +62,42 @@ var _ = register(
 		edits: []string{", MayRepeat: mayRepeat}", "}"},
 		pkg:   jobPlanner, by: []string{"TestSeedsWithRecoveries"},
 		world: "a report runs again after a recovery, and so does the transfer that follows it",
+	},
+	mutant{
+		name: "job: any proof clears the followers", guard: jobDoubted, file: "fsm/job_firing.go",
+		edits: []string{"f.Trigger.MayRepeat || j.Unproven", "f.Trigger.MayRepeat"},
+		pkg:   "test/sim", by: []string{"TestPutBackSeeds"},
+		world: "restored hosts claim again, which is harmless, and repeat the transfer that follows the claim",
+	},
+	mutant{
+		name: "job: the contract's word passes for blocks", guard: jobDoubted, file: jobActions + "/proof.go",
+		edits: []string{`Unproven: doubt != ""`, "Unproven: false"},
+		pkg:   jobActions, by: []string{"TestTheContractsWordDoesNotClearAFollower"},
+		world: "as above",
+	},
+	mutant{
+		name: "job: a held cluster takes the contract's word", guard: jobDoubted, file: jobActions + "/proof.go",
+		edits: []string{"if leadsToAction(state, job.Spec.ID) {", "if false {"},
+		pkg:   jobActions, by: []string{"TestTheContractsWordDoesNotClearAFollower"},
+		world: "as above, before the upgrade is finalized",
+	},
+	mutant{
+		name: "job: the operator's word passes for blocks", guard: jobDoubted, file: "fsm/job_doubt.go",
+		edits: []string{"s.clearMark(&j, e, true)", "s.clearMark(&j, e, false)"},
+		pkg:   "fsm", by: []string{"TestOnlyBlocksSpareAFollowerItsProof"},
+		world: "as above, when the operator lets the claim run again",
+	},
+	mutant{
+		name: "job: a failure clears the followers", guard: jobDoubted, file: "fsm/job_firing.go",
+		edits: []string{"mayRepeat && retried &&", "false && retried &&"},
+		pkg:   "fsm", by: []string{"TestOnlyBlocksSpareAFollowerItsProof"},
+		world: "as above, when the second claim fails at first",
+	},
+	mutant{
+		name: "job: a second outage narrows a follower's span", guard: jobDoubted, file: "fsm/job_doubt.go",
+		edits: []string{"j.Unproven || ", ""},
+		pkg:   "fsm", by: []string{"TestAFollowerSearchesBackToTheFirstLoss"},
+		world: "as above, when the hosts reboot during the second claim",
 	},
 	mutant{
 		name: "job: an outage marks nothing", guard: jobOutage, file: "fsm/job_outage.go",

@@ -46,7 +46,7 @@ func drawImagePlan(d dice, s schedule) imagePlan {
 }
 
 // TestPutBackSeeds puts hosts back from images. No slot is signed twice, all states become equal, and the cluster
-// produces again, alone or by the command that status prints.
+// produces again, alone or by the command that status prints. No transfer is paid twice, and periodic jobs go on.
 func TestPutBackSeeds(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	first, last := seedRange(t, seedsByDefault/5)
@@ -57,15 +57,11 @@ func TestPutBackSeeds(t *testing.T) {
 			s, d := draw(seed, 0), dice{rand.New(rand.NewPCG(seed, 13))}
 			s.Steps, s.Overlaps, s.Producers = nil, false, pick(d.Rand, 1, 3, 3)
 			s.Savanna = s.Producers > 1 && d.IntN(2) == 0
-			p, folders := drawImagePlan(d, s), withFolders(t)
-			scheduledScenario(t, s, func(w *world) {
-				folders(w)
-				if p.Compact {
-					compactOften(w)
-				}
-			}, func(w *world) error {
+			p := drawImagePlan(d, s)
+			s.Compact = p.Compact
+			scheduledScenario(t, s, withFolders(t), func(w *world) error {
 				w.note("plan: %+v on %v", p, s)
-				if err := w.playImagePlan(d, p); err != nil {
+				if err := errors.Join(w.addPayingJobs(), w.playImagePlan(d, p)); err != nil {
 					return err
 				}
 				helped, err := w.healWithHints()
@@ -78,7 +74,13 @@ func TestPutBackSeeds(t *testing.T) {
 						return fmt.Errorf("one host was put back, and %v set a history aside, want none", lost)
 					}
 				}
-				return err
+				if err == nil && len(p.Hosts) == 1 && !p.Rebooted && p.Partition == 0 {
+					err = w.checkNoOutage(0)
+				}
+				if err != nil {
+					return err
+				}
+				return w.awaitPayments(time.Now())
 			})
 		})
 	}

@@ -100,6 +100,7 @@ func (w *world) start(m *member) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.end, m.done = cancel, make(chan struct{})
 	manager, others, raft, done, id := m.manager, m.operations, m.cluster, m.done, m.id
+	runsJobs := w.jobsDir != "" || w.sched.Jobs
 	go func() {
 		defer close(done)
 		var wg sync.WaitGroup
@@ -108,8 +109,10 @@ func (w *world) start(m *member) error {
 				var leader sync.WaitGroup
 				leader.Go(func() { manager.Lead(ctx, since) })
 				leader.Go(func() { others.Lead(ctx, since) })
-				if w.jobsDir != "" {
-					jobschedule.Lead(ctx, jobschedule.Config{Cluster: replicated, Clock: manager.Clock, Now: c.Now}, since)
+				if runsJobs {
+					jobschedule.Lead(ctx, jobschedule.Config{
+						Cluster: replicated, Clock: manager.Clock, FollowedBy: raft.FollowedBy, Now: c.Now, Log: logger,
+					}, since)
 				}
 				leader.Wait()
 			})
@@ -118,10 +121,12 @@ func (w *world) start(m *member) error {
 		wg.Go(func() { others.Run(ctx) })
 		wg.Go(func() { w.read(ctx, id, raft, frozen) })
 		wg.Go(func() { watchClock(ctx, frozen, g, c.OnFatal) })
-		if w.jobsDir != "" {
+		if runsJobs {
 			runner.New(runner.Config{
 				Member: id, Incarnation: c.Incarnation, Cluster: replicated, Dir: w.jobsDir, Now: c.Now,
-				Executors: map[fsm.JobKind]runner.Executor{fsm.JobCommand: idleCommand{}},
+				Executors: map[fsm.JobKind]runner.Executor{
+					fsm.JobCommand: idleCommand{}, fsm.JobAction: payer{&w.payments, replicated, w.sched.NoBlockLog},
+				},
 			}).Run(ctx)
 		}
 		wg.Wait()

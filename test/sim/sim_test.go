@@ -11,6 +11,7 @@
 // Read schedule_test.go (the generator) and faults_test.go (the faults) first, then world_test.go and life_test.go (the members),
 // node_test.go and gate_test.go (the models of nodeos and of the gate; the real ones have their own tests with real processes), seams_test.go
 // (frozen processes, stalled disks), history_test.go and linear_test.go (the lease's history).
+// payments_test.go has the jobs that the schedules of seeds run, and the ledger that shows a second payment.
 //
 //go:debug randseednop=0
 package sim_test
