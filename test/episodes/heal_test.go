@@ -126,7 +126,7 @@ func (e *episode) followHints() bool {
 		if strings.Contains(a.Text, "if the cause lay elsewhere") && slices.ContainsFunc(e.steps, isFlawedUpgrade) {
 			hint = "roundtable rollout --wait" // as the alert's text advises
 		}
-		if hint == "roundtable rollout" && strings.Contains(a.Text, "run the command with --yes") {
+		if hint == "roundtable rollout" && strings.Contains(a.Text, "roundtable rollout --yes") {
 			hint = acceptDowntime
 		}
 		if cures.MatchString(hint) && !slices.Contains(e.followed[before:], hint) && !e.isRecord(a) {

@@ -21,10 +21,12 @@ func (m *Coordinator) PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error)
 	if known := m.repositories(); len(known) > 0 && !slices.Contains(known, p.Task.Repository) {
 		return p, control.Refuse(fsm.ErrPlan, fmt.Sprintf("no member has a repository %q", p.Task.Repository), repositoryHint(known))
 	}
-	asked := known && old.Name == p.Name && old.Task.Member == p.Task.Member
-	if !asked && p.Name == fsm.KindBackup && !p.Task.Downtime && s.OnlyNode() == "" && m.needsDowntime(s, p.Task) {
-		return p, control.Refuse(fsm.ErrPlan, "its backups need downtime: "+m.cannotTask(s, p.Name, p.Task),
-			"to accept that, add --accept-downtime (API: accept_downtime)")
+	asked := known && old.Name == p.Name && old.Task.Member == p.Task.Member &&
+		old.Task.Repository == p.Task.Repository && old.Task.Downtime == p.Task.Downtime
+	if !asked && p.Name == fsm.KindBackup && !p.Task.Downtime {
+		if cost := m.planView(s, fsm.Operation{}).costOfPlan(p.Task); cost != "" {
+			return p, control.Refuse(fsm.ErrPlan, cost, "to accept that, add --accept-downtime (API: accept_downtime)")
+		}
 	}
 	switch {
 	case p.Due != 0 || p.DueBlock != 0: // set by the caller

@@ -59,13 +59,28 @@ func (p *planView) acceptsLoss(id string) bool {
 	case task != nil:
 		better := func(other string) bool { // it could do the task, and has cover
 			m := p.state.Members[other]
-			return m.Relay && !m.Maintenance && p.alive(other) && !p.lacksRepository(other, task.Repository) &&
-				p.unique(other) == ""
+			return m.HasNode() && !m.Maintenance && p.alive(other) && !p.down(other) &&
+				!p.lacksRepository(other, task.Repository) && p.unique(other) == ""
 		}
 		accepted := task.Downtime || task.Plan != ""
 		return accepted && (task.Member == id || !slices.ContainsFunc(p.state.MemberIDs(), better))
 	}
 	return p.snapshotConsent
+}
+
+// costOfPlan says what a plan's backups would interrupt, if only relays without cover can make them; otherwise "". It
+// ignores who is in service now, since the plan runs later.
+func (p *planView) costOfPlan(t fsm.Task) (cost string) {
+	for _, id := range p.state.MemberIDs() {
+		if t.Member != "" && t.Member != id || !p.state.Members[id].HasNode() || p.lacksRepository(id, t.Repository) {
+			continue
+		}
+		if p.unique(id) == "" {
+			return ""
+		}
+		cost = fmt.Sprintf("no other node offers %s while %s stands still for a backup", p.unique(id), id)
+	}
+	return cost
 }
 
 // firstUnique returns the first of some members that serves, and that no other member could cover for; or "".

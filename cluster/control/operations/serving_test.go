@@ -104,6 +104,7 @@ func TestAStoredPlanRunsOnUnequalRelays(t *testing.T) {
 		"none has cover":         {func(*operationFixture) {}, "turn chain snapshot of c"},
 		"one has cover":          {func(w *operationFixture) { w.report("b", plain) }, "turn chain snapshot of b"},
 		"but not the repository": {func(w *operationFixture) { w.report("b", plain).report("b", elsewhere) }, "turn chain"},
+		"but its node is down":   {func(w *operationFixture) { w.report("b", plain).down("b") }, "turn chain"},
 		"no other one serves":    {func(w *operationFixture) { w.dead("a").dead("b") }, "wait: no member can do it"},
 	} {
 		w := backup(fsm.CopiesSnapshot, fsm.StepValidate, "").with(unequalRelays).with(c.change).
@@ -136,4 +137,6 @@ func TestAPlanIsAskedForDowntimeOnlyOnce(t *testing.T) {
 	if got := m.group.State.Plans[stored.ID].Count; got != 1 {
 		t.Errorf("got %d runs and the reason %q, want 1 run", got, m.PlanReason(stored.ID))
 	}
+	m.group.Report(func(_ string, p *health.Peer) { p.Report.Service = health.NotServing }) // as while they sync
+	wantRefusal(nightlyPlan("b"))
 }
