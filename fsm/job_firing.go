@@ -147,7 +147,7 @@ type CancelFiring struct {
 	Item    string     `json:"item,omitempty"` // of a removal, which has no number of its own
 	Outcome JobOutcome `json:"outcome"`        // anything but done; unknown if and only if a transaction is unresolved
 	Reason  string     `json:"reason"`
-	// InDoubt skips a firing for which Job.DoubtExpires holds. It loses against the operator's answer. Version 10.
+	// InDoubt skips a firing for which Job.DoubtExpires holds. An operator's answer takes precedence. Version 10.
 	InDoubt bool `json:"in_doubt,omitempty"`
 }
 

@@ -278,7 +278,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'No backup of {{ $labels.cluster }} was verified lately'
-          description: 'The plan has been due twice since the last verification, or there is no enabled plan and 15 days have passed. See roundtable backup list.'
+          description: 'The plan has been due twice since the last verification, or there is no such plan, and no backup of this kind was verified within the last 15 days. See roundtable backup list.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-verifyold
       - alert: JobFailing
         expr: max by (cluster) (cluster_id:roundtable_alerts:max{code="job_failing"})

@@ -45,6 +45,7 @@ func TestBackupsWithoutAPlanGrowOld(t *testing.T) {
 		"cron makes and verifies": {hourly, hourly, 0, 0, "50h", "361h", ""},
 		"its backups stop":        {once, hourly, 0, 0, "48h", "50h", "BackupOld"},
 		"its verifications stop":  {hourly, once, 1, 0, "359h", "361h", "VerifyOld"},
+		"it never verifies":       {hourly, "-1e9", 0, 0, "23h", "25h", "VerifyOld"}, // as long ago as 0 really is
 		"status judges plans":     {once, once, 1, 1, "50h", "361h", ""},
 		"planned, never verified": {hourly, never, 1, 0, "50h", "361h", ""},
 	} {
