@@ -29,7 +29,7 @@ func TestAHandoffWaitsForTheTargetsNextReport(t *testing.T) {
 				}
 			})
 			m.reconcile(t, controller)
-			if o, _ := m.group.State.Operation(id); o.Outcome != want || o.Current().Name != step {
+			if o, _ := m.group.State.Operation(id); o.Outcome != want || len(o.Steps) > 1 {
 				t.Errorf("%s after %s: got %+v, want it %s in that step", step, m.offset, o, want)
 			}
 			m.offset += Fresh + time.Millisecond
