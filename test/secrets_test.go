@@ -132,7 +132,9 @@ func (b *sandbox) plant() {
 	box.EditConfig(b.T, m2, map[string]string{`(?ms)^kind = "keosd".*`: fmt.Sprintf("kind = \"file\"\nkey_file = %q\n", b.KeyFile())})
 	for _, m := range b.Members {
 		box.EditConfig(b.T, m, map[string]string{`(?m)^stop_timeout`: fmt.Sprintf("env = { PLANTED = %q }\nstop_timeout", plantedEnv)})
-		box.EditConfig(b.T, m, map[string]string{`(?m)^args = \[`: fmt.Sprintf(`args = ["--http-alias", %q, `, plantedArg)})
+		box.EditConfig(b.T, m, map[string]string{
+			`(?m)^args = \[`: fmt.Sprintf(`args = ["--peer-private-key", %q, `, plantedArg),
+		})
 	}
 }
 

@@ -85,6 +85,12 @@ func index(names map[kind]string) map[string]kind {
 	return all
 }
 
+// MayBeSecret reports whether an option's value can hold a private key, or belongs to a plugin that we do not know.
+func MayBeSecret(name string) bool {
+	_, known := kinds[name]
+	return !known || name == "signature-provider" || name == "peer-private-key"
+}
+
 // IsPath reports whether nodeos parses an option's value as a path, which may be quoted: see [Path].
 func IsPath(name string) bool { return kinds[name] == pathKind }
 

@@ -59,9 +59,9 @@ func Refresh() {
 // Output hides the member's secrets in what another program or a server has said.
 func Output(text string) string { return member.Redact(text) }
 
-// Text hides the member's secrets in a sentence of our own, which may quote others. A setting whose value looks like an
-// ordinary word does not garble it.
-func Text(text string) string { return member.redactOwn(text) }
+// Text hides the member's secrets in a sentence of our own, which may quote others. Unlike Output, it leaves the
+// queries of URLs, and advice such as PUBLIC=KEY:PRIVATE.
+func Text(text string) string { return hideLogins(hideCredentials(member.hideKnown(text))) }
 
 // proseFields are the names of the fields that hold sentences rather than data.
 var proseFields = strings.Fields(`Detail Error Fault FirstConflict LogProblem Problem Reason Sealed Summary Text Trouble

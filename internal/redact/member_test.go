@@ -10,20 +10,10 @@ import (
 
 const secret = "Zq7marker0fTheStoreKey41"
 
-func TestOwnSentencesKeepOrdinaryWords(t *testing.T) {
-	publicKey := "EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV"
-	values := []string{"production", "eosproducer1", "s3.example.org", "/var/lib/nodeos", "https://example.org/v1"}
-	values = append(values, publicKey)
-	Learn(append(values, secret))
-	for _, value := range values {
-		if got := Text("with " + value); got != "with "+value {
-			t.Errorf("Text hides %q: got %q", value, got)
-		}
-		if got := Output("with " + value); got != "with ***" {
-			t.Errorf("Output shows %q: got %q", value, got)
-		}
-	}
+func TestText(t *testing.T) {
+	Learn([]string{secret, "swordfish"})
 	for text, want := range map[string]string{
+		"with swordfish":                     "with ***",
 		"KEY=" + secret:                      "KEY=***",
 		"https://me:password@example.org/?a": "https://***@example.org/?a",
 		"the argument ('x') is invalid":      "the argument ('***') is invalid",

@@ -26,7 +26,7 @@ const (
 // The forms of secrets whose values a member cannot know. The groups of an alternative are kept.
 var (
 	credentials = regexp.MustCompile(strings.Join([]string{
-		`(rti?1_[0-9a-z]+_|rtj1_)[\w+/=.-]+`,
+		`(rti?1_[0-9A-Za-z]+_|rtj1_)[\w+/=.-]+`,
 		`(AGE-SECRET-KEY-)[\w-]+`,
 		`(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\w+/=\s\\]*`,
 		`(the argument \(')[^']*`, // nodeos quotes a value that it rejects
@@ -87,23 +87,12 @@ func JSON(document string, redact func(string) string) string {
 // Redactor hides the values of secrets. It never forgets one: a replaced secret may be in old lines. The zero value is
 // ready for use, and it is safe for concurrent use.
 type Redactor struct {
-	mu        sync.Mutex
-	known     map[string]bool
-	replacers atomic.Pointer[replacers]
+	mu       sync.Mutex
+	known    map[string]bool
+	replacer atomic.Pointer[strings.Replacer]
 }
 
-type replacers struct{ all, unusual *strings.Replacer }
-
-// ordinary matches values that our own sentences may contain by chance: a short name or word, a number, a host, a
-// public key, and a path or URL made of such names.
-var ordinary = regexp.MustCompile(`^(?:` + strings.Join([]string{
-	`[a-z0-9._-]{1,12}`,
-	`[a-z0-9-]+(\.[a-z0-9-]+)+(:\d+)?`,
-	`(EOS|PUB_)[\w-]{50,}`,
-	`(\w+://[\w.:-]*)?(/[a-z0-9._-]{0,20})*`,
-}, "|") + `)$`)
-
-// Learn adds secrets.
+// Learn adds secrets. Pass nothing else: each value is hidden wherever it occurs.
 func (r *Redactor) Learn(values []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -118,26 +107,18 @@ func (r *Redactor) Learn(values []string) {
 		}
 	}
 	if len(r.known) > before {
-		hidden, unusual := func(string) string { return Hidden }, maps.Clone(r.known)
-		maps.DeleteFunc(unusual, func(value string, _ bool) bool { return ordinary.MatchString(value) })
-		r.replacers.Store(&replacers{Replacer(r.known, hidden), Replacer(unusual, hidden)})
+		r.replacer.Store(Replacer(r.known, func(string) string { return Hidden }))
 	}
 }
 
 // Redact hides the secrets that it has learned, and whatever has the form of one.
-func (r *Redactor) Redact(text string) string {
-	if known := r.replacers.Load(); known != nil {
-		text = known.all.Replace(text)
-	}
-	return Forms(text)
-}
+func (r *Redactor) Redact(text string) string { return Forms(r.hideKnown(text)) }
 
-// redactOwn is Redact for a text that is mostly our own. It leaves ordinary words, and the queries of URLs.
-func (r *Redactor) redactOwn(text string) string {
-	if known := r.replacers.Load(); known != nil {
-		text = known.unusual.Replace(text)
+func (r *Redactor) hideKnown(text string) string {
+	if replacer := r.replacer.Load(); replacer != nil {
+		return replacer.Replace(text)
 	}
-	return hideLogins(hideCredentials(text))
+	return text
 }
 
 // Replacer replaces each key of a map by what with returns for it. Of two keys that begin alike, the longer one wins.

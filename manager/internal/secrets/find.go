@@ -1,4 +1,5 @@
-// Package secrets finds the secrets in files, texts and URLs, so that package redact can hide them.
+// Package secrets finds the secrets in files, texts and URLs, so that package redact can hide them. find.go lists the
+// parts of a text that may be secret, and sift.go drops those that are not.
 package secrets
 
 import (
@@ -29,8 +30,8 @@ func IsSecretName(name string) bool {
 	return secretName.MatchString(name) && name != "PWD" && name != "OLDPWD"
 }
 
-// InText returns the secrets in a secret text of keys, URLs, NAME=value pairs or JSON: its lines, and those parts of
-// them that a program may print by themselves. Their order depends only on the text.
+// InText returns what may be secret in a text of keys, URLs, NAME=value pairs or JSON: its lines, and those parts of
+// them that a program may print by themselves. The raft log refers to them by position, so the list must never change.
 func InText(text string) (values []string) {
 	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\"',;&=", r) }
 	for line := range strings.Lines(strings.ReplaceAll(text, `\n`, "\n")) {
@@ -61,12 +62,12 @@ func InText(text string) (values []string) {
 // InFile returns the secrets in a file.
 func InFile(file string) []string {
 	text, _ := ReadFile(file) // what the manager cannot read, it cannot pass on
-	return InText(text)
+	return InContent(text)
 }
 
-// InPrivateFiles returns the secrets in a small data file that only its owner can read, or in such files of a folder.
+// InPrivateFiles applies find to a small data file that only its owner can read, or to such files of a folder.
 // Job files are left out, since most of their text is public.
-func InPrivateFiles(path string) (values []string) {
+func InPrivateFiles(path string, find func(text string) []string) (values []string) {
 	files := []string{path}
 	entries, _ := os.ReadDir(path) // it may be a file
 	for _, e := range entries {
@@ -75,7 +76,8 @@ func InPrivateFiles(path string) (values []string) {
 	for _, file := range files {
 		info, err := os.Stat(file)
 		if err == nil && info.Mode().Perm()&0o177 == 0 && info.Size() <= maxFile && filepath.Ext(file) != ".toml" {
-			values = append(values, InFile(file)...)
+			text, _ := ReadFile(file)
+			values = append(values, find(text)...)
 		}
 	}
 	return values

@@ -3,6 +3,7 @@ package support
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"roundtable/config"
@@ -28,7 +29,7 @@ func secretsOf(c *config.Config) []string {
 	}
 	for _, entry := range os.Environ() {
 		if name, value, _ := strings.Cut(entry, "="); secrets.IsSecretName(name) {
-			values = append(values, value)
+			values = append(values, secrets.Sift(entry, []string{value})...)
 		}
 	}
 	settings := nodeargs.Parse(c.Node.Args).Settings()
@@ -41,22 +42,40 @@ func secretsOf(c *config.Config) []string {
 		}
 	}
 	for _, s := range settings {
-		if !isPlain(s) {
-			values = append(values, s.Value, strings.Trim(s.Value, `"`))
+		if nodeargs.MayBeSecret(s.Key) && !isPlain(s) {
+			values = append(values, secrets.InVariable(s.Key, strings.Trim(s.Value, `"`))...)
 		}
 	}
-	return append(values, secretsOfJobs(c.Jobs.Dir)...)
+	values, names := append(values, secretsOfJobs(c.Jobs.Dir)...), publishedNames(c)
+	return slices.DeleteFunc(values, func(value string) bool { return slices.Contains(names, value) })
+}
+
+// publishedNames returns the names that a member shows to others. They are no secret, wherever else they occur.
+func publishedNames(c *config.Config) []string {
+	names := slices.Concat([]string{c.Manager.ID, c.Cluster.Name, c.Node.ConfigMapKey}, c.Cluster.Producers, c.Hosts(),
+		c.Backup.RepositoryNames())
+	for _, address := range slices.Concat(c.Manager.Join, c.Node.Peers) {
+		host, _, _ := strings.Cut(address, ":")
+		names = append(names, host, address)
+	}
+	for _, address := range secrets.Tagged(c, "url") {
+		names = append(names, secrets.NamesInStore(address)...)
+	}
+	return names
 }
 
 // secretSettings returns the secrets in the keys that are tagged as such.
 func secretSettings(c *config.Config) (values []string) {
-	withoutArgs := *c
-	withoutArgs.Node.Args = nil // they are judged option by option
-	for _, address := range secrets.Tagged(withoutArgs, "url") {
-		values = append(values, secrets.InURL(address, false)...)
+	for name, value := range c.Node.Env {
+		values = append(values, secrets.InVariable(name, value)...)
 	}
-	for _, value := range secrets.Tagged(withoutArgs, "all") {
-		values = append(append(values, value), secrets.InURL(value, true)...)
+	rest := *c
+	rest.Node.Args, rest.Node.Env = nil, nil // their values are judged with their names
+	for _, address := range secrets.Tagged(rest, "url") {
+		values = append(values, secrets.Sift(address, secrets.InURL(address, false))...)
+	}
+	for _, value := range secrets.Tagged(rest, "all") {
+		values = append(values, secrets.InVariable("", value)...)
 	}
 	return values
 }
@@ -65,7 +84,7 @@ func nodeConfigFile(c *config.Config) string { return filepath.Join(c.Node.Confi
 
 // secretsOfJobs returns the secrets of the jobs' commands, and the contents of the private data files beside them.
 func secretsOfJobs(dir string) []string {
-	values := secrets.InPrivateFiles(dir)
+	values := secrets.InPrivateFiles(dir, secrets.InContent)
 	entries, _ := os.ReadDir(dir) // there may be no jobs
 	for _, entry := range entries {
 		if id, isJob := strings.CutSuffix(entry.Name(), ".toml"); isJob {

@@ -64,7 +64,7 @@ func TestNoPlantedSecretIsShown(t *testing.T) {
 	c.Bootstrap.Snapshot = "https://snapshots.example/latest?token=" + random()
 	c.LastResort.APIs = []string{"https://api.example/" + random()}
 	c.Node.Env = map[string]string{"ANY": plant(`with "quotes"`)}
-	c.Node.Args = []string{"--http-alias", random(), "--new-option=" + random()}
+	c.Node.Args = []string{"--peer-private-key", random(), "--new-option=" + random()}
 	c.Node.ConfigDir, c.Jobs.Dir = home, filepath.Join(home, "jobs.d")
 	write("config.ini", "max-clients = 25\nsignature-provider = "+random()+"\npeer-private-key = "+random()+"\n")
 	if err := os.Mkdir(c.Jobs.Dir, 0o700); err != nil {

@@ -21,12 +21,22 @@ import (
 // maxReason is how many bytes of a result's text are kept. It is cut only after its secrets are hidden.
 const maxReason = 400
 
-// Secrets returns the values that must not leave the member of a command: its environment, whatever the variables are
-// called, and the credentials among its arguments.
-func Secrets(c spec.Command) (values []string) {
-	for _, value := range c.Env {
-		values = append(values, secretsInValue(value)...)
+// joinedWords matches a list of names such as wax-producer-1, which may have ports.
+var joinedWords = regexp.MustCompile(`^([a-z]+\d*([_-]([a-z]+\d*|\d+))+(:\d{1,5})?([, ]+|$))+$`)
+
+// Secrets returns the secrets of a command, which the member hides in all texts. A name in its environment is hidden
+// only in the command's own output: see Redacting.
+func Secrets(c spec.Command) []string {
+	values := secrets.Sift(strings.Join(slices.Concat(c.Run, c.Remove), " "), secretsInArguments(c))
+	for name, value := range c.Env {
+		if secrets.IsSecretName(name) || !joinedWords.MatchString(value) {
+			values = append(values, secrets.Sift(name+"="+value, secretsInValue(value))...)
+		}
 	}
+	return values
+}
+
+func secretsInArguments(c spec.Command) (values []string) {
 	for _, args := range [][]string{c.Run, c.Remove} {
 		for i, arg := range args {
 			name, value, _ := strings.Cut(arg, "=")
@@ -69,9 +79,12 @@ func (r redacting) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 		return r.inner.Execute(ctx, a)
 	}
 	own := new(redact.Redactor)
-	own.Learn(Secrets(*job.Command))
+	own.Learn(secretsInArguments(*job.Command))
+	for _, value := range job.Command.Env { // whatever the variables are called
+		own.Learn(secretsInValue(value))
+	}
 	for _, path := range job.Command.Read {
-		own.Learn(secrets.InPrivateFiles(path))
+		own.Learn(secrets.InPrivateFiles(path, secrets.InText))
 	}
 	hide := func(text string) string { return redact.Text(own.Redact(text)) }
 	names, report := newPlaceholders(job.Command.Env), a.Report

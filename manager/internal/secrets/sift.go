@@ -1,0 +1,101 @@
+package secrets
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"roundtable/internal/chainname"
+)
+
+var (
+	// publicName matches the name of a variable, option or field whose value says who or where.
+	publicName = regexp.MustCompile(`(?i)(^|[_.-])(account|accountname|alias|bucket|chain|cluster|container|database|` +
+		`domain|email|endpoint|host|hostname|lang|member|name|network|prefix|producer|profile|project|` +
+		`region|server|type|tz|user|username|zone)s?$|^project_id$`)
+	// oneName matches the value of such a variable. It has no room for a password.
+	oneName      = regexp.MustCompile(`^[\w.-]+(:\d+)?$`)
+	numberOrHost = regexp.MustCompile(`^(\d{1,10}|[a-z0-9-]+(\.[a-z0-9-]+)+(:\d+)?)$`)
+	publicKey    = regexp.MustCompile(`^(EOS|PUB_)[\w-]{50,}$`)
+	// bareURL matches a URL without a login and a query. Its groups are the scheme and the path.
+	bareURL = regexp.MustCompile(`^(\w+)://[\w.-]*(?::\d+)?(/[\w./-]*)?$`)
+)
+
+// Sift keeps the secrets among the parts that InText or InURL found in a text. A password, and the value of a name such
+// as API_KEY, is one whatever it looks like. Any other part is one unless its name or its form shows that it is public.
+func Sift(text string, parts []string) []string {
+	var secret, public []string
+	for line := range strings.Lines(text) {
+		name := ""
+		for _, word := range wordsOf(line) {
+			switch {
+			case IsSecretName(name) && !strings.HasSuffix(strings.ToUpper(name), "_ID"): // which may be a user's name
+				secret = append(secret, word)
+			case publicName.MatchString(name) && oneName.MatchString(word):
+				public = append(public, word, name+"="+word, "export "+name+"="+word)
+			}
+			public, name = append(public, NamesInStore(word)...), word
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(parts), func(part string) bool {
+		if publicKey.MatchString(part) || isLocalPath(part) {
+			return true
+		}
+		certain := slices.Contains(secret, part) || strings.Contains(text, ":"+part+"@")
+		return !certain && (slices.Contains(public, part) || hasPublicForm(part))
+	})
+}
+
+// wordsOf splits a line of a shell script, an INI file or JSON, so that each value follows its name.
+func wordsOf(line string) (words []string) {
+	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\r\n\"',;&=?", r) }
+	for word := range strings.FieldsFuncSeq(line, isSeparator) {
+		if word = strings.TrimSuffix(word, ":"); word != "" {
+			words = append(words, word)
+		}
+	}
+	return words
+}
+
+// hasPublicForm reports whether a value is an account name, a number or a host, or a URL that is made of these.
+func hasPublicForm(value string) bool {
+	if m := bareURL.FindStringSubmatch(value); m != nil {
+		return !slices.ContainsFunc(strings.Split(m[2], "/"), func(s string) bool { return !hasPublicForm(s) })
+	}
+	return value == "" || chainname.Valid(value) || numberOrHost.MatchString(value)
+}
+
+func isLocalPath(value string) bool {
+	if !filepath.IsAbs(value) {
+		return false
+	}
+	_, err := os.Stat(value)
+	return err == nil
+}
+
+// NamesInStore returns a store's URL without its query, its bucket and its folders. For any other text it returns
+// nothing: the path of a web address may hold a key.
+func NamesInStore(address string) []string {
+	address, _, _ = strings.Cut(address, "?")
+	m := bareURL.FindStringSubmatch(address)
+	if m == nil || !slices.Contains([]string{"file", "s3", "gs", "azblob"}, m[1]) {
+		return nil
+	}
+	return append(strings.Split(address, "/")[2:], address)
+}
+
+// InVariable returns the secrets in the value of a variable or an option.
+func InVariable(name, value string) []string {
+	return Sift(name+"="+value, append(InURL(value, true), value))
+}
+
+// InContent returns the secrets in the text of a file with keys or credentials.
+func InContent(text string) []string {
+	values := Sift(text, InText(text))
+	if words := strings.Fields(text); len(words) == 1 && !strings.Contains(text, "=") {
+		values = append(values, words[0]) // all that the file is for, whatever it looks like
+	}
+	return values
+}

@@ -1,0 +1,41 @@
+package support
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"roundtable/config"
+	"roundtable/internal/redact"
+	"roundtable/test/files"
+)
+
+func TestNamesAreNotLearned(t *testing.T) {
+	home, c := t.TempDir(), config.Default()
+	c.Manager.ID, c.Manager.Join = "wax-producer-1", []string{"wax-producer-2:9060"}
+	c.Node.ConfigDir, c.Jobs.Dir, c.Notify.HeartbeatFile = home, t.TempDir(), filepath.Join(home, "heartbeat")
+	c.Backup.Repositories = map[string]config.Repository{"far": {URL: "s3://wax-mainnet-backups/x"}}
+	c.Cluster.OutsideAPIs = []string{"https://api.example.org", "https://api.example.com/mainnet"}
+	c.Node.Args = []string{"--http-alias", "wax-public-api", "--queue-host=wax-queue-server", "--queue-login=hunter79"}
+	c.Node.Env = map[string]string{
+		"A": "production", "B": "wax-producer-2", "C": "wax-mainnet-backups", "D": "my-horse",
+	}
+	files.Write(t, nodeConfigFile(c), "agent-name = \"Best Producer\"\n")
+	files.Write(t, c.Notify.HeartbeatFile, "https://monitor.example/Zq7marker/wax-producer-1")
+	files.Write(t, filepath.Join(c.Jobs.Dir, "feed.toml"), `[command]
+run = ["/bin/true", "--password", "swordfish", "postgres://indexer@db/blocks"]
+env = { A = "wax-producer-3:9876,wax-producer-4", B = "9aa3d95b3bc4", TOKEN = "battery-staple" }`)
+
+	var r redact.Redactor
+	r.Learn(secretsOf(c))
+	const names = "wax-producer-1 wax-producer-2 wax-producer-3:9876 wax-producer-4 wax-mainnet-backups production " +
+		`https://api.example.org mainnet wax-public-api wax-queue-server "Best Producer" indexer`
+	if got := r.Redact(names); got != names {
+		t.Errorf("got %q, want %q", got, names)
+	}
+	for secret := range strings.FieldsSeq("hunter79 my-horse Zq7marker swordfish 9aa3d95b3bc4 battery-staple") {
+		if got := r.Redact(secret); got != redact.Hidden {
+			t.Errorf("got %q, want it hidden", got)
+		}
+	}
+}
