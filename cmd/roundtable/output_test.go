@@ -45,7 +45,7 @@ func TestErrorsAreJSON(t *testing.T) {
 		{"handoff --timeout soon -ojson", exit.Usage, "usage", `"soon"`},
 		{"handoff --timeout 0 -o json", exit.Usage, "usage", "--timeout"},
 		{"backup show -o json", exit.Usage, "usage", "ID is missing"},
-		{"status " + secretToken + " -o json", exit.Usage, "usage", "(hidden)"},
+		{"status " + secretToken + " -o json", exit.Usage, "usage", "_***"},
 		{"status -o json --home " + home, exit.Unreachable, "unreachable", "no manager answered"},
 		{"status --check -o json --home " + home, 3, "unreachable", "no manager answered"},
 		{"handoff m2 -o json" + server, exit.Failed, "handoff.unfit", "m2 is not fit"},

@@ -359,7 +359,8 @@ func TestAuthHints(t *testing.T) {
 		`{"error":{"code":"forbidden","message":"it takes the role operate, this token has read `+secretToken+`","hint":"another token"}}`)
 	for args, want := range map[string]string{
 		"status": "error: no token was sent [unauthenticated]\nhint: give a token with --token-file FILE, ROUNDTABLE_TOKEN or a context",
-		"lease":  "error: it takes the role operate, this token has read rt1_abc_(hidden) [forbidden]\nhint: another token\n",
+		"lease": "error: it takes the role operate, this token has read rt1_abc_*** [forbidden]\n" +
+			"hint: another token\n",
 	} {
 		if code, _, errs := command(args, "--server", f.URL); code != exit.Failed || !strings.HasPrefix(errs, want) {
 			t.Errorf("exit %d: %s", code, errs)

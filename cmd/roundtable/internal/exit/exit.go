@@ -3,7 +3,6 @@ package exit
 
 import (
 	"fmt"
-	"regexp"
 
 	"roundtable/internal/hint"
 	"roundtable/internal/redact"
@@ -68,8 +67,5 @@ func Usagef(hint, format string, args ...any) error {
 	return New(Usage, fmt.Sprintf(format, args...), hint)
 }
 
-// secrets matches tokens and join strings. The id after the prefix is not secret.
-var secrets = regexp.MustCompile(`\b(rti?1_[0-9A-Za-z]+_|rtj1_)[0-9A-Za-z_+/=.-]+`)
-
 // Scrub hides secrets in an error message, which may quote a mistyped command line.
-func Scrub(s string) string { return redact.Text(secrets.ReplaceAllString(s, "${1}(hidden)")) }
+func Scrub(s string) string { return redact.Text(s) }
