@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/internal/redact"
 	"roundtable/internal/textlimit"
 	"roundtable/node"
 	"roundtable/node/gate"
@@ -77,6 +78,9 @@ func (p *Plan) chooseSigner(ctx context.Context, keyFile string) error {
 const keyFileHint = "pass the producer's private key in a file with mode 0600: --key-file FILE"
 
 func (s *Settings) addKeyFile(file string) error {
+	if err := redact.CheckPath(file); err != nil {
+		return &Problem{"--key-file: " + err.Error(), keyFileHint}
+	}
 	text, err := textlimit.ReadFile(file)
 	if err != nil {
 		return &Problem{"--key-file: " + err.Error(), keyFileHint}

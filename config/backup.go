@@ -1,6 +1,8 @@
 package config
 
 import (
+	"errors"
+	"io/fs"
 	"maps"
 	"net/url"
 	"os"
@@ -92,9 +94,10 @@ type Bootstrap struct {
 	Latest   bool   `toml:"latest" change:"live"`               // use this chain's newest snapshot in backup.repository
 	Archive  string `toml:"archive" change:"live" secret:"url"` // path or https:// URL of a data directory archive (.tar.zst, .tar.gz, .tar.xz, .tar)
 	// checksum of `archive` (required if that is a URL) or, without an archive, of the `snapshot` file
-	SHA256  string `toml:"sha256" change:"live"`
-	Script  string `toml:"script" change:"live"`  // executable that writes the node's data to $ROUNDTABLE_FOLDER
-	Genesis string `toml:"genesis" change:"live"` // the chain's genesis.json
+	SHA256 string `toml:"sha256" change:"live"`
+	Script string `toml:"script" change:"live"` // executable that writes the node's data to $ROUNDTABLE_FOLDER
+	// the chain's genesis.json
+	Genesis string `toml:"genesis" change:"live" secret:"url"`
 }
 
 // SnapshotFile reports whether Snapshot is a path or a URL and not the id of a backup.
@@ -146,7 +149,7 @@ func (b Backup) Writable() []string {
 func (c *Config) fillBackup(under func(p *string, byDefault ...string)) {
 	b := &c.Backup
 	under(&b.Scratch, "backup", "scratch")
-	for _, p := range []*string{&b.PreHook, &b.PostHook, &b.VolumeDriver, &c.Bootstrap.Script, &c.Bootstrap.Genesis} {
+	for _, p := range []*string{&b.PreHook, &b.PostHook, &b.VolumeDriver, &c.Bootstrap.Script} {
 		under(p)
 	}
 	b.Repositories = maps.Clone(b.Repositories)
@@ -161,8 +164,10 @@ func (c *Config) fillBackup(under func(p *string, byDefault ...string)) {
 	if c.Bootstrap.SnapshotFile() && !strings.Contains(c.Bootstrap.Snapshot, "://") {
 		under(&c.Bootstrap.Snapshot)
 	}
-	if a := c.Bootstrap.Archive; a != "" && !strings.Contains(a, "://") {
-		under(&c.Bootstrap.Archive)
+	for _, p := range []*string{&c.Bootstrap.Archive, &c.Bootstrap.Genesis} {
+		if !strings.Contains(*p, "://") { // a URL stays whole, so that its secrets can be found
+			under(p)
+		}
 	}
 }
 
@@ -314,7 +319,7 @@ func mixed(keys []age.Identity, recipients []string) bool {
 func ReadKey(file string) (string, error) {
 	info, err := os.Stat(file)
 	if err != nil {
-		return "", err
+		return "", &fs.PathError{Op: "cannot open", Path: "it", Err: errors.Unwrap(err)} // file may be the key itself
 	}
 	if info.Mode().Perm()&0o077 != 0 {
 		return "", notPrivate(file, info.Mode())

@@ -434,11 +434,15 @@ func hostOf(addr string) string {
 // LogValue is the configuration in one log line: without the node's arguments and environment and without a password in
 // the signer's URL, since any of them may be secret.
 func (c *Config) LogValue() slog.Value {
+	signer := c.Signer.URL
+	if signer != "" {
+		signer = urlmask.Mask(signer)
+	}
 	return slog.GroupValue(
 		slog.String("id", c.Manager.ID), slog.String("home", c.Manager.Home), slog.String("api", c.Manager.API),
 		slog.String("raft", c.Manager.Raft), slog.String("gossip", c.Manager.Gossip), slog.Any("join", c.Manager.Join),
 		slog.String("cluster", c.Cluster.Name), slog.Any("producers", c.Cluster.Producers), slog.String("node", c.Node.Path),
-		slog.String("fence", c.Node.Fence), slog.String("signer", c.Signer.Kind), slog.String("signer_url", urlmask.Mask(c.Signer.URL)),
+		slog.String("fence", c.Node.Fence), slog.String("signer", c.Signer.Kind), slog.String("signer_url", signer),
 		slog.Int("slots", c.Lease.Slots), slog.Bool("witness", c.Manager.Witness), slog.Bool("plain", c.Plain()),
 		slog.Bool("reader", c.Manager.Reader),
 	)

@@ -11,7 +11,7 @@ import (
 type Problem struct {
 	File    string // where the key stands: a file, "environment" or "flags"
 	Key     string // such as "lease.slots"; empty where the file as a whole is meant
-	Value   string // as given, masked where it may be secret; empty where there is none
+	Value   string // as given; empty where there is none, or the key can hold a secret
 	Message string
 	Hint    string // how to fix it
 }

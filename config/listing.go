@@ -3,8 +3,13 @@ package config
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+
+	"roundtable/internal/redact"
+	"roundtable/internal/urlmask"
 )
 
 // Listing returns the settings in force, one per line, for a bug report. URLs have no user and no parameters, and
@@ -34,5 +39,26 @@ func (c *Config) listed(f field) string {
 	if f.value.IsZero() {
 		return "(not set)"
 	}
-	return c.show(f.key)
+	switch value := f.value.String(); {
+	case f.secret == notSecret:
+		return c.show(f.key)
+	case f.secret != secretFile && f.secret != secretInURL:
+	case c.isKnownPath(f.key, value), f.secret == secretInURL && relativeName.MatchString(value):
+		return strconv.Quote(value)
+	case f.secret == secretInURL && urlmask.Mask(value) != urlmask.Hidden:
+		return strconv.Quote(urlmask.Mask(value))
+	}
+	return notShown
+}
+
+// relativeName matches what some keys take in place of a URL: github.com/OWNER/REPO, SHA256SUMS or a backup's ID.
+var relativeName = regexp.MustCompile(`^(github\.com/[\w.-]+/)?[\w.{}*-]+$`)
+
+// isKnownPath reports whether a key's value names a file or is its default. Any other may be a misplaced secret.
+func (c *Config) isKnownPath(key, path string) bool {
+	defaults := Default()
+	defaults.Manager.Home = c.Manager.Home
+	defaults.fill()
+	f, ok := defaults.field(key)
+	return ok && f.value.String() == path || redact.CheckPath(path) == nil
 }

@@ -187,8 +187,8 @@ func (c *Config) parse(key, value, origin string, found *problems) {
 
 // showRaw is a value of the wrong kind for a message.
 func (f field) showRaw(v any) string {
-	if f.secret.hidesValue() {
-		return notShown
+	if f.secret != notSecret {
+		return ""
 	}
 	if s, ok := v.(string); ok {
 		return strconv.Quote(s)

@@ -105,7 +105,7 @@ func readSecretURL(file, format string) (*url.URL, error) {
 	info, err := os.Stat(file)
 	switch {
 	case err != nil:
-		return nil, err
+		return nil, errors.Unwrap(err) // without the path, which may be the URL itself
 	case !info.Mode().IsRegular() || info.Size() > maxWebhookFile:
 		return nil, fmt.Errorf("%s is not a file with a URL, of at most %d KiB", file, maxWebhookFile>>10)
 	case info.Mode().Perm()&0o077 != 0:

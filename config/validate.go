@@ -434,13 +434,17 @@ func (c *Config) readable(found *problems, key, file string, private bool) {
 			f.Close()
 		}
 	}
+	note := ""
+	if err != nil && private && !c.isKnownPath(key, file) {
+		err, note = errors.Unwrap(err), "; this key takes a path, absolute or from the home, not the secret itself"
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && strings.HasPrefix(key, "tls."):
-		found.add(c, key, "roundtable init makes it; or put the file there, or name another one", "%v", err)
+		found.add(c, key, "roundtable init makes it; or put the file there, or name another one"+note, "%v", err)
 	case errors.Is(err, fs.ErrNotExist):
-		found.add(c, key, "put the file there, or name another one", "%v", err)
+		found.add(c, key, "put the file there, or name another one"+note, "%v", err)
 	case err != nil:
-		found.add(c, key, "it must be readable by the user that runs roundtable", "%v", err)
+		found.add(c, key, "it must be readable by the user that runs roundtable"+note, "%v", err)
 	case !info.Mode().IsRegular():
 		found.add(c, key, "name a file", "%s is not a file", file)
 	case private && info.Mode().Perm()&0o077 != 0:

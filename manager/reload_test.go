@@ -157,7 +157,7 @@ func TestReloadMissing(t *testing.T) {
 	if got := <-r.alarms; !strings.HasPrefix(got, "backup m1: operations on backups will not find what the configuration names: ") {
 		t.Error(got)
 	}
-	r.edit("priority = 1", "priority = 2", "backup.key", "other.key")
+	r.edit("priority = 1", "priority = 2", "encryption_key_file", "env_file")
 	if err := r.reload(); err != nil || r.Current().Manager.Priority != 2 {
 		t.Errorf("the change does not count: %v", err)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"roundtable/durable"
 	"roundtable/internal/fsutil"
+	"roundtable/internal/redact"
 	"roundtable/internal/textlimit"
 )
 
@@ -82,6 +83,9 @@ func (m *credentials) leaf() *x509.Certificate { return m.pair.Leaf }
 func (f Files) read() (*credentials, error) {
 	m := &credentials{}
 	for i, file := range []string{f.CA, f.Cert, f.Key} {
+		if err := redact.CheckPath(file); err != nil && file == f.Key {
+			return nil, fmt.Errorf("security: tls.key: %w", err)
+		}
 		b, err := textlimit.ReadFile(file)
 		if err != nil {
 			return nil, fmt.Errorf("security: %w", err)

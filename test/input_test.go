@@ -88,7 +88,7 @@ func TestRefusedStart(t *testing.T) {
 		{"an empty key file", func(t *testing.T, b *sandbox, _ *drill.Member) { files.Write(t, b.KeyFile(), "# none\n") }, []string{"producer.key", "no key in it"}},
 		{"no key file", func(t *testing.T, _ *sandbox, m *drill.Member) {
 			box.EditConfig(t, m, map[string]string{`key_file = .*`: `key_file = "nowhere"`})
-		}, []string{"signer.key_file", "nowhere"}},
+		}, []string{"signer.key_file", "no such file"}},
 		{"API port in use", func(t *testing.T, _ *sandbox, m *drill.Member) { occupy(t, configured(t, m, "api")) }, []string{"manager.api", "in use"}},
 		{"raft port in use", func(t *testing.T, _ *sandbox, m *drill.Member) { occupy(t, configured(t, m, "raft")) }, []string{"raft", "in use"}},
 		{"gossip port in use", func(t *testing.T, _ *sandbox, m *drill.Member) { occupy(t, configured(t, m, "gossip")) }, []string{"gossip", "in use"}},

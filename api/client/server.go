@@ -11,8 +11,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-
-	"roundtable/internal/urlmask"
 )
 
 // Server identifies one manager's API.
@@ -53,9 +51,9 @@ func parseEndpoint(address string, secure bool) (*endpoint, error) {
 	case err == nil && u.Scheme == "unix" && u.Host == "" && len(u.Path) > 1:
 		return &endpoint{Server: Server{URL: "unix://" + u.Path}}, nil
 	case strings.ContainsAny(address, "?#"):
-		return nil, fmt.Errorf("%q with a query or fragment is %w", urlmask.Mask(address), ErrBadURL)
+		return nil, fmt.Errorf("an address with a query or fragment is %w", ErrBadURL)
 	case err != nil, u.Scheme != "http" && u.Scheme != "https", u.Host == "":
-		return nil, fmt.Errorf("%q is %w", urlmask.Mask(address), ErrBadURL)
+		return nil, fmt.Errorf("the address is %w", ErrBadURL)
 	}
 	return &endpoint{Server: Server{URL: strings.TrimSuffix(u.String(), "/")}}, nil
 }

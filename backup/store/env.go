@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 	"roundtable/textfile"
 )
 
@@ -22,13 +23,15 @@ var envNames = regexp.MustCompile(`^(AWS|AZURE|GOOGLE|GCE|STORAGE_EMULATOR|SSL_C
 
 // ReadEnv reads a credentials file for Options.Env: assignments as a shell reads them, with comments, quotes and
 // export. The file must belong to the process's user or root and be readable only by its owner. Errors never contain a
-// value.
+// value, or a path that names no file.
 func ReadEnv(path string) ([]string, error) {
+	if err := redact.CheckPath(path); errors.Is(err, fs.ErrNotExist) {
+		return nil, &Problem{Code: BadEnv, Hint: "create the file, or correct its path", Err: err}
+	} else if err != nil {
+		return nil, problem(BadEnv, err, "")
+	}
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a named pipe must not block
 	if err != nil {
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil, &Problem{Code: BadEnv, Message: path, Hint: "create the file, or correct its path", Err: err}
-		}
 		return nil, problem(BadEnv, err, "%s", path)
 	}
 	defer f.Close()

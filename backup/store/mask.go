@@ -28,6 +28,9 @@ func Mask(raw string) string {
 		}
 		return scheme + "://" + hidden
 	}
+	if parameters[u.Scheme] != nil && strings.Contains(u.Host, ":") { // no bucket, but a login with a / in it
+		return u.Scheme + "://" + hidden
+	}
 	shown := *u
 	shown.User, shown.RawQuery, shown.Fragment = nil, "", ""
 	s := shown.String()

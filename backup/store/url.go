@@ -24,7 +24,7 @@ var parameters = map[string][]string{
 var switches = []string{"create_dir", "s3ForcePathStyle", "use_path_style", "anonymous", "dualstack", "fips", "hostname_immutable", "localemu", "conditional_writes"}
 
 // CheckURL checks a store's URL as far as possible without the network, a disk or credentials. Open performs the same
-// checks. The error is a *Problem, without secrets.
+// checks. The error is a *Problem, and does not quote the URL.
 func CheckURL(raw string) error {
 	_, _, err := parse(raw)
 	return err
@@ -33,20 +33,20 @@ func CheckURL(raw string) error {
 // parse parses a store's URL and returns the prefix of its objects' names.
 func parse(raw string) (u *url.URL, prefix string, err error) {
 	wrong := func(format string, args ...any) (*url.URL, string, error) {
-		return nil, "", problem(BadURL, fmt.Errorf(format, args...), "%s", Mask(raw))
+		return nil, "", problem(BadURL, fmt.Errorf(format, args...), "")
 	}
 	u, err = url.Parse(raw)
 	if err != nil {
-		return nil, "", problem(BadURL, nil, "%s", Mask(raw)) // Parse's error contains the URL
+		return nil, "", problem(BadURL, nil, "") // Parse's error contains the URL
 	}
 	if u.User != nil {
-		p := problem(BadURL, nil, "%s", Mask(raw))
+		p := problem(BadURL, nil, "")
 		p.Hint = "credentials do not belong in a URL, which others may read: put them in the credentials file (env_file)"
 		return nil, "", p
 	}
 	known, ok := parameters[u.Scheme]
 	if !ok {
-		return wrong("unknown scheme %.20q", u.Scheme)
+		return wrong("its scheme is unknown")
 	}
 	if u.Scheme == "file" {
 		if _, err := folderOf(u); err != nil {
@@ -69,6 +69,9 @@ func parse(raw string) (u *url.URL, prefix string, err error) {
 	}
 	for name, values := range q {
 		if !slices.Contains(known, name) {
+			if strings.Trim(values[0], "=") == "" { // a token, not a name
+				return wrong("the part after ? is not NAME=VALUE&NAME=VALUE")
+			}
 			return wrong("%s:// has no parameter %.40q; it accepts %s", u.Scheme, name, strings.Join(known, ", "))
 		}
 		if _, err := strconv.ParseBool(values[0]); err != nil && slices.Contains(switches, name) {

@@ -16,6 +16,7 @@ import (
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/config"
 	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 )
 
 // repositoryCheck is the result of backup check for one repository.
@@ -118,7 +119,10 @@ func configuredRepository(name string, r config.Repository) namedRepository {
 }
 
 func checkRepository(ctx context.Context, c namedRepository) repositoryCheck {
-	v := repositoryCheck{Repository: c.name, URL: store.Mask(c.flags.url), Store: "not reached"}
+	v := repositoryCheck{Repository: c.name, URL: redact.Hidden, Store: "not reached"}
+	if store.CheckURL(c.flags.url) == nil {
+		v.URL = store.Mask(c.flags.url)
+	}
 	fail := func(err error) repositoryCheck {
 		v.Problem, v.Hint = hint.Split(err)
 		return v

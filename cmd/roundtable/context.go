@@ -33,7 +33,7 @@ func describeContext(c *target.Contexts, name string) contextView {
 	case p.Token != "":
 		s.Token = "stored"
 	case p.TokenFile != "":
-		s.Token = "in " + p.TokenFile
+		s.Token = "in " + exit.Scrub(p.TokenFile)
 	}
 	return s
 }

@@ -14,8 +14,8 @@ import (
 	"roundtable/config"
 	"roundtable/internal/hint"
 	"roundtable/internal/instance"
+	"roundtable/internal/redact"
 	"roundtable/internal/snapshotfile"
-	"roundtable/internal/urlmask"
 	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/security"
@@ -115,8 +115,8 @@ func checkSnapshot(source string) error {
 	if strings.Contains(source, "://") {
 		return checkOption(func(o *setup.Options, url string) { o.Start.Snapshot = url })(source)
 	}
-	if err := urlmask.CheckPath(source); err != nil {
-		return err
+	if err := redact.CheckPath(source); err != nil {
+		return hint.With(err, setup.SnapshotHint)
 	}
 	f, err := os.Open(source)
 	if err != nil {
@@ -164,6 +164,9 @@ func (v interview) askInputs(o *setup.Options) (in setup.Inputs, err error) {
 	if !o.Signs() && o.KeyFile != "" {
 		return in, exit.Usagef("leave --key-file out", "this member never signs, so it must not have the producer's key")
 	}
+	if err := redact.CheckPath(o.KeyFile); err != nil && o.KeyFile != "" && o.KeyFile != "-" {
+		return in, exit.Usagef("check the file's path", "--key-file: %v", err)
+	}
 	if in.Keys, err = prepareInput(v.console, v.home, o.KeyFile); err != nil {
 		return in, err
 	}
@@ -178,8 +181,8 @@ func (v interview) askInputs(o *setup.Options) (in setup.Inputs, err error) {
 		in.Keys = setup.Text(key + "\n")
 	}
 	if in.Template, err = prepareInput(v.console, v.home, s.Template); err == nil && !strings.Contains(s.Snapshot, "://") {
-		if err := urlmask.CheckPath(s.Snapshot); err != nil {
-			return in, exit.Usagef("check the path or the URL", "--snapshot: %v", err)
+		if err := redact.CheckPath(s.Snapshot); err != nil && s.Snapshot != "" && s.Snapshot != "-" {
+			return in, exit.Usagef(setup.SnapshotHint, "--snapshot: %v", err)
 		}
 		in.Snapshot, err = prepareInput(v.console, v.home, s.Snapshot)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"roundtable/cmd/roundtable/internal/setup"
+	"roundtable/internal/hint"
 )
 
 func TestInitHidesASnapshotURLThatLacksItsScheme(t *testing.T) {
@@ -12,7 +13,7 @@ func TestInitHidesASnapshotURLThatLacksItsScheme(t *testing.T) {
 	opts := setup.Options{NoProducer: true, Start: setup.StartOptions{Template: "-", Snapshot: source}}
 	_, flagErr := interview{home: t.TempDir()}.askInputs(&opts)
 	for name, err := range map[string]error{"flag": flagErr, "answer": checkSnapshot(source)} {
-		if err == nil || strings.Contains(err.Error(), "hunter2") || !strings.Contains(err.Error(), "https://") {
+		if err == nil || strings.Contains(hint.Text(err), "hunter2") || !strings.Contains(hint.Of(err), "https://") {
 			t.Errorf("%s: got %v, want an error that suggests https:// and has no password", name, err)
 		}
 	}

@@ -49,7 +49,7 @@ func TestInitBadStartFlags(t *testing.T) {
 		want string
 	}{
 		{[]string{"--config-template", missing}, exit.Usage, "--config-template: cannot read " + missing},
-		{[]string{"--snapshot", missing}, exit.Usage, "--snapshot: cannot read " + missing},
+		{[]string{"--snapshot", missing}, exit.Usage, "--snapshot: no such file"},
 		{[]string{"--snapshot", t.TempDir()}, exit.Usage, "is not a file"},
 		{[]string{"--snapshot", "http://example.org/snapshot.bin"}, exit.Failed, "https://"},
 		{[]string{"--peers", "bp2.example.org"}, exit.Failed, "host:port"},

@@ -204,7 +204,7 @@ func TestBadTarget(t *testing.T) {
 		{"--server http://10.0.0.1:9080 --token " + secretToken, "", "unencrypted to http://10.0.0.1:9080", "https://", exit.Usage},
 		{"--server http://x --home /h", "", "both given", "--home", exit.Usage},
 		{"--token x --token-file y", "", "both given", "only one", exit.Usage},
-		{"--token-file /nowhere", "", "/nowhere", "one line", exit.Usage},
+		{"--token-file /nowhere", "", "token file: no such file", "one line", exit.Usage},
 		{"--token-file " + empty, "", "is empty", "one line", exit.Usage},
 		{"--token-file " + shown, "", "others may read " + shown, "chmod 600 " + shown, exit.Failed},
 		{"--ca /nowhere", "", "/nowhere", "--ca", exit.Usage},

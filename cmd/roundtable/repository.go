@@ -23,6 +23,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/durable"
+	"roundtable/internal/redact"
 	"roundtable/meter"
 	"roundtable/textfile"
 )
@@ -60,7 +61,11 @@ func (f *directRepository) validate(cmd *cobra.Command, managerFlags ...string) 
 func (f directRepository) repository() (worker.Repository, error) {
 	r := worker.Repository{URL: f.url}
 	if f.keyFile != "" {
-		text, err := textfile.Read(f.keyFile)
+		var text []byte
+		err := redact.CheckPath(f.keyFile)
+		if err == nil {
+			text, err = textfile.Read(f.keyFile)
+		}
 		if err != nil {
 			return r, exit.Usagef("check the path in --key-file or encryption_key_file, and that this user can read the file",
 				"encryption key: %v", err)

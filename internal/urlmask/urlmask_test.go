@@ -14,7 +14,11 @@ func TestMask(t *testing.T) {
 		"https://user:sec?ret@host":                      "***",
 		"user:secret@host":                               "***",
 		"unix:///run/keosd.sock":                         "unix:///run/keosd.sock",
-		"snapshot.bin":                                   "snapshot.bin",
+		"snapshot.bin":                                   "***",
+		"https://user:secret":                            "***",
+		"https:///user:secret@host":                      "***",
+		"//user:secret@host/?to=a://b":                   "***",
+		"https://host/a&key=secret":                      "https://host/***",
 	} {
 		if got := Mask(given); got != want {
 			t.Errorf("Mask(%q) = %q, want %q", given, got, want)

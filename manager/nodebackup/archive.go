@@ -27,7 +27,7 @@ const (
 // folders below that folder are written: links, devices and names that escape it are refused, and finalizers/ is
 // skipped.
 func (u *unpacker) archive(ctx context.Context, b config.Bootstrap, staging string) (string, error) {
-	return u.unpackOnce(ctx, b, "bootstrap.archive", b.Archive, func() (string, error) {
+	return u.unpackOnce(ctx, b, "bootstrap.archive", func() (string, error) {
 		if err := errors.Join(os.RemoveAll(staging), os.MkdirAll(staging, 0o755)); err != nil { // nodeos' own mode
 			return "", err
 		}

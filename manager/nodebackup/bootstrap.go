@@ -21,6 +21,7 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/backoff"
 	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 	"roundtable/internal/snapshotfile"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -305,8 +306,8 @@ func (s *starter) boot(ctx context.Context) error {
 		return begin("bootstrap.script is set, and the node has no data", staging, "", "")
 	case b.Genesis != "":
 		label = "genesis " + b.Genesis
-		if _, err := os.Stat(b.Genesis); err != nil {
-			return fmt.Errorf("bootstrap.genesis: %w", err)
+		if err := redact.CheckPath(b.Genesis); err != nil {
+			return hint.With(fmt.Errorf("bootstrap.genesis: %w", err), "name a file on this host, not a URL")
 		}
 		return begin("bootstrap.genesis is set, and no other source applies", "", "", b.Genesis)
 	}

@@ -108,8 +108,10 @@ func TestBootstrap(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.RunNode()
-		r.awaitAlarm("there is no file")
-		if err := r.Supervisor.Start(t.Context()); err == nil || r.Supervisor.Status().LastExit.Cause != node.CauseCannotStart || !strings.Contains(err.Error(), "there is no file") {
+		r.awaitAlarm("no such file")
+		err := r.Supervisor.Start(t.Context())
+		if err == nil || r.Supervisor.Status().LastExit.Cause != node.CauseCannotStart ||
+			!strings.Contains(err.Error(), "no such file") {
 			t.Errorf("a node is started with something else: %v", err)
 		}
 		r.End()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"net/url"
 	"os"
@@ -73,15 +72,13 @@ func (u *unpacker) openSource(ctx context.Context, name, sum string) (*sourceFil
 		if path, err = u.download(ctx, name, sum); err != nil {
 			return nil, err
 		}
-	} else if err := urlmask.CheckPath(path); err != nil {
-		return nil, err
 	}
+	const advice = "put the file there, readable by the user that runs roundtable; a URL must start with https://"
 	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
-		return nil, hint.With(fmt.Errorf("there is no file %s", path),
-			"put it there, readable by the user that runs roundtable")
-	} else if err != nil {
-		return nil, err
+	if err != nil {
+		return nil, hint.With(errors.Unwrap(err), advice) // without the path, which may be a malformed URL
+	} else if !info.Mode().IsRegular() {
+		return nil, hint.With(fmt.Errorf("there is no file %s", path), advice)
 	}
 	mode := os.O_RDONLY
 	if fetched {
@@ -121,7 +118,7 @@ func (u *unpacker) download(ctx context.Context, from, sum string) (path string,
 	defer c.Close()
 	path, _, err = c.Fetch(ctx, download.File{
 		Request: download.Request{URL: parsed}, SHA256: strings.ToLower(sum), By: "configuration", Dir: dir,
-		Report: u.progress(from), Step: u.step,
+		Report: u.progress(urlmask.Mask(from)), Step: u.step,
 		Room: func(missing, _ int64) error { return u.space.checkAvailable(dir, max(missing, u.last.needed)) },
 	})
 	return path, err
@@ -134,7 +131,7 @@ func (u *unpacker) progress(name string) func(done, size int64, text string) {
 	return func(done, size int64, text string) {
 		if now := u.now(); text != reported || now.Sub(last) > time.Minute {
 			last, reported = now, text
-			u.log.Info("fetching the node's initial data", "from", urlmask.Source(name), "step", text,
+			u.log.Info("fetching the node's initial data", "from", name, "step", text,
 				"done", meter.FormatSize(done), "of", meter.FormatSize(size))
 		}
 	}
@@ -193,7 +190,7 @@ type unpackResult struct {
 
 // unpackOnce returns what an earlier attempt has unpacked, or unpacks the file that a key of the configuration names.
 func (u *unpacker) unpackOnce(
-	ctx context.Context, b config.Bootstrap, key, name string, unpack func() (string, error),
+	ctx context.Context, b config.Bootstrap, key string, unpack func() (string, error),
 ) (string, error) {
 	if u.last.from != b {
 		u.last = unpackResult{from: b}
@@ -210,7 +207,7 @@ func (u *unpacker) unpackOnce(
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		return "", fmt.Errorf("%s %s: %w", key, urlmask.Source(name), withHint(err))
+		return "", fmt.Errorf("%s: %w", key, withHint(err))
 	}
 	return path, nil
 }

@@ -17,7 +17,7 @@ import (
 // chainSnapshot returns a chain snapshot as nodeos reads it: the file that bootstrap.snapshot names or, if that is on a
 // server, compressed or a .tar, its unpacked copy.
 func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (string, error) {
-	return u.unpackOnce(ctx, b, "bootstrap.snapshot", b.Snapshot, func() (string, error) {
+	return u.unpackOnce(ctx, b, "bootstrap.snapshot", func() (string, error) {
 		in, err := u.openSource(ctx, b.Snapshot, b.SnapshotSHA256())
 		if err != nil {
 			return "", err

@@ -10,6 +10,7 @@ import (
 	"roundtable/config"
 	"roundtable/inflate"
 	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 	"roundtable/internal/snapshotfile"
 	"roundtable/internal/urlmask"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -19,7 +20,7 @@ import (
 // Origin is where the node would get its chain from at its next start.
 type Origin struct {
 	Text    string   // such as "the chain snapshot FILE"
-	File    string   // the source, if it is a local file
+	File    string   // the source, if it is a local file; *** if that is missing
 	Unseen  bool     // only the start will show whether the source has the data
 	Genesis string   // the file, if the node begins a chain with it
 	Dirty   bool     // the state that is there was not closed cleanly
@@ -47,7 +48,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	pending := known.pending(b, data)
 	switch {
 	case pending && b.Backup == "" && b.SnapshotFile():
-		err = o.file("the chain snapshot", b.Snapshot, checkSnapshotFile)
+		err = o.file("bootstrap.snapshot", "the chain snapshot", b.Snapshot, checkSnapshotFile)
 	case pending:
 		o.Text, o.Unseen = "the "+sourceLabel(b), true
 	case !data.Empty():
@@ -55,7 +56,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	case b.Latest:
 		o.Text, o.Unseen = "the newest chain snapshot in the repository", true
 	case b.Archive != "":
-		err = o.file("the archive", b.Archive, nil)
+		err = o.file("bootstrap.archive", "the archive", b.Archive, nil)
 	case b.Script != "":
 		o.Text, o.Unseen = "the output of "+b.Script, true
 		err = c.CheckProgram(b.Script)
@@ -63,29 +64,30 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 			err = fmt.Errorf("bootstrap.script: %w", missing)
 		}
 	case b.Genesis != "":
-		o.Genesis, err = b.Genesis, o.file("the genesis", b.Genesis, nil)
+		o.Genesis, err = b.Genesis, o.file("bootstrap.genesis", "the genesis", b.Genesis, nil)
 	case once.has(optSnapshot):
-		err = o.file("the chain snapshot", once.path(optSnapshot), checkSnapshotFile)
+		err = o.file("node.args", "the chain snapshot", once.path(optSnapshot), checkSnapshotFile)
 	case once.has(optGenesis):
-		o.Genesis, err = once.path(optGenesis), o.file("the genesis", once.path(optGenesis), nil)
+		o.Genesis, err = once.path(optGenesis), o.file("node.args", "the genesis", once.path(optGenesis), nil)
 	case b.Snapshot != "":
-		err = o.file("the chain snapshot", b.Snapshot, checkSnapshotFile)
+		err = o.file("bootstrap.snapshot", "the chain snapshot", b.Snapshot, checkSnapshotFile)
 	default:
 		err = errors.New("the node has no chain data, and [bootstrap] names no source")
 	}
 	return o, err
 }
 
-// file sets a source that is a path or a URL. check may be nil.
-func (o *Origin) file(kind, name string, check func(*os.File) error) error {
-	o.Text = kind + " " + urlmask.Source(name)
-	if o.Unseen = strings.Contains(name, "://"); o.Unseen {
+// file sets a source that is a path or a URL, which the setting key names. check may be nil.
+func (o *Origin) file(key, kind, name string, check func(*os.File) error) error {
+	if o.Unseen = strings.Contains(name, "://") && key != "bootstrap.genesis"; o.Unseen { // which takes no URL
+		o.Text = kind + " " + urlmask.Mask(name)
 		return nil
 	}
-	o.File = urlmask.Source(name)
-	if err := urlmask.CheckPath(name); err != nil {
-		return fmt.Errorf("%s cannot be read: %w", kind, err)
+	if err := redact.CheckPath(name); err != nil {
+		o.Text, o.File = kind, redact.Hidden
+		return fmt.Errorf("%s cannot be read: %s: %w", kind, key, err)
 	}
+	o.Text, o.File = kind+" "+name, name
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() { // opening a pipe would block
 		return fmt.Errorf("%s is not a file", o.Text)
 	}

@@ -120,7 +120,7 @@ func TestWhatGoesWrong(t *testing.T) {
 	locked := right
 	locked.Backup.Repositories = map[string]config.Repository{"main": {URL: right.Backup.Repositories["main"].URL, EncryptionKeyFile: filepath.Join(r.Cfg.Manager.Home, "none.key")}}
 	r.updater.Configure(&locked)
-	untouched("no key", v.Fetch(ctx, restore, quiet), "encryption_key_file", "none.key", "hint: the user")
+	untouched("no key", v.Fetch(ctx, restore, quiet), "encryption_key_file", "no such file", "hint: the user")
 	r.updater.Configure(&right)
 
 	// Damage is found before the node is touched.

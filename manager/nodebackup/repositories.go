@@ -109,7 +109,7 @@ func (r *repositories) job(repository, do, id string) (worker.Job, error) {
 	if conf.EnvFile != "" {
 		env, err := store.ReadEnv(conf.EnvFile)
 		if err != nil {
-			return j, hint.With(fmt.Errorf("repository %q: %w", repository, err), store.Hint(err))
+			return j, hint.With(fmt.Errorf("repository %q: env_file: %w", repository, err), store.Hint(err))
 		}
 		j.Repository.Env = env
 	}

@@ -18,7 +18,6 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/internal/urlmask"
 	"roundtable/node/k1"
 )
 
@@ -87,7 +86,8 @@ func OpenKeosd(address string, timeout time.Duration) (*KeosdSigner, error) {
 		s.base = u.Scheme + "://" + u.Host
 		s.where = s.base
 	default:
-		return nil, fmt.Errorf("%w: %s must be http://host:port, https://host:port or unix:///path.sock", ErrKeosd, urlmask.Mask(u.String()))
+		return nil, fmt.Errorf("%w: its address must be http://host:port, https://host:port or unix:///path.sock",
+			ErrKeosd)
 	}
 	s.client = &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	return s, nil

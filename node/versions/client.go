@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"roundtable/download"
+	"roundtable/internal/redact"
 	"roundtable/textfile"
 )
 
@@ -33,6 +34,9 @@ func (h *Home) client(req Request) (*download.Client, error) {
 }
 
 func readToken(name string) (string, error) {
+	if err := redact.CheckPath(name); err != nil {
+		return "", problem(ErrSource, "name a file that holds the token", "upgrade.token_file").Because(err)
+	}
 	b, err := readSmall(name)
 	if err == nil {
 		b, err = textfile.Decode(b)
@@ -64,12 +68,12 @@ func fetchSmall(ctx context.Context, c *download.Client, r download.Request) ([]
 	case "file":
 		text, err := readSmall(r.URL.Path)
 		if errors.Is(err, os.ErrNotExist) {
-			return nil, problem(ErrMissing, "put the file there", "there is no %s", r.URL.Path)
+			return nil, problem(ErrMissing, "put the file there", "the file that upgrade.checksums names is missing")
 		}
 		if err != nil {
 			return nil, problem(ErrSource, "the user that runs roundtable must be able to read it", "%s", r.URL.Path).Because(err)
 		}
 		return text, nil
 	}
-	return nil, problem(ErrSource, sourceHint, "%s is of no kind that is known", download.Shown(r.URL.String()))
+	return nil, problem(ErrSource, sourceHint, "upgrade.checksums is a URL of no known kind")
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"roundtable/download"
+	"roundtable/internal/urlmask"
 )
 
 // Origins of a version.
@@ -48,7 +49,7 @@ const sourceHint = "a source is file:///FOLDER/nodeos-{version}.tar.gz, https://
 func (h *Home) locate(source, tag string) (location, error) {
 	filled := fill(source, tag, h.cfg.OS, h.cfg.Arch)
 	bad := func(why string) (location, error) {
-		return location{}, problem(ErrSource, sourceHint, "the source %q %s", download.Shown(source), why)
+		return location{}, problem(ErrSource, sourceHint, "the source %s", why)
 	}
 	if strings.ContainsAny(filled, "{}") {
 		return bad("has a placeholder that is not known")
@@ -149,7 +150,7 @@ func (h *Home) publishedChecksum(
 ) (sum, by string, err error) {
 	var tried []string
 	for _, from := range h.checksumFiles(a, beside, req) {
-		tried = append(tried, path.Base(from.url.Path))
+		tried = append(tried, path.Base(urlmask.Mask(from.url.String())))
 		text, err := fetchSmall(ctx, c, from.request())
 		if errors.Is(err, ErrMissing) && req.Checksums == "" {
 			continue

@@ -8,6 +8,8 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/authority"
+	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/node/k1"
 )
@@ -50,6 +52,9 @@ func (s *Switch) authorize(ctx context.Context, usable []*watcher) (key *k1.Priv
 }
 
 func (s *Switch) authorizeAt(ctx context.Context, api chainAPI) (*k1.PrivateKey, error) {
+	if err := redact.CheckPath(s.cfg.KeyFile); err != nil {
+		return nil, hint.With(fmt.Errorf("last_resort.key_file: %w", err), "name a file with the permission's key")
+	}
 	var blockKeys []string
 	if s.cfg.BlockKeys != nil {
 		blockKeys = s.cfg.BlockKeys()

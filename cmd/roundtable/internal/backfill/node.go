@@ -21,6 +21,7 @@ import (
 	"roundtable/internal/child"
 	"roundtable/internal/hint"
 	"roundtable/internal/nodeargs"
+	"roundtable/internal/redact"
 	"roundtable/internal/snapshotfile"
 	"roundtable/node"
 )
@@ -129,8 +130,9 @@ func (j Job) writeConfig(ctx context.Context, dir string) error {
 // fetch returns the absolute path of a file, which it first downloads into dir if it is a URL.
 func (j Job) fetch(ctx context.Context, source, dir string) (string, error) {
 	if !strings.Contains(source, "://") {
-		if _, err := os.Stat(source); err != nil {
-			return "", hint.With(err, "run this where the plan's files are, or plan with URLs")
+		if err := redact.CheckPath(source); err != nil {
+			return "", hint.With(fmt.Errorf("the range's snapshot or genesis: %w", err),
+				"run this where the plan's files are, or plan with URLs")
 		}
 		return filepath.Abs(source)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"roundtable/internal/fsutil"
 	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 )
 
 // writes returns the folders that the manager and its node write to. They need not exist yet.
@@ -39,24 +40,28 @@ func (e *exam) writes() []string {
 // reads returns the files that config.toml names and that must be visible to the manager.
 func (e *exam) reads() []string {
 	c := e.cfg
-	files := []string{
-		c.TLS.CA, c.TLS.Cert, c.TLS.Key, c.TLS.GossipKey, c.Finalizer.KeyFile, c.LastResort.KeyFile, c.Jobs.Dir,
-		c.Notify.OnEvent, c.Notify.WebhookFile, c.Upgrade.Hook, c.Node.ConfigTemplate, e.origin.File,
-		c.Reader.EnvFile, c.Reader.Cert, c.Reader.Key,
+	files := []string{ // those with secrets
+		c.TLS.Key, c.TLS.GossipKey, c.Finalizer.KeyFile, c.LastResort.KeyFile, c.Notify.WebhookFile, e.origin.File,
+		c.Reader.EnvFile, c.Reader.Key,
+	}
+	others := []string{
+		c.TLS.CA, c.TLS.Cert, c.Jobs.Dir, c.Notify.OnEvent, c.Upgrade.Hook, c.Node.ConfigTemplate, c.Reader.Cert,
 	}
 	if c.MaySign() && c.Signer.Kind == "keosd" {
-		files = append(files, localPath(c.Signer.URL, "unix"))
+		others = append(others, localPath(c.Signer.URL, "unix"))
 	} else if c.MaySign() {
 		files = append(files, c.Signer.KeyFile)
 	}
 	if e.start != nil {
 		program, _ := exec.LookPath(e.start.Program.Path) // a missing one is reported elsewhere
-		files = append(files, program)
+		others = append(others, program)
 	}
 	for _, name := range c.Backup.RepositoryNames() {
 		files = append(files, c.Backup.Repositories[name].EnvFile, c.Backup.Repositories[name].EncryptionKeyFile)
 	}
-	return slices.DeleteFunc(files, func(file string) bool { return file == "" })
+	// A path that names no file is reported elsewhere, and may be a misplaced secret.
+	files = slices.DeleteFunc(files, func(file string) bool { return redact.CheckPath(file) != nil })
+	return slices.DeleteFunc(append(files, others...), func(file string) bool { return file == "" })
 }
 
 // localPath returns the path of a URL with the given scheme, and "" for any other.

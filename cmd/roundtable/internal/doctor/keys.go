@@ -9,6 +9,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/internal/authority"
 	"roundtable/internal/finalizerkey"
+	"roundtable/internal/redact"
 	"roundtable/manager/localnode"
 	"roundtable/node"
 	"roundtable/node/gate"
@@ -28,6 +29,10 @@ func (e *exam) checkSigner(ctx context.Context) {
 		}
 		e.keys = keosd.Keys()
 		l.ok("keosd has %s", strings.Join(e.keys, ", "))
+		return
+	}
+	if err := redact.CheckPath(s.KeyFile); err != nil {
+		l.fail("name the file with the producer's private key", "signer.key_file: %v", err)
 		return
 	}
 	file, err := gate.NewFileSigner(s.KeyFile)

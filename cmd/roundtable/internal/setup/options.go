@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/neighbor"
+	"roundtable/internal/redact"
 	"roundtable/node/gate"
 	"roundtable/security"
 )
@@ -138,6 +140,9 @@ func (opts *Options) checkKeyFile() (err error) {
 	}
 	if opts.KeyFile, err = filepath.Abs(opts.KeyFile); err != nil {
 		return err
+	}
+	if err := redact.CheckPath(opts.KeyFile); err != nil {
+		return fmt.Errorf("%w: --key-file: %w", gate.ErrKeyFile, err)
 	}
 	_, err = gate.NewFileSigner(opts.KeyFile)
 	return err

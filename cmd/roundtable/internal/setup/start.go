@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/internal/urlmask"
+	"roundtable/internal/redact"
 )
 
 // StartOptions holds the flags of init that make a member ready to start without an edit of its config.toml.
@@ -17,6 +17,9 @@ type StartOptions struct {
 	Peers      []string
 	NoFailover bool
 }
+
+// SnapshotHint is the advice for a snapshot that names no file.
+const SnapshotHint = "check the path, and that this user can reach it; a URL must start with https://"
 
 // checkStart validates the StartOptions and makes their paths absolute.
 func (opts *Options) checkStart() error {
@@ -37,8 +40,8 @@ func (opts *Options) checkStart() error {
 	if strings.Contains(s.Snapshot, "://") { // validated with the rest of the configuration
 		return nil
 	}
-	if err := urlmask.CheckPath(s.Snapshot); err != nil {
-		return exit.Usagef("check the path or the URL", "--snapshot: %v", err)
+	if err := redact.CheckPath(s.Snapshot); err != nil && s.Snapshot != "" {
+		return exit.Usagef(SnapshotHint, "--snapshot: %v", err)
 	}
 	return resolveFile("--snapshot", &s.Snapshot)
 }

@@ -17,6 +17,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
+	"roundtable/internal/redact"
 	"roundtable/internal/textlimit"
 	"roundtable/manager"
 	"roundtable/security"
@@ -124,6 +125,9 @@ func (p Profile) token(stdin io.Reader) (Secret, error) {
 // ReadToken reads a token from a file that only its owner can read, or from in if file is "-".
 func ReadToken(file string, in io.Reader) (Secret, error) {
 	if file != "-" {
+		if err := redact.CheckPath(file); err != nil {
+			return "", fmt.Errorf("the token file: %w", err)
+		}
 		f, err := os.Open(file)
 		if err != nil {
 			return "", fmt.Errorf("the token: %w", err)

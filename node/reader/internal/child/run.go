@@ -145,7 +145,7 @@ func (c *child) open() (err error) {
 	var env []string
 	if job.EnvFile != "" {
 		if env, err = store.ReadEnv(job.EnvFile); err != nil {
-			return err
+			return fmt.Errorf("reader.env_file: %w", err)
 		}
 	}
 	c.archive, err = archive.Open(archive.Config{

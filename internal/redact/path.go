@@ -1,0 +1,14 @@
+package redact
+
+import (
+	"errors"
+	"os"
+)
+
+// CheckPath returns why a path names no file, without quoting it. Call it before opening the file of a setting that can
+// hold a secret, and name that setting in the error: what names no file may be the secret itself, or a malformed URL.
+// A path that passes may be printed.
+func CheckPath(path string) error {
+	_, err := os.Stat(path)
+	return errors.Unwrap(err)
+}
