@@ -30,7 +30,8 @@ import (
 )
 
 // TestFailuresTellNoSecret puts a marker into every key that is tagged secret, and into every file that such a key
-// names. Each hook and each outside service then prints all markers, and fails.
+// names. Each hook and each outside service then prints all markers, and fails. The long names beside the markers
+// must stay readable.
 func TestFailuresTellNoSecret(t *testing.T) {
 	t.Parallel()
 	b := layOut(t, drill.Options{Secure: true, Keosd: true, LogLevel: "debug", Readers: 1})
@@ -107,8 +108,14 @@ func TestFailuresTellNoSecret(t *testing.T) {
 			l.check(line+" of "+m.ID, fmt.Append([]byte(out), err))
 		}
 	}
-	l.check("the support bundle", l.supportBundle(m1))
-	l.check("the chat", []byte(files.Read(t, l.chat)))
+	for where, text := range map[string]string{
+		"the support bundle": string(l.supportBundle(m1)), "the chat": files.Read(t, l.chat),
+		"the log": files.Read(t, filepath.Join(standby.Home, "manager.log")),
+	} {
+		if l.check(where, []byte(text)); !strings.Contains(text, longNames) {
+			t.Errorf("got %s without the names that the hooks print, want %q", where, longNames)
+		}
+	}
 	for _, m := range b.Managers() {
 		b.Stop(m)
 		for _, file := range []string{filepath.Join(m.Home, "manager.log"), filepath.Join(m.Home, "raft", "raft.db")} {
@@ -119,6 +126,15 @@ func TestFailuresTellNoSecret(t *testing.T) {
 		t.Error("got a raft log without a hook's output, want one that could have leaked")
 	}
 }
+
+// Names that stand beside secrets in the settings.
+const (
+	longMember = "wax-producer-1" // nodeos gets a member's ID as its agent-name
+	longHost   = "wax-public-api-1"
+	longBucket = "wax-mainnet-backups"
+	longRegion = "ap-southeast-2"
+	longNames  = longMember + " " + longHost + " " + longBucket + " " + longRegion
+)
 
 // leaks has the markers of a cluster, and the programs and the server that tell them.
 type leaks struct {
@@ -185,7 +201,7 @@ func (l *leaks) plant(m *drill.Member, only string) {
 		"tls.ca_key": current.TLS.CAKey, "tls.key": current.TLS.Key, "tls.gossip_key": current.TLS.GossipKey,
 		"signer.key_file": l.KeyFile(), "reader.key": current.TLS.Key,
 	}
-	for key, field := range secretKeys(reflect.TypeFor[config.Config](), "", map[string]reflect.StructField{}) {
+	for key, field := range allSecretKeys() {
 		section, _, _ := strings.Cut(key, ".")
 		switch isReader := current.Manager.Reader; {
 		case section != only && (only != "" || section == "bootstrap"):
@@ -234,17 +250,19 @@ func (l *leaks) value(m *drill.Member, current *config.Config, key string, field
 		}
 		return inFile(l.marker(key))
 	case name == "env_file":
-		return inFile("AWS_ACCESS_KEY_ID=" + l.marker(key) + "\nAWS_SECRET_ACCESS_KEY=" + l.marker(key+" again"))
+		return inFile("AWS_ACCESS_KEY_ID=" + l.marker(key) + "\nAWS_SECRET_ACCESS_KEY=" + l.marker(key+" again") +
+			"\nAWS_REGION=" + longRegion)
 	case name == "token_file", name == "encryption_key_file":
 		return inFile(l.marker(key))
 	case key == "reader.store", key == "backup.repositories.far.url": // these refuse credentials in the URL
-		return "s3://bucket/prefix?region=eu-west-1&use_path_style=true&endpoint=" + l.server.URL
+		return "s3://" + longBucket + "/prefix?region=" + longRegion + "&use_path_style=true&endpoint=" + l.server.URL
 	case key == "signer.url":
 		return strings.Replace(current.Signer.URL, "://", "://user:"+l.marker(key)+"@", 1)
 	case key == "node.args":
-		return append(current.Node.Args, "--http-alias", l.marker(key))
+		return append(current.Node.Args, "--http-alias", longHost, "--agent-name", longMember,
+			"--peer-private-key", l.marker(key))
 	case field.Type.Kind() == reflect.Map:
-		return map[string]string{"PLANTED": l.marker(key)}
+		return map[string]string{"PLANTED": l.marker(key), "UPLOAD_TO": longBucket, "PUBLIC_HOST": longHost}
 	case field.Tag.Get("secret") == "file":
 		return inFile(l.server.URL + "/" + l.marker(key))
 	case field.Tag.Get("secret") == "url":
@@ -267,7 +285,8 @@ func (l *leaks) hook(m *drill.Member, key string) string {
 	if key == "notify.on_event" {
 		script += "cat >> " + l.chat + "\n"
 	}
-	script += `grep -Eoh 'Marker[A-Z0-9]+' config.toml *_file | sort -u | xargs -n 2 echo I know >&2
+	script += `grep -Eoh 'Marker[A-Z0-9]+' config.toml *_file | sort -u |
+  xargs -n 2 echo ` + longNames + ` I know >&2
 tail -qn 2 *.key_file tls/*key* | xargs >&2
 exit 1
 `
