@@ -75,5 +75,5 @@ func fetchSmall(ctx context.Context, c *download.Client, r download.Request) ([]
 		}
 		return text, nil
 	}
-	return nil, problem(ErrSource, sourceHint, "upgrade.checksums is a URL of no known kind")
+	return nil, problem(ErrSource, sourceHint, "upgrade.checksums has an unsupported scheme")
 }

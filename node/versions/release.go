@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"roundtable/download"
+	"roundtable/internal/urlmask"
 )
 
 // releaseAsset is a file of a release, as described by GitHub's API and compatible ones.
@@ -50,7 +51,8 @@ func (h *Home) release(
 		Assets []releaseAsset `json:"assets"`
 	}
 	if err := json.Unmarshal(text, &r); err != nil {
-		return Asset{}, nil, problem(ErrSource, sourceHint, "%s does not answer as a release's API does", download.Shown(api.String())).Because(err)
+		return Asset{}, nil, problem(ErrSource, sourceHint, "%s does not answer as a release's API does",
+			urlmask.Mask(api.String())).Because(err)
 	}
 	var usable []releaseAsset
 	for _, a := range r.Assets {

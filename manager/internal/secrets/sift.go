@@ -13,11 +13,15 @@ import (
 var (
 	// publicName matches the name of a variable, option or field whose value says who or where.
 	publicName = regexp.MustCompile(`(?i)(^|[_.-])(account|accountname|alias|bucket|chain|cluster|container|database|` +
-		`domain|email|endpoint|host|hostname|lang|member|name|network|prefix|producer|profile|project|` +
-		`region|server|type|tz|user|username|zone)s?$|^project_id$`)
+		`domain|email|endpoint|host|hostname|lang|member|name|network|node|peer|prefix|producer|profile|project|` +
+		`region|server|type|tz|user|username|zone)s?$|^project_id$|(chain|member)_id$`)
+	// credentialName has the names that IsSecretName lacks and cannot gain, since InText depends on it.
+	credentialName = regexp.MustCompile(`(?i)(^|[_.-])(auth|credentials?|(web)?hook(_url)?|passphrase|pin|secret_id)$`)
+	// lookalikeName has the names that only end like that of a secret. A key's ID may be a user's name.
+	lookalikeName = regexp.MustCompile(`(?i)(bypass|key_id|(sort|primary|public)[_-]key)$`)
 	// oneName matches the value of such a variable. It has no room for a password.
 	oneName      = regexp.MustCompile(`^[\w.-]+(:\d+)?$`)
-	numberOrHost = regexp.MustCompile(`^(\d{1,10}|[a-z0-9-]+(\.[a-z0-9-]+)+(:\d+)?)$`)
+	numberOrHost = regexp.MustCompile(`^(\d{1,10}|(([a-z0-9-]+\.)+[a-z]+|\d+(\.\d+){3})(:\d+)?)$`)
 	publicKey    = regexp.MustCompile(`^(EOS|PUB_)[\w-]{50,}$`)
 	// bareURL matches a URL without a login and a query. Its groups are the scheme and the path.
 	bareURL = regexp.MustCompile(`^(\w+)://[\w.-]*(?::\d+)?(/[\w./-]*)?$`)
@@ -31,7 +35,7 @@ func Sift(text string, parts []string) []string {
 		name := ""
 		for _, word := range wordsOf(line) {
 			switch {
-			case IsSecretName(name) && !strings.HasSuffix(strings.ToUpper(name), "_ID"): // which may be a user's name
+			case HoldsSecret(name):
 				secret = append(secret, word)
 			case publicName.MatchString(name) && oneName.MatchString(word):
 				public = append(public, word, name+"="+word, "export "+name+"="+word)
@@ -46,6 +50,11 @@ func Sift(text string, parts []string) []string {
 		certain := slices.Contains(secret, part) || strings.Contains(text, ":"+part+"@")
 		return !certain && (slices.Contains(public, part) || hasPublicForm(part))
 	})
+}
+
+// HoldsSecret reports whether the value of a variable, option or field is a secret, whatever it looks like.
+func HoldsSecret(name string) bool {
+	return IsSecretName(name) && !lookalikeName.MatchString(name) || credentialName.MatchString(name)
 }
 
 // wordsOf splits a line of a shell script, an INI file or JSON, so that each value follows its name.

@@ -37,3 +37,19 @@ func TestOnlyTheSecretsOfAFileAreFound(t *testing.T) {
 		}
 	}
 }
+
+func TestAVariableIsJudgedByItsNameAndForm(t *testing.T) {
+	for entry, wantHidden := range map[string]bool{
+		"PASSPHRASE=hunter2hunt": true, "AUTH=swordfish12": true, "PIN=83749201": true,
+		"HOOK=https://ntfy.sh/mysecret123": true, "ANY=9f8e7d6c.abcdef0123456789": true,
+		"SORT_KEY=producer": false, "BYPASS=enabled": false, "PEER=wax-producer-2": false,
+		"ANY=192.0.2.100:9876": false, "CHAIN_ID=" + strings.Repeat("10", 32): false,
+	} {
+		name, value, _ := strings.Cut(entry, "=")
+		var r redact.Redactor
+		r.Learn(InVariable(name, value))
+		if got := r.Redact(value); (got != value) != wantHidden {
+			t.Errorf("%s: got %q, want it hidden: %t", entry, got, wantHidden)
+		}
+	}
+}

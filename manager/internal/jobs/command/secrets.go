@@ -29,7 +29,7 @@ var joinedWords = regexp.MustCompile(`^([a-z]+\d*([_-]([a-z]+\d*|\d+))+(:\d{1,5}
 func Secrets(c spec.Command) []string {
 	values := secrets.Sift(strings.Join(slices.Concat(c.Run, c.Remove), " "), secretsInArguments(c))
 	for name, value := range c.Env {
-		if secrets.IsSecretName(name) || !joinedWords.MatchString(value) {
+		if secrets.HoldsSecret(name) || !joinedWords.MatchString(value) {
 			values = append(values, secrets.Sift(name+"="+value, secretsInValue(value))...)
 		}
 	}
