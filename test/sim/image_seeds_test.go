@@ -70,7 +70,8 @@ func TestPutBackSeeds(t *testing.T) {
 				}
 				if lost := w.setAside(); len(lost) > 0 {
 					diverged++
-					if len(p.Hosts) == 1 {
+					// In a reboot, the host that went down first may lack an entry that the restored one has forgotten.
+					if len(p.Hosts) == 1 && !p.Rebooted {
 						return fmt.Errorf("one host was put back, and %v set a history aside, want none", lost)
 					}
 				}
