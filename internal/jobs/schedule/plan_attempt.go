@@ -37,15 +37,19 @@ func (l *look) proceed(j fsm.Job) decision {
 	return decision{command: newStart(j, p, *on), starts: true, at: at}
 }
 
-// awaitAnswer plans a firing in doubt. A periodic one is skipped once it is late, since that cannot pay twice. A job
-// that cannot fire keeps the question: nothing waits behind it, and it has no alert for dropped firings.
+// SkipsDoubt reports whether a job's firing in doubt is skipped once it is late, which cannot pay twice. A job that
+// cannot fire keeps the question: nothing waits behind it, and it has no alert for dropped firings.
+func SkipsDoubt(s *fsm.State, j fsm.Job) bool {
+	return j.DoubtExpires() && !j.Disabled && !j.Orphaned() && s.Understood(fsm.CancelFiring{InDoubt: true}) == nil
+}
+
+// awaitAnswer plans a firing in doubt.
 func (l *look) awaitAnswer(j fsm.Job) decision {
 	skip := fsm.CancelFiring{
 		ID: j.Spec.ID, Firing: j.NextFiring(), Outcome: fsm.JobSkipped, InDoubt: true,
 		Reason: "it may have been sent already: " + j.Firing.Doubt,
 	}
-	expires := j.DoubtExpires() && !j.Disabled && !j.Orphaned() && l.state.Understood(skip) == nil
-	if expires && j.Firing.Running() == 0 && (l.dueAgain(j) || l.pastLate(j)) {
+	if SkipsDoubt(l.state, j) && j.Firing.Running() == 0 && (l.dueAgain(j) || l.pastLate(j)) {
 		return decision{command: skip}
 	}
 	return decision{wait: "the operator must say whether it took effect"}

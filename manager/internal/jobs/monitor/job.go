@@ -80,8 +80,11 @@ func (j job) askToSettle(d *status.Draft) {
 
 func (j job) checkDoubt() {
 	if j.InDoubt() && j.Firing.Tx == nil {
-		j.askToSettle(j.add(wire.AlertJobInDoubt, "job %s may have sent its action already, and waits for you", j.Spec.ID).
-			Detail(": %s", j.Firing.Doubt).SinceAbout(j.Firing.Started))
+		d := j.add(wire.AlertJobInDoubt, "job %s may have sent its action already, and waits for you", j.Spec.ID)
+		if schedule.SkipsDoubt(j.snapshot.State, j.Job) {
+			d.Detail(" until that firing is late")
+		}
+		j.askToSettle(d.Detail(": %s", j.Firing.Doubt).SinceAbout(j.Firing.Started))
 	}
 }
 
@@ -167,9 +170,12 @@ func (j job) checkDropped() {
 	if j.Counts.Dropped == 0 {
 		cause = "it could not run them in time"
 	}
-	j.add(wire.AlertJobEventsDropped, "job %s has dropped firings", j.Spec.ID).
+	d := j.add(wire.AlertJobEventsDropped, "job %s has dropped firings", j.Spec.ID).
 		Detail(": %s; %d so far, the last %s ago", cause, max(listed, j.Counts.Dropped), ageText(j.snapshot, j.DroppedAt)).
 		SinceAbout(j.DroppedAt)
+	if j.Spec.Kind == fsm.JobAction && j.Lost.Until != 0 {
+		d.Detail("; any that was due during an outage may have been sent: look on the chain before you make up for it")
+	}
 }
 
 // period returns the usual time between two firings, or 0 if there is none.

@@ -164,6 +164,11 @@ var ruleCases = []struct {
 
 	{"dropped events", func(_ snapshot, j jobState) { j.Counts.Dropped, j.DroppedAt = 2, ago(time.Minute) },
 		"warning job_events_dropped: job feed has dropped firings"},
+	{"dropped after an outage", func(_ snapshot, j jobState) {
+		j.Spec.Kind, j.Lost.Until, j.DroppedAt = fsm.JobAction, ago(time.Hour), ago(time.Minute)
+		j.Displaced = []fsm.Displaced{{At: j.Lost.Until, Count: 1}}
+	}, "warning job_events_dropped: job feed has dropped firings: it could not run them in time; 1 so far, " +
+		"the last 1 min ago; any that was due during an outage may have been sent"},
 	{"dropped long ago", func(_ snapshot, j jobState) { j.Counts.Dropped, j.DroppedAt = 2, ago(2*time.Hour) }, ""},
 
 	{"one failed removal", func(_ snapshot, j jobState) {
