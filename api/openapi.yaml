@@ -646,7 +646,7 @@ paths:
       operationId: reloadNode
       x-role: operate
       summary: Restart this node
-      description: "See `POST /cluster/restart`; a holder hands off first."
+      description: "See `POST /cluster/restart`; a holder hands off first. A producer's only node needs `?accept_downtime=true`."
       parameters:
         - {$ref: "#/components/parameters/sync"}
         - {$ref: "#/components/parameters/acceptDowntime"}
@@ -725,7 +725,7 @@ paths:
       operationId: nodeSnapshot
       x-role: operate
       summary: Back up this node's chain snapshot
-      description: "See `POST /cluster/backup`."
+      description: "See `POST /cluster/backup`. A producer's only node needs `?accept_downtime=true`."
       parameters:
         - {$ref: "#/components/parameters/sync"}
         - {$ref: "#/components/parameters/acceptDowntime"}
@@ -750,7 +750,7 @@ paths:
         - {$ref: "#/components/parameters/acceptHistoryLoss"}
         - {name: backupTag, in: query, description: "Only `default`: backups have no tags", schema: {type: string}}
         - {name: forceVerify, in: query, description: "Ignored: every restore verifies what it reads", schema: {type: string}}
-        - {name: backupName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one", schema: {type: string}}
+        - {name: backupName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one, preferring those that keep the node's history", schema: {type: string}}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
         "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
@@ -772,7 +772,7 @@ paths:
         - {$ref: "#/components/parameters/sync"}
         - {$ref: "#/components/parameters/acceptHistoryLoss"}
         - {name: forceVerify, in: query, description: "Ignored: every restore verifies what it reads", schema: {type: string}}
-        - {name: snapshotName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one", schema: {type: string}}
+        - {name: snapshotName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one, preferring those that keep the node's history", schema: {type: string}}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
         "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}

@@ -16,6 +16,15 @@ import (
 // A cluster with one node has nobody to cover for it. An operator may accept that for an operation, which is then planned
 // as if there were no holder. The same consent lets a relay stop that offers more than any other (serving.go).
 
+// snapshotConsentHint says how to get local chain snapshots of a member without cover, and what they cost.
+func snapshotConsentHint(m fsm.Member) string {
+	cost := "missed slots"
+	if m.Relay {
+		cost = "downtime"
+	}
+	return "to take snapshots at the cost of " + cost + ", set node.snapshot_accept_downtime = true"
+}
+
 // isIrreplaceable reports whether no other member could ever cover for this one.
 func (m *Coordinator) isIrreplaceable(s *fsm.State) bool {
 	return s.OnlyNode() == m.id || serving.Unique(s, m.cluster.Peers(), m.id) != ""
@@ -40,7 +49,12 @@ func (m *Coordinator) askForDowntime(ctx context.Context, s *fsm.State, members 
 	}
 	return control.Refuse(downtime.ErrUnconfirmed,
 		fmt.Sprintf("%s while %s stands still, which on a main net takes minutes", cost, id),
-		"to accept that, add --yes (API: accept_downtime)")
+		"to accept that, add --yes "+inAPI("accept_downtime"))
+}
+
+// inAPI completes a hint with the way to give a consent through the API.
+func inAPI(name string) string {
+	return fmt.Sprintf("(API: %s in the JSON body, or ?%[1]s=true on a /v1 route)", name)
 }
 
 // mayAskForDowntime reports whether there is a member whose standstill only an operator's consent can allow.

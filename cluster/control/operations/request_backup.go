@@ -78,8 +78,12 @@ func (m *Coordinator) Restore(ctx context.Context, r RestoreRequest, key string)
 		s, _ := m.cluster.View()
 		h := m.cluster.Peers()[r.Member].Report.History()
 		if b, ok := s.Backups[r.Backup]; ok && !h.Survives(b.Copies == fsm.CopiesSnapshot, b.Of.First, b.Of.Head) {
-			return 0, control.Refuse(ErrBackupRefused, fmt.Sprintf("the restore %s, and %s", h.Loss(), h.Needs()),
-				"to accept that, use roundtable backup restore (API: accept_history_loss)")
+			why := h.Needs()
+			if b.Copies == fsm.CopiesData && b.Of.First > 1 {
+				why = fmt.Sprintf("the backup begins only at block %d", b.Of.First)
+			}
+			return 0, control.Refuse(ErrBackupRefused, fmt.Sprintf("the restore %s, and %s", h.Loss(), why),
+				"to accept that, use roundtable backup restore "+inAPI("accept_history_loss"))
 		}
 		t.KeepHistory = s.Understood(fsm.StartOperation{Task: &fsm.Task{KeepHistory: true}}) == nil
 	}

@@ -47,7 +47,7 @@ func (m *Coordinator) takeSnapshots(ctx context.Context, local capability.LocalS
 			if plan = m.planView(s, fsm.Operation{}).planSnapshot(m.id, own); plan.now {
 				err = m.takeSnapshot(ctx, local, plan)
 			} else if plan.blocked != "" && !acceptsStandstill(s.Members[m.id], own) && m.isIrreplaceable(s) {
-				plan.blocked += "; to accept that, set node.snapshot_accept_downtime = true"
+				plan.blocked += "; " + snapshotConsentHint(s.Members[m.id])
 			}
 		default:
 			delays.Reset()
