@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os/exec"
+	"path/filepath"
 	"slices"
 
 	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 	"roundtable/internal/textlimit"
 	"roundtable/security"
 	"roundtable/textfile"
@@ -54,8 +56,14 @@ func (c *Config) OpenVolume() error {
 	return nil
 }
 
-// CheckProgram refuses to run a hook or another program of the configuration that other users may change.
+const missingProgramHint = "give the path of a program, without arguments; put a command line into a script (chmod +x)"
+
+// CheckProgram refuses to run a hook or another program of the configuration that is missing, or that other users may
+// change.
 func (c *Config) CheckProgram(path string) error {
+	if err := redact.CheckPath(path); err != nil && filepath.IsAbs(path) {
+		return hint.With(fmt.Errorf("the program cannot be run: %w", err), missingProgramHint)
+	}
 	for _, open := range c.opened(path) {
 		return hint.With(open, open.Hint)
 	}

@@ -31,13 +31,13 @@ type Backup struct {
 	// how long to keep data replaced by a restore; 0s: until the node is healthy again
 	KeepOld Duration `toml:"keep_old" change:"live"`
 	// executable run before a backup or restore stops anything; if it fails, the step fails and nothing is stopped
-	PreHook string `toml:"pre_hook" change:"live"`
+	PreHook string `toml:"pre_hook" change:"live" secret:"program"`
 	// executable run afterward; if it fails, an alarm is raised
-	PostHook string `toml:"post_hook" change:"live"`
+	PostHook string `toml:"post_hook" change:"live" secret:"program"`
 	// kill either hook after this long, which counts as a failure
 	HookTimeout Duration `toml:"hook_timeout" change:"live"`
 	// executable that snapshots the node's volume to minimize downtime; see deploy/volume
-	VolumeDriver string `toml:"volume_driver" change:"live"`
+	VolumeDriver string `toml:"volume_driver" change:"live" secret:"program"`
 	// when to restore a backup if nodeos' database is dirty: `last` (only if a replay is impossible), `first`
 	// (immediately, without waiting for a replay) or `off`
 	AutoRestore string `toml:"auto_restore" change:"manager"`
@@ -95,7 +95,8 @@ type Bootstrap struct {
 	Archive  string `toml:"archive" change:"live" secret:"url"` // path or https:// URL of a data directory archive (.tar.zst, .tar.gz, .tar.xz, .tar)
 	// checksum of `archive` (required if that is a URL) or, without an archive, of the `snapshot` file
 	SHA256 string `toml:"sha256" change:"live"`
-	Script string `toml:"script" change:"live"` // executable that writes the node's data to $ROUNDTABLE_FOLDER
+	// executable that writes the node's data to $ROUNDTABLE_FOLDER
+	Script string `toml:"script" change:"live" secret:"program"`
 	// the chain's genesis.json
 	Genesis string `toml:"genesis" change:"live" secret:"url"`
 }

@@ -197,7 +197,7 @@ type Upgrade struct {
 	// number of versions to keep besides the current and the previous one; upgrades remove older ones
 	Keep int `toml:"keep" change:"live"`
 	// executable run on each member before an upgrade stops its node; if it fails, nothing is stopped
-	Hook string `toml:"hook" change:"live"`
+	Hook string `toml:"hook" change:"live" secret:"program"`
 	// kill the hook after this long, which counts as a failure
 	HookTimeout Duration `toml:"hook_timeout" change:"live"`
 	// how long a node may make no progress with its stop and start in a restart, upgrade or rollout; at most 1h; default:

@@ -42,7 +42,7 @@ func (c *Config) listed(f field) string {
 	switch value := f.value.String(); {
 	case f.secret == notSecret:
 		return c.show(f.key)
-	case f.secret != secretFile && f.secret != secretInURL:
+	case f.secret != secretFile && f.secret != secretInURL && f.secret != secretInCommand:
 	case c.isKnownPath(f.key, value), f.secret == secretInURL && relativeName.MatchString(value):
 		return strconv.Quote(value)
 	case f.secret == secretInURL && urlmask.Mask(value) != urlmask.Hidden:

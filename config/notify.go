@@ -17,7 +17,7 @@ import (
 // takes over if it cannot, so configure all members alike.
 type Notify struct {
 	// executable run for each message, with JSON on stdin and the main fields in the environment
-	OnEvent string `toml:"on_event" change:"live"`
+	OnEvent string `toml:"on_event" change:"live" secret:"program"`
 	// kill on_event after this long, which counts as a failure
 	HookTimeout Duration `toml:"hook_timeout" change:"live"`
 	// file with the URL to post messages to, mode 0600

@@ -19,6 +19,7 @@ import (
 	"roundtable/internal/authority"
 	"roundtable/internal/chainname"
 	"roundtable/internal/hint"
+	"roundtable/internal/redact"
 	"roundtable/node"
 	"roundtable/node/options"
 	"roundtable/node/versions"
@@ -420,7 +421,9 @@ func (c *Config) between(found *problems, key string, n, least, most int, hint s
 
 // executable checks that a file is there that can be run.
 func (c *Config) executable(found *problems, key, file string) {
-	if _, err := exec.LookPath(file); err != nil {
+	if err := redact.CheckPath(file); err != nil {
+		found.add(c, key, missingProgramHint, "cannot be run: %v", err)
+	} else if _, err := exec.LookPath(file); err != nil {
 		found.add(c, key, "it must be a program, or a script with a #! line, that the user who runs roundtable may run: chmod +x", "cannot be run: %v", err)
 	}
 }

@@ -205,6 +205,7 @@ func (l *leaks) plant(m *drill.Member, only string) {
 		section, _, _ := strings.Cut(key, ".")
 		switch isReader := current.Manager.Reader; {
 		case section != only && (only != "" || section == "bootstrap"):
+		case field.Tag.Get("secret") == "program": // a program that runs has no secret in its path
 		case inUse[key] != "":
 			l.noteContent(key, inUse[key])
 		case section == "reader" && !isReader, (section == "signer" || section == "finalizer") && isReader:

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -79,10 +80,12 @@ func TestMisplacedSecretsAreNotTold(t *testing.T) {
 	}
 	box.Must(t, b.StartMember(m))
 	journal := filepath.Join(m.Home, "manager.log")
-	for _, key := range strings.Fields("notify.webhook_file bootstrap.snapshot bootstrap.archive bootstrap.genesis") {
+	const reported = "notify.webhook_file bootstrap.snapshot bootstrap.archive bootstrap.script bootstrap.genesis"
+	for key := range strings.FieldsSeq(reported) {
+		want := regexp.MustCompile(key + ": (the program cannot be run: )?no such file")
 		b.Eventually(time.Minute, "an error about "+key, func(context.Context) error {
 			said := l.checkCommand("status", "--home", m.Home) + files.Read(t, journal)
-			if want := key + ": no such file"; !strings.Contains(strings.Join(strings.Fields(said), " "), want) {
+			if !want.MatchString(strings.Join(strings.Fields(said), " ")) {
 				return fmt.Errorf("got a status and a log without it, want %q", want)
 			}
 			return nil

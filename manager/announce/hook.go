@@ -13,7 +13,7 @@ import (
 // runHook passes a message to the operator's program, and returns the end of its output as one line.
 func runHook(ctx context.Context, c *config.Config, m Message) (string, error) {
 	if err := c.CheckProgram(c.Notify.OnEvent); err != nil {
-		return "", err
+		return "", fmt.Errorf("notify.on_event: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Notify.HookTimeout.D())
 	defer cancel()

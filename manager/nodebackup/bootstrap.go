@@ -299,10 +299,10 @@ func (s *starter) boot(ctx context.Context) error {
 		}
 		return begin("bootstrap.archive is set, and the node has no data", staging, "", "")
 	case b.Script != "":
-		label = "script " + b.Script
 		if staging, err = s.script(ctx, b.Script, staging); err != nil {
 			return err
 		}
+		label = "script " + b.Script
 		return begin("bootstrap.script is set, and the node has no data", staging, "", "")
 	case b.Genesis != "":
 		label = "genesis " + b.Genesis

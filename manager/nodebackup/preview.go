@@ -59,9 +59,8 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 		err = o.file("bootstrap.archive", "the archive", b.Archive, nil)
 	case b.Script != "":
 		o.Text, o.Unseen = "the output of "+b.Script, true
-		err = c.CheckProgram(b.Script)
-		if _, missing := os.Stat(b.Script); missing != nil {
-			err = fmt.Errorf("bootstrap.script: %w", missing)
+		if err = c.CheckProgram(b.Script); err != nil {
+			o.Text, err = "the output of a script", fmt.Errorf("bootstrap.script: %w", err)
 		}
 	case b.Genesis != "":
 		o.Genesis, err = b.Genesis, o.file("bootstrap.genesis", "the genesis", b.Genesis, nil)

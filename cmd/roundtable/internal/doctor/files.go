@@ -40,12 +40,12 @@ func (e *exam) writes() []string {
 // reads returns the files that config.toml names and that must be visible to the manager.
 func (e *exam) reads() []string {
 	c := e.cfg
-	files := []string{ // those with secrets
+	files := []string{ // those whose keys are tagged secret
 		c.TLS.Key, c.TLS.GossipKey, c.Finalizer.KeyFile, c.LastResort.KeyFile, c.Notify.WebhookFile, e.origin.File,
-		c.Reader.EnvFile, c.Reader.Key,
+		c.Reader.EnvFile, c.Reader.Key, c.Notify.OnEvent, c.Upgrade.Hook,
 	}
 	others := []string{
-		c.TLS.CA, c.TLS.Cert, c.Jobs.Dir, c.Notify.OnEvent, c.Upgrade.Hook, c.Node.ConfigTemplate, c.Reader.Cert,
+		c.TLS.CA, c.TLS.Cert, c.Jobs.Dir, c.Node.ConfigTemplate, c.Reader.Cert,
 	}
 	if c.MaySign() && c.Signer.Kind == "keosd" {
 		others = append(others, localPath(c.Signer.URL, "unix"))

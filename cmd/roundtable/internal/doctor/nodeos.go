@@ -13,6 +13,7 @@ import (
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"
+	"roundtable/security"
 )
 
 // previewStart builds the node's configuration and finds its data. checkNodeos reports the error.
@@ -63,8 +64,9 @@ func (e *exam) mayRun(l line) bool {
 		l.unknown("other users may change config.toml")
 		return false
 	}
-	if err := e.cfg.CheckProgram(e.start.Program.Path); err != nil && strings.Contains(e.start.Program.Path, "/") {
-		l.failWith(err, "")
+	open, found := errors.AsType[*security.OpenError](e.cfg.CheckProgram(e.start.Program.Path))
+	if found && strings.Contains(e.start.Program.Path, "/") {
+		l.failWith(open, open.Hint)
 		return false
 	}
 	return true
