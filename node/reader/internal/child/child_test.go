@@ -130,7 +130,8 @@ func TestWaitsForItsCredentialsFile(t *testing.T) {
 	m := newMember(t, "a")
 	m.job.EnvFile = filepath.Join(m.job.Dir, "store.env")
 	p := m.start()
-	if s := p.awaitState(wire.ReaderFailed); !strings.Contains(s.Error, "store.env") || strings.Contains(s.Hint, "move") {
+	s := p.awaitState(wire.ReaderFailed)
+	if !strings.Contains(s.Error, "reader.env_file") || strings.Contains(s.Hint, "move") {
 		t.Errorf("got %q with the hint %q", s.Error, s.Hint)
 	}
 	must(t, os.WriteFile(m.job.EnvFile, nil, 0o600))
