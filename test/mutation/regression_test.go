@@ -30,7 +30,7 @@ type manager struct {`,
 	mutant{
 		name: "regression: the reserve is stuck at its maximum", guard: plantedRegression,
 		file:  "cluster/control/lease_extend.go",
-		edits: []string{"len(successors(s, c.cluster.Peers(), at)) > 0,", "false,"},
+		edits: []string{"len(successors(s, peers, at)) > 0,", "false,"},
 		pkg:   "test/sim", by: []string{"TestWhatAFaultCosts"},
 		world: "the death of a holder costs 5 slots instead of 2 [L12]",
 	},
