@@ -150,7 +150,7 @@ func TestWhatAFaultCosts(t *testing.T) {
 		{"full blocks, holder cut off", full, hit("partition", "holder", long), 1, 3},
 		{"full blocks, leader frozen", full, hit("freeze", "leader", long), 0, 0},
 		{"full blocks, handoff", full, plannedHandoff, 0, 0},
-		{"five members, holder killed", five, hit("kill", "holder", long), 1, 2},
+		{"five members, holder killed", five, hit("kill", "holder", long), 2, 2},
 		{"five members, leader frozen", five, hit("freeze", "leader", long), 0, 0},
 		{"100 ms, holder killed", far, hit("kill", "holder", long), 2, 3},
 		{"100 ms, leader frozen", far, hit("freeze", "leader", long), 0, 1},
