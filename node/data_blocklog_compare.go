@@ -30,10 +30,7 @@ func unindexed(path string) bool {
 	if err != nil {
 		return true
 	}
-	end := info.Size()
-	if head.pruned {
-		end -= 4 // the number of blocks
-	}
+	end := info.Size() - head.countSize()
 	last, err := position(log, end)
 	if err != nil {
 		return true
@@ -72,6 +69,9 @@ func (l Layout) Supersedes(log string) (now, soon bool) {
 	if c.Last < head.last {
 		return false, true
 	}
+	if c.Pruned { // it will not keep them
+		return false, false
+	}
 	// A block names its predecessor, so logs that agree on one block agree on all before it.
 	theirs := readBlock(log, head.last)
 	for _, own := range l.logFiles() {
@@ -98,10 +98,10 @@ func sameFile(a, b string) bool {
 	return err1 == nil && err2 == nil && os.SameFile(one, other)
 }
 
-// readBlock returns a block as an unpruned log stores it, nil if that fails.
+// readBlock returns a block as the log stores it, nil if that fails.
 func readBlock(path string, num uint32) []byte {
 	head, err := readLogHead(path)
-	if err != nil || head.pruned || num < head.first || num > head.last {
+	if err != nil || num < head.first || num > head.last {
 		return nil
 	}
 	log, err := os.Open(path)
@@ -114,13 +114,13 @@ func readBlock(path string, num uint32) []byte {
 		return nil
 	}
 	defer func() { _ = index.Close() }()
-	entry := 8 * int64(num-head.first+1)
+	entry := 8 * int64(num-head.begins+1)
 	begin, err := position(index, entry)
 	info, serr := log.Stat()
 	if err != nil || serr != nil {
 		return nil
 	}
-	end := info.Size()
+	end := info.Size() - head.countSize()
 	if num < head.last {
 		if end, err = position(index, entry+8); err != nil {
 			return nil

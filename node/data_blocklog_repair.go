@@ -9,8 +9,8 @@ import (
 )
 
 // A kill in the middle of an append leaves blocks.log and blocks.index with different ends, and nodeos refuses to start. In the log each
-// block is followed by its own position, and the index holds the same positions, so the ends can be aligned without reading a block. Pruned
-// logs end differently and are left alone.
+// block is followed by its own position, and the index holds the same positions, so the ends can be aligned without reading a block. A
+// pruned log ends with its number of blocks, which each append overwrites (fact 72).
 
 // tailBlocks is how many blocks back from the ends the common block may be.
 const tailBlocks = 1000
@@ -23,8 +23,8 @@ const cleanTailBlocks = 2
 // which peers send again. change describes what it did, "" for nothing. Call it only while no nodeos uses the files.
 func (l Layout) JoinBlockLog() (change string, err error) {
 	head, err := readLogHead(l.log())
-	if err != nil || head.last == 0 || head.pruned {
-		return "", nil // no block yet, or a log of an unknown or pruned format
+	if err != nil || head.last == 0 {
+		return "", nil // no block yet, or a log of an unknown format
 	}
 	c, err := l.Holds()
 	if err != nil {
@@ -44,14 +44,14 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 		return "", fmt.Errorf("node: joining the block log: %w", err)
 	}
 	defer func() { err = errors.Join(err, index.Close()) }()
-	change, err = joinEnds(log, index, reach)
+	change, err = joinEnds(log, index, head, reach)
 	if err != nil {
 		return "", fmt.Errorf("node: joining the block log: %w", err)
 	}
 	return change, nil
 }
 
-func joinEnds(log, index *os.File, reach int64) (change string, err error) {
+func joinEnds(log, index *os.File, head logHead, reach int64) (change string, err error) {
 	size, err := log.Seek(0, io.SeekEnd)
 	if err != nil {
 		return "", err
@@ -67,7 +67,7 @@ func joinEnds(log, index *os.File, reach int64) (change string, err error) {
 
 	// Blocks after the last one of the index: from the log's end back to it.
 	var missing []byte
-	end := size
+	end := size - head.countSize()
 	for range reach {
 		at, err := position(log, end)
 		if err != nil || at >= end-8 || at < last {
@@ -106,12 +106,40 @@ func joinEnds(log, index *os.File, reach int64) (change string, err error) {
 		if size-begin > maxBlock {
 			return "", nil // more than an interrupted append leaves
 		}
-		if err := errors.Join(log.Truncate(begin), log.Sync(), index.Truncate(8*n), index.Sync()); err != nil {
+		if err := cutLog(log, index, head, n, begin); err != nil {
 			return "", err
 		}
 		return fmt.Sprintf("%d bytes and %d blocks cut off", size-begin, entries-n), nil
 	}
 	return "", nil
+}
+
+// cutLog keeps the first entries of the index, whose blocks reach up to end.
+func cutLog(log, index *os.File, head logHead, entries, end int64) error {
+	if head.pruned {
+		count, err := unprunedBlocks(log, index, entries)
+		if err != nil {
+			return err
+		}
+		if _, err := log.WriteAt(binary.LittleEndian.AppendUint32(nil, count), end); err != nil {
+			return err
+		}
+	}
+	return errors.Join(log.Truncate(end+head.countSize()), log.Sync(), index.Truncate(8*entries), index.Sync())
+}
+
+// unprunedBlocks counts the blocks from an entry of the index back to the hole in a pruned log. A block is whole if
+// the position that ends its predecessor is still there.
+func unprunedBlocks(log, index *os.File, entries int64) (uint32, error) {
+	for n := entries; n > 1; n-- {
+		begin, err1 := position(index, 8*n)
+		want, err2 := position(index, 8*(n-1))
+		got, err3 := position(log, begin)
+		if err := errors.Join(err1, err2, err3); err != nil || got != want {
+			return uint32(max(entries-n, 1)), err
+		}
+	}
+	return uint32(entries), nil
 }
 
 // position reads the eight bytes before end.

@@ -79,3 +79,37 @@ func TestJoinBlockLog(t *testing.T) {
 		}
 	}
 }
+
+func TestJoinAPrunedBlockLog(t *testing.T) {
+	le := binary.LittleEndian
+	log, index := logHeader(3|logPruned, 11), []byte(nil)
+	ends := map[uint32]int{}
+	for num := uint32(11); num <= 18; num++ {
+		at := uint64(len(log))
+		log, index = le.AppendUint64(append(log, bytes.Repeat([]byte{7}, 100)...), at), le.AppendUint64(index, at)
+		ends[num] = len(log)
+	}
+	clear(log[ends[11]+20 : ends[13]+20]) // the hole begins and ends within blocks
+	upTo := func(num uint32) []byte { return le.AppendUint32(bytes.Clone(log[:ends[num]]), num-14) }
+	for name, c := range map[string]struct {
+		log, index []byte
+		last       uint32
+	}{
+		"whole":                              {upTo(18), index, 18},
+		"the index is behind":                {upTo(18), index[:48], 18},
+		"the index is ahead":                 {upTo(17), index, 17},
+		"half a block in place of the count": {log[:ends[17]+50], index, 17},
+		"a whole block without the count":    {log, index, 17},
+	} {
+		l := DefaultLayout(t.TempDir())
+		put(t, l, "blocks/blocks.log", c.log)
+		put(t, l, "blocks/blocks.index", c.index)
+		must[string](t)(l.JoinBlockLog())
+		if got := must[Contents](t)(l.Holds()); got.First != 15 || got.Last != c.last || got.Unindexed {
+			t.Errorf("%s: got %+v, want the blocks 15 to %d", name, got, c.last)
+		}
+		if got, want := must[[]byte](t)(os.ReadFile(l.log())), upTo(c.last); !bytes.Equal(got, want) {
+			t.Errorf("%s: got the log %x, want %x", name, got, want)
+		}
+	}
+}

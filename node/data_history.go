@@ -27,7 +27,7 @@ const (
 )
 
 // BlockID returns the id that the block log has for a block, or for the one before its first. It returns "" if the log
-// does not tell, as a pruned one never does.
+// does not tell.
 func (l Layout) BlockID(num uint32) string {
 	for _, log := range l.logFiles() {
 		if next := readBlock(log, num+1); follows(next, num) {

@@ -35,6 +35,15 @@ func TestBlockID(t *testing.T) {
 			t.Errorf("block %d: got the id %q, want %q", num, got, id)
 		}
 	}
+
+	le.PutUint32(log, 3|logPruned)
+	put(t, l, "blocks/blocks.log", le.AppendUint32(log, 1))
+	want[4] = ""
+	for num, id := range want {
+		if got := l.BlockID(num); got != id {
+			t.Errorf("block %d of a log that is pruned to block 6: got the id %q, want %q", num, got, id)
+		}
+	}
 }
 
 func TestATornHistoryRightAfterARebuildWaitsItsTurn(t *testing.T) {
