@@ -33,8 +33,8 @@
 //	--sim-clock-file FILE      move it while it runs: a file of package clock, which a drill writes
 //	--sim-slow-start D         more time before HTTP comes up: it works, and logs nothing
 //	--sim-slow-stop D          time that writing the state takes at the end; logged each second, but for database-map-mode = mapped
-//	--sim-profile NAME         mainnet or bad-day: the state's size, the first block's number, the lines about failing
-//	                           transactions, and the times of a stop, a snapshot and a replay (package profile)
+//	--sim-profile NAME         mainnet or bad-day: the sizes of state and snapshot, the first block's number, the lines about
+//	                           failing transactions, and the times of a stop, a snapshot and a replay (package profile)
 //	--sim-feature-file FILE    protocol features that are active: lines "CODENAME [BLOCK]" (default block 2), active from that height on
 //	--sim-table FILE           rows of get_table_rows: lines {"code":"c","scope":"s","table":"t","key":"1","row":{...}}, without a row
 //	                           just the table. Both files are read at each request and may be missing until then
@@ -64,6 +64,8 @@
 //
 // Its data directory is nodeos': the same files, of formats of its own but for their names, the first bytes of blocks.log and
 // blocks.index, with the same answers to what is missing, cut off, damaged or mixed up. A copy of it, complete or in one of the sets that nodeos can come back from, starts elsewhere and syncs.
+//
+// block-log-retain-blocks prunes the log as in nodeos, but after every 4 KiB of blocks instead of every 4 MiB.
 //
 // For jobs it has a few built-in actions with their ABIs: eosio::claimrewards (once in 24 hours), voteproducer, powerup
 // and unregprod (which changes no schedule), eosio.token::transfer, delphioracle::write (once in 55 s) and

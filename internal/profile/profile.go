@@ -9,7 +9,9 @@ import (
 
 // Profile is how large and slow a node is. The zero Profile is a node that does everything at once.
 type Profile struct {
-	State int64 // bytes
+	State    int64  // bytes
+	Snapshot int64  // bytes
+	Retain   uint32 // blocks in the pruned log: far fewer than pass between two snapshots
 
 	Write time.Duration // a chain snapshot, with the main thread blocked
 	Load  time.Duration // a chain snapshot
@@ -23,14 +25,17 @@ type Profile struct {
 // The profiles.
 var (
 	Mainnet = Profile{
-		State: 95e9, Failing: 10, Head: 450_000_000,
+		State: 95e9, Snapshot: 22e9, Retain: 10_000, Failing: 10, Head: 450_000_000,
 		Write: 3 * time.Minute, Load: 15 * time.Minute, Stop: 3 * time.Minute, Block: 18 * time.Millisecond,
 	}
 	BadDay = Profile{
-		State: 95e9, Failing: 230, Head: 450_000_000,
+		State: 95e9, Snapshot: 22e9, Retain: 10_000, Failing: 230, Head: 450_000_000,
 		Write: time.Hour, Load: 45 * time.Minute, Stop: 30 * time.Minute, Block: 38 * time.Millisecond,
 	}
 )
+
+// ScaledSnapshotEvery stands for the day between two snapshots. A scaled log covers the same share of it.
+const ScaledSnapshotEvery = 2 * time.Minute
 
 // Scaled returns a profile by its name, for real time: a minute becomes a second, and a gigabyte a megabyte. The time
 // of a block stays, since a sandbox has as many fewer blocks to replay.
@@ -40,6 +45,7 @@ func Scaled(name string) (Profile, error) {
 		return p, fmt.Errorf("there is no profile %q: choose mainnet or bad-day", name)
 	}
 	p.Write, p.Load, p.Stop = p.Write/60, p.Load/60, p.Stop/60
-	p.State /= 1000
+	p.State, p.Snapshot = p.State/1000, p.Snapshot/1000
+	p.Retain /= uint32(24 * time.Hour / ScaledSnapshotEvery)
 	return p, nil
 }

@@ -30,11 +30,12 @@ type blockLog struct {
 	failure error      // like nodeos, it appends nothing after a failed write
 }
 
-// strideRule are the options for strides.
+// strideRule are the options that say which blocks stay.
 type strideRule struct {
 	stride uint32 // 0: none
 	keep   int    // that many strides stay
 	noLog  bool   // block-log-retain-blocks = 0: no block is written
+	retain uint32 // any other value of it: the log is pruned to that many blocks
 }
 
 func (o *options) strides() strideRule {
@@ -43,6 +44,7 @@ func (o *options) strides() strideRule {
 		r.keep = int(o.num("max-retained-block-files"))
 	}
 	r.noLog = o.get("block-log-retain-blocks") == "0"
+	r.retain = uint32(o.num("block-log-retain-blocks"))
 	return r
 }
 
@@ -51,7 +53,9 @@ type logFile struct {
 	path        string // of the file of blocks
 	file, index *os.File
 	first, last uint32 // last = first - 1 when empty
-	end         int64
+	origin      uint32 // the first block of the index; before first in a pruned log
+	end         int64  // of the last block
+	pruned      bool
 }
 
 type logHeader struct {
@@ -111,7 +115,7 @@ func openBlockLog(f folders, rule strideRule) (*blockLog, error) {
 		l.cur, err = createLogFile(f.log(), l.genesis, l.old[len(l.old)-1].last+1)
 		return l, err
 	}
-	return l, nil
+	return l, l.convert()
 }
 
 var strideName = regexp.MustCompile(`^blocks-(\d+)-(\d+)\.log$`)
@@ -122,7 +126,11 @@ func createBlockLog(f folders, rule strideRule, genesis json.RawMessage, first u
 		return &blockLog{dirs: f, rule: rule, genesis: genesis, cur: &logFile{first: first, last: first - 1}}, nil
 	}
 	cur, err := createLogFile(f.log(), genesis, first)
-	return &blockLog{dirs: f, rule: rule, genesis: genesis, cur: cur}, err
+	if err != nil {
+		return nil, err
+	}
+	l := &blockLog{dirs: f, rule: rule, genesis: genesis, cur: cur}
+	return l, l.convert()
 }
 
 func logError(message, data string, line int) error {
@@ -138,7 +146,7 @@ func openLogFile(path string) (*logFile, json.RawMessage, error) {
 		return nil, nil, err
 	}
 	var head [logFixed]byte
-	if _, err := io.ReadFull(file, head[:]); err != nil || binary.LittleEndian.Uint32(head[:]) != logVersion {
+	if _, err := io.ReadFull(file, head[:]); err != nil || binary.LittleEndian.Uint32(head[:])&^logPruned != logVersion {
 		version := binary.LittleEndian.Uint32(head[:])
 		return nil, nil, errors.Join(newError(3190001, "block_log_unsupported_version", "unsupported version of block log",
 			fmt.Sprintf("Unsupported version of block log. Block log version is %d while code supports version(s) [1,3], log file: %s", version, path),
@@ -153,6 +161,10 @@ func openLogFile(path string) (*logFile, json.RawMessage, error) {
 	l := &logFile{path: path, file: file, first: binary.LittleEndian.Uint32(head[4:])}
 	if l.end, err = file.Seek(0, io.SeekEnd); err != nil {
 		return nil, nil, err
+	}
+	l.origin, l.pruned = l.first, binary.LittleEndian.Uint32(head[:])&logPruned != 0
+	if l.pruned {
+		l.end -= countSize
 	}
 	idx, err := os.ReadFile(indexPath(path))
 	empty := l.end == logFixed+int64(size)
@@ -178,6 +190,9 @@ func openLogFile(path string) (*logFile, json.RawMessage, error) {
 		}
 	}
 	l.index, err = os.OpenFile(indexPath(path), os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o644)
+	if err == nil && l.pruned {
+		err = l.readCount()
+	}
 	return l, h.Genesis, err
 }
 
@@ -200,7 +215,7 @@ func createLogFile(path string, genesis json.RawMessage, first uint32) (*logFile
 	if _, err := file.Write(buf); err != nil {
 		return nil, err
 	}
-	return &logFile{path: path, file: file, index: index, first: first, last: first - 1, end: int64(len(buf))}, nil
+	return &logFile{path: path, file: file, index: index, origin: first, first: first, last: first - 1, end: int64(len(buf))}, nil
 }
 
 func (l *blockLog) append(b *Block) error {
@@ -211,11 +226,15 @@ func (l *blockLog) append(b *Block) error {
 		l.cur.first, l.cur.last = b.Num()+1, b.Num()
 		return nil
 	}
+	before := l.cur.end
 	if l.failure == nil {
 		l.failure = l.cur.append(b)
 	}
 	if l.failure != nil {
 		return l.failure
+	}
+	if l.cur.pruned && before/pruneEvery != l.cur.end/pruneEvery {
+		return l.cur.prune(l.rule.retain)
 	}
 	if l.rule.stride > 0 && b.Num()%l.rule.stride == 0 {
 		return l.split()
@@ -231,6 +250,10 @@ func (l *logFile) append(b *Block) error {
 	buf := binary.LittleEndian.AppendUint32(nil, uint32(len(data)))
 	buf = append(buf, data...)
 	buf = binary.LittleEndian.AppendUint64(buf, uint64(l.end))
+	size := int64(len(buf))
+	if l.pruned {
+		buf = binary.LittleEndian.AppendUint32(buf, l.count()+1)
+	}
 	// In nodeos' order: on a full disk, the index has a block that is torn in the log.
 	if _, err := l.index.Write(binary.LittleEndian.AppendUint64(nil, uint64(l.end))); err != nil {
 		return err
@@ -238,7 +261,7 @@ func (l *logFile) append(b *Block) error {
 	if _, err := l.file.WriteAt(buf, l.end); err != nil {
 		return err
 	}
-	l.end += int64(len(buf))
+	l.end += size
 	l.last++
 	return nil
 }
@@ -277,6 +300,13 @@ func (l *logFile) moveTo(path string) error {
 	return err
 }
 
+// position returns where a block begins, according to the index.
+func (l *logFile) position(num uint32) (int64, error) {
+	var pos [8]byte
+	_, err := l.index.ReadAt(pos[:], int64(num-l.origin)*8)
+	return int64(binary.LittleEndian.Uint64(pos[:])), err
+}
+
 func (l *logFile) readAt(pos int64) (*Block, error) {
 	var n [4]byte
 	if _, err := l.file.ReadAt(n[:], pos); err != nil {
@@ -297,11 +327,11 @@ func (l *logFile) readAt(pos int64) (*Block, error) {
 func (l *blockLog) read(num uint32) (*Block, error) {
 	for _, f := range append(l.old[:len(l.old):len(l.old)], l.cur) {
 		if num >= f.first && num <= f.last {
-			var pos [8]byte
-			if _, err := f.index.ReadAt(pos[:], int64(num-f.first)*8); err != nil {
+			pos, err := f.position(num)
+			if err != nil {
 				return nil, err
 			}
-			return f.readAt(int64(binary.LittleEndian.Uint64(pos[:]))) // checked by the read
+			return f.readAt(pos)
 		}
 	}
 	return nil, nil

@@ -312,19 +312,19 @@ func (c *controller) close() error {
 }
 
 // writeSnapshot writes a chain snapshot of the head.
-func (c *controller) writeSnapshot(w io.Writer, n *node) error {
-	sum, err := c.state.sum(nil)
+func (c *controller) writeSnapshot(w io.Writer, n *node, runs int64) error {
+	sum, err := c.state.sum(nil, runs)
 	if err != nil {
 		return err
 	}
-	head, err := json.Marshal(snapshotFile{Magic: snapshotMagic, Genesis: c.genesis.raw, Chain: c.chainID, Head: save(n), Size: c.state.head.Runs * runSize, Sum: sum})
+	head, err := json.Marshal(snapshotFile{Magic: snapshotMagic, Genesis: c.genesis.raw, Chain: c.chainID, Head: save(n), Size: runs * runSize, Sum: sum})
 	if err != nil {
 		return err
 	}
-	if _, err := w.Write(snapshotHead(append(head, '\n'), c.chainID, c.state.head.Runs*runSize)); err != nil {
+	if _, err := w.Write(snapshotHead(append(head, '\n'), c.chainID, n.block, runs*runSize)); err != nil {
 		return err
 	}
-	if _, err := c.state.sum(w); err != nil {
+	if _, err := c.state.sum(w, runs); err != nil {
 		return err
 	}
 	_, err = w.Write(snapshotEnd)

@@ -16,6 +16,9 @@ func (n *Node) loadChain() error {
 	if err := n.features(); err != nil {
 		return err
 	}
+	if err := o.checkRetention(); err != nil {
+		return err
+	}
 	if len(n.producers) > 0 {
 		n.logInfo(chainSite(665), "Setting vote-threads to 4 on producing node")
 	}
@@ -259,7 +262,7 @@ func (n *Node) startChain() error {
 		} else {
 			ctl(1968, "startup", "Starting initialization from snapshot and no block log, this may take a significant amount of time")
 		}
-		work(n.opts.profile().Load, n.term)
+		n.loadRows()
 		root = n.snapshot.Head.node()
 		ctl(1975, "startup", "Snapshot loaded, head: %d : %s", root.num, root.id)
 		c.mind.start(root.num)

@@ -98,7 +98,7 @@ var intOptions = []string{
 	"production-pause-vote-timeout-ms", "max-transaction-time", "max-irreversible-block-age", "greylist-limit",
 	"produce-block-offset-ms", "keosd-provider-timeout", "resource-monitor-interval-seconds", "resource-monitor-space-threshold",
 	"resource-monitor-space-absolute-gb", "resource-monitor-warning-interval", "blocks-log-stride", "max-retained-block-files",
-	"sim-block-bytes", "sim-state-mb", "sim-state-churn",
+	"block-log-retain-blocks", "sim-block-bytes", "sim-state-mb", "sim-state-churn",
 }
 
 // optionError is a refused option; origin and thrown are what boost prints of it.

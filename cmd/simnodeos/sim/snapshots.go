@@ -46,9 +46,12 @@ func (s *snapshots) write(head *node) error {
 	if err != nil {
 		return err
 	}
-	p := s.node.opts.profile()
-	slow := slowWriter{file, p.Write / time.Duration(max(1, p.State>>20))}
-	if err := errors.Join(s.node.chain.writeSnapshot(slow, head), file.Close()); err != nil {
+	p, runs := s.node.opts.profile(), s.node.state.head.Runs
+	if p.State > 0 {
+		runs = runs * p.Snapshot / p.State
+	}
+	slow := slowWriter{file, p.Write / time.Duration(max(1, p.Snapshot>>20))}
+	if err := errors.Join(s.node.chain.writeSnapshot(slow, head, runs), file.Close()); err != nil {
 		return err
 	}
 	return os.Rename(temporary, s.node.snapshotPath(head.id, ".pending-"))

@@ -148,7 +148,7 @@ func (s *stateFile) check() error {
 	if s.head.Unborn {
 		return nil
 	}
-	sum, err := s.sum(nil)
+	sum, err := s.sum(nil, s.head.Runs)
 	if err == nil && sum != s.head.Sum {
 		dieOf(syscall.SIGSEGV)
 	}
@@ -247,14 +247,14 @@ func next(x uint64) uint64 {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// sum reads all runs, also into w where there is one.
-func (s *stateFile) sum(w io.Writer) (uint32, error) {
+// sum reads the first runs, also into w where there is one.
+func (s *stateFile) sum(w io.Writer, runs int64) (uint32, error) {
 	h := crc32.New(castagnoli)
 	both := io.Writer(h)
 	if w != nil {
 		both = io.MultiWriter(h, w)
 	}
-	for i := range s.head.Runs {
+	for i := range runs {
 		if _, err := io.Copy(both, io.NewSectionReader(s.file, s.run(i), runSize)); err != nil {
 			return 0, err
 		}
@@ -266,7 +266,7 @@ func (s *stateFile) sum(w io.Writer) (uint32, error) {
 func (s *stateFile) close(head Hash) error {
 	var err error
 	if head != (Hash{}) {
-		if s.head.Sum, err = s.sum(nil); err == nil {
+		if s.head.Sum, err = s.sum(nil, s.head.Runs); err == nil {
 			s.head.Head, s.head.Unborn = head, false
 			err = s.writeHead()
 		}

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -69,7 +70,7 @@ type savedHead struct {
 	Node savedNode `json:"node"`
 }
 
-// snapshotFile is the first line in the last section of a chain snapshot; the state's data follows. The header and the section that names the chain are as
+// snapshotFile is the first line in the last section of a chain snapshot; the state's data follows. The header and the sections that name the block and the chain begin as
 // nodeos writes them (from Spring's source). Those of an earlier version of this program are that last section alone.
 type snapshotFile struct {
 	Magic   string          `json:"magic"`
@@ -82,8 +83,8 @@ type snapshotFile struct {
 
 const snapshotMagic = "SIMSNAP1"
 
-// snapshotHead is what comes before the data of a chain snapshot: nodeos' magic and version, two of its sections, and the line in one of our own.
-func snapshotHead(line []byte, chain Hash, data int64) []byte {
+// snapshotHead is what comes before the data of a chain snapshot: nodeos' magic and version, three of its sections, and the line in one of our own.
+func snapshotHead(line []byte, chain Hash, block *Block, data int64) []byte {
 	le := binary.LittleEndian
 	section := func(b []byte, name string, row []byte, more int64) []byte {
 		b = le.AppendUint64(b, uint64(int64(8+len(name)+1+len(row))+more))
@@ -91,11 +92,31 @@ func snapshotHead(line []byte, chain Hash, data int64) []byte {
 	}
 	b := le.AppendUint32(le.AppendUint32(nil, snapshotTotem), 1)
 	b = section(b, "eosio::chain::chain_snapshot_header", le.AppendUint32(nil, 8), 0)
+	id := block.ID()
+	b = section(b, "eosio::chain::block_state", slices.Concat([]byte{0, 1}, id[:], block.pack()), 0) // as under Savanna
 	b = section(b, "eosio::chain::global_property_object", chain[:], 0)
-	return section(b, "simnodeos", line, data)
+	return section(b, ownSection, line, data)
 }
 
-const snapshotTotem = 0x30510550
+const (
+	snapshotTotem = 0x30510550
+	ownSection    = "simnodeos"
+)
+
+// skipToOwnSection reads up to the row of ownSection. The caller notices if the file ends before that.
+func skipToOwnSection(in *bufio.Reader) {
+	for skip := 8; ; {
+		var head struct{ Size, Rows int64 }
+		if _, err := in.Discard(skip); err != nil || binary.Read(in, binary.LittleEndian, &head) != nil {
+			return
+		}
+		name, err := in.ReadString(0)
+		if err != nil || name == ownSection+"\x00" {
+			return
+		}
+		skip = int(head.Size) - 8 - len(name)
+	}
+}
 
 // snapshotEnd follows the last section.
 var snapshotEnd = bytes.Repeat([]byte{0xff}, 8)
@@ -113,7 +134,7 @@ func readSnapshot(path string) (*snapshotFile, error) {
 	in := bufio.NewReader(file)
 	var s snapshotFile
 	if first, err := in.Peek(4); err == nil && binary.LittleEndian.Uint32(first) == snapshotTotem {
-		_, _ = in.Discard(len(snapshotHead(nil, Hash{}, 0))) // what is missing is seen below
+		skipToOwnSection(in)
 	}
 	line, err := in.ReadBytes('\n')
 	if err != nil || json.Unmarshal(line, &s) != nil || s.Magic != snapshotMagic || s.Head.Block == nil {

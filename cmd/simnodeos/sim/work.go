@@ -45,6 +45,18 @@ func (n *Node) writeState() {
 	n.log.raw(writing + "complete.\n")
 }
 
+// loadRows takes as long as the profile needs to load a snapshot, and logs its progress (fact 73).
+func (n *Node) loadRows() {
+	const every = 5 * time.Second
+	takes := n.opts.profile().Load
+	for done := time.Duration(0); done < takes; done += every {
+		if done > 0 {
+			n.logInfo(site{"controller.cpp", 2514, "operator()"}, "Snapshot initialization %d%% complete", 100*done/takes)
+		}
+		work(min(takes-done, every), n.term)
+	}
+}
+
 // work touches fresh memory for a while, as a nodeos does that builds an index or copies its state; until stop at most.
 func work(d time.Duration, stop <-chan struct{}) {
 	for end := time.Now().Add(d); time.Now().Before(end); {

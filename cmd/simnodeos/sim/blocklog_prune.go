@@ -1,0 +1,93 @@
+package sim
+
+import (
+	"encoding/binary"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
+
+// A pruned log (fact 72) has a flag in its version, a hole in place of its old blocks, and the number of the remaining
+// ones at its end. Its header and its index still count from the block at which it once began.
+
+const (
+	logPruned = 1 << 31
+	countSize = 4
+
+	// pruneEvery is how many bytes a log grows between two prunings: nodeos' 4 MiB, scaled down like the blocks.
+	pruneEvery = 4 << 10
+)
+
+// checkRetention refuses to both prune and split the log.
+func (o *options) checkRetention() error {
+	splits := o.set("blocks-retained-dir") || o.set("blocks-archive-dir") || o.set("blocks-log-stride") ||
+		o.set("max-retained-block-files")
+	if splits && o.set("block-log-retain-blocks") {
+		return configError("block-log-retain-blocks cannot be specified together with blocks-retained-dir, "+
+			"blocks-archive-dir or blocks-log-stride or max-retained-block-files.", "", chainSite(701))
+	}
+	return nil
+}
+
+// convert gives blocks.log the format that the options ask for.
+func (l *blockLog) convert() error {
+	switch prunes := l.rule.retain > 0; {
+	case prunes == l.cur.pruned:
+		return nil
+	case !prunes:
+		return l.vacuum()
+	}
+	l.cur.pruned = true
+	if err := l.cur.prune(l.rule.retain); err != nil {
+		return err
+	}
+	_, err := l.cur.file.WriteAt(binary.LittleEndian.AppendUint32(nil, logVersion|logPruned), 0)
+	return err
+}
+
+// vacuum replaces a pruned log with a plain one of its remaining blocks.
+func (l *blockLog) vacuum() error {
+	plain, err := createLogFile(filepath.Join(l.dirs.blocks, "vacuum.log"), l.genesis, l.cur.first)
+	if err != nil {
+		return err
+	}
+	for num := l.cur.first; num <= l.cur.last; num++ {
+		b, err := l.read(num)
+		if err == nil {
+			err = plain.append(b)
+		}
+		if err != nil {
+			return errors.Join(err, plain.close(), os.Remove(plain.path), os.Remove(indexPath(plain.path)))
+		}
+	}
+	err = errors.Join(l.cur.close(), plain.moveTo(l.cur.path))
+	l.cur = plain
+	return err
+}
+
+func (l *logFile) count() uint32 { return l.last + 1 - l.first }
+
+// prune frees the pages of all blocks but the newest ones.
+func (l *logFile) prune(retain uint32) error {
+	l.first = l.last + 1 - min(l.count(), retain)
+	if _, err := l.file.WriteAt(binary.LittleEndian.AppendUint32(nil, l.count()), l.end); err != nil || l.count() == 0 {
+		return err
+	}
+	from, err1 := l.position(l.origin)
+	to, err2 := l.position(l.first)
+	from, to = (from+pageSize-1)/pageSize*pageSize, to/pageSize*pageSize
+	if err := errors.Join(err1, err2); err != nil || to <= from {
+		return err
+	}
+	return unix.Fallocate(int(l.file.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, from, to-from)
+}
+
+// readCount learns from the end of a pruned log which block is its first.
+func (l *logFile) readCount() error {
+	var count [countSize]byte
+	_, err := l.file.ReadAt(count[:], l.end)
+	l.first = l.last + 1 - min(binary.LittleEndian.Uint32(count[:]), l.count())
+	return err
+}
