@@ -34,6 +34,7 @@ const (
 	EventForked           EventKind = "forked"            // this node or a peer reports that the chains have split (fact 33)
 	EventSafetyFileNew    EventKind = "safety_file_new"   // no finalizers/safety.dat: expected once in a key's lifetime, unsafe later (fact 38)
 	EventReplayProgress   EventKind = "replay_progress"   // Message, "500 of 796"
+	EventLoadProgress     EventKind = "load_progress"     // Reason = how many percent of a chain snapshot are loaded (fact 73)
 	EventMalformedSigner  EventKind = "malformed_signer"  // a signature-provider was refused (masked)
 	EventDuplicateProduce EventKind = "duplicate_produce" // another node produced the byte-identical block
 	EventStopBlock        EventKind = "stop_block"        // Message: the block of terminate-at-block is reached, nodeos ends itself with exit code 0
@@ -125,6 +126,12 @@ func (t *times) event(l *LogLine) (Event, bool) {
 		e.Kind = EventSafetyFileNew
 	case l.Func == "replay_block_log" && strings.Contains(m, " of "):
 		e.Kind = EventReplayProgress
+	case strings.HasPrefix(m, "Snapshot initialization "):
+		e.Kind, e.Reason = EventLoadProgress, strings.TrimSuffix(m[len("Snapshot initialization "):], "% complete")
+		_, ok := digits(e.Reason)
+		return e, ok
+	case strings.HasPrefix(m, "Snapshot loaded, "):
+		e.Kind, e.Reason = EventLoadProgress, "100"
 	case strings.HasPrefix(m, "Malformed signature provider"):
 		e.Kind = EventMalformedSigner
 	case l.Level >= slog.LevelWarn && strings.Contains(m, " double produced block "):

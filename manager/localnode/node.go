@@ -48,6 +48,7 @@ type Node struct {
 	signing  signingKeys
 	halt     halt
 	work     notify.Value[work]
+	rebuild  notify.Value[work]           // what nodeos last logged about its rebuild
 	program  atomic.Pointer[node.Program] // of the last start
 	distrust notify.Value[string]         // why the adopted process must not sign
 	copied   atomic.Bool                  // it is Leap 5, whose stdout repeats what is on stderr
@@ -247,6 +248,9 @@ func (n *Node) event(e node.Event) {
 		n.mu.Lock()
 		n.forkedAt = n.now()
 		n.mu.Unlock()
+	}
+	if text := rebuildProgress(e); text != "" {
+		n.rebuild.Store(work{n.now(), text})
 	}
 	n.unrecorded(e)
 	if e.Kind == node.EventProduced && n.Gate != nil {

@@ -52,7 +52,7 @@ func (n *Node) followWork(ctx context.Context) {
 		switch lag := v.Lag(n.now()); {
 		case st.PID == 0:
 		case st.State != node.StateRunning:
-			text, advanced = m.process(st.PID, n.now().Sub(st.Since))
+			text, advanced = m.process(st.PID, n.now().Sub(st.Since), n.rebuild.Load())
 		case lag < minGain:
 			m.lag = 0
 			n.work.Store(work{at: n.work.Load().at})
@@ -67,16 +67,35 @@ func (n *Node) followWork(ctx context.Context) {
 	}
 }
 
-// process looks at a start or a stop. CPU time counts, since the supervisor ends a node that only spins.
-func (m *workMeter) process(pid int, took time.Duration) (text string, advanced bool) {
+// process looks at a start or a stop. CPU time counts, since the supervisor ends a node that only spins. The text
+// is nodeos' own progress, if it has logged any in this state.
+func (m *workMeter) process(pid int, took time.Duration, logged work) (text string, advanced bool) {
 	before := m.load
 	m.load = hang.WorkloadOf(pid)
 	m.base = cmp.Or(m.base, m.load.Bytes())
 	advances, busy := m.load.Since(before, time.Second)
-	if took >= longWork {
+	switch {
+	case took < longWork:
+	case logged.at.After(m.since):
+		text = fmt.Sprintf("%s after %s", logged.text, took.Round(time.Second))
+	default:
 		text = fmt.Sprintf("%s processed in %s", meter.FormatSize(max(0, m.load.Bytes()-m.base)), took.Round(time.Second))
 	}
 	return text, advances || busy
+}
+
+// rebuildProgress describes an event about the progress of a rebuild, and returns "" for any other.
+func rebuildProgress(e node.Event) string {
+	if e.Kind == node.EventLoadProgress {
+		return e.Reason + " % of the snapshot loaded"
+	}
+	if e.Kind == node.EventReplayProgress {
+		var block, last uint32
+		if _, err := fmt.Sscanf(e.Message, "%d of %d", &block, &last); err == nil && block <= last {
+			return fmt.Sprintf("%d blocks left to replay", last-block)
+		}
+	}
+	return ""
 }
 
 // snapshot looks at the chain snapshot that nodeos is writing, whoever asked for it.
