@@ -65,7 +65,7 @@ func chainRangeOf(ctx context.Context, client *http.Client, url string) (t chain
 }
 
 // Chain reads the chain from a block number on. Blocks that Remember saved come from memory, and the others from the
-// member's node with the highest head among those that have them.
+// member's node with the highest head among those that have them. If the members prune, the rest node is read.
 func (s *Sandbox) Chain(ctx context.Context, from uint32) ([]ChainBlock, error) {
 	list, _, err := s.readBestChain(ctx, from)
 	return list, err
@@ -80,7 +80,11 @@ func (s *Sandbox) readBestChain(ctx context.Context, from uint32) ([]ChainBlock,
 	}
 	var best *Member
 	var end chainRange
-	for _, m := range s.Members {
+	sources := s.Members
+	if s.prunes() {
+		sources = []*Member{s.rest.Member}
+	}
+	for _, m := range sources {
 		if t, err := chainRangeOf(ctx, s.http, m.NodeHTTP()); err == nil && t.Head > end.Head && t.First <= from {
 			best, end = m, t
 		}
@@ -118,6 +122,9 @@ func (s *Sandbox) chains(ctx context.Context, whole []ChainBlock, requireAll boo
 				return nil, fmt.Errorf("the chain of %s: %w", m.ID, err)
 			}
 			continue // the node may be down
+		}
+		if s.prunes() { // older blocks may vanish while they are read
+			t.First = max(t.First, t.Irreversible)
 		}
 		c, err := readChain(ctx, s.http, m.NodeHTTP(), max(s.firstBlock(), t.Head-min(end, t.Head), t.First), t.Head)
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"roundtable/internal/profile"
@@ -28,8 +29,16 @@ func (s *Sandbox) profileArgs(m *Member) []string {
 	if s.opts.Profile == "" {
 		return nil
 	}
-	return []string{"--sim-profile", s.opts.Profile, "--blocks-dir", filepath.Join(m.Home, "blocks")}
+	args := []string{"--sim-profile", s.opts.Profile, "--blocks-dir", filepath.Join(m.Home, "blocks")}
+	if s.prunes() && slices.Contains(s.Members, m) {
+		args = append(args, fmt.Sprint("--block-log-retain-blocks=", s.profile().Retain))
+	}
+	return args
 }
+
+// prunes reports whether the members prune their logs. That takes a node outside the cluster, which keeps the blocks
+// that they need after a rebuild.
+func (s *Sandbox) prunes() bool { return s.profile().Retain > 0 && s.rest != nil }
 
 // firstBlock is the number of the block after the genesis.
 func (s *Sandbox) firstBlock() uint32 { return max(1, s.profile().Head) + 1 }

@@ -44,7 +44,7 @@ var (
 	faults = []string{
 		"kill node WHO", "kill manager WHO", "kill keeper WHO", "freeze WHO TIME", "stop WHO TIME|0", "power WHO TIME",
 		"power|stop all 2", "cut WHO TIME members|everybody", "full WHO TIME data|both", "full WHO 15 home", "away TIME",
-		"lose busy", "unplug WHO 15", "deaf leader|WHO 15",
+		"lose busy", "unplug WHO 15", "deaf leader|WHO 15", "wipe WHO",
 	}
 )
 
@@ -125,14 +125,16 @@ func drawPutBack(r *rand.Rand) string {
 	return strings.Join(list, "; ")
 }
 
-// drawShape gives a cluster each trait with a probability of one in four.
+// drawShape gives a cluster each trait with a probability of one in four, and the main-net profile with one in two.
 func drawShape(seed uint64) (s shape) {
 	r := rand.New(rand.NewPCG(seed, 1))
 	for _, trait := range traits {
+		n := r.IntN(4)
+		drawn := n == 0 || trait == mainNet && (n == 1 || *alwaysMainNet)
 		switch {
-		case r.IntN(4) != 0:
+		case !drawn:
 		case trait == mainNet && realNodeos != "":
-		case trait == noSnapshots && s.has(noBlockLog), trait == mainNet && s.has(noSnapshots):
+		case trait == noSnapshots && (s.has(noBlockLog) || *alwaysMainNet), trait == mainNet && s.has(noSnapshots):
 			// Such a node has nothing of its own to recover from, which doctor reports.
 		default:
 			s = append(s, trait)

@@ -20,6 +20,7 @@ var (
 	relays = flag.Bool("no-producer", os.Getenv("ROUNDTABLE_TEST_NO_PRODUCER") != "",
 		"play the random episodes on clusters without a producer")
 	alwaysPutBack = flag.Bool("put-back", false, "put hosts back from images in every random episode")
+	alwaysMainNet = flag.Bool("mainnet", false, "play every random episode on the main-net profile")
 	playLine      = flag.String("play", "", "a script for TestPlay")
 	shrinkWhile   = flag.String("shrink", "", "shorten the script of -play while a complaint matches this regular expression")
 )
@@ -182,6 +183,7 @@ func TestKnownEpisodes(t *testing.T) {
 		"a hard fork meets a dirty node":  "no-block-log no-snapshots: upgrade good --hard-fork; @fork power standby 2",
 		"an upgrade loses a host":         "upgrade good; @switch#2 power busy 80",
 		"a restart meets a dirty node":    "mainnet: restart all; @restart 0.8 power busy 15",
+		"the log has outrun the snapshot": "mainnet no-genesis: 20 kill node standby // wipe standby",
 		"a handoff meets an upload":       "witness: backup data; @store handoff busy",
 		"a restore follows a new format":  "backup data; @idle upgrade format; @idle restore standby +must",
 		"a unique relay needs consent":    "history no-producer: overlay good +ctrl-c",

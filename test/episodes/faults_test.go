@@ -77,6 +77,20 @@ func (e *episode) takeDown(s step, how func(*host)) {
 	}
 }
 
+// wipe is the operators' usual cure: stop the service, delete blocks and state, and start it again.
+func (e *episode) wipe(s step) {
+	h := e.chooseAmong(e.nodes, s.args[0])[0]
+	defer e.beginFault(h, s)()
+	h.stop()
+	defer h.start()
+	blocks := filepath.Join(h.dataDir(), "blocks")
+	if e.shape.has(mainNet) {
+		blocks = filepath.Join(h.Home, "blocks")
+	}
+	e.must(os.RemoveAll(blocks))
+	e.must(os.RemoveAll(filepath.Join(h.dataDir(), "state")))
+}
+
 // lose keeps a host down until no operation waits for it. The operator cancels those that do.
 func (e *episode) lose(s step) {
 	h := e.choose(s.args[0])

@@ -56,6 +56,7 @@ var hostFaults = map[string]verb{
 	"power":  {"(WHO|all) TIME", func(e *episode, s step) { e.takeDown(s, (*host).powerOff) }},
 	"stop":   {"(WHO|all) TIME", func(e *episode, s step) { e.takeDown(s, (*host).stop) }},
 	"unplug": {"WHO TIME", (*episode).unplug},
+	"wipe":   {"WHO", (*episode).wipe},
 }
 
 // An episode is a few steps that overlap, on a cluster that was sound before.

@@ -27,7 +27,7 @@ const (
 	noBlockLog  = "no-block-log"
 	noFinalizer = "no-finalizer"
 	noSnapshots = "no-snapshots" // no periodic ones
-	mainNet     = "mainnet"      // the stand-in's profile
+	mainNet     = "mainnet"      // the stand-in's profile, with pruned logs
 	withHistory = "history"      // on one node
 	noProducer  = "no-producer"  // relays; only -no-producer draws it
 	defaultWait = "default-wait" // upgrade.min_ready is not set, and a flaw takes minutes

@@ -15,6 +15,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/internal/proc"
+	"roundtable/internal/profile"
 	"roundtable/test/box"
 	"roundtable/test/files"
 )
@@ -131,7 +132,7 @@ esac
 
 func (c *cluster) configureNode(h *host) {
 	t := c.T
-	snapshots, bandwidth := "2m", "150KiB" // so slow that faults meet a transfer
+	snapshots, bandwidth := profile.ScaledSnapshotEvery.String(), "150KiB" // so slow that faults meet a transfer
 	if c.shape.has(noSnapshots) {
 		snapshots = "0s"
 	}
@@ -172,6 +173,9 @@ func (c *cluster) configureNode(h *host) {
 		}
 		if c.shape.has(noBlockLog) {
 			h.baseINI += "block-log-retain-blocks = 0\n"
+			if c.shape.has(mainNet) {
+				changes[`"--block-log-retain-blocks=\d+", `] = ""
+			}
 		}
 		if c.shape.has(noFinalizer) || c.shape.has(noProducer) {
 			changes[`\[finalizer\]\n.*\n.*\n`] = ""

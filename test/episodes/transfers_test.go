@@ -122,7 +122,7 @@ func (e *episode) checkTransfers() (settled bool) {
 }
 
 func (c *cluster) asksToSettle(a wire.Alert) bool {
-	lacksBlocks := c.shape.has(noBlockLog) && strings.Contains(a.Text, "lacks block")
+	lacksBlocks := (c.shape.has(noBlockLog) || c.shape.has(mainNet)) && strings.Contains(a.Text, "lacks block")
 	return a.Code == wire.AlertJobStuck && lacksBlocks ||
 		a.Code == wire.AlertJobInDoubt && (lacksBlocks || c.mayHaveLostHistory())
 }
