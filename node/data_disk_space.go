@@ -41,6 +41,11 @@ const fullDisk = 64 << 20
 // Spaces returns the file systems of the node's data with the configured threshold.
 func (s *Supervisor) Spaces() (all []Space) {
 	l := s.Layout()
+	return s.spacesOf(l.Data, l.Blocks, l.State, l.Snapshots)
+}
+
+// spacesOf returns the file systems of those folders that exist, each once.
+func (s *Supervisor) spacesOf(dirs ...string) (all []Space) {
 	percent, absolute, ends := uint64(90), uint64(0), true
 	for _, set := range s.settings("resource-monitor-") {
 		n, _ := strconv.ParseUint(set.Value, 10, 32)
@@ -55,7 +60,7 @@ func (s *Supervisor) Spaces() (all []Space) {
 		}
 	}
 	var seen []unix.Fsid
-	for _, dir := range []string{l.Data, l.Blocks, l.State, l.Snapshots} {
+	for _, dir := range dirs {
 		disk, err := fsutil.SpaceWith(s.cfg.Statfs, dir)
 		if err != nil || slices.Contains(seen, disk.ID) && disk.ID != (unix.Fsid{}) {
 			continue
@@ -75,7 +80,12 @@ func (s *Supervisor) Spaces() (all []Space) {
 
 // Reserved is how much nodeos wants free on the disk of a folder, in bytes: 0 if it has no data there.
 func (s *Supervisor) Reserved(dir string) uint64 {
-	for _, one := range s.Spaces() {
+	l, all := s.Layout(), nodedirs.Of(s.cfg.ConfigDir, s.cfg.DataDir, s.settings(""))
+	watched := []string{all.StateHistory, all.Traces}
+	for _, own := range []string{l.Data, l.Blocks, l.State, l.Snapshots} {
+		watched = append(watched, fsutil.NearestExisting(own)) // nodeos creates them
+	}
+	for _, one := range s.spacesOf(watched...) {
 		if SameDisk(dir, one.Dir) {
 			return one.Least
 		}

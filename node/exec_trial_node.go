@@ -64,7 +64,7 @@ func ReadsState(ctx context.Context, cfg TrialConfig, program Program) (bool, er
 
 // run performs Trial; exit describes a nodeos that failed to start.
 func (cfg TrialConfig) run(ctx context.Context) (Info, *Exit, error) {
-	cfg.Program.Sidecars, cfg.Program.Args = nil, trialArgs(cfg.Program.Args)
+	cfg.Program.Sidecars, cfg.Program.Args = nil, withoutMapMode(trialArgs(cfg.Program.Args))
 	setDefault(&cfg.StopTimeout, trialStop)
 	for i := 1; ; i++ {
 		info, exit, err := cfg.once(ctx)
@@ -133,6 +133,12 @@ func (cfg TrialConfig) once(ctx context.Context) (info Info, exit *Exit, err err
 // trialArgs removes arguments that a trial must not have, with their values: the real node's file locations, ports, peers, plugins and keys.
 func trialArgs(args []string) []string {
 	return nodeargs.Parse(args).Without(func(o nodeargs.Option) bool { return o.Name != "" && notForTrial(o.Name) }).Args()
+}
+
+// withoutMapMode removes the real node's database-map-mode. With heap or locked, even a trial on an empty chain would
+// take as much memory as that node. TrialConfig.Settings may choose a mode.
+func withoutMapMode(args []string) []string {
+	return nodeargs.Parse(args).Without(func(o nodeargs.Option) bool { return o.Is("database-map-mode") }).Args()
 }
 
 // notForTrial reports an option that a trial must not have; nodeos accepts abbreviations, so prefixes count, too.

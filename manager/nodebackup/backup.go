@@ -142,6 +142,9 @@ func (b *backups) copyData(ctx context.Context, t operations.BackupTask, report 
 	if j.Meta, err = b.meta(ctx, t); err != nil {
 		return err
 	}
+	if err := b.space.checkStop(); err != nil {
+		return err
+	}
 	if err := b.preHook(ctx, j); err != nil {
 		return err
 	}
@@ -252,6 +255,9 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	if j.Meta, err = b.meta(ctx, t); err != nil {
 		return err
 	}
+	if err := b.makeRoomForSnapshot(); err != nil {
+		return err
+	}
 	if err := b.preHook(ctx, j); err != nil {
 		return err
 	}
@@ -296,6 +302,9 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	}
 	if err := b.noteSnapshot(j, s); err != nil {
 		return err
+	}
+	if err := b.keepAsLocal(ctx, s); err != nil {
+		b.log.Warn("cannot keep the backup's chain snapshot as a local one", logkey.Err, err)
 	}
 	report(100, fmt.Sprintf("snapshot of block #%d", s.HeadNum))
 	return nil
@@ -439,7 +448,7 @@ func (b *backups) cleanUp(ctx context.Context, j *journal) {
 	b.postHook(ctx, j, outcomeDone)
 }
 
-// dropSnapshot removes the chain snapshot made for a backup.
+// dropSnapshot removes the chain snapshot made for a backup. Its link among the local ones stays.
 func (b *backups) dropSnapshot(j *journal) {
 	if j.File == "" {
 		return

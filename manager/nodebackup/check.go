@@ -64,9 +64,19 @@ func (b *backups) trial(ctx context.Context, t operations.BackupTask, report pro
 	if err != nil {
 		return "", err
 	}
-	if err := b.space.checkRestore(data, info.Disk, 0); err != nil {
-		return "", err
-	}
+	err = b.space.guarded(ctx, b.space.trialWork(info, b.cfg().Backup.Scratch), func(ctx context.Context) (err error) {
+		what, err = b.runTrial(ctx, t, info, report)
+		return err
+	})
+	return what, err
+}
+
+// runTrial is the part of a trial that takes space and memory.
+func (b *backups) runTrial(
+	ctx context.Context, t operations.BackupTask, info backup.Info, report progressFunc,
+) (string, error) {
+	dir := b.trialFolder(t.Backup)
+	data := filepath.Join(dir, "data")
 	job, err := b.repos.job(t.Repository, worker.DoRestore, t.Backup)
 	if err != nil {
 		return "", err
@@ -98,6 +108,7 @@ func (b *backups) trial(ctx context.Context, t operations.BackupTask, report pro
 	defer cancel()
 	got, err := node.Trial(bounded, node.TrialConfig{
 		Program: program, Dir: dir, Snapshot: snapshot, StateMB: b.stateMB(data), Log: b.log,
+		Settings: []node.Setting{{Key: "database-map-mode", Value: string(b.space.trialMode(dir))}},
 	})
 	switch {
 	case err != nil && bounded.Err() != nil && ctx.Err() == nil:
@@ -120,15 +131,7 @@ func (b *backups) trialFolder(id string) string {
 
 // stateMB is the state database size that the restored data needs.
 func (b *backups) stateMB(data string) int {
-	least := 0
-	if text, err := os.ReadFile(filepath.Join(b.cfg().Node.ConfigDir, "config.ini")); err == nil {
-		all, _ := node.ParseINI(string(text))
-		for _, s := range all {
-			if n, err := strconv.Atoi(s.Value); err == nil && s.Key == "chain-state-db-size-mb" {
-				least = n
-			}
-		}
-	}
+	least, _ := strconv.Atoi(b.space.setting("chain-state-db-size-mb")) // 0: nodeos' default
 	if info, err := os.Stat(filepath.Join(data, "state", "shared_memory.bin")); err == nil {
 		least = max(least, int(info.Size()>>20))
 	}

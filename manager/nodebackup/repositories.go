@@ -310,7 +310,7 @@ func (r *repositories) fetch(
 	if err := durable.MkdirAll(r.cfg().Node.DataDir); err != nil {
 		return info, err
 	}
-	if err := r.space.checkRestore(r.cfg().Node.DataDir, info.Disk, nodedata.SizeOf(staging)); err != nil {
+	if err := r.space.checkRestore(info, staging); err != nil {
 		return info, err
 	}
 	text := fmt.Sprintf("%s of block #%d", info.Meta.Kind, info.Meta.Head)

@@ -97,7 +97,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 		log.Error("the node is not started", logkey.Err, err)
 		alarm("backup", fsm.CauseNodeNotStarted, "the node is not started: "+err.Error())
 	}
-	space := diskSpace{node: n, paths: paths, free: sys.free}
+	space := diskSpace{node: n, paths: paths, free: sys.free, log: log}
 	repos := &repositories{
 		node: n, cfg: u.Config, clusterState: u.State, paths: paths, space: space,
 		runJob: sys.runJob, step: sys.step, log: log,

@@ -110,8 +110,11 @@ func TestBackupsAndRestores(t *testing.T) {
 	if shot.Head <= data.Head || shot.First != 0 || shot.Files != 1 {
 		t.Errorf("%+v", shot)
 	}
-	if left, _ := filepath.Glob(r.runner.paths.Data("snapshots", "*")); len(left) != 0 {
+	if left, _ := filepath.Glob(r.runner.paths.Data("snapshots", "*.bin")); len(left) != 0 {
 		t.Errorf("left: %q", left)
+	}
+	if local := r.runner.paths.LocalSnapshots(); len(local) != 1 || local[0].Num != shot.Head {
+		t.Errorf("local snapshots: got %+v, want that of the backup, #%d", local, shot.Head)
 	}
 	again, err := r.runner.Store(t.Context(), task(2, fsm.KindBackup, fsm.CopiesSnapshot, "20260101-000001-shot"), quiet)
 	if err != nil || again != shot {

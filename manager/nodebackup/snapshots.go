@@ -19,8 +19,8 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/capability"
 	"roundtable/internal/hang"
+	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
-	"roundtable/meter"
 	"roundtable/node"
 )
 
@@ -70,6 +70,9 @@ func (b *backups) changeOrder(change func(*snapshotOrder)) error {
 func (b *backups) tendSnapshots(ctx context.Context) {
 	for ctx.Err() == nil {
 		_ = b.collectSnapshot(ctx) // the state has the error
+		if err := b.space.rememberSize(); err != nil {
+			b.log.Debug("cannot record the size of the node's state", logkey.Err, err)
+		}
 		_ = clock.Sleep(ctx, clock.NextTick(snapshotCheckInterval))
 	}
 }
@@ -95,12 +98,10 @@ func (b *backups) collectSnapshot(ctx context.Context) error {
 	}
 	local := b.paths.LocalSnapshots()
 	state.Newest = newestTime(local)
-	problem := err
-	if err == nil && state.Every > 0 && b.now().Sub(state.Newest) >= state.Every && !state.Pending {
-		problem = b.makeRoomForSnapshot() // now, so that production does not move in vain
-	}
-	if problem != nil {
-		state.Problem = problem.Error()
+	if err != nil {
+		state.Problem = err.Error()
+	} else {
+		state.Problem = b.roomProblem(state)
 	}
 	b.local.Store(state)
 	return err
@@ -138,6 +139,26 @@ func (b *backups) keepOrdered(ctx context.Context, order snapshotOrder, f node.S
 		return err
 	}
 	b.log.Info("local chain snapshot made", "block", f.Num, "took", order.Took.Round(time.Millisecond))
+	return b.dropSuperseded()
+}
+
+// keepAsLocal makes a backup's snapshot a local one too, unless none are wanted. It is the same file, and takes the
+// place of a routine snapshot, so the node need not stand still again.
+func (b *backups) keepAsLocal(ctx context.Context, s node.Snapshot) error {
+	if b.cfg().Node.SnapshotEvery == 0 {
+		return nil
+	}
+	b.collecting.Lock()
+	defer b.collecting.Unlock()
+	if err := keepSnapshot(ctx, b.node.Client, b.data, s.Path); err != nil {
+		return err
+	}
+	b.log.Info("the backup's chain snapshot is kept as a local one", "block", s.HeadNum)
+	return b.dropSuperseded()
+}
+
+// dropSuperseded deletes the snapshots that a new local one has made unnecessary.
+func (b *backups) dropSuperseded() error {
 	b.data.ExpireSnapshots(b.cfg().Node.SnapshotKeep)
 	if s, ok := b.data.Unsettled(); ok && s.Snapshot == b.paths.BootSnapshot() {
 		return nil
@@ -243,37 +264,6 @@ func (b *backups) writeSnapshot(ctx context.Context) error {
 // both: it is not ours to delete.
 func isScheduled(list []node.SnapshotRequest, s node.Snapshot) bool {
 	return slices.ContainsFunc(list, func(r node.SnapshotRequest) bool { return r.Wants(s.HeadNum) })
-}
-
-// makeRoomForSnapshot ensures that a snapshot leaves the node enough free space, if necessary by removing older ones,
-// but never the newest.
-func (b *backups) makeRoomForSnapshot() error {
-	view, _ := b.node.Monitor.View()
-	need := view.DB.Used // a snapshot is smaller than the state
-	if list := b.paths.LocalSnapshots(); len(list) > 0 {
-		need = max(uint64(list[0].Size), 1<<20) / 4 * 5
-	}
-	tight := func() (node.Space, bool) {
-		dir := b.paths.Layout().Snapshots
-		free, err := b.space.free(dir)
-		for _, s := range b.node.Supervisor.Spaces() {
-			if err == nil && node.SameDisk(s.Dir, dir) {
-				s.Free = free
-				return s, free < s.Least+need
-			}
-		}
-		return node.Space{}, false
-	}
-	for n := len(b.paths.LocalSnapshots()); ; n-- {
-		s, is := tight()
-		switch {
-		case !is:
-			return nil
-		case n <= 1:
-			return fmt.Errorf("%w: a chain snapshot needs %s, and %s", errNoRoom, meter.FormatSize(int64(need)), s)
-		}
-		b.data.ExpireSnapshots(n - 1)
-	}
 }
 
 // keepSnapshot adds a chain snapshot of the running node's chain to the local ones.

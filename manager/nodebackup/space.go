@@ -1,65 +1,229 @@
 package nodebackup
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
+	"golang.org/x/sys/unix"
+
+	"roundtable/clock"
 	"roundtable/download"
 	"roundtable/internal/fsutil"
 	"roundtable/internal/hint"
 	"roundtable/internal/nodeargs"
+	"roundtable/internal/panics"
+	"roundtable/internal/proc"
 	"roundtable/internal/textlimit"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/meter"
+	"roundtable/node"
 )
 
-// diskSpace checks that data fits on a disk without taking the space that nodeos needs.
+// diskSpace is the one account of disk space and memory: it checks that work fits without taking what nodeos needs.
+// space_sizes.go knows how large states and snapshots are, and space_needs.go what each kind of work needs.
 type diskSpace struct {
-	node  *localnode.Node
-	paths nodedata.Paths
-	free  func(dir string) (uint64, error) // bytes available to this user
+	node   *localnode.Node
+	paths  nodedata.Paths
+	free   func(dir string) (uint64, error) // bytes available to this user
+	memory func() (proc.Memory, error)      // nil: this host's
+	log    *slog.Logger                     // for checkStateFrom
 }
 
-// headroom is the free space required for written data, in tenths of its size: a restored node grows.
-const headroom = 22
+// need is something that will be written into a folder, which may not exist yet.
+type need struct {
+	what, dir string
+	bytes     int64
+}
 
-// reserve is how much must stay free on a folder's disk: below that, nodeos stops.
+// work is all that one task takes at the same time. Needs on one disk add up, and those on a tmpfs are memory too.
+type work struct {
+	needs         []need
+	memory        int64  // besides files
+	optional      bool   // it also leaves a margin
+	mayUseSwap    bool   // and may displace the node's state from the page cache
+	ignoresMemory bool   // there is no running node to protect
+	advice        string // the hint of a refusal, if there is a better one than to make room
+}
+
+const (
+	// marginPart is the part of a disk that optional work leaves above nodeos' threshold. With less, the watchdog
+	// moves production. It also protects the raft log on a disk that nodeos does not use.
+	marginPart = 100
+	maxBytes   = 1 << 60 // so that sums of sizes do not overflow
+	guardEvery = 250 * time.Millisecond
+)
+
+var errNoRoom = errors.New("not enough disk space")
+
+// shortage is a refusal with its figures. It matches errNoRoom.
+type shortage struct {
+	need       // the sum; without a folder for memory
+	free, keep int64
+}
+
+func (s *shortage) missing() int64 { return s.bytes + s.keep - s.free }
+
+func (s *shortage) Is(target error) bool { return target == errNoRoom }
+
+func (s *shortage) Error() string {
+	if s.dir == "" {
+		return "not enough memory: " + s.figures()
+	}
+	return errNoRoom.Error() + ": " + s.figures()
+}
+
+func (s *shortage) figures() string {
+	text := fmt.Sprintf("%s are missing for %s: ", meter.FormatSize(s.missing()), s.what)
+	if s.bytes > 0 {
+		text += meter.FormatSize(s.bytes) + " are needed and "
+	}
+	return text + fmt.Sprintf("%s must be left for nodeos, but %s are free in %s",
+		meter.FormatSize(s.keep), meter.FormatSize(s.free), cmp.Or(s.dir, "memory"))
+}
+
+// check returns a *shortage if the work does not fit, and another error if that cannot be measured.
+func (d diskSpace) check(w work) error {
+	memory, usesMemory := w.memory, w.memory > 0
+	var names []string
+	for _, n := range sumByDisk(w.needs) {
+		if err := d.checkDisk(w, n); err != nil {
+			return err
+		}
+		if inMemory(n.dir) {
+			memory, usesMemory = memory+n.bytes, true
+		}
+		names = append(names, n.what)
+	}
+	if !usesMemory || w.ignoresMemory {
+		return nil
+	}
+	return d.checkMemory(w, need{what: strings.Join(names, " and "), bytes: memory})
+}
+
+// sumByDisk returns one need for each disk, in a folder that exists.
+func sumByDisk(needs []need) (sums []need) {
+	for _, n := range needs {
+		n.dir = fsutil.NearestExisting(n.dir)
+		if i := slices.IndexFunc(sums, func(sum need) bool { return node.SameDisk(sum.dir, n.dir) }); i >= 0 {
+			sums[i].what += " and " + n.what
+			sums[i].bytes += n.bytes
+		} else {
+			sums = append(sums, n)
+		}
+	}
+	return sums
+}
+
+func (d diskSpace) checkDisk(w work, n need) error {
+	free, err := d.free(n.dir)
+	if errors.Is(err, fsutil.ErrUnknownSpace) { // it never will be known, and nodeos has no threshold there either
+		return nil
+	} else if err != nil {
+		return err
+	}
+	s := &shortage{need: n, free: int64(min(free, maxBytes)), keep: d.reserve(n.dir)}
+	if disk, err := fsutil.SpaceOf(n.dir); err == nil && w.optional {
+		s.keep += int64(disk.Total / marginPart)
+	}
+	if s.missing() <= 0 {
+		return nil
+	}
+	return hint.With(s, cmp.Or(w.advice, d.diskAdvice()))
+}
+
+func (d diskSpace) checkMemory(w work, n need) error {
+	m, err := d.freeMemory()
+	if err != nil {
+		return err
+	}
+	s := &shortage{need: n, free: m.Available}
+	if w.mayUseSwap {
+		s.free += m.Swap
+	} else {
+		state := d.state()
+		s.keep = withGrowth(state.bytes()) - state.bytes()
+		if !inMemory(d.paths.Layout().State) {
+			s.keep += state.cached()
+		}
+	}
+	if s.missing() <= 0 {
+		return nil
+	}
+	return hint.With(s, cmp.Or(w.advice, "add memory or swap, or raise the service's memory limit"))
+}
+
+func (d diskSpace) freeMemory() (proc.Memory, error) {
+	if d.memory != nil {
+		return d.memory()
+	}
+	return proc.FreeMemory(os.DirFS("/"))
+}
+
+// inMemory reports whether a folder is on a tmpfs.
+func inMemory(dir string) bool {
+	disk, err := fsutil.SpaceOf(fsutil.NearestExisting(dir))
+	return err == nil && disk.Type == unix.TMPFS_MAGIC
+}
+
+// guarded checks the work and runs it. It ends the run as soon as nothing is left to spare, because a size may have
+// been underestimated, and others write to the same disks.
+func (d diskSpace) guarded(ctx context.Context, w work, run func(context.Context) error) error {
+	if err := d.check(w); err != nil {
+		return err
+	}
+	w.needs, w.memory = slices.Clone(w.needs), min(w.memory, 1) // from now on it shows in the measurements
+	for i := range w.needs {
+		w.needs[i].bytes = 0
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	done := make(chan struct{})
+	defer func() { cancel(nil); <-done }()
+	go func() {
+		defer close(done)
+		defer panics.Recover(ctx)
+		for clock.Sleep(ctx, guardEvery) == nil {
+			if err := d.check(w); errors.Is(err, errNoRoom) {
+				cancel(err)
+			}
+		}
+	}()
+	err := run(ctx)
+	if cause := context.Cause(ctx); err != nil && errors.Is(cause, errNoRoom) {
+		return fmt.Errorf("stopped to protect the node: %w", cause)
+	}
+	return err
+}
+
+// reserve is how much must stay free on a folder's disk: the threshold below which nodeos stops, and the part of its
+// state that it has yet to write there.
 func (d diskSpace) reserve(dir string) int64 {
 	if d.node.Supervisor == nil || d.unknownThreshold() { // nothing runs, as in tests of files alone
 		return 0
 	}
-	return int64(min(d.node.Supervisor.Reserved(dir), 1<<62))
+	keep := int64(min(d.node.Supervisor.Reserved(dir), maxBytes))
+	if node.SameDisk(dir, d.paths.Layout().State) {
+		keep += d.state().unwritten()
+	}
+	return keep
 }
 
-// checkRestore refuses to restore data of a size into a folder that has less than 2.2 times that space free, or if
-// nodeos would then stop for lack of space. have bytes of the data are already there.
-func (d diskSpace) checkRestore(dir string, bytes, have int64) error {
-	free, err := d.free(dir)
-	if err != nil {
-		return err
-	}
-	need := max(bytes/10*headroom+bytes%10*headroom/10, bytes+d.reserve(dir))
-	if missing := need - have - int64(min(free, 1<<62)); missing > 0 {
-		return hint.Withf(fmt.Errorf("%w: %s of data need %s of space in %s, but only %s are free: %s are missing",
-			errNoRoom, meter.FormatSize(bytes), meter.FormatSize(need), dir, meter.FormatSize(int64(free)),
-			meter.FormatSize(missing)),
-			"free some space there; data that an earlier restore moved aside is in %s", d.paths.Data(nodedata.AsideFolder))
-	}
-	return nil
+func (d diskSpace) diskAdvice() string {
+	return "free some space there; data that an earlier restore moved aside is in " + d.paths.Data(nodedata.AsideFolder)
 }
-
-var errNoRoom = errors.New("not enough disk space")
 
 // available returns how many bytes may be written into a folder while enough space stays free.
 func (d diskSpace) available(dir string) (int64, error) {
 	free, err := d.free(dir)
-	return int64(min(free, 1<<62)) - max(minFree, d.reserve(dir)), err
+	return int64(min(free, maxBytes)) - max(minFree, d.reserve(dir)), err
 }
 
 // unknownThreshold reports whether the operator has set nodeos' threshold of free space, but no config.ini shows it
@@ -86,49 +250,8 @@ func (d diskSpace) checkAvailable(dir string, bytes int64) error {
 }
 
 func (d diskSpace) tooSmall(dir string, bytes, room int64) error {
-	return download.NewProblem(download.ErrNoSpace,
-		"free some space there; data that an earlier restore moved aside is in "+d.paths.Data(nodedata.AsideFolder),
+	return download.NewProblem(download.ErrNoSpace, d.diskAdvice(),
 		"at least %s are needed in %s, but only %s are available, since %s must stay free",
 		meter.FormatSize(bytes), dir, meter.FormatSize(max(room, 0)),
 		meter.FormatSize(max(minFree, d.reserve(dir)))).Because(errNoRoom)
-}
-
-// stateShortage returns why there is no room for a second state next to the one moved aside; "" if there is room.
-func (d diskSpace) stateShortage() string {
-	dir := d.paths.Layout().State
-	info, err := os.Stat(filepath.Join(dir, "shared_memory.bin"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return ""
-	}
-	free, ferr := d.free(dir)
-	if err != nil || ferr != nil || uint64(nodedata.Allocated(info)+d.reserve(dir)) <= free {
-		return ""
-	}
-	return hint.Format(fmt.Sprintf("nodeos cannot load its state, and there is not enough space for a new one: "+
-		"%s of the %s needed are free in %s",
-		meter.FormatSize(int64(min(free, 1<<62))), meter.FormatSize(nodedata.Allocated(info)+d.reserve(dir)), dir),
-		"free some space, or delete the unusable state")
-}
-
-// imageHeadroom is the free space required for the copies, in tenths of their size.
-const imageHeadroom = 11
-
-// checkImage refuses copies that would leave the node too little space: nodeos exits when less than a tenth of the file
-// system is free (fact 15). Clones need no space at first but may need all of it in the end, because the node writes to
-// its state while the image exists.
-func (d diskSpace) checkImage(copied int64) error {
-	disk, err := fsutil.SpaceOf(d.paths.Data())
-	if err != nil {
-		return err
-	}
-	free, err := d.free(d.paths.Data())
-	if err != nil {
-		return err
-	}
-	need, keep := copied/10*imageHeadroom, int64(disk.Total/10)
-	if have := int64(min(free, 1<<62)); have < need+keep {
-		return fmt.Errorf("%w: a local copy needs %s in %s, besides the %s that must stay free for nodeos; %s are free",
-			errNoRoom, meter.FormatSize(need), d.paths.Data(), meter.FormatSize(keep), meter.FormatSize(have))
-	}
-	return nil
 }

@@ -2,6 +2,7 @@ package nodebackup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 
@@ -27,9 +28,10 @@ func (b *backups) keepForUpgrade(
 	if err != nil {
 		return f, err
 	}
-	if order.Rebuild && b.space.stateShortage() != "" && snapshotfile.Verify(f.Path) != nil {
-		return f, fmt.Errorf("%w: the new version needs a second state in %s, as large as the present one",
-			errNoRoom, b.paths.Layout().State)
+	if order.Rebuild && snapshotfile.Verify(f.Path) != nil { // only a verified one may replace the present state
+		if err := b.space.checkSecondState(0); errors.Is(err, errNoRoom) {
+			return f, fmt.Errorf("the new version needs a second state: %w", err)
+		}
 	}
 	if filepath.Dir(f.Path) != b.paths.LocalFolder() { // only those expire
 		return f, nil

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"roundtable/logkey"
 	"roundtable/node"
@@ -34,6 +35,17 @@ func (m *Mover) surplusSnapshots(keep int) []node.SnapshotFile {
 		}
 	}
 	return old
+}
+
+// SurplusBytes is the space that ExpireSnapshots(1) would free. A snapshot that has another link frees none.
+func (m *Mover) SurplusBytes() (bytes int64) {
+	for _, f := range m.surplusSnapshots(1) {
+		var st syscall.Stat_t
+		if syscall.Stat(f.Path, &st) == nil && st.Nlink == 1 {
+			bytes += f.Size
+		}
+	}
+	return bytes
 }
 
 // NewestBefore returns the snapshot from which the shortest replay reaches a block. list has the newest first.

@@ -1,0 +1,72 @@
+package nodebackup
+
+import (
+	"errors"
+	"os"
+
+	"roundtable/fsm"
+	"roundtable/internal/capability"
+	"roundtable/internal/snapshotfile"
+	"roundtable/manager/nodebackup/internal/nodedata"
+)
+
+// makeRoomForSnapshot ensures that a snapshot leaves the node enough free space, if necessary by removing older ones,
+// but never the newest. They stay if that would not be enough, unless the node itself is short of space.
+func (b *backups) makeRoomForSnapshot() error {
+	for n := len(b.paths.LocalSnapshots()); ; n-- {
+		err := b.space.checkSnapshot(b.lastSnapshotSize())
+		short, ok := errors.AsType[*shortage](err)
+		if !ok || n <= 1 || short.missing() > b.data.SurplusBytes() && short.free >= short.keep {
+			return err
+		}
+		b.data.ExpireSnapshots(n - 1)
+	}
+}
+
+// roomProblem returns why the next local snapshot will find no room, or "". It looks ahead, so that the operator has a
+// whole interval to act. The caller holds collecting.
+func (b *backups) roomProblem(state capability.Snapshots) string {
+	var err error
+	switch {
+	case state.Every == 0 || state.Pending || state.Up.IsZero():
+	case b.now().Sub(state.Newest) >= state.Every:
+		err = b.makeRoomForSnapshot() // now, so that production does not move in vain
+	case b.local.Load().Problem == "" && len(nodedata.Subfolders(b.paths.Journal(operationsFolder))) > 0:
+		// An operation gives its space back.
+	default:
+		err = b.space.checkSnapshot(b.lastSnapshotSize())
+		if short, ok := errors.AsType[*shortage](err); ok && short.missing() <= b.data.SurplusBytes() {
+			err = nil
+		}
+	}
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+// lastSnapshotSize returns the size of the newest local snapshot or, without one, of the largest that is known: the
+// operator's, the bootstrap's, or a backup's. It is 0 if there is none.
+func (b *backups) lastSnapshotSize() int64 {
+	size := b.space.ownSnapshot()
+	if size > 0 {
+		return size
+	}
+	c, _ := b.paths.Contents() // what cannot be listed is not known
+	for _, f := range c.Snapshots {
+		size = max(size, f.Size)
+	}
+	for _, file := range []string{b.paths.BootSnapshot(), b.cfg().Bootstrap.Snapshot} {
+		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && snapshotfile.Readable(file) {
+			size = max(size, info.Size())
+		}
+	}
+	if s, ok := b.clusterState(); ok {
+		for _, made := range s.Backups {
+			if made.Copies == fsm.CopiesSnapshot && made.Of.ChainID == s.Cluster.ChainID {
+				size = max(size, made.Of.Size)
+			}
+		}
+	}
+	return size
+}

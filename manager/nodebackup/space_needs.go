@@ -1,0 +1,130 @@
+package nodebackup
+
+import (
+	"errors"
+
+	"roundtable/backup"
+	"roundtable/fsm"
+	"roundtable/internal/hint"
+	"roundtable/logkey"
+	"roundtable/manager/nodebackup/internal/nodedata"
+)
+
+// What each kind of work asks of the account in space.go.
+
+// checkStateFrom returns an error if the state that a snapshot of that many bytes builds would not fit even in place of
+// the node's present one, which may be missing. with is what the work has yet to write besides. A node that is down
+// has nothing to lose, so for it an estimate is only logged. stateShortageFor says whether the present state can stay.
+func (d diskSpace) checkStateFrom(snapshot int64, with ...need) error {
+	s := d.state()
+	bytes, measured := s.builtFrom(snapshot, d.ownSnapshot())
+	err := d.checkNewState(s, bytes, with)
+	mayBeCompressed := s.mode == modeMapped && s.file > 0 // by its file system
+	if err == nil || s.running || measured && !mayBeCompressed {
+		return err
+	}
+	if d.checkNewState(s, times(snapshot, leastStateRatio), with) != nil {
+		return err
+	}
+	d.log.Warn("the node's new state may not fit", logkey.Reason, err)
+	return nil
+}
+
+// checkNewState checks the room for a state that takes the place of the present one.
+func (d diskSpace) checkNewState(s stateSize, bytes int64, with []need) error {
+	w := work{needs: with, mayUseSwap: true, ignoresMemory: !s.running}
+	present, what := s.file, "the new state"
+	if s.running {
+		present = s.bytes()
+	}
+	if present > 0 {
+		what = "the state's growth"
+	}
+	if bytes > present {
+		w.needs = append(w.needs, need{what, d.paths.Layout().State, bytes - present})
+		if s.mode != modeMapped {
+			w.memory = bytes - present
+		}
+	}
+	return d.check(w)
+}
+
+// checkRestore checks the room for a backup in the folder staging, which may have a part of it already, and for the
+// state that a snapshot builds.
+func (d diskSpace) checkRestore(info backup.Info, staging string) error {
+	rest := need{"the backup", staging, max(info.Disk-nodedata.SizeOf(staging), 0)}
+	if info.Meta.Kind == fsm.CopiesSnapshot {
+		return d.checkStateFrom(info.Disk, rest)
+	}
+	return d.checkNewState(d.state(), 0, []need{rest})
+}
+
+// checkSecondState returns an error if the present state is in the way of the one that a snapshot of that many bytes
+// builds. With 0, the new one is as large as the present one.
+func (d diskSpace) checkSecondState(snapshot int64) error {
+	if !nodedata.Exists(d.stateFile()) {
+		return nil
+	}
+	bytes, _ := d.state().builtFrom(snapshot, d.ownSnapshot())
+	return d.check(work{needs: []need{{"a second state", d.paths.Layout().State, bytes}}, mayUseSwap: true})
+}
+
+// stateShortage returns why there is no room for a second state next to the one moved aside; "" if there is room.
+func (d diskSpace) stateShortage() string { return d.stateShortageFor(0) }
+
+// stateShortageFor is stateShortage for the state that a snapshot of that many bytes builds. Callers delete a state
+// because of it, so a disk that cannot be measured is no shortage.
+func (d diskSpace) stateShortageFor(snapshot int64) string {
+	short, ok := errors.AsType[*shortage](d.checkSecondState(snapshot))
+	if !ok {
+		return ""
+	}
+	return hint.Format("nodeos cannot load its state, and there is not enough space for a new one: "+short.figures(),
+		"free some space, or delete the unusable state")
+}
+
+// checkStop returns an error if the node could not write its state, so that a stop would leave it dirty.
+func (d diskSpace) checkStop() error {
+	if d.state().unwritten() == 0 {
+		return nil
+	}
+	return d.check(work{needs: []need{{"stopping the node", d.paths.Layout().State, 0}}})
+}
+
+// checkImage checks the room for the copies of an image. Clones need no space at first but may need all of it in the
+// end, because the node writes to its state while the image exists.
+func (d diskSpace) checkImage(copied int64) error {
+	return d.check(work{needs: []need{{"a local copy", d.paths.Data(), copied}}, optional: true, mayUseSwap: true})
+}
+
+// checkSnapshot checks the room for a new chain snapshot. last is the size of an earlier one, or 0.
+func (d diskSpace) checkSnapshot(last int64) error {
+	snapshot := need{"a chain snapshot", d.paths.Layout().Snapshots, d.state().nextSnapshot(last)}
+	return d.check(work{needs: []need{snapshot}, optional: true, mayUseSwap: true})
+}
+
+// trialWork is the trial of a backup in a folder. Loading a snapshot touches the whole state in every mode, whereas the
+// state in a data backup is only opened.
+func (d diskSpace) trialWork(info backup.Info, dir string) work {
+	w := work{
+		needs: []need{{"the backup", dir, info.Disk}}, optional: true,
+		advice: "set backup.scratch to a disk with more room, use --member for a larger host, or verify without --trial",
+	}
+	if info.Meta.Kind == fsm.CopiesSnapshot {
+		state, _ := d.state().builtFrom(info.Disk, d.ownSnapshot())
+		w.needs = append(w.needs, need{"the trial's state", dir, state})
+		if !inMemory(dir) { // where it is counted already
+			w.memory = state
+		}
+	}
+	return w
+}
+
+// trialMode is the mode of a trial node in a folder. It follows a node that spares its disk with mapped_private, which
+// nodeos refuses on a tmpfs. It is never heap or locked, which take memory for all of chain-state-db-size-mb.
+func (d diskSpace) trialMode(dir string) mapMode {
+	if d.state().mode == modePrivate && !inMemory(dir) {
+		return modePrivate
+	}
+	return modeMapped
+}

@@ -1,0 +1,138 @@
+package nodebackup
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"roundtable/durable"
+	"roundtable/internal/nodeargs"
+	"roundtable/internal/textlimit"
+	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/node"
+)
+
+// mapMode is nodeos' database-map-mode. All but modeMapped keep changes in memory, and write them when nodeos stops.
+type mapMode string
+
+const (
+	modeMapped  mapMode = "mapped"
+	modePrivate mapMode = "mapped_private"
+)
+
+// A state is about 4.3 times as large as its snapshot on a main net. Large rows make the two nearly equal.
+const (
+	usualStateRatio = 4.3
+	leastStateRatio = 0.9
+	mostStateRatio  = 8
+)
+
+// stateSize is what is known about the size of the node's state, in bytes.
+type stateSize struct {
+	reported int64 // by nodeos, now or when it last ran; 0: never
+	file     int64 // what the state's file takes on its disk
+	mode     mapMode
+	running  bool
+}
+
+func (s stateSize) bytes() int64 { return max(s.reported, s.file) }
+
+// unwritten is what nodeos will add to the state's file when it stops.
+func (s stateSize) unwritten() int64 {
+	if !s.running || s.mode == modeMapped {
+		return 0
+	}
+	return s.bytes() - s.file
+}
+
+// cached is the part of a state on a disk that nodeos uses through the page cache. The kernel counts it as available.
+func (s stateSize) cached() int64 {
+	if s.mode != modeMapped && s.mode != modePrivate {
+		return 0
+	}
+	return s.bytes() - s.unwritten()
+}
+
+// builtFrom returns the size of the state that a snapshot builds, and whether that rests on a measurement. own is the
+// size of the node's newest snapshot, or 0.
+func (s stateSize) builtFrom(snapshot, own int64) (bytes int64, measured bool) {
+	behind := own > 0 && snapshot > withGrowth(own) // the node's state may be from the chain's past
+	if s.reported == 0 || behind || s.bytes() < times(snapshot, leastStateRatio) {
+		return max(s.bytes(), times(snapshot, usualStateRatio)), false
+	}
+	return s.bytes(), s.bytes() <= times(snapshot, mostStateRatio)
+}
+
+// nextSnapshot returns the size of a snapshot of this state. last is that of an earlier one, or 0.
+func (s stateSize) nextSnapshot(last int64) int64 {
+	if last == 0 {
+		return s.bytes() / 2 // this chain's ratio is unknown, so about twice the usual
+	}
+	return withGrowth(max(last, times(s.bytes(), 1/usualStateRatio)))
+}
+
+func times(bytes int64, factor float64) int64 { return int64(min(float64(bytes)*factor, maxBytes)) }
+
+func withGrowth(bytes int64) int64 { return bytes + bytes/10 }
+
+// stateSizeFile in the journal has the size that nodeos last reported, for the time when it is down.
+const stateSizeFile = "state-size.json"
+
+// state returns what is known about the node's state now.
+func (d diskSpace) state() stateSize {
+	s := stateSize{reported: d.reportedSize(), mode: mapMode(cmp.Or(d.setting("database-map-mode"), string(modeMapped)))}
+	if s.reported == 0 {
+		s.reported = d.rememberedSize()
+	}
+	if info, err := os.Stat(d.stateFile()); err == nil {
+		s.file = nodedata.Allocated(info)
+	}
+	s.running = d.node.Supervisor != nil && d.node.Supervisor.Status().State == node.StateRunning
+	return s
+}
+
+func (d diskSpace) stateFile() string {
+	return filepath.Join(d.paths.Layout().State, "shared_memory.bin")
+}
+
+// setting returns the value that the node has for one of nodeos' options, or "".
+func (d diskSpace) setting(key string) string {
+	c := d.paths.Config().Node
+	text, _ := textlimit.ReadFile(filepath.Join(c.ConfigDir, "config.ini")) // missing before the first start
+	file, _ := nodeargs.ParseINI(string(text))
+	value, _ := nodeargs.Lookup(nodeargs.Merge(file, nodeargs.Parse(c.Args)), key)
+	return value
+}
+
+func (d diskSpace) reportedSize() int64 {
+	if d.node.Monitor == nil {
+		return 0
+	}
+	view, _ := d.node.Monitor.View()
+	return int64(min(view.DB.Used, maxBytes))
+}
+
+func (d diskSpace) rememberedSize() (bytes int64) {
+	if readJSON(d.paths.Journal(stateSizeFile), &bytes) != nil || bytes < 0 || bytes > maxBytes {
+		return 0
+	}
+	return bytes
+}
+
+// rememberSize stores the size that nodeos reports, whenever it has changed by a hundredth.
+func (d diskSpace) rememberSize() error {
+	now, before := d.reportedSize(), d.rememberedSize()
+	if now == 0 || max(now-before, before-now) <= before/100 {
+		return nil
+	}
+	return durable.Write(d.paths.Journal(stateSizeFile), fmt.Appendln(nil, now))
+}
+
+// ownSnapshot returns the size of the node's newest local snapshot, or 0.
+func (d diskSpace) ownSnapshot() int64 {
+	if list := d.paths.LocalSnapshots(); len(list) > 0 {
+		return list[0].Size
+	}
+	return 0
+}
