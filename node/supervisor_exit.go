@@ -146,7 +146,7 @@ func (c Cause) hint() string { return hints[c] }
 
 var hints = map[Cause]string{
 	CauseStopBlock:      "to go on, raise or remove terminate-at-block in the config template or node.args, then start the node",
-	CauseDiskFull:       "free space on the file system of nodeos' data, or raise resource-monitor-space-threshold",
+	CauseDiskFull:       "free space on the file system of nodeos' data, or prune its block log; see the manual, Save disk space",
 	CauseOutOfMemory:    "the state database is full: raise chain-state-db-size-mb in the config template, on every member",
 	CauseNoMemory:       "the host has no memory left for nodeos: add memory or swap, or use database-map-mode = mapped",
 	CauseDirty:          "the state needs --replay-blockchain or a chain snapshot",
