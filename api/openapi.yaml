@@ -446,6 +446,33 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
         default: {$ref: "#/components/responses/Error"}
+  /cluster/members/{id}/restore:
+    parameters: [{$ref: "#/components/parameters/member"}]
+    post:
+      tags: [backups]
+      operationId: restoreSnapshot
+      x-role: admin
+      summary: Restore a member from a chain snapshot in a file or at a URL
+      description: |
+        Send this to the member itself: the file or URL is not passed on, and does not enter the raft log. A holder hands production over first. While
+        the node runs, the member downloads, unpacks and checks the snapshot. The rest is as for a backup, but needs no repository. A snapshot that does
+        not fit the node's `history` fails before the node stops, unless you set `accept_history_loss` or `replace_history`.
+
+        Without a majority, the request works only through the member's socket. Only that member then shows or cancels the operation, and `wait` and
+        `queue` have no effect.
+      parameters:
+        - {$ref: "#/components/parameters/wait"}
+        - {$ref: "#/components/parameters/idempotencyKey"}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/SnapshotRestoreRequest"}}}}
+      responses:
+        "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
+        "202":
+          description: Started
+          headers: {Location: {description: Path of the operation, schema: {type: string}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Refused"}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/backups/{id}/verify:
     parameters: [{$ref: "#/components/parameters/backup"}]
     post:
@@ -2665,6 +2692,18 @@ components:
         member: {type: string, description: The member to restore}
         accept_history_loss: {type: boolean, description: "Allow a backup that does not fit the node's history, and so shortens it"}
         replace_history: {type: boolean, description: "Set the node's block log and state history aside even if the backup fits them, to leave a wrong fork"}
+        limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
+        queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
+    SnapshotRestoreRequest:
+      type: object
+      additionalProperties: false
+      required: [snapshot]
+      properties:
+        snapshot: {type: string, description: "A URL, or an absolute path on the member's host. The file may be compressed, or a .tar"}
+        sha256: {type: string, description: "Checksum of the file before it is unpacked; required for an http:// URL of another host"}
+        accept_downtime: {type: boolean, description: "Allow stopping the cluster's only node while it produces"}
+        accept_history_loss: {type: boolean, description: "Allow a snapshot that does not fit the node's history, and so shortens it"}
+        replace_history: {type: boolean, description: "Set the node's block log and state history aside even if the snapshot fits them, to leave a wrong fork"}
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     VerifyRequest:

@@ -349,6 +349,9 @@ func TestContract(t *testing.T) {
 		{wire.Read, "POST", "/v1/safely_resume_production", "", 403},
 		{wire.Operate, "POST", "/v1/backup?sync=perhaps", "", 400},
 		{wire.Read, "POST", "/v1/snapshot", "", 403},
+		{wire.Admin, "POST", "/cluster/members/a/restore", `{"snapshot":"relative.bin"}`, 400},
+		{wire.Admin, "POST", "/cluster/members/a/restore", `{"snapshot":"http://example.invalid/s.bin"}`, 400},
+		{wire.Admin, "POST", "/cluster/members/b/restore", `{"snapshot":"/s.bin"}`, 409},
 		{wire.Admin, "POST", "/v1/finalizer/reset", "", 403},
 		{wire.Operate, "POST", "/v1/restore?backupName=zz", "", 404},
 		{wire.Operate, "POST", "/v1/snapshot_restore?snapshotName=zz", "", 404},
@@ -382,7 +385,10 @@ func TestContract(t *testing.T) {
 	c.call(srv.Client(), srv.URL, http.MethodGet, "/health/happy", "", http.StatusNotFound)
 
 	// Other tests send valid requests to these, with a real CA or on the host.
-	elsewhere := map[string]bool{"POST /cluster/join": true, "POST /cluster/certificate": true, "POST /v1/finalizer/reset": true}
+	elsewhere := map[string]bool{
+		"POST /cluster/join": true, "POST /cluster/certificate": true, "POST /v1/finalizer/reset": true,
+		"POST /cluster/members/{id}/restore": true,
+	}
 	takesAll := map[string]bool{"GET /": true, "GET /health": true, "GET /healthz": true, "GET /v1/healthz": true}
 	for _, rt := range s.routes {
 		name := rt.Method + " " + parameter.ReplaceAllString(rt.Path, "{$1}")

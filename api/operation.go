@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"sort"
 	"strconv"
 
 	"roundtable/api/status"
@@ -22,7 +23,8 @@ func (s *Server) operationView(state *fsm.State, o fsm.Operation) wire.Operation
 
 func (s *Server) getOperations(r *Request) (Response, error) {
 	state := s.state()
-	if len(state.RunningOperations()) > 0 {
+	local, restored := s.localRestore()
+	if len(state.RunningOperations()) > 0 && local.Outcome != fsm.Running {
 		if resp, ok := r.forwardToLeader(); ok {
 			return resp, nil
 		}
@@ -31,11 +33,18 @@ func (s *Server) getOperations(r *Request) (Response, error) {
 	for _, o := range slices.Backward(state.Operations) {
 		list = append(list, s.operationView(state, o))
 	}
+	if restored {
+		older := sort.Search(len(list), func(i int) bool { return state.Operations[i].Started > local.Started })
+		list = slices.Insert(list, len(list)-older, s.operationView(state, local))
+	}
 	return Response{Body: list}, nil
 }
 
 func (s *Server) getOperation(r *Request) (Response, error) {
 	state := s.state()
+	if o, ok := s.localRestore(); ok && r.URL.Path == operationPath(o.ID) {
+		return Response{Body: s.operationView(state, o)}, nil
+	}
 	o, err := findOperation(state, r.PathValue("id"))
 	if err != nil {
 		return Response{}, err
@@ -51,14 +60,7 @@ func (s *Server) getOperation(r *Request) (Response, error) {
 // cancelOperation cancels an operation if that is still safe. A rolling operation that has stopped a node first
 // finishes that member, so the response is 202.
 func (s *Server) cancelOperation(r *Request) (Response, error) {
-	o, err := findOperation(s.state(), r.PathValue("id"))
-	if err != nil {
-		return Response{}, err
-	}
-	_, err = r.Change(nil, func(ctx context.Context, key string) (uint64, error) {
-		return s.cfg.Operations.Cancel(ctx, o.ID, key)
-	})
-	if err != nil {
+	if err := s.requestCancel(r); err != nil {
 		return Response{}, err
 	}
 	resp, err := s.getOperation(r)
@@ -66,6 +68,20 @@ func (s *Server) cancelOperation(r *Request) (Response, error) {
 		resp.Status = http.StatusAccepted
 	}
 	return resp, err
+}
+
+func (s *Server) requestCancel(r *Request) error {
+	if o, ok := s.localRestore(); ok && r.URL.Path == operationPath(o.ID) {
+		return s.cfg.Operations.(snapshotRestorer).SnapshotRestores().CancelLocal()
+	}
+	o, err := findOperation(s.state(), r.PathValue("id"))
+	if err != nil {
+		return err
+	}
+	_, err = r.Change(nil, func(ctx context.Context, key string) (uint64, error) {
+		return s.cfg.Operations.Cancel(ctx, o.ID, key)
+	})
+	return err
 }
 
 func findOperation(state *fsm.State, text string) (fsm.Operation, error) {

@@ -5,16 +5,21 @@ import (
 
 	"roundtable/cluster"
 	"roundtable/cluster/control"
+	"roundtable/cluster/control/operations"
+	"roundtable/internal/capability"
 )
 
-// These methods cannot be added to Cluster and Control, which other programs implement, so they are found by type
-// assertion.
+// These methods cannot be added to Cluster, Control and Operations, which other programs implement, so they are found
+// by type assertion.
 type (
 	barrier interface {
 		Barrier(ctx context.Context) error
 	}
 	ownCounter interface {
 		OwnCount() control.OwnCount
+	}
+	snapshotRestorer interface {
+		SnapshotRestores() capability.SnapshotRestores
 	}
 	leaseDecider interface {
 		LeaseDecision() (string, control.LeaseCause)
@@ -23,8 +28,9 @@ type (
 
 // A changed signature must fail to compile, not make the assertions fail silently.
 var (
-	_ barrier         = (*cluster.Cluster)(nil)
-	_ control.Cluster = (*cluster.Cluster)(nil)
-	_ ownCounter      = (*control.Manager)(nil)
-	_ leaseDecider    = (*control.Manager)(nil)
+	_ barrier          = (*cluster.Cluster)(nil)
+	_ control.Cluster  = (*cluster.Cluster)(nil)
+	_ snapshotRestorer = (*operations.Coordinator)(nil)
+	_ ownCounter       = (*control.Manager)(nil)
+	_ leaseDecider     = (*control.Manager)(nil)
 )

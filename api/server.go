@@ -40,22 +40,23 @@ const (
 
 // Server serves the API. Its only state is caches, rate limits and counters.
 type Server struct {
-	cfg         Config
-	source      *source
-	status      *status.Evaluator
-	routes      []Route
-	handler     http.Handler
-	registry    *prometheus.Registry
-	scrape      http.Handler
-	limiters    limiters
-	connections connections
-	streams     streams
-	refusals    meter.Tally
-	requests    requestCounters
-	transfers   resultCache[wire.LeaderMoved]
-	joinAlarms  *rate.Limiter
-	stopping    atomic.Bool // set by Drain, never cleared
-	caughtUp    atomic.Bool // see starting
+	cfg           Config
+	source        *source
+	status        *status.Evaluator
+	routes        []Route
+	handler       http.Handler
+	registry      *prometheus.Registry
+	scrape        http.Handler
+	limiters      limiters
+	connections   connections
+	streams       streams
+	refusals      meter.Tally
+	requests      requestCounters
+	transfers     resultCache[wire.LeaderMoved]
+	localRestores resultCache[uint64]
+	joinAlarms    *rate.Limiter
+	stopping      atomic.Bool // set by Drain, never cleared
+	caughtUp      atomic.Bool // see starting
 }
 
 // New returns a Server. It starts nothing.

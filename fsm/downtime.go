@@ -20,12 +20,12 @@ func (s *State) MayInterrupt(o Operation) bool {
 func acceptsDowntime(r *Roll, t *Task) bool { return r != nil && r.Downtime || t != nil && t.Downtime }
 
 func (c PutPlan) minVersion() uint32 {
-	return max(sinceIf(8, c.Plan.Task.Downtime), sinceIf(9, c.Plan.Task.mentionsHistory()))
+	return max(sinceIf(8, c.Plan.Task.Downtime), sinceIf(9, c.Plan.Task.mentionsHistory()), sinceIf(10, c.Plan.Task.Given))
 }
 
 func (c FirePlan) minVersion() uint32 {
 	if c.Start == nil || c.Start.Task == nil {
 		return 1
 	}
-	return max(sinceIf(8, c.Start.Task.Downtime), sinceIf(9, c.Start.Task.mentionsHistory()))
+	return max(sinceIf(8, c.Start.Task.Downtime), sinceIf(9, c.Start.Task.mentionsHistory()), sinceIf(10, c.Start.Task.Given))
 }

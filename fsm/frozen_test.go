@@ -189,6 +189,9 @@ func TestFreeze(t *testing.T) {
 		Members: []string{"s"}, Limit: 60_000, Configs: map[string]string{"s": "c3"}, OnEvidence: true,
 	}}, "restart s", "ok s")
 	start(NoteCrash{ID: newest(t, w.live).ID, Member: "s", Exit: "sigsegv"}, "failed")
+	start(StartOperation{Name: KindRestore, Deadline: int64(w.live.Index+9) * 1000, Task: &Task{
+		Given: true, Member: "s", Backup: "g1", Limit: 60_000,
+	}}, "fetch s", "ok s", "replace s", "ok s", "done")
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {

@@ -175,7 +175,7 @@ func (c StartOperation) minVersion() uint32 {
 	return max(sinceIf(3, c.Roll != nil || c.Parent != 0 || c.Queue), sinceIf(4, c.Task != nil), sinceIf(6, c.Vacant),
 		sinceIf(7, c.Strict), sinceIf(evidenceSince, c.Roll != nil && c.Roll.OnEvidence),
 		sinceIf(8, c.Task != nil && c.Task.Prompt || acceptsDowntime(c.Roll, c.Task)),
-		sinceIf(9, c.Task.mentionsHistory()),
+		sinceIf(9, c.Task.mentionsHistory()), sinceIf(10, c.Task.isGiven()),
 		sinceIf(9, c.Roll != nil && (len(c.Roll.Crashed) > 0 || c.Roll.Discarded != 0)))
 }
 
@@ -197,7 +197,11 @@ func (c StartOperation) start(s *State, e Entry, plan string) error {
 			return err
 		}
 		s.Operations = appendOperation(s.Operations, o)
-		s.addHistory(e, "operation.started", o.Task.Member, "%s %d in %s", o.Kind, o.ID, o.Task.Repository)
+		where := "in " + o.Task.Repository
+		if o.Task.Given {
+			where = "from a chain snapshot"
+		}
+		s.addHistory(e, "operation.started", o.Task.Member, "%s %d %s", o.Kind, o.ID, where)
 		return nil
 	}
 	if turns[c.Name] != nil && c.Roll != nil && c.Task == nil && c.Handoff == nil && c.Parent == 0 {

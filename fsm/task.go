@@ -58,6 +58,9 @@ type Task struct {
 	ReplaceHistory bool `json:"replace_history,omitempty"`
 	// KeepHistory makes a restore fail if the backup lies outside the node's logs by the time that it is fetched. Version 9.
 	KeepHistory bool `json:"keep_history,omitempty"`
+	// Given makes a restore use a chain snapshot whose file or URL only Member knows, under the id in Backup. It has no
+	// repository. Version 10.
+	Given bool `json:"given,omitempty"`
 
 	// The state sets the following fields.
 
@@ -67,6 +70,9 @@ type Task struct {
 
 // mentionsHistory reports whether a task, which may be nil, has a field of entry version 9.
 func (t *Task) mentionsHistory() bool { return t != nil && (t.ReplaceHistory || t.KeepHistory) }
+
+// isGiven is Given for a task that may be nil.
+func (t *Task) isGiven() bool { return t != nil && t.Given }
 
 // The kinds of backup content.
 const (

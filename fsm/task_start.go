@@ -80,6 +80,10 @@ func (s *State) mayMake(t Task) error {
 func (s *State) mayRead(kind string, t Task) error {
 	b, known := s.Backups[t.Backup]
 	switch {
+	case t.Given && (known || !backupID(t.Backup)):
+		return ErrAsked.with("%q is not a valid ID for a given snapshot", clip(t.Backup))
+	case t.Given:
+		return nil
 	case !known:
 		return ErrNoBackup.with("%q", clip(t.Backup))
 	case b.Repository != t.Repository || b.State != BackupDone && (b.State != BackupDamaged || kind == KindRestore):
@@ -151,7 +155,9 @@ func (s *State) validateTaskFields(kind string, t Task) error {
 		return ErrAsked.with("the time limit per step is %d ms, but must be 1 to %d", t.Limit, MaxTask)
 	case t.Keep < 0 || t.Keep > maxKeep || t.Keep > 0 && kind != KindBackup:
 		return ErrAsked.with("a retention of %d ms is out of range, or the operation is not a backup", t.Keep)
-	case t.Repository == "":
+	case t.Given && (kind != KindRestore || t.Auto || t.Repository != "" || t.Member == ""):
+		return ErrAsked.with("a given snapshot is only for an operator's restore of a member, without a repository")
+	case t.Repository == "" && !t.Given:
 		return ErrAsked.with("a %s needs a repository", kind)
 	case kind == KindBackup && t.Copies != CopiesSnapshot && t.Copies != CopiesData:
 		return ErrAsked.with("the content of a backup cannot be %q: choose %s or %s",

@@ -47,6 +47,7 @@ var siblings = map[string]string{
 	"internal/jobs":          "chain fsm api/wire cluster/health cluster/control",
 	"internal/snapshotalert": "config fsm api/wire api/status",
 	"internal/snapshotfile":  "inflate",
+	"internal/source":        "download",
 	"internal/wiring":        "fsm cluster cluster/control cluster/control/operations",
 
 	// The drills' verdict must not depend on the code that it judges.

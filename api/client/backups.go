@@ -36,6 +36,15 @@ func (c *Client) RestoreBackup(
 	return call[wire.Started](ctx, c, http.MethodPost, "/cluster/backups/"+url.PathEscape(id)+"/restore", req, opts)
 }
 
+// RestoreSnapshot starts restoring a member's node from a chain snapshot; see Wait. The request goes only to the first
+// configured server, which must be that member.
+func (c *Client) RestoreSnapshot(
+	ctx context.Context, member string, req wire.SnapshotRestoreRequest, opts ...Option,
+) (wire.Started, error) {
+	path := "/cluster/members/" + url.PathEscape(member) + "/restore"
+	return call[wire.Started](ctx, c.direct(c.first), http.MethodPost, path, req, opts)
+}
+
 // VerifyBackup starts checking a backup for damage; see Wait.
 func (c *Client) VerifyBackup(
 	ctx context.Context, id string, req wire.VerifyRequest, opts ...Option,

@@ -46,6 +46,9 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 		view.Repository, view.Copies, view.Backup, view.Member = t.Repository, t.Copies, t.Backup, t.Member
 		view.Plan, view.Trial, view.Unknown, view.Auto, view.Avoid = t.Plan, t.Trial, t.Unknown, t.Auto, t.Avoid
 		view.Limit, view.Keep, view.Canceling, view.Why = format.Length(t.Limit), format.Length(t.Keep), t.Cancel, t.Why
+		if t.Given {
+			view.Backup, view.Copies = "", fsm.CopiesSnapshot // the id is not in the catalogue
+		}
 	}
 	return view
 }

@@ -26,7 +26,10 @@ var featuresByVersion = map[uint32][]string{
 		"refusing a configuration after its first crash", "backup restore --replace-history",
 		"failover in one or two slots on hosts that stall",
 	},
-	10: {"skipping a periodic firing that is in doubt", "a separate proof for each job that follows another"},
+	10: {
+		"skipping a periodic firing that is in doubt", "a separate proof for each job that follows another",
+		"backup restore --snapshot",
+	},
 }
 
 // ClusterVersion returns the state of an upgrade of Roundtable.

@@ -88,6 +88,18 @@ type RestoreRequest struct {
 	AcceptHistoryLoss bool `json:"accept_history_loss,omitempty"`
 }
 
+// SnapshotRestoreRequest is the body of POST /cluster/members/:id/restore. See RestoreRequest for the shared fields.
+type SnapshotRestoreRequest struct {
+	Snapshot string `json:"snapshot"`         // a URL, or an absolute path on the member's host
+	SHA256   string `json:"sha256,omitempty"` // of the file before it is unpacked
+	Limit    string `json:"limit,omitempty"`
+	Queue    string `json:"queue,omitempty"`
+
+	ReplaceHistory    bool `json:"replace_history,omitempty"`
+	AcceptHistoryLoss bool `json:"accept_history_loss,omitempty"`
+	AcceptDowntime    bool `json:"accept_downtime,omitempty"` // it may stop the only node while that produces
+}
+
 // VerifyRequest is the body of POST /cluster/backups/:id/verify.
 type VerifyRequest struct {
 	Member string `json:"member,omitempty"`

@@ -53,9 +53,10 @@ With --url, the command reads a repository directly, without a manager.`,
 func backupRestoreCommand() *cobra.Command {
 	var req wire.RestoreRequest
 	var from directRepository
+	var given wire.SnapshotRestoreRequest
 	folder := ""
 	cmd := withYes(withWait(remote(&cobra.Command{
-		Use: "restore ID", Short: "Replace a node's data with a backup", Args: cobra.ExactArgs(1),
+		Use: "restore ID", Short: "Replace a node's data with a backup or a chain snapshot", Args: restoreArgs,
 		Long: `Replaces the data of a standby's node with a backup. While the node is still running, the member
 checks for free space, then downloads and verifies the backup. It then stops the node, moves the old
 data aside and starts the node from the backup. If the node does not come back, the old data is put
@@ -69,13 +70,23 @@ of the same version, or a snapshot of the same or an earlier one. Backups that f
 come first. Needs the operate role. Prints the operation's ID and returns; --wait waits for the
 operation to finish.
 
+With --snapshot in place of an ID, the node starts from a chain snapshot in a file or at a URL, which
+may be compressed. This needs no repository, and a holder hands production over by itself. Run it on
+the member's host, where it also works without a majority, or use --member and an admin token. The
+file is on the member's host, and is only read. A snapshot that does not fit the node's history is
+refused without --accept-history-loss.
+
 With --url, the command reads a repository directly, without a manager. It restores to the folder
 named by --to, which a node can then use as its data folder.`,
 		Example: "roundtable backup restore 20261121-033000-1a2b3c4d --member m2 --wait\n" +
+			"roundtable backup restore --snapshot https://snapshots.example.org/latest.bin.zst --wait\n" +
 			"roundtable backup restore 20261121-033000-1a2b3c4d --url file:///mnt/backups --to /var/lib/nodeos/data",
 		ValidArgsFunction: firstArg(completeBackups),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		switch {
+		case len(args) == 0:
+			given.Limit, given.Queue, given.ReplaceHistory = req.Limit, req.Queue, req.ReplaceHistory
+			return restoreSnapshot(cmd, con, cl, req.Member, given)
 		case (from.url != "") != (folder != ""):
 			return exit.Usagef("give both to read the repository directly, or neither and --member ID to restore a member",
 				"--url and --to go together")
@@ -107,6 +118,10 @@ named by --to, which a node can then use as its data folder.`,
 	from.addFlags(cmd)
 	cmd.Flags().BoolVar(&req.ReplaceHistory, "replace-history", false,
 		"set the block log and state history aside even if the backup fits them, to leave a wrong fork")
+	cmd.Flags().StringVar(&given.Snapshot, "snapshot", "", "restore the chain snapshot at `FILE|URL` instead of a backup")
+	cmd.Flags().StringVar(&given.SHA256, "sha256", "", "with --snapshot: `CHECKSUM` of the file before it is unpacked")
+	cmd.Flags().BoolVar(&given.AcceptHistoryLoss, "accept-history-loss", false,
+		"with --snapshot: allow one that does not fit the node's history")
 	cmd.Flags().StringVar(&folder, "to", "", "with --url: `DIR` to restore to, which must be new or empty")
 	return cmd
 }

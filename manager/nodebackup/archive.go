@@ -27,25 +27,19 @@ const (
 // folders below that folder are written: links, devices and names that escape it are refused, and finalizers/ is
 // skipped.
 func (u *unpacker) archive(ctx context.Context, b config.Bootstrap, staging string) (string, error) {
-	return u.unpackOnce(ctx, b, "bootstrap.archive", func() (string, error) {
-		if err := errors.Join(os.RemoveAll(staging), os.MkdirAll(staging, 0o755)); err != nil { // nodeos' own mode
+	return u.unpackOnce(ctx, b, "bootstrap.archive", b.Archive, b.SHA256, func(t *transfer) (string, error) {
+		if err := os.RemoveAll(staging); err != nil {
 			return "", err
 		}
-		in, err := u.openSource(ctx, b.Archive, b.SHA256)
-		if err != nil {
-			return "", err
+		if err := t.writeInto(staging); err != nil {
+			return "", errors.Join(err, os.RemoveAll(staging))
 		}
-		defer in.Close()
 		root, err := os.OpenRoot(staging)
 		if err != nil {
 			return "", err
 		}
 		defer func() { _ = root.Close() }()
-		to, err := u.newBudget(staging, in)
-		if err == nil {
-			err = untar(ctx, in, root, to.take)
-		}
-		if err != nil {
+		if err := untar(ctx, t.in, root, t.take); err != nil {
 			return "", errors.Join(err, os.RemoveAll(staging))
 		}
 		dir, err := chainRoot(staging)

@@ -51,6 +51,7 @@ func (b *backups) forget(ctx context.Context, needed func(backup string) bool) e
 			failed = errors.Join(failed, os.Remove(path))
 		}
 		failed = errors.Join(failed, os.RemoveAll(b.paths.Data(nodedata.StagingFolder, id)), os.RemoveAll(b.trialFolder(id)))
+		failed = errors.Join(failed, os.RemoveAll(b.sourcePath(id)))
 		_ = os.Remove(b.paths.Journal(operationsFolder, id)) // only if empty
 	}
 	return failed

@@ -1,26 +1,26 @@
 package nodebackup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"io/fs"
 	"log/slog"
-	"net/url"
 	"os"
-	"strings"
+	"path/filepath"
 	"time"
 
 	"roundtable/config"
 	"roundtable/download"
-	"roundtable/inflate"
 	"roundtable/internal/hint"
-	"roundtable/internal/urlmask"
+	"roundtable/internal/source"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/meter"
 )
 
-// unpacker downloads, verifies and unpacks the chain snapshot or archive that [bootstrap] names.
+// unpacker gets the chain snapshot or archive that [bootstrap] names. The bootstrap calls it again and again, and a
+// download may take hours, so it remembers the last result.
 type unpacker struct {
 	paths nodedata.Paths
 	data  *nodedata.Mover
@@ -32,96 +32,78 @@ type unpacker struct {
 	last unpackResult
 }
 
-const (
-	downloadStall   = 2 * time.Minute // longest wait for data
-	downloadRetries = 2               // without progress; the bootstrap then raises an alarm and tries again
-	minFree         = 1 << 30         // bytes that stay free: nodeos and the raft log are on that disk too
-	spaceCheckBytes = 256 << 20       // bytes between two checks of the free space
+// unpackResult is what the attempts with one configuration have shown.
+type unpackResult struct {
+	from   config.Bootstrap
+	ready  string // path of the unpacked data
+	needed int64  // see transfer
 
-	downloadFolder = "download" // in nodedata.StagingFolder: files from a URL
-)
-
-// sourceFile is a file that the configuration names: complete, and with the right checksum if there is one.
-type sourceFile struct {
-	*os.File
-	fetched bool // from a URL, and not the operator's own
-	size    int64
+	defect   error // of the last complete download
+	defects  int
+	defectAt time.Time
 }
+
+// defectPauses are the delays before a file with a defect is downloaded again, since its provider may have been
+// replacing it. After the last one it is given up.
+var defectPauses = []time.Duration{time.Minute, time.Hour}
+
+// downloadFolder, in nodedata.StagingFolder or in a restore's folder there, has the file from a URL.
+const downloadFolder = "download"
 
 // redacted is the name of a file or URL without its secrets.
-func redacted(name string) string {
-	if strings.Contains(name, "://") {
-		return download.Shown(name)
+func redacted(name string) string { return source.Label(name) }
+
+// unpackFunc unpacks an open source, and returns the path of the result.
+type unpackFunc func(*transfer) (string, error)
+
+// unpackOnce returns what an earlier attempt has unpacked, or unpacks the source that a key of the configuration names.
+func (u *unpacker) unpackOnce(
+	ctx context.Context, b config.Bootstrap, key, name, sha256 string, unpack unpackFunc,
+) (string, error) {
+	if u.last.from != b {
+		u.last = unpackResult{from: b}
 	}
-	return name
+	var err error
+	switch last := &u.last; {
+	case last.ready != "" && nodedata.Exists(last.ready):
+	case last.defects > len(defectPauses):
+		err = hint.Withf(last.defect, "it was downloaded %d times; correct [bootstrap], or try again with roundtable reload",
+			last.defects)
+	case last.defects > 0 && u.now().Sub(last.defectAt) < defectPauses[last.defects-1]:
+		err = last.defect
+	default:
+		err = u.attempt(ctx, name, sha256, unpack)
+	}
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", key, err)
+	}
+	return u.last.ready, nil
 }
 
-// withHint adds the hint for a failed download or decompression.
-func withHint(err error) error {
-	if errors.Is(err, inflate.ErrMemory) {
-		return hint.With(err, "decompress it yourself, and use the resulting file")
-	}
-	return hint.With(err, download.Hint(err))
-}
-
-// openSource fetches a file if it is on a server, and checks it: no part of it is used before that.
-func (u *unpacker) openSource(ctx context.Context, name, sum string) (*sourceFile, error) {
-	path, fetched := name, strings.Contains(name, "://")
-	if fetched {
-		var err error
-		if path, err = u.download(ctx, name, sum); err != nil {
-			return nil, err
-		}
-	}
-	const advice = "put the file there, readable by the user that runs roundtable; a URL must start with https://"
-	info, err := os.Stat(path)
+// attempt gets a source once, and records the result.
+func (u *unpacker) attempt(ctx context.Context, name, sha256 string, unpack unpackFunc) error {
+	from, err := source.Parse(name, sha256)
 	if err != nil {
-		return nil, hint.With(errors.Unwrap(err), advice) // without the path, which may be a malformed URL
-	} else if !info.Mode().IsRegular() {
-		return nil, hint.With(fmt.Errorf("there is no file %s", path), advice)
-	}
-	mode := os.O_RDONLY
-	if fetched {
-		mode = os.O_RDWR // for download.Reclaim
-	}
-	f, err := os.OpenFile(path, mode, 0)
-	if err != nil {
-		return nil, err
-	}
-	if sum != "" && !fetched {
-		have, _, err := download.Sum(ctx, f, u.progress(name))
-		if err == nil && !strings.EqualFold(have, sum) {
-			err = hint.With(fmt.Errorf("it has SHA-256 %s, not %s", have, strings.ToLower(sum)),
-				"check bootstrap.sha256, or get the file again")
-		}
-		if err == nil {
-			_, err = f.Seek(0, io.SeekStart)
-		}
-		if err != nil {
-			return nil, errors.Join(err, f.Close())
-		}
-	}
-	return &sourceFile{f, fetched, info.Size()}, nil
-}
-
-// download fetches a URL to a folder next to the node's data.
-func (u *unpacker) download(ctx context.Context, from, sum string) (path string, err error) {
-	parsed, err := url.Parse(from)
-	if err != nil {
-		return "", errors.New("it is not a URL") // the error's text may contain a password
+		return err
 	}
 	dir := u.paths.Data(nodedata.StagingFolder, downloadFolder)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", err
+	t := &transfer{from: from, space: u.space, needed: u.last.needed, options: source.Options{
+		Dir: dir, SumBy: "configuration", Report: u.progress(from.String()), Step: u.step,
+	}}
+	path, err := t.run(ctx, unpack)
+	u.last.needed = t.needed
+	_, onDisk := errors.AsType[*fs.PathError](err)
+	downloaded := t.in != nil && t.in.Fetched || errors.Is(err, download.ErrChecksum)
+	switch {
+	case err == nil:
+		u.last = unpackResult{from: u.last.from, ready: path}
+	case !downloaded, ctx.Err() != nil, errors.Is(err, errNoRoom), onDisk && sha256 != "":
+		return err // the next attempt costs little, or uses what this one has left
+	default:
+		u.last.defect, u.last.defectAt = err, u.now()
+		u.last.defects++
 	}
-	c := download.New(download.Config{Retries: downloadRetries, Stall: downloadStall})
-	defer c.Close()
-	path, _, err = c.Fetch(ctx, download.File{
-		Request: download.Request{URL: parsed}, SHA256: strings.ToLower(sum), By: "configuration", Dir: dir,
-		Report: u.progress(urlmask.Mask(from)), Step: u.step,
-		Room: func(missing, _ int64) error { return u.space.checkAvailable(dir, max(missing, u.last.needed)) },
-	})
-	return path, err
+	return cmp.Or(err, os.RemoveAll(dir))
 }
 
 // progress logs each step, and its progress once a minute.
@@ -137,77 +119,23 @@ func (u *unpacker) progress(name string) func(done, size int64, text string) {
 	}
 }
 
-// diskBudget limits unpacking to the free space. When space runs short, it frees the part of a download that was
-// already read.
-type diskBudget struct {
-	u    *unpacker
-	dir  string
-	from *sourceFile
-	left int64 // bytes until the next check
-	used int64
-}
-
-// newBudget returns the budget for unpacking into a folder, and an error if an earlier attempt has shown that there is
-// too little room.
-func (u *unpacker) newBudget(dir string, from *sourceFile) (*diskBudget, error) {
-	needed := u.last.needed
-	if from.fetched {
-		needed -= from.size
-	}
-	return &diskBudget{u: u, dir: dir, from: from}, u.space.checkAvailable(dir, needed)
-}
-
-// take must be called before each write, with its size.
-func (d *diskBudget) take(bytes int64) error {
-	d.used += bytes
-	if d.left -= bytes; d.left >= 0 {
-		return nil
-	}
-	d.left = 0
-	room, err := d.u.space.available(d.dir)
-	if err == nil && room < spaceCheckBytes && d.from.fetched && download.Reclaim(d.from.File) == nil {
-		room, err = d.u.space.available(d.dir)
-	}
-	if err != nil {
-		return err
-	}
-	if room < bytes {
-		at, _ := d.from.Seek(0, io.SeekCurrent)
-		d.u.last.needed = d.used + d.from.size - at // unpacking does not shrink the rest
-		return d.u.space.tooSmall(d.dir, d.u.last.needed, d.used-bytes+room)
-	}
-	d.left = min(room, spaceCheckBytes) - bytes
-	return nil
-}
-
-// unpackResult is the result of the last attempt to unpack. It is kept because a later step of the bootstrap may fail,
-// and a download may take hours.
-type unpackResult struct {
-	from   config.Bootstrap
-	ready  string // path of the unpacked data
-	needed int64  // the least space that it needs, if there was too little
-}
-
-// unpackOnce returns what an earlier attempt has unpacked, or unpacks the file that a key of the configuration names.
-func (u *unpacker) unpackOnce(
-	ctx context.Context, b config.Bootstrap, key string, unpack func() (string, error),
-) (string, error) {
-	if u.last.from != b {
-		u.last = unpackResult{from: b}
-	}
-	if u.last.ready != "" && nodedata.Exists(u.last.ready) {
-		return u.last.ready, nil
-	}
-	path, err := unpack()
-	if err == nil {
-		u.last.ready = path
-		err = os.RemoveAll(u.paths.Data(nodedata.StagingFolder, downloadFolder))
-	}
-	if ctx.Err() != nil {
-		err = context.Cause(ctx)
-	}
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", key, withHint(err))
-	}
-	return path, nil
+// chainSnapshot returns a chain snapshot as nodeos reads it: the file that bootstrap.snapshot names or, if that is on a
+// server, compressed or a .tar, its unpacked copy.
+func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (string, error) {
+	return u.unpackOnce(ctx, b, "bootstrap.snapshot", b.Snapshot, b.SnapshotSHA256(), func(t *transfer) (string, error) {
+		plain, err := t.openSnapshot()
+		if err != nil {
+			return "", err
+		}
+		defer plain.Close()
+		if isBare(plain) && !t.in.Fetched {
+			return b.Snapshot, checkComplete(b.Snapshot)
+		}
+		to := u.paths.BootSnapshot()
+		if err := t.writeInto(filepath.Dir(to)); err != nil {
+			return "", err
+		}
+		// The previous file stays until the whole source has been read: the node may have no other to recover from.
+		return to, u.data.PlaceBootSnapshot(func(f *os.File) error { return t.writeSnapshot(ctx, plain, f) })
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"io"
@@ -14,8 +15,10 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -216,7 +219,7 @@ func flipped(b []byte) []byte {
 
 // TestPublishedSnapshots: nodeos gets a plain chain snapshot, however a provider packs and names it.
 func TestPublishedSnapshots(t *testing.T) {
-	want := append([]byte{0x50, 0x05, 0x51, 0x30, 1, 0, 0, 0}, noise(100_000)...)
+	want := snapshotWith(noise(100_000))
 	gz := func(b []byte) []byte {
 		var out bytes.Buffer
 		packInto(t, gzip.NewWriter(&out), b)
@@ -264,6 +267,7 @@ func TestPublishedSnapshots(t *testing.T) {
 		"a web page":      {[]byte("<!DOCTYPE html><title>Index of /</title>"), "web page"},
 		"a data folder":   {chainOf(t, want), "bootstrap.archive"},
 		"a damaged file":  {zst(want)[:50_000], "unexpected EOF"},
+		"half of it":      {gz(want[:50_000]), "cut off"},
 		"nothing":         {nil, "empty"},
 		"a wrong CRC":     {flipped(gz(in)), "checksum"},
 		"two of them":     {gz(append(bytes.Clone(in[:len(in)-1024]), in...)), "more than one"},
@@ -306,5 +310,50 @@ func TestThresholdBeforeTheFirstStart(t *testing.T) {
 		if got := r.backups.space.unknownThreshold(); got != step.want {
 			t.Errorf("after %q in %s: %v", step.text, step.file, got)
 		}
+	}
+}
+
+// snapshotWith is a complete chain snapshot with one section.
+func snapshotWith(section []byte) []byte {
+	head := binary.LittleEndian.AppendUint64([]byte{0x50, 0x05, 0x51, 0x30, 1, 0, 0, 0}, uint64(len(section)))
+	return slices.Concat(head, section, bytes.Repeat([]byte{0xff}, 8))
+}
+
+func TestADefectIsNotDownloadedForever(t *testing.T) {
+	good := snapshotWith(noise(1000))
+	const attempts = 50
+	for name, tc := range map[string]struct {
+		status int
+		body   []byte
+		sha256 string
+		want   int32
+	}{
+		"a wrong checksum": {http.StatusOK, good, sumOf(nil), 3},
+		"a truncated file": {http.StatusOK, good[:900], "", 3},
+		"a missing file":   {http.StatusNotFound, nil, "", attempts},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var requests atomic.Int32
+			b := config.Bootstrap{SHA256: tc.sha256, Snapshot: serving(t, func(w http.ResponseWriter, _ *http.Request) {
+				requests.Add(1)
+				w.WriteHeader(tc.status)
+				_, _ = w.Write(tc.body)
+			})}
+			r, now := fetcher(t, 1<<30), time.Now()
+			r.now = func() time.Time { return now }
+			for range attempts {
+				if _, err := r.starter.unpacker.chainSnapshot(t.Context(), b); err == nil {
+					t.Fatal("got no error, want one")
+				}
+				now = now.Add(time.Hour)
+			}
+			if got := requests.Load(); got != tc.want {
+				t.Errorf("got %d requests, want %d", got, tc.want)
+			}
+			b.SHA256, b.Snapshot = "", serving(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(good) })
+			if _, err := r.starter.unpacker.chainSnapshot(t.Context(), b); err != nil {
+				t.Errorf("after a correction: got %v, want no error", err)
+			}
+		})
 	}
 }

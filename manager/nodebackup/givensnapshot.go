@@ -2,59 +2,80 @@ package nodebackup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 
-	"roundtable/config"
 	"roundtable/inflate"
 	"roundtable/internal/hint"
 	"roundtable/internal/snapshotfile"
 )
 
-// chainSnapshot returns a chain snapshot as nodeos reads it: the file that bootstrap.snapshot names or, if that is on a
-// server, compressed or a .tar, its unpacked copy.
-func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (string, error) {
-	return u.unpackOnce(ctx, b, "bootstrap.snapshot", func() (string, error) {
-		in, err := u.openSource(ctx, b.Snapshot, b.SnapshotSHA256())
-		if err != nil {
-			return "", err
+// openSnapshot begins to read the source, unless its first bytes show that it holds no chain snapshot.
+func (t *transfer) openSnapshot() (snapshotfile.File, error) {
+	plain, err := snapshotfile.Decompress(t.in)
+	if err != nil || inflate.Format(plain.Head) != "" {
+		return plain, err
+	}
+	err = snapshotfile.CheckFormat(plain.Head)
+	if err == nil && strings.HasSuffix(t.from.String(), ".br") && !bytes.HasPrefix(plain.Head, []byte(snapshotfile.Magic)) {
+		err = hint.New("it seems to be packed with brotli", "unpack it, and use the resulting file") // which has no magic
+	}
+	if err != nil {
+		plain.Close()
+	}
+	return plain, err
+}
+
+// isBare reports whether a source needs no unpacking.
+func isBare(plain snapshotfile.File) bool { return !plain.Packed && inflate.Format(plain.Head) == "" }
+
+// writeSnapshot unpacks the chain snapshot into a file in the folder of writeInto.
+func (t *transfer) writeSnapshot(ctx context.Context, plain snapshotfile.File, to *os.File) error {
+	err := plain.Unwrap(func(snapshot io.Reader) error {
+		if err := to.Truncate(0); err != nil { // a better entry of a .tar replaces an earlier one
+			return err
 		}
-		defer in.Close()
-		plain, err := snapshotfile.Decompress(in)
-		if err != nil {
-			return "", err
-		}
-		defer plain.Close()
-		if inflate.Format(plain.Head) == "" {
-			if err := snapshotfile.CheckFormat(plain.Head); err != nil {
-				return "", err
-			}
-			if strings.HasSuffix(redacted(b.Snapshot), ".br") && !bytes.HasPrefix(plain.Head, []byte(snapshotfile.Magic)) {
-				return "", hint.New("it seems to be packed with brotli", "unpack it, and use the resulting file") // no magic
-			}
-			if !in.fetched && !plain.Packed {
-				return b.Snapshot, nil
-			}
-		}
-		to := u.paths.BootSnapshot()
-		if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
-			return "", err
-		}
-		d, err := u.newBudget(filepath.Dir(to), in)
-		if err != nil {
-			return "", err
-		}
-		// The previous file stays until the whole source has been read: the node may have no other to recover from.
-		return to, u.data.PlaceBootSnapshot(func(f *os.File) error {
-			return plain.Unwrap(func(snapshot io.Reader) error {
-				if err := f.Truncate(0); err != nil { // a better entry of a .tar replaces an earlier one
-					return err
-				}
-				return fill(ctx, f, snapshot, d.take)
-			})
-		})
+		return fill(ctx, to, snapshot, t.take)
 	})
+	if err != nil {
+		return err
+	}
+	return checkComplete(to.Name())
+}
+
+// copySnapshot creates the file to from the source's chain snapshot. It must be on the disk of the download.
+func (t *transfer) copySnapshot(ctx context.Context, to string) error {
+	plain, err := t.openSnapshot()
+	if err != nil {
+		return err
+	}
+	defer plain.Close()
+	if err := t.writeInto(filepath.Dir(to)); err != nil {
+		return err
+	}
+	if isBare(plain) && t.in.Fetched {
+		if err := checkComplete(t.in.Name()); err != nil {
+			return err
+		}
+		return os.Rename(t.in.Name(), to)
+	}
+	f, err := os.Create(to)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(t.writeSnapshot(ctx, plain, f), f.Close())
+}
+
+// checkComplete refuses a file that begins like a chain snapshot, but does not end like one.
+func checkComplete(path string) error {
+	if errors.Is(snapshotfile.Verify(path), snapshotfile.ErrIncomplete) {
+		return hint.With(fmt.Errorf("it is %w", snapshotfile.ErrIncomplete), "get a complete copy of the file")
+	}
+	return nil
 }

@@ -1,9 +1,11 @@
 package nodebackup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"roundtable/backup"
@@ -29,21 +31,48 @@ func (b *backups) fetch(ctx context.Context, t operations.BackupTask, report pro
 		return nil // already fetched, or already in place
 	}
 	if l, _ := readLogs(b.paths); t.Auto && !l.takes(t.Record) { // after an error, no snapshot fits
-		return &misfitError{"backup " + t.Backup, l.History}
+		return &misfitError{restoreSource(t), l.History}
 	}
 	if err := b.save(j, "fetch"); err != nil { // Forget removes the leftovers
 		return err
 	}
-	chain := t.ChainID
-	if view, _ := b.node.Monitor.View(); chain == "" {
-		chain = view.ChainID
+	view, _ := b.node.Monitor.View()
+	chain := cmp.Or(t.ChainID, view.ChainID)
+	if t.Given { // a manager that has started without a majority may not know the cluster's chain
+		j.Meta, err = b.fetchGiven(ctx, t, cmp.Or(chain, b.paths.SnapshotChain()), report)
+		if err != nil && ctx.Err() == nil {
+			_ = os.RemoveAll(staging) // Forget tries again
+		}
+	} else {
+		var info backup.Info
+		info, err = b.repos.fetch(ctx, t.Repository, t.Backup, chain, staging, report)
+		j.Meta = info.Meta
 	}
-	info, err := b.repos.fetch(ctx, t.Repository, t.Backup, chain, staging, report)
 	if err != nil {
 		return damaged(err)
 	}
-	j.Meta, j.Stage = info.Meta, stageFetched
+	j.Stage = stageFetched
 	return b.save(j, "fetched")
+}
+
+// restoreSource names what a task restores, for people.
+func restoreSource(t operations.BackupTask) string {
+	if t.Given {
+		return "the snapshot"
+	}
+	return "backup " + t.Backup
+}
+
+// fetched checks that fetch has completed, and returns the chain snapshot; "" for a data backup.
+func (b *backups) fetched(t operations.BackupTask, j *journal, staging string) (snapshot string, err error) {
+	switch id, done, _ := backup.Restored(staging); {
+	case j.Stage != stageFetched:
+	case t.Given && snapshotfile.Verify(b.givenPath(t.Backup)) == nil:
+		return b.givenPath(t.Backup), nil
+	case done && id == t.Backup:
+		return fetchedSnapshot(staging, j.Meta.Kind)
+	}
+	return "", hint.With(fmt.Errorf("%s has not been downloaded completely", restoreSource(t)), "start the restore again")
 }
 
 // replace implements Runner.Replace.
@@ -60,10 +89,10 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 	s, ok := b.data.Unsettled()
 	switch { // an earlier process may have begun or even completed it
 	case j.Stage == stageReturned:
-		return errors.Join(fmt.Errorf("the node does not run with backup %s: putting its former data back", t.Backup),
+		return errors.Join(fmt.Errorf("the node does not run with %s: putting its former data back", restoreSource(t)),
 			b.startOnFormer(ctx, t))
 	case ok && s.Operation == t.Operation, j.Stage == stageKept:
-		return b.startSwapped(ctx, t, report)
+		return b.startSwapped(ctx, t, j, report)
 	}
 	if t.Auto {
 		if err := b.stillDown(ctx); err != nil {
@@ -76,10 +105,7 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 		}
 	}
 	staging := b.paths.Data(nodedata.StagingFolder, t.Backup)
-	if id, done, _ := backup.Restored(staging); j.Stage != stageFetched || !done || id != t.Backup {
-		return hint.With(fmt.Errorf("backup %s has not been downloaded completely", t.Backup), "start the restore again")
-	}
-	snapshot, err := fetchedSnapshot(staging, j.Meta.Kind)
+	snapshot, err := b.fetched(t, j, staging)
 	if err != nil {
 		return err
 	}
@@ -94,7 +120,7 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 	if err := b.stop(ctx); err != nil {
 		return errors.Join(err, b.start(ctx))
 	}
-	stateOnly, err := b.planReplace(t, snapshot, j.Meta.Head)
+	stateOnly, err := b.planReplace(t, snapshot, j.Meta)
 	if err != nil {
 		return errors.Join(err, b.start(ctx))
 	}
@@ -116,26 +142,27 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 		return errors.Join(fmt.Errorf("the node's data was not replaced: %w", err), b.start(ctx))
 	}
 	b.log.Info("the node's data was replaced", "backup", t.Backup, "head", j.Meta.Head)
-	return b.startSwapped(ctx, t, report)
+	return b.startSwapped(ctx, t, j, report)
 }
 
 // planReplace reports whether a restore replaces only the state of the stopped node, so that its logs stay in place.
 // snapshot is "" for a data backup. It refuses to shorten a history, unless an operator has been warned of that. The
 // warning for a snapshot within the logs is that they may be on another fork.
-func (b *backups) planReplace(t operations.BackupTask, snapshot string, head uint32) (stateOnly bool, err error) {
+func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backup.Meta) (stateOnly bool, err error) {
 	l, err := readLogs(b.paths)
+	head := node.SnapshotFile{Num: of.Head, ID: cmp.Or(t.Record.Of.HeadID, of.HeadID)}
+	fits := snapshot != "" && l.fits(head)
 	if !l.Kept() {
-		return t.Auto && snapshot != "" && b.joinsLog(head), nil
+		return err == nil && fits && l.blocks.Last != 0 && !t.ReplaceHistory, nil
 	}
-	fits := snapshot != "" && l.fits(node.SnapshotFile{Num: head, ID: t.Record.Of.HeadID})
-	survives := l.Survives(snapshot != "", t.Record.Of.First, head)
+	survives := l.Survives(snapshot != "", t.Record.Of.First, head.Num)
 	switch {
 	case err != nil:
 		return false, err
 	case fits && !t.ReplaceHistory:
 		return true, nil
 	case t.Auto, t.KeepHistory && !survives:
-		return false, &misfitError{"backup " + t.Backup, l.History}
+		return false, &misfitError{restoreSource(t), l.History}
 	case survives && snapshot == "":
 		return false, nil
 	}
@@ -159,7 +186,7 @@ func (b *backups) planRoom(t operations.BackupTask, staging, snapshot string) (d
 			}
 		}
 	}
-	if snapshot == "" && node.SameDisk(l.State, staging) || b.space.stateShortage() == "" {
+	if snapshot == "" && node.SameDisk(l.State, staging) || b.space.stateShortageFor(describeSnapshot(snapshot).Size) == "" {
 		return false, nil
 	}
 	st := b.node.Supervisor.Status()
@@ -199,12 +226,15 @@ func (b *backups) stillDown(ctx context.Context) error {
 	}
 }
 
-func (b *backups) startSwapped(ctx context.Context, t operations.BackupTask, report progressFunc) error {
+func (b *backups) startSwapped(ctx context.Context, t operations.BackupTask, j *journal, report progressFunc) error {
 	report(20, "starting the node")
 	err := b.start(ctx)
 	if s, ok := b.data.Unsettled(); err != nil && ctx.Err() == nil && ok && len(s.Only) > 0 && !s.Up && b.mayDropLog(t) {
 		b.log.Warn("the node does not start from the backup with its block log: retrying without the log", logkey.Err, err)
 		err = b.startWithoutLog(ctx, s)
+	}
+	if err == nil && t.Given {
+		err = b.checkChain(ctx, j.Meta.ChainID)
 	}
 	if err != nil {
 		return err
@@ -221,15 +251,6 @@ func (b *backups) startSwapped(ctx context.Context, t operations.BackupTask, rep
 func (b *backups) mayDropLog(t operations.BackupTask) bool {
 	last := b.node.Supervisor.Status().LastExit
 	return !b.paths.History().Kept() || !t.Auto && last != nil && unlinkable(*last)
-}
-
-// joinsLog reports whether the node's block log can continue a chain snapshot of a block.
-func (b *backups) joinsLog(num uint32) bool {
-	if last := b.node.Supervisor.Status().LastExit; last != nil && last.Cause == node.CauseCorruptBlocks {
-		return false
-	}
-	c, err := b.paths.Contents()
-	return err == nil && !c.Unindexed && c.Last != 0 && num <= c.Last && num+1 >= c.First
 }
 
 // startWithoutLog turns a swap of the state into one of all data, and starts the node.
@@ -276,6 +297,11 @@ func (b *backups) settle(ctx context.Context, t operations.BackupTask, back bool
 		j.Stage = stageKept
 		if err := b.save(j, "keep"); err != nil {
 			return err
+		}
+		if t.Given && b.cfg().Node.SnapshotEvery > 0 {
+			if err := b.keepGiven(ctx, j); err != nil {
+				b.log.Warn("cannot keep the chain snapshot that the node started from", "file", s.Snapshot, logkey.Err, err)
+			}
 		}
 		b.log.Info("the node's new data is kept", "backup", t.Backup, "former", s.Aside, "for", b.cfg().Backup.KeepOld.D())
 	}

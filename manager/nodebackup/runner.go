@@ -179,6 +179,9 @@ func (r *Runner) Settle(ctx context.Context, t operations.BackupTask, back bool)
 	return r.backups.settle(ctx, t, back)
 }
 
+// RestoreStore keeps the sources and records of restores from a file or URL.
+func (r *Runner) RestoreStore() capability.RestoreStore { return givenRestores{r.backups, r.starter} }
+
 // Check reads all of a backup. With t.Trial it also restores it into a scratch folder and starts a nodeos on it. The
 // member's own node is not touched, so no hook runs.
 func (r *Runner) Check(

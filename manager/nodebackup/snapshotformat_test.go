@@ -10,12 +10,11 @@ import (
 	"testing"
 
 	"roundtable/config"
-	"roundtable/internal/snapshotfile"
 )
 
 // TestSnapshotsAsToolsPackThem runs the real tools on s.bin, a snapshot with a hole. Each command writes the file out.
 func TestSnapshotsAsToolsPackThem(t *testing.T) {
-	want := slices.Concat([]byte(snapshotfile.Magic), noise(5000), make([]byte, 1<<20), noise(5000))
+	want := snapshotWith(slices.Concat(noise(5000), make([]byte, 1<<20), noise(5000)))
 	const halves = "head -c 3000 s.bin | $z >out; tail -c +3001 s.bin | $z >>out"
 	for _, tc := range []struct{ tool, command, refusal string }{
 		{"gzip", "z=gzip; " + halves, ""},

@@ -2,6 +2,7 @@ package operations
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"roundtable/logkey"
@@ -13,7 +14,7 @@ type cleanupRun struct {
 	done   chan struct{}
 }
 
-// keepEvery is the interval of the cleanup, which also runs after each step.
+// keepEvery is the interval of the cleanup, which also runs after each step and operation.
 const keepEvery = time.Minute
 
 // cleanUpIfDue starts the cleanup if it is due, and returns the time until the next one. It is called only when this member has no
@@ -30,10 +31,11 @@ func (c *taskMember) cleanUpIfDue(ctx context.Context) time.Duration {
 			return 0
 		}
 	}
-	if wait := keepEvery - c.now().Sub(c.kept); wait > 0 {
+	released := slices.ContainsFunc(c.spared, func(id string) bool { return !c.needed(id) })
+	if wait := keepEvery - c.now().Sub(c.kept); wait > 0 && !released {
 		return wait
 	}
-	c.kept = c.now()
+	c.kept, c.spared = c.now(), c.inUse()
 	ctx, cancel := context.WithCancel(ctx)
 	k := &cleanupRun{cancel: cancel, done: make(chan struct{})}
 	c.keeping = k
@@ -53,13 +55,18 @@ func (c *taskMember) cleanUpIfDue(ctx context.Context) time.Duration {
 
 // needed reports whether a running operation of this member uses a backup.
 func (c *taskMember) needed(backup string) bool {
+	return c.given.uses(backup) || slices.Contains(c.inUse(), backup)
+}
+
+// inUse lists the backups of this member's running operations.
+func (c *taskMember) inUse() (backups []string) {
 	s, _ := c.cluster.View()
 	for _, o := range s.RunningOperations() {
-		if o.Task != nil && o.Task.Backup == backup && o.Task.Member == c.id {
-			return true
+		if o.Task != nil && o.Task.Member == c.id {
+			backups = append(backups, o.Task.Backup)
 		}
 	}
-	return false
+	return backups
 }
 
 // endKeeping cancels the cleanup to make room for a step, and reports whether it has ended. If not, its end wakes the

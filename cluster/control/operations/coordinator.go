@@ -74,6 +74,7 @@ type Coordinator struct {
 	plans     waits[string] // why due plans do not fire
 
 	snapshotWait notify.Value[string] // see SnapshotReason
+	given        *givenRestores
 }
 
 // New returns a Coordinator; it starts nothing.
@@ -90,10 +91,12 @@ func New(c Config) *Coordinator {
 	if c.Hold == nil {
 		c.Hold = func(string) bool { return false }
 	}
-	return &Coordinator{
+	m := &Coordinator{
 		id: c.ID, incarnation: c.Incarnation, cluster: c.Cluster, lease: c.Lease, node: c.Node, gate: c.Gate, updater: c.Updater, backups: c.Backups,
 		stepLimit: c.StepLimit, now: c.Now, log: c.Log, hold: c.Hold, beforeStop: c.BeforeStop,
 	}
+	m.given = newGivenRestores(m)
+	return m
 }
 
 // Run does this member's part of operations until ctx ends, and waits for running work.
@@ -115,6 +118,7 @@ func (m *Coordinator) Run(ctx context.Context) {
 	if m.backups != nil {
 		wg.Go(func() { m.lease.Loop(ctx, &retentionController{Coordinator: m}) })
 		wg.Go(func() { m.lease.Loop(ctx, &dirtyController{Coordinator: m}) })
+		wg.Go(func() { m.given.run(ctx) })
 	}
 	if local, ok := m.backups.(capability.LocalSnapshotter); ok {
 		wg.Go(func() { m.takeSnapshots(ctx, local) })

@@ -43,7 +43,7 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		}
 		return dirtyEvery, nil
 	}
-	if s.Members[c.id].Incarnation != c.incarnation || c.now().Before(c.next) {
+	if s.Members[c.id].Incarnation != c.incarnation || c.now().Before(c.next) || c.given.Local().Outcome == fsm.Running {
 		return dirtyEvery, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 4*time.Second)
@@ -56,7 +56,7 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	backup, why := planDirty(s, c.id, c.backups.Repositories(), newestBlock(peers), peers[c.id].Report.Watch.History.History)
 	switch {
 	case why == noBackup:
-		return dirtyEvery, c.raiseOnce(ctx, reason, why, "start the node from a chain snapshot, or let it sync from genesis")
+		return dirtyEvery, c.raiseOnce(ctx, reason, why, "start the node from a chain snapshot with roundtable backup restore --snapshot FILE|URL")
 	case why != "":
 		return dirtyEvery, nil
 	}

@@ -102,7 +102,7 @@ func (c *operationLeader) do(ctx context.Context, s *fsm.State, o fsm.Operation,
 		c.log.Warn("operation is canceled", "operation", o.ID, "kind", o.Kind, logkey.Reason, d.cancel.Reason)
 	case d.handoff != "":
 		parent := o.ID
-		if o.Rolling() && !o.Disruptive() { // only an operation that may stop nodes can have children
+		if !o.Disruptive() { // only an operation that may stop nodes can have children
 			parent = 0
 		}
 		command = control.NewHandoff(d.handoff, ownHandoff, parent, c.now())
@@ -138,7 +138,7 @@ func (c *operationLeader) proposeFor(ctx context.Context, o fsm.Operation, comma
 func (c *operationLeader) handoffKey(s *fsm.State, o fsm.Operation) string {
 	newest := uint64(0)
 	for _, child := range s.Operations {
-		if child.Parent == o.ID || o.Rolling() && !o.Disruptive() && child.Handoff != nil {
+		if child.Parent == o.ID || !o.Disruptive() && child.Handoff != nil {
 			newest = max(newest, child.ID)
 		}
 	}

@@ -26,6 +26,7 @@ type taskMember struct {
 	*stepRunner
 	keeping *cleanupRun // the running cleanup; nil: none; only for Reconcile
 	kept    time.Time   // start of the last cleanup
+	spared  []string    // the backups that were in use then
 }
 
 func newTaskMember(m *Coordinator) *taskMember {
@@ -106,7 +107,7 @@ func (c *taskMember) work(ctx context.Context, j *stepRun) (what string, err err
 	switch {
 	case c.backups == nil:
 		return "", errors.New("this member has no backup repository")
-	case !slices.Contains(c.backups.Repositories(), j.task.Repository):
+	case !j.task.Given && !slices.Contains(c.backups.Repositories(), j.task.Repository):
 		return "", fmt.Errorf("its config.toml has no repository %q", j.task.Repository)
 	}
 	t, s, err := c.backupTask(ctx, j)
@@ -189,10 +190,10 @@ func (c *taskMember) backupTask(ctx context.Context, j *stepRun) (BackupTask, *f
 }
 
 // upToDate reports whether everything committed before the call is applied here.
-func (c *taskMember) upToDate(ctx context.Context) bool {
+func (m *Coordinator) upToDate(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	return c.cluster.Barrier(ctx) == nil
+	return m.cluster.Barrier(ctx) == nil
 }
 
 // snapshot makes nodeos write a chain snapshot. A restart of the node for another reason loses it, so it is requested
@@ -268,6 +269,9 @@ func (c *taskMember) copyData(ctx context.Context, j *stepRun, t BackupTask) (st
 	return "its node is back", err
 }
 
+// restoredGiven is the result of a restore with fsm.Task.Given.
+const restoredGiven = "restored from the snapshot"
+
 // settleTime bounds the restoration of the previous data, in addition to the node's start.
 const settleTime = 5 * time.Minute
 
@@ -293,13 +297,16 @@ func (c *taskMember) replace(ctx context.Context, j *stepRun, t BackupTask) (str
 		}
 		err = fmt.Errorf("%w; its node has its previous data again", err)
 		if h := own.Watch.History; h.Kept() && !t.Auto && !t.ReplaceHistory && !errors.Is(err, errCanceled) &&
-			h.AllowsBackup(t.Record.Copies == fsm.CopiesSnapshot, t.Record.Of.Head) {
+			(t.Given || h.AllowsBackup(t.Record.Copies == fsm.CopiesSnapshot, t.Record.Of.Head)) {
 			err = hint.With(err, "if its logs are damaged or on a wrong fork, add --replace-history, which "+h.Loss())
 		}
 		return "", err
 	}
 	if err := c.backups.Settle(keep, t, false); err != nil {
 		c.log.Warn("cleaning up after the restore failed", "operation", j.op, logkey.Err, err)
+	}
+	if t.Given {
+		return restoredGiven, nil
 	}
 	return "restored from backup " + t.Backup, nil
 }

@@ -131,7 +131,8 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 // checkTask refuses a backup operation that cannot start, and marks one that may interrupt a node without cover.
 func (m *Coordinator) checkTask(ctx context.Context, s *fsm.State, kind string, t *fsm.Task, mayQueue bool) error {
 	t.Downtime = kind == fsm.KindRestore && s.Cluster.NoProducer // whoever restores a node knows that it stops
-	if kind == fsm.KindBackup && m.needsDowntime(s, *t) {
+	onlyProducer := t.Given && s.OnlyNode() == t.Member && m.lease.Holds(s.Lease)
+	if onlyProducer || kind == fsm.KindBackup && m.needsDowntime(s, *t) {
 		if err := m.askForDowntime(ctx, s, t.Member); err != nil {
 			return err
 		}
@@ -171,6 +172,7 @@ func repositoryHint(known []string) string {
 // taskHint returns the hint for a refusal.
 func (m *Coordinator) taskHint(s *fsm.State, kind string, t fsm.Task) string {
 	switch known := m.repositories(); {
+	case t.Given:
 	case (kind == fsm.KindRestore || kind == fsm.KindBackup) && s.Lease.Open() && s.Lease.Holder == t.Member:
 		return "hand production over first: roundtable handoff --wait"
 	case !slices.Contains(known, t.Repository):

@@ -112,6 +112,11 @@ func (p *taskPlan) planQueued() decision {
 
 // begin chooses the member as soon as one is fit.
 func (p *taskPlan) begin() decision {
+	if p.task.Given {
+		if d, ok := p.handOverFirst(); ok {
+			return d
+		}
+	}
 	id, why, reason := p.choose(p.op.Kind, p.task)
 	if reason == "" && p.task.Copies == fsm.CopiesSnapshot && !farFromOurWindows(p.state, p.slot(), calmSlots, false) { // nodeos does nothing else while it writes
 		reason = "too close to the producer's window"
@@ -215,10 +220,14 @@ func (p *planView) unable(kind string, t fsm.Task, id string) string {
 	switch {
 	case p.absenceReason(id) != "":
 		return p.absenceReason(id)
-	case p.lacksRepository(id, t.Repository):
+	case !t.Given && p.lacksRepository(id, t.Repository):
 		return fmt.Sprintf("has no repository %q in its configuration", t.Repository)
 	case id == p.holder && kind == fsm.KindRestore && p.state.Lease.Incarnation != p.state.Members[id].Incarnation:
 		return "" // its lease belongs to an earlier process and cannot be used, and its node may be the only one
+	case id == p.holder && t.Given && p.bestStandby() == "":
+		return "is the holder, and no standby can take over"
+	case id == p.holder && t.Given:
+		return "" // see handOverFirst
 	case id == p.holder && kind == fsm.KindRestore:
 		return "is the holder and cannot be restored"
 	case id == p.holder && (kind == fsm.KindBackup || kind == fsm.KindVerify):

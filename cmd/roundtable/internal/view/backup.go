@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -153,7 +154,7 @@ func taskPurpose(o wire.Operation) string {
 		}
 		text += " to " + o.Repository
 	case "restore":
-		text = o.Backup + " -> " + o.Member
+		text = cmp.Or(o.Backup, o.Copies) + " -> " + o.Member
 		if o.Auto {
 			text += ", automatic"
 		}
@@ -181,7 +182,7 @@ func taskResult(o wire.Operation) string {
 	case "backup", "verify":
 		text = ": " + o.Backup
 	case "restore":
-		text = ": " + o.Backup + " -> " + o.Member
+		text = ": " + cmp.Or(o.Backup, o.Copies) + " -> " + o.Member
 	}
 	if n := len(o.Steps); n > 0 && len(o.Steps[n-1].Parts) == 1 && o.Steps[n-1].Parts[0].Text != "" {
 		text += ": " + o.Steps[n-1].Parts[0].Text

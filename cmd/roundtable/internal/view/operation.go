@@ -13,7 +13,7 @@ import (
 	"roundtable/fsm"
 )
 
-func isBackupTask(o wire.Operation) bool { return o.Repository != "" }
+func isBackupTask(o wire.Operation) bool { return o.Repository != "" || o.Kind == fsm.KindRestore }
 
 // hasParts reports whether an operation has per-member progress, as rolling operations and backup tasks do.
 func hasParts(o wire.Operation) bool { return len(o.Members) > 0 || isBackupTask(o) }

@@ -47,8 +47,8 @@ func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 		return false, false
 	}
 	log := filepath.Join(filepath.Dir(f.path), block[1]+".log")
-	if !Exists(log) {
-		return true, false // an index alone
+	if !Exists(log) || m.isShortLog(filepath.Dir(log)) { // an index alone is of no use
+		return true, false
 	}
 	return m.paths.Layout().Supersedes(log)
 }
@@ -163,11 +163,12 @@ func (m *Mover) settledAside(name string) (at time.Time, ok bool) {
 
 // droppable is settledAside for folders whose expendable files may be deleted. While another swap is unsettled none
 // may: the blocks that supersede theirs could be discarded again.
-func (m *Mover) droppable(name string) (at time.Time, ok bool) {
+func (m *Mover) droppable(dir string) (at time.Time, ok bool) {
+	name := filepath.Base(dir)
 	at, ok = m.settledAside(name)
 	s, unsettled := m.Unsettled()
 	safe := !unsettled || len(s.Only) == 1 || strings.HasSuffix(name, SuffixDirty)
-	return at, ok && safe && !strings.HasSuffix(name, SuffixBlocks)
+	return at, ok && safe && !m.hasUnfitLog(dir)
 }
 
 // Kept describes the former data that only an operator removes.
@@ -198,7 +199,7 @@ func (m *Mover) PruneExpired(ctx context.Context) (next time.Duration) {
 			if strings.HasSuffix(name, SuffixDirty) {
 				left = 0 // nodeos cannot load it
 			}
-			if _, ok := m.droppable(name); ok && left <= 0 {
+			if _, ok := m.droppable(path); ok && left <= 0 {
 				m.drop(path)
 			} else if ok && (next == 0 || left < next) {
 				next = left
@@ -224,7 +225,7 @@ func (m *Mover) drop(dir string) {
 // irreplaceable lists the files of a folder aside that will not be deleted. While it is young, blocks that the node is
 // about to get again do not count.
 func (m *Mover) irreplaceable(dir string, young bool) []file {
-	if strings.HasSuffix(dir, SuffixBlocks) {
+	if m.hasUnfitLog(dir) {
 		return filesIn(dir)
 	}
 	return slices.DeleteFunc(filesIn(dir), func(f file) bool {
@@ -304,6 +305,6 @@ func (m *Mover) Run(ctx context.Context) {
 const (
 	SuffixDirty  = "dirty"  // a state that no nodeos can load: removed once the node is up without it
 	SuffixState  = "state"  // a state that another version may load
-	SuffixBlocks = "blocks" // a block log that did not fit: never removed
+	SuffixBlocks = "blocks" // a block log that did not fit: see hasUnfitLog
 	suffixFound  = "found"  // files that were in the way of a start
 )

@@ -61,6 +61,12 @@ func (p Paths) Contents() (node.Contents, error) { return p.Layout().Holds() }
 // on the same file system.
 func (p Paths) LocalFolder() string { return filepath.Join(p.Layout().Snapshots, "local") }
 
+// SnapshotChain is the chain id of the local chain snapshots, "" if it is unknown.
+func (p Paths) SnapshotChain() string {
+	id, _ := os.ReadFile(filepath.Join(p.LocalFolder(), chainFile))
+	return string(id)
+}
+
 // LocalSnapshots are the local chain snapshots, newest first.
 func (p Paths) LocalSnapshots() []node.SnapshotFile {
 	layout := p.Layout()

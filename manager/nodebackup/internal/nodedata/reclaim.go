@@ -37,10 +37,10 @@ func (m *Mover) ReclaimAside(dir string) (removed string, err error) {
 			continue
 		}
 		for _, name := range Subfolders(folder) {
-			if _, ok := m.droppable(name); !ok {
+			path := filepath.Join(folder, name)
+			if _, ok := m.droppable(path); !ok {
 				continue
 			}
-			path := filepath.Join(folder, name)
 			before := len(filesIn(path))
 			err = errors.Join(err, m.prune(path, false))
 			if len(filesIn(path)) < before {

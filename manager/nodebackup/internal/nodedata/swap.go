@@ -58,6 +58,10 @@ func (s *Swap) names() []string {
 	return replaced
 }
 
+// formerForkDB is the copy of the fork database that goes with a state aside. nodeos consumes the original, which stays
+// with the blocks, but the state needs the one from its own stop if it returns (fact 18).
+func (s *Swap) formerForkDB() string { return filepath.Join(s.Aside, "fork_db.dat") }
+
 // SwapState is the progress of a Swap.
 type SwapState string
 
@@ -165,6 +169,11 @@ func (m *Mover) exchange(next Swap, suffix string) (err error) {
 	if err := m.MakeFolder(s.Aside); err != nil {
 		return err
 	}
+	if len(s.Only) == 1 && !s.Rescue && Exists(m.forkDB()) {
+		if err := copyFile(m.forkDB(), s.formerForkDB()); err != nil {
+			return err
+		}
+	}
 	if err := m.writeSwap(s, "begin to move"); err != nil {
 		return err
 	}
@@ -246,9 +255,15 @@ func (m *Mover) moveBack() error {
 			}
 		}
 	}
+	if Exists(s.formerForkDB()) {
+		if err := copyFile(s.formerForkDB(), m.forkDB()); err != nil {
+			return err
+		}
+	}
 	if err := m.writeSwap(nil, "all is back"); err != nil {
 		return err
 	}
+	_ = os.Remove(s.formerForkDB()) // or it expires
 	for _, name := range Subfolders(discard) {
 		if err := m.prune(filepath.Join(discard, name), s.reproducible(name)); err != nil {
 			m.log.Warn("what was thrown away is still there", logkey.Text, "cannot delete the data that was rolled back",

@@ -1,0 +1,101 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/clock"
+	"roundtable/cluster/control"
+	"roundtable/cluster/control/operations"
+	"roundtable/fsm"
+	"roundtable/internal/capability"
+	"roundtable/internal/downtime"
+	"roundtable/internal/hint"
+	datasource "roundtable/internal/source"
+)
+
+// majorityTimeout is how long a majority may take to answer before a restore does without it: several elections.
+const majorityTimeout = 4 * time.Second
+
+// restoreSnapshot restores this member's node from a file or URL. It needs the admin role, because it makes the manager
+// read any file or URL, and gives the node a state that the cluster has not made.
+func (b *backups) restoreSnapshot(r *Request) (Response, error) {
+	var body wire.SnapshotRestoreRequest
+	if err := r.Decode(&body); err != nil {
+		return Response{}, err
+	}
+	req, err := b.parseSnapshotRestore(r.PathValue("id"), body)
+	if err != nil {
+		return Response{}, err
+	}
+	restorer, ok := b.cfg.Operations.(snapshotRestorer)
+	if !ok {
+		return Response{}, control.Refuse(operations.ErrBackupRefused, "this manager cannot restore snapshots", "")
+	}
+	restores, s := restorer.SnapshotRestores(), r.server
+	if r.Require(wire.Host) != nil || s.hasMajority(r.Context()) || s.stopping.Load() {
+		return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
+			return restores.Start(downtime.Accept(ctx, body.AcceptDowntime), req, key)
+		})
+	}
+	key, err := r.idempotencyKey(body)
+	if err = errors.Join(err, r.Context().Err()); err != nil {
+		return Response{}, err
+	}
+	id, err := s.localRestores.once(r.Context(), key, func() (uint64, error) {
+		return restores.StartLocal(req, r.client.Actor)
+	})
+	started := wire.Started{Operation: strconv.FormatUint(id, 10)}
+	return Response{Status: http.StatusAccepted, Location: operationPath(id), Body: started}, err
+}
+
+func (b *backups) parseSnapshotRestore(
+	member string, body wire.SnapshotRestoreRequest,
+) (req capability.SnapshotRestore, err error) {
+	if member != b.cfg.Self {
+		if err := checkOptionalMember(b.state(), member); err != nil {
+			return req, err
+		}
+		return req, control.Refuse(operations.ErrBackupRefused,
+			"this is "+b.cfg.Self+", and members do not pass a snapshot's file or URL on",
+			"run the command on the host of "+member+", or send it to that member's API with an admin token")
+	}
+	from, err := datasource.Parse(body.Snapshot, body.SHA256)
+	if err != nil {
+		message, advice := hint.Split(err)
+		return req, badInput(advice, "the snapshot cannot be used: %s", message)
+	}
+	if from.Unprotected() {
+		return req, badInput("use https://, or give the file's SHA-256 with --sha256",
+			"the snapshot would be downloaded without TLS or a checksum")
+	}
+	d, err := b.parseTask("", "", "", body.Limit, body.Queue)
+	return capability.SnapshotRestore{
+		Source: body.Snapshot, SHA256: body.SHA256, Limit: d.limit, Queue: d.queue,
+		ReplaceHistory: body.ReplaceHistory, AcceptHistoryLoss: body.AcceptHistoryLoss,
+	}, err
+}
+
+// hasMajority reports whether a leader answers within majorityTimeout.
+func (s *Server) hasMajority(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, majorityTimeout)
+	defer cancel()
+	for c, ok := s.cfg.Cluster.(barrier); ok && c.Barrier(ctx) != nil; {
+		if clock.Sleep(ctx, leaderTimeout/10) != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// localRestore returns the last restore that this member has begun without a majority.
+func (s *Server) localRestore() (o fsm.Operation, ok bool) {
+	if restorer, ok := s.cfg.Operations.(snapshotRestorer); ok {
+		o = restorer.SnapshotRestores().Local()
+	}
+	return o, o.ID != 0
+}

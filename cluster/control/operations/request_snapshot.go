@@ -1,0 +1,61 @@
+package operations
+
+import (
+	"context"
+	"errors"
+
+	"roundtable/cluster/control"
+	"roundtable/fsm"
+	"roundtable/internal/capability"
+	"roundtable/internal/hint"
+)
+
+// SnapshotRestores returns the way to restore this member's node from a file or URL.
+func (m *Coordinator) SnapshotRestores() capability.SnapshotRestores { return m.given }
+
+// Start implements capability.SnapshotRestores.
+func (c *givenRestores) Start(ctx context.Context, r capability.SnapshotRestore, key string) (uint64, error) {
+	t := c.task(r)
+	c.proposing.Store(t.Backup, true)
+	defer c.proposing.Delete(t.Backup)
+	if err := c.keepSource(t, r); err != nil {
+		return 0, err
+	}
+	if err := c.admit(ctx, func(s *fsm.State) error { return c.checkTask(ctx, s, fsm.KindRestore, &t, r.Queue > 0) }); err != nil {
+		return 0, err
+	}
+	return c.cluster.Propose(ctx, c.strictIf(r.Limit, c.newTask(fsm.KindRestore, t, r.Queue)), key)
+}
+
+// task returns the part of a request that the cluster may know.
+func (c *givenRestores) task(r capability.SnapshotRestore) fsm.Task {
+	return fsm.Task{
+		Given: true, Member: c.id, Backup: c.backupID(), Limit: c.taskTime(fsm.KindRestore, r.Limit).Milliseconds(),
+		ReplaceHistory: r.ReplaceHistory, KeepHistory: !r.ReplaceHistory && !r.AcceptHistoryLoss,
+	}
+}
+
+// keepSource stores the other part on this member, or refuses the request.
+func (c *givenRestores) keepSource(t fsm.Task, r capability.SnapshotRestore) error {
+	var err error
+	switch o := c.Local(); {
+	case c.store == nil:
+		err = hint.New(c.id+" has no node", "run the command on the host of the member to restore")
+	case o.Outcome == fsm.Running:
+		err = hint.Withf(errors.New("this node is already being restored"), "see: roundtable operations %d", o.ID)
+	default:
+		err = c.store.KeepSource(t.Backup, r.Source, r.SHA256)
+	}
+	if err != nil {
+		message, advice := hint.Split(err)
+		return control.Refuse(ErrBackupRefused, message, advice)
+	}
+	return nil
+}
+
+// uses reports whether a restore that is not in the state needs the files with an id.
+func (c *givenRestores) uses(id string) bool {
+	_, proposing := c.proposing.Load(id)
+	o := c.Local()
+	return proposing || o.Outcome == fsm.Running && o.Task.Backup == id
+}

@@ -1,0 +1,304 @@
+package operations
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/control"
+	"roundtable/fsm"
+	"roundtable/internal/capability"
+	"roundtable/internal/hint"
+	"roundtable/logkey"
+)
+
+// Without a majority nothing can be committed, so a member restores a given snapshot by itself. Such a local restore has
+// the steps of a committed one, and is recorded as an operation in the member's home, from which the next process goes on.
+// Its id is the time of its start in Unix ms, which no index of the log reaches.
+
+// givenRestores implements capability.SnapshotRestores.
+type givenRestores struct {
+	*Coordinator
+	store     capability.RestoreStore // nil on a witness
+	proposing sync.Map                // the ids of sources whose operation is not recorded yet
+	starting  sync.Mutex              // held by StartLocal
+	wake      chan struct{}           // capacity 1
+
+	mu     sync.Mutex
+	local  fsm.Operation           // the last local restore; see editPart
+	cancel context.CancelCauseFunc // of its run; nil before the first
+}
+
+func newGivenRestores(m *Coordinator) *givenRestores {
+	c := &givenRestores{Coordinator: m, wake: make(chan struct{}, 1)}
+	if runner, ok := m.backups.(capability.SnapshotRestorer); ok {
+		c.store = runner.RestoreStore()
+		if o, err := c.store.LoadLocal(); err != nil {
+			c.log.Warn("cannot read the record of the last local restore", logkey.Err, err)
+		} else if o.Task != nil && len(o.Steps) > 0 && len(o.Steps[len(o.Steps)-1].Parts) == 1 {
+			c.local = o
+		}
+	}
+	return c
+}
+
+// Local implements capability.SnapshotRestores.
+func (c *givenRestores) Local() fsm.Operation {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.local
+}
+
+// StartLocal implements capability.SnapshotRestores.
+func (c *givenRestores) StartLocal(r capability.SnapshotRestore, actor string) (uint64, error) {
+	c.starting.Lock()
+	defer c.starting.Unlock()
+	t := c.task(r)
+	c.proposing.Store(t.Backup, true)
+	defer c.proposing.Delete(t.Backup)
+	if err := c.keepSource(t, r); err != nil {
+		return 0, err
+	}
+	now := c.now().UnixMilli()
+	o := fsm.Operation{
+		ID: uint64(now), Kind: fsm.KindRestore, By: c.id, Actor: actor, Started: now, Outcome: fsm.Running, Task: &t,
+		Strict: r.Limit > 0,
+	}
+	t.Why = "there is no majority, so only this member knows of the restore"
+	c.addStep(&o, fsm.StepFetch)
+	if err := c.store.SaveLocal(o); err != nil {
+		return 0, err
+	}
+	c.publish(o)
+	c.log.Warn("restoring the node from a snapshot without a majority", "operation", o.ID, "actor", actor)
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+	return o.ID, nil
+}
+
+// CancelLocal implements capability.SnapshotRestores.
+func (c *givenRestores) CancelLocal() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.local.Outcome != fsm.Running {
+		return fsm.ErrEnded
+	}
+	t := *c.local.Task
+	t.Cancel, c.local.Task = true, &t
+	if c.cancel != nil {
+		c.cancel(errCanceled)
+	}
+	return c.store.SaveLocal(c.local)
+}
+
+func (c *givenRestores) publish(o fsm.Operation) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.local = o
+}
+
+// editPart returns the member's part in the last step, after copying it: readers share the operation's slices.
+func editPart(o *fsm.Operation) *fsm.Part {
+	o.Steps = slices.Clone(o.Steps)
+	step := &o.Steps[len(o.Steps)-1]
+	step.Parts = slices.Clone(step.Parts)
+	return &step.Parts[0]
+}
+
+func (c *givenRestores) addStep(o *fsm.Operation, name string) {
+	now := c.now().UnixMilli()
+	o.Deadline = now + o.Task.Limit
+	o.Steps = append(o.Steps, fsm.Step{Name: name, Assignee: c.id, Since: now, Parts: []fsm.Part{{Member: c.id}}})
+}
+
+// say records progress, which extends a deadline that the operator has not set.
+func (c *givenRestores) say(percent int, text string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	part := editPart(&c.local)
+	if !c.local.Strict && text != part.Text && percent < 100 {
+		c.local.Deadline = c.now().UnixMilli() + c.local.Task.Limit
+	}
+	part.Percent, part.Text = percent, text
+}
+
+// run performs local restores until ctx ends, and removes their leftovers: the usual cleanup needs a majority.
+func (c *givenRestores) run(ctx context.Context) {
+	for {
+		if o := c.Local(); o.Outcome == fsm.Running {
+			err := c.restore(ctx)
+			if ctx.Err() != nil {
+				return // the next process goes on
+			}
+			c.finish(err)
+		}
+		var again <-chan time.Time
+		if t := c.Local().Task; t != nil {
+			needed := func(id string) bool { return id != t.Backup || c.uses(id) }
+			if err := c.backups.Forget(ctx, needed); err != nil && ctx.Err() == nil {
+				c.log.Warn("removing leftovers of ended backup operations failed", logkey.Err, err)
+			}
+			again = time.After(keepEvery)
+		}
+		select {
+		case <-c.wake:
+		case <-again:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// restore does the remaining steps.
+func (c *givenRestores) restore(ctx context.Context) error {
+	limited, end := c.limited(ctx)
+	defer end()
+	o := c.Local()
+	s, _ := c.cluster.View()
+	t := BackupTask{Task: *o.Task, Operation: o.ID, Kind: o.Kind, Cluster: s.Cluster.Name, ChainID: s.Cluster.ChainID}
+	resumed := o.Current().Name == fsm.StepReplace
+	if !resumed {
+		if err := c.backups.Fetch(limited, t, c.say); err != nil {
+			return cmp.Or(context.Cause(limited), err)
+		}
+	}
+	if resumed {
+		c.stops.Lock() // this process is new, and has no lease
+	} else if err := c.awaitFreeNode(limited); err != nil {
+		return err
+	}
+	defer c.stops.Unlock()
+	c.lease.SetNodeBusy(true)
+	defer c.lease.SetNodeBusy(false)
+	if !resumed {
+		if err := c.beginReplace(); err != nil {
+			return err
+		}
+	}
+	return c.replace(ctx, limited, t)
+}
+
+// limited returns a context that ends at the restore's deadline, or when an operator cancels it. Meanwhile, the node's
+// work on its start counts as progress.
+func (c *givenRestores) limited(ctx context.Context) (_ context.Context, end func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	c.mu.Lock()
+	c.cancel = cancel
+	c.mu.Unlock()
+	check := func() {
+		o, n := c.Local(), c.node.View()
+		deadline := o.Deadline
+		if step := o.Current(); step.Name == fsm.StepReplace {
+			c.say(step.Parts[0].Percent, cmp.Or(n.Work, step.Parts[0].Text))
+			if !o.Strict {
+				deadline = max(deadline, n.WorkedAt.UnixMilli()+o.Task.Limit)
+			}
+		}
+		if o.Task.Cancel {
+			cancel(errCanceled)
+		} else if c.now().UnixMilli() > deadline {
+			cancel(hint.With(errTooSlow, "allow more time with --limit or backup.step_limit"))
+		}
+	}
+	check()
+	var checks sync.WaitGroup
+	checks.Go(func() {
+		for control.Sleep(ctx, time.Second) {
+			check()
+		}
+	})
+	return ctx, func() { cancel(ErrOver); checks.Wait() }
+}
+
+// awaitFreeNode takes c.stops once the node may be stopped. If the majority is back by then, its rules apply.
+func (c *givenRestores) awaitFreeNode(ctx context.Context) error {
+	for ctx.Err() == nil {
+		majority := c.upToDate(ctx)
+		s, _ := c.cluster.View()
+		reason := ""
+		switch holds := c.lease.Holds(s.Lease); {
+		case majority && holds:
+			return hint.New("the majority is back, and this member is the holder", "start the restore again")
+		case majority:
+			p := c.planView(s, c.Local())
+			reason = p.backupStopBlocker(c.id)
+		case holds && chain.SlotAt(c.now().UnixMilli()) <= s.Lease.Last:
+			reason = holdsReason
+		}
+		if reason == "" && ctx.Err() == nil && c.stops.TryLock() {
+			return nil
+		}
+		c.say(100, cmp.Or(reason, "waits: another operation is working on the node"))
+		control.Sleep(ctx, freeAgain)
+	}
+	return context.Cause(ctx)
+}
+
+func (c *givenRestores) beginReplace() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	*editPart(&c.local) = fsm.Part{Member: c.id, Percent: 100, Ended: c.now().UnixMilli()}
+	c.addStep(&c.local, fsm.StepReplace)
+	return c.store.SaveLocal(c.local)
+}
+
+// replace swaps the node's data. It is enough that the node answers on the right chain, because without the other members
+// it may get no blocks. It becomes fit for the lease by the usual rules.
+func (c *givenRestores) replace(ctx, limited context.Context, t BackupTask) error {
+	if s, _ := c.cluster.View(); c.lease.Holds(s.Lease) {
+		_ = c.lease.Release(ctx, s.Lease, "its node is being restored") // closes the gate, even without a majority
+	}
+	t.ReplaceHistory = t.ReplaceHistory || c.cluster.Peers()[c.id].Report.Forked
+	err := limited.Err()
+	if err == nil {
+		c.beforeStop(limited)
+		err = c.backups.Replace(limited, t, c.say)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	keep, cancel := c.whileNodeWorks(ctx, settleTime+c.limit(0))
+	defer cancel()
+	if err != nil {
+		err = cmp.Or(context.Cause(limited), err)
+		if back := c.backups.Settle(keep, t, true); back != nil {
+			return fmt.Errorf("%w; the node did not come back with its previous data either: %w", err, back)
+		}
+		return fmt.Errorf("%w; its node has its previous data again", err)
+	}
+	if err := c.backups.Settle(keep, t, false); err != nil {
+		c.log.Warn("cleaning up after the restore failed", "operation", t.Operation, logkey.Err, err)
+	}
+	return nil
+}
+
+// finish records the outcome.
+func (c *givenRestores) finish(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	o := &c.local
+	part := editPart(o)
+	o.Ended = c.now().UnixMilli()
+	part.Ended = o.Ended
+	switch {
+	case err == nil:
+		o.Outcome, o.Reason = fsm.Done, "the node answers; without a majority, nobody has checked that it catches up"
+		part.Percent, part.Text = 100, restoredGiven
+	case errors.Is(err, errCanceled):
+		o.Outcome, o.Reason = fsm.Canceled, hint.Text(err)
+	default:
+		o.Outcome, o.Reason = fsm.Failed, hint.Text(err)
+		part.Fault = o.Reason
+	}
+	c.log.Info("operation ends", "operation", o.ID, "kind", o.Kind, "outcome", o.Outcome, logkey.Reason, o.Reason)
+	if err := c.store.SaveLocal(*o); err != nil {
+		c.log.Warn("cannot record the end of the local restore", logkey.Err, err)
+	}
+}

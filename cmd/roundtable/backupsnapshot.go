@@ -1,0 +1,113 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/internal/hint"
+	"roundtable/internal/source"
+)
+
+// restoreArgs checks that backup restore has either an ID or --snapshot, and only the flags that go with it.
+func restoreArgs(cmd *cobra.Command, args []string) error {
+	snapshot := cmd.Flags().Changed("snapshot")
+	unused, problem := []string{"sha256", "accept-history-loss"}, "requires"
+	if snapshot {
+		unused, problem = []string{"url", "to", "key-file", "env-file"}, "cannot be combined with"
+	}
+	const advice = "restore either a backup by its ID, or a chain snapshot with --snapshot FILE|URL"
+	for _, name := range unused {
+		if cmd.Flags().Changed(name) {
+			return exit.Usagef(advice, "--%s %s --snapshot", name, problem)
+		}
+	}
+	switch {
+	case snapshot && len(args) > 0:
+		return exit.Usagef(advice, "a backup's ID cannot be combined with --snapshot")
+	case snapshot:
+		return nil
+	case len(args) == 1 && source.IsURL(args[0]):
+		return exit.Usagef(advice, "a URL is not a backup's ID")
+	}
+	return cobra.ExactArgs(1)(cmd, args)
+}
+
+// restoreSnapshot is backup restore --snapshot. member is "" for the one on this host.
+func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member string, req wire.SnapshotRestoreRequest) (err error) {
+	onHost := localHome(cl) != ""
+	if member == "" && !onHost {
+		return exit.Usagef("add --member ID: the node that gets the snapshot", "no member is named to restore")
+	}
+	if onHost && req.Snapshot != "" && !source.IsURL(req.Snapshot) {
+		if req.Snapshot, err = filepath.Abs(req.Snapshot); err != nil {
+			return err
+		}
+	}
+	from, err := source.Parse(req.Snapshot, req.SHA256)
+	if err != nil {
+		message, advice := hint.Split(err)
+		return exit.Usagef(advice, "--snapshot: %s", message)
+	}
+	own := clientOf(cmd.Context(), cl, member)
+	overview, err := own.Overview(cmd.Context())
+	if err != nil {
+		return err
+	}
+	member = cmp.Or(member, overview.Member)
+	for _, m := range overview.Members {
+		if m.ID == member && m.History != nil {
+			announceSnapshotHistory(con, m, req)
+		}
+	}
+	con.beforePrompt() // names the cluster, which the client of a single member does not
+	if err := con.confirm("replace the data of a node", func() (string, error) {
+		return fmt.Sprintf("Replace the state of %s's node with the snapshot %s? The node is stopped meanwhile. "+
+			"Its current state is moved aside, and so is a block log that does not fit.", member, from), nil
+	}); err != nil {
+		return err
+	}
+	send := func(ctx context.Context, req wire.SnapshotRestoreRequest, opts ...client.Option) (wire.Started, error) {
+		return own.RestoreSnapshot(ctx, member, req, opts...)
+	}
+	if onHost {
+		cl = own // no other member knows of a restore without a majority
+	}
+	return start(cmd, con, cl, bindWithDowntime(con, send, &req, &req.AcceptDowntime))
+}
+
+// clientOf returns a client that talks only to one member. If that member cannot be addressed, as through the socket of
+// another one, it is the client of the first server, whose refusal says what to do.
+func clientOf(ctx context.Context, cl *client.Client, member string) *client.Client {
+	if localHome(cl) == "" {
+		_, _ = cl.Members(ctx) // puts a server that answers first
+		_ = cl.Discover(ctx)
+		for _, one := range cl.Split() {
+			if one.Servers()[0].Member == member {
+				return one
+			}
+		}
+	}
+	return cl.Split()[0]
+}
+
+// announceSnapshotHistory is announceHistory for a snapshot whose block is not known before it is fetched.
+func announceSnapshotHistory(con *console, m wire.Member, req wire.SnapshotRestoreRequest) {
+	h, keeps := m.History, strings.Join(m.History.Keeps, ", ")
+	switch {
+	case req.ReplaceHistory:
+		con.err.Line("warning: this restore shortens the history of %s (%s): it %s", m.ID, keeps, h.Loss)
+	case req.AcceptHistoryLoss:
+		con.err.Line("warning: unless the snapshot fits, this restore shortens the history of %s (%s): it %s", m.ID, keeps, h.Loss)
+	default:
+		con.err.Line("the snapshot must fit the history of %s (%s), and then replaces only the state; "+
+			"if the node turns out to be on another fork, the restore %s", m.ID, keeps, h.Loss)
+	}
+}

@@ -1,0 +1,45 @@
+package capability
+
+import (
+	"context"
+	"time"
+
+	"roundtable/fsm"
+)
+
+// SnapshotRestore requests to restore this member's node from a chain snapshot. The other fields are those of
+// operations.RestoreRequest.
+type SnapshotRestore struct {
+	Source string // an absolute path, or a URL, which may contain secrets
+	SHA256 string // "" allows any content
+
+	Limit, Queue                      time.Duration
+	ReplaceHistory, AcceptHistoryLoss bool
+}
+
+// SnapshotRestores is the part of the operations that restores this member's node from a file or URL.
+type SnapshotRestores interface {
+	// Start commits a restore and returns the operation's id. key is an idempotency key, "" for none.
+	Start(ctx context.Context, r SnapshotRestore, key string) (uint64, error)
+	// StartLocal is Start without a majority: only this member knows of the operation.
+	StartLocal(r SnapshotRestore, actor string) (uint64, error)
+	// Local returns the last operation of StartLocal, or the zero value.
+	Local() fsm.Operation
+	// CancelLocal makes that operation end with the node's previous data.
+	CancelLocal() error
+}
+
+// SnapshotRestorer is an operations.BackupRunner that can do tasks with fsm.Task.Given.
+type SnapshotRestorer interface {
+	RestoreStore() RestoreStore
+}
+
+// RestoreStore keeps in a member's home what the raft log must not or cannot hold.
+type RestoreStore interface {
+	// KeepSource stores the source for the task whose Backup is id, until the runner forgets that id. It refuses one
+	// that is known not to work.
+	KeepSource(id, name, sha256 string) error
+	SaveLocal(fsm.Operation) error
+	// LoadLocal returns the last operation that was saved, or the zero value.
+	LoadLocal() (fsm.Operation, error)
+}

@@ -1,0 +1,177 @@
+package nodebackup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"roundtable/backup"
+	"roundtable/clock"
+	"roundtable/cluster/control/operations"
+	"roundtable/durable"
+	"roundtable/fsm"
+	"roundtable/internal/hint"
+	"roundtable/internal/snapshotfile"
+	"roundtable/internal/source"
+	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/meter"
+	"roundtable/node"
+)
+
+// A restore of a given snapshot (fsm.Task.Given) differs from that of a backup in how it is fetched. Its errors and its
+// progress enter the raft log, so they never name the URL, not even in its masked form.
+
+// givenSource is the file or URL of a restore. It lies beside the restore's journal until that is removed.
+type givenSource struct {
+	Name   string `json:"name"`
+	SHA256 string `json:"sha256,omitempty"`
+}
+
+func (b *backups) sourcePath(id string) string {
+	return b.paths.Journal(operationsFolder, id, "source")
+}
+
+// givenPath is the unpacked snapshot. It gets nodeos' kind of name only in keepGiven, once it has proved itself.
+func (b *backups) givenPath(id string) string {
+	return b.paths.Data(nodedata.StagingFolder, id, "given.bin")
+}
+
+// givenRestores implements capability.RestoreStore.
+type givenRestores struct {
+	backups *backups
+	starter *starter
+}
+
+// KeepSource implements capability.RestoreStore.
+func (g givenRestores) KeepSource(id, name, sha256 string) error {
+	from, err := source.Parse(name, sha256)
+	if err == nil {
+		err = from.CheckFile()
+	}
+	if err != nil {
+		return fmt.Errorf("the manager cannot read the snapshot: %w", err)
+	}
+	if g.starter.startBlocked() {
+		return hint.New("the node is waiting for the source in [bootstrap], which would replace the snapshot",
+			"remove that source from config.toml, which needs no reload, and try again")
+	}
+	text, _ := json.Marshal(givenSource{name, sha256}) // cannot fail
+	return durable.Write(g.backups.sourcePath(id), text)
+}
+
+const localRestoreFile = "local-restore.json"
+
+// LoadLocal implements capability.RestoreStore.
+func (g givenRestores) LoadLocal() (o fsm.Operation, err error) {
+	err = readJSON(g.backups.paths.Journal(localRestoreFile), &o)
+	return o, err
+}
+
+// SaveLocal implements capability.RestoreStore.
+func (g givenRestores) SaveLocal(o fsm.Operation) error {
+	text, _ := json.Marshal(o) // cannot fail
+	return durable.Write(g.backups.paths.Journal(localRestoreFile), text)
+}
+
+// fetchGiven downloads or copies a given snapshot, and checks all that can be known before nodeos loads it.
+func (b *backups) fetchGiven(
+	ctx context.Context, t operations.BackupTask, chain string, report progressFunc,
+) (backup.Meta, error) {
+	var given givenSource
+	if err := readJSON(b.sourcePath(t.Backup), &given); err != nil || given.Name == "" {
+		return backup.Meta{}, hint.New("this member no longer knows the snapshot's file or URL", "start the restore again")
+	}
+	path := b.givenPath(t.Backup)
+	err := b.unpackGiven(ctx, given, path, report)
+	switch {
+	case err != nil:
+	case snapshotfile.Verify(path) != nil:
+		err = hint.New("it is not a chain snapshot", "use a snapshot's .bin file, which may be compressed or in a .tar")
+	case snapshotfile.OfOtherChain(path, chain):
+		err = hint.Withf(errors.New("it belongs to another chain"), "use a snapshot of the chain %s", chain)
+	}
+	if err != nil {
+		return backup.Meta{}, fmt.Errorf("the snapshot cannot be used: %w", err)
+	}
+	f := describeSnapshot(path)
+	if err := b.space.checkStateFrom(f.Size); err != nil {
+		return backup.Meta{}, err
+	}
+	if f.Num == 0 {
+		f = describeSnapshot(source.Label(given.Name)) // its name may tell
+	}
+	l, _ := readLogs(b.paths) // after an error, no snapshot fits
+	if t.KeepHistory && !l.fits(f) && !l.Survives(true, 0, f.Num) {
+		return backup.Meta{}, hint.Withf(&misfitError{fmt.Sprintf("the snapshot of block %d", f.Num), l.History},
+			"with --accept-history-loss, the restore %s", l.Loss())
+	}
+	return backup.Meta{Kind: fsm.CopiesSnapshot, ChainID: chain, Head: f.Num, HeadID: f.ID}, nil
+}
+
+// unpackGiven puts a source's chain snapshot at a path. Even a plain file is copied, since its owner may change it.
+func (b *backups) unpackGiven(ctx context.Context, given givenSource, to string, report progressFunc) error {
+	from, err := source.Parse(given.Name, given.SHA256)
+	if err != nil {
+		return err
+	}
+	staging := filepath.Dir(to)
+	if err := b.data.MakeFolder(staging); err != nil {
+		return err
+	}
+	t := &transfer{from: from, space: b.space, options: source.Options{
+		Dir: filepath.Join(staging, downloadFolder), Name: "the URL", SumBy: "request", Step: b.step,
+		Report: transferProgress(report),
+	}}
+	if _, err := t.run(ctx, func(t *transfer) (string, error) { return to, t.copySnapshot(ctx, to) }); err != nil {
+		return err
+	}
+	return errors.Join(os.RemoveAll(t.options.Dir), b.data.SyncTree(staging))
+}
+
+// transferProgress shows the download and its check as the first half of a step, and the unpacking as the second.
+func transferProgress(report progressFunc) func(done, size int64, text string) {
+	reached := 0
+	return func(done, size int64, text string) {
+		percent, amount := 0, meter.FormatSize(done)
+		if size > 0 {
+			percent, amount = int(50*done/size), amount+" of "+meter.FormatSize(size)
+		}
+		if text == unpacking {
+			percent += 50
+		}
+		reached = max(reached, percent)
+		report(reached, text+" the snapshot: "+amount)
+	}
+}
+
+// checkChain returns an error unless the started node is on a chain, which not every snapshot shows. "" allows any.
+func (b *backups) checkChain(ctx context.Context, chain string) error {
+	for {
+		info, err := b.node.Client.Info(ctx)
+		switch {
+		case err == nil && chain != "" && info.ChainID != chain:
+			return hint.Withf(errors.New("the snapshot belongs to another chain"), "use a snapshot of the chain %s", chain)
+		case err == nil:
+			return nil
+		case b.node.Supervisor.Status().State != node.StateRunning, clock.Sleep(ctx, time.Second) != nil:
+			return fmt.Errorf("cannot determine the node's chain: %w", err)
+		}
+	}
+}
+
+// keepGiven makes the snapshot of a successful restore a local one, from which the node recovers after a crash.
+func (b *backups) keepGiven(ctx context.Context, j *journal) error {
+	if j.Meta.HeadID == "" {
+		return errors.New("its block is unknown")
+	}
+	path := b.givenPath(j.Backup)
+	named := filepath.Join(filepath.Dir(path), "snapshot-"+j.Meta.HeadID+".bin")
+	if err := os.Link(path, named); err != nil && !errors.Is(err, os.ErrExist) {
+		return err
+	}
+	return keepSnapshot(ctx, b.node.Client, b.data, named)
+}

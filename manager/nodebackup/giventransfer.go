@@ -1,0 +1,90 @@
+package nodebackup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+
+	"roundtable/download"
+	"roundtable/inflate"
+	"roundtable/internal/hint"
+	"roundtable/internal/source"
+)
+
+const (
+	minFree         = 1 << 30   // bytes that stay free: nodeos and the raft log are on that disk too
+	spaceCheckBytes = 256 << 20 // bytes between two checks of the free space
+
+	unpacking = "unpacking" // in reports of progress
+)
+
+// transfer is one attempt to download, check and unpack a source, for [bootstrap] or for a restore. It stays within the
+// free space. When that runs short, it frees the part of a download that was already read.
+type transfer struct {
+	from    source.Source
+	options source.Options // without Room
+	space   diskSpace
+	needed  int64 // the least space that it needs, if this or an earlier attempt had too little
+
+	in   *source.File // nil until the source is open
+	dir  string       // see writeInto
+	left int64        // bytes until the next check
+	used int64
+}
+
+// run opens the source and calls unpack.
+func (t *transfer) run(ctx context.Context, unpack unpackFunc) (path string, err error) {
+	o := t.options
+	o.Room = func(missing int64) error { return t.space.checkAvailable(o.Dir, max(missing, t.needed)) }
+	if t.in, err = t.from.Open(ctx, o); err == nil {
+		defer t.in.Close()
+		path, err = unpack(t)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return "", context.Cause(ctx)
+	case errors.Is(err, inflate.ErrMemory):
+		return "", hint.With(err, "decompress it yourself, and use the resulting file")
+	}
+	return path, hint.With(err, download.Hint(err))
+}
+
+// writeInto creates the folder to unpack into. It fails if an earlier attempt has shown that there is too little room.
+func (t *transfer) writeInto(dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil { // nodeos' own mode
+		return err
+	}
+	t.dir = dir
+	if t.in.Fetched {
+		return t.space.checkAvailable(dir, t.needed-t.in.Size)
+	}
+	return t.space.checkAvailable(dir, t.needed)
+}
+
+// take must be called before each write, with its size.
+func (t *transfer) take(bytes int64) error {
+	at, err := t.in.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return err
+	}
+	t.options.Report(at, t.in.Size, unpacking)
+	t.used += bytes
+	if t.left -= bytes; t.left >= 0 {
+		return nil
+	}
+	t.left = 0
+	room, err := t.space.available(t.dir)
+	if err == nil && room < spaceCheckBytes && t.in.Fetched && download.Reclaim(t.in.File) == nil {
+		room, err = t.space.available(t.dir)
+	}
+	if err != nil {
+		return err
+	}
+	if room < bytes {
+		t.needed = t.used + t.in.Size - at // unpacking does not shrink the rest
+		return t.space.tooSmall(t.dir, t.needed, t.used-bytes+room)
+	}
+	t.left = min(room, spaceCheckBytes) - bytes
+	return nil
+}

@@ -1,0 +1,70 @@
+package nodedata
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"roundtable/internal/nodeargs"
+	"roundtable/internal/nodehistory"
+	"roundtable/node"
+)
+
+// A node that is configured to delete its old blocks would soon have deleted a log that was set aside. Such a log
+// expires. A longer one, as from before that setting, may be an only copy.
+
+// blockLimit returns how many blocks the node keeps at most; false if it keeps or archives them all.
+func (p Paths) blockLimit() (int64, bool) {
+	c := p.Config()
+	template, _ := c.Template()
+	settings := nodehistory.Load(c.Node.ConfigDir, c.Node.DataDir, template, c.Node.Args).Settings
+	number := func(key string) (int64, bool) {
+		text, _ := nodeargs.Lookup(settings, key)
+		n, err := strconv.ParseInt(text, 10, 32)
+		return n, err == nil
+	}
+	if blocks, ok := number("block-log-retain-blocks"); ok {
+		return blocks, true
+	}
+	stride, split := number("blocks-log-stride")
+	files, limited := number("max-retained-block-files")
+	return stride * (files + 1), split && limited && p.Layout().Archive == ""
+}
+
+// indexEntry is the size of a block's entry in the index of a block log.
+const indexEntry = 8
+
+// isShortLog reports whether the block log in a folder aside, with its strides, is one that the node would not keep.
+func (m *Mover) isShortLog(dir string) bool {
+	limit, limited := m.paths.blockLimit()
+	entries, err := os.ReadDir(dir)
+	if !limited || err != nil {
+		return false
+	}
+	layout := node.DefaultLayout(dir)
+	layout.Blocks, layout.Retained = dir, dir
+	c, _ := layout.Holds() // a log that cannot be read is measured by its index
+	blocks := int64(0)
+	for _, e := range entries {
+		name := blockFile.FindStringSubmatch(e.Name())
+		if name == nil || name[3] != "log" || name[1] == "blocks" && c.Pruned {
+			continue
+		}
+		index, err := os.Stat(filepath.Join(dir, name[1]+".index"))
+		if err != nil {
+			return false
+		}
+		blocks += index.Size() / indexEntry
+	}
+	return blocks <= limit && (!c.Unindexed || c.Pruned)
+}
+
+// hasUnfitLog reports whether a folder aside has a block log that nodeos could not use, and that may be an only copy.
+// Nothing in such a folder expires, since a damaged log cannot be compared with the node's.
+func (m *Mover) hasUnfitLog(dir string) bool {
+	return strings.HasSuffix(dir, SuffixBlocks) && slices.ContainsFunc(filesIn(dir), func(f file) bool {
+		return blockFile.MatchString(filepath.Base(f.path)) && !m.isShortLog(filepath.Dir(f.path))
+	})
+}
