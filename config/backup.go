@@ -78,7 +78,8 @@ type Repository struct {
 
 // Bootstrap sets a node's initial data. The first available source is used, in this order: `backup`, `snapshot`, the
 // node's existing data, `latest`, `archive`, `script`, `genesis`. A named backup or snapshot is installed once, and
-// existing data is moved aside. If a source fails, the node stays stopped, and the manager raises an alarm with the
+// existing data is moved aside. A node whose data was deleted prefers a newer snapshot or backup of its own.
+// If a source fails, the node stays stopped, and the manager raises an alarm with the
 // reason and retries. finalizers/ is never touched.
 //
 // Changes are live only while the node waits for data. A running node keeps its data until `roundtable reload` or a

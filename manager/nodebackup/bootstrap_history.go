@@ -2,10 +2,12 @@ package nodebackup
 
 import (
 	"errors"
+	"fmt"
 
 	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"
 )
 
@@ -30,20 +32,28 @@ func (s *starter) checkBootBackup(id string) error {
 	return nil
 }
 
-// bootOnHistory puts a source in place if it is a chain snapshot that fits. snapshot is "" for all other sources.
-func (s *starter) bootOnHistory(l logs, label, staging, snapshot string) error {
-	s.mu.Lock()
-	s.noteRejection(node.Exit{}, nodedata.Swap{})
-	failed := s.failedSnapshots.has(s.now(), snapshot)
-	s.mu.Unlock()
-	if snapshot == "" || failed || !l.fits(describeSnapshot(snapshot)) {
-		return bootMisfit(l, label)
+// install puts a source in place. A snapshot that fits replaces only the state of a node that keeps a history, or has
+// lost its state. Otherwise all data is replaced, because a sound node may be given a source to leave a wrong fork.
+func (s *starter) install(source startplan.Source, data initialData) error {
+	v, _ := s.survey() // after an error, no snapshot fits
+	l, file := v.logs, describeSnapshot(data.snapshot)
+	fits := data.snapshot != "" && !v.failed.has(v.now, data.snapshot) && l.fits(file)
+	switch {
+	case l.Kept() && !fits:
+		return bootMisfit(l, data.label)
+	case l.Kept(), fits && file.Num != 0 && l.blocks.Last != 0 && !l.blocks.Clean():
+		s.log.Info("the node's state is replaced, and its history stays", "from", data.label)
+		return s.data.ReplaceState(0, data.label, data.staging, data.snapshot)
 	}
-	s.log.Info("the node's state is replaced, and its history stays", "from", label)
-	return s.data.ReplaceState(0, label, staging, snapshot)
+	reason := fmt.Sprintf("%s is set, and the node has no data", source)
+	if source == startplan.Named {
+		reason = "[bootstrap] names this source"
+	}
+	s.log.Info("the node begins anew", "from", data.label, logkey.Reason, reason)
+	return s.data.Replace(0, data.label, data.staging, data.snapshot, data.genesis)
 }
 
-// takeBackBootstrap puts the former state back after nodeos has refused the snapshot of bootOnHistory, and leaves the
+// takeBackBootstrap puts the former state back after nodeos has refused a snapshot with the logs, and leaves the
 // node to the next bootstrap. The caller holds s.mu.
 func (s *starter) takeBackBootstrap(tx nodedata.Tx, swap nodedata.Swap, exit node.Exit) error {
 	s.log.Error("the node does not start from the snapshot and its logs", "from", swap.Backup, logkey.Reason, exit.String())

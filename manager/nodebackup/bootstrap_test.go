@@ -174,7 +174,7 @@ func TestBootstrap(t *testing.T) {
 		if got := r.begins(); got.ChainID != data.ChainID || got.HeadNum == 0 {
 			t.Errorf("%+v", got)
 		}
-		if !slices.ContainsFunc(r.runner.starter.snapshots(false), func(f node.SnapshotFile) bool { return f.Path == r.runner.paths.BootSnapshot() }) {
+		if !slices.ContainsFunc(r.survey().snapshots(), func(f node.SnapshotFile) bool { return f.Path == r.runner.paths.BootSnapshot() }) {
 			t.Error("nothing to restore the node from until it has made a chain snapshot")
 		}
 		if strings.Contains(r.Said(), "secret") {

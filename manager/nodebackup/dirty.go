@@ -1,14 +1,17 @@
 package nodebackup
 
 import (
+	"cmp"
+	"context"
+	"math"
 	"slices"
 	"time"
 
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/internal/backoff"
-	"roundtable/internal/nodehistory"
 	"roundtable/logkey"
+	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"
 )
 
@@ -37,6 +40,12 @@ const (
 // dirtyReason implements Runner.Dirty.
 func (s *starter) dirtyReason() (reason string, restore bool) {
 	st, d := s.node.Supervisor.Status(), s.dirty.Load()
+	if heldForData(st) {
+		if s.heldForRestore.Load() {
+			return "its state is missing", true
+		}
+		return "", false
+	}
 	down := st.State == node.StateFailed || s.awaitsRestore()
 	if !down || st.LastExit == nil || !repairFailed(*st.LastExit) {
 		return "", false
@@ -56,7 +65,7 @@ func (s *starter) dirtyReason() (reason string, restore bool) {
 	return reason, c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
 }
 
-// awaitsRestore reports whether the node is stopped by preferRestore.
+// awaitsRestore reports whether the node is stopped by stopForRestore.
 func (s *starter) awaitsRestore() bool {
 	return s.restoreFirst.Load() && s.node.Supervisor.Status().State == node.StateStopped
 }
@@ -67,7 +76,7 @@ func (s *starter) untilReplay() time.Duration {
 	if s.cfg().Backup.AutoRestore != config.RestoreFirst && !s.awaitsRestore() {
 		return -1
 	}
-	if reason, _ := s.dirtyReason(); reason == "" {
+	if reason, _ := s.dirtyReason(); reason == "" || s.heldForRestore.Load() {
 		return -1
 	}
 	d := s.dirty.Load()
@@ -75,7 +84,7 @@ func (s *starter) untilReplay() time.Duration {
 		switch {
 		case restoring(state, s.cfg().Manager.ID):
 			return restoreCheckInterval
-		case d.replays == 0 && !hasDoneBackup(state, s.paths.History()):
+		case d.replays == 0 && !s.wouldRestore():
 			return 0
 		}
 	}
@@ -93,14 +102,53 @@ func restoring(s *fsm.State, member string) bool {
 	})
 }
 
-// hasDoneBackup reports whether the catalogue has a backup from which a node could be restored.
-func hasDoneBackup(s *fsm.State, h nodehistory.History) bool {
-	for _, b := range s.Backups {
-		if b.State == fsm.BackupDone && h.AllowsBackup(b.Copies == fsm.CopiesSnapshot, b.Of.Head) {
-			return true
+// wouldRestore reports whether a backup is the chosen source for the node's damaged state.
+func (s *starter) wouldRestore() bool {
+	v, _ := s.survey() // after an error, no snapshot fits
+	v.waited = false
+	return startplan.Choose(v.facts(startplan.Dirty)).Source == startplan.Restore
+}
+
+// catalogueWait is how long a manager that has just started waits for the cluster's state.
+const catalogueWait = 10 * time.Second
+
+// awaitCatalogue waits for the list of backups, if the best one that could exist would change the plan.
+func (s *starter) awaitCatalogue(state startplan.State) {
+	v, err := s.survey()
+	if _, unsettled := s.data.Unsettled(); err != nil || unsettled || v.cluster != nil || !v.mayRestore() {
+		return
+	}
+	f := v.facts(state)
+	if startplan.Choose(f).Source == startplan.Nothing { // the node waits anyway
+		return
+	}
+	f.Backup = startplan.Backup{ID: "ideal", Block: cmp.Or(f.Log.Last, math.MaxUint32), Made: v.now, Snapshot: true}
+	if source := startplan.Choose(f).Source; source != startplan.Restore && source != startplan.Latest {
+		return
+	}
+	for end := time.Now().Add(catalogueWait); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+		if _, known := s.clusterState(); known {
+			return
 		}
 	}
-	return false
+}
+
+// stopForRestore keeps the node stopped for a restore that was chosen over a local source. If none comes, or it fails,
+// that source is used after all. Without one, it returns false: the node fails, and asks for the restore then.
+func (s *starter) stopForRestore(f startplan.Facts) bool {
+	backup := f.Backup
+	f.Backup = startplan.Backup{}
+	local := startplan.Choose(f)
+	if local.Source == startplan.Nothing || local.Source == startplan.Replay && backup.Preferred { // see recoverPolicy
+		return false
+	}
+	s.log.Warn("the node's database is dirty, and a backup is ready sooner than a local rebuild",
+		"backup", backup.ID, "block", backup.Block, "local_block", local.Snapshot.Block)
+	s.restoreFirst.Store(true)
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = s.node.Supervisor.Stop(ctx) // this does not wait, and the order stays in force
+	return true
 }
 
 // replay has nodeos replay its blocks if they are sufficient and no other operation uses the node.
@@ -112,9 +160,10 @@ func (s *starter) replay() {
 		s.node.OrderStart() // it fails again, and is then rescued from a local source
 		return
 	}
-	c, err := s.node.Supervisor.Layout().Holds()
-	keep := s.node.Supervisor.Status().LastExit.StateMayBeSound()
-	if err != nil || !c.Replayable() || keep || !s.paths.History().AllowsReplay() || !s.node.Changing.TryLock() {
+	l, err := readLogs(s.paths)
+	c, state := l.blocks, cmp.Or(stateAfter(*s.node.Supervisor.Status().LastExit), startplan.Dirty)
+	plan := startplan.Choose(startplan.Facts{State: state, Log: l.blockLog(), History: l.History})
+	if err != nil || plan.Source != startplan.Replay || !s.node.Changing.TryLock() {
 		s.log.Warn("the node's database is dirty, and its blocks cannot be replayed", logkey.Reason, d.reason,
 			"first", c.First, "last", c.Last)
 		return

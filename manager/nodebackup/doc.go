@@ -4,7 +4,7 @@
 // Runner (runner.go) only connects three parts, and forwards to them:
 //
 //   - backups (backup.go) performs the steps of backup operations, and makes local chain snapshots.
-//   - starter (starter.go) decides how the node starts: from its data, a bootstrap source, or a chain snapshot.
+//   - starter (starter.go) starts the node from the source that startplan.Choose picks, given a survey (survey.go).
 //   - nodedata.Mover is the only code that moves, replaces or deletes the node's data. The other two call it.
 //
 // The first two share the client of the repositories (repositories.go) and the checks of free space (space.go).

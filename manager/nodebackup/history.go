@@ -18,11 +18,12 @@ import (
 	"roundtable/internal/snapshotfile"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"
 )
 
 // Nothing automatic shortens the history that a node keeps (package nodehistory). Every path that rebuilds a state asks
-// logs.fits. If no snapshot fits, a node with a history waits, and its report says what it needs.
+// startplan. If no snapshot fits, a node with a history waits, and its report says what it needs.
 
 // logs are the node's logs as they are on disk.
 type logs struct {
@@ -37,18 +38,24 @@ func readLogs(paths nodedata.Paths) (logs, error) {
 	return logs{paths.History(), c, paths.Layout()}, err
 }
 
-// fits reports whether nodeos can rebuild its state from a chain snapshot while all logs stay in place. It needs the
-// snapshot's block, or the one after it, in the block log.
-func (l logs) fits(f node.SnapshotFile) bool {
+func (l logs) blockLog() startplan.Log {
 	c := l.blocks
-	switch {
-	case f.Num == 0: // nodeos refuses one beyond the block log, but would leave a gap in a log that ends earlier
-		return l.Allows(c.Last)
-	case c.Last != 0 && (f.Num > c.Last || f.Num+1 < c.First), !l.Allows(f.Num):
-		return false
+	return startplan.Log{First: c.First, Last: c.Last, Unindexed: c.Unindexed, Replayable: c.Replayable()}
+}
+
+// candidate compares a chain snapshot with the block log.
+func (l logs) candidate(f node.SnapshotFile) startplan.Snapshot {
+	s := startplan.Snapshot{Path: f.Path, Block: f.Num}
+	if f.Num != 0 && f.ID != "" {
+		own := l.layout.BlockID(f.Num)
+		s.OtherFork = own != "" && own != f.ID
 	}
-	own := l.layout.BlockID(f.Num)
-	return own == "" || f.ID == "" || own == f.ID
+	return s
+}
+
+// fits reports whether nodeos can rebuild its state from a chain snapshot while all logs stay in place.
+func (l logs) fits(f node.SnapshotFile) bool {
+	return startplan.Fits(l.blockLog(), l.History, l.candidate(f))
 }
 
 // takes reports whether a backup can be restored without a loss of history.
@@ -120,17 +127,22 @@ func (s *starter) rejected() *rejection {
 	return r
 }
 
-// noteRejection records that nodeos has refused the block log of a node with a history. Once the log has been mended,
-// the snapshots that failed with it get another chance. The caller holds s.mu.
+// noteRejection records that nodeos has refused the block log of a node with a history. The caller holds s.mu.
 func (s *starter) noteRejection(exit node.Exit, swap nodedata.Swap) {
 	known := s.rejected()
-	if known == nil && s.rejection.Swap(nil) != nil {
-		s.failedSnapshots = nil
-	}
+	s.forgetMendedLog()
 	if exit.Cause == node.CauseCorruptBlocks && s.paths.History().Kept() {
 		r := rejectionOf(s.paths.Layout())
 		r.restored = known != nil && known.restored || swap.Operation != 0 && !unlinkable(exit)
 		s.rejection.Store(&r)
+	}
+}
+
+// forgetMendedLog gives the snapshots that failed with a block log another chance once it has been mended. The caller
+// holds s.mu.
+func (s *starter) forgetMendedLog() {
+	if s.rejected() == nil && s.rejection.Swap(nil) != nil {
+		s.failedSnapshots = nil
 	}
 }
 
@@ -146,13 +158,14 @@ const (
 	retryTime       = 20 * time.Second // a waiting node is tried again and again; such a start has failed by then
 )
 
-// reportHistory keeps s.history up to date until ctx ends.
+// reportHistory keeps s.history and s.obstacle up to date until ctx ends.
 func (s *starter) reportHistory(ctx context.Context) {
 	defer panics.Recover(ctx)
 	for told := ""; ctx.Err() == nil; {
 		st, changed := s.node.Supervisor.Watch()
 		report := s.historyReport(st)
 		s.history.Store(report)
+		s.forecast(st)
 		if unused := s.unusedSnapshots(report.Folder); unused != told {
 			if told = unused; unused != "" {
 				s.log.Warn("the node cannot use the chain snapshots in its folder", logkey.Reason, unused)
@@ -215,8 +228,10 @@ func (s *starter) lacksSnapshot(st node.Status, l logs) bool {
 	}
 	switch st.State {
 	case node.StateFailed, node.StateBackoff:
-		stateless := !l.blocks.Memory && !l.blocks.Replayable()
-		return (stateless || st.State == node.StateFailed && st.LastExit.Damaged()) && len(s.usable(l)) == 0
+		v, _ := s.surveyLocked() // after an error, no snapshot fits
+		source := v.localPlan(nil).Source
+		return !l.blocks.Memory && source == startplan.Nothing ||
+			st.State == node.StateFailed && st.LastExit.Damaged() && source != startplan.LocalSnapshot
 	case node.StateStarting:
 		return s.history.Load().Waits() && s.now().Sub(st.StartedAt) < retryTime
 	default:

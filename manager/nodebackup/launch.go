@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"
 )
 
@@ -40,6 +41,9 @@ func (s *starter) mayStart(tx nodedata.Tx) error {
 func (s *starter) launch(l node.Layout, args []string) ([]string, error) {
 	plain, once := splitOneOffs(args)
 	s.rememberOneOffs(once)
+	if c, err := l.Holds(); err == nil && !c.Memory {
+		s.awaitCatalogue(startplan.Missing)
+	}
 	first, err := s.launchArgs()
 	if err != nil || len(first) > 0 {
 		return slices.Concat(plain, first), err
@@ -52,7 +56,7 @@ func (s *starter) launch(l node.Layout, args []string) ([]string, error) {
 		return nil, err
 	}
 	if c.Empty() && !once.has(optSnapshot) && !once.has(optGenesis) {
-		return nil, s.awaitChain(l)
+		return nil, s.awaitSource(l)
 	}
 	return slices.Concat(plain, once.args()), nil
 }
@@ -70,7 +74,7 @@ func (s *starter) launchArgs() ([]string, error) {
 	if err := tx.ReturnStateOf(s.failedProgram); err != nil {
 		return nil, err
 	}
-	if err := s.rebuildState(tx); err != nil {
+	if err := s.provideState(tx); err != nil {
 		return nil, err
 	}
 	swap, ok := tx.Unsettled()
@@ -89,4 +93,22 @@ func (s *starter) launchArgs() ([]string, error) {
 		return nil, nil
 	}
 	return []string{"--snapshot", swap.Snapshot}, tx.StartOver()
+}
+
+// provideState begins the rebuild of a missing state, or holds the node back until its source is there.
+func (s *starter) provideState(tx nodedata.Tx) error {
+	if _, unsettled := tx.Unsettled(); unsettled {
+		return nil
+	}
+	v, err := s.surveyLocked()
+	if err != nil {
+		return nil //nolint:nilerr // nodeos will say what is wrong
+	}
+	switch plan := startplan.Choose(v.facts(v.state())); {
+	case plan.Source == startplan.LocalSnapshot:
+		return s.rebuildMissingState(tx, v.logs.blocks, plan)
+	case v.mustWait(plan):
+		return s.awaitSource(v.logs.layout)
+	}
+	return nil
 }

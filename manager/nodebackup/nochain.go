@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"
 )
 
@@ -15,22 +16,72 @@ import (
 const noChain = "it has no chain data: name a chain snapshot or the chain's genesis in [bootstrap] of config.toml, " +
 	"or copy blocks and state into "
 
+const supplySnapshot = "run roundtable backup restore --snapshot FILE, or put a chain snapshot into "
+
 // copyQuietTime is how long copied data must stay unchanged before nodeos starts on it.
 const copyQuietTime = 3 * time.Second
 
-// awaitChain holds the node back until it has data.
-func (s *starter) awaitChain(l node.Layout) *node.HeldError {
+// mustWait reports whether a node cannot start until a restore, a bootstrap or an operator supplies its data.
+func (v survey) mustWait(plan startplan.Plan) bool {
+	switch plan.Source {
+	case startplan.Nothing: // nodeos can say what a log without an index lacks, or repair it
+		return !v.logs.blocks.Unindexed
+	case startplan.Latest: // the repository may be empty
+		return !v.once.has(optSnapshot) && !v.once.has(optGenesis)
+	default:
+		return plan.Source == startplan.Restore || plan.Source.IsBootstrap()
+	}
+}
+
+// heldForData reports whether the node is held back by awaitSource.
+func heldForData(st node.Status) bool {
+	return st.State == node.StateBackoff && st.LastExit != nil && st.LastExit.Cause == node.CauseNoChain
+}
+
+// missingSource says what a node without a state has been waiting for since a time; "" if it can start.
+func (s *starter) missingSource(since time.Time) string {
+	v, err := s.survey()
+	if err != nil {
+		return "" // the start will say what is wrong
+	}
+	if s.now().Sub(since) > restoreWait && v.cluster != nil && !restoring(v.cluster, s.cfg().Manager.ID) {
+		s.restoreFirst.Store(true)
+	}
+	facts := v.facts(v.state())
+	plan := startplan.Choose(facts)
+	rejection := s.rejected()
+	restore := plan.Source == startplan.Restore && (rejection == nil || !rejection.restored)
+	s.heldForRestore.Store(restore)
+	switch {
+	case restore:
+		return "it has no state, and waits for the restore of backup " + facts.Backup.ID
+	case !v.mustWait(plan):
+		return ""
+	case len(v.failed) > 0:
+		return "it has no state, and nodeos could not load its chain snapshots: " + supplySnapshot + v.logs.layout.Snapshots
+	case v.logs.blocks.Empty():
+		return noChain + v.logs.layout.Data
+	}
+	return "it has blocks but no state: " + supplySnapshot + v.logs.layout.Snapshots
+}
+
+// awaitSource holds the node back until it has something to start from.
+func (s *starter) awaitSource(l node.Layout) *node.HeldError {
 	var seen string
 	var since time.Time
-	return &node.HeldError{Cause: node.CauseNoChain, Text: noChain + l.Data, Why: func() string {
+	held, text := s.now(), noChain+l.Data
+	if c, err := l.Holds(); err == nil && !c.Empty() {
+		text = "it has blocks but no state"
+	}
+	return &node.HeldError{Cause: node.CauseNoChain, Text: text, Why: func() string {
 		s.mu.Lock()
 		blocked := s.blocked
 		s.mu.Unlock()
 		if blocked != "" {
 			return blocked // the bootstrap starts the node
 		}
-		if c, err := l.Holds(); err == nil && c.Empty() {
-			return noChain + l.Data
+		if missing := s.missingSource(held); missing != "" {
+			return missing
 		}
 		if now := nodedata.Fingerprint(l.Blocks, l.State); now != seen {
 			seen, since = now, s.now()

@@ -136,7 +136,7 @@ func (all oneOffs) obstacle(name string, s situation) string {
 func (s *starter) rememberOneOffs(all oneOffs) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.argSnapshot, s.replayOrder = all.path(optSnapshot), strings.Join(all.replay().args(), " ")
+	s.once, s.replayOrder = all, strings.Join(all.replay().args(), " ")
 }
 
 // applicable returns the options that apply to this start, and records a replay before it begins.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
+	"time"
 
 	"roundtable/config"
 	"roundtable/inflate"
@@ -13,7 +13,7 @@ import (
 	"roundtable/internal/redact"
 	"roundtable/internal/snapshotfile"
 	"roundtable/internal/urlmask"
-	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"
 )
 
@@ -41,28 +41,31 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 		return o, hint.With(err, "check the data folder and its permissions")
 	}
 	b := c.Bootstrap
-	known, recordErr := readBootRecord(filepath.Join(c.Manager.Home, nodedata.JournalFolder, "bootstrap.json"))
-	if recordErr != nil && (sourceLabel(b) != "" || data.Empty()) {
-		return o, recordErr
+	v, _ := newSurvey(pathsOf(c), time.Now()) // it sees the folders of the last start, and s has those of the next
+	v.logs.blocks, v.logs.layout, v.once = data, s.Layout(), once
+	if _, err := readBootRecord(v.paths.Journal(bootRecordFile)); err != nil && (sourceLabel(b) != "" || data.Empty()) {
+		return o, err
 	}
-	pending := known.pending(b, data)
-	switch {
-	case pending && b.Backup == "" && b.SnapshotFile():
+	plan := startplan.Choose(v.bootFacts())
+	switch from := plan.Source; {
+	case from == startplan.Named && b.Backup == "" && b.SnapshotFile():
 		err = o.file("bootstrap.snapshot", "the chain snapshot", b.Snapshot, checkSnapshotFile)
-	case pending:
+	case from == startplan.Named:
 		o.Text, o.Unseen = "the "+sourceLabel(b), true
+	case from == startplan.LocalSnapshot:
+		o.Text = fromSnapshotFile + plan.Snapshot.Path
 	case !data.Empty():
 		o.Text, o.Dirty = "the data in "+s.DataDir, data.Memory && !data.Clean()
-	case b.Latest:
+	case from == startplan.Latest:
 		o.Text, o.Unseen = "the newest chain snapshot in the repository", true
-	case b.Archive != "":
+	case from == startplan.Archive:
 		err = o.file("bootstrap.archive", "the archive", b.Archive, nil)
-	case b.Script != "":
+	case from == startplan.Script:
 		o.Text, o.Unseen = "the output of "+b.Script, true
 		if err = c.CheckProgram(b.Script); err != nil {
 			o.Text, err = "the output of a script", fmt.Errorf("bootstrap.script: %w", err)
 		}
-	case b.Genesis != "":
+	case from == startplan.Genesis:
 		o.Genesis, err = b.Genesis, o.file("bootstrap.genesis", "the genesis", b.Genesis, nil)
 	case once.has(optSnapshot):
 		err = o.file("node.args", "the chain snapshot", once.path(optSnapshot), checkSnapshotFile)

@@ -1,23 +1,20 @@
 package nodebackup
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"roundtable/internal/snapshotfile"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"
 )
 
-// A state that nodeos cannot load after a kill or a power loss is moved aside and rebuilt from a local chain snapshot
-// and the block log (fact 18). If the log does not fit either, the snapshot is used alone and the log is kept aside,
-// unless the node keeps a history (history.go).
+// A state that is missing, or that nodeos cannot load, is rebuilt from a local chain snapshot and the block log
+// (fact 18). A log that does not fit is set aside, unless the node keeps a history (history.go).
 // All of this is a swap, so a crash at any point leaves one of the two data sets complete. finalizers/ stays.
 
 // Descriptions of the source of a rebuilt state, for the log and the journal.
@@ -40,11 +37,24 @@ func unfinished(e node.Exit) bool {
 	})
 }
 
+// stateAfter returns what an exit of nodeos says about its state.
+func stateAfter(e node.Exit) startplan.State {
+	switch {
+	case unfinished(e):
+		return startplan.Unfinished
+	case e.Cause == node.CauseOtherBuild:
+		return startplan.OtherBuild
+	case e.Cause == node.CauseCorruptBlocks:
+		return startplan.BadLog
+	case e.Damaged():
+		return startplan.Dirty
+	}
+	return startplan.Good
+}
+
 // rescue implements Runner.Rescue.
 func (s *starter) rescue(exit node.Exit) (again bool, wait string) {
-	if s.preferRestore(exit) {
-		return true, ""
-	}
+	s.awaitCatalogue(stateAfter(exit))
 	tx := s.lock()
 	defer s.unlock(tx)
 	swap, unsettled := tx.Unsettled()
@@ -73,180 +83,179 @@ func (s *starter) rescue(exit node.Exit) (again bool, wait string) {
 	return again, wait
 }
 
-// beginRescue replaces a state if there is something to rebuild it from.
+// The entries of the data folder that a rescue replaces.
+var (
+	onlyState      = []string{"state"}
+	stateAndBlocks = []string{"state", "blocks"}
+)
+
+// beginRescue replaces a state if there is something to rebuild it from. A replay is left to the supervisor.
 func (s *starter) beginRescue(tx nodedata.Tx, exit node.Exit) (again bool, wait string, err error) {
-	fresh := unfinished(exit)
-	if !fresh && !exit.Damaged() {
+	state := stateAfter(exit)
+	if state == startplan.Good {
 		return false, "", nil
 	}
-	l, err := readLogs(s.paths)
+	v, err := s.surveyLocked()
 	if err != nil {
 		return false, "", err
 	}
-	c := l.blocks
-	source, snapshot, only := fromBlocks, "", []string{"state"}
-	switch snapshots := s.usable(l); {
-	case len(snapshots) > 0:
-		source, snapshot = fromSnapshotFile+snapshots[0].Path, snapshots[0].Path
-		if wait = s.space.stateShortage(); wait != "" {
-			// A state that another version could load is given up only for a snapshot that is known to fit the block log.
-			if !slices.ContainsFunc(snapshots, func(f node.SnapshotFile) bool {
-				return (f.Num != 0 || exit.Dirty()) && snapshotfile.Verify(f.Path) == nil
-			}) {
-				return false, wait, nil
-			}
-			if err := tx.DeleteState(); err != nil {
-				return false, "", err
-			}
-		}
-	case fresh && c.Unindexed: // nodeos will say what the block log lacks
-	case fresh && c.Last <= 1 && !l.Kept(): // a chain without blocks
-		only, source = []string{"state", "blocks"}, "nothing: its first start failed"
-	case fresh && c.Replayable() && l.AllowsReplay():
-	default:
-		return false, "", nil
+	facts := v.facts(state)
+	switch plan := startplan.Choose(facts); {
+	case plan.Source == startplan.LocalSnapshot:
+		wait, err = s.replaceState(tx, v.logs.blocks, plan, exit)
+		return wait == "", wait, err
+	case state == startplan.Unfinished:
+		return true, "", s.clearFirstStart(tx, v.logs, exit)
+	case plan.Source == startplan.Restore:
+		return s.stopForRestore(facts), "", nil
 	}
+	return false, "", nil
+}
+
+func (s *starter) logRescue(source string, exit node.Exit) {
 	s.log.Warn("nodeos cannot load its state: it is moved aside and made anew", "from", source,
 		logkey.Reason, exit.String())
+}
+
+// replaceState gives up the state that nodeos has refused, or says why the node must wait for room.
+func (s *starter) replaceState(
+	tx nodedata.Tx, c node.Contents, plan startplan.Plan, exit node.Exit,
+) (wait string, err error) {
+	// A dirty state is useless, and may hold as much memory as the new one needs. One that another version could load
+	// is deleted only for room, and only for a snapshot whose block is known.
+	shortage := s.space.stateShortage()
+	expendable := exit.Dirty() || shortage != "" && plan.Snapshot.Block != 0
+	if c.Memory && expendable && snapshotfile.Verify(plan.Snapshot.Path) == nil {
+		if err := tx.DeleteState(); err != nil {
+			return "", err
+		}
+	} else if shortage != "" {
+		return shortage, nil
+	}
+	s.logRescue(fromSnapshotFile+plan.Snapshot.Path, exit)
 	suffix := nodedata.SuffixState
-	if exit.Dirty() || fresh {
+	if exit.Dirty() || unfinished(exit) {
 		suffix = nodedata.SuffixDirty
 	}
-	if err := tx.Rescue(source, snapshot, only, suffix); err != nil {
-		return false, "", err
+	if err := s.loadSnapshot(tx, c, plan, suffix); err != nil {
+		return "", err
 	}
-	if c.Clean() && s.lastUp != "" && s.lastUp != s.failedProgram {
+	swap, _ := tx.Unsettled()
+	if slices.Equal(swap.Only, onlyState) && c.Clean() && s.lastUp != "" && s.lastUp != s.failedProgram {
 		if err := tx.KeepStateFor(s.lastUp); err != nil {
 			s.log.Warn("a rollback would have to rebuild the state", logkey.Err, err)
 		}
 	}
-	return true, "", nil
+	return "", nil
 }
 
-// nextRescue tries the snapshot before the one that failed, and the newest one without the block log if all fail and the
-// node keeps no history.
+// rebuildMissingState begins a plan for a node whose state was deleted, or lost in a reboot.
+func (s *starter) rebuildMissingState(tx nodedata.Tx, c node.Contents, plan startplan.Plan) error {
+	s.log.Warn("the node has no state: rebuilding it", "from", plan.Snapshot.Path)
+	return s.loadSnapshot(tx, c, plan, nodedata.SuffixDirty)
+}
+
+// loadSnapshot moves aside what is in the way of a plan, so that the next start loads its snapshot.
+func (s *starter) loadSnapshot(tx nodedata.Tx, c node.Contents, plan startplan.Plan, suffix string) error {
+	only := onlyState
+	switch {
+	case plan.DropLog:
+		s.log.Warn("the block log does not continue the chain snapshot: setting it aside",
+			"block", plan.Snapshot.Block, "first", c.First, "last", c.Last)
+		only, suffix = nil, nodedata.SuffixBlocks
+	case c.Last == 0 && !c.Unindexed && c.ForkDB: // nodeos refuses a snapshot beside a fork database without a log
+		only = stateAndBlocks
+	}
+	return tx.Rescue(fromSnapshotFile+plan.Snapshot.Path, plan.Snapshot.Path, only, suffix)
+}
+
+// clearFirstStart removes what a failed first start has left. The next start then chooses its source.
+func (s *starter) clearFirstStart(tx nodedata.Tx, l logs, exit node.Exit) error {
+	source, only := fromBlocks, onlyState
+	if l.blocks.Last <= 1 && !l.blocks.Unindexed && !l.Kept() { // a chain without blocks
+		source, only = "nothing: its first start failed", stateAndBlocks
+	}
+	s.logRescue(source, exit)
+	if err := tx.Rescue(source, "", only, nodedata.SuffixDirty); err != nil {
+		return err
+	}
+	return tx.Settle() // there is nothing to go back to
+}
+
+// nextRescue chooses again after the node has failed to start from a snapshot.
 func (s *starter) nextRescue(tx nodedata.Tx, exit node.Exit) (again bool, err error) {
-	next, _ := tx.Unsettled()
-	if next.Snapshot == "" {
+	swap, _ := tx.Unsettled()
+	if swap.Snapshot == "" {
 		return false, nil
 	}
-	next.Tried = append(slices.Clone(next.Tried), next.Snapshot)
-	l, err := readLogs(s.paths)
+	tried := append(slices.Clone(swap.Tried), swap.Snapshot)
+	withLog := len(swap.Only) > 0
+	if !withLog || exit.Cause == node.CauseBadSnapshot {
+		s.failedSnapshots.add(s.now(), []string{swap.Snapshot})
+	}
+	if !withLog { // the next snapshot may fit the log that was set aside
+		if err := tx.Revert(); err != nil {
+			return false, err
+		}
+	}
+	v, err := s.surveyLocked()
 	if err != nil {
 		return false, err
 	}
-	tried := func(f node.SnapshotFile) bool { return slices.Contains(next.Tried, f.Path) }
-	left := slices.DeleteFunc(s.usable(l), tried)
-	switch {
-	case len(next.Only) == 0: // already without the block log
-		if left = nil; exit.Cause == node.CauseBadSnapshot {
-			left = slices.DeleteFunc(s.snapshots(false), tried)
+	plan := v.localPlan(tried)
+	found := plan.Source == startplan.LocalSnapshot
+	if found {
+		s.reportNextSnapshot(swap.Snapshot, plan.Snapshot, exit)
+	}
+	if withLog && found && !plan.DropLog {
+		return true, tx.SwitchSnapshot(plan.Snapshot.Path, tried)
+	}
+	if withLog {
+		if err := tx.Revert(); err != nil {
+			return false, err
 		}
-	case len(left) == 0 && !l.Kept():
-		return s.withoutLog(tx, exit, next.Tried)
 	}
-	if len(left) == 0 {
-		s.log.Error("no chain snapshot restores the node", "tried", next.Tried, logkey.Reason, exit.String())
-		s.failedSnapshots.add(s.now(), next.Tried)
-		return false, tx.Revert()
-	}
-	s.log.Warn("the node does not start from a chain snapshot: trying the next one", "failed", next.Snapshot,
-		"next", left[0].Path, logkey.Reason, exit.String())
-	return true, tx.SwitchSnapshot(left[0].Path, next.Tried)
-}
-
-// withoutLog starts from the newest snapshot alone and keeps the block log aside. The state to be replaced stays aside.
-func (s *starter) withoutLog(tx nodedata.Tx, exit node.Exit, tried []string) (again bool, err error) {
-	snapshots := s.snapshots(false)
-	if exit.Cause == node.CauseBadSnapshot {
-		snapshots = slices.DeleteFunc(snapshots, func(f node.SnapshotFile) bool { return slices.Contains(tried, f.Path) })
-	}
-	if err := tx.Revert(); err != nil {
-		return false, err
-	}
-	if len(snapshots) == 0 {
-		s.failedSnapshots.add(s.now(), tried)
+	if !found {
+		s.log.Error("no chain snapshot restores the node", "tried", tried, logkey.Reason, exit.String())
+		noted := func(path string) bool { return v.failed.has(v.now, path) }
+		s.failedSnapshots.add(s.now(), slices.DeleteFunc(tried, noted))
 		return false, nil
 	}
-	s.log.Error("the node's block log cannot be used", "from", snapshots[0].Path, logkey.Reason, exit.String())
-	text := fmt.Sprintf("the node's block log cannot be used (%s): the node restarts from %s, "+
-		"and its former data is kept in %s", exit.String(), snapshots[0].Path, s.paths.Data(nodedata.AsideFolder))
-	s.alarm("blocks", "", text)
-	return true, tx.Rescue(fromSnapshotFile+snapshots[0].Path, snapshots[0].Path, nil, nodedata.SuffixBlocks)
+	if err := s.loadSnapshot(tx, v.logs.blocks, plan, nodedata.SuffixState); err != nil {
+		return false, err
+	}
+	return true, tx.SwitchSnapshot(plan.Snapshot.Path, tried)
 }
 
-// rebuildState rebuilds a missing state if there are blocks, such as after the reboot of a machine that kept it in
-// memory. nodeos would refuse to start or replay all blocks.
-func (s *starter) rebuildState(tx nodedata.Tx) error {
-	if _, unsettled := tx.Unsettled(); unsettled {
-		return nil
+// reportNextSnapshot says why a rescue changes its source. A snapshot is tried twice only if the log is suspect.
+func (s *starter) reportNextSnapshot(failed string, next startplan.Snapshot, exit node.Exit) {
+	if !next.Tried {
+		s.log.Warn("the node does not start from a chain snapshot: trying the next one", "failed", failed,
+			"next", next.Path, logkey.Reason, exit.String())
+		return
 	}
-	l, err := readLogs(s.paths)
-	if err != nil || l.blocks.Memory || l.blocks.Last <= 1 && !l.Kept() {
-		return nil //nolint:nilerr // nodeos will say what is wrong
-	}
-	snapshots := s.usable(l)
-	if len(snapshots) == 0 {
-		return nil
-	}
-	s.log.Warn("the node has blocks but no state: rebuilding the state", "from", snapshots[0].Path)
-	return tx.Rescue(fromSnapshotFile+snapshots[0].Path, snapshots[0].Path, []string{"state"}, nodedata.SuffixDirty)
-}
-
-// usable are the chain snapshots that fit the node's logs, newest first.
-func (s *starter) usable(l logs) []node.SnapshotFile {
-	return slices.DeleteFunc(s.snapshots(l.Kept()), func(f node.SnapshotFile) bool { return !l.fits(f) })
+	s.log.Error("the node's block log cannot be used", "from", next.Path, logkey.Reason, exit.String())
+	s.alarm("blocks", "", fmt.Sprintf("the node's block log cannot be used (%s): the node restarts from %s, "+
+		"and its former data is kept in %s", exit.String(), next.Path, s.paths.Data(nodedata.AsideFolder)))
 }
 
 // restorable implements Runner.Restorable.
 func (s *starter) restorable() bool {
-	tx := s.lock()
-	defer s.unlock(tx)
-	l, err := readLogs(s.paths)
-	return err == nil && len(s.usable(l)) > 0
+	_, err := s.newestUsable()
+	return err == nil
 }
 
-// snapshots are all local chain snapshots that have not failed lately, newest first: Roundtable's, the operator's, and those
-// in the configuration. With anyName, the operator's need not be named as nodeos names them. The caller holds s.mu.
-func (s *starter) snapshots(anyName bool) []node.SnapshotFile {
-	layout := s.paths.Layout()
-	var all []node.SnapshotFile
-	for _, dir := range append([]string{s.paths.LocalFolder(), layout.Snapshots}, s.paths.UpgradeFolders()...) {
-		layout.Snapshots = dir
-		if c, err := layout.Holds(); err == nil {
-			all = append(all, c.Snapshots...)
-		}
-	}
-	given := []string{s.paths.BootSnapshot(), s.cfg().Bootstrap.Snapshot, s.argSnapshot}
-	if anyName {
-		given = append(given, givenSnapshots(s.paths.Layout().Snapshots)...)
-	}
-	for _, file := range given {
-		if slices.ContainsFunc(all, func(f node.SnapshotFile) bool { return f.Path == file }) {
-			continue
-		}
-		if info, err := os.Stat(file); err == nil && filepath.IsAbs(file) && info.Mode().IsRegular() && snapshotfile.Readable(file) {
-			all = append(all, describeSnapshot(file))
-		}
-	}
-	slices.SortStableFunc(all, func(a, b node.SnapshotFile) int { return cmp.Compare(b.Num, a.Num) })
-	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool {
-		// nodeos reports an incomplete file like a wrong option, so no other snapshot would be tried.
-		return s.failedSnapshots.has(s.now(), f.Path) || errors.Is(snapshotfile.Verify(f.Path), snapshotfile.ErrIncomplete)
-	})
-}
-
-// newestUsable returns the newest chain snapshot that fits the node's logs.
+// newestUsable returns the local chain snapshot from which the node would rebuild its state.
 func (s *starter) newestUsable() (node.SnapshotFile, error) {
 	tx := s.lock()
 	defer s.unlock(tx)
-	l, err := readLogs(s.paths)
+	v, err := s.surveyLocked()
 	if err != nil {
 		return node.SnapshotFile{}, err
 	}
-	usable := s.usable(l)
-	if len(usable) == 0 {
-		return node.SnapshotFile{}, errors.New("no chain snapshot fits the block log")
+	plan := v.localPlan(nil)
+	if plan.Source != startplan.LocalSnapshot {
+		return node.SnapshotFile{}, errors.New("this host has no usable chain snapshot")
 	}
-	return usable[0], nil
+	return describeSnapshot(plan.Snapshot.Path), nil
 }

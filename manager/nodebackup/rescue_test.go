@@ -44,6 +44,11 @@ func (r *rig) nodeContents() node.Contents {
 	return noderig.Must[node.Contents](r.T)(r.runner.paths.Contents())
 }
 
+func (r *rig) survey() survey {
+	r.T.Helper()
+	return noderig.Must[survey](r.T)(r.runner.starter.survey())
+}
+
 // settled waits until no data is being replaced.
 func (r *rig) settled() {
 	r.T.Helper()

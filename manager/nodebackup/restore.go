@@ -213,7 +213,7 @@ func (b *backups) stillDown(ctx context.Context) error {
 	for {
 		st, changed := b.node.Supervisor.Watch()
 		switch {
-		case st.State == node.StateFailed, st.State == node.StateStopped:
+		case st.State == node.StateFailed, st.State == node.StateStopped, heldForData(st):
 			return nil
 		case st.State == node.StateRunning, st.State == node.StateStarting && st.Replaying:
 			return fmt.Errorf("%w: its data is left as it is", errCameBack)

@@ -1,9 +1,11 @@
 package nodebackup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"roundtable/internal/hint"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -31,6 +33,13 @@ func planRewind(c node.Contents, snapshots []node.SnapshotFile, first, limit uin
 	return from, nil
 }
 
+// fitting lists the chain snapshots that fit the node's logs, newest first.
+func (v survey) fitting() []node.SnapshotFile {
+	list := slices.DeleteFunc(v.snapshots(), func(f node.SnapshotFile) bool { return !v.logs.fits(f) })
+	slices.SortStableFunc(list, func(a, b node.SnapshotFile) int { return cmp.Compare(b.Num, a.Num) })
+	return list
+}
+
 // rewind implements Runner.Rewind.
 func (s *starter) rewind(ctx context.Context, first, limit uint32) (from uint32, err error) {
 	if !s.node.Changing.TryLock() {
@@ -51,7 +60,7 @@ func (s *starter) rewind(ctx context.Context, first, limit uint32) (from uint32,
 	}
 	tx := s.lock()
 	defer s.unlock(tx)
-	return snapshot.Num + 1, tx.Rescue(source, snapshot.Path, []string{"state"}, nodedata.SuffixState)
+	return snapshot.Num + 1, tx.Rescue(source, snapshot.Path, onlyState, nodedata.SuffixState)
 }
 
 // rewindPoint is planRewind for the node's data, with the checks that need no stop.
@@ -61,11 +70,12 @@ func (s *starter) rewindPoint(first, limit uint32) (node.SnapshotFile, error) {
 	if _, unsettled := tx.Unsettled(); unsettled || s.blocked != "" {
 		return node.SnapshotFile{}, errors.New("its data is being replaced")
 	}
-	l, err := readLogs(s.paths)
+	v, err := s.surveyLocked()
 	if err != nil {
 		return node.SnapshotFile{}, err
 	}
-	snapshot, err := planRewind(l.blocks, s.usable(l), first, limit)
+	l := v.logs
+	snapshot, err := planRewind(l.blocks, v.fitting(), first, limit)
 	if err == nil && snapshot.Path == "" && !l.AllowsReplay() {
 		err = &misfitError{"a replay from block 1", l.History}
 	}

@@ -16,22 +16,6 @@ import (
 	"roundtable/test/noderig"
 )
 
-func TestRestoreIsSooner(t *testing.T) {
-	const head, hour = 450_000_000, 7200
-	for _, c := range []struct {
-		local uint32
-		size  int64
-		want  bool
-	}{
-		{0, 11e9, true}, {head - 24*hour, 11e9, true}, {head - 2*hour, 11e9, false},
-		{head + hour, 0, false}, {head - 24*hour, 3.8e12, false},
-	} {
-		if got := restoreIsSooner(fsm.Backup{Of: fsm.Stored{Head: head, Size: c.size}}, c.local); got != c.want {
-			t.Errorf("%+v: %t", c, got)
-		}
-	}
-}
-
 // On a disk with room for one state, the dirty one is deleted, but not for a snapshot with a damaged header.
 func TestADirtyStateMakesRoomForAVerifiedSource(t *testing.T) {
 	t.Parallel()
@@ -120,7 +104,7 @@ func TestAFreshBackupComesBeforeALongReplay(t *testing.T) {
 	}
 	s := fsm.New()
 	s.Backups = map[string]fsm.Backup{
-		"b": {State: fsm.BackupDone, Repository: r.runner.Repositories()[0], Of: fsm.Stored{Head: head}},
+		"b": {ID: "b", State: fsm.BackupDone, Repository: r.runner.Repositories()[0], Of: fsm.Stored{Head: head}},
 	}
 	r.updater.cluster.Store(s)
 	pid := r.Supervisor.Status().PID

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -17,10 +18,10 @@ import (
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
+	"roundtable/notify"
 )
 
-// starter decides how the node starts: on the data it has, from a bootstrap source, or from a chain snapshot if nodeos
-// cannot load its state.
+// starter starts the node from the source that package startplan chooses.
 type starter struct {
 	node         *localnode.Node
 	cfg          func() *config.Config
@@ -37,8 +38,10 @@ type starter struct {
 	pause        time.Duration // first delay between attempts to bootstrap
 	log          *slog.Logger
 
-	dirty        atomic.Pointer[dirtyState]
-	restoreFirst atomic.Bool // a restore was preferred for the current dirty state
+	dirty          atomic.Pointer[dirtyState]
+	restoreFirst   atomic.Bool          // a restore has had its turn since the node was last up
+	heldForRestore atomic.Bool          // see awaitSource
+	obstacle       notify.Value[string] // see Runner.RecoveryObstacle
 
 	history        atomic.Pointer[nodehistory.Report]
 	historyChanged chan struct{}             // capacity 1
@@ -50,7 +53,7 @@ type starter struct {
 	failedSnapshots failedFiles // chain snapshots that nodeos could not load
 	failedProgram   string      // the current program, which could not load them
 	lastUp          string      // the last program that the node was up with
-	argSnapshot     string      // the chain snapshot in the program's own arguments
+	once            oneOffs     // in the program's own arguments
 	replayOrder     string      // the replay that those arguments order
 }
 
@@ -64,6 +67,23 @@ func (s *starter) lock() nodedata.Tx {
 func (s *starter) unlock(tx nodedata.Tx) {
 	tx.Unlock()
 	s.mu.Unlock()
+}
+
+// survey looks at the node's files, and adds what only its manager knows.
+func (s *starter) survey() (survey, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.surveyLocked()
+}
+
+func (s *starter) surveyLocked() (survey, error) {
+	s.forgetMendedLog()
+	v, err := newSurvey(s.paths, s.now())
+	v.once, v.failed, v.waited = s.once, maps.Clone(s.failedSnapshots), s.restoreFirst.Load()
+	if state, known := s.clusterState(); known {
+		v.cluster = state
+	}
+	return v, err
 }
 
 // run performs bootstraps and follows the node's process until ctx ends.
@@ -119,6 +139,7 @@ func (s *starter) observe(ctx context.Context, st node.Status) {
 		s.lastUp = programID(st.Tag, st.Path)
 		s.mu.Unlock()
 		s.restoreFirst.Store(false)
+		s.heldForRestore.Store(false)
 		s.settleBoot(ctx)
 		s.forgetReplays()
 	case st.LastExit != nil && st.LastExit.Damaged() && d.reason == "":

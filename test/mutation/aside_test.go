@@ -10,6 +10,7 @@ const (
 	backupPkg   = "manager/nodebackup"
 	asideFile   = backupPkg + "/internal/nodedata/aside.go"
 	rescueFile  = backupPkg + "/rescue.go"
+	chooseFile  = backupPkg + "/internal/startplan/choose.go"
 	launchFile  = backupPkg + "/launch.go"
 	oneOffsFile = backupPkg + "/oneoff.go"
 )
@@ -47,7 +48,7 @@ var _ = register(
 	},
 	mutant{
 		name: "rescue: a log without an index has no blocks", guard: onlyCopy, file: rescueFile,
-		edits: []string{"case fresh && c.Unindexed:", "case false:"},
+		edits: []string{" && !l.blocks.Unindexed && ", " && "},
 		pkg:   backupPkg, by: []string{"TestBlockLogWithoutIndexIsKept"},
 		world: "a copied block log is moved away, and the node begins with the genesis",
 	},
@@ -71,20 +72,20 @@ var _ = register(
 		world: "nodeos deletes whatever is beside its state",
 	},
 	mutant{
-		name: "rescue: only one failed first start is cleared", guard: rescueEnds, file: rescueFile,
-		edits: []string{`case swap.Snapshot == "" && unfinished(exit):`, "case false:"},
+		name: "rescue: a failed first start is not cleared", guard: rescueEnds, file: rescueFile,
+		edits: []string{"case state == startplan.Unfinished:", "case false:"},
 		pkg:   backupPkg, by: []string{"TestRepeatedlyFailingFirstStart"},
 		world: "a node stays down after its configuration was corrected",
 	},
 	mutant{
 		name: "rescue: a snapshot that failed is tried again", guard: rescueEnds, file: rescueFile,
-		edits: []string{"next.Tried = append(slices.Clone(next.Tried), next.Snapshot)", ""},
+		edits: []string{"v.localPlan(tried)", "v.localPlan(nil)", " || exit.Cause == node.CauseBadSnapshot {", " {"},
 		pkg:   backupPkg, by: []string{"TestOlderSnapshotForAnOlderNodeos"},
 		world: "the way back from an upgrade never reaches the snapshot that the older nodeos can read",
 	},
 	mutant{
 		name: "start: without data", guard: rightChain, file: launchFile,
-		edits: []string{"if c.Empty() && !once", "if false && !once"},
+		edits: []string{"if c.Empty() && !once", "if false && !once", "case v.mustWait(plan):", "case false:"},
 		pkg:   backupPkg, by: []string{"TestNoDefaultChain"},
 		world: "the cluster produces for nodeos' default chain",
 	},

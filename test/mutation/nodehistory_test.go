@@ -4,14 +4,14 @@ const historyStays = "nothing automatic shortens a node's history"
 
 var _ = register(
 	mutant{
-		name: "history: a rescue goes on without the logs", guard: historyStays, file: rescueFile,
-		edits: []string{"case len(left) == 0 && !l.Kept():", "case len(left) == 0:"},
+		name: "history: a rescue goes on without the logs", guard: historyStays, file: chooseFile,
+		edits: []string{"(s.Tried || !Fits(", "(!Fits("},
 		pkg:   backupPkg, by: []string{"TestARejectedBlockLogStaysUntilItIsMended"},
 		world: "a fault that spring-util mends costs terabytes of history",
 	},
 	mutant{
-		name: "history: any snapshot within the block log fits", guard: historyStays, file: backupPkg + "/history.go",
-		edits: []string{", !l.Allows(f.Num):", ":"},
+		name: "history: any snapshot within the block log fits", guard: historyStays, file: chooseFile,
+		edits: []string{" && history.Allows(s.Block)", ""},
 		pkg:   backupPkg, by: []string{"TestANodeWithHistoryWaitsForASnapshotThatFits"},
 		world: "the traces get a gap, or the state is rebuilt for hours in vain",
 	},
@@ -22,8 +22,8 @@ var _ = register(
 		world: "another member's data backup replaces a longer history",
 	},
 	mutant{
-		name: "history: a bootstrap replaces everything", guard: historyStays, file: backupPkg + "/bootstrap.go",
-		edits: []string{"readLogs(s.paths); l.Kept() {", "readLogs(s.paths); false {"},
+		name: "history: a bootstrap replaces everything", guard: historyStays, file: backupPkg + "/bootstrap_history.go",
+		edits: []string{"case l.Kept() && !fits:", "case false:", "case l.Kept(), fits", "case fits"},
 		pkg:   backupPkg, by: []string{"TestBootstrapOfANodeWithHistory"},
 		world: "the manual's way to start from a snapshot takes the history away",
 	},

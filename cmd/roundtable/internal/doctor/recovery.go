@@ -39,15 +39,16 @@ func (e *exam) checkRecovery(ctx context.Context) {
 	}
 }
 
-// newestBackup returns the newest good backup in this member's repositories; it is zero if none is known.
+// newestBackup returns the newest good backup that this member would restore; it is zero if none is known.
 func (e *exam) newestBackup(ctx context.Context) (newest wire.Backup) {
 	if e.manager == nil {
 		return newest
 	}
 	list, _ := e.manager.Backups(ctx, client.BackupFilter{State: string(fsm.BackupDone)})
 	for _, b := range list {
-		_, configured := e.cfg.Backup.Repositories[b.Repository]
-		if configured && !b.Suspect && b.ChainID == e.cluster.ChainID && b.Created > newest.Created {
+		record := fsm.Backup{Repository: b.Repository, Copies: b.Kind, Of: fsm.Stored{Head: b.Head, HeadID: b.HeadID}}
+		better := !b.Suspect && b.ChainID == e.cluster.ChainID && b.Created > newest.Created
+		if better && nodebackup.WouldRestore(e.cfg, record) {
 			newest = b
 		}
 	}

@@ -211,7 +211,7 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 	if m.PublicAPI != "" {
 		p("[public_api]\nlisten = %q\n", m.PublicAPI)
 	}
-	p("# The chain snapshot that the node starts from. A file is used once, so this may stay.")
+	p("# The chain snapshot that the node first starts from. This may stay: newer snapshots take its place.")
 	comment := commentUnless(m.Start.Snapshot != "")
 	p("%s[bootstrap]", comment)
 	p("%ssnapshot = %q", comment, cmp.Or(m.Start.Snapshot, instance.Of(m.home).Home()+"/snapshot.bin"))

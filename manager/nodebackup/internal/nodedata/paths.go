@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"roundtable/config"
+	"roundtable/internal/nodeargs"
 	"roundtable/internal/nodedirs"
 	"roundtable/internal/nodehistory"
 	"roundtable/node"
@@ -46,12 +47,20 @@ func (p Paths) history() string {
 }
 
 // History is the history that the node keeps now.
-func (p Paths) History() nodehistory.History {
+func (p Paths) History() nodehistory.History { return node.HistoryOf(p.historySettings()) }
+
+// WritesHistory reports whether the node has a plugin that writes state history or traces.
+func (p Paths) WritesHistory() bool {
+	settings := p.historySettings().Settings
+	return nodeargs.HasPlugin(settings, "state_history_plugin") || nodeargs.HasPlugin(settings, "trace_api_plugin")
+}
+
+func (p Paths) historySettings() nodehistory.Node {
 	c := p.Config()
 	template, _ := c.Template()
 	n := nodehistory.Load(c.Node.ConfigDir, c.Node.DataDir, template, c.Node.Args)
 	n.Relay = c.Cluster.NoProducer && !c.Manager.Reader
-	return node.HistoryOf(n)
+	return n
 }
 
 // Contents describes the data that the node has now.

@@ -1,0 +1,213 @@
+package nodebackup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"roundtable/backup"
+	"roundtable/cluster/control/operations"
+	"roundtable/config"
+	"roundtable/fsm"
+	"roundtable/internal/hint"
+	"roundtable/internal/redact"
+	"roundtable/logkey"
+	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/manager/nodebackup/internal/startplan"
+	"roundtable/node"
+)
+
+// initialData is a source of [bootstrap] that is ready to be put in place.
+type initialData struct {
+	label             string
+	staging           string // the folder that it was fetched to, if any
+	snapshot, genesis string // the file from which nodeos builds the state, if any
+}
+
+var errNoLatest = errors.New("the repository has no chain snapshot")
+
+// fetchInitial downloads and checks a source of [bootstrap].
+func (s *starter) fetchInitial(
+	ctx context.Context, source startplan.Source, b config.Bootstrap,
+) (data initialData, err error) {
+	data.label = bootLabel(source, b)
+	staging := s.paths.Data(nodedata.StagingFolder, bootFolder)
+	switch id := cmp.Or(b.Backup, b.Snapshot); {
+	case source == startplan.Named && b.Backup == "" && b.SnapshotFile():
+		data.snapshot, err = s.unpacker.chainSnapshot(ctx, b)
+	case source == startplan.Named:
+		if err := s.checkBootBackup(id); err != nil {
+			return data, err
+		}
+		data.staging, data.snapshot, err = s.bootBackup(ctx, id, b.Backup == "")
+	case source == startplan.Latest:
+		if id, err = s.latest(ctx); err != nil || id == "" {
+			return data, cmp.Or(err, errNoLatest)
+		}
+		data.label = "chain snapshot " + id
+		data.staging, data.snapshot, err = s.bootBackup(ctx, id, true)
+	case source == startplan.Archive:
+		data.staging, err = s.unpacker.archive(ctx, b, staging)
+	case source == startplan.Script:
+		data.staging, err = s.script(ctx, b.Script, staging)
+	default:
+		if err := redact.CheckPath(b.Genesis); err != nil {
+			return data, hint.With(fmt.Errorf("bootstrap.genesis: %w", err), "name a file on this host, not a URL")
+		}
+		data.genesis = b.Genesis
+	}
+	return data, err
+}
+
+var errNoChain = hint.New("the cluster's chain is not known yet", "a majority of the members must be reachable")
+
+// chain is the cluster's chain id, "" if it has none yet. It fails if the cluster's state is unknown.
+func (s *starter) chain() (string, error) {
+	state, ok := s.clusterState()
+	if !ok {
+		return "", errNoChain
+	}
+	return state.Cluster.ChainID, nil
+}
+
+// bootBackup fetches a backup from the default repository. It waits for the cluster's state, which has the checksum of
+// its manifest; for a backup that is not in the catalogue, the repository is trusted.
+func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (staging, file string, err error) {
+	chain, err := s.chain()
+	if err != nil {
+		return "", "", err
+	}
+	if state, _ := s.clusterState(); state.Backups[id].Of.Manifest == "" {
+		s.log.Warn("this backup is not in the cluster's catalogue: trusting the repository's copy", "backup", id)
+	}
+	staging = s.paths.Data(nodedata.StagingFolder, bootFolder+"-"+id) // Forget removes what operations fetched
+	info, err := s.repos.fetch(ctx, s.repository(), id, chain, staging, func(percent int, text string) {
+		s.log.Debug("fetching the backup that the node starts from", "percent", percent, "text", text)
+	})
+	if err != nil {
+		return "", "", err
+	}
+	if snapshot && info.Meta.Kind != fsm.CopiesSnapshot {
+		return "", "", hint.With(fmt.Errorf("backup %s is a data backup, not a chain snapshot", id),
+			"use bootstrap.backup instead")
+	}
+	file, err = fetchedSnapshot(staging, info.Meta.Kind)
+	return staging, file, err
+}
+
+// hadBackup reports whether the catalogue has a finished backup of a repository, or had one until the next sweep: the
+// repository cannot be empty then.
+func hadBackup(s *fsm.State, repository string) bool {
+	for _, b := range s.Backups {
+		if b.Repository == repository && (b.State == fsm.BackupDone || b.State == fsm.BackupDamaged || b.Of.Manifest != "") {
+			return true
+		}
+	}
+	return false
+}
+
+// repository returns the one that a node starts from: another cluster's, if there is one.
+func (s *starter) repository() string {
+	b := s.cfg().Backup
+	for _, name := range b.RepositoryNames() {
+		if b.Repositories[name].ReadOnly {
+			return name
+		}
+	}
+	return b.Repository
+}
+
+// latest finds the newest chain snapshot of the cluster's chain; "" if there is none. The catalogue decides. The
+// repository is listed only if the catalogue never had a backup of it, as in a new cluster.
+func (s *starter) latest(ctx context.Context) (string, error) {
+	l, _ := readLogs(s.paths) // a node without blocks may still have a history
+	chain, err := s.chain()
+	if err != nil {
+		return "", err
+	}
+	repository := s.repository()
+	state, _ := s.clusterState()
+	if hadBackup(state, repository) {
+		best, _ := operations.BestBackup(state, func(b fsm.Backup) bool {
+			return b.Repository == repository && b.Copies == fsm.CopiesSnapshot && (chain == "" || b.Of.ChainID == chain) &&
+				l.takes(b)
+		}, func(fsm.Backup) bool { return false })
+		return best.ID, nil
+	}
+	all, _, err := s.repos.list(ctx, repository, false, false, nil)
+	if err != nil {
+		return "", err
+	}
+	all = slices.DeleteFunc(all, func(i backup.Info) bool {
+		return i.Meta.Kind != fsm.CopiesSnapshot || chain != "" && i.Meta.ChainID != chain
+	})
+	for _, i := range all {
+		if i.Meta.ChainID != all[0].Meta.ChainID {
+			return "", hint.With(fmt.Errorf("repository %q has snapshots of more than one chain, "+
+				"and the cluster has no chain id yet", repository), "set bootstrap.snapshot to a backup's id")
+		}
+	}
+	slices.SortFunc(all, func(a, b backup.Info) int {
+		return cmp.Or(cmp.Compare(b.Meta.Head, a.Meta.Head), cmp.Compare(b.Meta.Created, a.Meta.Created))
+	})
+	for _, i := range all {
+		refused, err := s.repos.prove(ctx, []fsm.Backup{foundBackup(i, repository)}, nil)
+		if err != nil || refused[0] == nil {
+			return i.ID, err
+		}
+		s.log.Warn("a chain snapshot in the repository is not used", "backup", i.ID, logkey.Err, refused[0])
+	}
+	return "", nil
+}
+
+// script runs an operator's executable to fill a folder.
+func (s *starter) script(ctx context.Context, script, staging string) (string, error) {
+	if err := s.cfg().CheckProgram(script); err != nil {
+		return "", fmt.Errorf("bootstrap.script: %w", err)
+	}
+	if err := errors.Join(os.RemoveAll(staging), os.MkdirAll(staging, 0o755)); err != nil { // nodeos' own mode
+		return "", err
+	}
+	c := s.cfg()
+	chain, _ := s.chain()
+	ctx, cancel := context.WithTimeout(ctx, c.Backup.StepLimit.D())
+	defer cancel()
+	lines, err := node.RunHook(ctx, script, nil, []string{
+		"ROUNDTABLE_FOLDER=" + staging, "ROUNDTABLE_MEMBER=" + c.Manager.ID, "ROUNDTABLE_HOME=" + c.Manager.Home,
+		"ROUNDTABLE_DATA=" + c.Node.DataDir,
+		"ROUNDTABLE_CHAIN_ID=" + chain,
+	})
+	if err != nil {
+		return "", fmt.Errorf("bootstrap.script: %w", err)
+	}
+	s.log.Info("bootstrap.script has run", "script", script, "said", strings.Join(lines, " | "))
+	dir, err := chainRoot(staging)
+	if err == nil {
+		err = s.data.SyncTree(dir)
+	}
+	return dir, err
+}
+
+// chainRoot finds the folder with a chain in extracted data: the top folder, or one below it if each folder on the way
+// has a single subfolder.
+func chainRoot(staging string) (string, error) {
+	for dir := staging; ; {
+		c, err := node.Holds(dir)
+		if err != nil {
+			return "", err
+		}
+		if !c.Empty() {
+			return dir, nil
+		}
+		below := nodedata.Subfolders(dir)
+		if len(below) != 1 {
+			return "", hint.New("no chain data found", "the top level must have a blocks or state folder")
+		}
+		dir = filepath.Join(dir, below[0])
+	}
+}

@@ -1,0 +1,140 @@
+// Package startplan chooses what a node starts from. Every start, every repair and every forecast of one calls Choose,
+// which has no I/O and no clock.
+package startplan
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"roundtable/internal/nodehistory"
+)
+
+// Source is what a node starts from.
+type Source string
+
+// The sources.
+const (
+	Nothing       Source = "" // the node waits for an operator
+	OwnState      Source = "state"
+	LocalSnapshot Source = "snapshot"
+	Restore       Source = "backup"
+	Replay        Source = "replay" // of all blocks from the genesis
+
+	Named     Source = "bootstrap.snapshot" // or bootstrap.backup
+	Latest    Source = "bootstrap.latest"
+	Archive   Source = "bootstrap.archive"
+	Script    Source = "bootstrap.script"
+	Genesis   Source = "bootstrap.genesis"
+	Arguments Source = "node.args" // --snapshot or --genesis-json
+)
+
+// IsBootstrap reports whether [bootstrap] names the source.
+func (s Source) IsBootstrap() bool {
+	return slices.Contains([]Source{Named, Latest, Archive, Script, Genesis}, s)
+}
+
+// Plan is the result of Choose.
+type Plan struct {
+	Source   Source
+	Snapshot Snapshot // for LocalSnapshot
+	DropLog  bool     // the block log does not continue Snapshot, and is set aside
+}
+
+// Choose returns what a node starts from: a source that an operator has just named, else its own state, else the newest
+// source that costs it no history.
+func Choose(f Facts) Plan {
+	initial := Plan{Source: f.Initial.Source}
+	empty := f.State == Missing && f.Log.Empty()
+	switch {
+	case f.Initial.New && initial.Source == Named:
+		return initial
+	case f.State == Good:
+		return Plan{Source: OwnState}
+	}
+	plan := f.fromThisHost()
+	made := plan.Snapshot.Made
+	if f.prefersBackupTo(plan) {
+		plan, made = Plan{Source: Restore}, f.Backup.Made
+	}
+	if empty && initial.Source != Nothing && f.prefersInitialTo(plan, made) {
+		return initial
+	}
+	return plan
+}
+
+// fromThisHost returns the best way to rebuild the state from the host's own files.
+func (f Facts) fromThisHost() Plan {
+	usable := slices.DeleteFunc(slices.Clone(f.Snapshots), func(s Snapshot) bool {
+		return s.OtherFork || f.History.Kept() && (s.Tried || !Fits(f.Log, f.History, s))
+	})
+	slices.SortStableFunc(usable, func(a, b Snapshot) int { return cmp.Compare(b.Block, a.Block) })
+	if len(usable) == 0 {
+		// A replay deletes the state, so it is no cure for a fault of the program or the log.
+		if f.Log.Replayable && f.History.AllowsReplay() && f.State != OtherBuild && f.State != BadLog {
+			return Plan{Source: Replay}
+		}
+		return Plan{}
+	}
+	keepsLog := func(s Snapshot) bool { return !s.Tried && Fits(f.Log, f.History, s) }
+	best := usable[0]
+	if i := slices.IndexFunc(usable, keepsLog); best.Tried && i >= 0 { // the log is blamed only after all have failed
+		best = usable[i]
+	}
+	return Plan{Source: LocalSnapshot, Snapshot: best, DropLog: !keepsLog(best)}
+}
+
+func (f Facts) prefersBackupTo(local Plan) bool {
+	b := f.Backup
+	switch {
+	case b.ID == "" || !f.History.AllowsBackup(b.Snapshot, b.Block):
+		return false
+	case local.Source == Nothing:
+		return true
+	case b.Late || f.State == OtherBuild: // the upgrade has made a snapshot, and is waiting for the rebuild
+		return false
+	}
+	return local.Source == Replay && b.Preferred || restoreIsSooner(b, local.Snapshot.Block)
+}
+
+// prefersInitialTo decides for a node without blocks and state. made is the date of the other plan's source.
+func (f Facts) prefersInitialTo(other Plan, made time.Time) bool {
+	source := f.Initial.Source
+	switch {
+	case other.Source == Nothing, other.Source == Restore && (f.Backup.Late || source == Latest):
+		return true
+	case f.History.Kept(): // the other source is known to fit
+		return false
+	case f.WritesHistory: // the operator has chosen where that history begins
+		return true
+	case f.Initial.New && (source == Archive || source == Script):
+		return true
+	}
+	return !f.Initial.Made.IsZero() && !f.Initial.Made.Before(made)
+}
+
+// Fits reports whether nodeos can rebuild its state from a snapshot while all logs stay in place. It needs the
+// snapshot's block, or the one after it, in the block log.
+func Fits(log Log, history nodehistory.History, s Snapshot) bool {
+	if s.Block == 0 { // nodeos refuses one beyond the block log, but would leave a gap in a history that ends earlier
+		return history.Allows(log.Last)
+	}
+	continues := log.Last == 0 || log.First <= s.Block+1 && s.Block <= log.Last
+	return continues && !s.OtherFork && history.Allows(s.Block)
+}
+
+// Estimates for choosing the source that brings a node back soonest.
+const (
+	blockTime    = 18 * time.Millisecond // to apply a block of a main net
+	downloadRate = 50 << 20              // bytes per second
+	// restoreMargin is how much sooner a backup must be ready: it needs a majority and a repository.
+	restoreMargin = 5 * time.Minute
+)
+
+// ReplayTime estimates how long a node takes to apply that many blocks of a main net.
+func ReplayTime(blocks uint32) time.Duration { return time.Duration(blocks) * blockTime }
+
+// restoreIsSooner reports whether a backup is ready before a rebuild from a local source at a block.
+func restoreIsSooner(b Backup, local uint32) bool {
+	return ReplayTime(b.Block)-ReplayTime(local) > time.Duration(b.Size/downloadRate)*time.Second+restoreMargin
+}

@@ -1,0 +1,72 @@
+package startplan
+
+import (
+	"time"
+
+	"roundtable/internal/nodehistory"
+)
+
+// Facts are all that Choose knows about a node.
+type Facts struct {
+	State   State
+	Log     Log
+	History nodehistory.History
+	// WritesHistory means that the node is configured to write state history or traces, even if it has none now.
+	WritesHistory bool
+
+	Snapshots []Snapshot // on this host, of the node's chain
+	Backup    Backup     // the one that an automatic restore would take; zero if there is none
+	Initial   Initial
+}
+
+// State is the condition of a node's state.
+type State int
+
+// The conditions of a state.
+const (
+	Good       State = iota // nodeos has not refused it
+	Dirty                   // or otherwise damaged
+	Missing                 // deleted, or lost with a tmpfs
+	Unfinished              // left by a first start that failed
+	OtherBuild              // another version of nodeos can load it
+	BadLog                  // it may be sound, but nodeos has refused the block log
+)
+
+// Log describes a block log with its retained strides.
+type Log struct {
+	First, Last uint32 // 0, 0: it has no blocks, or no index
+	Unindexed   bool   // it may hold blocks that First and Last do not include
+	Replayable  bool   // it has all blocks from the genesis
+}
+
+// Empty reports whether the log is known to have no blocks.
+func (l Log) Empty() bool { return l.Last == 0 && !l.Unindexed }
+
+// Snapshot is a chain snapshot on the node's host.
+type Snapshot struct {
+	Path      string
+	Block     uint32 // 0: unknown
+	Made      time.Time
+	OtherFork bool // the block log has another block of that number
+	Tried     bool // nodeos failed to start from it with the block log, which may be the log's fault
+}
+
+// Backup is a backup in the cluster's catalogue.
+type Backup struct {
+	ID        string
+	Block     uint32
+	Size      int64
+	Made      time.Time
+	Snapshot  bool // otherwise it has blocks and state
+	Preferred bool // to any replay: backup.auto_restore is "first"
+	Late      bool // the node has waited for its restore in vain
+}
+
+// Initial is the source that the configuration names for a node without data.
+type Initial struct {
+	Source Source // Nothing, or one from Named to Arguments
+	New    bool   // the node has never come up with it
+	// Made is when its content is thought to have been made. It is zero for a genesis, and for other sources that
+	// cannot be newer than the node's own snapshots.
+	Made time.Time
+}

@@ -1,0 +1,117 @@
+package nodebackup
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"roundtable/config"
+	"roundtable/fsm"
+	"roundtable/internal/hint"
+	"roundtable/internal/snapshotfile"
+	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/manager/nodebackup/internal/startplan"
+	"roundtable/node"
+)
+
+// doctor and status ask beforehand what a node would start from after a crash.
+
+const (
+	slowReplay     = 5 * time.Minute // doctor warns of a longer one
+	hopelessReplay = 24 * time.Hour  // for status, a longer one is no way back
+)
+
+// crashFacts describes the node as a crash would leave it. Only snapshots that are known to be complete count.
+func (v survey) crashFacts() startplan.Facts {
+	f := v.facts(startplan.Dirty)
+	f.Snapshots = slices.DeleteFunc(f.Snapshots, func(s startplan.Snapshot) bool {
+		return snapshotfile.Verify(s.Path) != nil
+	})
+	return f
+}
+
+// obstacle says why the node could not come back from a crash by itself; "" if it could.
+func (v survey) obstacle() string {
+	switch source := startplan.Choose(v.crashFacts()).Source; {
+	case source == startplan.Nothing && v.logs.Kept():
+		return fmt.Sprintf("it has nothing that continues its %s: %s", v.logs.Kinds, v.logs.Needs())
+	case source == startplan.Nothing:
+		return "it has no chain snapshot, no backup that it would restore, and not all blocks for a replay"
+	case source == startplan.Replay && startplan.ReplayTime(v.logs.blocks.Last) > hopelessReplay:
+		return "it has no chain snapshot and no backup that it would restore, and a replay of all blocks may take days"
+	}
+	return ""
+}
+
+// forecast updates s.obstacle.
+func (s *starter) forecast(st node.Status) {
+	v, err := s.survey()
+	switch {
+	case st.State != node.StateRunning:
+		s.obstacle.Store("")
+	case err != nil:
+		s.obstacle.Store("its data folder cannot be read: " + err.Error())
+	case v.cluster != nil:
+		s.obstacle.Store(v.obstacle())
+	}
+}
+
+// RecoveryObstacle says why the running node could not come back from a crash by itself. It is "" if the node could, or
+// does not run. It never blocks.
+func (r *Runner) RecoveryObstacle() string { return r.starter.obstacle.Load() }
+
+// WouldRestore reports whether a node without a local source could be restored from a backup without losing history.
+func WouldRestore(c *config.Config, b fsm.Backup) bool {
+	l, _ := readLogs(pathsOf(c)) // after an error, no snapshot fits
+	return l.takes(b) && slices.Contains(c.Backup.Writable(), b.Repository)
+}
+
+func pathsOf(c *config.Config) nodedata.Paths {
+	return nodedata.Paths{Config: func() *config.Config { return c }}
+}
+
+// PreviewRecovery says from what the node would rebuild its state after a crash. An error means that it could not do
+// so from this host's files, or only slowly. It writes nothing.
+func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
+	v, err := newSurvey(pathsOf(c), now)
+	if err != nil || v.logs.blocks.Empty() {
+		return "the node has no data to recover yet", err
+	}
+	const advice = "roundtable status says why none is made; see also node.snapshot_every"
+	var text string
+	var slow bool
+	switch plan := startplan.Choose(v.crashFacts()); {
+	case plan.Source == startplan.LocalSnapshot:
+		age := now.Sub(modTime(plan.Snapshot.Path))
+		text = fmt.Sprintf("after a crash the node loads %s, which is %s old, and %s",
+			plan.Snapshot.Path, age.Round(time.Second), describeCatchUp(plan, v.logs.blockLog()))
+		every := c.SnapshotInterval(time.Hour) // how long one takes is unknown here, so the longest interval applies
+		slow = every > 0 && age > 2*every
+	case plan.Source == startplan.Replay:
+		text = fmt.Sprintf("there is no chain snapshot: after a crash the node replays all %d blocks", v.logs.blocks.Last)
+		slow = startplan.ReplayTime(v.logs.blocks.Last) > slowReplay
+	case v.logs.Kept():
+		return "", hint.New("after a crash the node waits: "+v.logs.Needs(), advice)
+	default:
+		return "", hint.New("there is no usable chain snapshot: after a crash the node needs a backup", advice)
+	}
+	if slow {
+		return "", hint.With(errors.New(text), advice)
+	}
+	return text, nil
+}
+
+// describeCatchUp says how a node gets the blocks after the snapshot of a plan.
+func describeCatchUp(plan startplan.Plan, log startplan.Log) string {
+	block := plan.Snapshot.Block
+	switch {
+	case plan.DropLog:
+		return fmt.Sprintf("sets its block log aside; a peer must have the blocks from %d on", block+1)
+	case log.Last == 0:
+		return "gets the later blocks from its peers"
+	case block == 0:
+		return fmt.Sprintf("replays up to %d blocks", log.Last-log.First)
+	}
+	return fmt.Sprintf("replays %d blocks", log.Last-block)
+}

@@ -1,0 +1,173 @@
+package nodebackup
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/cluster/control/operations"
+	"roundtable/config"
+	"roundtable/fsm"
+	"roundtable/internal/snapshotfile"
+	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/manager/nodebackup/internal/startplan"
+	"roundtable/node"
+)
+
+// survey collects the facts for startplan.Choose. It only reads, so commands use it without a manager.
+type survey struct {
+	paths     nodedata.Paths
+	now       time.Time
+	logs      logs
+	bootstrap config.Bootstrap
+	applied   bootRecord
+	once      oneOffs     // in the node's arguments
+	failed    failedFiles // chain snapshots that nodeos could not load
+	cluster   *fsm.State  // nil: unknown
+	waited    bool        // for a restore, in vain
+}
+
+// newSurvey looks at a node's logs and configuration. After an error, no snapshot fits a history.
+func newSurvey(paths nodedata.Paths, now time.Time) (survey, error) {
+	l, err := readLogs(paths)
+	applied, _ := readBootRecord(paths.Journal(bootRecordFile)) // the bootstrap reports the error, and applies nothing
+	_, once := splitOneOffs(paths.Config().Node.Args)
+	return survey{paths: paths, now: now, logs: l, bootstrap: paths.Config().Bootstrap, applied: applied, once: once}, err
+}
+
+// facts describes the node as if its state were in that condition.
+func (v survey) facts(state startplan.State) startplan.Facts {
+	f := startplan.Facts{State: state, Log: v.logs.blockLog(), History: v.logs.History}
+	if state == startplan.Good {
+		return f
+	}
+	for _, file := range v.snapshots() {
+		snapshot := v.logs.candidate(file)
+		if file.Path != v.paths.BootSnapshot() { // whose date is only that of its download
+			snapshot.Made = modTime(file.Path)
+		}
+		f.Snapshots = append(f.Snapshots, snapshot)
+	}
+	if v.mayRestore() && v.cluster != nil {
+		f.Backup = v.candidate(v.bestBackup())
+	}
+	if v.logs.blocks.Empty() {
+		f.Initial, f.WritesHistory = v.initial(), v.paths.WritesHistory()
+	}
+	return f
+}
+
+// state is what the files tell about the node's state. Only nodeos can tell that it is damaged.
+func (v survey) state() startplan.State {
+	if v.logs.blocks.Memory {
+		return startplan.Good
+	}
+	return startplan.Missing
+}
+
+// bootFacts describes the node at the start of its manager, when a new source in [bootstrap] replaces even good data.
+func (v survey) bootFacts() startplan.Facts {
+	f := v.facts(v.state())
+	f.Initial = v.initial()
+	return f
+}
+
+// localPlan chooses among this host's files. The snapshots in tried have failed with the block log.
+func (v survey) localPlan(tried []string) startplan.Plan {
+	f := v.facts(startplan.Dirty)
+	f.Backup, f.Initial = startplan.Backup{}, startplan.Initial{}
+	for i := range f.Snapshots {
+		f.Snapshots[i].Tried = slices.Contains(tried, f.Snapshots[i].Path)
+	}
+	return startplan.Choose(f)
+}
+
+// snapshots lists the chain snapshots on this host that are worth a try: Roundtable's, the operator's, and those in
+// the configuration.
+func (v survey) snapshots() (all []node.SnapshotFile) {
+	layout := v.logs.layout
+	for _, dir := range append([]string{v.paths.LocalFolder(), layout.Snapshots}, v.paths.UpgradeFolders()...) {
+		layout.Snapshots = dir
+		if c, err := layout.Holds(); err == nil {
+			all = append(all, c.Snapshots...)
+		}
+	}
+	configured := []string{v.paths.BootSnapshot(), v.bootstrap.Snapshot, v.once.path(optSnapshot)}
+	for _, path := range slices.Concat(configured, givenSnapshots(v.logs.layout.Snapshots)) {
+		listed := slices.ContainsFunc(all, func(f node.SnapshotFile) bool { return f.Path == path })
+		info, err := os.Stat(path)
+		if listed || err != nil || !filepath.IsAbs(path) || !info.Mode().IsRegular() || !snapshotfile.Readable(path) {
+			continue
+		}
+		// A stray file that does not name its block is tried only by a node that has asked for one.
+		if f := describeSnapshot(path); f.Num != 0 || v.logs.Kept() || slices.Contains(configured, path) {
+			all = append(all, f)
+		}
+	}
+	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool {
+		// nodeos reports an incomplete file like a wrong option, so no other snapshot would be tried.
+		return v.failed.has(v.now, f.Path) || errors.Is(snapshotfile.Verify(f.Path), snapshotfile.ErrIncomplete)
+	})
+}
+
+// mayRestore reports whether the node may be restored automatically. A new node is not: its operator may be about to
+// copy data in, or want it to sync from the genesis.
+func (v survey) mayRestore() bool {
+	c := v.paths.Config().Backup
+	hasRun := !v.logs.blocks.Empty() || len(v.applied.Applied) > 0 || nodedata.Exists(v.paths.Journal("snapshot.json"))
+	return hasRun && c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
+}
+
+// bestBackup returns the backup that an automatic restore would take; it is zero if there is none.
+func (v survey) bestBackup() fsm.Backup {
+	repositories := v.paths.Config().Backup.Writable()
+	best, _ := operations.BestBackup(v.cluster, func(b fsm.Backup) bool {
+		return b.Of.ChainID == v.cluster.Cluster.ChainID && slices.Contains(repositories, b.Repository) && v.logs.takes(b)
+	}, func(fsm.Backup) bool { return false })
+	return best
+}
+
+func (v survey) candidate(b fsm.Backup) startplan.Backup {
+	return startplan.Backup{
+		ID: b.ID, Block: b.Of.Head, Size: b.Of.Size, Made: time.UnixMilli(b.Created), Snapshot: b.Copies == fsm.CopiesSnapshot,
+		Preferred: v.paths.Config().Backup.AutoRestore == config.RestoreFirst, Late: v.waited,
+	}
+}
+
+// unseenAge is the assumed age of a source that may have changed since its last use, such as a provider's "latest"
+// URL. It is fetched again only if the node's own snapshots are overdue.
+const unseenAge = 48 * time.Hour
+
+// initial returns the first source in the configuration that applies.
+func (v survey) initial() startplan.Initial {
+	b, unseen := v.bootstrap, v.now.Add(-unseenAge)
+	of := func(source startplan.Source, made time.Time) startplan.Initial {
+		return startplan.Initial{Source: source, Made: made, New: !slices.Contains(v.applied.Applied, bootLabel(source, b))}
+	}
+	named, gone := of(startplan.Named, time.Time{}), false
+	switch {
+	case b.Backup != "" || !b.SnapshotFile():
+	case strings.Contains(b.Snapshot, "://"):
+		named.Made = unseen
+	default:
+		named.Made, gone = modTime(b.Snapshot), !nodedata.Exists(b.Snapshot)
+	}
+	switch {
+	case sourceLabel(b) != "" && (named.New || !gone && !b.Latest):
+		return named
+	case b.Latest:
+		return of(startplan.Latest, unseen)
+	case b.Archive != "":
+		return of(startplan.Archive, modTime(b.Archive)) // a URL's content is fixed by its checksum
+	case b.Script != "":
+		return of(startplan.Script, unseen)
+	case b.Genesis != "":
+		return of(startplan.Genesis, time.Time{})
+	case v.once.has(optSnapshot) || v.once.has(optGenesis):
+		return of(startplan.Arguments, modTime(v.once.path(optSnapshot)))
+	}
+	return startplan.Initial{}
+}
