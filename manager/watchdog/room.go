@@ -14,17 +14,19 @@ type Space struct {
 	Left, Size uint64 // bytes; left until nodeos stops
 }
 
-// A space that is full within a week can wait for working hours; one that may be full before the next morning cannot.
+// A forecast only warns. A space is tight, which makes the watchdog act, only by what is measured.
 const (
 	soonFull = 7 * 24 * time.Hour
-	nowFull  = 12 * time.Hour
-	// The same without a forecast, in parts of the size. nodeos warns at a twentieth, too.
+	// What is left, in parts of the size. nodeos warns at a twentieth, too.
 	soonPart = 20
 	nowPart  = 100
 )
 
 // roomDog follows the spaces of a node.
-type roomDog struct{ trends map[string]*trend }
+type roomDog struct {
+	trends              map[string]*trend
+	loading, wasLoading bool // at this look and the one before: what is written then is no growth
+}
 
 // look returns the spaces that run out, the worst first.
 func (d *roomDog) look(now time.Time, all []Space) []health.Room {
@@ -38,14 +40,19 @@ func (d *roomDog) look(now time.Time, all []Space) []health.Room {
 			t = new(trend)
 			d.trends[s.Dir] = t
 		}
-		t.add(now, s.Left)
+		if d.loading || d.wasLoading {
+			t.skip(now, s.Left)
+		} else {
+			t.add(now, s.Left)
+		}
 		full := t.full(s.Left)
-		tight := s.Left < s.Size/nowPart || full > 0 && full < nowFull
+		tight := s.Left < s.Size/nowPart
 		if !tight && s.Left >= s.Size/soonPart && (full == 0 || full >= soonFull) {
 			continue
 		}
 		list = append(list, health.Room{Dir: s.Dir, Left: s.Left >> 20, Size: s.Size >> 20, Full: int64(full.Seconds()), Tight: tight})
 	}
+	d.wasLoading = d.loading
 	slices.SortStableFunc(list, func(a, b health.Room) int {
 		order := func(r health.Room) int {
 			if r.Tight {

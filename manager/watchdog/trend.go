@@ -1,12 +1,16 @@
 package watchdog
 
 import (
+	"math"
 	"slices"
 	"time"
 )
 
 // trend estimates how fast room shrinks, from samples of the last hours.
-type trend struct{ samples []sample }
+type trend struct {
+	samples []sample
+	last    sample // the latest measurement, even if no sample was due
+}
 
 type sample struct {
 	at   time.Time
@@ -16,18 +20,40 @@ type sample struct {
 const (
 	sampleEvery  = 5 * time.Minute
 	sampled      = 6 * time.Hour
-	leastSamples = 13               // an hour
+	leastSamples = 25               // two hours, which is longer than a state takes to load
 	leastApart   = 30 * time.Minute // of two samples that are compared
 	mostApart    = time.Hour
+	quietSamples = 3 // a quarter of an hour
+	burst        = 4 // a rate of more than this many times the quietest is no steady growth
 )
 
 // add takes a sample if one is due.
 func (t *trend) add(at time.Time, left uint64) {
+	t.last = sample{at, float64(left)}
 	if n := len(t.samples); n > 0 && at.Sub(t.samples[n-1].at) < sampleEvery {
 		return
 	}
 	t.samples = slices.DeleteFunc(t.samples, func(s sample) bool { return at.Sub(s.at) > sampled })
-	t.samples = append(t.samples, sample{at, float64(left)})
+	t.samples = append(t.samples, t.last)
+}
+
+// skip leaves the time and the change since the latest measurement out of the trend, which goes on from here.
+func (t *trend) skip(at time.Time, left uint64) {
+	for i, s := range t.samples {
+		t.samples[i] = sample{s.at.Add(at.Sub(t.last.at)), s.left + float64(left) - t.last.left}
+	}
+	t.last = sample{at, float64(left)}
+}
+
+// quietest returns the smallest rate of change in any quarter of the last two hours, in bytes per second. A chain
+// grows all the time, whereas a load or a download begins and ends.
+func (t *trend) quietest() float64 {
+	recent, least := t.samples[len(t.samples)-leastSamples:], math.Inf(1)
+	for i, b := range recent[quietSamples:] {
+		a := recent[i]
+		least = min(least, math.Abs(a.left-b.left)/b.at.Sub(a.at).Seconds())
+	}
+	return least
 }
 
 // full returns when nothing will be left; 0: not soon, or not known yet. The median of the changes within an hour
@@ -50,6 +76,9 @@ func (t *trend) full(left uint64) time.Duration {
 	slices.Sort(rates)
 	const soon = 365 * 24 * time.Hour
 	rate := rates[len(rates)/2]
+	if quiet := t.quietest(); rate > burst*quiet {
+		rate = quiet
+	}
 	if seconds := float64(left) / rate; rate > 0 && seconds < soon.Seconds() {
 		return max(time.Duration(seconds*float64(time.Second)), time.Second)
 	}

@@ -247,12 +247,13 @@ func (w *Watchdog) restart(ctx context.Context, behind time.Duration) {
 
 // watchRoom looks after disks and state database.
 func (w *Watchdog) watchRoom(ctx context.Context) {
+	s, _ := w.Cluster.View()
+	w.rooms.loading = w.loading(s)
 	rooms := w.rooms.look(w.Now(), w.spaces())
 	w.note(func(seen *health.Watch) { seen.Rooms = rooms[:min(len(rooms), health.MaxRooms)] })
 	if len(rooms) == 0 || !rooms[0].Tight || !w.Acts() {
 		return
 	}
-	s, _ := w.Cluster.View()
 	d := w.duty(s)
 	// Removing much keeps the disk busy, which a holder near its slots must not notice.
 	if !d.free && !d.never || (d.free || d.alone) && w.reclaim(rooms) {
@@ -261,6 +262,18 @@ func (w *Watchdog) watchRoom(ctx context.Context) {
 	if d.holder && w.Now().Sub(w.moved) >= longestPause {
 		w.handOver(ctx)
 	}
+}
+
+// loading reports whether this member writes something large that will end: a state, the blocks that its node has
+// missed, a snapshot, a download or a trial.
+func (w *Watchdog) loading(s *fsm.State) bool {
+	if w.Node.Since().IsZero() || w.Node.Shooting() || w.Cluster.Peers()[w.ID].Report.Working {
+		return true
+	}
+	return slices.ContainsFunc(s.RunningOperations(), func(o fsm.Operation) bool {
+		_, ours := o.Current().Part(w.ID)
+		return ours && (o.Kind == fsm.KindRestore || o.Kind == fsm.KindVerify)
+	})
 }
 
 // spaces are the node's disks and its state database.

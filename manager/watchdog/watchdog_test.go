@@ -282,8 +282,8 @@ func TestDiskFills(t *testing.T) {
 	if first < time.Hour || first > 2*time.Hour {
 		t.Errorf("the forecast came after %s", first)
 	}
-	if left := (free - 100<<30) >> 30; left < 20 || left > 40 {
-		t.Errorf("%d GiB were left", left)
+	if left := (free - 100<<30) >> 30; left < 9 || left > 10 {
+		t.Errorf("it acted with %d GiB left, want a hundredth of the disk", left)
 	}
 }
 
