@@ -25,7 +25,7 @@ type Backup struct {
 	// how many segments to process, and packs to transfer, at the same time; 0: based on the number of CPUs
 	Parallel  int      `toml:"parallel" change:"live"`
 	StepLimit Duration `toml:"step_limit" change:"live"` // how long a step may make no progress; at most 168h
-	// directory for `roundtable backup verify --trial`; it needs room for a whole backup; default: backup/scratch in
+	// directory for `roundtable backup verify --trial`; it needs room for a backup and its state; default: backup/scratch in
 	// the home
 	Scratch string `toml:"scratch" change:"live"`
 	// how long to keep data replaced by a restore; 0s: until the node is healthy again

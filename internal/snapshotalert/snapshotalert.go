@@ -1,4 +1,4 @@
-// Package snapshotalert reports a member whose local chain snapshots are put off or overdue.
+// Package snapshotalert reports a member whose local chain snapshots are refused, put off or overdue.
 package snapshotalert
 
 import (
@@ -21,9 +21,15 @@ type Member struct {
 }
 
 // Check adds a note as soon as a snapshot is put off, and a warning after two intervals without one. A member that
-// waits on purpose needs no warning while it can recover from a backup by itself.
+// waits on purpose needs no warning while it can recover from a backup by itself. One that cannot take its next
+// snapshot, as for lack of space, gets a warning at once, because waiting does not cure that.
 func (m Member) Check(s *status.Snapshot, alerts *status.Alerts) {
 	age, limit := m.Snapshots.Age(s.Now), 2*m.Snapshots.Every
+	if limit > 0 && age <= limit && m.Snapshots.Problem != "" {
+		alerts.Add("snapshot_old", "member %s cannot take its next chain snapshot", m.ID).
+			Detail(": %s", m.Snapshots.Problem).Member(m.ID).Shared()
+		return
+	}
 	if limit == 0 || age <= limit && m.Waits == "" {
 		return
 	}
@@ -32,7 +38,7 @@ func (m Member) Check(s *status.Snapshot, alerts *status.Alerts) {
 	if reason := cmp.Or(m.Snapshots.Problem, m.Waits); reason != "" {
 		d.Detail("; %s", reason)
 	}
-	if age <= limit || m.Waits != "" && m.hasRecentBackup(s) {
+	if age <= limit || m.Waits != "" && m.Snapshots.Problem == "" && m.hasRecentBackup(s) {
 		d.Severity(wire.Info)
 	}
 }

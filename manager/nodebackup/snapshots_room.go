@@ -6,6 +6,7 @@ import (
 
 	"roundtable/fsm"
 	"roundtable/internal/capability"
+	"roundtable/internal/hint"
 	"roundtable/internal/snapshotfile"
 	"roundtable/manager/nodebackup/internal/nodedata"
 )
@@ -42,7 +43,8 @@ func (b *backups) roomProblem(state capability.Snapshots) string {
 	if err == nil {
 		return ""
 	}
-	return err.Error()
+	message, _ := hint.Split(err) // the alert has its own hint
+	return message
 }
 
 // lastSnapshotSize returns the size of the newest local snapshot or, without one, of the largest that is known: the
