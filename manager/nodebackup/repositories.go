@@ -340,7 +340,7 @@ func (r *repositories) fetch(
 		return info, err
 	}
 	r.step("restored")
-	return info, nil
+	return info, r.space.checkPlacement(staging)
 }
 
 // fetchedSnapshot finds the chain snapshot in fetched data; "" for a backup of the node's data.

@@ -2,12 +2,15 @@ package nodebackup
 
 import (
 	"errors"
+	"path/filepath"
 
 	"roundtable/backup"
 	"roundtable/fsm"
+	"roundtable/internal/fsutil"
 	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/node"
 )
 
 // What each kind of work asks of the account in space.go.
@@ -57,6 +60,25 @@ func (d diskSpace) checkRestore(info backup.Info, staging string) error {
 		return d.checkStateFrom(info.Disk, rest)
 	}
 	return d.checkNewState(d.state(), 0, []need{rest})
+}
+
+// checkPlacement checks the room for the parts of a fetched backup that must be copied to other disks.
+func (d diskSpace) checkPlacement(staging string) error {
+	copied := func(name, to string) int64 {
+		if node.SameDisk(staging, fsutil.NearestExisting(to)) {
+			return 0
+		}
+		return nodedata.SizeOf(filepath.Join(staging, name))
+	}
+	l := d.paths.Layout()
+	var logs []need
+	if bytes := copied("blocks", l.Blocks); bytes > 0 {
+		logs = append(logs, need{"the block log", l.Blocks, bytes})
+	}
+	if bytes := copied("retained", l.Retained); bytes > 0 {
+		logs = append(logs, need{"the older blocks", l.Retained, bytes})
+	}
+	return d.checkNewState(d.state(), copied("state", l.State), logs)
 }
 
 // checkSecondState returns an error if the present state is in the way of the one that a snapshot of that many bytes

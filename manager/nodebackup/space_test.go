@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -18,6 +19,7 @@ import (
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/test/noderig"
+	"roundtable/test/poll"
 )
 
 // unit stands for a gigabyte of WAX. It is so large that the margin of the test's real disk does not matter.
@@ -93,6 +95,25 @@ func TestATmpfsIsMemory(t *testing.T) {
 	}
 }
 
+func TestRestoredDataAddsUpOnAnotherDisk(t *testing.T) {
+	t.Parallel()
+	d := accountOf(t, 0, 0, 0)
+	d.paths.Config().Node.Args = []string{"--state-dir", "/dev/none/state", "--blocks-dir", "/dev/none/blocks"}
+	for _, name := range []string{"state", "blocks"} {
+		dir := d.paths.Data("restore", name)
+		if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(dir+"/file", []byte("data"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	both := uint64(nodedata.SizeOf(d.paths.Data("restore")))
+	for free, want := range map[uint64]error{both: nil, both - 1: errNoRoom} {
+		d.free = func(string) (uint64, error) { return free, nil }
+		if got := d.checkPlacement(d.paths.Data("restore")); !errors.Is(got, want) {
+			t.Errorf("with %d of %d bytes: got %v, want %v", free, both, got, want)
+		}
+	}
+}
+
 func TestWhereEachModeHoldsTheState(t *testing.T) {
 	t.Parallel()
 	for mode, want := range map[mapMode][2]int64{modeMapped: {0, 95}, modePrivate: {94, 1}, "heap": {94, 0}} {
@@ -136,20 +157,35 @@ func TestABackupsSnapshotIsALocalOne(t *testing.T) {
 	if got := r.runner.paths.LocalSnapshots(); len(got) != 2 || got[0].Num != third || got[1].Num != second {
 		t.Errorf("got %+v, want the snapshots of #%d and #%d", got, third, second)
 	}
+	until := func(what string, holds func() bool) {
+		t.Helper()
+		poll.Until(t, noderig.Patience, what, func() error {
+			if !holds() {
+				return fmt.Errorf("got %+v", r.runner.LocalSnapshots())
+			}
+			return nil
+		})
+	}
 	space := r.runner.backups.space
-	r.Until("the state's size is recorded", func() bool { return space.rememberedSize() > 0 })
+	until("the state's size is recorded", func() bool { return space.rememberedSize() > 0 })
 
-	r.runner.setFree(func(dir string) (uint64, error) { return uint64(space.reserve(dir)) + 1, nil })
+	r.runner.setFree(func(dir string) (uint64, error) {
+		disk, err := fsutil.SpaceOf(dir)
+		return uint64(space.reserve(dir)) + disk.Total/marginPart, err
+	})
 	err := r.runner.Snapshot(t.Context(), task(4, fsm.KindBackup, fsm.CopiesSnapshot, "refused"), quiet)
 	if !errors.Is(err, errNoRoom) {
 		t.Errorf("a backup without room: got %v, want %v", err, errNoRoom)
 	}
+	if got := len(r.runner.paths.LocalSnapshots()); got != 2 {
+		t.Errorf("got %d local snapshots, want 2: deleting one does not make enough room", got)
+	}
 	if err := r.runner.Forget(t.Context(), func(string) bool { return false }); err != nil {
 		t.Fatal(err)
 	}
-	r.Until("a problem before the next is due", func() bool { return r.runner.LocalSnapshots().Problem != "" })
+	until("a problem before the next is due", func() bool { return r.runner.LocalSnapshots().Problem != "" })
 	r.runner.setFree(fsutil.Available)
-	r.Until("the problem's end", func() bool { return r.runner.LocalSnapshots().Problem == "" })
+	until("the problem's end", func() bool { return r.runner.LocalSnapshots().Problem == "" })
 
 	never := *r.Cfg
 	never.Node.SnapshotEvery = 0
