@@ -302,5 +302,6 @@ func (v survey) betterThanFetched(data initialData, failure error) (own startpla
 		return own, !errors.Is(failure, errNoChain)
 	}
 	fetched := describeSnapshot(data.snapshot)
-	return own, data.staging == "" && fetched.Num != 0 && fetched.Num < own.Snapshot.Block
+	sameChain := !snapshotfile.OfOtherChain(data.snapshot, v.paths.SnapshotChain())
+	return own, data.staging == "" && sameChain && fetched.Num != 0 && fetched.Num < own.Snapshot.Block
 }

@@ -152,3 +152,18 @@ func TestBootstrapKeepsTheLogOfANodeThatLostItsState(t *testing.T) {
 		t.Errorf("got a log from block %d, want it from block 1", got)
 	}
 }
+
+func TestASnapshotOfAnotherChainIsSkipped(t *testing.T) {
+	t.Parallel()
+	r := producing(t)
+	own := r.head(2).ChainID
+	r.makeLocalSnapshot()
+	for chain, want := range map[string]bool{own: true, strings.Repeat("ab", 32): false} {
+		s := fsm.New()
+		s.Cluster.ChainID = chain
+		r.updater.cluster.Store(s)
+		if got := r.runner.Restorable(); got != want {
+			t.Errorf("in a cluster of chain %s: got restorable %t, want %t", chain, got, want)
+		}
+	}
+}

@@ -109,8 +109,18 @@ func (v survey) snapshots() (all []node.SnapshotFile) {
 	}
 	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool {
 		// nodeos reports an incomplete file like a wrong option, so no other snapshot would be tried.
-		return v.failed.has(v.now, f.Path) || errors.Is(snapshotfile.Verify(f.Path), snapshotfile.ErrIncomplete)
+		incomplete := errors.Is(snapshotfile.Verify(f.Path), snapshotfile.ErrIncomplete)
+		return incomplete || v.failed.has(v.now, f.Path) || v.ofOtherChain(f.Path, slices.Contains(configured, f.Path))
 	})
+}
+
+// ofOtherChain compares a snapshot with the cluster's chain. While that is unknown, the chain of the local snapshots
+// stands in for it, but does not overrule the configuration.
+func (v survey) ofOtherChain(path string, configured bool) bool {
+	if v.cluster != nil && v.cluster.Cluster.ChainID != "" {
+		return snapshotfile.OfOtherChain(path, v.cluster.Cluster.ChainID)
+	}
+	return !configured && snapshotfile.OfOtherChain(path, v.paths.SnapshotChain())
 }
 
 // mayRestore reports whether the node may be restored automatically. A new node is not: its operator may be about to
