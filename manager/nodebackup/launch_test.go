@@ -13,6 +13,7 @@ import (
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"
+	"roundtable/test/poll"
 )
 
 // start returns the arguments that nodeos gets for the configured ones. FILE stands for an existing file.
@@ -128,7 +129,9 @@ func TestAutomaticRestoreKeepsTheBlockLog(t *testing.T) {
 	r.head(3)
 	shot := r.backUp(task(1, fsm.KindBackup, fsm.CopiesSnapshot, shotID))
 	r.Produce()
-	r.Until("in the log", func() bool { return r.nodeContents().Last > shot.Head })
+	poll.Value(t, noderig.Patience, "its block in the log", r.nodeContents, func(c node.Contents) bool {
+		return c.Last > shot.Head
+	})
 	history := r.File("state-history/trace_history.log", "history", r.Cfg.Node.DataDir)
 	for op, inPlace := range []bool{true, false} {
 		if err := r.Supervisor.Stop(t.Context()); err != nil {

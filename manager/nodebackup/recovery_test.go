@@ -49,7 +49,9 @@ func withShortLog(t *testing.T) *rig {
 func (r *rig) outrun(block uint32) {
 	r.T.Helper()
 	r.Produce()
-	r.Until("a log that begins later", func() bool { return r.nodeContents().First > block+1 })
+	poll.Value(r.T, noderig.Patience, "a log that begins later", r.nodeContents, func(c node.Contents) bool {
+		return c.First > block+1
+	})
 }
 
 func TestAShortLogIsSetAsideForAnOlderSnapshot(t *testing.T) {

@@ -157,6 +157,10 @@ func (s *starter) rebuildMissingState(tx nodedata.Tx, c node.Contents, plan star
 
 // loadSnapshot moves aside what is in the way of a plan, so that the next start loads its snapshot.
 func (s *starter) loadSnapshot(tx nodedata.Tx, c node.Contents, plan startplan.Plan, suffix string) error {
+	if err := s.space.checkStateFrom(describeSnapshot(plan.Snapshot.Path).Size); err != nil { // it has no other way back
+		s.log.Warn("the node's new state may not fit", logkey.Reason, err)
+		s.alarm("disk", "", "the rebuild of the node's state may fail: "+err.Error())
+	}
 	only := onlyState
 	switch {
 	case plan.DropLog:

@@ -79,8 +79,8 @@ func (s *starter) rewindPoint(first, limit uint32) (node.SnapshotFile, error) {
 	if err == nil && snapshot.Path == "" && !l.AllowsReplay() {
 		err = &misfitError{"a replay from block 1", l.History}
 	}
-	if err == nil && s.space.stateShortage() != "" {
-		err = fmt.Errorf("%w for a second state in %s", errNoRoom, s.paths.Layout().State)
+	if err == nil {
+		err = s.space.checkSecondState(0)
 	}
 	return snapshot, err
 }

@@ -89,11 +89,10 @@ func TestBackupsOfANodeWithOtherFolders(t *testing.T) {
 	}
 }
 
-// The profile's chain is long, and the bootstrap's snapshot could be of any age.
+// The backup is a day newer than the node's only snapshot.
 func TestAFreshBackupComesBeforeALongReplay(t *testing.T) {
 	t.Parallel()
 	r := newBackupRig(t)
-	r.Cfg.Node.Args = append(r.Cfg.Node.Args, "--sim-profile", "mainnet")
 	r.Up()
 	r.Produce()
 	head := r.head(r.head(0).HeadNum + 2).HeadNum
@@ -104,7 +103,7 @@ func TestAFreshBackupComesBeforeALongReplay(t *testing.T) {
 	}
 	s := fsm.New()
 	s.Backups = map[string]fsm.Backup{
-		"b": {ID: "b", State: fsm.BackupDone, Repository: r.runner.Repositories()[0], Of: fsm.Stored{Head: head}},
+		"b": {ID: "b", State: fsm.BackupDone, Repository: r.runner.Repositories()[0], Of: fsm.Stored{Head: head + 172_800}},
 	}
 	r.updater.cluster.Store(s)
 	pid := r.Supervisor.Status().PID
