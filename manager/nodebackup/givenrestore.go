@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"roundtable/backup"
@@ -173,5 +174,22 @@ func (b *backups) keepGiven(ctx context.Context, j *journal) error {
 	if err := os.Link(path, named); err != nil && !errors.Is(err, os.ErrExist) {
 		return err
 	}
-	return keepSnapshot(ctx, b.node.Client, b.data, named)
+	err := keepSnapshot(ctx, b.node.Client, b.data, named)
+	if errors.Is(err, syscall.EXDEV) {
+		return b.copyToLocal(ctx, named)
+	}
+	return err
+}
+
+// copyToLocal keeps a snapshot that is on another disk than the local ones, as the bootstrap keeps its own.
+func (b *backups) copyToLocal(ctx context.Context, path string) error {
+	if err := b.space.checkAvailable(b.paths.LocalFolder(), describeSnapshot(path).Size); err != nil {
+		return err
+	}
+	from, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	return b.data.PlaceBootSnapshot(func(to *os.File) error { return fill(ctx, to, from, func(int64) error { return nil }) })
 }

@@ -115,7 +115,7 @@ func (all oneOffs) obstacle(name string, s situation) string {
 		replays := all.has(optReplay) && all.obstacle(optReplay, s) == "" ||
 			all.has(optHardReplay) && all.obstacle(optHardReplay, s) == ""
 		if s.data.Memory && (!replays || !loads) {
-			return "the node already has a state; to replace it, set bootstrap.snapshot"
+			return "the node already has a state; to replace it, use roundtable backup restore --snapshot"
 		}
 	case optGenesis, optTimestamp: // an unchanged genesis stays, so that nodeos refuses another chain's data
 		switch {

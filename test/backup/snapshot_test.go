@@ -262,3 +262,64 @@ func TestRestoreSnapshotToTheOnlyNode(t *testing.T) {
 	b.restoreFrom(b.Members[0], newProvider(t, snapshot).url, 0, "your slots are missed")
 	b.AwaitHealthy()
 }
+
+// TestRestoreSnapshotToAnEmptyNode: its manager has never seen a majority, and afterwards the node survives a crash.
+func TestRestoreSnapshotToAnEmptyNode(t *testing.T) {
+	t.Parallel()
+	b := withoutRepository(t, drill.Options{})
+	m := b.standby()
+	snapshot, name := b.chainSnapshot(m)
+	for _, member := range b.Members {
+		b.Stop(member)
+	}
+	file := filepath.Join(m.Home, "config.toml")
+	files.Write(t, file, regexp.MustCompile(`"--genesis-json", *"[^"]*",`).ReplaceAllString(files.Read(t, file), ""))
+	box.Must(t, errors.Join(os.RemoveAll(dataOf(m, "")), b.StartMember(m)))
+	b.Eventually(endTime, "the manager's answer", func(ctx context.Context) error {
+		_, err := m.APIClient().Overview(ctx)
+		return err
+	})
+	b.restoreFrom(m, newProvider(t, unloadable(snapshot)).url, 1, "bad_snapshot")
+	b.restoreFrom(m, newProvider(t, snapshot).url, 0, "done")
+	b.awaitFiles(m, "snapshots/local/"+name, 1)
+	b.KillAndRestart(endTime, m, true, nil)
+	for _, other := range b.Members {
+		if other != m {
+			box.Must(t, b.StartMember(other))
+		}
+	}
+	b.AwaitHealthy()
+}
+
+// TestRestoreSnapshotFromBeforeAPrunedLog also sends the command to another member's API.
+func TestRestoreSnapshotFromBeforeAPrunedLog(t *testing.T) {
+	t.Parallel()
+	b := layOut(t, drill.Options{}, inFolder(t))
+	m := b.Members[2]
+	b.AddNodeArgs(func(other *drill.Member) []string {
+		if other != m {
+			return nil
+		}
+		return []string{"--block-log-retain-blocks", "8"}
+	})
+	snapshot, _ := b.up().chainSnapshot(m)
+	head := b.Head()
+	b.Eventually(endTime, "a pruned log", func(context.Context) error {
+		if got := firstOf(t, m); got <= head+1 {
+			return fmt.Errorf("it begins at %d, want more than %d", got, head+1)
+		}
+		return nil
+	})
+	out, err := exec.CommandContext(t.Context(), filepath.Join(built, "roundtable"), "backup", "restore", "--yes", "--wait",
+		"--snapshot", newProvider(t, snapshot).url, "--member", m.ID, "--server", b.Members[0].API).CombinedOutput()
+	if err != nil {
+		t.Fatalf("got %v, want success:\n%s", err, out)
+	}
+	b.awaitNoLeftovers(m)
+	b.awaitFiles(m, "aside/*/blocks/blocks.log", 1)
+	b.AwaitHealthy()
+	overview, err := m.APIClient().Overview(t.Context())
+	if got := strings.Join(overview.Alarms, "; "); err != nil || strings.Contains(got, "aside") {
+		t.Errorf("got %v and the alerts %q, want none about data aside", err, got)
+	}
+}
