@@ -67,8 +67,9 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"BackupSet": wire.BackupSet{}, "BackupStanding": wire.BackupStanding{},
 		"Session": wire.Session{}, "SessionRequest": wire.SessionRequest{}, "Plan": wire.Plan{}, "PlanSet": wire.PlanSet{},
 		"FinalizerReset": wire.FinalizerReset{}, "IsRunning": wire.IsRunning{}, "BackupRequest": wire.BackupRequest{},
-		"NodeHistory":    wire.NodeHistory{},
-		"RestoreRequest": wire.RestoreRequest{}, "VerifyRequest": wire.VerifyRequest{}, "SweepRequest": wire.SweepRequest{},
+		"NodeHistory":            wire.NodeHistory{},
+		"SnapshotRestoreRequest": wire.SnapshotRestoreRequest{},
+		"RestoreRequest":         wire.RestoreRequest{}, "VerifyRequest": wire.VerifyRequest{}, "SweepRequest": wire.SweepRequest{},
 		"ScanRequest": wire.ScanRequest{}, "BackupPatchRequest": wire.BackupPatch{}, "PlanRequest": wire.PlanRequest{}, "PlanPatchRequest": wire.PlanPatch{},
 
 		"LogPage": wire.LogPage{}, "LogLine": wire.LogLine{}, "SupportFile": wire.SupportFile{},

@@ -35,26 +35,27 @@ var allowedUses = map[string][]string{
 	"sourceFolder": {"os.RemoveAll(dir)"}, // links, which it does not follow
 
 	// New data that has not been moved in.
-	"fetch":      {"os.RemoveAll(staging)"},
+	"fetch":      {"os.RemoveAll(staging)", "os.RemoveAll(staging)"},
 	"script":     {"os.RemoveAll(staging)"},
-	"archive":    {"os.RemoveAll(staging)", "os.RemoveAll(staging)"},
+	"archive":    {"os.RemoveAll(staging)", "os.RemoveAll(staging)", "os.RemoveAll(staging)"},
 	"unpackFile": {"root.OpenFile(name, os.O_CREATE | os.O_WRONLY | os.O_EXCL, 0o644)"},
 	"fill":       {"f.Truncate(at)"},
 
-	"chainSnapshot": {"f.Truncate(0)"}, // the temporary file that the Mover has just created
+	"copySnapshot":  {"os.Rename(t.in.Name(), to)", "os.Create(to)"}, // within a restore's own folder
+	"writeSnapshot": {"to.Truncate(0)"},                              // a file that was just created
 
 	// Downloads.
-	"openSource": {"os.OpenFile(path, mode, 0)"},
-	"take":       {"download.Reclaim(d.from.File)"},
-	"unpackOnce": {"os.RemoveAll(u.paths.Data(nodedata.StagingFolder, downloadFolder))"},
-	"run":        {"os.RemoveAll(s.paths.Data(nodedata.StagingFolder, downloadFolder))"},
+	"take":        {"download.Reclaim(t.in.File)"},
+	"attempt":     {"os.RemoveAll(dir)"},
+	"unpackGiven": {"os.RemoveAll(t.options.Dir)"},
+	"run":         {"os.RemoveAll(s.paths.Data(nodedata.StagingFolder, downloadFolder))"},
 
 	// The journals and temporary copies of operations.
 	"dropImage": {"os.RemoveAll(j.Image)", "os.Remove(filepath.Dir(j.Image))"},
 	"trial":     {"os.RemoveAll(dir)", "os.RemoveAll(dir)"},
 	"forget": {
 		"os.Remove(path)", "os.RemoveAll(b.paths.Data(nodedata.StagingFolder, id))", "os.RemoveAll(b.trialFolder(id))",
-		"os.Remove(b.paths.Journal(operationsFolder, id))",
+		"os.RemoveAll(b.sourcePath(id))", "os.Remove(b.paths.Journal(operationsFolder, id))",
 	},
 }
 

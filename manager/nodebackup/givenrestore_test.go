@@ -85,12 +85,12 @@ func TestAStateReturnsWithItsForkDatabase(t *testing.T) {
 func TestOnlyALogThatTheNodeWouldDiscardExpires(t *testing.T) {
 	const split = "--blocks-log-stride=10 --max-retained-block-files="
 	for args, wantKept := range map[string]bool{
-		"":                                true,
-		"--block-log-retain-blocks=100":   false,
-		"--block-log-retain-blocks=5":     true, // the log is from before that setting
-		split + "1 --blocks-archive-dir=": false,
-		split + "0 --blocks-archive-dir=": true,
-		split + "1":                       true, // old strides are archived
+		"":                                  true,
+		"--block-log-retain-blocks=100":     false,
+		"--block-log-retain-blocks=5":       true, // the log is from before that setting
+		split + `1 --blocks-archive-dir=""`: false,
+		split + `0 --blocks-archive-dir=""`: true,
+		split + "1":                         true, // old strides are archived
 	} {
 		for _, suffix := range []string{nodedata.SuffixBlocks, "7"} {
 			d := newDataFolder(t, strings.Fields(args)...)

@@ -340,7 +340,7 @@ func (b *backups) settleOther(ctx context.Context, s nodedata.Swap) error {
 	if err := b.stop(ctx); err != nil {
 		return err
 	}
-	if c, err := b.paths.Contents(); s.Up && (err != nil || !c.Empty()) {
+	if c, err := b.paths.Contents(); s.Up && (err != nil || c.Memory) {
 		return b.data.Settle()
 	}
 	return b.data.PutBack()

@@ -250,7 +250,7 @@ func TestNoReplayBesideARestore(t *testing.T) {
 }
 
 // startingOver is a rig whose node was killed after the restore of a chain snapshot, and whose next start was interrupted once the unusable data
-// was cleared away. Started as it is, nodeos would begin a new chain in the empty folder.
+// was cleared away. Started as it is, nodeos would have no state.
 func startingOver(t *testing.T) (r *rig, made fsm.Stored) {
 	t.Helper()
 	r = producing(t)
@@ -260,7 +260,7 @@ func startingOver(t *testing.T) (r *rig, made fsm.Stored) {
 	if err := errors.Join(r.Supervisor.Stop(t.Context()), os.Remove(r.runner.paths.Data("state", "chain_head.dat"))); err != nil { // as after a kill
 		t.Fatal(err)
 	}
-	if _, err := r.runner.starter.launchArgs(); err != nil || !r.nodeContents().Empty() {
+	if _, err := r.runner.starter.launchArgs(); err != nil || r.nodeContents().Memory {
 		t.Fatalf("%v, %+v", err, r.nodeContents())
 	}
 	return r, made

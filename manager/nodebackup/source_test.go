@@ -76,11 +76,17 @@ func TestBackupsOfANodeWithOtherFolders(t *testing.T) {
 	r.Produce()
 	shot := r.backUp(task(2, fsm.KindBackup, fsm.CopiesSnapshot, "20260101-000001-shot"))
 	at := r.head(shot.Head + 4).HeadNum
-	r.restore(task(3, fsm.KindRestore, "", "20260101-000001-shot"))
+	restore := task(3, fsm.KindRestore, "", "20260101-000001-shot")
+	r.restore(restore)
+	if got := r.nodeContents().First; got != 1 {
+		t.Errorf("the block log begins at %d, want 1: it fits the snapshot", got)
+	}
+	restore.Operation, restore.ReplaceHistory = 4, true
+	r.restore(restore)
 	if head, c := r.head(0).HeadNum, r.nodeContents(); head != shot.Head || c.First == 1 {
 		t.Errorf("the snapshot of #%d is at #%d: %+v", shot.Head, head, c)
 	}
-	r.restore(task(4, fsm.KindRestore, "", "20260101-000000-data"))
+	r.restore(task(5, fsm.KindRestore, "", "20260101-000000-data"))
 	if head, c := r.head(0).HeadNum, r.nodeContents(); head < data.Head || head >= at || c.First != 1 {
 		t.Errorf("the data of #%d is at #%d: %+v", data.Head, head, c)
 	}
