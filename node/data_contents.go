@@ -162,7 +162,7 @@ func (l Layout) strides() ([]stride, error) {
 }
 
 // logHead is derived from the header of blocks.log and the length of its index. The format comes from Spring's source
-// (libraries/chain/block_log.cpp) (fact 72): a version of four bytes, whose highest bit means pruned, then from version 2 on the
+// (libraries/chain/block_log.cpp, fact 72): a version of four bytes, whose highest bit means pruned, then from version 2 on the
 // number of the first block; one index entry of eight bytes per block from that one on; a pruned log ends with the number of blocks it still
 // has.
 type logHead struct {

@@ -19,6 +19,7 @@ jobs:
           - kill-points
           - crash-points
           - baseline
+          - size
           - stores
           - browser
           - releases

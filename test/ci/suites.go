@@ -109,6 +109,7 @@ var fullTier = []suite{
 		{packages: "backup", names: "BackupKilled"},
 	}}}},
 	{"baseline", []step{{clusters: 4, env: everyMoment, tests: []selection{{packages: "test/baseline"}}}}},
+	{"size", []step{{tests: []selection{{packages: "test/size"}}}}},
 	{"stores", []step{
 		{command: "make -s versitygw fake-gcs-server"},
 		{flags: "-race", env: withRace, tests: []selection{{packages: "backup/store"}}},

@@ -1,0 +1,17 @@
+package size
+
+import (
+	"flag"
+	"os"
+	"testing"
+
+	"roundtable/test/binaries"
+)
+
+var (
+	built    string
+	nodeos   = os.Getenv("ROUNDTABLE_TEST_NODEOS")
+	stateMiB = flag.Int("state-mib", 2048, "the least size of the large state")
+)
+
+func TestMain(m *testing.M) { os.Exit(binaries.Main(m, &built, "cmd/roundtable")) }
