@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -428,8 +429,21 @@ func (c *Client) net(ctx context.Context, path, addr string, good ...string) err
 
 // DBSize requests the usage of the state database; ErrUnknownEndpoint without db_size_api_plugin.
 func (c *Client) DBSize(ctx context.Context) (d DBSize, err error) {
-	err = c.read(ctx, "/v1/db_size/get", nil, &d)
-	return d, err
+	var a struct {
+		Free        largeNumber `json:"free_bytes"`
+		Used        largeNumber `json:"used_bytes"`
+		Reclaimable largeNumber `json:"reclaimable_bytes"`
+		Size        largeNumber `json:"size"`
+	}
+	err = c.read(ctx, "/v1/db_size/get", nil, &a)
+	return DBSize{Free: uint64(a.Free), Used: uint64(a.Used), Reclaimable: uint64(a.Reclaimable), Size: uint64(a.Size)}, err
+}
+
+// largeNumber is an integer that nodeos quotes once it exceeds 32 bits (fact 74).
+type largeNumber uint64
+
+func (n *largeNumber) UnmarshalJSON(b []byte) error {
+	return json.Unmarshal(bytes.Trim(b, `"`), (*uint64)(n))
 }
 
 // Metrics returns the Prometheus text; ErrUnknownEndpoint without prometheus_plugin.

@@ -237,3 +237,12 @@ func TestClientOverUnixSocket(t *testing.T) {
 		srv.CloseClientConnections()
 	}
 }
+
+func TestTheSizeOfAMainNetState(t *testing.T) {
+	const body = `{"free_bytes":4294967295,"used_bytes":"95000000000","reclaimable_bytes":7,"size":"99294967295"}`
+	c := replay(t, map[string]recorded{"/v1/db_size/get": {Status: 200, Body: json.RawMessage(body)}})
+	want := DBSize{Free: 4294967295, Used: 95e9, Reclaimable: 7, Size: 99294967295}
+	if got, err := c.DBSize(t.Context()); got != want || err != nil {
+		t.Errorf("got %+v and the error %v, want %+v", got, err, want)
+	}
+}

@@ -117,7 +117,8 @@ func (n *Node) endpoints() map[string]handler {
 		if mb, left, ok := n.opts.pretended("state"); ok {
 			size, free = mb<<20, left<<20
 		}
-		return ok200(fmt.Sprintf(`{"free_bytes":%d,"used_bytes":%d,"reclaimable_bytes":108152,"size":%d,"indices":[]}`, free, size-free, size))
+		return ok200(fmt.Sprintf(`{"free_bytes":%s,"used_bytes":%s,"reclaimable_bytes":108152,"size":%s,"indices":[]}`,
+			largeNumber(free), largeNumber(size-free), largeNumber(size)))
 	}))
 	set("/v1/prometheus/metrics", anyParams, func([]byte) response { return response{status: 200, text: true, body: n.metrics()} })
 	for path, h := range all {
@@ -276,4 +277,12 @@ func (n *Node) getAccount(body []byte) response {
 		`"cpu_limit":{"available":%[5]d,"max":%[5]d,"used":0,"current_used":0},"permissions":[`+
 		`{"perm_name":"active","parent":"owner","required_auth":%s,"linked_actions":[]},{"perm_name":"owner","parent":"","required_auth":%s,"linked_actions":[]}%s]}`,
 		q.Name, h.num, slotTime(h.block.Slot), q.Name == "eosio", h.effects.cpu(q.Name), required, required, further))
+}
+
+// largeNumber writes an integer as JSON, quoted if it exceeds 32 bits (fact 74).
+func largeNumber(n uint64) string {
+	if n >= 1<<32 {
+		return fmt.Sprintf(`"%d"`, n)
+	}
+	return fmt.Sprint(n)
 }
