@@ -51,7 +51,14 @@ func TestAStandbyComesBack(t *testing.T) {
 		})
 		id := c.View().Operations[0].ID
 		c.AwaitNewManager(c.standby, func() error { return syscall.Kill(c.standby.PID(), syscall.SIGKILL) })
-		_, _ = c.try("operations cancel " + id) // it may have failed already
+		c.Eventually(time.Minute, "a new manager that knows the restore", func(ctx context.Context) error {
+			o, err := box.OverviewOf(ctx, c.standby)
+			if err == nil && (o.Leader == "" || len(o.Operations) == 0 || o.Operations[0].ID != id) {
+				return fmt.Errorf("got the leader %q and the operations %+v", o.Leader, o.Operations)
+			}
+			return err
+		})
+		c.run("operations cancel " + id)
 		c.AwaitOperation(id, patience)
 		c.expectNoStaging()
 	})
