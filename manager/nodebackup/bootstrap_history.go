@@ -38,10 +38,13 @@ func (s *starter) install(source startplan.Source, data initialData) error {
 	v, _ := s.survey() // after an error, no snapshot fits
 	l, file := v.logs, describeSnapshot(data.snapshot)
 	fits := data.snapshot != "" && !v.failed.has(v.now, data.snapshot) && l.fits(file)
-	switch {
-	case l.Kept() && !fits:
+	if l.Kept() && !fits {
 		return bootMisfit(l, data.label)
-	case l.Kept(), fits && file.Num != 0 && l.blocks.Last != 0 && !l.blocks.Clean():
+	}
+	if data.snapshot != "" {
+		s.warnIfStateMayNotFit(data.snapshot)
+	}
+	if l.Kept() || fits && file.Num != 0 && l.blocks.Last != 0 && !l.blocks.Clean() {
 		s.log.Info("the node's state is replaced, and its history stays", "from", data.label)
 		return s.data.ReplaceState(0, data.label, data.staging, data.snapshot)
 	}

@@ -157,10 +157,7 @@ func (s *starter) rebuildMissingState(tx nodedata.Tx, c node.Contents, plan star
 
 // loadSnapshot moves aside what is in the way of a plan, so that the next start loads its snapshot.
 func (s *starter) loadSnapshot(tx nodedata.Tx, c node.Contents, plan startplan.Plan, suffix string) error {
-	if err := s.space.checkStateFrom(describeSnapshot(plan.Snapshot.Path).Size); err != nil { // it has no other way back
-		s.log.Warn("the node's new state may not fit", logkey.Reason, err)
-		s.alarm("disk", "", "the rebuild of the node's state may fail: "+err.Error())
-	}
+	s.warnIfStateMayNotFit(plan.Snapshot.Path)
 	only := onlyState
 	switch {
 	case plan.DropLog:
@@ -171,6 +168,14 @@ func (s *starter) loadSnapshot(tx nodedata.Tx, c node.Contents, plan startplan.P
 		only = stateAndBlocks
 	}
 	return tx.Rescue(fromSnapshotFile+plan.Snapshot.Path, plan.Snapshot.Path, only, suffix)
+}
+
+// warnIfStateMayNotFit gives the figures before a load that may fail. The node is down, so trying costs nothing.
+func (s *starter) warnIfStateMayNotFit(snapshot string) {
+	if err := s.space.checkStateFrom(describeSnapshot(snapshot).Size); err != nil {
+		s.log.Warn("the node's new state may not fit", logkey.Reason, err)
+		s.alarm("disk", "", "the node's new state may not fit: "+err.Error())
+	}
 }
 
 // clearFirstStart removes what a failed first start has left. The next start then chooses its source.
