@@ -89,6 +89,8 @@ func (c *cluster) isRecord(a wire.Alert) bool {
 		return about(func(h *host) bool { return h.crashesOf(a.Subject) >= loopCrashes })
 	case "snapshot_old": // the member that votes relies on backups
 		return a.Severity == wire.Info && c.shape.has(noFinalizer)
+	case "cannot_recover": // until the setup has made the first backup
+		return c.ready.IsZero() && c.shape.has(noFinalizer)
 	case "alarm.diverged":
 		return c.mayHaveDiverged
 	case wire.AlertConfigurationFailed:
