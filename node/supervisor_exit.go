@@ -170,7 +170,7 @@ var hints = map[Cause]string{
 	CauseStartTimeout:   "shared_memory.bin may be truncated: start with --replay-blockchain, or raise the start timeout",
 	CauseStopTimeout:    "it had to be killed, so the next start replays; raise node.stop_timeout",
 	CauseVotesLost:      "put finalizers/safety.dat back where it was, or give the node a new finalizer key; see the manual, Lost record of votes",
-	CauseNoChain:        "name a chain snapshot or the chain's genesis in [bootstrap] of config.toml, or copy blocks and state in",
+	CauseNoChain:        "run roundtable backup restore --snapshot FILE, or name the chain's genesis in [bootstrap]",
 	CauseCannotStart:    "check the program's path, permissions and arguments: node.path and node.args, or run.toml of the version",
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/clock"
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/internal/backoff"
@@ -126,7 +127,9 @@ func (s *starter) awaitCatalogue(state startplan.State) {
 	if source := startplan.Choose(f).Source; source != startplan.Restore && source != startplan.Latest {
 		return
 	}
-	for end := time.Now().Add(catalogueWait); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	ctx, cancel := context.WithTimeout(context.Background(), catalogueWait)
+	defer cancel()
+	for clock.Sleep(ctx, 100*time.Millisecond) == nil {
 		if _, known := s.clusterState(); known {
 			return
 		}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"roundtable/config"
@@ -12,6 +11,7 @@ import (
 	"roundtable/internal/hint"
 	"roundtable/internal/redact"
 	"roundtable/internal/snapshotfile"
+	"roundtable/internal/source"
 	"roundtable/internal/urlmask"
 	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"
@@ -81,7 +81,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 
 // file sets a source that is a path or a URL, which the setting key names. check may be nil.
 func (o *Origin) file(key, kind, name string, check func(*os.File) error) error {
-	if o.Unseen = strings.Contains(name, "://") && key != "bootstrap.genesis"; o.Unseen { // which takes no URL
+	if o.Unseen = source.IsURL(name) && key != "bootstrap.genesis"; o.Unseen { // which takes no URL
 		o.Text = kind + " " + urlmask.Mask(name)
 		return nil
 	}

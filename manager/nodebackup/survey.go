@@ -5,13 +5,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/internal/snapshotfile"
+	"roundtable/internal/source"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"
@@ -154,13 +154,13 @@ const unseenAge = 48 * time.Hour
 // initial returns the first source in the configuration that applies.
 func (v survey) initial() startplan.Initial {
 	b, unseen := v.bootstrap, v.now.Add(-unseenAge)
-	of := func(source startplan.Source, made time.Time) startplan.Initial {
-		return startplan.Initial{Source: source, Made: made, New: !slices.Contains(v.applied.Applied, bootLabel(source, b))}
+	of := func(kind startplan.Source, made time.Time) startplan.Initial {
+		return startplan.Initial{Source: kind, Made: made, New: !slices.Contains(v.applied.Applied, bootLabel(kind, b))}
 	}
 	named, gone := of(startplan.Named, time.Time{}), false
 	switch {
 	case b.Backup != "" || !b.SnapshotFile():
-	case strings.Contains(b.Snapshot, "://"):
+	case source.IsURL(b.Snapshot):
 		named.Made = unseen
 	default:
 		named.Made, gone = modTime(b.Snapshot), !nodedata.Exists(b.Snapshot)

@@ -170,7 +170,7 @@ func TestRepairs(t *testing.T) {
 			f.Log, f.Snapshots, f.Backup = prunedLog, nil, Backup{ID: "b", Block: head, Late: true}
 		}, "backup"},
 		{"an upgrade waits", func(f *Facts) { f.State, f.Backup = OtherBuild, backupAt(head) }, "older"},
-		{"no data backup for a history", func(f *Facts) { f.History, f.Backup = month, Backup{ID: "b", Block: head} }, "older"},
+		{"history, data backup", func(f *Facts) { f.History, f.Backup = month, Backup{ID: "b", Block: head} }, "older"},
 		{"a short replay", func(f *Facts) { f.Snapshots, f.Backup = nil, Backup{ID: "b", Block: 9} }, "replay"},
 		{"a preferred backup", func(f *Facts) {
 			f.Snapshots, f.Backup = nil, Backup{ID: "b", Block: 9, Preferred: true}
