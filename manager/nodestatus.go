@@ -47,7 +47,7 @@ func (m *manager) checkRecovery(s *status.Snapshot, alerts *status.Alerts) {
 	if obstacle == "" {
 		return
 	}
-	alert := alerts.Add(alertCannotRecover, "the node of %s could not recover from a crash by itself", s.Self).
+	alert := alerts.Add(alertCannotRecover, "the node of %s would not recover from a crash by itself", s.Self).
 		Detail(": %s", obstacle).Member(s.Self).Shared()
 	if own := m.local.backup.LocalSnapshots(); own.Every > 0 && own.Problem == "" && own.Age(s.Now) < firstSnapshotTime {
 		alert.Severity(wire.Info)

@@ -70,7 +70,8 @@ func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member
 	con.beforePrompt() // names the cluster, which the client of a single member does not
 	if err := con.confirm("replace the data of a node", func() (string, error) {
 		return fmt.Sprintf("Replace the state of %s's node with the snapshot %s? The node is stopped meanwhile. "+
-			"Its current state is moved aside, and so is a block log that does not fit.", member, from), nil
+			"A block log that does not fit is moved aside. So is the current state, or it is deleted if there is no "+
+			"room for two and it can be rebuilt.", member, from), nil
 	}); err != nil {
 		return err
 	}

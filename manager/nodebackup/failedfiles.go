@@ -37,6 +37,15 @@ func (f *failedFiles) has(now time.Time, path string) bool {
 	return now.Before(failure.until) && failure.modified.Equal(modTime(path))
 }
 
+func (f *failedFiles) any(now time.Time) bool {
+	for path := range *f {
+		if f.has(now, path) {
+			return true
+		}
+	}
+	return false
+}
+
 // modTime returns the zero time for a file that cannot be seen.
 func modTime(path string) time.Time {
 	info, err := os.Stat(path)

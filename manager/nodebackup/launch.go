@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"
@@ -46,6 +47,10 @@ func (s *starter) launch(l node.Layout, args []string) ([]string, error) {
 	}
 	first, err := s.launchArgs()
 	if err != nil || len(first) > 0 {
+		if err == nil && once.has(optSnapshot) && !slices.Contains(first, once.path(optSnapshot)) {
+			s.log.Warn("an option for one start is left out", "option", optSnapshot,
+				logkey.Reason, "another source comes first; to use this one, run roundtable backup restore --snapshot")
+		}
 		return slices.Concat(plain, first), err
 	}
 	c, err := l.Holds()

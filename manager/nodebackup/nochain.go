@@ -57,7 +57,7 @@ func (s *starter) missingSource(since time.Time) string {
 		return "it has no state, and waits for the restore of backup " + facts.Backup.ID
 	case !v.mustWait(plan):
 		return ""
-	case len(v.failed) > 0:
+	case v.failed.any(v.now):
 		return "it has no state, and nodeos could not load its chain snapshots: " + supplySnapshot + v.logs.layout.Snapshots
 	case v.logs.blocks.Empty():
 		return noChain + v.logs.layout.Data

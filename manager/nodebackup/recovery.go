@@ -20,6 +20,7 @@ import (
 const (
 	slowReplay     = 5 * time.Minute // doctor warns of a longer one
 	hopelessReplay = 24 * time.Hour  // for status, a longer one is no way back
+	blocksAtPeers  = 7 * 172_800     // a week; few peers keep more
 )
 
 // crashFacts describes the node as a crash would leave it. Only snapshots that are known to be complete count.
@@ -33,13 +34,19 @@ func (v survey) crashFacts() startplan.Facts {
 
 // obstacle says why the node could not come back from a crash by itself; "" if it could.
 func (v survey) obstacle() string {
-	switch source := startplan.Choose(v.crashFacts()).Source; {
+	plan, last := startplan.Choose(v.crashFacts()), v.logs.blocks.Last
+	behind := last - min(last, plan.Snapshot.Block)
+	switch source := plan.Source; {
 	case source == startplan.Nothing && v.logs.Kept():
 		return fmt.Sprintf("it has nothing that continues its %s: %s", v.logs.Kinds, v.logs.Needs())
 	case source == startplan.Nothing:
 		return "it has no chain snapshot, no backup that it would restore, and not all blocks for a replay"
-	case source == startplan.Replay && startplan.ReplayTime(v.logs.blocks.Last) > hopelessReplay:
+	case source == startplan.Replay && startplan.ReplayTime(behind) > hopelessReplay:
 		return "it has no chain snapshot and no backup that it would restore, and a replay of all blocks may take days"
+	case plan.DropLog && behind > blocksAtPeers:
+		return fmt.Sprintf("its newest chain snapshot is %d blocks old, and its peers may no longer have those", behind)
+	case plan.Snapshot.Block != 0 && startplan.ReplayTime(behind) > hopelessReplay:
+		return fmt.Sprintf("its newest chain snapshot is %d blocks old, and a replay of those may take days", behind)
 	}
 	return ""
 }
@@ -87,7 +94,7 @@ func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 		text = fmt.Sprintf("after a crash the node loads %s, which is %s old, and %s",
 			plan.Snapshot.Path, age.Round(time.Second), describeCatchUp(plan, v.logs.blockLog()))
 		every := c.SnapshotInterval(time.Hour) // how long one takes is unknown here, so the longest interval applies
-		slow = every > 0 && age > 2*every
+		slow = every > 0 && age > 2*every || v.obstacle() != ""
 	case plan.Source == startplan.Replay:
 		text = fmt.Sprintf("there is no chain snapshot: after a crash the node replays all %d blocks", v.logs.blocks.Last)
 		slow = startplan.ReplayTime(v.logs.blocks.Last) > slowReplay

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -166,6 +167,44 @@ func TestASnapshotOfAnotherChainIsSkipped(t *testing.T) {
 		r.updater.cluster.Store(s)
 		if got := r.runner.Restorable(); got != want {
 			t.Errorf("in a cluster of chain %s: got restorable %t, want %t", chain, got, want)
+		}
+	}
+}
+
+func TestAReplacedGenesisComesBeforeTheOldSnapshots(t *testing.T) {
+	t.Parallel()
+	r := producing(t)
+	oldChain := r.head(2).ChainID
+	own := r.makeLocalSnapshot()
+	r.End()
+	r.deleteData("blocks", "state")
+	if got := r.begins().HeadNum; got != own.Num {
+		t.Errorf("with the same genesis: got block %d, want %d", got, own.Num)
+	}
+	r.settled()
+	r.End()
+	r.deleteData("blocks", "state")
+	genesis := string(noderig.Must[[]byte](t)(os.ReadFile(r.Cfg.Manager.Home + "/genesis.json")))
+	r.File("genesis.json", regexp.MustCompile(`"20\d\d-`).ReplaceAllString(genesis, `"2012-`), r.Cfg.Manager.Home)
+	if got := r.begins().ChainID; got == oldChain {
+		t.Errorf("with another genesis: got the old chain %s, want a new one", got)
+	}
+}
+
+func TestAnOldSnapshotIsAnObstacle(t *testing.T) {
+	t.Parallel()
+	r := producing(t)
+	r.head(2)
+	r.makeLocalSnapshot()
+	v := r.survey()
+	const day = 172_800
+	for _, c := range []struct {
+		first, last uint32
+		want        bool
+	}{{day / 2, day, false}, {9 * day, 10 * day, true}, {1, 10 * day, false}, {1, 100 * day, true}} {
+		v.logs.blocks.First, v.logs.blocks.Last = c.first, c.last
+		if got := v.obstacle(); (got != "") != c.want {
+			t.Errorf("with blocks %d to %d: got the obstacle %q, want one: %t", c.first, c.last, got, c.want)
 		}
 	}
 }

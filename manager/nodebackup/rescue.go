@@ -122,9 +122,9 @@ func (s *starter) replaceState(
 	tx nodedata.Tx, c node.Contents, plan startplan.Plan, exit node.Exit,
 ) (wait string, err error) {
 	// A dirty state is useless, and may hold as much memory as the new one needs. One that another version could load
-	// is deleted only for room, and only for a snapshot whose block is known.
+	// is deleted only for room, and only for a snapshot that is known to fit the block log.
 	shortage := s.space.stateShortage()
-	expendable := exit.Dirty() || shortage != "" && plan.Snapshot.Block != 0
+	expendable := exit.Dirty() || shortage != "" && plan.Snapshot.Block != 0 && (!plan.DropLog || !exit.StateMayBeSound())
 	if c.Memory && expendable && snapshotfile.Verify(plan.Snapshot.Path) == nil {
 		if err := tx.DeleteState(); err != nil {
 			return "", err
@@ -254,7 +254,7 @@ func (s *starter) restorable() bool {
 	return err == nil
 }
 
-// newestUsable returns the local chain snapshot from which the node would rebuild its state.
+// newestUsable returns the newest chain snapshot from which the node can rebuild its present state without peers.
 func (s *starter) newestUsable() (node.SnapshotFile, error) {
 	tx := s.lock()
 	defer s.unlock(tx)
@@ -262,9 +262,9 @@ func (s *starter) newestUsable() (node.SnapshotFile, error) {
 	if err != nil {
 		return node.SnapshotFile{}, err
 	}
-	plan := v.localPlan(nil)
-	if plan.Source != startplan.LocalSnapshot {
-		return node.SnapshotFile{}, errors.New("this host has no usable chain snapshot")
+	fitting := v.fitting()
+	if len(fitting) == 0 {
+		return node.SnapshotFile{}, errors.New("no chain snapshot fits the block log")
 	}
-	return describeSnapshot(plan.Snapshot.Path), nil
+	return fitting[0], nil
 }

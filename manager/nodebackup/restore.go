@@ -178,14 +178,6 @@ func (b *backups) planRoom(t operations.BackupTask, staging, snapshot string) (d
 		return false, hint.New("the backup has a separate folder of older blocks, but this node has none",
 			"set blocks-retained-dir, as on the member that made the backup")
 	}
-	for name, dir := range map[string]string{"blocks": l.Blocks, "retained": l.Retained} {
-		size := nodedata.SizeOf(filepath.Join(staging, name))
-		if size > 0 && nodedata.Exists(dir) && !node.SameDisk(dir, staging) {
-			if err := b.space.checkAvailable(dir, size); err != nil {
-				return false, err
-			}
-		}
-	}
 	if snapshot == "" && node.SameDisk(l.State, staging) || b.space.stateShortageFor(describeSnapshot(snapshot).Size) == "" {
 		return false, nil
 	}

@@ -115,6 +115,14 @@ func TestAFreshBackupComesBeforeALongReplay(t *testing.T) {
 	pid := r.Supervisor.Status().PID
 	r.Supervisor.Kill()
 	r.Until("asking for a restore", func() bool { _, restore := r.runner.Dirty(); return restore })
-	r.runner.starter.replay() // none has come
+	failed := *s
+	failed.Operations = []fsm.Operation{
+		{Kind: fsm.KindRestore, Outcome: fsm.Failed, Ended: time.Now().UnixMilli(), Task: &fsm.Task{Member: "m1", Auto: true}},
+	}
+	r.updater.cluster.Store(&failed)
+	if got := r.runner.starter.untilReplay(); got > 0 {
+		t.Errorf("after a failed restore: got a wait of %s, want none", got)
+	}
+	r.runner.starter.replay()
 	r.comesBack(pid)
 }

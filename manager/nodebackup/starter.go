@@ -111,7 +111,7 @@ func (s *starter) follow(ctx context.Context) {
 		s.observe(ctx, st)
 		late := time.NewTimer(followInterval)
 		if left := s.untilReplay(); left >= 0 {
-			late.Reset(left)
+			late.Reset(min(left, restoreCheckInterval)) // a restore may fail meanwhile
 		}
 		select {
 		case <-changed:
@@ -140,6 +140,7 @@ func (s *starter) observe(ctx context.Context, st node.Status) {
 		s.mu.Unlock()
 		s.restoreFirst.Store(false)
 		s.heldForRestore.Store(false)
+		s.noteGenesis()
 		s.settleBoot(ctx)
 		s.forgetReplays()
 	case st.LastExit != nil && st.LastExit.Damaged() && d.reason == "":

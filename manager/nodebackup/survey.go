@@ -5,11 +5,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/nodeformat"
 	"roundtable/internal/snapshotfile"
 	"roundtable/internal/source"
 	"roundtable/manager/nodebackup/internal/nodedata"
@@ -47,7 +49,7 @@ func (v survey) facts(state startplan.State) startplan.Facts {
 	for _, file := range v.snapshots() {
 		snapshot := v.logs.candidate(file)
 		if file.Path != v.paths.BootSnapshot() { // whose date is only that of its download
-			snapshot.Made = modTime(file.Path)
+			snapshot.Made, snapshot.Own = modTime(file.Path), strings.HasPrefix(file.Path, v.paths.LocalFolder()+"/")
 		}
 		f.Snapshots = append(f.Snapshots, snapshot)
 	}
@@ -55,7 +57,10 @@ func (v survey) facts(state startplan.State) startplan.Facts {
 		f.Backup = v.candidate(v.bestBackup())
 	}
 	if v.logs.blocks.Empty() {
-		f.Initial, f.WritesHistory = v.initial(), v.paths.WritesHistory()
+		f.Initial = v.initial()
+		allBlocks := f.Initial.Source == startplan.Genesis || f.Initial.Source == startplan.Archive ||
+			f.Initial.Source == startplan.Arguments && !v.once.has(optSnapshot)
+		f.WritesHistory = v.paths.WritesHistory(allBlocks)
 	}
 	return f
 }
@@ -133,18 +138,28 @@ func (v survey) mayRestore() bool {
 
 // bestBackup returns the backup that an automatic restore would take; it is zero if there is none.
 func (v survey) bestBackup() fsm.Backup {
-	repositories := v.paths.Config().Backup.Writable()
+	c := v.paths.Config()
+	repositories, version := c.Backup.Writable(), v.cluster.Members[c.Manager.ID].Node
 	best, _ := operations.BestBackup(v.cluster, func(b fsm.Backup) bool {
 		return b.Of.ChainID == v.cluster.Cluster.ChainID && slices.Contains(repositories, b.Repository) && v.logs.takes(b)
-	}, func(fsm.Backup) bool { return false })
+	}, func(b fsm.Backup) bool { return !nodeformat.Reads(version, b.Copies, b.Of.Version) })
 	return best
 }
 
 func (v survey) candidate(b fsm.Backup) startplan.Backup {
+	preferred := v.paths.Config().Backup.AutoRestore == config.RestoreFirst
 	return startplan.Backup{
 		ID: b.ID, Block: b.Of.Head, Size: b.Of.Size, Made: time.UnixMilli(b.Created), Snapshot: b.Copies == fsm.CopiesSnapshot,
-		Preferred: v.paths.Config().Backup.AutoRestore == config.RestoreFirst, Late: v.waited,
+		Preferred: preferred, Late: v.waited || !preferred && v.restoreHasFailed(),
 	}
+}
+
+// restoreHasFailed reports whether an automatic restore of the node has failed lately.
+func (v survey) restoreHasFailed() bool {
+	return slices.ContainsFunc(v.cluster.Remembered(), func(o fsm.Operation) bool {
+		own := o.Kind == fsm.KindRestore && o.Task != nil && o.Task.Auto && o.Task.Member == v.paths.Config().Manager.ID
+		return own && o.Outcome == fsm.Failed && v.now.Sub(time.UnixMilli(o.Ended)) < restoreWait
+	})
 }
 
 // unseenAge is the assumed age of a source that may have changed since its last use, such as a provider's "latest"
@@ -175,9 +190,10 @@ func (v survey) initial() startplan.Initial {
 	case b.Script != "":
 		return of(startplan.Script, unseen)
 	case b.Genesis != "":
-		return of(startplan.Genesis, time.Time{})
+		return startplan.Initial{Source: startplan.Genesis, New: v.genesisReplaced()}
 	case v.once.has(optSnapshot) || v.once.has(optGenesis):
-		return of(startplan.Arguments, modTime(v.once.path(optSnapshot)))
+		made := modTime(v.once.path(optSnapshot))
+		return startplan.Initial{Source: startplan.Arguments, New: v.genesisReplaced(), Made: made}
 	}
 	return startplan.Initial{}
 }

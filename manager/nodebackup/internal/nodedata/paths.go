@@ -49,10 +49,13 @@ func (p Paths) history() string {
 // History is the history that the node keeps now.
 func (p Paths) History() nodehistory.History { return node.HistoryOf(p.historySettings()) }
 
-// WritesHistory reports whether the node has a plugin that writes state history or traces.
-func (p Paths) WritesHistory() bool {
-	settings := p.historySettings().Settings
-	return nodeargs.HasPlugin(settings, "state_history_plugin") || nodeargs.HasPlugin(settings, "trace_api_plugin")
+// WritesHistory reports whether an empty node would keep a history again. allBlocks means that it would get the blocks
+// from the genesis on.
+func (p Paths) WritesHistory(allBlocks bool) bool {
+	n := p.historySettings()
+	_, limited := p.blockLimit()
+	return n.Relay && allBlocks && !limited ||
+		nodeargs.HasPlugin(n.Settings, "state_history_plugin") || nodeargs.HasPlugin(n.Settings, "trace_api_plugin")
 }
 
 func (p Paths) historySettings() nodehistory.Node {

@@ -70,18 +70,27 @@ func (f Facts) fromThisHost() Plan {
 	})
 	slices.SortStableFunc(usable, func(a, b Snapshot) int { return cmp.Compare(b.Block, a.Block) })
 	if len(usable) == 0 {
-		// A replay deletes the state, so it is no cure for a fault of the program or the log.
-		if f.Log.Replayable && f.History.AllowsReplay() && f.State != OtherBuild && f.State != BadLog {
+		if f.mayReplay() {
 			return Plan{Source: Replay}
 		}
 		return Plan{}
 	}
 	keepsLog := func(s Snapshot) bool { return !s.Tried && Fits(f.Log, f.History, s) }
 	best := usable[0]
-	if i := slices.IndexFunc(usable, keepsLog); best.Tried && i >= 0 { // the log is blamed only after all have failed
+	// A log that ends before the node's own snapshot was cut short or replaced, perhaps to leave that snapshot's fork.
+	overtaken := best.Own && f.Log.Last != 0 && best.Block > f.Log.Last
+	switch i := slices.IndexFunc(usable, keepsLog); {
+	case (best.Tried || overtaken) && i >= 0: // the log is blamed only after all have failed
 		best = usable[i]
+	case overtaken && f.mayReplay() && ReplayTime(f.Log.Last) < restoreMargin:
+		return Plan{Source: Replay}
 	}
 	return Plan{Source: LocalSnapshot, Snapshot: best, DropLog: !keepsLog(best)}
+}
+
+// mayReplay is false after a fault of the program or the log, because a replay deletes a state that may be sound.
+func (f Facts) mayReplay() bool {
+	return f.Log.Replayable && f.History.AllowsReplay() && f.State != OtherBuild && f.State != BadLog
 }
 
 func (f Facts) prefersBackupTo(local Plan) bool {
@@ -93,6 +102,8 @@ func (f Facts) prefersBackupTo(local Plan) bool {
 		return true
 	case b.Late || f.State == OtherBuild: // the upgrade has made a snapshot, and is waiting for the rebuild
 		return false
+	case f.State == Missing && !b.Snapshot && local.Source == LocalSnapshot && !local.DropLog && !f.Log.Empty():
+		return false // a reboot is no reason to replace a sound block log
 	}
 	return local.Source == Replay && b.Preferred || restoreIsSooner(b, local.Snapshot.Block)
 }
@@ -107,7 +118,7 @@ func (f Facts) prefersInitialTo(other Plan, made time.Time) bool {
 		return false
 	case f.WritesHistory: // the operator has chosen where that history begins
 		return true
-	case f.Initial.New && (source == Archive || source == Script):
+	case f.Initial.New && source != Latest:
 		return true
 	}
 	return !f.Initial.Made.IsZero() && !f.Initial.Made.Before(made)

@@ -146,6 +146,7 @@ func TestEveryCombination(t *testing.T) {
 func TestRepairs(t *testing.T) {
 	older := snapshotAt("older", head-day)
 	tried := Snapshot{Path: "tried", Block: head - 9, Tried: true}
+	ahead := Snapshot{Path: "ahead", Block: head + 2, Own: true}
 	forked := Snapshot{Path: "forked", Block: head - 9, OtherFork: true}
 	for _, c := range []struct {
 		name   string
@@ -154,6 +155,10 @@ func TestRepairs(t *testing.T) {
 	}{
 		{"another fork", func(f *Facts) { f.Snapshots = []Snapshot{forked, older} }, "older"},
 		{"an unknown block", func(f *Facts) { f.Snapshots = []Snapshot{{Path: "unknown"}, older} }, "older"},
+		{"the log was taken back", func(f *Facts) { f.Snapshots = []Snapshot{ahead, older} }, "older"},
+		{"the chain was reset", func(f *Facts) { f.Log.Last, f.Snapshots = 100, []Snapshot{ahead} }, "replay"},
+		{"only a snapshot ahead is left", func(f *Facts) { f.Snapshots = []Snapshot{ahead} }, "ahead without the log"},
+		{"a reboot, data backup", func(f *Facts) { f.State, f.Backup = Missing, Backup{ID: "b", Block: head} }, "older"},
 		{"one has failed", func(f *Facts) { f.Snapshots = []Snapshot{tried, older} }, "older"},
 		{"all that fit have failed", func(f *Facts) {
 			f.Log, f.Snapshots = prunedLog, []Snapshot{tried, older}
@@ -190,7 +195,8 @@ func TestDeletedData(t *testing.T) {
 		writesHistory bool
 		want          string
 	}{
-		{Initial{Source: Genesis, New: true}, false, "local"},
+		{Initial{Source: Genesis}, false, "local"},
+		{Initial{Source: Genesis, New: true}, false, "bootstrap.genesis"},
 		{Initial{Source: Genesis}, true, "bootstrap.genesis"},
 		{Initial{Source: Arguments}, false, "local"},
 		{Initial{Source: Archive}, false, "local"},

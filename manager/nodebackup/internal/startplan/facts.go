@@ -11,7 +11,7 @@ type Facts struct {
 	State   State
 	Log     Log
 	History nodehistory.History
-	// WritesHistory means that the node is configured to write state history or traces, even if it has none now.
+	// WritesHistory means that the node is configured to keep a history, even if it has none now.
 	WritesHistory bool
 
 	Snapshots []Snapshot // on this host, of the node's chain
@@ -47,6 +47,7 @@ type Snapshot struct {
 	Path      string
 	Block     uint32 // 0: unknown
 	Made      time.Time
+	Own       bool // the node has made it, or run from it
 	OtherFork bool // the block log has another block of that number
 	Tried     bool // nodeos failed to start from it with the block log, which may be the log's fault
 }
