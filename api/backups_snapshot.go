@@ -62,7 +62,7 @@ func (b *backups) parseSnapshotRestore(
 		}
 		return req, control.Refuse(operations.ErrBackupRefused,
 			"this is "+b.cfg.Self+", and members do not pass a snapshot's file or URL on",
-			"run the command on the host of "+member+", or send it to that member's API with an admin token")
+			"run the command on the host of "+member+", or with --server, that member's API and an admin token")
 	}
 	from, err := datasource.Parse(body.Snapshot, body.SHA256)
 	if err != nil {

@@ -118,7 +118,7 @@ func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.
 	case s == http.StatusNotFound, s == http.StatusGone:
 		err = NewProblem(ErrMissing, "check the URL, and that the server has the file", "%s answers %d: it is not there", name, s)
 	case s == http.StatusUnauthorized, s == http.StatusForbidden:
-		err = NewProblem(ErrSource, "it may want a token, or another one, or have had too many requests", "%s answers %d", name, s)
+		err = NewProblem(ErrSource, "check the password or token; the server may also limit requests", "%s answers %d", name, s)
 	case s == http.StatusTooManyRequests, s >= http.StatusInternalServerError:
 		err = NewProblem(ErrConnection, "try again later: a repeat goes on where it was", "%s answers %d", name, s)
 	default:

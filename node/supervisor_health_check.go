@@ -38,6 +38,9 @@ type Proof struct {
 	why         string // why the count restarted, "" if it did not
 }
 
+// proofStuck is how long the head of a node that is behind may stand still before its peers are suspect.
+const proofStuck = 20 * time.Second
+
 // See evaluates the node's current view and the best head of the other members (no slot: none is known). It returns whether the node has
 // recovered and, if not, its progress or what is missing. Repeating the same view is harmless and reveals a halted chain.
 func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, progress string) {
@@ -55,6 +58,9 @@ func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, prog
 	switch {
 	case !v.Healthy:
 		return false, v.Reason
+	case !near && silent > proofStuck:
+		return false, fmt.Sprintf("its head #%d is %d slots behind the best, and no peer sends block %d",
+			v.Head.Num, best.Slot-v.Head.Slot, v.Head.Num+1)
 	case !near:
 		return false, fmt.Sprintf("its head #%d is %d slots behind the best", v.Head.Num, best.Slot-v.Head.Slot)
 	case p.Peers > 0 && !v.PeersKnown:

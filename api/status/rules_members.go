@@ -135,7 +135,12 @@ func (s *Snapshot) checkReaderNode(alerts *Alerts, m wire.Member, planned bool) 
 
 // suggestRepair gives the alert about an unfit member the command that repairs its node, if there is one.
 func (s *Snapshot) suggestRepair(id string, d *Draft) {
-	const restore = "roundtable backup restore latest --member %s --wait"
+	restore := "roundtable backup restore --snapshot FILE --member %s --wait"
+	for _, b := range s.State.Backups {
+		if b.State == fsm.BackupDone {
+			restore = "roundtable backup restore latest --member %s --wait"
+		}
+	}
 	switch r := s.Peers[id].Report; {
 	case r.Problems&health.NodeOutdated != 0:
 		d.Hint(hintRollout)

@@ -36,6 +36,8 @@ func restoreArgs(cmd *cobra.Command, args []string) error {
 		return nil
 	case len(args) == 1 && source.IsURL(args[0]):
 		return exit.Usagef(advice, "a URL is not a backup's ID")
+	case len(args) == 1 && (strings.Contains(args[0], "/") || strings.Contains(args[0], ".bin")):
+		return exit.Usagef(advice, "a file is not a backup's ID")
 	}
 	return cobra.ExactArgs(1)(cmd, args)
 }

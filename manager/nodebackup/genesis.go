@@ -4,31 +4,30 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
-	"slices"
-	"strings"
 
+	"roundtable/durable"
 	"roundtable/internal/textlimit"
 	"roundtable/logkey"
 )
 
 // To reset a test net, an operator deletes the node's data and replaces its genesis. The node must not return to the
-// old chain's snapshots then, so the boot record also lists the content of each genesis that it has had.
+// old chain's snapshots then.
 
-const genesisMarkPrefix = "genesis with SHA-256 "
+// genesisRecordFile in the journal has the SHA-256 of the genesis that the node last came up with.
+const genesisRecordFile = "genesis.sha256"
 
-// genesisMark identifies the configured genesis; "" if there is none, or it cannot be read.
-func (v survey) genesisMark() string {
-	text, err := textlimit.ReadFile(cmp.Or(v.bootstrap.Genesis, v.once.path(optGenesis)))
-	if err != nil {
-		return ""
+// genesisSums returns the checksums of the configured and of the recorded genesis; "" if unknown.
+func (v survey) genesisSums() (configured, recorded string) {
+	if text, err := textlimit.ReadFile(cmp.Or(v.bootstrap.Genesis, v.once.path(optGenesis))); err == nil {
+		configured = fmt.Sprintf("%x", sha256.Sum256(text))
 	}
-	return fmt.Sprintf("%s%x", genesisMarkPrefix, sha256.Sum256(text))
+	record, _ := textlimit.ReadFile(v.paths.Journal(genesisRecordFile)) // missing until the node has been up
+	return configured, string(record)
 }
 
-// genesisReplaced reports whether the node has had a genesis before, but never the configured one.
 func (v survey) genesisReplaced() bool {
-	mark, isMark := v.genesisMark(), func(label string) bool { return strings.HasPrefix(label, genesisMarkPrefix) }
-	return mark != "" && slices.ContainsFunc(v.applied.Applied, isMark) && !slices.Contains(v.applied.Applied, mark)
+	configured, recorded := v.genesisSums()
+	return configured != "" && recorded != "" && configured != recorded
 }
 
 // noteGenesis records the genesis of a node that has come up. A replaced one counts only once nodeos was given it.
@@ -36,9 +35,11 @@ func (s *starter) noteGenesis() {
 	v, _ := s.survey() // the logs do not matter
 	swap, _ := s.data.Unsettled()
 	given := swap.Genesis != "" || v.bootstrap.Genesis == "" && swap.Snapshot == ""
-	if mark := v.genesisMark(); mark != "" && (given || !v.genesisReplaced()) {
-		if err := s.bootApplied(mark); err != nil {
-			s.log.Warn("cannot record the node's genesis", logkey.Err, err)
-		}
+	configured, recorded := v.genesisSums()
+	if configured == "" || configured == recorded || recorded != "" && !given {
+		return
+	}
+	if err := durable.Write(s.paths.Journal(genesisRecordFile), []byte(configured)); err != nil {
+		s.log.Warn("cannot record the node's genesis", logkey.Err, err)
 	}
 }

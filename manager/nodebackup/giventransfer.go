@@ -44,6 +44,8 @@ func (t *transfer) run(ctx context.Context, unpack unpackFunc) (path string, err
 	switch {
 	case ctx.Err() != nil:
 		return "", context.Cause(ctx)
+	case t.in != nil && errors.Is(err, io.ErrUnexpectedEOF):
+		return "", hint.With(err, "the file is truncated: get a complete copy")
 	case errors.Is(err, inflate.ErrMemory):
 		return "", hint.With(err, "decompress it yourself, and use the resulting file")
 	}

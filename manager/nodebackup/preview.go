@@ -46,7 +46,8 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	if _, err := readBootRecord(v.paths.Journal(bootRecordFile)); err != nil && (sourceLabel(b) != "" || data.Empty()) {
 		return o, err
 	}
-	plan := startplan.Choose(v.bootFacts())
+	facts := v.bootFacts()
+	plan := startplan.Choose(facts)
 	switch from := plan.Source; {
 	case from == startplan.Named && b.Backup == "" && b.SnapshotFile():
 		err = o.file("bootstrap.snapshot", "the chain snapshot", b.Snapshot, checkSnapshotFile)
@@ -54,6 +55,8 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 		o.Text, o.Unseen = "the "+sourceLabel(b), true
 	case from == startplan.LocalSnapshot:
 		o.Text = fromSnapshotFile + plan.Snapshot.Path
+	case !data.Memory && !facts.Initial.New && !facts.WritesHistory && from != startplan.Replay && v.mayRestore():
+		o.Text, o.Unseen = "the newest backup or source in the configuration", true
 	case !data.Empty():
 		o.Text, o.Dirty = "the data in "+s.DataDir, data.Memory && !data.Clean()
 	case from == startplan.Latest:

@@ -85,7 +85,10 @@ func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 	if err != nil || v.logs.blocks.Empty() {
 		return "the node has no data to recover yet", err
 	}
-	const advice = "roundtable status says why none is made; see also node.snapshot_every"
+	advice := "roundtable status says why none is made; see also node.snapshot_every"
+	if c.Node.SnapshotEvery == 0 {
+		advice = "local snapshots are turned off: remove node.snapshot_every from config.toml"
+	}
 	var text string
 	var slow bool
 	switch plan := startplan.Choose(v.crashFacts()); {

@@ -132,7 +132,7 @@ func (v survey) ofOtherChain(path string, configured bool) bool {
 // copy data in, or want it to sync from the genesis.
 func (v survey) mayRestore() bool {
 	c := v.paths.Config().Backup
-	hasRun := !v.logs.blocks.Empty() || len(v.applied.Applied) > 0 || nodedata.Exists(v.paths.Journal("snapshot.json"))
+	hasRun := !v.logs.blocks.Empty() || len(v.applied.Applied) > 0 || nodedata.Exists(v.paths.Journal(stateSizeFile))
 	return hasRun && c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
 }
 

@@ -289,7 +289,7 @@ func (c *givenRestores) finish(err error) {
 	part.Ended = o.Ended
 	switch {
 	case err == nil:
-		o.Outcome, o.Reason = fsm.Done, "the node answers; without a majority, nobody has checked that it catches up"
+		o.Outcome, o.Reason = fsm.Done, "the node answers; a restore begun without a majority does not wait for it to catch up"
 		part.Percent, part.Text = 100, restoredGiven
 	case errors.Is(err, errCanceled):
 		o.Outcome, o.Reason = fsm.Canceled, hint.Text(err)
