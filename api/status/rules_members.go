@@ -9,6 +9,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
+	"roundtable/fsm"
 )
 
 const (

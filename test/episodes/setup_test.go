@@ -183,6 +183,9 @@ func (c *cluster) configureNode(h *host) {
 	}
 	if c.shape.has(withHistory) && h.ID == historyHost {
 		h.baseINI += historyINI()
+		if c.shape.has(mainNet) { // with a log that short, no snapshot would fit the history
+			changes[`"--block-log-retain-blocks=\d+", `] = ""
+		}
 		c.history = &history{host: h, first: map[string]uint32{}, aside: map[string]bool{}}
 	}
 	box.EditConfig(t, h.Member, changes)
