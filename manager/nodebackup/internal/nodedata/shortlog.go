@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"roundtable/internal/nodeargs"
-	"roundtable/internal/nodehistory"
 	"roundtable/node"
 )
 
@@ -17,9 +16,7 @@ import (
 
 // blockLimit returns how many blocks the node keeps at most; false if it keeps or archives them all.
 func (p Paths) blockLimit() (int64, bool) {
-	c := p.Config()
-	template, _ := c.Template()
-	settings := nodehistory.Load(c.Node.ConfigDir, c.Node.DataDir, template, c.Node.Args).Settings
+	settings := p.historySettings().Settings
 	number := func(key string) (int64, bool) {
 		text, _ := nodeargs.Lookup(settings, key)
 		n, err := strconv.ParseInt(text, 10, 32)
