@@ -215,3 +215,18 @@ func TestDeletedData(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreIsSooner(t *testing.T) {
+	for _, c := range []struct {
+		local uint32
+		size  int64
+		want  bool
+	}{
+		{0, 11e9, true}, {head - 24*hour, 11e9, true}, {head - 2*hour, 11e9, false},
+		{head + hour, 0, false}, {head - 24*hour, 3.8e12, false},
+	} {
+		if got := restoreIsSooner(Backup{Block: head, Size: c.size}, c.local); got != c.want {
+			t.Errorf("local block %d, backup of %d bytes: got %t, want %t", c.local, c.size, got, c.want)
+		}
+	}
+}
