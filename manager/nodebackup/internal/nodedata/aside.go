@@ -47,8 +47,12 @@ func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 		return false, false
 	}
 	log := filepath.Join(filepath.Dir(f.path), block[1]+".log")
-	if !Exists(log) || m.isShortLog(filepath.Dir(log)) { // an index alone is of no use
+	if !Exists(log) { // an index alone is of no use
 		return true, false
+	}
+	if dir := filepath.Dir(log); m.isShortLog(dir) {
+		passed := m.hasPassed(dir)
+		return passed, !passed
 	}
 	return m.paths.Layout().Supersedes(log)
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // A node that is configured to delete its old blocks would soon have deleted a log that was set aside. Such a log
-// expires. A longer one, as from before that setting, may be an only copy.
+// expires once the node is past its end. A longer one, as from before that setting, may be an only copy.
 
 // blockLimit returns how many blocks the node keeps at most; false if it keeps or archives them all.
 func (p Paths) blockLimit() (int64, bool) {
@@ -40,9 +40,7 @@ func (m *Mover) isShortLog(dir string) bool {
 	if !limited || err != nil {
 		return false
 	}
-	layout := node.DefaultLayout(dir)
-	layout.Blocks, layout.Retained = dir, dir
-	c, _ := layout.Holds() // a log that cannot be read is measured by its index
+	c, _ := blocksIn(dir) // a log that cannot be read is measured by its index
 	blocks := int64(0)
 	for _, e := range entries {
 		name := blockFile.FindStringSubmatch(e.Name())
@@ -56,6 +54,23 @@ func (m *Mover) isShortLog(dir string) bool {
 		blocks += index.Size() / indexEntry
 	}
 	return blocks <= limit && (!c.Unindexed || c.Pruned)
+}
+
+// blocksIn inspects the block log and the strides in a folder aside.
+func blocksIn(dir string) (node.Contents, error) {
+	layout := node.DefaultLayout(dir)
+	layout.Blocks, layout.Retained = dir, dir
+	return layout.Holds()
+}
+
+// hasPassed reports whether the node's block log has reached the end of the one in a folder aside.
+func (m *Mover) hasPassed(dir string) bool {
+	former, err := blocksIn(dir)
+	if err != nil {
+		return false
+	}
+	current, err := m.paths.Layout().Holds()
+	return err == nil && current.Last >= former.Last
 }
 
 // hasUnfitLog reports whether a folder aside has a block log that nodeos could not use, and that may be an only copy.
