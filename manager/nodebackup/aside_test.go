@@ -154,6 +154,29 @@ func TestFormerBlocks(t *testing.T) {
 	}
 }
 
+func TestAShortLogStaysUntilTheNodeHasPassedIt(t *testing.T) {
+	t.Parallel()
+	for last, wantKept := range map[uint32]bool{19: true, 20: false} {
+		d := newDataFolder(t, "--block-log-retain-blocks", "100")
+		former := d.putLog("blocks/blocks", "a", 10, 20)
+		d.restoreSnapshot()
+		d.putLog("blocks/blocks", "a", 15, last)
+		if d.expire(); d.has(former) != wantKept {
+			t.Errorf("with the node at block %d: got the former log kept: %t, want %t", last, !wantKept, wantKept)
+		}
+	}
+}
+
+func TestThePreviewRefusesBlocksWithoutAStateOrASource(t *testing.T) {
+	t.Parallel()
+	d := newDataFolder(t)
+	d.putLog("blocks/blocks", "a", 10, 20)
+	got, err := PreviewOrigin(d.paths.Config(), node.Setup{DataDir: d.paths.Data()})
+	if want := "has blocks but no state"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got the source %q and the error %v, want an error with %q", got.Text, err, want)
+	}
+}
+
 // TestBlockLogWithoutIndexIsKept: a first start has failed, and the operator copies a block log in without its index.
 func TestBlockLogWithoutIndexIsKept(t *testing.T) {
 	t.Parallel()

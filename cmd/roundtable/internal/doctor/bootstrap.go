@@ -20,7 +20,7 @@ func CheckBootstrap(c *config.Config) error {
 	if problem == nil {
 		return nil
 	}
-	if data, err := setup.Layout().Holds(); err == nil && data.Empty() {
+	if data, err := setup.Layout().Holds(); err == nil && (data.Empty() || !data.Memory && origin.File == "") {
 		return nil // the node is waiting for data already
 	}
 	if origin.File == "" {
