@@ -20,6 +20,7 @@ import (
 	"roundtable/durable"
 	"roundtable/internal/finalizerkey"
 	"roundtable/internal/hint"
+	"roundtable/internal/nodeargs"
 	"roundtable/node"
 	"roundtable/textfile"
 )
@@ -138,6 +139,9 @@ func (c configuration) build(settings node.Settings, v version) (built, error) {
 		return built{}, err
 	}
 	settings.Template, settings.Peers, settings.Args = text, c.Peers, slices.Concat(c.Args, v.Args)
+	if isRelay := settings.DeepMind == nil && len(settings.Producers) == 0; isRelay {
+		settings.Template = withRoomForProducers(text, settings.Args)
+	}
 	settings.Keys = c.signs(settings.Keys)
 	b, err := node.Build(settings)
 	if err != nil {
@@ -145,6 +149,16 @@ func (c configuration) build(settings node.Settings, v version) (built, error) {
 	}
 	logging, err := buildLogging([]byte(c.Logging))
 	return built{b, logging}, err
+}
+
+// withRoomForProducers lifts nodeos' limit of 25 incoming peers, unless the operator has set one. After a restart the
+// places go to whoever dials first, and strangers would take those of the producers behind a relay.
+func withRoomForProducers(lines string, args []string) string {
+	file, _ := nodeargs.ParseINI(lines) // node.Lay has written them
+	if _, set := nodeargs.Lookup(nodeargs.Merge(file, nodeargs.Parse(args)), "max-clients"); set {
+		return lines
+	}
+	return lines + "max-clients = 0\n"
 }
 
 // keyIn returns the first option in lines of config.ini that contains a private key, "" if there is none.
