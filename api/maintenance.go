@@ -63,5 +63,5 @@ func stopWarning(s *status.Snapshot, member string) string {
 			}
 		}
 	}
-	return ""
+	return s.RestartRisk(member)
 }

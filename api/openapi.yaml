@@ -2791,6 +2791,7 @@ components:
         operation: {type: string, description: "ID of the operation; empty: it begins later"}
         details: {$ref: "#/components/schemas/Operation"}
         plan: {type: string, description: ID of the plan that begins it later}
+        warning: {type: string, description: set if it restarts a full relay}
     TakeoverRequest:
       type: object
       additionalProperties: false

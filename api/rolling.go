@@ -39,7 +39,7 @@ func (s *Server) postRestart(r *Request) (Response, error) {
 	if err != nil {
 		return Response{}, err
 	}
-	return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
+	return s.startRolling(r, body, strings.Fields(body.Member), func(ctx context.Context, key string) (uint64, error) {
 		return s.cfg.Operations.Restart(downtime.Accept(ctx, body.AcceptDowntime),
 			operations.RestartRequest{Member: body.Member, Limit: limit, Queue: queue}, key)
 	})
@@ -62,7 +62,7 @@ func (s *Server) postUpgrade(r *Request) (Response, error) {
 		Row: (*fsm.TableRow)(body.Row), HardFork: body.HardFork, UndoAll: body.Undo == wire.UndoAll,
 		Snapshot: body.Snapshot,
 	}}
-	return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
+	return s.startRolling(r, body, body.Members, func(ctx context.Context, key string) (uint64, error) {
 		return s.cfg.Operations.Upgrade(downtime.Accept(ctx, body.AcceptDowntime), req, key)
 	})
 }
@@ -76,9 +76,20 @@ func (s *Server) postRollout(r *Request) (Response, error) {
 	if err != nil {
 		return Response{}, err
 	}
-	return r.Start(body, func(ctx context.Context, key string) (uint64, error) {
+	return s.startRolling(r, body, nil, func(ctx context.Context, key string) (uint64, error) {
 		return s.cfg.Operations.Rollout(downtime.Accept(ctx, body.AcceptDowntime), limit, queue, key)
 	})
+}
+
+// startRolling is Request.Start for an operation that restarts the nodes of these members, or of all if there are none.
+func (s *Server) startRolling(r *Request, body any, members []string, do ChangeFunc) (Response, error) {
+	warning := s.source.snapshot().RestartRisk(members...)
+	resp, err := r.Start(body, do)
+	if started, ok := resp.Body.(wire.Started); ok {
+		started.Warning = warning
+		resp.Body = started
+	}
+	return resp, err
 }
 
 // parseTimeouts parses the fields "limit" and "queue"; 0 selects the default.

@@ -73,7 +73,10 @@ func (m *manager) newPublic() *publicapi.Server {
 			view, _ := m.local.Monitor.View()
 			return publicapi.Condition{Down: v.Problem, Final: view.LIB}, changed
 		},
-		Fallback:    func() bool { return m.local.Supervisor.Status().PID != 0 && !m.service.verdict.Load().yields },
+		Fallback: func() bool {
+			v := m.service.verdict.Load()
+			return m.local.Supervisor.Status().PID != 0 && !v.yields && !v.strays
+		},
 		Substitutes: m.substitutes,
 		Settings: func() publicapi.Settings {
 			p := m.config().PublicAPI
@@ -158,7 +161,7 @@ func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
 // substitutes returns the members that may answer a request for this one. A node that is merely spared for its blocks
 // is still there for the rest, so another one need only answer that path alike.
 func (m *manager) substitutes(path string, producing bool) []offer.Substitute {
-	others := m.otherMembers()
+	others := m.otherMembers(m.service.verdict.Load().chain)
 	if len(others) == 0 {
 		return nil
 	}

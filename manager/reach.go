@@ -4,20 +4,18 @@ import (
 	"context"
 	"errors"
 	"hash/crc32"
-	"maps"
 	"net"
 	"os"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"roundtable/clock"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
+	"roundtable/internal/serving"
 	"roundtable/internal/textlimit"
 	"roundtable/logkey"
-	"roundtable/node"
 	"roundtable/node/options"
 	"roundtable/security"
 )
@@ -27,20 +25,37 @@ const reachEvery = 3 * time.Second
 
 // reachFeature reports what the cluster could still rely on this member for if another host died.
 func (m *manager) reachFeature() feature {
-	var latest atomic.Pointer[health.Reach]
+	type look struct {
+		health.Reach
+		started time.Time // of the node's process
+	}
+	var latest atomic.Pointer[look]
 	run := func(ctx context.Context) {
 		failures := map[string]int{}
+		var watch linkWatch
 		for ctx.Err() == nil {
-			r := &health.Reach{Unreached: m.unreached(ctx, failures), CAKey: m.hasCAKey()}
+			r := &look{Reach: health.Reach{Unreached: m.unreached(ctx, failures), CAKey: m.hasCAKey()}}
 			if m.local != nil {
-				r.Node, r.Links = addressTag(announcedAddress(m.config().Node.P2P)), m.links(ctx)
+				r.started = m.local.Supervisor.Status().StartedAt
+				r.Node, r.Links = addressTag(announcedAddress(m.config().Node.P2P)), m.links(ctx, &watch, r.started)
 				m.dialMembers(ctx, r.Links)
 			}
 			latest.Store(r)
 			_ = clock.Sleep(ctx, clock.NextTick(reachEvery))
 		}
 	}
-	return feature{Name: "reach", Run: run, Report: func(c *control.Config, g *guard) { c.Reach = guarded(g, latest.Load) }}
+	report := func() *health.Reach {
+		last := latest.Load()
+		if last == nil {
+			return nil
+		}
+		r := last.Reach
+		if r.Links != nil && !m.local.Supervisor.Status().StartedAt.Equal(last.started) {
+			r.Links = nil // a restart can fit between two looks
+		}
+		return &r
+	}
+	return feature{Name: "reach", Run: run, Report: func(c *control.Config, g *guard) { c.Reach = guarded(g, report) }}
 }
 
 // unreached returns the members that have failed two probes in a row. Followers do not talk to each other, so a
@@ -78,15 +93,20 @@ func announcedAddress(endpoint string) string {
 
 func addressTag(address string) uint32 { return crc32.ChecksumIEEE([]byte(address)) }
 
-// links returns nil if the node does not answer.
-func (m *manager) links(ctx context.Context) *health.Links {
+// links returns nil unless the process that started at this time runs and answers.
+func (m *manager) links(ctx context.Context, watch *linkWatch, started time.Time) *health.Links {
 	ctx, cancel := context.WithTimeout(ctx, reachEvery)
 	defer cancel()
-	if m.local.View().State != "running" {
+	runs := func() bool {
+		view := m.local.View()
+		return view.State == "running" && view.Started.Equal(started)
+	}
+	if !runs() {
 		return nil
 	}
+	settings := m.local.Options()
 	connections, err := m.local.Client.Connections(ctx)
-	if err != nil {
+	if err != nil || !runs() {
 		return nil
 	}
 	s, _ := m.cluster.View()
@@ -102,7 +122,10 @@ func (m *manager) links(ctx context.Context) *health.Links {
 			others = append(others, a)
 		}
 	}
-	return sortLinks(connections, others)
+	return watch.look(linkInput{
+		now: time.Now(), started: started, connections: connections, settings: settings,
+		own: s.Members[m.cfg.Manager.ID].P2P, others: others,
+	})
 }
 
 // dialMembers connects the node to those of the other members that node.peers lacks, such as members that joined later.
@@ -115,52 +138,12 @@ func (m *manager) dialMembers(ctx context.Context, links *health.Links) {
 		address := s.Members[id].P2P
 		configured := func(peer string) bool { return options.HostPort(peer) == address }
 		if id == m.cfg.Manager.ID || address == "" || !p.Alive || p.Report.Node != "running" ||
+			!serving.OnChain(s.Cluster.ChainID, p.Report.Chain) ||
 			slices.Contains(links.Members, id) || slices.ContainsFunc(m.config().Node.Peers, configured) {
 			continue
 		}
 		if err := m.local.Client.Connect(ctx, address); err != nil {
 			m.log.Debug("cannot connect the node to a member's", logkey.Peer, id, logkey.Err, err)
 		}
-	}
-}
-
-// memberAddress has the ways to recognize another member's node. Names alone do not suffice: an operator may dial a
-// node by another name, and a node that dials us gives the name of its host.
-type memberAddress struct {
-	id, ip, p2p string
-	announced   uint32
-}
-
-func (a memberAddress) matches(c node.Connection) bool {
-	announced, _, _ := strings.Cut(c.Handshake.Address, " - ")
-	_, port, _ := options.SplitEndpoint(c.Address())
-	return options.HostPort(c.Address()) == a.p2p || addressTag(options.HostPort(announced)) == a.announced ||
-		a.onHost(c) && strings.HasSuffix(a.p2p, ":"+port)
-}
-
-func (a memberAddress) onHost(c node.Connection) bool {
-	ip := net.ParseIP(c.RemoteIP)
-	return ip != nil && !ip.IsLoopback() && ip.Equal(net.ParseIP(a.ip))
-}
-
-// sortLinks tells the members' nodes from outside peers.
-func sortLinks(connections []node.Connection, others []memberAddress) *health.Links {
-	members, hosts, outside := map[string]bool{}, map[string]bool{}, map[uint32]bool{}
-	for _, c := range connections {
-		member := slices.IndexFunc(others, func(a memberAddress) bool { return a.matches(c) })
-		host := slices.IndexFunc(others, func(a memberAddress) bool { return a.onHost(c) })
-		switch {
-		case !c.Connected() || c.TransactionsOnly:
-		case member >= 0:
-			members[others[member].id] = true
-		case host >= 0:
-			hosts[others[host].id] = true
-		case len(outside) < 2:
-			outside[addressTag(c.Handshake.Address)] = true
-		}
-	}
-	return &health.Links{
-		Members: slices.Sorted(maps.Keys(members)), Hosts: slices.Sorted(maps.Keys(hosts)),
-		Outside: slices.Sorted(maps.Keys(outside)),
 	}
 }

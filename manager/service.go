@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -28,7 +29,7 @@ const (
 	yieldTime = 2 * time.Second
 	// adoptTime limits the wait for the supervisor to take over a running node.
 	adoptTime = time.Second
-	// syncMarkFile has a serving.Mark.
+	// syncMarkFile has a syncMark.
 	syncMarkFile = "synced.json"
 )
 
@@ -48,7 +49,15 @@ type service struct {
 // verdict is the rule's result, with what only the manager knows.
 type verdict struct {
 	serving.Verdict
-	yields bool // the node is kept free for production
+	yields bool   // the node is kept free for production
+	strays bool   // the node is on another chain
+	chain  string // the id of the chain that clients expect; "": unknown
+}
+
+// syncMark is what the next manager must know before it has a majority.
+type syncMark struct {
+	serving.Mark
+	Chain string `json:"chain,omitempty"` // the cluster's
 }
 
 func (m *manager) hasClients() bool { return m.record().Relay || m.hasPublicAPI() }
@@ -111,8 +120,9 @@ func (m *manager) openService(ctx context.Context) (func(context.Context) error,
 	w := &serviceWatcher{manager: m, markFile: filepath.Join(m.cfg.Manager.Home, syncMarkFile)}
 	text, err := os.ReadFile(w.markFile)
 	if err == nil && json.Unmarshal(text, &w.saved) == nil && w.saved.At.Before(m.opts.Now()) {
-		w.judge.Sync.Mark = w.saved // without one, the node proves itself again
+		w.judge.Sync.Mark = w.saved.Mark // without one, the node proves itself again
 	}
+	w.chain = w.saved.Chain
 	w.look()
 	return w.run, nil
 }
@@ -124,7 +134,8 @@ type serviceWatcher struct {
 	offers   offerReader
 	stalls   stallWatch
 	markFile string
-	saved    serving.Mark
+	saved    syncMark
+	chain    string // the cluster's; "": unknown
 }
 
 func (w *serviceWatcher) run(ctx context.Context) error {
@@ -144,8 +155,11 @@ func (w *serviceWatcher) look() {
 	st := w.local.Supervisor.Status()
 	view, _ := w.local.Monitor.View()
 	w.service.offer.Store(w.offers.read(w.config(), st, view, w.local.backup.History().History))
+	w.followChain()
 	in := w.input(st, view)
-	v := verdict{Verdict: w.judge.Decide(in)}
+	v := verdict{
+		Verdict: w.judge.Decide(in), strays: !serving.OnChain(w.chain, view.ChainID), chain: cmp.Or(w.chain, view.ChainID),
+	}
 	w.local.CaughtUp.Store(v.CaughtUp && !w.cfg.MaySign())
 	w.returnToService(v.Covered)
 
@@ -163,9 +177,21 @@ func (w *serviceWatcher) look() {
 	}
 }
 
+// followChain notes the cluster's chain. Until this manager has joined, the state may be older than the stored mark.
+func (w *serviceWatcher) followChain() {
+	if !w.hasCluster.Load() {
+		return
+	}
+	s, _ := w.cluster.View()
+	own := w.peers()[w.cfg.Manager.ID].Report.Incarnation
+	if joined := own != "" && s.Members[w.cfg.Manager.ID].Incarnation == own; joined {
+		w.chain = s.Cluster.ChainID
+	}
+}
+
 func (w *serviceWatcher) input(st node.Status, view *node.View) serving.Input {
 	in := serving.Input{
-		Now: w.opts.Now(), Offer: w.service.offer.Load(), Others: w.otherMembers(),
+		Now: w.opts.Now(), Offer: w.service.offer.Load(), Others: w.otherMembers(cmp.Or(w.chain, view.ChainID)),
 		Node: serving.Node{Started: st.StartedAt, PeersKnown: view.PeersKnown, PeerHead: view.PeerHead},
 	}
 	var answers uint64
@@ -190,12 +216,14 @@ func (w *serviceWatcher) input(st node.Status, view *node.View) serving.Input {
 		in.Down = "the node is " + localnode.StateText(st.State)
 	case !view.Running && !view.Stuck && !adopted:
 		in.Down = "HTTP does not answer"
+	case !serving.OnChain(w.chain, view.ChainID):
+		in.Down = serving.OtherChain(w.chain, view.ChainID)
 	}
 	return in
 }
 
 func (w *serviceWatcher) saveMark() {
-	mark := w.judge.Sync.Mark
+	mark := syncMark{w.judge.Sync.Mark, w.chain}
 	if mark == w.saved {
 		return
 	}
@@ -214,16 +242,16 @@ func (m *manager) peers() map[string]health.Peer {
 	return m.cluster.Peers()
 }
 
-// otherMembers returns the other members that clients could be sent to: no witness and no reader.
-func (m *manager) otherMembers() map[string]health.Peer {
+// otherMembers returns the other members that the clients of a chain could be sent to: no witness and no reader.
+func (m *manager) otherMembers(chainID string) map[string]health.Peer {
 	others := maps.Clone(m.peers())
 	if len(others) == 0 {
 		return nil
 	}
 	state, _ := m.cluster.View()
-	maps.DeleteFunc(others, func(id string, _ health.Peer) bool {
+	maps.DeleteFunc(others, func(id string, p health.Peer) bool {
 		record, known := state.Members[id]
-		return id == m.cfg.Manager.ID || !known || !record.TakesTransactions()
+		return id == m.cfg.Manager.ID || !known || !record.TakesTransactions() || !serving.OnChain(chainID, p.Report.Chain)
 	})
 	return others
 }

@@ -2,11 +2,11 @@ package status
 
 import (
 	"slices"
-	"strings"
 
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cluster/health"
+	"roundtable/internal/serving"
 )
 
 // policyLag is how many slots a node's head may be behind a head that another member has reported, for its finalizer
@@ -90,7 +90,7 @@ func (s *Snapshot) policy() (policy *health.Policy, keyStart string) {
 
 // onOurChain reports whether nothing in a report shows that its node is on another chain than the cluster.
 func (s *Snapshot) onOurChain(r health.Report) bool {
-	return s.State.Cluster.ChainID == "" || strings.HasPrefix(s.State.Cluster.ChainID, r.Chain)
+	return serving.OnChain(s.State.Cluster.ChainID, r.Chain)
 }
 
 func voteTime(slot chain.Slot) string {

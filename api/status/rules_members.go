@@ -10,6 +10,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/serving"
 )
 
 const (
@@ -138,13 +139,15 @@ func (s *Snapshot) checkReaderNode(alerts *Alerts, m wire.Member, planned bool) 
 func (s *Snapshot) suggestRepair(id string, d *Draft) {
 	restore := "roundtable backup restore --snapshot FILE --member %s --wait"
 	for _, b := range s.State.Backups {
-		if b.State == fsm.BackupDone {
+		if b.State == fsm.BackupDone && serving.OnChain(s.State.Cluster.ChainID, b.Of.ChainID) {
 			restore = "roundtable backup restore latest --member %s --wait"
 		}
 	}
 	switch r := s.Peers[id].Report; {
 	case r.Problems&health.NodeOutdated != 0:
 		d.Hint(hintRollout)
+	case !s.onOurChain(r) && s.allNodesOn(r.Chain): // as after the reset of a test chain
+		d.Detail("; all running nodes agree on that chain").Hint("roundtable config set chain_id=ID")
 	case r.Watch.History.Waits(): // checkNodeHistories says what it needs; a restore of any other backup loses history
 	case r.Forked && r.Watch.History.Kept():
 		d.Detail("; a restore takes it off that fork, but %s", r.Watch.History.Loss()).Hint(restore, id)
@@ -156,6 +159,23 @@ func (s *Snapshot) suggestRepair(id string, d *Draft) {
 	case r.Node == "failed":
 		d.Hint("roundtable restart %s --wait", id)
 	}
+}
+
+// allNodesOn reports whether the running nodes are a majority, and all report these digits of a chain id.
+func (s *Snapshot) allNodesOn(digits string) bool {
+	nodes, agree := 0, 0
+	for id, m := range s.State.Members {
+		if m.HasNode() {
+			nodes++
+		}
+		if reported := s.Peers[id].Report.Chain; s.nodeRunning(id) && reported != "" {
+			if reported != digits {
+				return false
+			}
+			agree++
+		}
+	}
+	return 2*agree > nodes
 }
 
 func (s *Snapshot) addMemberDown(alerts *Alerts, m wire.Member) *Draft {

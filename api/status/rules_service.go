@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -21,7 +22,9 @@ func (s *Snapshot) NoProducer() bool {
 
 // Serving returns the sorted ids of the members that serve, in a cluster without a producer.
 func (s *Snapshot) Serving() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Peers)), func(id string) bool { return !s.Peers[id].Serves() })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Peers)), func(id string) bool {
+		return !s.Peers[id].Serves() || !s.onOurChain(s.Peers[id].Report)
+	})
 }
 
 // checkService takes the place of checkProduction in a cluster without a producer.
@@ -31,7 +34,7 @@ func (s *Snapshot) checkService(alerts *Alerts) {
 		if p := s.Peers[id]; s.State.Members[id].Relay && !p.Alive {
 			reasons = append(reasons, id+" is not alive")
 		} else if p.Report.Unserved != "" {
-			reasons = append(reasons, control.Explain(id, cmp.Or(p.Report.Reason, p.Report.Unserved)))
+			reasons = append(reasons, control.Explain(id, s.unservedReason(p.Report)))
 		}
 	}
 	if len(reasons) > 0 && len(s.Serving()) == 0 {
@@ -39,6 +42,7 @@ func (s *Snapshot) checkService(alerts *Alerts) {
 			Planned(s.acceptedDowntime())
 	}
 	s.checkOldHeads(alerts)
+	s.checkRoom(alerts)
 	if !s.checkElections(alerts) && s.Leaderless() {
 		alerts.Add("management_stopped", "the members have no leader").
 			Detail(": their nodes keep serving, but operations and jobs wait until a majority reach each other")
@@ -71,6 +75,39 @@ func (s *Snapshot) checkOldHeads(alerts *Alerts) {
 	}
 }
 
+const fullRisk = "after a restart, strangers may take the places of your producers; set max-clients = 0"
+
+// reachedLimit returns the max-clients of a relay that has no room for another peer, and otherwise 0.
+func (s *Snapshot) reachedLimit(id string) int {
+	if r := s.Peers[id].Report.Reach; s.State.Members[id].Relay && s.Peers[id].Alive && r != nil && r.Links != nil {
+		return r.Links.Full
+	}
+	return 0
+}
+
+func (s *Snapshot) checkRoom(alerts *Alerts) {
+	for _, id := range s.State.MemberIDs() {
+		if limit := s.reachedLimit(id); limit > 0 {
+			alerts.Add("relay_full", "relay %s is full", id).
+				Detail(", with %d incoming p2p peers: %s", limit, fullRisk).Member(id)
+		}
+	}
+}
+
+// RestartRisk returns a warning if one of these members is a full relay, and otherwise "". No members means all.
+func (s *Snapshot) RestartRisk(members ...string) string {
+	var full []string
+	for _, id := range s.State.MemberIDs() {
+		if s.reachedLimit(id) > 0 && (len(members) == 0 || slices.Contains(members, id)) {
+			full = append(full, fmt.Sprintf("relay %s is full", id))
+		}
+	}
+	if len(full) == 0 {
+		return ""
+	}
+	return strings.Join(full, ", ") + ": " + fullRisk
+}
+
 // acceptedDowntime reports whether the only node stands still with an operator's consent.
 func (s *Snapshot) acceptedDowntime() bool {
 	return slices.ContainsFunc(s.State.RunningOperations(), s.State.MayInterrupt) && s.plannedOutage(s.State.OnlyNode())
@@ -78,8 +115,15 @@ func (s *Snapshot) acceptedDowntime() bool {
 
 // checkRelay reports a live member that does not serve.
 func (s *Snapshot) checkRelay(alerts *Alerts, m wire.Member, planned bool) {
-	if p := s.Peers[m.ID]; !p.Serves() {
+	if p := s.Peers[m.ID]; !p.Serves() || !s.onOurChain(p.Report) {
 		s.suggestRepair(m.ID, alerts.Add(wire.AlertMemberUnfit, "relay %s does not serve", m.ID).
-			optionalDetail(": ", cmp.Or(p.Report.Reason, p.Report.Unserved)).Member(m.ID).Planned(planned))
+			optionalDetail(": ", s.unservedReason(p.Report)).Member(m.ID).Planned(planned))
 	}
+}
+
+func (s *Snapshot) unservedReason(r health.Report) string {
+	if r.Node == "running" && !s.onOurChain(r) {
+		return serving.OtherChain(s.State.Cluster.ChainID, r.Chain)
+	}
+	return cmp.Or(r.Reason, r.Unserved)
 }

@@ -34,6 +34,9 @@ func forGossip(a wire.Alert, start int64) health.Alert {
 func (s *Snapshot) addSharedAlerts(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
 		for _, a := range s.Peers[id].Alerts {
+			if !s.Peers[id].Alive && a.Severity == wire.Info { // its problems remain, but not what it was doing
+				continue
+			}
 			if codePattern.MatchString(a.Code) && slices.Contains(severities, a.Severity) {
 				alerts.Add(a.Code, "%s", a.Summary).Detail("%s", a.Detail).
 					Member(id).Subject(a.Subject).Since(a.Since).Severity(a.Severity)

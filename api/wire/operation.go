@@ -97,7 +97,8 @@ type TableRow struct {
 type Started struct {
 	Operation string     `json:"operation"` // "": scheduled for later
 	Details   *Operation `json:"details,omitempty"`
-	Plan      string     `json:"plan,omitempty"` // the plan that will start it
+	Plan      string     `json:"plan,omitempty"`    // the plan that will start it
+	Warning   string     `json:"warning,omitempty"` // set if it restarts a full relay
 }
 
 // RestartRequest is the body of POST /cluster/restart. It needs either Member or Rolling.

@@ -11,6 +11,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/serving"
 )
 
 // Candidate is a member's rating as a possible holder. A relay is fit while it serves.
@@ -108,6 +109,9 @@ func releasedEpoch(s *fsm.State, id string, now time.Time) uint64 {
 func BestHead(s *fsm.State, peers map[string]health.Peer) chain.Slot {
 	var best chain.Slot
 	for id := range s.Members {
+		if !serving.OnChain(s.Cluster.ChainID, peers[id].Report.Chain) {
+			continue
+		}
 		if p := peers[id]; p.Alive && p.Report.Node == "running" && !p.Report.Forked {
 			best = max(best, p.Report.Head.Slot)
 		}

@@ -11,9 +11,18 @@ type Reach struct {
 	Links *Links `json:"l,omitempty"` // nil: unknown
 }
 
-// Links are the p2p connections over which a member's node exchanges blocks.
+// Links are the p2p connections over which a member's node exchanges blocks. If it has dialed an outside peer, Hosts
+// and Outside leave out those that have dialed in, which may get their blocks only from us. Older programs list all.
 type Links struct {
 	Members []string `json:"m,omitempty"` // those whose nodes it is connected to
 	Hosts   []string `json:"h,omitempty"` // the other members on whose hosts it has an outside peer
 	Outside []uint32 `json:"o,omitempty"` // identifies up to two of the remaining peers
+
+	Incoming bool `json:"i,omitempty"` // all of its outside peers have dialed in
+	// Unanswered is set with Incoming unless the node only accepts connections: it dials outside peers, or used to.
+	Unanswered bool `json:"u,omitempty"`
+	// Misdialed is an address that has replaced a working peer in its configuration, while no new address answers.
+	Misdialed string `json:"d,omitempty"`
+
+	Full int `json:"f,omitempty"` // its max-clients, if it has recently had that many incoming peers
 }

@@ -157,6 +157,9 @@ func start(cmd *cobra.Command, con *console, cl *client.Client, send request[wir
 	if err != nil {
 		return unconfirmed(err, "roundtable operations")
 	}
+	if con.human() {
+		view.Warning(con.err, started.Warning)
+	}
 	if !shouldWait(cmd) {
 		return con.show(raw, func(out *term.Printer) {
 			out.Line("operation %s started; follow it with: roundtable operations %[1]s --follow", started.Operation)

@@ -6,6 +6,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/chain"
+	"roundtable/cluster/health"
 )
 
 // checkChain requires a way to an outside peer for each member that might produce. A chain that has only our producers
@@ -36,33 +37,36 @@ func (l *loss) checkChain() {
 	}
 	switch {
 	case len(cutOff) > 0:
-		l.add(Chain, wire.Warning, "the blocks of %s cannot reach the chain: give each node a p2p peer outside the cluster",
-			strings.Join(slices.Sorted(slices.Values(cutOff)), ", "))
+		l.add(Chain, wire.Warning,
+			"the blocks of %s cannot reach the chain: give each node a p2p peer outside the cluster%s",
+			strings.Join(slices.Sorted(slices.Values(cutOff)), ", "), l.uncounted())
 	case len(unknown) > 0:
-		l.add(Chain, Unknown, "the p2p peers of %s are not known", strings.Join(unknown, ", "))
+		l.add(Chain, Unknown, "the p2p peers of %s are not known to reach the chain", strings.Join(unknown, ", "))
 	case single:
 		l.add(Chain, wire.Info, "production depends on a single outside peer")
 	}
 }
 
 // outsidePeers counts the outside peers that a member's blocks reach without a host, directly or through the nodes of
-// other members. complete is false if one of those has not reported its peers.
+// other members. complete is false if one of those may have others.
 func (l *loss) outsidePeers(from, without string) (count int, complete bool) {
 	outside, hosts, reached := map[uint32]bool{}, map[string]bool{}, []string{from}
 	complete = true
 	for i := 0; i < len(reached); i++ {
-		r := l.Peers[reached[i]].Report.Reach
-		if r == nil || r.Links == nil {
+		links := l.links(reached[i])
+		if links == nil {
 			complete = false
 			continue
 		}
-		for _, peer := range r.Links.Outside {
+		ways, known := waysWithout(*links, l.links(without))
+		complete = complete && known
+		for _, peer := range ways.Outside {
 			outside[peer] = true
 		}
-		for _, id := range r.Links.Hosts {
+		for _, id := range ways.Hosts {
 			hosts[id] = true
 		}
-		for _, id := range r.Links.Members {
+		for _, id := range links.Members {
 			relays := l.Peers[id].Alive && l.Peers[id].Report.Fit
 			if id != without && relays && !slices.Contains(reached, id) {
 				reached = append(reached, id)
@@ -71,4 +75,48 @@ func (l *loss) outsidePeers(from, without string) (count int, complete bool) {
 	}
 	delete(hosts, without)
 	return len(outside) + len(hosts), complete
+}
+
+// links returns nil if a member has not reported its node's connections.
+func (l *loss) links(id string) *health.Links {
+	if r := l.Peers[id].Report.Reach; r != nil {
+		return r.Links
+	}
+	return nil
+}
+
+// waysWithout returns the outside peers of a node that still lead to the chain when another node is lost. known is
+// false if further ones might.
+//
+// A peer that a node dials was chosen for that. Any other may get its blocks only from us, as our own producers do, and
+// so cannot replace the peers that the lost node dials. If that dials none, it has nothing better to lose.
+func waysWithout(own health.Links, lost *health.Links) (ways health.Links, known bool) {
+	switch {
+	case dialsOut(own) || lost == nil || !dialsOut(*lost):
+		return own, true
+	case own.Misdialed != "": // the peer that it gave up may have been the only source among those that it dials
+		return ways, true
+	}
+	notDialed := func(peer uint32) bool { return !slices.Contains(lost.Outside, peer) }
+	ways.Outside = slices.DeleteFunc(slices.Clone(own.Outside), notDialed)
+	onlyAccepts := own.Incoming && !own.Unanswered
+	return ways, !onlyAccepts
+}
+
+func dialsOut(links health.Links) bool {
+	return len(links.Outside)+len(links.Hosts) > 0 && !links.Incoming && links.Misdialed == ""
+}
+
+// uncounted returns a clause that explains why a survivor's outside peers do not count, or "".
+func (l *loss) uncounted() string {
+	for _, id := range l.survivors {
+		switch links := l.links(id); {
+		case links == nil:
+		case links.Misdialed != "":
+			return "; " + id + " gets no answer from its new peer " + links.Misdialed
+		case links.Unanswered:
+			return "; those of " + id + " have all dialed in, so check its p2p-peer-address"
+		}
+	}
+	return ""
 }

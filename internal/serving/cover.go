@@ -2,7 +2,7 @@
 // Requests, health checks, planned stops and the question "what if this host dies?" all use it.
 //
 // cover.go says which member can stand in for which, sync.go whether a node is still catching up, and judge.go whether
-// a member serves now.
+// a member serves now. Only nodes on the cluster's chain take part (chain.go).
 package serving
 
 import (
@@ -36,7 +36,7 @@ func Covers(p health.Peer, other health.Report) bool {
 func Unique(s *fsm.State, peers map[string]health.Peer, id string) string {
 	var missing []string
 	for _, other := range s.MemberIDs() {
-		if other != id && s.Members[other].Relay {
+		if other != id && s.Members[other].Relay && OnChain(s.Cluster.ChainID, peers[other].Report.Chain) {
 			missing = append(missing, peers[id].Report.Offer.Missing(peers[other].Report.Offer))
 		}
 	}

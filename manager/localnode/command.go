@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"roundtable/internal/nodeargs"
+	"roundtable/internal/nodehistory"
 )
 
 // harmless matches values that are no secret, whatever the option.
@@ -21,6 +22,15 @@ func (n *Node) Command() string {
 	words = append(words, nodeargs.Managed(n.cfg.Node.ConfigDir, n.cfg.Node.DataDir)...)
 	words = append(words, nodeargs.Parse(p.Args).MapValues(shown).Args()...)
 	return strings.Join(words, " ")
+}
+
+// Options returns the settings of the last start, from config.ini and the command line. Their values may be secret.
+func (n *Node) Options() []nodeargs.Setting {
+	args := n.cfg.Node.Args
+	if p := n.program.Load(); p != nil {
+		args = p.Args
+	}
+	return nodehistory.Load(n.cfg.Node.ConfigDir, n.cfg.Node.DataDir, "", args).Settings
 }
 
 func shown(key, value string) string {

@@ -14,6 +14,7 @@ import (
 	"roundtable/internal/backoff"
 	"roundtable/internal/nodeformat"
 	"roundtable/internal/nodehistory"
+	"roundtable/internal/serving"
 	"roundtable/logkey"
 )
 
@@ -53,7 +54,7 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	}
 	s, _ = c.cluster.View()
 	peers := c.cluster.Peers()
-	backup, why := planDirty(s, c.id, c.backups.Repositories(), newestBlock(peers), peers[c.id].Report.Watch.History.History)
+	backup, why := planDirty(s, c.id, c.backups.Repositories(), newestBlock(s, peers), peers[c.id].Report.Watch.History.History)
 	switch {
 	case why == noBackup:
 		return dirtyEvery, c.raiseOnce(ctx, reason, why, "start the node from a chain snapshot with roundtable backup restore --snapshot FILE|URL")
@@ -144,9 +145,11 @@ func planDirty(s *fsm.State, member string, repositories []string, newest uint32
 }
 
 // newestBlock returns the number of the newest block that a member's node has reported, 0 if none has.
-func newestBlock(peers map[string]health.Peer) (num uint32) {
+func newestBlock(s *fsm.State, peers map[string]health.Peer) (num uint32) {
 	for _, p := range peers {
-		num = max(num, p.Report.Head.Num)
+		if serving.OnChain(s.Cluster.ChainID, p.Report.Chain) {
+			num = max(num, p.Report.Head.Num)
+		}
 	}
 	return num
 }

@@ -446,7 +446,7 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 // inspectFound looks into found backups, unless what one says of itself cannot be true; then its manifest must say the same, and that is what list has
 // afterwards. It returns why each cannot be used, nil if it can.
 func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.Backup, say func(percent int, text string)) ([]error, error) {
-	newest := newestBlock(c.cluster.Peers())
+	newest := newestBlock(s, c.cluster.Peers())
 	possible := func(b fsm.Backup) error {
 		switch {
 		case s.Cluster.ChainID == "" || newest == 0:

@@ -88,6 +88,11 @@ func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit st
 		if reason := p.absenceReason(id); reason != "" {
 			return control.Explain(id, reason), id
 		}
+		if reason, blamed := p.peersBlocker(id); blamed {
+			return reason, id
+		} else if reason != "" {
+			return reason, ""
+		}
 	}
 	if reason := p.absenceReason(target); reason != "" {
 		return control.Explain(target, reason), target
@@ -179,7 +184,8 @@ func (p *rollPlan) thereNow(id string) bool {
 	return p.alive(id) && p.peers[id].Seen.UnixMilli() > max(p.step.Since, last.Ended)
 }
 
-// weakestFirst sorts members by their rank; the best candidate for production comes last.
+// weakestFirst sorts members by their rank; the best candidate for production comes last. Only the others' way
+// to the chain comes after it, since the change may give them their own.
 func (p *planView) weakestFirst(ids []string) []string {
 	var list []string
 	for _, c := range slices.Backward(control.Rank(p.state, p.peers, p.at, false)) {
@@ -187,6 +193,9 @@ func (p *planView) weakestFirst(ids []string) []string {
 			list = append(list, c.ID)
 		}
 	}
+	slices.SortStableFunc(list, func(a, b string) int {
+		return control.CompareBool(p.cutsOff(a) != "", p.cutsOff(b) != "")
+	})
 	return list
 }
 

@@ -9,13 +9,14 @@ import (
 
 	"roundtable/chain"
 	"roundtable/fsm"
+	"roundtable/internal/serving"
 )
 
 // bestNum returns the highest head among the live members.
 func (p *planView) bestNum() uint32 {
 	var best uint32
 	for id := range maps.Keys(p.state.Members) {
-		if p.alive(id) {
+		if p.alive(id) && serving.OnChain(p.state.Cluster.ChainID, p.peers[id].Report.Chain) {
 			best = max(best, p.peers[id].Report.Head.Num)
 		}
 	}

@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -41,7 +42,8 @@ func takingTurns(in planInput, d decision) decision {
 			return p.waitBecause("%s %d must finish first", o.Kind, o.ID)
 		}
 	}
-	if reason := p.indispensable(id); reason != "" && d.turn.Step != fsm.StepHandOver {
+	advances := p.op.Roll != nil && p.op.Roll.Fault == "" && d.turn.Fault == "" // so a handoff is for the holder's stop
+	if reason := p.indispensable(id); reason != "" && (d.turn.Step != fsm.StepHandOver || advances) {
 		return p.waitUntil(min(p.op.Deadline, max(p.step.Since, p.lastReport())+silenceLimit.Milliseconds()), reason)
 	}
 	if other := p.awaitedRelay(id); other != "" {
@@ -54,12 +56,15 @@ func takingTurns(in planInput, d decision) decision {
 }
 
 // indispensable returns a reason if a member's node is the last that serves, or the others' way to the chain; or "".
-func (p *planView) indispensable(id string) string {
+func (p *planView) indispensable(id string) string { return cmp.Or(p.cutsOff(id), p.endsService(id)) }
+
+// cutsOff returns a reason if a member's node is the others' way to the chain; or "".
+func (p *planView) cutsOff(id string) string {
 	c := hostloss.Cluster{State: p.state, Peers: p.peers, Candidates: control.Rank(p.state, p.peers, p.at, false)}
 	if risk := hostloss.Warning(c.Without(id), hostloss.Chain); risk != "" {
 		return fmt.Sprintf("without the node of %s, %s", id, risk)
 	}
-	return p.endsService(id)
+	return ""
 }
 
 // lastReport returns when the last member finished its part of the current step, in Unix ms; 0 if none has.
@@ -252,7 +257,7 @@ func (p *planView) untilOurSlot() time.Duration {
 
 // nearHardFork reports whether a snapshot could get in the way of a hard fork, which takes its own (refreshAt).
 func (p *planView) nearHardFork(takes time.Duration) bool {
-	reach := newestBlock(p.peers) + uint32(3*takes.Milliseconds()/chain.SlotMillis)
+	reach := newestBlock(p.state, p.peers) + uint32(3*takes.Milliseconds()/chain.SlotMillis)
 	return slices.ContainsFunc(p.state.RunningOperations(), func(o fsm.Operation) bool {
 		return o.Rolling() && o.Roll.Upgrade != nil && o.Roll.Upgrade.HardFork &&
 			reach+uint32(armBlocks+refreshBlocks*len(o.Roll.Members)) >= o.Roll.Upgrade.AtBlock

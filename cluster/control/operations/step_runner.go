@@ -250,7 +250,14 @@ func (c *stepRunner) notFree(ctx context.Context, j *stepRun) string {
 
 // awaitHealthy returns once the node has passed its health check.
 func (c *stepRunner) awaitHealthy(ctx context.Context, say func(percent int, text string)) error {
-	return c.updater.Prove(ctx, c.bestOther, c.connected, say)
+	if err := c.updater.Prove(ctx, c.bestOther, c.connected, say); err != nil {
+		return err
+	}
+	s, _ := c.cluster.View()
+	if o, _, ok := c.mine(s); ok && s.Cluster.NoProducer && blocksEndedWith(o, c.node.View(), c.now()) {
+		return errBlocksEnded
+	}
+	return nil
 }
 
 // bestOther returns the newest head among the other live members.

@@ -1,0 +1,217 @@
+package manager
+
+import (
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"roundtable/cluster/health"
+	"roundtable/internal/nodeargs"
+	"roundtable/node"
+	"roundtable/node/options"
+)
+
+// nodeos does not say where a peer gets its blocks. So a member reports who has dialed whom, and what has become of the
+// addresses that its operator chose. Package hostloss draws the conclusions.
+
+const (
+	reportedPeers   = 2  // outside peers in a report
+	reportedAddress = 64 // bytes of an address in a report
+	// defaultMaxClients is that of nodeos.
+	defaultMaxClients = 25
+	// fullTime is how long a node counts as full after a place has come free: whoever was refused dials again by then.
+	fullTime = reconnectTime
+)
+
+// linkInput is one look at the node's connections.
+type linkInput struct {
+	now, started time.Time // started: of the node's process
+	connections  []node.Connection
+	settings     []nodeargs.Setting
+	own          string // this member's p2p address
+	others       []memberAddress
+}
+
+// answer says who is at an address that the node dials.
+type answer int
+
+const (
+	byNobody answer = iota
+	byMember
+	byOutsider
+)
+
+// linkWatch turns looks at the node's connections into reports. The zero value is ready for use.
+type linkWatch struct {
+	started   time.Time
+	answers   map[string]answer // at the last look
+	replaced  map[string]answer // at the last look before the addresses were changed; nil once that is settled
+	hasDialed bool              // an outside peer has answered at a configured address
+	fullAt    time.Time
+}
+
+func (w *linkWatch) look(in linkInput) *health.Links {
+	answers := in.answers()
+	if !in.started.Equal(w.started) {
+		if maps.EqualFunc(answers, w.answers, func(_, _ answer) bool { return true }) {
+			w.replaced = nil // the operator has kept the addresses
+		} else if w.replaced == nil {
+			w.replaced = w.answers
+		}
+		w.started, w.fullAt = in.started, time.Time{}
+	}
+	w.answers = answers
+
+	links := sortLinks(in.connections, in.others)
+	all := slices.Collect(maps.Values(answers))
+	w.hasDialed = w.hasDialed || slices.Contains(all, byOutsider)
+	links.Unanswered = links.Incoming && (w.hasDialed || slices.Contains(all, byNobody))
+	if links.Misdialed = misdialed(w.replaced, answers); links.Misdialed == "" {
+		w.replaced = nil
+	}
+	clients, limit := in.clients()
+	if limit > 0 && clients >= limit {
+		w.fullAt = in.now
+	}
+	if in.now.Sub(w.fullAt) < fullTime {
+		links.Full = limit
+	}
+	return links
+}
+
+// misdialed returns one of the new addresses if a working peer was given up, and none of them answers; otherwise "".
+func misdialed(before, now map[string]answer) (address string) {
+	for _, a := range slices.Sorted(maps.Keys(now)) {
+		if _, old := before[a]; old || now[a] == byMember {
+			continue
+		}
+		if now[a] == byOutsider {
+			return ""
+		}
+		address = a
+	}
+	for a, who := range before {
+		if _, kept := now[a]; !kept && who == byOutsider {
+			return strings.ToValidUTF8(address[:min(len(address), reportedAddress)], "")
+		}
+	}
+	return ""
+}
+
+// answers returns who is at each configured address.
+func (in linkInput) answers() map[string]answer {
+	answers := map[string]answer{}
+	for _, s := range in.settings {
+		if s.Key == "p2p-peer-address" && !strings.Contains(s.Value, ":trx") {
+			address := options.HostPort(s.Value)
+			answers[address] = in.answerAt(address)
+		}
+	}
+	return answers
+}
+
+func (in linkInput) answerAt(address string) answer {
+	if address == in.own || slices.ContainsFunc(in.others, func(a memberAddress) bool { return a.p2p == address }) {
+		return byMember
+	}
+	for _, dial := range in.connections {
+		if dial.Peer == "" || options.HostPort(dial.Peer) != address {
+			continue
+		}
+		for _, c := range in.connections {
+			switch {
+			case !carriesBlocks(c) || !fulfills(c, dial):
+			case slices.ContainsFunc(in.others, func(a memberAddress) bool { return a.matches(c) }):
+				return byMember
+			default:
+				return byOutsider
+			}
+		}
+	}
+	return byNobody
+}
+
+// clients returns the number of incoming connections, and how many nodeos admits; 0: any number.
+func (in linkInput) clients() (count, limit int) {
+	for _, c := range in.connections {
+		if c.Peer == "" && c.Open { // with or without a handshake, as nodeos counts them
+			count++
+		}
+	}
+	limit = defaultMaxClients
+	if text, found := nodeargs.Lookup(in.settings, "max-clients"); found {
+		limit, _ = strconv.Atoi(text) // nodeos has accepted it
+	}
+	return count, limit
+}
+
+func carriesBlocks(c node.Connection) bool { return c.Connected() && !c.TransactionsOnly }
+
+// fulfills reports whether a connection leads to a peer that the node dials. If two nodes dial each other, nodeos may
+// keep either connection.
+func fulfills(c, dial node.Connection) bool {
+	if dial.Peer == "" || c.Peer != "" {
+		return dial.Peer != "" && c.Peer == dial.Peer
+	}
+	host, port, _ := options.SplitEndpoint(dial.Peer)
+	announcedHost, announcedPort, _ := options.SplitEndpoint(c.Address())
+	ip := net.ParseIP(c.RemoteIP)
+	sameIP := ip != nil && !ip.IsLoopback() && (ip.Equal(net.ParseIP(host)) || ip.Equal(net.ParseIP(dial.RemoteIP)))
+	return port == announcedPort && (host == announcedHost || sameIP)
+}
+
+// memberAddress has the ways to recognize another member's node. Names alone do not suffice: an operator may dial a
+// node by another name, and a node that dials us gives the name of its host.
+type memberAddress struct {
+	id, ip, p2p string
+	announced   uint32
+}
+
+func (a memberAddress) matches(c node.Connection) bool {
+	announced, _, _ := strings.Cut(c.Handshake.Address, " - ")
+	_, port, _ := options.SplitEndpoint(c.Address())
+	return options.HostPort(c.Address()) == a.p2p || addressTag(options.HostPort(announced)) == a.announced ||
+		a.onHost(c) && strings.HasSuffix(a.p2p, ":"+port)
+}
+
+func (a memberAddress) onHost(c node.Connection) bool {
+	ip := net.ParseIP(c.RemoteIP)
+	return ip != nil && !ip.IsLoopback() && ip.Equal(net.ParseIP(a.ip))
+}
+
+// sortLinks tells the members' nodes from outside peers, and prefers those that the node has dialed.
+func sortLinks(connections []node.Connection, others []memberAddress) *health.Links {
+	members, hosts, outside := map[string]bool{}, map[string]bool{}, map[uint32]bool{}
+	dials := slices.DeleteFunc(slices.Clone(connections), func(c node.Connection) bool { return c.Peer == "" })
+	var dialed, incoming []node.Connection
+	for _, c := range connections {
+		switch member := slices.IndexFunc(others, func(a memberAddress) bool { return a.matches(c) }); {
+		case !carriesBlocks(c):
+		case member >= 0:
+			members[others[member].id] = true
+		case slices.ContainsFunc(dials, func(dial node.Connection) bool { return fulfills(c, dial) }):
+			dialed = append(dialed, c)
+		default:
+			incoming = append(incoming, c)
+		}
+	}
+	peers := dialed
+	if len(peers) == 0 {
+		peers = incoming
+	}
+	for _, c := range peers {
+		if host := slices.IndexFunc(others, func(a memberAddress) bool { return a.onHost(c) }); host >= 0 {
+			hosts[others[host].id] = true
+		} else {
+			outside[addressTag(c.Handshake.Address)] = true
+		}
+	}
+	return &health.Links{
+		Members: slices.Sorted(maps.Keys(members)), Hosts: slices.Sorted(maps.Keys(hosts)),
+		Outside:  slices.Sorted(maps.Keys(outside))[:min(len(outside), reportedPeers)],
+		Incoming: len(dialed) == 0 && len(incoming) > 0,
+	}
+}
