@@ -22,17 +22,7 @@ func TestProducersBehindRelays(t *testing.T) {
 	if _, err := exec.LookPath("haproxy"); err != nil {
 		t.Skip("haproxy is not installed")
 	}
-	r1, r2 := newRelay(b, "r1"), newRelay(b, "r2")
-	peers := fmt.Sprintf("%q, %q", r1.p2p, r2.p2p)
-	for _, m := range b.Members {
-		private := box.FreeAddress(t) // which the rest of the chain does not know
-		box.EditConfig(t, m, map[string]string{`p2p = .*\npeers = .*`: fmt.Sprintf("p2p = %q\npeers = [%s]", private, peers)})
-		peers += fmt.Sprintf(", %q", private)
-	}
-	box.Must(t, b.StartRest())
-	r1.create(b, r2, fmt.Sprintf("[bootstrap]\ngenesis = \"%s/genesis.json\"\n", b.Dir), "--id", r1.id, "--cluster", "relays")
-	r1.start()
-	await(t, r1.home, "healthcheck", "--role", "synced")
+	r1, r2 := putBehindRelays(b)
 	b.Up()
 	joinFromProducersBackup(b, r2, r1)
 
@@ -60,6 +50,28 @@ func TestProducersBehindRelays(t *testing.T) {
 	if status := run(t, r2.home, "status"); !strings.Contains(status, "serving   r2") || strings.Contains(status, "sign") {
 		t.Errorf("got this status, want one that names r2 and says nothing of signing:\n%s", status)
 	}
+}
+
+// putBehindRelays leaves the producers no outside peers but two relays. It starts the chain and the first relay.
+func putBehindRelays(b *box.Box) (r1, r2 *relay) {
+	t := b.T
+	t.Helper()
+	r1, r2 = newRelay(b, "r1"), newRelay(b, "r2")
+	peers := fmt.Sprintf("%q, %q", r1.p2p, r2.p2p)
+	for _, m := range b.Members {
+		private := box.FreeAddress(t) // which the rest of the chain does not know
+		box.EditConfig(t, m, map[string]string{`p2p = .*\npeers = .*`: fmt.Sprintf("p2p = %q\npeers = [%s]", private, peers)})
+		peers += fmt.Sprintf(", %q", private)
+	}
+	box.Must(t, b.StartRest())
+	r1.create(b, r2, fromGenesis(b), "--id", r1.id, "--cluster", "relays")
+	r1.start()
+	await(t, r1.home, "healthcheck", "--role", "synced")
+	return r1, r2
+}
+
+func fromGenesis(b *box.Box) string {
+	return fmt.Sprintf("[bootstrap]\ngenesis = %q\n", filepath.Join(b.Dir, "genesis.json"))
 }
 
 // joinFromProducersBackup adds a relay that starts from the other cluster's repository, and must leave that as it is.
