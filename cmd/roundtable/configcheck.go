@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -102,7 +101,7 @@ func configWarnings(c *config.Config, envErr error) (warnings []configProblem) {
 
 // skippedChecks returns what this command or its user cannot check. envErr is the error of the environment file.
 func skippedChecks(c *config.Config, envErr error) (checks []string) {
-	if owner, ok := ownerOf(c.Manager.Home); ok && owner != os.Geteuid() {
+	if isOthersHome(c.Manager.Home) {
 		checks = append(checks, "whether the home's owner can read the files; for that, run this as root on a file in the home")
 	}
 	if envErr != nil && !errors.Is(envErr, instance.ErrExport) {

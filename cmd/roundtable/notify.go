@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -42,7 +41,7 @@ responses. The heartbeat is sent even if the cluster is not producing.`,
 		if err != nil {
 			return err
 		}
-		if owner, ok := ownerOf(home); ok && owner != os.Geteuid() { // the test must run with the manager's permissions
+		if isOthersHome(home) { // the test must run with the manager's permissions
 			return exit.New(exit.Failed, home+" belongs to another user, which the manager runs as",
 				"sudo roundtable notify test --home "+hint.Quote(home))
 		}

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
 
 	"roundtable/config"
 	"roundtable/durable"
@@ -29,6 +30,13 @@ func enterHome(home string) (string, error) {
 		return "", err
 	}
 	return home, becomeOwner(home)
+}
+
+// isOthersHome reports whether a home's manager runs as another user than this process. That is the home's owner,
+// except where root lets this user write into its folder, as at the top of a pod's volume.
+func isOthersHome(home string) bool {
+	owner, ok := ownerOf(home)
+	return ok && owner != os.Geteuid() && (owner != 0 || unix.Access(home, unix.W_OK) != nil)
 }
 
 // inHome reports whether a path leads through a home, whose owner can then choose where it ends.
