@@ -42,7 +42,8 @@ func (c *Config) checkConfigMap(found *problems) {
 		return
 	}
 	if n.ConfigTemplate != "" {
-		found.add(c, key, "remove one of the two", "node.config_template is set, too: a node has one template")
+		found.add(c, key, "remove one of the two; a finalizer key goes into the home's finalizer-key.ini, which works with both",
+			"node.config_template is set, too: a node has one template")
 	}
 	if !mapPattern.MatchString(n.ConfigMap) {
 		found.add(c, key, `write "NAME" for one in the pod's namespace, or "NAMESPACE/NAME"`, "is not the name of a ConfigMap")
