@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -95,9 +94,4 @@ func (c *Config) checkTemplate(found *problems) {
 	if errors.As(security.ClosedToReaders(c.Node.ConfigTemplate), &open) {
 		found.add(c, key, open.Hint, "%v, and a private key is in it", open)
 	}
-}
-
-// notPrivate is the error for a secret file that other users may read.
-func notPrivate(file string, mode fs.FileMode) error {
-	return hint.Withf(fmt.Errorf("others may read %s, mode %04o", file, mode.Perm()), "chmod 600 %s", hint.Quote(file))
 }

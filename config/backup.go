@@ -15,6 +15,7 @@ import (
 	"filippo.io/age"
 
 	"roundtable/backup/store"
+	"roundtable/internal/fileaccess"
 	"roundtable/textfile"
 )
 
@@ -323,8 +324,8 @@ func ReadKey(file string) (string, error) {
 	if err != nil {
 		return "", &fs.PathError{Op: "cannot open", Path: "it", Err: errors.Unwrap(err)} // file may be the key itself
 	}
-	if info.Mode().Perm()&0o077 != 0 {
-		return "", notPrivate(file, info.Mode())
+	if err := fileaccess.CheckPrivate(file, info); err != nil {
+		return "", err
 	}
 	text, err := textfile.Read(file)
 	return string(text), err

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/internal/fileaccess"
 	"roundtable/textfile"
 )
 
@@ -108,8 +109,9 @@ func readSecretURL(file, format string) (*url.URL, error) {
 		return nil, errors.Unwrap(err) // without the path, which may be the URL itself
 	case !info.Mode().IsRegular() || info.Size() > maxWebhookFile:
 		return nil, fmt.Errorf("%s is not a file with a URL, of at most %d KiB", file, maxWebhookFile>>10)
-	case info.Mode().Perm()&0o077 != 0:
-		return nil, notPrivate(file, info.Mode())
+	}
+	if err := fileaccess.CheckPrivate(file, info); err != nil {
+		return nil, err
 	}
 	text, err := textfile.Read(file)
 	if err != nil {

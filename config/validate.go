@@ -18,6 +18,7 @@ import (
 
 	"roundtable/internal/authority"
 	"roundtable/internal/chainname"
+	"roundtable/internal/fileaccess"
 	"roundtable/internal/hint"
 	"roundtable/internal/redact"
 	"roundtable/node"
@@ -450,8 +451,11 @@ func (c *Config) readable(found *problems, key, file string, private bool) {
 		found.add(c, key, "it must be readable by the user that runs roundtable"+note, "%v", err)
 	case !info.Mode().IsRegular():
 		found.add(c, key, "name a file", "%s is not a file", file)
-	case private && info.Mode().Perm()&0o077 != 0:
-		found.add(c, key, "chmod 600 "+hint.Quote(file), "others may read %s (mode %04o)", file, info.Mode().Perm())
+	case private:
+		if err := fileaccess.CheckPrivate(file, info); err != nil {
+			message, fix := hint.Split(err)
+			found.add(c, key, fix, "%s", message)
+		}
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/durable"
-	"roundtable/internal/fsutil"
+	"roundtable/internal/fileaccess"
 	"roundtable/internal/hint"
 )
 
@@ -62,7 +62,7 @@ func OpenToWriters(path string) (open []*OpenError) {
 		}
 		open = append(open, &OpenError{
 			Path: at, Mode: mode, Hint: "chmod go-w " + hint.Quote(at),
-			Volume: mode.IsDir() && int(ownerOf(info)) != os.Geteuid() && isMountPoint(at) && !inService(),
+			Volume: mode.IsDir() && int(ownerOf(info)) != os.Geteuid() && isMountPoint(at) && !fileaccess.InService(),
 		})
 		return nil
 	})
@@ -87,7 +87,7 @@ func othersHave(file string, info fs.FileInfo, permission uint16) bool {
 	if mode&(permission<<3|permission) == 0 {
 		return false
 	}
-	if readOnly, err := fsutil.ReadOnly(file); err == nil && readOnly && !inService() {
+	if fileaccess.Mounted(file) {
 		return false
 	}
 	if mode&permission != 0 {
@@ -104,10 +104,6 @@ func othersHave(file string, info fs.FileInfo, permission uint16) bool {
 	}
 	return who.inGroup(s.Gid)
 }
-
-// inService reports whether systemd started this process. A unit's read-only mounts apply to that service alone, so
-// other users can still write to those paths.
-func inService() bool { return os.Getenv("INVOCATION_ID") != "" }
 
 func ownerOf(info fs.FileInfo) uint32 {
 	if s, ok := info.Sys().(*syscall.Stat_t); ok {

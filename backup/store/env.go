@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"roundtable/internal/fileaccess"
 	"roundtable/internal/hint"
 	"roundtable/internal/redact"
 	"roundtable/textfile"
@@ -22,7 +23,7 @@ const maxEnv = 64 << 10
 var envNames = regexp.MustCompile(`^(AWS|AZURE|GOOGLE|GCE|STORAGE_EMULATOR|SSL_CERT)_[A-Z0-9_]+$`)
 
 // ReadEnv reads a credentials file for Options.Env: assignments as a shell reads them, with comments, quotes and
-// export. The file must belong to the process's user or root and be readable only by its owner. Errors never contain a
+// export. The file must belong to the process's user or root and pass fileaccess.CheckPrivate. Errors never contain a
 // value, or a path that names no file.
 func ReadEnv(path string) ([]string, error) {
 	if err := redact.CheckPath(path); errors.Is(err, fs.ErrNotExist) {
@@ -41,7 +42,7 @@ func ReadEnv(path string) ([]string, error) {
 		return nil, problem(BadEnv, err, "%s", path)
 	case !info.Mode().IsRegular():
 		return nil, problem(BadEnv, errors.New("it is not a regular file"), "%s", path)
-	case info.Mode().Perm()&0o077 != 0:
+	case fileaccess.CheckPrivate(path, info) != nil:
 		return nil, &Problem{
 			Code: BadEnv, Message: path, Hint: "chmod 600 " + hint.Quote(path), Err: errors.New("other users may read it"),
 		}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"syscall"
 
+	"roundtable/internal/fileaccess"
 	"roundtable/internal/hint"
 	"roundtable/node/k1"
 )
@@ -50,7 +51,8 @@ func NewFileSigner(path string) (*FileSigner, error) {
 	return s, nil
 }
 
-// ReadKeys reads a key file in the format of ParseKeys. The file must belong to the manager's user and be inaccessible to group and others.
+// ReadKeys reads a key file in the format of ParseKeys. The file must belong to the manager's user or root, and
+// pass fileaccess.CheckPrivate.
 func ReadKeys(path string) ([]*k1.PrivateKey, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -80,11 +82,11 @@ func checkKeyFile(path string, info fs.FileInfo) error {
 	if !info.Mode().IsRegular() || info.Size() > 64<<10 {
 		return fmt.Errorf("%w %s: not a regular file of at most 64 KiB", ErrKeyFile, path)
 	}
-	if mode := info.Mode().Perm(); mode&0o077 != 0 {
+	if fileaccess.CheckPrivate(path, info) != nil {
 		return fmt.Errorf("%w %s: mode %04o lets others read or change it; run: chmod 600 %s",
-			ErrKeyFile, path, mode, hint.Quote(path))
+			ErrKeyFile, path, info.Mode().Perm(), hint.Quote(path))
 	}
-	if st, ok := info.Sys().(*syscall.Stat_t); ok && int(st.Uid) != os.Geteuid() {
+	if st, ok := info.Sys().(*syscall.Stat_t); ok && st.Uid != 0 && int(st.Uid) != os.Geteuid() {
 		return fmt.Errorf("%w %s: it belongs to user %d, not to this process' user %d; run: chown %d %s",
 			ErrKeyFile, path, st.Uid, os.Geteuid(), os.Geteuid(), hint.Quote(path))
 	}

@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"roundtable/backup/store"
+	"roundtable/internal/fileaccess"
 )
 
 const (
@@ -65,7 +66,7 @@ func InFile(file string) []string {
 	return InContent(text)
 }
 
-// InPrivateFiles applies find to a small data file that only its owner can read, or to such files of a folder.
+// InPrivateFiles applies find to a small, private data file, or to such files of a folder.
 // Job files are left out, since most of their text is public.
 func InPrivateFiles(path string, find func(text string) []string) (values []string) {
 	files := []string{path}
@@ -75,12 +76,18 @@ func InPrivateFiles(path string, find func(text string) []string) (values []stri
 	}
 	for _, file := range files {
 		info, err := os.Stat(file)
-		if err == nil && info.Mode().Perm()&0o177 == 0 && info.Size() <= maxFile && filepath.Ext(file) != ".toml" {
+		if err == nil && isPrivateData(file, info) && info.Size() <= maxFile && filepath.Ext(file) != ".toml" {
 			text, _ := ReadFile(file)
 			values = append(values, find(text)...)
 		}
 	}
 	return values
+}
+
+// isPrivateData leaves out programs, and files that everybody may read: in a container, the whole image can be a
+// read-only mount.
+func isPrivateData(file string, info os.FileInfo) bool {
+	return info.Mode().Perm()&0o117 == 0 && fileaccess.CheckPrivate(file, info) == nil
 }
 
 // InURL returns a URL's password and secret parameters, and optionally the parts of its path.

@@ -16,6 +16,7 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/durable"
+	"roundtable/internal/fileaccess"
 	"roundtable/internal/hint"
 	"roundtable/internal/textlimit"
 )
@@ -53,7 +54,7 @@ func LoadContexts(environ func(string) string) (*Contexts, error) {
 	if err != nil {
 		return nil, err
 	}
-	if info.Mode().Perm()&0o077 != 0 {
+	if fileaccess.CheckPrivate(all.file, info) != nil {
 		return nil, exit.New(exit.Failed, all.file+": others may read or change it, and it may hold a token",
 			"chmod 600 "+hint.Quote(all.file)+"; if others could read a token there, revoke it: roundtable token revoke")
 	}

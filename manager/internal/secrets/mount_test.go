@@ -1,0 +1,38 @@
+package secrets
+
+import (
+	"errors"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/test/files"
+)
+
+func TestAMountedSecretIsAPrivateFile(t *testing.T) {
+	t.Setenv("INVOCATION_ID", "")
+	dir := t.TempDir()
+	files.WriteMode(t, dir+"/token", "swordfish", 0o440)
+	files.WriteMode(t, dir+"/public", "readable", 0o444)
+	files.WriteMode(t, dir+"/script", "program", 0o550)
+
+	runtime.LockOSThread() // never unlocked: the thread must exit with its mounts
+	if unix.Unshare(unix.CLONE_NEWNS) != nil || unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, "") != nil {
+		t.Skip("only root can mount")
+	}
+	defer func() { _ = unix.Unmount(dir, 0) }()
+	if err := errors.Join(unix.Mount(dir, dir, "", unix.MS_BIND, ""),
+		unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY, "")); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := InPrivateFiles(dir, strings.Fields), []string{"swordfish"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	t.Setenv("INVOCATION_ID", "1")
+	if got := InPrivateFiles(dir, strings.Fields); len(got) > 0 {
+		t.Errorf("on a mount of systemd: got %q, want nothing", got)
+	}
+}
