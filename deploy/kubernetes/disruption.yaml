@@ -8,5 +8,5 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: roundtable
-  # A member that never becomes ready must not keep a machine from being drained.
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  # An unready member may still vote, so it can be evicted only while the others are ready.
+  unhealthyPodEvictionPolicy: IfHealthyBudget

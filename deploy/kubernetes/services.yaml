@@ -16,12 +16,14 @@ spec:
     - {name: p2p, port: 9876, targetPort: p2p}
     - {name: api, port: 9080, targetPort: api}
 ---
-# For operators and for Prometheus: the API of any member that is ready. It forwards what must go to another one.
+# For operators and for Prometheus: the API of any member, which forwards what must go to another one. It includes
+# unready pods, because in an outage there may be no others.
 apiVersion: v1
 kind: Service
 metadata:
   name: roundtable-api
 spec:
+  publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: roundtable
   ports:

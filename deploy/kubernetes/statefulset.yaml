@@ -9,7 +9,8 @@ spec:
   # ready: the holder hands production over when its pod is asked to end.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
-  minReadySeconds: 10
+  # Longer than the readiness probe takes to fail: a node that cannot sync may pass it just after its start.
+  minReadySeconds: 30
   selector:
     matchLabels:
       app.kubernetes.io/name: roundtable
@@ -87,10 +88,13 @@ spec:
             httpGet: {path: /health/live, port: api, scheme: HTTPS}
             periodSeconds: 2
             failureThreshold: 60
+          # /health/ready and /health/synced in one: an update stops at the first pod that loses the leader or the chain.
+          # A node is compared with the other members' nodes, so it also passes on a halted chain.
           readinessProbe:
-            httpGet: {path: /health/ready, port: api, scheme: HTTPS}
+            httpGet: {path: /healthz, port: api, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
+            failureThreshold: 3
           # Only a manager that does not answer at all is ended, and not soon: its node goes down with it, and without a leader
           # or with a node in trouble a restart fixes nothing.
           livenessProbe:
@@ -105,8 +109,12 @@ spec:
           volumeMounts:
             - {name: home, mountPath: /var/lib/roundtable}
             - {name: config, mountPath: /var/lib/roundtable/config.toml, subPathExpr: $(POD_NAME).toml, readOnly: true}
+            - {name: secrets, mountPath: /secrets, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
+        # Files that config.toml names, such as a webhook's URL or a backup key.
+        - name: secrets
+          secret: {secretName: roundtable-secrets, optional: true, defaultMode: 0440}
         - name: tmp
           emptyDir: {sizeLimit: 64Mi}
         - name: config

@@ -121,6 +121,7 @@ var fullTier = []suite{
 	{"containers", []step{
 		{tests: []selection{{packages: "test/install"}}},
 		{tests: []selection{{packages: "test/docs"}}},
+		{flags: "-parallel=3", tests: []selection{{packages: "test/kubernetes", names: "Pods"}}},
 		{command: "make compose-drill"},
 	}},
 	{"packaging", []step{

@@ -71,9 +71,10 @@ func (b *built) build(dir string) error {
 	b.program = filepath.Join(dir, "roundtable")
 	if given := os.Getenv("ROUNDTABLE_PROGRAMS"); given != "" {
 		b.program = filepath.Join(given, "roundtable")
+		_ = os.Unsetenv("ROUNDTABLE_PROGRAMS") // the program would take it for a setting
 	} else {
-		build := exec.Command("go", "build", "-ldflags", "-s -w", "-o", b.program, "./cmd/roundtable")
-		build.Dir = root
+		build := exec.Command("go", "build", "-ldflags", "-s -w", "-o", dir+"/", "./cmd/roundtable", "./cmd/simnodeos")
+		build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 		if out, err := build.CombinedOutput(); err != nil {
 			return fmt.Errorf("go build: %w\n%s", err, out)
 		}

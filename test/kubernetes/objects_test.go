@@ -87,7 +87,7 @@ func TestSelectors(t *testing.T) {
 	}
 }
 
-// TestMembersAreFound: the set's names come from a headless service that ignores readiness; the clients' service has an address and respects it.
+// TestMembersAreFound: the set's names come from a headless service that ignores readiness; the clients' service has an address, and ignores it too.
 func TestMembersAreFound(t *testing.T) {
 	set := statefulSet(t)
 	names := object[*corev1.Service](t, "Service/"+set.Spec.ServiceName)
@@ -95,7 +95,7 @@ func TestMembersAreFound(t *testing.T) {
 		t.Errorf("%s: %+v", names.Name, names.Spec)
 	}
 	clients := object[*corev1.Service](t, "Service/roundtable-api")
-	if clients.Spec.ClusterIP != "" || clients.Spec.PublishNotReadyAddresses {
+	if clients.Spec.ClusterIP != "" || !clients.Spec.PublishNotReadyAddresses {
 		t.Errorf("%s: %+v", clients.Name, clients.Spec)
 	}
 	if int(*set.Spec.Replicas) != len(members) || set.Spec.PodManagementPolicy != "Parallel" {
@@ -104,6 +104,9 @@ func TestMembersAreFound(t *testing.T) {
 	budget := object[*policyv1.PodDisruptionBudget](t, "PodDisruptionBudget/roundtable")
 	if budget.Spec.MaxUnavailable == nil || *budget.Spec.MaxUnavailable != intstr.FromInt32(1) {
 		t.Errorf("the budget: %+v", budget.Spec)
+	}
+	if got := budget.Spec.UnhealthyPodEvictionPolicy; got != nil && *got != policyv1.IfHealthyBudget {
+		t.Errorf("got the eviction policy %s, want IfHealthyBudget: unready members still vote", *got)
 	}
 }
 

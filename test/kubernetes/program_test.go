@@ -209,11 +209,13 @@ func TestProbes(t *testing.T) {
 			continue
 		}
 		dir, role := path.Split(p.HTTPGet.Path)
-		if dir != "/health/" || !slices.Contains(roles, role) || p.HTTPGet.Scheme != corev1.URISchemeHTTPS || p.HTTPGet.Port.StrVal != "api" {
+		_, listed := openapi.Paths[p.HTTPGet.Path]
+		known := listed || dir == "/health/" && slices.Contains(roles, role)
+		if !known || p.HTTPGet.Scheme != corev1.URISchemeHTTPS || p.HTTPGet.Port.StrVal != "api" {
 			t.Errorf("%s: %+v is none of %q", name, p.HTTPGet, roles)
 		}
 	}
-	if c.LivenessProbe.HTTPGet.Path != "/health/live" || c.ReadinessProbe.HTTPGet.Path != "/health/ready" {
+	if c.LivenessProbe.HTTPGet.Path != "/health/live" || c.ReadinessProbe.HTTPGet.Path != "/healthz" {
 		t.Errorf("alive by %s, ready by %s", c.LivenessProbe.HTTPGet.Path, c.ReadinessProbe.HTTPGet.Path)
 	}
 }
