@@ -120,6 +120,7 @@ var kinds = map[string]struct {
 	FenceHistory{}.Kind():  {decoder[FenceHistory], 9},
 	ConfirmLog{}.Kind():    {decoder[ConfirmLog], outageSince},
 	NoteCrash{}.Kind():     {decoder[NoteCrash], crashSince},
+	EndTrial{}.Kind():      {decoder[EndTrial], trialSince},
 }
 
 func decoder[C Command](b []byte) (Command, error) {

@@ -35,6 +35,7 @@ func (c NoteCrash) apply(s *State, e Entry) error {
 	o.Roll = new(*o.Roll)
 	o.Roll.Crashed = withKey(o.Roll.Crashed, c.Member, cut(c.Exit, maxSaid))
 	s.replaceOperation(o)
+	s.judgeTrials(o)
 	if o.Outcome != Running && o.Kind == KindRollout {
 		s.refuseAfterEnd(e, o, c.Member)
 	}
@@ -48,7 +49,7 @@ func (s *State) refuseAfterEnd(e Entry, o Operation, crashed string) {
 		h, exists := s.Homes[id]
 		if exists && h.Config == o.Roll.Configs[id] && (id == crashed || o.Outcome != Done) {
 			s.judgeConfig(o, id)
-			s.revertDesired(id, o.Kind, *o.Roll)
+			s.revertDesired(id, o.Kind, o.ID, *o.Roll)
 		}
 	}
 	if c := s.Cluster; c.Proven != nil && c.Overlaid == o.Roll.Overlaid {

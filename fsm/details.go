@@ -30,6 +30,7 @@ const (
 const (
 	CauseHoldsLease    Cause = "holds_lease"    // it waits until production has moved away
 	CauseNeedsSnapshot Cause = "needs_snapshot" // staging found that the switch will take a chain snapshot
+	CauseNewProgram    Cause = "new_program"    // the node was restarted onto a program that had been replaced
 	CauseRejected      Cause = "rejected"       // nodeos refused to start with the configuration
 	CauseCrashed       Cause = "crashed"        // the node crashed with the version or configuration
 	CauseDamaged       Cause = "damaged"        // the step left a node that cannot load its data

@@ -192,6 +192,10 @@ func TestFreeze(t *testing.T) {
 	start(StartOperation{Name: KindRestore, Deadline: int64(w.live.Index+9) * 1000, Task: &Task{
 		Given: true, Member: "s", Backup: "g1", Limit: 60_000,
 	}}, "fetch s", "ok s", "replace s", "ok s", "done")
+	start(StartOperation{Name: KindRollout, Deadline: int64(w.live.Index+9) * 1000, Roll: &Roll{
+		Members: []string{"s"}, Limit: 60_000, Configs: map[string]string{"s": "c4"}, OnEvidence: true,
+	}}, "restart s", "ok s", "done")
+	start(EndTrial{Member: "s", Operation: newest(t, w.live).ID})
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {
 		if err := os.WriteFile(name+file, b, 0o644); err != nil {

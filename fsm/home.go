@@ -12,6 +12,8 @@ type Home struct {
 	Refused string `json:"refused,omitempty"` // hash of a configuration that failed on this member
 
 	Restored int64 `json:"restored,omitempty"` // Unix ms of the last operation that was to replace the node's data by a backup; version 4
+
+	Trial Trial `json:"trial,omitzero"` // version 10
 }
 
 // Runs is what a member reports about its node.
@@ -49,13 +51,13 @@ func (c PutHome) apply(s *State, _ Entry) error {
 }
 
 // setDesired sets what the members of a step should run from now on, and records the previous values in r.
-func (s *State) setDesired(kind string, step Step, r *Roll) {
+func (s *State) setDesired(kind string, id uint64, step Step, r *Roll) {
 	if !stepStopsNodes(step.Name) || kind == KindRestart {
 		return
 	}
 	for _, p := range step.Parts {
 		if step.Name == StepUndo {
-			s.revertDesired(p.Member, kind, *r)
+			s.revertDesired(p.Member, kind, id, *r)
 			continue
 		}
 		h := s.Homes[p.Member]
@@ -73,8 +75,11 @@ func (s *State) setDesired(kind string, step Step, r *Roll) {
 }
 
 // revertDesired restores what a member should run to the state before the operation.
-func (s *State) revertDesired(member, kind string, r Roll) {
+func (s *State) revertDesired(member, kind string, id uint64, r Roll) {
 	h, before := s.Homes[member], r.Before[member]
+	if h.Trial.Operation == id {
+		h.Trial = before.Trial
+	}
 	switch kind {
 	case KindUpgrade:
 		if !s.LeavesCrashedVersion(r, member) || !s.useVersion(crashSince) {
@@ -108,7 +113,7 @@ func (s *State) endHomes(e Entry, o Operation) {
 		}
 		failed = !r.OnEvidence || s.judgeConfig(o, id) || failed
 		if r.Upgrade == nil || !r.Upgrade.HardFork || len(r.Done) == 0 {
-			s.revertDesired(id, o.Kind, *r)
+			s.revertDesired(id, o.Kind, o.ID, *r)
 		}
 	}
 	c := &s.Cluster

@@ -368,6 +368,7 @@ func (s *State) endOperation(e Entry, id uint64, step string, outcome Outcome, r
 		subject = o.Handoff.To
 	}
 	if o.Rolling() {
+		s.judgeTrials(o)
 		s.endHomes(e, o)
 	}
 	if o.Task != nil {

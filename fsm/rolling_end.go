@@ -90,6 +90,7 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 	}); err != nil {
 		return err
 	}
+	s.beginTrial(c.ID, c.Member)
 	if c.Fault != "" {
 		s.addHistory(e, "operation.fault", c.Member, "%s %d: %s: %s", o.Kind, o.ID, o.Current().Name, c.Fault)
 	}

@@ -114,7 +114,7 @@ func (c TurnOperation) apply(s *State, e Entry) error {
 	if c.Step == StepUndo {
 		r.Done = listWithout(r.Done, c.Members[0])
 	}
-	s.setDesired(o.Kind, step, &r)
+	s.setDesired(o.Kind, o.ID, step, &r)
 	if c.Step == StepUndo && r.OnEvidence {
 		s.judgeConfig(o, c.Members[0])
 	}

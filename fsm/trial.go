@@ -1,0 +1,116 @@
+package fsm
+
+import "slices"
+
+// trialSince is the entry version that introduced Home.Trial.
+const trialSince = 10
+
+// Trial is the change that a member's node has yet to prove. It begins when the member finishes its step, and a
+// rollback brings the previous one back. Version 10.
+type Trial struct {
+	Operation uint64 `json:"operation"` // that brought the change; 0: nothing is on trial
+	Since     int64  `json:"since"`     // Unix ms at which the member's step began
+
+	// Tag and Config are what the node ran afterwards. A crash with anything else does not count against the change.
+	Tag    string `json:"tag,omitempty"`
+	Config string `json:"config,omitempty"`
+
+	Failed bool `json:"failed,omitempty"` // on this node or another, so this one produces only as a last choice
+}
+
+// EndTrial records that a member's node has nothing more to prove. Version 10.
+type EndTrial struct {
+	Member    string `json:"member"`
+	Operation uint64 `json:"operation"`
+}
+
+// Kind implements Command.
+func (EndTrial) Kind() string { return "home.end_trial" }
+
+func (c EndTrial) apply(s *State, _ Entry) error {
+	if c.Operation == 0 || s.Homes[c.Member].Trial.Operation != c.Operation {
+		return ErrStep.with("the change of operation %d is not on trial on %q", c.Operation, clip(c.Member))
+	}
+	s.setTrial(c.Member, Trial{})
+	return nil
+}
+
+func (s *State) setTrial(member string, t Trial) {
+	h := s.Homes[member]
+	h.Trial = t
+	s.Homes = withKey(s.Homes, member, h)
+}
+
+// ChangedAt returns the start of the step in which a finished member's node got another version, configuration or
+// program, in Unix ms. It is 0 for any other member.
+func (o Operation) ChangedAt(member string) int64 {
+	if !o.Rolling() || !slices.Contains(o.Roll.Done, member) {
+		return 0
+	}
+	for _, step := range o.Steps {
+		part, own := step.Part(member)
+		if own && (step.Name == StepSwitch || step.Name == StepRestart && (o.Kind == KindRollout || part.Has(CauseNewProgram))) {
+			return step.Since
+		}
+	}
+	return 0
+}
+
+// trialFrom returns the trial that an operation has begun on a member; ok is false if it has not changed its node.
+func (s *State) trialFrom(o Operation, member string) (t Trial, ok bool) {
+	runs := s.Homes[member].Runs
+	t = Trial{Operation: o.ID, Since: o.ChangedAt(member), Tag: runs.Tag, Config: runs.Config}
+	switch o.Kind {
+	case KindUpgrade:
+		t.Tag = o.Roll.Upgrade.Tag
+	case KindRollout:
+		t.Config = o.Roll.Configs[member]
+	}
+	return t, t.Since != 0
+}
+
+// TrialOf returns the change on trial on a member. A cluster below entry version 10 cannot store it, so there it is
+// the last change that the member has finished.
+func (s *State) TrialOf(member string) Trial {
+	if s.VersionInUse() >= trialSince {
+		return s.Homes[member].Trial
+	}
+	for _, o := range slices.Backward(s.Operations) {
+		if t, ok := s.trialFrom(o, member); ok {
+			return t
+		}
+	}
+	return Trial{}
+}
+
+// beginTrial follows a member's report on its step.
+func (s *State) beginTrial(id uint64, member string) {
+	o, _ := s.Operation(id)
+	if t, ok := s.trialFrom(o, member); ok && s.useVersion(trialSince) {
+		s.setTrial(member, t)
+	}
+}
+
+// FailedAtHandOver reports whether an operation has failed in the step in which a changed node is to produce.
+func (o Operation) FailedAtHandOver() bool {
+	return o.Outcome == Failed && len(o.Steps) > 0 && o.Steps[len(o.Steps)-1].Name == StepHandOver
+}
+
+// judgeTrials follows the end of a rolling operation, or a crash with its change.
+func (s *State) judgeTrials(o Operation) {
+	changed := slices.ContainsFunc(o.Roll.Done, func(id string) bool { return o.ChangedAt(id) != 0 })
+	for _, id := range s.MemberIDs() {
+		t := s.Homes[id].Trial
+		switch {
+		case t.Operation == 0:
+			continue
+		case o.FailedAtHandOver(): // the change may have come in several operations
+			t.Failed = t.Failed || !slices.Contains(s.Left(o), id)
+		case t.Operation == o.ID:
+			t.Failed = o.Crashed() || o.Outcome == Failed && o.Kind == KindRestart
+		case o.Outcome == Done && changed && slices.Contains(o.Roll.Done, id): // a second try has succeeded
+			t.Failed = false
+		}
+		s.setTrial(id, t)
+	}
+}
