@@ -1,11 +1,14 @@
 package manager
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"roundtable/api"
 	"roundtable/api/status"
 	"roundtable/api/wire"
+	"roundtable/fsm"
 	"roundtable/internal/snapshotalert"
 )
 
@@ -32,9 +35,25 @@ func (m *manager) checkNode(s *status.Snapshot, alerts *status.Alerts) {
 		alerts.Add(alertNodeWorking, "the node of %s is making progress", s.Self).Detail(": %s", work).
 			Member(s.Self).Shared()
 	}
-	if path := m.local.Supervisor.Replaced(); path != "" {
-		alerts.Add(alertProgramReplaced, "the nodeos of %s was replaced while it runs", s.Self).
-			Detail(": the next start runs the new %s unchecked", path).Member(s.Self).Shared()
+	m.checkProgram(s, alerts)
+}
+
+// checkProgram reports a program that was replaced while the node runs.
+func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
+	path, differs := m.local.Supervisor.Replaced(), m.local.update.Stability().Replaced
+	if path == "" && !differs {
+		return
+	}
+	alert := alerts.Add(alertProgramReplaced, "the nodeos of %s was replaced while it runs", s.Self).
+		Detail(": its next start runs the new %s, even after a crash", cmp.Or(path, m.local.Supervisor.Status().Path)).
+		Hint("roundtable restart --rolling --wait").Member(s.Self).Shared()
+	failed := func(id string) bool {
+		t := s.State.Homes[id].Trial
+		o, _ := s.State.Operation(t.Operation)
+		return t.Failed && o.Kind == fsm.KindRestart
+	}
+	if differs && !failed(s.Self) && slices.ContainsFunc(s.State.MemberIDs(), failed) {
+		alert.Detail("; a new program has failed on other members, so first install the previous one on every host")
 	}
 }
 

@@ -48,6 +48,7 @@ var siblings = map[string]string{
 	"internal/snapshotalert": "config fsm api/wire api/status",
 	"internal/snapshotfile":  "inflate",
 	"internal/source":        "download",
+	"internal/trial":         "chain fsm cluster/health",
 	"internal/wiring":        "fsm cluster cluster/control cluster/control/operations",
 
 	// The drills' verdict must not depend on the code that it judges.

@@ -51,7 +51,7 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 	u.Node.Provide(providedKeys(ini, func(_, provider string) bool { return provider == "KEOSD:unix://"+settings.Socket }))
 	u.Node.IgnoreStdout(settings.Leap5)
 	u.show(func(v *operations.UpdaterView) { v.Runs = cmp.Or(u.starting.Tag, u.configs.Started) })
-	u.observeStart()
+	u.observeStart(program{}) // the file may be another one by now
 	switch {
 	case k.Moved:
 		return "it runs in other folders"

@@ -1,18 +1,21 @@
 package nodeupdate
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
 	"roundtable/clock"
 	"roundtable/cluster/health"
 	"roundtable/durable"
+	"roundtable/internal/trial"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -30,26 +33,55 @@ const (
 	readyMemory = 5 * time.Minute
 )
 
-// runRecord is what is known of the node's runs. A setup is a version with a configuration.
+// runRecord is what is known of the node's runs. A setup is a version with a configuration, and has a program.
 type runRecord struct {
 	Setup    string    `json:"setup"`              // of the last start
 	Proven   string    `json:"proven"`             // the last setup that ran for upgrade.min_ready without a crash
 	ProvenAt time.Time `json:"proven_at,omitzero"` // zero for the first setup, which has nothing to prove
 
+	Program       program `json:"program,omitzero"`        // of Setup
+	ProvenProgram program `json:"proven_program,omitzero"` // of Proven
+
+	// Tried is the last setup that signed a window, or had no need to. Untried is set while the node has another.
+	Tried        string  `json:"tried,omitempty"`
+	TriedProgram program `json:"tried_program,omitzero"`
+	Untried      bool    `json:"untried,omitempty"`
+
 	// Of Setup:
-	Ended   time.Time `json:"ended,omitzero"` // the last exit that nobody asked for
-	Crashed time.Time `json:"crashed,omitzero"`
-	Exit    string    `json:"exit,omitempty"`   // of that crash
-	Passed  bool      `json:"passed,omitempty"` // it was proven once
+	NewProgramAt time.Time `json:"new_program_at,omitzero"` // when it began, if only its program was new
+	Ended        time.Time `json:"ended,omitzero"`          // the last exit that nobody asked for
+	Crashed      time.Time `json:"crashed,omitzero"`
+	Exit         string    `json:"exit,omitempty"`   // of that crash
+	Passed       bool      `json:"passed,omitempty"` // it was proven once
 }
 
-// start notes the setup of a node that starts, or is adopted.
-func (r *runRecord) start(setup string) {
+func (r *runRecord) proven() bool {
+	return r.Proven == r.Setup && !r.Program.differsFrom(r.ProvenProgram)
+}
+
+// start notes the setup of a node that starts or is adopted, and again when more is known of its program.
+func (r *runRecord) start(setup string, p program, now time.Time) {
 	switch {
 	case r.Setup == "":
 		r.Setup, r.Proven = setup, setup
-	case r.Setup != setup:
-		*r = runRecord{Setup: setup, Proven: r.Proven}
+	case r.Setup != setup || p.differsFrom(r.Program):
+		next := runRecord{
+			Setup: setup, Proven: r.Proven, ProvenProgram: r.ProvenProgram, Tried: r.Tried, TriedProgram: r.TriedProgram,
+		}
+		if !r.Untried {
+			next.Tried, next.TriedProgram = r.Setup, r.Program
+		}
+		if r.Setup == setup {
+			next.NewProgramAt, p.File = now, cmp.Or(p.File, r.Program.File)
+		}
+		next.Untried = setup != next.Tried || p.differsFrom(next.TriedProgram)
+		if !next.Untried {
+			p = p.completedBy(next.TriedProgram)
+		}
+		*r = next
+	}
+	if r.Program = p.completedBy(r.Program); r.proven() {
+		r.ProvenProgram = r.Program.completedBy(r.ProvenProgram)
 	}
 }
 
@@ -58,16 +90,17 @@ func (r *runRecord) end(exit node.Exit) {
 	if !exit.External() || exit.At.Sub(r.Ended) < crashMemory {
 		exit.Detail = "" // reports are small
 		r.Crashed, r.Exit = exit.At, exit.String()
-		if r.Proven == r.Setup {
+		if r.proven() {
 			r.Proven, r.Passed = "", true
 		}
+		r.Untried = true
 	}
 	r.Ended = exit.At
 }
 
 // report returns the record's summary. readyAt is when the running node has proved itself; zero if it is not running.
 func (r *runRecord) report(readyAt, now time.Time) (s health.Stability) {
-	if s.Unproven = r.Proven != r.Setup; s.Unproven && !readyAt.IsZero() {
+	if s.Unproven = !r.proven(); s.Unproven && !readyAt.IsZero() {
 		s.ReadyAt = readyAt.UnixMilli()
 	} else if !s.Unproven && now.Sub(r.ProvenAt) < readyMemory {
 		s.ReadyAt = r.ProvenAt.UnixMilli()
@@ -75,6 +108,10 @@ func (r *runRecord) report(readyAt, now time.Time) (s health.Stability) {
 	if !r.Crashed.IsZero() && (s.Unproven || now.Sub(r.Crashed) < crashMemory) {
 		s.CrashedAt, s.Exit, s.Early = r.Crashed.UnixMilli(), r.Exit, !r.Passed
 	}
+	if now.Sub(r.Ended) < crashMemory {
+		s.EndedAt = r.Ended.UnixMilli()
+	}
+	s.Untried = r.Untried
 	return s
 }
 
@@ -111,36 +148,68 @@ func (u *Updater) Stability() health.Stability {
 	return u.stability.report
 }
 
-// observeStart notes the version and the configuration of a node that starts now, or is adopted.
-func (u *Updater) observeStart() {
-	view := u.View()
-	u.observeRun(view.Runs + " " + view.Config)
-}
+// NewProgramAt returns when the node first started a replaced program; zero if its last change was of another kind.
+func (u *Updater) NewProgramAt() time.Time { return u.observeRun().NewProgramAt }
 
-// observeRun brings the record up to date, and returns it. setup is that of a node which starts now; "" if none does.
-func (u *Updater) observeRun(setup string) runRecord {
-	s := &u.stability
+// observeStart notes the setup of a node that starts now, or is adopted.
+func (u *Updater) observeStart(p program) {
+	view, s := u.View(), &u.stability
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var st node.Status
-	if u.Node.Supervisor != nil {
-		st = u.Node.Supervisor.Status()
+	s.countCrashes(u.nodeStatus())
+	s.record.start(view.Runs+" "+view.Config, p, u.Now())
+	s.report = s.record.report(time.Time{}, u.Now())
+}
+
+func (u *Updater) nodeStatus() node.Status {
+	if u.Node.Supervisor == nil {
+		return node.Status{}
 	}
+	return u.Node.Supervisor.Status()
+}
+
+func (s *stability) countCrashes(st node.Status) {
 	for ; s.crashes < st.Crashes; s.crashes++ {
 		s.record.end(*st.LastCrash)
 	}
-	if setup != "" {
-		s.record.start(setup)
+}
+
+// observeRun brings the record up to date, and returns it.
+func (u *Updater) observeRun() runRecord {
+	before := u.nodeStatus()
+	running, next := u.programs(before) // reads files, so it must not hold the lock
+	s, r := &u.stability, &u.stability.record
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	st := u.nodeStatus()
+	s.countCrashes(st)
+	if st.State != node.StateRunning || st.PID != before.PID {
+		s.report = r.report(time.Time{}, u.Now())
+		return *r
 	}
-	var readyAt time.Time
-	if st.State == node.StateRunning && s.record.Proven != s.record.Setup {
-		view, _ := u.Node.Monitor.View()
-		if readyAt = st.Since.Add(u.Config().MinReady(view.DB.Used)); !u.Now().Before(readyAt) {
-			s.record.Proven, s.record.ProvenAt = s.record.Setup, u.Now()
-		}
+	if r.Program.File == "" && next.Exe == "" { // an older manager has started it, and nothing shows a replacement
+		running.File = next.File
 	}
-	s.report = s.record.report(readyAt, u.Now())
-	return s.record
+	r.start(r.Setup, running, u.Now())
+	view, _ := u.Node.Monitor.View()
+	minReady := u.Config().MinReady(view.DB.Used)
+	readyAt := st.Since.Add(minReady)
+	if !r.proven() && !u.Now().Before(readyAt) {
+		r.Proven, r.ProvenProgram, r.ProvenAt = r.Setup, r.Program, u.Now()
+	}
+	if r.Untried && (minReady == 0 || u.signedWindow(st.Since)) {
+		r.Untried, r.ProvenAt = false, u.Now()
+	}
+	s.report = r.report(readyAt, u.Now())
+	s.report.Replaced = next.differsFrom(r.Program)
+	return *r
+}
+
+// signedWindow reports whether this member has signed a whole window since a time, and still has the same lease.
+func (u *Updater) signedWindow(since time.Time) bool {
+	s, known := u.State()
+	return known && s.Lease.Open() && s.Lease.Holder == u.Config().Manager.ID &&
+		slices.ContainsFunc(trial.Windows(s, s.Lease, since.UnixMilli()), trial.Signed)
 }
 
 // watchStability follows the node and saves the record until ctx ends.
@@ -148,7 +217,7 @@ func (u *Updater) watchStability(ctx context.Context) {
 	failed := false
 	for u.Node.Supervisor != nil && ctx.Err() == nil {
 		_, changed := u.Node.Supervisor.Watch()
-		if record := u.observeRun(""); record != u.stability.saved {
+		if record := u.observeRun(); record != u.stability.saved {
 			text, _ := json.Marshal(record) // cannot fail
 			err := durable.Write(u.stabilityPath(), append(text, '\n'))
 			if err == nil {
@@ -167,7 +236,7 @@ func (u *Updater) watchStability(ctx context.Context) {
 }
 
 // crashedSince reports whether the node has crashed with its present setup after a time.
-func (u *Updater) crashedSince(at time.Time) bool { return u.observeRun("").Crashed.After(at) }
+func (u *Updater) crashedSince(at time.Time) bool { return u.observeRun().Crashed.After(at) }
 
 // blameCrash marks the error of a start or a health check if the node has crashed since it was last changed.
 func (u *Updater) blameCrash(err error) error {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/node"
 	"roundtable/test/poll"
@@ -27,22 +28,49 @@ func TestWhatCountsAsACrash(t *testing.T) {
 		"two exits with code": {[]node.Exit{exit(node.CauseClean, 0), exit(node.CauseClean, time.Minute)}, true},
 	} {
 		var r runRecord
-		r.start("old")
-		r.start("new")
+		r.start("old", program{}, began)
+		r.start("new", program{}, began)
 		for _, e := range c.exits {
 			r.end(e)
-			r.start("new")
+			r.start("new", program{}, began)
 		}
 		if got := r.report(time.Time{}, began); got.Failing() != c.want || got.Early != c.want || !got.Unproven {
 			t.Errorf("%s: got %+v, want unproven, and failing %t", name, got, c.want)
 		}
-		r.start("old")
+		r.start("old", program{}, began)
 		if got := r.report(time.Time{}, began); got.Unproven || got.CrashedAt != 0 {
 			t.Errorf("%s, after the rollback: got %+v, want a proven node", name, got)
 		}
 		r.end(exit(node.CauseSIGSEGV, 0))
 		if got := r.report(time.Time{}, began); !got.Failing() || got.Early {
 			t.Errorf("%s, after a crash of the proven node: got %+v, want it failing, but not early", name, got)
+		}
+	}
+}
+
+func TestAReplacedProgramIsAChange(t *testing.T) {
+	now, old := time.Now(), program{File: "old", Exe: "old"}
+	for name, c := range map[string]struct {
+		before, after program
+		want          bool
+	}{
+		"another file":                   {old, program{File: "new", Exe: "new"}, true},
+		"another binary behind a script": {old, program{File: "old", Exe: "new"}, true},
+		"the same package again":         {old, old, false},
+		"a record of an older manager":   {program{}, old, false},
+	} {
+		var r runRecord
+		run := func(p program) health.Stability {
+			r.start("setup", program{File: p.File}, now) // the executable is known only once the node runs
+			r.start("setup", program{Exe: p.Exe}, now)
+			return r.report(time.Time{}, now)
+		}
+		run(c.before)
+		if got := run(c.after); got.Unproven != c.want || got.Untried != c.want || r.NewProgramAt.IsZero() == c.want {
+			t.Errorf("%s: got %+v, want a change: %t", name, got, c.want)
+		}
+		if got := run(old); got.Unproven || got.Untried {
+			t.Errorf("%s, with the old program back: got %+v, want a proven node", name, got)
 		}
 	}
 }

@@ -65,6 +65,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	if err != nil {
 		return err
 	}
+	started := program{File: u.checksums.of(p.Path)}
 	u.refresh()
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -113,7 +114,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 		return err
 	}
 	u.show(func(v *operations.UpdaterView) { v.Runs, v.Config = u.starting.Tag, u.configs.Adopted })
-	u.observeStart()
+	u.observeStart(started)
 	return nil
 }
 

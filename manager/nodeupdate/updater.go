@@ -55,6 +55,7 @@ type Updater struct {
 	unreadable atomic.Bool // an alarm says that the ConfigMap cannot be read
 
 	stability   stability
+	checksums   checksums
 	restartedAt notify.Value[time.Time] // when Become last stopped the node, or when this manager started
 
 	untidy atomic.Bool // there may be unused versions and configurations

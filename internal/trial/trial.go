@@ -1,0 +1,72 @@
+// Package trial reads from the replicated state how a changed node has done as the holder. The member, the planner of
+// rolling operations and the choice of a holder share these rules.
+package trial
+
+import (
+	"slices"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// InSchedule reports whether the cluster has windows to sign.
+func InSchedule(s *fsm.State) bool {
+	return s.Yielded == nil && slices.ContainsFunc(s.Round.Schedule, s.Cluster.Ours)
+}
+
+// Signed reports whether most blocks of a window are on the chain. A sound producer often loses the last one or two.
+func Signed(w fsm.Window) bool { return w.Signed > w.Missed }
+
+// Windows returns the whole windows that began after a time, in Unix ms, and that one lease covered.
+func Windows(s *fsm.State, l fsm.Lease, since int64) []fsm.Window {
+	return slices.DeleteFunc(slices.Clone(s.Round.Windows), func(w fsm.Window) bool {
+		return w.Due < chain.WindowSlots || w.First.UnixMilli() < since || w.First < l.First || w.First.WindowLast() > l.Last
+	})
+}
+
+// Leases returns all leases that the state remembers, oldest first.
+func Leases(s *fsm.State) []fsm.Lease { return append(slices.Clone(s.Past), s.Lease) }
+
+// Failover is a change of the holder other than by a handoff.
+type Failover struct {
+	Lost fsm.Lease
+	At   int64 // Unix ms
+}
+
+// Failovers returns the failovers after a time, in Unix ms.
+func Failovers(s *fsm.State, since int64) (list []Failover) {
+	leases := Leases(s)
+	for i, next := range leases[1:] {
+		lost := leases[i]
+		handedOver := lost.Released && slices.ContainsFunc(s.Operations, func(o fsm.Operation) bool {
+			return o.Handoff != nil && o.Handoff.Epoch == lost.Epoch && o.Handoff.To == next.Holder
+		})
+		if at := next.First.UnixMilli(); at > since && next.Holder != lost.Holder && !handedOver {
+			list = append(list, Failover{Lost: lost, At: at})
+		}
+	}
+	return list
+}
+
+// Pending reports whether a node has yet to finish either part of its proof.
+func Pending(own health.Stability) bool { return own.Unproven || own.Untried }
+
+// SharesHoldersRisk returns the members that would probably fail as the holder does, if its change is on trial.
+func SharesHoldersRisk(s *fsm.State, peers map[string]health.Peer) []string {
+	holder := s.Lease.Holder
+	if !Pending(peers[holder].Report.Stability) {
+		return nil
+	}
+	var unchanged []string
+	for _, o := range s.RunningOperations() {
+		if o.Rolling() && o.Current().Name == fsm.StepHandOver && !slices.Contains(s.Left(o), holder) {
+			unchanged = s.Left(o)
+		}
+	}
+	change := s.Homes[holder].Trial.Operation
+	return slices.DeleteFunc(s.MemberIDs(), func(id string) bool {
+		changed := len(unchanged) > 0 && !slices.Contains(unchanged, id) || change != 0 && s.Homes[id].Trial.Operation == change
+		return !changed || !Pending(peers[id].Report.Stability) || id == holder && s.Lease.Open()
+	})
+}
