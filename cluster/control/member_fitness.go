@@ -12,6 +12,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/fsm"
 	"roundtable/internal/serving"
+	"roundtable/internal/trial"
 )
 
 // Candidate is a member's rating as a possible holder. A relay is fit while it serves.
@@ -36,7 +37,7 @@ const (
 // Members that gave up the lease recently come last, the latest at the very end: a member whose signing key does not
 // answer looks fit to the others and would get its lease back again and again. Before them come members whose node may
 // soon stop for lack of room, or whose node a backup or restore is about to stop: that would have to wait as long as they
-// hold the lease.
+// hold the lease. While the holder has a change on trial, members without that change come before all that have it.
 func Rank(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool) []Candidate {
 	return rankBy(s, peers, now, planned, Unfit, "")
 }
@@ -47,6 +48,7 @@ type unfitReason func(s *fsm.State, id string, p health.Peer, best chain.Slot, n
 // rankBy is Rank with another judge. The leader comes last among members of one priority [L14]; "" for none.
 func rankBy(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool, unfit unfitReason, leader string) []Candidate {
 	best, lost := BestHead(s, peers), recentLosses(s)
+	risky := trial.SharesHoldersRisk(s, peers)
 	var list []Candidate
 	for _, id := range s.MemberIDs() {
 		reason := unfit(s, id, peers[id], best, now, planned)
@@ -55,9 +57,11 @@ func rankBy(s *fsm.State, peers map[string]health.Peer, now time.Time, planned b
 	slices.SortStableFunc(list, func(a, b Candidate) int {
 		return cmp.Or(
 			-CompareBool(a.Fit, b.Fit),
+			CompareBool(slices.Contains(risky, a.ID), slices.Contains(risky, b.ID)),
 			cmp.Compare(releasedEpoch(s, a.ID, now), releasedEpoch(s, b.ID, now)),
 			-CompareBool(a.ID == s.Lease.Holder, b.ID == s.Lease.Holder),
 			CompareBool(peers[a.ID].Report.Stability.Failing(), peers[b.ID].Report.Stability.Failing()),
+			CompareBool(s.Homes[a.ID].Trial.Failed, s.Homes[b.ID].Trial.Failed),
 			cmp.Compare(lost[a.ID], lost[b.ID]),
 			CompareBool(peers[a.ID].Report.Watch.Tight(), peers[b.ID].Report.Watch.Tight()),
 			CompareBool(hasBackupTask(s, a.ID), hasBackupTask(s, b.ID)),

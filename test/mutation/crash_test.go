@@ -26,3 +26,10 @@ var _ = register(mutant{
 	pkg: "fsm", by: []string{"TestDecisionsOutlastTheListOfOperations", "TestTheBudgetOfRestoresOutlastsTheList"},
 	world: "a canceled rollout comes back after a week of backups",
 })
+
+var _ = register(mutant{
+	name: "rolling: the last good node waits for no window", guard: provenChange,
+	file: "cluster/control/operations/rolling_trial.go", edits: []string{"return needed", "return needed && false"},
+	pkg: "cluster/control/operations", by: []string{"TestAChangedNodeSignsAWindowBeforeTheLastGoodNode"},
+	world: "a version that crashes when it produces reaches every node",
+})

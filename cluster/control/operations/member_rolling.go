@@ -136,8 +136,22 @@ func (c *rollingMember) replace(ctx context.Context, j *stepRun) (string, error)
 	if err == nil && kept != "" {
 		what += "; " + kept
 	}
+	if err == nil && j.kind == fsm.KindRestart && c.gotNewProgram(j) {
+		what, j.resultCause = "runs the new program, "+c.node.View().Version, fsm.CauseNewProgram
+	}
 	return what, err
 }
+
+// gotNewProgram reports whether the node has started a replaced program during the step.
+func (c *rollingMember) gotNewProgram(j *stepRun) bool {
+	s, _ := c.cluster.View()
+	o, _ := s.Operation(j.op)
+	watcher, ok := c.updater.(interface{ NewProgramAt() time.Time })
+	return ok && watcher.NewProgramAt().UnixMilli() > o.Current().Since-clockSlack.Milliseconds()
+}
+
+// clockSlack is how far the clocks of the leader and a fit member may differ.
+const clockSlack = time.Second
 
 // restart stops and starts the node if stop is set, and checks that it is healthy and runs the version.
 func (c *rollingMember) restart(ctx context.Context, j *stepRun, tag, config string, stop bool) (string, error) {

@@ -44,13 +44,18 @@ type rollPlan struct {
 //   - A members' step lasts until all its parts have ended or its deadline has passed.
 //   - Then the next member follows as soon as ready allows its node to stop. Standbys come first, the weakest candidate
 //     before the others. Before the holder's turn, production is handed over.
-//   - The last good node waits until another one has proved itself with the change (rolling_stability.go).
+//   - The last good node waits until another one has proved itself with the change (rolling_stability.go), if
+//     possible as the holder (rolling_trial.go).
 //   - A failure or a later crash is rolled back if there is anything to roll back, and ends the operation.
 //
 // Reports may be outdated or wrong. Whatever they say, the state and the member itself (member_rolling.go) refuse to stop
 // a node that holds the lease.
 func planRolling(in planInput) decision {
 	p := rollPlan{planView: newPlanView(in), roll: *in.op.Roll}
+	return p.returnProductionFirst(p.planStep())
+}
+
+func (p *rollPlan) planStep() decision {
 	if d, ok := p.noteCrash(); ok {
 		return d
 	}
@@ -96,8 +101,6 @@ func planRolling(in planInput) decision {
 		return p.planAfterRollback(fault)
 	}
 	switch {
-	case fault != "" && in.op.Kind == fsm.KindRestart:
-		return p.finish(fsm.Failed, fault)
 	case fault != "":
 		return p.undo(fault)
 	case p.roll.Cancel && p.crashFault() == "" && len(p.state.Left(p.op)) > 0:
@@ -250,6 +253,9 @@ func (p *rollPlan) next() decision {
 	if reason := p.refusedElsewhere(); reason != "" {
 		return p.finish(fsm.Failed, reason)
 	}
+	if d, ok := p.judgeTrial(); ok {
+		return d
+	}
 	step := fsm.StepRestart
 	if p.op.Kind == fsm.KindUpgrade {
 		step = fsm.StepSwitch
@@ -266,6 +272,9 @@ func (p *rollPlan) next() decision {
 	standbys := p.weakestFirst(slices.DeleteFunc(slices.Clone(left), func(id string) bool { return id == p.holder }))
 	target := append(standbys, p.holder)[0]
 	d, waits := p.awaitProof(target)
+	if d.finish == nil && p.needsWindow(target) {
+		return p.awaitWindow(target)
+	}
 	if target == p.holder && !waits {
 		return p.moveProduction(p.roll.Done)
 	}

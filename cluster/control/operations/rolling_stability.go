@@ -25,73 +25,16 @@ const (
 
 // crashOf returns how a finished member's node has crashed with the change; "" if it has not.
 func (p *rollPlan) crashOf(id string) string {
-	if p.op.Kind == fsm.KindRestart || !slices.Contains(p.roll.Done, id) {
+	if !slices.Contains(p.roll.Done, id) {
 		return ""
 	}
 	if exit, noted := p.roll.Crashed[id]; noted {
 		return exit
 	}
-	if report := p.peers[id].Report.Stability; crashedSinceStep(p.op, id, report) {
+	if report, since := p.peers[id].Report.Stability, p.op.ChangedAt(id); since != 0 && report.CrashedAt > since {
 		return report.Exit
 	}
 	return ""
-}
-
-// crashedSinceStep reports whether a member's node has crashed since an operation began to restart it.
-func crashedSinceStep(o fsm.Operation, id string, report health.Stability) bool {
-	return slices.ContainsFunc(o.Steps, func(step fsm.Step) bool {
-		_, own := step.Part(id)
-		return own && oneByOne(step.Name) && report.CrashedAt > step.Since
-	})
-}
-
-// crashAfterEnd returns the note for a node that crashed before it had proved the change of an operation that has ended.
-func crashAfterEnd(s *fsm.State, peers map[string]health.Peer) (fsm.NoteCrash, bool) {
-	for _, id := range s.MemberIDs() {
-		report, runs := peers[id].Report.Stability, s.Homes[id].Runs
-		if !report.Early {
-			continue
-		}
-		o := suspectedChange(s, id, report.CrashedAt)
-		if o.ID == 0 || o.Outcome == fsm.Running || !slices.Contains(o.Roll.Done, id) || o.Roll.Crashed[id] != "" {
-			continue
-		}
-		note := fsm.NoteCrash{ID: o.ID, Member: id, Exit: report.Exit}
-		if hasChange(o, id, runs) && crashedSinceStep(o, id, report) && s.Understood(note) == nil {
-			return note, true
-		}
-	}
-	return fsm.NoteCrash{}, false
-}
-
-// suspectedChange returns the upgrade or rollout that a node's crash counts against; the zero Operation if there is
-// none. That is the last one to work on the node. If that one was undone, it is a recent upgrade before it, but never
-// a rollout: it may have been proven, and blaming it would revert the node.
-func suspectedChange(s *fsm.State, id string, crashedAt int64) fsm.Operation {
-	restarts := func(step fsm.Step) bool { return oneByOne(step.Name) && step.Assignee == id }
-	runs := s.Homes[id].Runs
-	endedBeforeCrash, skipped := true, false
-	for _, o := range slices.Backward(s.Operations) {
-		if !o.Rolling() || !slices.ContainsFunc(o.Steps, restarts) {
-			continue
-		}
-		endedBeforeCrash = endedBeforeCrash && o.Outcome != fsm.Running && crashedAt > o.Ended
-		switch before := o.Roll.Before[id].Runs; {
-		case o.Kind == fsm.KindRestart:
-		case endedBeforeCrash && !hasChange(o, id, runs) && before.Tag == runs.Tag && before.Config == runs.Config:
-			skipped = true
-		case skipped && (o.Kind != fsm.KindUpgrade || crashedAt-o.Ended > longestProof.Milliseconds()):
-			return fsm.Operation{}
-		default:
-			return o
-		}
-	}
-	return fsm.Operation{}
-}
-
-// hasChange reports whether a member's node runs what an upgrade or a rollout was to give it.
-func hasChange(o fsm.Operation, id string, runs fsm.Runs) bool {
-	return o.Roll.Configs[id] == runs.Config || o.Roll.Upgrade != nil && o.Roll.Upgrade.Tag == runs.Tag
 }
 
 // refusedElsewhere returns why a rollout stops for the failure of an earlier one, or "". Its overlay was discarded since
@@ -143,6 +86,9 @@ func revertFailed(s *fsm.State, id string) bool {
 
 // noteCrash puts a reported crash into the log, where it outlasts its member. Before entry version 9 the report has to do.
 func (p *rollPlan) noteCrash() (d decision, ok bool) {
+	if p.op.Kind == fsm.KindRestart { // it has nothing to roll back, and just fails
+		return d, false
+	}
 	for _, id := range p.roll.Done {
 		note := fsm.NoteCrash{ID: p.op.ID, Member: id, Exit: p.crashOf(id)}
 		if _, noted := p.roll.Crashed[id]; !noted && note.Exit != "" && p.state.Understood(note) == nil {
@@ -152,12 +98,14 @@ func (p *rollPlan) noteCrash() (d decision, ok bool) {
 	return d, false
 }
 
+// changeNames says what each kind of operation can change.
+var changeNames = map[string]string{
+	fsm.KindRestart: "program", fsm.KindRollout: "configuration", fsm.KindUpgrade: "version",
+}
+
 // crashFault describes the crash of a finished member; "" if there is none.
 func (p *rollPlan) crashFault() string {
-	change := "configuration"
-	if p.roll.Upgrade != nil {
-		change = "version"
-	}
+	change := changeNames[p.op.Kind]
 	for _, id := range p.roll.Done {
 		if exit := p.crashOf(id); exit != "" {
 			return fmt.Sprintf("%s: its node passed the health check, and then crashed with the new %s: %s", id, change, exit)
@@ -166,26 +114,43 @@ func (p *rollPlan) crashFault() string {
 	return ""
 }
 
-// changes reports whether the operation gives a member's node another version or configuration.
-func (p *rollPlan) changes(id string) bool {
-	runs := p.state.Homes[id].Runs
-	return p.op.Kind == fsm.KindRollout && runs.Config != p.roll.Configs[id] ||
-		p.op.Kind == fsm.KindUpgrade && runs.Tag != p.roll.Upgrade.Tag
+// changes reports whether the rolling operation gives a member's node another version, configuration or program.
+func (p *planView) changes(id string) bool {
+	switch runs := p.state.Homes[id].Runs; p.op.Kind {
+	case fsm.KindRollout:
+		return runs.Config != p.op.Roll.Configs[id]
+	case fsm.KindUpgrade:
+		return runs.Tag != p.op.Roll.Upgrade.Tag
+	}
+	return p.peers[id].Report.Stability.Replaced
 }
 
-// provingNode returns the member that has to prove itself before the target's node may be changed; "" if there is none.
-// Nothing is gained by waiting if the target is no good itself, if a proven node stays, or if the chain has halted.
-func (p *rollPlan) provingNode(target string) (first string) {
+func (p *rollPlan) halted() bool { return p.best+haltedSlots <= p.slot() }
+
+// worthSparing reports whether the operation would change a good node. Nothing is gained by waiting if the target is no
+// good itself, or if the chain has halted.
+func (p *rollPlan) worthSparing(target string) bool {
 	own := p.peers[target].Report // a running node counts as good, since a moment of overload must not end the wait
 	good := own.Node == "running" && !p.down(target) && !own.Stability.Failing()
-	if !p.changes(target) || !p.state.Members[target].TakesTransactions() || !good || p.best+haltedSlots <= p.slot() {
+	return p.changes(target) && p.state.Members[target].TakesTransactions() && good && !p.halted()
+}
+
+// couldProduce reports whether a member is the holder, or could become it by a failover.
+func (p *rollPlan) couldProduce(id string) bool {
+	return p.alive(id) && p.unhealthyReason(id) == "" && (id == p.holder || mayFailOver(p.state.Members[id]))
+}
+
+// provingNode returns the member that has to run for upgrade.min_ready before the target's node may be changed; "" if
+// there is none, or if a proven node stays.
+func (p *rollPlan) provingNode(target string) (first string) {
+	if !p.worthSparing(target) {
 		return ""
 	}
 	sooner := func(a, b int64) bool { return a != 0 && (b == 0 || a < b) }
 	for _, id := range p.state.MemberIDs() {
 		switch own := p.peers[id].Report.Stability; {
 		case id == target || !p.state.Members[id].TakesTransactions() || p.state.Unconfirmed(id):
-		case !own.Unproven && p.alive(id) && p.unhealthyReason(id) == "" && (id == p.holder || mayFailOver(p.state.Members[id])):
+		case !own.Unproven && p.couldProduce(id):
 			return ""
 		case !own.Unproven:
 		case first == "" || sooner(own.ReadyAt, p.peers[first].Report.Stability.ReadyAt):
@@ -213,9 +178,14 @@ func (p *rollPlan) awaitProof(target string) (d decision, waits bool) {
 		reason += " " + meter.FormatDuration(max(left, time.Second).Round(time.Second))
 	}
 	reason += fmt.Sprintf(" for %s to run without a crash (upgrade.min_ready), since %s is the last good node", id, target)
-	d = p.waitUntil(p.planBy(), reason)
+	return p.waitForProof(reason), true
+}
+
+// waitForProof is waitUntil for a reason that the progress display shows.
+func (p *rollPlan) waitForProof(reason string) decision {
+	d := p.waitUntil(p.planBy(), reason)
 	d.proof = d.wait == reason
-	return d, true
+	return d
 }
 
 // ProofWait says that a running operation waits for a node to prove itself; "" if it does not. Any member can tell.
@@ -231,9 +201,10 @@ func ProofWait(s *fsm.State, o fsm.Operation, peers map[string]health.Peer, now 
 
 // afterProofs returns the earliest deadline for an operation that may have waited for a node's proof.
 func (p *planView) afterProofs() (deadline int64) {
-	if p.op.Kind != fsm.KindUpgrade && p.op.Kind != fsm.KindRollout {
+	if !p.op.Rolling() || p.op.Kind == fsm.KindRestart && !slices.ContainsFunc(p.state.Left(p.op), p.changes) {
 		return 0
 	}
+	deadline = p.windowDeadline()
 	for id := range p.state.Members {
 		deadline = max(deadline, p.peers[id].Report.Stability.ReadyAt)
 	}

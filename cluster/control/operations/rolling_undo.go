@@ -11,6 +11,9 @@ import (
 // undo rolls members back: first the failed ones, then, if requested, the finished ones, the holder last. fault is the
 // reason if no rollback has started yet.
 func (p *rollPlan) undo(fault string) decision {
+	if p.op.Kind == fsm.KindRestart { // only the operator can put a replaced program back
+		return p.finish(fsm.Failed, fault)
+	}
 	first, gone := p.failing(), []string(nil)
 	if p.millis() > p.since.Add(hearTime).UnixMilli() { // the state corrects a member that is gone when it returns
 		gone = slices.DeleteFunc(slices.Clone(first), p.alive)
@@ -49,7 +52,7 @@ func (p *rollPlan) undo(fault string) decision {
 		if reason, _ := p.stopBlocker(target, p.roll.Undone); reason != "" {
 			d := p.waitUntil(p.planBy(), reason)
 			if d.finish != nil {
-				d.finish.Outcome, d.finish.Reason = fsm.Failed, p.summary()+"; "+reason
+				d.finish.Outcome, d.finish.Reason = fsm.Failed, cmp.Or(fault, p.summary())+"; "+reason
 			}
 			return d
 		}

@@ -31,6 +31,8 @@ const (
 	// configuration. From then on there is one per rolloutRest.
 	manyRollouts = 4
 	rolloutRest  = 10 * time.Minute
+	// automaticTrials is how often a configuration is tried in production without an operator. Each try may cost slots.
+	automaticTrials = 2
 )
 
 // rolloutController rolls out new configurations automatically; it runs only while this member leads.
@@ -45,8 +47,11 @@ func (*rolloutController) Name() string { return "rollout" }
 // Reconcile starts the rollout of planRollout, once the crashes that would rule it out are in the log.
 func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now, peers := c.now(), c.cluster.Peers()
-	if note, ok := crashAfterEnd(s, peers); ok {
-		return planAgain, control.Propose(ctx, c.cluster, note, "")
+	view := newPlanView(planInput{state: s, peers: peers, at: now})
+	for _, id := range s.MemberIDs() {
+		if command := view.settleTrial(id); command != nil && s.Understood(command) == nil {
+			return planAgain, control.Propose(ctx, c.cluster, command, "")
+		}
 	}
 	offers := withoutUnique(s, peers, planRollout(s, peers, now))
 	if !maps.Equal(offers, c.offers) {
@@ -134,8 +139,22 @@ func failedOffer(s *fsm.State) string {
 		if o, tried := lastRollout(s, id, s.Homes[id].Runs.Offers); tried && stillCounts(s, o, id) && didHarm(o) {
 			return id
 		}
+		if failedAtHandOver(s, id) >= automaticTrials {
+			return id
+		}
 	}
 	return ""
+}
+
+// failedAtHandOver counts the rollouts of a member's offer that failed while production was handed over.
+func failedAtHandOver(s *fsm.State, id string) (count int) {
+	offer := s.Homes[id].Runs.Offers
+	for _, o := range rolloutsOfOverlay(s) {
+		if offer != "" && o.Roll.Configs[id] == offer && o.FailedAtHandOver() {
+			count++
+		}
+	}
+	return count
 }
 
 // stillCounts reports whether the outcome of a rollout applies to what a member offers now. An operator who sets an

@@ -203,7 +203,9 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 	case brief && own.Age(p.at) < own.Every: // a small state is rebuilt quickly, so its first snapshot is not worth a handoff
 		return snapshotPlan{}
 	}
-	fit := slices.DeleteFunc(p.standbys(id), func(deputy string) bool { return p.peers[deputy].Report.Stability.Unproven })
+	fit := slices.DeleteFunc(p.standbys(id), func(deputy string) bool {
+		return p.peers[deputy].Report.Stability.Unproven || p.state.Homes[deputy].Trial.Failed
+	})
 	if len(fit) == 0 || p.state.Cluster.Maintenance || p.state.Yielded != nil {
 		return snapshotPlan{blocked: "no other member can produce meanwhile"}
 	}

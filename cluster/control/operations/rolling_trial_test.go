@@ -1,0 +1,185 @@
+package operations
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/control"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+func (w *operationFixture) stability(id string, change func(*health.Stability)) *operationFixture {
+	return w.report(id, func(p *health.Peer) { change(&p.Report.Stability) })
+}
+
+// beforeTrial is an operation that has changed b and c, which have yet to sign. The holder a is left.
+func beforeTrial(kind string) *operationFixture {
+	step := map[bool]string{true: fsm.StepSwitch, false: fsm.StepRestart}[kind == fsm.KindUpgrade]
+	w := rollingAt(kind, step, "b", "c").ended("b", "").ended("c", "").done("b", "c")
+	for i, id := range w.op.Roll.Done {
+		w.now().Parts[i].Cause = fsm.CauseNewProgram
+		w.proving(4*time.Minute, id).stability(id, func(s *health.Stability) { s.Untried = true })
+	}
+	return w.stability("a", func(s *health.Stability) { s.Replaced = true })
+}
+
+func (w *operationFixture) handingOver() *operationFixture {
+	w.op.Steps = append(w.op.Steps, fsm.Step{Name: fsm.StepHandOver, Since: w.at.UnixMilli()})
+	w.op.Deadline = w.at.Add(longestProof).UnixMilli()
+	return w.after(time.Second)
+}
+
+func (w *operationFixture) after(d time.Duration) *operationFixture {
+	return w.later(d).with(followChain)
+}
+
+func (w *operationFixture) failedOverTo(id string) *operationFixture {
+	w.s.Past = append(w.s.Past, w.s.Lease)
+	w.s.Lease = fsm.Lease{Epoch: w.s.Lease.Epoch + 1, First: w.s.Lease.Last + 1}
+	return w.holder(id).after(2 * time.Second)
+}
+
+func (w *operationFixture) handedOverTo(id string) *operationFixture {
+	w.tried(fsm.Done, id).s.Lease.Released = true
+	w.s.Operations[len(w.s.Operations)-1].Started = w.at.UnixMilli()
+	return w.failedOverTo(id)
+}
+
+// window lets the next window pass.
+func (w *operationFixture) window(signed int) *operationFixture {
+	w.s.Round.Windows = append(w.s.Round.Windows, fsm.Window{
+		First: w.s.Lease.Last.WindowLast() + 1, Due: chain.WindowSlots, Signed: signed, Missed: chain.WindowSlots - signed,
+	})
+	return w.after(15 * time.Second)
+}
+
+func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
+	const upgrade, restart = fsm.KindUpgrade, fsm.KindRestart
+	onTrial := func(kind string) *operationFixture { return beforeTrial(kind).handingOver().handedOverTo("b") }
+	lost := func() *operationFixture { return onTrial(upgrade).failedOverTo("a").after(explainTime) }
+	signed := func(s *health.Stability) { s.Untried = false }
+	ranLong := func(s *health.Stability) { s.Unproven = false }
+	killed := func(w *operationFixture) {
+		w.stability("b", func(s *health.Stability) { s.EndedAt = w.at.UnixMilli() })
+	}
+	noted := func(w *operationFixture) { w.op.Roll.Crashed = map[string]string{"b": "sigabrt"} }
+	votedOut := func(w *operationFixture) { w.s.Round.Schedule = []string{"other"} }
+	alone := func(w *operationFixture) { w.op.Roll.Members, w.op.Roll.Done = []string{"a"}, nil }
+	const (
+		forWindow = "wait: waits for b to sign a window, since a is the last good node"
+		forTime   = "for b to run without a crash"
+	)
+	for name, c := range map[string]struct {
+		*operationFixture
+		want string
+	}{
+		"it hands over before the wait": {beforeTrial(upgrade), "turn hand over"},
+		"to a changed node":             {beforeTrial(upgrade).handingOver(), "handoff to b"},
+		"an upgrade":                    {onTrial(upgrade), forWindow},
+		"a rollout of its own":          {onTrial(fsm.KindRollout).with(alone), forWindow},
+		"a replaced program":            {onTrial(restart), forWindow},
+		"a plain restart": {
+			onTrial(restart).stability("a", func(s *health.Stability) { s.Replaced = false }), "turn restart of a",
+		},
+		"the time alone is not enough": {onTrial(upgrade).stability("b", ranLong), forWindow},
+		"nor is the window":            {onTrial(upgrade).window(11).stability("b", signed), forTime},
+		"both are":                     {onTrial(upgrade).stability("b", signed).stability("c", ranLong), "turn switch of a"},
+		"outside the schedule":         {beforeTrial(upgrade).with(votedOut), forTime},
+		"the old node signs nothing":   {beforeTrial(upgrade).window(0).window(0), forTime},
+		"the chain had halted": {
+			beforeTrial(upgrade).later(time.Minute).with(func(w *operationFixture) { w.holder("b") }), "turn switch of a",
+		},
+		"a crash is rolled back":         {lost().with(noted), "turn roll back of b"},
+		"after production has gone back": {onTrial(upgrade).failedOverTo("c").with(noted), "handoff to a"},
+		"a program that crashes": {
+			onTrial(restart).failedOverTo("a").crashed("b", time.Second), "crashed with the new program: sigsegv; not changed: a",
+		},
+		"one kill":                   {lost().with(killed), "failed: b: its node died"},
+		"a hang":                     {lost().sick("b"), "failed: b: its node failed"},
+		"the report may be late":     {onTrial(upgrade).failedOverTo("a"), "wait: b has lost the lease"},
+		"one stall of the host":      {lost(), "handoff to "},
+		"a second failover":          {lost().handedOverTo("c").failedOverTo("a").after(explainTime), "failed: changed nodes have lost"},
+		"its blocks are missing":     {onTrial(upgrade).window(2), "handoff to a"},
+		"which then fails":           {onTrial(upgrade).window(2).handedOverTo("a"), "failed: b: its node missed 10 of 12"},
+		"it halts the chain":         {onTrial(upgrade).later(time.Minute), "handoff to a"},
+		"no window comes":            {onTrial(upgrade).after(10 * time.Minute), "handoff to a"},
+		"and production stays there": {onTrial(upgrade).after(10 * time.Minute).handedOverTo("a"), "failed: " + noWindow},
+	} {
+		if got := c.decide(); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAFailoverInATrialGoesToTheUnchangedNode(t *testing.T) {
+	w := beforeTrial(fsm.KindUpgrade).handingOver().handedOverTo("b").down("b")
+	preferred := w.s.Members["c"]
+	preferred.Priority = 9
+	w.s.Members["c"], w.s.Lease.Released = preferred, true
+	check := func(situation, want string) {
+		t.Helper()
+		if got := control.Rank(w.s, w.peers, w.at, false)[0].ID; got != want {
+			t.Errorf("%s: got %s as the next holder, want %s", situation, got, want)
+		}
+	}
+	check("without a trial", "c")
+	w.s.Operations = []fsm.Operation{w.op}
+	check("during the operation", "a")
+	w.s.Operations = nil
+	w.s.Homes["b"], w.s.Homes["c"] = fsm.Home{Trial: fsm.Trial{Operation: 5}}, fsm.Home{Trial: fsm.Trial{Operation: 5}}
+	check("after a cancel", "a")
+	w.s.Homes["b"], w.s.Homes["c"] = fsm.Home{}, fsm.Home{Trial: fsm.Trial{Operation: 5, Failed: true}}
+	w.s.Lease.Released = false
+	check("after a failed trial", "a")
+}
+
+func TestAConfigurationGetsTwoAutomaticTrials(t *testing.T) {
+	w := beforeTrial(fsm.KindRollout).handingOver()
+	w.op.Outcome, w.s.Homes["a"] = fsm.Failed, fsm.Home{Runs: fsm.Runs{Offers: "x", Auto: true}}
+	for _, want := range []int{1, 0} {
+		w.s.Operations = append(w.s.Operations, w.op)
+		if got := planRollout(w.s, w.peers, w.at); len(got) != want {
+			t.Errorf("after %d failures: got the rollout %v, want %d members", len(w.s.Operations), got, want)
+		}
+	}
+}
+
+func TestATrialAfterTheEndOfItsOperation(t *testing.T) {
+	const note, end, stays = "operation.crash", "home.end_trial", "nothing"
+	crash := health.Stability{Unproven: true, Untried: true, CrashedAt: testNow.UnixMilli()}
+	early, untried := crash, health.Stability{Untried: true}
+	early.Early = true
+	for name, c := range map[string]struct {
+		own    health.Stability
+		config string
+		failed bool
+		age    time.Duration
+		want   string
+	}{
+		"an early crash":                {own: early, config: "x", want: note},
+		"one with a later file's text":  {own: early, config: "y", want: stays},
+		"the crash of a proven node":    {own: crash, config: "x", want: stays},
+		"unless it has failed to sign":  {own: crash, config: "x", failed: true, want: note},
+		"it has signed":                 {config: "x", want: end},
+		"it may still get a window":     {own: untried, config: "x", want: stays},
+		"it has stayed a standby":       {own: untried, config: "x", age: longestProof, want: end},
+		"a failed trial has no timeout": {own: untried, config: "x", failed: true, age: longestProof, want: stays},
+	} {
+		w := beforeTrial(fsm.KindRollout).after(c.age).stability("b", func(s *health.Stability) { *s = c.own })
+		w.op.Outcome = fsm.Done
+		w.s.Operations, w.s.Homes["b"] = []fsm.Operation{w.op}, fsm.Home{
+			Runs:  fsm.Runs{Config: c.config},
+			Trial: fsm.Trial{Operation: w.op.ID, Since: w.now().Since, Config: "x", Failed: c.failed},
+		}
+		got, view := stays, newPlanView(planInput{state: w.s, peers: w.peers, at: w.at})
+		if command := view.settleTrial("b"); command != nil {
+			got = command.Kind()
+		}
+		if got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
