@@ -1773,6 +1773,8 @@ components:
         offers: {type: string, description: "The configuration on disk that is waiting for a rollout"}
         auto: {type: boolean, description: The rollout is automatic}
         refused: {type: string, description: A configuration that failed on this member}
+        trial: {type: string, description: The operation whose change the node has yet to prove}
+        trial_failed: {type: boolean, description: "That change has failed, on this node or another"}
     Session:
       type: object
       required: [actor, role, login]

@@ -203,8 +203,9 @@ type Upgrade struct {
 	// how long a node may make no progress with its stop and start in a restart, upgrade or rollout; at most 1h; default:
 	// 10m, or node.stop_timeout plus 5m if longer
 	StepTimeout Duration `toml:"step_timeout" change:"live"`
-	// how long a node must run with a new version or configuration, without a crash, before the last unchanged node
-	// gets it; at most 30m; if not set, 5m, or 20s for a chain whose state is below 50 MiB; 0s: no wait
+	// how long a node must run with a new version, configuration or program, without a crash, before the last unchanged
+	// node gets it; at most 30m; if not set, 5m, or 20s for a chain whose state is below 50 MiB; 0s: no wait, not even
+	// for a signed window
 	MinReady Duration `toml:"min_ready" change:"live"`
 	// how changes to the template, and to `node` keys in this file, reach the node: `auto`, or `manual` (run
 	// `roundtable rollout`)

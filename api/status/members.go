@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"slices"
+	"strconv"
 
 	"roundtable/api/wire"
 	"roundtable/chain"
@@ -58,6 +59,9 @@ func (s *Snapshot) Member(id string) wire.Member {
 		view.Home = &wire.Home{
 			Tag: h.Tag, RunsTag: h.Runs.Tag, Config: h.Config, RunsConfig: h.Runs.Config,
 			Offers: h.Runs.Offers, Auto: h.Runs.Auto, Refused: h.Refused,
+		}
+		if t := h.Trial; t.Operation != 0 {
+			view.Home.Trial, view.Home.TrialFailed = strconv.FormatUint(t.Operation, 10), t.Failed
 		}
 	}
 	return view

@@ -46,12 +46,16 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 	if unfinished {
 		d.Detail("; upgrade %d %s", last.ID, last.Outcome)
 	}
+	failedTrial := func(id string) bool { return s.State.Homes[id].Trial.Failed }
 	switch back, id := wayBack(s.State); {
 	case back != "":
 		if o, _ := s.State.Operation(id); o.Crashed() {
 			d.Detail("; %s has crashed", o.Roll.Upgrade.Tag)
 		}
 		d.Detail("; go back to the previous one").Hint("%s", back)
+	case !differ(tags) && slices.ContainsFunc(s.State.MemberIDs(), failedTrial):
+		d.Detail("; the new one has failed, so first install the previous one on every host").
+			Hint("roundtable restart --rolling --wait")
 	case !differ(tags):
 		d.Detail("; install the same one on every host first").Hint("roundtable restart --rolling --wait")
 	case last.ID != 0 && slices.Contains(tags, last.Roll.Upgrade.Tag):
@@ -69,7 +73,7 @@ func wayBack(s *fsm.State) (command string, upgrade uint64) {
 	for _, id := range s.MemberIDs() {
 		h := s.Homes[id]
 		o, previous, _ := s.LastUpgrade(id, cmp.Or(h.Tag, h.Runs.Tag))
-		if previous != "" && (tag == "" || tag == previous) && shouldGoBack(s, o) {
+		if previous != "" && (tag == "" || tag == previous) && (shouldGoBack(s, o) || h.Trial.Failed && h.Trial.Operation == o.ID) {
 			tag, members, upgrade = previous, append(members, id), max(upgrade, o.ID)
 		}
 	}

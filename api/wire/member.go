@@ -86,6 +86,9 @@ type Home struct {
 	Offers     string `json:"offers,omitempty"`  // the configuration on disk, if it needs a rollout
 	Auto       bool   `json:"auto,omitempty"`    // that rollout starts automatically
 	Refused    string `json:"refused,omitempty"` // a configuration that failed on this member
+
+	Trial       string `json:"trial,omitempty"`        // the operation whose change the node has yet to prove
+	TrialFailed bool   `json:"trial_failed,omitempty"` // that change has failed, on this node or another
 }
 
 // MemberPatch is the body of PATCH /cluster/members/:id.

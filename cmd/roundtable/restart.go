@@ -21,8 +21,11 @@ func restartCommand() *cobra.Command {
 		Use: "restart [MEMBER]", Short: "Restart one node, or all in turn, without missing a slot", Args: cobra.MaximumNArgs(1),
 		Long: `Restarts nodeos; the managers keep running. --rolling restarts all nodes in turn, and waits for each
 to become healthy: first the standbys, then the holder after a handoff. A rolling restart stops at
-the first failure. Needs the operate role. Prints the operation's ID and returns; --wait waits for
-the operation to finish.`,
+the first failure. If a package has replaced nodeos, the last node waits until the new program has
+proved itself, as in an upgrade.
+
+Needs the operate role. Prints the operation's ID and returns; --wait waits for the operation to
+finish.`,
 		Example:           "roundtable restart --rolling --wait\nroundtable restart --member m2 --wait",
 		ValidArgsFunction: firstArg(completeMembers),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {

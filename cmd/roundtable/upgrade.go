@@ -28,7 +28,8 @@ downgrade works the same way.
 No node is stopped until all members have the new version. A node that does not come back returns to
 its previous version. If the new version may be unable to read a node's state, that member takes a
 chain snapshot before it switches, and keeps the snapshot for a rollback. The last good node waits
-until another one has run the new version for upgrade.min_ready. A crash fails the upgrade.
+until another one has signed a window with the new version, and has run it for upgrade.min_ready.
+A crash fails the upgrade.
 
 Needs the operate role. Prints the operation's ID and returns; --wait waits for the operation to
 finish.
