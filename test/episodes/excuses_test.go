@@ -29,8 +29,8 @@ func (s step) mayCause(code string) bool {
 		codes = []string{slots, backups}
 	case s.verb == "leader":
 		codes = []string{elections}
-	case s.isFlawed(): // no block becomes final while the node that votes is down
-		codes = []string{firings, backups}
+	case s.isFlawed(): // a node may crash as the holder, and no block becomes final while the one that votes is down
+		codes = []string{slots, firings, backups}
 	case s.verb == "away", s.verb == "cancel", s.verb == "maintenance", s.isBroken():
 		codes = []string{backups}
 	}
