@@ -34,6 +34,8 @@ var (
 	lastingFaults = []struct{ command, phases string }{
 		{"upgrade late|late|killed", "switch|switch#2|roll-back"},
 		{"upgrade late --snapshot|--undo=all", "switch|switch#2|roll-back"},
+		{"upgrade produces", "switch|switch#2|hand-over|roll-back"},
+		{"overlay produces", "restart#2|hand-over|roll-back"},
 		{"overlay late|late|killed", "restart|restart#2|roll-back"},
 		{"edit all late|late|killed", "restart|restart#2|roll-back"},
 	}

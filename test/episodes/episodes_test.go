@@ -189,6 +189,8 @@ func TestKnownEpisodes(t *testing.T) {
 		"a unique relay needs consent":    "history no-producer: overlay good +ctrl-c",
 
 		"a version crashes late":               "upgrade late",
+		"a version dies when it produces":      "upgrade produces",
+		"a file dies when it produces":         "edit all produces",
 		"an overlay crashes late":              "overlay late",
 		"a crash follows an undone rollout":    "upgrade late; @switch 0.4 cancel; 0.1 overlay bad",
 		"a file crashes late":                  "edit all late",

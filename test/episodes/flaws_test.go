@@ -2,6 +2,7 @@ package episodes
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -17,11 +18,12 @@ import (
 
 // The kinds of change that pass the health check, and then crash the node after every start.
 const (
-	late   = "late"   // by its own fault
-	killed = "killed" // by the host, as for lack of memory
+	late     = "late"     // by its own fault
+	killed   = "killed"   // by the host, as for lack of memory
+	produces = "produces" // by its own fault, as soon as it has signed a block
 )
 
-func isFlawed(kind string) bool { return kind == late || kind == killed }
+func isFlawed(kind string) bool { return kind == late || kind == killed || kind == produces }
 
 // minReady is the clusters' upgrade.min_ready. It exceeds crashDelay by more than a busy machine is late.
 const minReady = 20 * time.Second
@@ -85,10 +87,24 @@ func (c *cluster) flawOf(s start) *flaw {
 	return nil
 }
 
-// strike crashes a node of the host if it has a flaw.
-func (h *host) strike(pid int) {
+// needsProduction reports whether the flaw shows only in a node that signs. Without a producer, it is like late.
+func (c *cluster) needsProduction(f *flaw) bool {
+	return slices.Contains(f.step.args, produces) && !c.shape.has(noProducer)
+}
+
+// ledgerSize grows with each block that the host's node signs.
+func (h *host) ledgerSize() int64 {
+	info, err := os.Stat(filepath.Join(h.Home, filepath.Base(h.cluster.Ledgers())))
+	if err != nil {
+		return 0 // it has signed nothing yet
+	}
+	return info.Size()
+}
+
+// strike crashes a node of the host that has a flaw.
+func (h *host) strike(pid int, f *flaw) {
 	c := h.cluster
-	if f := c.flawOf(h.startOf(pid)); f != nil && syscall.Kill(pid, f.signal()) == nil {
+	if syscall.Kill(pid, f.signal()) == nil {
 		c.story.Printf("  CRASH on %s, of %q: %s", h.ID, f.step.text, f.signal())
 		f.crashes.Add(1)
 		h.nodeCrashes.Add(1)
@@ -212,7 +228,8 @@ func clockTime(t time.Time) string { return t.UTC().Format(time.TimeOnly) }
 func (e *episode) watchProduction() (check func()) {
 	from, first := e.head(), drill.SlotNow()
 	return func() {
-		if len(e.newFlaws()) == 0 || e.shape.has(noProducer) || e.steps.mayCause(wire.AlertSlotsMissed) {
+		others := slices.DeleteFunc(slices.Clone(e.steps), step.isFlawed)
+		if len(e.newFlaws()) == 0 || e.shape.has(noProducer) || others.mayCause(wire.AlertSlotsMissed) {
 			return
 		}
 		last := drill.SlotNow() - chain.WindowSlots // newer blocks may be on their way

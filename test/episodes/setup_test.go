@@ -105,7 +105,7 @@ func (c *cluster) requireSound() {
 func (c *cluster) writeVersions() {
 	c.tags = map[string]string{}
 	starts := files.Mkdir(c.T, c.Dir, startsFolder)
-	for i, kind := range []string{"first", "good", "format", "exits", "dies", late, killed} {
+	for i, kind := range []string{"first", "good", "format", "exits", "dies", late, killed, produces} {
 		tag := fmt.Sprint("v1.2.", 2+i)
 		program := fmt.Sprintf("exec %s/simnodeos --sim-version %s", built, tag)
 		if kind == "format" { // it cannot read the state of the others

@@ -106,19 +106,22 @@ func TestAllHadAtOnce(t *testing.T) {
 func (h *host) watchNode() (look func()) {
 	var pid int
 	var up time.Time
-	var struck bool
+	var pending *flaw
+	var signed int64
 	return func() {
 		switch {
 		case pid == 0 || groupOf(pid) != pid:
-			pid, up, struck = h.node(), time.Time{}, false
+			pid, up, pending, signed = h.node(), time.Time{}, nil, h.ledgerSize()
 		case up.IsZero():
 			if h.askNode("chain/get_info", "") && groupOf(pid) == pid {
-				up = time.Now()
+				up, pending = time.Now(), h.cluster.flawOf(h.startOf(pid))
 				h.cluster.tally.Load().addStart(h)
 			}
-		case !struck && time.Since(up) >= h.cluster.crashDelay():
-			struck = true
-			h.strike(pid)
+		case pending == nil:
+		case h.cluster.needsProduction(pending) && h.ledgerSize() > signed,
+			!h.cluster.needsProduction(pending) && time.Since(up) >= h.cluster.crashDelay():
+			h.strike(pid, pending)
+			pending = nil
 		}
 	}
 }
