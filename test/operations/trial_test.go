@@ -91,8 +91,9 @@ func TestAProgramThatDiesWhenItProducesSparesANode(t *testing.T) {
 			if o.Outcome != "failed" || !strings.Contains(o.Reason, "crashed with the new") {
 				t.Errorf("got %s, want it to fail for the crash", box.OperationText(o))
 			}
-			ended := p.baseline()
+			ended := baseline{at: time.Now()}
 			time.Sleep(round + box.WindowTime) // production must stay where it is
+			p.AwaitHealthy()
 			p.holds(before.holder, ended)
 			if got := box.RestartedNodes(before.nodes, p.NodePIDs()); len(got) != 2 || slices.Contains(got, before.holder) {
 				t.Errorf("got restarts of %v, want all but %s", got, before.holder)
@@ -107,7 +108,6 @@ func TestAProgramThatDiesWhenItProducesSparesANode(t *testing.T) {
 			if o.Kind == "restart" {
 				back = p.restartOnto(p.sound())
 			}
-			p.AwaitHealthy()
 			p.First = drill.SlotNow()
 			p.RunOperation(back, 2*endTime)
 			p.CheckSlots(false)
