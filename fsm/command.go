@@ -121,6 +121,7 @@ var kinds = map[string]struct {
 	ConfirmLog{}.Kind():    {decoder[ConfirmLog], outageSince},
 	NoteCrash{}.Kind():     {decoder[NoteCrash], crashSince},
 	EndTrial{}.Kind():      {decoder[EndTrial], trialSince},
+	FailTrial{}.Kind():     {decoder[FailTrial], trialSince},
 }
 
 func decoder[C Command](b []byte) (Command, error) {

@@ -194,7 +194,8 @@ func TestFreeze(t *testing.T) {
 	}}, "fetch s", "ok s", "replace s", "ok s", "done")
 	start(StartOperation{Name: KindRollout, Deadline: int64(w.live.Index+9) * 1000, Roll: &Roll{
 		Members: []string{"s"}, Limit: 60_000, Configs: map[string]string{"s": "c4"}, OnEvidence: true,
-	}}, "restart s", "ok s", "done")
+	}}, "restart s", "ok s")
+	start(FailTrial{ID: newest(t, w.live).ID, Verdict: Verdict{Member: "s", Reason: "it hangs"}}, "failed")
 	start(EndTrial{Member: "s", Operation: newest(t, w.live).ID})
 	name := fmt.Sprint("testdata/v", EntryVersion)
 	for file, b := range map[string][]byte{".log": log.Bytes(), ".answers": answers.Bytes(), ".snapshot": bytesOf(t, w.live)} {

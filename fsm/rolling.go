@@ -65,6 +65,7 @@ type Roll struct {
 	Overlaid  uint64            `json:"overlaid,omitempty"`  // of a rollout: Cluster.Overlaid at its start, if the rollout brings that overlay to its members
 	Crashed   map[string]string `json:"crashed,omitempty"`   // finished members whose nodes crashed later, and how. Version 9
 	Discarded uint64            `json:"discarded,omitempty"` // index of the entry at which its failure restored the previous overlay. Version 9
+	Verdict   *Verdict          `json:"verdict,omitempty"`   // against its change. Version 10
 }
 
 // Upgrade selects the version, the time and the handling of failures.

@@ -155,7 +155,7 @@ func (s *State) mayFinish(o Operation, c FinishOperation) error {
 		return ErrStep.with("a rolling operation must be canceled with %s", CancelOperation{}.Kind())
 	case c.Outcome != Done, step.Name == StepValidate && s.Needless(o):
 		return nil
-	case o.Roll.Fault != "" || len(s.Left(o)) > 0 || len(o.Roll.Crashed) > 0:
+	case o.Roll.Fault != "" || len(s.Left(o)) > 0 || len(o.Roll.Crashed) > 0 || o.Roll.Verdict != nil:
 		return ErrStep.with("operation %d has unfinished members", o.ID)
 	case o.Roll.Upgrade != nil && o.Roll.Upgrade.HardFork && step.Name != StepResume:
 		return ErrStep.with("a hard fork completes at step %q, not at %q", StepResume, step.Name)

@@ -9,7 +9,7 @@ import (
 func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 	r := *c.Roll
 	r.Before, r.Done, r.Undone, r.Fault, r.Cancel, r.Overlaid = nil, nil, nil, "", false, 0
-	r.Crashed, r.Discarded = nil, 0
+	r.Crashed, r.Discarded, r.Verdict = nil, 0, nil
 	if len(r.Members) == 0 {
 		r.Members = nil // the command's own list must not be modified
 		for _, id := range s.MemberIDs() {

@@ -92,6 +92,8 @@ func parseScriptLine(t testing.TB, s *State, line string) Entry {
 		e.Command = c
 	case "done", "failed", "canceled":
 		e.Command = FinishOperation{ID: o.ID, Step: now.Name, Number: o.Number(), Outcome: Outcome(f[0]), Reason: strings.Join(f[1:], " ")}
+	case "verdict":
+		e.Command = FailTrial{ID: o.ID, Verdict: Verdict{Member: f[1], Reason: "it hangs"}}
 	case "crash":
 		e.Command = NoteCrash{ID: o.ID, Member: f[1], Exit: "sigsegv"}
 	case "cancel":

@@ -35,6 +35,42 @@ func (c EndTrial) apply(s *State, _ Entry) error {
 	return nil
 }
 
+// Verdict says how a changed node has failed its trial. Version 10.
+type Verdict struct {
+	Member string `json:"member"`
+	Reason string `json:"reason"`
+}
+
+// FailTrial records a verdict in the running operation that waited for the proof. It counts against every trial except
+// those of the members that are left, because the change may have come in several operations. Version 10.
+type FailTrial struct {
+	ID      uint64  `json:"id"`
+	Verdict Verdict `json:"verdict"`
+}
+
+// Kind implements Command.
+func (FailTrial) Kind() string { return "operation.fail_trial" }
+
+func (c FailTrial) apply(s *State, _ Entry) error {
+	o, err := s.operationAtStep(c.ID, 0)
+	if err != nil {
+		return err
+	}
+	if !o.Rolling() || o.Roll.Verdict != nil {
+		return ErrStep.with("operation %d awaits no verdict", c.ID)
+	}
+	o.Roll = new(*o.Roll)
+	o.Roll.Verdict = &Verdict{Member: clip(c.Verdict.Member), Reason: clip(c.Verdict.Reason)}
+	s.replaceOperation(o)
+	for _, id := range s.MemberIDs() {
+		if t := s.Homes[id].Trial; t.Operation != 0 && !slices.Contains(s.Left(o), id) {
+			t.Failed = true
+			s.setTrial(id, t)
+		}
+	}
+	return nil
+}
+
 func (s *State) setTrial(member string, t Trial) {
 	h := s.Homes[member]
 	h.Trial = t
@@ -91,26 +127,18 @@ func (s *State) beginTrial(id uint64, member string) {
 	}
 }
 
-// FailedAtHandOver reports whether an operation has failed in the step in which a changed node is to produce.
-func (o Operation) FailedAtHandOver() bool {
-	return o.Outcome == Failed && len(o.Steps) > 0 && o.Steps[len(o.Steps)-1].Name == StepHandOver
-}
-
 // judgeTrials follows the end of a rolling operation, or a crash with its change.
 func (s *State) judgeTrials(o Operation) {
 	changed := slices.ContainsFunc(o.Roll.Done, func(id string) bool { return o.ChangedAt(id) != 0 })
+	handedOver := slices.ContainsFunc(o.Steps, func(step Step) bool { return step.Name == StepHandOver })
 	for _, id := range s.MemberIDs() {
-		t := s.Homes[id].Trial
-		switch {
-		case t.Operation == 0:
-			continue
-		case o.FailedAtHandOver(): // the change may have come in several operations
-			t.Failed = t.Failed || !slices.Contains(s.Left(o), id)
-		case t.Operation == o.ID:
-			t.Failed = o.Crashed() || o.Outcome == Failed && o.Kind == KindRestart
-		case o.Outcome == Done && changed && slices.Contains(o.Roll.Done, id): // a second try has succeeded
+		switch t := s.Homes[id].Trial; {
+		case t.Operation == o.ID && o.Crashed():
+			t.Failed = true
+			s.setTrial(id, t)
+		case t.Failed && o.Outcome == Done && changed && handedOver && !o.Crashed(): // a second try has succeeded
 			t.Failed = false
+			s.setTrial(id, t)
 		}
-		s.setTrial(id, t)
 	}
 }

@@ -41,7 +41,8 @@ func TestATrialFailsOnAllNodesWithTheChange(t *testing.T) {
 		want   bool
 	}{
 		"another node crashes":  {[]string{"crash b", "failed"}, true},
-		"production goes wrong": {[]string{"hand", "failed"}, true},
+		"production goes wrong": {[]string{"hand", "verdict b", "failed"}, true},
+		"the old host dies":     {[]string{"hand", "failed"}, false},
 		"an operator cancels":   {[]string{"hand", "cancel"}, false},
 	} {
 		s := play(t, upgradedStandbys(t), c.script...)

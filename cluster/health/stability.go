@@ -18,6 +18,7 @@ type Stability struct {
 	CrashedAt int64  `json:"c,omitempty"`
 	Exit      string `json:"e,omitempty"` // how it ended
 	Early     bool   `json:"y,omitempty"` // it crashed before it had ever proved this version and configuration
+	ChangedAt int64  `json:"b,omitempty"` // with a crash: when it got what it crashed with
 }
 
 // Failing reports whether the node has crashed, and has not proved itself since.

@@ -18,15 +18,37 @@ func InSchedule(s *fsm.State) bool {
 // Signed reports whether most blocks of a window are on the chain. A sound producer often loses the last one or two.
 func Signed(w fsm.Window) bool { return w.Signed > w.Missed }
 
-// Windows returns the whole windows that began after a time, in Unix ms, and that one lease covered.
-func Windows(s *fsm.State, l fsm.Lease, since int64) []fsm.Window {
+// Windows returns our whole windows that began after a time, in Unix ms.
+func Windows(s *fsm.State, since int64) []fsm.Window {
 	return slices.DeleteFunc(slices.Clone(s.Round.Windows), func(w fsm.Window) bool {
-		return w.Due < chain.WindowSlots || w.First.UnixMilli() < since || w.First < l.First || w.First.WindowLast() > l.Last
+		return w.Due < chain.WindowSlots || w.First.UnixMilli() < since
 	})
 }
 
-// Leases returns all leases that the state remembers, oldest first.
-func Leases(s *fsm.State) []fsm.Lease { return append(slices.Clone(s.Past), s.Lease) }
+// HolderOf returns the member whose lease covered all of a window; "" if there is none.
+func HolderOf(s *fsm.State, w fsm.Window) string {
+	for _, l := range allLeases(s) {
+		if l.First <= w.First && w.First.WindowLast() <= l.Last {
+			return l.Holder
+		}
+	}
+	return ""
+}
+
+// Passed reports whether a member has signed a window after a time, in Unix ms, and has since neither missed one nor
+// lost the lease by a failover.
+func Passed(s *fsm.State, id string, since int64) bool {
+	for _, w := range slices.Backward(Windows(s, since)) {
+		if HolderOf(s, w) == id {
+			lost := func(f Failover) bool { return f.Lost.Holder == id }
+			return Signed(w) && !slices.ContainsFunc(Failovers(s, w.First.UnixMilli()), lost)
+		}
+	}
+	return false
+}
+
+// allLeases returns the leases that the state remembers, oldest first.
+func allLeases(s *fsm.State) []fsm.Lease { return append(slices.Clone(s.Past), s.Lease) }
 
 // Failover is a change of the holder other than by a handoff.
 type Failover struct {
@@ -36,7 +58,7 @@ type Failover struct {
 
 // Failovers returns the failovers after a time, in Unix ms.
 func Failovers(s *fsm.State, since int64) (list []Failover) {
-	leases := Leases(s)
+	leases := allLeases(s)
 	for i, next := range leases[1:] {
 		lost := leases[i]
 		handedOver := lost.Released && slices.ContainsFunc(s.Operations, func(o fsm.Operation) bool {

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
@@ -48,6 +47,7 @@ type runRecord struct {
 	Untried      bool    `json:"untried,omitempty"`
 
 	// Of Setup:
+	Began        time.Time `json:"began,omitzero"`
 	NewProgramAt time.Time `json:"new_program_at,omitzero"` // when it began, if only its program was new
 	Ended        time.Time `json:"ended,omitzero"`          // the last exit that nobody asked for
 	Crashed      time.Time `json:"crashed,omitzero"`
@@ -67,6 +67,7 @@ func (r *runRecord) start(setup string, p program, now time.Time) {
 	case r.Setup != setup || p.differsFrom(r.Program):
 		next := runRecord{
 			Setup: setup, Proven: r.Proven, ProvenProgram: r.ProvenProgram, Tried: r.Tried, TriedProgram: r.TriedProgram,
+			Began: now,
 		}
 		if !r.Untried {
 			next.Tried, next.TriedProgram = r.Setup, r.Program
@@ -93,9 +94,8 @@ func (r *runRecord) end(exit node.Exit) {
 		if r.proven() {
 			r.Proven, r.Passed = "", true
 		}
-		r.Untried = true
 	}
-	r.Ended = exit.At
+	r.Ended, r.Untried = exit.At, r.Untried || !r.proven()
 }
 
 // report returns the record's summary. readyAt is when the running node has proved itself; zero if it is not running.
@@ -107,6 +107,7 @@ func (r *runRecord) report(readyAt, now time.Time) (s health.Stability) {
 	}
 	if !r.Crashed.IsZero() && (s.Unproven || now.Sub(r.Crashed) < crashMemory) {
 		s.CrashedAt, s.Exit, s.Early = r.Crashed.UnixMilli(), r.Exit, !r.Passed
+		s.ChangedAt = max(r.Began.UnixMilli(), 0)
 	}
 	if now.Sub(r.Ended) < crashMemory {
 		s.EndedAt = r.Ended.UnixMilli()
@@ -197,19 +198,24 @@ func (u *Updater) observeRun() runRecord {
 	if !r.proven() && !u.Now().Before(readyAt) {
 		r.Proven, r.ProvenProgram, r.ProvenAt = r.Setup, r.Program, u.Now()
 	}
-	if r.Untried && (minReady == 0 || u.signedWindow(st.Since)) {
-		r.Untried, r.ProvenAt = false, u.Now()
-	}
+	u.judgeProduction(r, st.Since, minReady == 0)
 	s.report = r.report(readyAt, u.Now())
 	s.report.Replaced = next.differsFrom(r.Program)
 	return *r
 }
 
-// signedWindow reports whether this member has signed a whole window since a time, and still has the same lease.
-func (u *Updater) signedWindow(since time.Time) bool {
+// judgeProduction notes whether the node has signed a window since its start. A failover takes that back until the node
+// has also run for long enough.
+func (u *Updater) judgeProduction(r *runRecord, started time.Time, waived bool) {
 	s, known := u.State()
-	return known && s.Lease.Open() && s.Lease.Holder == u.Config().Manager.ID &&
-		slices.ContainsFunc(trial.Windows(s, s.Lease, since.UnixMilli()), trial.Signed)
+	if !r.Untried && r.proven() || !known && !waived {
+		return
+	}
+	passed := waived || trial.Passed(s, u.Config().Manager.ID, started.UnixMilli())
+	if passed && r.Untried {
+		r.ProvenAt = u.Now()
+	}
+	r.Untried = !passed
 }
 
 // watchStability follows the node and saves the record until ctx ends.

@@ -94,6 +94,9 @@ func canceledText(s *fsm.State, o fsm.Operation) string {
 		list("; not done: ", slices.DeleteFunc(s.Left(o), func(id string) bool {
 			return slices.Contains(r.Undone, id) || interrupted && id == step.Assignee
 		}))
+		if holder := s.Lease.Holder; step.Name == fsm.StepHandOver && o.ChangedAt(holder) != 0 {
+			text += "; " + holder + " stays the holder, with the change, until you run roundtable handoff MEMBER"
+		}
 	}
 	if interrupted {
 		text += fmt.Sprintf("; %s was interrupted at %q, and its node is not known to be back", step.Assignee, step.Name)

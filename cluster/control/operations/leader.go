@@ -97,6 +97,8 @@ func (c *operationLeader) do(ctx context.Context, s *fsm.State, o fsm.Operation,
 		command = *d.giveUp
 	case d.crash != nil:
 		command = *d.crash
+	case d.verdict != nil:
+		command = *d.verdict
 	case d.cancel != nil:
 		command = *d.cancel
 		c.log.Warn("operation is canceled", "operation", o.ID, "kind", o.Kind, logkey.Reason, d.cancel.Reason)

@@ -21,12 +21,13 @@ type planInput struct {
 	since time.Time // when this leader began to lead
 }
 
-// decision is the next action: one of turn, handoff, giveUp, crash, cancel and finish, or a reason to wait.
+// decision is the next action: one of turn, handoff, giveUp, crash, verdict, cancel and finish, or a reason to wait.
 type decision struct {
 	turn    *fsm.TurnOperation
 	handoff string               // the member to hand production to
 	giveUp  *fsm.ReportOperation // the failure of a part, which the leader reports for its member
 	crash   *fsm.NoteCrash
+	verdict *fsm.FailTrial
 	cancel  *fsm.CancelOperation
 	finish  *fsm.FinishOperation
 	wait    string

@@ -247,14 +247,14 @@ func (p *rollPlan) next() decision {
 		return p.undo(fault)
 	}
 	left := p.state.Left(p.op)
+	if d, ok := p.judgeTrial(); ok {
+		return d
+	}
 	if len(left) == 0 {
 		return p.endOnLast()
 	}
 	if reason := p.refusedElsewhere(); reason != "" {
 		return p.finish(fsm.Failed, reason)
-	}
-	if d, ok := p.judgeTrial(); ok {
-		return d
 	}
 	step := fsm.StepRestart
 	if p.op.Kind == fsm.KindUpgrade {

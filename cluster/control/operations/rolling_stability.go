@@ -86,10 +86,13 @@ func revertFailed(s *fsm.State, id string) bool {
 
 // noteCrash puts a reported crash into the log, where it outlasts its member. Before entry version 9 the report has to do.
 func (p *rollPlan) noteCrash() (d decision, ok bool) {
-	if p.op.Kind == fsm.KindRestart { // it has nothing to roll back, and just fails
-		return d, false
-	}
 	for _, id := range p.roll.Done {
+		if p.op.Kind == fsm.KindRestart { // it has nothing to roll back, so a verdict is enough
+			if d, ok := p.noteVerdict(id, p.crashFault()); ok && p.crashOf(id) != "" {
+				return d, true
+			}
+			continue
+		}
 		note := fsm.NoteCrash{ID: p.op.ID, Member: id, Exit: p.crashOf(id)}
 		if _, noted := p.roll.Crashed[id]; !noted && note.Exit != "" && p.state.Understood(note) == nil {
 			return decision{crash: &note}, true

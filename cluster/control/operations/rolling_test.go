@@ -185,6 +185,8 @@ func (w *operationFixture) decide() string {
 		return "give up " + d.giveUp.Member + ": " + d.giveUp.Fault
 	case d.crash != nil:
 		return "note the crash of " + d.crash.Member
+	case d.verdict != nil:
+		return "verdict: " + d.verdict.Verdict.Reason
 	case d.cancel != nil:
 		return "cancel: " + d.cancel.Reason
 	case d.finish != nil:

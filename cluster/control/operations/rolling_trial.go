@@ -14,7 +14,7 @@ import (
 // stands by. All of that happens in the step "hand over".
 
 const (
-	// trialRounds is how many rounds of the schedule a signed window may take: two for each of two tries.
+	// trialRounds is how many rounds of the schedule a signed window may take, including the handoff.
 	trialRounds = 4
 	// explainTime is how long a member gets to report what has cost it the lease.
 	explainTime = 5 * time.Second
@@ -22,7 +22,7 @@ const (
 
 // needsWindow reports whether another node must sign a window before the target's may be changed.
 func (p *rollPlan) needsWindow(target string) bool {
-	if !p.worthSparing(target) || p.needsNoHolder() || !trial.InSchedule(p.state) || !p.signedBefore() {
+	if !p.worthSparing(target) || p.needsNoHolder() || !trial.InSchedule(p.state) || !p.signedBefore(target) {
 		return false
 	}
 	needed := false
@@ -39,13 +39,15 @@ func (p *rollPlan) needsWindow(target string) bool {
 	return needed
 }
 
-// signedBefore is false if the cluster missed its last two windows before the trial. The change may then be the cure,
-// or at least cannot be blamed.
-func (p *rollPlan) signedBefore() bool {
+// signedBefore is false if the target's own node missed the last two windows before the trial. The change may then be
+// the cure, or at least cannot be blamed.
+func (p *rollPlan) signedBefore(target string) bool {
 	before := slices.DeleteFunc(slices.Clone(p.state.Round.Windows), func(w fsm.Window) bool {
 		return p.step.Name == fsm.StepHandOver && w.First.UnixMilli() >= p.step.Since
 	})
-	return len(before) < 2 || slices.ContainsFunc(before[len(before)-2:], trial.Signed)
+	return len(before) < 2 || slices.ContainsFunc(before[len(before)-2:], func(w fsm.Window) bool {
+		return trial.Signed(w) || trial.HolderOf(p.state, w) != target
+	})
 }
 
 // awaitWindow gives production to a changed node, and waits for its window.
@@ -61,12 +63,10 @@ func (p *rollPlan) awaitWindow(target string) decision {
 	}
 	d := p.waitForProof(fmt.Sprintf("waits for %s to sign a window, since %s is the last good node", p.holder, target))
 	if d.finish != nil {
-		d.finish.Reason = noWindow
+		return p.blame(p.holder, "its node has signed no whole window with the change")
 	}
 	return d
 }
-
-const noWindow = "no changed node has proved itself as the holder"
 
 // windowDeadline returns when the wait for a signed window ends; 0 if there is no such wait.
 func (p *planView) windowDeadline() int64 {
@@ -74,7 +74,11 @@ func (p *planView) windowDeadline() int64 {
 	if p.step.Name != fsm.StepHandOver || !trial.InSchedule(p.state) || !slices.ContainsFunc(p.state.MemberIDs(), untried) {
 		return 0
 	}
-	return p.step.Since + int64(trialRounds*len(p.state.Round.Schedule)*chain.WindowSlots*chain.SlotMillis)
+	began := p.step.Since
+	if failovers := trial.Failovers(p.state, began); len(failovers) > 0 {
+		began = failovers[0].At
+	}
+	return began + int64(trialRounds*len(p.state.Round.Schedule)*chain.WindowSlots*chain.SlotMillis)
 }
 
 // spared returns the member whose node stays unchanged while production is handed over; "" if there is none.
@@ -98,8 +102,11 @@ func (p *rollPlan) isOnTrial(id string) bool {
 // judgeTrial fails the operation if a changed node has failed as the holder. A single failover that leaves the node
 // well is more likely the fault of its host or the network, and only starts the trial again.
 func (p *rollPlan) judgeTrial() (d decision, ok bool) {
+	if v := p.roll.Verdict; v != nil {
+		return p.undo(v.Reason), true
+	}
 	spared := p.spared()
-	if spared == "" || !trial.InSchedule(p.state) || !p.signedBefore() {
+	if spared == "" || !trial.InSchedule(p.state) || !p.signedBefore(spared) {
 		return d, false
 	}
 	failovers := slices.DeleteFunc(trial.Failovers(p.state, p.step.Since), func(f trial.Failover) bool {
@@ -109,37 +116,51 @@ func (p *rollPlan) judgeTrial() (d decision, ok bool) {
 		id := f.Lost.Holder
 		switch own := p.peers[id].Report; {
 		case own.Stability.EndedAt > p.step.Since:
-			return p.undo(id + ": its node died while it was the holder with the change"), true
+			return p.blame(id, "its node died while it was the holder with the change"), true
 		case p.millis() < f.At+explainTime.Milliseconds():
 			return p.waitBecause("%s has lost the lease", id), true
-		case p.alive(id) && own.Incarnation == f.Lost.Incarnation && !own.Fit:
-			return p.undo(id + ": its node failed while it was the holder with the change: " + own.Reason), true
+		case p.alive(id) && own.Incarnation == f.Lost.Incarnation && !own.Fit && p.state.Lease.Epoch == f.Lost.Epoch+1:
+			return p.blame(id, "its node failed while it was the holder with the change: "+own.Reason), true
 		case i > 0:
-			return p.undo("changed nodes have lost the lease twice, last that of " + id), true
+			return p.blame(id, "it lost the lease, in the second failover with the change"), true
 		}
 	}
-	if fault := p.windowFault(); fault != "" {
-		return p.undo(fault), true
+	if id, fault := p.windowFault(); fault != "" {
+		return p.blame(id, fault), true
 	}
 	if away, back := p.trialHandoffs(spared); back > 0 || away >= handOverTries && p.holder == spared {
-		return p.undo(noWindow), true
+		return p.undo("no changed node has stayed the holder long enough to prove itself"), true
 	}
 	return d, false
 }
 
-// windowFault describes a changed node that has kept the lease, but whose blocks are missing; "" if there is none.
-func (p *rollPlan) windowFault() string {
-	for _, l := range trial.Leases(p.state) {
-		for _, w := range trial.Windows(p.state, l, p.step.Since) {
-			if !trial.Signed(w) && p.isOnTrial(l.Holder) {
-				return fmt.Sprintf("%s: its node missed %d of %d slots with the change", l.Holder, w.Missed, w.Due)
-			}
+// windowFault returns a changed member that has kept the lease although its blocks are missing, and describes that.
+func (p *rollPlan) windowFault() (id, fault string) {
+	for _, w := range trial.Windows(p.state, p.step.Since) {
+		if holder := trial.HolderOf(p.state, w); !trial.Signed(w) && p.isOnTrial(holder) {
+			return holder, fmt.Sprintf("its node missed %d of %d slots with the change", w.Missed, w.Due)
 		}
 	}
 	if p.halted() && (p.best+chain.WindowSlots).UnixMilli() > p.step.Since && p.isOnTrial(p.holder) {
-		return p.holder + ": the chain halted while its node was the holder with the change"
+		return p.holder, "the chain halted while its node was the holder with the change"
 	}
-	return ""
+	return "", ""
+}
+
+// blame fails the trial because of a member, which is then rolled back.
+func (p *rollPlan) blame(id, fault string) decision {
+	d, ok := p.noteVerdict(id, id+": "+fault)
+	if ok {
+		return d
+	}
+	p.roll.Verdict = &d.verdict.Verdict // below entry version 10, each look has to find it again
+	return p.undo(p.roll.Verdict.Reason)
+}
+
+// noteVerdict returns the entry for a verdict; ok is false if the log has one, or cannot store it.
+func (p *rollPlan) noteVerdict(id, reason string) (d decision, ok bool) {
+	entry := fsm.FailTrial{ID: p.op.ID, Verdict: fsm.Verdict{Member: id, Reason: reason}}
+	return decision{verdict: &entry}, p.roll.Verdict == nil && p.state.Understood(entry) == nil
 }
 
 // trialHandoffs counts this step's handoffs: those that took production from the spared member, and the attempts to
@@ -182,9 +203,13 @@ func (p *planView) settleTrial(id string) fsm.Command {
 	if _, working := p.state.Working(id); t.Operation == 0 || working || listed && o.Outcome == fsm.Running {
 		return nil
 	}
-	crashed := (own.Early || t.Failed) && own.CrashedAt > t.Since && runs.Tag == t.Tag && runs.Config == t.Config
+	recent := p.millis()-t.Since < longestProof.Milliseconds()
+	// If the node has had another change since, blaming a rollout would revert a configuration that may be proven.
+	hasIt := runs.Tag == t.Tag && runs.Config == t.Config &&
+		(own.ChangedAt <= o.Ended || o.Kind == fsm.KindUpgrade && recent)
+	crashed := (own.Early || t.Failed) && own.CrashedAt > t.Since && hasIt
 	// A standby may not get a window for months. By then, a crash is not the fault of its last change.
-	awaitsWindow := own.Untried && trial.InSchedule(p.state) && p.millis()-t.Since < longestProof.Milliseconds()
+	awaitsWindow := own.Untried && trial.InSchedule(p.state) && recent
 	switch {
 	case crashed && listed && o.Kind != fsm.KindRestart && slices.Contains(o.Roll.Done, id) && o.Roll.Crashed[id] == "":
 		return fsm.NoteCrash{ID: o.ID, Member: id, Exit: own.Exit}

@@ -9,6 +9,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/trial"
 )
 
 func (w *operationFixture) stability(id string, change func(*health.Stability)) *operationFixture {
@@ -66,6 +67,7 @@ func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 		w.stability("b", func(s *health.Stability) { s.EndedAt = w.at.UnixMilli() })
 	}
 	noted := func(w *operationFixture) { w.op.Roll.Crashed = map[string]string{"b": "sigabrt"} }
+	blamed := func(w *operationFixture) { w.op.Roll.Verdict = &fsm.Verdict{Member: "b", Reason: "it hangs"} }
 	votedOut := func(w *operationFixture) { w.s.Round.Schedule = []string{"other"} }
 	alone := func(w *operationFixture) { w.op.Roll.Members, w.op.Roll.Done = []string{"a"}, nil }
 	const (
@@ -95,18 +97,23 @@ func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 		"a crash is rolled back":         {lost().with(noted), "turn roll back of b"},
 		"after production has gone back": {onTrial(upgrade).failedOverTo("c").with(noted), "handoff to a"},
 		"a program that crashes": {
-			onTrial(restart).failedOverTo("a").crashed("b", time.Second), "crashed with the new program: sigsegv; not changed: a",
+			onTrial(restart).failedOverTo("a").crashed("b", time.Second), "verdict: b: its node passed the health check",
 		},
-		"one kill":                   {lost().with(killed), "failed: b: its node died"},
-		"a hang":                     {lost().sick("b"), "failed: b: its node failed"},
-		"the report may be late":     {onTrial(upgrade).failedOverTo("a"), "wait: b has lost the lease"},
-		"one stall of the host":      {lost(), "handoff to "},
-		"a second failover":          {lost().handedOverTo("c").failedOverTo("a").after(explainTime), "failed: changed nodes have lost"},
-		"its blocks are missing":     {onTrial(upgrade).window(2), "handoff to a"},
-		"which then fails":           {onTrial(upgrade).window(2).handedOverTo("a"), "failed: b: its node missed 10 of 12"},
-		"it halts the chain":         {onTrial(upgrade).later(time.Minute), "handoff to a"},
-		"no window comes":            {onTrial(upgrade).after(10 * time.Minute), "handoff to a"},
-		"and production stays there": {onTrial(upgrade).after(10 * time.Minute).handedOverTo("a"), "failed: " + noWindow},
+		"one kill":               {lost().with(killed), "verdict: b: its node died"},
+		"a hang":                 {lost().sick("b"), "verdict: b: its node failed"},
+		"a hang at version 9":    {lost().sick("b").atVersion(9), "turn roll back of b"},
+		"the report may be late": {onTrial(upgrade).failedOverTo("a"), "wait: b has lost the lease"},
+		"one stall of the host":  {lost(), "handoff to "},
+		"a second failover":      {lost().handedOverTo("c").failedOverTo("a").after(explainTime), "verdict: c: it lost"},
+		"its blocks are missing": {onTrial(upgrade).window(2), "verdict: b: its node missed 10 of 12"},
+		"it halts the chain":     {onTrial(upgrade).later(time.Minute), "verdict: b: the chain halted"},
+		"no window comes":        {onTrial(upgrade).after(10 * time.Minute), "verdict: b: its node has signed no"},
+		"production goes back":   {onTrial(upgrade).with(blamed), "handoff to a"},
+		"and then the node":      {onTrial(upgrade).with(blamed).handedOverTo("a"), "turn roll back of b"},
+		"a restart just fails":   {onTrial(restart).with(blamed).handedOverTo("a"), "failed: it hangs; not changed: a"},
+		"an earlier trial's missed windows waive nothing": {
+			beforeTrial(upgrade).failedOverTo("b").window(0).window(0).failedOverTo("a"), "turn hand over",
+		},
 	} {
 		if got := c.decide(); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
@@ -136,13 +143,39 @@ func TestAFailoverInATrialGoesToTheUnchangedNode(t *testing.T) {
 	check("after a failed trial", "a")
 }
 
-func TestAConfigurationGetsTwoAutomaticTrials(t *testing.T) {
-	w := beforeTrial(fsm.KindRollout).handingOver()
-	w.op.Outcome, w.s.Homes["a"] = fsm.Failed, fsm.Home{Runs: fsm.Runs{Offers: "x", Auto: true}}
-	for _, want := range []int{1, 0} {
-		w.s.Operations = append(w.s.Operations, w.op)
-		if got := planRollout(w.s, w.peers, w.at); len(got) != want {
-			t.Errorf("after %d failures: got the rollout %v, want %d members", len(w.s.Operations), got, want)
+func TestAFailedTrialIsNotRepeatedAutomatically(t *testing.T) {
+	for name, c := range map[string]struct {
+		version uint32
+		verdict *fsm.Verdict
+		want    bool
+	}{
+		"after a verdict":          {10, &fsm.Verdict{Member: "b"}, false},
+		"after another failure":    {10, nil, true},
+		"if the state cannot tell": {9, nil, false},
+	} {
+		w := beforeTrial(fsm.KindRollout).handingOver().atVersion(c.version)
+		w.op.Outcome, w.op.Roll.Verdict = fsm.Failed, c.verdict
+		w.s.Operations, w.s.Homes["a"] = []fsm.Operation{w.op}, fsm.Home{Runs: fsm.Runs{Offers: "x", Auto: true}}
+		if got := planRollout(w.s, w.peers, w.at); len(got) > 0 != c.want {
+			t.Errorf("%s: got the rollout %v, want one: %t", name, got, c.want)
+		}
+	}
+}
+
+func TestWhatCountsAsASignedWindow(t *testing.T) {
+	holds := func() *operationFixture { return beforeTrial(fsm.KindUpgrade).handedOverTo("b") }
+	for name, c := range map[string]struct {
+		*operationFixture
+		want bool
+	}{
+		"most of its blocks":       {holds().window(10), true},
+		"followed by a handoff":    {holds().window(12).handedOverTo("a"), true},
+		"followed by a failover":   {holds().window(12).failedOverTo("a"), false},
+		"followed by a missed one": {holds().window(12).window(6), false},
+		"that of the last holder":  {beforeTrial(fsm.KindUpgrade).window(12).handedOverTo("b"), false},
+	} {
+		if got := trial.Passed(c.s, "b", 0); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}
 }
@@ -152,6 +185,8 @@ func TestATrialAfterTheEndOfItsOperation(t *testing.T) {
 	crash := health.Stability{Unproven: true, Untried: true, CrashedAt: testNow.UnixMilli()}
 	early, untried := crash, health.Stability{Untried: true}
 	early.Early = true
+	afterApt := early
+	afterApt.ChangedAt = testNow.UnixMilli()
 	for name, c := range map[string]struct {
 		own    health.Stability
 		config string
@@ -163,6 +198,7 @@ func TestATrialAfterTheEndOfItsOperation(t *testing.T) {
 		"one with a later file's text":  {own: early, config: "y", want: stays},
 		"the crash of a proven node":    {own: crash, config: "x", want: stays},
 		"unless it has failed to sign":  {own: crash, config: "x", failed: true, want: note},
+		"one with a later program":      {own: afterApt, config: "x", want: stays},
 		"it has signed":                 {config: "x", want: end},
 		"it may still get a window":     {own: untried, config: "x", want: stays},
 		"it has stayed a standby":       {own: untried, config: "x", age: longestProof, want: end},

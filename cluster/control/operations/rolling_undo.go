@@ -70,7 +70,8 @@ func (p *rollPlan) previousVersionUnknown(id string) bool {
 func (p *rollPlan) failing() []string {
 	list := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool {
 		hadIt := p.roll.Upgrade != nil && p.roll.Before[id].Runs.Tag == p.roll.Upgrade.Tag // a rollback would change nothing
-		return p.crashOf(id) == "" || hadIt
+		blamed := p.roll.Verdict != nil && p.roll.Verdict.Member == id
+		return p.crashOf(id) == "" && !blamed || hadIt
 	})
 	for _, step := range p.op.Steps {
 		switch step.Name {

@@ -31,8 +31,6 @@ const (
 	// configuration. From then on there is one per rolloutRest.
 	manyRollouts = 4
 	rolloutRest  = 10 * time.Minute
-	// automaticTrials is how often a configuration is tried in production without an operator. Each try may cost slots.
-	automaticTrials = 2
 )
 
 // rolloutController rolls out new configurations automatically; it runs only while this member leads.
@@ -136,25 +134,19 @@ func failedOffer(s *fsm.State) string {
 		if h := s.Homes[id]; h.Refused != "" && (h.Runs.Offers == h.Refused || h.Runs.Config == h.Refused && h.Runs.Offers == "") {
 			return id
 		}
-		if o, tried := lastRollout(s, id, s.Homes[id].Runs.Offers); tried && stillCounts(s, o, id) && didHarm(o) {
-			return id
-		}
-		if failedAtHandOver(s, id) >= automaticTrials {
+		o, tried := lastRollout(s, id, s.Homes[id].Runs.Offers)
+		if tried && stillCounts(s, o, id) && (didHarm(o) || failedTrial(s, o)) {
 			return id
 		}
 	}
 	return ""
 }
 
-// failedAtHandOver counts the rollouts of a member's offer that failed while production was handed over.
-func failedAtHandOver(s *fsm.State, id string) (count int) {
-	offer := s.Homes[id].Runs.Offers
-	for _, o := range rolloutsOfOverlay(s) {
-		if offer != "" && o.Roll.Configs[id] == offer && o.FailedAtHandOver() {
-			count++
-		}
-	}
-	return count
+// failedTrial reports whether a rollout's configuration has failed in production. A cluster that cannot store a verdict
+// assumes one after any failure in that step, since another try may cost slots.
+func failedTrial(s *fsm.State, o fsm.Operation) bool {
+	atHandOver := o.Outcome == fsm.Failed && len(o.Steps) > 0 && o.Steps[len(o.Steps)-1].Name == fsm.StepHandOver
+	return o.Roll.Verdict != nil && o.Outcome != fsm.Running || atHandOver && s.Understood(fsm.FailTrial{}) != nil
 }
 
 // stillCounts reports whether the outcome of a rollout applies to what a member offers now. An operator who sets an
