@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/api/wire"
+	"roundtable/fsm"
 )
 
 // beginFault waits for the end of a host's other faults, and returns the function that ends this one.
@@ -23,6 +24,10 @@ func (e *episode) beginFault(h *host, s step) (end func()) {
 	h.countCrashes(s)
 	if s.verb != "kill" || s.args[0] != "manager" { // a node outlives its manager
 		e.tally.Load().addUpset(h)
+	}
+	onTrial := func(o wire.Operation) bool { return o.Kind == fsm.KindRollout && o.Step == fsm.StepHandOver }
+	if view, t := e.view.Load(), e.tally.Load(); view.Lease.Holder == h.ID && slices.ContainsFunc(view.Operations, onTrial) {
+		t.locked(func() { t.hitTrial = true })
 	}
 	e.story.Printf("  begins on %s: %s", h.ID, s.text)
 	return func() {

@@ -19,6 +19,7 @@ type tally struct {
 	ends       map[*host]int             // of nodes that a passing fault has ended
 	upset      map[*host]time.Time       // when a step first took the node out of service
 	operations map[string]wire.Operation // by id and start, since a log that is put back uses its ids again
+	hitTrial   bool                      // a passing fault has hit the holder while a rollout was being proved
 }
 
 func newTally(earlier *tally) *tally {
@@ -80,9 +81,10 @@ func (t *tally) count(kind string) (n int) {
 }
 
 // looksLikeABadConfiguration reports whether passing faults have done what a rollout takes as evidence: they ended one
-// node twice, or left one with data that only a restore could repair.
+// node twice, left one with data that only a restore could repair, or hit the holder that had the change on trial.
 func (t *tally) looksLikeABadConfiguration() (does bool) {
 	t.locked(func() {
+		does = t.hitTrial
 		for h, n := range t.ends {
 			does = does || n >= 2
 			for _, op := range t.operations {
