@@ -20,8 +20,8 @@ import (
 const (
 	reportedPeers   = 2  // outside peers in a report
 	reportedAddress = 64 // bytes of an address in a report
-	// defaultMaxClients is that of nodeos.
-	defaultMaxClients = 25
+	// manyPeers is more than a relay has producers, or a producer has relays. So some of them lead to the chain.
+	manyPeers = 5
 	// fullTime is how long a node counts as full after a place has come free: whoever was refused dials again by then.
 	fullTime = reconnectTime
 )
@@ -83,7 +83,12 @@ func (w *linkWatch) look(in linkInput) *health.Links {
 }
 
 // misdialed returns one of the new addresses if a working peer was given up, and none of them answers; otherwise "".
+// A node with many working peers can spare one.
 func misdialed(before, now map[string]answer) (address string) {
+	working := slices.DeleteFunc(slices.Collect(maps.Values(now)), func(who answer) bool { return who != byOutsider })
+	if len(working) >= manyPeers {
+		return ""
+	}
 	for _, a := range slices.Sorted(maps.Keys(now)) {
 		if _, old := before[a]; old || now[a] == byMember {
 			continue
@@ -134,14 +139,14 @@ func (in linkInput) answerAt(address string) answer {
 	return byNobody
 }
 
-// clients returns the number of incoming connections, and how many nodeos admits; 0: any number.
+// clients returns the number of incoming connections, and the operator's limit; 0: none. A relay that an older manager
+// has started with nodeos' default needs no warning, since its restart lifts that limit.
 func (in linkInput) clients() (count, limit int) {
 	for _, c := range in.connections {
 		if c.Peer == "" && c.Open { // with or without a handshake, as nodeos counts them
 			count++
 		}
 	}
-	limit = defaultMaxClients
 	if text, found := nodeargs.Lookup(in.settings, "max-clients"); found {
 		limit, _ = strconv.Atoi(text) // nodeos has accepted it
 	}

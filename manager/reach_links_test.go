@@ -69,6 +69,7 @@ func TestWhoHasDialedWhom(t *testing.T) {
 		{"the operator keeps it", "a c | -b c | -b c", "1"},
 		{"the new peer has answered once", "a c | -b c, b c, -b c", "1"},
 		{"one of the new peers answers", "a | -b c -d", "1"},
+		{"many peers remain", "a c d e f g | -b c d e f g", "2"},
 		{"a dead address is added", "a | a -b", "1"},
 		{"a dead address is replaced", "a -b | a -c", "1"},
 		{"a peer is removed", "a b -c | a -c", "1"},
@@ -102,7 +103,7 @@ func TestAFullNode(t *testing.T) {
 		limit                  string
 		want                   int
 	}{
-		{1, 0, 24, "", 0}, {1, 3, 25, "", 25}, {1, 6, 24, "", 25}, {1, 60, 24, "", 0},
+		{0, 0, 25, "", 0}, {1, 0, 24, "25", 0}, {1, 3, 25, "25", 25}, {1, 6, 24, "25", 25}, {1, 60, 24, "25", 0},
 		{2, 63, 3, "3", 3}, {3, 66, 3, "50", 0}, {4, 69, 40, "0", 0},
 	} {
 		in := peerLook(c.start, "a"+strings.Repeat(" +x", c.clients))

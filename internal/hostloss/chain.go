@@ -113,7 +113,7 @@ func (l *loss) uncounted() string {
 		switch links := l.links(id); {
 		case links == nil:
 		case links.Misdialed != "":
-			return "; " + id + " gets no answer from its new peer " + links.Misdialed
+			return "; " + id + " gets no answer from its new peer " + links.Misdialed + ", so correct or remove it"
 		case links.Unanswered:
 			return "; those of " + id + " have all dialed in, so check its p2p-peer-address"
 		}

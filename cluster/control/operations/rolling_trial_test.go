@@ -107,7 +107,7 @@ func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 		"a second failover":      {lost().handedOverTo("c").failedOverTo("a").after(explainTime), "verdict: c: it lost"},
 		"its blocks are missing": {onTrial(upgrade).window(2), "verdict: b: its node missed 10 of 12"},
 		"it halts the chain":     {onTrial(upgrade).later(time.Minute), "verdict: b: the chain halted"},
-		"no window comes":        {onTrial(upgrade).after(10 * time.Minute), "verdict: b: its node has signed no"},
+		"no window comes":        {onTrial(upgrade).stability("b", ranLong).after(10 * time.Minute), "signed no whole"},
 		"production goes back":   {onTrial(upgrade).with(blamed), "handoff to a"},
 		"and then the node":      {onTrial(upgrade).with(blamed).handedOverTo("a"), "turn roll back of b"},
 		"a restart just fails":   {onTrial(restart).with(blamed).handedOverTo("a"), "failed: it hangs; not changed: a"},
