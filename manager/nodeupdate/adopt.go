@@ -43,6 +43,9 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 		settings.Leap5 = bytes.Equal(logging, leap) // the program on disk may be another one by now
 	}
 	b, err := u.permitted().build(settings, u.starting)
+	if earlier := bytes.Replace(b.Text, []byte(noClientLimit), nil, 1); k.StartedWith(earlier, b.logging) {
+		b.Text = earlier // an older manager has started this relay; the line is not worth a restart
+	}
 	if u.outdated = err != nil || !k.StartedWith(b.Text, b.logging); !u.outdated {
 		ini, logging, err1, err2 = b.Text, b.logging, nil, nil
 	}

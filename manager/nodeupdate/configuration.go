@@ -158,8 +158,10 @@ func withRoomForProducers(lines string, args []string) string {
 	if _, set := nodeargs.Lookup(nodeargs.Merge(file, nodeargs.Parse(args)), "max-clients"); set {
 		return lines
 	}
-	return lines + "max-clients = 0\n"
+	return lines + noClientLimit
 }
+
+const noClientLimit = "max-clients = 0\n"
 
 // keyIn returns the first option in lines of config.ini that contains a private key, "" if there is none.
 func keyIn(lines string) string {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"roundtable/drill"
@@ -68,4 +69,7 @@ func rollByReloads(t *testing.T, release string) {
 	}
 	await(t, m1.home, "cluster-version", "finalize", "--yes") // which is refused while a manager is old
 	m1.awaitStatus(`serving +m1, m2`)
+	if out := m1.command("operations") + m1.command("status"); strings.Contains(out, "rollout") {
+		t.Errorf("got a rollout, want none for new managers:\n%s", out)
+	}
 }
