@@ -73,7 +73,8 @@ func wayBack(s *fsm.State) (command string, upgrade uint64) {
 	for _, id := range s.MemberIDs() {
 		h := s.Homes[id]
 		o, previous, _ := s.LastUpgrade(id, cmp.Or(h.Tag, h.Runs.Tag))
-		if previous != "" && (tag == "" || tag == previous) && (shouldGoBack(s, o) || h.Trial.Failed && h.Trial.Operation == o.ID) {
+		failedTrial := h.Trial.Failed && h.Trial.Operation == o.ID
+		if previous != "" && (tag == "" || tag == previous) && (shouldGoBack(s, o) || failedTrial) {
 			tag, members, upgrade = previous, append(members, id), max(upgrade, o.ID)
 		}
 	}

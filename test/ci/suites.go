@@ -116,7 +116,9 @@ var fullTier = []suite{
 		{tests: []selection{{packages: "node/reader/internal/archive"}}},
 	}},
 	{"browser", []step{{tests: []selection{{packages: "test/page"}}}}},
-	{"releases", []step{{flags: "-parallel=3", tests: []selection{{packages: "test test/operations test/relays", names: "Rolls.*"}}}}},
+	{"releases", []step{{flags: "-parallel=3", tests: []selection{
+		{packages: "test test/operations test/relays", names: "Rolls.*"},
+	}}}},
 	{"ansible", []step{{tests: []selection{{packages: "test/install", names: "Ansible.*"}}}}},
 	{"containers", []step{
 		{tests: []selection{{packages: "test/install"}}},
