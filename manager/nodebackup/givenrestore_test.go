@@ -102,6 +102,7 @@ func TestOnlyALogThatTheNodeWouldDiscardExpires(t *testing.T) {
 			d.must(err)
 			d.data.PruneExpired(t.Context())
 			warns, young := d.Kept().Folders > 0, d.has(stride)
+			d.putLog("blocks/blocks", "a", 33, 40) // the node has caught up
 			if d.expire(); warns != wantKept || !young || d.has(stride) != wantKept {
 				t.Errorf("%q, %s: got a warning: %v, kept at first: %v, and after a day: %v; want %v, true and %[6]v",
 					args, suffix, warns, young, d.has(stride), wantKept)
