@@ -11,6 +11,8 @@ type Stability struct {
 	Untried bool `json:"w,omitempty"`
 	// Replaced is set if the node's next start would run another program under the same version.
 	Replaced bool `json:"p,omitempty"`
+	// Program identifies the running program, if that is replaced or has replaced another.
+	Program uint32 `json:"g,omitempty"`
 
 	// EndedAt is the time of a recent exit that nobody asked for, even if it does not count as a crash.
 	EndedAt int64 `json:"x,omitempty"`

@@ -200,7 +200,9 @@ func (u *Updater) observeRun() runRecord {
 	}
 	u.judgeProduction(r, st.Since, minReady == 0)
 	s.report = r.report(readyAt, u.Now())
-	s.report.Replaced = next.differsFrom(r.Program)
+	if s.report.Replaced = next.differsFrom(r.Program); s.report.Replaced || !r.NewProgramAt.IsZero() {
+		s.report.Program = r.Program.tag()
+	}
 	return *r
 }
 

@@ -65,7 +65,7 @@ func (u *Updater) Prepare(ctx context.Context, p node.Program) error {
 	if err != nil {
 		return err
 	}
-	started := program{File: u.checksums.of(p.Path)}
+	started := program{File: u.checksums.Of(p.Path)}
 	u.refresh()
 	u.mu.Lock()
 	defer u.mu.Unlock()

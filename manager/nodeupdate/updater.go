@@ -18,6 +18,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
+	"roundtable/internal/child"
 	"roundtable/kube"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
@@ -55,7 +56,7 @@ type Updater struct {
 	unreadable atomic.Bool // an alarm says that the ConfigMap cannot be read
 
 	stability   stability
-	checksums   checksums
+	checksums   child.Checksums
 	restartedAt notify.Value[time.Time] // when Become last stopped the node, or when this manager started
 
 	untidy atomic.Bool // there may be unused versions and configurations

@@ -271,6 +271,9 @@ func (p *rollPlan) next() decision {
 	}
 	standbys := p.weakestFirst(slices.DeleteFunc(slices.Clone(left), func(id string) bool { return id == p.holder }))
 	target := append(standbys, p.holder)[0]
+	if reason := p.forgottenHost(target); reason != "" {
+		return p.finish(fsm.Failed, reason)
+	}
 	d, waits := p.awaitProof(target)
 	if d.finish == nil && p.needsWindow(target) {
 		return p.awaitWindow(target)

@@ -84,6 +84,8 @@ func (p *rollPlan) moveProduction(preferred []string) decision {
 	switch reason := p.unproductive(); {
 	case reason != "":
 		return p.waitUntil(p.planBy(), reason)
+	case to == "" && p.millis() < p.step.Since+control.Fresh.Milliseconds() && p.bestStandby() != "":
+		return p.wait("no standby can take over: none has reported yet") // usual, so it is not shown as a problem
 	case to == "":
 		return p.waitUntil(p.planBy(), "no standby can take over: "+
 			cmp.Or(control.Reasons(control.Rank(p.state, p.peers, p.at, false)), "none has reported yet"))

@@ -128,6 +128,20 @@ func (p *planView) changes(id string) bool {
 	return p.peers[id].Report.Stability.Replaced
 }
 
+// forgottenHost returns a reason if a restart would take the target off the program to which it has just brought another
+// member. That happens if the operator goes back to the old package on all hosts but one.
+func (p *rollPlan) forgottenHost(target string) string {
+	own := p.peers[target].Report.Stability
+	for _, id := range p.roll.Done {
+		same := own.Program != 0 && p.peers[id].Report.Stability.Program == own.Program
+		if p.op.Kind == fsm.KindRestart && own.Replaced && same && p.op.ChangedAt(id) != 0 {
+			return fmt.Sprintf("%s already runs the same program as %s, but would restart onto another: "+
+				"install the same package on its host", target, id)
+		}
+	}
+	return ""
+}
+
 func (p *rollPlan) halted() bool { return p.best+haltedSlots <= p.slot() }
 
 // worthSparing reports whether the operation would change a good node. Nothing is gained by waiting if the target is no

@@ -189,9 +189,6 @@ func (p *rollPlan) returnProductionFirst(d decision) decision {
 		p.alive(spared) && p.unfitReason(spared) == "" {
 		return decision{handoff: spared}
 	}
-	if d.finish != nil {
-		d.finish.Reason += "; not changed: " + spared
-	}
 	return d
 }
 

@@ -62,6 +62,7 @@ func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 	onTrial := func(kind string) *operationFixture { return beforeTrial(kind).handingOver().handedOverTo("b") }
 	lost := func() *operationFixture { return onTrial(upgrade).failedOverTo("a").after(explainTime) }
 	signed := func(s *health.Stability) { s.Untried = false }
+	runsOld := func(s *health.Stability) { s.Program = 1 }
 	ranLong := func(s *health.Stability) { s.Unproven = false }
 	killed := func(w *operationFixture) {
 		w.stability("b", func(s *health.Stability) { s.EndedAt = w.at.UnixMilli() })
@@ -85,6 +86,9 @@ func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 		"a replaced program":            {onTrial(restart), forWindow},
 		"a plain restart": {
 			onTrial(restart).stability("a", func(s *health.Stability) { s.Replaced = false }), "turn restart of a",
+		},
+		"the way back has missed a host": {
+			beforeTrial(restart).stability("a", runsOld).stability("b", runsOld), "failed: a already runs the same program",
 		},
 		"the time alone is not enough": {onTrial(upgrade).stability("b", ranLong), forWindow},
 		"nor is the window":            {onTrial(upgrade).window(11).stability("b", signed), forTime},
@@ -110,7 +114,7 @@ func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 		"no window comes":        {onTrial(upgrade).stability("b", ranLong).after(10 * time.Minute), "signed no whole"},
 		"production goes back":   {onTrial(upgrade).with(blamed), "handoff to a"},
 		"and then the node":      {onTrial(upgrade).with(blamed).handedOverTo("a"), "turn roll back of b"},
-		"a restart just fails":   {onTrial(restart).with(blamed).handedOverTo("a"), "failed: it hangs; not changed: a"},
+		"a restart just fails":   {onTrial(restart).with(blamed).handedOverTo("a"), "failed: it hangs; to go back"},
 		"an earlier trial's missed windows waive nothing": {
 			beforeTrial(upgrade).failedOverTo("b").window(0).window(0).failedOverTo("a"), "turn hand over",
 		},

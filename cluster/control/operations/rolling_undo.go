@@ -12,6 +12,9 @@ import (
 // reason if no rollback has started yet.
 func (p *rollPlan) undo(fault string) decision {
 	if p.op.Kind == fsm.KindRestart { // only the operator can put a replaced program back
+		if p.roll.Verdict != nil || p.crashFault() != "" {
+			fault += "; to go back, install the previous package on every host, and repeat the rolling restart"
+		}
 		return p.finish(fsm.Failed, fault)
 	}
 	first, gone := p.failing(), []string(nil)
