@@ -44,8 +44,12 @@ func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
 	if path == "" && !differs {
 		return
 	}
+	detail := ": its next start runs the new %s, even after a crash"
+	if !differs {
+		detail = ": %s has the same content, so a restart changes nothing"
+	}
 	alert := alerts.Add(alertProgramReplaced, "the nodeos of %s was replaced while it runs", s.Self).
-		Detail(": its next start runs the new %s, even after a crash", cmp.Or(path, m.local.Supervisor.Status().Path)).
+		Detail(detail, cmp.Or(path, m.local.Supervisor.Status().Path)).
 		Hint("roundtable restart --rolling --wait").Member(s.Self).Shared()
 	failed := func(id string) bool {
 		t := s.State.Homes[id].Trial

@@ -54,7 +54,7 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 		}
 		d.Detail("; go back to the previous one").Hint("%s", back)
 	case !differ(tags) && slices.ContainsFunc(s.State.MemberIDs(), failedTrial):
-		d.Detail("; the new one has failed, so first install the previous one on every host").
+		d.Detail("; the new one has failed, so restart once every host has the previous one again").
 			Hint("roundtable restart --rolling --wait")
 	case !differ(tags):
 		d.Detail("; install the same one on every host first").Hint("roundtable restart --rolling --wait")

@@ -139,6 +139,8 @@ func (l *loss) chooseProducers() {
 		l.add(Standby, wire.Warning, "nobody takes over, because maintenance is on")
 	case len(l.producers) == 0:
 		l.add(Standby, wire.Warning, "no standby is fit to take over")
+	case !slices.ContainsFunc(l.producers, func(id string) bool { return !l.State.Homes[id].Trial.Failed }):
+		l.add(Standby, wire.Warning, "every fit standby has a change that has failed")
 	}
 }
 

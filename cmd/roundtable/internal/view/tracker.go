@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
@@ -15,7 +16,7 @@ import (
 // ReportEvery is how often progress is printed without a terminal.
 const ReportEvery = 5 * time.Second
 
-// waitEvery is how often the reason for a wait is printed without a terminal, if its text changes.
+// waitEvery is how often the reason for a wait is printed without a terminal, if only its figures change.
 const waitEvery = 30 * time.Second
 
 // Tracker prints the progress of one operation from successive states of it. The zero value is ready to use.
@@ -55,7 +56,8 @@ func (t *Tracker) Show(p *term.Progress, o wire.Operation, now time.Time) {
 		}
 	}
 	waits := o.Outcome == fsm.Running && o.Reason != ""
-	if waits && !p.Live() && o.Reason != t.wait.text && now.Sub(t.wait.at) >= waitEvery {
+	due := now.Sub(t.wait.at) >= waitEvery || withoutDigits(o.Reason) != withoutDigits(t.wait.text)
+	if waits && !p.Live() && o.Reason != t.wait.text && due {
 		p.Keep("              %s", o.Reason)
 		t.wait = report{o.Reason, now}
 	}
@@ -66,6 +68,10 @@ func (t *Tracker) Show(p *term.Progress, o wire.Operation, now time.Time) {
 		}
 		p.Show(head, memberLines(o)...)
 	}
+}
+
+func withoutDigits(text string) string {
+	return strings.Join(strings.FieldsFunc(text, unicode.IsDigit), "")
 }
 
 // part prints a part's result at once, and its progress at intervals.
