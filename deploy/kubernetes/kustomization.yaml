@@ -1,9 +1,5 @@
 # Three managers, each with its node. First lay out their homes into the folder seed, which is not for git: it has the keys.
-#
-#	roundtable init --dir seed --cluster prod --producers mybp \
-#	  --members roundtable-0=roundtable-0.roundtable.roundtable.svc.cluster.local,roundtable-1=...,roundtable-2=...
-#
-# docs/containers.md goes through it, with what to change for a real nodeos.
+# docs/containers.md has the command, and what to change for a real nodeos.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: roundtable
