@@ -101,8 +101,10 @@ func handshake(ctx context.Context, address string, conf *tls.Config, wait time.
 func TestCertificatesAreReplaced(t *testing.T) {
 	t.Parallel()
 	b := start(t, drill.Options{Secure: true})
-	began, before := time.Now(), b.View()
-	founder := b.Members[0]
+	before := b.AwaitOverview("a leader other than the holder", func(o drill.Overview) bool {
+		return o.Leader != "" && o.Holder() != "" && o.Leader != o.Holder()
+	})
+	began, founder := time.Now(), b.Members[0]
 	pids := b.pids()
 	renew := func(m *drill.Member) string {
 		t.Helper()
