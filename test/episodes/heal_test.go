@@ -42,7 +42,8 @@ func (e *episode) heal() (result outcome, problems []string) {
 		if hint == "" {
 			break
 		}
-		if out, ok := e.follow(hint); !ok {
+		mustFail := e.hasHiddenFlaw(upgradeHint.FindStringSubmatch(hint)[1])
+		if out, ok := e.follow(hint); ok == mustFail {
 			e.complain("failure: the hint %q said: %s", hint, out)
 		}
 	}
@@ -102,11 +103,19 @@ func (e *episode) waitsForUpgrade() string {
 	for _, a := range view.Alerts {
 		hint := hintOf(a)
 		m := upgradeHint.FindStringSubmatch(hint)
-		if m != nil && slices.Contains(sound, m[1]) && e.mayNeed(hint) && !slices.Contains(e.followed, hint) {
+		looksSound := m != nil && (slices.Contains(sound, m[1]) || e.hasHiddenFlaw(m[1]))
+		if looksSound && e.mayNeed(hint) && !slices.Contains(e.followed, hint) {
 			return hint
 		}
 	}
 	return ""
+}
+
+// hasHiddenFlaw reports whether a version dies when it produces, and has not produced yet. After a cancel, nothing
+// speaks against the hint to finish its upgrade. That must fail, and lead to the hint for the way back.
+func (e *episode) hasHiddenFlaw(version string) bool {
+	f := e.flawOf(start{version: version})
+	return f != nil && e.needsProduction(f) && f.crashes.Load() == 0
 }
 
 // followHints runs the commands that status suggests, and reports whether there were any.
