@@ -71,3 +71,11 @@ func TestACrashAfterTheEndRefusesTheConfiguration(t *testing.T) {
 		t.Errorf("got overlay %q and the rollout %+v, want it discarded by a canceled rollout", s.Cluster.Overlay, o.Roll)
 	}
 }
+
+func TestARestartedManagerDoesNotEraseTheWayBack(t *testing.T) {
+	s := play(t, must(t, withVersions(t), upgrade()), "stage a b c", "ok a", "ok b", "ok c")
+	s = play(t, must(t, s, PutHome{"b", Runs{Config: "c1"}}), "switch b", "ok b", "crash b", "undo b ! x")
+	if got := s.Homes["b"].Tag; got != "v1.0.0" {
+		t.Errorf("got version %q, want v1.0.0", got)
+	}
+}

@@ -61,7 +61,11 @@ func (s *State) setDesired(kind string, id uint64, step Step, r *Roll) {
 			continue
 		}
 		h := s.Homes[p.Member]
-		r.Before = withKey(r.Before, p.Member, h)
+		before := h
+		if known := r.Before[p.Member].Runs.Tag; before.Runs.Tag == "" && known != "" && s.useVersion(trialSince) {
+			before.Runs.Tag = known // a manager that has just been restarted reports none until its node starts
+		}
+		r.Before = withKey(r.Before, p.Member, before)
 		switch kind {
 		case KindUpgrade:
 			h.Tag = r.Upgrade.Tag
