@@ -82,6 +82,8 @@ func TestAfterACrashTheHintNamesTheWayBack(t *testing.T) {
 	if got := Operation(f.State, f.State.Decisions[0], 0).WayBack; got != back {
 		t.Errorf("the operation's way back: got %q, want %q", got, back)
 	}
-	f.State.Decisions[0].Roll.Crashed = nil
+	f.State.Decisions[0].Roll.Before = nil
+	f.want("warning versions_differ: *; v1.2.3 has crashed; hint: roundtable upgrade v1.2.2 --yes --wait")
+	f.State.Decisions[0].Roll.Before, f.State.Decisions[0].Roll.Crashed = before, nil
 	f.want("warning versions_differ: *; upgrade 7 failed; hint: roundtable upgrade v1.2.3 --yes --wait")
 }
