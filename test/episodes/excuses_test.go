@@ -90,7 +90,7 @@ func (c *cluster) isRecord(a wire.Alert) bool {
 	case "snapshot_old": // the member that votes relies on backups
 		return a.Severity == wire.Info && c.shape.has(noFinalizer)
 	case "cannot_recover": // until the setup has made the first backup
-		return c.ready.IsZero() && c.shape.has(noFinalizer)
+		return c.ready.IsZero() && (c.shape.has(noFinalizer) || c.shape.has(noSnapshots))
 	case "alarm.diverged":
 		return c.mayHaveDiverged
 	case wire.AlertConfigurationFailed:
