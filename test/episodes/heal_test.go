@@ -263,7 +263,8 @@ func (c *cluster) reportedProblems() []string {
 	return slices.Sorted(maps.Keys(problems))
 }
 
-var editedLines = regexp.MustCompile(`(?m)^(max-clients|sync-fetch-span) = \d+`)
+// editedLines leaves out the max-clients = 0 that a relay gets by default.
+var editedLines = regexp.MustCompile(`(?m)^(max-clients|sync-fetch-span) = [1-9]\d*`)
 
 // hiddenProblems compares what the nodes really run with what they should run.
 func (c *cluster) hiddenProblems() (problems []string) {
