@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -147,15 +148,21 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 	return m.startRolling(ctx, fsm.StartOperation{Name: fsm.KindRollout, Roll: roll}, limit, queue, key)
 }
 
+// editTime is how long a member may take to notice and report an edited file.
+const editTime = 3 * time.Second
+
 // overlayRead returns the state once the members have reported on an overlay that was set a moment ago, or after
-// resolveTime. A rollout that started earlier would leave out those that are still reading it.
+// resolveTime. A rollout that started earlier would leave out those that are still reading it. If no change is
+// pending, it also waits for the report of a file that was saved just now.
 func (m *Coordinator) overlayRead(ctx context.Context) *fsm.State {
 	ctx, cancel := context.WithTimeout(ctx, resolveTime)
 	defer cancel()
-	for {
+	pending := func(h fsm.Home) bool { return h.Runs.Offers != "" }
+	for waited := time.Duration(0); ; waited += freeAgain {
 		s, _ := m.cluster.View()
+		reported := waited >= editTime || slices.ContainsFunc(slices.Collect(maps.Values(s.Homes)), pending)
 		p := newPlanView(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
-		if len(p.readingOverlay()) == 0 || !control.Sleep(ctx, freeAgain) {
+		if reported && len(p.readingOverlay()) == 0 || !control.Sleep(ctx, freeAgain) {
 			return s
 		}
 	}
