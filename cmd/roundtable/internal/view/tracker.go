@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"roundtable/api/wire"
+	"roundtable/cluster/control"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/fsm"
 )
@@ -56,7 +56,7 @@ func (t *Tracker) Show(p *term.Progress, o wire.Operation, now time.Time) {
 		}
 	}
 	waits := o.Outcome == fsm.Running && o.Reason != ""
-	due := now.Sub(t.wait.at) >= waitEvery || withoutDigits(o.Reason) != withoutDigits(t.wait.text)
+	due := now.Sub(t.wait.at) >= waitEvery || control.WithoutNumbers(o.Reason) != control.WithoutNumbers(t.wait.text)
 	if waits && !p.Live() && o.Reason != t.wait.text && due {
 		p.Keep("              %s", o.Reason)
 		t.wait = report{o.Reason, now}
@@ -68,10 +68,6 @@ func (t *Tracker) Show(p *term.Progress, o wire.Operation, now time.Time) {
 		}
 		p.Show(head, memberLines(o)...)
 	}
-}
-
-func withoutDigits(text string) string {
-	return strings.Join(strings.FieldsFunc(text, unicode.IsDigit), "")
 }
 
 // part prints a part's result at once, and its progress at intervals.
