@@ -27,10 +27,12 @@ func Windows(s *fsm.State, since int64) []fsm.Window {
 
 // HolderOf returns the member whose lease covered all of a window; "" if there is none.
 func HolderOf(s *fsm.State, w fsm.Window) string {
-	for _, l := range allLeases(s) {
-		if l.First <= w.First && w.First.WindowLast() <= l.Last {
-			return l.Holder
-		}
+	covers := func(l fsm.Lease) bool { return l.First <= w.First && w.First.WindowLast() <= l.Last }
+	if i := slices.IndexFunc(s.Past, covers); i >= 0 {
+		return s.Past[i].Holder
+	}
+	if covers(s.Lease) {
+		return s.Lease.Holder
 	}
 	return ""
 }
@@ -47,9 +49,6 @@ func Passed(s *fsm.State, id string, since int64) bool {
 	return false
 }
 
-// allLeases returns the leases that the state remembers, oldest first.
-func allLeases(s *fsm.State) []fsm.Lease { return append(slices.Clone(s.Past), s.Lease) }
-
 // Failover is a change of the holder other than by a handoff.
 type Failover struct {
 	Lost fsm.Lease
@@ -58,7 +57,7 @@ type Failover struct {
 
 // Failovers returns the failovers after a time, in Unix ms.
 func Failovers(s *fsm.State, since int64) (list []Failover) {
-	leases := allLeases(s)
+	leases := append(slices.Clone(s.Past), s.Lease)
 	for i, next := range leases[1:] {
 		lost := leases[i]
 		handedOver := lost.Released && slices.ContainsFunc(s.Operations, func(o fsm.Operation) bool {
