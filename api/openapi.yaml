@@ -7,7 +7,7 @@ info:
     Every manager serves this API (default port 9080) for the whole cluster. It forwards requests to the leader as needed and never redirects.
 
     **Authentication.** Use a token (`Authorization: Bearer rt1_...`) or a member certificate (role `read`). Anyone who can open `api.sock` in the
-    manager's home directory is an admin, as is every client of a sandbox (loopback only). The history records each change's `actor`: `token:NAME`,
+    manager's home directory is an admin, as is every client of a sandbox (loopback only). The event list records each change's `actor`: `token:NAME`,
     `member:ID`, `local:UID` or `sandbox`.
 
     **Roles.** Each request has a minimum role (`x-role`). The page docs/reference/roles.md describes the roles.
@@ -431,8 +431,8 @@ paths:
         While the node runs, the member checks free space, then downloads the backup next to the node's data and verifies it. The node then restarts
         on the backup. If it does not become healthy, the old data is put back. `finalizers/` is never touched.
 
-        Check the member's `history` first. If it has one, a snapshot that fits replaces only the state. Any other backup shortens the history, and is
-        refused without `accept_history_loss` or `replace_history`. A snapshot that turns out to be on another fork shortens it too.
+        Check the member's `history` first. If present, a snapshot that fits replaces only the state. Any other backup shortens the logs listed there, and is
+        refused without `accept_history_loss` or `replace_history`. A snapshot that turns out to be on another fork shortens them too.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -777,7 +777,7 @@ paths:
         - {$ref: "#/components/parameters/acceptHistoryLoss"}
         - {name: backupTag, in: query, description: "Only `default`: backups have no tags", schema: {type: string}}
         - {name: forceVerify, in: query, description: "Ignored: every restore verifies what it reads", schema: {type: string}}
-        - {name: backupName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one, preferring those that keep the node's history", schema: {type: string}}
+        - {name: backupName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one, preferring those that keep the node's block log and state history", schema: {type: string}}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
         "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
@@ -799,7 +799,7 @@ paths:
         - {$ref: "#/components/parameters/sync"}
         - {$ref: "#/components/parameters/acceptHistoryLoss"}
         - {name: forceVerify, in: query, description: "Ignored: every restore verifies what it reads", schema: {type: string}}
-        - {name: snapshotName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one, preferring those that keep the node's history", schema: {type: string}}
+        - {name: snapshotName, in: query, description: "Backup ID, or `latest` (default) for the newest valid one, preferring those that keep the node's block log and state history", schema: {type: string}}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
         "200": {description: Completed within the wait, content: {application/json: {schema: {$ref: "#/components/schemas/Started"}}}}
@@ -825,7 +825,7 @@ paths:
       x-role: operate
       summary: Create or replace a plan
       description: |
-        Each run fires once cluster-wide, even across restarts and leader changes. Reusing an ID replaces that plan but keeps its history. `unknown`
+        Each run fires once cluster-wide, even across restarts and leader changes. Reusing an ID replaces that plan but keeps its past runs. `unknown`
         requires `admin`.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/PlanRequest"}}}}
@@ -1239,7 +1239,7 @@ paths:
       x-role: read
       summary: "List incidents and planned changes, newest first"
       description: |
-        The web page's "What happened": the incidents of the history, and handoffs, restarts, upgrades, rollouts, restores, maintenance and
+        The web page's "What happened": the incidents in the event list, and handoffs, restarts, upgrades, rollouts, restores, maintenance and
         changes of membership. Successful backups are left out.
       parameters:
         - {name: limit, in: query, description: Maximum entries, schema: {type: integer, minimum: 1}}
@@ -1257,15 +1257,15 @@ paths:
 
         - `history`: an Event; `id: INDEX.N` means the Nth event of raft log entry INDEX.
         - `operation`: an Operation that advanced or ended; progress within a step at most 4 times a second.
-        - `backup`, `plan`: a changed Backup or Plan, at most 4 times a second. Removals appear in `history`.
+        - `backup`, `plan`: a changed Backup or Plan, at most 4 times a second. Removals appear as `history` events.
         - `lease`: a Lease without candidates, when its epoch, holder or `released` changes (not on extensions).
         - `alerts`: every Alert, when one appears, clears or changes severity (not text).
-        - `gap`: a Gap, if the event to resume after is no longer in the history. The remaining events follow.
+        - `gap`: a Gap, if the event to resume after is no longer in the event list. The remaining events follow.
 
         A comment is sent at least every 15 seconds. Clients that read nothing for 5 seconds are disconnected. The limit is 64 streams, 16 per
         address.
       parameters:
-        - {name: since, in: query, description: "Resume after this event ID or log index, on any member; `0` replays the history. Default: now", schema: {type: string, pattern: '^[0-9]+(\.[0-9]+)?$'}}
+        - {name: since, in: query, description: "Resume after this event ID or log index, on any member; `0` replays the event list. Default: now", schema: {type: string, pattern: '^[0-9]+(\.[0-9]+)?$'}}
         - {name: Last-Event-ID, in: header, description: "Overrides `since`; browsers and `roundtable` send it automatically", schema: {type: string, pattern: '^[0-9]+(\.[0-9]+)?$'}}
       responses:
         "200": {description: "The stream; the server does not end it", content: {text/event-stream: {schema: {type: string}}}}
@@ -1517,7 +1517,7 @@ components:
     wait: {name: wait, in: query, description: "Time to wait for completion, such as 30s (maximum 1h)", schema: {type: string}}
     sync: {name: sync, in: query, description: "`true` waits up to an hour for completion and returns 500 unless successful", schema: {type: string, enum: ["true", "false"]}}
     acceptDowntime: {name: accept_downtime, in: query, description: "`true` lets it stop a node that no other can cover for; the default on a relay", schema: {type: string, enum: ["true", "false"]}}
-    acceptHistoryLoss: {name: accept_history_loss, in: query, description: "`true` allows a backup that shortens the node's history", schema: {type: string, enum: ["true", "false"]}}
+    acceptHistoryLoss: {name: accept_history_loss, in: query, description: "`true` allows a backup that shortens the node's block log or state history", schema: {type: string, enum: ["true", "false"]}}
     idempotencyKey: {name: Idempotency-Key, in: header, description: "1 to 100 printable ASCII characters, such as a UUID", schema: {type: string, maxLength: 100}}
   responses:
     Completed:
@@ -1779,7 +1779,7 @@ components:
       type: object
       required: [actor, role, login]
       properties:
-        actor: {type: string, description: "As in the history, such as token:alice"}
+        actor: {type: string, description: "As in the event list, such as token:alice"}
         role: {type: string, enum: [read, operate, admin]}
         login: {type: boolean, description: Authenticated by browser cookie; can log out}
     SessionRequest:
@@ -1792,7 +1792,7 @@ components:
       description: |
         `critical` (shown in red) means lost production or double signing, `warning` reduced redundancy, and `info` a
         notice. The severity is one level lower while a problem is new and may be transient, or if an operator caused it
-        with a restart or stop. `alarm.*` codes are history events. They are shown for as long as the member reports
+        with a restart or stop. `alarm.*` codes come from the event list. They are shown for as long as the member reports
         their cause, or for an hour if they have no lasting cause.
         [Messages of status](status.md#codes) lists the codes.
       required: [code, severity, since, text, link]
@@ -2569,7 +2569,7 @@ components:
       required: [after, oldest]
       properties:
         after: {type: string, description: ID of the last event that the client has}
-        oldest: {type: integer, format: int64, description: "Index of the oldest event still in the history"}
+        oldest: {type: integer, format: int64, description: "Index of the oldest event still in the event list"}
     RaftStatus:
       type: object
       required: [id, state, term, leader, leader_address, last_index, commit_index, applied_index, last_contact_ms, peers, log_bytes, snapshots, stalled, elections, group]
@@ -2679,7 +2679,7 @@ components:
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     NodeHistory:
       type: object
-      description: The history that a node keeps; absent if it keeps none. Only the restore of a snapshot from `fits_from` to `fits_to` leaves it whole.
+      description: The state history, traces or full block log that a node keeps; absent if it keeps none. Only the restore of a snapshot from `fits_from` to `fits_to` leaves them intact.
       required: [keeps, fits_from, fits_to, loss]
       properties:
         keeps: {type: array, items: {type: string, enum: [full block log, state history, traces]}}
@@ -2692,7 +2692,7 @@ components:
       required: [member]
       properties:
         member: {type: string, description: The member to restore}
-        accept_history_loss: {type: boolean, description: "Allow a backup that does not fit the node's history, and so shortens it"}
+        accept_history_loss: {type: boolean, description: "Allow a backup that does not fit the node's block log or state history, and so shortens them"}
         replace_history: {type: boolean, description: "Set the node's block log and state history aside even if the backup fits them, to leave a wrong fork"}
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
@@ -2704,7 +2704,7 @@ components:
         snapshot: {type: string, description: "A URL, or an absolute path on the member's host. The file may be compressed, or a .tar"}
         sha256: {type: string, description: "Checksum of the file before it is unpacked; required for an http:// URL of another host"}
         accept_downtime: {type: boolean, description: "Allow stopping the cluster's only node while it produces"}
-        accept_history_loss: {type: boolean, description: "Allow a snapshot that does not fit the node's history, and so shortens it"}
+        accept_history_loss: {type: boolean, description: "Allow a snapshot that does not fit the node's block log or state history, and so shortens them"}
         replace_history: {type: boolean, description: "Set the node's block log and state history aside even if the snapshot fits them, to leave a wrong fork"}
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
@@ -2808,7 +2808,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        reason: {type: string, description: "Recorded in the history"}
+        reason: {type: string, description: "Recorded in the event list"}
     YieldedTo:
       type: object
       required: [index, from, from_at, next_at]
@@ -2941,7 +2941,7 @@ components:
       required: [id, name, role, created, expires, actor]
       properties:
         id: {type: string}
-        name: {type: string, description: "Appears in the history as token:NAME"}
+        name: {type: string, description: "Appears in the event list as token:NAME"}
         role: {type: string, enum: [read, operate, admin, worker]}
         created: {type: string}
         expires: {type: string, description: "Empty: never"}

@@ -27,7 +27,7 @@ type Notify struct {
 	Format string `toml:"format" change:"live" shared:"notifications"`
 	// minimum severity: critical, warning, info
 	Severity string `toml:"severity" change:"live" shared:"notifications"`
-	// kinds of history events to send as well, such as `lease.transferred`, or their prefixes, such as `operation`
+	// kinds of cluster events to send as well, such as `lease.transferred`, or their prefixes, such as `operation`
 	History []string `toml:"history" change:"live" shared:"notifications"`
 
 	// file with the URL of an outside monitor, which is called while the cluster produces; mode 0600

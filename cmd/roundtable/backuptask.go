@@ -62,18 +62,18 @@ checks for free space, then downloads and verifies the backup. It then stops the
 data aside and starts the node from the backup. If the node does not come back, the old data is put
 back. The holder cannot be restored: hand production over first.
 
-If the node keeps a history (state history, traces, or a relay's full block log), a snapshot that fits
-it replaces only the state. Any other backup shortens the history, and the command says so first.
+If the node keeps state history, traces, or a relay's full block log, a snapshot that fits these logs
+replaces only the state. Any other backup shortens them, and the command says so first.
 
 The ID "latest" means the newest good backup that the member's nodeos is known to read: a data backup
-of the same version, or a snapshot of the same or an earlier one. Backups that fit the node's history
+of the same version, or a snapshot of the same or an earlier one. Backups that fit those logs
 come first. Needs the operate role. Prints the operation's ID and returns; --wait waits for the
 operation to finish.
 
 With --snapshot in place of an ID, the node starts from a chain snapshot in a file or at a URL, which
 may be compressed. This needs no repository, and a holder hands production over by itself. Run it on
 the member's host, where it also works without a majority, or use --member and an admin token. The
-file is on the member's host, and is only read. A snapshot that does not fit the node's history is
+file is on the member's host, and is only read. A snapshot that does not fit those logs is
 refused without --accept-history-loss.
 
 With --url, the command reads a repository directly, without a manager. It restores to the folder
@@ -121,7 +121,7 @@ named by --to, which a node can then use as its data folder.`,
 	cmd.Flags().StringVar(&given.Snapshot, "snapshot", "", "restore the chain snapshot at `FILE|URL` instead of a backup")
 	cmd.Flags().StringVar(&given.SHA256, "sha256", "", "with --snapshot: `CHECKSUM` of the file before it is unpacked")
 	cmd.Flags().BoolVar(&given.AcceptHistoryLoss, "accept-history-loss", false,
-		"with --snapshot: allow one that does not fit the node's history")
+		"with --snapshot: allow shortening the block log or state history")
 	cmd.Flags().StringVar(&folder, "to", "", "with --url: `DIR` to restore to, which must be new or empty")
 	return cmd
 }

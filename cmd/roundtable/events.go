@@ -76,7 +76,7 @@ func fetchHistory(ctx context.Context, fetch request[[]wire.Event]) (list []wire
 func historyCommand() *cobra.Command {
 	limit, kind, from, incidents := 20, "", "", false
 	cmd := remote(&cobra.Command{
-		Use: "history", Short: "Show cluster history, newest first", Args: onlyArgs("list"),
+		Use: "history", Short: "Show past events, newest first", Args: onlyArgs("list"),
 		Long: `Shows what happened in the cluster, newest first. --incidents shows only unplanned events, such as
 a failover or lost quorum, one per line.`,
 		Example: "roundtable history --lines 50\nroundtable history --incidents --since 12h\nroundtable history --kind lease",
@@ -116,7 +116,7 @@ func eventsCommand() *cobra.Command {
 	var from, kind string
 	cmd := remote(&cobra.Command{
 		Use: "events", Short: "Show live cluster events", Args: cobra.NoArgs,
-		Long: `Shows the cluster's history, oldest first. With --follow, shows new events until Ctrl-C, starting
+		Long: `Shows the cluster's events, oldest first. With --follow, shows new events until Ctrl-C, starting
 now or at --since. If the member that answers goes down, the command switches to another member
 without losing or repeating a line. With --output json, each line is one object.`,
 		Example: "roundtable events --follow\nroundtable events --since 1h --kind lease\n" +

@@ -58,7 +58,7 @@ func planAddCommand() *cobra.Command {
 	var catchUp bool
 	cmd := remote(&cobra.Command{
 		Use: "add ID", Aliases: []string{"put"}, Short: "Add or change a plan", Args: cobra.ExactArgs(1),
-		Long: `Adds a plan, or replaces the plan with this ID and keeps its history. Needs the operate role.
+		Long: `Adds a plan, or replaces the plan with this ID and keeps its past runs. Needs the operate role.
 --action says what the plan does:
 
   backup  make a backup of the given --kind

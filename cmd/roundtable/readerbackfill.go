@@ -26,7 +26,7 @@ func readerPlanCommand() *cobra.Command {
 	var genesis string
 	var stop uint32
 	cmd := interactive(&cobra.Command{
-		Use: "plan SNAPSHOT...|-", Short: "Divide a chain's history into ranges for a backfill", Args: cobra.ArbitraryArgs,
+		Use: "plan SNAPSHOT...|-", Short: "Divide old blocks into ranges for a backfill", Args: cobra.ArbitraryArgs,
 		Long: `Prints one range of blocks on each line, as JSON. Each begins with the first bundle after a chain
 snapshot, and ends where the next begins. Without --stop-block, the newest snapshot only ends the
 last range.

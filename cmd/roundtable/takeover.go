@@ -69,7 +69,7 @@ sign. Your slots are missed until that node starts producing.`,
 			w.Line("to take production back, stop the other node first, then: roundtable takeover")
 		})
 	}))
-	cmd.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history as the reason")
+	cmd.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the event list as the reason")
 	return cmd
 }
 

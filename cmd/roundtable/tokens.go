@@ -85,7 +85,7 @@ func tokenCreateCommand() *cobra.Command {
 	cmd := remote(&cobra.Command{
 		Use: "create NAME", Aliases: []string{"add"}, Short: "Create a token and print its secret once", Args: cobra.ExactArgs(1),
 		Long: `Creates a token and prints it, and nothing else, to stdout. The token is not stored, so it cannot be
-shown again. The history records the token's name with each change that it makes. The roles are
+shown again. The event list records the token's name with each change that it makes. The roles are
 read, operate, admin, and worker (for a job's remote worker).`,
 		Example: "roundtable token create alice --role operate --ttl 90d > alice.token",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
