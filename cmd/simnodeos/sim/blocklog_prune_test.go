@@ -52,7 +52,7 @@ func TestAPrunedLogOutrunsASnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 	for arg, want := range map[string]string{
-		"--snapshot=" + pruned.Snapshots[0].Path: "does not contain the head block from the snapshot",
+		"--snapshot=" + pruned.Snapshots[0].Path: "is outside the block log",
 		"--blocks-log-stride=10":                 "cannot be specified together",
 	} {
 		if log, code := r.run(retain, arg); code == 0 || !strings.Contains(log, want) {

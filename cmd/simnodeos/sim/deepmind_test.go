@@ -90,7 +90,7 @@ func TestDeepMindIsTheSameInRotatedFilesOnStdoutAndInAReplay(t *testing.T) {
 
 	c.term()
 	replay := toStdout.start("--replay-blockchain")
-	replay.stderr.wait(t, 1, `irreversible blocks replayed`)
+	replay.stderr.wait(t, 1, `applied blocks`)
 	replay.term()
 	text := replay.stdout.String()
 	if !strings.HasPrefix(text, "DMLOG DEEP_MIND_VERSION spring 1 0\nDMLOG ABIDUMP START 1 ") {

@@ -28,18 +28,52 @@ const (
 // history is the logs of the state history. It has no strides, is never pruned, and serves no client. A nil one
 // does nothing.
 type history struct {
-	log          *logger
 	traces, rows *historyLog // nil: not enabled
 	failure      error       // no block is taken after it
 	stop         func(error)
 }
 
-// A historyLog has the blocks from first on, without a gap.
+// A historyLog is one log with its index.
 type historyLog struct {
 	file, index *os.File
 	size        int64
-	first       uint32
-	ids         []Hash
+	ids         branch
+}
+
+// A branch is the ids of consecutive blocks.
+type branch []Hash
+
+// place returns the index that a block's number gives it, which may be out of range.
+func (b branch) place(id Hash) int {
+	if len(b) == 0 {
+		return 0
+	}
+	return int(binary.BigEndian.Uint32(id[:])) - int(binary.BigEndian.Uint32(b[0][:]))
+}
+
+func (b branch) has(id Hash) bool {
+	i := b.place(id)
+	return 0 <= i && i < len(b) && b[i] == id
+}
+
+// A historyStep is what a log does with a block.
+type historyStep string
+
+const (
+	historySkip   historyStep = "skip"
+	historyWrite  historyStep = "write"
+	historyRefuse historyStep = "refuse"
+)
+
+// stepFor keeps one rule: a log has the parent of each block but its first (fact 69).
+func (b branch) stepFor(id, parent Hash) historyStep {
+	switch {
+	case b.has(id):
+		return historySkip
+	case b.has(parent), b.place(id) == 0:
+		return historyWrite
+	}
+	return historyRefuse
 }
 
 // initHistory opens the logs that the options enable.
@@ -52,7 +86,7 @@ func (n *Node) initHistory() (err error) {
 	if o.flag("delete-state-history") {
 		err = os.RemoveAll(dir)
 	}
-	h := &history{log: n.log, stop: n.fail}
+	h := &history{stop: n.fail}
 	n.chain.history = h
 	if err = errors.Join(err, os.MkdirAll(dir, 0o755)); err == nil && o.flag("trace-history") {
 		h.traces, err = openHistoryLog(filepath.Join(dir, "trace_history"))
@@ -81,10 +115,7 @@ func (h *history) add(n *node) error {
 			continue
 		}
 		if err := l.add(n); err != nil {
-			at := site{"state_history_plugin.c", 156, "on_accepted_block"}
-			cause := newError(3110000, "plugin_exception", "Plugin exception", err.Error(), "", at)
-			h.log.log(logDefault, levelError, at, "%s", cause.detail())
-			h.failure = newError(3140002, "state_history_write_exception", "State history write error", err.Error(), "", at)
+			h.failure = newError(3140002, markHistory, "cannot go on", err.Error(), "", ownSite)
 			h.stop(h.failure)
 		}
 	}
@@ -116,24 +147,19 @@ func openHistoryLog(stem string) (*historyLog, error) {
 		}
 	}
 	if len(data) > 0 && len(l.ids) == 0 {
-		return nil, fmt.Errorf("%s is corrupted and cannot be repaired", file.Name())
+		return nil, fmt.Errorf("%s has no readable entry", file.Name())
 	}
 	return l, errors.Join(file.Truncate(l.size), l.trimIndex())
 }
 
 // add appends a block, unless the log has it already, as during a replay.
 func (l *historyLog) add(n *node) error {
-	at := int(n.num) - int(l.first)
-	switch {
-	case len(l.ids) == 0:
-	case at > len(l.ids):
-		return fmt.Errorf("block %d skips over block %d in %s", n.num, int(l.first)+len(l.ids), l.file.Name())
-	case at < 0:
-		return fmt.Errorf("block %d is before start block %d of %s", n.num, l.first, l.file.Name())
-	case at > 0 && l.ids[at-1] != n.block.Previous:
-		return fmt.Errorf("missed a fork change in %s", l.file.Name())
-	case at < len(l.ids) && l.ids[at] == n.id:
+	switch l.ids.stepFor(n.id, n.block.Previous) {
+	case historySkip:
 		return nil
+	case historyRefuse:
+		return fmt.Errorf("%s lacks the parent of block %d", l.file.Name(), n.num)
+	case historyWrite:
 	}
 	entry, err := binary.Append(nil, binary.LittleEndian, historyHeader{historyMagic, n.id, uint64(len(emptyPayload()))})
 	if err != nil {
@@ -148,13 +174,9 @@ func (l *historyLog) add(n *node) error {
 
 // enter makes the entry that follows the known ones the last block of the log.
 func (l *historyLog) enter(id Hash, length int) error {
-	num := binary.BigEndian.Uint32(id[:])
-	if len(l.ids) == 0 {
-		l.first = num
-	}
-	at := int(num) - int(l.first)
+	at := l.ids.place(id)
 	if at < 0 || at > len(l.ids) {
-		return fmt.Errorf("%s is corrupted and cannot be repaired", l.file.Name())
+		return fmt.Errorf("%s has entries out of order", l.file.Name())
 	}
 	_, err := l.index.WriteAt(binary.LittleEndian.AppendUint64(nil, uint64(l.size)), int64(at)*offsetSize)
 	l.ids, l.size = append(l.ids[:at], id), l.size+int64(length)

@@ -60,7 +60,32 @@ func TestStateHistory(t *testing.T) {
 	if err := os.RemoveAll(r.path("data/state")); err != nil {
 		t.Fatal(err)
 	}
-	if out, code := r.run("-e", "--snapshot", snapshot); code != 254 || !strings.Contains(out, "skips over block") {
+	if out, code := r.run("-e", "--snapshot", snapshot); code != 254 || !strings.Contains(out, "lacks the parent") {
 		t.Errorf("got exit code %d, want 254 for a gap:\n%s", code, tail(out))
+	}
+}
+
+func TestWhatAStateHistoryTakes(t *testing.T) {
+	t.Parallel()
+	id := func(num, fork byte) Hash { return Hash{3: num, 4: fork} }
+	held := branch{id(5, 0), id(6, 0), id(7, 0)}
+	for _, c := range []struct {
+		name       string
+		held       branch
+		id, parent Hash
+		want       historyStep
+	}{
+		{"any block at first", nil, id(9, 0), id(8, 0), historyWrite},
+		{"the next block", held, id(8, 0), id(7, 0), historyWrite},
+		{"a fork", held, id(6, 1), id(5, 0), historyWrite},
+		{"a fork at the first block", held, id(5, 1), id(4, 1), historyWrite},
+		{"a replayed block", held, id(6, 0), id(5, 0), historySkip},
+		{"a gap", held, id(9, 0), id(8, 0), historyRefuse},
+		{"an earlier block", held, id(4, 0), id(3, 0), historyRefuse},
+		{"an unknown parent", held, id(8, 1), id(7, 1), historyRefuse},
+	} {
+		if got := c.held.stepFor(c.id, c.parent); got != c.want {
+			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
+		}
 	}
 }

@@ -34,8 +34,7 @@ type Node struct {
 
 	production *production
 
-	freshState bool
-	snapshot   *snapshotFile
+	startPlan startPlan
 
 	term     chan struct{} // closed at the first SIGTERM or SIGINT
 	tasks    chan func()
@@ -121,7 +120,7 @@ func (n *Node) run(argErr error) int {
 	n.snaps = &snapshots{node: n}
 	started := false
 	if argErr == nil && !n.interrupted() {
-		if argErr = n.startChain(); argErr == nil {
+		if argErr = n.reachHead(); argErr == nil {
 			started = true
 			n.chain.info, n.chain.lib = n.cacheInfo, n.snaps.irreversible
 			n.cacheInfo()
@@ -228,7 +227,7 @@ func (n *Node) fail(err error) {
 // startPlugins starts the services; HTTP comes up last, as a task of the main loop.
 func (n *Node) startPlugins() error {
 	n.logInfo(site{"chain_plugin.cpp", 1160, "plugin_startup"}, "starting chain in read/write mode")
-	if n.freshState && n.snapshot == nil {
+	if n.startPlan.source == fromGenesis {
 		n.logInfo(site{"chain_plugin.cpp", 1164, "plugin_startup"}, "Blockchain started; head block is #%d, genesis timestamp is %s",
 			n.chain.head.num, formatTime(n.chain.genesis.timestamp))
 	} else {

@@ -179,30 +179,30 @@ func TestDamagedData(t *testing.T) {
 		{"a damaged header of the log", func(r *rig) { flip(r, "blocks/blocks.log", 2) }, nil, 254, "Block log version is 65539 while code supports version(s) [1,3]"},
 		{"no index", func(r *rig) { remove(r, "blocks/blocks.index") }, nil, 254, "file is empty, please use spring-util"},
 		{"no chain head", func(r *rig) { remove(r, "state/chain_head.dat") }, nil, 254, "No existing chain_head.dat file"},
-		{"no blocks", func(r *rig) { remove(r, "blocks") }, nil, 254, "No existing fork database despite existing chain state. Replay required."},
-		{"no state", func(r *rig) { remove(r, "state") }, nil, runs, `irreversible blocks replayed from block log`},
+		{"no blocks", func(r *rig) { remove(r, "blocks") }, nil, 254, "Replay required."},
+		{"no state", func(r *rig) { remove(r, "state") }, nil, runs, `applied blocks`},
 		{"the heads of another time", func(r *rig) {
 			remove(r, "state/chain_head.dat")
 			early.copyData(r, "state/chain_head.dat")
-		}, nil, 254, "is inconsistent with state"},
+		}, nil, 254, "from different stops"},
 		{"an older state", func(r *rig) {
 			remove(r, "state")
 			early.copyData(r, "state")
-		}, nil, runs, `irreversible blocks replayed from block log`},
+		}, nil, runs, `applied blocks`},
 		{"older blocks", func(r *rig) {
 			for _, p := range []string{"blocks/blocks.log", "blocks/blocks.index"} {
 				remove(r, p)
 				early.copyData(r, p)
 			}
-		}, nil, 254, "does not contain the last irreversible block"},
+		}, nil, 254, "block_log_exception"},
 		{"an older state with its heads and newer blocks", func(r *rig) {
 			for _, p := range []string{"state", "blocks/reversible"} {
 				remove(r, p)
 				early.copyData(r, p)
 			}
-		}, nil, runs, `irreversible blocks replayed from block log`},
+		}, nil, runs, `applied blocks`},
 		{"a snapshot alone", func(r *rig) { remove(r, "state"); remove(r, "blocks") }, []string{"--snapshot"}, runs, `Snapshot loaded`},
-		{"a snapshot and blocks", func(r *rig) { remove(r, "state") }, []string{"--snapshot"}, runs, `irreversible blocks replayed from block log`},
+		{"a snapshot and blocks", func(r *rig) { remove(r, "state") }, []string{"--snapshot"}, runs, `applied blocks`},
 		{"a snapshot and a state", func(*rig) {}, []string{"--snapshot"}, 254, "Snapshot can only be used to initialize an empty database"},
 		{"a flipped bit in a snapshot", func(r *rig) {
 			remove(r, "state")
@@ -216,7 +216,7 @@ func TestDamagedData(t *testing.T) {
 			remove(r, "state")
 			remove(r, "blocks")
 			other.copyData(r, "blocks")
-		}, []string{"--snapshot"}, 254, "does not match the chain ID"},
+		}, []string{"--snapshot"}, 254, "of different chains"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -316,7 +316,7 @@ func TestStrides(t *testing.T) {
 		t.Error(got)
 	}
 	p = r.start("-e", "-x", "--replay-blockchain")
-	p.stderr.wait(t, 1, `existing block log, attempting to replay from 2 to \d`)
+	p.stderr.wait(t, 1, `applied blocks 2 to \d`)
 	p.stderr.wait(t, 1, "explicitly paused")
 	if _, body := p.post("/v1/chain/get_block_info", `{"block_num":2}`); !strings.Contains(body, `"block_num":2`) {
 		t.Error("a block of a stride cannot be read:", body)
@@ -337,7 +337,7 @@ func TestStrides(t *testing.T) {
 		t.Error(kept, cold)
 	}
 	log, code := r.run("-e", "--replay-blockchain")
-	if code != 254 || !strings.Contains(log, "without a full block log, first block:") {
+	if code != 254 || !strings.Contains(log, "without a full block log") {
 		t.Error(code, tail(log))
 	}
 }

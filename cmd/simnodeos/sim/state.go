@@ -71,7 +71,7 @@ func (o *options) stateSize() stateSize {
 }
 
 // checkHeader looks at the flag of a state that is there. nodeos does before it opens the block log: a dirty one is all that is logged, also
-// where the death that left it has damaged the log as well (there is no "Log has" then).
+// where the death that left it has damaged the log as well.
 func (f folders) checkHeader(want string) error {
 	file, err := os.Open(f.memory())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -94,50 +94,47 @@ func (f folders) checkHeader(want string) error {
 	return nil
 }
 
-func openState(f folders, size stateSize, genesis json.RawMessage) (s *stateFile, fresh bool, err error) {
-	fresh = !f.exists(f.memory())
+func openState(f folders, size stateSize, genesis json.RawMessage) (*stateFile, error) {
+	fresh := !f.exists(f.memory())
 	file, err := os.OpenFile(f.memory(), os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	s = &stateFile{file: file, churn: int(size.churn << 10 / pageSize)}
+	s := &stateFile{file: file, churn: int(size.churn << 10 / pageSize)}
 	if fresh {
 		s.head = stateHead{Size: size.mib << 20, Genesis: genesis, Unborn: true, Build: size.build}
 		s.head.Runs = max(min(size.data<<20, s.head.Size-runsBegin)/runSize, 0)
-		return s, true, errors.Join(file.Truncate(s.head.Size), s.write([]byte(size.magic+"\x00"), 0), s.lock(), s.mark(1), s.fill(), s.writeHead())
+		return s, errors.Join(file.Truncate(s.head.Size), s.write([]byte(size.magic+"\x00"), 0), s.lock(), s.mark(1), s.fill(), s.writeHead())
 	}
 	if err := s.check(); err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	if s.head.Build != size.build {
-		return nil, false, errors.Join(badState("Database incompatible; All environment parameters must match"), file.Close())
+		return nil, errors.Join(badState("Database incompatible; All environment parameters must match"), file.Close())
 	}
 	if s.head.Unborn { // fact 56
-		return nil, false, errors.Join(newError(3060005, "bad_database_version_exception", "Database is an unknown or unsupported version",
+		return nil, errors.Join(newError(3060005, "bad_database_version_exception", "Database is an unknown or unsupported version",
 			"state database version pre-dates versioning, please restore from a compatible snapshot or replay!", "", site{"controller.cpp", 2042, "validate_db_version"}), file.Close())
 	}
 	if want := size.mib << 20; want > s.head.Size { // a smaller one than is there is no error
 		s.head.Size = want
 		if err := errors.Join(file.Truncate(want), s.writeHead()); err != nil {
-			return nil, false, err
+			return nil, err
 		}
 	}
 	if err := s.lock(); err != nil {
-		return nil, false, errors.Join(badState("Could not gain write access to the shared memory file"), file.Close())
+		return nil, errors.Join(badState("Could not gain write access to the shared memory file"), file.Close())
 	}
-	return s, false, s.mark(1)
+	return s, s.mark(1)
 }
 
 // check reads the header and the data of a state that was closed cleanly. A file that is too short hangs nodeos for ever (fact 21), a
 // wrong page ends it.
-func (s *stateFile) check() error {
-	head := make([]byte, pageSize-headOffset)
-	if _, err := s.file.ReadAt(head, headOffset); err != nil && !errors.Is(err, io.EOF) {
-		return err
-	}
-	n := binary.LittleEndian.Uint32(head)
-	if n > uint32(len(head)-4) || json.Unmarshal(head[4:4+n], &s.head) != nil {
+func (s *stateFile) check() (err error) {
+	if s.head, err = readStateHead(s.file); errors.Is(err, errStateHead) {
 		dieOf(syscall.SIGSEGV)
+	} else if err != nil {
+		return err
 	}
 	if info, err := s.file.Stat(); err != nil || info.Size() < s.head.Size {
 		signal.Ignore(syscall.SIGTERM, syscall.SIGINT)
@@ -153,6 +150,20 @@ func (s *stateFile) check() error {
 		dieOf(syscall.SIGSEGV)
 	}
 	return err
+}
+
+var errStateHead = errors.New("shared_memory.bin: damaged header")
+
+func readStateHead(file *os.File) (head stateHead, err error) {
+	data := make([]byte, pageSize-headOffset)
+	if _, err := file.ReadAt(data, headOffset); err != nil && !errors.Is(err, io.EOF) {
+		return head, err
+	}
+	n := binary.LittleEndian.Uint32(data)
+	if n > uint32(len(data)-4) || json.Unmarshal(data[4:4+n], &head) != nil {
+		return stateHead{}, errStateHead
+	}
+	return head, nil
 }
 
 func badState(what string) *chainError {

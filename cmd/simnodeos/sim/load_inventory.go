@@ -1,0 +1,118 @@
+package sim
+
+import (
+	"errors"
+	"os"
+)
+
+// takeInventory reads the inputs of a start, and fails if one is unusable by itself (S3). It leaves the block log open
+// in n.chain.disk. Opening may prune or remove the log, so that does not happen if the state rules the start out.
+func (n *Node) takeInventory() (inventory, error) {
+	o, f := n.opts, n.dirs
+	in := inventory{
+		state: f.peekState(), head: readOptional[savedHead](f.head()),
+		leap: n.chain.leap, stateMiB: o.stateSize().mib, firstBlock: max(1, o.profile().Head),
+	}
+	if forks := readOptional[savedForks](f.forkDB()); forks != nil && forks.Root.Block != nil {
+		in.forks = forks
+	}
+
+	var err error
+	if name := o.get("snapshot"); name == "" {
+		err = f.checkHeader(o.stateSize().magic)
+	} else if path := o.path(o.dataDir, name); f.exists(path) {
+		in.snapshot, err = readSnapshot(path)
+	} else {
+		err = refuseStart(markNoSnapshot + ": " + path + " does not exist")
+	}
+	if err != nil || in.twoStates() {
+		return in, err
+	}
+
+	log, err := openBlockLog(f, o.strides())
+	if err != nil {
+		return in, err
+	}
+	if log != nil {
+		n.chain.disk, in.log = log, &logExtent{log.genesis, log.first(), log.last()}
+	}
+
+	if path := o.get("genesis-json"); path != "" && in.snapshot == nil {
+		if !f.exists(path) {
+			return in, refuseStart(markNoGenesis + " " + path + " does not exist")
+		}
+		g, err := readGenesis(path)
+		if err != nil {
+			return in, refuseStart(err.Error())
+		}
+		in.genesis = g.raw
+	}
+	return in, nil
+}
+
+// readOptional returns nil if the file is missing or unreadable.
+func readOptional[T any](path string) *T {
+	var v T
+	if readJSON(path, &v) != nil {
+		return nil
+	}
+	return &v
+}
+
+// peekState returns the state's header, or nil if there is no state. A damaged header is empty: openState judges it.
+func (f folders) peekState() *stateHead {
+	if !f.exists(f.memory()) {
+		return nil
+	}
+	file, err := os.Open(f.memory())
+	if err != nil {
+		return &stateHead{}
+	}
+	defer file.Close()
+	head, _ := readStateHead(file)
+	return &head
+}
+
+// prepareFolders discards what the options ask to discard (S7), and creates the folders that are missing.
+func (n *Node) prepareFolders() error {
+	o, f := n.opts, n.dirs
+	wipe, salvage := o.flag("delete-all-blocks"), o.flag("hard-replay-blockchain")
+	var err error
+	if wipe || salvage || o.flag("replay-blockchain") {
+		err = f.removeState()
+	}
+	if wipe {
+		err = errors.Join(err, removeInside(f.blocks))
+	}
+	for _, dir := range []string{f.reversible, f.state, f.snapshots} {
+		err = errors.Join(err, os.MkdirAll(dir, 0o755))
+	}
+	if err != nil || wipe || !salvage {
+		return err
+	}
+	return salvageBlocks(f, o.strides(), f.blocks+"-"+formatTime(n.clock.now()))
+}
+
+// salvageBlocks moves the blocks' folder aside, and copies its blocks into a new log as far as they can be read.
+func salvageBlocks(f folders, rule strideRule, aside string) (err error) {
+	from, damage := openBlockLog(f, rule)
+	if from == nil {
+		return damage
+	}
+	defer func() { err = errors.Join(err, from.close()) }()
+	if err := errors.Join(os.Rename(f.blocks, aside), os.MkdirAll(f.reversible, 0o755)); err != nil {
+		return err
+	}
+	if from.cur == nil {
+		return damage
+	}
+	to, err := createBlockLog(f, strideRule{}, from.genesis, from.first())
+	for err == nil && to.last() < from.last() {
+		b, unreadable := from.read(to.last() + 1)
+		if unreadable != nil || b == nil {
+			break
+		}
+		err = to.append(b)
+	}
+	return errors.Join(err, to.close())
+}

@@ -1,0 +1,222 @@
+package sim
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+)
+
+// This file decides how a start proceeds, without any I/O. "S1" and so on refer to docs/design/standin.md.
+
+// An inventory is what a start has to work with. Whatever is absent is nil.
+type inventory struct {
+	state    *stateHead
+	head     *savedHead  // left by a clean stop
+	forks    *savedForks // likewise
+	log      *logExtent
+	snapshot *snapshotFile   // of --snapshot
+	genesis  json.RawMessage // of --genesis-json
+
+	leap       bool
+	stateMiB   int64
+	firstBlock uint32 // of a new chain
+}
+
+// A logExtent describes a block log. In an empty one, last is first - 1.
+type logExtent struct {
+	genesis     json.RawMessage
+	first, last uint32
+}
+
+func (l *logExtent) has(num uint32) bool { return l.first <= num && num <= l.last }
+func (l *logExtent) empty() bool         { return l.last < l.first }
+
+// A stateSource is where the node gets its state from.
+type stateSource string
+
+const (
+	fromGenesis  stateSource = "the genesis"
+	fromSnapshot stateSource = "a snapshot"
+	fromLastStop stateSource = "the last stop"
+)
+
+// A startPlan has one form for all sources: take base, apply the rest of the block log, add the reversible blocks, and
+// go to head unless the log has passed it.
+type startPlan struct {
+	source  stateSource
+	genesis *genesis
+	// failure ends the start only after the state was opened, so that a new state stays behind (fact 56).
+	failure error
+
+	base       *node
+	newLogAt   uint32 // the first block of the log to create; 0 if there is a log
+	reversible []*Block
+	head       Hash
+	headNum    uint32
+}
+
+// planStart returns an error if the start is refused with the state untouched.
+func planStart(in inventory) (startPlan, error) {
+	if err := in.conflict(); err != nil {
+		return startPlan{}, err
+	}
+	g, err := parseGenesis(in.chain())
+	if err != nil {
+		return startPlan{}, err
+	}
+	p := startPlan{source: in.source(), genesis: g}
+	switch p.source {
+	case fromLastStop:
+		if p.failure = in.stopDefect(); p.failure == nil {
+			p.continueFrom(in.stoppedAt(), in.forks, in.log)
+		}
+	case fromSnapshot:
+		p.beginAt(in.snapshot.Head.node(), in.log)
+	case fromGenesis:
+		b := g.block()
+		binary.BigEndian.PutUint32(b.Previous[:], in.firstBlock-1)
+		p.beginAt(&node{block: b, id: b.ID(), num: in.firstBlock, lib: in.firstBlock}, in.log)
+		if in.stateMiB < 2 {
+			p.failure = errStateTooSmall
+		}
+	}
+	return p, nil
+}
+
+// beginAt plans a new state at one block.
+func (p *startPlan) beginAt(base *node, log *logExtent) {
+	p.base, p.head, p.headNum = base, base.id, base.num
+	if log == nil {
+		p.newLogAt = base.num
+	}
+}
+
+// continueFrom plans to use the existing state.
+func (p *startPlan) continueFrom(head *savedHead, forks *savedForks, log *logExtent) {
+	p.base, p.reversible, p.head, p.headNum = forks.Root.node(), forks.Blocks, head.Head, head.Num
+	irreversible := p.base.num
+	if log == nil {
+		p.newLogAt = irreversible + 1
+	} else {
+		irreversible = min(irreversible, log.last)
+	}
+	if head.Num < irreversible { // state/ is from an earlier stop than blocks/
+		p.base = head.Node.node()
+	}
+}
+
+// source is S1.
+func (in inventory) source() stateSource {
+	switch {
+	case in.snapshot != nil:
+		return fromSnapshot
+	case in.state != nil:
+		return fromLastStop
+	}
+	return fromGenesis
+}
+
+// chain returns the genesis that counts (S2).
+func (in inventory) chain() json.RawMessage {
+	switch {
+	case in.snapshot != nil:
+		return in.snapshot.Genesis
+	case in.log != nil:
+		return in.log.genesis
+	case in.state != nil && in.state.Genesis != nil:
+		return in.state.Genesis
+	case in.genesis != nil:
+		return in.genesis
+	}
+	return json.RawMessage(defaultGenesis)
+}
+
+func (in inventory) twoStates() bool { return in.snapshot != nil && in.state != nil }
+
+// conflict finds inputs that cannot be used together (S4).
+func (in inventory) conflict() error {
+	if in.twoStates() {
+		return errTwoStates
+	}
+	log := in.log
+	if log == nil {
+		return nil
+	}
+	switch {
+	case !bytes.Equal(log.genesis, in.chain()):
+		return errOtherChain
+	case in.genesis != nil && !bytes.Equal(in.genesis, in.chain()):
+		return errOtherGenesis
+	case in.source() == fromGenesis && log.first > 1:
+		return errPartialLog
+	case in.source() == fromSnapshot:
+		if num := in.snapshot.Head.Block.Num(); !log.has(num) && log.first != num+1 {
+			return log.lacks(num)
+		}
+	}
+	return nil
+}
+
+// stoppedAt returns the head of the last clean stop, which Leap keeps with the reversible blocks.
+func (in inventory) stoppedAt() *savedHead {
+	switch {
+	case !in.leap:
+		return in.head
+	case in.forks != nil:
+		return in.forks.Head
+	}
+	return nil
+}
+
+// stopDefect says why the node cannot go on from its last stop (S5).
+func (in inventory) stopDefect() error {
+	switch head := in.stoppedAt(); {
+	case head == nil && !in.leap:
+		return errNoHead
+	case head == nil || in.forks == nil:
+		return errNoForks
+	case head.Head != in.state.Head:
+		return errMixedStops
+	}
+	if num := in.forks.Root.Block.Num(); in.log != nil && !in.log.empty() && !in.log.has(num) {
+		return in.log.lacks(num)
+	}
+	return nil
+}
+
+// These are the words of nodeos by which the product tells the causes of an exit apart (exitMarks in package node).
+const (
+	markTwoStates    = "Snapshot can only be used to initialize an empty database"
+	markNoSnapshot   = "Cannot load snapshot"
+	markOtherGenesis = "Genesis state, provided via command line arguments, does not match"
+	markNoGenesis    = "Specified genesis file"
+	markPartialLog   = "without a full block log"
+	markNoHead       = "No existing chain_head.dat file"
+	markReplay       = "Replay required."
+	markBlockLog     = "block_log_exception"
+	markUnlinkable   = "unlinkable_block_exception"
+	markHistory      = "state_history_write_exception"
+)
+
+// ownSite marks a message that is the stand-in's own.
+var ownSite = site{"simnodeos", 1, "load"}
+
+var (
+	errTwoStates     = refuseStart(markTwoStates)
+	errOtherGenesis  = refuseStart(markOtherGenesis + " the block log's")
+	errOtherChain    = refuseStart("the snapshot and the block log are of different chains")
+	errPartialLog    = refuseStart("no state can be built " + markPartialLog)
+	errNoHead        = errors.New(markNoHead)
+	errNoForks       = errors.New("fork_db.dat is missing or unreadable. " + markReplay)
+	errMixedStops    = errors.New("the files are from different stops")
+	errStateTooSmall = &chainError{exit: 1, what: "the state is too small"}
+)
+
+func refuseStart(why string) error { return configError(why, "", ownSite) }
+
+func (l *logExtent) lacks(num uint32) error {
+	why := fmt.Sprintf("block %d is outside the block log, which has %d to %d", num, l.first, l.last)
+	return newError(3190000, markBlockLog, "cannot start", why, "", ownSite)
+}
