@@ -20,6 +20,7 @@ LABEL org.opencontainers.image.title="roundtable" \
       org.opencontainers.image.revision="${REVISION}"
 # The programs, the member's home /var/lib/roundtable, and /homes/m1 to m7, where `roundtable init --dir /homes` lays out the
 # homes of several: an empty volume that is mounted on one of them takes over its owner, 65532.
+# The licences are in /usr/share/doc/roundtable.
 ADD bin/image/programs.tar /
 USER 65532:65532
 ENV HOME=/var/lib/roundtable

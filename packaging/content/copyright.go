@@ -21,10 +21,15 @@ Apache License 2.0. %s
 
 The names and numbers of the reader's protobuf messages are those of Firehose.
 They are defined by pinax-network/firehose-antelope, streamingfast/bstream and
-streamingfast/proto, which have the same license.
+streamingfast/proto, which have the same license. The file NOTICE names the
+other sources.
 
 /usr/bin/roundtable contains the following modules as well. Their sources are
 available from the Go module proxy by these names and versions.
+`
+
+const imagePreamble = `Roundtable's programs contain the following modules. Their sources are available
+from the Go module proxy by these names and versions.
 `
 
 // common are long licences that each Debian system has below /usr/share/common-licenses. Its packages must refer to them instead of
@@ -46,11 +51,21 @@ type license struct {
 
 // writeCopyright writes the licences of the repository at root and of all modules that its program contains.
 func writeCopyright(root string, w io.Writer) error {
-	licenses, err := linked(root)
+	return writeLinked(root, w, fmt.Sprintf(preamble, where(common[0].file)), shorten)
+}
+
+// writeLicenses writes the modules' licences in full, for the container image, which has no Debian files to refer to.
+func writeLicenses(root string, w io.Writer) error {
+	return writeLinked(root, w, imagePreamble, func(text string) string { return text })
+}
+
+// writeLinked writes an introduction and the modules' licences, each passed through edit.
+func writeLinked(root string, w io.Writer, intro string, edit func(string) string) error {
+	licenses, err := linked(root, edit)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(w, preamble, where(common[0].file))
+	fmt.Fprint(w, intro)
 	for _, l := range licenses {
 		fmt.Fprintf(w, "\n%s\n\n%s\n\n%s\n", strings.Repeat("-", 78), strings.Join(l.modules, "\n"), l.text)
 	}
@@ -62,7 +77,7 @@ func where(file string) string {
 }
 
 // linked are the licences of the modules in the program, in the order of the modules' names.
-func linked(root string) ([]*license, error) {
+func linked(root string, edit func(string) string) ([]*license, error) {
 	list := exec.Command("go", "list", "-deps", "-f", //nolint:noctx // a short command
 		"{{if .Standard}}Go\t{{context.GOROOT}}{{else if .Module.Version}}{{.Module.Path}} {{.Module.Version}}\t{{.Module.Dir}}{{end}}", program)
 	list.Dir, list.Stderr = root, os.Stderr
@@ -78,7 +93,7 @@ func linked(root string) ([]*license, error) {
 		if !found { // the program's own packages
 			continue
 		}
-		text, err := licenseIn(dir)
+		text, err := licenseIn(dir, edit)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", module, err)
 		}
@@ -92,7 +107,7 @@ func linked(root string) ([]*license, error) {
 }
 
 // licenseIn is what a module's folder says about its licence.
-func licenseIn(dir string) (string, error) {
+func licenseIn(dir string, edit func(string) string) (string, error) {
 	var parts []string
 	for _, pattern := range []string{"LICENSE*", "COPYRIGHT*", "NOTICE*"} {
 		files, err := filepath.Glob(filepath.Join(dir, pattern))
@@ -104,7 +119,7 @@ func licenseIn(dir string) (string, error) {
 			if err != nil {
 				return "", err
 			}
-			parts = append(parts, shorten(string(bytes.TrimSpace(bytes.ReplaceAll(text, []byte("\r"), nil)))))
+			parts = append(parts, edit(string(bytes.TrimSpace(bytes.ReplaceAll(text, []byte("\r"), nil)))))
 		}
 		if len(parts) == 0 {
 			return "", errors.New("no licence in " + dir)

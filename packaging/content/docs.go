@@ -18,6 +18,7 @@ var installed = []struct{ from, to string }{
 	{"ARCHITECTURE.md", "ARCHITECTURE.md"},
 	{"SECURITY.md", "SECURITY.md"},
 	{"CHANGELOG.md", "CHANGELOG.md"},
+	{"NOTICE", "NOTICE"},
 	{"deploy/prometheus", "deploy/prometheus"},
 	{"deploy/grafana", "deploy/grafana"},
 	{"deploy/volume", "deploy/volume"},

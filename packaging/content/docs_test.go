@@ -32,6 +32,9 @@ func TestInstalledManual(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
+	if got, want := files.Read(t, dir+"/NOTICE"), files.Read(t, root+"/NOTICE"); got != want {
+		t.Errorf("NOTICE: got %q, want %q", got, want)
+	}
 	got, want := len(links(filepath.Join(dir, "README.md"))), len(links(filepath.Join(root, "README.md")))
 	if got != want || got == 0 {
 		t.Errorf("the installed README has %d of %d links", got, want)

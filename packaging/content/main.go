@@ -3,6 +3,7 @@
 //
 //	content docs DIR
 //	content copyright > FILE
+//	content licenses > FILE    (for the container image)
 package main
 
 import (
@@ -24,6 +25,8 @@ func run(args []string, w io.Writer) error {
 		return copyDocs(".", args[1])
 	case len(args) == 1 && args[0] == "copyright":
 		return writeCopyright(".", w)
+	case len(args) == 1 && args[0] == "licenses":
+		return writeLicenses(".", w)
 	}
-	return fmt.Errorf("usage: content docs DIR, or content copyright; not %q", args)
+	return fmt.Errorf("usage: content docs DIR, content copyright, or content licenses; not %q", args)
 }

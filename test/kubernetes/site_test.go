@@ -49,14 +49,13 @@ func buildImage(t *testing.T) string {
 		t.Skipf("no Docker engine answers: %v: %s", err, out)
 	}
 	dir, image := t.TempDir(), uniqueName()
-	must(t, os.CopyFS(dir+"/deploy/image", os.DirFS(root+"/deploy/image")))
 	for _, name := range []string{"Dockerfile", ".dockerignore"} {
 		files.Copy(t, filepath.Join(root, name), filepath.Join(dir, name))
 	}
 	for _, name := range []string{"roundtable", "simnodeos"} {
 		must(t, os.Symlink(filepath.Join(filepath.Dir(cluster.program), name), filepath.Join(files.Mkdir(t, dir, "bin"), name)))
 	}
-	if out, err := exec.Command("bash", dir+"/deploy/image/lay-out.sh").CombinedOutput(); err != nil {
+	if out, err := exec.Command("bash", root+"/deploy/image/lay-out.sh", dir+"/bin").CombinedOutput(); err != nil {
 		t.Fatalf("lay-out.sh: %v\n%s", err, out)
 	}
 	docker(t, "build", "--quiet", "--tag", image, dir)
