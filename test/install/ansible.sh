@@ -4,8 +4,10 @@
 # usage: ansible.sh RELEASE CACHE
 set -euo pipefail
 release=$1 cache=$(realpath -m "$2")
-[ ! -e "$cache" ] || exit 0
 mkdir -p "$(dirname "$cache")"
+exec 9>"$cache.lock" # tests run side by side
+flock 9
+[ ! -e "$cache" ] || exit 0
 work=$(mktemp -d "$cache.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 cd "$work"

@@ -3,8 +3,13 @@
 # usage: debian.sh IMAGE CACHE CODENAME
 set -euo pipefail
 image=$1 cache=$2 codename=$3
+mkdir -p "$(dirname "$cache")"
+exec 9>"$cache.lock" # tests run side by side
+flock 9
+if docker image inspect "$image" >/dev/null 2>&1; then
+	exit 0
+fi
 if [ ! -e "$cache" ]; then
-	mkdir -p "$(dirname "$cache")"
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT
 	# curl, man-db, procps: the documentation uses them. openssh-server, python3: Ansible needs them.
