@@ -12,6 +12,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/test/box"
+	"roundtable/test/sample"
 	"roundtable/test/seed"
 )
 
@@ -98,9 +99,10 @@ func TestKillAtEveryStep(t *testing.T) {
 		}
 		cells = append(cells, c)
 	}
+	cells = sample.Of(t, "kills", cells)
 	t.Logf("%d kills", len(cells))
 	const boxes = 3
-	for i := range boxes {
+	for i := range min(boxes, len(cells)) {
 		t.Run(fmt.Sprintf("sandbox%d", i+1), func(t *testing.T) {
 			t.Parallel()
 			b := start(t, drill.Options{})

@@ -25,6 +25,7 @@ import (
 	"roundtable/node/gate"
 	"roundtable/test/loopback"
 	"roundtable/test/noderig"
+	"roundtable/test/sample"
 )
 
 const (
@@ -267,7 +268,7 @@ func TestAManagerKilledInAnOperation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs a node")
 	}
-	for _, scenario := range []string{"data", "shot", "restore", "restore shot", "undo"} {
+	for _, scenario := range sample.Of(t, "operations", []string{"data", "shot", "restore", "restore shot", "undo"}) {
 		t.Run(scenario, func(t *testing.T) {
 			t.Parallel()
 			first := newBackupRig(t)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"roundtable/test/box"
+	"roundtable/test/sample"
 	"roundtable/test/seed"
 )
 
@@ -119,7 +120,8 @@ func TestRandomEpisodes(t *testing.T) {
 	t.Cleanup(func() { t.Logf("outcomes: %v", tally) })
 	first := seed.Get(t)
 	end := first + uint64(*count)
-	for from := first; from < end; from += episodesPerCluster {
+	for _, i := range sample.Range(t, "clusters", (*count+episodesPerCluster-1)/episodesPerCluster) {
+		from := first + uint64(i)*episodesPerCluster
 		t.Run(fmt.Sprint(from), func(t *testing.T) {
 			t.Parallel()
 			s, row := script{shape: drawShape(from)}, "stand-in"

@@ -14,6 +14,7 @@ import (
 	"roundtable/drill"
 	"roundtable/internal/alert"
 	"roundtable/test/box"
+	"roundtable/test/sample"
 	"roundtable/test/seed"
 )
 
@@ -49,7 +50,8 @@ func (h *host) suspend(process string) (resume func()) {
 func TestOKMeansThatAnyHostMayDie(t *testing.T) {
 	requireHosts(t)
 	first := seed.Get(t)
-	for n := first; n < first+uint64(*hostLosses); n++ {
+	for _, i := range sample.Range(t, "host losses", *hostLosses) {
+		n := first + uint64(i)
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(n, 1))

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"roundtable/test/sample"
 )
 
 // limit is the time limit for the tests to fail, including the build.
@@ -48,12 +50,13 @@ func TestMutants(t *testing.T) {
 	selected := slices.DeleteFunc(mutants(), func(m mutant) bool {
 		return only != nil && !only.MatchString(m.name) && !only.MatchString(m.guard)
 	})
+	selected = sample.Of(t, "mutants", selected)
 	findings := make([]finding, len(selected))
 	t.Cleanup(func() { summarize(t, findings, which == "write") }) // after the parallel subtests
 	sound := map[string]func() error{}                             // runs a package's tests without a mutant, once
 	for _, m := range selected {
 		sound[m.pkg] = sync.OnceValue(func() error {
-			r, err := suite(t, catchers(m.pkg), "")
+			r, err := suite(t, catchers(selected, m.pkg), "")
 			if err == nil && (r.exit != 0 || strings.Contains(r.output, "no tests to run")) {
 				err = fmt.Errorf("without any mutant:\n%s", r.output)
 			}
@@ -141,10 +144,10 @@ func try(t *testing.T, m mutant, end string) (finding, error) {
 	return finding{m, r.took, r.cpu, words(r.output, m.by[0])}, nil
 }
 
-// catchers is not a mutant: it selects all tests of a package that the table names.
-func catchers(pkg string) mutant {
+// catchers is not a mutant: it selects all tests of a package that the given mutants name.
+func catchers(selected []mutant, pkg string) mutant {
 	all := mutant{name: pkg + " as it is", pkg: pkg}
-	for _, m := range mutants() {
+	for _, m := range selected {
 		if m.pkg == pkg {
 			all.by = append(all.by, m.by...)
 		}
@@ -183,7 +186,7 @@ func suite(t *testing.T, m mutant, overlay string) (result, error) {
 	if overlay != "" { // not an argument, because a test that builds binaries must build the mutant
 		flags += " -overlay=" + overlay
 	}
-	c.Env = append(c.Env, "GOFLAGS="+strings.TrimSpace(flags))
+	c.Env = append(c.Env, "GOFLAGS="+strings.TrimSpace(flags), sample.Variable+"=")
 	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // also ends the tests' processes
 	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
 	since := time.Now()

@@ -18,6 +18,7 @@ import (
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/firehose"
 	"roundtable/node/reader/internal/readertest"
+	"roundtable/test/sample"
 )
 
 const killsPerRound = 25
@@ -35,7 +36,7 @@ func TestKilledAtRandomPoints(t *testing.T) {
 	}
 	seed, _ := strconv.ParseUint(os.Getenv("ROUNDTABLE_SEED"), 10, 64)
 	recordings := killRecordings(t)
-	for round := range kills / killsPerRound {
+	for _, round := range sample.Range(t, "rounds of kills", kills/killsPerRound) {
 		r := recordings[round%len(recordings)]
 		t.Run(fmt.Sprintf("%d-%s", round, r.name), func(t *testing.T) {
 			t.Parallel()

@@ -1,0 +1,32 @@
+package sample
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
+
+func TestConsecutiveSamplesCoverEveryCase(t *testing.T) {
+	for _, cases := range []int{1, 3, 5, 61} {
+		var seen []int
+		for number := 18; number < 23; number++ {
+			t.Setenv(Variable, fmt.Sprint(number, "/5"))
+			picked := Range(t, "cases", cases)
+			if most := (cases + 4) / 5; len(picked) == 0 || len(picked) > most {
+				t.Errorf("sample %d: got %d of %d cases, want 1 to %d", number, len(picked), cases, most)
+			}
+			seen = append(seen, picked...)
+		}
+		slices.Sort(seen)
+		if got := len(slices.Compact(seen)); got != cases {
+			t.Errorf("got %d different cases in five samples, want all %d", got, cases)
+		}
+	}
+}
+
+func TestAllCasesRunByDefault(t *testing.T) {
+	t.Setenv(Variable, "")
+	if got, want := Range(t, "cases", 3), []int{0, 1, 2}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
