@@ -51,12 +51,25 @@ need_basics() {
 	need wat2wasm wabt
 }
 
+# wait_for_other_runs returns when no other run is active on this machine, and holds a lock until this script exits.
+wait_for_other_runs() {
+	local lock=/tmp/roundtable-ci.lock
+	[ -e $lock ] || (umask 022 && touch $lock)
+	exec 9<$lock
+	if ! flock --nonblock 9; then
+		echo "Waiting for another run of .ci/run or .ci/full, which holds $lock."
+		flock 9
+		SECONDS=0
+	fi
+}
+
 # phase NAME COMMAND... runs a command. The table of all phases is printed on exit.
 phases=()
 phase() {
 	local began=$SECONDS status=0 verdict=ok
 	printf '\n== %s (%s)\n' "$1" "$(date -u +%H:%M:%S)"
-	"${@:2}" || { status=$? verdict=FAILED; }
+	# A process that a test leaves behind must not keep the lock.
+	"${@:2}" 9<&- || { status=$? verdict=FAILED; }
 	phases+=("$(printf '%-12s %s  %s' "$1" "$(minutes $((SECONDS - began)))" "$verdict")")
 	return $status
 }

@@ -48,7 +48,7 @@ jobs:
           go-version: 1.26.x
           check-latest: true
           cache: false
-      - run: .ci/as-root .ci/full ${{ matrix.suite }}
+      - run: .ci/as-root .ci/full --whole ${{ matrix.suite }}
 
   docker: # these suites start containers themselves
     strategy:
@@ -70,7 +70,7 @@ jobs:
           go-version: 1.26.x
           check-latest: true
           cache: false
-      - run: .ci/as-root .ci/full ${{ matrix.suite }}
+      - run: .ci/as-root .ci/full --whole ${{ matrix.suite }}
 
   vulnerabilities:
     runs-on: ubuntu-24.04

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"go/build"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,6 +41,40 @@ func TestEveryTestHasOnePlace(t *testing.T) {
 	for _, test := range tests {
 		if places[test] != 1 {
 			t.Errorf("%s belongs to %d suites: see suites.go", test, places[test])
+		}
+	}
+}
+
+func TestEveryResultHasItsOwnKey(t *testing.T) {
+	tests, err := findTests("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	seen := map[string]bool{}
+	for _, p := range plan(slices.Concat(fastTier, fullTier), tests) {
+		for _, unit := range p.units() {
+			if seen[p.key(unit)] && slices.Contains(names(fullTier), p.suite) {
+				t.Errorf("got two steps that record %q, want a variant on one of them", p.key(unit))
+			}
+			seen[p.key(unit)] = true
+		}
+	}
+}
+
+func TestEveryPackageThatTakesASeedGetsFreshOnes(t *testing.T) {
+	tests, err := findTests("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, pkg := range packagesOf(selection{packages: unitPackages + " -test/episodes"}.among(tests)) {
+		found, err := build.ImportDir("../../"+pkg, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		imports := slices.Concat(found.TestImports, found.XTestImports)
+		want := slices.Contains(imports, "pgregory.net/rapid") || slices.Contains(imports, "roundtable/test/seed")
+		if got := (selection{packages: seededPackages}).hasPackage(pkg); got != want {
+			t.Errorf("seededPackages has %s: got %v, want %v", pkg, got, want)
 		}
 	}
 }
@@ -110,9 +145,10 @@ func TestVerdicts(t *testing.T) {
 				t.Fatal(err)
 			}
 			var out strings.Builder
-			r := &runner{out: &out, summary: newSummary(true)}
+			s := newSummary(true)
+			r := &runner{out: &out, report: s.add}
 			r.collect(exec.Command("sh", "-c", `cat "$0"; exit `+c.exit, file), []test{{"a", "TestA"}, {"a", "TestB"}}, c.short)
-			if err := r.summary.write(&out); (err != nil) != c.fails || !strings.Contains(out.String(), c.want) {
+			if err := s.write(&out); (err != nil) != c.fails || !strings.Contains(out.String(), c.want) {
 				t.Errorf("error %v, want failure %v and %q:\n%s", err, c.fails, c.want, &out)
 			}
 		})

@@ -1,8 +1,9 @@
-// Command ci runs one suite of tests and prints a summary. .ci/run, .ci/full and `make test` call it from the module's
+// Command ci runs suites of tests and prints a summary. .ci/run, .ci/full and `make test` call it from the module's
 // root; suites.go says which tests a suite has.
 //
-//	ci SUITE     runs a suite
-//	ci -full     prints the names of the suites of .ci/full
+//	ci SUITE                      runs a suite of the fast tier
+//	ci [FLAG...] [SUITE...]       runs or resumes suites of the full tier
+//	ci -full [FLAG...] [SUITE...] only prints their names
 //
 // Nothing is retried. A selected test that reports no result fails. With CI=true, so does a skip that skips.txt does
 // not list.
@@ -11,19 +12,31 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/signal"
 	"slices"
 	"strings"
 	"syscall"
-
-	"roundtable/internal/hint"
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, os.Args[1:])
+	o, list, suites, err := parseArgs(os.Args[1:])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "ci:", err)
+		os.Exit(2)
+	}
+	if list {
+		fmt.Fprintln(os.Stdout, strings.Join(suites, "\n"))
+		return
+	}
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // as with nohup
+		signals = append(signals, syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), signals...)
+	err = run(ctx, o, suites)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "ci:", err)
@@ -31,28 +44,51 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, args []string) error {
-	if slices.Equal(args, []string{"-full"}) {
-		_, err := fmt.Fprintln(os.Stdout, strings.Join(names(fullTier), "\n"))
-		return err
+func parseArgs(args []string) (o options, list bool, suites []string, err error) {
+	if len(args) == 1 && slices.Contains(names(fastTier), args[0]) {
+		return o, false, args, nil
 	}
-	all := slices.Concat(fastTier, fullTier)
-	i := slices.IndexFunc(all, func(s suite) bool { return slices.Equal(args, []string{s.name}) })
-	if i < 0 {
-		return hint.Withf(fmt.Errorf("there is no suite %q", strings.Join(args, " ")),
-			"name one of %s", strings.Join(names(all), ", "))
+	flags := flag.NewFlagSet(".ci/full [FLAG...] [SUITE...]", flag.ExitOnError)
+	flags.BoolVar(&list, "full", false, "only print the names of the suites")
+	flags.BoolVar(&o.whole, "whole", false, "run every case of the exhaustive suites, not a sample")
+	flags.BoolVar(&o.again, "again", false, "also run the tests that have passed with the same inputs")
+	flags.BoolVar(&o.failedOnly, "failed", false, "run only the tests that have not passed, whatever has changed")
+	flags.IntVar(&o.sample, "sample", 0, "use the cases and seeds of the sample with this `number`")
+	for flags.Parse(args) == nil && flags.NArg() > 0 { // flags may also follow the names
+		if !slices.Contains(names(fullTier), flags.Arg(0)) {
+			return o, list, nil, fmt.Errorf("there is no suite %q in the full tier: name some of %s",
+				flags.Arg(0), strings.Join(names(fullTier), ", "))
+		}
+		suites, args = append(suites, flags.Arg(0)), flags.Args()[1:]
 	}
+	switch {
+	case o.again && o.failedOnly:
+		err = errors.New("--again and --failed contradict each other: give one of them")
+	case o.sample < 0:
+		err = errors.New("--sample takes a positive number, such as the one that a run has printed")
+	case len(suites) == 0:
+		suites = names(fullTier)
+	}
+	return o, list, suites, err
+}
+
+func run(ctx context.Context, o options, suites []string) error {
 	tests, err := findTests(".")
 	if err != nil {
 		return err
 	}
-	r := &runner{out: os.Stdout, summary: newSummary(os.Getenv("CI") == "true")}
-	for _, p := range plan(all, tests) {
-		if p.suite == all[i].name && ctx.Err() == nil {
-			r.runStep(ctx, p)
-		}
+	steps := slices.DeleteFunc(plan(slices.Concat(fastTier, fullTier), tests), func(p plannedStep) bool {
+		return !slices.Contains(suites, p.suite)
+	})
+	if slices.Contains(names(fullTier), suites[0]) {
+		return runFull(ctx, os.Stdout, o, steps)
 	}
-	return errors.Join(r.summary.write(os.Stdout), context.Cause(ctx))
+	s := newSummary(os.Getenv("CI") == "true")
+	r := &runner{out: os.Stdout, report: s.add}
+	for _, p := range steps {
+		r.runStep(ctx, p)
+	}
+	return errors.Join(s.write(os.Stdout), context.Cause(ctx))
 }
 
 func names(suites []suite) (list []string) {

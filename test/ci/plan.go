@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// suite is a list of steps that run one after the other.
+// suite is a list of steps. The fast tier runs them in order; for the full tier, see fullRun.schedule.
 type suite struct {
 	name  string
 	steps []step
@@ -30,7 +30,17 @@ type step struct {
 	exact   bool
 	flags   string // of go test, for a step without clusters
 	env     []string
-	command string // runs before the tests, if any
+	command string // a check that runs before the tests. Only for a step without clusters.
+
+	// The rest is only for the full tier.
+
+	prepare string // a command that builds what the tests need, before any test runs
+	variant string // tells this step from another of its suite that has the same tests
+	onDisk  bool   // with clusters: their files are not in memory
+	docker  bool   // with clusters: the tests start containers, and have their own queue
+	seeded  bool   // the tests get the seeds of the run's sample
+	oneIn   int    // if set, the tests run one of this many cases: see test/sample
+	byTest  bool   // with oneIn: each test is one case
 }
 
 // selection names tests. A test's place is the first selection that names it, in a step that is not extra. Selections

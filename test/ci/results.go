@@ -33,10 +33,12 @@ type result struct {
 
 // results collects the events of one command.
 type results struct {
-	expected []test
-	short    bool
-	byTest   map[test]*result
-	ordered  []*result
+	expected  []test
+	short     bool
+	byTest    map[test]*result
+	ordered   []*result
+	taken     []string // packages
+	hasFailed bool     // whether take has returned a failure
 }
 
 func newResults(expected []test, short bool) *results {
@@ -62,6 +64,9 @@ func (rs *results) add(e event) (progress string) {
 	case passed, failed, skipped:
 		r.outcome, r.seconds = e.Action, e.Elapsed
 		if e.Test == "" {
+			if len(rs.expected) == 1 && rs.byTest[rs.expected[0]] != nil {
+				rs.byTest[rs.expected[0]].seconds = e.Elapsed // its own time leaves out its parallel subtests
+			}
 			return rs.progress(*r)
 		}
 	}
@@ -79,29 +84,54 @@ func (rs *results) progress(r result) string {
 	return fmt.Sprintf("%-4s  %6.1f s  %s", strings.Replace(r.outcome, failed, "FAIL", 1), r.seconds, r.test)
 }
 
-// finish returns the results after the command has ended with err. Whatever did not report a result has failed.
-func (rs *results) finish(err error, stderr string) (all []result) {
-	for _, t := range rs.expected {
+// take returns the results of a package that has ended. Whatever did not report a result has failed.
+func (rs *results) take(pkg string) (all []result) {
+	rs.taken = append(rs.taken, pkg)
+	whole := rs.of(test{pkg: pkg})
+	for _, t := range inPackage(rs.expected, pkg) {
 		// A package that fails to compile or panics explains why its other tests did not start.
-		if rs.byTest[t] == nil && rs.of(test{pkg: t.pkg}).outcome != failed && err == nil {
+		if rs.byTest[t] == nil && whole.outcome != failed {
 			rs.of(t).output = []string{"it did not run\n"}
 		}
 	}
-	stray := slices.Concat(rs.of(test{}).output, []string{stderr})
 	for _, r := range rs.ordered {
-		if r.name != "" {
+		if r.pkg == pkg && r.name != "" {
 			r.outcome = cmp.Or(r.outcome, failed)
 			all = append(all, *r)
 		}
 	}
-	for _, r := range rs.ordered {
-		if r.name == "" && r.outcome == failed {
-			r.output, stray = append(r.output, stray...), nil
-			all = append(all, *r)
-		}
+	if whole.outcome == failed {
+		stray := rs.of(test{})
+		whole.output, stray.output = append(whole.output, stray.output...), nil
+		all = append(all, *whole)
 	}
-	if err != nil && !slices.ContainsFunc(all, func(r result) bool { return r.outcome == failed }) {
-		all = append(all, result{test: test{pkg: "go test"}, outcome: failed, output: append(stray, err.Error()+"\n")})
+	rs.hasFailed = rs.hasFailed || slices.ContainsFunc(all, func(r result) bool { return r.outcome == failed })
+	return all
+}
+
+// finish returns the remaining results after the command has ended with err.
+func (rs *results) finish(err error, stderr string) (all []result) {
+	stray := rs.of(test{})
+	stray.output = append(stray.output, stderr)
+	for _, pkg := range packagesOf(rs.expected) {
+		if slices.Contains(rs.taken, pkg) {
+			continue
+		}
+		if whole := rs.of(test{pkg: pkg}); err != nil && whole.outcome == "" {
+			whole.outcome, whole.output = failed, append(whole.output, err.Error()+"\n")
+		}
+		all = append(all, rs.take(pkg)...)
+	}
+	if left := strings.Join(stray.output, ""); err != nil && (!rs.hasFailed || left != "") {
+		all = append(all, commandResult("go test", left, err))
 	}
 	return all
+}
+
+func commandResult(command, output string, err error) result {
+	r := result{test: test{pkg: command}, outcome: passed, output: slices.Collect(strings.Lines(output))}
+	if err != nil {
+		r.outcome, r.output = failed, append(r.output, err.Error()+"\n")
+	}
+	return r
 }

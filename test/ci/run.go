@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,18 +10,10 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
-
-	"golang.org/x/sync/semaphore"
-	"golang.org/x/sys/unix"
-
-	"roundtable/internal/fsutil"
 )
 
 // buildFlags are the same in all steps, so that nothing is compiled twice. Lint includes vet, and linking without
@@ -32,27 +23,40 @@ var buildFlags = []string{"-trimpath", "-vet=off", "-ldflags=-s -w"}
 // timeout ends a test process that hangs, with its stacks.
 const timeout = "45m"
 
-// runner runs steps and records their results.
+// runner runs steps and reports their results.
 type runner struct {
-	out     io.Writer
-	summary *summary
+	out        io.Writer
+	report     func(...result) // gets the results of a package or a command as soon as it ends
+	background bool            // whether tests get only the CPU time that others leave
 }
 
 func (r *runner) runStep(ctx context.Context, p plannedStep) {
-	if p.command != "" {
-		fmt.Fprintln(r.out, "$", p.command)
-		cmd := command(ctx, p.env, "sh", "-c", p.command)
-		var output strings.Builder
-		cmd.Stdout = io.MultiWriter(r.out, &output)
-		cmd.Stderr = cmd.Stdout
-		err := cmd.Run()
-		r.summary.addCommand(p.command, output.String(), err)
+	if ctx.Err() != nil {
+		return
 	}
+	r.runCommand(ctx, p.command, p.env)
 	if p.clusters == 0 {
 		r.runPackages(ctx, p)
-	} else if err := r.runClusters(ctx, p); err != nil {
-		r.summary.addCommand("preparing the clusters", "", err)
+	} else {
+		queue{p.clusters, machineIsBusy}.run(ctx, r.clusterJobs(ctx, p))
 	}
+}
+
+// runCommand runs a line of shell, if there is one, and reports whether it succeeded.
+func (r *runner) runCommand(ctx context.Context, line string, env []string) bool {
+	if line == "" {
+		return true
+	}
+	fmt.Fprintln(r.out, "$", line)
+	cmd, began := command(ctx, env, "sh", "-c", line), time.Now()
+	var output strings.Builder
+	cmd.Stdout = io.MultiWriter(r.out, &output)
+	cmd.Stderr = cmd.Stdout
+	err := cmd.Run()
+	outcome := commandResult(line, output.String(), err)
+	outcome.seconds = time.Since(began).Seconds()
+	r.report(outcome)
+	return err == nil
 }
 
 // runPackages gives whole packages to one go test, and each partly selected package or other module to its own.
@@ -67,6 +71,9 @@ func (r *runner) runPackages(ctx context.Context, p plannedStep) {
 			args = slices.Insert(args, 1, "-count=1") // the cache does not know the programs that tests start
 		}
 		cmd := command(ctx, p.env, "go", args...)
+		if r.background {
+			cmd = backgroundCommand(ctx, p.env, "go", args...)
+		}
 		cmd.Dir = dir
 		r.collect(cmd, tests, slices.Contains(args, "-short"))
 	}
@@ -100,68 +107,18 @@ func (r *runner) overlayFlags(ctx context.Context) []string {
 	return []string{"-overlay=" + dir + "/overlay.json"}
 }
 
-// runClusters compiles all tests before the first one starts, because a compiler beside a cluster costs it slots.
-func (r *runner) runClusters(ctx context.Context, p plannedStep) error {
-	binaries, err := os.MkdirTemp("", "roundtable-tests-")
-	if err != nil {
-		return err
+// precompile fills Go's build cache for a step, in the background. The step itself reports what does not compile.
+func precompile(ctx context.Context, p plannedStep) {
+	args := []string{"list", "-trimpath", "-export", "-test"}
+	if strings.Contains(p.flags, "-race") {
+		args = append(args, "-race")
 	}
-	defer func() { _ = os.RemoveAll(binaries) }()
-	args := slices.Concat([]string{"test", "-c", "-o", binaries + "/"}, buildFlags)
 	for _, pkg := range packagesOf(p.all()) {
-		args = append(args, "./"+pkg)
-	}
-	if out, err := command(ctx, p.env, "go", args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%w\n%s", err, out)
-	}
-	test2json, err := command(ctx, nil, "go", "tool", "-n", "test2json").Output() // the go command builds it on demand
-	if err != nil {
-		return fmt.Errorf("go tool test2json: %w", err)
-	}
-	env := append(slices.Clone(p.env), "TMPDIR="+r.sandboxFolder())
-	if os.Getenv("ROUNDTABLE_PROGRAMS") == "" { // otherwise every test would build its own
-		if out, err := command(ctx, nil, "make", "build").CombinedOutput(); err != nil {
-			return fmt.Errorf("%w\n%s", err, out)
-		}
-		programs, err := filepath.Abs("bin")
-		if err != nil {
-			return err
-		}
-		env = append(env, "ROUNDTABLE_PROGRAMS="+programs)
-	}
-
-	free := semaphore.NewWeighted(int64(p.clusters))
-	var running sync.WaitGroup
-	defer running.Wait()
-	for i, tests := range p.selected {
-		clusters := min(cmp.Or(p.tests[i].clusters, 1), p.clusters)
-		for _, t := range tests {
-			if err := free.Acquire(ctx, int64(clusters)); err != nil {
-				return err
-			}
-			cmd := command(ctx, env, string(bytes.TrimSpace(test2json)), "-t", "-p", modulePrefix+t.pkg,
-				filepath.Join(binaries, path.Base(t.pkg)+".test"), "-test.v=test2json", "-test.timeout="+timeout,
-				runFlag("-test.run", []test{t}), fmt.Sprint("-test.parallel=", clusters))
-			cmd.Dir = t.pkg
-			running.Go(func() {
-				defer free.Release(int64(clusters))
-				r.collect(cmd, []test{t}, false)
-			})
+		if !slices.Contains(modules, pkg) {
+			args = append(args, "./"+pkg)
 		}
 	}
-	return nil
-}
-
-// sandboxFolder returns a folder in memory if there is a usable one. Killing a process does not test fsync, and most
-// stalls of a small machine are its disk's.
-func (r *runner) sandboxFolder() string {
-	const memory, needed = "/dev/shm", 2 << 30
-	var st unix.Statfs_t
-	if fsutil.Statfs(memory, &st) == nil && st.Flags&unix.ST_NOEXEC == 0 && st.Bavail*uint64(st.Bsize) >= needed {
-		return memory
-	}
-	fmt.Fprintf(r.out, "%s is missing, noexec or has less than 2 GiB free, so the clusters run on disk\n", memory)
-	return os.TempDir()
+	_ = backgroundCommand(ctx, slices.Concat(p.env, lessGC), "go", args...).Run()
 }
 
 // collect runs a command that prints the events of test2json, and records the results of the expected tests.
@@ -183,19 +140,33 @@ func (r *runner) collect(cmd *exec.Cmd, expected []test, short bool) {
 			}
 			if line := results.add(e); line != "" {
 				fmt.Fprintln(r.out, line)
+				if len(packagesOf(expected)) > 1 { // otherwise, the command's exit code is part of the verdict
+					r.report(results.take(strings.TrimPrefix(e.Package, modulePrefix))...)
+				}
 			}
 		}
 		err = errors.Join(lines.Err(), cmd.Wait())
 	}
-	r.summary.add(results.finish(err, stderr.String())...)
+	r.report(results.finish(err, stderr.String())...)
 }
 
 // command returns a command with fixed seeds, unless the caller's environment or env names others.
 func command(ctx context.Context, env []string, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Env = slices.Concat([]string{"RAPID_SEED=1", "CGO_ENABLED=0"}, os.Environ(), env)
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	// Neither go nor test2json passes a signal on to the test.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = 10 * time.Second
+	return cmd
+}
+
+// backgroundCommand returns a command that takes one CPU at the lowest priority. Linux may share the CPUs between
+// sessions first, so its session gets that priority too.
+func backgroundCommand(ctx context.Context, env []string, name string, args ...string) *exec.Cmd {
+	const script = `echo 19 2>/dev/null >/proc/self/autogroup; GOMAXPROCS=1 exec nice -n 19 chrt --idle 0 "$0" "$@"`
+	cmd := command(ctx, env, "sh", append([]string{"-c", script, name}, args...)...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	return cmd
 }
 

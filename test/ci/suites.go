@@ -1,14 +1,5 @@
 package main
 
-import (
-	"fmt"
-	"os"
-	"strconv"
-	"time"
-
-	"roundtable/test/seed"
-)
-
 // unitPackages leaves out the packages in which every test needs a cluster, Docker, Ansible or a browser.
 const unitPackages = "... -test/backup -test/balance -test/drills -test/install -test/operations -test/page " +
 	"-test/jobs -test/lastresort -test/public -test/reader -test/relays"
@@ -21,23 +12,25 @@ const clusterPackages = "test test/backup test/balance test/drills test/jobs tes
 const exhaustivePackages = "attach backup chain/abi internal/jobs/schedule node/reader/internal/child " +
 	"node/reader/internal/deepmind"
 
+// seededPackages have unit tests that take their seed from test/seed or from rapid.
+const seededPackages = "backup backup/worker chain cluster cluster/control/operations config fsm node node/gate " +
+	"node/k1 node/reader/internal/archive node/reader/internal/blockjson node/reader/internal/convert " +
+	"node/reader/internal/firehose test"
+
+// releasedCommits are those from which the suite releases upgrades.
+const releasedCommits = "fc2fe94 7c0f58b df4db59 21780e7 847a791 45b50b1"
+
 // A cluster takes about a seventh of a CPU, so two CPUs carry this many with room to spare.
 const clustersAtOnce = 7
+
+// A test with containers takes about twice as much.
+const containerTestsAtOnce = 4
 
 var (
 	withRace    = []string{"CGO_ENABLED=1"}
 	lessGC      = []string{"GOGC=300"} // most of a cold run is compiling and linking
 	everyMoment = []string{"ROUNDTABLE_FULL=1"}
-	freshSeeds  = []string{fmt.Sprint("RAPID_SEED=", freshSeed), fmt.Sprint(seed.Variable, "=", freshSeed)}
 )
-
-// freshSeed comes from the clock, unless the environment names the seed of a run to repeat.
-var freshSeed = func() int64 {
-	if given, err := strconv.ParseInt(os.Getenv(seed.Variable), 10, 64); err == nil {
-		return given
-	}
-	return time.Now().Unix()
-}()
 
 // fastTier has the suites of .ci/run.
 var fastTier = []suite{
@@ -81,62 +74,75 @@ var fastTier = []suite{
 	}},
 }
 
-// fullTier has the suites of .ci/full. On two cores, most take up to 20 minutes, and episodes about 40.
+// fullTier has the suites of .ci/full. Without recorded durations, tests start in this order, so long ones come first.
 var fullTier = []suite{
-	{"clusters", []step{
-		{command: "make -s versitygw grpcurl"},
-		{clusters: clustersAtOnce, tests: []selection{
-			{packages: "test/drills", names: "KillsAfterStalls", clusters: 4},
-			{packages: "test/backup", names: "SeededKills", clusters: 2},
-			{packages: clusterPackages},
+	{"episodes", []step{
+		{clusters: clustersAtOnce, onDisk: true, tests: []selection{
+			{packages: "test/episodes", names: "KnownEpisodes", clusters: 3},
+			{packages: "test/episodes", names: "TheDefaultWaitOutlastsALateCrash", clusters: 2},
+		}},
+		{clusters: clustersAtOnce, onDisk: true, seeded: true, oneIn: 3, tests: []selection{
+			{packages: "test/episodes", clusters: 2},
+		}},
+		{extra: true, variant: "relays", clusters: clustersAtOnce, onDisk: true, seeded: true, oneIn: 3,
+			env:   []string{"ROUNDTABLE_TEST_NO_PRODUCER=1"},
+			tests: []selection{{packages: "test/episodes", names: "Random.*", clusters: 2}}},
+	}},
+	{"releases", []step{{prepare: "test/box/build-at.sh bin " + releasedCommits, clusters: clustersAtOnce,
+		tests: []selection{{packages: "test test/operations test/relays", names: "Rolls.*"}}}}},
+	{"clusters", []step{{prepare: "make -s versitygw grpcurl", clusters: clustersAtOnce, tests: []selection{
+		{packages: "test/drills", names: "KillsAfterStalls", clusters: 4},
+		{packages: "test/backup", names: "SeededKills", clusters: 2},
+		{packages: clusterPackages},
+	}}}},
+	{"kill-points", []step{
+		{prepare: "make -s versitygw", clusters: clustersAtOnce, env: everyMoment, oneIn: 5, tests: []selection{
+			{packages: "test/operations", names: "KillAtEveryStep", clusters: 3},
+			{packages: "test/backup", names: "KillAtEveryStep", clusters: 2},
 		}},
 	}},
-	{"episodes", []step{
-		{flags: "-parallel=6", tests: []selection{{packages: "test/episodes", names: "KnownEpisodes"}}},
-		{tests: []selection{{packages: "test/episodes", names: "TheDefaultWaitOutlastsALateCrash"}}},
-		{flags: "-parallel=6", env: freshSeeds, tests: []selection{{packages: "test/episodes"}}},
-		{extra: true, flags: "-parallel=6", env: append(freshSeeds, "ROUNDTABLE_TEST_NO_PRODUCER=1"),
-			tests: []selection{{packages: "test/episodes", names: "Random.*"}}},
+	{"crash-points", []step{
+		{extra: true, clusters: clustersAtOnce, env: everyMoment, oneIn: 5, tests: []selection{
+			{packages: "test", names: "KillAtEveryStep", clusters: 3},
+			{packages: "manager/nodebackup", names: "AManagerKilledInAnOperation"},
+		}},
+		{extra: true, env: everyMoment, oneIn: 5, tests: []selection{ // these keep a core busy
+			{packages: "node/reader/internal/child", names: "KilledAtRandomPoints"},
+			{packages: "backup", names: "BackupKilled"},
+		}},
 	}},
-	{"kill-points", []step{{command: "make -s versitygw", clusters: 8, env: everyMoment, tests: []selection{
-		{packages: "test/operations", names: "KillAtEveryStep", clusters: 6},
-		{packages: "test/backup", names: "KillAtEveryStep", clusters: 2},
-	}}}},
-	{"crash-points", []step{{extra: true, clusters: clustersAtOnce, env: everyMoment, tests: []selection{
-		{packages: "test", names: "KillAtEveryStep", clusters: 3},
-		{packages: "manager/nodebackup", names: "AManagerKilledInAnOperation", clusters: 2},
-		{packages: "node/reader/internal/child", names: "KilledAtRandomPoints"},
-		{packages: "backup", names: "BackupKilled"},
-	}}}},
-	{"baseline", []step{{clusters: 4, env: everyMoment, tests: []selection{{packages: "test/baseline"}}}}},
+	{"baseline", []step{{clusters: clustersAtOnce, env: everyMoment, tests: []selection{{packages: "test/baseline"}}}}},
 	{"size", []step{{tests: []selection{{packages: "test/size"}}}}},
 	{"stores", []step{
-		{command: "make -s versitygw fake-gcs-server"},
-		{flags: "-race", env: withRace, tests: []selection{{packages: "backup/store"}}},
+		{prepare: "make -s versitygw fake-gcs-server", flags: "-race", env: withRace,
+			tests: []selection{{packages: "backup/store"}}},
 		{tests: []selection{{packages: "node/reader/internal/archive"}}},
 	}},
 	{"browser", []step{{tests: []selection{{packages: "test/page"}}}}},
-	{"releases", []step{{flags: "-parallel=3", tests: []selection{
-		{packages: "test test/operations test/relays", names: "Rolls.*"},
+	{"ansible", []step{{clusters: containerTestsAtOnce, docker: true, onDisk: true, tests: []selection{
+		{packages: "test/install", names: "Ansible.*"},
 	}}}},
-	{"ansible", []step{{tests: []selection{{packages: "test/install", names: "Ansible.*"}}}}},
 	{"containers", []step{
-		{command: "make -s versitygw", tests: []selection{{packages: "test/install"}}},
-		{tests: []selection{{packages: "test/docs"}}},
-		{flags: "-parallel=3", tests: []selection{{packages: "test/kubernetes", names: "Pods"}}},
-		{command: "make compose-drill"},
+		{prepare: "make -s versitygw", clusters: containerTestsAtOnce, docker: true, onDisk: true, tests: []selection{
+			{packages: "test/install", names: "ThreeHosts"},
+			{packages: "test/install"},
+			{packages: "test/docs", names: "Quickstart.*"},
+		}},
+		{clusters: clustersAtOnce, onDisk: true, tests: []selection{
+			{packages: "test/kubernetes", names: "Pods", clusters: 2},
+		}},
+		{command: "make compose-drill", tests: []selection{{packages: "test/docs"}}},
 	}},
 	{"packaging", []step{
 		{command: "make lint-kubernetes lint-workflows", tests: []selection{{packages: "test/deploy test/kubernetes"}}},
 	}},
-	{"noise", []step{{exact: true, tests: []selection{{packages: "test/sim", names: "DenseNoise AYear Tail"}}}}},
+	{"noise", []step{{exact: true, oneIn: 5, tests: []selection{{packages: "test/sim", names: "DenseNoise AYear Tail"}}}}},
 	{"exhaustive", []step{
-		{tests: []selection{{packages: exhaustivePackages + " backup/worker"}}},
+		{oneIn: 5, byTest: true, tests: []selection{{packages: exhaustivePackages + " backup/worker"}}},
 		{exact: true, tests: []selection{{packages: "test/sim"}}},
-		{extra: true, flags: "-race -short", env: withRace, tests: []selection{
-			{packages: exhaustivePackages + " node/reader/internal/archive"},
-		}},
-		{extra: true, flags: "-race", env: withRace, tests: []selection{
+		{extra: true, variant: "short race", oneIn: 5, byTest: true, flags: "-race -short", env: withRace,
+			tests: []selection{{packages: exhaustivePackages + " node/reader/internal/archive"}}},
+		{extra: true, variant: "race", oneIn: 5, byTest: true, flags: "-race", env: withRace, tests: []selection{
 			// The race detector would distort the limits on time and memory of TestAnyRepository.
 			{packages: "backup/worker", names: "Jobs Failures.* AWorkerThatIsEnded FuzzRun"},
 			{packages: "test/sim", names: ".*Seeds Schedules"},
@@ -145,22 +151,20 @@ var fullTier = []suite{
 	}},
 	{"mutants", []step{{
 		env:   []string{"ROUNDTABLE_MUTANTS=1", "GOGC=400", "ROUNDTABLE_PROGRAMS="}, // each builds its own programs
+		oneIn: 10,
 		tests: []selection{{packages: "test/mutation"}},
 	}}},
 	{"race", []step{
-		{command: "make -s grpcurl"},
 		// This test measures milliseconds, so nothing compiles beside it.
 		{flags: "-race", env: withRace, tests: []selection{{packages: "node/gate", names: "BurstDoesNotHoldNodeos"}}},
-		{flags: "-race -p=3", env: withRace, tests: []selection{{packages: "..."}}},
+		{prepare: "make -s grpcurl", flags: "-race -p=3", env: withRace, tests: []selection{{packages: "..."}}},
 		{extra: true, flags: "-race -p=3", env: withRace, tests: []selection{{packages: "manager/..."}}},
 	}},
 	{"seeds", []step{
-		{extra: true, command: `echo "To repeat: ` + seed.Variable + `=$RAPID_SEED .ci/full seeds"`, env: freshSeeds,
-			flags: "-short -p=4", tests: []selection{{packages: unitPackages}}},
-		{extra: true, env: freshSeeds, tests: []selection{{packages: "backup/worker", names: "AnyRepository.*"}}},
-		{extra: true, exact: true, env: append(freshSeeds, fmt.Sprintf("ROUNDTABLE_SEEDS=%d-%d", freshSeed, freshSeed+199)),
-			tests: []selection{{packages: "test/sim", names: "Seeds"}}},
-		{extra: true, env: freshSeeds, clusters: clustersAtOnce, tests: []selection{
+		{extra: true, variant: "short", seeded: true, flags: "-short -p=4", tests: []selection{{packages: seededPackages}}},
+		{extra: true, seeded: true, tests: []selection{{packages: "backup/worker", names: "AnyRepository.*"}}},
+		{extra: true, seeded: true, exact: true, tests: []selection{{packages: "test/sim", names: "Seeds"}}},
+		{extra: true, seeded: true, clusters: clustersAtOnce, tests: []selection{
 			{packages: "test", names: "KillAtEveryStep", clusters: 3},
 		}},
 	}},

@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"roundtable/internal/excuse"
+	"roundtable/test/sample"
 )
 
 //go:embed skips.txt
@@ -35,23 +36,18 @@ type summary struct {
 
 func newSummary(strict bool) *summary { return &summary{strict: strict} }
 
+var errFailed = errors.New("the suite has failed")
+
+// add turns unlisted skips into failures, in place, and keeps the results.
 func (s *summary) add(results ...result) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, r := range results {
-		if r.outcome == skipped && s.strict && listedAs(r) == "" {
+	for i := range results {
+		if r := &results[i]; r.outcome == skipped && s.strict && listedAs(*r) == "" {
 			r.outcome, r.output = failed, append(r.output, "test/ci/skips.txt does not list this reason to skip\n")
 		}
-		s.results = append(s.results, r)
 	}
-}
-
-func (s *summary) addCommand(command, output string, err error) {
-	r := result{test: test{pkg: command}, outcome: passed, output: slices.Collect(strings.Lines(output))}
-	if err != nil {
-		r.outcome, r.output = failed, append(r.output, err.Error()+"\n")
-	}
-	s.add(r)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.results = append(s.results, results...)
 }
 
 // listedAs returns the line of skips.txt that allows a skip, or "".
@@ -96,8 +92,8 @@ func skipReason(r result) string {
 	return ""
 }
 
-// write prints the slowest tests, the skips, the excuses and the failures, and ends with the counts. It returns an
-// error unless the suite has passed.
+// write prints the slowest tests, the skips, the samples, the excuses and the failures, and ends with the counts. It
+// returns an error unless the suite has passed.
 func (s *summary) write(w io.Writer) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,12 +103,13 @@ func (s *summary) write(w io.Writer) error {
 	}
 	s.writeSlowest(w)
 	writeSkips(w, by[skipped])
+	s.writeSamples(w)
 	s.writeExcuses(w)
 	writeFailures(w, by[failed])
 	fmt.Fprintf(w, "%d passed, %d failed, %d skipped\n", len(by[passed]), len(by[failed]), len(by[skipped]))
 	switch {
 	case len(by[failed]) > 0:
-		return errors.New("the suite has failed")
+		return errFailed
 	case len(by[passed]) == 0:
 		return errors.New("no test has run")
 	}
@@ -125,6 +122,16 @@ func (s *summary) writeSlowest(w io.Writer) {
 	fmt.Fprintln(w)
 	for _, r := range tests[:min(len(tests), slowestShown)] {
 		fmt.Fprintf(w, "slowest: %6.1f s  %s\n", r.seconds, r.test)
+	}
+}
+
+func (s *summary) writeSamples(w io.Writer) {
+	for _, r := range s.results {
+		for _, line := range r.output {
+			if _, text, ok := strings.Cut(line, sample.LogPrefix); ok {
+				fmt.Fprintf(w, "%s%s: %s", sample.LogPrefix, r.test, text)
+			}
+		}
 	}
 }
 

@@ -1,0 +1,175 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func write(t *testing.T, name, text string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// enterProject makes a small module the working folder. Its package a imports lib, and b imports nothing.
+func enterProject(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
+	t.Setenv("TMPDIR", t.TempDir())
+	t.Chdir(t.TempDir())
+	if out, err := exec.CommandContext(t.Context(), "git", "init").CombinedOutput(); err != nil {
+		t.Fatalf("git init: %v\n%s", err, out)
+	}
+	write(t, ".gitignore", "/.tools\n")
+	write(t, "go.mod", "module roundtable\n")
+	write(t, "lib/lib.go", "package lib; const Broken = false")
+	write(t, "a/a_test.go", `package a; import ("testing"; "roundtable/lib")
+		func TestA(t *testing.T) { if lib.Broken { t.Fail() } }`)
+	write(t, "b/b_test.go", `package b; import "testing"; func TestB(*testing.T) {}`)
+}
+
+// watchedOutput calls onB when the test of b has ended, before its result is recorded.
+type watchedOutput struct {
+	text string
+	onB  func()
+}
+
+func (w *watchedOutput) Write(p []byte) (int, error) {
+	if w.text += string(p); w.onB != nil && strings.Contains(string(p), "b TestB") {
+		w.onB()
+	}
+	return len(p), nil
+}
+
+// expectRun runs the project's suite, and checks which packages ran and whether the run passed.
+func expectRun(ctx context.Context, t *testing.T, o options, onB func(), wantRan string, wantPass bool) {
+	t.Helper()
+	tests := []test{{"a", "TestA"}, {"b", "TestB"}}
+	steps := []step{{tests: []selection{{packages: "a"}}}, {tests: []selection{{packages: "b"}}}}
+	out := &watchedOutput{onB: onB}
+	err := runFull(ctx, out, o, plan([]suite{{"small", steps}}, tests))
+	ran := slices.DeleteFunc(tests, func(t test) bool { return !strings.Contains(out.text, t.String()) })
+	if got := strings.Join(packagesOf(ran), " "); got != wantRan || (err == nil) != wantPass {
+		t.Fatalf("got the packages %q and the error %v, want %q and pass=%v:\n%s", got, err, wantRan, wantPass, out.text)
+	}
+}
+
+func TestAnInterruptedRunResumes(t *testing.T) {
+	enterProject(t)
+	ctx, interrupt := context.WithCancel(t.Context())
+	expectRun(ctx, t, options{}, interrupt, "a b", false)
+	expectRun(t.Context(), t, options{}, nil, "b", true)
+	expectRun(t.Context(), t, options{}, nil, "", true)
+	expectRun(t.Context(), t, options{again: true}, nil, "a b", true)
+}
+
+func TestAPlantedFaultVoidsARecordedPass(t *testing.T) {
+	enterProject(t)
+	expectRun(t.Context(), t, options{}, nil, "a b", true)
+	write(t, "lib/lib.go", "package lib; const Broken = true")
+	expectRun(t.Context(), t, options{}, nil, "a", false)
+	expectRun(t.Context(), t, options{}, nil, "a", false)
+	write(t, "lib/lib.go", "package lib; const Broken = false")
+	write(t, "b/testdata/new", "")
+	expectRun(t.Context(), t, options{failedOnly: true}, nil, "a", true)
+	expectRun(t.Context(), t, options{}, nil, "b", true)
+}
+
+func TestAFailureOutsideTheTestsIsNoPass(t *testing.T) {
+	enterProject(t)
+	write(t, "b/main_test.go", `package b; import ("os"; "testing"); func TestMain(m *testing.M) { m.Run(); os.Exit(1) }`)
+	expectRun(t.Context(), t, options{}, nil, "a b", false)
+	expectRun(t.Context(), t, options{}, nil, "b", false)
+}
+
+func TestAnEditDuringTheRunVoidsItsPass(t *testing.T) {
+	enterProject(t)
+	write(t, "b/data", "old")
+	expectRun(t.Context(), t, options{}, func() { write(t, "b/data", "new") }, "a b", true)
+	write(t, "b/data", "old")
+	expectRun(t.Context(), t, options{}, nil, "b", true)
+}
+
+func TestInputs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
+	t.Chdir("../..")
+	tree, err := readTree(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		pkg, file string
+		want      bool
+	}{
+		{"test/episodes", "manager/manager.go", true}, // through the program
+		{"test/episodes", "test/kill_test.go", false},
+		{"test/install", "docs/install.md", true},
+		{"test/install", "packaging/release.sh", true},
+		{"test/mutation", "test/sim/costs_test.go", true},
+		{"test/page", "docs/runbook.md", true},
+		{"test/sample", "go.sum", true},
+		{"test/sample", "manager/manager.go", false},
+		{"make compose-drill", "docker-compose.yml", true},
+	} {
+		got := slices.ContainsFunc(tree.inputsOf(c.pkg), func(f *sourceFile) bool { return f.name == c.file })
+		if got != c.want {
+			t.Errorf("%s depends on %s: got %v, want %v", c.pkg, c.file, got, c.want)
+		}
+	}
+}
+
+func TestTheSampleRotatesOnlyAfterAPass(t *testing.T) {
+	steps := plan([]suite{{"small", []step{{oneIn: 5, tests: []selection{{packages: "a"}}}}}}, []test{{"a", "TestA"}})
+	dayTen := time.Unix(0, 0).Add(10 * 24 * time.Hour)
+	for outcome, want := range map[string]int{"": 10, passed: 10, failed: 7, unfinished: 7} {
+		rec := &record{entries: map[string]entry{"small: a TestA": {Outcome: outcome, Sample: 7}}}
+		if got := chooseSample(rec, steps, dayTen); got != want {
+			t.Errorf("after %q: got sample %d, want %d", outcome, got, want)
+		}
+	}
+}
+
+func TestTheQueueLimitsTheLoad(t *testing.T) {
+	for busy, want := range map[bool]int{false: 4, true: 3} {
+		t.Run(fmt.Sprint("busy=", busy), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var mu sync.Mutex
+				var used, most, calls int
+				take := func(places int) {
+					mu.Lock()
+					defer mu.Unlock()
+					used, most, calls = used+places, max(most, used+places), calls+1
+				}
+				var jobs []job
+				for _, places := range []int{3, 3, 2, 1, 1} {
+					jobs = append(jobs, job{places: places, run: func() {
+						take(places)
+						<-time.After(time.Minute)
+						take(-places)
+					}})
+				}
+				queue{4, func(context.Context) bool { <-time.After(time.Second); return busy }}.run(t.Context(), jobs)
+				if most != want || calls != 10 {
+					t.Errorf("got %d jobs on up to %d places, want 5 on %d", calls/2, most, want)
+				}
+			})
+		})
+	}
+}
