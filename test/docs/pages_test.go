@@ -286,12 +286,15 @@ func TestLinksIntoTheManual(t *testing.T) {
 	}
 }
 
-// TestGuidesNameNoCommit: only the page on upgrading tells the earlier builds apart.
+// TestGuidesNameNoCommit: only the changelog and the page on upgrading tell the earlier builds apart.
 func TestGuidesNameNoCommit(t *testing.T) {
 	builds := regexp.MustCompile(`fc2fe94|7c0f58b|df4db59|21780e7|847a791|45b50b1`)
 	for _, p := range pages(t) {
+		if p.file == "CHANGELOG.md" || p.file == "docs/reference/upgrading.md" {
+			continue
+		}
 		for i, line := range p.lines {
-			if commit := builds.FindString(line); commit != "" && p.file != "docs/reference/upgrading.md" {
+			if commit := builds.FindString(line); commit != "" {
 				t.Errorf("%s:%d names the commit %s", p.file, i+1, commit)
 			}
 		}
