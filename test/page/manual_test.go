@@ -70,7 +70,7 @@ func TestManualSearch(t *testing.T) {
 		"unregprod": "last-resort.md#last-resort", "finalzer": "finalizer.md#finalizer-keys",
 		"how do I restart nodeos?": "operate.md#restart-nodeos", "no space left on device": "troubleshooting.md#disk",
 		"update nodeos": "operate.md#upgrade-nodeos", "dirty flag": "troubleshooting.md#database-dirty-flag-set",
-		"VM snapshot":         "troubleshooting.md#hosts-were-put-back-from-images",
+		"VM snapshot":         "troubleshooting.md#hosts-were-restored-from-vm-snapshots",
 		"rotate S3 secret":    "backups.md#rotate-the-s3-secret",
 		"delete node":         "operate.md#remove-a-member",  // synonyms
 		"gossip key rotation": "security.md#gossip-key",      // an ending
