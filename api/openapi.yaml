@@ -2569,7 +2569,7 @@ components:
       required: [after, oldest]
       properties:
         after: {type: string, description: ID of the last event that the client has}
-        oldest: {type: integer, format: int64, description: "Index of the oldest event still in the event list"}
+        oldest: {type: integer, format: int64, description: "Index of the oldest event that is still kept"}
     RaftStatus:
       type: object
       required: [id, state, term, leader, leader_address, last_index, commit_index, applied_index, last_contact_ms, peers, log_bytes, snapshots, stalled, elections, group]
