@@ -58,7 +58,7 @@ wait_for_other_runs() {
 	exec 9<$lock
 	if ! flock --nonblock 9; then
 		echo "Waiting for another run of .ci/run or .ci/full, which holds $lock."
-		flock 9
+		until flock --timeout 1 9; do :; done # in steps, because a signal waits for the command
 		SECONDS=0
 	fi
 }
@@ -68,11 +68,25 @@ phases=()
 phase() {
 	local began=$SECONDS status=0 verdict=ok
 	printf '\n== %s (%s)\n' "$1" "$(date -u +%H:%M:%S)"
-	# A process that a test leaves behind must not keep the lock.
-	"${@:2}" 9<&- || { status=$? verdict=FAILED; }
+	# As a job of its own, so that stop_phase reaches all of it. What a test leaves behind must not keep the lock.
+	set -m
+	"${@:2}" </dev/null 9<&- &
+	set +m
+	wait $! || { status=$? verdict=FAILED; }
 	phases+=("$(printf '%-12s %s  %s' "$1" "$(minutes $((SECONDS - began)))" "$verdict")")
 	return $status
 }
 minutes() { printf '%3d:%02d' $(($1 / 60)) $(($1 % 60)); }
-print_phases() { printf '%s\n' "" "== minutes" "${phases[@]}" "total        $(minutes $SECONDS)"; }
+print_phases() { [ ${#phases[@]} = 0 ] || printf '%s\n' "" "== minutes" "${phases[@]}" "total        $(minutes $SECONDS)"; }
 trap print_phases EXIT
+
+# stop_phase CODE ends the running phase before the script gives up its lock.
+stop_phase() {
+	for job in $(jobs -pr); do kill -- "-$job" || true; done
+	wait
+	echo "Interrupted."
+	exit "$1"
+}
+trap 'stop_phase 129' HUP
+trap 'stop_phase 130' INT
+trap 'stop_phase 143' TERM

@@ -21,14 +21,15 @@ type options struct {
 // fullRun runs suites of the full tier, and resumes from the record.
 type fullRun struct {
 	options
-	out    io.Writer
-	tree   *sourceTree
-	record *record
-	suites map[string]*suiteReport
+	out      io.Writer
+	tree     *sourceTree
+	record   *record
+	suites   map[string]*suiteReport
+	prepared map[string]bool // by command
 }
 
 func runFull(ctx context.Context, out io.Writer, o options, steps []plannedStep) (err error) {
-	f := &fullRun{options: o, out: out, suites: map[string]*suiteReport{}}
+	f := &fullRun{options: o, out: out, suites: map[string]*suiteReport{}, prepared: map[string]bool{}}
 	if f.tree, err = readTree(ctx); err != nil {
 		return err
 	}
@@ -46,7 +47,8 @@ func runFull(ctx context.Context, out io.Writer, o options, steps []plannedStep)
 			f.suites[p.suite] = &suiteReport{name: p.suite, summary: newSummary(os.Getenv("CI") == "true")}
 			reports = append(reports, f.suites[p.suite])
 		}
-		if p, err = f.leaveOutPasses(f.applySample(p)); err != nil {
+		c := f.casesOf(p)
+		if p, err = f.leaveOutPasses(f.applyCases(p, c), c); err != nil {
 			return err
 		}
 		if n := len(p.units()); n > 0 {
@@ -72,7 +74,7 @@ func (f *fullRun) schedule(ctx context.Context, steps []plannedStep) {
 	for _, p := range steps {
 		f.timed(p, 1, func() {
 			switch {
-			case ctx.Err() != nil || !f.runnerOf(ctx, p).runCommand(ctx, p.prepare, nil):
+			case ctx.Err() != nil || !f.prepare(ctx, p):
 			case p.docker:
 				containers = append(containers, f.jobsOf(ctx, p)...)
 			case p.clusters > 0:
@@ -84,30 +86,38 @@ func (f *fullRun) schedule(ctx context.Context, steps []plannedStep) {
 			}
 		})
 	}
+	queued, queuesEnded := context.WithCancel(ctx)
 	var background sync.WaitGroup
-	defer background.Wait()
-	if len(clusters)+len(containers) == 0 {
-		alone = append(alone, simulations...)
-	} else {
-		background.Go(func() { f.useSpareTime(ctx, alone, simulations) })
+	if len(clusters)+len(containers) > 0 {
+		background.Go(func() {
+			for _, p := range alone {
+				precompile(queued, p)
+			}
+			for ; len(simulations) > 0 && queued.Err() == nil; simulations = simulations[1:] {
+				f.runInSpareTime(ctx, simulations[0])
+			}
+		})
 	}
 	queue{clustersAtOnce, machineIsBusy}.run(ctx, largestFirst(clusters))
 	queue{containerTestsAtOnce, machineIsBusy}.run(ctx, largestFirst(containers))
-	for _, p := range alone {
+	queuesEnded()
+	background.Wait() // the remaining steps leave no spare time
+	for _, p := range slices.Concat(alone, simulations) {
 		f.timed(p, 1, func() { f.runnerOf(ctx, p).runStep(ctx, p) })
 	}
 }
 
-func (f *fullRun) useSpareTime(ctx context.Context, toCompile, simulations []plannedStep) {
-	for _, p := range toCompile {
-		precompile(ctx, p)
-	}
-	for _, p := range simulations {
-		r, began := f.runnerOf(ctx, p), time.Now()
-		r.background = true
-		r.runStep(ctx, p)
-		f.suites[p.suite].background += time.Since(began)
-	}
+// prepare runs a step's preparation, unless another step has, and reports whether it succeeded.
+func (f *fullRun) prepare(ctx context.Context, p plannedStep) bool {
+	f.prepared[p.prepare] = f.prepared[p.prepare] || f.runnerOf(ctx, p).runCommand(ctx, p.prepare, nil)
+	return f.prepared[p.prepare]
+}
+
+func (f *fullRun) runInSpareTime(ctx context.Context, p plannedStep) {
+	r, began := f.runnerOf(ctx, p), time.Now()
+	r.background = true
+	r.runStep(ctx, p)
+	f.suites[p.suite].background += time.Since(began)
 }
 
 // largestFirst leaves the small and short jobs to fill the gaps at the end.

@@ -138,10 +138,20 @@ func TestInputs(t *testing.T) {
 func TestTheSampleRotatesOnlyAfterAPass(t *testing.T) {
 	steps := plan([]suite{{"small", []step{{oneIn: 5, tests: []selection{{packages: "a"}}}}}}, []test{{"a", "TestA"}})
 	dayTen := time.Unix(0, 0).Add(10 * 24 * time.Hour)
-	for outcome, want := range map[string]int{"": 10, passed: 10, failed: 7, unfinished: 7} {
-		rec := &record{entries: map[string]entry{"small: a TestA": {Outcome: outcome, Sample: 7}}}
-		if got := chooseSample(rec, steps, dayTen); got != want {
-			t.Errorf("after %q: got sample %d, want %d", outcome, got, want)
+	today, earlier, whole := cases{10, 10_000, false}, cases{7, 7000, false}, cases{7, 42, true}
+	t.Setenv("ROUNDTABLE_TEST_SEED", "")
+	for last, want := range map[entry]cases{
+		{}:                                    today,
+		{Outcome: passed, Cases: earlier}:     today,
+		{Outcome: unfinished, Cases: earlier}: earlier,
+		{Outcome: failed, Failing: true, Cases: earlier}:   earlier,
+		{Outcome: failed, Failing: true, Cases: whole}:     whole,
+		{Outcome: unfinished, Failing: true, Cases: whole}: whole,
+	} {
+		f := &fullRun{out: t.Output(), record: &record{entries: map[string]entry{"small: a TestA": last}}}
+		f.sample = chooseSample(f.record, steps, dayTen)
+		if got := f.casesOf(steps[0]); got != want {
+			t.Errorf("after %+v: got %+v, want %+v", last, got, want)
 		}
 	}
 }

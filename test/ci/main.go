@@ -48,12 +48,18 @@ func parseArgs(args []string) (o options, list bool, suites []string, err error)
 	if len(args) == 1 && slices.Contains(names(fastTier), args[0]) {
 		return o, false, args, nil
 	}
-	flags := flag.NewFlagSet(".ci/full [FLAG...] [SUITE...]", flag.ExitOnError)
-	flags.BoolVar(&list, "full", false, "only print the names of the suites")
+	if list = len(args) > 0 && args[0] == "-full"; list {
+		args = args[1:]
+	}
+	flags := flag.NewFlagSet("ci", flag.ExitOnError)
+	flags.Usage = func() {
+		fmt.Fprintln(os.Stderr, "usage: .ci/full [FLAG...] [SUITE...]\nsuites:", strings.Join(names(fullTier), " "))
+		flags.VisitAll(func(f *flag.Flag) { fmt.Fprintf(os.Stderr, "  --%-8s%s\n", f.Name, f.Usage) })
+	}
 	flags.BoolVar(&o.whole, "whole", false, "run every case of the exhaustive suites, not a sample")
 	flags.BoolVar(&o.again, "again", false, "also run the tests that have passed with the same inputs")
 	flags.BoolVar(&o.failedOnly, "failed", false, "run only the tests that have not passed, whatever has changed")
-	flags.IntVar(&o.sample, "sample", 0, "use the cases and seeds of the sample with this `number`")
+	flags.IntVar(&o.sample, "sample", 0, "use the cases and seeds of the sample whose number follows")
 	for flags.Parse(args) == nil && flags.NArg() > 0 { // flags may also follow the names
 		if !slices.Contains(names(fullTier), flags.Arg(0)) {
 			return o, list, nil, fmt.Errorf("there is no suite %q in the full tier: name some of %s",

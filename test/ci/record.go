@@ -24,7 +24,9 @@ type entry struct {
 	Outcome string  `json:"outcome"`
 	Seconds float64 `json:"seconds"` // of its last complete run
 	Inputs  string  `json:"inputs"`
-	Sample  int     `json:"sample"`
+	Cases   cases   `json:"cases"`
+	// Failing is whether its last complete run failed. An interrupted one does not change that.
+	Failing bool `json:"failing,omitempty"`
 }
 
 func (e entry) ok() bool { return e.Outcome == passed || e.Outcome == skipped }

@@ -43,7 +43,9 @@ func (f *fullRun) writeReport(suites []*suiteReport) error {
 	for _, s := range suites {
 		if len(s.summary.results) > 0 {
 			fmt.Fprintf(f.out, "\n== %s", s.name)
-			if errors.Is(s.summary.write(f.out), errFailed) {
+			// A suite that only skips has failed, unless its passes are on record.
+			if err := s.summary.write(f.out); errors.Is(err, errFailed) || err != nil && s.reused+s.outdated == 0 {
+				fmt.Fprintln(f.out, err)
 				failures++
 			}
 		}
@@ -66,7 +68,7 @@ func (f *fullRun) writeReport(suites []*suiteReport) error {
 		fmt.Fprintf(f.out, "This was a sample. --sample %d selects it again, and --whole runs every case.\n", f.sample)
 	}
 	if outdated > 0 {
-		fmt.Fprintln(f.out, "The outdated tests passed with other inputs. Without --failed, they run again.")
+		fmt.Fprintln(f.out, "The outdated tests were skipped, or passed with other inputs. Without --failed, they run again.")
 	}
 	switch {
 	case failures > 0:

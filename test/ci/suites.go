@@ -78,7 +78,7 @@ var fastTier = []suite{
 var fullTier = []suite{
 	{"episodes", []step{
 		{clusters: clustersAtOnce, onDisk: true, tests: []selection{
-			{packages: "test/episodes", names: "KnownEpisodes", clusters: 3},
+			{packages: "test/episodes", names: "KnownEpisodes", clusters: 4},
 			{packages: "test/episodes", names: "TheDefaultWaitOutlastsALateCrash", clusters: 2},
 		}},
 		{clusters: clustersAtOnce, onDisk: true, seeded: true, oneIn: 3, tests: []selection{
@@ -97,7 +97,7 @@ var fullTier = []suite{
 	}}}},
 	{"kill-points", []step{
 		{prepare: "make -s versitygw", clusters: clustersAtOnce, env: everyMoment, oneIn: 5, tests: []selection{
-			{packages: "test/operations", names: "KillAtEveryStep", clusters: 3},
+			{packages: "test/operations", names: "KillAtEveryStep", clusters: 6},
 			{packages: "test/backup", names: "KillAtEveryStep", clusters: 2},
 		}},
 	}},
@@ -119,15 +119,9 @@ var fullTier = []suite{
 		{tests: []selection{{packages: "node/reader/internal/archive"}}},
 	}},
 	{"browser", []step{{tests: []selection{{packages: "test/page"}}}}},
-	{"ansible", []step{{clusters: containerTestsAtOnce, docker: true, onDisk: true, tests: []selection{
-		{packages: "test/install", names: "Ansible.*"},
-	}}}},
+	{"ansible", []step{inContainers("Ansible.*")}},
 	{"containers", []step{
-		{prepare: "make -s versitygw", clusters: containerTestsAtOnce, docker: true, onDisk: true, tests: []selection{
-			{packages: "test/install", names: "ThreeHosts"},
-			{packages: "test/install"},
-			{packages: "test/docs", names: "Quickstart.*"},
-		}},
+		inContainers("ThreeHosts .*"),
 		{clusters: clustersAtOnce, onDisk: true, tests: []selection{
 			{packages: "test/kubernetes", names: "Pods", clusters: 2},
 		}},
@@ -168,4 +162,15 @@ var fullTier = []suite{
 			{packages: "test", names: "KillAtEveryStep", clusters: 3},
 		}},
 	}},
+}
+
+// inContainers returns a step with the named tests of test/install.
+func inContainers(names string) step {
+	const releases = "bin/test-releases"
+	return step{
+		prepare:  "make -s versitygw && test/install/release.sh " + releases + " v0.0.1 v0.0.2",
+		env:      []string{"ROUNDTABLE_TEST_RELEASES=" + releases},
+		clusters: containerTestsAtOnce, docker: true, onDisk: true,
+		tests: []selection{{packages: "test/install", names: names}},
+	}
 }

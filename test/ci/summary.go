@@ -106,7 +106,8 @@ func (s *summary) write(w io.Writer) error {
 	s.writeSamples(w)
 	s.writeExcuses(w)
 	writeFailures(w, by[failed])
-	fmt.Fprintf(w, "%d passed, %d failed, %d skipped\n", len(by[passed]), len(by[failed]), len(by[skipped]))
+	fmt.Fprintf(w, "%d passed, %d failed, %d skipped, counting subtests\n",
+		len(by[passed]), len(by[failed]), len(by[skipped]))
 	switch {
 	case len(by[failed]) > 0:
 		return errFailed

@@ -18,13 +18,17 @@ var releases string
 func TestMain(m *testing.M) {
 	binaries.Parallel(3)
 	os.Exit(func() int {
-		dir, err := os.MkdirTemp("", "rt-install-")
+		var err error
+		if given := os.Getenv("ROUNDTABLE_TEST_RELEASES"); given != "" { // CI builds them once for all processes
+			releases, err = filepath.Abs(filepath.Join(root, given))
+		} else {
+			releases, err = os.MkdirTemp("", "rt-install-")
+			defer func() { _ = os.RemoveAll(releases) }()
+		}
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
-		defer func() { _ = os.RemoveAll(dir) }()
-		releases = dir
 		return m.Run()
 	}())
 }
@@ -34,16 +38,14 @@ type release struct{ version, deb, archive, program string }
 
 var building sync.Mutex
 
-// build makes a release of the working tree, each version once. Strong compression would take most of the time.
+// build makes a release of the working tree, each version once.
 func build(t *testing.T, version string) release {
 	t.Helper()
 	building.Lock()
 	defer building.Unlock()
 	dir := filepath.Join(releases, version)
-	_, missing := os.Stat(dir)
-	if missing != nil {
-		cmd := exec.Command("packaging/release.sh", version, must(t, "go", "env", "GOHOSTARCH"))
-		cmd.Dir, cmd.Env = root, append(os.Environ(), "OUT="+dir, "DPKG_DEB_COMPRESSOR_LEVEL=0")
+	if _, err := os.Stat(dir); err != nil {
+		cmd := exec.Command("./release.sh", releases, version)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v\n%s", cmd, err, out)
 		}
@@ -55,9 +57,6 @@ func build(t *testing.T, version string) release {
 			t.Fatalf("the release has %v for %s (%v)", found, pattern, err)
 		}
 		*file = found[0]
-	}
-	if missing != nil {
-		must(t, "dpkg-deb", "--extract", r.deb, filepath.Join(dir, "tree"))
 	}
 	return r
 }
