@@ -151,12 +151,6 @@ func (f *forkDB) heads() (best, root *node) {
 	return f.best, f.root
 }
 
-func (f *forkDB) size() int {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return len(f.nodes)
-}
-
 // branch is the blocks after the root up to n, oldest first.
 func (f *forkDB) branch(n *node) []*node {
 	f.mu.Lock()

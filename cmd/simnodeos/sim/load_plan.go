@@ -208,8 +208,8 @@ var (
 	errOtherGenesis  = refuseStart(markOtherGenesis + " the block log's")
 	errOtherChain    = refuseStart("the snapshot and the block log are of different chains")
 	errPartialLog    = refuseStart("no state can be built " + markPartialLog)
-	errNoHead        = errors.New(markNoHead)
-	errNoForks       = errors.New("fork_db.dat is missing or unreadable. " + markReplay)
+	errNoHead        = errors.New("chain_head.dat is missing or unreadable: " + markNoHead)
+	errNoForks       = errors.New("fork_db.dat is missing or unreadable. " + markReplay) //nolint:staticcheck // nodeos' words
 	errMixedStops    = errors.New("the files are from different stops")
 	errStateTooSmall = &chainError{exit: 1, what: "the state is too small"}
 )
