@@ -173,7 +173,7 @@ func TestStatus(t *testing.T) {
 
 func TestSystemTimes(t *testing.T) {
 	f := fake(t, map[string]string{"stat": "cpu  1 2 4 800 100 8 16 32 0 0\nbtime 1000\n"})
-	if got, err := f.CPUTimes(); got != (proc.CPUTimes{Busy: 63 * proc.Tick, Idle: 900 * proc.Tick}) {
+	if got, err := f.CPUTimes(); got != (proc.CPUTimes{Busy: 63 * proc.Tick, Nice: 2 * proc.Tick, Idle: 900 * proc.Tick}) {
 		t.Errorf("waiting for a disk is idle time, and stolen time is busy time: got %+v, %v", got, err)
 	}
 	if got, err := f.StartTime(550); !got.Equal(time.UnixMilli(1005_500)) {

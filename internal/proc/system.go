@@ -32,6 +32,7 @@ func (f FS) StartTime(ticks uint64) (time.Time, error) {
 // CPUTimes is the time that all cores together have spent since the machine started.
 type CPUTimes struct {
 	Busy time.Duration // includes time that the hypervisor took away, since the machine could not use it
+	Nice time.Duration // the part of Busy that went to processes with a low priority
 	Idle time.Duration // includes time spent waiting for a disk
 }
 
@@ -45,6 +46,7 @@ func (f FS) CPUTimes() (CPUTimes, error) {
 	c := s.CPUTotal
 	times := CPUTimes{
 		Busy: duration(c.User + c.Nice + c.System + c.IRQ + c.SoftIRQ + c.Steal), Idle: duration(c.Idle + c.Iowait),
+		Nice: duration(c.Nice),
 	}
 	if times.Idle == 0 { // procfs accepts a missing or truncated line
 		return CPUTimes{}, fmt.Errorf("%s/stat has no CPU times", f)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/procfs"
+	"roundtable/internal/proc"
 )
 
 // job is a test in its own process.
@@ -49,25 +49,16 @@ func (q queue) run(ctx context.Context, jobs []job) {
 // machineIsBusy reports whether less than a quarter of the CPUs' time was left over. Processes with a low priority
 // give way, so their time counts as left over. Without /proc, only the queue's places limit the load.
 func machineIsBusy(ctx context.Context) bool {
-	usedBefore, spareBefore := cpuSeconds()
+	before, err := proc.Default.CPUTimes()
+	if err != nil {
+		return false
+	}
 	select {
 	case <-ctx.Done():
 		return true
 	case <-time.After(time.Second):
 	}
-	used, spare := cpuSeconds()
-	return used-usedBefore > 3*(spare-spareBefore)
-}
-
-func cpuSeconds() (used, spare float64) {
-	proc, err := procfs.NewDefaultFS()
-	if err != nil {
-		return 0, 0
-	}
-	stat, err := proc.Stat()
-	if err != nil {
-		return 0, 0
-	}
-	cpu := stat.CPUTotal
-	return cpu.User + cpu.System + cpu.IRQ + cpu.SoftIRQ + cpu.Steal, cpu.Idle + cpu.Iowait + cpu.Nice
+	now, err := proc.Default.CPUTimes()
+	busy, nice, idle := now.Busy-before.Busy, now.Nice-before.Nice, now.Idle-before.Idle
+	return err == nil && busy-nice > 3*(idle+nice)
 }
