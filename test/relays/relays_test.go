@@ -54,9 +54,15 @@ func TestProducersBehindRelays(t *testing.T) {
 
 // putBehindRelays leaves the producers no outside peers but two relays. It starts the chain and the first relay.
 func putBehindRelays(b *box.Box) (r1, r2 *relay) {
+	b.T.Helper()
+	return putBehindRelaysRunning(b, filepath.Join(built, "roundtable"))
+}
+
+func putBehindRelaysRunning(b *box.Box, program string) (r1, r2 *relay) {
 	t := b.T
 	t.Helper()
 	r1, r2 = newRelay(b, "r1"), newRelay(b, "r2")
+	r1.program, r2.program = program, program
 	peers := fmt.Sprintf("%q, %q", r1.p2p, r2.p2p)
 	for _, m := range b.Members {
 		private := box.FreeAddress(t) // which the rest of the chain does not know

@@ -1,12 +1,15 @@
 package relays
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
+	"roundtable/chain"
 	"roundtable/drill"
 	"roundtable/test/box"
 	"roundtable/test/files"
@@ -72,4 +75,41 @@ func rollByReloads(t *testing.T, release string) {
 	if out := m1.command("operations") + m1.command("status"); strings.Contains(out, "rollout") {
 		t.Errorf("got a rollout, want none for new managers:\n%s", out)
 	}
+}
+
+// The relays are the producers' only way to the chain, so a gap in their service would cost slots.
+func TestRollsRelaysInFrontOfProducers(t *testing.T) {
+	b := box.New(t, built, drill.Options{Nodeos: realNodeos, Producers: 3, Savanna: true})
+	program := filepath.Join(b.Dir, "relay-manager")
+	install := func(from string) {
+		box.Must(t, os.Rename(files.WriteMode(t, program+".new", files.Read(t, from), 0o755), program))
+	}
+	install(box.BuildAt(t, built, firstWithOffers))
+	r1, r2 := putBehindRelaysRunning(b, program)
+	r2.create(b, r1, fromGenesis(b), "--join", regexp.MustCompile(`rtj\S+`).FindString(r1.command("members add r2")))
+	r2.start()
+	r2.awaitHealth("ready")
+	b.Up()
+
+	b.First = drill.SlotNow() + 1
+	awaitRound := func() {
+		end := drill.SlotNow() + 3*chain.WindowSlots
+		b.Eventually(patience, "a round of the schedule", func(context.Context) error {
+			if now := drill.SlotNow(); now < end {
+				return fmt.Errorf("got slot %d, want %d", now, end)
+			}
+			return nil
+		})
+	}
+	install(filepath.Join(built, "roundtable"))
+	for _, r := range []*relay{r1, r2} {
+		r1.awaitStatus(`serving +r1, r2`)
+		t.Log(r.command("reload"))
+		r.awaitHealth("synced")
+		awaitRound()
+	}
+	t.Log(r1.command("cluster-version finalize --yes")) // which is refused while a manager is old
+	awaitRound()
+	report := b.CheckSlots(false)
+	t.Logf("%d of %d slots were missed", len(report.MissedSlots), report.SlotsDue)
 }
