@@ -65,7 +65,7 @@ func TestBackupOnASharedLine(t *testing.T) {
 		box.ErrorUnlessStalledAt(t, failovers, "got %d failovers, want none", len(failovers))
 	}
 	for name, s := range map[string]wan.Stats{"upload": line.Out.Stats(), "readback": line.Back.Stats()} {
-		t.Logf("%s: %+v", name, s)
+		t.Logf("%s: %d bytes, %d dropped, a mean queue of %v", name, s.Bytes, s.Dropped, s.MeanQueue)
 		full := 0
 		for _, bytes := range s.PerSecond {
 			if bytes > config.Rate*8/10 {

@@ -91,6 +91,8 @@ var fullTier = []suite{
 	{"releases", []step{{prepare: "test/box/build-at.sh bin " + releasedCommits, clusters: clustersAtOnce,
 		tests: []selection{{packages: "test test/operations test/relays", names: "Rolls.*"}}}}},
 	{"clusters", []step{{prepare: "make -s versitygw grpcurl", clusters: clustersAtOnce, tests: []selection{
+		// The simulated line and the flood of requests each keep a core busy.
+		{packages: "test/backup test", names: "BackupOnASharedLine BadRequests", clusters: clustersAtOnce},
 		{packages: "test/drills", names: "KillsAfterStalls", clusters: 4},
 		{packages: "test/backup", names: "SeededKills", clusters: 2},
 		{packages: clusterPackages},
