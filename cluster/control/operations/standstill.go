@@ -216,7 +216,8 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 // outage everybody is, unless the node needs so long that a crash would cost more than a snapshot.
 func (p *planView) syncsForLong(id string) bool {
 	r := p.peers[id].Report
-	if r.Node != "running" || !r.Working || id == p.holder {
+	_, writesSnapshot := p.state.Halted(id) // such a node also works, and falls behind
+	if r.Node != "running" || !r.Working || id == p.holder || writesSnapshot {
 		return false
 	}
 	_, awaited := p.state.Working(id)

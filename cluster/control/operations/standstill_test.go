@@ -58,6 +58,12 @@ func TestPlanSnapshot(t *testing.T) {
 		{"with an interval", "a", func(w *operationFixture, o *own) { onlyRelay(w); o.Chosen = true }, sole},
 		{"a month behind", "b", func(w *operationFixture, _ *own) { behind(w, 720*time.Hour, true) }, snapshotPlan{now: true, alone: true}},
 		{"an hour behind", "b", func(w *operationFixture, _ *own) { behind(w, time.Hour, true); onlyBehind(w) }, snapshotPlan{now: true, alone: true}},
+		{"behind because of a backup's snapshot", "b", func(w *operationFixture, _ *own) {
+			behind(w, time.Hour, true)
+			onlyBehind(w)
+			steps := []fsm.Step{{Name: fsm.StepSnapshot, Parts: []fsm.Part{{Member: "b"}}}}
+			w.s.Operations = []fsm.Operation{{ID: 1, Kind: fsm.KindBackup, Outcome: fsm.Running, Steps: steps}}
+		}, wait},
 		{"after an outage", "b", func(w *operationFixture, _ *own) { behind(w, time.Hour, true) }, wait},
 		{"no deputy is proven", "a", func(w *operationFixture, _ *own) { longGap(w); w.proving(time.Minute, "b", "c") }, alone},
 		{"a minute behind", "b", func(w *operationFixture, _ *own) { behind(w, time.Minute, true) }, wait},
