@@ -135,7 +135,7 @@ func anchorsOf(t *testing.T, page string) map[string]bool {
 	}
 	anchors := map[string]bool{}
 	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)$|<a id="([^"]+)">`).FindAllStringSubmatch(string(text), -1) {
-		heading := regexp.MustCompile(`[^a-z0-9 _-]`).ReplaceAllString(strings.ToLower(m[1]), "")
+		heading := regexp.MustCompile(`<[^>]*>|[^a-z0-9 _-]`).ReplaceAllString(strings.ToLower(m[1]), "")
 		anchors[strings.ReplaceAll(heading, " ", "-")+m[2]] = true
 	}
 	return anchors
