@@ -20,7 +20,7 @@ const seededPackages = "backup backup/worker chain cluster cluster/control/opera
 // releasedCommits are those from which the suite releases upgrades.
 const releasedCommits = "fc2fe94 7c0f58b df4db59 21780e7 847a791 45b50b1"
 
-// A cluster takes about a seventh of a CPU, so two CPUs carry this many with room to spare.
+// A cluster takes between a seventh and a quarter of a CPU, so two CPUs carry this many.
 const clustersAtOnce = 7
 
 // A test with containers takes about twice as much.

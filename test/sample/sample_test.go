@@ -6,12 +6,17 @@ import (
 	"testing"
 )
 
+// silent keeps these samples out of the summary of a run.
+type silent struct{ *testing.T }
+
+func (silent) Logf(string, ...any) {}
+
 func TestConsecutiveSamplesCoverEveryCase(t *testing.T) {
 	for _, cases := range []int{1, 3, 5, 61} {
 		var seen []int
 		for number := 18; number < 23; number++ {
 			t.Setenv(Variable, fmt.Sprint(number, "/5"))
-			picked := Range(t, "cases", cases)
+			picked := Range(silent{t}, "cases", cases)
 			if most := (cases + 4) / 5; len(picked) == 0 || len(picked) > most {
 				t.Errorf("sample %d: got %d of %d cases, want 1 to %d", number, len(picked), cases, most)
 			}
