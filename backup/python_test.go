@@ -11,6 +11,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/backuptest"
+	"roundtable/test/files"
 )
 
 // TestRestoreWithoutUs restores with docs/reference/restore.py, which is based only on the format's documentation.
@@ -68,9 +69,26 @@ func TestRestoreWithoutUs(t *testing.T) {
 		if err != nil || len(packs) < 2 {
 			t.Fatal(packs, err)
 		}
-		overwrite(t, packs[0], 1000, []byte{1, 2, 3})
-		if out, err := python("two", filepath.Join(t.TempDir(), "bad")); err == nil || !strings.Contains(out, "is damaged") {
-			t.Errorf("%v: %s", err, out)
+		// Which segments share a pack depends on timing, so the second backup may have no use for one of them.
+		noticed := 0
+		for _, pack := range packs {
+			sound := files.Read(t, pack)
+			middle := len(sound) / 2
+			overwrite(t, pack, int64(middle), []byte{^sound[middle]})
+			to := filepath.Join(t.TempDir(), "to")
+			out, err := python("two", to)
+			switch want := r.Verify(t.Context(), "two", nil); {
+			case err == nil && want == nil:
+				equal(t, tree(t, dir), to)
+			case err != nil && want != nil && strings.Contains(out, "is damaged"):
+				noticed++
+			default:
+				t.Errorf("%s is damaged: got %v and %q, want the script to agree with Verify: %v", pack, err, out, want)
+			}
+			write(t, pack, []byte(sound))
+		}
+		if noticed == 0 {
+			t.Errorf("the script noticed damage in none of %d packs, want at least one", len(packs))
 		}
 	})
 }
