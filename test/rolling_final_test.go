@@ -48,6 +48,11 @@ const beforeOutages = "847a791"
 // beforeExpiringDoubt is a release whose program keeps every firing in doubt until it is settled.
 const beforeExpiringDoubt = "45b50b1"
 
+// beforeWholeLines is a release whose gate needs each log line and its newline in two writes.
+const beforeWholeLines = "ef01500"
+
+func TestRollsFromEntryVersion10(t *testing.T) { rollByReloads(t, beforeWholeLines) }
+
 func TestRollsToEntryVersion8(t *testing.T) { rollByReloads(t, beforeEvidence) }
 
 func TestRollsToEntryVersion9(t *testing.T) { rollByReloads(t, beforeOutages) }
@@ -85,7 +90,7 @@ func rollByReloads(t *testing.T, release string) {
 			t.Errorf("got new nodes on %v, want the reloads to keep all", restarted)
 		}
 		b.awaitWork()
-		if i == 2 {
+		if i == 2 && release != beforeWholeLines { // which has the present entry version
 			b.finalize()
 		}
 		overlay := files.Write(t, filepath.Join(b.Dir, "overlay"), fmt.Sprintf("max-clients = %d\n", 30+i))

@@ -278,3 +278,20 @@ func TestExportOfOneGroup(t *testing.T) {
 		t.Errorf("got %s, want only s3.env, replaced with an older file", got)
 	}
 }
+
+// The file is an export of newFullHome by that release. Never write it again.
+func TestImportOfAReleasedExport(t *testing.T) {
+	target := newHome(t, withNode)
+	export := strings.NewReader(files.Read(t, "testdata/ef01500.export"))
+	plan, err := Prepare(target.config(), export, func(string) bool { return false })
+	check(t, err)
+	check(t, plan.Apply(time.Now()))
+	for name, want := range map[string]string{
+		"webhook": webhook, "bin/page": "#!/bin/sh\n", "s3.env": "AWS_ACCESS_KEY_ID=id\n", "backup.key": "AGE-SECRET-KEY-",
+		"switch.key": "5JzQwroJ", "jobs.d/claim.key": "5KKspYpV", "config.toml": "s3://bucket/prefix",
+	} {
+		if got := target.read(name); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want it to contain %q", name, got, want)
+		}
+	}
+}
