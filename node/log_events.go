@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/internal/logline"
 )
 
 // EventKind is the kind of an event in nodeos' log.
@@ -62,20 +63,20 @@ func (t *times) event(l *LogLine) (Event, bool) {
 	e := Event{Time: l.Time, Level: l.Level, Message: l.Message}
 	m := l.Message
 	switch {
-	case strings.HasPrefix(m, "Produced block "):
+	case strings.HasPrefix(m, logline.Produced):
 		e.Kind = EventProduced
-		return e, t.block(m[len("Produced block "):], &e)
-	case strings.HasPrefix(m, "Received block "):
+		return e, t.block(m[len(logline.Produced):], &e)
+	case strings.HasPrefix(m, logline.Received):
 		e.Kind = EventReceived
-		return e, t.block(m[len("Received block "):], &e)
-	case strings.HasPrefix(m, "Not producing block because "):
+		return e, t.block(m[len(logline.Received):], &e)
+	case strings.HasPrefix(m, logline.NotProducing):
 		e.Kind = EventNotProducing
-		e.Reason, e.Block.Slot = t.refusal(m[len("Not producing block because "):])
+		e.Reason, e.Block.Slot = t.refusal(m[len(logline.NotProducing):])
 	case strings.HasPrefix(m, "Producer paused"):
 		e.Kind = EventPaused
 	case strings.HasPrefix(m, "Producer resumed"):
 		e.Kind = EventResumed
-	case strings.HasPrefix(m, "switching forks from "):
+	case strings.HasPrefix(m, logline.ForkSwitch):
 		e.Kind = EventForkSwitch
 	case strings.HasPrefix(m, "producing, fork database head at:"):
 		e.Kind = EventStaleHead

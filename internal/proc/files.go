@@ -39,10 +39,18 @@ func (f FS) Files(pid int) ([]File, error) {
 // MayWrite reports whether a descriptor may be open for writing. It is false only if the descriptor is known to be
 // read-only or closed.
 func (f FS) MayWrite(pid, fd int) bool {
-	info, err := f.Fields(pid, "fdinfo/"+strconv.Itoa(fd))
+	flags, err := f.OpenFlags(pid, fd)
 	if err != nil {
 		return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrGone)
 	}
-	flags, err := strconv.ParseUint(info["flags"], 8, 64)
-	return err != nil || flags&syscall.O_ACCMODE != syscall.O_RDONLY
+	return flags&syscall.O_ACCMODE != syscall.O_RDONLY
+}
+
+// OpenFlags returns the access mode and status flags of a descriptor, as in open(2).
+func (f FS) OpenFlags(pid, fd int) (uint64, error) {
+	info, err := f.Fields(pid, "fdinfo/"+strconv.Itoa(fd))
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseUint(info["flags"], 8, 64)
 }

@@ -16,6 +16,7 @@ type request struct {
 	run    uint64 // the run of nodeos it came in
 	digest [32]byte
 	key    k1.PublicKey
+	stdout stdout // of the process that sent it
 	// hungUp checks without blocking whether nodeos still waits for the response: nil, errHungUp, or another error.
 	hungUp func() error
 	// awaited is the block for which the request has waited for an extension; nil if it did not wait.
@@ -81,6 +82,7 @@ func (g *Gate) admit(q request) (record Signed, signature string, err error) {
 	if reason, detail := g.check(q, g.permit, savanna); reason != "" {
 		if reason == ReasonNoLine && g.run != nil {
 			g.run.log.blind++
+			g.run.log.detour = g.run.detour(q.stdout)
 		}
 		return Signed{}, "", g.refusal(reason, detail, q)
 	}
@@ -131,6 +133,8 @@ func (g *Gate) check(q request, p Permit, savanna bool) (reason, detail string) 
 		return ReasonClosed, fmt.Sprintf("epoch %d was given up here", p.Epoch)
 	case g.run != nil && g.run.id != q.run:
 		return ReasonStaleLine, "the request is not from this run of the node"
+	case g.run != nil && g.run.detour(q.stdout) != "":
+		return ReasonNoLine, "the node's log is not trusted: " + g.run.detour(q.stdout)
 	case q.awaited != nil && q.awaited != b:
 		return ReasonStaleLine, fmt.Sprintf("the node gave block %d up while its request waited", q.awaited.num)
 	case !empty:

@@ -6,7 +6,8 @@
 // and imports no sibling but node/k1 and chain.
 //
 // The rules are in docs/design/lease.md; tags like [S1] refer to them. Read gate.go first (permits, records, closing), then decide.go (the
-// path of a request), wait.go, pipe.go, line.go and leap.go (the source of the slot), serve.go and request.go (the socket).
+// path of a request), wait.go, pipe.go, frame.go, stdout.go, line.go and leap.go (the source of the slot),
+// serve.go and request.go (the socket).
 //
 // Facts about nodeos are in docs/design/nodeos.md; the layout of its log lines is also in Spring's
 // libraries/libfc/src/log/console_appender.cpp and plugins/producer_plugin/producer_plugin.cpp.

@@ -29,10 +29,13 @@ const (
 	secondWIF  = "5HpHagT65TZzG1PH3CSu63k8DbpvD8s5ip4nEB3kEsreAnchuDf" // private key 1
 )
 
-// TestMain also runs the processes that thread_test.go starts.
+// TestMain also runs the processes that tests start.
 func TestMain(m *testing.M) {
 	if os.Getenv(speakerEnv) != "" {
 		os.Exit(speak())
+	}
+	if socket := os.Getenv(requesterEnv); socket != "" {
+		os.Exit(requestFrom(socket))
 	}
 	goleak.VerifyTestMain(m)
 }
@@ -99,6 +102,21 @@ type fakeNode struct {
 	t   testing.TB
 	out *os.File
 	g   *Gate
+
+	oneWrite bool   // it writes a text and its newline at once
+	stdout   stdout // what the gate sees of it
+}
+
+// inBothFramings runs a test with a function that opens a node of each kind.
+func inBothFramings(t *testing.T, test func(t *testing.T, open func(testing.TB, *Gate) *fakeNode)) {
+	t.Run("two writes", func(t *testing.T) { test(t, openNode) })
+	t.Run("one write", func(t *testing.T) { test(t, openOneWriteNode) })
+}
+
+func openOneWriteNode(t testing.TB, g *Gate) *fakeNode {
+	n := openNode(t, g)
+	n.oneWrite, n.stdout = true, stdout{target: g.run.pipe, packets: true}
+	return n
 }
 
 func openNode(t testing.TB, g *Gate) *fakeNode {
@@ -108,7 +126,7 @@ func openNode(t testing.TB, g *Gate) *fakeNode {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = out.Close() })
-	return &fakeNode{t, out, g}
+	return &fakeNode{t: t, out: out, g: g}
 }
 
 func (n *fakeNode) raw(packets ...string) {
@@ -120,11 +138,15 @@ func (n *fakeNode) raw(packets ...string) {
 	}
 }
 
-// say writes texts like console_appender.cpp: each text and its newline in two writes.
+// say writes texts as nodeos does (fact 75).
 func (n *fakeNode) say(texts ...string) {
 	n.t.Helper()
 	for _, text := range texts {
-		n.raw(text, "\n")
+		if n.oneWrite {
+			n.raw(text + "\n")
+		} else {
+			n.raw(text, "\n")
+		}
 	}
 }
 
@@ -183,6 +205,7 @@ func (n *fakeNode) ask(digest string, key ...string) (reason string) {
 func (n *fakeNode) askRun(run uint64, digest string, key ...string) (reason string) {
 	n.t.Helper()
 	q := request{run: run, digest: digestOf(digest), key: public(n.t, append(key, devPublic)[0]), hungUp: func() error { return nil }}
+	q.stdout = n.stdout
 	n.g.await(context.Background(), &q)
 	text, _, err := n.g.sign(context.Background(), q)
 	if err != nil {

@@ -6,17 +6,33 @@ const maxText = 64 << 10
 // pipeBuf is the size of a full packet: only a longer text continues in the next one.
 const pipeBuf = 4096
 
-// framer splits the packets of nodeos' stdout into log texts and decides which are trusted.
+// trust says what a text on nodeos' stdout may do to the announcement.
+type trust int
+
+const (
+	untrusted trust = iota // nothing
+	doubtful               // arm or void it, but not name a slot: the text may be the rest of the one before
+	trusted                // anything: nodeos began a message with it
+)
+
+// framer splits the packets of nodeos' stdout into log texts and decides which are trusted [S5].
 //
-// nodeos writes each text and its "\n" as two writes (console_appender.cpp: print, flush, newline, flush), and an O_DIRECT pipe keeps writes
-// apart. So the stream is (text "\n")*, where a text longer than 4096 bytes takes several packets, all full but the last. A text whose bytes
-// contain newlines, even a forged one, cannot begin a packet after a packet of exactly "\n" [S5]. Anything that violates this grammar (mixed
-// writes of two threads, a text that ends with a newline, a wrapped stdout) voids the current announcement, which costs one slot at most.
+// An O_DIRECT pipe keeps writes apart, and cuts a long one into packets that are all full but the last. nodeos ends a
+// text in one of two ways (fact 75):
+//
+//   - Two writes: the newline is a packet of its own. Nothing within a text can pass for that end.
+//   - One write: the newline ends the text's last packet. If that packet is full, the text may also go on.
+//
+// The first log line in two writes rules out one write for the rest of the run. Anything that violates the grammar,
+// such as the mixed writes of two processes, voids the current announcement, which costs one slot at most.
 type framer struct {
-	open    bool // a text has begun and its newline has not arrived
-	trusted bool // the open text is a single packet without violations
-	full    bool // the last packet was full: the next one may continue it
-	text    []byte
+	twoWrites bool // only a lone newline ends a text
+
+	open  bool  // a text has begun and its newline has not arrived
+	trust trust // of the open text
+	full  bool  // the last packet was full: the next one may continue it
+	whole bool  // the last text ended without a lone newline
+	text  []byte
 
 	// exceptions is set where the default logger shares the stream, as under Leap 5. The text of an exception ends with a
 	// newline, and strangers can cause one. Such a text is still not trusted, but it voids nothing.
@@ -24,35 +40,49 @@ type framer struct {
 }
 
 // midText returns a framer for a stream that others have read before. Its first packets may be the rest of a long
-// text, which a peer can choose. So they count as such, up to the first newline packet [S5].
-func midText(exceptions bool) framer { return framer{open: true, full: true, exceptions: exceptions} }
+// text, which a peer can choose. So they count as such, up to the first end of a text [S5].
+func midText(leap5 bool) framer {
+	return framer{open: true, full: true, exceptions: leap5, twoWrites: leap5}
+}
 
-// feed processes one packet. done: a text is complete (valid until the next feed), and trusted is whether it is a trusted line. odd: the
-// packet violates the grammar.
-func (f *framer) feed(p []byte) (text []byte, trusted, done, odd bool) {
+// feed processes one packet. If done is set, f.text and f.trust describe a complete text until the next call. odd
+// means that the packet violates the grammar.
+func (f *framer) feed(p []byte) (done, odd bool) {
 	if len(p) == 1 && p[0] == '\n' {
-		f.full = false
-		if !f.open {
-			return nil, false, false, true // a newline without a text
-		}
-		f.open = false
-		return f.text, f.trusted, true, false
+		return f.loneNewline()
 	}
 	full := len(p)%pipeBuf == 0
 	switch {
-	case !f.open:
-		f.open, f.trusted, f.text = true, !full, f.text[:0] // not open: the last packet was a newline, or there was none
+	case f.open:
+		f.trust, odd = untrusted, !f.full // a long text continues, or one directly follows another
+	case full:
+		f.trust, f.text = untrusted, f.text[:0]
 	case f.full:
-		f.trusted = false // a long text continues
+		f.trust, f.text = doubtful, f.text[:0]
 	default:
-		f.trusted, odd = false, true // a text directly after another one
+		f.trust, f.text = trusted, f.text[:0]
 	}
-	if p[len(p)-1] == '\n' && !full {
-		f.trusted, odd = false, odd || !f.exceptions
+	switch {
+	case p[len(p)-1] != '\n':
+	case !f.twoWrites:
+		p, done, f.whole = p[:len(p)-1], true, true
+	case !full:
+		f.trust, odd = untrusted, odd || !f.exceptions
 	}
-	f.full = full
-	if room := maxText - len(f.text); room > 0 {
-		f.text = append(f.text, p[:min(len(p), room)]...)
+	f.open, f.full = !done, full
+	f.text = append(f.text, p[:min(len(p), maxText-len(f.text))]...)
+	return done, odd
+}
+
+// loneNewline is feed for a packet that is only a newline.
+func (f *framer) loneNewline() (done, odd bool) {
+	done, odd = f.open, !f.open && !f.full
+	if f.open && f.trust != untrusted {
+		f.twoWrites = f.twoWrites || hasHead(cutPrefix(string(f.text)))
+		if f.whole { // in two writes, the text before it had not ended
+			f.trust, odd = untrusted, true
+		}
 	}
-	return nil, false, false, odd
+	f.open, f.full, f.whole = false, false, false
+	return done, odd
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/internal/logline"
 )
 
 // leapLog derives the slot of a block from the log of Leap 5, which announces a block without it [S13]. Leap takes the slot
@@ -40,9 +41,9 @@ var (
 // headReports are the lines that name the head, with the function that writes each. A received block that did not become the
 // head is followed by the line that names the real one.
 var headReports = [...]struct{ prefix, method string }{
-	{"Produced block ", "produce_block"},
-	{"Received block ", "on_incoming_block"},
-	{"Block not applied to head ", "on_incoming_block"},
+	{logline.Produced, "produce_block"},
+	{logline.Received, "on_incoming_block"},
+	{logline.NotApplied, "on_incoming_block"},
 }
 
 // read handles a trusted line. It returns false for one that means the same as in Spring's log. Like parseLine, it is strict
@@ -59,10 +60,10 @@ func (l *leapLog) read(s string, main []string) (logLine, bool) {
 	switch {
 	case !l.active:
 		l.active = writtenBy("info ", "main.cpp:", "main") && leapVersion.MatchString(message)
-	case strings.HasPrefix(message, "switching forks from "):
+	case strings.HasPrefix(message, logline.ForkSwitch):
 		l.forget()
 		return logLine{kind: lineVoid}, true
-	case strings.HasPrefix(message, startPrefix) && writtenBy("debug", producerFile, "start_block"):
+	case strings.HasPrefix(message, logline.Starting) && writtenBy("debug", producerFile, "start_block"):
 		return l.start(message, s[headTime:headThread-1])
 	default:
 		for _, report := range headReports {

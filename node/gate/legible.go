@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"roundtable/chain"
+	"roundtable/internal/logline"
 )
 
 const (
@@ -23,9 +24,10 @@ const (
 // legibility is the evidence of one run of nodeos that the gate cannot follow its log. Each piece lasts until the log shows
 // the opposite, or nodeos restarts.
 type legibility struct {
-	start string // what is wrong with the newest `Starting block` line
-	timer string // the same for `Produce block timer`
-	blind int    // requests in a row that no announcement belonged to
+	start  string // what is wrong with the newest `Starting block` line
+	timer  string // the same for `Produce block timer`
+	blind  int    // requests in a row that no announcement belonged to
+	detour string // why the last of them could not be matched with the log, if its stdout shows that
 
 	// When, by the clock, nodeos applied the first and the last new block that no `Starting block` line followed.
 	silentFrom, silentTo chain.Slot
@@ -40,7 +42,7 @@ func (l *legibility) read(line logLine) {
 		l.timer = ""
 	case line.thread != "":
 		l.start = fmt.Sprintf("its blocks are started by the thread %q, not by the main thread", strings.TrimSpace(line.thread))
-	case strings.HasPrefix(line.unknown, startPrefix):
+	case strings.HasPrefix(line.unknown, logline.Starting):
 		l.start = "unknown line " + quote(line.unknown)
 	case line.unknown != "":
 		l.timer = "unknown line " + quote(line.unknown)
@@ -57,6 +59,8 @@ func quote(message string) string {
 // problem returns why no block of this run can be signed, or "".
 func (l *legibility) problem() string {
 	switch {
+	case l.blind >= maxBlindRequests && l.detour != "":
+		return l.detour
 	case l.start != "":
 		return l.start
 	case l.timer != "":

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/internal/logline"
 )
 
 // A log line of nodeos has a head of fixed width (console_appender.cpp; fact 2), each part truncated or padded:
@@ -22,7 +23,6 @@ const (
 	headLen    = headEnd + len("] ")
 
 	producerFile = "producer_plugin.cpp:"
-	startPrefix  = "Starting block "
 
 	timeLayout = "2006-01-02T15:04:05.000"
 )
@@ -46,6 +46,7 @@ type logLine struct {
 	thread   string // set if a lineVoid is void only because of its thread
 	unknown  string // the message of an announcement in an unknown form
 	derived  bool   // an announcement of Leap 5: the slot is not in the line
+	oneWrite bool   // it came in one packet with its newline
 	doubt    string // why a derived slot is not certain; "" if it is
 }
 
@@ -69,7 +70,7 @@ func parseLine(s string, main []string) logLine {
 	}
 	thread, message := s[headThread:headFile-1], s[headLen:]
 	switch {
-	case strings.HasPrefix(message, startPrefix):
+	case strings.HasPrefix(message, logline.Starting):
 		if l, ok := parseStart(message); ok && trustedHead(s) && strings.TrimRight(s[headMethod:headEnd], " ") == "start_block" {
 			if slices.Contains(main, thread) {
 				return l
@@ -77,18 +78,18 @@ func parseLine(s string, main []string) logLine {
 			return logLine{kind: lineVoid, thread: thread}
 		}
 		return logLine{kind: lineVoid, unknown: message}
-	case strings.HasPrefix(message, "Produce block timer for "):
+	case strings.HasPrefix(message, logline.Timer):
 		if num, ok := parseTimer(message); ok && trustedHead(s) && slices.Contains(main, thread) {
 			return logLine{kind: lineTimer, num: num}
 		}
 		return logLine{kind: lineVoid, unknown: message}
-	case strings.HasPrefix(message, "Producing Block #"):
-		num, _, _ := strings.Cut(strings.TrimPrefix(message, "Producing Block #"), " returned: ")
+	case strings.HasPrefix(message, logline.Returned):
+		num, _, _ := strings.Cut(strings.TrimPrefix(message, logline.Returned), " returned: ")
 		if n, ok := parseNum(num); ok {
 			return logLine{kind: lineReturned, num: n}
 		}
 		return logLine{kind: lineVoid}
-	case strings.HasPrefix(message, "Aborting block"):
+	case strings.HasPrefix(message, logline.Aborting):
 		return logLine{kind: lineVoid}
 	}
 	return logLine{}
@@ -115,7 +116,7 @@ func headOf(s, level, file string) bool {
 
 // parseStart parses the complete message `Starting block #N <time> producer P[, deadline <time>]`.
 func parseStart(m string) (logLine, bool) {
-	m = strings.TrimPrefix(m, "Starting block #")
+	m = strings.TrimPrefix(m, logline.Starting+"#")
 	num, m, ok := strings.Cut(m, " ")
 	if !ok {
 		return logLine{}, false
@@ -140,7 +141,7 @@ func parseStart(m string) (logLine, bool) {
 
 // parseTimer parses `Produce block timer for N running at <time>`; N is 0 if nodeos was not building a block.
 func parseTimer(m string) (uint32, bool) {
-	num, at, ok := strings.Cut(strings.TrimPrefix(m, "Produce block timer for "), " running at ")
+	num, at, ok := strings.Cut(strings.TrimPrefix(m, logline.Timer), " running at ")
 	if !ok {
 		return 0, false
 	}
@@ -189,7 +190,8 @@ type announced struct {
 	num      uint32
 	slot     chain.Slot
 	producer string
-	derived  bool // as in logLine, like doubt
+	derived  bool // as in logLine, like the next two
+	oneWrite bool
 	doubt    string
 
 	recorded bool
@@ -201,7 +203,10 @@ type announced struct {
 func (a *announced) next(l logLine) *announced {
 	switch l.kind {
 	case lineStart:
-		return &announced{phase: phaseStarted, num: l.num, slot: l.slot, producer: l.producer, derived: l.derived, doubt: l.doubt}
+		return &announced{
+			phase: phaseStarted, num: l.num, slot: l.slot, producer: l.producer,
+			derived: l.derived, oneWrite: l.oneWrite, doubt: l.doubt,
+		}
 	case lineTimer:
 		if a.phase == phaseStarted && a.num == l.num {
 			a.phase = phaseArmed

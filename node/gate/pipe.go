@@ -26,7 +26,8 @@ const (
 // the channels and fd, which do not change.
 type run struct {
 	id    uint64
-	fd    int // the reading end; valid until ended
+	fd    int    // the reading end; valid until ended
+	pipe  string // its name in /proc
 	ended bool
 	frame framer
 	main  []string // possible names of nodeos' main thread in this run's log; nil before the first line
@@ -71,7 +72,7 @@ func (g *Gate) Adopt(fd int, leap5 bool) {
 // begin completes a run and makes it the current one.
 func (g *Gate) begin(r *run) {
 	r.block, r.lines, r.watch = &announced{}, make(chan []byte, lineQueue), watchClock()
-	r.delivered = make(chan struct{})
+	r.delivered, r.pipe = make(chan struct{}), pipeName(r.fd)
 	r.leap.clockSet = r.watch.wasSet
 	g.mu.Lock()
 	g.runs++
@@ -182,7 +183,7 @@ func (g *Gate) drain(r *run, most int) (empty bool) {
 }
 
 func (g *Gate) packet(r *run, p []byte) {
-	text, trusted, done, odd := r.frame.feed(p)
+	done, odd := r.frame.feed(p)
 	if odd {
 		r.block.void()
 		r.leap.forget() // the garbled line may have been about a fork switch
@@ -193,8 +194,12 @@ func (g *Gate) packet(r *run, p []byte) {
 	if !done {
 		return
 	}
-	if trusted {
+	text := r.frame.text
+	switch r.frame.trust {
+	case trusted:
 		g.line(r, string(text))
+	case doubtful:
+		r.doubtfulLine(string(text))
 	}
 	if g.cfg.OnLine != nil {
 		select {
@@ -203,6 +208,16 @@ func (g *Gate) packet(r *run, p []byte) {
 			g.count.dropped.Add(1)
 		}
 	}
+}
+
+// doubtfulLine handles a line that may be forged. A start must still end the announcement before it, or its timer line
+// would arm that one.
+func (r *run) doubtfulLine(text string) {
+	l := parseLine(text, r.main)
+	if l.kind == lineStart {
+		l.kind = lineVoid
+	}
+	r.block = r.block.next(l)
 }
 
 // line handles one trusted line.
@@ -214,7 +229,10 @@ func (g *Gate) line(r *run, text string) {
 	if !ok {
 		l = parseLine(text, r.main)
 	}
-	r.frame.exceptions = r.leap.active
+	l.oneWrite = r.frame.whole
+	if r.leap.active { // its stream has strangers' text with raw newlines
+		r.frame.exceptions, r.frame.twoWrites = true, true
+	}
 	if l.thread != "" {
 		r.other = strings.TrimRight(l.thread, " ")
 	}

@@ -57,7 +57,9 @@ func (m *model) allows(digest string, clock chain.Slot) bool {
 }
 
 // TestGateAgainstModel sends random lines, requests, permits and closes to a gate, also while a request waits.
-func TestGateAgainstModel(t *testing.T) {
+func TestGateAgainstModel(t *testing.T) { inBothFramings(t, gateAgainstModel) }
+
+func gateAgainstModel(t *testing.T, openNode func(testing.TB, *Gate) *fakeNode) {
 	signer := newKeys(t, devPrivate, secondWIF)
 	rapid.Check(t, func(rt *rapid.T) {
 		now := start
@@ -129,6 +131,7 @@ func TestGateAgainstModel(t *testing.T) {
 					}
 					return nil
 				}}
+				w.stdout = n.stdout
 				wake(true)
 			},
 			"wake": func(t *rapid.T) {
@@ -185,10 +188,16 @@ func TestGateAgainstModel(t *testing.T) {
 				head := logged("debug", "nodeos", "producer_plugin.cpp", 1, "f", "")
 				fill := rapid.SampledFrom([]int{0, 4095, 4096, 8192}).Draw(t, "fill")
 				n.say(head + strings.Repeat("\n", max(0, fill-len(head))) + "\n" + forged)
+				if n.oneWrite && fill == pipeBuf-1 { // this might be a real start after a line that fills its packet
+					void()
+				}
 			},
 			"odd": func(t *rapid.T) {
 				void()
-				n.raw(rapid.SampledFrom([]string{"\n", "x\n"}).Draw(t, "packet"))
+				n.raw(rapid.SampledFrom([]string{"\n", "x"}).Draw(t, "packet"))
+				if rapid.Bool().Draw(t, "stray line") {
+					n.raw("x\n")
+				}
 				n.say("x") // closes an open text
 				settle()
 				if g.run.frame.open {
@@ -235,7 +244,9 @@ func TestGateAgainstModel(t *testing.T) {
 }
 
 // TestRandomPackets: forged text, however it is split into packets short of real line framing, gets no signature beyond what real lines announced.
-func TestRandomPackets(t *testing.T) {
+func TestRandomPackets(t *testing.T) { inBothFramings(t, randomPackets) }
+
+func randomPackets(t *testing.T, openNode func(testing.TB, *Gate) *fakeNode) {
 	rapid.Check(t, func(rt *rapid.T) {
 		g := newGate(t, nil)
 		n := openNode(t, g)
@@ -245,7 +256,10 @@ func TestRandomPackets(t *testing.T) {
 		for i := range rapid.IntRange(1, 4).Draw(rt, "texts") {
 			// Each text is one write, whatever it contains, and begins with the head of its own line.
 			text := logged("info", "net-0", "net_plugin.cpp", 1, "f", strings.Join(rapid.SliceOfN(piece, 0, 12).Draw(rt, "text"), ""))
-			n.say(text)
+			if rapid.Bool().Draw(rt, "aligned") { // a piece begins the last packet, after a newline
+				text += strings.Repeat("\n", pipeBuf-len(text)%pipeBuf) + piece.Draw(rt, "last")
+			}
+			n.say(text, timerLine(9))
 			if got := n.ask(fmt.Sprint("d", i)); got == "" {
 				rt.Fatalf("text %q got a signature", text)
 			}

@@ -52,7 +52,7 @@ func TestLineSequences(t *testing.T) {
 		"another function":          {s(strings.Replace(start7, "start_block         ", "handle_message      ", 1), timer7), ReasonNoLine},
 		"text after it":             {s(start7+" x", timer7), ReasonNoLine},
 		"text before it":            {s(" "+start7, timer7), ReasonNoLine},
-		"one write":                 {[]string{start7 + "\n", timer7 + "\n"}, ReasonNoLine},
+		"one write, not inspected":  {[]string{start7 + "\n", timer7 + "\n"}, ReasonNoLine},
 		"no newline before":         {[]string{otherLine(), start7, "\n", timer7, "\n"}, ReasonNoLine},
 		"no newline after":          {[]string{start7, "\n", timer7}, ReasonNoLine},
 		"split":                     {[]string{start7[:100], start7[100:], "\n", timer7, "\n"}, ReasonNoLine},
@@ -76,7 +76,9 @@ func TestLineSequences(t *testing.T) {
 }
 
 // TestForgedLine: text chosen by a peer or user, however it is split into packets, does not affect the gate [S5].
-func TestForgedLine(t *testing.T) {
+func TestForgedLine(t *testing.T) { inBothFramings(t, forgedLine) }
+
+func forgedLine(t *testing.T, openNode func(testing.TB, *Gate) *fakeNode) {
 	forged := startLine(9, base+3, "eosio") + "\n" + timerLine(9)
 	head := logged("debug", "nodeos", "producer_plugin.cpp", 3000, "on_incoming_block", "")
 	pad := func(n int) string { return head + strings.Repeat("x", n-len(head)) }
@@ -91,6 +93,7 @@ func TestForgedLine(t *testing.T) {
 		"exactly one packet":         pad(4096),
 		"exactly two packets":        pad(8192),
 		"ends in a newline":          head + "\n" + forged + "\n",
+		"a start after a newline":    pad(4095) + "\n" + startLine(9, base+3, "eosio"),
 		"a start in one packet":      pad(4096) + startLine(9, base+3, "eosio"),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -115,7 +118,9 @@ func TestForgedLine(t *testing.T) {
 	}
 }
 
-func TestFramerGivesWholeTexts(t *testing.T) {
+func TestFramerGivesWholeTexts(t *testing.T) { inBothFramings(t, framerGivesWholeTexts) }
+
+func framerGivesWholeTexts(t *testing.T, openNode func(testing.TB, *Gate) *fakeNode) {
 	lines := make(chan string, 16)
 	g := newGate(t, func(c *Config) { c.OnLine = func(l []byte) { lines <- string(l) } })
 	n := openNode(t, g)
@@ -151,20 +156,19 @@ func FuzzFramer(f *testing.F) {
 	f.Add([]byte("abc\x00\n\x00def\x00\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var fr framer
-		last := "\n"
+		beforeLast, last := "\n", "\n"
+		endsText := func(p string) bool { return strings.HasSuffix(p, "\n") && len(p)%pipeBuf != 0 }
 		for _, p := range strings.Split(string(b), "\x00") {
 			if p == "" {
 				continue
 			}
-			begun := !fr.open
-			_, trusted, done, _ := fr.feed([]byte(p))
-			if begun && fr.open && last != "\n" {
-				t.Fatal("a text begins without a newline before it")
+			done, _ := fr.feed([]byte(p))
+			inTwo := beforeLast == "\n" && !endsText(last) && p == "\n"
+			inOne := endsText(last) && endsText(p) && !fr.twoWrites
+			if done && fr.trust == trusted && !inTwo && !inOne {
+				t.Fatalf("the packets %q, %q and %q end a trusted text, want none", beforeLast, last, p)
 			}
-			if done && trusted && (p != "\n" || last == "\n") {
-				t.Fatal("a trusted text that is not one packet and its newline")
-			}
-			last = p
+			beforeLast, last = last, p
 		}
 	})
 }

@@ -112,12 +112,13 @@ func (g *Gate) serve(ctx context.Context, c *net.UnixConn, runs uint64) {
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	defer func() { _ = c.Close() }()
 	q := request{run: runs, hungUp: func() error { return hungUp(c) }}
-	if err := allowedPeer(c); err != nil {
+	pid, err := allowedPeer(c)
+	if err != nil {
 		g.refuse(c, q, err)
 		return
 	}
+	q.stdout = stdoutOf(pid)
 	_ = c.SetReadDeadline(time.Now().Add(requestTimeout)) // a failure also shows in the read
-	var err error
 	if q.digest, q.key, err = readRequest(c); err != nil {
 		if !errors.Is(err, io.EOF) || errors.Is(err, errRequest) {
 			g.refuse(c, q, err)
@@ -171,24 +172,24 @@ func (g *Gate) answer(c *net.UnixConn, b []byte) {
 	_ = c.Close()
 }
 
-// allowedPeer accepts only the manager's own user and root.
-func allowedPeer(c *net.UnixConn) error {
+// allowedPeer accepts only the manager's own user and root, and returns the peer's process.
+func allowedPeer(c *net.UnixConn) (pid int, err error) {
 	raw, err := c.SyscallConn()
 	if err != nil {
-		return fmt.Errorf("peer of the gate's socket: %w", err)
+		return 0, fmt.Errorf("peer of the gate's socket: %w", err)
 	}
 	var cred *unix.Ucred
 	var credErr error
 	if err := raw.Control(func(fd uintptr) { cred, credErr = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) }); err != nil {
-		return fmt.Errorf("peer of the gate's socket: %w", err)
+		return 0, fmt.Errorf("peer of the gate's socket: %w", err)
 	}
 	if credErr != nil {
-		return fmt.Errorf("peer of the gate's socket: %w", credErr)
+		return 0, fmt.Errorf("peer of the gate's socket: %w", credErr)
 	}
 	if uid := cred.Uid; uid != 0 && int(uid) != os.Geteuid() {
-		return fmt.Errorf("peer of the gate's socket: user %d is not allowed", uid)
+		return 0, fmt.Errorf("peer of the gate's socket: user %d is not allowed", uid)
 	}
-	return nil
+	return int(cred.Pid), nil
 }
 
 // hungUp checks the connection without waiting: nil while nodeos waits for the response, otherwise errHungUp.

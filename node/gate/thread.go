@@ -1,12 +1,9 @@
 package gate
 
 import (
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"roundtable/internal/proc"
 )
@@ -19,11 +16,7 @@ const threadWidth = headFile - 1 - headThread
 // stdout: nodeos, and a wrapper script that waits for it. Call it at the run's first line: a wrapper that execs nodeos has done so by then.
 // If no such process is accessible, which requires the same user and no file capabilities, the name is "nodeos".
 func mainThreads(pipe int, adopted bool) []string {
-	var names []string
-	var st unix.Stat_t
-	if err := unix.Fstat(pipe, &st); err == nil {
-		names = programsOn(fmt.Sprintf("pipe:[%d]", st.Ino), adopted)
-	}
+	names := programsOn(pipeName(pipe), adopted)
 	if len(names) == 0 {
 		names = []string{"nodeos"}
 	}

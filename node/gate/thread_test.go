@@ -117,7 +117,7 @@ func TestNodeosUnderAnyName(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			n := &fakeNode{t, nil, g}
+			n := &fakeNode{t: t, g: g}
 			say(startLine(7, base+1, "eosio"))
 			say(timerLine(7))
 			if got := n.ask("digest"); got != c.want {

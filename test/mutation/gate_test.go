@@ -82,19 +82,19 @@ var gateMutants = []mutant{
 	},
 	{
 		name: "gate: any line within a text counts", guard: packetTrust, file: "node/gate/pipe.go",
-		edits: []string{"if trusted {\n\t\tg.line(r, string(text))\n\t}", "for line := range strings.Lines(string(text)) {\n\t\tg.line(r, strings.TrimSuffix(line, \"\\n\"))\n\t}\n\t_ = trusted"},
+		edits: []string{"g.line(r, string(text))", `for line := range strings.SplitSeq(string(text), "\n") { g.line(r, line) }`},
 		pkg:   "node/gate", by: []string{"TestForgedLine", "TestRandomPackets"},
 		world: "a stranger's handshake with newlines in it announces a block for a slot of his choice: the gate signs the next digest for it",
 	},
 	{
 		name: "gate: a text in more than one packet counts", guard: packetTrust, file: "node/gate/pipe.go",
-		edits: []string{"if trusted {", "if trusted || true {"},
+		edits: []string{"case trusted:", "case trusted, untrusted:"},
 		pkg:   "node/gate", by: []string{"TestLineSequences"},
 		world: "lines that two threads wrote into each other, or a text cut where an attacker wants, pass as a slot line",
 	},
 	{
 		name: "gate: a newline within a packet is no trouble", guard: packetTrust, file: "node/gate/frame.go",
-		edits: []string{"if p[len(p)-1] == '\\n' && !full {", "if false {"},
+		edits: []string{"case !full:", "case false:"},
 		pkg:   "node/gate", by: []string{"TestLineSequences"},
 		world: "a nodeos whose stdout is buffered, or wrapped by a script, is not noticed: its packets are no lines any more",
 	},
@@ -197,4 +197,31 @@ var _ = register(
 		pkg:   "node/gate", by: []string{"TestSignerFailureIsReportedWhenItHappens"},
 		world: "a signer that takes a second loses every other slot and never causes a failover, because nodeos waits for it",
 	},
+)
+
+func inFraming(name, file, old, changed, test, world string) mutant {
+	return caughtIn("node/gate", test, packetTrust, "framing: "+name, "node/gate/"+file, old, changed, world)
+}
+
+var _ = register(
+	inFraming("any requester's stdout will do", "stdout.go", `from.target != "" && from.target != r.pipe`, "false",
+		"TestTheRequesterMustWriteToThePipe", "behind a slow filter, a block is signed under the slot before it"),
+	inFraming("one write needs no inspection", "pipe.go", "l.oneWrite = r.frame.whole", "",
+		"TestALaggingFilterGetsNoSignature", "behind a hidden filter, a block is signed under the slot before it"),
+	inFraming("a reopened pipe will do", "stdout.go", " && from.packets", "",
+		"TestTheRequesterMustWriteToThePipe", "lines merge, and hide the start of another slot"),
+	inFraming("a full packet surely ends its text", "frame.go", "= doubtful, ", "= trusted, ",
+		"TestForgedLine", "the end of a long text names a slot"),
+	inFraming("a doubtful start is ignored", "pipe.go", "l.kind = lineVoid", "return",
+		"TestADoubtfulStartEndsTheAnnouncement", "a block that was started again is signed under its first slot"),
+	inFraming("a doubtful timer is ignored", "frame.go", "= doubtful, ", "= untrusted, ",
+		"TestALineThatFillsItsPacketsCostsNoBlock", "a failing transaction costs a slot"),
+	inFraming("any text chooses two writes", "frame.go", "hasHead(cutPrefix(string(f.text)))", "true",
+		"TestAWrappersOutputDoesNotChooseTheFraming", "a wrapper's echo ends production"),
+	inFraming("no text chooses two writes", "frame.go", "hasHead(cutPrefix(string(f.text)))", "false",
+		"TestTheFramingsDoNotMix", "a line-buffered Spring 1.2 lets a stranger's newline begin a line"),
+	inFraming("two writes may follow one", "frame.go", "if f.whole {", "if false {",
+		"TestTheFramingsDoNotMix", "after an adoption, the end of a text names a slot"),
+	inFraming("Leap may use one write", "pipe.go", "r.frame.twoWrites = true, true", "r.frame.twoWrites = true, false",
+		"TestTheFramingsDoNotMix", "a peer's text in an exception begins a line"),
 )

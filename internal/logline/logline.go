@@ -1,0 +1,16 @@
+// Package logline names the messages of nodeos that production depends on. The gate and the node's parser read them,
+// and node.CheckProgram looks for each one.
+package logline
+
+// How the messages begin.
+const (
+	Starting     = "Starting block "
+	Timer        = "Produce block timer for "
+	Returned     = "Producing Block #"
+	Aborting     = "Aborting block"
+	Produced     = "Produced block "
+	Received     = "Received block "
+	NotProducing = "Not producing block because "
+	ForkSwitch   = "switching forks from "
+	NotApplied   = "Block not applied to head " // only in Leap
+)

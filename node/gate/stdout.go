@@ -1,0 +1,51 @@
+package gate
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/internal/proc"
+)
+
+// stdout is where the process that asks for a signature writes its log. The zero value means that this is unknown.
+type stdout struct {
+	target  string // as /proc names it
+	packets bool   // its writes stay apart, which ends if a wrapper opens the pipe again
+}
+
+// stdoutOf inspects a requester. That takes the same user, and a program without file capabilities.
+func stdoutOf(pid int) stdout {
+	self, _ := os.Readlink("/proc/self")
+	if pid == os.Getpid() || self != strconv.Itoa(os.Getpid()) { // not a child, or /proc is of another PID namespace
+		return stdout{}
+	}
+	target, _ := proc.Default.Link(pid, "fd/1")
+	flags, err := proc.Default.OpenFlags(pid, 1)
+	return stdout{target: target, packets: err == nil && flags&unix.O_DIRECT != 0}
+}
+
+// pipeName returns the name of a pipe in /proc, or "".
+func pipeName(fd int) string {
+	var st unix.Stat_t
+	if unix.Fstat(fd, &st) != nil {
+		return ""
+	}
+	return fmt.Sprintf("pipe:[%d]", st.Ino)
+}
+
+// detour returns why a request may have overtaken the lines before it, or "" [S8]. A filter passes lines on whole, so
+// two writes are evidence enough where the requester cannot be inspected.
+func (r *run) detour(from stdout) string {
+	switch {
+	case from.target != "" && from.target != r.pipe:
+		return "its stdout is redirected or filtered"
+	case from.target != "" && from.packets, !r.block.oneWrite:
+		return ""
+	case from.target != "":
+		return "a wrapper has reopened its stdout"
+	}
+	return "its stdout cannot be inspected: it must run as the manager's user, without setuid or file capabilities"
+}
