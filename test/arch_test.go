@@ -110,7 +110,7 @@ var only = []struct {
 }{
 	{"github.com/hashicorp/raft", []string{"cluster", "drill/replay", "test/baseline", "test/sim"}, true},
 	{"os/exec", []string{"node", "attach", "drill", "cmd", "test", "config", "packaging", "internal/child", "internal/keeper",
-		"manager/internal/jobs", "docs/examples"}, false},
+		"internal/nodeproc", "manager/internal/jobs", "docs/examples"}, false},
 	{"github.com/prometheus/procfs", []string{"internal/proc"}, true},
 	{module + "/internal/wiring", []string{"manager", "test"}, true},
 	{"github.com/labstack/echo", []string{"api", "cmd"}, false},

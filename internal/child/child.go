@@ -27,6 +27,8 @@ type Options struct {
 	NewSession bool
 	// SpareGroup leaves the rest of the group running when the child exits. By default it is killed.
 	SpareGroup bool
+	// OnExit, if set, is called when the child has exited, before its group is killed. Kill still works meanwhile.
+	OnExit func(pid int)
 	// Around, if set, must call start. It runs on the thread that forks, and so can enter a namespace first.
 	Around func(start func() error) error
 }
@@ -72,11 +74,11 @@ func Start(cmd *exec.Cmd, o Options) (*Process, error) {
 		err := o.start(cmd)
 		if err != nil && cmd.Process != nil && o.Around != nil { // Around failed after the child had started
 			p.Kill()
-			p.reap(false)
+			p.reap(Options{})
 		}
 		started <- err
 		if err == nil {
-			p.reap(o.SpareGroup)
+			p.reap(o)
 		}
 	}()
 	if err := <-started; err != nil {
@@ -96,13 +98,16 @@ func Run(cmd *exec.Cmd, o Options) error {
 
 // reap first waits without reaping. A zombie keeps its pid and its group's ID from being reused, so the rest of the
 // group can be killed without hitting an unrelated process.
-func (p *Process) reap(spareGroup bool) {
+func (p *Process) reap(o Options) {
 	err := error(unix.EINTR)
 	for errors.Is(err, unix.EINTR) {
 		err = unix.Waitid(unix.P_PID, p.PID(), new(unix.Siginfo), unix.WEXITED|unix.WNOWAIT, nil)
 	}
+	if err == nil && o.OnExit != nil {
+		o.OnExit(p.PID())
+	}
 	p.mu.Lock()
-	if err == nil && !spareGroup {
+	if err == nil && !o.SpareGroup {
 		_ = unix.Kill(-p.PID(), unix.SIGKILL) // the group may be empty
 	}
 	p.exited = true

@@ -2,6 +2,7 @@
 package hang
 
 import (
+	"slices"
 	"time"
 
 	"roundtable/internal/proc"
@@ -14,15 +15,16 @@ type effort struct {
 	waits bool   // currently waiting for a disk: an msync of the whole state shows nothing else
 }
 
-// Workload is the effort of all processes in a group, by pid: nodeos may run under a script and have helpers.
+// Workload is the effort of a process and its family, by pid: nodeos may run under a script and have helpers.
 type Workload map[int]effort
 
 // WorkloadOf reads /proc; unreadable processes count as zero.
 func WorkloadOf(group int) Workload {
 	w := Workload{}
 	all, _ := proc.Default.All()
+	family := all.Family(group)
 	for _, s := range all {
-		if s.Group == group {
+		if slices.Contains(family, s.PID) {
 			w[s.PID] = effortOf(s)
 		}
 	}

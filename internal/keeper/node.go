@@ -13,12 +13,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/internal/child"
+	"roundtable/internal/nodeproc"
 )
 
 // keptNode is the keeper's nodeos.
 type keptNode struct {
 	Node
 	process *child.Process
+	bypass  nodeproc.Bypass
 	// pipes are reading ends of its stdout and stderr. They are plain descriptors: as files, they would wake this
 	// process for every line that the manager reads.
 	pipes []int
@@ -51,7 +53,7 @@ func startNode(m message) (*keptNode, error) {
 		n.pipes = append(n.pipes, r)
 	}
 	cmd := &exec.Cmd{Path: n.Path, Args: n.Args, Env: n.Env, Stdout: stdout, Stderr: stderr}
-	p, err := child.Start(cmd, child.Options{DeathSignal: syscall.SIGTERM})
+	p, err := nodeproc.Start(cmd)
 	if err != nil {
 		n.close()
 		return nil, err
@@ -62,11 +64,11 @@ func startNode(m message) (*keptNode, error) {
 
 func (n *keptNode) signal(sig syscall.Signal) {
 	n.Stopping = n.Stopping || sig != syscall.SIGHUP
-	if sig == syscall.SIGKILL {
+	if delivered := n.bypass.Signal(n.PID, sig); sig == syscall.SIGKILL {
 		n.process.Kill()
-		return
+	} else if !delivered {
+		_ = n.process.Signal(sig) // it is our child, so this cannot be refused
 	}
-	_ = n.process.Signal(sig) // it is our child, so this cannot be refused
 }
 
 // drain discards the node's output until stopDraining, since a full pipe blocks nodeos (fact 12). Only a manager can

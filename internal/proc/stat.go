@@ -3,6 +3,7 @@ package proc
 import (
 	"errors"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -110,4 +111,15 @@ func (t Table) Descendants(root int) []int {
 		found = append(found, children[found[i]]...)
 	}
 	return found[1:]
+}
+
+// Family returns a process, its descendants and the rest of the group that it leads, in that order.
+func (t Table) Family(root int) []int {
+	family := append([]int{root}, t.Descendants(root)...)
+	for _, s := range t {
+		if s.Group == root && !slices.Contains(family, s.PID) {
+			family = append(family, s.PID)
+		}
+	}
+	return family
 }
