@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"regexp"
 	"testing"
 )
 
@@ -15,5 +16,21 @@ func TestLoggersStayEnabled(t *testing.T) {
 		if got := bytes.Count(text, []byte(`"enabled": false`)); err != nil || got != disabled {
 			t.Errorf("%s: %d disabled, want %d; %v", addition, got, disabled, err)
 		}
+	}
+}
+
+func TestTheDefaultLoggerCannotBeDisabled(t *testing.T) {
+	got := must[[]byte](t)(BuildLogging([]byte(`{"loggers": [{"name": "default", "level": "info", "enabled": false}]}`)))
+	if bytes.Contains(got, []byte(`"enabled": false`)) {
+		t.Errorf("got %s, want every logger enabled", got)
+	}
+}
+
+// Otherwise a reload from an earlier release would restart every node.
+func TestFlushIsNoChangeOfTheSetup(t *testing.T) {
+	logging := must[[]byte](t)(BuildLogging(nil))
+	earlier := regexp.MustCompile(` *"flush": true,\n`).ReplaceAll(logging, nil)
+	if s := new(Supervisor); bytes.Equal(logging, earlier) || s.setupDigest(nil, logging) != s.setupDigest(nil, earlier) {
+		t.Errorf("got %s, want it to flush, and to have the same digest as without that", logging)
 	}
 }

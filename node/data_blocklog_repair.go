@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -10,7 +11,8 @@ import (
 
 // A kill in the middle of an append leaves blocks.log and blocks.index with different ends, and nodeos refuses to start. In the log each
 // block is followed by its own position, and the index holds the same positions, so the ends can be aligned without reading a block. A
-// pruned log ends with its number of blocks, which each append overwrites (fact 72).
+// pruned log ends with its number of blocks, which each append overwrites (fact 72). nodeos syncs neither file, so after a power loss both may
+// also end with zeros.
 
 // tailBlocks is how many blocks back from the ends the common block may be.
 const tailBlocks = 1000
@@ -60,6 +62,13 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 	if entries /= 8; err != nil {
 		return "", err
 	}
+	indexData, err1 := dataEnd(index, 8*entries)
+	logData, err2 := dataEnd(log, size)
+	if err := errors.Join(err1, err2); err != nil || indexData == 0 {
+		return "", err
+	}
+	lost := entries - (indexData+7)/8 // no block is at position 0
+	entries -= lost
 	last, err := position(index, 8*entries)
 	if err != nil {
 		return "", err
@@ -68,14 +77,17 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 	// Blocks after the last one of the index: from the log's end back to it.
 	var missing []byte
 	end := size - head.countSize()
-	for range reach {
+	for range reach + lost {
 		at, err := position(log, end)
 		if err != nil || at >= end-8 || at < last {
 			break // not the end of a block
 		}
 		if at == last {
-			if len(missing) == 0 {
+			if len(missing) == 0 && lost == 0 {
 				return "", nil
+			}
+			if err := index.Truncate(8 * entries); err != nil {
+				return "", err
 			}
 			if _, err := index.WriteAt(missing, 8*entries); err != nil {
 				return "", err
@@ -86,7 +98,7 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 		end = at
 	}
 
-	if int64(len(missing)) == 8*reach {
+	if int64(len(missing)) == 8*(reach+lost) {
 		return "", nil // the log is whole, and its index is of an earlier time or another log
 	}
 
@@ -100,16 +112,19 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 		if err != nil {
 			return "", err
 		}
+		if logData < begin && begin < size { // a block of zeros costs nothing to cut off
+			reach++
+		}
 		if at, err := position(log, begin); begin > size || err != nil || at != before {
 			continue
 		}
-		if size-begin > maxBlock {
+		if logData-begin > maxBlock*(1+min(lost, tailBlocks)) {
 			return "", nil // more than an interrupted append leaves
 		}
 		if err := cutLog(log, index, head, n, begin); err != nil {
 			return "", err
 		}
-		return fmt.Sprintf("%d bytes and %d blocks cut off", size-begin, entries-n), nil
+		return fmt.Sprintf("%d bytes and %d blocks cut off", size-begin, entries+lost-n), nil
 	}
 	return "", nil
 }
@@ -140,6 +155,22 @@ func unprunedBlocks(log, index *os.File, entries int64) (uint32, error) {
 		}
 	}
 	return uint32(entries), nil
+}
+
+// dataEnd returns where the zeros before end begin.
+func dataEnd(f *os.File, end int64) (int64, error) {
+	buffer := make([]byte, 64<<10)
+	for end > 0 {
+		part := buffer[:min(end, int64(len(buffer)))]
+		end -= int64(len(part))
+		if _, err := f.ReadAt(part, end); err != nil {
+			return 0, err
+		}
+		if data := bytes.TrimRight(part, "\x00"); len(data) > 0 {
+			return end + int64(len(data)), nil
+		}
+	}
+	return 0, nil
 }
 
 // position reads the eight bytes before end.

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"os"
 	"testing"
+
+	"roundtable/test/files"
 )
 
 // TestJoinBlockLog damages the ends of a block log as a kill between two writes does.
@@ -110,6 +112,39 @@ func TestJoinAPrunedBlockLog(t *testing.T) {
 		}
 		if got, want := must[[]byte](t)(os.ReadFile(l.log())), upTo(c.last); !bytes.Equal(got, want) {
 			t.Errorf("%s: got the log %x, want %x", name, got, want)
+		}
+	}
+}
+
+func TestJoinBlockLogAfterAPowerLoss(t *testing.T) {
+	const blocks, size = 3 * tailBlocks, 200
+	le := binary.LittleEndian
+	build := func(flags uint32, blocks int) (log, index []byte) {
+		log = logHeader(3|flags, 1)
+		for range blocks {
+			at := uint64(len(log))
+			log, index = le.AppendUint64(append(log, bytes.Repeat([]byte{7}, size-8)...), at), le.AppendUint64(index, at)
+		}
+		if flags == logPruned {
+			log = le.AppendUint32(log, uint32(blocks))
+		}
+		return log, index
+	}
+	for _, c := range []struct{ logZeros, indexZeros, lost int }{
+		{900, 0, 5}, {0, 32, 0}, {900, 32, 5}, {900, 80, 11}, {0, 8 * 2000, 0}, {size*2000 - 50, 32, 2000},
+	} {
+		for _, flags := range []uint32{0, logPruned} {
+			log, index := build(flags, blocks)
+			clear(log[len(log)-c.logZeros:])
+			clear(index[len(index)-c.indexZeros:])
+			l := DefaultLayout(t.TempDir())
+			put(t, l, "blocks/blocks.log", log)
+			put(t, l, "blocks/blocks.index", index)
+			change := must[string](t)(l.JoinBlockLog())
+			wantLog, wantIndex := build(flags, blocks-c.lost)
+			if files.Read(t, l.log()) != string(wantLog) || files.Read(t, l.index()) != string(wantIndex) {
+				t.Errorf("%+v, flags %x: got %q, want a sound log of %d blocks", c, flags, change, blocks-c.lost)
+			}
 		}
 	}
 }

@@ -1,7 +1,7 @@
 // Package node runs one local nodeos: the lock on its data directory, its process, its log, its HTTP API, and its
 // config.ini and logging.json.
 //
-// It does not depend on raft, leases or other members and uses node/gate only to try a nodeos (CheckGate).
+// It does not depend on raft, leases or other members and uses node/gate only to try a nodeos (CheckProgram).
 // It never unpauses a node: every start is paused (`-x`), and only a controller calls Client.Resume.
 // It never deletes chain data; at most it moves a state directory aside. It never logs a private key.
 //

@@ -1,26 +1,20 @@
 package node
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"math"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"time"
 
-	"roundtable/chain"
-	"roundtable/internal/child"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/redact"
+	"roundtable/clock"
+	"roundtable/internal/logline"
+	"roundtable/internal/nodeproc"
 	"roundtable/node/gate"
-	"roundtable/node/k1"
 )
 
-// The results of CheckGate other than success.
+// The errors of CheckProgram.
 var (
 	// ErrGateUnsupported means that the trial showed a log which the gate cannot follow.
 	ErrGateUnsupported = errors.New("the signing gate cannot read the log of this nodeos")
@@ -29,174 +23,165 @@ var (
 )
 
 const (
-	gateCheckTimeout  = time.Minute // a trial takes one or two seconds on an idle machine
-	gateCheckPoll     = 20 * time.Millisecond
-	gateCheckProducer = "eosio"
-	gateCheckSocket   = "gate.sock"
+	checkTimeout  = time.Minute // a check takes about two seconds on an idle machine
+	checkStopTime = 10 * time.Second
+	checkPoll     = 20 * time.Millisecond
+	checkBlocks   = 12 // how many blocks the standby has to show its lines
 )
 
-// CheckGate finds out whether the gate can sign for a nodeos: it runs the program on a new chain in a temporary folder, with a
-// gate and a key made for the purpose, until the gate has signed a block. nodeos opens no port, and no process or file is left.
-// The error wraps ErrGateUnsupported or ErrGateUnchecked.
+// CheckGate is CheckProgram for a path, without the warnings.
 func CheckGate(ctx context.Context, program string) error {
 	return CheckGateOf(ctx, Program{Path: program})
 }
 
-// CheckGateOf is CheckGate for a program that needs its environment, such as a path to its libraries. Its arguments and
-// sidecars are meant for the real chain and are left out.
+// CheckGateOf is CheckProgram without the warnings.
 func CheckGateOf(ctx context.Context, p Program) error {
-	problem, err := tryGate(ctx, p)
-	switch {
-	case err != nil:
-		return fmt.Errorf("%w: trial run of %s: %w", ErrGateUnchecked, p.Path, err)
-	case problem != "":
-		return fmt.Errorf("%w (%s): %s; no block could be signed. Use Spring 1.x or Leap 5.0. A wrapper script must "+
-			"pass on its arguments, and must not redirect or filter stdout", ErrGateUnsupported, p.Path, problem)
-	}
-	return nil
+	_, err := CheckProgram(ctx, p)
+	return err
 }
 
-// tryGate runs the trial and returns the gate's problem with the log, if it has one.
-func tryGate(ctx context.Context, p Program) (problem string, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, gateCheckTimeout,
-		fmt.Errorf("it produced no block within %s; try again when the machine is less busy", gateCheckTimeout))
+// CheckProgram finds out whether Roundtable works with a nodeos. It runs a producer and a paused standby on a new chain
+// in temporary folders, signs some blocks, refuses one, and stops the producer. The nodes listen only on loopback, and
+// no process or file is left. The program's arguments and sidecars are meant for the real chain and are left out.
+//
+// The error wraps ErrGateUnsupported or ErrGateUnchecked. A program that gets its blocks signed has no error, and a
+// warning for whatever else it lacks.
+func CheckProgram(ctx context.Context, p Program) (warnings []string, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, checkTimeout,
+		fmt.Errorf("it did not finish within %s; try again when the machine is less busy", checkTimeout))
 	defer cancel()
-	dir, err := gateCheckDir()
-	if err != nil {
-		return "", err
+	warnings, err = runCheck(ctx, p)
+	if err != nil && !errors.Is(err, ErrGateUnsupported) {
+		return nil, fmt.Errorf("%w: trial run of %s: %w", ErrGateUnchecked, p.Path, err)
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // only the trial's own chain is in it
-	genesis := time.Now().UTC().Truncate(time.Second)
-	g, err := prepareGateCheck(dir, genesis, IsLeap5(ctx, p))
-	if err != nil {
-		return "", err
-	}
-	if err := g.Listen(); err != nil {
-		return "", err
-	}
-	served := make(chan struct{})
-	go func() { _ = g.Serve(ctx); close(served) }() // if it fails, no block is signed, and the check says so
-	defer func() { cancel(); <-served }()
+	return warnings, err
+}
 
-	stderr := filepath.Join(dir, "stderr")
-	c, err := startGateCheck(p, dir, g, genesis, stderr)
-	if err != nil {
-		return "", err
-	}
-	defer func() { c.Kill(); <-c.Done() }()
+// programCheck is one run of CheckProgram.
+type programCheck struct {
+	checkChain
+	producer, standby *checkNode
+	warnings          []string
+}
 
-	poll := time.NewTicker(gateCheckPoll)
-	defer poll.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return "", context.Cause(ctx)
-		case <-c.Done():
-			return "", endedEarly(c, stderr)
-		case <-poll.C:
+func runCheck(ctx context.Context, p Program) ([]string, error) {
+	one, err1 := freePort(ctx)
+	other, err2 := freePort(ctx)
+	scratch, err := newCheckChain(ctx, p)
+	if err := cmp.Or(err, err1, err2); err != nil {
+		return nil, err
+	}
+	c := programCheck{checkChain: scratch}
+	if c.producer, err = c.start(ctx, one, other, false); err != nil {
+		return nil, err
+	}
+	defer c.producer.close()
+	// The producer goes first, since a wrapper may allow only one nodeos at a time.
+	if err := c.await(ctx, func(s gate.Status) bool { return s.Block.Num > 0 }); err != nil {
+		return nil, err
+	}
+	if c.standby, err = c.start(ctx, other, one, true); err != nil {
+		return nil, err
+	}
+	defer c.standby.close()
+	err = c.exercise(ctx)
+	return c.warnings, err
+}
+
+func (c *programCheck) warn(format string, args ...any) {
+	c.warnings = append(c.warnings, fmt.Sprintf(format, args...))
+}
+
+// await returns once the producer's gate meets a condition, or the producer has exited after a block.
+func (c *programCheck) await(ctx context.Context, met func(gate.Status) bool) error {
+	for clock.Sleep(ctx, checkPoll) == nil {
+		exited, status := !c.producer.child.Running(), c.producer.gate.Brief()
+		switch problem := c.producer.gate.LogProblem(); {
+		case problem != "":
+			return fmt.Errorf("%w (%s): %s; no block could be signed. The manual lists the tested versions, in "+
+				"reference/nodeos-versions.md. A wrapper script must pass on its arguments, and must not redirect or "+
+				"filter stdout or stderr", ErrGateUnsupported, c.program.Path, problem)
+		case exited && status.Signatures == 0:
+			return fmt.Errorf("it ended before its first block (%s); it must start on an empty data directory, and a "+
+				"wrapper script must pass on its arguments and exec it", c.producer.exit())
+		case exited || met(status):
+			return nil
 		}
-		if problem := g.LogProblem(); problem != "" {
-			return problem, nil
+	}
+	return context.Cause(ctx)
+}
+
+// exercise takes the nodes through a signature, a received block, a refusal and a stop.
+func (c *programCheck) exercise(ctx context.Context) error {
+	// A wrapper of the stand-in may set a schedule of its own. The announcements are then all there is to see.
+	produces := c.producer.gate.Brief().Block.Producer == gateCheckProducer
+	if produces {
+		if err := c.await(ctx, c.standbyIsDone); err != nil {
+			return err
 		}
-		// A wrapper of the stand-in may set a schedule of its own. The announcements are then all there is to see.
-		if s := g.Brief(); s.Signatures > 0 || s.Block.Producer != "" && s.Block.Producer != gateCheckProducer {
-			return "", nil
+		c.producer.gate.Close(1)
+		refused := func(gate.Status) bool { return c.producer.gate.Status().Refused[gate.ReasonClosed] > 0 }
+		if err := c.await(ctx, refused); err != nil {
+			return err
 		}
+	}
+	pid := nodeproc.Find(c.producer.child.PID())
+	survived := c.producer.child.Running()
+	if problem := wrapperProblem(c.producer.child.PID(), pid); problem != "" && survived {
+		c.warn(`it %s; end a wrapper script with: exec /path/to/nodeos "$@"`, problem)
+	}
+	if c.leap5 && survived {
+		c.checkForkLines(pid)
+	}
+	if problem := c.producer.stop(ctx); problem != "" {
+		c.warn("%s", problem)
+	}
+	if produces && survived {
+		c.checkLines()
+	}
+	return context.Cause(ctx)
+}
+
+func (c *programCheck) standbyIsDone(producer gate.Status) bool {
+	complete := c.standby.reported(EventReceived) && c.standby.reported(EventNotProducing) && c.standbyFollows()
+	return producer.Signatures >= checkBlocks || producer.Signatures > 0 && (complete || !c.standby.child.Running())
+}
+
+// standbyFollows reports whether the standby has started a block on top of one that it received (fact 57).
+func (c *programCheck) standbyFollows() bool { return c.standby.gate.Brief().Block.Num > 2 }
+
+func (c *programCheck) require(seen bool, line, purpose string) {
+	if !seen {
+		c.warn("its log has no readable %q line, which is needed %s", strings.TrimSpace(line), purpose)
 	}
 }
 
-// gateCheckDir creates a private folder with a path that suits the gate's socket, which $TMPDIR may not.
-func gateCheckDir() (string, error) {
-	const pattern, randomDigits = "roundtable-gate-", "0123456789"
-	parent := os.TempDir()
-	if checkSocket(filepath.Join(parent, pattern+randomDigits, gateCheckSocket)) != nil {
-		parent = "/tmp"
+// checkLines looks for the lines that a signature does not prove.
+func (c *programCheck) checkLines() {
+	c.require(c.producer.reported(EventProduced), logline.Produced, "to compare blocks with signatures")
+	c.require(c.producer.toldGate(logline.Returned), logline.Returned, "to know that a block is finished")
+	c.require(c.producer.toldGate(logline.Aborting), logline.Aborting, "to know that a block was dropped")
+	received := c.standby.reported(EventReceived)
+	if !received && !c.standbyFollows() {
+		why := "received no block"
+		if !c.standby.child.Running() {
+			why = "ended (" + c.standby.exit() + ")"
+		}
+		c.warn("it is unknown whether it works as a standby: a second node %s", why)
+		return
 	}
-	dir, err := os.MkdirTemp(parent, pattern)
-	if err != nil {
-		return "", fmt.Errorf("%w; set TMPDIR to a writable folder", err)
-	}
-	return dir, nil
+	c.require(received, logline.Received, "to follow other nodes' blocks")
+	c.require(c.standby.reported(EventNotProducing), logline.NotProducing, "to know why a slot is missed")
+	c.require(c.standbyFollows(), logline.Starting, "from a paused node too")
 }
 
-// prepareGateCheck writes the files of a new chain with one producer, and returns a gate that may sign any slot of it.
-func prepareGateCheck(dir string, begin time.Time, leap5 bool) (*gate.Gate, error) {
-	key, err := k1.Generate(rand.Reader)
-	if err != nil {
-		return nil, err
-	}
-	socket, public := filepath.Join(dir, gateCheckSocket), key.Public().String()
-	config, err := nodeargs.FormatINI([]Setting{
-		{Key: "http-server-address", Value: ""}, {Key: "p2p-listen-endpoint", Value: ""},
-		{Key: "producer-name", Value: gateCheckProducer}, {Key: "enable-stale-production", Value: "true"},
-		{Key: "signature-provider", Value: public + "=KEOSD:unix://" + socket}, {Key: "keosd-provider-timeout", Value: "5000"},
-		{Key: "chain-state-db-size-mb", Value: "64"}, {Key: "chain-state-db-guard-size-mb", Value: "1"},
-		{Key: "resource-monitor-not-shutdown-on-threshold-exceeded", Value: "true"}, // fact 15
-	})
-	if err != nil {
-		return nil, err
-	}
-	buildLogging := BuildLogging
-	if leap5 {
-		buildLogging = BuildLeapLogging
-	}
-	logging, err := buildLogging(nil)
-	if err != nil {
-		return nil, err
-	}
-	genesis := fmt.Appendf(nil, `{"initial_timestamp": %q, "initial_key": %q}`, begin.Format(timeLayout), public)
-	files := map[string][]byte{"config.ini": config, "logging.json": logging, "genesis.json": genesis, "keys": []byte(key.Export())}
-	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
-			return nil, err
+// checkForkLines searches Leap's executable for the lines that only a fork would bring out [S13].
+func (c *programCheck) checkForkLines(pid int) {
+	for _, line := range []string{logline.ForkSwitch, logline.NotApplied} {
+		if has, err := programHas(pid, line); err != nil {
+			c.warn("it is unknown whether it logs %q: %v", strings.TrimSpace(line), err)
+		} else {
+			c.require(has, line, "to know a block's slot after a fork")
 		}
 	}
-	signer, err := gate.NewFileSigner(filepath.Join(dir, "keys"))
-	if err != nil {
-		return nil, err
-	}
-	g, err := gate.New(gate.Config{Socket: socket, Producers: []string{gateCheckProducer}, Signer: signer})
-	if err != nil {
-		return nil, err
-	}
-	g.Permit(gate.Permit{Epoch: 1, First: 1, Last: chain.Slot(math.MaxUint32)})
-	return g, nil
-}
-
-// startGateCheck starts nodeos with its stdout on the gate, as a manager does.
-func startGateCheck(p Program, dir string, g *gate.Gate, genesis time.Time, stderrPath string) (*child.Process, error) {
-	stderr, err := os.Create(stderrPath)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = stderr.Close() }()
-	stdout, err := g.Open()
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = stdout.Close() }()
-	g.ExpectHead()(chain.Block{Num: 1, Slot: chain.SlotAt(genesis.UnixMilli())}) // this nodeos has no API to ask
-	cmd := exec.Command(p.Path,                                                  //nolint:noctx // the caller kills its whole group
-		"--config-dir", dir, "--data-dir", filepath.Join(dir, "data"), "--genesis-json", filepath.Join(dir, "genesis.json"))
-	cmd.Env, cmd.Stdout, cmd.Stderr = environment(p.Env), stdout, stderr
-	c, err := startChild(cmd)
-	if err != nil {
-		return nil, fmt.Errorf("%w; check the path and that this user may run it", err)
-	}
-	return c, nil
-}
-
-// endedEarly describes a nodeos that exited before it produced a block.
-func endedEarly(c *child.Process, stderrPath string) error {
-	text, _ := os.ReadFile(stderrPath) // without it the exit code has to do
-	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
-	why := lastError(lines)
-	if why == "" {
-		why = lines[len(lines)-1] // of the loader or a wrapper
-	}
-	if why != "" {
-		why = ": " + redact.Output(why)
-	}
-	return fmt.Errorf("it ended before its first block (%s%s); it must start on an empty data directory, and a wrapper "+
-		"script must pass on its arguments and wait for it", exitOf(c), why)
 }

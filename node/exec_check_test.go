@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -29,11 +30,13 @@ func TestCheckGateJudgesByTheLog(t *testing.T) {
 		{"wrapper that execs", `exec SIM "$@"`, nil, ""},
 		{"wrapper that waits", `SIM "$@"; exit $?`, nil, ""},
 		{"version number of Leap", `exec SIM --sim-version v5.0.3wax02 "$@"`, nil, ""},
+		{"one write", `echo; exec SIM --sim-one-write "$@"`, nil, ""},
+		{"one write, filtered", `SIM --sim-one-write "$@" | grep --line-buffered ""`, ErrGateUnsupported, "filter"},
 		{"Leap 5", `exec SIM --sim-leap "$@"`, nil, ""},
 		{"Leap 4", `exec SIM --sim-leap --sim-version v4.0.6 "$@"`, ErrGateUnsupported, "unknown line"},
 		{"line of Leap", `exec SIM --sim-start-line leap5 "$@"`, ErrGateUnsupported, `unknown line "Starting block #2 at `},
 		{"no line", `exec SIM --sim-start-line none "$@"`, ErrGateUnsupported, "without announcing"},
-		{"stdout redirected", `exec SIM "$@" >/dev/null`, ErrGateUnsupported, "without announcing"},
+		{"stdout redirected", `exec SIM "$@" >/dev/null`, ErrGateUnsupported, "stdout is redirected"},
 		{"unknown option", `exec SIM --no-such-option "$@"`, ErrGateUnchecked, "no-such-option"},
 		{"missing library", `echo "libatomic.so.1: cannot open" >&2; exit 127`, ErrGateUnchecked, "exit code 127: libatomic"},
 		{"not a nodeos", `exit 0`, ErrGateUnchecked, "ended before its first block"},
@@ -60,5 +63,38 @@ func TestCheckGateLeavesNothingOfAProgramThatHangs(t *testing.T) {
 	}
 	if left, err := os.ReadDir(tmp); err != nil || len(left) > 0 {
 		t.Error(left, err)
+	}
+}
+
+// nodeosUnderTest is the command of a real nodeos, or of the stand-in.
+func nodeosUnderTest(t *testing.T) string {
+	return cmp.Or(os.Getenv("ROUNDTABLE_TEST_NODEOS"), buildSim(t)+" --sim-calibration 0s")
+}
+
+func TestCheckProgramPassesASoundNodeos(t *testing.T) {
+	program := wrapperScript(t, "exec "+nodeosUnderTest(t)+` "$@"`)
+	if warnings, err := CheckProgram(t.Context(), Program{Path: program}); len(warnings) > 0 || err != nil {
+		t.Errorf("got the warnings %q and the error %v, want neither", warnings, err)
+	}
+}
+
+func TestCheckProgramNamesWhatIsMissing(t *testing.T) {
+	sim := buildSim(t) + " --sim-calibration 0s"
+	scripts := map[string]string{
+		"without exec": `SIM "$@"; exit $?`,
+		"did not stop": `exec SIM --sim-slow-stop 1m "$@"`,
+	}
+	for _, line := range []string{"Produced block", "Received block", "Aborting block", "Producing Block", "Not producing"} {
+		scripts[line] = `exec SIM --sim-mute '` + line + `' "$@"`
+	}
+	for want, script := range scripts {
+		program := wrapperScript(t, strings.ReplaceAll(script, "SIM", sim))
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			got, err := CheckProgram(t.Context(), Program{Path: program})
+			if len(got) != 1 || !strings.Contains(got[0], want) || err != nil {
+				t.Errorf("got %q and the error %v, want one warning with %q", got, err, want)
+			}
+		})
 	}
 }

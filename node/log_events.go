@@ -57,6 +57,19 @@ type Event struct {
 	Message      string // masked; the first line of a multi-line message
 }
 
+// ParseEvent returns the event in a line of nodeos' log, if any. The line's head may be missing, colored, or follow the
+// prefix of another logger.
+func ParseEvent(line string) (Event, bool) {
+	l, ok := ParseLogLine(line)
+	if !ok {
+		l.Message = line
+		if _, message, found := strings.Cut(line, " ] "); found {
+			l.Message = message
+		}
+	}
+	return new(times).event(&l)
+}
+
 // event returns the event in a parsed line, if any. Nearly every line has none, or is about a block: the first words decide, and a search
 // through a whole message is left to the few lines that need one.
 func (t *times) event(l *LogLine) (Event, bool) {

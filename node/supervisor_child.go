@@ -9,6 +9,7 @@ import (
 
 	"roundtable/internal/child"
 	"roundtable/internal/keeper"
+	"roundtable/internal/nodeproc"
 )
 
 // nodeProcess is a nodeos that this process or its keeper has started.
@@ -38,7 +39,7 @@ func (s *Supervisor) startNode(cmd *exec.Cmd, setup string, stdout, stderr *os.F
 		case cmd.Err != nil:
 			return nil, cmd.Err
 		case s.cfg.Keeper == nil:
-			return child.Start(cmd, child.Options{DeathSignal: syscall.SIGTERM})
+			return nodeproc.Start(cmd)
 		}
 		return s.cfg.Keeper.Start(keeper.Node{Path: cmd.Path, Args: cmd.Args, Env: cmd.Environ(), Setup: setup}, stdout, stderr)
 	})

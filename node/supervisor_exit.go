@@ -17,14 +17,14 @@ type Cause string
 // The causes, from the exit code or signal and, for ambiguous codes, from the last lines.
 const (
 	CauseClean          Cause = "clean"           // code 0
-	CauseStopBlock      Cause = "stop_block"      // code 0, too: it reached the block of terminate-at-block
+	CauseStopBlock      Cause = "stop_block"      // code 0 or 254: it reached the block of terminate-at-block
 	CauseDiskFull       Cause = "disk_full"       // code 0, too: resource_monitor stopped it (fact 15)
 	CauseOutOfMemory    Cause = "out_of_memory"   // code 0 or 1: chain-state-db-size-mb is too small
 	CauseNoMemory       Cause = "no_memory"       // code 254: the host is out of memory
 	CauseDirty          Cause = "dirty"           // code 2 and its message: replay needed
 	CauseInUse          Cause = "in_use"          // the same, but another process has the data open: the data is fine (fact 11)
 	CauseManagement     Cause = "management"      // code 5: --print-build-info and the like
-	CauseConfig         Cause = "config_error"    // code 254, any other message
+	CauseConfig         Cause = "config_error"    // code 254, with a message about an option
 	CausePortInUse      Cause = "port_in_use"     // code 254
 	CauseNoAddress      Cause = "no_address"      // code 254: the host lacks an address that nodeos is to listen on
 	CauseBadSigner      Cause = "bad_signer"      // code 254: a signature-provider does not parse or match
@@ -51,6 +51,8 @@ const (
 	CauseNoConfig       Cause = "no_config"       // the same, because the node's first configuration is not there yet
 	CauseSignerAway     Cause = "signer_away"     // the same, because the keys of an external signer are not known yet
 	CauseUnknown        Cause = "unknown"
+
+	causeHistoryIndex Cause = "history_index" // code 254: the last entry in an index of the state history is wrong
 )
 
 // Exit describes the end of a nodeos process.
@@ -171,6 +173,8 @@ var hints = map[Cause]string{
 	CauseStopTimeout:    "it had to be killed, so the next start replays; raise node.stop_timeout",
 	CauseVotesLost:      "put finalizers/safety.dat back where it was, or give the node a new finalizer key; see the manual, Lost record of votes",
 	CauseNoChain:        "run roundtable backup restore --snapshot FILE, or name the chain's genesis in [bootstrap]",
+	CauseUnknown:        "this exit is not recognized, so nodeos' own message is the guide; if its data is damaged, run roundtable backup restore --snapshot FILE",
+	causeHistoryIndex:   "delete the index file that nodeos names: it is rebuilt from the state history",
 	CauseCannotStart:    "check the program's path, permissions and arguments: node.path and node.args, or run.toml of the version",
 }
 
@@ -189,10 +193,13 @@ var exitMarks = []struct {
 	{1, "bad alloc", CauseOutOfMemory},
 	{2, "database dirty flag set", CauseDirty},
 	{2, "Database dirty flag set", CauseDirty}, // printed by appbase, and logged by older versions
+	{254, "not greater than chain head", CauseStopBlock},
+	{254, badIndexMark, causeHistoryIndex},
 	{254, "Address already in use", CausePortInUse},
 	{254, "bind: Cannot assign requested address", CauseNoAddress},
 	{254, "Malformed signature provider", CauseBadSigner},
 	{254, "without a full block log", CauseReplayRefused},
+	{254, "genesis state could not be found in the blocks log", CauseReplayRefused},
 	{254, "corrupted finalizer safety persistence file", CauseSafetyFile},
 	{254, "std::bad_alloc", CauseNoMemory},
 	{254, "Failed to mlock database", CauseNoMemory},
@@ -203,6 +210,7 @@ var exitMarks = []struct {
 	{254, "Error reading `chain_head.dat` file", CauseOtherBuild},
 	{254, "`chain_head.dat` seems to be corrupted", CauseCorruptState},
 	{254, "does not match chainbase revision", CauseCorruptState},
+	{254, "cannot set revision while there is an existing undo stack", CauseCorruptState}, // fact 78
 	{254, "Failed to read DB header", CauseCorruptState},
 	{254, "database_header_object in read only database", CauseCorruptState}, // left by a failed first start
 	{254, "Replay required.", CauseReplayRequired},
@@ -217,10 +225,16 @@ var exitMarks = []struct {
 	{254, "Snapshot can only be used to initialize an empty database", CauseBadSnapshot},
 	{254, "state_history_write_exception", CauseTornHistory},
 	{254, "block_log_", CauseCorruptBlocks},
+	{254, "error unpacking signed_block", CauseCorruptBlocks},
 	{254, "unlinkable_block_exception", CauseCorruptBlocks},
 	{254, "Genesis state, provided via command line arguments, does not match", CauseGenesis},
 	{254, "Specified genesis file", CauseGenesis},
 }
+
+// aboutAnOption matches the errors of nodeos' option parser, its exceptions for a wrong option, and the failure of a
+// plugin that opens no data.
+var aboutAnOption = regexp.MustCompile(`Unknown option|program_options|option '|unable to find plugin|name_type_exception|` +
+	`plugin_config_exception|during plugin "eosio::(net|http|producer|resource_monitor|signature_provider)_plugin" init`)
 
 // outOfMemoryLines are last lines of a nodeos that ran out of memory and left its state dirty.
 var outOfMemoryLines = []string{"database memory exhausted", "std::bad_alloc - memory exhausted"}
@@ -242,14 +256,15 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 	default:
 		return CauseSignal, "", true
 	}
-	cause = CauseUnknown
-	switch code {
-	case 0:
+	switch {
+	case code == 0:
 		cause = CauseClean
-	case 5:
+	case code == 5:
 		cause = CauseManagement
-	case 254:
+	case code == 254 && slices.ContainsFunc(lines, aboutAnOption.MatchString):
 		cause, detail = CauseConfig, lastError(lines)
+	default:
+		cause, detail = CauseUnknown, lastWords(lines)
 	}
 	for _, m := range exitMarks {
 		if m.code != code {
@@ -265,6 +280,17 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 		}
 	}
 	return cause, detail, false
+}
+
+// lastWords is lastError or, without one, a last line that comes from the loader or a wrapper.
+func lastWords(lines []string) string {
+	if text := lastError(lines); text != "" || len(lines) == 0 {
+		return text
+	}
+	if _, logged := ParseLogLine(lines[len(lines)-1]); logged {
+		return ""
+	}
+	return lines[len(lines)-1]
 }
 
 // lastError is the most specific line about a failed start: the exception's message, otherwise the last error line.
@@ -333,7 +359,7 @@ var exceptionTitle = regexp.MustCompile(`^\d+ \w+: `)
 
 // settled corrects a cause that only applies to a failed start.
 func (e Exit) settled() Exit {
-	if e.up && e.Cause == CauseConfig {
+	if e.up && e.Code == 254 && slices.Contains([]Cause{CauseConfig, CauseStopBlock, causeHistoryIndex}, e.Cause) {
 		e.Cause = CauseUnknown
 	}
 	return e

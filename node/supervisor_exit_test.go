@@ -106,7 +106,7 @@ func TestExitCausesWithoutLines(t *testing.T) {
 		suspect bool
 	}{
 		{-1, syscall.SIGTERM, CauseTerminated, false}, {-1, syscall.SIGPIPE, CauseSIGPIPE, false}, {-1, syscall.SIGBUS, CauseSIGBUS, true},
-		{-1, syscall.SIGABRT, CauseSignal, true}, {2, 0, CauseUnknown, false}, {254, 0, CauseConfig, false}, {77, 0, CauseUnknown, false},
+		{-1, syscall.SIGABRT, CauseSignal, true}, {2, 0, CauseUnknown, false}, {254, 0, CauseUnknown, false}, {77, 0, CauseUnknown, false},
 	} {
 		if cause, _, suspect := classify(c.code, c.sig, nil); cause != c.cause || suspect != c.suspect {
 			t.Errorf("code %d signal %d: %s, suspect %v", c.code, c.sig, cause, suspect)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 
 	"roundtable/internal/proc"
@@ -59,12 +60,16 @@ func (s *Supervisor) Replaced() string {
 	if path, deleted := strings.CutSuffix(exe, " (deleted)"); deleted {
 		return path
 	}
-	// A link may point elsewhere now, or the old file may have been renamed. A script is not what runs in any case.
-	path, _ := exec.LookPath(st.Path)
+	// A link may point elsewhere now, or the old file may have been renamed. A wrapper passes the name that it ran.
 	args, _ := proc.Default.Args(st.PID)
 	running, err := os.Stat(proc.Default.Path(st.PID, "exe"))
-	if named, _ := os.Stat(path); err == nil && len(args) > 0 && args[0] == st.Path && !os.SameFile(running, named) {
-		return st.Path
+	if err != nil || len(args) == 0 {
+		return ""
+	}
+	path, _ := exec.LookPath(args[0])
+	named, err := os.Stat(path)
+	if (args[0] == st.Path || filepath.IsAbs(args[0]) && err == nil) && !os.SameFile(running, named) {
+		return args[0]
 	}
 	return ""
 }

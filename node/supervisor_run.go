@@ -74,13 +74,11 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 		}
 		return s.ended(exit)
 	}
-	if err := s.lock.SetChild(c.PID()); err != nil {
-		s.log.Warn("lock file", "err", err)
-	}
+	c.nodeProcess = &unwrapped{nodeProcess: c.nodeProcess}
 	s.mu.Lock()
 	s.child = c
 	s.mu.Unlock()
-	s.set(func(st *Status) { st.PID = c.PID() })
+	s.notePID(c.PID())
 
 	forced, asked, up := s.supervise(ctx, c, o, ups)
 	select {
@@ -101,7 +99,7 @@ func (s *Supervisor) run(ctx context.Context, o order, p plan) Exit {
 	if s.cfg.Ended != nil {
 		s.cfg.Ended()
 	}
-	code, signal := c.Exit()
+	code, signal := fromShell(c.Exit())
 	exit := Exit{Code: code, Signal: signal, At: s.cfg.Now(), Ran: time.Since(begun), Asked: asked, up: up}
 	if st := s.Status(); st.State == StateRunning {
 		exit.upFor = exit.At.Sub(st.Since)
@@ -142,7 +140,7 @@ func (s *Supervisor) ended(exit Exit) Exit {
 			"ran", exit.Ran.Round(time.Millisecond), "suspect", exit.Suspect, "asked", exit.Asked)
 	}
 	s.set(func(st *Status) {
-		st.PID, st.LastExit, st.Replaying = 0, &exit, false
+		st.PID, st.LastExit, st.Replaying, st.Wrapper = 0, &exit, false, ""
 		if isCrash(exit) {
 			st.Crashes, st.LastCrash = st.Crashes+1, &exit
 		}
@@ -357,18 +355,20 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 			if ending { // too late
 				continue
 			}
-			up = true
+			up, s.droppedIndexes = true, nil
+			wrapper := wrapperProblem(c.PID(), s.locate(c))
 			tick.Stop()
 			if !asked {
 				s.sidecars = s.startSidecars(s.sidecars)
 			}
 			s.set(func(st *Status) {
-				if st.State == StateStarting {
+				if st.Wrapper = wrapper; st.State == StateStarting {
 					st.State = StateRunning
 				}
 			})
 			s.log.Info("node is up", "pid", c.PID())
 		case <-tick.C:
+			s.locate(c)
 			why := wait.Check(time.Unix(0, s.cfg.Pipeline.activity.Load()))
 			switch {
 			case why == "":

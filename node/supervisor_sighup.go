@@ -13,7 +13,7 @@ import (
 func (s *Supervisor) ReloadIfSafe() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock() // a stop changes the state before it sends SIGTERM
-	if s.status.State != StateRunning || s.child == nil || !catches(s.child.PID(), syscall.SIGHUP) {
+	if s.status.State != StateRunning || s.child == nil || !catches(s.status.PID, syscall.SIGHUP) {
 		return false
 	}
 	_ = s.child.Signal(syscall.SIGHUP)

@@ -34,6 +34,8 @@ type Status struct {
 	Hint      string    `json:"hint,omitempty"`
 	Next      time.Time `json:"next"` // when it is started again
 
+	Wrapper string `json:"-"` // how the program at Path hides a running nodeos; "" if it does not
+
 	Crashes   int   `json:"-"` // see isCrash
 	LastCrash *Exit `json:"-"`
 
@@ -47,7 +49,7 @@ type Status struct {
 // isCrash reports whether a node died. A start that nodeos refuses, as on a dirty state, is no crash. Neither is a stop on
 // request, for a full disk or at a block.
 func isCrash(e Exit) bool {
-	died := e.up || e.Signal != 0 || e.Cause == CauseUnknown || e.Suspect && !e.Damaged()
+	died := e.up || e.Signal != 0 || e.Cause == CauseUnknown && !e.AtStart() || e.Suspect && !e.Damaged()
 	return died && !e.Asked && e.Cause != CauseStopBlock && !e.forFullDisk()
 }
 

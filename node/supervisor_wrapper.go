@@ -1,0 +1,65 @@
+package node
+
+import (
+	"syscall"
+
+	"roundtable/internal/nodeproc"
+)
+
+// unwrapped is a child whose signals reach nodeos even below a wrapper. The keeper does the same, but may be of an
+// earlier release.
+type unwrapped struct {
+	nodeProcess
+	bypass nodeproc.Bypass
+}
+
+func (u *unwrapped) Signal(sig syscall.Signal) error {
+	switch {
+	case !u.bypass.Signal(u.PID(), sig):
+		return u.nodeProcess.Signal(sig)
+	case sig == syscall.SIGTERM:
+		return u.nodeProcess.Signal(0) // the keeper tells the next manager that the node is stopping
+	}
+	return nil
+}
+
+func (u *unwrapped) Kill() {
+	u.bypass.Signal(u.PID(), syscall.SIGKILL) // it may have left the group
+	u.nodeProcess.Kill()
+}
+
+// wrapperProblem says how a child hides a nodeos that is up; "" if it is nodeos. found is the result of nodeproc.Find.
+func wrapperProblem(child, found int) string {
+	switch found {
+	case child:
+		return ""
+	case 0:
+		return "runs nodeos outside its own processes, where a stop may not reach it"
+	}
+	return "starts nodeos without exec, which can hide how it exits"
+}
+
+// locate records nodeos' own process in place of a wrapper's, and returns it; 0 if it was not found.
+func (s *Supervisor) locate(c nodeProcess) int {
+	pid := nodeproc.Find(c.PID())
+	if pid != 0 && pid != s.Status().PID {
+		s.notePID(pid)
+	}
+	return pid
+}
+
+// notePID publishes the node's process, also for a manager that has to stop it after the keeper has died.
+func (s *Supervisor) notePID(pid int) {
+	if err := s.lock.SetChild(pid); err != nil {
+		s.log.Warn("lock file", "err", err)
+	}
+	s.set(func(st *Status) { st.PID = pid })
+}
+
+// fromShell decodes the exit code with which a shell reports that its command died of a signal.
+func fromShell(code int, signal syscall.Signal) (int, syscall.Signal) {
+	if sig := syscall.Signal(code - 128); sig > 0 && sig <= syscall.SIGSYS {
+		return -1, sig
+	}
+	return code, signal
+}
