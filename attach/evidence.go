@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"roundtable/chain"
@@ -150,29 +150,32 @@ func readLog(ctx context.Context, s *System, n *running.Node) []byte {
 
 // origin reports whether a node's log shows that it produced a block (yes) or received it (no).
 func origin(log []byte, block node.BlockInfo) answer {
-	const from, to = 8, 24 // the digits of the id that nodeos logs
-	if len(block.ID) < to {
-		return unknown
-	}
-	blockName := fmt.Sprintf(" block %s... #%d ", block.ID[from:to], block.Num)
-	switch {
-	case bytes.Contains(log, []byte("Produced"+blockName)):
-		return yes
-	case bytes.Contains(log, []byte("Received"+blockName)):
-		return no
+	for e := range blockEvents(log) {
+		if e.Block.Num == block.Num && chain.SameID(e.Block.ID, block.ID) {
+			return answerOf(e.Kind == node.EventProduced)
+		}
 	}
 	return unknown
 }
 
-// producedSince reports whether the last block that a log shows as produced is younger than since.
+// producedSince reports whether a log shows a produced block that is younger than since.
 func producedSince(log []byte, since time.Time) bool {
-	start := bytes.LastIndex(log, []byte("Produced block "))
-	if start < 0 {
-		return false
+	for e := range blockEvents(log) {
+		if e.Kind == node.EventProduced && e.Block.Slot.UnixMilli() > since.UnixMilli() {
+			return true
+		}
 	}
-	line, _, _ := bytes.Cut(log[start:], []byte("\n"))
-	_, rest, _ := strings.Cut(string(line), " @ ")
-	stamp, _, _ := strings.Cut(rest, " ")
-	at, err := time.Parse("2006-01-02T15:04:05.000", stamp)
-	return err == nil && at.After(since)
+	return false
+}
+
+// blockEvents yields the blocks that a log shows as produced or received.
+func blockEvents(log []byte) iter.Seq[node.Event] {
+	return func(yield func(node.Event) bool) {
+		for line := range bytes.Lines(log) {
+			e, ok := node.ParseEvent(string(line))
+			if ok && (e.Kind == node.EventProduced || e.Kind == node.EventReceived) && !yield(e) {
+				return
+			}
+		}
+	}
 }

@@ -58,7 +58,7 @@ type fakeChain struct {
 // headID is the id of block 100, and headName how nodeos logs that block.
 const (
 	headID   = "00000064aabbccddeeff001122334455667788990011223344556677889900aa"
-	headName = "aabbccddeeff0011... #100 "
+	headName = "aabbccddeeff0011... #100 @ 2020-01-01T00:00:00.000 signed by mybp [trxs: 0]\n"
 )
 
 func (c *fakeChain) change(do func()) {

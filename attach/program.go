@@ -28,7 +28,11 @@ func (p *Plan) runNodeos(ctx context.Context, option string) (string, error) {
 // checkGate tries nodeos with a signing gate, as its user.
 func (p *Plan) checkGate(ctx context.Context) error {
 	return asUserWithGroups(p.Node.UID, p.Node.GID, p.groups, func() error {
-		return node.CheckGateOf(ctx, node.Program{Path: p.Program, Env: p.environ()})
+		warnings, err := node.CheckProgram(ctx, node.Program{Path: p.Program, Env: p.environ()})
+		for _, warning := range warnings {
+			note(&p.checked, "warning: %s: %s", p.Program, warning)
+		}
+		return err
 	})
 }
 

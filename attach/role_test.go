@@ -81,7 +81,8 @@ func TestWhoProduces(t *testing.T) {
 			config: strings.Replace(producerINI, "producer-name = mybp\n", "", 1), refusal: "its log shows",
 			prepare: func(m *machine) {
 				m.options.Producers = []string{"mybp"}
-				m.logs("Produced block " + headName + "@ " + time.Now().UTC().Format("2006-01-02T15:04:05.000") + " signed by mybp\n")
+				now := time.Now().UTC().Format("2006-01-02T15:04:05")
+				m.logs("Produced block " + strings.Replace(headName, "2020-01-01T00:00:00", now, 1))
 			},
 		},
 		"a failover to its key is pending": {

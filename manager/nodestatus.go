@@ -15,6 +15,7 @@ import (
 const (
 	alertCannotRecover   = "cannot_recover"
 	alertNodeWorking     = "node_working"
+	alertNodeWrapped     = "node_wrapped"
 	alertProgramReplaced = "program_replaced"
 )
 
@@ -35,6 +36,11 @@ func (m *manager) checkNode(s *status.Snapshot, alerts *status.Alerts) {
 		alerts.Add(alertNodeWorking, "the node of %s is making progress", s.Self).Detail(": %s", work).
 			Member(s.Self).Shared()
 	}
+	if st := m.local.Supervisor.Status(); st.Wrapper != "" {
+		alerts.Add(alertNodeWrapped, "a wrapper hides the nodeos of %s", s.Self).
+			Detail(`: %s %s; end it with: exec /path/to/nodeos "$@", then restart the node`, st.Path, st.Wrapper).
+			Member(s.Self).Shared()
+	}
 	m.checkProgram(s, alerts)
 }
 
@@ -51,6 +57,9 @@ func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
 	alert := alerts.Add(alertProgramReplaced, "the nodeos of %s was replaced while it runs", s.Self).
 		Detail(detail, cmp.Or(path, m.local.Supervisor.Status().Path)).
 		Hint("roundtable restart --rolling --wait").Member(s.Self).Shared()
+	if differs && m.local.update.Stability().Refusal != "" {
+		alert.Detail("; that program cannot produce, so first install the previous one")
+	}
 	failed := func(id string) bool {
 		t := s.State.Homes[id].Trial
 		o, _ := s.State.Operation(t.Operation)

@@ -14,7 +14,7 @@ const maxEncoded = 1200
 func (r Report) Shortened() Report {
 	texts := []*string{
 		&r.Reason, &r.Sealed, &r.Withheld, &r.Unsure, &r.Finality.Trouble, &r.Finality.Problem, &r.Signing.Problem,
-		&r.Signing.Refusal.Detail, &r.Heartbeat.Problem, &r.LogProblem, &r.Unserved,
+		&r.Signing.Refusal.Detail, &r.Heartbeat.Problem, &r.LogProblem, &r.Unserved, &r.Stability.Refusal,
 	}
 	if r.Reader != nil {
 		reader := *r.Reader // the caller's stays whole

@@ -13,6 +13,11 @@ type Stability struct {
 	Replaced bool `json:"p,omitempty"`
 	// Program identifies the running program, if that is replaced or has replaced another.
 	Program uint32 `json:"g,omitempty"`
+	// Checks is set if the member checks its replaced program as soon as a restart or rollout begins.
+	Checks bool `json:"k,omitempty"`
+	// CheckedFor is the last operation for which it has done so, and Refusal why the program failed.
+	CheckedFor uint64 `json:"o,omitempty"`
+	Refusal    string `json:"f,omitempty"`
 
 	// EndedAt is the time of a recent exit that nobody asked for, even if it does not count as a crash.
 	EndedAt int64 `json:"x,omitempty"`

@@ -73,7 +73,7 @@ func newPatient(t *testing.T) *patient {
 	p.host.Unit = func(context.Context, string) (attach.Unit, error) { return nil, nil }
 	p.host.Nodes = func() ([]running.Node, int, error) { return nil, 0, nil }
 	p.host.Mount = func(string) (string, bool) { return "/", false }
-	p.host.CheckGate = func(context.Context, node.Program) error { return nil }
+	p.host.CheckProgram = func(context.Context, node.Program) ([]string, error) { return nil, nil }
 	p.host.Rehearse = func(attach.Rehearsal, context.Context) error { return nil }
 	p.host.Trial = func(context.Context, node.TrialConfig) (node.Info, error) {
 		return node.Info{ChainID: strings.Repeat("ab", 32)}, nil

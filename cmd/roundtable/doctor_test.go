@@ -191,7 +191,7 @@ func TestDoctorOnAGoodHost(t *testing.T) {
 		"with a finalizer": func(p *patient) { p.permission("actfinkey", p.finalizer()) },
 		"running": func(p *patient) {
 			p.run(func(*wire.Overview) {})
-			p.host.CheckGate, p.host.Rehearse, p.host.Trial = nil, nil, nil // no trial beside a running node
+			p.host.Rehearse, p.host.Trial = nil, nil // they take too much memory beside a running node
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -225,7 +225,7 @@ func TestDoctorSaysWhatItCouldNotCheck(t *testing.T) {
 	p := newPatient(t)
 	p.head = "2020-01-01T00:00:00.000"
 	p.host.Fsync = func(context.Context, string) ([]time.Duration, error) { return nil, errors.New("read-only") }
-	p.host.CheckGate = func(context.Context, node.Program) error { return node.ErrGateUnchecked }
+	p.host.CheckProgram = func(context.Context, node.Program) ([]string, error) { return nil, node.ErrGateUnchecked }
 	p.join()
 	p.connect(time.Millisecond, syscall.ECONNREFUSED)
 	for check, text := range map[string]string{
@@ -263,11 +263,18 @@ func TestDoctorExitCode(t *testing.T) {
 func TestDoctorRunsNodeos(t *testing.T) {
 	sim := filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos")
 	p := newPatient(t)
-	p.host.CheckGate, p.host.Rehearse = node.CheckGateOf, attach.Rehearsal.Run
+	p.host.CheckProgram, p.host.Rehearse = node.CheckProgram, attach.Rehearsal.Run
 	p.write("nodeos", "#!/bin/sh\nexec "+sim+` "$@"`)
 	p.expect(doctor.OK, "nodeos config", "starts with it")
 	p.write("nodeos.ini", "chain-state-db-size = 1\n")
 	p.expect(doctor.Failed, "nodeos config", "Unknown option 'chain-state-db-size'")
 	p.write("nodeos", "#!/bin/sh\nexec "+sim+` "$@" --sim-start-line none`)
 	p.expect(doctor.Failed, "nodeos", "signing gate")
+}
+
+func TestDoctorOnlyWarnsOfTheProgramOfARunningNode(t *testing.T) {
+	p := newPatient(t)
+	p.run(func(*wire.Overview) {})
+	p.host.CheckProgram = func(context.Context, node.Program) ([]string, error) { return nil, node.ErrGateUnsupported }
+	p.expect(doctor.Warn, "nodeos", "after its next start")
 }

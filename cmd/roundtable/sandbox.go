@@ -35,8 +35,12 @@ and the kill cost at most 2 slots (7 with --fixed-lease).
 			ctx, stop := interruptible(cmd)
 			defer stop()
 			if o.Nodeos != "" { // other problems with the program surface when it starts
-				if err := node.CheckGate(ctx, o.Nodeos); errors.Is(err, node.ErrGateUnsupported) {
+				warnings, err := node.CheckProgram(ctx, node.Program{Path: o.Nodeos})
+				if errors.Is(err, node.ErrGateUnsupported) {
 					return exit.New(exit.Failed, err.Error(), "name another program with --nodeos")
+				}
+				for _, warning := range warnings {
+					fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: %s\n", o.Nodeos, warning)
 				}
 			}
 			keep := o.Dir != ""

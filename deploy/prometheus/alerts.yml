@@ -307,7 +307,7 @@ groups:
           reference_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-chainlost
       - alert: MemberDegraded
         expr: >-
-          max by (cluster, code) (cluster_id:roundtable_alerts:max{code=~"log_stuck|rules_differ|producers_differ|cannot_recover|snapshot_old|program_replaced"})
+          max by (cluster, code) (cluster_id:roundtable_alerts:max{code=~"log_stuck|rules_differ|producers_differ|cannot_recover|snapshot_old|program_replaced|node_wrapped"})
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -64,8 +64,8 @@ func Output(text string) string { return member.Redact(text) }
 func Text(text string) string { return hideLogins(hideCredentials(member.hideKnown(text))) }
 
 // proseFields are the names of the fields that hold sentences rather than data.
-var proseFields = strings.Fields(`Detail Error Fault FirstConflict LogProblem Problem Reason Sealed Summary Text Trouble
-	Unserved Unsure Why Withheld`)
+var proseFields = strings.Fields(`Detail Error Fault FirstConflict LogProblem Problem Reason Refusal Sealed Summary
+	Text Trouble Unserved Unsure Why Withheld`)
 
 // Fields returns a struct with Text applied to its sentences, including those of the structs that it contains or
 // points to. It does not look into lists and maps, and leaves v unchanged.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -197,9 +198,11 @@ func (e *exitError) Error() string { return e.text }
 // Summary returns the text without the hint and the node's output.
 func (e *exitError) Summary() string { return e.summary }
 
-// Rejected reports whether nodeos itself refused its configuration.
+// Rejected reports whether nodeos itself refused to start, for no known reason other than its configuration. That
+// counts against a new configuration only if the previous one does not fail in the same way.
 func (e *exitError) Rejected() bool {
-	return (e.exit.Cause == node.CauseConfig || e.exit.Cause == node.CauseBadSigner) && !e.exit.External()
+	causes := []node.Cause{node.CauseConfig, node.CauseBadSigner, node.CauseStopBlock, node.CauseUnknown}
+	return e.exit.AtStart() && slices.Contains(causes, e.exit.Cause) && !e.exit.External()
 }
 
 // Damaged reports whether nodeos cannot load its data.

@@ -203,6 +203,7 @@ func (u *Updater) observeRun() runRecord {
 	if s.report.Replaced = next.differsFrom(r.Program); s.report.Replaced || !r.NewProgramAt.IsZero() {
 		s.report.Program = r.Program.tag()
 	}
+	u.reportCheck(&s.report, next)
 	return *r
 }
 

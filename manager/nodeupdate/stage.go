@@ -2,14 +2,12 @@ package nodeupdate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/logkey"
 	"roundtable/node"
 	"roundtable/node/versions"
 )
@@ -85,39 +83,25 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, say func(percent in
 	if err != nil {
 		return "", err
 	}
+	if note != "" {
+		note += "; "
+	}
 	return note + stagedText(s), nil
 }
 
-// try runs both trials of a version at once, because the block of a hard fork may be near. It returns checkGate's result.
+// try runs both trials of a version at once, because the block of a hard fork may be near. It returns checkProgram's result.
 func (u *Updater) try(ctx context.Context, v version) (note string, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	u.tried.Store(nil) // the version's files may have been replaced
 	var formats sync.WaitGroup
 	formats.Go(func() { u.fitOf(ctx, v.Tag) })
-	if note, err = u.checkGate(ctx, v); err != nil {
+	if note, err = u.checkProgram(ctx, u.formatProgram(v)); err != nil {
+		err = fmt.Errorf("%s is refused: %w", v.Tag, err)
 		cancel()
 	}
 	formats.Wait()
 	return note, err
-}
-
-// checkGate refuses a version for which the gate could not sign. A version that does not start in the trial may need the
-// node's own configuration. It is staged with a note, and the health check of the first standby decides.
-func (u *Updater) checkGate(ctx context.Context, v version) (note string, err error) {
-	if !u.Config().MaySign() {
-		return "", nil
-	}
-	switch err := node.CheckGateOf(ctx, u.formatProgram(v)); {
-	case ctx.Err() != nil:
-		return "", ctx.Err()
-	case errors.Is(err, node.ErrGateUnsupported):
-		return "", fmt.Errorf("%s is refused: %w", v.Tag, err)
-	case err != nil:
-		u.Log.Warn("it is not known whether the gate can sign for the new version", "tag", v.Tag, logkey.Err, err)
-		return "not checked against the gate (its trial failed): ", nil
-	}
-	return "", nil
 }
 
 // stagedText describes a staged version for an operator.

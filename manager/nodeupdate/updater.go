@@ -49,7 +49,8 @@ type Updater struct {
 
 	cluster atomic.Pointer[stateView] // set once its View shows the current state
 
-	tried        atomic.Pointer[formatTrial] // the last one; nil: none
+	tried        atomic.Pointer[formatTrial]    // the last one; nil: none
+	checked      atomic.Pointer[programVerdict] // likewise
 	finalityWait time.Duration
 
 	invalid    atomic.Bool // problem is not empty

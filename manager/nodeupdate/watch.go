@@ -38,6 +38,7 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	watching.Go(func() { u.watchStability(ctx) })
+	watching.Go(func() { u.checkReplacements(ctx) })
 	watched := u.files()
 	changed, stop := u.watch(ctx, watched)
 	defer func() { stop() }()

@@ -78,6 +78,24 @@ func (p packaged) restartOnto(script string) box.Request {
 	return box.Restart(wire.RestartRequest{Rolling: true})
 }
 
+func TestAProgramThatCannotProduceStopsNoNode(t *testing.T) {
+	t.Parallel()
+	p := newPackaged(t, thisBuild())
+	before := p.baseline()
+	silent := strings.TrimSpace(p.sound()) + " >/dev/null\n"
+	for range 2 { // the first request may come before the members have noticed the file
+		o := p.AwaitOperation(p.StartOperation(p.restartOnto(silent)), endTime)
+		if o.Outcome != "failed" || !strings.Contains(o.Reason, "stdout is redirected") {
+			t.Errorf("got %s, want it to fail for the program's stdout", box.OperationText(o))
+		}
+	}
+	if got := box.RestartedNodes(before.nodes, p.NodePIDs()); len(got) > 0 {
+		t.Errorf("got restarts of %v, want none", got)
+	}
+	p.RunOperation(p.restartOnto(p.sound()), 2*endTime)
+	p.CheckSlots(false)
+}
+
 func TestAProgramThatDiesWhenItProducesSparesANode(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(packaged, string) box.Request{

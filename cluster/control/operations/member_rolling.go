@@ -128,6 +128,13 @@ func (c *rollingMember) replace(ctx context.Context, j *stepRun) (string, error)
 			return "", fmt.Errorf("%s cannot be installed: %w", tag, err)
 		}
 	}
+	var warning string
+	if checker, ok := c.updater.(programChecker); ok && stop && j.step == fsm.StepRestart && tag == "" {
+		var err error
+		if warning, err = checker.CheckNextProgram(ctx, j.op, config); err != nil {
+			return "", fmt.Errorf("its node was not stopped: %w", err)
+		}
+	}
 	kept, err := c.snapshotBeforeSwitch(ctx, j, tag)
 	if err != nil {
 		return "", err
@@ -138,6 +145,9 @@ func (c *rollingMember) replace(ctx context.Context, j *stepRun) (string, error)
 	}
 	if err == nil && j.kind == fsm.KindRestart && c.gotNewProgram(j) {
 		what, j.resultCause = "runs the new program, "+c.node.View().Version, fsm.CauseNewProgram
+	}
+	if err == nil && warning != "" {
+		what += "; " + warning
 	}
 	return what, err
 }

@@ -149,7 +149,7 @@ func (p *rollPlan) planQueued() decision {
 // planValidation starts the operation once all members are ready for it.
 func (p *rollPlan) planValidation() decision {
 	if p.op.Kind != fsm.KindUpgrade {
-		return p.next()
+		return p.afterProgramChecks()
 	}
 	left := p.state.Left(p.op)
 	var missing []string

@@ -36,9 +36,9 @@ type Host struct {
 	Mount func(path string) (point string, volatile bool)
 
 	// These start a nodeos.
-	CheckGate func(ctx context.Context, p node.Program) error
-	Rehearse  func(r attach.Rehearsal, ctx context.Context) error
-	Trial     func(ctx context.Context, c node.TrialConfig) (node.Info, error)
+	CheckProgram func(ctx context.Context, p node.Program) (warnings []string, err error)
+	Rehearse     func(r attach.Rehearsal, ctx context.Context) error
+	Trial        func(ctx context.Context, c node.TrialConfig) (node.Info, error)
 }
 
 // ThisHost returns the Host of the local machine.
@@ -46,7 +46,8 @@ func ThisHost() Host {
 	return Host{
 		Now: time.Now, Synced: clock.Synchronised, Statfs: fsutil.Statfs, Access: unix.Access, Fsync: timeFsyncs,
 		Connect: timeConnect, Advertised: cluster.Advertised, Unit: showUnit, Nodes: running.Find,
-		Mount: running.Proc("/proc").Mount, CheckGate: node.CheckGateOf, Rehearse: attach.Rehearsal.Run, Trial: node.Trial,
+		Mount:        running.Proc("/proc").Mount,
+		CheckProgram: node.CheckProgram, Rehearse: attach.Rehearsal.Run, Trial: node.Trial,
 	}
 }
 

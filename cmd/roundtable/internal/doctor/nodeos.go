@@ -44,6 +44,7 @@ func (e *exam) checkNodeos(ctx context.Context, built error) {
 	switch {
 	case !e.nodeIsDown():
 		e.checkRunningNodeos(program, settings)
+		e.checkNextProgram(ctx, program)
 	case e.start == nil:
 		program.unknown("it needs a valid configuration")
 	case e.mayRun(program) && e.checkProgram(ctx, program):
@@ -72,7 +73,29 @@ func (e *exam) mayRun(l line) bool {
 	return true
 }
 
-// checkRunningNodeos makes no trial run, which would take CPU time from a node that may be signing.
+const programFix = "install a tested nodeos, or correct node.path: see reference/nodeos-versions.md in the manual"
+
+// checkNextProgram checks what a running node would start next, which a package may have replaced.
+func (e *exam) checkNextProgram(ctx context.Context, l line) {
+	if e.start == nil || !e.cfg.MaySign() || !e.mayRun(l) {
+		return
+	}
+	warnings, err := e.Host.CheckProgram(ctx, e.start.Program)
+	if errors.Is(err, node.ErrGateUnsupported) {
+		l.warn(programFix, "after its next start, the node would not produce: %v", err)
+	} else if err != nil {
+		l.unknown("%v", err)
+	}
+	warnOfProgram(l, e.start.Program.Path, warnings)
+}
+
+func warnOfProgram(l line, name string, warnings []string) {
+	for _, warning := range warnings {
+		l.warn("see reference/nodeos-versions.md in the manual", "%s: %s", name, warning)
+	}
+}
+
+// checkRunningNodeos does not rehearse the configuration, which may need as much memory as the running node.
 func (e *exam) checkRunningNodeos(program, settings line) {
 	self, _ := e.self()
 	switch {
@@ -114,14 +137,15 @@ func (e *exam) checkProgram(ctx context.Context, l line) bool {
 		}
 		return true
 	}
-	const fix = "install a supported nodeos, or correct node.path: see reference/nodeos-versions.md in the manual"
-	switch err := e.Host.CheckGate(ctx, p); {
+	switch warnings, err := e.Host.CheckProgram(ctx, p); {
+	case len(warnings) > 0:
+		warnOfProgram(l, name, warnings)
 	case err == nil:
 		l.ok("%s works with the signing gate", name)
 	case errors.Is(err, node.ErrGateUnsupported):
-		l.fail(fix, "%s: %v", name, err)
+		l.fail(programFix, "%s: %v", name, err)
 	case versionErr != nil:
-		l.fail(fix, "%v", err)
+		l.fail(programFix, "%v", err)
 		return false
 	default:
 		l.unknown("%s: %v", name, err)

@@ -63,7 +63,11 @@ func checkNodeos(ctx context.Context, host Host, opts Options) error {
 		host.printf("Not checked: whether %s works with the signing gate. It is not installed here.", opts.Nodeos)
 		return nil //nolint:nilerr // homes are often created before nodeos is installed, or on another machine
 	}
-	switch err := node.CheckGate(ctx, path); {
+	warnings, err := node.CheckProgram(ctx, node.Program{Path: path})
+	for _, warning := range warnings {
+		host.printf("Warning: %s: %s", path, warning)
+	}
+	switch {
 	case errors.Is(err, node.ErrGateUnsupported):
 		return exit.New(exit.Failed, err.Error(), "nothing was changed; name another program with --nodeos")
 	case err != nil && ctx.Err() == nil:

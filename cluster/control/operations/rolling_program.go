@@ -1,0 +1,30 @@
+package operations
+
+import (
+	"context"
+
+	"roundtable/fsm"
+)
+
+// programChecker is a NodeUpdater that can check a replaced program before the node stops.
+type programChecker interface {
+	CheckNextProgram(ctx context.Context, operation uint64, config string) (warning string, err error)
+}
+
+// afterProgramChecks begins a restart or a rollout once every replaced program has passed its check, so that no node
+// stops for an operation that cannot finish. A check that takes long is left to the member's own step.
+func (p *rollPlan) afterProgramChecks() decision {
+	if p.outage() {
+		return p.next()
+	}
+	for _, id := range p.state.Left(p.op) {
+		switch own := p.peers[id].Report.Stability; {
+		case !own.Checks || !p.alive(id):
+		case own.CheckedFor != p.op.ID && p.millis() < p.planBy()-fsm.PlanTime/2:
+			return p.waitBecause("%s is checking its new program", id)
+		case own.CheckedFor == p.op.ID && own.Refusal != "":
+			return p.finish(fsm.Failed, "no node was stopped; put the previous program back on "+id+": "+own.Refusal)
+		}
+	}
+	return p.next()
+}

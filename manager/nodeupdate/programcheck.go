@@ -1,0 +1,98 @@
+package nodeupdate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"roundtable/clock"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+	"roundtable/logkey"
+	"roundtable/node"
+)
+
+// checkProgram refuses a program for which the gate could not sign. One that does not start in the check may need the
+// node's own configuration. It passes with a warning, and the health check of the first standby decides.
+func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning string, err error) {
+	if !u.Config().MaySign() {
+		return "", nil
+	}
+	switch warnings, err := node.CheckProgram(ctx, p); {
+	case ctx.Err() != nil:
+		return "", ctx.Err()
+	case errors.Is(err, node.ErrGateUnsupported):
+		return "", err
+	case err != nil:
+		u.Log.Warn("it is not known whether the gate can sign for the new version", "tag", p.Tag, logkey.Err, err)
+		return "not checked against the gate (its trial failed)", nil
+	case len(warnings) > 0:
+		warning = strings.Join(warnings, "; ")
+		u.Log.Warn("the new program passed its check with warnings", "program", p.Path, logkey.Reason, warning)
+		return "warning: " + warning, nil
+	}
+	return "", nil
+}
+
+// programVerdict is the result of CheckNextProgram. Each operation checks again, since a cure may be in any file.
+type programVerdict struct {
+	operation uint64
+	files     program
+	warning   string
+	err       error
+}
+
+// CheckNextProgram checks the program that a restart with a configuration would run, unless the node runs it already.
+// A node that is down has nothing to lose, and is not held up.
+func (u *Updater) CheckNextProgram(ctx context.Context, operation uint64, config string) (warning string, err error) {
+	st := u.nodeStatus()
+	v, err1 := u.version("")
+	conf, err2 := u.configOf(config)
+	if err1 != nil || err2 != nil || st.State != node.StateRunning {
+		return "", nil //nolint:nilerr // Become reports it
+	}
+	_, files := u.programs(st)
+	if known := u.checked.Load(); known != nil && known.operation == operation && known.files == files {
+		return known.warning, known.err
+	}
+	next := node.Program{Tag: v.Tag, Path: cmp.Or(v.Binary, conf.Path), Env: nodeEnv(os.Environ(), conf.Env)}
+	if next.Path == st.Path && !files.differsFrom(u.observeRun().Program) {
+		return "", nil
+	}
+	if warning, err = u.checkProgram(ctx, next); ctx.Err() == nil {
+		u.checked.Store(&programVerdict{operation, files, warning, err})
+	}
+	return warning, err
+}
+
+// checkReplacements checks a replaced program whenever a restart or a rollout of this node begins, until ctx ends.
+func (u *Updater) checkReplacements(ctx context.Context) {
+	for clock.Sleep(ctx, clock.NextTick(time.Second)) == nil {
+		s, known := u.State()
+		if !known || !u.Stability().Checks {
+			continue
+		}
+		me := u.Config().Manager.ID
+		for _, o := range s.RunningOperations() {
+			begins := o.Rolling() && o.Kind != fsm.KindUpgrade && o.Current().Name == fsm.StepValidate
+			if begins && slices.Contains(o.Roll.Members, me) {
+				_, _ = u.CheckNextProgram(ctx, o.ID, o.Roll.Configs[me]) // the report carries the verdict
+				u.observeRun()
+			}
+		}
+	}
+}
+
+// reportCheck adds the verdict on a replaced program to a report.
+func (u *Updater) reportCheck(report *health.Stability, next program) {
+	report.Checks = report.Replaced && u.Config().MaySign()
+	if verdict := u.checked.Load(); report.Checks && verdict != nil && verdict.files == next {
+		if report.CheckedFor = verdict.operation; verdict.err != nil {
+			report.Refusal = verdict.err.Error()
+		}
+	}
+}
