@@ -183,6 +183,9 @@ func openLogFile(path string) (*logFile, json.RawMessage, error) {
 			return l, h.Genesis, newError(3190000, "block_log_exception", "Block log exception",
 				fmt.Sprintf("Read outside of file: position %d, blknum_offset 14, file size %d", at, l.end), "", site{"block_log.cpp", 261, "block_num_at"})
 		}
+		if at == 0 && want == 0 { // nodeos takes the header for a block
+			return l, h.Genesis, errors.New("error unpacking signed_block")
+		}
 		last, err := l.readAt(int64(want)) // checked by the read
 		if at != want || err != nil || last.Num() != l.last {
 			return l, h.Genesis, logError(fmt.Sprintf("The last block position from %s is at %d which does not match the last block position %d from %s, "+

@@ -317,11 +317,11 @@ func (c *controller) writeSnapshot(w io.Writer, n *node, runs int64) error {
 	if err != nil {
 		return err
 	}
-	head, err := json.Marshal(snapshotFile{Magic: snapshotMagic, Genesis: c.genesis.raw, Chain: c.chainID, Head: save(n), Size: runs * runSize, Sum: sum})
+	head, err := json.Marshal(snapshotFile{Magic: snapshotMagic, Genesis: c.genesis.raw, Chain: c.chainID, Head: save(n), Size: runs * runSize, Sum: sum, Leap: c.leap})
 	if err != nil {
 		return err
 	}
-	if _, err := w.Write(snapshotHead(append(head, '\n'), c.chainID, n.block, runs*runSize)); err != nil {
+	if _, err := w.Write(snapshotHead(append(head, '\n'), c.chainID, n.block, runs*runSize, c.leap)); err != nil {
 		return err
 	}
 	if _, err := c.state.sum(w, runs); err != nil {

@@ -136,6 +136,7 @@ type rig struct {
 	env     []string
 	program string // "" = this test binary
 	real    bool   // the program is a real nodeos
+	leap    bool   // it is Leap 5, or behaves like it
 }
 
 func writeGenesis(t *testing.T) string {
@@ -182,8 +183,13 @@ func (r *rig) command(args ...string) *exec.Cmd {
 	r.write("config/config.ini", fmt.Sprintf("http-server-address = %s\np2p-listen-endpoint = %s\nagent-name = %s\nchain-state-db-size-mb = 16\n"+
 		"http-validate-host = false\nverbose-http-errors = true\np2p-max-nodes-per-host = 25\n%s%s\n", r.http, r.p2p, r.name, allPlugins, strings.Join(r.config, "\n")))
 	all := []string{"--config-dir", r.path("config"), "--data-dir", r.path("data")}
-	if !r.real {
+	if r.real {
+		all = append(all, "--chain-state-db-guard-size-mb=1", "--resource-monitor-not-shutdown-on-threshold-exceeded")
+	} else {
 		all = append(all, "--sim-ledger", r.ledger, "--sim-calibration", "10ms", "--sim-p2p-reconnect", "1s")
+	}
+	if r.leap && !r.real {
+		all = append(all, "--sim-leap")
 	}
 	all = append(all, args...)
 	program := r.program

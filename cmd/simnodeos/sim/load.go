@@ -67,6 +67,9 @@ func (n *Node) reachHead() error {
 	if p.failure != nil {
 		return p.failure
 	}
+	if last := n.opts.num("terminate-at-block"); afterSpring12() && last > 0 && last <= int64(p.headNum) {
+		return refuseStart("terminate-at-block is " + markStopBlock)
+	}
 	if p.source == fromSnapshot {
 		n.loadRows()
 		n.logInfo(siteSnapshotLoaded, "Snapshot loaded, head: %d : %s", p.headNum, p.head)
@@ -98,13 +101,14 @@ func (n *Node) reachHead() error {
 
 // ensureLog creates the block log if the plan asks for one.
 func (n *Node) ensureLog(p startPlan) error {
-	if p.newLogAt == 0 {
+	if p.newLogAt == 0 || n.chain.disk != nil && n.chain.disk.first() == p.newLogAt {
 		return nil
 	}
 	log, err := createBlockLog(n.dirs, n.opts.strides(), p.genesis.raw, p.newLogAt)
 	if err != nil {
 		return err
 	}
+	_ = n.chain.disk.close() // an empty one, if any
 	n.chain.disk = log
 	if p.newLogAt == p.base.num && log.append(p.base.block) != nil {
 		return errors.New("blocks.log: cannot write")
@@ -139,10 +143,8 @@ func (c *controller) growForks(rule finality, root *node, p startPlan) error {
 			return fmt.Errorf("fork_db.dat: %w", err)
 		}
 	}
-	if p.headNum > root.num {
-		if c.head = c.forks.find(p.head); c.head == nil {
-			return errMixedStops
-		}
+	if head := c.forks.find(p.head); head != nil { // a fork database from another stop lacks it
+		c.head = head
 	}
 	return nil
 }

@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"encoding/binary"
 	"errors"
 	"os"
+	"path/filepath"
 )
 
 // takeInventory reads the inputs of a start, and fails if one is unusable by itself (S3). It leaves the block log open
@@ -12,6 +14,7 @@ func (n *Node) takeInventory() (inventory, error) {
 	in := inventory{
 		state: f.peekState(), head: readOptional[savedHead](f.head()),
 		leap: n.chain.leap, stateMiB: o.stateSize().mib, firstBlock: max(1, o.profile().Head),
+		forkFile: f.exists(f.forkDB()), keepsUndo: o.flag("disable-replay-opts") || o.flag("chain-state-history"),
 	}
 	if forks := readOptional[savedForks](f.forkDB()); forks != nil && forks.Root.Block != nil {
 		in.forks = forks
@@ -78,8 +81,14 @@ func (n *Node) prepareFolders() error {
 	o, f := n.opts, n.dirs
 	wipe, salvage := o.flag("delete-all-blocks"), o.flag("hard-replay-blockchain")
 	var err error
-	if wipe || salvage || o.flag("replay-blockchain") {
+	switch {
+	case wipe || salvage:
 		err = f.removeState()
+	case !o.flag("replay-blockchain"):
+	case !n.chain.leap && o.get("snapshot") == "" && !f.hasFirstBlock():
+		return errPartialLog
+	default:
+		err = removeInside(f.state)
 	}
 	if wipe {
 		err = errors.Join(err, removeInside(f.blocks))
@@ -91,6 +100,20 @@ func (n *Node) prepareFolders() error {
 		return err
 	}
 	return salvageBlocks(f, o.strides(), f.blocks+"-"+formatTime(n.clock.now()))
+}
+
+// hasFirstBlock reports whether the block log or one of its strides was begun at block 1.
+func (f folders) hasFirstBlock() bool {
+	if strides, _ := filepath.Glob(filepath.Join(f.retained, "blocks-1-*.log")); len(strides) > 0 {
+		return true
+	}
+	file, err := os.Open(f.log())
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	var head struct{ Version, First uint32 }
+	return binary.Read(file, binary.LittleEndian, &head) == nil && head.First == 1
 }
 
 // salvageBlocks moves the blocks' folder aside, and copies its blocks into a new log as far as they can be read.

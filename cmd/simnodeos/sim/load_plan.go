@@ -19,6 +19,8 @@ type inventory struct {
 	snapshot *snapshotFile   // of --snapshot
 	genesis  json.RawMessage // of --genesis-json
 
+	forkFile   bool // fork_db.dat exists, even if it is unreadable
+	keepsUndo  bool // replayed blocks can be undone like any others
 	leap       bool
 	stateMiB   int64
 	firstBlock uint32 // of a new chain
@@ -31,7 +33,7 @@ type logExtent struct {
 }
 
 func (l *logExtent) has(num uint32) bool { return l.first <= num && num <= l.last }
-func (l *logExtent) empty() bool         { return l.last < l.first }
+func (l *logExtent) empty() bool         { return l == nil || l.last < l.first }
 
 // A stateSource is where the node gets its state from.
 type stateSource string
@@ -51,7 +53,7 @@ type startPlan struct {
 	failure error
 
 	base       *node
-	newLogAt   uint32 // the first block of the log to create; 0 if there is a log
+	newLogAt   uint32 // the first block of the log to create; 0 if there is one with blocks
 	reversible []*Block
 	head       Hash
 	headNum    uint32
@@ -73,7 +75,12 @@ func planStart(in inventory) (startPlan, error) {
 			p.continueFrom(in.stoppedAt(), in.forks, in.log)
 		}
 	case fromSnapshot:
-		p.beginAt(in.snapshot.Head.node(), in.log)
+		if p.beginAt(in.snapshot.Head.node(), in.log); in.log.empty() {
+			p.newLogAt = p.base.num + 1
+			if in.forkFile && !in.leap {
+				p.failure = errForksWithoutLog
+			}
+		}
 	case fromGenesis:
 		b := g.block()
 		binary.BigEndian.PutUint32(b.Previous[:], in.firstBlock-1)
@@ -97,12 +104,9 @@ func (p *startPlan) beginAt(base *node, log *logExtent) {
 func (p *startPlan) continueFrom(head *savedHead, forks *savedForks, log *logExtent) {
 	p.base, p.reversible, p.head, p.headNum = forks.Root.node(), forks.Blocks, head.Head, head.Num
 	irreversible := p.base.num
-	if log == nil {
+	if log.empty() {
 		p.newLogAt = irreversible + 1
-	} else {
-		irreversible = min(irreversible, log.last)
-	}
-	if head.Num < irreversible { // state/ is from an earlier stop than blocks/
+	} else if head.Num < min(irreversible, log.last) { // state/ is from an earlier stop than blocks/
 		p.base = head.Node.node()
 	}
 }
@@ -137,8 +141,13 @@ func (in inventory) twoStates() bool { return in.snapshot != nil && in.state != 
 
 // conflict finds inputs that cannot be used together (S4).
 func (in inventory) conflict() error {
-	if in.twoStates() {
+	switch {
+	case in.twoStates():
 		return errTwoStates
+	case in.leap && in.snapshot != nil && !in.snapshot.Leap:
+		return errNewerSnapshot
+	case in.leap && in.forkFile && (in.forks == nil || in.forks.Head == nil):
+		return errForeignForks
 	}
 	log := in.log
 	if log == nil {
@@ -151,7 +160,7 @@ func (in inventory) conflict() error {
 		return errOtherGenesis
 	case in.source() == fromGenesis && log.first > 1:
 		return errPartialLog
-	case in.source() == fromSnapshot:
+	case in.source() == fromSnapshot && !log.empty():
 		if num := in.snapshot.Head.Block.Num(); !log.has(num) && log.first != num+1 {
 			return log.lacks(num)
 		}
@@ -179,8 +188,10 @@ func (in inventory) stopDefect() error {
 		return errNoForks
 	case head.Head != in.state.Head:
 		return errMixedStops
+	case !in.log.empty() && in.log.last > head.Num && head.Node.Lib < head.Num && !in.keepsUndo:
+		return errStateBehindLog
 	}
-	if num := in.forks.Root.Block.Num(); in.log != nil && !in.log.empty() && !in.log.has(num) {
+	if num := in.forks.Root.Block.Num(); !in.log.empty() && !in.log.has(num) {
 		return in.log.lacks(num)
 	}
 	return nil
@@ -188,30 +199,39 @@ func (in inventory) stopDefect() error {
 
 // These are the words of nodeos by which the product tells the causes of an exit apart (exitMarks in package node).
 const (
-	markTwoStates    = "Snapshot can only be used to initialize an empty database"
-	markNoSnapshot   = "Cannot load snapshot"
-	markOtherGenesis = "Genesis state, provided via command line arguments, does not match"
-	markNoGenesis    = "Specified genesis file"
-	markPartialLog   = "without a full block log"
-	markNoHead       = "No existing chain_head.dat file"
-	markReplay       = "Replay required."
-	markBlockLog     = "block_log_exception"
-	markUnlinkable   = "unlinkable_block_exception"
-	markHistory      = "state_history_write_exception"
+	markTwoStates       = "Snapshot can only be used to initialize an empty database"
+	markNoSnapshot      = "Cannot load snapshot"
+	markOtherGenesis    = "Genesis state, provided via command line arguments, does not match"
+	markNoGenesis       = "Specified genesis file"
+	markPartialLog      = "without a full block log"
+	markNoHead          = "No existing chain_head.dat file"
+	markReplay          = "Replay required."
+	markUndoStack       = "cannot set revision while there is an existing undo stack"
+	markForks           = "fork_database_exception"
+	markForksVersion    = "version of fork database file"
+	markSnapshotVersion = "Unsupported version of chain snapshot"
+	markStopBlock       = "not greater than chain head"
+	markBlockLog        = "block_log_exception"
+	markUnlinkable      = "unlinkable_block_exception"
+	markHistory         = "state_history_write_exception"
 )
 
 // ownSite marks a message that is the stand-in's own.
 var ownSite = site{"simnodeos", 1, "load"}
 
 var (
-	errTwoStates     = refuseStart(markTwoStates)
-	errOtherGenesis  = refuseStart(markOtherGenesis + " the block log's")
-	errOtherChain    = refuseStart("the snapshot and the block log are of different chains")
-	errPartialLog    = refuseStart("no state can be built " + markPartialLog)
-	errNoHead        = errors.New("chain_head.dat is missing or unreadable: " + markNoHead)
-	errNoForks       = errors.New("fork_db.dat is missing or unreadable. " + markReplay) //nolint:staticcheck // nodeos' words
-	errMixedStops    = errors.New("the files are from different stops")
-	errStateTooSmall = &chainError{exit: 1, what: "the state is too small"}
+	errTwoStates       = refuseStart(markTwoStates)
+	errOtherGenesis    = refuseStart(markOtherGenesis + " the block log's")
+	errOtherChain      = refuseStart("the snapshot and the block log are of different chains")
+	errPartialLog      = refuseStart("no state can be built " + markPartialLog)
+	errNoHead          = errors.New("chain_head.dat is missing or unreadable: " + markNoHead)
+	errNoForks         = errors.New("fork_db.dat is missing or unreadable. " + markReplay) //nolint:staticcheck // nodeos' words
+	errMixedStops      = errors.New("the files are from different stops")
+	errStateBehindLog  = errors.New(markUndoStack)
+	errNewerSnapshot   = errors.New(markSnapshotVersion)
+	errForeignForks    = newError(3020000, markForks, "cannot start", "unknown "+markForksVersion, "", ownSite)
+	errForksWithoutLog = newError(3020000, markForks, "cannot start", "fork_db.dat needs a block log", "", ownSite)
+	errStateTooSmall   = &chainError{exit: 1, what: "the state is too small"}
 )
 
 func refuseStart(why string) error { return configError(why, "", ownSite) }

@@ -67,8 +67,10 @@ type sink struct {
 // Writes block, as nodeos' do: a reader that stops
 // reading blocks the logging thread. A closed reader is ignored until the end of the process (fact 13).
 type logger struct {
-	clock   clock
-	journal bool
+	clock    clock
+	journal  bool
+	oneWrite bool   // on stdout, the newline comes with the text (fact 75)
+	mute     string // see --sim-mute
 
 	mu     sync.Mutex
 	sinks  map[string]sink
@@ -165,7 +167,7 @@ func parseLogging(data []byte) (map[string]sink, error) {
 			return nil, fmt.Errorf("logging.json: unknown level %q", lg.Level)
 		}
 		s := sink{level: lv}
-		if lg.Enabled != nil && !*lg.Enabled {
+		if lg.Enabled != nil && !*lg.Enabled && afterSpring12() { // fact 76
 			s.level = levelOff
 		}
 		for _, name := range lg.Appenders {
@@ -197,7 +199,7 @@ func (l *logger) logFrom(thread, name string, lv level, at site, format string, 
 	if !ok {
 		s = l.sinks[logDefault]
 	}
-	if lv < s.level || len(s.fds) == 0 {
+	if lv < s.level || len(s.fds) == 0 || l.mute != "" && strings.HasPrefix(fmt.Sprintf(format, args...), l.mute) {
 		return
 	}
 	prefix := ""
@@ -208,6 +210,10 @@ func (l *logger) logFrom(thread, name string, lv level, at site, format string, 
 	text := fmt.Sprintf("%s%s %s %-9s %-29.29s %-20.20s ] %s", prefix, levelText[lv][0], formatTime(l.clock.now()), cut(thread, 9),
 		fileLine, at.fn, fmt.Sprintf(format, args...))
 	for _, fd := range s.fds {
+		if l.oneWrite && fd == unix.Stdout {
+			l.write(fd, text+"\n")
+			continue
+		}
 		l.write(fd, text)
 		l.write(fd, "\n")
 	}

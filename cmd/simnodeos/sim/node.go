@@ -62,6 +62,7 @@ func Main(args []string) int {
 	}
 	n := &Node{opts: opts, clock: c, log: newLogger(c), dirs: newFolders(opts), term: make(chan struct{}), tasks: make(chan func(), 1024),
 		ending: make(chan struct{})}
+	n.log.oneWrite, n.log.mute = opts.flag("sim-one-write") || afterSpring12(), opts.get("sim-mute")
 	if err := n.log.load(opts.path(opts.configDir, opts.get("logconf"))); err != nil {
 		n.log.raw(err.Error() + "\n")
 	}

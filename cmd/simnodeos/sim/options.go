@@ -54,6 +54,8 @@ const simHelp = `  --sim-ledger FILE          append one JSON line per block sig
   --sim-version V            what --version, get_info and the log show (default: the build's)
   --sim-leap                 behave as Leap v5.0.3: its log, its retry after a refusal, its state files
   --sim-start-line FORM      the log line that announces a block: leap5 (without the slot) or none (default: Spring's)
+  --sim-one-write            write a log line and its newline to stdout at once (default: from version v1.3 on)
+  --sim-mute TEXT            leave out the log messages that begin with TEXT
   --sim-build NAME           the compiler and Boost: the state that another build wrote is refused
   --sim-calibration D        the fixed CPU timer calibration at start (default 550ms, as nodeos)
 `
@@ -63,7 +65,7 @@ var simOptions = map[string]string{
 	"sim-ledger":  "", "sim-schedule": "eosio", "sim-schedule-file": "", "sim-keys": "", "sim-lib-lag": "0", "sim-savanna": "flag", "sim-trx-rate": "20",
 	"sim-full-blocks": "flag", "sim-p2p-latency": "0s", "sim-p2p-loss": "0", "sim-p2p-reconnect": "30s",
 	"sim-partition-file": "", "sim-control": "flag", "sim-clock-offset": "0s", "sim-clock-file": "", "sim-slow-start": "0s", "sim-slow-stop": "0s", "sim-calibration": "550ms", "sim-version": "", "sim-build": "",
-	"sim-start-line": "", "sim-leap": "flag", "sim-deep-mind": "",
+	"sim-start-line": "", "sim-leap": "flag", "sim-one-write": "flag", "sim-mute": "", "sim-deep-mind": "",
 	"sim-feature-file": "", "sim-table": "", "sim-exit-at-start": "", "sim-finalizer": "flag", "sim-finalizers": "", "sim-space-file": "", "sim-block-bytes": "0", "sim-state-mb": "1", "sim-state-churn": "32", "sim-exit-after": "0s", "sim-never-sync": "flag",
 }
 

@@ -188,7 +188,7 @@ func TestDamagedData(t *testing.T) {
 		{"an older state", func(r *rig) {
 			remove(r, "state")
 			early.copyData(r, "state")
-		}, nil, runs, `applied blocks`},
+		}, nil, 254, markUndoStack},
 		{"older blocks", func(r *rig) {
 			for _, p := range []string{"blocks/blocks.log", "blocks/blocks.index"} {
 				remove(r, p)
@@ -200,7 +200,7 @@ func TestDamagedData(t *testing.T) {
 				remove(r, p)
 				early.copyData(r, p)
 			}
-		}, nil, runs, `applied blocks`},
+		}, nil, 254, markUndoStack},
 		{"a snapshot alone", func(r *rig) { remove(r, "state"); remove(r, "blocks") }, []string{"--snapshot"}, runs, `Snapshot loaded`},
 		{"a snapshot and blocks", func(r *rig) { remove(r, "state") }, []string{"--snapshot"}, runs, `applied blocks`},
 		{"a snapshot and a state", func(*rig) {}, []string{"--snapshot"}, 254, "Snapshot can only be used to initialize an empty database"},

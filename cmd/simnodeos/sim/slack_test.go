@@ -36,7 +36,6 @@ func onBoth(t *testing.T, timeout time.Duration, full bool, test func(*testing.T
 				if r.program, r.real = os.Getenv("ROUNDTABLE_TEST_NODEOS"), true; r.program == "" {
 					t.Skip("ROUNDTABLE_TEST_NODEOS is not set")
 				}
-				args = append(args, "--chain-state-db-guard-size-mb=1", "--resource-monitor-not-shutdown-on-threshold-exceeded")
 				fill = "--max-block-cpu-usage-threshold-us=400000" // more than a block has
 			}
 			if full {

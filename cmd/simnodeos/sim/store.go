@@ -79,21 +79,26 @@ type snapshotFile struct {
 	Head    savedNode       `json:"head"`
 	Size    int64           `json:"size"` // of the data
 	Sum     uint32          `json:"sum"`
+	Leap    bool            `json:"leap,omitempty"` // Leap made it, and so can read it
 }
 
 const snapshotMagic = "SIMSNAP1"
 
 // snapshotHead is what comes before the data of a chain snapshot: nodeos' magic and version, three of its sections, and the line in one of our own.
-func snapshotHead(line []byte, chain Hash, block *Block, data int64) []byte {
+func snapshotHead(line []byte, chain Hash, block *Block, data int64, leap bool) []byte {
 	le := binary.LittleEndian
 	section := func(b []byte, name string, row []byte, more int64) []byte {
 		b = le.AppendUint64(b, uint64(int64(8+len(name)+1+len(row))+more))
 		return append(append(append(le.AppendUint64(b, 1), name...), 0), row...)
 	}
 	b := le.AppendUint32(le.AppendUint32(nil, snapshotTotem), 1)
-	b = section(b, "eosio::chain::chain_snapshot_header", le.AppendUint32(nil, 8), 0)
+	version, beforeID := uint32(8), []byte{0, 1} // as under Savanna
+	if leap {
+		version, beforeID = 6, le.AppendUint32(nil, block.Num())
+	}
+	b = section(b, "eosio::chain::chain_snapshot_header", le.AppendUint32(nil, version), 0)
 	id := block.ID()
-	b = section(b, "eosio::chain::block_state", slices.Concat([]byte{0, 1}, id[:], block.pack()), 0) // as under Savanna
+	b = section(b, "eosio::chain::block_state", slices.Concat(beforeID, id[:], block.pack()), 0)
 	b = section(b, "eosio::chain::global_property_object", chain[:], 0)
 	return section(b, ownSection, line, data)
 }
@@ -163,7 +168,7 @@ func readJSON(path string, v any) error {
 	return json.Unmarshal(data, v)
 }
 
-// removeState empties state/, as --replay-blockchain does.
+// removeState empties state/, and removes the fork database.
 func (f folders) removeState() error {
 	return errors.Join(removeInside(f.state), removeIfThere(f.forkDB()))
 }

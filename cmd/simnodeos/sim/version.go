@@ -3,6 +3,7 @@ package sim
 import (
 	"crypto/sha1"
 	"encoding/hex"
+	"fmt"
 	"strings"
 )
 
@@ -28,6 +29,13 @@ func commit() string {
 	}
 	sum := sha1.Sum([]byte(Version))
 	return hex.EncodeToString(sum[:])
+}
+
+// afterSpring12 reports whether the version is one of Spring from 1.3 on.
+func afterSpring12() bool {
+	var major, minor int
+	_, err := fmt.Sscanf(Version, "v%d.%d", &major, &minor)
+	return err == nil && (major == 1 && minor > 2 || major == 2)
 }
 
 func fullVersion() string { return Version + "-" + commit() }
