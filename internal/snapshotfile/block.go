@@ -46,6 +46,17 @@ func Block(path string) (num uint32, id string) {
 	return 0, ""
 }
 
+// NeedsSpring reports whether a chain snapshot is known to have a version that Leap cannot read (fact 67).
+func NeedsSpring(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	header := section(f, headerSection)
+	return len(header) >= 4 && binary.LittleEndian.Uint32(header) >= firstSpringVersion
+}
+
 // section returns the beginning of the rows in a section, nil if there is no such section. Each has its size, its
 // number of rows and its name.
 func section(f *os.File, name string) []byte {

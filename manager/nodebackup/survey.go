@@ -29,6 +29,7 @@ type survey struct {
 	once      oneOffs     // in the node's arguments
 	failed    failedFiles // chain snapshots that nodeos could not load
 	cluster   *fsm.State  // nil: unknown
+	leap5     bool        // the node's program is known to be Leap 5
 	waited    bool        // for a restore, in vain
 }
 
@@ -113,9 +114,10 @@ func (v survey) snapshots() (all []node.SnapshotFile) {
 		}
 	}
 	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool {
-		// nodeos reports an incomplete file like a wrong option, so no other snapshot would be tried.
-		incomplete := errors.Is(snapshotfile.Verify(f.Path), snapshotfile.ErrIncomplete)
-		return incomplete || v.failed.has(v.now, f.Path) || v.ofOtherChain(f.Path, slices.Contains(configured, f.Path))
+		// nodeos reports an incomplete file with no known message, so no other snapshot would be tried.
+		unreadable := errors.Is(snapshotfile.Verify(f.Path), snapshotfile.ErrIncomplete) ||
+			v.leap5 && snapshotfile.NeedsSpring(f.Path)
+		return unreadable || v.failed.has(v.now, f.Path) || v.ofOtherChain(f.Path, slices.Contains(configured, f.Path))
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/test/files"
 	"roundtable/test/noderig"
 )
 
@@ -53,26 +54,35 @@ func TestUpgradeAndWayBack(t *testing.T) {
 	}
 }
 
-func TestARollbackPutsTheStateBack(t *testing.T) {
+// Each version refuses the other's state. Leap also refuses the snapshots and the fork database of Spring.
+func TestARollbackRebuildsTheStateAndKeepsTheLog(t *testing.T) {
 	t.Parallel()
-	r := producing(t)
-	r.updater.KeepSnapshot = r.runner.KeepForUpgrade
-	r.VersionFolder("v2.0.0", `exec "`+r.Bin+`" --sim-version v2.0.0 --sim-build other "$@"`, "")
-	r.head(5)
-	file := filepath.Join(r.runner.paths.Layout().State, "shared_memory.bin")
-	former := noderig.Must[*os.File](t)(os.Open(file)) // so that its inode is not used again
-	defer former.Close()
-	noderig.Must[string](t)(r.updater.SnapshotBefore(t.Context(), "v2.0.0"))
-	for _, tag := range []string{"v2.0.0", "genesis"} {
-		if err := r.updater.Become(t.Context(), tag, "", quiet); err != nil {
-			t.Fatal(err, r.Said())
-		}
-		r.Produce()
-		r.head(r.head(0).HeadNum + 4)
-		stat := noderig.Must[os.FileInfo](t)
-		if same := os.SameFile(stat(former.Stat()), stat(os.Stat(file))); same != (tag == "genesis") {
-			t.Errorf("%s runs on the former state: %t", tag, same)
-		}
+	for name, old := range map[string]string{"another build": "--sim-build=old", "Leap": "--sim-leap"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newBackupRig(t)
+			r.Cfg.Node.Path = files.WriteMode(t, filepath.Join(t.TempDir(), "nodeos"),
+				"#!/bin/sh\nexec '"+r.Bin+"' "+old+` "$@"`, 0o700)
+			r.Up()
+			r.Produce()
+			r.updater.KeepSnapshot = r.runner.KeepForUpgrade
+			r.VersionFolder("v2.0.0", `exec "`+r.Bin+`" --sim-version v2.0.0 "$@"`, "")
+			r.head(5)
+			for _, tag := range []string{"v2.0.0", "genesis"} {
+				noderig.Must[string](t)(r.updater.SnapshotBefore(t.Context(), tag))
+				if err := r.updater.Become(t.Context(), tag, "", quiet); err != nil {
+					t.Fatal(err, r.Said())
+				}
+				r.Produce()
+				r.head(r.head(0).HeadNum + 4)
+			}
+			if got := noderig.Must[[]uint32](t)(r.blockNums()); got[0] != 1 {
+				t.Errorf("got a log of the blocks %v, want it to begin at 1", got)
+			}
+			if got := r.Said(); strings.Contains(got, "trying the next one") {
+				t.Errorf("got a snapshot that failed, want only readable ones to be tried:\n%s", got)
+			}
+		})
 	}
 }
 
