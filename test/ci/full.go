@@ -15,7 +15,8 @@ import (
 // options are the flags of the full tier.
 type options struct {
 	whole, again, failedOnly bool
-	sample                   int // 0 leaves the choice to chooseSample
+	sample                   int      // 0 leaves the choice to chooseSample
+	nodeos                   []string // the programs of the suite real
 }
 
 // fullRun runs suites of the full tier, and resumes from the record.

@@ -10,6 +10,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -60,6 +61,7 @@ func parseArgs(args []string) (o options, list bool, suites []string, err error)
 	flags.BoolVar(&o.again, "again", false, "also run the tests that have passed with the same inputs")
 	flags.BoolVar(&o.failedOnly, "failed", false, "run only the tests that have not passed, whatever has changed")
 	flags.IntVar(&o.sample, "sample", 0, "use the cases and seeds of the sample whose number follows")
+	flags.Func("nodeos", "run the suite real on the nodeos whose path follows; give several from the oldest on", o.addNodeos)
 	for flags.Parse(args) == nil && flags.NArg() > 0 { // flags may also follow the names
 		if !slices.Contains(names(fullTier), flags.Arg(0)) {
 			return o, list, nil, fmt.Errorf("there is no suite %q in the full tier: name some of %s",
@@ -67,7 +69,12 @@ func parseArgs(args []string) (o options, list bool, suites []string, err error)
 		}
 		suites, args = append(suites, flags.Arg(0)), flags.Args()[1:]
 	}
+	if path := os.Getenv(nodeosVariable); path != "" && len(o.nodeos) == 0 {
+		err = o.addNodeos(path)
+	}
 	switch {
+	case slices.Contains(suites, realSuite) && len(o.nodeos) == 0:
+		err = cmp.Or(err, errors.New(noNodeos))
 	case o.again && o.failedOnly:
 		err = errors.New("--again and --failed contradict each other: give one of them")
 	case o.sample < 0:
@@ -87,7 +94,7 @@ func run(ctx context.Context, o options, suites []string) error {
 		return !slices.Contains(suites, p.suite)
 	})
 	if slices.Contains(names(fullTier), suites[0]) {
-		return runFull(ctx, os.Stdout, o, steps)
+		return runFull(ctx, os.Stdout, o, forEachNodeos(steps, o.nodeos))
 	}
 	s := newSummary(os.Getenv("CI") == "true")
 	r := &runner{out: os.Stdout, report: s.add}

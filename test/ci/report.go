@@ -70,6 +70,9 @@ func (f *fullRun) writeReport(suites []*suiteReport) error {
 	if outdated > 0 {
 		fmt.Fprintln(f.out, "The outdated tests were skipped, or passed with other inputs. Without --failed, they run again.")
 	}
+	if f.suites[realSuite] == nil {
+		fmt.Fprintf(f.out, "Note: %s.\n", noNodeos)
+	}
 	switch {
 	case failures > 0:
 		return errors.New("tests have failed: after a fix, the same command repeats those and what the fix affects")

@@ -114,6 +114,16 @@ var fullTier = []suite{
 		}},
 	}},
 	{"baseline", []step{{clusters: clustersAtOnce, env: everyMoment, tests: []selection{{packages: "test/baseline"}}}}},
+	{realSuite, []step{ // once for each nodeos: see forEachNodeos
+		{clusters: clustersAtOnce, tests: []selection{{packages: "test/drills", names: "OnARealNodeos.*", clusters: 2}}},
+		{extra: true, clusters: clustersAtOnce, tests: []selection{
+			{packages: "test/operations", names: "ARollbackKeepsTheLogs APowerLossKeepsTheLogs", clusters: 2},
+		}},
+		{extra: true, flags: "-p=1", tests: []selection{
+			{packages: "cmd/simnodeos/sim", names: "Starts StartsAfterFaults"},
+			{packages: "node", names: "CheckProgramPassesASoundNodeos AWrappedNodeStopsCleanly"},
+		}},
+	}},
 	{"size", []step{{tests: []selection{{packages: "test/size"}}}}},
 	{"stores", []step{
 		{prepare: "make -s versitygw fake-gcs-server", flags: "-race", env: withRace,
