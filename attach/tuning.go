@@ -66,7 +66,7 @@ func (t *tuner) tune(old, base running.Tuning) {
 	switch what := "CPU affinity " + old.CPUs; {
 	case old.CPUs == "" || old.CPUs == base.CPUs:
 	case !strings.ContainsAny(old.CPUs, ",-"):
-		drop("%s: the manager would have to share that one CPU with nodeos", what)
+		drop("%s: the manager would have to share that one CPU with nodeos; see the manual, Pin nodeos to a CPU", what)
 	default:
 		t.carry(what, directive{"CPUAffinity", old.CPUs})
 	}
