@@ -64,8 +64,11 @@ func BuildRelayLogging(addition []byte) ([]byte, error) {
 // newLogging merges an operator's logging.json with the manager's. level is that of producer_plugin.
 func newLogging(addition []byte, level string) (*loggingConfig, error) {
 	out := loggingConfig{
-		Includes:  []string{},
-		Appenders: []appender{console("stdout", "std_out"), console("stderr", "std_error")},
+		Includes: []string{},
+		Appenders: []appender{
+			{Name: "stdout", Type: "console", Enabled: new(true), Args: map[string]any{"stream": "std_out", "level_colors": []any{}}},
+			{Name: "stderr", Type: "console", Enabled: new(true), Args: map[string]any{"stream": "std_error", "level_colors": []any{}}},
+		},
 	}
 	for _, name := range spring {
 		out.Loggers = append(out.Loggers, logger{Name: name, Level: "info", Enabled: new(true), Appenders: []string{"stderr"}})
@@ -78,17 +81,6 @@ func newLogging(addition []byte, level string) (*loggingConfig, error) {
 	}
 	out.Loggers = append(out.Loggers, gate)
 	return &out, nil
-}
-
-// console returns an appender that writes each message at once [S8], without colors.
-func console(name, stream string) appender {
-	args := map[string]any{"stream": stream, "level_colors": []any{}, "flush": true}
-	return appender{Name: name, Type: "console", Enabled: new(true), Args: args}
-}
-
-// withoutFlush returns a logging.json as earlier releases wrote it. They relied on nodeos' default, which is the same.
-func withoutFlush(logging []byte) []byte {
-	return bytes.Replace(logging, []byte("    \"flush\": true,\n"), nil, 2)
 }
 
 func (c *loggingConfig) encode() ([]byte, error) {
@@ -148,9 +140,6 @@ func (c *loggingConfig) add(text []byte, gate *logger) error {
 			continue
 		}
 		l.Appenders = to
-		if l.Name == "default" && l.Enabled != nil { // it reports blocks, and why nodeos exits (fact 76)
-			l.Enabled = new(true)
-		}
 		if i := slices.IndexFunc(c.Loggers, func(have logger) bool { return have.Name == l.Name }); i >= 0 {
 			c.Loggers[i] = l
 		} else {

@@ -121,8 +121,6 @@ type Supervisor struct {
 	sidecars *sidecars
 	kept     *keeper.Process // the node of an earlier manager, until it is adopted
 	fulls    int             // consecutive exits for a full disk
-
-	droppedIndexes []string // of the state history, since the node was last up
 }
 
 // order is the latest request.

@@ -90,7 +90,6 @@ func (s *Supervisor) keep(ctx context.Context, n keeper.Node, o order) error {
 // it differently, a reload to that release leads to a rollout.
 func (s *Supervisor) setupDigest(config, logging []byte) string {
 	env := slices.Sorted(slices.Values(environment(s.program.Env)))
-	logging = withoutFlush(logging)
 	all := fmt.Appendf(nil, "%q %q %q %q %q %q", s.program.Tag, s.program.Path, s.args(plan{}), env, config, logging)
 	return fmt.Sprintf("%x", sha256.Sum256(all))
 }

@@ -13,8 +13,8 @@ import (
 
 // What the supervisor does after an exit that nobody asked for.
 
-// outside handles exits that neither a replay nor another configuration can fix: a full disk, a damaged index, and data
-// that Rescue replaces. It reports whether the node may start again.
+// outside handles exits that neither a replay nor another configuration can fix: a full disk, and data that Rescue replaces. It reports
+// whether the node may start again.
 func (s *Supervisor) outside(ctx context.Context, exit Exit) bool {
 	if exit.forFullDisk() {
 		if s.full() != "" {
@@ -25,9 +25,6 @@ func (s *Supervisor) outside(ctx context.Context, exit Exit) bool {
 			s.backOffFullDisk(ctx, exit)
 			return true
 		}
-	}
-	if s.dropHistoryIndex(exit) {
-		return true
 	}
 	if s.cfg.Rescue == nil || exit.relapsed() {
 		return false

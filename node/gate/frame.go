@@ -62,6 +62,9 @@ func (f *framer) feed(p []byte) (done, odd bool) {
 	default:
 		f.trust, f.text = trusted, f.text[:0]
 	}
+	if !f.full && !mayBeginLine(p) {
+		odd = true // another process wrote it, and a line of nodeos may have merged with it
+	}
 	switch {
 	case p[len(p)-1] != '\n':
 	case !f.twoWrites:
@@ -72,6 +75,12 @@ func (f *framer) feed(p []byte) (done, odd bool) {
 	f.open, f.full = !done, full
 	f.text = append(f.text, p[:min(len(p), maxText-len(f.text))]...)
 	return done, odd
+}
+
+// mayBeginLine reports whether a packet begins with a log head, in which the function's name may be missing.
+func mayBeginLine(p []byte) bool {
+	s := cutPrefix(string(p[:min(len(p), 2*headLen)]))
+	return hasHead(s) || len(s) > headMethod && s[headMethod] == ']'
 }
 
 // loneNewline is feed for a packet that is only a newline.

@@ -33,6 +33,21 @@ func TestADoubtfulStartEndsTheAnnouncement(t *testing.T) {
 	}
 }
 
+// What a wrapper writes through /dev/stdout is no packet, so the kernel appends nodeos' next line to it.
+func TestASwallowedStartEndsTheAnnouncement(t *testing.T) {
+	inBothFramings(t, func(t *testing.T, open func(testing.TB, *Gate) *fakeNode) {
+		for _, before := range []string{"alive\n", "alive", strings.Repeat("x", pipeBuf)} {
+			g := newGate(t, nil)
+			g.Permit(Permit{1, base, base + 1})
+			n := open(t, g)
+			n.say(startLine(7, base+1, "eosio"), before+startLine(7, base+2, "eosio"), timerLine(7))
+			if got := n.ask("digest"); got != ReasonStaleLine {
+				t.Errorf("after %.9q: got %q, want %q", before, got, ReasonStaleLine)
+			}
+		}
+	})
+}
+
 func TestAWrappersOutputDoesNotChooseTheFraming(t *testing.T) {
 	inBothFramings(t, func(t *testing.T, open func(testing.TB, *Gate) *fakeNode) {
 		for _, packets := range [][]string{{"\n"}, {"starting\n"}, {"starting", "\n"}, {"starting"}} {

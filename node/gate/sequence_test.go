@@ -58,7 +58,7 @@ func TestLineSequences(t *testing.T) {
 		"split":                     {[]string{start7[:100], start7[100:], "\n", timer7, "\n"}, ReasonNoLine},
 		"newline of another":        {append(s(start7, timer7), "\n"), ReasonStaleLine},
 		"two texts mixed":           {append(s(start7, timer7), otherLine(), otherLine(), "\n", "\n"), ReasonStaleLine},
-		"a text with a newline end": {append(s(start7, timer7), s("odd\n")...), ReasonStaleLine},
+		"a text with a newline end": {append(s(start7, timer7), s(otherLine()+"\n")...), ReasonStaleLine},
 		"sound again after that":    {append(s("odd\n", "x"), s(start7, timer7)...), ""},
 		"a number too large":        {s(strings.Replace(start7, "#7 ", "#4294967303 ", 1), timer7), ReasonNoLine},
 		"a leading zero":            {s(strings.Replace(start7, "#7 ", "#07 ", 1), timer7), ReasonNoLine},

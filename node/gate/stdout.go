@@ -42,7 +42,7 @@ func (r *run) detour(from stdout) string {
 	switch {
 	case from.target != "" && from.target != r.pipe:
 		return "its stdout is redirected or filtered"
-	case from.target != "" && from.packets, !r.block.oneWrite:
+	case from.target != "" && from.packets, from.target == "" && !r.block.oneWrite:
 		return ""
 	case from.target != "":
 		return "a wrapper has reopened its stdout"

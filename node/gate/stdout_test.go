@@ -53,6 +53,7 @@ func TestTheRequesterMustWriteToThePipe(t *testing.T) {
 		{`"$0" | cat`, true, "redirected or filtered"},
 		{`"$0" | cat`, false, "redirected or filtered"},
 		{`exec "$0" >/dev/stdout`, true, "reopened"},
+		{`exec "$0" >/dev/stdout`, false, "reopened"},
 	} {
 		g := newGate(t, nil)
 		g.Permit(Permit{1, base, base + 9})

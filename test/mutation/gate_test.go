@@ -222,6 +222,8 @@ var _ = register(
 		"TestTheFramingsDoNotMix", "a line-buffered Spring 1.2 lets a stranger's newline begin a line"),
 	inFraming("two writes may follow one", "frame.go", "if f.whole {", "if false {",
 		"TestTheFramingsDoNotMix", "after an adoption, the end of a text names a slot"),
+	inFraming("a wrapper's text voids nothing", "frame.go", "!f.full && !mayBeginLine(p)", "false",
+		"TestASwallowedStartEndsTheAnnouncement", "an echo hides the start of another slot"),
 	inFraming("Leap may use one write", "pipe.go", "r.frame.twoWrites = true, true", "r.frame.twoWrites = true, false",
 		"TestTheFramingsDoNotMix", "a peer's text in an exception begins a line"),
 )
