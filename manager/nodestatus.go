@@ -38,7 +38,7 @@ func (m *manager) checkNode(s *status.Snapshot, alerts *status.Alerts) {
 	}
 	if st := m.local.Supervisor.Status(); st.Wrapper != "" {
 		alerts.Add(alertNodeWrapped, "a wrapper hides the nodeos of %s", s.Self).
-			Detail(`: %s %s; end it with: exec /path/to/nodeos "$@", then restart the node`, st.Path, st.Wrapper).
+			Detail(`: %s %s; make its last line: exec /path/to/nodeos "$@", then restart the node`, st.Path, st.Wrapper).
 			Member(s.Self).Shared()
 	}
 	m.checkProgram(s, alerts)

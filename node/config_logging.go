@@ -62,6 +62,9 @@ func BuildRelayLogging(addition []byte) ([]byte, error) {
 }
 
 // newLogging merges an operator's logging.json with the manager's. level is that of producer_plugin.
+//
+// A manager compares the file of a node that it adopts with its own, byte for byte. So even an option that only spells
+// out a default, such as "flush", would keep nodes from signing after a reload to or from another release.
 func newLogging(addition []byte, level string) (*loggingConfig, error) {
 	out := loggingConfig{
 		Includes: []string{},
@@ -140,6 +143,9 @@ func (c *loggingConfig) add(text []byte, gate *logger) error {
 			continue
 		}
 		l.Appenders = to
+		if l.Name == "default" && l.Enabled != nil { // it reports blocks, and why nodeos exits (fact 76)
+			l.Enabled = new(true)
+		}
 		if i := slices.IndexFunc(c.Loggers, func(have logger) bool { return have.Name == l.Name }); i >= 0 {
 			c.Loggers[i] = l
 		} else {

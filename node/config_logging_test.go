@@ -2,7 +2,8 @@ package node
 
 import (
 	"bytes"
-	"regexp"
+	"fmt"
+	"hash/crc32"
 	"testing"
 )
 
@@ -26,11 +27,10 @@ func TestTheDefaultLoggerCannotBeDisabled(t *testing.T) {
 	}
 }
 
-// Otherwise a reload from an earlier release would restart every node.
-func TestFlushIsNoChangeOfTheSetup(t *testing.T) {
-	logging := must[[]byte](t)(BuildLogging(nil))
-	earlier := regexp.MustCompile(` *"flush": true,\n`).ReplaceAll(logging, nil)
-	if s := new(Supervisor); bytes.Equal(logging, earlier) || s.setupDigest(nil, logging) != s.setupDigest(nil, earlier) {
-		t.Errorf("got %s, want it to flush, and to have the same digest as without that", logging)
+// Otherwise a reload between releases would leave nodes unable to sign.
+func TestLoggingIsAsReleased(t *testing.T) {
+	both := append(must[[]byte](t)(BuildLogging(nil)), must[[]byte](t)(BuildLeapLogging(nil))...)
+	if got, want := fmt.Sprintf("%08x", crc32.ChecksumIEEE(both)), "dd257bb0"; got != want {
+		t.Errorf("got the checksum %s, want %s", got, want)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 )
 
 // A kill in the middle of an append leaves blocks.log and blocks.index with different ends, and nodeos refuses to start. In the log each
@@ -74,32 +75,29 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 		return "", err
 	}
 
-	// Blocks after the last one of the index: from the log's end back to it.
-	var missing []byte
 	end := size - head.countSize()
-	for range reach + lost {
-		at, err := position(log, end)
-		if err != nil || at >= end-8 || at < last {
-			break // not the end of a block
-		}
-		if at == last {
-			if len(missing) == 0 && lost == 0 {
-				return "", nil
-			}
-			if err := index.Truncate(8 * entries); err != nil {
-				return "", err
-			}
-			if _, err := index.WriteAt(missing, 8*entries); err != nil {
-				return "", err
-			}
-			return fmt.Sprintf("%d blocks added to blocks.index", len(missing)/8), index.Sync()
-		}
-		missing = append(binary.LittleEndian.AppendUint64(nil, uint64(at)), missing...) // a file's length
-		end = at
-	}
-
-	if int64(len(missing)) == 8*(reach+lost) {
+	missing, found := blocksAfter(log, last, end, reach+lost)
+	if int64(len(missing)) == reach+lost {
 		return "", nil // the log is whole, and its index is of an earlier time or another log
+	}
+	whole := found
+	// The index no longer says where the last whole block ends, so search for that. A position ends with zeros.
+	for at := min(size, logData+7); !found && lost > 0 && at > max(last, logData-maxBlock); at-- {
+		end = at
+		missing, found = blocksAfter(log, last, end, reach+lost)
+	}
+	if found && (len(missing) > 0 || lost > 0) {
+		added := int64(len(missing))
+		change = fmt.Sprintf("%d blocks added to blocks.index", added)
+		if err := binary.Write(io.NewOffsetWriter(index, 8*entries), binary.LittleEndian, missing); err != nil {
+			return "", err
+		}
+		if whole {
+			return change, errors.Join(index.Truncate(8*(entries+added)), index.Sync())
+		}
+		return fmt.Sprintf("%s, %d bytes cut off", change, size-end), cutLog(log, index, head, entries+added, end)
+	} else if found {
+		return "", nil
 	}
 
 	// The last block is incomplete: truncate the log to the end of the block before it.
@@ -118,7 +116,7 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 		if at, err := position(log, begin); begin > size || err != nil || at != before {
 			continue
 		}
-		if logData-begin > maxBlock*(1+min(lost, tailBlocks)) {
+		if logData-begin > maxBlock {
 			return "", nil // more than an interrupted append leaves
 		}
 		if err := cutLog(log, index, head, n, begin); err != nil {
@@ -127,6 +125,23 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 		return fmt.Sprintf("%d bytes and %d blocks cut off", size-begin, entries+lost-n), nil
 	}
 	return "", nil
+}
+
+// blocksAfter walks back from end, for a limited number of blocks, to the one at last. It returns the positions of the
+// blocks that it has passed, and whether it has arrived.
+func blocksAfter(log *os.File, last, end, limit int64) (positions []int64, found bool) {
+	for range limit {
+		at, err := position(log, end)
+		if err != nil || at >= end-8 || at < last {
+			break // not the end of a block
+		}
+		if found = at == last; found {
+			break
+		}
+		positions, end = append(positions, at), at
+	}
+	slices.Reverse(positions)
+	return positions, found
 }
 
 // cutLog keeps the first entries of the index, whose blocks reach up to end.

@@ -131,7 +131,7 @@ func TestJoinBlockLogAfterAPowerLoss(t *testing.T) {
 		return log, index
 	}
 	for _, c := range []struct{ logZeros, indexZeros, lost int }{
-		{900, 0, 5}, {0, 32, 0}, {900, 32, 5}, {900, 80, 11}, {0, 8 * 2000, 0}, {size*2000 - 50, 32, 2000},
+		{900, 0, 5}, {0, 32, 0}, {900, 32, 5}, {900, 4096, 5}, {0, 8 * 2000, 0}, {size*2000 - 50, 32, 2000},
 	} {
 		for _, flags := range []uint32{0, logPruned} {
 			log, index := build(flags, blocks)

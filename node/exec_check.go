@@ -20,6 +20,8 @@ var (
 	ErrGateUnsupported = errors.New("the signing gate cannot read the log of this nodeos")
 	// ErrGateUnchecked means that the trial gave no answer.
 	ErrGateUnchecked = errors.New("cannot tell whether this nodeos works with the signing gate")
+	// ErrCannotRun comes with ErrGateUnchecked if the program does not even print its version.
+	ErrCannotRun = errors.New("it does not run on this host")
 )
 
 const (
@@ -47,14 +49,20 @@ func CheckGateOf(ctx context.Context, p Program) error {
 // The error wraps ErrGateUnsupported or ErrGateUnchecked. A program that gets its blocks signed has no error, and a
 // warning for whatever else it lacks.
 func CheckProgram(ctx context.Context, p Program) (warnings []string, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, checkTimeout,
+	limited, cancel := context.WithTimeoutCause(ctx, checkTimeout,
 		fmt.Errorf("it did not finish within %s; try again when the machine is less busy", checkTimeout))
 	defer cancel()
-	warnings, err = runCheck(ctx, p)
-	if err != nil && !errors.Is(err, ErrGateUnsupported) {
-		return nil, fmt.Errorf("%w: trial run of %s: %w", ErrGateUnchecked, p.Path, err)
+	var c programCheck
+	switch err = c.run(limited, p); {
+	case err == nil || errors.Is(err, ErrGateUnsupported):
+		return c.warnings, err
+	case ctx.Err() == nil && c.producer != nil && c.producer.gate.Brief().Signatures > 0:
+		return append(c.warnings, "it produces, but the rest is unknown: "+err.Error()), nil
 	}
-	return warnings, err
+	if _, failed := ask(limited, p.Path, "--full-version", p.Env); failed != nil && limited.Err() == nil {
+		err = fmt.Errorf("%w: %w", ErrCannotRun, err)
+	}
+	return nil, fmt.Errorf("%w: trial run of %s: %w", ErrGateUnchecked, p.Path, err)
 }
 
 // programCheck is one run of CheckProgram.
@@ -64,28 +72,26 @@ type programCheck struct {
 	warnings          []string
 }
 
-func runCheck(ctx context.Context, p Program) ([]string, error) {
+func (c *programCheck) run(ctx context.Context, p Program) (err error) {
 	one, err1 := freePort(ctx)
 	other, err2 := freePort(ctx)
-	scratch, err := newCheckChain(ctx, p)
+	c.checkChain, err = newCheckChain(ctx, p)
 	if err := cmp.Or(err, err1, err2); err != nil {
-		return nil, err
+		return err
 	}
-	c := programCheck{checkChain: scratch}
 	if c.producer, err = c.start(ctx, one, other, false); err != nil {
-		return nil, err
+		return err
 	}
 	defer c.producer.close()
 	// The producer goes first, since a wrapper may allow only one nodeos at a time.
 	if err := c.await(ctx, func(s gate.Status) bool { return s.Block.Num > 0 }); err != nil {
-		return nil, err
+		return err
 	}
 	if c.standby, err = c.start(ctx, other, one, true); err != nil {
-		return nil, err
+		return err
 	}
 	defer c.standby.close()
-	err = c.exercise(ctx)
-	return c.warnings, err
+	return c.exercise(ctx)
 }
 
 func (c *programCheck) warn(format string, args ...any) {
@@ -128,7 +134,7 @@ func (c *programCheck) exercise(ctx context.Context) error {
 	pid := nodeproc.Find(c.producer.child.PID())
 	survived := c.producer.child.Running()
 	if problem := wrapperProblem(c.producer.child.PID(), pid); problem != "" && survived {
-		c.warn(`it %s; end a wrapper script with: exec /path/to/nodeos "$@"`, problem)
+		c.warn(`it %s; a wrapper's last line must be: exec /path/to/nodeos "$@"`, problem)
 	}
 	if c.leap5 && survived {
 		c.checkForkLines(pid)

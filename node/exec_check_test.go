@@ -39,6 +39,7 @@ func TestCheckGateJudgesByTheLog(t *testing.T) {
 		{"stdout redirected", `exec SIM "$@" >/dev/null`, ErrGateUnsupported, "stdout is redirected"},
 		{"unknown option", `exec SIM --no-such-option "$@"`, ErrGateUnchecked, "no-such-option"},
 		{"missing library", `echo "libatomic.so.1: cannot open" >&2; exit 127`, ErrGateUnchecked, "exit code 127: libatomic"},
+		{"no version either", `exit 126`, ErrCannotRun, "exit code 126"},
 		{"not a nodeos", `exit 0`, ErrGateUnchecked, "ended before its first block"},
 	} {
 		program := wrapperScript(t, strings.ReplaceAll(c.script, "SIM", sim)) // before any test forks: ETXTBSY

@@ -51,8 +51,6 @@ const (
 	CauseNoConfig       Cause = "no_config"       // the same, because the node's first configuration is not there yet
 	CauseSignerAway     Cause = "signer_away"     // the same, because the keys of an external signer are not known yet
 	CauseUnknown        Cause = "unknown"
-
-	causeHistoryIndex Cause = "history_index" // code 254: the last entry in an index of the state history is wrong
 )
 
 // Exit describes the end of a nodeos process.
@@ -173,8 +171,7 @@ var hints = map[Cause]string{
 	CauseStopTimeout:    "it had to be killed, so the next start replays; raise node.stop_timeout",
 	CauseVotesLost:      "put finalizers/safety.dat back where it was, or give the node a new finalizer key; see the manual, Lost record of votes",
 	CauseNoChain:        "run roundtable backup restore --snapshot FILE, or name the chain's genesis in [bootstrap]",
-	CauseUnknown:        "this exit is not recognized, so nodeos' own message is the guide; if its data is damaged, run roundtable backup restore --snapshot FILE",
-	causeHistoryIndex:   "delete the index file that nodeos names: it is rebuilt from the state history",
+	CauseUnknown:        "this exit is not recognized, so see nodeos' message; if that points to its data, run roundtable backup restore --snapshot FILE",
 	CauseCannotStart:    "check the program's path, permissions and arguments: node.path and node.args, or run.toml of the version",
 }
 
@@ -194,7 +191,6 @@ var exitMarks = []struct {
 	{2, "database dirty flag set", CauseDirty},
 	{2, "Database dirty flag set", CauseDirty}, // printed by appbase, and logged by older versions
 	{254, "not greater than chain head", CauseStopBlock},
-	{254, badIndexMark, causeHistoryIndex},
 	{254, "Address already in use", CausePortInUse},
 	{254, "bind: Cannot assign requested address", CauseNoAddress},
 	{254, "Malformed signature provider", CauseBadSigner},
@@ -211,6 +207,7 @@ var exitMarks = []struct {
 	{254, "`chain_head.dat` seems to be corrupted", CauseCorruptState},
 	{254, "does not match chainbase revision", CauseCorruptState},
 	{254, "cannot set revision while there is an existing undo stack", CauseCorruptState}, // fact 78
+	{254, "is inconsistent with state", CauseCorruptState},
 	{254, "Failed to read DB header", CauseCorruptState},
 	{254, "database_header_object in read only database", CauseCorruptState}, // left by a failed first start
 	{254, "Replay required.", CauseReplayRequired},
@@ -231,10 +228,12 @@ var exitMarks = []struct {
 	{254, "Specified genesis file", CauseGenesis},
 }
 
-// aboutAnOption matches the errors of nodeos' option parser, its exceptions for a wrong option, and the failure of a
-// plugin that opens no data.
-var aboutAnOption = regexp.MustCompile(`Unknown option|program_options|option '|unable to find plugin|name_type_exception|` +
-	`plugin_config_exception|during plugin "eosio::(net|http|producer|resource_monitor|signature_provider)_plugin" init`)
+// aboutAnOption matches the errors of nodeos' option parser, and its exceptions for a wrong value.
+var aboutAnOption = regexp.MustCompile(
+	`Unknown option|program_options|option '|unable to find plugin|name_type_exception|plugin_config_exception`)
+
+// opensForkDB matches the context of an exception in which Leap reads fork_db.dat.
+var opensForkDB = regexp.MustCompile(`^ +\{"fork_db_dat":`)
 
 // outOfMemoryLines are last lines of a nodeos that ran out of memory and left its state dirty.
 var outOfMemoryLines = []string{"database memory exhausted", "std::bad_alloc - memory exhausted"}
@@ -263,6 +262,8 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 		cause = CauseManagement
 	case code == 254 && slices.ContainsFunc(lines, aboutAnOption.MatchString):
 		cause, detail = CauseConfig, lastError(lines)
+	case code == 254 && slices.ContainsFunc(lines, opensForkDB.MatchString):
+		cause, detail = CauseReplayRequired, "fork_db.dat: "+lastError(lines)
 	default:
 		cause, detail = CauseUnknown, lastWords(lines)
 	}
@@ -359,7 +360,7 @@ var exceptionTitle = regexp.MustCompile(`^\d+ \w+: `)
 
 // settled corrects a cause that only applies to a failed start.
 func (e Exit) settled() Exit {
-	if e.up && e.Code == 254 && slices.Contains([]Cause{CauseConfig, CauseStopBlock, causeHistoryIndex}, e.Cause) {
+	if e.up && e.Code == 254 && (e.Cause == CauseConfig || e.Cause == CauseStopBlock) {
 		e.Cause = CauseUnknown
 	}
 	return e

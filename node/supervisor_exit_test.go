@@ -50,7 +50,13 @@ func TestExitCausesOfRecordedRuns(t *testing.T) {
 		"killed":                {CauseKilled, "", true},
 		"replay-refused":        {CauseReplayRefused, "first block: 22", false},
 		"safety-corrupt":        {CauseSafetyFile, "safety.dat", false},
+		"leap-empty-forkdb":     {CauseReplayRequired, "fork_db.dat: read datastream", false},
+		"leap-older-state":      {CauseCorruptState, "inconsistent with state", false},
+		"state-behind-log":      {CauseCorruptState, "undo stack", false},
+		"partial-log":           {CauseReplayRefused, "load from snapshot", false},
+		"beyond-stop-block":     {CauseStopBlock, "not greater than chain head", false},
 		// Not recorded: what nodeos' source prints.
+		"unrecognized":        {CauseUnknown, "index out of range", false},
 		"state-full":          {CauseOutOfMemory, "chain-state-db-size-mb", false},
 		"state-exhausted":     {CauseOutOfMemory, "increase chain-state-db-size-mb", true},
 		"host-memory":         {CauseNoMemory, "memory exhausted", true},

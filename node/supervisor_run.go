@@ -16,6 +16,7 @@ import (
 	"roundtable/internal/backoff"
 	"roundtable/internal/hang"
 	"roundtable/internal/nodeargs"
+	"roundtable/internal/nodehistory"
 	"roundtable/internal/redact"
 	"roundtable/logkey"
 )
@@ -190,6 +191,10 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 	if change, err := layout.JoinBlockLog(); err != nil || change != "" {
 		s.log.Warn("blocks.log and blocks.index did not agree", "change", change, "err", err)
 	}
+	history := nodehistory.Load(s.cfg.ConfigDir, s.cfg.DataDir, "", s.program.Args)
+	if dropped, err := history.DropBadIndexes(); len(dropped) > 0 {
+		s.log.Warn("deleting damaged indexes of the state history, which nodeos rebuilds", "paths", dropped, "err", err)
+	}
 	if s.program.Launch != nil {
 		if s.program.Args, err = s.program.Launch(layout, s.program.Args); err != nil {
 			return nil, nil, err
@@ -355,7 +360,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 			if ending { // too late
 				continue
 			}
-			up, s.droppedIndexes = true, nil
+			up = true
 			wrapper := wrapperProblem(c.PID(), s.locate(c))
 			tick.Stop()
 			if !asked {

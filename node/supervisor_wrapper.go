@@ -34,7 +34,7 @@ func wrapperProblem(child, found int) string {
 	case child:
 		return ""
 	case 0:
-		return "runs nodeos outside its own processes, where a stop may not reach it"
+		return "runs nodeos outside its process tree, where a stop may not reach it"
 	}
 	return "starts nodeos without exec, which can hide how it exits"
 }

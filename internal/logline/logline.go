@@ -1,5 +1,5 @@
 // Package logline names the messages of nodeos that production depends on. The gate and the node's parser read them,
-// and node.CheckProgram looks for each one.
+// and node.CheckProgram looks for them.
 package logline
 
 // How the messages begin.

@@ -70,30 +70,37 @@ type entry struct {
 	pruned bool
 }
 
+func openLog(path string) (logFile, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return logFile{}, err
+	}
+	info, err := f.Stat()
+	if err != nil {
+		return logFile{}, errors.Join(err, f.Close())
+	}
+	return logFile{f, info.Size()}, nil
+}
+
 // blocksOfLog returns the blocks that a log has once nodeos has cut off a torn end.
 func blocksOfLog(path string) (Range, error) {
-	f, err := os.Open(path)
+	log, err := openLog(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Range{}, errNoBlocks
 	} else if err != nil {
 		return Range{}, err
 	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return Range{}, err
-	}
-	if info.Size() == 0 {
+	defer log.Close()
+	if log.size == 0 {
 		return Range{}, errNoBlocks
 	}
-	log := logFile{f, info.Size()}
 	first, ok := log.headerAt(0)
-	lastPosition, _ := wordAt(f, log.size-8)
+	lastPosition, _ := wordAt(log.File, log.size-8)
 	switch {
 	case !ok:
 	case !first.pruned && lastPosition == 0 && first.end < log.size: // nodeos would take it for a log of one block
 	case first.pruned: // it ends with the number of its blocks, and nodeos does not mend it
-		count, _ := wordAt(f, log.size-8)
+		count, _ := wordAt(log.File, log.size-8)
 		if last, ok := log.entryBefore(log.size - 4); ok && count>>32 > 0 && count>>32 <= uint64(last.num) {
 			return Range{last.num - uint32(count>>32) + 1, last.num}, nil
 		}

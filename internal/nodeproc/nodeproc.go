@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -36,7 +37,7 @@ func isNodeos(pid int) bool {
 	files, err := proc.Default.Files(pid)
 	if errors.Is(err, fs.ErrPermission) { // as with file capabilities
 		args, _ := proc.Default.Args(pid)
-		return slices.Contains(args, "--data-dir")
+		return slices.Contains(args, "--data-dir") && filepath.Base(args[0]) != "sudo"
 	}
 	return slices.ContainsFunc(files, func(f proc.File) bool {
 		isState := strings.HasSuffix(strings.TrimSuffix(f.Target, " (deleted)"), "/shared_memory.bin")

@@ -60,7 +60,7 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 		return "it runs in other folders"
 	case errors.Join(err, err1, err2) != nil:
 		return "its configuration cannot be checked: " + reason(cmp.Or(err, err1, err2))
-	case !bytes.Equal(logging, b.logging):
+	case !bytes.Equal(allEnabled(logging), allEnabled(b.logging)):
 		return "it runs with another logging.json"
 	}
 	for _, option := range gateOptions {
@@ -69,6 +69,11 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 		}
 	}
 	return ""
+}
+
+// allEnabled hides that an older manager passed on a disabled default logger. The gate's loggers were always enabled.
+func allEnabled(logging []byte) []byte {
+	return bytes.ReplaceAll(logging, []byte(`"enabled": false`), []byte(`"enabled": true`))
 }
 
 // gateOptions are the options on which the gate and the control of production rely. Keys are judged by the schedule.

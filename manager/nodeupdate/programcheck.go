@@ -25,7 +25,7 @@ func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning str
 	switch warnings, err := node.CheckProgram(ctx, p); {
 	case ctx.Err() != nil:
 		return "", ctx.Err()
-	case errors.Is(err, node.ErrGateUnsupported):
+	case errors.Is(err, node.ErrGateUnsupported), errors.Is(err, node.ErrCannotRun):
 		return "", err
 	case err != nil:
 		u.Log.Warn("it is not known whether the gate can sign for the new version", "tag", p.Tag, logkey.Err, err)

@@ -87,6 +87,8 @@ func planStart(in inventory) (startPlan, error) {
 		p.beginAt(&node{block: b, id: b.ID(), num: in.firstBlock, lib: in.firstBlock}, in.log)
 		if in.stateMiB < 2 {
 			p.failure = errStateTooSmall
+		} else if in.leap && in.log == nil && in.forks != nil {
+			p.failure = errForksWithoutLog
 		}
 	}
 	return p, nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/api/wire"
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/internal/hint"
@@ -83,10 +84,17 @@ func (e *exam) checkNextProgram(ctx context.Context, l line) {
 	warnings, err := e.Host.CheckProgram(ctx, e.start.Program)
 	if errors.Is(err, node.ErrGateUnsupported) {
 		l.warn(programFix, "after its next start, the node would not produce: %v", err)
-	} else if err != nil {
+	} else if err != nil && e.programIsReplaced() { // otherwise the running node shows that it starts
 		l.unknown("%v", err)
 	}
 	warnOfProgram(l, e.start.Program.Path, warnings)
+}
+
+func (e *exam) programIsReplaced() bool {
+	self, known := e.self()
+	return known && slices.ContainsFunc(e.cluster.Alerts, func(a wire.Alert) bool {
+		return a.Code == "program_replaced" && a.Member == self.ID
+	})
 }
 
 func warnOfProgram(l line, name string, warnings []string) {
