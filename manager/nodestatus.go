@@ -38,7 +38,7 @@ func (m *manager) checkNode(s *status.Snapshot, alerts *status.Alerts) {
 	}
 	if st := m.local.Supervisor.Status(); st.Wrapper != "" {
 		alerts.Add(alertNodeWrapped, "a wrapper hides the nodeos of %s", s.Self).
-			Detail(`: %s %s; make its last line: exec /path/to/nodeos "$@", then restart the node`, st.Path, st.Wrapper).
+			Detail(": %s %s, then restart the node", st.Path, st.Wrapper).
 			Member(s.Self).Shared()
 	}
 	m.checkProgram(s, alerts)
@@ -56,7 +56,7 @@ func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
 	}
 	alert := alerts.Add(alertProgramReplaced, "the nodeos of %s was replaced while it runs", s.Self).
 		Detail(detail, cmp.Or(path, m.local.Supervisor.Status().Path)).
-		Hint("roundtable restart --rolling --wait").Member(s.Self).Shared()
+		Member(s.Self).Shared()
 	if differs && m.local.update.Stability().Refusal != "" {
 		alert.Detail("; that program cannot produce, so first install the previous one")
 	}

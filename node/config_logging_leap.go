@@ -10,10 +10,11 @@ import (
 // which has logged it long ago.
 func IsLeap5(ctx context.Context, p Program) bool {
 	out, err := ask(ctx, p.Path, "--full-version", p.Env)
-	if err != nil {
-		return false
-	}
-	v, err := ParseVersion(string(out))
+	return err == nil && namesLeap5(out)
+}
+
+func namesLeap5(version []byte) bool {
+	v, err := ParseVersion(string(version))
 	return err == nil && v.Major == 5 && v.Minor == 0
 }
 

@@ -3,15 +3,18 @@ package node
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 
+	"roundtable/chain"
 	"roundtable/clock"
 	"roundtable/internal/logline"
 	"roundtable/internal/nodeproc"
 	"roundtable/node/gate"
+	"roundtable/node/k1"
 )
 
 // The errors of CheckProgram.
@@ -21,8 +24,15 @@ var (
 	// ErrGateUnchecked means that the trial gave no answer.
 	ErrGateUnchecked = errors.New("cannot tell whether this nodeos works with the signing gate")
 	// ErrCannotRun comes with ErrGateUnchecked if the program does not even print its version.
-	ErrCannotRun = errors.New("it does not run on this host")
+	ErrCannotRun = errors.New("the program does not run")
 )
+
+// cannotRunError is both ErrCannotRun and ErrGateUnchecked.
+type cannotRunError struct{ error }
+
+func (cannotRunError) Is(target error) bool {
+	return target == ErrCannotRun || target == ErrGateUnchecked
+}
 
 const (
 	checkTimeout  = time.Minute // a check takes about two seconds on an idle machine
@@ -52,15 +62,18 @@ func CheckProgram(ctx context.Context, p Program) (warnings []string, err error)
 	limited, cancel := context.WithTimeoutCause(ctx, checkTimeout,
 		fmt.Errorf("it did not finish within %s; try again when the machine is less busy", checkTimeout))
 	defer cancel()
-	var c programCheck
-	switch err = c.run(limited, p); {
+	version, versionErr := ask(limited, p.Path, "--full-version", p.Env)
+	if errors.Is(versionErr, context.DeadlineExceeded) && ctx.Err() == nil {
+		return nil, cannotRunError{fmt.Errorf(`%s does not answer --full-version; a wrapper must pass on "$@"`, p.Path)}
+	}
+	c := programCheck{checkChain: checkChain{program: p, leap5: namesLeap5(version)}}
+	switch err = c.run(limited); {
 	case err == nil || errors.Is(err, ErrGateUnsupported):
 		return c.warnings, err
 	case ctx.Err() == nil && c.producer != nil && c.producer.gate.Brief().Signatures > 0:
 		return append(c.warnings, "it produces, but the rest is unknown: "+err.Error()), nil
-	}
-	if _, failed := ask(limited, p.Path, "--full-version", p.Env); failed != nil && limited.Err() == nil {
-		err = fmt.Errorf("%w: %w", ErrCannotRun, err)
+	case ctx.Err() == nil && versionErr != nil:
+		return nil, cannotRunError{fmt.Errorf("%s does not run: %w", p.Path, err)}
 	}
 	return nil, fmt.Errorf("%w: trial run of %s: %w", ErrGateUnchecked, p.Path, err)
 }
@@ -72,10 +85,11 @@ type programCheck struct {
 	warnings          []string
 }
 
-func (c *programCheck) run(ctx context.Context, p Program) (err error) {
+func (c *programCheck) run(ctx context.Context) (err error) {
 	one, err1 := freePort(ctx)
 	other, err2 := freePort(ctx)
-	c.checkChain, err = newCheckChain(ctx, p)
+	c.genesis = time.Now().UTC().Truncate(time.Second)
+	c.key, err = k1.Generate(rand.Reader)
 	if err := cmp.Or(err, err1, err2); err != nil {
 		return err
 	}
@@ -102,11 +116,9 @@ func (c *programCheck) warn(format string, args ...any) {
 func (c *programCheck) await(ctx context.Context, met func(gate.Status) bool) error {
 	for clock.Sleep(ctx, checkPoll) == nil {
 		exited, status := !c.producer.child.Running(), c.producer.gate.Brief()
-		switch problem := c.producer.gate.LogProblem(); {
-		case problem != "":
-			return fmt.Errorf("%w (%s): %s; no block could be signed. The manual lists the tested versions, in "+
-				"reference/nodeos-versions.md. A wrapper script must pass on its arguments, and must not redirect or "+
-				"filter stdout or stderr", ErrGateUnsupported, c.program.Path, problem)
+		switch {
+		case c.producer.gate.LogProblem() != "":
+			return c.refusal(ctx)
 		case exited && status.Signatures == 0:
 			return fmt.Errorf("it ended before its first block (%s); it must start on an empty data directory, and a "+
 				"wrapper script must pass on its arguments and exec it", c.producer.exit())
@@ -115,6 +127,15 @@ func (c *programCheck) await(ctx context.Context, met func(gate.Status) bool) er
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// refusal describes the gate's problem. It first gives nodeos time for a request, which shows whether a filter is the
+// cause.
+func (c *programCheck) refusal(ctx context.Context) error {
+	problem := c.producer.gate.LogProblem()
+	_ = clock.Sleep(ctx, 2*chain.SlotMillis*time.Millisecond)
+	return fmt.Errorf("%w (%s): %s; use a tested version, and do not redirect its output",
+		ErrGateUnsupported, c.program.Path, cmp.Or(c.producer.gate.LogProblem(), problem))
 }
 
 // exercise takes the nodes through a signature, a received block, a refusal and a stop.
@@ -134,7 +155,7 @@ func (c *programCheck) exercise(ctx context.Context) error {
 	pid := nodeproc.Find(c.producer.child.PID())
 	survived := c.producer.child.Running()
 	if problem := wrapperProblem(c.producer.child.PID(), pid); problem != "" && survived {
-		c.warn(`it %s; a wrapper's last line must be: exec /path/to/nodeos "$@"`, problem)
+		c.warn("it %s", problem)
 	}
 	if c.leap5 && survived {
 		c.checkForkLines(pid)
@@ -164,6 +185,9 @@ func (c *programCheck) require(seen bool, line, purpose string) {
 
 // checkLines looks for the lines that a signature does not prove.
 func (c *programCheck) checkLines() {
+	if c.producer.stderr() == "" {
+		c.warn("it writes nothing to stderr, where the manager expects its log; remove any redirection")
+	}
 	c.require(c.producer.reported(EventProduced), logline.Produced, "to compare blocks with signatures")
 	c.require(c.producer.toldGate(logline.Returned), logline.Returned, "to know that a block is finished")
 	c.require(c.producer.toldGate(logline.Aborting), logline.Aborting, "to know that a block was dropped")

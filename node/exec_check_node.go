@@ -3,7 +3,6 @@ package node
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -41,11 +40,6 @@ type checkChain struct {
 	leap5   bool
 	key     *k1.PrivateKey
 	genesis time.Time
-}
-
-func newCheckChain(ctx context.Context, p Program) (checkChain, error) {
-	key, err := k1.Generate(rand.Reader)
-	return checkChain{p, IsLeap5(ctx, p), key, time.Now().UTC().Truncate(time.Second)}, err
 }
 
 // checkNode is a nodeos on that chain, with a gate and a folder of its own.

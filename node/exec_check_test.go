@@ -39,6 +39,7 @@ func TestCheckGateJudgesByTheLog(t *testing.T) {
 		{"stdout redirected", `exec SIM "$@" >/dev/null`, ErrGateUnsupported, "stdout is redirected"},
 		{"unknown option", `exec SIM --no-such-option "$@"`, ErrGateUnchecked, "no-such-option"},
 		{"missing library", `echo "libatomic.so.1: cannot open" >&2; exit 127`, ErrGateUnchecked, "exit code 127: libatomic"},
+		{"arguments dropped", `exec sleep 600`, ErrCannotRun, `pass on "$@"`},
 		{"no version either", `exit 126`, ErrCannotRun, "exit code 126"},
 		{"not a nodeos", `exit 0`, ErrGateUnchecked, "ended before its first block"},
 	} {

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -77,14 +78,16 @@ func ask(ctx context.Context, path, flag string, env []string) ([]byte, error) {
 	select {
 	case <-c.Done():
 	case <-ctx.Done():
+		_ = c.SignalGroup(syscall.SIGTERM) // a wrapper that drops the flag has started a node on the default folder
+		within(c.Done(), time.Second)
 		c.Kill()
 		<-c.Done()
 	}
 	switch code, _ := c.Exit(); {
-	case code == 0:
-		return out.Bytes(), nil
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("node: %s %s: killed: %w", path, flag, ctx.Err())
+	case code == 0:
+		return out.Bytes(), nil
 	}
 	return nil, fmt.Errorf("node: %s %s: %s", path, flag, exitOf(c))
 }

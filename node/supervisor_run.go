@@ -192,7 +192,7 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 		s.log.Warn("blocks.log and blocks.index did not agree", "change", change, "err", err)
 	}
 	history := nodehistory.Load(s.cfg.ConfigDir, s.cfg.DataDir, "", s.program.Args)
-	if dropped, err := history.DropBadIndexes(); len(dropped) > 0 {
+	if dropped, err := nodehistory.DropBadIndexes(history.Dirs.StateHistory); len(dropped) > 0 {
 		s.log.Warn("deleting damaged indexes of the state history, which nodeos rebuilds", "paths", dropped, "err", err)
 	}
 	if s.program.Launch != nil {

@@ -34,9 +34,9 @@ func wrapperProblem(child, found int) string {
 	case child:
 		return ""
 	case 0:
-		return "runs nodeos outside its process tree, where a stop may not reach it"
+		return "runs nodeos outside its process tree, where a stop may not reach it; run nodeos directly"
 	}
-	return "starts nodeos without exec, which can hide how it exits"
+	return "starts nodeos without exec, which can hide how it exits; put exec before that command"
 }
 
 // locate records nodeos' own process in place of a wrapper's, and returns it; 0 if it was not found.

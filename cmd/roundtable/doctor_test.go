@@ -276,5 +276,5 @@ func TestDoctorOnlyWarnsOfTheProgramOfARunningNode(t *testing.T) {
 	p := newPatient(t)
 	p.run(func(*wire.Overview) {})
 	p.host.CheckProgram = func(context.Context, node.Program) ([]string, error) { return nil, node.ErrGateUnsupported }
-	p.expect(doctor.Warn, "nodeos", "after its next start")
+	p.expect(doctor.Warning, "nodeos", "after its next start")
 }

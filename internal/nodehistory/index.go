@@ -8,9 +8,9 @@ import (
 
 // DropBadIndexes deletes each index of the state history whose last entry is not that of its whole log, and returns
 // their paths. nodeos fails on such an index, but rebuilds a missing one (fact 77). The node must be stopped.
-func (n Node) DropBadIndexes() (dropped []string, err error) {
+func DropBadIndexes(dir string) (dropped []string, err error) {
 	for _, log := range stateHistoryLogs {
-		stem := filepath.Join(n.Dirs.StateHistory, log.name)
+		stem := filepath.Join(dir, log.name)
 		want, whole := lastPosition(stem + ".log")
 		if got, indexed := lastWord(stem + ".index"); whole && indexed && got != want {
 			dropped, err = append(dropped, stem+".index"), errors.Join(err, os.Remove(stem+".index"))

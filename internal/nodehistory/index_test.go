@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"roundtable/internal/nodedirs"
 	"roundtable/test/files"
 )
 
@@ -24,7 +23,7 @@ func TestDropBadIndexes(t *testing.T) {
 		dir := t.TempDir()
 		files.Write(t, dir+"/trace_history.log", c.log)
 		files.Write(t, dir+"/trace_history.index", c.index)
-		_, err := Node{Dirs: nodedirs.Dirs{StateHistory: dir}}.DropBadIndexes()
+		_, err := DropBadIndexes(dir)
 		if got := files.Names(t, dir); err != nil || len(got) != c.filesLeft || !slices.Contains(got, "trace_history.log") {
 			t.Errorf("%s: got %v and the error %v, want the log among %d files", name, got, err, c.filesLeft)
 		}

@@ -34,7 +34,8 @@ func (u *Updater) programs(st node.Status) (running, next program) {
 	if st.State != node.StateRunning {
 		return running, next
 	}
-	running.Exe, next.File = u.checksums.Of(proc.Default.Path(st.PID, "exe")), u.checksums.Of(st.Path)
+	running.Exe = u.checksums.Of(proc.Default.Path(st.PID, "exe"))
+	next.File = cmp.Or(u.checksums.Of(st.Path), "unreadable")
 	if path := u.Node.Supervisor.Replaced(); path != "" {
 		next.Exe = cmp.Or(u.checksums.Of(path), "unreadable")
 	}

@@ -33,7 +33,7 @@ func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning str
 	case len(warnings) > 0:
 		warning = strings.Join(warnings, "; ")
 		u.Log.Warn("the new program passed its check with warnings", "program", p.Path, logkey.Reason, warning)
-		return "warning: " + warning, nil
+		return "warning (see doctor): " + warning, nil
 	}
 	return "", nil
 }

@@ -59,7 +59,7 @@ func quote(message string) string {
 // problem returns why no block of this run can be signed, or "".
 func (l *legibility) problem() string {
 	switch {
-	case l.blind >= maxBlindRequests && l.detour != "":
+	case l.detour != "" && (l.blind >= maxBlindRequests || l.blind > 0 && l.start != ""):
 		return l.detour
 	case l.start != "":
 		return l.start

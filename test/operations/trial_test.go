@@ -89,6 +89,11 @@ func TestAProgramThatCannotProduceStopsNoNode(t *testing.T) {
 			t.Errorf("got %s, want it to fail for the program's stdout", box.OperationText(o))
 		}
 	}
+	box.Must(t, os.Chmod(p.path, 0o644))
+	o := p.AwaitOperation(p.StartOperation(box.Restart(wire.RestartRequest{Rolling: true})), endTime)
+	if o.Outcome != "failed" || !strings.Contains(o.Reason, "does not run") {
+		t.Errorf("got %s, want it to fail for a program that is not executable", box.OperationText(o))
+	}
 	if got := box.RestartedNodes(before.nodes, p.NodePIDs()); len(got) > 0 {
 		t.Errorf("got restarts of %v, want none", got)
 	}

@@ -230,7 +230,7 @@ var (
 	errNoForks         = errors.New("fork_db.dat is missing or unreadable. " + markReplay) //nolint:staticcheck // nodeos' words
 	errMixedStops      = errors.New("the files are from different stops")
 	errStateBehindLog  = errors.New(markUndoStack)
-	errNewerSnapshot   = errors.New(markSnapshotVersion)
+	errNewerSnapshot   = refuseStart(markSnapshotVersion)
 	errForeignForks    = newError(3020000, markForks, "cannot start", "unknown "+markForksVersion, "", ownSite)
 	errForksWithoutLog = newError(3020000, markForks, "cannot start", "fork_db.dat needs a block log", "", ownSite)
 	errStateTooSmall   = &chainError{exit: 1, what: "the state is too small"}

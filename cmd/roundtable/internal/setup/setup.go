@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"os/exec"
 	"time"
@@ -59,6 +60,10 @@ func checkNodeos(ctx context.Context, host Host, opts Options) error {
 		return nil
 	}
 	path, err := exec.LookPath(opts.Nodeos)
+	if errors.Is(err, fs.ErrPermission) {
+		host.printf("Not checked: this user may not run %s. A script needs chmod 755.", opts.Nodeos)
+		return nil
+	}
 	if err != nil {
 		host.printf("Not checked: whether %s works with the signing gate. It is not installed here.", opts.Nodeos)
 		return nil //nolint:nilerr // homes are often created before nodeos is installed, or on another machine
