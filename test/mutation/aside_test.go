@@ -61,7 +61,7 @@ var _ = register(
 	},
 	mutant{
 		name: "start: the log is cut to any index", guard: onlyCopy, file: "node/data_blocklog_repair.go",
-		edits: []string{"if size-begin > maxBlock {", "if false {"},
+		edits: []string{"if logData-begin > maxBlock {", "if false {"},
 		pkg:   "node", by: []string{"TestJoinNeverCutsMuch"},
 		world: "an old blocks.index costs all blocks after it",
 	},
