@@ -272,7 +272,7 @@ func TestBecome(t *testing.T) {
 
 	// A version that exits at once reports the reason and is not restarted.
 	err := h.Become(ctx, "v1.9.1", "", quiet)
-	if err == nil || !strings.Contains(err.Error(), "config_error (code 254)") || !strings.Contains(err.Error(), "it has no libz") || !strings.Contains(err.Error(), "hint: ") {
+	if err == nil || !strings.Contains(err.Error(), "unknown (code 254)") || !strings.Contains(err.Error(), "it has no libz") || !strings.Contains(err.Error(), "hint: ") {
 		t.Errorf("a bad binary: %v", err)
 	}
 	if v := h.View(); v.Tag != "v1.9.1" || h.configs.Version != "v1.9.0" {
