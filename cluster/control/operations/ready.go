@@ -59,9 +59,13 @@ func (p *planView) down(id string) bool {
 }
 
 // notReady waits for the problem that prevents stopping the next node. If the cause is a finished member that has become
-// unfit, that member is rolled back after the deadline.
+// unfit, that member is rolled back after the deadline. A node that needs a restore gets no time, since that restore
+// waits for this operation.
 func (p *rollPlan) notReady(reason, culprit string) decision {
 	d := p.waitUntil(p.planBy(), reason)
+	if slices.Contains(p.roll.Done, culprit) && p.alive(culprit) && p.peers[culprit].Report.Problems&health.NodeDamaged != 0 {
+		d = p.finish(fsm.Failed, reason)
+	}
 	if d.finish == nil || d.finish.Outcome != fsm.Failed || p.op.Kind == fsm.KindRestart || culprit == "" || p.roll.Fault != "" || culprit == p.holder || !p.alive(culprit) || !slices.Contains(p.roll.Done, culprit) {
 		return d
 	}
