@@ -10,7 +10,7 @@ import (
 
 // EntryVersion is the highest entry version that this program understands. An entry is written with the lowest version
 // that can encode it (docs/design/cluster.md).
-const EntryVersion = 10
+const EntryVersion = 11
 
 // MinEntryVersion is the lowest entry version that a member's program must understand: the leader refuses the record of an
 // older one. Entries of a higher version may be proposed only once State.EntryVersion shows that all members understand

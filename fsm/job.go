@@ -167,6 +167,9 @@ func (c PutJob) apply(s *State, e Entry) error {
 	if from := c.Spec.Range.From; from != 0 && from != j.Spec.Range.From {
 		j.Cursor = from - 1
 	}
+	if c.Spec.Keep != j.Spec.Keep && len(j.Items) > 0 && s.useVersion(liveKeepSince) {
+		j.changeKeep(c.Spec.Keep)
+	}
 	j.Spec, j.File, j.Revision, j.Actor = c.Spec, c.File, e.Index, clip(e.Actor)
 	if !known && c.File != nil {
 		s.markOldFile(&j, e)

@@ -29,6 +29,27 @@ func (i Item) Name() string {
 // Expired reports whether the item should be gone at a time in Unix ms.
 func (i Item) Expired(at int64) bool { return i.Expires != 0 && i.Expires <= at }
 
+// liveKeepSince is the entry version from which a change of a job's Keep reaches its items.
+const liveKeepSince = 11
+
+// expiryAfter returns when the item expires under a job's Keep.
+func (i Item) expiryAfter(keep int64) int64 {
+	if keep == 0 {
+		return 0
+	}
+	return i.Created + keep
+}
+
+// changeKeep gives a new lifetime to the items that have no expiry of their own.
+func (j *Job) changeKeep(keep int64) {
+	j.Items = slices.Clone(j.Items)
+	for i, item := range j.Items {
+		if item.Expires == 0 || item.Expires == item.expiryAfter(j.Spec.Keep) {
+			j.Items[i].Expires = item.expiryAfter(keep)
+		}
+	}
+}
+
 // ForgetItem takes an item off the list without removing anything.
 type ForgetItem struct {
 	ID   string `json:"id"`
@@ -49,8 +70,8 @@ func (s *State) addItems(j *Job, items []Item, e Entry) error {
 	j.Items = slices.Clone(j.Items)
 	for _, item := range items {
 		item.Created, item.Failures, item.Tried, item.Problem = e.At, 0, 0, ""
-		if item.Expires == 0 && j.Spec.Keep != 0 {
-			item.Expires = e.At + j.Spec.Keep
+		if item.Expires == 0 {
+			item.Expires = item.expiryAfter(j.Spec.Keep)
 		}
 		if item.Place == "" || item.Last < item.First || item.Expires < 0 || encodedSize(item) > maxItemSize {
 			return ErrReport.with("an item needs a location and an ascending block range, and can have at most %d bytes",

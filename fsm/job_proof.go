@@ -11,6 +11,9 @@ const proofSince = 8
 // unprovenSince is the entry version from which only blocks spare a job's followers their own proof.
 const unprovenSince = 10
 
+// foundingSince is the entry version from which an earlier cluster may have signed until this one was founded.
+const foundingSince = 11
+
 // Unrecorded is a time of which the log has no record, in Unix ms. A Since of 0 means that its beginning is unknown.
 type Unrecorded struct {
 	Since int64 `json:"since,omitempty"`
@@ -100,8 +103,9 @@ func (s *State) markOldFile(j *Job, e Entry) {
 	}
 	var lost Unrecorded
 	switch modified := j.File.Modified; {
+	case modified < s.Members[e.By].Joined && s.useVersion(foundingSince):
+		lost.Until = max(s.earliestJoin(), s.Unrecorded.Until)
 	case modified < s.Members[e.By].Joined:
-		// Setting up a new cluster takes longer than a transaction lives, so the span ends with the founding.
 		lost.Until = max(s.earliestJoin()-settleAfter, s.Unrecorded.Until)
 	case modified < s.Unrecorded.Until:
 		lost = s.Unrecorded

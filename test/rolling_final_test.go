@@ -51,13 +51,13 @@ const beforeExpiringDoubt = "45b50b1"
 // beforeWholeLines is a release whose gate needs each log line and its newline in two writes.
 const beforeWholeLines = "ef01500"
 
-func TestRollsFromEntryVersion10(t *testing.T) { rollByReloads(t, beforeWholeLines) }
-
 func TestRollsToEntryVersion8(t *testing.T) { rollByReloads(t, beforeEvidence) }
 
 func TestRollsToEntryVersion9(t *testing.T) { rollByReloads(t, beforeOutages) }
 
 func TestRollsToEntryVersion10(t *testing.T) { rollByReloads(t, beforeExpiringDoubt) }
+
+func TestRollsToEntryVersion11(t *testing.T) { rollByReloads(t, beforeWholeLines) }
 
 // rollByReloads replaces the managers below a release's keepers, which must keep their nodes. After a rollout it takes
 // all members back, which an entry of a newer version would prevent. Jobs and a reader work throughout.
@@ -90,7 +90,7 @@ func rollByReloads(t *testing.T, release string) {
 			t.Errorf("got new nodes on %v, want the reloads to keep all", restarted)
 		}
 		b.awaitWork()
-		if i == 2 && release != beforeWholeLines { // which has the present entry version
+		if i == 2 {
 			b.finalize()
 		}
 		overlay := files.Write(t, filepath.Join(b.Dir, "overlay"), fmt.Sprintf("max-clients = %d\n", 30+i))

@@ -79,7 +79,7 @@ const (
 // refused [J2].
 func (l *look) plan(j fsm.Job) decision {
 	switch {
-	case lacksBound(j) && l.headTime > j.Lost.Until: // also during a firing, or its wait would put the next one in doubt
+	case lacksBound(j) && l.isPastMark(j): // also during a firing, or its wait would put the next one in doubt
 		return l.boundLostLog(j)
 	case j.Firing != nil:
 		return l.proceed(j)
@@ -144,9 +144,15 @@ func lacksBound(j fsm.Job) bool {
 	return j.Spec.When.ByBlock() && j.Lost.Until != 0 && j.Lost.Head == 0
 }
 
+// isPastMark reports whether the head is newer than any block that the lost members can have seen. Full blocks are
+// produced ahead of their time, by up to a window.
+func (l *look) isPastMark(j fsm.Job) bool {
+	return l.headTime > j.Lost.Until+chain.WindowSlots*chain.SlotMillis
+}
+
 // boundLostLog waits for a block that is newer than the mark. Only later blocks are certain not to have fired [J6].
 func (l *look) boundLostLog(j fsm.Job) decision {
-	if l.headTime <= j.Lost.Until {
+	if !l.isPastMark(j) {
 		return stuck(j.Lost.Until, "no synced node has reported a block since the cluster was down")
 	}
 	return decision{command: fsm.BoundLostLog{ID: j.Spec.ID, Lost: fsm.LostLog{Until: j.Lost.Until, Head: l.head}}}

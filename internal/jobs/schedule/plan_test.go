@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -260,6 +261,29 @@ func TestExpiredItems(t *testing.T) {
 	b.end(fsm.EndFinal)
 	if b.counted(fsm.JobCounts{Done: 1}); len(b.job().Items) != 0 {
 		t.Errorf("%+v", b.job().Items)
+	}
+}
+
+func TestAChangedKeepReachesOldItems(t *testing.T) {
+	b := newBench(t, fsm.JobSchedule{})
+	b.apply("a", fsm.QueueJob{ID: "j"})
+	b.expect(0, "b")
+	created := b.now.UnixMilli()
+	b.end(fsm.EndFinal, fsm.Item{Place: "plain"}, fsm.Item{Place: "dated", Expires: created + 7})
+	for i, c := range []struct {
+		version    uint32
+		keep, want int64
+	}{{10, 5000, 0}, {11, 5000, 0}, {11, 1000, created + 1000}, {11, 9000, created + 9000}, {11, 0, 0}} {
+		for id, m := range b.state.Members {
+			m.EntryVersion, b.state.Level = c.version, c.version
+			b.state.Members[id] = m
+		}
+		spec := b.job().Spec
+		spec.Keep = c.keep
+		b.apply("a", fsm.PutJob{Spec: spec, File: &fsm.JobFile{Digest: fmt.Sprint(i), Modified: int64(i + 1)}})
+		if got := b.job().Items; got[0].Expires != c.want || got[1].Expires != created+7 {
+			t.Errorf("%+v: got %+v, want the first to expire at %d, and the second unchanged", c, got, c.want)
+		}
 	}
 }
 
