@@ -107,6 +107,9 @@ func importSettings(cmd *cobra.Command, _ []string, con *console) error {
 	if err != nil {
 		return fmt.Errorf("nothing was imported: %w", err)
 	}
+	for _, warning := range plan.Warnings {
+		con.err.Line("warning: %s", warning)
+	}
 	result := importResult{Plan: plan}
 	if dryRun, _ := cmd.Flags().GetBool("dry-run"); !dryRun {
 		if err := plan.Apply(con.now()); err != nil {
@@ -137,6 +140,8 @@ func (r *importResult) print(w *term.Printer) {
 		w.Line("%s", strings.TrimSuffix(fmt.Sprintf("%-8s%s: %s", c.Action, c.Subject, c.Detail), ": "))
 	}
 	switch {
+	case len(r.Changes) == 0 && len(r.Warnings) > 0:
+		w.Line("nothing was changed, but the settings still differ from those of %s", r.From)
 	case len(r.Changes) == 0:
 		w.Line("nothing to change for the settings of %s", r.From)
 	case !r.Written:

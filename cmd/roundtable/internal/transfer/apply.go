@@ -90,6 +90,9 @@ func (p *Plan) withDrafts(use func(dir string) error) error {
 		if err = durable.Write(path, f.Content); err == nil && f.Executable {
 			err = os.Chmod(path, 0o700)
 		}
+		if err == nil { // a copy is no newer than its original
+			err = os.Chtimes(path, time.Time{}, f.Modified)
+		}
 		if err != nil {
 			return err
 		}

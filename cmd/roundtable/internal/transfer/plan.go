@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -11,15 +12,17 @@ import (
 	"roundtable/internal/hint"
 	"roundtable/internal/sharedconf"
 	"roundtable/internal/sharedconf/fields"
+	"roundtable/manager"
 	"roundtable/textfile"
 )
 
 // Plan is a checked import. Its exported fields contain no secret.
 type Plan struct {
-	From    string   `json:"from"`
-	Changes []Change `json:"changes"`
-	Notes   []string `json:"notes,omitempty"`
-	Kept    string   `json:"kept,omitempty"` // the folder with what Apply has replaced
+	From     string   `json:"from"`
+	Changes  []Change `json:"changes"`
+	Notes    []string `json:"notes,omitempty"`
+	Warnings []string `json:"warnings,omitempty"` // to be shown before Apply
+	Kept     string   `json:"kept,omitempty"`     // the folder with what Apply has replaced
 
 	config   *config.Config
 	original []byte            // config.toml
@@ -67,6 +70,10 @@ func Prepare(c *config.Config, export io.Reader, hasBackups func(repository stri
 	if !b.Partial {
 		p.noteUnmatched()
 	}
+	if !b.Partial || len(b.Jobs) > 0 {
+		p.warnOfOtherJobs()
+	}
+	p.warnOfCredentials(b)
 	return p, p.check()
 }
 
@@ -104,6 +111,36 @@ func (p *Plan) noteUnmatched() {
 	for _, f := range fields.All(p.config) {
 		if f.Shared && !matched[sectionOf(f.Key)] && fields.Shares(p.config, f.Topic) && fields.Enabled(p.config, f.Topic) {
 			p.note(keptNote, sectionOf(f.Key))
+		}
+	}
+}
+
+// warnOfOtherJobs names the job files that the export lacks. After a rename, both jobs would run.
+func (p *Plan) warnOfOtherJobs() {
+	if !fields.Shares(p.config, sharedconf.JobFiles) {
+		return
+	}
+	paths, err := manager.SharedJobFiles(p.config)
+	if err != nil { // one broken file must not hide the others
+		paths, _ = filepath.Glob(filepath.Join(p.config.Jobs.Dir, "*.toml"))
+	}
+	for _, path := range paths {
+		name, inHome := within(p.config.Manager.Home, path)
+		if _, imported := p.claimed[name]; inHome && !imported && filepath.Ext(name) == ".toml" {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is not on %s, and its job keeps running; "+
+				"if it was renamed or removed there, delete it here", name, p.From))
+		}
+	}
+}
+
+// warnOfCredentials names the remote repositories that are new here, and come without their credentials.
+func (p *Plan) warnOfCredentials(b *bundle) {
+	for _, name := range b.Repositories {
+		section := "backup.repositories." + name
+		moved := slices.ContainsFunc(p.Changes, func(c Change) bool { return c.Subject == section+".url" })
+		if moved && !p.Covers(section+".env_file") && !bytes.Contains(p.values[section+".url"], []byte("file://")) {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("the repository %s comes without credentials; if it needs any, "+
+				"set its env_file here, or copy the group %s too", name, sharedconf.Credentials.Group()))
 		}
 	}
 }

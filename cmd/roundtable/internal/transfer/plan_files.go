@@ -14,6 +14,7 @@ import (
 	"roundtable/internal/hint"
 	"roundtable/internal/sharedconf"
 	"roundtable/internal/sharedconf/fields"
+	"roundtable/node/gate"
 	"roundtable/textfile"
 )
 
@@ -93,10 +94,24 @@ func (p *Plan) addFile(f file) error {
 	if info, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		change.Action = "add"
 	} else if err == nil && info.ModTime().After(f.Modified) {
+		if p.definesAJob(path) {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is newer here than on %s, so it is kept; copy it from this "+
+				"host instead, or touch the file on %[2]s and repeat the import", f.Path, p.From))
+			return nil
+		}
 		change.Detail = "with an OLDER file; check that you copy in the right direction"
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s is newer here than on %s, and will be replaced", f.Path, p.From))
 	}
 	p.files, p.Changes = append(p.files, f), append(p.Changes, change)
 	return nil
+}
+
+// definesAJob reports whether a file is in the jobs folder, and is no key. Replacing it may change a job for the whole
+// cluster, and what that job then pays cannot be taken back.
+func (p *Plan) definesAJob(path string) bool {
+	_, inFolder := within(p.config.Jobs.Dir, path)
+	_, err := gate.ReadKeys(path)
+	return inFolder && err != nil && filepath.Ext(path) != ".key"
 }
 
 // checkPlace refuses a path that leaves the home, or that this host uses for something else.

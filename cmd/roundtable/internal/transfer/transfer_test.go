@@ -295,3 +295,36 @@ func TestImportOfAReleasedExport(t *testing.T) {
 		}
 	}
 }
+
+func TestACopyMakesNoOlderFileWin(t *testing.T) {
+	const old, corrected = "every = \"9h\"\n[worker]\n", "every = \"5h\"\n[worker]\n"
+	source, target, then := newFullHome(t, ""), newFullHome(t, ""), time.Now().Add(-time.Hour)
+	for _, name := range []string{"jobs.d/pay.toml", "jobs.d/new.toml"} {
+		source.put(name, old)
+		check(t, os.Chtimes(source.path(name), time.Time{}, then))
+	}
+	target.put("jobs.d/pay.toml", corrected)
+	target.put("jobs.d/renamed.toml", old)
+	warnings := strings.Join(target.importFrom(source).Warnings, "\n")
+	if got := target.read("jobs.d/pay.toml"); got != corrected {
+		t.Errorf("got %q, want the newer file to stay", got)
+	}
+	if info, err := os.Stat(target.path("jobs.d/new.toml")); err != nil || !info.ModTime().Equal(then) {
+		t.Errorf("got %+v and error %v, want a file of %s", info, err, then)
+	}
+	for _, want := range []string{"pay.toml is newer here", "renamed.toml is not on"} {
+		if !strings.Contains(warnings, want) {
+			t.Errorf("got the warnings %q, want %q among them", warnings, want)
+		}
+	}
+}
+
+func TestImportNamesMissingCredentials(t *testing.T) {
+	export, err := Export(newFullHome(t, "").config(), "backups")
+	check(t, err)
+	plan, err := Prepare(newHome(t, withNode).config(), bytes.NewReader(export), nil)
+	check(t, err)
+	if got := fmt.Sprint(plan.Warnings); !strings.Contains(got, "comes without credentials") {
+		t.Errorf("got the warnings %s, want one about credentials", got)
+	}
+}
