@@ -66,18 +66,22 @@ func (s *Server) byToken(header []string) (Identity, error) {
 	if !ok {
 		return Identity{}, unauthenticated(reasonBadToken, "the Authorization header holds no token of a roundtable cluster")
 	}
-	switch t, known := s.state().Tokens[id]; {
+	t, known := s.state().Tokens[id]
+	switch {
 	case !known && s.starting():
 		return Identity{}, unavailable(wire.CodeStarting, "this manager has just started and does not know all tokens yet",
 			"retry in a second, or try another member")
 	case subtle.ConstantTimeCompare([]byte(security.HashToken(secret)), []byte(t.Hash)) != 1 || !known:
 		return Identity{}, unauthenticated(reasonBadToken, "the token is not known here")
-	case t.Expires != 0 && s.cfg.Now().UnixMilli() >= t.Expires:
+	}
+	if s.cfg.UsedTokens != nil {
+		s.cfg.UsedTokens.Note(id, s.cfg.Now())
+	}
+	if t.Expires != 0 && s.cfg.Now().UnixMilli() >= t.Expires {
 		return Identity{}, unauthenticated(reasonExpiredToken,
 			"the token %s expired at %s", t.Name, wire.FormatMillis(t.Expires))
-	default:
-		return Identity{Actor: "token:" + t.Name, Role: wire.Role(t.Role)}, nil
 	}
+	return Identity{Actor: "token:" + t.Name, Role: wire.Role(t.Role)}, nil
 }
 
 // starting reports whether this manager has not yet applied what the cluster had committed when it started.

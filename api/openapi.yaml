@@ -2364,6 +2364,7 @@ components:
         held: {type: string, enum: [backlog, spool, failure, stop_block], description: "Why the manager keeps the node stopped"}
         replaying: {type: boolean, description: "The node replays blocks to fill a gap"}
         restarts: {type: integer, format: int64, description: "Restarts of the reader's process since the manager started"}
+        token_ids: {type: array, items: {type: string}, description: "The tokens of its clients in the last 8 days"}
         needs_node_restart: {type: boolean, description: "Lines were lost; reading resumes when the manager has restarted the node"}
         head: {type: integer, format: int64, description: "The newest block that clients can get"}
         head_id: {type: string}

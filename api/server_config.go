@@ -16,6 +16,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/tokenuse"
 )
 
 // Cluster is the API's view of raft and gossip; *cluster.Cluster implements it. Only Raft and the methods that take a
@@ -127,6 +128,9 @@ type Config struct {
 	Certificate func() (ends time.Time, problem string)
 	// Handshakes counts the TLS handshakes refused on the raft port, by reason.
 	Handshakes func() map[string]uint64
+
+	// UsedTokens gets the tokens that clients show; it may be nil.
+	UsedTokens *tokenuse.Log
 
 	// Notified counts notifications by outcome.
 	Notified func() map[string]uint64

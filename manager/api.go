@@ -67,7 +67,7 @@ func (m *manager) apiConfig() api.Config {
 	conf := api.Config{
 		Self: m.cfg.Manager.ID, Version: m.opts.Version, Now: m.opts.Now, Log: m.log.With(logkey.Part, "api"),
 		Cluster: m.cluster, Control: m.control, Operations: m.operations, Client: m.client(), Sandbox: m.cfg.Sandbox,
-		Overlay: nodeupdate.OverlayCheck(m.cfg.Finalizer.KeyFile != ""),
+		Overlay: nodeupdate.OverlayCheck(m.cfg.Finalizer.KeyFile != ""), UsedTokens: &m.usedTokens,
 		MinSlots: func(h time.Duration) int {
 			return config.Raft{Heartbeat: config.Duration(h), Election: config.Duration(h)}.MinSlots()
 		},

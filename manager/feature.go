@@ -82,7 +82,7 @@ func (m *manager) listFeatures() []feature {
 		{Name: "overlay", Extension: droppedLinesAlert}, {Name: "node status", Extension: m.nodeStatus},
 		{Name: "feature status", Extension: m.stoppedFeaturesAlert}, m.reachFeature(), m.crashLoopFeature(),
 		{Name: "settings", Extension: m.waitingSettingsAlert}, m.firstStartFeature(),
-		{Name: "shared settings", Run: m.summarizeSettings},
+		{Name: "shared settings", Run: m.summarizeSettings}, {Name: "tokens", Extension: m.expiringTokensAlert},
 	}, m.dutyFeatures(), m.opts.features)
 	for i := range all {
 		all[i].guard = newGuard(m.onPanic(all[i]))

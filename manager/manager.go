@@ -29,6 +29,7 @@ import (
 	"roundtable/internal/keeper"
 	"roundtable/internal/redact"
 	"roundtable/internal/sharedconf"
+	"roundtable/internal/tokenuse"
 	"roundtable/internal/wiring"
 	"roundtable/logkey"
 	"roundtable/manager/internal/reading"
@@ -132,8 +133,9 @@ type manager struct {
 	incarnation string       // this process's
 	founds      bool         // the home is permitted to found the cluster
 	fatal       chan error
-	local       *local                // nil for a witness
-	reading     *reading.Reading      // nil except for a reader
+	local       *local           // nil for a witness
+	reading     *reading.Reading // nil except for a reader
+	usedTokens  tokenuse.Log
 	keeper      *security.CertManager // nil on a plain loopback cluster
 	gossipKeys  [][]byte              // the first one encrypts; nil on a plain loopback cluster
 	alarms      chan fsm.RaiseAlarm   // waiting to be added to the history
@@ -336,7 +338,8 @@ func (m *manager) startNode(context.Context) error {
 func (m *manager) openOperations(context.Context) (err error) {
 	conf := operations.Config{
 		ID: m.cfg.Manager.ID, Incarnation: m.incarnation, Cluster: m.cluster, Lease: m.control,
-		StepLimit: m.cfg.Backup.StepLimit.D(), Now: m.opts.Now, Log: m.log.With(logkey.Part, "control"), Hold: m.hold(),
+		CurrentStepLimit: func() time.Duration { return m.config().Backup.StepLimit.D() },
+		Now:              m.opts.Now, Log: m.log.With(logkey.Part, "control"), Hold: m.hold(),
 	}
 	if m.local != nil {
 		conf.Node, conf.Gate = m.local.Node, m.local.ControlGate()

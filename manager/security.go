@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -87,7 +88,7 @@ func (m *manager) askCertificate(ctx context.Context, request []byte) (security.
 	state, _ := m.cluster.View()
 	client := m.client()
 	defer client.CloseIdleConnections()
-	err := errors.New("there is no other member")
+	var err error
 	for _, id := range state.MemberIDs() {
 		if id == m.cfg.Manager.ID {
 			continue
@@ -101,5 +102,6 @@ func (m *manager) askCertificate(ctx context.Context, request []byte) (security.
 		}
 		err = errors.Join(err, fmt.Errorf("%s: %w", id, failed))
 	}
-	return security.Issued{}, fmt.Errorf("manager: nobody signed a new certificate: %w", err)
+	return security.Issued{}, fmt.Errorf("manager: nobody signed a new certificate: %w",
+		cmp.Or(err, errors.New("no other member is known yet")))
 }

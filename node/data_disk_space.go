@@ -40,8 +40,12 @@ const fullDisk = 64 << 20
 
 // Spaces returns the file systems of the node's data with the configured threshold.
 func (s *Supervisor) Spaces() (all []Space) {
-	l := s.Layout()
-	return s.spacesOf(l.Data, l.Blocks, l.State, l.Snapshots)
+	return s.spacesOf(s.monitored()...)
+}
+
+// monitored returns the folders whose disks nodeos watches.
+func (s *Supervisor) monitored() []string {
+	return nodedirs.Of(s.cfg.ConfigDir, s.cfg.DataDir, s.settings("")).Monitored()
 }
 
 // spacesOf returns the file systems of those folders that exist, each once.
@@ -80,9 +84,8 @@ func (s *Supervisor) spacesOf(dirs ...string) (all []Space) {
 
 // Reserved is how much nodeos wants free on the disk of a folder, in bytes: 0 if it has no data there.
 func (s *Supervisor) Reserved(dir string) uint64 {
-	l, all := s.Layout(), nodedirs.Of(s.cfg.ConfigDir, s.cfg.DataDir, s.settings(""))
-	watched := []string{all.StateHistory, all.Traces}
-	for _, own := range []string{l.Data, l.Blocks, l.State, l.Snapshots} {
+	var watched []string
+	for _, own := range s.monitored() {
 		watched = append(watched, fsutil.NearestExisting(own)) // nodeos creates them
 	}
 	for _, one := range s.spacesOf(watched...) {
@@ -109,14 +112,19 @@ func (s *Supervisor) StateGuard() uint64 {
 	return mb << 20
 }
 
-// settings are those in config.ini and the arguments whose keys begin so; later ones take precedence.
-func (s *Supervisor) settings(prefix string) []Setting {
+// Settings returns those of the node's last start: all of them, and those from its arguments.
+func (s *Supervisor) Settings() (all, args []Setting) {
 	s.mu.Lock()
-	args := s.lastArgs
+	line := nodeargs.Parse(s.lastArgs)
 	s.mu.Unlock()
 	text, _ := os.ReadFile(filepath.Join(s.cfg.ConfigDir, "config.ini"))
-	all, _ := ParseINI(string(text))
-	all = nodeargs.Merge(all, nodeargs.Parse(args))
+	file, _ := ParseINI(string(text))
+	return nodeargs.Merge(file, line), nodeargs.Merge(nil, line)
+}
+
+// settings are those in config.ini and the arguments whose keys begin so; later ones take precedence.
+func (s *Supervisor) settings(prefix string) []Setting {
+	all, _ := s.Settings()
 	return slices.DeleteFunc(all, func(set Setting) bool { return !strings.HasPrefix(set.Key, prefix) })
 }
 

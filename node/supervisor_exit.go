@@ -51,6 +51,8 @@ const (
 	CauseNoConfig       Cause = "no_config"       // the same, because the node's first configuration is not there yet
 	CauseSignerAway     Cause = "signer_away"     // the same, because the keys of an external signer are not known yet
 	CauseUnknown        Cause = "unknown"
+
+	causeOversized Cause = "state_too_large" // code 254: the state's file was enlarged beyond the host's memory (fact 80)
 )
 
 // Exit describes the end of a nodeos process.
@@ -113,7 +115,7 @@ func (e Exit) Dirty() bool { return e.Cause == CauseDirty && e.Code == 2 }
 func (e Exit) Damaged() bool {
 	switch e.Cause {
 	case CauseDirty, CauseCorruptState, CauseCorruptBlocks, CauseOtherBuild, CauseReplayRequired, CauseReplayRefused,
-		CauseTornHistory:
+		CauseTornHistory, causeOversized:
 		return true
 	}
 	return e.Cause == CauseStartTimeout && e.Suspect // fact 21
@@ -123,10 +125,10 @@ func (e Exit) Damaged() bool {
 // the crash budget, since it may not help either.
 func (e Exit) relapsed() bool { return e.Cause == CauseTornHistory && e.up && e.rebuilt > 0 }
 
-// StateMayBeSound reports that the fault lies with the program or the block log. A replay would delete the state, which
-// the other repairs only set aside.
+// StateMayBeSound reports that the fault lies with the program, the host or the block log. A replay would delete the
+// state, which the other repairs only set aside.
 func (e Exit) StateMayBeSound() bool {
-	return e.Cause == CauseOtherBuild || e.Cause == CauseCorruptBlocks
+	return e.Cause == CauseOtherBuild || e.Cause == CauseCorruptBlocks || e.Cause == causeOversized
 }
 
 // External reports that the host or somebody on it ended the node or kept it from starting. Such an exit says nothing
@@ -147,7 +149,8 @@ func (c Cause) hint() string { return hints[c] }
 var hints = map[Cause]string{
 	CauseStopBlock:      "to go on, raise or remove terminate-at-block in the config template or node.args, then start the node",
 	CauseDiskFull:       "free space on the file system of nodeos' data, or prune its block log; see the manual, Save disk space",
-	CauseOutOfMemory:    "the state database is full: raise chain-state-db-size-mb in the config template, on every member",
+	CauseOutOfMemory:    "the state database is full: raise chain-state-db-size-mb, with the command that roundtable status gives",
+	causeOversized:      "nodeos never shrinks its state's file: add swap, or run roundtable backup restore --snapshot FILE",
 	CauseNoMemory:       "the host has no memory left for nodeos: add memory or swap, or use database-map-mode = mapped",
 	CauseDirty:          "the state needs --replay-blockchain or a chain snapshot",
 	CauseInUse:          "another nodeos uses this data: the node starts when that one ends; never start a replay while it runs",
@@ -198,6 +201,8 @@ var exitMarks = []struct {
 	{254, "genesis state could not be found in the blocks log", CauseReplayRefused},
 	{254, "corrupted finalizer safety persistence file", CauseSafetyFile},
 	{254, "std::bad_alloc", CauseNoMemory},
+	{254, "Cannot allocate memory", CauseNoMemory},
+	{254, "Failed to map database", CauseNoMemory},
 	{254, "Failed to mlock database", CauseNoMemory},
 	{254, "Could not gain write access to the shared memory file", CauseInUse},
 	{254, "Database incompatible", CauseOtherBuild},
@@ -234,6 +239,12 @@ var aboutAnOption = regexp.MustCompile(
 
 // opensForkDB matches the context of an exception in which Leap reads fork_db.dat.
 var opensForkDB = regexp.MustCompile(`^ +\{"fork_db_dat":`)
+
+// Together, these show a state that would fit if it were built again with the configured size.
+var (
+	keepsLargerFile = regexp.MustCompile(`^CHAINBASE: .* will not be shrunk`)
+	cannotMapState  = regexp.MustCompile(`interprocess_exception.*Cannot allocate memory|Failed to (map|mlock) database`)
+)
 
 // outOfMemoryLines are last lines of a nodeos that ran out of memory and left its state dirty.
 var outOfMemoryLines = []string{"database memory exhausted", "std::bad_alloc - memory exhausted"}
@@ -275,6 +286,10 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 			if strings.Contains(lines[i], m.text) && !strings.HasPrefix(lines[i], "  ") { // indented lines are an exception's context
 				if m.cause == CauseTornHistory && (Exit{Lines: lines}).forFullDisk() { // the state history is whole
 					return CauseDiskFull, reason(lines, i), false
+				}
+				if m.cause == CauseNoMemory && slices.ContainsFunc(lines, keepsLargerFile.MatchString) &&
+					slices.ContainsFunc(lines, cannotMapState.MatchString) {
+					return causeOversized, "the state's file is larger than configured, and does not fit into memory", false
 				}
 				return m.cause, reason(lines, i), m.cause == CauseDirty || slices.ContainsFunc(outOfMemoryLines, func(words string) bool { return strings.Contains(lines[i], words) })
 			}

@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -30,9 +31,11 @@ func BackupRule() Rule {
 // checkBackups reports damaged and failed backups. It returns the IDs of the failed operations.
 func (s *Snapshot) checkBackups(alerts *Alerts) (reported []uint64) {
 	for _, b := range BackupSummaries(s.State, s.Now.UnixMilli()) {
+		create := fmt.Sprintf("roundtable backup create --kind %s --repository %s --wait", b.Kind, b.Repository)
 		for _, id := range b.Damaged {
 			alerts.Add(wire.AlertBackupDamaged, "backup %s in repository %s is damaged", id, b.Repository).
 				Detail(": %s; it cannot be restored", s.State.Backups[id].Fault).
+				Detail("; make a new one: %s; then drop this one: roundtable backup rm %s", create, id).
 				Subject(id).Hint("roundtable backup show %s", id)
 		}
 		if b.Failed == "" {
@@ -49,6 +52,7 @@ func (s *Snapshot) checkBackups(alerts *Alerts) (reported []uint64) {
 		o, _ := s.State.Operation(b.failedOperation)
 		alerts.Add(wire.AlertBackupFailed, "the newest %s in repository %s failed", noun, b.Repository).
 			Detail(": %s; %s", cmp.Or(b.Fault, "the reason is unknown"), lastGood).
+			Detail("; once that is fixed, run: %s", create).
 			Subject(b.Kind+" in "+b.Repository).Since(o.Ended).Hint("roundtable operations %s", b.Operation)
 	}
 	return reported

@@ -25,8 +25,8 @@ func (s *Snapshot) checkCertificate(alerts *Alerts) {
 	switch left := ends.Sub(s.Now); {
 	case ends.IsZero():
 	case left <= 0:
-		add(" expired at "+timeText(ends.UnixMilli())).
-			Detail(", the other members reject it: %s", cmp.Or(problem, "see its log")).
+		add(" expired at " + timeText(ends.UnixMilli())).
+			Detail(", the other members reject it; renewing it needs the CA key as tls/ca.key on its host").
 			Since(ends.UnixMilli()).Severity(wire.Critical)
 	case left < certificateWarning:
 		d := add(" expires in "+meter.FormatDuration(left)).

@@ -10,6 +10,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/peerlogs"
 	"roundtable/internal/serving"
 )
 
@@ -137,17 +138,16 @@ func (s *Snapshot) checkReaderNode(alerts *Alerts, m wire.Member, planned bool) 
 
 // suggestRepair gives the alert about an unfit member the command that repairs its node, if there is one.
 func (s *Snapshot) suggestRepair(id string, d *Draft) {
-	restore := "roundtable backup restore --snapshot FILE --member %s --wait"
-	for _, b := range s.State.Backups {
-		if b.State == fsm.BackupDone && serving.OnChain(s.State.Cluster.ChainID, b.Of.ChainID) {
-			restore = "roundtable backup restore latest --member %s --wait"
-		}
-	}
+	restore := s.restoreCommand(0)
 	switch r := s.Peers[id].Report; {
 	case r.Problems&health.NodeOutdated != 0:
 		d.Hint(hintRollout)
 	case !s.onOurChain(r) && s.allNodesOn(r.Chain): // as after the reset of a test chain
 		d.Detail("; all running nodes agree on that chain").Hint("roundtable config set chain_id=ID")
+	case slices.ContainsFunc(r.Watch.Rooms, func(room health.Room) bool { return room.Exhausted }): // see state_full
+	case r.Node == "failed" && crashedWithNewProgram(r.Stability):
+		d.Detail("; it has crashed since its nodeos was replaced, so install the previous package first").
+			Hint("roundtable restart %s --wait", id)
 	case r.Watch.History.Waits(): // checkNodeHistories says what it needs; a restore of any other backup loses history
 	case r.Forked && r.Watch.History.Kept():
 		d.Detail("; a restore takes it off that fork, but %s", r.Watch.History.Loss()).Hint(restore, id)
@@ -159,6 +159,22 @@ func (s *Snapshot) suggestRepair(id string, d *Draft) {
 	case r.Node == "failed":
 		d.Hint("roundtable restart %s --wait", id)
 	}
+}
+
+func crashedWithNewProgram(s health.Stability) bool {
+	return s.Program != 0 && s.CrashedAt != 0 && (s.Early || s.CrashedAt-s.ChangedAt < recent.Milliseconds())
+}
+
+// restoreCommand returns the format of the command that restores a member. For a node that is stranded after a block,
+// only a newer backup will do, from which its peers can continue.
+func (s *Snapshot) restoreCommand(after uint32) string {
+	for _, b := range s.State.Backups {
+		fresh := after == 0 || b.Of.Head > after && s.age(b.Created) < peerlogs.Kept
+		if b.State == fsm.BackupDone && fresh && serving.OnChain(s.State.Cluster.ChainID, b.Of.ChainID) {
+			return "roundtable backup restore latest --member %s --wait"
+		}
+	}
+	return "roundtable backup restore --snapshot FILE --member %s --wait"
 }
 
 // allNodesOn reports whether the running nodes are a majority, and all report these digits of a chain id.

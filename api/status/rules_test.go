@@ -374,7 +374,7 @@ func TestWatchdogAlerts(t *testing.T) {
 			space(f, "b", health.Room{Left: 900, Size: 16384})
 			space(f, "c", health.Room{Left: 800, Size: 16384})
 			f.want("warning state_full: the state database of member c is nearly full: 800 MiB are left*" +
-				"echo chain-state-db-size-mb = 32768) | roundtable config set --overlay -")
+				"echo chain-state-db-size-mb = 20480) | roundtable config set --overlay - --wait")
 		},
 		"a node that waits rather than lose its history": func(f *fixture) {
 			h := nodehistory.Report{Folder: "/data/snapshots", History: nodehistory.History{

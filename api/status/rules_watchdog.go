@@ -2,17 +2,19 @@ package status
 
 import (
 	"fmt"
+	"strings"
 
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
+	"roundtable/internal/alert"
+	"roundtable/internal/peerlogs"
+	"roundtable/internal/statesize"
 	"roundtable/meter"
 )
 
 // checkWatchdogs reports nodes that receive no blocks or are running out of space.
 func (s *Snapshot) checkWatchdogs(alerts *Alerts) {
-	stalledSeconds := -1     // the minimum of all running nodes
-	var stateDB *health.Room // only the fullest one, since all have the same content
-	var stateDBMember string
+	stalledSeconds := -1 // the minimum of all running nodes
 	for _, id := range s.State.MemberIDs() {
 		p := s.Peers[id]
 		if !p.Alive || p.Report.Node == "none" {
@@ -22,6 +24,9 @@ func (s *Snapshot) checkWatchdogs(alerts *Alerts) {
 		if s.nodeRunning(id) && (stalledSeconds < 0 || w.Still < stalledSeconds) {
 			stalledSeconds = w.Still
 		}
+		if w.Stranded && s.nodeRunning(id) && !p.Report.Forked && s.onOurChain(p.Report) {
+			s.addStranded(alerts, id)
+		}
 		if w.Behind > 0 && !s.State.StandsStill(id, s.Now.UnixMilli()) {
 			s.addNodeWithoutBlocks(alerts, id, w)
 		}
@@ -29,16 +34,10 @@ func (s *Snapshot) checkWatchdogs(alerts *Alerts) {
 			if r.Dir != "" {
 				d := alerts.Add(wire.AlertDiskFull, "the disk with %s of member %s %s", r.Dir, id, fullText(r))
 				s.describeSpace(d, id, r).Subject(r.Dir)
-			} else if stateDB == nil || r.Tight && !stateDB.Tight || r.Left < stateDB.Left {
-				stateDB, stateDBMember = &r, id
 			}
 		}
 	}
-	if stateDB != nil {
-		d := alerts.Add(wire.AlertStateFull, "the state database of member %s %s", stateDBMember, fullText(*stateDB))
-		s.describeSpace(d, stateDBMember, *stateDB).Hint("(roundtable config get overlay | grep -v chain-state-db-size-mb; "+
-			"echo chain-state-db-size-mb = %d) | roundtable config set --overlay -", 2*stateDB.Size)
-	}
+	s.checkStateDatabases(alerts)
 	if stalledSeconds > 0 {
 		alerts.Add(wire.AlertChainStands, "no node has received a block for %s", secondsText(stalledSeconds)).
 			Detail(": the chain has stalled, or all of our nodes are cut off from it").
@@ -57,7 +56,61 @@ func (s *Snapshot) addNodeWithoutBlocks(alerts *Alerts, id string, w health.Watc
 	}
 }
 
+func (s *Snapshot) addStranded(alerts *Alerts, id string) {
+	r := s.Peers[id].Report
+	d := alerts.Add(alert.NodeStranded, "the node of member %s does not get past an old block", id).
+		Detail(": %s", peerlogs.Explain(r.Head.Num)).Member(id)
+	if r.Watch.History.Kept() {
+		d.Detail("; a restore %s", r.Watch.History.Loss())
+	} else {
+		d.Hint(s.restoreCommand(r.Head.Num), id)
+	}
+}
+
+// checkStateDatabases reports only the fullest one, since all have the same content. Its advice suits every member that
+// is running out of room.
+func (s *Snapshot) checkStateDatabases(alerts *Alerts) {
+	var fullest health.Room
+	var member string
+	var limit uint64
+	var inArgs []string
+	for _, id := range s.State.MemberIDs() {
+		for _, r := range s.Peers[id].Report.Watch.Rooms {
+			if r.Dir != "" || !s.Peers[id].Alive {
+				continue
+			}
+			if member == "" || r.Tight && !fullest.Tight || r.Left < fullest.Left {
+				fullest, member = r, id
+			}
+			if r.Limit != 0 && (limit == 0 || r.Limit < limit) {
+				limit = r.Limit
+			}
+			if r.InArgs {
+				inArgs = append(inArgs, id)
+			}
+		}
+	}
+	if member == "" {
+		return
+	}
+	d := alerts.Add(wire.AlertStateFull, "the state database of member %s %s", member, fullText(fullest))
+	s.describeSpace(d, member, fullest)
+	switch next := statesize.Next(fullest.Size, limit); {
+	case next == 0:
+		d.Detail("; a larger one would not fit into %s of memory: add memory or swap, or use database-map-mode = mapped",
+			meter.FormatSize(int64(limit)<<20))
+	case len(inArgs) > 0:
+		d.Detail("; raise --%s to %d in node.args of %s", statesize.Option, next, strings.Join(inArgs, ", "))
+	default:
+		d.Hint("(roundtable config get overlay | grep -v %s; echo %[1]s = %d) | roundtable config set --overlay - --wait",
+			statesize.Option, next)
+	}
+}
+
 func fullText(r health.Room) string {
+	if r.Exhausted {
+		return "is full"
+	}
 	if r.Full > 0 {
 		return "will be full in " + secondsText(r.Full)
 	}
@@ -67,6 +120,9 @@ func fullText(r health.Room) string {
 // describeSpace completes an alert about a disk or a state database. It is critical only if space is tight on the
 // holder, which means that the watchdog found no standby to hand off to.
 func (s *Snapshot) describeSpace(d *Draft, id string, r health.Room) *Draft {
+	if r.Exhausted {
+		return d.Detail(": nodeos has stopped").Member(id).Severity(wire.Critical).Planned(s.Held())
+	}
 	d.Detail(": %s are left until nodeos stops", meter.FormatSize(int64(r.Left)<<20)).Member(id)
 	if !r.Tight {
 		return d.Severity(wire.Warning)

@@ -66,7 +66,8 @@ type Reader struct {
 	Listen      string         `json:"listen"`                 // the gRPC address; "" while it does not listen
 	ListenError string         `json:"listen_error,omitempty"` // why not; it keeps reading, and tries again
 	TLS         bool           `json:"tls"`
-	Streams     int            `json:"streams"` // open ones
+	Streams     int            `json:"streams"`             // open ones
+	TokenIDs    []string       `json:"token_ids,omitempty"` // of its clients in the last 8 days
 	Counters    ReaderCounters `json:"counters"`
 }
 

@@ -12,6 +12,7 @@ type Watch struct {
 	Tried     int    `json:"t,omitempty"` // how often its peers were connected again since
 	Restarted bool   `json:"r,omitempty"` // and that it was restarted for it
 	Still     int    `json:"s,omitempty"` // how long no member's node has received a block, if that is too long
+	Stranded  bool   `json:"o,omitempty"` // its head was old already when it stopped moving
 	Rooms     []Room `json:"m,omitempty"` // what runs out of room, the worst first; at most MaxRooms
 	Kept      Kept   `json:"k,omitzero"`
 
@@ -48,6 +49,12 @@ type Room struct {
 	Size  uint64 `json:"s"`           // of all of it
 	Full  int64  `json:"f,omitempty"` // seconds until nothing is left, by the growth of the last hours; 0: not known
 	Tight bool   `json:"t,omitempty"` // so little that another member should produce
+
+	// The rest is only for the state database.
+
+	Exhausted bool   `json:"x,omitempty"` // nodeos has stopped for it, and will again
+	Limit     uint64 `json:"m,omitempty"` // the largest size that the host's memory allows; 0: none
+	InArgs    bool   `json:"a,omitempty"` // an argument of nodeos sets the size, so an overlay cannot
 }
 
 // Tight reports whether the node may soon stop for lack of room.

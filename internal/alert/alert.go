@@ -15,6 +15,9 @@ import (
 // SettingWaits is the code of a changed setting that needs a reload. Its subject is the section of config.toml.
 const SettingWaits = "setting_waits"
 
+// NodeStranded is the code of a node that is probably behind its peers' block logs.
+const NodeStranded = "node_stranded"
+
 // Type is what all alerts with one code have in common.
 type Type struct {
 	Code     string // programs depend on it, so it never changes

@@ -28,7 +28,8 @@ type Dirs struct {
 	Traces           string
 	ProtocolFeatures string // in Config by default
 
-	placed []Folder
+	placed    []Folder
+	monitored []string
 }
 
 // Folder is a folder that an option places.
@@ -90,6 +91,13 @@ func Of(configDir, dataDir string, settings []nodeargs.Setting) Dirs {
 	}
 	d.Traces = place("trace-dir", "data-dir", "traces")
 	d.ProtocolFeatures = place("protocol-features-dir", "config-dir", "protocol_features")
+	d.monitored = []string{d.Data, d.Blocks, d.State, d.Snapshots}
+	if nodeargs.HasPlugin(settings, "state_history_plugin") {
+		d.monitored = append(d.monitored, d.StateHistory)
+	}
+	if nodeargs.HasPlugin(settings, "trace_api_plugin") {
+		d.monitored = append(d.monitored, d.Traces)
+	}
 	return d
 }
 
@@ -116,6 +124,9 @@ func readINI(path string) ([]nodeargs.Setting, error) {
 
 // Folders lists the folders that options place, each after its base. Data and Config are not among them.
 func (d Dirs) Folders() []Folder { return slices.Clone(d.placed) }
+
+// Monitored lists the folders that nodeos fills. It stops when the disk of any of them is nearly full.
+func (d Dirs) Monitored() []string { return slices.Clone(d.monitored) }
 
 // Real returns every folder that holds chain data, sorted and with all links resolved: Data, the folders that options
 // place, and those that links in any of them lead to. Config and ProtocolFeatures are left out.

@@ -41,6 +41,21 @@ func FreeMemory(root fs.FS) (Memory, error) {
 	return m, nil
 }
 
+// Installed is a host's whole memory, in bytes. It is zero if unknown.
+type Installed struct {
+	RAM, Swap   uint64
+	Overcommits bool // the kernel may grant a private mapping that is larger than both
+}
+
+// InstalledMemory returns the host's memory, whatever limits this process has.
+func InstalledMemory(root fs.FS) Installed {
+	host := readCounters(root, "proc/meminfo")
+	policy, known := readNumber(root, "proc/sys/vm/overcommit_memory")
+	return Installed{
+		RAM: uint64(host["MemTotal:"]) << 10, Swap: uint64(host["SwapTotal:"]) << 10, Overcommits: !known || policy == 1,
+	}
+}
+
 // memoryGroups returns the folders of the control groups that may limit this process' memory. Some may not exist: a
 // container sees its own group as the root.
 func memoryGroups(root fs.FS) (dirs []string) {

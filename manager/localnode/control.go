@@ -60,6 +60,8 @@ func (n *Node) View() control.NodeView {
 		out.Reason = "the node is " + StateText(st.State)
 		if st.Reason != "" {
 			out.Reason += ": " + st.Reason
+		} else if exit := st.LastExit; st.State == node.StateStarting && exit != nil && !exit.Asked {
+			out.Reason += " again, after it ended with " + exit.String()
 		}
 	}
 	if why := n.distrust.Load(); why != "" {

@@ -93,6 +93,7 @@ func (f *finalizer) sign(ctx context.Context, key string) (node.Transaction, err
 		return node.Transaction{}, err
 	}
 	action := tx.Action{Account: systemAccount, Name: "actfinkey", Auth: []tx.Permission{by}, Data: packed}
+	_ = f.readKey() // it may have been rotated; after an error, which the check reports, the old key stays
 	return tx.Sign(info, actLifetime, f.key.Load(), action)
 }
 

@@ -9,6 +9,7 @@ import (
 	"roundtable/config"
 	"roundtable/fsm"
 	"roundtable/internal/hint"
+	"roundtable/internal/peerlogs"
 	"roundtable/internal/snapshotfile"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodebackup/internal/startplan"
@@ -20,7 +21,6 @@ import (
 const (
 	slowReplay     = 5 * time.Minute // doctor warns of a longer one
 	hopelessReplay = 24 * time.Hour  // for status, a longer one is no way back
-	blocksAtPeers  = 7 * 172_800     // a week; few peers keep more
 )
 
 // crashFacts describes the node as a crash would leave it. Only snapshots that are known to be complete count.
@@ -43,7 +43,7 @@ func (v survey) obstacle() string {
 		return "it has no chain snapshot, no backup that it would restore, and not all blocks for a replay"
 	case source == startplan.Replay && startplan.ReplayTime(behind) > hopelessReplay:
 		return "it has no chain snapshot and no backup that it would restore, and a replay of all blocks may take days"
-	case plan.DropLog && behind > blocksAtPeers:
+	case plan.DropLog && behind > peerlogs.Blocks:
 		return fmt.Sprintf("its newest chain snapshot is %d blocks old, and its peers may no longer have those", behind)
 	case plan.Snapshot.Block != 0 && startplan.ReplayTime(behind) > hopelessReplay:
 		return fmt.Sprintf("its newest chain snapshot is %d blocks old, and a replay of those may take days", behind)

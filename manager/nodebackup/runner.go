@@ -103,7 +103,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 		runJob: sys.runJob, step: sys.step, log: log,
 	}
 	s := &starter{
-		node: n, cfg: u.Config, clusterState: u.State, nextProgram: u.Program,
+		node: n, cfg: u.Config, clusterState: u.State, nextProgram: u.Program, identify: identifierOf(u),
 		paths: paths, data: data, space: space, repos: repos,
 		unpacker: &unpacker{paths: paths, data: data, space: space, now: sys.now, step: sys.step, log: log},
 		alarm:    alarm, now: sys.now, step: sys.step, pause: sys.bootPause, log: log,

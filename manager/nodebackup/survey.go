@@ -142,18 +142,41 @@ func (v survey) mayRestore() bool {
 func (v survey) bestBackup() fsm.Backup {
 	c := v.paths.Config()
 	repositories, version := c.Backup.Writable(), v.cluster.Members[c.Manager.ID].Node
-	best, _ := operations.BestBackup(v.cluster, func(b fsm.Backup) bool {
+	usable := func(b fsm.Backup) bool {
 		return b.Of.ChainID == v.cluster.Cluster.ChainID && slices.Contains(repositories, b.Repository) && v.logs.takes(b)
-	}, func(b fsm.Backup) bool { return !nodeformat.Reads(version, b.Copies, b.Of.Version) })
-	return best
+	}
+	unreadable := func(b fsm.Backup) bool { return !nodeformat.Reads(version, b.Copies, b.Of.Version) }
+	newest, _ := operations.BestBackup(v.cluster, usable, unreadable)
+	keepsLog := func(b fsm.Backup) bool { return usable(b) && !unreadable(b) && !b.Suspect && v.logs.prefers(b, newest) }
+	if older, ok := operations.BestBackup(v.cluster, keepsLog, unreadable); ok {
+		return older
+	}
+	return newest
+}
+
+func (l logs) prefers(older, newest fsm.Backup) bool {
+	return l.blockLog().Prefers(describeBackup(older), describeBackup(newest))
+}
+
+// BackupPreference returns a function that reports whether an automatic restore should take an older backup instead of
+// the newest, so that the node keeps its block log.
+func (r *Runner) BackupPreference() func(older, newest fsm.Backup) bool {
+	l, _ := readLogs(r.starter.paths) // an unreadable log counts as empty
+	return l.prefers
+}
+
+func describeBackup(b fsm.Backup) startplan.Backup {
+	return startplan.Backup{
+		ID: b.ID, Block: b.Of.Head, First: b.Of.First, Size: b.Of.Size, Made: time.UnixMilli(b.Created),
+		Snapshot: b.Copies == fsm.CopiesSnapshot,
+	}
 }
 
 func (v survey) candidate(b fsm.Backup) startplan.Backup {
-	preferred := v.paths.Config().Backup.AutoRestore == config.RestoreFirst
-	return startplan.Backup{
-		ID: b.ID, Block: b.Of.Head, Size: b.Of.Size, Made: time.UnixMilli(b.Created), Snapshot: b.Copies == fsm.CopiesSnapshot,
-		Preferred: preferred, Late: v.waited || !preferred && v.restoreHasFailed(),
-	}
+	c := describeBackup(b)
+	c.Preferred = v.paths.Config().Backup.AutoRestore == config.RestoreFirst
+	c.Late = v.waited || !c.Preferred && v.restoreHasFailed()
+	return c
 }
 
 // restoreHasFailed reports whether an automatic restore of the node has failed lately.

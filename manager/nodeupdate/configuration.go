@@ -21,6 +21,7 @@ import (
 	"roundtable/internal/finalizerkey"
 	"roundtable/internal/hint"
 	"roundtable/internal/nodeargs"
+	"roundtable/internal/statesize"
 	"roundtable/node"
 	"roundtable/textfile"
 )
@@ -101,8 +102,10 @@ func (u *Updater) read(overlay string, former configuration, v version) (here co
 		return here, b, fmt.Errorf("logging.json: %w", err)
 	}
 	here.Logging = string(text)
-	b, err = here.build(u.Settings, v)
-	return here, b, err
+	if b, err = here.build(u.Settings, v); err != nil {
+		return here, b, err
+	}
+	return here, b, u.checkStateSize(b, former, v)
 }
 
 // loggingFile is the optional file with an operator's loggers.
@@ -112,6 +115,7 @@ func loggingFile(c *config.Config) string { return filepath.Join(c.Manager.Home,
 type built struct {
 	node.Built
 	logging []byte
+	state   statesize.Setup
 }
 
 // build creates the files for a start with a configuration and a version. Later layers take precedence: template, the cluster's overlay, the
@@ -148,7 +152,7 @@ func (c configuration) build(settings node.Settings, v version) (built, error) {
 		return built{}, err
 	}
 	logging, err := buildLogging([]byte(c.Logging))
-	return built{b, logging}, err
+	return built{b, logging, stateOf(b.Text, settings.Args)}, err
 }
 
 func isRelay(s node.Settings) bool { return s.DeepMind == nil && len(s.Producers) == 0 }

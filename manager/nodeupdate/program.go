@@ -3,6 +3,8 @@ package nodeupdate
 import (
 	"cmp"
 	"hash/crc32"
+	"path/filepath"
+	"strings"
 
 	"roundtable/internal/proc"
 	"roundtable/node"
@@ -27,7 +29,23 @@ func (p program) completedBy(other program) program {
 }
 
 // tag identifies the program in a report.
-func (p program) tag() uint32 { return crc32.ChecksumIEEE([]byte(p.File + " " + p.Exe)) }
+func (p program) tag() uint32 { return crc32.ChecksumIEEE([]byte(p.String())) }
+
+// Identify returns a text that changes whenever a start would run another program than before, even below a wrapper.
+func (u *Updater) Identify(p node.Program) string {
+	return p.Tag + " " + program{File: u.checksums.Of(p.Path), Exe: u.checksums.Of(u.stability.exePath())}.String()
+}
+
+func (p program) String() string { return p.File + " " + p.Exe }
+
+// commandOf returns the path under which a process' executable was started, as far as it is known.
+func commandOf(pid int) string {
+	if args, _ := proc.Default.Args(pid); len(args) > 0 && filepath.IsAbs(args[0]) {
+		return args[0]
+	}
+	exe, _ := proc.Default.Link(pid, "exe")
+	return strings.TrimSuffix(exe, " (deleted)")
+}
 
 // programs returns what a running node runs, and what its next start would run.
 func (u *Updater) programs(st node.Status) (running, next program) {

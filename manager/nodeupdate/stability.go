@@ -40,6 +40,7 @@ type runRecord struct {
 
 	Program       program `json:"program,omitzero"`        // of Setup
 	ProvenProgram program `json:"proven_program,omitzero"` // of Proven
+	ExePath       string  `json:"exe_path,omitempty"`      // of the last node that was up
 
 	// Tried is the last setup that signed a window, or had no need to. Untried is set while the node has another.
 	Tried        string  `json:"tried,omitempty"`
@@ -67,7 +68,7 @@ func (r *runRecord) start(setup string, p program, now time.Time) {
 	case r.Setup != setup || p.differsFrom(r.Program):
 		next := runRecord{
 			Setup: setup, Proven: r.Proven, ProvenProgram: r.ProvenProgram, Tried: r.Tried, TriedProgram: r.TriedProgram,
-			Began: now,
+			Began: now, ExePath: r.ExePath,
 		}
 		if !r.Untried {
 			next.Tried, next.TriedProgram = r.Setup, r.Program
@@ -112,7 +113,9 @@ func (r *runRecord) report(readyAt, now time.Time) (s health.Stability) {
 	if now.Sub(r.Ended) < crashMemory {
 		s.EndedAt = r.Ended.UnixMilli()
 	}
-	s.Untried = r.Untried
+	if s.Untried = r.Untried; !r.NewProgramAt.IsZero() {
+		s.Program = r.Program.tag()
+	}
 	return s
 }
 
@@ -124,6 +127,12 @@ type stability struct {
 	report  health.Stability
 
 	saved runRecord // only for watchStability
+}
+
+func (s *stability) exePath() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.record.ExePath
 }
 
 func (u *Updater) stabilityPath() string { return filepath.Join(u.configs.dir, stabilityFile) }
@@ -179,6 +188,7 @@ func (s *stability) countCrashes(st node.Status) {
 func (u *Updater) observeRun() runRecord {
 	before := u.nodeStatus()
 	running, next := u.programs(before) // reads files, so it must not hold the lock
+	exePath := commandOf(before.PID)
 	s, r := &u.stability, &u.stability.record
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -192,6 +202,7 @@ func (u *Updater) observeRun() runRecord {
 		running.File = next.File
 	}
 	r.start(r.Setup, running, u.Now())
+	r.ExePath = cmp.Or(exePath, r.ExePath)
 	view, _ := u.Node.Monitor.View()
 	minReady := u.Config().MinReady(view.DB.Used)
 	readyAt := st.Since.Add(minReady)
@@ -200,7 +211,7 @@ func (u *Updater) observeRun() runRecord {
 	}
 	u.judgeProduction(r, st.Since, minReady == 0)
 	s.report = r.report(readyAt, u.Now())
-	if s.report.Replaced = next.differsFrom(r.Program); s.report.Replaced || !r.NewProgramAt.IsZero() {
+	if s.report.Replaced = next.differsFrom(r.Program); s.report.Replaced {
 		s.report.Program = r.Program.tag()
 	}
 	u.reportCheck(&s.report, next)

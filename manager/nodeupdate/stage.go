@@ -76,7 +76,12 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, say func(percent in
 	if err != nil {
 		return "", err
 	}
-	if _, err := conf.build(u.Settings, v); err != nil { // finds errors before the node is stopped
+	b, err := conf.build(u.Settings, v) // finds errors before the node is stopped
+	if err != nil {
+		return "", err
+	}
+	present, _ := u.version("") // the upgrade may replace a broken one
+	if err := u.checkStateSize(b, conf, present); err != nil {
 		return "", err
 	}
 	note, err := u.try(ctx, v)

@@ -5,6 +5,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/internal/backoff"
+	"roundtable/internal/peerlogs"
 )
 
 const (
@@ -46,6 +47,17 @@ func (l headLook) behind() time.Duration {
 		return stands
 	}
 	return 0
+}
+
+// stranded reports whether the node has stopped at a block that was already old then. Peers that have pruned the next
+// block refuse it without a word, so that looks like a network fault.
+func (l headLook) stranded() bool {
+	const patience, old = 15 * time.Second, 30 * time.Second
+	if l.since.IsZero() || l.head == 0 || l.stuck || l.now.Sub(l.since) < patience {
+		return false
+	}
+	age := l.since.Sub(time.UnixMilli(l.head.UnixMilli()))
+	return age > old && l.behind() > 0 || age > peerlogs.Kept/2 // without a newer node, the chain itself may have halted
 }
 
 // headDog remembers what was done about a head that stands still.

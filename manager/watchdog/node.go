@@ -9,37 +9,44 @@ import (
 )
 
 // Local adapts the local node.
-func Local(n *localnode.Node) Node { return local{n} }
+func Local(n *localnode.Node) Node { return &local{Node: n} }
 
-type local struct{ *localnode.Node }
+type local struct {
+	*localnode.Node
 
-func (l local) View() *node.View {
+	// Only for describeState. Sizes are the configured ones, in MiB.
+	filledAt   time.Time // of the last exit for a full state database
+	filledSize uint64    // 0 once that is cured
+	lastSize   uint64
+}
+
+func (l *local) View() *node.View {
 	v, _ := l.Monitor.View()
 	return v
 }
 
-func (l local) Since() time.Time {
+func (l *local) Since() time.Time {
 	if st := l.Supervisor.Status(); st.State == node.StateRunning {
 		return st.Since
 	}
 	return time.Time{}
 }
 
-func (l local) Connections(ctx context.Context) ([]node.Connection, error) {
+func (l *local) Connections(ctx context.Context) ([]node.Connection, error) {
 	return l.Client.Connections(ctx)
 }
 
-func (l local) Connect(ctx context.Context, addr string) error { return l.Client.Connect(ctx, addr) }
+func (l *local) Connect(ctx context.Context, addr string) error { return l.Client.Connect(ctx, addr) }
 
-func (l local) Disconnect(ctx context.Context, addr string) error {
+func (l *local) Disconnect(ctx context.Context, addr string) error {
 	return l.Client.Disconnect(ctx, addr)
 }
 
-func (l local) Spaces() []node.Space { return l.Supervisor.Spaces() }
+func (l *local) Spaces() []node.Space { return l.Supervisor.Spaces() }
 
-func (l local) Guard() uint64 { return l.Supervisor.StateGuard() }
+func (l *local) Guard() uint64 { return l.Supervisor.StateGuard() }
 
-func (l local) Shooting() bool {
+func (l *local) Shooting() bool {
 	if !l.Node.Shooting.TryLock() {
 		return true
 	}

@@ -160,7 +160,7 @@ func (w *Watchdog) watchHead(ctx context.Context) {
 	behind, still := l.behind(), l.still()
 	w.note(func(seen *health.Watch) {
 		seen.Behind, seen.Still, seen.Tried, seen.Restarted = int(behind.Seconds()), int(still.Seconds()), 0, false
-		if behind > 0 {
+		if seen.Stranded = l.stranded(); behind > 0 {
 			seen.Tried, seen.Restarted = w.head.tries, l.now.Sub(w.head.restarted) < restartAgain
 		}
 	})
@@ -250,6 +250,9 @@ func (w *Watchdog) watchRoom(ctx context.Context) {
 	s, _ := w.Cluster.View()
 	w.rooms.loading = w.loading(s)
 	rooms := w.rooms.look(w.Now(), w.spaces())
+	if n, ok := w.Node.(stateDescriber); ok {
+		rooms = withStateSetup(rooms, n.describeState())
+	}
 	w.note(func(seen *health.Watch) { seen.Rooms = rooms[:min(len(rooms), health.MaxRooms)] })
 	if len(rooms) == 0 || !rooms[0].Tight || !w.Acts() {
 		return

@@ -104,6 +104,9 @@ func drawEpisode(t *testing.T, seed uint64) steps {
 	if r.IntN(7) < 2 {
 		first = pick(r, lastingFaults...)
 	}
+	if gaps := rand.New(rand.NewPCG(seed, 3)); gaps.IntN(3) == 0 { // from a source of its own, so that seeds keep their steps
+		others = append(others, fill(gaps, "0|4|12 idle 15|25"))
+	}
 	s, err := parseScript(fmt.Sprintf("%s; @%s %s", command(first.command), fill(r, first.phases), strings.Join(others, "; ")))
 	box.Must(t, err)
 	return s.episodes[0]

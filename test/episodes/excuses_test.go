@@ -25,6 +25,8 @@ func (s step) mayCause(code string) bool {
 		codes = []string{slots, elections, firings, backups}
 	case slices.Contains(s.args, "--hard-fork"):
 		codes = []string{slots, firings}
+	case s.verb == "idle":
+		codes = []string{firings}
 	case s.verb == "handoff", s.verb == "takeover":
 		codes = []string{slots, backups}
 	case s.verb == "leader":

@@ -3,6 +3,7 @@ package episodes
 import (
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,6 +15,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/test/box"
 )
 
 // beginFault waits for the end of a host's other faults, and returns the function that ends this one.
@@ -178,6 +180,19 @@ func (e *episode) fillDisks(s step) {
 		h.signal(h.nodeProcess(), syscall.SIGTERM)
 	}
 	time.Sleep(seconds(s.args[1]))
+}
+
+// idleOthers makes all other producers miss their windows for a while. Their node keeps voting.
+func (e *episode) idleOthers(s step) {
+	tell := func(order string) {
+		status, body, err := box.HTTP(e.T.Context(), http.MethodPost, e.Rest().NodeHTTP()+"/v1/producer/"+order)
+		if err != nil || status >= http.StatusMultipleChoices {
+			e.T.Errorf("%s of the other producers: got %d %s and error %v, want success", order, status, body, err)
+		}
+	}
+	tell("pause")
+	time.Sleep(seconds(s.args[0]))
+	tell("resume")
 }
 
 // hideRepository imitates a share that is not mounted.

@@ -30,6 +30,7 @@ var otherVerbs = map[string]verb{
 	"cancel":      {"", (*episode).cancel},
 	"edit":        {"(WHO (good|bad)|all (good|bad|late|killed|produces))", (*episode).edit},
 	"handoff":     {"WHO", (*episode).handoff},
+	"idle":        {"TIME", (*episode).idleOthers},
 	"key":         {"", (*episode).toggleKey},
 	"leader":      {"WHO", (*episode).moveLeader},
 	"maintenance": {"(WHO|all) TIME", (*episode).maintenance},

@@ -92,4 +92,6 @@ func TestOnlyTheChainDecides(t *testing.T) {
 	if !strings.Contains(log, "sent unregprod") || strings.Contains(log, key.Export()) {
 		t.Error("the log must tell of unregprod, and must not have the key")
 	}
+	api.unregistered.Store(false) // the advised regproducer
+	awaitMetric(b, lonely, "roundtable_alerts", 0, `code="last_resort_sent"`)
 }

@@ -49,7 +49,8 @@ func TestAGapIsFilledByAReplay(t *testing.T) {
 
 func TestTheNodeIsHeld(t *testing.T) {
 	t.Parallel()
-	whole := newRig(t, 2, "max_backlog = \"1MiB\"\n")
+	whole := newRig(t, 2, "")
+	box.EditConfig(t, whole.reader, map[string]string{`\[reader\]\n`: "${0}max_backlog = \"1MiB\"\n"}) // the key is live
 	step := func(name string, do func(r *rig)) {
 		if !t.Run(name, func(t *testing.T) { do(whole.in(t)) }) {
 			t.FailNow()

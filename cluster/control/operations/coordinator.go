@@ -45,8 +45,10 @@ type Config struct {
 	BeforeStop func(context.Context)
 	// StepLimit is the default time limit for a step of a backup operation; 0: two hours.
 	StepLimit time.Duration
-	Now       func() time.Time
-	Log       *slog.Logger
+	// CurrentStepLimit, if set, replaces StepLimit with a value that may change.
+	CurrentStepLimit func() time.Duration
+	Now              func() time.Time
+	Log              *slog.Logger
 	// Hold lets tests stop a process at an exact moment of an operation, as in control.Config. step_runner.go and
 	// leader.go list the moments.
 	Hold func(step string) bool
@@ -62,7 +64,7 @@ type Coordinator struct {
 	updater         NodeUpdater
 	backups         BackupRunner
 	beforeStop      func(context.Context)
-	stepLimit       time.Duration
+	stepLimit       func() time.Duration
 	now             func() time.Time
 	log             *slog.Logger
 	hold            func(step string) bool
@@ -93,7 +95,7 @@ func New(c Config) *Coordinator {
 	}
 	m := &Coordinator{
 		id: c.ID, incarnation: c.Incarnation, cluster: c.Cluster, lease: c.Lease, node: c.Node, gate: c.Gate, updater: c.Updater, backups: c.Backups,
-		stepLimit: c.StepLimit, now: c.Now, log: c.Log, hold: c.Hold, beforeStop: c.BeforeStop,
+		stepLimit: c.stepLimit, now: c.Now, log: c.Log, hold: c.Hold, beforeStop: c.BeforeStop,
 	}
 	m.given = newGivenRestores(m)
 	return m
@@ -163,4 +165,11 @@ func (m *Coordinator) clockDoubt() string {
 		return fmt.Sprintf("the two clocks that are left differ by %s, and it is unknown which is right", apart.Round(time.Second))
 	}
 	return ""
+}
+
+func (c Config) stepLimit() time.Duration {
+	if c.CurrentStepLimit != nil {
+		return c.CurrentStepLimit()
+	}
+	return c.StepLimit
 }

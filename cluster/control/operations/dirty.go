@@ -54,7 +54,11 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	}
 	s, _ = c.cluster.View()
 	peers := c.cluster.Peers()
-	backup, why := planDirty(s, c.id, c.backups.Repositories(), newestBlock(s, peers), peers[c.id].Report.Watch.History.History)
+	logs := nodeLogs{History: peers[c.id].Report.Watch.History.History}
+	if chooser, ok := c.backups.(backupChooser); ok {
+		logs.prefers = chooser.BackupPreference()
+	}
+	backup, why := planDirty(s, c.id, c.backups.Repositories(), newestBlock(s, peers), logs)
 	switch {
 	case why == noBackup:
 		return dirtyEvery, c.raiseOnce(ctx, reason, why, "start the node from a chain snapshot with roundtable backup restore --snapshot FILE|URL")
@@ -83,6 +87,17 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	return dirtyEvery, nil
 }
 
+// backupChooser is a BackupRunner that knows which backups would cost its node the block log.
+type backupChooser interface {
+	BackupPreference() func(older, newest fsm.Backup) bool
+}
+
+// nodeLogs is what a restore should keep.
+type nodeLogs struct {
+	nodehistory.History
+	prefers func(older, newest fsm.Backup) bool // see backupChooser; may be nil
+}
+
 // noBackup is the only reason of planDirty that waiting does not resolve.
 const noBackup = "there is no backup of this chain to restore from"
 
@@ -105,7 +120,7 @@ func (c *dirtyController) raiseOnce(ctx context.Context, reason, why, hint strin
 // failed on this member come last, and so do those beyond newest, the newest block that a node has reported, and those
 // that its nodeos may be unable to read.
 // There is no restore while the member holds the lease or another operation works on its node.
-func planDirty(s *fsm.State, member string, repositories []string, newest uint32, history nodehistory.History) (fsm.Backup, string) {
+func planDirty(s *fsm.State, member string, repositories []string, newest uint32, history nodeLogs) (fsm.Backup, string) {
 	if l := s.Lease; l.Open() && l.Holder == member && l.Incarnation == s.Members[member].Incarnation {
 		return fsm.Backup{}, "it holds the lease"
 	}
@@ -129,9 +144,14 @@ func planDirty(s *fsm.State, member string, repositories []string, newest uint32
 			history.AllowsBackup(b.Copies == fsm.CopiesSnapshot, b.Of.Head)
 	}
 	avoid := func(b fsm.Backup) bool { return failed[b.ID] || newest != 0 && b.Of.Head > newest }
-	best, ok := BestBackup(s, func(b fsm.Backup) bool {
+	good := func(b fsm.Backup) bool {
 		return wanted(b) && !avoid(b) && !b.Suspect && nodeformat.Reads(s.Members[member].Node, b.Copies, b.Of.Version)
-	}, avoid)
+	}
+	best, ok := BestBackup(s, good, avoid)
+	keepsLog := func(b fsm.Backup) bool { return good(b) && history.prefers != nil && history.prefers(b, best) }
+	if older, found := BestBackup(s, keepsLog, avoid); found {
+		return older, ""
+	}
 	if !ok {
 		best, ok = BestBackup(s, wanted, avoid)
 	}

@@ -21,7 +21,7 @@ func TestAnAutomaticRestoreMustFitTheHistory(t *testing.T) {
 	for fit, want := range map[nodehistory.Range]string{
 		{From: 10, To: 40}: "snapshot 40", {From: 10, To: 39}: "snapshot 20", {From: 21, To: 39}: "", {}: "",
 	} {
-		got, why := planDirty(s, "b", []string{"main"}, 100, nodehistory.History{Kinds: nodehistory.Traces, Fit: fit})
+		got, why := planDirty(s, "b", []string{"main"}, 100, nodeLogs{History: nodehistory.History{Kinds: nodehistory.Traces, Fit: fit}})
 		if got.ID != want || (why == "") != (want != "") || why == noBackup {
 			t.Errorf("for %v: got the backup %q and the reason %q, want %q", fit, got.ID, why, want)
 		}

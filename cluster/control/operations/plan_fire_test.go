@@ -13,7 +13,6 @@ import (
 	"roundtable/clock/due"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/nodehistory"
 )
 
 func TestNextDue(t *testing.T) {
@@ -477,7 +476,7 @@ func TestPlanDirty(t *testing.T) {
 			if c.change != nil {
 				c.change(s)
 			}
-			b, why := planDirty(s, "b", []string{"main"}, 100, nodehistory.History{})
+			b, why := planDirty(s, "b", []string{"main"}, 100, nodeLogs{})
 			if b.ID != c.want || why != c.reason {
 				t.Errorf("%q, %q", b.ID, why)
 			}

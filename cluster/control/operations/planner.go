@@ -19,6 +19,8 @@ type planInput struct {
 	peers map[string]health.Peer
 	at    time.Time
 	since time.Time // when this leader began to lead
+
+	requested bool // op is an operator's request that is not in the log yet
 }
 
 // decision is the next action: one of turn, handoff, giveUp, crash, verdict, cancel and finish, or a reason to wait.

@@ -11,53 +11,6 @@ import (
 	"roundtable/fsm"
 )
 
-// outageSlots is how long production must have stopped to count as an outage: 10 s.
-const outageSlots = 20
-
-// outage reports whether production has stopped for a while and no member could resume it: then stopping a node costs
-// nothing. The state shows that no lease allows signing; that no member is fit is known only from reports, so a leader
-// without reports cannot tell.
-func (p *planView) outage() bool {
-	l := p.state.Lease
-	heard := false
-	for _, id := range p.state.MemberIDs() {
-		if !p.state.Members[id].MaySign() || !p.alive(id) {
-			continue
-		}
-		if heard = true; p.unfitReason(id) == "" {
-			return false
-		}
-	}
-	if _, at := p.child(); at {
-		return false
-	}
-	return heard && chain.SlotAt(p.millis()) > l.Last+outageSlots && p.at.Sub(p.since) > hearTime
-}
-
-// firstUp returns the member whose node is started first in an outage; "" if there is no outage. Its node is down, and it
-// does not hold the open lease. Once the node answers, it gets the lease as the only usable member, and its own blocks
-// prove it healthy. The others follow as usual.
-func (p *planView) firstUp(ids []string) string {
-	if !p.outage() {
-		return ""
-	}
-	for _, id := range slices.Backward(p.weakestFirst(ids)) {
-		if id != p.holder && p.state.Members[id].MaySign() && p.alive(id) && p.down(id) {
-			return id
-		}
-	}
-	return ""
-}
-
-// down reports whether a member's node is down or of no use until it is restarted, according to its report.
-func (p *planView) down(id string) bool {
-	switch p.peers[id].Report.Node {
-	case "backoff", "failed", "stopped":
-		return true
-	}
-	return p.peers[id].Report.Problems&health.NodeOutdated != 0
-}
-
 // notReady waits for the problem that prevents stopping the next node. If the cause is a finished member that has become
 // unfit, that member is rolled back after the deadline. A node that needs a restore gets no time, since that restore
 // waits for this operation.
@@ -110,9 +63,9 @@ func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit st
 }
 
 // needsNoHolder reports whether no node here has to produce: the cluster has no producer, production was given to a node
-// outside of it, or an operator has accepted the downtime.
+// outside of it, an operator has accepted the downtime, or production has stopped anyway.
 func (p *planView) needsNoHolder() bool {
-	return p.state.Cluster.NoProducer || p.interrupts || p.state.Yielded != nil && p.holder == ""
+	return p.state.Cluster.NoProducer || p.interrupts || p.state.Yielded != nil && p.holder == "" || p.nothingToProtect()
 }
 
 // unproductive returns why production is not reliable now, or "".

@@ -229,8 +229,8 @@ func (m *Coordinator) taskTime(kind string, asked time.Duration) time.Duration {
 		return asked
 	case kind == fsm.KindSweep || kind == fsm.KindScan:
 		return lookTime
-	case m.stepLimit > 0:
-		return m.stepLimit
+	case m.stepLimit() > 0:
+		return m.stepLimit()
 	}
 	return defaultTask
 }
@@ -252,7 +252,6 @@ func (m *Coordinator) cannotTask(s *fsm.State, kind string, t fsm.Task) string {
 	if r, ok := s.Members[t.Member]; t.Member != "" && (!ok || !r.HasNode()) {
 		return ""
 	}
-	p := newPlanView(planInput{state: s, peers: m.cluster.Peers(), at: m.now()})
-	_, _, reason := p.choose(kind, t)
+	_, _, reason := m.requestView(s, fsm.Operation{}).choose(kind, t)
 	return reason
 }

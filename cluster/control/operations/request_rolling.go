@@ -202,7 +202,7 @@ func (m *Coordinator) mayRoll(s *fsm.State, roll *fsm.Roll) string {
 			}
 		}
 	}
-	return m.planView(s, fsm.Operation{Roll: roll}).cannotRoll(members)
+	return m.requestView(s, fsm.Operation{Roll: roll}).cannotRoll(members)
 }
 
 // cannotRoll returns why the nodes of these members cannot be restarted one at a time, or "". Another member must be able
@@ -249,7 +249,7 @@ func (p *planView) cannotRoll(members []string) string {
 		}
 	}
 	switch reason := p.unproductive(); {
-	case slices.Contains(members, p.holder) && fit == 0:
+	case slices.Contains(members, p.holder) && fit == 0 && !p.nothingToProtect():
 		others := slices.DeleteFunc(candidates, func(c control.Candidate) bool { return c.ID == p.holder })
 		return "no standby could take over from " + p.holder + ": " + cmp.Or(control.Reasons(others), "there is no other member")
 	case reason != "":

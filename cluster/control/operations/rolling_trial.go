@@ -106,7 +106,7 @@ func (p *rollPlan) judgeTrial() (d decision, ok bool) {
 		return p.undo(v.Reason), true
 	}
 	spared := p.spared()
-	if spared == "" || !trial.InSchedule(p.state) || !p.signedBefore(spared) {
+	if spared == "" || !trial.InSchedule(p.state) || p.unchangedSuffers(spared) {
 		return d, false
 	}
 	failovers := slices.DeleteFunc(trial.Failovers(p.state, p.step.Since), func(f trial.Failover) bool {
@@ -132,6 +132,15 @@ func (p *rollPlan) judgeTrial() (d decision, ok bool) {
 		return p.undo("no changed node has stayed the holder long enough to prove itself"), true
 	}
 	return d, false
+}
+
+// unchangedSuffers reports whether the spared node would produce no better than a changed one, so that lost slots say
+// nothing about the change: it missed its own windows before, or the other producers have stopped signing or voting.
+func (p *rollPlan) unchangedSuffers(spared string) bool {
+	schedule := p.state.Round.Schedule
+	haltedByOthers := p.halted() && !p.state.Cluster.Ours(schedule[(p.best+1).Owner(len(schedule))])
+	lacksVotes := p.peers[p.holder].Report.WithheldByNodeos() && p.peers[spared].Report.Finality.Silent == 0
+	return !p.signedBefore(spared) || haltedByOthers || lacksVotes
 }
 
 // windowFault returns a changed member that has kept the lease although its blocks are missing, and describes that.

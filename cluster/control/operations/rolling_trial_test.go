@@ -111,10 +111,20 @@ func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 		"a second failover":      {lost().handedOverTo("c").failedOverTo("a").after(explainTime), "verdict: c: it lost"},
 		"its blocks are missing": {onTrial(upgrade).window(2), "verdict: b: its node missed 10 of 12"},
 		"it halts the chain":     {onTrial(upgrade).later(time.Minute), "verdict: b: the chain halted"},
-		"no window comes":        {onTrial(upgrade).stability("b", ranLong).after(10 * time.Minute), "signed no whole"},
-		"production goes back":   {onTrial(upgrade).with(blamed), "handoff to a"},
-		"and then the node":      {onTrial(upgrade).with(blamed).handedOverTo("a"), "turn roll back of b"},
-		"a restart just fails":   {onTrial(restart).with(blamed).handedOverTo("a"), "failed: it hangs; to go back"},
+		"others halt the chain": {
+			onTrial(upgrade).later(time.Minute).with(func(w *operationFixture) {
+				w.s.Round.Schedule = []string{"bp", "bp", "bp"}
+				w.s.Round.Schedule[(w.look().best + 1).Owner(3)] = "other"
+			}), "turn switch of a",
+		},
+		"a changed standby needs a restore": {
+			onTrial(upgrade).down("c").report("c", func(p *health.Peer) { p.Report.Problems = health.NodeDamaged }),
+			"handoff to a",
+		},
+		"no window comes":      {onTrial(upgrade).stability("b", ranLong).after(10 * time.Minute), "signed no whole"},
+		"production goes back": {onTrial(upgrade).with(blamed), "handoff to a"},
+		"and then the node":    {onTrial(upgrade).with(blamed).handedOverTo("a"), "turn roll back of b"},
+		"a restart just fails": {onTrial(restart).with(blamed).handedOverTo("a"), "failed: it hangs; to go back"},
 		"an earlier trial's missed windows waive nothing": {
 			beforeTrial(upgrade).failedOverTo("b").window(0).window(0).failedOverTo("a"), "turn hand over",
 		},

@@ -155,8 +155,8 @@ func stillCounts(s *fsm.State, o fsm.Operation, member string) bool {
 	return o.ID >= s.Cluster.Overlaid || s.Homes[member].Runs.Overlaid == s.Cluster.Overlaid && discardedBy(s) != 0
 }
 
-// didHarm reports whether a failed rollout has crashed or damaged a node, however its rollback went. Only an operator
-// repeats such a rollout.
+// didHarm reports whether a failed rollout has crashed or damaged a node, or kept it from starting, however its
+// rollback went. Only an operator repeats such a rollout.
 func didHarm(o fsm.Operation) bool {
 	passedOnce := func(id string) bool {
 		return slices.ContainsFunc(o.Steps, func(step fsm.Step) bool {
@@ -167,7 +167,8 @@ func didHarm(o fsm.Operation) bool {
 	// That may have been a hang or, before entry version 9, a crash.
 	failedLater := func(id string) bool { return passedOnce(id) && !slices.Contains(o.Roll.Done, id) }
 	return o.Outcome != fsm.Running &&
-		(o.Crashed() || o.ChangeFailedBy(fsm.CauseDamaged) || slices.ContainsFunc(o.Roll.Members, failedLater))
+		(o.Crashed() || o.ChangeFailedBy(fsm.CauseDamaged) || o.ChangeFailedBy(fsm.CauseRejected) ||
+			slices.ContainsFunc(o.Roll.Members, failedLater))
 }
 
 // disrupted reports whether a running operation rules out other disruptive ones.

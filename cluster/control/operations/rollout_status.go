@@ -52,7 +52,10 @@ func (p *planView) rolloutStatus() RolloutStatus {
 	}
 	if offers := withoutUnique(p.state, p.peers, planRollout(p.state, p.peers, p.at)); len(offers) > 0 {
 		members := slices.Sorted(maps.Keys(offers))
-		if reason := p.cannotRoll(members); reason != "" {
+		switch reason := p.cannotRoll(members); {
+		case reason != "" && p.holder == "" && !p.longWithoutLease(): // in seconds, it is either a failover or an outage
+			return RolloutStatus{State: RolloutDue, Reason: reason}
+		case reason != "":
 			return RolloutStatus{State: RolloutBlocked, Reason: reason}
 		}
 		return RolloutStatus{State: RolloutDue, Reason: "a rollout is about to start on " + strings.Join(members, ", ")}

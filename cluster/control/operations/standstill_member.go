@@ -26,6 +26,13 @@ const (
 	takeBackAttempts = 5
 )
 
+// requestView returns this member's own view of an operator's request.
+func (m *Coordinator) requestView(s *fsm.State, o fsm.Operation) *planView {
+	p := m.planView(s, o)
+	p.requested = true
+	return p
+}
+
 // planView returns this member's own view for a decision.
 func (m *Coordinator) planView(s *fsm.State, o fsm.Operation) *planView {
 	return new(newPlanView(planInput{state: s, op: o, peers: m.cluster.Peers(), at: m.now()}))

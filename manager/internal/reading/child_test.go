@@ -82,9 +82,9 @@ func TestTheChildFollowsTheClusterAndTheConfiguration(t *testing.T) {
 
 		r.configure(func(c *config.Reader) { c.MaxBacklog++ })
 		r.pass(2*time.Second, nil)
-		r.configure(func(c *config.Reader) { c.StopBlock = 500 })
+		r.configure(func(c *config.Reader) { c.StopBlock, c.PruneOneBlocks = 500, true })
 		r.pass(2*time.Second, nil)
-		want.StopBlock = 500
+		want.StopBlock, want.PruneOneBlocks = 500, true
 		if d := cmp.Diff(want, r.jobs(t, 1)); d != "" || r.starts != 2 || r.Status().Restarts != 0 {
 			t.Errorf("%d starts, %+v: %s", r.starts, r.Status(), d)
 		}

@@ -129,6 +129,9 @@ func (e *exam) checkCertificate() {
 	switch {
 	case err != nil:
 		l.failWith(err, fix)
+	case problem != nil && now.After(info.NotAfter):
+		l.fail("if the clock is right, install the CA key as tls/ca.key, and run: roundtable certificate renew",
+			"it expired at %s, so the other members reject it", view.Stamp(info.NotAfter))
 	case problem != nil:
 		l.failWith(problem, fix)
 	case len(uncovered) > 0 && e.cfg.TLS.Renew:

@@ -10,7 +10,9 @@ import (
 	"roundtable/api/wire"
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/alert"
 	"roundtable/internal/hint"
+	"roundtable/internal/peerlogs"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"
@@ -183,6 +185,13 @@ func (e *exam) rehearse(ctx context.Context, l line) {
 	}
 }
 
+// isStranded reports whether the manager says that its node does not get beyond an old block.
+func (e *exam) isStranded() bool {
+	return slices.ContainsFunc(e.cluster.Alerts, func(a wire.Alert) bool {
+		return a.Code == alert.NodeStranded && a.Member == e.cfg.Manager.ID
+	})
+}
+
 // checkData finds out whether the node has a chain to start from.
 func (e *exam) checkData() {
 	l, o := e.about("chain data", ""), e.origin
@@ -201,7 +210,10 @@ func (e *exam) checkData() {
 			message, advice := hint.Split(err)
 			l.warn(advice, "%s", message)
 		}
-		if self.Peers == 0 {
+		if e.isStranded() {
+			l.fail("roundtable backup restore --snapshot FILE", "the node stays at block %d; %s", self.Head.Num,
+				peerlogs.Explain(self.Head.Num))
+		} else if self.Peers == 0 {
 			l.warn("check node.peers, and that firewalls allow the p2p ports", "the node is at block %d, and has no peer",
 				self.Head.Num)
 		} else {

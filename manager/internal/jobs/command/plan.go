@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -67,7 +68,36 @@ func (e *Executor) plan(c spec.Command, args []string, dir, temp string) (plan, 
 	if p.Rules, err = e.cfg.Guard().rules(p, c, temp); err != nil {
 		return p, err
 	}
-	return p, p.checkStart(env["PATH"])
+	return p, cmp.Or(p.checkStart(env["PATH"]), p.checkScript())
+}
+
+// interpreters matches the programs whose first operand is a script.
+var interpreters = regexp.MustCompile(`^((ba|da|k|z)?sh|python|perl|ruby|php|lua)[\d.]*$`)
+
+// plainFlag matches their flags that neither take a value nor replace the script.
+var plainFlag = regexp.MustCompile(`^-[uxwBO]+$`)
+
+// checkScript returns why an interpreter could not open the script that it is given.
+func (p plan) checkScript() error {
+	i := slices.IndexFunc(p.Args[1:], func(arg string) bool { return !plainFlag.MatchString(arg) })
+	if i < 0 || !interpreters.MatchString(filepath.Base(p.Program)) || !filepath.IsAbs(p.Args[i+1]) {
+		return nil
+	}
+	script := p.Args[i+1]
+	switch info, err := os.Stat(script); {
+	case err != nil:
+		return fmt.Errorf("%s cannot run its script: %w", filepath.Base(p.Program), err)
+	case info.Mode().IsRegular() && !p.mayRead(script):
+		return fmt.Errorf("cannot run %s: list it under read in [command]", script)
+	}
+	return nil
+}
+
+func (p plan) mayRead(file string) bool {
+	target := nodedirs.Resolve(file)
+	return Unconfined() != "" || slices.ContainsFunc(p.Rules, func(r rule) bool {
+		return r.Access&accessRead == accessRead && nodedirs.Within(target, r.Path)
+	})
 }
 
 // findProgram looks for a bare name in the command's own PATH, not in the manager's.
@@ -119,14 +149,12 @@ func (p plan) checkStart(path string) error {
 }
 
 func (p plan) checkExecutable(file string) error {
-	target := nodedirs.Resolve(file)
-	granted := func(r rule) bool { return r.Access&accessRead == accessRead && nodedirs.Within(target, r.Path) }
 	switch info, err := os.Stat(file); {
 	case err != nil:
 		return fmt.Errorf("cannot run it: %w", err)
 	case !info.Mode().IsRegular() || unix.Access(file, unix.X_OK) != nil:
 		return fmt.Errorf("cannot run %s: make it executable, on a file system without noexec", file)
-	case Unconfined() == "" && !slices.ContainsFunc(p.Rules, granted):
+	case !p.mayRead(file):
 		return fmt.Errorf("cannot run %s: list it under read in [command]", file)
 	}
 	return nil

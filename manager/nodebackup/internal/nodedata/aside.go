@@ -280,18 +280,20 @@ func (m *Mover) wakePruner() {
 	}
 }
 
-// pruneInterval is the longest interval between checks for expired folders: the policy may have changed.
+// pruneInterval is the interval between checks while nothing is aside.
 const pruneInterval = time.Hour
 
 // Run prunes the folders aside as they expire, and keeps Kept up to date, until ctx ends.
 func (m *Mover) Run(ctx context.Context) {
 	for {
 		next := m.PruneExpired(ctx)
-		if next <= 0 || next > pruneInterval {
-			next = pruneInterval
-		}
-		if m.Kept().Folders > 0 {
+		switch {
+		case next > 0: // backup.keep_old may be lowered meanwhile
 			next = min(next, keptInterval)
+		case m.Kept().Folders > 0:
+			next = keptInterval
+		default:
+			next = pruneInterval
 		}
 		again := time.NewTimer(next)
 		select {

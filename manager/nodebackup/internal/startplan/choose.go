@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"roundtable/internal/nodehistory"
+	"roundtable/internal/peerlogs"
 )
 
 // Source is what a node starts from.
@@ -102,10 +103,33 @@ func (f Facts) prefersBackupTo(local Plan) bool {
 		return true
 	case b.Late || f.State == OtherBuild: // the upgrade has made a snapshot, and is waiting for the rebuild
 		return false
+	case local.Source == Replay && b.Preferred:
+		return true
+	case !local.DropLog && f.State != BadLog && !f.Log.Survives(b):
+		return f.Log.worthGivingUp(b, local.Snapshot.Block)
 	case f.State == Missing && !b.Snapshot && local.Source == LocalSnapshot && !local.DropLog && !f.Log.Empty():
-		return false // a reboot is no reason to replace a sound block log
+		return false // a reboot is no reason to download a block log that the node has
 	}
-	return local.Source == Replay && b.Preferred || restoreIsSooner(b, local.Snapshot.Block)
+	return timeSaved(b, local.Snapshot.Block) > restoreMargin
+}
+
+// Survives reports whether the node still has the log's old blocks after the restore of a backup.
+func (l Log) Survives(b Backup) bool {
+	if b.Snapshot {
+		return Fits(l, nodehistory.History{}, Snapshot{Block: b.Block})
+	}
+	return l.Last == 0 || b.First != 0 && b.First <= l.First
+}
+
+// worthGivingUp reports whether a backup that costs the log is better than a source at a block that keeps it. Data
+// comes before speed, so it must save hours, unless the peers may be unable to continue the log anyway.
+func (l Log) worthGivingUp(b Backup, keeping uint32) bool {
+	return b.Block > l.Last+peerlogs.Blocks/2 || timeSaved(b, keeping) > logMargin
+}
+
+// Prefers reports whether an older backup is better than the newest, because only the older one keeps the log.
+func (l Log) Prefers(older, newest Backup) bool {
+	return l.Survives(older) && !l.Survives(newest) && !l.worthGivingUp(newest, older.Block)
 }
 
 // prefersInitialTo decides for a node without blocks and state. made is the date of the other plan's source.
@@ -140,12 +164,14 @@ const (
 	downloadRate = 50 << 20              // bytes per second
 	// restoreMargin is how much sooner a backup must be ready: it needs a majority and a repository.
 	restoreMargin = 5 * time.Minute
+	// logMargin replaces it for a backup that costs the node its block log.
+	logMargin = 3 * time.Hour
 )
 
 // ReplayTime estimates how long a node takes to apply that many blocks of a main net.
 func ReplayTime(blocks uint32) time.Duration { return time.Duration(blocks) * blockTime }
 
-// restoreIsSooner reports whether a backup is ready before a rebuild from a local source at a block.
-func restoreIsSooner(b Backup, local uint32) bool {
-	return ReplayTime(b.Block)-ReplayTime(local) > time.Duration(b.Size/downloadRate)*time.Second+restoreMargin
+// timeSaved estimates how much sooner a backup is ready than a rebuild from a local source at a block.
+func timeSaved(b Backup, local uint32) time.Duration {
+	return ReplayTime(b.Block) - ReplayTime(local) - time.Duration(b.Size/downloadRate)*time.Second
 }

@@ -230,3 +230,29 @@ func TestRestoreIsSooner(t *testing.T) {
 		}
 	}
 }
+
+func TestDataComesBeforeSpeed(t *testing.T) {
+	log := Log{First: head - 30*day, Last: head}
+	shortData := Backup{ID: "b", First: head - day, Block: head}
+	for name, c := range map[string]struct {
+		local  uint32
+		backup Backup
+		want   string
+	}{
+		"a backup that keeps the log":     {head - day, backupAt(head), "backup"},
+		"one from just after its end":     {head - day, backupAt(head + 100), "local"},
+		"one with a shorter log":          {head - day, shortData, "local"},
+		"one that saves many hours":       {head - 20*day, backupAt(head + 100), "backup"},
+		"a log that peers may not extend": {head, backupAt(head + 2*day), "backup"},
+	} {
+		for _, state := range []State{Missing, Dirty} {
+			f := Facts{State: state, Log: log, Snapshots: []Snapshot{snapshotAt("local", c.local)}, Backup: c.backup}
+			if got := outcome(Choose(f)); got != c.want {
+				t.Errorf("%s, state %d: got %q, want %q", name, state, got, c.want)
+			}
+		}
+	}
+	if !log.Prefers(backupAt(head-day), backupAt(head+100)) || log.Prefers(backupAt(head-day), backupAt(head)) {
+		t.Error("got the wrong one of two backups, want the newest that keeps the log")
+	}
+}

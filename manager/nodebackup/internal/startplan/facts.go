@@ -28,7 +28,7 @@ const (
 	Dirty                   // or otherwise damaged
 	Missing                 // deleted, or lost with a tmpfs
 	Unfinished              // left by a first start that failed
-	OtherBuild              // another version of nodeos can load it
+	OtherBuild              // another version of nodeos, or a larger host, can load it
 	BadLog                  // it may be sound, but nodeos has refused the block log
 )
 
@@ -56,6 +56,7 @@ type Snapshot struct {
 type Backup struct {
 	ID        string
 	Block     uint32
+	First     uint32 // the first block of its log; 0 if it has none
 	Size      int64
 	Made      time.Time
 	Snapshot  bool // otherwise it has blocks and state

@@ -26,6 +26,7 @@ type Config struct {
 	Dir       string   // the archive's own folder, created if necessary; it may be a dot folder inside a folder store
 	Store     string   // a URL of backup/store
 	Env       []string // the store's credentials, as from store.ReadEnv
+	EnvFile   string   // the source of Env, whose changes are followed
 	Suffix    string   // ends the names of one-block files, after dbin.Suffix; "" is "default"
 	Start     uint32   // the first block to keep; 0: whichever comes first
 	Stop      uint32   // the last block to keep; 0: none

@@ -33,6 +33,10 @@ type remote struct {
 	verified string      // the chain id that the mark was last compared with; guarded by opening
 	marked   atomic.Bool // the mark names our chain
 
+	envFile  string
+	env      []string    // the last usable content of envFile; guarded by opening
+	outdated atomic.Bool // the store must be opened again, for other credentials
+
 	mu     sync.Mutex
 	opened backup.Store
 }
@@ -53,12 +57,13 @@ func (s semaphore) release() { <-s }
 
 func newRemote(config Config) *remote {
 	r := &remote{open: config.openStore, chainID: config.ChainID, opening: make(semaphore, 1)}
+	r.envFile, r.env = config.EnvFile, config.Env
 	if r.chainID == nil {
 		r.chainID = func() string { return "" }
 	}
 	if r.open == nil {
 		r.open = func(ctx context.Context) (backup.Store, error) {
-			return store.Open(ctx, config.Store, store.Options{Env: config.Env, Patience: storePatience, MaxObject: MaxBundle})
+			return store.Open(ctx, config.Store, store.Options{Env: r.env, Patience: storePatience, MaxObject: MaxBundle})
 		}
 	}
 	return r
@@ -70,11 +75,14 @@ func (r *remote) store(ctx context.Context) (backup.Store, error) {
 		return nil, err
 	}
 	defer r.opening.release()
-	if r.opened == nil {
+	r.rereadCredentials()
+	if r.opened == nil || r.outdated.Load() {
 		opened, err := r.open(ctx)
 		if err != nil {
 			return nil, err
 		}
+		r.outdated.Store(false)
+		r.close()
 		r.mu.Lock()
 		r.opened = opened
 		r.mu.Unlock()
@@ -87,6 +95,24 @@ func (r *remote) store(ctx context.Context) (backup.Store, error) {
 		r.verified = id
 	}
 	return r.opened, nil
+}
+
+// rereadCredentials follows a rotation. A file that is unusable or empty, as in the middle of an edit, changes nothing.
+func (r *remote) rereadCredentials() {
+	if r.envFile == "" {
+		return
+	}
+	if env, err := store.ReadEnv(r.envFile); err == nil && len(env) > 0 && !slices.Equal(env, r.env) {
+		r.env = env
+		r.outdated.Store(true)
+	}
+}
+
+// noteError opens the store again after a refusal, since the credentials may be in a file that envFile only names.
+func (r *remote) noteError(err error) {
+	if r.envFile != "" && (errors.Is(err, store.Credentials) || errors.Is(err, store.Permission)) {
+		r.outdated.Store(true)
+	}
 }
 
 // readMark reads the mark again, which may have been written since.
@@ -113,7 +139,9 @@ func (r *remote) get(ctx context.Context, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.Get(ctx, name)
+	data, err := s.Get(ctx, name)
+	r.noteError(err)
+	return data, err
 }
 
 // bundle returns the file of a block's bundle.

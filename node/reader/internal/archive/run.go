@@ -85,6 +85,7 @@ func (a *Archive) attempt(ctx context.Context, t task, work func(context.Context
 	if ctx.Err() != nil {
 		return err
 	}
+	a.remote.noteError(err)
 	a.record(t, err)
 	return err
 }

@@ -13,6 +13,17 @@ import (
 	"roundtable/security"
 )
 
+// admit is authorize, and notes which tokens are in use.
+func (c *child) admit(client firehose.Credentials) error {
+	if err := authorize(c.job.Load(), client, time.Now()); err != nil {
+		return err
+	}
+	if id, err := security.ParseToken(client.Token); err == nil {
+		c.tokens.Note(id, time.Now())
+	}
+	return nil
+}
+
 // authorize admits a token of any role, or a member's certificate. As in the API, a bad token is refused even with a
 // good certificate.
 func authorize(job *Job, client firehose.Credentials, now time.Time) error {

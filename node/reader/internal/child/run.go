@@ -15,6 +15,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/backup/store"
 	"roundtable/clock"
+	"roundtable/internal/tokenuse"
 	"roundtable/logkey"
 	"roundtable/node/reader/internal/archive"
 	"roundtable/node/reader/internal/dirlock"
@@ -44,6 +45,7 @@ type child struct {
 	follower     *follow.Follower
 	server       *firehose.Server
 	certificates *certificates
+	tokens       tokenuse.Log
 
 	mu  sync.Mutex                // for changing own
 	own notify.Value[wire.Reader] // the part of the status with state, errors and address
@@ -149,7 +151,7 @@ func (c *child) open() (err error) {
 		}
 	}
 	c.archive, err = archive.Open(archive.Config{
-		Dir: c.blocksDir(), Store: job.Store, Env: env, Suffix: job.Member,
+		Dir: c.blocksDir(), Store: job.Store, Env: env, EnvFile: job.EnvFile, Suffix: job.Member,
 		Start: job.StartBlock, Stop: job.StopBlock, OneBlocks: job.OneBlocks, PruneOneBlocks: job.PruneOneBlocks,
 		ChainID: func() string { return c.job.Load().ChainID }, Log: c.log,
 	})
@@ -170,7 +172,7 @@ func (c *child) open() (err error) {
 		Limits: firehose.Limits{Streams: job.MaxStreams}, Log: c.log,
 	}
 	if !job.Open {
-		server.Authorize = func(client firehose.Credentials) error { return authorize(c.job.Load(), client, time.Now()) }
+		server.Authorize = c.admit
 	}
 	c.server = firehose.NewServer(server)
 	return nil

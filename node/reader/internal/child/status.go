@@ -54,7 +54,7 @@ func (c *child) status(s wire.Reader) wire.Reader {
 	}
 
 	serving := c.server.Status()
-	s.Streams = serving.Streams
+	s.Streams, s.TokenIDs = serving.Streams, c.tokens.Recent(time.Now())
 	if serving.Relayers > 0 && !job.OneBlocks {
 		s.Advice = wire.AdviceOneBlocks
 	}

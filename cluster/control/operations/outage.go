@@ -1,0 +1,77 @@
+package operations
+
+import (
+	"cmp"
+	"slices"
+
+	"roundtable/chain"
+	"roundtable/cluster/control"
+	"roundtable/cluster/health"
+)
+
+// outageSlots is how long production must have stopped to count as an outage: 10 s.
+const outageSlots = 20
+
+// outage reports whether production has stopped for a while and no member could resume it: then stopping a node costs
+// nothing.
+func (p *planView) outage() bool {
+	_, handingOver := p.child()
+	return !handingOver && p.longWithoutLease() && p.noneIsFit()
+}
+
+func (p *planView) longWithoutLease() bool { return p.slot() > p.state.Lease.Last+outageSlots }
+
+// noneIsFit reports whether no member could sign. Only reports show that, so a leader without them cannot tell.
+func (p *planView) noneIsFit() bool {
+	heard := false
+	for id, m := range p.state.Members {
+		if !m.MaySign() || !p.alive(id) {
+			continue
+		}
+		if heard = true; p.unfitReason(id) == "" {
+			return false
+		}
+	}
+	return heard && p.at.Sub(p.since) > hearTime
+}
+
+// nothingToProtect reports whether an operator's request is free of every guard of production, because no member can
+// sign. It does not apply to an outage that begins in the middle of a change: that may pass, and must not cost the last
+// good node.
+func (p *planView) nothingToProtect() bool {
+	l := p.state.Lease
+	midway := p.op.Roll != nil && len(p.op.Roll.Done) > 0 && chain.SlotAt(p.op.Started) <= l.Last
+	if !p.requested && p.op.Actor == "" || midway || p.state.Cluster.NoProducer || p.state.Yielded != nil {
+		return false
+	}
+	return p.longWithoutLease() || (!l.Open() || p.slot() > l.Last+1) && p.noneIsFit()
+}
+
+// firstUp returns the member whose node is started first in an outage; "" if there is no outage. It does not hold the
+// open lease. Its node is down, unless an operator has asked: nothing automatic interrupts a start or a rebuild. Once
+// the node answers, it gets the lease as the only usable member, and its own blocks prove it healthy. The others follow
+// as usual.
+func (p *planView) firstUp(ids []string) string {
+	asked := p.nothingToProtect() && p.noneIsFit()
+	if !asked && !p.outage() {
+		return ""
+	}
+	ids = slices.DeleteFunc(p.weakestFirst(ids), func(id string) bool {
+		return id == p.holder || !p.state.Members[id].MaySign() || !p.alive(id) || !asked && !p.down(id)
+	})
+	if len(ids) == 0 {
+		return ""
+	}
+	slices.SortStableFunc(ids, func(a, b string) int { // the node that signed last may have blocks that the others lack
+		return cmp.Or(control.CompareBool(p.down(a), p.down(b)),
+			cmp.Compare(p.peers[a].Report.Signed.Slot, p.peers[b].Report.Signed.Slot))
+	})
+	return ids[len(ids)-1]
+}
+
+// down reports whether a member's node is down or of no use until it is restarted, according to its report.
+func (p *planView) down(id string) bool {
+	r := p.peers[id].Report
+	return slices.Contains([]string{"backoff", "failed", "stopped"}, r.Node) || r.Problems&health.NodeOutdated != 0 ||
+		slices.ContainsFunc(r.Watch.Rooms, func(room health.Room) bool { return room.Exhausted })
+}

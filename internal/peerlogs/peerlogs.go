@@ -1,0 +1,19 @@
+// Package peerlogs says how far back a node's peers can be expected to serve blocks.
+package peerlogs
+
+import (
+	"fmt"
+	"time"
+)
+
+// The length of the pruned block log that the manual recommends.
+const (
+	Kept   = 48 * time.Hour
+	Blocks = 345_600
+)
+
+// Explain says why a node does not get beyond an old head, and what helps.
+func Explain(head uint32) string {
+	return fmt.Sprintf("its peers may no longer have block %d; if they are reachable, restore a recent snapshot, "+
+		"or add a peer with a longer block log", head+1)
+}

@@ -1,0 +1,36 @@
+// Package tokenuse remembers which tokens a server has seen lately.
+package tokenuse
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// memory is long enough for a weekly script.
+const memory = 8 * 24 * time.Hour
+
+// Log is safe for concurrent use. Its zero value is empty.
+type Log struct {
+	mu   sync.Mutex
+	used map[string]time.Time
+}
+
+// Note records that a client has shown a token's secret.
+func (l *Log) Note(id string, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.used == nil {
+		l.used = map[string]time.Time{}
+	}
+	l.used[id] = now
+}
+
+// Recent returns the ids of the tokens that are in use, in order.
+func (l *Log) Recent(now time.Time) []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.used, func(_ string, at time.Time) bool { return now.Sub(at) > memory })
+	return slices.Sorted(maps.Keys(l.used))
+}

@@ -1,0 +1,51 @@
+package manager
+
+import (
+	"slices"
+	"time"
+
+	"roundtable/api"
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/fsm"
+)
+
+const (
+	alertTokenExpires = "token_expires"
+
+	tokenNotice  = 14 * 24 * time.Hour
+	sessionToken = 24 * time.Hour // a token with no longer a life is meant to expire
+)
+
+// expiringTokensAlert warns of the tokens that this member's clients use, before they stop working.
+func (m *manager) expiringTokensAlert(api.Config) api.Extension {
+	check := func(s *status.Snapshot, alerts *status.Alerts) {
+		ids := m.usedTokens.Recent(s.Now)
+		if m.reading != nil {
+			ids = slices.Compact(slices.Sorted(slices.Values(append(ids, m.reading.Status().TokenIDs...))))
+		}
+		for _, id := range ids {
+			t := s.State.Tokens[id]
+			if severity, verb := judgeToken(t, s.Now); severity != "" {
+				alerts.Add(alertTokenExpires, "the token %s is in use, and %s at %s", t.Name, verb, wire.FormatMillis(t.Expires)).
+					Detail(": give its clients a new one, then run: roundtable token revoke %s", id).
+					Member(s.Self).Subject(id).Severity(severity).Shared()
+			}
+		}
+	}
+	return api.Extension{Name: "tokens", Alerts: status.Rule{Check: check}}
+}
+
+// judgeToken returns an empty severity for a token that needs no alert.
+func judgeToken(t fsm.Token, now time.Time) (severity, verb string) {
+	ends := time.UnixMilli(t.Expires)
+	switch life, left := ends.Sub(time.UnixMilli(t.Created)), ends.Sub(now); {
+	case t.Expires == 0, left > min(tokenNotice, life/3), left <= 0 && life <= sessionToken:
+		return "", ""
+	case life <= sessionToken:
+		return wire.Info, "expires"
+	case left <= 0:
+		return wire.Warning, "expired"
+	}
+	return wire.Warning, "expires"
+}

@@ -1,0 +1,54 @@
+package watchdog
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"roundtable/cluster/health"
+	"roundtable/internal/nodeargs"
+	"roundtable/internal/statesize"
+	"roundtable/node"
+)
+
+// stateDescriber is a Node that knows how its state database is set up.
+type stateDescriber interface {
+	// describeState returns all but the free space.
+	describeState() health.Room
+}
+
+func (l *local) describeState() health.Room {
+	all, args := l.Supervisor.Settings()
+	setup, st := statesize.Of(all), l.Supervisor.Status()
+	for _, exit := range []*node.Exit{st.LastCrash, st.LastExit} {
+		if exit != nil && exit.Cause == node.CauseOutOfMemory && exit.At.After(l.filledAt) {
+			l.filledAt, l.filledSize = exit.At, cmp.Or(l.lastSize, setup.MiB)
+		}
+	}
+	l.lastSize = setup.MiB
+	// After a start, the node may answer for a moment before it meets the next block.
+	if v := l.View(); v.Healthy && v.DB.Free > l.Guard() || setup.MiB != l.filledSize {
+		l.filledSize = 0
+	}
+	_, inArgs := nodeargs.Lookup(args, statesize.Option)
+	room := health.Room{Size: setup.MiB, Limit: setup.Limit(os.DirFS("/")), InArgs: inArgs, Exhausted: l.filledSize != 0}
+	if info, err := os.Stat(filepath.Join(l.Supervisor.Layout().State, "shared_memory.bin")); err == nil {
+		room.Size = max(room.Size, uint64(info.Size())>>20) // the file never shrinks
+	}
+	return room
+}
+
+// withStateSetup completes the entry of the state database. It adds one if the node has stopped for a full state, since
+// only a running node can be asked.
+func withStateSetup(rooms []health.Room, state health.Room) []health.Room {
+	isState := func(r health.Room) bool { return r.Dir == "" }
+	if state.Exhausted {
+		state.Tight = true
+		return slices.Insert(slices.DeleteFunc(rooms, isState), 0, state)
+	}
+	if i := slices.IndexFunc(rooms, isState); i >= 0 {
+		rooms[i].Size, rooms[i].Limit, rooms[i].InArgs = max(rooms[i].Size, state.Size), state.Limit, state.InArgs
+	}
+	return rooms
+}
