@@ -97,6 +97,9 @@ var fullTier = []suite{
 		{packages: "test/backup", names: "SeededKills", clusters: 2},
 		{packages: clusterPackages},
 	}}}},
+	{"cures", []step{{clusters: clustersAtOnce, oneIn: 2, tests: []selection{
+		{packages: "test/cures", names: "Cures LiveKeys", clusters: 3},
+	}}}},
 	{"kill-points", []step{
 		{prepare: "make -s versitygw", clusters: clustersAtOnce, env: everyMoment, oneIn: 5, tests: []selection{
 			{packages: "test/operations", names: "KillAtEveryStep", clusters: 6},
@@ -116,6 +119,9 @@ var fullTier = []suite{
 	{"baseline", []step{{clusters: clustersAtOnce, env: everyMoment, tests: []selection{{packages: "test/baseline"}}}}},
 	{realSuite, []step{ // once for each nodeos: see forEachNodeos
 		{clusters: clustersAtOnce, tests: []selection{{packages: "test/drills", names: "OnARealNodeos.*", clusters: 2}}},
+		{clusters: clustersAtOnce, onDisk: true, tests: []selection{ // nodeos refuses mapped_private on a tmpfs
+			{packages: "test/cures", names: "ARealStateFills", clusters: 3},
+		}},
 		{extra: true, clusters: clustersAtOnce, tests: []selection{
 			{packages: "test/operations", names: "ARollbackKeepsTheLogs APowerLossKeepsTheLogs", clusters: 2},
 		}},
