@@ -15,6 +15,7 @@ jobs:
       matrix:
         suite:
           - clusters
+          - cures
           - episodes
           - kill-points
           - crash-points

@@ -483,7 +483,7 @@ func TestSettingAlerts(t *testing.T) {
 			f.CertificateEnds = now.Add(19 * day)
 			f.want("warning" + prefix + " expires in 19 d: it was not renewed yet")
 			f.CertificateEnds = now.Add(-time.Hour)
-			f.want("critical" + prefix + " expired at 2026-11-21 11:00:00Z, the other members reject it: see its log")
+			f.want("critical" + prefix + " expired at 2026-11-21 11:00:00Z, the other members reject it*certificate renew")
 			f.CertificateEnds, f.CertificateProblem = now.Add(day), "no CA key"
 			f.want("critical" + prefix + " expires in 1 d: no CA key")
 			f.CertificateEnds = now.Add(60 * day)

@@ -31,6 +31,7 @@ var featuresByVersion = map[uint32][]string{
 		"backup restore --snapshot", "keeping production away from a change that has failed",
 		"a plan's default retry", "remembering the verifications of expired backups",
 	},
+	11: {"applying a changed keep to a job's existing items"},
 }
 
 // ClusterVersion returns the state of an upgrade of Roundtable.

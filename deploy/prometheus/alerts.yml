@@ -156,7 +156,7 @@ groups:
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-nodedown
       - alert: NodeBehind
         expr: >-
-          max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code=~"node_without_blocks|node_stranded"})
+          max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code=~"node_stranded|node_without_blocks"})
           or max by (cluster, id, instance, job) (instance:roundtable_alerts:max{code="member_unfit"}) and on (cluster, id)
           (roundtable_member_info and on (cluster, instance) (roundtable_node_lag > 10 and roundtable_node_up == 1))
         labels: {severity: warning}

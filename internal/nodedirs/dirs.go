@@ -28,8 +28,8 @@ type Dirs struct {
 	Traces           string
 	ProtocolFeatures string // in Config by default
 
-	placed    []Folder
-	monitored []string
+	placed                      []Folder
+	writesHistory, writesTraces bool
 }
 
 // Folder is a folder that an option places.
@@ -91,13 +91,8 @@ func Of(configDir, dataDir string, settings []nodeargs.Setting) Dirs {
 	}
 	d.Traces = place("trace-dir", "data-dir", "traces")
 	d.ProtocolFeatures = place("protocol-features-dir", "config-dir", "protocol_features")
-	d.monitored = []string{d.Data, d.Blocks, d.State, d.Snapshots}
-	if nodeargs.HasPlugin(settings, "state_history_plugin") {
-		d.monitored = append(d.monitored, d.StateHistory)
-	}
-	if nodeargs.HasPlugin(settings, "trace_api_plugin") {
-		d.monitored = append(d.monitored, d.Traces)
-	}
+	d.writesHistory = nodeargs.HasPlugin(settings, "state_history_plugin")
+	d.writesTraces = nodeargs.HasPlugin(settings, "trace_api_plugin")
 	return d
 }
 
@@ -126,7 +121,16 @@ func readINI(path string) ([]nodeargs.Setting, error) {
 func (d Dirs) Folders() []Folder { return slices.Clone(d.placed) }
 
 // Monitored lists the folders that nodeos fills. It stops when the disk of any of them is nearly full.
-func (d Dirs) Monitored() []string { return slices.Clone(d.monitored) }
+func (d Dirs) Monitored() []string {
+	dirs := []string{d.Data, d.Blocks, d.State, d.Snapshots}
+	if d.writesHistory {
+		dirs = append(dirs, d.StateHistory)
+	}
+	if d.writesTraces {
+		dirs = append(dirs, d.Traces)
+	}
+	return dirs
+}
 
 // Real returns every folder that holds chain data, sorted and with all links resolved: Data, the folders that options
 // place, and those that links in any of them lead to. Config and ProtocolFeatures are left out.

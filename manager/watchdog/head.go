@@ -37,6 +37,7 @@ type headLook struct {
 	stuck  bool       // its main thread does not answer
 	free   bool       // production does not need the node now
 	holder bool
+	forked bool // it has finalized another fork
 	busy   bool // an operation or an operator works at this node
 	shared bool // another operation is running in the cluster
 }
@@ -83,7 +84,9 @@ func (d *headDog) plan(l headLook) action {
 	if l.stuck {
 		patience = stuckTime
 	}
-	if stands >= patience && (d.tries >= leastTries || l.stuck) && !l.holder && !l.shared && (d.restarted.IsZero() || l.now.Sub(d.restarted) >= restartAgain) {
+	// Where only a restore helps, a restart would never pass its health check, and would hold that restore up.
+	mayHelp := l.stuck || d.tries >= leastTries && !l.forked && !l.stranded()
+	if stands >= patience && mayHelp && !l.holder && !l.shared && (d.restarted.IsZero() || l.now.Sub(d.restarted) >= restartAgain) {
 		d.restarted = l.now
 		return restart
 	}

@@ -193,6 +193,7 @@ func (w *Watchdog) lookAtHead(s *fsm.State) headLook {
 	o, works := s.Working(w.ID)
 	l.busy = m.Maintenance || halted || fork || works && o.Kind != fsm.KindRestart || w.Node.Shooting() ||
 		peers[w.ID].Report.Working
+	l.forked = peers[w.ID].Report.Forked
 	l.shared = len(s.RunningOperations()) > 0 || s.Cluster.Maintenance
 	return l
 }

@@ -52,12 +52,16 @@ func livePublicAPI(c *cluster) {
 
 	const hits = "curl -s --unix-socket api.sock http://manager/metrics | grep '^roundtable_public.*cache'"
 	c.awaitOutput(getBlock+"; "+hits, `cache\S* [1-9]`)
-	c.set("public_api.cache", `"0"`)
+	setAndAwait := func(maxAge string, pairs ...string) { // the server takes all its settings at once, every second
+		c.set(append(pairs, "public_api.max_age", quote(maxAge+"s"))...)
+		c.awaitOutput(curl+"/v1/chain/get_info -X OPTIONS", "Max-Age: "+maxAge)
+	}
+	setAndAwait("78", "public_api.cache", `"0"`)
 	if before, after := c.run(hits), c.run(getBlock+" -o /dev/null; "+hits); before != after {
 		c.T.Errorf("got %q without a cache, want it to stay at %q", after, before)
 	}
 
-	c.set("public_api.max_connections", "1", "public_api.timeout", `"1s"`)
+	setAndAwait("79", "public_api.max_connections", "1", "public_api.timeout", `"1s"`)
 	c.must(c.HangNode(c.T.Context(), c.last, 8*time.Second))
 	c.expect(getBlock+" & "+curl+`/v1/chain/get_account -d '{"account_name":"eosio"}'; wait`, `1.1 503 .*1.1 50[34] `)
 

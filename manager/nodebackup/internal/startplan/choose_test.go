@@ -225,7 +225,7 @@ func TestRestoreIsSooner(t *testing.T) {
 		{0, 11e9, true}, {head - 24*hour, 11e9, true}, {head - 2*hour, 11e9, false},
 		{head + hour, 0, false}, {head - 24*hour, 3.8e12, false},
 	} {
-		if got := restoreIsSooner(Backup{Block: head, Size: c.size}, c.local); got != c.want {
+		if got := timeSaved(Backup{Block: head, Size: c.size}, c.local) > restoreMargin; got != c.want {
 			t.Errorf("local block %d, backup of %d bytes: got %t, want %t", c.local, c.size, got, c.want)
 		}
 	}
