@@ -91,7 +91,13 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 	if id, _ := s.disagreement(); s.outdated() && id == "" {
 		summary = "this member is cut off; as far as it knows, " + summary
 	}
-	d, l := alerts.Add(wire.AlertNoHolder, "%s", summary).Detail(": %s", s.leaseReason()), s.State.Lease
+	d, l := alerts.Add(wire.AlertNoHolder, "%s", summary), s.State.Lease
+	if _, state, advise := s.fullestState(); state.Exhausted && !s.hasFitStandby() && !s.Leaderless() {
+		s.explainUnfit(d.Detail(": nodeos' state database is full").Since((l.Last + 1).UnixMilli()))
+		advise(d)
+		return
+	}
+	d.Detail(": %s", s.leaseReason())
 	if s.leaseReason() == reasonNoCandidate {
 		s.explainUnfit(d)
 	}

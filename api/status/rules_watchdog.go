@@ -67,11 +67,17 @@ func (s *Snapshot) addStranded(alerts *Alerts, id string) {
 	}
 }
 
-// checkStateDatabases reports only the fullest one, since all have the same content. Its advice suits every member that
-// is running out of room.
+// checkStateDatabases reports only the fullest one, since all have the same content.
 func (s *Snapshot) checkStateDatabases(alerts *Alerts) {
-	var fullest health.Room
-	var member string
+	if member, fullest, advise := s.fullestState(); member != "" {
+		d := alerts.Add(wire.AlertStateFull, "the state database of member %s %s", member, fullText(fullest))
+		advise(s.describeSpace(d, member, fullest))
+	}
+}
+
+// fullestState returns the state database that is closest to full, if any runs out. advise adds the cure to an alert,
+// with a size that suits all those members.
+func (s *Snapshot) fullestState() (member string, fullest health.Room, advise func(*Draft)) {
 	var limit uint64
 	var inArgs []string
 	for _, id := range s.State.MemberIDs() {
@@ -90,12 +96,11 @@ func (s *Snapshot) checkStateDatabases(alerts *Alerts) {
 			}
 		}
 	}
-	if member == "" {
-		return
-	}
-	d := alerts.Add(wire.AlertStateFull, "the state database of member %s %s", member, fullText(fullest))
-	s.describeSpace(d, member, fullest)
-	switch next := statesize.Next(fullest.Size, limit); {
+	return member, fullest, func(d *Draft) { adviseStateSize(d, fullest.Size, limit, inArgs) }
+}
+
+func adviseStateSize(d *Draft, size, limit uint64, inArgs []string) {
+	switch next := statesize.Next(size, limit); {
 	case next == 0:
 		d.Detail("; a larger one would not fit into %s of memory: add memory or swap, or use database-map-mode = mapped",
 			meter.FormatSize(int64(limit)<<20))

@@ -12,7 +12,8 @@ type Watch struct {
 	Tried     int    `json:"t,omitempty"` // how often its peers were connected again since
 	Restarted bool   `json:"r,omitempty"` // and that it was restarted for it
 	Still     int    `json:"s,omitempty"` // how long no member's node has received a block, if that is too long
-	Stranded  bool   `json:"o,omitempty"` // its head was old already when it stopped moving
+	Stranded  bool   `json:"o,omitempty"` // its peers have probably pruned its next block
+	First     uint32 `json:"e,omitempty"` // the oldest block that the node has; 0: unknown
 	Rooms     []Room `json:"m,omitempty"` // what runs out of room, the worst first; at most MaxRooms
 	Kept      Kept   `json:"k,omitzero"`
 

@@ -199,7 +199,7 @@ func (e *exitError) Error() string { return e.text }
 func (e *exitError) Summary() string { return e.summary }
 
 // Rejected reports whether nodeos itself refused to start, for no known reason other than its configuration. That
-// counts against a new configuration only if the previous one does not fail in the same way.
+// stops automatic rollouts, but discards a new overlay only if the previous one does not fail in the same way.
 func (e *exitError) Rejected() bool {
 	causes := []node.Cause{
 		node.CauseConfig, node.CauseBadSigner, node.CauseStopBlock, node.CauseNoMemory, node.CauseGenesis, node.CauseUnknown,

@@ -114,8 +114,9 @@ func loggingFile(c *config.Config) string { return filepath.Join(c.Manager.Home,
 // built are the files nodeos reads at startup.
 type built struct {
 	node.Built
-	logging []byte
-	state   statesize.Setup
+	logging    []byte
+	state      statesize.Setup
+	sizeSource string
 }
 
 // build creates the files for a start with a configuration and a version. Later layers take precedence: template, the cluster's overlay, the
@@ -152,7 +153,7 @@ func (c configuration) build(settings node.Settings, v version) (built, error) {
 		return built{}, err
 	}
 	logging, err := buildLogging([]byte(c.Logging))
-	return built{b, logging, stateOf(b.Text, settings.Args)}, err
+	return built{b, logging, stateOf(b.Text, settings.Args), c.sizeSource(v)}, err
 }
 
 func isRelay(s node.Settings) bool { return s.DeepMind == nil && len(s.Producers) == 0 }

@@ -1,7 +1,10 @@
 package nodeupdate
 
 import (
+	"cmp"
+	"fmt"
 	"os"
+	"strings"
 
 	"roundtable/internal/nodeargs"
 	"roundtable/internal/statesize"
@@ -12,7 +15,23 @@ func (u *Updater) checkStateSize(next built, former configuration, v version) er
 	if present, err := former.build(u.Settings, v); err == nil && present.state == next.state {
 		return nil
 	}
-	return next.state.Check(os.DirFS("/"))
+	if err := next.state.Check(os.DirFS("/")); err != nil {
+		return fmt.Errorf("%w; lower it in %s", err, next.sizeSource)
+	}
+	return nil
+}
+
+// sizeSource names the layer that sets the state's size.
+func (c configuration) sizeSource(v version) string {
+	switch sets := func(texts ...string) bool { return strings.Contains(strings.Join(texts, " "), statesize.Option) }; {
+	case sets(c.Args...):
+		return "node.args"
+	case sets(v.Overlay) || sets(v.Args...):
+		return "the version's run.toml"
+	case sets(c.Overlay):
+		return "the overlay: roundtable config set --overlay FILE"
+	}
+	return cmp.Or(c.from, "node.config_template")
 }
 
 func stateOf(ini []byte, args []string) statesize.Setup {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/cluster/health"
 	"roundtable/internal/backoff"
 	"roundtable/internal/peerlogs"
 )
@@ -37,6 +38,7 @@ type headLook struct {
 	stuck  bool       // its main thread does not answer
 	free   bool       // production does not need the node now
 	holder bool
+	pruned bool // no other member has its next block any more
 	forked bool // it has finalized another fork
 	busy   bool // an operation or an operator works at this node
 	shared bool // another operation is running in the cluster
@@ -58,7 +60,20 @@ func (l headLook) stranded() bool {
 		return false
 	}
 	age := l.since.Sub(time.UnixMilli(l.head.UnixMilli()))
-	return age > old && l.behind() > 0 || age > peerlogs.Kept/2 // without a newer node, the chain itself may have halted
+	return age > old && l.pruned || age > peerlogs.Kept/2
+}
+
+// prunedByAll reports whether the block logs of the other members' nodes all begin after a block.
+func prunedByAll(peers map[string]health.Peer, self string, block uint32) (pruned bool) {
+	for id, p := range peers {
+		if id == self || !p.Alive || p.Report.Head.Num < block {
+			continue
+		}
+		if pruned = p.Report.Watch.First > block; !pruned {
+			break
+		}
+	}
+	return pruned
 }
 
 // headDog remembers what was done about a head that stands still.
@@ -85,7 +100,7 @@ func (d *headDog) plan(l headLook) action {
 		patience = stuckTime
 	}
 	// Where only a restore helps, a restart would never pass its health check, and would hold that restore up.
-	mayHelp := l.stuck || d.tries >= leastTries && !l.forked && !l.stranded()
+	mayHelp := l.stuck || d.tries >= leastTries && !l.forked && (!l.pruned || !l.stranded())
 	if stands >= patience && mayHelp && !l.holder && !l.shared && (d.restarted.IsZero() || l.now.Sub(d.restarted) >= restartAgain) {
 		d.restarted = l.now
 		return restart

@@ -160,7 +160,7 @@ func (w *Watchdog) watchHead(ctx context.Context) {
 	behind, still := l.behind(), l.still()
 	w.note(func(seen *health.Watch) {
 		seen.Behind, seen.Still, seen.Tried, seen.Restarted = int(behind.Seconds()), int(still.Seconds()), 0, false
-		if seen.Stranded = l.stranded(); behind > 0 {
+		if seen.Stranded, seen.First = l.stranded(), w.Node.View().Earliest; behind > 0 {
 			seen.Tried, seen.Restarted = w.head.tries, l.now.Sub(w.head.restarted) < restartAgain
 		}
 	})
@@ -193,7 +193,7 @@ func (w *Watchdog) lookAtHead(s *fsm.State) headLook {
 	o, works := s.Working(w.ID)
 	l.busy = m.Maintenance || halted || fork || works && o.Kind != fsm.KindRestart || w.Node.Shooting() ||
 		peers[w.ID].Report.Working
-	l.forked = peers[w.ID].Report.Forked
+	l.forked, l.pruned = peers[w.ID].Report.Forked, prunedByAll(peers, w.ID, v.Head.Num+1)
 	l.shared = len(s.RunningOperations()) > 0 || s.Cluster.Maintenance
 	return l
 }

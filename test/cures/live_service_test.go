@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/api/wire"
+	"roundtable/drill"
 	"roundtable/test/box"
 )
 
@@ -62,10 +64,12 @@ func livePublicAPI(c *cluster) {
 	}
 
 	setAndAwait("79", "public_api.max_connections", "1", "public_api.timeout", `"1s"`)
+	hangEnds := drill.SlotNow() + 16
 	c.must(c.HangNode(c.T.Context(), c.last, 8*time.Second))
 	c.expect(getBlock+" & "+curl+`/v1/chain/get_account -d '{"account_name":"eosio"}'; wait`, `1.1 503 .*1.1 50[34] `)
 
 	c.set("public_api.members", "{ m1 = "+quote(strings.TrimPrefix(c.receiver(), "http://"))+" }")
+	c.awaitMember(c.last, "has recovered", func(m wire.Member) bool { return m.Fit && uint64(m.Head.Slot) > hangEnds })
 	c.HandOver(c.last, c.last.ID) // a node that produces passes its requests on
 	c.awaitOutput(curl+"/v1/trace_api/get_block -d {} -o /dev/null; cat received", "trace_api")
 }

@@ -68,6 +68,17 @@ func aFailureInMaintenance(c *cluster) {
 	c.must(c.StartMember(c.first))
 }
 
+// In maintenance, a holder without peers keeps the lease.
+func anUnfitHolder(c *cluster) {
+	c.up()
+	c.run("roundtable maintenance on")
+	for _, other := range []*drill.Member{c.Rest(), c.Members[1], c.last} {
+		c.must(errors.Join(c.CutP2P(c.first, other), c.CutP2P(other, c.first)))
+	}
+	c.alert("holder_unfit").follow("handoff").ends()
+	c.must(c.Heal())
+}
+
 func aLostChain(c *cluster) {
 	c.up()
 	c.disconnect(c.Rest(), c.Members...)

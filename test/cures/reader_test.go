@@ -22,7 +22,7 @@ func (c *cluster) call(method string) (*http.Response, error) {
 }
 
 func (c *cluster) stream(method string) {
-	response, err := c.call(method) //nolint:bodyclose // in Cleanup
+	response, err := c.call(method)
 	c.must(err)
 	c.T.Cleanup(func() { _ = response.Body.Close() })
 }

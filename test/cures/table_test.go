@@ -27,6 +27,7 @@ var table = map[string]row{
 	"a second signer":          {codes: "double_signed gate_sealed", play: aSecondSigner, shortens: true},
 	"a lost majority":          {codes: "no_leader member_down no_quorum_margin", play: aLostMajority},
 	"no failover":              {codes: "no_holder maintenance", play: aFailureInMaintenance},
+	"an unfit holder":          {codes: "holder_unfit", shape: wired, play: anUnfitHolder},
 	"a lost chain":             {codes: "chain_lost", shape: wired, play: aLostChain},
 	"missing votes":            {codes: "production_withheld finality_stands", shape: voting, play: missingVotes},
 	"relays without blocks":    {codes: "old_head none_serving", shape: oneOfThree, play: relaysWithoutBlocks},
@@ -89,6 +90,7 @@ var (
 // elsewhere has the rows that are tests of other packages, as FILE:TEST.
 var elsewhere = map[string]string{
 	"last_resort_sent":     "lastresort/lastresort_test.go:TestOnlyTheChainDecides",
+	"last_resort_unready":  "lastresort/lastresort_test.go:TestOnlyTheChainDecides",
 	"signing_key_missing":  "signingkey_test.go:TestAKeyThatIsAddedTooLate",
 	"signing_key_retained": "signingkey_test.go:TestAKeyThatIsRemovedTooEarly",
 	"job_in_doubt":         "jobs/recover_test.go:TestARecoveryPaysNothingAgain",
@@ -100,16 +102,18 @@ var elsewhere = map[string]string{
 var reasons = map[string]string{
 	"it is a note, and nothing is wrong": "node_working produced_outside upgrade_unfinalized member_unconfirmed vote_taken",
 	"it records an event, and ends with time rather than by a cure": "alarm.doubled alarm.superseded alarm.diverged " +
-		"alarm.disk alarm.blocks alarm.join slots_missed job_events_dropped crash_loop requests_refused",
-	"it passes within seconds, or becomes no_holder or no_leader": "holder_unfit holder_paused holder_silent no_majority",
+		"alarm.disk alarm.blocks alarm.join slots_missed job_events_dropped",
+	"it stays for five minutes after its cure; the live keys' rows change its limits": "requests_refused",
+	"it passes within seconds, or becomes no_holder or no_leader":                     "holder_paused holder_silent no_majority",
 	"its advice is to wait, or to repair a host, a network or the chain": "management_stopped leader_flapping " +
-		"finalizer_went_back finalizer_unchecked member_deaf no_standby members_without_vote slots_not_counted " +
-		"outside_disagrees log_stuck reader_behind chain_stands removed_member_runs feature_stopped",
+		"finalizer_went_back finalizer_unchecked member_deaf no_standby slots_not_counted " +
+		"outside_disagrees log_stuck reader_behind chain_stands crash_loop",
+	"its command changes no setting, file or data": "members_without_vote removed_member_runs feature_stopped plan_late " +
+		"backup_old verify_old",
 	"it needs hosts that are restored from images; the episodes follow its hint when it comes": "histories_differ",
 	"its cure is a transaction to the system contract, sent with another program": "finalizer_silent not_registered " +
-		"finalizer_key_exposed last_resort_unready",
-	"it takes a long time to arise, and its cure is that of the failure behind it": "plan_late backup_old verify_old " +
-		"snapshot_old reader_uploads_late job_stuck job_behind",
+		"finalizer_key_exposed",
+	"it takes five minutes to hours to arise":                  "snapshot_old reader_uploads_late job_stuck job_behind",
 	"it takes hundreds of pinned backups":                      "catalogue_full",
 	"it depends on elections that a test cannot cause at will": "members_far_apart",
 	"no released program can set up such a member":             "weak_fence",

@@ -63,7 +63,12 @@ func TestOnlyTheChainDecides(t *testing.T) {
 	api := newOutside(t, strings.TrimPrefix(b.Rest().NodeHTTP(), "http://"), b.Producer, info.ChainID, key.Public())
 
 	b.Stop(lonely)
-	configure(b, lonely, api.URL, info.ChainID, key)
+	wrong := "http://" + box.FreeAddress(t)
+	configure(b, lonely, wrong, info.ChainID, key)
+	box.Must(t, b.StartMember(lonely))
+	awaitMetric(b, lonely, "roundtable_alerts", 1, `code="last_resort_unready"`)
+	b.Stop(lonely)
+	box.EditConfig(t, lonely, map[string]string{wrong: api.URL})
 	var others []*drill.Member
 	for _, m := range append([]*drill.Member{b.Rest()}, b.Members...) {
 		if m != lonely {
@@ -74,6 +79,7 @@ func TestOnlyTheChainDecides(t *testing.T) {
 	box.Must(t, b.StartMember(lonely))
 	awaitMetric(b, lonely, "roundtable_last_resort_ready", 1)
 
+	awaitMetric(b, lonely, "roundtable_alerts", 0, `code="last_resort_unready"`)
 	box.AwaitSlot(drill.SlotNow() + (missedRounds+2)*producers*chain.WindowSlots)
 	if api.received.Load() > 0 {
 		t.Fatal("a member that was cut off sent unregprod while the others produced")

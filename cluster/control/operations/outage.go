@@ -35,13 +35,13 @@ func (p *planView) noneIsFit() bool {
 	return heard && p.at.Sub(p.since) > hearTime
 }
 
-// nothingToProtect reports whether an operator's request is free of every guard of production, because no member can
-// sign. It does not apply to an outage that begins in the middle of a change: that may pass, and must not cost the last
-// good node.
+// nothingToProtect reports whether an operator's request needs no holder, because no member can sign: none is fit, or
+// none gets the lease. An operation from before the outage waits as usual: the outage may pass, and must not cost a
+// rebuild or the last good node.
 func (p *planView) nothingToProtect() bool {
 	l := p.state.Lease
-	midway := p.op.Roll != nil && len(p.op.Roll.Done) > 0 && chain.SlotAt(p.op.Started) <= l.Last
-	if !p.requested && p.op.Actor == "" || midway || p.state.Cluster.NoProducer || p.state.Yielded != nil {
+	askedSince := p.requested || p.op.Actor != "" && chain.SlotAt(p.op.Started) > l.Last
+	if !askedSince || p.state.Cluster.NoProducer || p.state.Yielded != nil {
 		return false
 	}
 	return p.longWithoutLease() || (!l.Open() || p.slot() > l.Last+1) && p.noneIsFit()

@@ -12,7 +12,7 @@ func TestNothingIsRefusedToProtectStoppedProduction(t *testing.T) {
 	all := []string{"a", "b", "c"}
 	starting := func(actor string) *operationFixture {
 		w := rollingAt(fsm.KindRollout, fsm.StepValidate).outage()
-		w.s.Lease.Released, w.op.Actor = true, actor
+		w.s.Lease.Released, w.op.Actor, w.op.Started = true, actor, w.at.UnixMilli()
 		for _, id := range all {
 			w.report(id, func(p *health.Peer) { p.Report.Node, p.Report.Fit = "starting", false })
 		}
@@ -25,11 +25,11 @@ func TestNothingIsRefusedToProtectStoppedProduction(t *testing.T) {
 		*operationFixture
 		want string
 	}{
-		"an operator interrupts a start":    {starting("alice"), "turn restart of"},
-		"an automatic rollout does not":     {starting(""), "wait: nobody holds the lease"},
-		"the last signer goes first":        {starting("alice").report("b", signed), "turn restart of b"},
-		"a full state dooms a start":        {starting("").report("c", full), "turn restart of c"},
-		"a change keeps its last good node": {starting("alice").done("b", "c").with(earlier), "wait: nobody holds the lease"},
+		"an operator interrupts a start": {starting("alice"), "turn restart of"},
+		"an automatic rollout does not":  {starting(""), "wait: nobody holds the lease"},
+		"the last signer goes first":     {starting("alice").report("b", signed), "turn restart of b"},
+		"a full state dooms a start":     {starting("").report("c", full), "turn restart of c"},
+		"an earlier request waits":       {starting("alice").with(earlier), "wait: nobody holds the lease"},
 	} {
 		if got := c.decide(); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

@@ -144,12 +144,20 @@ func (p *rollPlan) forgottenHost(target string) string {
 
 func (p *rollPlan) halted() bool { return p.best+haltedSlots <= p.slot() }
 
+// awaitsFix reports whether the change may be the cure for a halted chain. A halt during the trial counts only after a
+// round and a minute, since it is more likely that a few producers have missed their turn.
+func (p *rollPlan) awaitsFix() bool {
+	duringTrial := len(p.roll.Done) > 0 && p.step.Name == fsm.StepHandOver
+	patience := chain.Slot(len(p.state.Round.Schedule))*chain.WindowSlots + 3*haltedSlots
+	return p.halted() && (!duringTrial || p.best.UnixMilli() < p.op.Started || p.best+patience <= p.slot())
+}
+
 // worthSparing reports whether the operation would change a good node. Nothing is gained by waiting if the target is no
 // good itself, or if the chain has halted.
 func (p *rollPlan) worthSparing(target string) bool {
 	own := p.peers[target].Report // a running node counts as good, since a moment of overload must not end the wait
 	good := own.Node == "running" && !p.down(target) && !own.Stability.Failing()
-	return p.changes(target) && p.state.Members[target].TakesTransactions() && good && !p.halted()
+	return p.changes(target) && p.state.Members[target].TakesTransactions() && good && !p.awaitsFix()
 }
 
 // couldProduce reports whether a member is the holder, or could become it by a failover.

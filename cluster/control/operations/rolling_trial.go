@@ -139,7 +139,8 @@ func (p *rollPlan) judgeTrial() (d decision, ok bool) {
 func (p *rollPlan) unchangedSuffers(spared string) bool {
 	schedule := p.state.Round.Schedule
 	haltedByOthers := p.halted() && !p.state.Cluster.Ours(schedule[(p.best+1).Owner(len(schedule))])
-	lacksVotes := p.peers[p.holder].Report.WithheldByNodeos() && p.peers[spared].Report.Finality.Silent == 0
+	finality := p.peers[spared].Report.Finality
+	lacksVotes := p.peers[p.holder].Report.WithheldByNodeos() && finality.Stands > 0 && finality.Silent == 0
 	return !p.signedBefore(spared) || haltedByOthers || lacksVotes
 }
 

@@ -115,7 +115,10 @@ func TestAChangedNodeSignsAWindowBeforeTheLastGoodNode(t *testing.T) {
 			onTrial(upgrade).later(time.Minute).with(func(w *operationFixture) {
 				w.s.Round.Schedule = []string{"bp", "bp", "bp"}
 				w.s.Round.Schedule[(w.look().best + 1).Owner(3)] = "other"
-			}), "turn switch of a",
+			}), "wait: ",
+		},
+		"only the changed node lacks votes": {
+			onTrial(upgrade).window(2).report("b", func(p *health.Peer) { p.Report.Withheld = "no recent votes" }), "verdict: b",
 		},
 		"a changed standby needs a restore": {
 			onTrial(upgrade).down("c").report("c", func(p *health.Peer) { p.Report.Problems = health.NodeDamaged }),

@@ -94,6 +94,9 @@ func (p *planView) memberRollout(id string) RolloutStatus {
 	case current && runs.Offers == "":
 		untried := runs.Overlaid != 0 && runs.Config != s.Homes[id].Config // it took the overlay without a rollout
 		switch {
+		case untried && p.peers[id].Report.Node == "running":
+		case untried && p.alive(id) && p.peers[id].Report.Node == "starting" && p.longWithoutLease():
+			return RolloutStatus{State: RolloutDue, Reason: "the node of " + id + " is starting with the new configuration"}
 		case untried && p.down(id):
 			return blocked("the node of %s is not running", id)
 		case untried && p.peers[id].Report.Node == "starting": // it may still reject the configuration

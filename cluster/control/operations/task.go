@@ -275,9 +275,7 @@ func (p *taskPlan) planRunningStep() decision {
 	if reason := p.absenceReason(id); reason != "" {
 		return p.waitBecause("%s: %s, which %s", p.step.Name, id, reason)
 	}
-	askedInOutage := p.op.Actor != "" && chain.SlotAt(p.op.Started) > p.state.Lease.Last
-	// Its node may be the only one left.
-	if p.step.Name == fsm.StepCopy && !p.task.Cancel && !p.interrupts && !askedInOutage && p.outage() {
+	if p.step.Name == fsm.StepCopy && !p.task.Cancel && !p.interrupts && p.outage() { // its node may be the only one left
 		return decision{cancel: &fsm.CancelOperation{ID: p.op.ID, Reason: "its node is needed: no other member can produce"}}
 	}
 	return p.wait("%s: %s: %s", p.step.Name, id, cmp.Or(part.Text, "starting"))
@@ -317,7 +315,7 @@ func (p *planView) backupStopBlocker(id string) string {
 }
 
 // withoutStandby returns a reason if stopping a member's node would leave the holder without a fit standby. With fewer
-// than three nodes that may sign, or with nothing to protect, it returns "".
+// than three nodes that may sign it returns "".
 func (p *planView) withoutStandby(id string) string {
 	nodes := 0
 	for _, m := range p.state.Members {
@@ -325,7 +323,7 @@ func (p *planView) withoutStandby(id string) string {
 			nodes++
 		}
 	}
-	if nodes < 3 || p.nothingToProtect() {
+	if nodes < 3 {
 		return ""
 	}
 	list := control.Rank(p.state, p.peers, p.at, false)

@@ -11,7 +11,7 @@ import (
 
 // An earlier cluster has paid at block 60, just before this one was founded. The new nodes are a few blocks behind.
 func TestANewClusterDoesNotTrustALaggingHead(t *testing.T) {
-	for name, stamped := range map[string]time.Duration{"before the founding": -5 * time.Second, "early": 2 * time.Second} {
+	for name, stamped := range map[string]time.Duration{"lagging": -5 * time.Second, "early": 2 * time.Second} {
 		t.Run(name, func(t *testing.T) {
 			b := newBench(t, fsm.JobSchedule{AtBlock: 60}, byAction)
 			spec, founded := b.job().Spec, b.now

@@ -210,13 +210,14 @@ func (e *exam) checkData() {
 			message, advice := hint.Split(err)
 			l.warn(advice, "%s", message)
 		}
-		if e.isStranded() {
+		switch {
+		case e.isStranded():
 			l.fail("roundtable backup restore --snapshot FILE", "the node stays at block %d; %s", self.Head.Num,
 				peerlogs.Explain(self.Head.Num))
-		} else if self.Peers == 0 {
+		case self.Peers == 0:
 			l.warn("check node.peers, and that firewalls allow the p2p ports", "the node is at block %d, and has no peer",
 				self.Head.Num)
-		} else {
+		default:
 			l.ok("the node is at block %d, with %s", self.Head.Num, view.Plural(self.Peers, "peer"))
 		}
 		return

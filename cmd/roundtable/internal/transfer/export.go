@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"roundtable/config"
 	"roundtable/internal/hint"
@@ -48,7 +49,10 @@ func Export(c *config.Config, groups ...string) ([]byte, error) {
 			return nil, hint.With(fmt.Errorf("jobs: %w", err), "--only exports other groups without the jobs")
 		}
 	}
-	if len(b.Settings)+len(b.Jobs) == 0 {
+	if len(b.Settings)+len(b.Jobs) == 0 && b.Partial {
+		return nil, hint.With(fmt.Errorf("%s has no settings to share in %s", c.Manager.ID, strings.Join(groups, ", ")),
+			"export on the host where you have set those up")
+	} else if len(b.Settings)+len(b.Jobs) == 0 {
 		return nil, hint.With(fmt.Errorf("%s has no settings to share", c.Manager.ID),
 			"export on the host where you have set up notifications, backups or jobs")
 	}

@@ -31,6 +31,7 @@ type Plan struct {
 	fileOf   map[string]string // the file that is written for a key
 	claimed  map[string][]byte // the content of each imported file, changed or not
 	files    []file            // those to write, relative to the home
+	newer    []file            // those of jobs that stay, because this host's are newer
 
 	hasBackups func(repository string) bool
 }
@@ -74,6 +75,9 @@ func Prepare(c *config.Config, export io.Reader, hasBackups func(repository stri
 		p.warnOfOtherJobs()
 	}
 	p.warnOfCredentials(b)
+	if err := p.checkWholeJobs(); err != nil {
+		return nil, err
+	}
 	return p, p.check()
 }
 

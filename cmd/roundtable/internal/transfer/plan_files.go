@@ -95,6 +95,7 @@ func (p *Plan) addFile(f file) error {
 		change.Action = "add"
 	} else if err == nil && info.ModTime().After(f.Modified) {
 		if p.definesAJob(path) {
+			p.newer = append(p.newer, f)
 			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is newer here than on %s, so it is kept; copy it from this "+
 				"host instead, or touch the file on %[2]s and repeat the import", f.Path, p.From))
 			return nil
@@ -112,6 +113,20 @@ func (p *Plan) definesAJob(path string) bool {
 	_, inFolder := within(p.config.Jobs.Dir, path)
 	_, err := gate.ReadKeys(path)
 	return inFolder && err != nil && filepath.Ext(path) != ".key"
+}
+
+// checkWholeJobs refuses to take only one of a job file and its script.
+func (p *Plan) checkWholeJobs() error {
+	names := func(a, b file) bool { return bytes.Contains(a.Content, []byte("/"+filepath.Base(b.Path))) }
+	for _, kept := range p.newer {
+		for _, f := range p.files {
+			if names(kept, f) || names(f, kept) {
+				return hint.Withf(fmt.Errorf("%s is newer here, but belongs with %s, which would be imported", kept.Path, f.Path),
+					"compare them with those on %s, touch the right ones, and copy from their host", p.From)
+			}
+		}
+	}
+	return nil
 }
 
 // checkPlace refuses a path that leaves the home, or that this host uses for something else.

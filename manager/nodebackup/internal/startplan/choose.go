@@ -105,10 +105,10 @@ func (f Facts) prefersBackupTo(local Plan) bool {
 		return false
 	case local.Source == Replay && b.Preferred:
 		return true
+	case f.State == Missing && !b.Snapshot && local.Source == LocalSnapshot && !local.DropLog && !f.Log.Empty():
+		return false // a reboot is no reason to replace a sound block log
 	case !local.DropLog && f.State != BadLog && !f.Log.Survives(b):
 		return f.Log.worthGivingUp(b, local.Snapshot.Block)
-	case f.State == Missing && !b.Snapshot && local.Source == LocalSnapshot && !local.DropLog && !f.Log.Empty():
-		return false // a reboot is no reason to download a block log that the node has
 	}
 	return timeSaved(b, local.Snapshot.Block) > restoreMargin
 }
@@ -124,7 +124,7 @@ func (l Log) Survives(b Backup) bool {
 // worthGivingUp reports whether a backup that costs the log is better than a source at a block that keeps it. Data
 // comes before speed, so it must save hours, unless the peers may be unable to continue the log anyway.
 func (l Log) worthGivingUp(b Backup, keeping uint32) bool {
-	return b.Block > l.Last+peerlogs.Blocks/2 || timeSaved(b, keeping) > logMargin
+	return b.Block >= l.Last+peerlogs.Blocks/2 || timeSaved(b, keeping) > logMargin
 }
 
 // Prefers reports whether an older backup is better than the newest, because only the older one keeps the log.
