@@ -98,6 +98,12 @@ func TestOnlyTheChainDecides(t *testing.T) {
 	if !strings.Contains(log, "sent unregprod") || strings.Contains(log, key.Export()) {
 		t.Error("the log must tell of unregprod, and must not have the key")
 	}
+	box.Eventually(t, time.Minute, "the member sees the effect", func(context.Context) error {
+		if !strings.Contains(files.Read(t, filepath.Join(lonely.Home, "manager.log")), "the producer is unregistered") {
+			return errors.New("it has not logged that the producer is unregistered")
+		}
+		return nil
+	})
 	api.unregistered.Store(false) // the advised regproducer
 	awaitMetric(b, lonely, "roundtable_alerts", 0, `code="last_resort_sent"`)
 }
