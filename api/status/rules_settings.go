@@ -1,9 +1,13 @@
 package status
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
+	"roundtable/internal/hint"
 	"roundtable/internal/hostloss"
+	"roundtable/internal/memberhost"
 	"roundtable/internal/sharedconf"
 )
 
@@ -11,9 +15,11 @@ const alertSettingsDiffer = "settings_differ"
 
 // checkSharedSettings raises one alert for each member whose settings depart from the others'.
 func (s *Snapshot) checkSharedSettings(alerts *Alerts) {
-	const copyLine = "roundtable home export | ssh HOST roundtable home import"
+	const copyFormat = "roundtable home export | ssh %s roundtable home import"
 	all := hostloss.Cluster{State: s.State, Peers: s.Peers}.Differences()
 	for _, d := range all {
+		m := s.State.Members[d.Member]
+		copyLine := fmt.Sprintf(copyFormat, hint.Quote(cmp.Or(memberhost.Of(m.API, m.Raft), "HOST")))
 		draft := alerts.Add(alertSettingsDiffer, "member %s", d).Member(d.Member)
 		if slices.Contains(d.Differs, sharedconf.Retention) {
 			draft.Detail("; retention is paused until the keep_ rules in config.toml match")
@@ -22,7 +28,7 @@ func (s *Snapshot) checkSharedSettings(alerts *Alerts) {
 		case !s.Peers[d.Member].Alive:
 			draft.Detail("; copy the settings to it when it is back, or remove it")
 		case len(d.Differs) > 0 || !s.Peers[source].Alive:
-			draft.Detail("; copy from a host that has the right settings: %s", copyLine)
+			draft.Detail("; unless its own are right, copy from a host that has the right settings: %s", copyLine)
 		default:
 			draft.Detail("; copy them from the host of %s: %s", source, copyLine)
 		}

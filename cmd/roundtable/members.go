@@ -19,7 +19,7 @@ import (
 func membersCommand() *cobra.Command {
 	list := func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		return get(cmd.Context(), con, cl.Members, func(w *term.Printer, members []wire.Member) {
-			view.Members(w, members, nil)
+			view.Members(w, members)
 			w.Line("")
 			view.Versions(w, members)
 		})

@@ -41,16 +41,19 @@ function currentWork(o, id) {
   return null
 }
 
+const hostOf = m => (m.api || m.raft || '').replace(/^\w+:\/\/|:\d+\/?$/g, '')
+
 export function show(o) {
   const holder = holderOf(o)
   setAttr($('list'), 'data-producing', productionOf(o).answer)
   syncRows($('list'), o.members, m => m.id, build, (row, m) => {
     const job = m.alive ? currentWork(o, m.id) : null
     const [tone, words] = job ? ['rest', job.text] : stateOf(m, holder)
-    const {id, leader, finalizer, words: text, link, facts, act, bar} = row.parts
+    const {id, host, leader, finalizer, words: text, link, facts, act, bar} = row.parts
     row.dataset.tone = tone
     setText(id, m.id)
     setAttr(id, 'href', addressOf('member', m.id))
+    setText(host, hostOf(m))
     setVisible(leader, m.leader)
     setVisible(finalizer, m.finalizer === 'active')
     setText(text, words)
@@ -100,7 +103,7 @@ const factsOf = m => ({
 })
 
 function build() {
-  const who = make('span', 'who', {id: 'a', leader: make('span', 'badge'), finalizer: make('span', 'badge')})
+  const who = make('span', 'who', {id: 'a', leader: make('span', 'badge'), finalizer: make('span', 'badge'), host: 'span'})
   const how = make('span', 'how', {words: 'span', link: 'a'})
   const row = make('li', 'member', {who, how, facts: 'dl', bar: 'progress', act: 'button'})
   Object.assign(row.parts, who.parts, how.parts)

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -9,12 +10,16 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/memberhost"
 	"roundtable/meter"
 	"roundtable/node/versions"
 )
 
-// Members prints one line per member, followed by the reason for each unfit member that no alert covers.
-func Members(w *term.Printer, list []wire.Member, alerts []wire.Alert) {
+// Members prints one line per member with its host, followed by the reason for each unfit member.
+func Members(w *term.Printer, list []wire.Member) { memberTable(w, list, nil, true) }
+
+// memberTable leaves out the reasons that an alert covers. Without the hosts, it fits into 80 columns.
+func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withHosts bool) {
 	rows := [][]any{}
 	var notes []string
 	for _, m := range list {
@@ -32,6 +37,12 @@ func Members(w *term.Printer, list []wire.Member, alerts []wire.Alert) {
 		header = append(header[:len(header)-2], "serves")
 		for i := range rows {
 			rows[i] = rows[i][:len(header)]
+		}
+	}
+	if withHosts {
+		header = append(header, "host")
+		for i, m := range list {
+			rows[i] = append(rows[i], cmp.Or(memberhost.Of(m.API, m.Raft), "?"))
 		}
 	}
 	w.Table(header, rows)

@@ -55,7 +55,7 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	w.Para("", "cluster   ", fmt.Sprintf("%s, %s; leader %s; seen by %s at %s", OrDash(o.Cluster),
 		purpose, cmp.Or(o.Leader, "unknown"), OrDash(o.Member), Clock(o.At)))
 	w.Line("")
-	Members(w, o.Members, shown)
+	memberTable(w, o.Members, shown, false)
 }
 
 // ServingLine names the relays that serve.

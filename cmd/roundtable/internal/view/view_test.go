@@ -43,7 +43,7 @@ func TestUnknownFiguresAreNotShownAsZero(t *testing.T) {
 	} {
 		m.ID, m.Role = "m", wire.RoleStandby
 		var out strings.Builder
-		Members(&term.Printer{Writer: &out}, []wire.Member{m}, nil)
+		Members(&term.Printer{Writer: &out}, []wire.Member{m})
 		if got := strings.Join(strings.Fields(out.String()), " "); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
