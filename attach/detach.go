@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"roundtable/internal/finalizerkey"
 	"roundtable/node/options"
 )
 
@@ -209,12 +210,15 @@ func (m *move) handOverAndLeave(ctx context.Context, state State) error {
 		return nil
 	}
 	err := m.leaveCluster(ctx)
-	if err != nil && !state.Needed {
+	if err != nil && (!state.Needed || state.yielded()) {
 		m.Say("%v", err)
 		return nil
 	}
 	return err // without this member the others would have no quorum
 }
+
+// yielded reports whether the cluster has given production away, so that its quorum no longer matters.
+func (s State) yielded() bool { return s.holder() == "" && s.Lease != nil && s.Lease.Yielded != 0 }
 
 // awaitOtherMember waits until another member is seen to produce.
 func (m *move) awaitOtherMember(ctx context.Context) error {
@@ -246,6 +250,8 @@ func (m *move) keepProduction(ctx context.Context) (string, error) {
 	case r.Others: // an interrupted run has removed the member
 	case state.Members == 0:
 		return "", &Problem{"the manager does not answer", "it must run for this: roundtable status"}
+	case r.Step == Attached && state.yielded():
+		m.Say("production is with a node outside the cluster, and stays there")
 	case state.Members == 1:
 		return "", &Problem{"there is no other member that could keep production", "leave --keep-production out"}
 	case r.Step != Attached && m.signs && state.holder() == "" && state.Lease != nil:
@@ -307,7 +313,7 @@ func (m *move) noteFinalizerKey() {
 	for _, provider := range values(config, "signature-provider") {
 		if key, _, _ := strings.Cut(provider, "="); strings.HasPrefix(key, "PUB_BLS_") && m.r.Peers {
 			m.Say("another member may have the active finalizer key: before you stop that member, "+
-				"activate the old node's with the action actfinkey: %s", key)
+				"activate the old node's: %s", finalizerkey.ActivateCommand(cmp.Or(cmp.Or(m.r.Accounts...), "PRODUCER"), key))
 		}
 	}
 }

@@ -166,6 +166,8 @@ func (m *move) describeSigners(ctx context.Context) string {
 		return fmt.Sprintf("%s: the old node runs as %s, but was not seen to work.", signerUnknown, processList(old))
 	case holder != "":
 		return fmt.Sprintf("%s: %s holds the lease, and the old node is stopped.", onlyCluster, holder)
+	case !m.yielded && m.r.Step == Attached && state.yielded():
+		return signerUnknown + ": the old node is stopped, and the cluster has yielded to a node outside it."
 	case m.yielded || stateErr == nil && state.Lease != nil:
 		return nobody + ": the old node is stopped, and no member holds the lease."
 	}

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/durable"
+	"roundtable/internal/finalizerkey"
 	"roundtable/internal/instance"
 	"roundtable/internal/nodeargs"
 	"roundtable/node"
@@ -370,8 +371,10 @@ func (p *Plan) recheck(ctx context.Context) error {
 // writeFiles copies the old node's configuration and keys into the home.
 func (p *Plan) writeFiles() error {
 	home := p.record.Home
+	template, finalizerKeys := finalizerkey.Split(p.Settings.Template) // the template is copied to other hosts
 	files := map[string][]byte{
-		Template: []byte(p.Settings.Template), "keys": []byte(p.Settings.Keys), "logging.json": p.Logging,
+		Template: []byte(template), finalizerkey.File: []byte(finalizerKeys),
+		"keys": []byte(p.Settings.Keys), "logging.json": p.Logging,
 	}
 	for name, text := range p.features {
 		files[filepath.Join("node", "config", featuresDir, name)] = text

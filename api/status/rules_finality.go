@@ -8,6 +8,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
+	"roundtable/internal/finalizerkey"
 )
 
 const (
@@ -34,7 +35,7 @@ func (s *Snapshot) checkFinality(alerts *Alerts) {
 		Detail("; this costs no slot, but the chain lacks our vote").Member(owner).SinceAbout(s.secondsAgo(f.Silent))
 	if id, key := s.replacementFinalizer(owner); id != "" {
 		d.Detail("; the key of member %s can be activated", id).
-			Hint(`cleos push action eosio actfinkey '["%[1]s", "%[2]s"]' -p %[1]s@active`, s.finalizerAccount(), key)
+			Hint("%s", finalizerkey.ActivateCommand(s.finalizerAccount(), key))
 	}
 }
 

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
+
 	"github.com/spf13/cobra"
 
 	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/finalizerkey"
 )
 
 func takeoverCommand() *cobra.Command {
@@ -64,13 +67,34 @@ sign. Your slots are missed until that node starts producing.`,
 			return err
 		}
 
+		before, _ := cl.Overview(cmd.Context()) // without it, the advice on the vote has placeholders
 		return change(cmd.Context(), con, bind(cl.Yield, wire.YieldRequest{Reason: reason}), func(w *term.Printer, v wire.YieldedTo) {
 			w.Line("the cluster signs nothing from slot %d (%s) on%s", v.From, view.Clock(v.FromAt), nextWindow(v.NextAt))
+			adviseOnVote(w, before)
 			w.Line("to take production back, stop the other node first, then: roundtable takeover")
 		})
 	}))
 	cmd.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the event list as the reason")
 	return cmd
+}
+
+// adviseOnVote says how the finality vote follows production. The other node is often that of a stopped member.
+func adviseOnVote(w *term.Printer, o wire.Overview) {
+	if f := o.Finality; f != nil && (f.State == "off" || f.State == "none") {
+		return
+	}
+	account, named := cmp.Or(cmp.Or(o.Producers...), "PRODUCER"), false
+	w.Line("this does not move your finality vote; before you stop the members, activate the other node's key")
+	for _, m := range o.Members {
+		if keys := o.FinalizerKeys[m.ID]; !m.Alive && len(keys) > 0 {
+			named = true
+			w.Line("if that is the former node of %s:", m.ID)
+			w.Line("  %s", finalizerkey.ActivateCommand(account, keys[0]))
+		}
+	}
+	if !named {
+		w.Line("  %s", finalizerkey.ActivateCommand(account, "PUB_BLS_OF_THAT_NODE"))
+	}
 }
 
 func nextWindow(at string) string {

@@ -4,6 +4,7 @@
 package finalizerkey
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
@@ -152,6 +153,20 @@ func Keys(ini string) (keys []string) {
 		}
 	}
 	return keys
+}
+
+// Split returns lines of config.ini without their finalizer keys, and a File with those keys; "" if there are none.
+func Split(ini string) (rest, file string) {
+	keys := Keys(ini)
+	for _, key := range keys {
+		file = cmp.Or(file, header) + Line(ini, key)
+	}
+	return Without(ini, keys), file
+}
+
+// ActivateCommand returns the shell line that makes a key an account's active one.
+func ActivateCommand(account, key string) string {
+	return fmt.Sprintf(`cleos push action eosio actfinkey '["%[1]s", "%[2]s"]' -p %[1]s@active`, account, key)
 }
 
 // Without returns lines of config.ini without those that provide the given keys.
