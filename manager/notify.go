@@ -50,7 +50,8 @@ func (m *manager) newAnnouncer() *announce.Announcer {
 			state, _ := m.cluster.View()
 			return state
 		},
-		Peers: func() map[string]health.Peer { return m.cluster.Peers() },
+		Snapshot: func() *status.Snapshot { return m.status.Snapshot() },
+		Peers:    func() map[string]health.Peer { return m.cluster.Peers() },
 		Leader: func() string {
 			leader, _ := m.cluster.Leader()
 			return leader

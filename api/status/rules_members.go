@@ -10,13 +10,14 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/alert"
 	"roundtable/internal/peerlogs"
 	"roundtable/internal/serving"
 )
 
 const (
-	startupGrace = 5 * time.Second  // for a new manager to receive the other members' reports
-	rebootGrace  = 10 * time.Minute // for a member to return after a graceful stop
+	startupGrace = 5 * time.Second // for a new manager to receive the other members' reports
+	rebootGrace  = alert.ChoreTime // for a member to return after a graceful stop
 
 	maxReaderNodeLag = 20 // slots
 )

@@ -67,7 +67,8 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 	from := y.From.UnixMilli()
 	if s.State.Lease.Epoch == 0 {
 		alerts.Add(wire.AlertProducedOutside, "the cluster has not begun to produce").
-			Detail("; first stop any other node that signs for you").Hint("roundtable takeover").Since(y.At).
+			Detail("; if you are attaching your nodes, attach the producer next").
+			Detail("; otherwise first stop any other node that signs for you").Hint("roundtable takeover").Since(y.At).
 			Severity(wire.Warning)
 		return
 	}

@@ -1,16 +1,26 @@
 #!/bin/sh
-# An on_event program for PagerDuty's Events API v2. It opens an incident for each event, and resolves that of an alert
-# when the alert ends. It needs curl and jq.
+# An on_event program for PagerDuty's Events API v2. It needs curl and jq.
+# An alert opens an incident, unless it results from another, and its end resolves that incident. An event without an
+# end, such as a failover or a test, is resolved at once unless it is critical.
 set -eu
 export ROUTING_KEY=YOUR_INTEGRATION_KEY # not an argument, which other users could see
 url=https://events.pagerduty.com/v2/enqueue
 
-requests=$(jq -c '.cluster as $cluster | .events[] | {
+requests=$(jq -c '. as $message | .events[] | {
 	routing_key: env.ROUTING_KEY,
-	event_action: (if .state == "ended" then "resolve" else "trigger" end),
-	dedup_key: ([$cluster, .code, .member, .since] | join("/")),
-	payload: {summary: "\($cluster): \(.text)"[:1024], source: (.member // $cluster), severity, custom_details: {hint}}
+	event_action: (
+		if .state == "ended" then "resolve"
+		elif .cause then empty
+		elif .once and .severity != "critical" then "trigger", "resolve"
+		else "trigger" end
+	),
+	dedup_key: "\($message.cluster)/\(.key // "\(.code)/\(.member // "")")",
+	payload: {
+		summary: (["\($message.cluster):", $message.production // empty, .text] | join(" ")[:1024]),
+		source: (.host // .member // $message.cluster), severity, custom_details: {hint}
+	}
 }')
+[ -n "$requests" ] || exit 0
 
 # After a failure, Roundtable repeats the whole message. The keys make that harmless.
 printf '%s\n' "$requests" | while IFS= read -r request; do

@@ -18,6 +18,9 @@ const SettingWaits = "setting_waits"
 // NodeStranded is the code of a node that is probably behind its peers' block logs.
 const NodeStranded = "node_stranded"
 
+// ChoreTime is how long an operator gets for a reboot, or for the next step of other planned work.
+const ChoreTime = 10 * time.Minute
+
 // Type is what all alerts with one code have in common.
 type Type struct {
 	Code     string // programs depend on it, so it never changes
@@ -31,6 +34,12 @@ type Type struct {
 	Silence bool // it says that its member is not heard
 	Routine bool // as a note, it is part of an ordinary day
 	Past    bool // it tells of an event, and ends with time rather than by a repair
+	// Chore is set if a step of planned work raises the warning, and a later step ends it. It is sent only after ChoreTime.
+	Chore bool
+	// ChoreIfYielded is set if the same holds, at any severity, while a node outside the cluster produces.
+	ChoreIfYielded bool `toml:"chore_if_yielded"`
+	// FromChain is set if any member reads it from the chain, so that the silence of its own member does not hide it.
+	FromChain bool `toml:"from_chain"`
 	// Lapses is set if the alert can end while its member is silent, because it is about a role that the member loses
 	// then, or comes from the log. Any other alert stays until the member reports again.
 	Lapses bool

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/config"
@@ -35,8 +36,9 @@ type Config struct {
 	Settings func() *config.Config // the current configuration
 	State    func() *fsm.State
 	Peers    func() map[string]health.Peer
-	Leader   func() string // "": none is known
-	File     string        // records the sent events across restarts
+	Leader   func() string           // "": none is known
+	Snapshot func() *status.Snapshot // for saying whether the cluster produces; may be nil
+	File     string                  // records the sent events across restarts
 	Now      func() time.Time
 	Log      *slog.Logger
 }
@@ -162,7 +164,8 @@ func (l *loop) updateQueue(r *receiver, in input, others senders) {
 	l.counts.Add(countDropped, r.add(list)+r.dropExpired(in.now))
 	if r.problem != nil && len(r.queue) == 0 && !in.startingUp { // only a delivery can show that it works again
 		text := "member " + l.cfg.Self + " can send notifications again"
-		r.add([]notification{{at: in.now, event: Event{State: Trial, Code: "trial", Severity: wire.Info, Text: text}}})
+		probe := Event{State: Trial, Code: "trial", Severity: wire.Info, Text: text}
+		r.add([]notification{{at: in.now, event: probe}})
 	}
 }
 
@@ -216,6 +219,7 @@ func (l *loop) readInput(peers map[string]health.Peer, now time.Time) input {
 	in := input{
 		now: now, alerts: l.alerts(), history: l.cfg.State().History,
 		noLeader: l.cfg.Leader() == "", startingUp: now.Sub(l.started) < startupDelay,
+		yielded: l.cfg.State().Yielded != nil,
 	}
 	// Until this process has joined, its state may be that from before a power cut.
 	if joined := l.cfg.State().Members[l.cfg.Self].Incarnation == peers[l.cfg.Self].Report.Incarnation; !joined {
@@ -231,8 +235,13 @@ func (l *loop) start(ctx context.Context, r *receiver, now time.Time) {
 	events := make([]Event, len(res.sent))
 	for i, n := range res.sent {
 		events[i] = n.event
+		events[i].Host = hostOf(l.cfg.State(), n.event.Member)
 	}
 	m, send := compose(l.config.Cluster.Name, l.cfg.Self, now, events, r.dropped), r.send
+	if l.cfg.Snapshot != nil {
+		m.Production = shorten(headline(l.cfg.Snapshot(), l.alerts(), m.Severity != wire.Info), maxHeadline)
+		m.Text = m.Production + "\n" + m.Text
+	}
 	l.sending.Go(func() {
 		defer panics.Recover(ctx)
 		res.answer, res.err = send(ctx, m)

@@ -36,7 +36,7 @@ func (t *tracker) dueAfter(delay time.Duration, in input) []notification {
 	})
 	ends := t.dueEnds(alerts, delay, in) // first, so that what outlasts its cause goes into the same message
 	events := t.dueHistory(delay, in.now)
-	return slices.Concat(events, t.dueBegins(alerts, delay, in.now), ends)
+	return slices.Concat(events, t.dueBegins(alerts, delay, in), ends)
 }
 
 // dueHistory holds back the moves of the lease during an outage, until it is over.
@@ -56,22 +56,29 @@ func (t *tracker) dueHistory(delay time.Duration, now time.Time) (list []notific
 }
 
 // dueBegins returns the new causes, each with the consequences that it has so far.
-func (t *tracker) dueBegins(alerts []*trackedAlert, delay time.Duration, now time.Time) (list []notification) {
+func (t *tracker) dueBegins(alerts []*trackedAlert, delay time.Duration, in input) (list []notification) {
+	now := in.now
 	begin := func(a *trackedAlert, cause string) {
-		a.beginQueued, a.Ours = true, true
+		a.beginQueued, a.Ours, a.SentUnder = true, true, cause
 		n := notification{event: a.event(Begins), id: a.beginID, at: now}
 		n.event.Cause = cause
 		list = append(list, n)
 	}
 	for _, a := range alerts {
 		switch {
-		case a.Closed || a.BeginSent || a.unsent() && now.Sub(a.Began) < minAlertAge+delay:
+		case a.outlastsItsCause(alerts):
+			a.SentUnder = ""
+			list = append(list, notification{event: a.event(Begins), id: newEventID("outlasts", keyOf(a.Alert)), at: now})
+		case a.Closed || a.BeginSent || a.unsent() && now.Sub(a.Began) < a.minAge(in)+delay:
 		case !a.unsent() || !a.Gone.IsZero():
-		case alert.Of(a.Alert.Code).Routine && t.followsFailover(a): // missed slots are part of the failover's news
+		case alert.Of(a.Alert.Code).Routine && a.expires() && t.followsFailover(a): // missed slots are part of the failover's news
 			t.markSent(a.beginID, now)
 		case t.holds(a, alerts, now):
 			a.heldAt = now
-		case now.Sub(a.heldAt) >= delay:
+		case now.Sub(a.heldAt) < delay:
+		case causeOf(a, alerts, now) != nil:
+			begin(a, causeOf(a, alerts, now).Alert.Code)
+		default:
 			begin(a, "")
 			for _, effect := range alerts {
 				if effect.unsent() && effect.Gone.IsZero() && causeOf(effect, alerts, now) == a {
@@ -81,6 +88,23 @@ func (t *tracker) dueBegins(alerts []*trackedAlert, delay time.Duration, now tim
 		}
 	}
 	return list
+}
+
+// outlastsItsCause reports whether a consequence is left over, and so becomes an incident of its own.
+func (a *trackedAlert) outlastsItsCause(alerts []*trackedAlert) bool {
+	return a.SentUnder != "" && a.BeginSent && a.Gone.IsZero() && !a.expires() &&
+		!slices.ContainsFunc(alerts, func(cause *trackedAlert) bool {
+			explains := cause.Alert.Code == a.SentUnder || alert.Covers(cause.Alert, a.Alert)
+			return explains && !cause.Closed && !cause.endQueued
+		})
+}
+
+// isTurnForEnds keeps members from sending the same end in the same moment. Their waits cannot do that, since each has
+// counted its own recurrences.
+func (in input) isTurnForEnds() bool {
+	const turn, turns = 3 * time.Second, 3
+	into := in.now.Sub(in.now.Truncate(turns*turn)) - time.Duration(in.rank%turns)*turn
+	return !in.peersCanSend || into >= 0 && into < turn/2
 }
 
 // dueEnds returns the alerts that have been gone for long enough, each with its consequences that are gone too.
@@ -93,8 +117,13 @@ func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input)
 		causes[a] = causeOf(a, gone, in.now)
 	}
 	end := func(a *trackedAlert, cause string) {
+		if !a.BeginSent { // no end goes out without its start
+			start := notification{event: a.event(Begins), id: a.beginID, at: in.now, replaces: a.beginID}
+			start.event.Cause = cause
+			list = append(list, start)
+		}
 		a.beginQueued, a.endQueued = true, true
-		n := notification{event: a.event(Ended), id: a.endID, at: in.now, replaces: a.beginID}
+		n := notification{event: a.event(Ended), id: a.endID, at: in.now}
 		n.event.takeTimesFrom(in.history)
 		n.event.Cause = cause
 		list = append(list, n)
@@ -107,10 +136,10 @@ func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input)
 		switch {
 		case a.unsent() && (causes[a] != nil || !a.heldAt.IsZero()): // its cause has said it all
 			a.Closed = true
-		case a.unsent() && in.now.Sub(a.Began) < minAlertAge+delay:
+		case a.unsent() && in.now.Sub(a.Began) < a.minAge(in)+delay:
 		case a.expires():
 			a.Closed = a.BeginSent
-		case causes[a] == nil && in.now.Sub(a.Gone) >= endDelay:
+		case causes[a] == nil && in.now.Sub(a.Gone) >= endDelay && in.isTurnForEnds():
 			end(a, "")
 			for _, effect := range gone {
 				if causes[effect] == a && !effect.unsent() && !effect.expires() {

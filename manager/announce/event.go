@@ -34,9 +34,13 @@ type Event struct {
 	Text     string `json:"text"`
 	Hint     string `json:"hint,omitempty"`  // a command to run
 	Link     string `json:"link,omitempty"`  // to the manual, relative to docs/
-	Cause    string `json:"cause,omitempty"` // the code of another event in the message, which explains this one
+	Cause    string `json:"cause,omitempty"` // the code of another alert, which explains this one
+	Host     string `json:"host,omitempty"`  // of Member
+	Key      string `json:"key"`             // the same for the start and the end of an alert, whoever sends them
+	Once     bool   `json:"once,omitempty"`  // no end will follow
 
 	summary string // Text without the details, for a resolved alert
+	began   string // replaces Since in the duration of a resolved alert
 }
 
 // Message is what a receiver gets: all events that are due at one moment, worst first.
@@ -49,12 +53,15 @@ type Message struct {
 	Text     string  `json:"text"`  // the whole message as text
 	Events   []Event `json:"events"`
 	Dropped  uint64  `json:"dropped,omitempty"` // earlier events that could not be delivered
+
+	Production string `json:"production,omitempty"` // whether the cluster produces, and where; the first line of Text
 }
 
 // Limits of a message, in characters. Discord has the lowest limit of the chat services: 2,000.
 const (
-	maxLine = 300
-	maxText = 1800
+	maxLine     = 300
+	maxText     = 1800
+	maxHeadline = 150
 )
 
 var severities = []string{wire.Critical, wire.Warning, wire.Info}
@@ -66,15 +73,17 @@ func atLeast(severity, least string) bool {
 
 // compose puts events into a message.
 func compose(cluster, sender string, now time.Time, events []Event, dropped uint64) Message {
-	events = slices.Clone(events)
-	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(sortKey(a), sortKey(b)) })
+	events = worstFirst(events)
 	m := Message{
 		Cluster: sanitize(cluster), Teller: sanitize(sender), At: wire.FormatTime(now), Severity: wire.Info,
 		Events: events, Dropped: dropped,
 	}
 	var lines []string
-	for _, e := range events {
-		if e.State != Ended && !atLeast(m.Severity, e.Severity) {
+	for i, e := range events {
+		if e.State == Begins && slices.ContainsFunc(events[i:], e.isEndedBy) {
+			e.Text = "earlier: " + e.Text
+			e.Hint, e.Link = "", ""
+		} else if e.State != Ended && !atLeast(m.Severity, e.Severity) {
 			m.Severity = e.Severity
 		}
 		if slices.ContainsFunc(events, e.follows) {
@@ -109,6 +118,25 @@ func compose(cluster, sender string, now time.Time, events []Event, dropped uint
 	return m
 }
 
+// worstFirst gives each event a key, and sorts them. The starts and ends of one alert stay in order.
+func worstFirst(events []Event) []Event {
+	sorted, byKey := slices.Clone(events), map[string][]Event{}
+	for i := range sorted {
+		e := &sorted[i]
+		if e.Key == "" {
+			e.Key, e.Once = strings.Join([]string{e.Code, e.Member, e.Since}, "/"), e.State == Happened || e.State == Trial
+		}
+		byKey[e.Key] = append(byKey[e.Key], *e)
+	}
+	slices.SortStableFunc(sorted, func(a, b Event) int { return cmp.Compare(sortKey(a), sortKey(b)) })
+	for i, e := range sorted {
+		sorted[i], byKey[e.Key] = byKey[e.Key][0], byKey[e.Key][1:]
+	}
+	return sorted
+}
+
+func (e Event) isEndedBy(later Event) bool { return later.State == Ended && later.Key == e.Key }
+
 // sortKey orders events by severity. A failover comes before the alerts that it explains.
 func sortKey(e Event) int {
 	switch e.State {
@@ -129,7 +157,7 @@ func (e Event) line() string {
 		return fmt.Sprintf("%s: %s", e.Severity, e.Text)
 	}
 	after := ""
-	since, err := time.Parse(time.RFC3339, e.Since)
+	since, err := time.Parse(time.RFC3339, cmp.Or(e.began, e.Since))
 	until, err2 := time.Parse(time.RFC3339, e.Until)
 	if err == nil && err2 == nil {
 		after = " after " + meter.FormatDuration(max(until.Sub(since), time.Second))
@@ -141,9 +169,12 @@ func (e Event) follows(cause Event) bool {
 	return e.Cause != "" && e.Cause == cause.Code && e.State == cause.State
 }
 
-// help returns the lines below an event: its hint, alone so that it can be pasted, the manual's section, and its
-// consequences. It omits the extension of the manual's page, with which a chat could mistake it for a host name.
+// help returns the lines below an event: its host, its hint, alone so that it can be pasted, the manual's section, and
+// its consequences. It omits the extension of the manual's page, with which a chat could mistake it for a host name.
 func (e Event) help(all []Event) (lines []string) {
+	if e.Host != "" {
+		lines = append(lines, "  "+e.Member+" is on "+e.Host)
+	}
 	if e.Hint != "" {
 		lines = append(lines, "  "+e.Hint)
 	}
@@ -153,7 +184,7 @@ func (e Event) help(all []Event) (lines []string) {
 	}
 	for _, effect := range all {
 		if effect.follows(e) {
-			lines = append(lines, "- "+cmp.Or(effect.summary, effect.Text))
+			lines = append(lines, "- "+withHost(cmp.Or(effect.summary, effect.Text), effect.Host))
 		}
 	}
 	return lines

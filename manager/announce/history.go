@@ -89,7 +89,7 @@ func (t *tracker) readHistory(in input) {
 }
 
 // takeTimesFrom gives the end of an outage the times that the history has for it. A member that was restarted, or cut
-// off, knows neither when it began nor when it ended.
+// off, knows neither when it began nor when it ended. Since stays as it was sent, because receivers may match on it.
 func (e *Event) takeTimesFrom(history []fsm.Event) {
 	kind := map[string]string{
 		wire.AlertNoLeader: fsm.QuorumLost, wire.AlertNoMajority: fsm.QuorumLost, wire.AlertNoHolder: fsm.QuorumLost,
@@ -106,7 +106,7 @@ func (e *Event) takeTimesFrom(history []fsm.Event) {
 	// A lost quorum may be only a short part of a time without a holder.
 	unexplained := ended.Sub(began) - time.Duration(until-since)*time.Millisecond
 	if since != 0 && (e.Code != wire.AlertNoHolder || unexplained < resolveDelay) {
-		e.Since, e.Until = wire.FormatMillis(since), wire.FormatMillis(until)
+		e.began, e.Until = wire.FormatMillis(since), wire.FormatMillis(until)
 	}
 }
 

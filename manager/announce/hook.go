@@ -29,6 +29,7 @@ func runHook(ctx context.Context, c *config.Config, m Message) (string, error) {
 		"ROUNDTABLE_CLUSTER=" + m.Cluster, "ROUNDTABLE_TOLD_BY=" + m.Teller, "ROUNDTABLE_SEVERITY=" + m.Severity,
 		"ROUNDTABLE_TITLE=" + m.Title, "ROUNDTABLE_TEXT=" + m.Text, "ROUNDTABLE_STATE=" + first.State,
 		"ROUNDTABLE_CODE=" + first.Code, "ROUNDTABLE_MEMBER=" + first.Member, "ROUNDTABLE_SINCE=" + first.Since,
+		"ROUNDTABLE_PRODUCTION=" + m.Production, "ROUNDTABLE_HOST=" + first.Host,
 	}, append(input, '\n'))
 	if err != nil {
 		return "", fmt.Errorf("notify.on_event: %w", err)

@@ -34,12 +34,26 @@ func (t *tracker) followsFailover(a *trackedAlert) bool {
 		a.Began.Sub(t.failoverAt).Abs() < failoverWindow && (a.Alert.Member == t.failedMember || follows)
 }
 
+// mayGoOn reports whether an alert that was sent, and has disappeared, is not known to be over.
+func mayGoOn(sent wire.Alert, in input) bool {
+	return in.startingUp || in.noLeader && !alert.Of(sent.Code).Outage || masked(sent, in.alerts)
+}
+
+// isLowered reports whether an alert that was sent goes on with a severity below the filter's. A reload starts its grace
+// period again, and planned work lowers it too.
+func (t *tracker) isLowered(current wire.Alert, in input) bool {
+	key, declared := keyOf(current), alert.Of(current.Code)
+	a := t.alerts[key]
+	open := a != nil && !a.unsent() && !a.Closed && !a.endQueued || in.peersSentStart(key)
+	return open && declared.Severity != wire.Info && !declared.Routine
+}
+
 // masked reports whether an alert may have disappeared only because a related one hides it. It is not resolved then.
 func masked(gone wire.Alert, present []wire.Alert) bool {
 	return slices.ContainsFunc(present, func(a wire.Alert) bool {
 		t := alert.Of(a.Code)
 		goesOn := t.Outage && a.Severity == wire.Critical && alert.Explains(gone, a)
-		return goesOn || (t.Silence || t.Outage) && alert.Explains(a, gone)
+		return goesOn || (t.Outage || t.Silence && !alert.Of(gone.Code).FromChain) && alert.Explains(a, gone)
 	})
 }
 

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"os"
 	"time"
+
+	"roundtable/internal/alert"
 )
 
 // maxAbsence is how long a member may be away and still learn from its peers what they sent in the meantime.
@@ -69,11 +71,11 @@ func (t *tracker) restore(s savedState, now time.Time) {
 	}
 	resume := !old && (!s.HasPeers || away < maxAbsence)
 	for key, a := range s.Alerts {
-		if a == nil || len(t.alerts) >= maxAlerts || old && !a.Gone.IsZero() || !a.BeginSent && !resume {
+		if a == nil || len(t.alerts) >= maxAlerts || old && !a.Gone.IsZero() || !a.BeginSent && !a.Escalating && !resume {
 			continue
 		}
 		a.beginID, a.endID = beginEventID(key, a.Alert.Severity), newEventID("ends", key)
-		a.stale = old && s.HasPeers
+		a.stale = old && s.HasPeers && (!a.Ours || !alert.Of(a.Alert.Code).Outage) // the peers may never have seen an outage
 		t.alerts[key] = a
 		if a.BeginSent && !a.Closed {
 			t.sent[a.beginID] = a.Began
@@ -96,7 +98,7 @@ func (r *receiver) saved(now time.Time) savedState {
 		Time: now, History: t.cursor, Alerts: maps.Clone(t.alerts), HasPeers: t.hasPeers, Sent: t.sent,
 		Failing: r.problem != nil,
 	}
-	maps.DeleteFunc(s.Alerts, func(_ string, a *trackedAlert) bool { return a.unsent() && !a.Ours })
+	maps.DeleteFunc(s.Alerts, func(_ string, a *trackedAlert) bool { return a.unsent() && !a.Ours && !a.Escalating })
 	for _, h := range t.pending {
 		s.Pending = append(s.Pending, savedEvent{h.event, h.id, h.dueAt, h.isLoss})
 	}

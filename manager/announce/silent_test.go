@@ -25,7 +25,7 @@ func listen(t *testing.T, s *status.Snapshot, code string, rules ...status.Rule)
 	tracker.filter.severity = wire.Warning
 	return func(b health.Peer) (states []string) {
 		s.Peers["b"] = b
-		for range 120 {
+		for range 130 { // longer than alert.ChoreTime
 			s.Now = s.Now.Add(5 * time.Second)
 			ofB := slices.DeleteFunc(evaluator.Alerts(), func(a wire.Alert) bool { return a.Member != "b" })
 			for _, n := range tracker.update(input{now: s.Now, alerts: ofB}) {
@@ -71,8 +71,8 @@ func TestAlertsOfASilentMemberDoNotEnd(t *testing.T) {
 // The rule of this test is as careless as a rule can be: it skips a member that is not alive.
 func TestNoCodeIsResolvedByTheDeathOfItsMember(t *testing.T) {
 	for _, a := range alert.Types() {
-		if a.Silence {
-			continue // the death is what raises it
+		if a.Silence || a.FromChain {
+			continue // the death is what raises it, or it needs no report of that member
 		}
 		careless := status.Rule{Check: func(s *status.Snapshot, alerts *status.Alerts) {
 			if b := s.Peers["b"]; b.Alive && b.Report.Reason != "" {

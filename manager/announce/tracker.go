@@ -52,11 +52,15 @@ type trackedAlert struct {
 	BeginSent   bool       `json:"told"`          // by any member
 	Closed      bool       `json:"closed"`        // the end was sent too; the alert is kept to detect flapping
 	Recurrences int        `json:"returns"`
-	Ours        bool       `json:"ours"` // this member sent the start, so it sends the end
+	Ours        bool       `json:"ours"`                 // this member sent the start, so it sends the end
+	Escalating  bool       `json:"escalating,omitempty"` // its start was sent, but not yet that it has become critical
+	SentUnder   string     `json:"under,omitempty"`      // the cause with which this member sent the start
 	order       int        // position in the list of alerts, worst first
 	beginQueued bool       // handed to the receiver
 	endQueued   bool
+	OldEnd      bool      `json:"old_end,omitempty"` // the peers still report the end of its previous occurrence
 	heldAt      time.Time // when its cause last kept it from being sent
+	peerStartAt time.Time // since when a peer says that it has sent the start
 	stale       bool      // saved long ago and not seen since, so its end is old news
 	beginID     eventID
 	endID       eventID
@@ -67,7 +71,7 @@ type notification struct {
 	event    Event
 	id       eventID
 	at       time.Time
-	replaces eventID // for the end of an alert: its start, if that is still queued
+	replaces eventID // a queued notification that this one repeats
 }
 
 // input is the tracker's view of the cluster at one moment.
@@ -79,7 +83,12 @@ type input struct {
 	rank         int // how many senders come before this member
 	peersCanSend bool
 	noLeader     bool
+	yielded      bool // a node outside the cluster produces
 	startingUp   bool // too early to send: the peers' reports may not have arrived
+}
+
+func (in input) peersSentStart(key string) bool {
+	return in.sentByPeers[beginEventID(key, wire.Warning)] || in.sentByPeers[beginEventID(key, wire.Critical)]
 }
 
 // filter selects the events that the operator has configured.
@@ -120,14 +129,16 @@ func (t *tracker) update(in input) []notification {
 	return t.due(in)
 }
 
+func keyOf(a wire.Alert) string { return strings.Join([]string{a.Code, a.Member, a.Subject}, "\x00") }
+
 // readAlerts records which alerts appeared and disappeared.
 func (t *tracker) readAlerts(in input) {
 	active := map[string]bool{}
 	for order, current := range in.alerts {
-		if !atLeast(current.Severity, t.filter.severity) {
+		if !atLeast(current.Severity, t.filter.severity) && !t.isLowered(current, in) {
 			continue
 		}
-		key := strings.Join([]string{current.Code, current.Member, current.Subject}, "\x00")
+		key := keyOf(current)
 		active[key] = true
 		a := t.alerts[key]
 		switch {
@@ -138,7 +149,7 @@ func (t *tracker) readAlerts(in input) {
 			t.alerts[key] = a
 		case !a.Gone.IsZero():
 			a.Recurrences++
-			if a.Closed {
+			if a.Closed || a.endQueued {
 				a.restart(in.now)
 				a.Alert.Since = "" // a new incident
 				a.Closed, a.endQueued = false, false
@@ -147,24 +158,30 @@ func (t *tracker) readAlerts(in input) {
 		}
 		beginID := beginEventID(key, current.Severity)
 		if current.Severity == wire.Critical && beginID != a.beginID { // escalated
+			a.Escalating = a.Escalating || !a.unsent()
 			a.restart(in.now)
 		}
 		if a.unsent() {
 			a.beginID = beginID
 		}
-		if earlier := a.Alert.Since; earlier != "" { // the status forgets the start when its manager restarts
+		if earlier := a.Alert.Since; earlier != "" && (!a.unsent() || a.Escalating) {
+			current.Since = earlier
+		} else if earlier != "" { // the status forgets the start when its manager restarts
 			current.Since = min(current.Since, earlier)
 		}
 		a.Alert, a.order, a.stale = current, order, a.stale && in.startingUp
 	}
 	for key, a := range t.alerts {
-		if active[key] || a.Gone.IsZero() && !a.unsent() && masked(a.Alert, in.alerts) {
+		if !active[key] && a.Escalating { // the warning still needs its end
+			a.BeginSent, a.Escalating = true, false
+		}
+		if active[key] || a.Gone.IsZero() && !a.unsent() && mayGoOn(a.Alert, in) {
 			continue
 		}
 		if a.Gone.IsZero() {
 			a.Gone = in.now
 		}
-		tooBrief, goneFor := a.unsent() && a.Gone.Sub(a.Began) < minAlertAge, in.now.Sub(a.Gone)
+		tooBrief, goneFor := a.unsent() && a.Gone.Sub(a.Began) < a.minAge(in), in.now.Sub(a.Gone)
 		if tooBrief || a.stale && !in.startingUp || a.Closed && goneFor > maxResolveDelay || goneFor > maxEventAge+maxResolveDelay {
 			delete(t.alerts, key)
 		}
@@ -174,11 +191,24 @@ func (t *tracker) readAlerts(in input) {
 // readPeerReports marks the events that other members have sent.
 func (t *tracker) readPeerReports(in input) {
 	for key, a := range t.alerts {
+		ended := in.sentByPeers[a.endID]
+		tooEarly := a.Ours && in.now.Sub(a.Began) < resolveDelay+backupDelay // for a peer to end what this member began
+		a.OldEnd = ended && (a.OldEnd || tooEarly || !a.BeginSent && !a.Escalating && a.Gone.IsZero())
+		_, knowsEnd := t.sent[a.endID]
+		if a.peerStartAt.IsZero() || a.BeginSent || !in.peersSentStart(key) {
+			a.peerStartAt = in.now
+		}
 		switch {
+		case a.BeginSent && !a.Closed && a.Gone.IsZero() && ended && !a.OldEnd:
+			a.Gone = in.now // this member has missed the gap; if the alert goes on, it begins anew
+			t.markSent(a.endID, in.now)
+		case a.Closed:
+		case knowsEnd && a.Gone.IsZero() && in.now.Sub(a.peerStartAt) < minAlertAge:
+			// A peer that has missed the end reports the old start, until it hears from this member.
 		case !a.BeginSent && (in.sentByPeers[a.beginID] || in.sentByPeers[beginEventID(key, wire.Critical)]):
 			a.Ours = false
 			t.markSent(a.beginID, in.now)
-		case !a.Closed && !a.Gone.IsZero() && in.sentByPeers[a.endID]:
+		case !a.Gone.IsZero() && ended && (!a.OldEnd || !a.Ours && !in.peersSentStart(key)):
 			t.markSent(a.endID, in.now)
 		}
 	}
@@ -195,11 +225,12 @@ func (t *tracker) markSent(id eventID, now time.Time) {
 	for _, a := range t.alerts {
 		switch id {
 		case a.beginID:
-			a.BeginSent = true
+			a.BeginSent, a.Escalating = true, false
 			delete(t.sent, a.endID)
 		case a.endID:
-			a.Closed = true
-			delete(t.sent, a.beginID)
+			a.Closed = !a.Gone.IsZero() // it may have come back while its end was on the way
+			delete(t.sent, beginEventID(keyOf(a.Alert), wire.Warning))
+			delete(t.sent, beginEventID(keyOf(a.Alert), wire.Critical))
 		}
 	}
 	t.pending = slices.DeleteFunc(t.pending, func(h *historyEvent) bool { return h.id == id })
@@ -213,6 +244,14 @@ func (t *tracker) isOpen(id eventID) bool {
 		}
 	}
 	return false
+}
+
+// minAge is how long the alert must last to be sent.
+func (a *trackedAlert) minAge(in input) time.Duration {
+	if t := alert.Of(a.Alert.Code); t.Chore && a.Alert.Severity != wire.Critical || t.ChoreIfYielded && in.yielded {
+		return alert.ChoreTime
+	}
+	return minAlertAge
 }
 
 func (a *trackedAlert) unsent() bool { return !a.BeginSent && !a.beginQueued }
@@ -234,7 +273,8 @@ func (a *trackedAlert) event(state string) Event {
 	e := Event{
 		State: state, Code: current.Code, Severity: current.Severity, Member: sanitize(current.Member), Since: current.Since,
 		Text: sanitize(current.Text), Hint: sanitize(current.Hint), Link: sanitize(current.Link),
-		summary: sanitize(current.Summary),
+		summary: sanitize(current.Summary), Once: a.expires(),
+		Key: sanitize(strings.TrimSuffix(current.Code+"/"+current.Member+"/"+current.Subject, "/")),
 	}
 	if state == Ended {
 		e.Until = wire.FormatTime(a.Gone)

@@ -28,7 +28,8 @@ const codesHead = `
 
 JSON, notifications and the metric 'roundtable_alerts' identify an alert by its code, which never changes. An alert is
 one level less severe during its grace period, and if an operator has caused it on purpose. Prometheus reports it by
-the [rule](alerts.md) shown, or as StatusAlert if that rule does not fire.
+the [rule](alerts.md) shown, or as StatusAlert if that rule does not fire. A *chore* is a warning that planned work
+raises, so it is [sent late](../monitoring.md).
 
 | code | severity | grace | meaning | a consequence of | rule |
 |---|---|---|---|---|---|
@@ -49,8 +50,14 @@ func TestStatusReference(t *testing.T) {
 		if a.Grace.Duration > 0 {
 			grace = meter.FormatDuration(a.Grace.Duration)
 		}
+		severity := a.Severity
+		if a.Chore {
+			severity += "; a chore"
+		} else if a.ChoreIfYielded {
+			severity += "; a chore after `yield`"
+		}
 		codes += fmt.Sprintf("| [`%s`](../%s) | %s | %s | %s | %s | %s |\n",
-			a.Code, a.Link, a.Severity, grace, a.Meaning, codeList(a.Follows), a.Rule)
+			a.Code, a.Link, severity, grace, a.Meaning, codeList(a.Follows), a.Rule)
 	}
 	section := func(title, says, topic string) string {
 		return fmt.Sprintf("\n## %s\n\n| `roundtable status` %s | do this |\n|---|---|\n%s", title, says, rows[topic])

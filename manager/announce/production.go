@@ -1,0 +1,79 @@
+package announce
+
+import (
+	"slices"
+	"strings"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/chain"
+	"roundtable/fsm"
+	"roundtable/internal/memberhost"
+)
+
+const (
+	notProducing      = "Not producing."
+	productionUnknown = "Production unknown."
+)
+
+// headline answers what decides whether an operator gets up: do we produce, and where? It has the words of the web
+// page. troubled means that the message reports a new problem.
+func headline(s *status.Snapshot, alerts []wire.Alert, troubled bool) string {
+	has := func(codes ...string) bool {
+		return slices.ContainsFunc(alerts, func(a wire.Alert) bool {
+			return a.Severity != wire.Info && slices.Contains(codes, a.Code)
+		})
+	}
+	yes := func(doing string, members ...string) string {
+		for i, id := range members {
+			members[i] = withHost(id, hostOf(s.State, id))
+		}
+		if troubled {
+			return "Still " + strings.ToLower(doing) + ", on " + strings.Join(members, ", ") + "."
+		}
+		return doing + " on " + strings.Join(members, ", ") + "."
+	}
+	holder, schedule := s.State.Lease.Holder, s.State.Round.Schedule
+	switch p := s.Peers[holder]; {
+	case s.NoProducer() && len(s.Serving()) == 0:
+		return "Not serving."
+	case s.NoProducer():
+		return yes("Serving", s.Serving()...)
+	case !s.Held() && s.State.Yielded != nil:
+		return "Not producing here."
+	case !s.Held() && (s.Leaderless() || s.Peers[s.Self].Report.LogProblem != "") && !missedWindow(s, s.State.Lease.Last):
+		return productionUnknown // the other members may have gone on without this one
+	case !s.Held(), len(schedule) > 0 && !slices.ContainsFunc(schedule, s.State.Cluster.Ours):
+		return notProducing
+	case !p.Alive || has(wire.AlertHolderSilent):
+		return productionUnknown
+	case p.Report.Sealed != "" || p.Report.Node != "running" || missedWindow(s, s.State.Lease.First),
+		has(wire.AlertProductionWithheld, wire.AlertHolderPaused):
+		return notProducing
+	case len(schedule) == 0 || has(wire.AlertChainLost, wire.AlertChainStands) || !p.Report.Fit:
+		return productionUnknown
+	}
+	return yes("Producing", holder)
+}
+
+// missedWindow reports whether our latest window began at or after a slot, and stayed empty.
+func missedWindow(s *status.Snapshot, from chain.Slot) bool {
+	var latest wire.Window
+	for _, w := range s.Round().Windows {
+		if w.First > latest.First {
+			latest = w
+		}
+	}
+	return latest.First >= from && latest.Missed > 0 && latest.Signed == 0
+}
+
+func hostOf(s *fsm.State, id string) string {
+	return sanitize(memberhost.Of(s.Members[id].API, s.Members[id].Raft))
+}
+
+func withHost(member, host string) string {
+	if host == "" || host == member {
+		return member
+	}
+	return member + " (" + host + ")"
+}
