@@ -99,8 +99,11 @@ func (p *rollPlan) moveProduction(preferred []string) decision {
 func (p *rollPlan) endOnLast() decision {
 	done := p.finish(fsm.Done, "")
 	signers := slices.DeleteFunc(slices.Clone(p.roll.Done), func(id string) bool { return p.state.Members[id].Reader })
-	if !p.roll.TakeOver || len(signers) == 0 || p.roll.Cancel || p.holder == "" {
+	if len(signers) == 0 || p.roll.Cancel || p.holder == "" {
 		return done
+	}
+	if !p.roll.TakeOver {
+		return p.handBack()
 	}
 	last := signers[len(signers)-1]
 	failed, child := p.failedHandoffTargets()
@@ -126,6 +129,50 @@ func (p *rollPlan) endOnLast() decision {
 		return p.turn(fsm.StepTakeOver, handOverTime, "")
 	}
 	return decision{handoff: last}
+}
+
+// handBackTime is how long a finished operation waits for the preferred member, within the time for planning a step.
+const handBackTime = 20 * time.Second
+
+// handBack ends a finished operation. If that has taken production from a member of a higher priority, it first gives
+// it back. One attempt is enough, since nothing is wrong where production is.
+func (p *rollPlan) handBack() decision {
+	to := p.displacedHolder()
+	if to == "" || p.state.Members[to].Priority <= p.state.Members[p.holder].Priority || !mayFailOver(p.state.Members[to]) {
+		return p.finish(fsm.Done, "")
+	}
+	stays := func(reason string) decision {
+		return p.finish(fsm.Done, fmt.Sprintf("all members are done, but production did not return to %s: %s", to, reason))
+	}
+	failed, last := p.failedHandoffTargets()
+	switch reason := cmp.Or(p.unproductive(), p.absenceReason(to), p.unfitReason(to)); {
+	case slices.Contains(failed, to):
+		return stays(fmt.Sprintf("handoff %d: %s", last.ID, last.Reason))
+	case p.millis() > p.planBy()-fsm.PlanTime+handBackTime.Milliseconds():
+		return stays(cmp.Or(reason, "it was not ready in time"))
+	case reason != "":
+		return p.wait("waits to give production back to %s: %s", to, reason)
+	}
+	return decision{handoff: to}
+}
+
+// displacedHolder returns the member from which this operation first took production. It is "" if a failover or
+// somebody else has moved the lease since.
+func (p *rollPlan) displacedHolder() (id string) {
+	var epoch uint64
+	for _, o := range p.state.Operations {
+		if !p.isOwnHandoff(o) || o.Outcome != fsm.Done {
+			continue
+		}
+		if id == "" {
+			id, epoch = o.Handoff.From, o.Handoff.Epoch
+		}
+		epoch++
+	}
+	if _, member := p.state.Members[id]; !member || epoch != p.state.Lease.Epoch {
+		return ""
+	}
+	return id
 }
 
 // leaseMovedByOthers reports whether the lease recently changed hands other than by this operation's own handoffs.
