@@ -28,7 +28,7 @@ func aCorrectedJob(c *cluster) {
 	differ, lacks := c.alert("job_files_differ"), c.alert("settings_differ", "m3 lacks")
 	for _, from := range []*drill.Member{m1, c.Get(differ.says(`the one on (\w+)`))} {
 		for _, to := range []*drill.Member{m3, m2, m1} {
-			c.runOn(from, lacks.command("home export", " --home "+m3.Home, "", "ssh HOST", "ROUNDTABLE_HOME="+to.Home))
+			c.runOn(from, lacks.command("home export", " --home "+m3.Home, "", "ssh 127.0.0.1", "ROUNDTABLE_HOME="+to.Home))
 		}
 		box.AwaitSlot(drill.SlotNow() + 8) // the members read their files
 		c.expect("roundtable job show pay", `every 5 ?h`)

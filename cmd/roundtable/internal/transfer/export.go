@@ -31,6 +31,9 @@ func Export(c *config.Config, groups ...string) ([]byte, error) {
 	}
 	e := exporter{config: c, hostKeys: readHostKeys(c)}
 	b := bundle{Member: c.Manager.ID, Repositories: c.Backup.Writable(), Partial: len(groups) > 0}
+	if slices.Contains(groups, sharedconf.Repositories.Group()) { // a repository is useless without its credentials
+		groups = append(slices.Clone(groups), sharedconf.Credentials.Group())
+	}
 	wanted := func(t sharedconf.Topic) bool {
 		return fields.Shares(c, t) && (!b.Partial || slices.Contains(groups, t.Group()))
 	}

@@ -320,7 +320,7 @@ func TestACopyMakesNoOlderFileWin(t *testing.T) {
 }
 
 func TestImportNamesMissingCredentials(t *testing.T) {
-	export, err := Export(newFullHome(t, "").config(), "backups")
+	export, err := Export(newFullHome(t, "own_settings = [\"backup_credentials\"]\n").config(), "backups")
 	check(t, err)
 	plan, err := Prepare(newHome(t, withNode).config(), bytes.NewReader(export), nil)
 	check(t, err)
