@@ -15,10 +15,10 @@ const (
 	membersSteps = 24 // of the chapter "Three hosts", with the package and the files that it asks for
 )
 
-// TestChecklist follows the production checklist of docs/install.md, and then replaces a host.
+// TestChecklist follows the production checklist of docs/install.md, and then lives through a first month.
 func TestChecklist(t *testing.T) {
 	servers.InstallS3()
-	needDebian(t, "v0.0.1")
+	needDebian(t, "v0.0.1", "v0.0.2")
 	s := newSite(t, build(t, "v0.0.1"))
 	s.hosts[0].expect("roundtable doctor | grep ^missing || true",
 		`(?s)repository.*notifications.*heartbeat.*finalizer.*backup.*backup plan.*claim.*prometheus`)
@@ -31,8 +31,7 @@ func TestChecklist(t *testing.T) {
 	if o.steps > maxSteps {
 		t.Errorf("got %d steps, want at most %d", o.steps, maxSteps)
 	}
-	s.rotateSecret()
-	s.relyOn(s.replaceHost())
+	s.liveAMonth()
 }
 
 // operator follows the checklist on bp1, and counts the steps.
@@ -80,6 +79,7 @@ func (o *operator) configure() {
 
 	o.run(take("2.", 0), o.inbox.url+"/chat", o.inbox.url+"/heartbeat")
 	o.appendTo(config, take("2.", 1))
+	o.addPager()
 	o.run(take("2.", 2))
 	o.inbox.await(o.hosts[0], "/chat")
 	o.inbox.await(o.hosts[0], "/heartbeat")
@@ -157,11 +157,10 @@ func (s *site) rotateSecret() {
 	s.everywhere("grep -q rotated /var/lib/roundtable/s3.env")
 }
 
-// replaceHost loses bp3 for good, and returns the new host of m3.
+// replaceHost returns the new host of m3, whose old one is lost.
 func (s *site) replaceHost() *machine {
 	bp1, bp4 := s.hosts[0], s.newHost("bp4.example.org")
 	bp1.trustedBy(bp4)
-	power(false, s.hosts[2])
 	s.hosts[2] = bp4
 	bp1.until("m3 is missed", "roundtable status || true", "m3 is not alive")
 
@@ -177,7 +176,7 @@ func (s *site) replaceHost() *machine {
 	return bp4
 }
 
-// relyOn leaves a backup, the job and an alert to m3 alone.
+// relyOn leaves a backup and the job to m3 alone.
 func (s *site) relyOn(m3 *machine) {
 	bp1 := s.hosts[0]
 	s.produceOnM1()
@@ -190,7 +189,5 @@ func (s *site) relyOn(m3 *machine) {
 	s.produceOnM1()
 	bp1.run("roundtable maintenance on m2; sed -i s/mybp/alpha/ claim.toml; roundtable job add claim.toml")
 	bp1.expect("roundtable job run claim", `\bm3\b`)
-
-	power(false, s.hosts[:2]...)
-	s.inbox.await(m3, "/chat .*quorum lost")
+	bp1.run("roundtable maintenance off m2")
 }

@@ -12,8 +12,8 @@ fi
 if [ ! -e "$cache" ]; then
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT
-	# curl, man-db, procps: the documentation uses them. openssh-server, python3: Ansible needs them.
-	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,procps,man-db,curl,openssh-server,python3 \
+	# curl, jq, man-db, procps: the documentation uses them. openssh-server, python3: Ansible needs them.
+	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,procps,man-db,curl,jq,openssh-server,python3 \
 		"$codename" "$work/root" "${DEBIAN_MIRROR:-http://deb.debian.org/debian}"
 	# No machine listens for SSH: a test starts sshd for each connection.
 	rm "$work/root/etc/systemd/system/multi-user.target.wants/ssh.service"

@@ -22,7 +22,7 @@ const root = "../.."
 
 var (
 	codename = cmp.Or(os.Getenv("ROUNDTABLE_TEST_DEBIAN"), "bookworm")
-	imageTag = codename + "-3" // a change of debian.sh needs a new number
+	imageTag = codename + "-4" // a change of debian.sh needs a new number
 	debian   = "roundtable-test/debian:" + imageTag
 )
 

@@ -38,6 +38,7 @@ type site struct {
 	switchKey, jobKey     *k1.PrivateKey
 	s3                    string // the server's URL
 	inbox                 *inbox
+	messagesSeen          int
 }
 
 func newSite(t *testing.T, r release) *site {
@@ -138,6 +139,18 @@ func (in *inbox) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.requests = append(in.requests, fmt.Sprintf("%s %s %s", r.RemoteAddr, r.URL.Path, body))
+}
+
+// bodies returns what was sent to a path, in order.
+func (in *inbox) bodies(path string) (list []string) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for _, request := range in.requests {
+		if parts := strings.SplitN(request, " ", 3); parts[1] == path {
+			list = append(list, parts[2])
+		}
+	}
+	return list
 }
 
 // await waits for a request from a machine whose path and body match an expression.
