@@ -304,12 +304,12 @@ func (c cluster) publishSnapshot() {
 		t.Errorf("the items are %+v, want %s with %d bytes", items, file, len(packed))
 	}
 
-	// The next snapshot expires at once.
+	// The next snapshot expires at once, and so does the published one.
 	c.install("publish", append(places, `keep = "7d"`, `keep = "1s"`)...)
 	c.until("publish", "its new definition", func(j wire.Job) bool { return j.Definition.Keep == "1s" })
 	c.terminal().enter(excerpt(t, "make a backup"))
-	c.until("publish", "a removal", func(j wire.Job) bool { return j.Counts.Done == 2 && j.Items == 1 })
-	if left, err := filepath.Glob(filepath.Join(public, "*")); err != nil || !slices.Equal(left, []string{file}) {
-		t.Errorf("the folder has %v (%v), want only %s", left, err, file)
+	c.until("publish", "the removals", func(j wire.Job) bool { return j.Counts.Done == 2 && j.Items == 0 })
+	if left, err := filepath.Glob(filepath.Join(public, "*")); err != nil || len(left) > 0 {
+		t.Errorf("the folder has %v (%v), want nothing", left, err)
 	}
 }
