@@ -49,6 +49,12 @@ func linkStandIn(dir, roundtable string) (string, error) {
 	return link, nil
 }
 
+// isQuery reports whether a process of nodeos only answers a question of its manager.
+func isQuery(pid int) bool {
+	args, _ := proc.Default.Args(pid)
+	return slices.Contains(args, "--full-version") || slices.Contains(args, "--help")
+}
+
 // isStandIn reports whether a process was started as the stand-in. Its binary does not show that, since a manager's
 // workers may run the same file.
 func isStandIn(pid int) bool {
