@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/internal/finalizerkey"
 	"roundtable/internal/instance"
 	"roundtable/internal/proc"
 	"roundtable/internal/proc/proctest"
@@ -174,6 +175,18 @@ func TestHomeNeedsNothingOfTheOldConfigDirectory(t *testing.T) {
 		}
 	}
 	newMachine(t, producerINI, "--logconf=gone.json").planHas("not carried over: the logging configuration DIR/etc/gone.json")
+}
+
+func TestTheFinalizerKeyGetsItsOwnFile(t *testing.T) {
+	const line = "signature-provider = PUB_BLS_abc==KEY:PVT_BLS_def\n"
+	m := newMachine(t, producerINI+line)
+	m.options.Home = filepath.Join(m.dir, "home")
+	must(t, m.planHas().writeFiles())
+	for name, want := range map[string]string{Template: "!PVT_BLS", finalizerkey.File: line} {
+		text, err := os.ReadFile(filepath.Join(m.options.Home, name))
+		must(t, err)
+		m.contains(string(text), want)
+	}
 }
 
 func TestOptionsForOneStartAreLeftOut(t *testing.T) {

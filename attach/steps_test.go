@@ -74,7 +74,7 @@ func (w *world) command(name string, m fault, r *Record, run func(context.Contex
 func (w *world) checkSuccess(name string, o outcome, began chain.Slot) {
 	side := clusterSide
 	switch {
-	case w.standby() && w.third:
+	case w.third && (w.standby() || name == "keep"):
 		side = thirdNode
 	case name == "detach" && (!w.standby() || w.key == spareKey):
 		side = oldSide
@@ -85,7 +85,7 @@ func (w *world) checkSuccess(name string, o outcome, began chain.Slot) {
 	if name == "attach" && !w.ownFit() || name == "detach" && (w.old() == nil || w.old().data != w.data) {
 		w.violate("%s succeeded without a node on this host", name)
 	}
-	if w.standby() || strings.Contains(o.messages, "is left as it is") || o.messages == "" {
+	if w.standby() || side == thirdNode || strings.Contains(o.messages, "is left as it is") || o.messages == "" {
 		return
 	}
 	next, _ := w.slot.Next(w.schedule, func(name string) bool { return name == account })
@@ -424,6 +424,16 @@ func TestKeepProduction(t *testing.T) {
 			w.do(func() { w.yieldedAt = w.slot })
 			w.expect(w.detachHome(fault{}, kept.home, false, true), true, "the old node produces")
 			w.expect(w.detachHome(fault{}, kept.home, false, true), false, "was detached already")
+		})
+	}
+}
+
+func TestLeavingAfterTheClusterHasYielded(t *testing.T) {
+	for _, s := range []setup{{}, {Fewer: 1}, {Fewer: 2}} {
+		model(t, s, 0, func(w *world) {
+			w.expect(w.attach(fault{}), true, "")
+			w.do(func() { w.yieldedAt, w.third = w.slot, true })
+			w.expect(w.detachHome(fault{}, w.home, true, false), true, "production is with a node outside the cluster")
 		})
 	}
 }
