@@ -66,7 +66,7 @@ func (t *tracker) dueBegins(alerts []*trackedAlert, delay time.Duration, in inpu
 	}
 	for _, a := range alerts {
 		switch {
-		case a.outlastsItsCause(alerts):
+		case a.outlastsItsCause(alerts, in):
 			a.SentUnder = ""
 			list = append(list, notification{event: a.event(Begins), id: newEventID("outlasts", keyOf(a.Alert)), at: now})
 		case a.Closed || a.BeginSent || a.unsent() && now.Sub(a.Began) < a.minAge(in)+delay:
@@ -76,7 +76,7 @@ func (t *tracker) dueBegins(alerts []*trackedAlert, delay time.Duration, in inpu
 		case t.holds(a, alerts, now):
 			a.heldAt = now
 		case now.Sub(a.heldAt) < delay:
-		case causeOf(a, alerts, now) != nil:
+		case causeOf(a, alerts, now) != nil && !causeOf(a, alerts, now).expires():
 			begin(a, causeOf(a, alerts, now).Alert.Code)
 		default:
 			begin(a, "")
@@ -91,12 +91,23 @@ func (t *tracker) dueBegins(alerts []*trackedAlert, delay time.Duration, in inpu
 }
 
 // outlastsItsCause reports whether a consequence is left over, and so becomes an incident of its own.
-func (a *trackedAlert) outlastsItsCause(alerts []*trackedAlert) bool {
-	return a.SentUnder != "" && a.BeginSent && a.Gone.IsZero() && !a.expires() &&
+// A cause that gets no end explains it only for a while.
+func (a *trackedAlert) outlastsItsCause(alerts []*trackedAlert, in input) bool {
+	age := in.now.Sub(a.Began)
+	return a.SentUnder != "" && a.BeginSent && a.seenAt.Equal(in.now) && age >= a.minAge(in) && !a.expires() &&
 		!slices.ContainsFunc(alerts, func(cause *trackedAlert) bool {
 			explains := cause.Alert.Code == a.SentUnder || alert.Covers(cause.Alert, a.Alert)
-			return explains && !cause.Closed && !cause.endQueued
+			return explains && !cause.Closed && !cause.endQueued && (!cause.expires() || age < failoverWindow)
 		})
+}
+
+// adoptConsequences makes the member that ends another's alert responsible for what may outlast it.
+func (a *trackedAlert) adoptConsequences(alerts []*trackedAlert) {
+	for _, effect := range alerts {
+		if !a.Ours && !effect.Ours && effect.BeginSent && effect.Gone.IsZero() && alert.Covers(a.Alert, effect.Alert) {
+			effect.SentUnder = a.Alert.Code
+		}
+	}
 }
 
 // isTurnForEnds keeps members from sending the same end in the same moment. Their waits cannot do that, since each has
@@ -141,6 +152,7 @@ func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input)
 			a.Closed = a.BeginSent
 		case causes[a] == nil && in.now.Sub(a.Gone) >= endDelay && in.isTurnForEnds():
 			end(a, "")
+			a.adoptConsequences(alerts)
 			for _, effect := range gone {
 				if causes[effect] == a && !effect.unsent() && !effect.expires() {
 					end(effect, a.Alert.Code)

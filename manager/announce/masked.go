@@ -40,10 +40,13 @@ func mayGoOn(sent wire.Alert, in input) bool {
 }
 
 // isLowered reports whether an alert that was sent goes on with a severity below the filter's. A reload starts its grace
-// period again, and planned work lowers it too.
+// period again, and planned work lowers it too. One that stays lower for longer than both is over.
 func (t *tracker) isLowered(current wire.Alert, in input) bool {
 	key, declared := keyOf(current), alert.Of(current.Code)
 	a := t.alerts[key]
+	if a != nil && !a.loweredAt.IsZero() && in.now.Sub(a.loweredAt) > declared.Grace.Duration+alert.ChoreTime {
+		return false
+	}
 	open := a != nil && !a.unsent() && !a.Closed && !a.endQueued || in.peersSentStart(key)
 	return open && declared.Severity != wire.Info && !declared.Routine
 }

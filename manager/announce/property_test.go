@@ -182,6 +182,47 @@ func TestAllClearsFollowTheFacts(t *testing.T) {
 	}
 }
 
+// sentWithin returns what a lone member sends of one alert. severityAt is "" while the alert is absent.
+func sentWithin(seconds int, code string, severityAt func(second int) string) (sent []string) {
+	tr := newTracker()
+	tr.filter.severity = wire.Warning
+	for second := range seconds {
+		in := input{now: time.Unix(1e9+int64(second), 0)}
+		if severity := severityAt(second); severity != "" {
+			in.alerts = []wire.Alert{{Code: code, Severity: severity}}
+		}
+		for _, n := range tr.update(in) {
+			tr.markSent(n.id, in.now)
+			sent = append(sent, fmt.Sprintf("minute %d: %s %s", second/60, n.event.Severity, n.event.State))
+		}
+	}
+	return sent
+}
+
+func TestAnAlertThatStaysANoteEndsWithItsSeverity(t *testing.T) {
+	got := sentWithin(3600, wire.AlertDiskFull, func(second int) string {
+		if second < 60 {
+			return wire.Warning
+		}
+		return wire.Info
+	})
+	if want := []string{"minute 0: warning begins", "minute 11: warning ended"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAChoreWithShortGapsIsReported(t *testing.T) {
+	got := sentWithin(900, wire.AlertFinalizerSetup, func(second int) string {
+		if second%200 > 190 {
+			return ""
+		}
+		return wire.Warning
+	})
+	if want := []string{"minute 10: warning begins"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestPlannedWorkIsReportedOnlyIfItIsAbandoned(t *testing.T) {
 	for _, declared := range alert.Types() {
 		if !declared.Chore && !declared.ChoreIfYielded {

@@ -1,6 +1,7 @@
 package announce
 
 import (
+	"cmp"
 	"hash/fnv"
 	"maps"
 	"slices"
@@ -60,6 +61,8 @@ type trackedAlert struct {
 	endQueued   bool
 	OldEnd      bool      `json:"old_end,omitempty"` // the peers still report the end of its previous occurrence
 	heldAt      time.Time // when its cause last kept it from being sent
+	seenAt      time.Time // when it last passed the filter
+	loweredAt   time.Time // since when it is present below the filter
 	peerStartAt time.Time // since when a peer says that it has sent the start
 	stale       bool      // saved long ago and not seen since, so its end is old news
 	beginID     eventID
@@ -135,7 +138,8 @@ func keyOf(a wire.Alert) string { return strings.Join([]string{a.Code, a.Member,
 func (t *tracker) readAlerts(in input) {
 	active := map[string]bool{}
 	for order, current := range in.alerts {
-		if !atLeast(current.Severity, t.filter.severity) && !t.isLowered(current, in) {
+		lowered := !atLeast(current.Severity, t.filter.severity)
+		if lowered && !t.isLowered(current, in) {
 			continue
 		}
 		key := keyOf(current)
@@ -155,6 +159,11 @@ func (t *tracker) readAlerts(in input) {
 				a.Closed, a.endQueued = false, false
 			}
 			a.Gone = time.Time{}
+		}
+		if lowered { // its end must reach those who got its start
+			a.loweredAt, current.Severity = cmp.Or(a.loweredAt, in.now), cmp.Or(a.Alert.Severity, t.filter.severity)
+		} else {
+			a.loweredAt, a.seenAt = time.Time{}, in.now
 		}
 		beginID := beginEventID(key, current.Severity)
 		if current.Severity == wire.Critical && beginID != a.beginID { // escalated
@@ -182,6 +191,9 @@ func (t *tracker) readAlerts(in input) {
 			a.Gone = in.now
 		}
 		tooBrief, goneFor := a.unsent() && a.Gone.Sub(a.Began) < a.minAge(in), in.now.Sub(a.Gone)
+		if tooBrief && a.minAge(in) == alert.ChoreTime && goneFor < resolveDelay { // a short gap does not finish a chore
+			continue
+		}
 		if tooBrief || a.stale && !in.startingUp || a.Closed && goneFor > maxResolveDelay || goneFor > maxEventAge+maxResolveDelay {
 			delete(t.alerts, key)
 		}
