@@ -96,7 +96,7 @@ func (s *site) expectMessages(part string, most int) {
 	messages := s.inbox.bodies("/chat")[s.messagesSeen:]
 	s.messagesSeen += len(messages)
 	s.t.Logf("%s:\n%s", part, strings.Join(messages, "\n"))
-	messages = slices.DeleteFunc(messages, func(m string) bool { return strings.Contains(m, ": info: ") })
+	messages = slices.DeleteFunc(messages, func(m string) bool { return strings.Contains(m, "a test message from") })
 	if len(messages) > most {
 		s.t.Errorf("%s: got %d messages, want at most %d", part, len(messages), most)
 	}
