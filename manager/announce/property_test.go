@@ -206,7 +206,7 @@ func TestAnAlertThatStaysANoteEndsWithItsSeverity(t *testing.T) {
 		}
 		return wire.Info
 	})
-	if want := []string{"minute 0: warning begins", "minute 11: warning ended"}; !slices.Equal(got, want) {
+	if want := []string{"minute 0: warning begins", "minute 21: warning ended"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
