@@ -185,9 +185,17 @@ func (e *episode) fillDisks(s step) {
 // idleOthers makes all other producers miss their windows for a while. Their node keeps voting.
 func (e *episode) idleOthers(s step) {
 	tell := func(order string) {
-		status, body, err := box.HTTP(e.T.Context(), http.MethodPost, e.Rest().NodeHTTP()+"/v1/producer/"+order)
-		if err != nil || status >= http.StatusMultipleChoices {
-			e.T.Errorf("%s of the other producers: got %d %s and error %v, want success", order, status, body, err)
+		url := e.Rest().NodeHTTP() + "/v1/producer/" + order
+		request, err := http.NewRequestWithContext(e.T.Context(), http.MethodPost, url, nil)
+		box.Must(e.T, err)
+		response, err := e.Members[0].Client().Do(request) // it reaches every node's network namespace
+		if err != nil {
+			e.T.Errorf("%s of the other producers: %v", order, err)
+			return
+		}
+		defer response.Body.Close()
+		if response.StatusCode >= http.StatusMultipleChoices {
+			e.T.Errorf("%s of the other producers: got %s, want success", order, response.Status)
 		}
 	}
 	tell("pause")
