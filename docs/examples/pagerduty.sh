@@ -17,7 +17,7 @@ requests=$(jq -c '. as $message | .events[] | {
 	dedup_key: "\($message.cluster)/\(.key // "\(.code)/\(.member // "")")",
 	payload: {
 		summary: (["\($message.cluster):", $message.production // empty, .text] | join(" ")[:1024]),
-		source: (.host // .member // $message.cluster), severity, custom_details: {hint}
+		source: (.host // .member // $message.cluster), severity, custom_details: {hint, manual: .link}
 	}
 }')
 [ -n "$requests" ] || exit 0

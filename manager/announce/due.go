@@ -144,8 +144,9 @@ func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input)
 		if a.BeginSent && !a.Ours {
 			endDelay += backupDelay + time.Duration(in.rank)*backupDelayStep
 		}
+		partOfFailover := t.followsFailover(a) && a.Gone.Sub(t.failoverAt) < failoverWindow
 		switch {
-		case a.unsent() && (causes[a] != nil || !a.heldAt.IsZero()): // its cause has said it all
+		case a.unsent() && (causes[a] != nil || partOfFailover || !a.heldAt.IsZero()): // its cause has said it all
 			a.Closed = true
 		case a.unsent() && in.now.Sub(a.Began) < a.minAge(in)+delay:
 		case a.expires():

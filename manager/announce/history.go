@@ -68,6 +68,9 @@ func (t *tracker) readHistory(in input) {
 		at := time.UnixMilli(e.At)
 		age := in.now.Sub(at)
 		event, lost := eventOf(e)
+		if e.Kind == "lease.released" && in.yielded { // the operator has asked for it
+			event.Severity, lost = wire.Info, ""
+		}
 		h := &historyEvent{event, newEventID("line", e.Kind, e.Subject, wire.FormatTime(at)), in.now, lost != "", false}
 		if h.isLoss {
 			soonAfter := lost != t.failedMember && at.Sub(t.failoverAt) < lossQuiet

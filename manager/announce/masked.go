@@ -55,7 +55,8 @@ func (t *tracker) isLowered(current wire.Alert, in input) bool {
 func masked(gone wire.Alert, present []wire.Alert) bool {
 	return slices.ContainsFunc(present, func(a wire.Alert) bool {
 		t := alert.Of(a.Code)
-		goesOn := t.Outage && a.Severity == wire.Critical && alert.Explains(gone, a)
+		stillSilent := gone.Code == wire.AlertHolderSilent && a.Code == wire.AlertMemberDown && a.Member == gone.Member
+		goesOn := stillSilent || t.Outage && a.Severity == wire.Critical && alert.Explains(gone, a)
 		return goesOn || (t.Outage || t.Silence && !alert.Of(gone.Code).FromChain) && alert.Explains(a, gone)
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
+	"roundtable/fsm"
 	"roundtable/internal/alert"
 	"roundtable/test/seed"
 )
@@ -208,6 +209,18 @@ func TestAnAlertThatStaysANoteEndsWithItsSeverity(t *testing.T) {
 	})
 	if want := []string{"minute 0: warning begins", "minute 21: warning ended"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAYieldIsNoLossOfProduction(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	history := []fsm.Event{{Index: 7, At: now.UnixMilli(), Kind: "lease.released", Subject: "a"}}
+	for yielded, want := range map[bool]int{false: 1, true: 0} {
+		tr := newTracker()
+		tr.filter.severity, tr.hasCursor = wire.Warning, true
+		if got := len(tr.update(input{now: now, history: history, yielded: yielded})); got != want {
+			t.Errorf("yielded %t: got %d messages, want %d", yielded, got, want)
+		}
 	}
 }
 
