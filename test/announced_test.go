@@ -128,7 +128,7 @@ func TestPeopleAreTold(t *testing.T) {
 
 	b.startMember(m1)
 	arrives(2*time.Minute, "a message of its return", func(m announce.Message) bool {
-		open := func(e announce.Event) bool { return e.State != announce.Ended }
+		open := func(e announce.Event) bool { return e.State != announce.Ended && e.Cause != "failover" }
 		return len(m.Events) > 0 && !slices.ContainsFunc(m.Events, open)
 	})
 	for _, m := range b.others(m1.ID) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/api/wire"
 	"roundtable/internal/alert"
 	"roundtable/internal/backoff"
 )
@@ -101,6 +102,12 @@ func (a *trackedAlert) outlastsItsCause(alerts []*trackedAlert, in input) bool {
 		})
 }
 
+// isReturn reports whether the end of an alert means that the holder of the last failover is back. That is news, even
+// if only the failover has told of its absence.
+func (t *tracker) isReturn(a *trackedAlert) bool {
+	return a.Alert.Code == wire.AlertMemberDown && t.followsFailover(a)
+}
+
 // adoptConsequences makes the member that ends another's alert responsible for what may outlast it.
 func (a *trackedAlert) adoptConsequences(alerts []*trackedAlert) {
 	for _, effect := range alerts {
@@ -130,7 +137,9 @@ func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input)
 	end := func(a *trackedAlert, cause string) {
 		if !a.BeginSent { // no end goes out without its start
 			start := notification{event: a.event(Begins), id: a.beginID, at: in.now, replaces: a.beginID}
-			start.event.Cause = cause
+			if start.event.Cause = cause; t.isReturn(a) {
+				start.event.Cause = codeFailover
+			}
 			list = append(list, start)
 		}
 		a.beginQueued, a.endQueued = true, true
@@ -146,7 +155,8 @@ func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input)
 		}
 		partOfFailover := t.followsFailover(a) && a.Gone.Sub(t.failoverAt) < failoverWindow
 		switch {
-		case a.unsent() && (causes[a] != nil || partOfFailover || !a.heldAt.IsZero()): // its cause has said it all
+		case a.unsent() && (causes[a] != nil || (partOfFailover || !a.heldAt.IsZero()) && !t.isReturn(a)):
+			// Its cause has said it all.
 			a.Closed = true
 		case a.unsent() && in.now.Sub(a.Began) < a.minAge(in)+delay:
 		case a.expires():

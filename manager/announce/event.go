@@ -86,7 +86,7 @@ func compose(cluster, sender string, now time.Time, events []Event, dropped uint
 		} else if e.State != Ended && !atLeast(m.Severity, e.Severity) {
 			m.Severity = e.Severity
 		}
-		if slices.ContainsFunc(events, e.follows) {
+		if e.Cause == codeFailover || slices.ContainsFunc(events, e.follows) {
 			continue
 		}
 		text := e.line()

@@ -18,6 +18,8 @@ const (
 	// lossQuiet is how long a loss waits if it comes right after another: that may be the start of an outage.
 	lossQuiet = 20 * time.Second
 
+	codeFailover = "failover"
+
 	maxPending = 64 // history events that wait for this member's turn; newer ones replace the oldest
 )
 
@@ -131,7 +133,7 @@ func eventOf(e fsm.Event) (event Event, lost string) {
 	switch d := e.Details(); {
 	case e.Kind == "lease.granted" && d.Cause == fsm.CauseFailover:
 		lost = d.Lost
-		event.Code, event.Text = "failover", sanitize("failover to "+e.Subject+" from "+lost+": "+d.Reason)
+		event.Code, event.Text = codeFailover, sanitize("failover to "+e.Subject+" from "+lost+": "+d.Reason)
 	case e.Kind == "lease.released": // a planned stop would have transferred the lease instead
 		lost = e.Subject
 		event.Code, event.Text = "released", sanitize(lost+" gave up production: "+d.Reason)

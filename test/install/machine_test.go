@@ -202,7 +202,7 @@ func (m *machine) trustedBy(others ...*machine) {
 	key := m.run("cat .ssh/id_ed25519.pub")
 	for _, other := range others {
 		other.write("/root/.ssh/authorized_keys", "600", key+"\n")
-		other.run("systemctl start ssh")
+		other.run("systemctl enable --now ssh")
 	}
 }
 
