@@ -143,7 +143,7 @@ func (s *site) rotateChatToken() {
 	put, rest, _ := strings.Cut(block, "\n")
 	s.hosts[0].enter(put, s.inbox.url+"/chat?token=new\n")
 	s.hosts[0].run(rest)
-	s.hosts[0].until("status warns of the third host", "roundtable status || true", "warning.*m3 has different")
+	s.hosts[0].until("status warns of the third host", "roundtable status || true", `! .*ssh bp3.example.org`)
 	time.Sleep(8 * time.Second) // any other warning would be sent by now
 	s.hosts[0].run(strings.Replace(lastLine(rest), "bp2", "bp3", 1))
 	s.awaitEqualSettings()
