@@ -34,7 +34,7 @@ type Type struct {
 	Silence bool // it says that its member is not heard
 	Routine bool // as a note, it is part of an ordinary day
 	Past    bool // it tells of an event, and ends with time rather than by a repair
-	// Chore is set if a step of planned work raises the warning, and a later step ends it. It is sent only after ChoreTime.
+	// Chore is set if a step of planned work raises the warning, and a later step ends it. It waits for ChoreTime.
 	Chore bool
 	// ChoreIfYielded is set if the same holds, at any severity, while a node outside the cluster produces.
 	ChoreIfYielded bool `toml:"chore_if_yielded"`
