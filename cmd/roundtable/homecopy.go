@@ -178,7 +178,7 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 	brief, cancelBrief := context.WithTimeout(ctx, askTime)
 	defer cancelBrief()
 	status, statusErr := cl.Overview(brief)
-	waiting, obstacle := judgeReload(status.Alerts, after.Manager.ID)
+	waiting, obstacle := judgeReload(status.Alerts, after.Manager.ID, before.Changes(after, config.Live))
 	switch _, keeperErr := keeper.Inspect(after.Manager.Home); {
 	case !waiting && len(before.Changes(after, config.AtManager)) == 0:
 		return nil
@@ -201,11 +201,13 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 }
 
 // judgeReload reports whether a member's shared settings wait for a reload, and why the operator should decide on one.
-func judgeReload(alerts []wire.Alert, member string) (waiting bool, obstacle string) {
+// imported are the live keys that the import has changed: a manager may make them wait with the others.
+func judgeReload(alerts []wire.Alert, member string, imported []string) (waiting bool, obstacle string) {
 	risks := []string{wire.AlertNoQuorumMargin, wire.AlertNoStandby, wire.AlertOneMember, wire.AlertTwoMembers}
 	for _, a := range alerts {
+		inSection := func(key string) bool { return strings.HasPrefix(key, a.Subject+".") }
 		switch waits := a.Code == alert.SettingWaits && a.Member == member; {
-		case waits && slices.Contains(reloadedSections, a.Subject):
+		case waits && (slices.Contains(reloadedSections, a.Subject) || slices.ContainsFunc(imported, inSection)):
 			waiting = true
 		case waits:
 			obstacle = "it would also apply your change of [" + a.Subject + "]"
