@@ -158,6 +158,7 @@ func (s *site) leaveWithTheVote() {
 			s.t.Fatalf("got this output, want an actfinkey:\n%s", printed)
 		}
 		s.chain.peer.run(fmt.Sprintf(`policy=$(sed 's/^mybp .*/mybp %s/' %s); echo "$policy" > %[2]s`, key[1], policyFile))
+		s.chain.peer.run("chmod a+r " + policyFile) // a member's stand-in has written it, and nodeos has another user now
 		s.hosts[2].run("systemctl stop roundtable")
 		s.hosts[1].until("the last member has no majority", "roundtable status || true", "quorum lost")
 		time.Sleep(30 * time.Second)
