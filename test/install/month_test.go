@@ -93,6 +93,9 @@ func (s *site) expectMessages(part string, most int) {
 		return nil
 	})
 	time.Sleep(2 * time.Second) // the chat is a receiver of its own
+	if most > 0 {
+		time.Sleep(15 * time.Second) // other members take their turns to end consequences
+	}
 	messages := s.inbox.bodies("/chat")[s.messagesSeen:]
 	s.messagesSeen += len(messages)
 	s.t.Logf("%s:\n%s", part, strings.Join(messages, "\n"))

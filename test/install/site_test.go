@@ -76,7 +76,7 @@ func (s *site) beginChain(program string) {
 	permissions := []simPermission{s.permission("1.", s.switchKey), s.permission("4.", s.jobKey)}
 	s.chain = beginWith(s.t, s.docker, program, "example", newKey(s.t), chainOptions{
 		args:     " --sim-savanna --sim-finalizers " + policyFile,
-		peerINI:  "signature-provider = PUB_BLS_alpha=KEY:PVT_BLS_alpha\n",
+		peerINI:  "signature-provider = PUB_BLS_alpha=KEY:PVT_BLS_alpha\nproduction-pause-vote-timeout-ms = 0\n",
 		accounts: []simAccount{{"mybp", permissions}, {"alpha", permissions}},
 		docker:   s.mount,
 	})
