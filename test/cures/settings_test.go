@@ -186,6 +186,7 @@ func deadReceivers(c *cluster) {
 	c.put(file, url+"/missing")
 	c.write(c.last, "notify.webhook_file", `"url"`, "notify.heartbeat_interval", `"5s"`)
 	c.up()
+	c.run("roundtable maintenance on") // something to send
 	chat := c.alert("notification_failed")
 	c.put(file, url)
 	chat.follow("notify test").ends()
