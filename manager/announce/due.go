@@ -165,7 +165,8 @@ func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input)
 			end(a, "")
 			a.adoptConsequences(alerts)
 			for _, effect := range gone {
-				if causes[effect] == a && !effect.unsent() && !effect.expires() {
+				// What another member began has had its own message, and that member ends it.
+				if causes[effect] == a && !effect.unsent() && !effect.expires() && (effect.Ours || !a.Ours) {
 					end(effect, a.Alert.Code)
 				}
 			}
