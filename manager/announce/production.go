@@ -6,7 +6,6 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
-	"roundtable/chain"
 	"roundtable/fsm"
 	"roundtable/internal/memberhost"
 )
@@ -34,6 +33,10 @@ func headline(s *status.Snapshot, alerts []wire.Alert, troubled bool) string {
 		return doing + " on " + strings.Join(members, ", ") + "."
 	}
 	holder, schedule := s.State.Lease.Holder, s.State.Round.Schedule
+	window := latestWindow(s)
+	missed := window.Missed > 0 && window.Signed == 0
+	missedInLease := missed && window.First >= s.State.Lease.First
+	missedAfterLease := missed && window.First >= s.State.Lease.Last
 	switch p := s.Peers[holder]; {
 	case s.NoProducer() && len(s.Serving()) == 0:
 		return "Not serving."
@@ -41,13 +44,13 @@ func headline(s *status.Snapshot, alerts []wire.Alert, troubled bool) string {
 		return yes("Serving", s.Serving()...)
 	case !s.Held() && s.State.Yielded != nil:
 		return "Not producing here."
-	case !s.Held() && (s.Leaderless() || s.Peers[s.Self].Report.LogProblem != "") && !missedWindow(s, s.State.Lease.Last):
+	case !s.Held() && (s.Leaderless() || s.Peers[s.Self].Report.LogProblem != "") && !missedAfterLease:
 		return productionUnknown // the other members may have gone on without this one
 	case !s.Held(), len(schedule) > 0 && !slices.ContainsFunc(schedule, s.State.Cluster.Ours):
 		return notProducing
 	case !p.Alive || has(wire.AlertHolderSilent):
 		return productionUnknown
-	case p.Report.Sealed != "" || p.Report.Node != "running" || missedWindow(s, s.State.Lease.First),
+	case p.Report.Sealed != "" || p.Report.Node != "running" || missedInLease,
 		has(wire.AlertProductionWithheld, wire.AlertHolderPaused):
 		return notProducing
 	case len(schedule) == 0 || has(wire.AlertChainLost, wire.AlertChainStands) || !p.Report.Fit:
@@ -56,15 +59,13 @@ func headline(s *status.Snapshot, alerts []wire.Alert, troubled bool) string {
 	return yes("Producing", holder)
 }
 
-// missedWindow reports whether our latest window began at or after a slot, and stayed empty.
-func missedWindow(s *status.Snapshot, from chain.Slot) bool {
-	var latest wire.Window
+func latestWindow(s *status.Snapshot) (latest wire.Window) {
 	for _, w := range s.Round().Windows {
 		if w.First > latest.First {
 			latest = w
 		}
 	}
-	return latest.First >= from && latest.Missed > 0 && latest.Signed == 0
+	return latest
 }
 
 func hostOf(s *fsm.State, id string) string {

@@ -13,7 +13,8 @@ const exhaustivePackages = "attach backup chain/abi internal/jobs/schedule node/
 	"node/reader/internal/deepmind"
 
 // seededPackages have unit tests that take their seed from test/seed or from rapid.
-const seededPackages = "backup backup/worker chain cluster cluster/control/operations config fsm node node/gate " +
+const seededPackages = "manager/announce " +
+	"backup backup/worker chain cluster cluster/control/operations config fsm node node/gate " +
 	"node/k1 node/reader/internal/archive node/reader/internal/blockjson node/reader/internal/convert " +
 	"node/reader/internal/firehose test"
 
