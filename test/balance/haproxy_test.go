@@ -25,17 +25,17 @@ import (
 	"roundtable/test/files"
 )
 
-// interval is the time between two checks in docs/monitoring.md.
+// interval is the time between two checks in docs/reference/health.md.
 const interval = 500 * time.Millisecond
 
 // blocks are the examples for HAProxy in the documentation.
 func blocks(t *testing.T) (all []string) {
 	t.Helper()
-	for _, b := range regexp.MustCompile("(?s)```haproxy\n(.*?)```").FindAllStringSubmatch(files.Read(t, "../../docs/monitoring.md"), -1) {
+	for _, b := range regexp.MustCompile("(?s)```haproxy\n(.*?)```").FindAllStringSubmatch(files.Read(t, "../../docs/reference/health.md"), -1) {
 		all = append(all, b[1])
 	}
 	if len(all) != 2 {
-		t.Fatalf("docs/monitoring.md has %d examples for HAProxy, not 2", len(all))
+		t.Fatalf("docs/reference/health.md has %d examples for HAProxy, not 2", len(all))
 	}
 	return all
 }
@@ -45,7 +45,7 @@ func replace(t *testing.T, text string, pairs ...string) string {
 	t.Helper()
 	for i := 0; i < len(pairs); i += 2 {
 		if !strings.Contains(text, pairs[i]) {
-			t.Fatalf("docs/monitoring.md has no %q", pairs[i])
+			t.Fatalf("docs/reference/health.md has no %q", pairs[i])
 		}
 		text = strings.ReplaceAll(text, pairs[i], pairs[i+1])
 	}
