@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"math/rand/v2"
 	"strings"
@@ -85,6 +86,23 @@ func (b *Bucket) Get(ctx context.Context, name string) (body []byte, err error) 
 		return err
 	})
 	return body, err
+}
+
+// Stream opens an object for reading, without retries. It returns errors.ErrUnsupported for a folder.
+func (b *Bucket) Stream(ctx context.Context, name string) (io.ReadCloser, error) {
+	c, ok := b.driver.(*cloud)
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	if err := checkName(name); err != nil {
+		return nil, err
+	}
+	body, _, err := c.read(ctx, c.prefix+name)
+	if err != nil {
+		p, _ := b.problem("read "+name, err)
+		return nil, p
+	}
+	return body, nil
 }
 
 // List returns all objects whose names begin with the prefix, in no particular order.

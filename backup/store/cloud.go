@@ -107,6 +107,6 @@ func (c *cloud) diagnose(err error) verdict {
 }
 
 func (c *cloud) close() error {
-	c.transport.base.CloseIdleConnections()
+	c.transport.closeIdle()
 	return nil
 }

@@ -25,22 +25,27 @@ type yieldingConn struct {
 	room     int // bytes that may be written before the next check of the window
 }
 
-// dialYielding returns a dial function for yieldingConns.
-func dialYielding(timeout time.Duration) func(ctx context.Context, network, address string) (net.Conn, error) {
-	dialer := &net.Dialer{Timeout: timeout, KeepAlive: 15 * time.Second}
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := dialer.DialContext(ctx, network, address)
-		tcp, ok := conn.(*net.TCPConn)
-		if !ok {
-			return conn, err
-		}
-		raw, err := tcp.SyscallConn()
-		if err != nil {
-			_ = conn.Close()
-			return nil, err
-		}
-		return &yieldingConn{Conn: conn, raw: raw}, nil
+// dial opens a yieldingConn. A rate limit replaces the window in its direction.
+func (t *transport) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: t.stall, KeepAlive: 15 * time.Second}
+	conn, err := dialer.DialContext(ctx, network, address)
+	tcp, ok := conn.(*net.TCPConn)
+	if !ok {
+		return conn, err
 	}
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	c := &yieldingConn{Conn: conn, raw: raw}
+	if t.limits.upload() == nil {
+		c.up.floor = &t.up
+	}
+	if t.limits.download() == nil {
+		c.down.floor = &t.down
+	}
+	return c, nil
 }
 
 // Read slows the sender down through TCP's receive window.

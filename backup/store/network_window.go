@@ -30,10 +30,12 @@ type flow struct {
 // window limits the bytes in flight in one direction of a connection. TCP alone speeds up until the line's buffer
 // overflows, which can take a second to drain. A window shrinks as soon as the round trip grows instead.
 type window struct {
-	size    int  // bytes; 0: no limit
-	last    flow // at the start of this round
-	settled bool // a queue was seen, so the line's rate is near
-	shrunk  bool // in the last round
+	floor   *floor // nil: the window is off
+	lowest  bool   // it cannot shrink further
+	size    int    // bytes; 0: no limit
+	last    flow   // at the start of this round
+	settled bool   // a queue was seen, so the line's rate is near
+	shrunk  bool   // in the last round
 
 	rate float64 // bytes per second in the last round
 	// usual is a round trip that the smallest window did not shorten. Yielding to it would only starve the transfer.
@@ -54,14 +56,14 @@ func (w *window) due() bool { return time.Since(w.last.at) >= w.round() }
 func (w *window) update(f flow) {
 	elapsed, delivered := f.at.Sub(w.last.at), f.bytes-w.last.bytes
 	w.last = f
-	if f.trip == 0 || f.minTrip == 0 {
+	if w.floor == nil || f.trip == 0 || f.minTrip == 0 {
 		return
 	}
 	if w.size == 0 {
 		w.size = firstWindow * f.segment
 	}
-	base := w.base(f)
-	base = min(max(base, w.usual), base+mostSlack)
+	empty := w.base(f)
+	base := min(max(empty, w.usual), empty+mostSlack)
 	if elapsed > 4*w.round() { // the connection was idle, so its rate says nothing about the line
 		return
 	}
@@ -69,6 +71,10 @@ func (w *window) update(f flow) {
 	w.rate = float64(delivered) / elapsed.Seconds()
 	bytesIn := func(d time.Duration) int { return int(w.rate * d.Seconds()) }
 	queue := f.trip - base
+	least := leastWindow * f.segment
+	if delivered > uint64(f.segment) { // more than a request or its answer
+		least = max(least, int(w.floor.share(w, delivered, empty)*f.trip.Seconds()))
+	}
 	if w.delayed++; queue <= queueTarget {
 		w.delayed = 0
 	}
@@ -76,15 +82,20 @@ func (w *window) update(f flow) {
 	case w.shrunk: // the effect takes a round trip to show
 		w.shrunk = false
 	case queue > queueTarget && w.rate < previous/4: // the store has paused, as it does before an object's first byte
-	case w.delayed > patience && w.size <= leastWindow*f.segment:
+	case w.delayed > patience && w.lowest:
 		w.delayed, w.usual = 0, base+queueTarget
 	case queue > queueTarget: // drain the queue completely, or it would become part of the base
 		w.shrunk, w.settled = true, true
-		w.size = max(min(w.size, bytesIn(base)), leastWindow*f.segment)
+		w.size = min(w.size, bytesIn(base))
+		w.lowest = w.size <= least
 	case w.settled:
 		w.size = max(w.size, bytesIn(base+queueTarget)*17/16)
 	default: // stay ahead of TCP's slow start
 		w.size = max(w.size, 4*bytesIn(base+queueTarget))
+	}
+	w.size = max(w.size, least)
+	if w.lowest && w.delayed > patience/2 {
+		w.floor.noteYielding(f.at)
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 
 // TestWindowFollowsTheLine sends a whole window in each round trip, over a line with an endless buffer that changes.
 func TestWindowFollowsTheLine(t *testing.T) {
-	var w window
+	w := window{floor: new(floor)}
 	f := flow{at: time.Now(), segment: 1448}
 	for _, line := range []struct {
 		rate float64 // bytes per second
@@ -34,7 +34,7 @@ func TestWindowFollowsTheLine(t *testing.T) {
 }
 
 func TestNoWindowWithoutRoundTrips(t *testing.T) {
-	var w window
+	w := window{floor: new(floor)}
 	if w.update(flow{at: time.Now(), segment: 1448}); w.size != 0 {
 		t.Errorf("got a window of %d bytes, want no limit", w.size)
 	}
@@ -52,7 +52,7 @@ func TestWindowIgnoresDelaysThatItDoesNotCause(t *testing.T) {
 			return 0, false
 		},
 	} {
-		var w window
+		w := window{floor: new(floor)}
 		start := time.Now()
 		f := flow{at: start, segment: 1448, minTrip: trip}
 		for round := range 10_000 {

@@ -19,7 +19,12 @@ var errStalled = errors.New("no bytes for too long")
 // transport sends all requests: with bandwidth limits, and aborted if no data moves. That includes the wait for the
 // response.
 type transport struct {
-	base   *http.Transport
+	base *http.Transport
+	// uploads has the connections for large bodies. TCP starts slowly again in a direction that was idle, so a
+	// connection should not alternate between uploads and downloads.
+	uploads  *http.Transport
+	up, down floor
+
 	limits *Limits
 	stall  time.Duration
 	skew   atomic.Int64 // ns by which the local clock was ahead of the server's at the last response
@@ -29,9 +34,10 @@ type transport struct {
 const idleConnections = 64
 
 func newTransport(o Options, caFile string) (*transport, error) {
+	t := &transport{limits: o.Limits, stall: o.Stall}
 	base := &http.Transport{
 		Proxy:                 http.ProxyFromEnvironment,
-		DialContext:           dialYielding(o.Stall),
+		DialContext:           t.dial,
 		TLSHandshakeTimeout:   o.Stall,
 		ExpectContinueTimeout: time.Second,
 		IdleConnTimeout:       90 * time.Second,
@@ -54,7 +60,13 @@ func newTransport(o Options, caFile string) (*transport, error) {
 		}
 		base.TLSClientConfig = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
 	}
-	return &transport{base: base, limits: o.Limits, stall: o.Stall}, nil
+	t.base, t.uploads = base, base.Clone()
+	return t, nil
+}
+
+func (t *transport) closeIdle() {
+	t.base.CloseIdleConnections()
+	t.uploads.CloseIdleConnections()
 }
 
 // client does not follow redirects, because requests are signed for their host.
@@ -66,7 +78,7 @@ func (t *transport) client() *http.Client {
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(req.Context())
 	watchdog := time.AfterFunc(t.stall, func() {
-		t.base.CloseIdleConnections() // a firewall that dropped this connection has probably dropped those too
+		t.closeIdle() // a firewall that dropped this connection has probably dropped those too
 		cancel(errStalled)
 	})
 	hold := func() { watchdog.Stop() }
@@ -78,7 +90,11 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		req.Body = &pacedReader{ctx: ctx, r: req.Body, limiter: t.limits.upload(), hold: hold, moved: moved}
 		req.GetBody = nil // the Bucket retries
 	}
-	resp, err := t.base.RoundTrip(req)
+	pool := t.base
+	if req.ContentLength > chunk {
+		pool = t.uploads
+	}
+	resp, err := pool.RoundTrip(req)
 	if err != nil {
 		if context.Cause(ctx) == errStalled { //nolint:errorlint // the cause is ours as it is
 			err = fmt.Errorf("%w (%s): %w", errStalled, t.stall, err)

@@ -5,10 +5,12 @@ package wan
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/netip"
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -26,7 +28,8 @@ type Stats struct {
 	Dropped   int           // packets
 	MeanQueue time.Duration // weighted by bytes
 	MaxQueue  time.Duration
-	PerSecond []int // bytes sent in each second
+	PerSecond []int              // bytes sent in each second
+	PerHost   map[netip.Addr]int // bytes from or to each host
 }
 
 // Line carries all traffic between the hosts of two sites.
@@ -35,6 +38,7 @@ type Line struct {
 
 	config  Config
 	began   time.Time
+	detour  atomic.Int64 // added to the round trip, in ns
 	devices map[netip.Addr]*os.File
 	packets sync.Pool
 	stop    context.CancelFunc
@@ -75,7 +79,7 @@ func Connect(ctx context.Context, c Config, first, second []*Host) (*Line, error
 		}
 	}
 	for i, d := range []*Direction{&l.Out, &l.Back} {
-		d.flying = make(chan *packet, maxFlying)
+		d.flying, d.stats.PerHost = make(chan *packet, maxFlying), map[netip.Addr]int{}
 		l.running.Go(func() { l.deliver(ctx, d) })
 		for _, h := range sites[i] {
 			l.running.Go(func() { l.accept(l.devices[h.Addr], d) })
@@ -83,6 +87,9 @@ func Connect(ctx context.Context, c Config, first, second []*Host) (*Line, error
 	}
 	return l, nil
 }
+
+// SetRoundTrip changes the round trip of the empty line. Packets stay in order.
+func (l *Line) SetRoundTrip(d time.Duration) { l.detour.Store(int64(d - l.config.RoundTrip)) }
 
 // Close removes the line and its routes.
 func (l *Line) Close() (err error) {
@@ -118,8 +125,7 @@ func (l *Line) enqueue(d *Direction, p *packet) {
 		return
 	}
 	d.idleAt = now.Add(wait + time.Duration(size)*time.Second/time.Duration(l.config.Rate))
-	p.arrival = d.idleAt.Add(l.config.RoundTrip / 2)
-	d.flying <- p
+	p.arrival = d.idleAt.Add((l.config.RoundTrip + time.Duration(l.detour.Load())) / 2)
 
 	second := int(d.idleAt.Sub(l.began).Seconds())
 	for len(d.stats.PerSecond) <= second {
@@ -127,8 +133,11 @@ func (l *Line) enqueue(d *Direction, p *packet) {
 	}
 	d.stats.PerSecond[second] += size
 	d.stats.Bytes += size
+	d.stats.PerHost[netip.AddrFrom4([4]byte(p.data[12:]))] += size
+	d.stats.PerHost[netip.AddrFrom4([4]byte(p.data[16:]))] += size
 	d.stats.MaxQueue = max(d.stats.MaxQueue, wait)
 	d.waited += float64(size) * float64(wait)
+	d.flying <- p
 }
 
 func (l *Line) deliver(ctx context.Context, d *Direction) {
@@ -151,6 +160,7 @@ func (d *Direction) Stats() Stats {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	s := d.stats
+	s.PerHost = maps.Clone(s.PerHost)
 	s.PerSecond, s.MeanQueue = slices.Clone(s.PerSecond), time.Duration(d.waited/float64(max(s.Bytes, 1)))
 	return s
 }
