@@ -7,7 +7,7 @@ LINT_VER    := v2.15.0
 LINT        := $(TOOLS)/golangci-lint-$(LINT_VER)
 export CGO_ENABLED ?= 0
 
-.PHONY: all build bin/ci lint-kubernetes release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe vulncheck lint-workflows versitygw fake-gcs-server grpcurl lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-backup-far bench-proxy bench-signing bench-jobs bench-reader fuzz-reader drill sim sim-day mutants clean
+.PHONY: all build bin/ci lint-kubernetes release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe vulncheck lint-workflows versitygw fake-gcs-server grpcurl lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-backup-far bench-backup-busy bench-proxy bench-signing bench-jobs bench-reader fuzz-reader drill sim sim-day mutants clean
 
 all: build
 
@@ -166,6 +166,11 @@ bench-backup:
 bench-backup-far: $(TOOLS)/versitygw-$(VERSITYGW_VER)
 	go build -o bin/bench-backup ./test/bench/backup
 	bin/bench-backup -far $< -mib 512 $(BENCH_BACKUP)
+
+# Transfers on a line that others delay, beside another build: OLD=path/to/roundtable. Needs root.
+bench-backup-busy: $(TOOLS)/versitygw-$(VERSITYGW_VER) build
+	go build -o bin/bench-backup ./test/bench/backup
+	bin/bench-backup -far $< -busy $(or $(OLD),$(error set OLD to the build to compare with)),bin/roundtable $(BENCH_BACKUP)
 
 # The public API beside nginx and HAProxy, before the same nodeos, or a stand-in where none is installed: two minutes. wrk, nginx and haproxy are installed if this is root
 # on Debian. BENCH_PROXY="-rounds 5 -clients 64" changes it.

@@ -112,6 +112,10 @@ type Source struct {
 	Fresh  bool     // no earlier run got past the last file, so an existing manifest is not ours
 	Ahead  bool     // the node is running: store only whole segments of append-only and immutable files; no manifest
 
+	// ReadBack reads packs back while later ones are uploaded, so that Readback can skip them. It needs Options.Cache
+	// and a bucket.
+	ReadBack bool
+
 	// Sizes maps the paths of append-only files to the number of bytes to back up. Data appended later is ignored. Such a
 	// file may be renamed or lose another link meanwhile, so its times are unreliable and its ctime is recorded as 0. A
 	// shorter file causes ErrChanged.

@@ -104,7 +104,7 @@ func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*wri
 		w.journal.close()
 		return nil, err
 	}
-	w.packer = newPacker(r, id, highest, w.journal, func(n int64) { w.progress.add(0, n) })
+	w.packer = newPacker(r, id, highest, w.journal)
 	w.tables = &tableWriter{r: r, id: id}
 	return w, nil
 }
@@ -124,6 +124,12 @@ func (w *writer) run(ctx context.Context, report func(Progress)) (*manifest, err
 	defer cancel(nil)
 	w.fail = func(err error) { cancel(err) }
 	w.jobs, w.files = make(chan job, 2*w.r.parallel), make(chan *fileWork, 256)
+	readBack, awaitReadback := w.readBackEarly(ctx)
+	defer awaitReadback()
+	w.packer.stored = func(p storedPack) {
+		w.progress.add(0, p.ref.Size)
+		readBack(p)
+	}
 
 	var readers, writers, collector sync.WaitGroup
 	for range w.r.parallel {

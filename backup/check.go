@@ -29,6 +29,7 @@ type check struct {
 	visit    func(h *checker, p piece, segment []byte) error // called concurrently; may be nil
 	failFast bool                                            // stop at the first damage
 	progress *progress
+	verified map[uint32]record // the backup's own packs that need not be read again
 
 	loaded [][]entry // cached tables, if there are few
 	mu     sync.Mutex
@@ -275,6 +276,10 @@ func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error
 
 // pack reads one pack and processes the given segments, which are sorted by offset.
 func (c *check) pack(ctx context.Context, h *checker, ref packRef, pieces []piece) error {
+	if c.alreadyVerified(ref, pieces) {
+		c.progress.add(ref.Size, 0)
+		return nil
+	}
 	name := numbered(packsAt, ref.Of, ref.Number)
 	body, err := c.r.object(ctx, c.m, packsAt, ref)
 	var damage *Damage

@@ -11,13 +11,15 @@ import (
 )
 
 // Readback verifies the checksums of the packs and tables that a pending or committed backup wrote itself. For those of
-// other backups, it only checks that they exist and have the right size. It returns a *Damage or ErrNoBackup.
+// other backups, and those that Source.ReadBack has verified, it only checks that they exist and have the right size.
+// It returns a *Damage or ErrNoBackup.
 func (r *Repository) Readback(ctx context.Context, id string, report func(Progress)) error {
 	m, err := r.find(ctx, id, pendingAt, manifestsAt)
 	if err != nil {
 		return err
 	}
 	c := &check{r: r, m: m, want: func(p packRef) bool { return p.Of == id }, progress: newProgress(report, "reading back", 0)}
+	c.verified = r.verifiedPacks(id)
 	if err := c.run(ctx); err != nil {
 		return err
 	}
@@ -124,6 +126,7 @@ func (r *Repository) Commit(ctx context.Context, id string) (Info, error) {
 		}
 	}
 	r.dropJournal(id)
+	r.dropJournal(id + verifiedSuffix)
 	return m.info(), nil
 }
 

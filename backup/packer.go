@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -14,7 +15,7 @@ type packer struct {
 	r       *Repository
 	id      string
 	journal *journal
-	stored  func(bytes int64)
+	stored  func(storedPack) // called after each upload
 
 	next    atomic.Uint32
 	full    chan *pack
@@ -42,8 +43,8 @@ const (
 	packOverhead = 32 << 10
 )
 
-func newPacker(r *Repository, id string, next uint32, j *journal, stored func(int64)) *packer {
-	p := &packer{r: r, id: id, journal: j, stored: stored, index: map[packKey]uint32{}, own: map[uint32]packRef{},
+func newPacker(r *Repository, id string, next uint32, j *journal) *packer {
+	p := &packer{r: r, id: id, journal: j, index: map[packKey]uint32{}, own: map[uint32]packRef{},
 		full: make(chan *pack), free: make(chan *pack, r.transfers+1),
 		scratch: make(chan *bytes.Buffer, (r.transfers+uploadsPerScratch-1)/uploadsPerScratch)}
 	p.next.Store(next)
@@ -166,6 +167,6 @@ func (p *packer) put(ctx context.Context, c *pack) error {
 	p.own[c.index] = ref
 	p.muOwn.Unlock()
 	p.journal.add(ref, c.directory)
-	p.stored(ref.Size)
+	p.stored(storedPack{ref, slices.Clone(c.directory)})
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 // but two writers of the same backup do not harm each other.
 type Repository struct {
 	store     Store
+	streamer  streamer // nil if the store is none
 	format    format
 	keys      keys
 	log       *slog.Logger
@@ -112,6 +113,7 @@ func newRepository(s Store, o Options) *Repository {
 		reading: semaphore.NewWeighted(manifestBytes), fetching: semaphore.NewWeighted(manifestBytes),
 		reserve: o.Reserve, manifests: o.Manifests,
 	}
+	r.streamer, _ = s.(streamer)
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}

@@ -52,6 +52,7 @@ type worker struct {
 	last     backup.Progress
 	reported time.Time
 	failed   error
+	bucket   *store.Bucket // nil until it is open
 }
 
 func (w *worker) put(l Line) {
@@ -64,6 +65,9 @@ func (w *worker) put(l Line) {
 
 // progress sends progress reports at a limited rate.
 func (w *worker) progress(p backup.Progress) {
+	if w.bucket != nil && p.Percent < 100 && w.bucket.Yielding() {
+		p.Text += " (yielding on a busy line)"
+	}
 	w.mu.Lock()
 	if p.Percent == w.last.Percent && p.Text == w.last.Text && p.Percent < 100 && time.Since(w.reported) < 5*reportEvery || time.Since(w.reported) < reportEvery && p.Percent < 100 {
 		w.mu.Unlock()
@@ -106,6 +110,7 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 		return err
 	}
 	defer func() { _ = bucket.Close() }()
+	w.bucket = bucket
 	r, err := backup.Open(ctx, bucket, backup.Options{
 		Identities: identities, Recipients: recipients, Create: j.Create, Parallel: j.Parallel, Cache: j.Cache, Reserve: j.Reserve, Manifests: j.Manifests,
 		Log: slog.New(warnings{w}),

@@ -72,7 +72,9 @@ func (b *backups) prepare(ctx context.Context, t operations.BackupTask, report p
 	if err != nil {
 		return err
 	}
-	job.Create, job.Source = !t.Known, &backup.Source{Dir: dir, Files: files, Meta: meta, Bases: t.Bases, Ahead: true}
+	job.Create, job.Source = !t.Known, &backup.Source{
+		Dir: dir, Files: files, Meta: meta, Bases: t.Bases, Ahead: true, ReadBack: true,
+	}
 	err = b.repos.run(ctx, job, report, 0, 100, nil)
 	// nodeos began a new stride, or there is too little to store in advance.
 	if errors.Is(err, backup.ErrChanged) || errors.Is(err, backup.ErrSource) {
@@ -215,7 +217,7 @@ func (b *backups) write(
 		return err
 	}
 	job.Create, job.Source = !t.Known, &backup.Source{
-		Dir: dir, Files: j.Files, Sizes: j.Sizes, Meta: j.Meta, Bases: t.Bases, Fresh: !j.Writing,
+		Dir: dir, Files: j.Files, Sizes: j.Sizes, Meta: j.Meta, Bases: t.Bases, Fresh: !j.Writing, ReadBack: true,
 	}
 	if !j.Writing {
 		j.Writing = true
@@ -224,7 +226,7 @@ func (b *backups) write(
 		}
 	}
 	if j.Stage == "" { // the node is stopped
-		job.Outage = 0
+		job.Outage, job.Source.ReadBack = 0, false
 	}
 	return b.repos.run(ctx, job, report, from, to, func(l worker.Line) {
 		if l.Info != nil {

@@ -17,11 +17,12 @@ import (
 	"roundtable/test/wan"
 )
 
-// The two ends of the line. Both are network namespaces without any other link.
+// The hosts at the ends of the line. All are network namespaces without any other link.
 const (
-	clientHost = "192.0.2.1"
-	storeHost  = "192.0.2.2"
-	storeAt    = storeHost + ":9000"
+	clientHost   = "192.0.2.1"
+	storeHost    = "192.0.2.2"
+	neighborHost = "192.0.2.3" // beside the client
+	storeAt      = storeHost + ":9000"
 )
 
 // farStore is an S3 server with TLS at the end of a simulated line. Its buckets are the folders in dir.
@@ -41,29 +42,38 @@ func (f *farStore) env() []string {
 	}
 }
 
-// with starts the store, and calls do at the near end of the line.
-func (f *farStore) with(ctx context.Context, do func() error) error {
+func (f *farStore) key() string { return filepath.Join(f.dir, "store.key") }
+
+func (f *farStore) createCertificate(ctx context.Context) error {
+	_, _, err := execute(ctx, f.dir, "", nil, "openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc",
+		"-subj", "/CN=store", "-addext", "subjectAltName=IP:"+storeHost, "-keyout", f.key(), "-out", f.certificate())
+	return err
+}
+
+// network is a line with its hosts.
+type network struct {
+	*wan.Line
+	client, neighbor, store *wan.Host
+}
+
+// with starts the store on a new network, and calls do on the client's host.
+func (f *farStore) with(ctx context.Context, do func(network) error) error {
+	neighbor, errNeighbor := wan.NewHost(netip.MustParseAddr(neighborHost))
 	near, errNear := wan.NewHost(netip.MustParseAddr(clientHost))
 	far, errFar := wan.NewHost(netip.MustParseAddr(storeHost))
-	defer func() { _, _ = near.Close(), far.Close() }()
-	if err := errors.Join(errNear, errFar, os.Setenv("NO_PROXY", storeHost)); err != nil {
+	defer func() { _, _, _ = neighbor.Close(), near.Close(), far.Close() }()
+	if err := errors.Join(errNeighbor, errNear, errFar, os.Setenv("NO_PROXY", storeHost)); err != nil {
 		return err
 	}
-	line, err := wan.Connect(ctx, f.line, []*wan.Host{near}, []*wan.Host{far})
+	line, err := wan.Connect(ctx, f.line, []*wan.Host{near, neighbor}, []*wan.Host{far})
 	if err != nil {
 		return err
 	}
 	defer func() { _ = line.Close() }()
-	key := filepath.Join(f.dir, "store.key")
-	if _, _, err := execute(ctx, f.dir, "", nil, "openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc",
-		"-subj", "/CN=store", "-addext", "subjectAltName=IP:"+storeHost, "-keyout", key, "-out", f.certificate(),
-	); err != nil {
-		return err
-	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	cmd := exec.CommandContext(ctx, f.program, "--access", "bench", "--secret", "bench-secret", "--port", storeAt,
-		"--cert", f.certificate(), "--key", key, "--keep-alive", "--quiet", "posix", f.dir)
+		"--cert", f.certificate(), "--key", f.key(), "--keep-alive", "--quiet", "posix", f.dir)
 	cmd.Stderr = os.Stderr
 	server, err := child.Start(cmd, child.Options{Around: far.Run, DeathSignal: syscall.SIGKILL})
 	if err != nil {
@@ -73,7 +83,7 @@ func (f *farStore) with(ctx context.Context, do func() error) error {
 	if err := clock.Sleep(ctx, time.Second); err != nil { // if it needs longer, the tools retry
 		return err
 	}
-	err = near.Run(do)
+	err = near.Run(func() error { return do(network{line, near, neighbor, far}) })
 	fmt.Fprintf(os.Stderr, "mean queue: %v to the store, %v back\n",
 		line.Out.Stats().MeanQueue, line.Back.Stats().MeanQueue)
 	return err
@@ -81,13 +91,13 @@ func (f *farStore) with(ctx context.Context, do func() error) error {
 
 // reportFar compares our times with those of each restic.
 func (b *bench) reportFar(w io.Writer) {
-	fmt.Fprintf(w, "\n%d Mbit/s, round trip %v; medians of the ratios of each round, target below 1\n",
+	fmt.Fprintf(w, "\n%d Mbit/s, round trip %v; medians of the ratios of each round\n",
 		b.far.line.Rate*8/1e6, b.far.line.RoundTrip)
-	for _, what := range []string{first, restored} {
+	for _, what := range []string{complete, restored} {
 		for _, tool := range []string{"roundtable", "roundtable+age"} {
 			for _, peer := range []string{"restic", "restic-8"} {
 				if v, ok := b.ratio(what, tool, what, peer); ok {
-					fmt.Fprintf(w, "%-18s%16s / %-10s%6.2f\n", what, tool, peer, v)
+					fmt.Fprintf(w, "%-30s%16s / %-10s%6.2f\n", what, tool, peer, v)
 				}
 			}
 		}

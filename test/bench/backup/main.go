@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"runtime/pprof"
 	"slices"
 	"strings"
@@ -70,6 +71,7 @@ func run() error {
 	far := flag.String("far", "", "path of versitygw: use it as a far store, and compare with restic; needs root")
 	mbit := flag.Int("mbit", 1000, "with -far: the line's rate in Mbit/s")
 	trip := flag.Duration("round-trip", 100*time.Millisecond, "with -far: the line's round trip, and its buffer")
+	busy := flag.String("busy", "", "with -far: builds of roundtable, with commas, to compare on a busy line")
 	flag.Parse()
 	if *dir == "" {
 		made, err := os.MkdirTemp("/var/tmp", "roundtable-bench-")
@@ -83,6 +85,12 @@ func run() error {
 	if *far != "" { // jumbo frames, so that simulating the line leaves CPU time for the tools
 		line := wan.Config{Rate: max(*mbit, 1) * 1e6 / 8, RoundTrip: *trip, Buffer: *trip, MTU: 9000}
 		b.far = &farStore{program: *far, dir: *dir, line: line}
+		if err := b.far.createCertificate(ctx); err != nil {
+			return err
+		}
+		if *busy != "" {
+			return b.compareOnBusyLines(ctx, strings.Split(*busy, ","), *rounds)
+		}
 	}
 	if err := b.install(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, "not everything could be installed:", err)
@@ -98,7 +106,7 @@ func run() error {
 	}
 	b.node = node
 	if b.far != nil {
-		return b.far.with(ctx, func() error { return b.play(ctx, tools, *rounds) })
+		return b.far.with(ctx, func(network) error { return b.play(ctx, tools, *rounds) })
 	}
 	return b.play(ctx, tools, *rounds)
 }
@@ -135,6 +143,8 @@ func (b *bench) note(what, tool string, value float64) {
 // The measurements.
 const (
 	first     = "first backup, s"
+	complete  = "with any readback, s"
+	busyCores = "cores busy in the first backup"
 	again     = "after a change, s"
 	scattered = "after a scattered change, s"
 	restored  = "restore, s"
@@ -173,9 +183,14 @@ func (b *bench) round(ctx context.Context, tools []*tool) error {
 	turn := func(time, bytes string, do func(t *tool) (usage, error)) error {
 		for _, t := range tools {
 			unix.Sync() // no tool pays for another's pending writes
+			idle := idleSeconds()
 			u, err := do(t)
 			if err != nil {
 				return fmt.Errorf("%s: %s: %w", t.name, time, err)
+			}
+			total := u.seconds
+			if time == first {
+				b.note(busyCores, t.name, float64(runtime.NumCPU())-(idleSeconds()-idle)/u.seconds)
 			}
 			b.note(time, t.name, u.seconds)
 			b.note(cores(time), t.name, u.cpu)
@@ -194,12 +209,16 @@ func (b *bench) round(ctx context.Context, tools []*tool) error {
 				if err != nil {
 					return fmt.Errorf("%s: proof: %w", t.name, err)
 				}
+				total += u.seconds
 				b.note(proof, t.name, u.seconds)
 				b.note(cores(proof), t.name, u.cpu)
 				b.note(memory, t.name, u.rss)
 				if stored[t], err = apparent(t.target); err != nil {
 					return err
 				}
+			}
+			if time == first {
+				b.note(complete, t.name, total)
 			}
 		}
 		return nil

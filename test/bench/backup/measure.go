@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"strings"
@@ -85,3 +86,13 @@ func execute(ctx context.Context, dir, stdin string, env []string, program strin
 }
 
 func tail(s string) string { return s[max(0, len(s)-2000):] }
+
+// idleSeconds returns how long all cores together have been idle since the machine started.
+func idleSeconds() float64 {
+	text, _ := os.ReadFile("/proc/uptime")
+	var up, idle float64
+	if _, err := fmt.Sscan(string(text), &up, &idle); err != nil {
+		return math.NaN()
+	}
+	return idle
+}

@@ -51,7 +51,7 @@ func ours(name string, encrypted bool) *tool {
 		}
 		return u, nil
 	}
-	t.prepare = func(context.Context, *bench) (usage, error) {
+	t.prepare = func(ctx context.Context, b *bench) (usage, error) {
 		bases, key = nil, ""
 		if encrypted {
 			identity, err := age.GenerateX25519Identity()
@@ -60,13 +60,15 @@ func ours(name string, encrypted bool) *tool {
 			}
 			key = identity.String()
 		}
-		return usage{}, nil
+		// As with the other tools, creating the repository is not timed.
+		return run(ctx, b, worker.Job{Do: worker.DoReady, Create: true, Source: &backup.Source{}})
 	}
 	t.backup = func(ctx context.Context, b *bench) (usage, error) {
 		count++
 		id = fmt.Sprintf("backup-%d", count)
 		meta := backup.Meta{Kind: "data", ChainID: strings.Repeat("ab", 32), Member: "m1", Created: int64(count)}
-		return run(ctx, b, worker.Job{Do: worker.DoBackup, ID: id, Create: true, Source: &backup.Source{Dir: b.source, Meta: meta, Bases: bases}})
+		source := &backup.Source{Dir: b.source, Meta: meta, Bases: bases, ReadBack: true}
+		return run(ctx, b, worker.Job{Do: worker.DoBackup, ID: id, Source: source})
 	}
 	t.proof = func(ctx context.Context, b *bench) (usage, error) {
 		u, err := run(ctx, b, worker.Job{Do: worker.DoReadback, ID: id})

@@ -45,7 +45,10 @@ func (b *bench) report(w io.Writer, tools []*tool) {
 		fmt.Fprintf(w, "%16s", t.name)
 	}
 	fmt.Fprintln(w)
-	for _, what := range []string{first, cores(first), again, cores(again), scattered, cores(scattered), proof, cores(proof), restored, cores(restored), size, grown, grown2, blocks, memory} {
+	for _, what := range []string{
+		first, cores(first), complete, busyCores, again, cores(again), scattered, cores(scattered), proof, cores(proof),
+		restored, cores(restored), size, grown, grown2, blocks, memory,
+	} {
 		if b.figures[what] == nil {
 			continue
 		}

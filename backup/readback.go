@@ -1,0 +1,130 @@
+package backup
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"sync"
+
+	"filippo.io/age"
+	"lukechampine.com/blake3"
+)
+
+// verifiedSuffix follows a backup's ID in the name of the journal of packs that were read back. No ID contains a plus.
+const verifiedSuffix = "+verified"
+
+// streamer is a Store that can read an object without holding it in memory.
+type streamer interface {
+	Stream(ctx context.Context, name string) (io.ReadCloser, error)
+}
+
+// storedPack is an uploaded pack with its directory.
+type storedPack struct {
+	ref       packRef
+	directory []entry
+}
+
+// readBackEarly verifies the packs that are passed to add, and records the sound ones in a journal. It leaves to
+// Readback each pack that fails for any reason, or that would have to wait, so it never holds up an upload. wait ends it.
+func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait func()) {
+	if !w.src.ReadBack || w.r.streamer == nil || w.r.cache == "" {
+		return func(storedPack) {}, func() {}
+	}
+	verified, _ := w.r.openJournal(w.id + verifiedSuffix)
+	queue := make(chan storedPack, w.r.transfers)
+	var readers sync.WaitGroup
+	for range w.r.transfers {
+		readers.Go(func() {
+			h := &checker{decoder: newDecoder(maxSegment)}
+			defer h.decoder.Close()
+			for p := range queue {
+				if w.r.verifyStream(ctx, h, p) == nil {
+					verified.add(p.ref, p.directory)
+				}
+			}
+		})
+	}
+	add = func(p storedPack) {
+		select {
+		case queue <- p:
+		default:
+		}
+	}
+	return add, func() {
+		close(queue)
+		readers.Wait()
+		verified.close()
+	}
+}
+
+// verifyStream downloads a pack, and verifies its checksum and that of each segment. It holds one segment at a time.
+func (r *Repository) verifyStream(ctx context.Context, h *checker, p storedPack) error {
+	object, err := r.streamer.Stream(ctx, numbered(packsAt, p.ref.Of, p.ref.Number))
+	if err != nil {
+		return err
+	}
+	defer object.Close()
+	hash := blake3.New(len(sum{}), nil)
+	hashed := bufio.NewWriterSize(hash, 1<<shiftPlain) // BLAKE3 is much faster on large, aligned blocks
+	body := io.TeeReader(io.LimitReader(object, p.ref.Size+1), hashed)
+	if r.keys.encrypted() {
+		if body, err = age.Decrypt(body, r.keys.identities...); err != nil {
+			return err
+		}
+	}
+	var stored []byte
+	var position uint32
+	for _, e := range p.directory {
+		e.off -= position
+		n := e.off + e.len
+		stored = slices.Grow(stored[:0], int(n))[:n]
+		if _, err := io.ReadFull(body, stored); err != nil {
+			return err
+		}
+		if _, err := h.segment(stored, e, int64(e.pack)); err != nil {
+			return err
+		}
+		position += n
+	}
+	if _, err := io.Copy(io.Discard, body); err != nil {
+		return err
+	}
+	if err := hashed.Flush(); err != nil {
+		return err
+	}
+	if sum(hash.Sum(nil)) != p.ref.Sum {
+		return errors.New("an object's checksum does not match")
+	}
+	return nil
+}
+
+// verifiedPacks returns the packs of a backup that were read back during its upload, by number.
+func (r *Repository) verifiedPacks(id string) map[uint32]record {
+	if r.cache == "" {
+		return nil
+	}
+	content, _ := os.ReadFile(r.journalPath(id + verifiedSuffix)) // without it, all packs are read
+	packs, _ := parseJournal(content)
+	return packs
+}
+
+// alreadyVerified reports whether a pack was read back, and had every segment that the tables expect in it.
+func (c *check) alreadyVerified(ref packRef, pieces []piece) bool {
+	rec, ok := c.verified[ref.Number]
+	if !ok || rec.sum != ref.Sum {
+		return false
+	}
+	byOffset := func(e entry, off uint32) int { return cmp.Compare(e.off, off) }
+	for _, p := range pieces {
+		_, n := c.span(p)
+		i, found := slices.BinarySearchFunc(rec.directory, p.off, byOffset)
+		if !found || rec.directory[i] != (entry{sum: p.sum, pack: uint32(n), off: p.off, len: p.len}) {
+			return false
+		}
+	}
+	return true
+}
