@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
@@ -58,7 +59,9 @@ func (b azureBucket) read(ctx context.Context, name string) (io.ReadCloser, int6
 
 func (b azureBucket) list(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error) {
 	size := int32(pageSize)
-	options := &container.ListBlobsFlatOptions{Prefix: &prefix, MaxResults: &size}
+	options := &container.ListBlobsFlatOptions{
+		Prefix: &prefix, MaxResults: &size, Include: container.ListBlobsInclude{Metadata: true},
+	}
 	if from != "" {
 		options.Marker = &from
 	}
@@ -70,6 +73,9 @@ func (b azureBucket) list(ctx context.Context, prefix, from string) (objects []b
 		return nil, "", errors.New("the response is not a list")
 	}
 	for _, o := range out.Segment.BlobItems {
+		if isAzureDirectory(o) {
+			continue
+		}
 		object := backup.Object{Name: value(o.Name)}
 		if o.Properties != nil {
 			object.Size, object.Modified = value(o.Properties.ContentLength), value(o.Properties.LastModified)
@@ -77,6 +83,12 @@ func (b azureBucket) list(ctx context.Context, prefix, from string) (objects []b
 		objects = append(objects, object)
 	}
 	return objects, value(out.NextMarker), nil
+}
+
+// isAzureDirectory recognizes the directories of a hierarchical namespace, which are listed as blobs and outlast their
+// files.
+func isAzureDirectory(o *container.BlobItem) bool {
+	return strings.EqualFold(value(o.Metadata["hdi_isfolder"]), "true")
 }
 
 func (b azureBucket) erase(ctx context.Context, name string) error {
@@ -109,6 +121,7 @@ var azureCodes = map[bloberror.Code]verdict{
 	bloberror.ResourceNotFound:                {code: NoBucket},
 	bloberror.BlobAlreadyExists:               {code: Exists},
 	bloberror.ConditionNotMet:                 {code: Exists},
+	bloberror.UnauthorizedBlobOverwrite:       {code: Exists}, // a signature that may create, but not write
 	bloberror.ServerBusy:                      {code: Throttled, temporary: true},
 	bloberror.OperationTimedOut:               {code: Server, temporary: true},
 	bloberror.InternalError:                   {code: Server, temporary: true},

@@ -2,6 +2,8 @@ package store
 
 import (
 	"encoding/xml"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -149,4 +151,28 @@ func TestAzureRefuses(t *testing.T) {
 	expectProblem(t, err, BadURL)
 	_, err = Open(t.Context(), "azblob://kept", noRetries)
 	expectProblem(t, err, Credentials)
+}
+
+func TestAzureWithDirectoriesAndACreateOnlySignature(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut {
+			w.Header().Set("X-Ms-Error-Code", "UnauthorizedBlobOverwrite")
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		metadata := ""
+		if r.URL.Query().Get("include") == "metadata" {
+			metadata = "<Metadata><hdi_isfolder>true</hdi_isfolder></Metadata>"
+		}
+		fmt.Fprintf(w, "<EnumerationResults><Blobs><Blob><Name>check</Name>%s</Blob></Blobs></EnumerationResults>", metadata)
+	}))
+	t.Cleanup(server.Close)
+	b := open(t, "azblob://kept?storage_account=account&protocol=http&domain="+server.Listener.Addr().String(),
+		Options{Patience: -1, Env: []string{"AZURE_STORAGE_KEY=" + azureKey}})
+	for object, err := range b.List(t.Context(), "") {
+		t.Errorf("got %+v and error %v, want an empty list", object, err)
+	}
+	if err := b.Put(t.Context(), "format", nil); !errors.Is(err, backup.ErrExists) {
+		t.Errorf("got %v, want %v", err, backup.ErrExists)
+	}
 }

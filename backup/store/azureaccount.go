@@ -17,8 +17,6 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/runtime"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
-
-	"roundtable/internal/textlimit"
 )
 
 // azureAccount is an account's address.
@@ -122,7 +120,7 @@ func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCrede
 		return azidentity.NewClientSecretCredential(tenant, client, secret, &azidentity.ClientSecretCredentialOptions{ClientOptions: o, DisableInstanceDiscovery: private})
 	}
 	if path := env.own("AZURE_CLIENT_CERTIFICATE_PATH"); path != "" {
-		data, err := textlimit.ReadFile(path)
+		data, err := readNamedFile("AZURE_CLIENT_CERTIFICATE_PATH", path)
 		if err != nil {
 			return nil, err
 		}

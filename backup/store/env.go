@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"roundtable/internal/fileaccess"
 	"roundtable/internal/hint"
 	"roundtable/internal/redact"
+	"roundtable/internal/textlimit"
 	"roundtable/textfile"
 )
 
@@ -118,4 +120,13 @@ func (e *environment) unused() (names []string) {
 		}
 	}
 	return names
+}
+
+// readNamedFile reads the file that a variable names. It does not quote a value that names none, which may be the
+// secret itself.
+func readNamedFile(variable, path string) ([]byte, error) {
+	if err := redact.CheckPath(path); err != nil {
+		return nil, fmt.Errorf("%s must be the path of a file: %w", variable, err)
+	}
+	return textlimit.ReadFile(path)
 }

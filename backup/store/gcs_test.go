@@ -136,3 +136,14 @@ func googleBucket(t *testing.T, server string, credentials map[string]any, o Opt
 	c.remote = &gcsBucket{client: &http.Client{Transport: signed}, endpoint: server, name: "kept"}
 	return b
 }
+
+func TestAKeyInPlaceOfItsPathIsNotPrinted(t *testing.T) {
+	const key = `{"private_key":"hunter2hunter2"}`
+	t.Setenv(googleKeyFile, key)
+	for _, env := range [][]string{nil, {googleKeyFile + "=" + key}} {
+		_, err := Open(t.Context(), "gs://kept", Options{Env: env})
+		if err == nil || strings.Contains(err.Error(), "hunter2") || !strings.Contains(err.Error(), googleKeyFile) {
+			t.Errorf("got %v, want an error with the variable's name and without its value", err)
+		}
+	}
+}

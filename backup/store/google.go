@@ -6,18 +6,19 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"os"
 	"regexp"
 	"strconv"
 	"strings"
 
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
-
-	"roundtable/internal/textlimit"
 )
 
 // googleScope permits a token to read, write and delete objects.
 const googleScope = "https://www.googleapis.com/auth/devstorage.read_write"
+
+const googleKeyFile = "GOOGLE_APPLICATION_CREDENTIALS"
 
 // googleSigned adds a token to each request.
 func googleSigned(ctx context.Context, rt *transport, env *environment) (http.RoundTripper, error) {
@@ -31,11 +32,14 @@ func googleSigned(ctx context.Context, rt *transport, env *environment) (http.Ro
 // googleCredentials are those that the repository's own variables name, or those in the default locations of Google's
 // tools.
 func googleCredentials(ctx context.Context, env *environment) (*google.Credentials, error) {
-	path := env.own("GOOGLE_APPLICATION_CREDENTIALS")
+	path := env.own(googleKeyFile)
+	if path == "" {
+		path = os.Getenv(googleKeyFile) // the library's error would quote it
+	}
 	if path == "" {
 		return google.FindDefaultCredentials(ctx, googleScope)
 	}
-	data, err := textlimit.ReadFile(path)
+	data, err := readNamedFile(googleKeyFile, path)
 	if err != nil {
 		return nil, err
 	}

@@ -29,14 +29,30 @@ type lifecycle interface {
 
 // expiry is an enabled lifecycle rule that removes every deleted object under a prefix.
 type expiry struct {
-	prefix  string
-	days    int
-	current bool // it removes current objects instead
+	prefix string
+	days   int
+	// danger describes a rule that may instead delete or archive some current objects under the prefix.
+	danger string
+}
+
+// backupObjects begin the names of the objects that backups need.
+var backupObjects = []string{"format", "packs/", "tables/", "ahead/", "pending/", "manifests/", "summaries/"}
+
+// dangers describes the rules that may hit an object whose name begins with root and one of the names.
+func dangers(rules []expiry, root string, names []string) (found []string) {
+	for _, r := range rules {
+		overlaps := func(name string) bool { return r.covers(root+name) || strings.HasPrefix(r.prefix, root+name) }
+		if r.danger != "" && slices.ContainsFunc(names, overlaps) {
+			found = append(found, r.danger)
+		}
+	}
+	return slices.Compact(found)
 }
 
 func (e expiry) covers(prefix string) bool { return strings.HasPrefix(prefix, e.prefix) }
 
-// Deletion finds out whether deleting the objects under a prefix frees their space. It only reads, and needs fewer
+// Deletion finds out whether deleting the objects under a prefix frees their space, and whether a rule endangers
+// any of the store's objects. The prefix "" stands for a repository of backups. It only reads, and needs fewer
 // permissions after a successful Check.
 func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 	frees := deletion.Finding{Effect: deletion.Frees, Detail: "deleting frees space"}
@@ -46,7 +62,10 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lifecycleTimeout)
 	defer cancel()
-	wholeStore := prefix == ""
+	ours, loss := []string{""}, "can make them unavailable"
+	if prefix == "" {
+		ours, loss = backupObjects, "endangers all backups, since new ones share objects with old ones"
+	}
 	prefix = c.prefix + prefix
 	deleted := ""
 	if name := b.checked.Load(); name != nil {
@@ -63,14 +82,21 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 		rules, err = c.expiries(ctx)
 		return err
 	})
-	if wholeStore && slices.ContainsFunc(rules, func(r expiry) bool { return r.current && r.covers(prefix) }) {
+	if found := dangers(rules, c.prefix, ours); len(found) > 0 {
 		return deletion.Finding{
-			Effect: deletion.Destroys, Detail: "a lifecycle rule expires current objects, which destroys backups",
-			Hint: "let the bucket expire only old versions: new backups share objects with earlier ones",
+			Effect: deletion.Destroys, Detail: strings.Join(found, "; ") + ": that " + loss,
+			Hint: "let the bucket's rules delete or archive only old versions",
 		}
 	}
-	if versionsErr == nil && !versioned {
+	switch unversioned := versionsErr == nil && !versioned; {
+	case unversioned && rulesErr == nil:
 		return frees
+	case unversioned:
+		return deletion.Finding{
+			Effect: deletion.Unknown,
+			Detail: "it is unknown whether a lifecycle rule deletes or archives our objects: " + rulesErr.Error(),
+			Hint:   "check in the provider's console that no rule does",
+		}
 	}
 	if days, ok := expiresAfter(rules, prefix); ok {
 		return deletion.Finding{
@@ -92,6 +118,9 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 		f.Detail = "deleting frees nothing: the bucket keeps old versions, and no lifecycle rule expires them all"
 		f.Hint = "add this lifecycle rule to the bucket"
 	}
+	if rulesErr != nil {
+		f.Detail += "; the rules cannot be read, so check also that none deletes or archives current objects"
+	}
 	return f
 }
 
@@ -99,7 +128,7 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 func expiresAfter(rules []expiry, prefix string) (days int, ok bool) {
 	var delays []int
 	for _, r := range rules {
-		if !r.current && r.covers(prefix) {
+		if r.danger == "" && r.covers(prefix) {
 			delays = append(delays, r.days)
 		}
 	}

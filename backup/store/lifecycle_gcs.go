@@ -19,7 +19,7 @@ type gcsSettings struct {
 }
 
 type gcsRule struct {
-	Action    struct{ Type string }
+	Action    struct{ Type, StorageClass string }
 	Condition struct {
 		IsLive                  *bool
 		Age                     int
@@ -64,27 +64,36 @@ func (b *gcsBucket) expiries(ctx context.Context) ([]expiry, error) {
 		return nil, err
 	}
 	var rules []expiry
-	for _, r := range s.Lifecycle.Rule {
-		rules = append(rules, r.expiries()...)
+	for i, r := range s.Lifecycle.Rule {
+		rules = append(rules, r.expiries(fmt.Sprintf("lifecycle rule %d", i+1))...)
 	}
 	return rules, nil
 }
 
-func (r gcsRule) expiries() (rules []expiry) {
+func (r gcsRule) expiries(name string) (rules []expiry) {
 	c := r.Condition
 	noncurrent := !value(c.IsLive) && (c.IsLive != nil || c.DaysSinceNoncurrentTime != nil)
 	selective := c.NumNewerVersions > 0 || c.DaysSinceCustomTime != nil ||
 		c.CreatedBefore != "" || c.CustomTimeBefore != "" || c.NoncurrentTimeBefore != "" ||
 		len(c.MatchesSuffix) > 0 || len(c.MatchesStorageClass) > 0
-	if r.Action.Type != "Delete" || selective {
+	// A current object has no newer version, and ours have no custom time.
+	current := !noncurrent && c.NumNewerVersions == 0 && c.NoncurrentTimeBefore == "" &&
+		c.DaysSinceCustomTime == nil && c.CustomTimeBefore == ""
+	var danger string
+	switch deletes := r.Action.Type == "Delete"; {
+	case current && deletes:
+		danger = name + " may delete current objects"
+	case current && r.Action.StorageClass == "ARCHIVE":
+		danger = name + " may archive current objects"
+	case !deletes || selective:
 		return nil
 	}
 	days := max(c.Age, value(c.DaysSinceNoncurrentTime))
 	if len(c.MatchesPrefix) == 0 {
-		return []expiry{{"", days, !noncurrent}}
+		return []expiry{{"", days, danger}}
 	}
 	for _, prefix := range c.MatchesPrefix {
-		rules = append(rules, expiry{prefix, days, !noncurrent})
+		rules = append(rules, expiry{prefix, days, danger})
 	}
 	return rules
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
@@ -37,30 +38,46 @@ func (b *s3Bucket) expiries(ctx context.Context) ([]expiry, error) {
 		return nil, withPermission("s3:GetLifecycleConfiguration", err)
 	}
 	var rules []expiry
-	for _, r := range out.Rules {
-		rules = append(rules, s3Expiries(r)...)
+	for i, r := range out.Rules {
+		name := fmt.Sprintf("lifecycle rule %d", i+1)
+		if value(r.ID) != "" {
+			name = fmt.Sprintf("lifecycle rule %.80q", *r.ID)
+		}
+		rules = append(rules, s3Expiries(name, r)...)
 	}
 	return rules, nil
 }
 
-func s3Expiries(r types.LifecycleRule) (rules []expiry) {
+// onlineClasses are the storage classes whose objects can be read at once.
+var onlineClasses = []types.TransitionStorageClass{
+	types.TransitionStorageClassStandardIa, types.TransitionStorageClassOnezoneIa,
+	types.TransitionStorageClassIntelligentTiering, types.TransitionStorageClassGlacierIr,
+}
+
+func s3Expiries(name string, r types.LifecycleRule) (rules []expiry) {
 	action, filter := value(r.NoncurrentVersionExpiration), value(r.Filter)
 	and := value(filter.And)
-	selective := filter.Tag != nil || len(and.Tags) > 0 ||
-		value(filter.ObjectSizeGreaterThan) > 0 || value(filter.ObjectSizeLessThan) > 0 ||
+	tagged := filter.Tag != nil || len(and.Tags) > 0 // our objects have no tags
+	selective := value(filter.ObjectSizeGreaterThan) > 0 || value(filter.ObjectSizeLessThan) > 0 ||
 		value(and.ObjectSizeGreaterThan) > 0 || value(and.ObjectSizeLessThan) > 0
 	// An object is written only once, so a rule that spares the newest old versions spares them all.
 	spares := value(action.NewerNoncurrentVersions) > 0
-	if r.Status != types.ExpirationStatusEnabled || selective {
+	if r.Status != types.ExpirationStatusEnabled || tagged {
 		return nil
 	}
 	legacy := value(r.Prefix) //nolint:staticcheck // stores return a rule in the form in which it was set
 	prefix := cmp.Or(value(filter.Prefix), value(and.Prefix), legacy)
-	if action.NoncurrentDays != nil && !spares {
+	if action.NoncurrentDays != nil && !spares && !selective {
 		rules = append(rules, expiry{prefix: prefix, days: int(*action.NoncurrentDays)})
 	}
 	if e := value(r.Expiration); value(e.Days) > 0 || e.Date != nil {
-		rules = append(rules, expiry{prefix: prefix, current: true})
+		rules = append(rules, expiry{prefix: prefix, danger: name + " expires current objects"})
+	}
+	for _, t := range r.Transitions {
+		if !slices.Contains(onlineClasses, t.StorageClass) {
+			danger := fmt.Sprintf("%s archives current objects in %.40q", name, t.StorageClass)
+			rules = append(rules, expiry{prefix: prefix, danger: danger})
+		}
 	}
 	return rules
 }

@@ -17,7 +17,7 @@ func expectDeletion(t *testing.T, b *Bucket, want deletion.Effect, detail string
 	if got.Effect != want || !strings.Contains(got.Detail, detail) {
 		t.Errorf("got %+v, want effect %q and %q in the detail", got, want, detail)
 	}
-	needsRule := want == deletion.Keeps || want == deletion.Unknown
+	needsRule := want == deletion.Keeps || want == deletion.Unknown && !strings.Contains(got.Detail, "our objects")
 	if needsRule && (!json.Valid([]byte(got.Rule)) || !strings.Contains(got.Rule, `at/"`)) {
 		t.Errorf("rule = %s, want JSON with the prefix", got.Rule)
 	}
@@ -63,9 +63,15 @@ func TestDeletionByS3Rules(t *testing.T) {
 		},
 		deletion.Destroys: {
 			"current versions": on + element("Expiration", "<Days>3</Days>"),
-			"all versions":     on + expire + element("Expiration", "<Days>30</Days>"),
+			"large objects": on + element("Expiration", "<Days>3</Days>") +
+				element("Filter", element("ObjectSizeGreaterThan", "100")),
+			"archived packs": on + "<Prefix>at/packs/</Prefix>" +
+				element("Transition", element("StorageClass", "DEEP_ARCHIVE")),
+			"all versions": on + expire + element("Expiration", "<Days>30</Days>"),
 		},
 		deletion.Keeps: {
+			"online class":        on + element("Transition", element("StorageClass", "STANDARD_IA")),
+			"others' objects":     on + "<Prefix>at/logs/</Prefix>" + element("Expiration", "<Days>3</Days>"),
 			"disabled":            "<Status>Disabled</Status>" + expire,
 			"other prefix":        filtered("<And><Prefix>logs/</Prefix></And>"),
 			"other legacy prefix": on + expire + "<Prefix>logs/</Prefix>",
@@ -95,7 +101,8 @@ func TestDeletionWhenS3Refuses(t *testing.T) {
 		want      deletion.Effect
 		detail    string
 	}{
-		{false, http.StatusForbidden, "AccessDenied", deletion.Frees, ""},
+		{false, http.StatusForbidden, "AccessDenied", deletion.Unknown, "lack s3:GetLifecycleConfiguration"},
+		{false, http.StatusNotFound, "NoSuchLifecycleConfiguration", deletion.Frees, ""},
 		{true, http.StatusNotFound, "NoSuchLifecycleConfiguration", deletion.Keeps, "frees nothing"},
 		{true, http.StatusForbidden, "AccessDenied", deletion.Unknown, "lack s3:GetLifecycleConfiguration"},
 		{true, http.StatusNotImplemented, "NotImplemented", deletion.Unknown, "does not show"},
@@ -124,7 +131,8 @@ func TestDeletionOnGCS(t *testing.T) {
 		"noncurrent":          {when(`"isLive":false,"age":3`), "", deletion.Expires},
 		"live":                {when(`"isLive":true,"age":3`), "", deletion.Destroys},
 		"spares a version":    {when(`"isLive":false,"numNewerVersions":1`), "", deletion.Keeps},
-		"denied, no versions": {"", "{}", deletion.Frees},
+		"denied, no versions": {"", "{}", deletion.Unknown},
+		"one storage class":   {when(`"age":30,"matchesStorageClass":["STANDARD"]`), "", deletion.Destroys},
 		"denied, a version":   {"", `{"items":[{}]}`, deletion.Unknown},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -151,7 +159,7 @@ func TestDeletionOnAzure(t *testing.T) {
 	if err := b.Check(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectDeletion(t, b, deletion.Frees, "")
+	expectDeletion(t, b, deletion.Unknown, "does not show")
 
 	versioned := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if got := r.URL.Query().Get("include"); got != "versions" {
@@ -163,4 +171,12 @@ func TestDeletionOnAzure(t *testing.T) {
 	t.Cleanup(versioned.Close)
 	b = open(t, "azblob://kept/at?storage_account=account&protocol=http&domain="+versioned.Listener.Addr().String(), o)
 	expectDeletion(t, b, deletion.Unknown, "as old versions")
+}
+
+func TestEachDangerousRuleIsNamed(t *testing.T) {
+	b := checkedS3(t, false, func(w http.ResponseWriter) {
+		const rule = "<Status>Enabled</Status><Expiration><Days>3</Days></Expiration></Rule>"
+		_, _ = io.WriteString(w, "<Rules><Rule><ID>tidy</ID>"+rule+"<Rule>"+rule+"</Rules>")
+	})
+	expectDeletion(t, b, deletion.Destroys, `rule "tidy" expires current objects; lifecycle rule 2 expires`)
 }

@@ -10,13 +10,17 @@ const (
 	// floorShare is the part of its best rate that a transfer keeps, whatever the delay. The line has carried that
 	// rate, so even two transfers at their floors cannot build a queue by themselves.
 	floorShare = 0.4
-	// contestedShare replaces floorShare once yielding has failed to shorten the delay. A transfer that began beside
-	// others needs that much, since it has never had the whole line.
+	// contestedShare replaces floorShare while yielding does not shorten the delay.
 	contestedShare = 0.8
+	// probingShare alternates with contestedShare, and stays while it raises the rate: a transfer that began beside
+	// others has never seen what the line can carry. At worst, it lengthens the round trip by that factor.
+	probingShare = 1.35
 	// ratePeriod is how long a rate is measured. It evens out the bursts that follow a lost packet.
 	ratePeriod = 2 * time.Second
 	// harmfulQueue is a delay that comes close to causing an election.
 	harmfulQueue = 200 * time.Millisecond
+	// longestQueue bounds the delay that the floor makes up for, so that it cannot chase its own queue without end.
+	longestQueue = time.Second
 	// slowPeriods is how many periods in a row must miss the floor, with a harmful queue, before the line counts as
 	// slower than it was.
 	slowPeriods = 3
@@ -30,14 +34,19 @@ type floor struct {
 	active  map[*window]time.Time // when each last delivered data
 	began   time.Time             // of the current period
 	bytes   uint64                // delivered in it
+	probe   time.Duration         // the round trip at its start, if it probes
 	slow    int                   // periods in a row that missed the floor
 	yielded time.Time             // when a lasting delay last held a window down
 }
 
-// share records a window's round, and returns its part of the floor in bytes per second. empty is the round
-// trip of the empty line.
-func (f *floor) share(w *window, delivered uint64, empty time.Duration) float64 {
-	now, queue := w.last.at, w.last.trip-empty
+// leastSize records a window's round, and returns the size that gives it its part of the floor. empty is the round trip
+// of the empty line.
+func (f *floor) leastSize(w *window, delivered uint64, empty time.Duration) int {
+	now, trip := w.last.at, min(w.last.trip, empty+longestQueue)
+	share, contested := floorShare, f.yielding(now)
+	if contested {
+		share = contestedShare
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.active == nil {
@@ -46,19 +55,23 @@ func (f *floor) share(w *window, delivered uint64, empty time.Duration) float64 
 	f.active[w] = now
 	maps.DeleteFunc(f.active, func(_ *window, at time.Time) bool { return now.Sub(at) > ratePeriod })
 	f.bytes += delivered
-	share := floorShare
-	if w.usual > empty {
-		share = contestedShare
-	}
 	if elapsed := now.Sub(f.began); elapsed >= ratePeriod {
-		f.endPeriod(float64(f.bytes)/elapsed.Seconds(), share*f.best, queue)
-		f.began, f.bytes = now, 0
+		rate := float64(f.bytes) / elapsed.Seconds()
+		probes := rate > 1.1*f.best
+		if f.probe == 0 { // begin only if the delay has outlasted a lower rate, and so is not ours
+			probes = contested && w.delayed > patience/4 && rate < 0.95*f.best
+		}
+		if f.began, f.bytes, f.probe = now, 0, 0; probes {
+			f.probe = trip
+		}
+		f.updateBest(rate, trip-empty >= harmfulQueue && rate < share*f.best)
 	}
-	return share * f.best / float64(len(f.active))
+	inFlight := f.best * max(share*trip.Seconds(), probingShare*f.probe.Seconds())
+	return int(inFlight) / len(f.active)
 }
 
-func (f *floor) endPeriod(rate, least float64, queue time.Duration) {
-	if f.slow++; queue < harmfulQueue || rate > least*3/4 {
+func (f *floor) updateBest(rate float64, missedFloor bool) {
+	if f.slow++; !missedFloor {
 		f.slow = 0
 	}
 	if rate > f.best || f.slow >= slowPeriods {

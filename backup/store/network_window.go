@@ -73,7 +73,7 @@ func (w *window) update(f flow) {
 	queue := f.trip - base
 	least := leastWindow * f.segment
 	if delivered > uint64(f.segment) { // more than a request or its answer
-		least = max(least, int(w.floor.share(w, delivered, empty)*f.trip.Seconds()))
+		least = max(least, w.floor.leastSize(w, delivered, empty))
 	}
 	if w.delayed++; queue <= queueTarget {
 		w.delayed = 0

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"net/http/httptest"
 	"testing"
 	"time"
 )
@@ -66,5 +67,40 @@ func TestWindowIgnoresDelaysThatItDoesNotCause(t *testing.T) {
 		if got := float64(f.bytes) / f.at.Sub(start).Seconds(); got < 0.75*rate {
 			t.Errorf("%s: got %.0f B/s, want at least 75%% of %.0f", name, got, rate)
 		}
+	}
+}
+
+func TestALongDelayDoesNotStarveATransfer(t *testing.T) {
+	const rate, trip = 10e6, 30 * time.Millisecond
+	w := window{floor: new(floor)}
+	f := flow{at: time.Now(), segment: 1448, minTrip: trip}
+	for _, delay := range []time.Duration{0, 300 * time.Millisecond, 0} {
+		from := f
+		for f.at.Sub(from.at) < 10*time.Minute {
+			f.trip = max(trip+delay, time.Duration(float64(w.size)/rate*1e9))
+			f.at, f.bytes = f.at.Add(f.trip), f.bytes+uint64(w.size)
+			w.update(f)
+		}
+		got, queue := float64(f.bytes-from.bytes)/f.at.Sub(from.at).Seconds(), f.trip-trip-delay
+		if got < rate/3 || queue > max(2*queueTarget, delay/2) {
+			t.Errorf("delay %v: got %.0f B/s and a queue of %v, want a third of the line and a short queue", delay, got, queue)
+		}
+		if got, want := w.floor.yielding(f.at), delay > 0; got != want {
+			t.Errorf("delay %v: yielding = %v, want %v", delay, got, want)
+		}
+	}
+}
+
+func TestALimitReplacesTheWindowInItsDirection(t *testing.T) {
+	server := httptest.NewServer(nil)
+	defer server.Close()
+	limited := transport{limits: NewLimits(0, 1<<20)}
+	conn, err := limited.dial(t.Context(), "tcp", server.Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if c, ok := conn.(*yieldingConn); !ok || c.up.floor == nil || c.down.floor != nil {
+		t.Errorf("got %+v, want a window only for uploads", conn)
 	}
 }

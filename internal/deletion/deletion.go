@@ -10,7 +10,7 @@ const (
 	Frees    Effect = "frees"    // the store keeps no versions
 	Expires  Effect = "expires"  // a lifecycle rule removes the deleted version later
 	Keeps    Effect = "keeps"    // the deleted version stays forever
-	Destroys Effect = "destroys" // a lifecycle rule also removes objects that were not deleted
+	Destroys Effect = "destroys" // a lifecycle rule may remove or archive objects that were not deleted
 	Unknown  Effect = "unknown"  // the store did not tell
 )
 

@@ -12,6 +12,7 @@ import (
 	"roundtable/backup"
 	"roundtable/backup/store"
 	"roundtable/config"
+	"roundtable/internal/deletion"
 )
 
 // storeTimeout limits the check of a reader's store, including the search for credentials.
@@ -43,8 +44,9 @@ func (e *exam) checkReaderStore(ctx context.Context) {
 		return
 	}
 	l.ok("%s can be listed", store.Mask(r.Store))
-	if r.PruneOneBlocks { // a reader deletes nothing else
-		e.reportDeletion("reader store", bucket.Deletion(ctx, oneBlocksAt))
+	// A reader deletes nothing but one-block files, so otherwise it has no old versions.
+	if f := bucket.Deletion(ctx, oneBlocksAt); r.PruneOneBlocks || f.Effect != deletion.Keeps {
+		e.reportDeletion("reader store", f)
 	}
 }
 
