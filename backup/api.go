@@ -159,6 +159,7 @@ type Swept struct {
 	Pending   int      `json:"pending"`           // manifests of unfinished backups deleted
 	Packs     int      `json:"packs"`             // packs and tables deleted
 	Bytes     int64    `json:"bytes"`             // total size of the deleted objects
+	Remaining int64    `json:"remaining"`         // total size of the objects that are left
 	Failed    int      `json:"failed"`            // objects that could not be deleted: the next sweep tries again
 	Problem   string   `json:"problem,omitempty"` // the error of the first failed deletion
 	Gone      []string `json:"gone,omitempty"`    // sorted IDs from Keep.Drop that are gone, except for shared packs

@@ -2,12 +2,15 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // Backup stores a folder: first packs and tables, then pending/<id>. After a failure or a kill, another call resumes
@@ -21,7 +24,7 @@ func (r *Repository) Backup(ctx context.Context, id string, src Source, report f
 		return Info{}, err
 	}
 	for _, at := range []string{manifestsAt, pendingAt} {
-		m, err := r.manifest(ctx, at, id)
+		m, err := r.unconfirmed().manifest(ctx, at, id)
 		if err == nil && src.Fresh {
 			return Info{}, m.foreign()
 		}
@@ -87,12 +90,13 @@ func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*wri
 	if !src.Ahead && !slices.ContainsFunc(w.sources, func(f *sourceFile) bool { return !f.Dir }) {
 		return nil, fmt.Errorf("%w: no file in %s", ErrSource, src.Dir)
 	}
-	present := map[string]int64{}
-	for object, err := range r.store.List(ctx, packsAt) {
-		if err != nil {
-			return nil, fmt.Errorf("list the packs: %w", err)
-		}
-		present[object.Name] = object.Size
+	var chainCheck errgroup.Group
+	if len(src.Bases) == 0 { // the existing backups may belong to another cluster
+		chainCheck.Go(func() error { return r.sameChain(ctx, src.Meta.ChainID) })
+	}
+	present, err := r.sizes(ctx, []string{packsAt})
+	if err := cmp.Or(err, chainCheck.Wait()); err != nil {
+		return nil, err
 	}
 	if w.bases, err = r.bases(ctx, id, src, present); err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"roundtable/internal/basechoice"
 )
 
 // base is an earlier backup that a new one may refer to. Only its method has is safe for concurrent use.
@@ -79,7 +80,7 @@ func (b *base) dropSparsePacks(ctx context.Context) error {
 func (r *Repository) bases(ctx context.Context, id string, src Source, present map[string]int64) ([]*base, error) {
 	var own, others []*base
 	load := func(at, of string) (*base, error) {
-		m, err := r.manifest(ctx, at, of)
+		m, err := r.unconfirmed().manifest(ctx, at, of)
 		var damage *Damage
 		switch {
 		case errors.Is(err, ErrNotFound):
@@ -99,11 +100,6 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 	if b != nil {
 		own = append(own, b)
 	}
-	if len(src.Bases) == 0 { // the existing backups may belong to another cluster
-		if err := r.sameChain(ctx, src.Meta.ChainID); err != nil {
-			return nil, err
-		}
-	}
 	for _, of := range src.Bases[:min(len(src.Bases), basesTried)] {
 		if err := validID(of); err != nil {
 			return nil, err
@@ -116,11 +112,8 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 			others = append(others, b)
 		}
 	}
-	slices.SortStableFunc(others, func(a, b *base) int {
-		return -cmp.Or(
-			cmp.Compare(boolInt(a.m.Meta.Kind == src.Meta.Kind), boolInt(b.m.Meta.Kind == src.Meta.Kind)),
-			cmp.Compare(boolInt(a.local), boolInt(b.local)),
-			cmp.Compare(a.m.Meta.Created, b.m.Meta.Created))
+	basechoice.Sort(others, func(b *base) basechoice.Candidate {
+		return basechoice.Candidate{SameKind: b.m.Meta.Kind == src.Meta.Kind, Own: b.local, Created: b.m.Meta.Created}
 	})
 	for _, b := range others[:min(len(others), basesUsed)] {
 		err := b.dropSparsePacks(ctx)
@@ -163,13 +156,6 @@ func (m *manifest) checkChain(chainID string) error {
 			ErrChain, m.ID, m.Meta.ChainID, chainID)
 	}
 	return nil
-}
-
-func boolInt(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // match is a file in a base that may share content with a file of the new backup.

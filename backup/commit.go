@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // Readback verifies the checksums of the packs and tables that a pending or committed backup wrote itself. For those of
@@ -20,10 +22,9 @@ func (r *Repository) Readback(ctx context.Context, id string, report func(Progre
 	}
 	c := &check{r: r, m: m, want: func(p packRef) bool { return p.Of == id }, progress: newProgress(report, "reading back", 0)}
 	c.verified = r.verifiedPacks(id)
-	if err := c.run(ctx); err != nil {
-		return err
-	}
-	if err := r.checkPresent(ctx, m); err != nil {
+	var presence errgroup.Group
+	presence.Go(func() error { return r.checkPresent(ctx, m) })
+	if err := cmp.Or(c.run(ctx), presence.Wait()); err != nil {
 		return err
 	}
 	c.progress.end("read back")
@@ -64,7 +65,11 @@ func (r *Repository) checkPresent(ctx context.Context, m *manifest) error {
 		folders = append(folders, tablesAt+p.Of+"/")
 	}
 	slices.Sort(folders)
-	sizes, err := r.sizes(ctx, slices.Compact(folders))
+	folders = slices.Compact(folders)
+	sizes, err := r.unconfirmed().sizes(ctx, folders)
+	if err == nil && m.checkListed(sizes) != nil {
+		sizes, err = r.sizes(ctx, folders)
+	}
 	if err != nil {
 		return err
 	}
@@ -112,19 +117,26 @@ func (r *Repository) Commit(ctx context.Context, id string) (Info, error) {
 	if err := validID(id); err != nil {
 		return Info{}, err
 	}
-	m, err := r.manifest(ctx, manifestsAt, id)
+	m, err := r.unconfirmed().manifest(ctx, manifestsAt, id)
 	if errors.Is(err, ErrNotFound) {
 		m, err = r.commit(ctx, id)
+	}
+	if errors.Is(err, ErrNoBackup) {
+		m, err = r.find(ctx, id, manifestsAt)
 	}
 	if err != nil {
 		return Info{}, err
 	}
-	r.writeSummary(ctx, m.summary())
+	var tidying sync.WaitGroup
+	tidying.Go(func() { r.writeSummary(ctx, m.summary()) })
 	for _, at := range []string{pendingAt, aheadAt} {
-		if err := r.store.Delete(ctx, at+id); err != nil {
-			r.log.Warn("cannot delete an object; the next sweep will retry", "object", at+id, "error", err)
-		}
+		tidying.Go(func() {
+			if err := r.store.Delete(ctx, at+id); err != nil {
+				r.log.Warn("cannot delete an object; the next sweep will retry", "object", at+id, "error", err)
+			}
+		})
 	}
+	tidying.Wait()
 	r.dropJournal(id)
 	r.dropJournal(id + verifiedSuffix)
 	return m.info(), nil

@@ -52,6 +52,16 @@ func (s presentStore) List(ctx context.Context, prefix string) iter.Seq2[Object,
 	}
 }
 
+// unconfirmed returns the repository without presentStore, which costs up to three round trips for each lookup. Use it
+// only where overlooking an object does no more harm than repeating some work.
+func (r *Repository) unconfirmed() *Repository {
+	quick := *r
+	if present, ok := r.store.(presentStore); ok {
+		quick.store = present.Store
+	}
+	return &quick
+}
+
 // confirm fails unless the repository's format object exists.
 func (s presentStore) confirm(ctx context.Context) error {
 	_, err := s.Store.Get(ctx, formatName)

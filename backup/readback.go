@@ -35,14 +35,16 @@ func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait 
 		return func(storedPack) {}, func() {}
 	}
 	verified, _ := w.r.openJournal(w.id + verifiedSuffix)
-	queue := make(chan storedPack, w.r.transfers)
+	queue := make(chan storedPack, 3*w.r.transfers)
+	checkers := make(chan *checker, w.r.parallel) // shared, since each holds a whole segment
+	for range cap(checkers) {
+		checkers <- &checker{decoder: newDecoder(maxSegment)}
+	}
 	var readers sync.WaitGroup
 	for range w.r.transfers {
 		readers.Go(func() {
-			h := &checker{decoder: newDecoder(maxSegment)}
-			defer h.decoder.Close()
 			for p := range queue {
-				if w.r.verifyStream(ctx, h, p) == nil {
+				if w.r.verifyStream(ctx, checkers, p) == nil {
 					verified.add(p.ref, p.directory)
 				}
 			}
@@ -58,11 +60,14 @@ func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait 
 		close(queue)
 		readers.Wait()
 		verified.close()
+		for range cap(checkers) {
+			(<-checkers).decoder.Close()
+		}
 	}
 }
 
 // verifyStream downloads a pack, and verifies its checksum and that of each segment. It holds one segment at a time.
-func (r *Repository) verifyStream(ctx context.Context, h *checker, p storedPack) error {
+func (r *Repository) verifyStream(ctx context.Context, checkers chan *checker, p storedPack) error {
 	object, err := r.streamer.Stream(ctx, numbered(packsAt, p.ref.Of, p.ref.Number))
 	if err != nil {
 		return err
@@ -85,7 +90,10 @@ func (r *Repository) verifyStream(ctx context.Context, h *checker, p storedPack)
 		if _, err := io.ReadFull(body, stored); err != nil {
 			return err
 		}
-		if _, err := h.segment(stored, e, int64(e.pack)); err != nil {
+		h := <-checkers
+		_, err := h.segment(stored, e, int64(e.pack))
+		checkers <- h
+		if err != nil {
 			return err
 		}
 		position += n

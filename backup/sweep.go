@@ -92,6 +92,12 @@ func (s *sweep) run(ctx context.Context) error {
 	if err := s.list(ctx); err != nil {
 		return err
 	}
+	for _, p := range s.items {
+		s.swept.Remaining += p.size
+	}
+	for _, size := range s.sizes {
+		s.swept.Remaining += size
+	}
 	s.progress.total(int64(len(s.items) + len(s.sizes)))
 	if err := s.dropRoots(ctx); err != nil {
 		return err
@@ -324,6 +330,7 @@ func (s *sweep) delete(ctx context.Context, name, of string, size int64, count *
 		return false
 	}
 	s.swept.Bytes += size
+	s.swept.Remaining -= size
 	*count++
 	return true
 }

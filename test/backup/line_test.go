@@ -24,14 +24,14 @@ import (
 
 // TestBackupOnASharedLine puts the holder and the store at one site, and the other members at another. A standby's
 // backup then fills the line that every lease extension must cross: one way with the upload, and the other with the
-// readback. The line's buffer is bloated, as on many uplinks.
+// readback and a restore. The line's buffer is bloated, as on many uplinks.
 func TestBackupOnASharedLine(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can create networks")
 	}
 	servers.InstallS3()
 	t.Parallel()
-	const size = 128 << 20 // a pack for each transfer
+	const size = 192 << 20 // more packs than transfers, so that the readback overlaps the upload
 	config := wan.Config{Rate: 50e6 / 8, RoundTrip: 40 * time.Millisecond, Buffer: time.Second, MTU: 1500}
 
 	d := onServer(t)
@@ -54,6 +54,7 @@ func TestBackupOnASharedLine(t *testing.T) {
 	b.First = drill.SlotNow() + 1
 	request := wire.BackupRequest{Kind: fsm.CopiesData, Member: standby.ID, Repository: holder.ID}
 	b.RunOperation(box.Backup(request), 3*time.Minute)
+	b.RunOperation(box.Restore(b.newest(fsm.CopiesData).ID, wire.RestoreRequest{Member: standby.ID}), 3*time.Minute)
 
 	report, after := b.CheckSlots(false), b.View()
 	t.Logf("missed %d of %d slots; term %d, then %d", len(report.MissedSlots), report.SlotsDue, before.Term, after.Term)
@@ -64,7 +65,7 @@ func TestBackupOnASharedLine(t *testing.T) {
 	if failovers := b.Failovers(began); len(failovers) > 0 {
 		box.ErrorUnlessStalledAt(t, failovers, "got %d failovers, want none", len(failovers))
 	}
-	for name, s := range map[string]wan.Stats{"upload": line.Out.Stats(), "readback": line.Back.Stats()} {
+	for name, s := range map[string]wan.Stats{"upload": line.Out.Stats(), "download": line.Back.Stats()} {
 		t.Logf("%s: %d bytes, %d dropped, a mean queue of %v", name, s.Bytes, s.Dropped, s.MeanQueue)
 		full := 0
 		for _, bytes := range s.PerSecond {
@@ -72,9 +73,9 @@ func TestBackupOnASharedLine(t *testing.T) {
 				full += bytes
 			}
 		}
-		if full < size/2 {
+		if full < s.Bytes/2 {
 			box.ErrorUnlessStalledAt(t, []excuse.Period{box.Since(began)},
-				"%s: got %d bytes at over 80%% of the line's rate, want at least %d", name, full, size/2)
+				"%s: got %d bytes at over 80%% of the line's rate, want at least %d", name, full, s.Bytes/2)
 		}
 		if want := 100 * time.Millisecond; s.MeanQueue > want {
 			t.Errorf("%s: got a mean queue of %v, want at most %v", name, s.MeanQueue, want)

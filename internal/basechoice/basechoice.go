@@ -1,0 +1,33 @@
+// Package basechoice ranks the earlier backups that a new one can build on.
+package basechoice
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Candidate describes an earlier backup in relation to the new one.
+type Candidate struct {
+	SameKind bool
+	Own      bool // the same member made it
+	Created  int64
+}
+
+// Sort puts the best bases first. The member's own newest backup leads, because its unchanged files need not be read.
+// The others follow from the newest, which has the most blocks, to the oldest. Other kinds come last.
+func Sort[T any](backups []T, describe func(T) Candidate) {
+	slices.SortStableFunc(backups, func(a, b T) int {
+		switch x, y := describe(a), describe(b); {
+		case x.SameKind == y.SameKind:
+			return cmp.Compare(y.Created, x.Created)
+		case x.SameKind:
+			return -1
+		}
+		return 1
+	})
+	if i := slices.IndexFunc(backups, func(b T) bool { return describe(b).SameKind && describe(b).Own }); i > 0 {
+		own := backups[i]
+		copy(backups[1:], backups[:i])
+		backups[0] = own
+	}
+}
