@@ -108,12 +108,28 @@ func TestAccess(t *testing.T) {
 			continue
 		}
 		for i, name := range callers {
-			s.limiters.forget()
-			if got := g.call(who[name], row); got != row.want[i] {
-				t.Errorf("%s %s %s as %s: %s, want %s", row.method, row.path, row.body, name, got, row.want[i])
+			for _, path := range withAliases(row.path) {
+				request := row
+				request.path = path
+				s.limiters.forget()
+				if got := g.call(who[name], request); got != row.want[i] {
+					t.Errorf("%s %s %s as %s: %s, want %s", row.method, path, row.body, name, got, row.want[i])
+				}
 			}
 		}
 	}
+}
+
+// withAliases adds the paths that manageos has for a route.
+func withAliases(path string) []string {
+	paths := []string{path}
+	if name, ok := strings.CutPrefix(path, "/v1/"); ok && !strings.Contains(name, "/") {
+		paths = append(paths, "/v1/nodeos/"+name)
+	}
+	if path == "/v1/backup" {
+		paths = append(paths, "/v1/manageos/backup")
+	}
+	return paths
 }
 
 func TestRemovedMemberServesOnlyItsHost(t *testing.T) {

@@ -29,7 +29,7 @@ var (
 			"(added to the repository).",
 		"repository", "kind", "what")
 	metricBackupStored = backupMetrics.Gauge("backup_stored_bytes",
-		"Total bytes that valid backups added to the repository.", "repository", "kind")
+		"Bytes that the backups take in the repository, including what they share with removed ones.", "repository", "kind")
 	metricBackupSeconds = backupMetrics.Gauge("backup_seconds",
 		"Duration of the newest valid backup.", "repository", "kind")
 	metricPlanDue = backupMetrics.Gauge("plan_due_timestamp_seconds",
@@ -80,7 +80,7 @@ func (b *backups) Collect(ch chan<- prometheus.Metric) {
 // isPlanned reports whether an enabled plan has an action for a kind of backup in a repository.
 func isPlanned(state *fsm.State, action, repository, kind string) bool {
 	for _, p := range state.Plans {
-		ofKind := p.Task.Copies == kind || p.Task.Copies == "" // a verification takes any kind
+		ofKind := p.Task.Copies == kind || p.Task.Copies == "" // a verification may take any kind
 		if !p.Disabled && p.Name == action && p.Task.Repository == repository && ofKind {
 			return true
 		}

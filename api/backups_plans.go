@@ -105,7 +105,9 @@ func (b *backups) putPlan(r *Request, body any, q wire.PlanRequest, noRetry bool
 	if stored, ok := state.Plans[p.ID]; ok {
 		p = stored
 	}
-	set := wire.PlanSet{Index: state.Index, Plan: status.Plan(state, p)}
+	set := wire.PlanSet{
+		Index: state.Index, Plan: status.Plan(state, p), MonthlyDownload: monthlyDownload(state, p, b.cfg.Now()),
+	}
 	return Response{Location: "/cluster/plans/" + p.ID, Body: set}, err
 }
 
@@ -194,10 +196,12 @@ func checkPlanFields(q wire.PlanRequest) error {
 		return badInput("such as nightly: at most 64 lowercase letters, digits and dashes", `"id" cannot be %.64q`, q.ID)
 	case q.Action != fsm.KindBackup && q.Action != fsm.KindVerify && q.Action != fsm.KindSweep:
 		return badInput("a restore cannot be planned", `"action" must be backup, verify or sweep, not %.32q`, q.Action)
-	case q.Action == fsm.KindBackup && !slices.Contains(backupKinds, q.Kind):
-		return badBackupKind(q.Kind)
-	case q.Action != fsm.KindBackup && (q.Kind != "" || q.Keep != ""):
+	case q.Action == fsm.KindSweep && (q.Kind != "" || q.Keep != ""):
 		return badInput("leave them out", `"kind" and "keep" are for backups, not for a %s`, q.Action)
+	case q.Action == fsm.KindVerify && q.Keep != "":
+		return badInput("leave it out", `"keep" is for backups, not for a verify`)
+	case (q.Action == fsm.KindBackup || q.Kind != "") && !slices.Contains(backupKinds, q.Kind):
+		return badBackupKind(q.Kind)
 	case q.Trial && q.Action != fsm.KindVerify, q.Unknown && q.Action != fsm.KindSweep:
 		return badInput("leave it out", `"trial" is for a verify, "unknown" for a sweep, not for a %s`, q.Action)
 	case countTrue(q.Every != "", q.Cron != "", q.Blocks != 0) != 1:
@@ -267,7 +271,7 @@ func checkSchedule(p fsm.Plan, now time.Time) (err error) {
 		}
 	}
 	tooOften := interval > 0 && interval < minDataInterval || p.Blocks > 0 && p.Blocks < minDataBlocks
-	if p.Task.Copies == fsm.CopiesData && tooOften {
+	if p.Name == fsm.KindBackup && p.Task.Copies == fsm.CopiesData && tooOften {
 		return badInput(`each one stops a node, so 24h is usual; for frequent backups use "kind":"snapshot"`,
 			`a data backup must not run more often than "every":"%s", or "blocks":%d`,
 			format.Length(minDataInterval.Milliseconds()), minDataBlocks)

@@ -1064,6 +1064,7 @@ paths:
         whose node does not answer, responds with 503 `block.unavailable`.
       parameters:
         - {name: at, in: query, description: "RFC 3339, a time in UTC without a zone, or a date", schema: {type: string}}
+        - {name: estimate, in: query, description: Estimate the number for a future time, schema: {type: boolean}}
         - {name: num, in: query, description: Number of a block, schema: {type: integer, format: int64, minimum: 1, maximum: 4294967295}}
       responses:
         "200": {description: The block, content: {application/json: {schema: {$ref: "#/components/schemas/BlockLookup"}}}}
@@ -2027,7 +2028,7 @@ components:
         age_seconds: {type: number, description: "Its age; -1: no backup"}
         verified: {type: string, description: Last successful verification of a valid backup}
         good: {type: integer, description: Number of restorable backups}
-        stored: {type: integer, format: int64, description: "Bytes that the restorable backups added to the repository"}
+        stored: {type: integer, format: int64, description: "Bytes that this kind takes in the repository, including what it shares with removed backups"}
         running: {type: array, items: {type: string}, description: "IDs of running backups"}
         damaged: {type: array, items: {type: string}, description: "IDs of damaged backups"}
         failed: {type: string, description: "Failed backup newer than the last valid one (ID)"}
@@ -2074,6 +2075,7 @@ components:
       type: object
       required: [index, plan]
       properties:
+        monthly_download: {type: integer, format: int64, description: "Estimated bytes that a verify plan reads in 30 days; omitted: unknown"}
         index: {type: integer, format: int64}
         plan: {$ref: "#/components/schemas/Plan"}
     JobList:
@@ -2519,8 +2521,9 @@ components:
         expires: {type: string, description: "RFC 3339; default: after the job's keep time"}
     BlockLookup:
       type: object
-      required: [block, member, calls]
+      required: [member, calls]
       properties:
+        estimate: {type: integer, format: int64, description: "On request, in place of `block`: the number at a future time, if no slot is missed"}
         block: {$ref: "#/components/schemas/ChainBlock"}
         at: {type: string, description: "The time that was asked for"}
         gap: {$ref: "#/components/schemas/BlockGap"}

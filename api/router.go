@@ -30,6 +30,7 @@ func (s *Server) router() http.Handler {
 		}
 		s.writeError(c.Response(), c.Request(), err)
 	}
+	e.Pre(acceptManageosPaths)
 	e.Use(s.countRequests())
 	for _, rt := range s.routes {
 		e.Add(rt.Method, rt.Path, s.serve(rt))
@@ -56,6 +57,19 @@ func (s *Server) router() http.Handler {
 		}
 		guarded.ServeHTTP(w, r)
 	})
+}
+
+// acceptManageosPaths renames manageos' paths before routing, so that they share the roles and checks of /v1/NAME.
+func acceptManageosPaths(next echo.HandlerFunc) echo.HandlerFunc {
+	return func(c echo.Context) error {
+		u := c.Request().URL
+		if name, ok := strings.CutPrefix(u.Path, "/v1/nodeos/"); ok && !strings.Contains(name, "/") {
+			u.Path = "/v1/" + name
+		} else if u.Path == "/v1/manageos/backup" {
+			u.Path = "/v1/backup"
+		}
+		return next(c)
+	}
 }
 
 func isHealthPath(path string) bool { return strings.HasPrefix(path, "/health") }

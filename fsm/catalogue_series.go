@@ -2,7 +2,10 @@ package fsm
 
 import "slices"
 
-const seriesSince = 10
+const (
+	seriesSince = 10
+	costSince   = 11 // BackupSeries.TestRestored and Retained
+)
 
 // BackupSeries is what the state remembers about the backups of one kind in one repository. The retention often
 // removes a verified backup long before the next verification is due. Version 10.
@@ -11,6 +14,11 @@ type BackupSeries struct {
 	Copies     string `json:"copies"`
 	Since      int64  `json:"since"`              // Unix ms from which no verification has been forgotten
 	Verified   int64  `json:"verified,omitempty"` // Unix ms of the last verification of a backup that has expired
+
+	TestRestored int64 `json:"test_restored,omitempty"` // like Verified, if it started a node. Version 11
+	// Retained is what the last sweep left in the repository beyond what the catalogue's backups added, in bytes. Most
+	// of it are packs of removed backups that newer ones share. Version 11.
+	Retained int64 `json:"retained,omitempty"`
 }
 
 func (r BackupSeries) includes(b Backup) bool {
@@ -29,6 +37,27 @@ func (s *State) noteSeries(b Backup, at int64) {
 		s.Series = append(s.Series, BackupSeries{Repository: b.Repository, Copies: b.Copies, Since: max(at, 1)})
 	}
 	s.Series[i].Verified = max(s.Series[i].Verified, b.Verified)
+	if b.Trial && s.useVersion(costSince) {
+		s.Series[i].TestRestored = max(s.Series[i].TestRestored, b.Verified)
+	}
+}
+
+// noteRepositorySize records the size that a sweep has measured. The surplus goes to the data backups if there are any,
+// since snapshots hardly share packs.
+func (s *State) noteRepositorySize(repository string, size int64) {
+	for _, b := range s.Backups { // any order: it is a sum
+		if b.Repository == repository {
+			size -= b.Of.Stored
+		}
+	}
+	s.Series = slices.Clone(s.Series)
+	for _, kind := range []string{CopiesData, CopiesSnapshot} {
+		for i, r := range s.Series {
+			if r.Repository == repository && r.Copies == kind {
+				s.Series[i].Retained, size = max(size, 0), 0
+			}
+		}
+	}
 }
 
 // pruneSeries forgets the series that have no backup left in the catalogue.

@@ -21,7 +21,8 @@ func acceptsDowntime(r *Roll, t *Task) bool { return r != nil && r.Downtime || t
 
 func (c PutPlan) minVersion() uint32 {
 	t := c.Plan.Task
-	return max(sinceIf(8, t.Downtime), sinceIf(9, t.mentionsHistory()), sinceIf(10, t.Given || c.Plan.NoRetry))
+	return max(sinceIf(8, t.Downtime), sinceIf(9, t.mentionsHistory()), sinceIf(10, t.Given || c.Plan.NoRetry),
+		sinceIf(11, c.Plan.verifiesOneKind()))
 }
 
 func (c FirePlan) minVersion() uint32 {

@@ -124,7 +124,15 @@ func (p Plan) check(s *State) error {
 	if t.Limit == 0 { // it is set when the plan fires
 		t.Limit = MaxTask
 	}
+	if p.verifiesOneKind() {
+		t.Copies = "" // it only selects the backups
+	}
 	return s.validateTaskFields(p.Name, t)
+}
+
+// verifiesOneKind reports whether p is a verify plan that is limited to one kind of backup. Version 11.
+func (p Plan) verifiesOneKind() bool {
+	return p.Name == KindVerify && (p.Task.Copies == CopiesData || p.Task.Copies == CopiesSnapshot)
 }
 
 func (c PutPlan) apply(s *State, e Entry) error {
@@ -260,6 +268,9 @@ func (p Plan) start(c StartOperation, s *State, e Entry) error {
 	asked.Backup, asked.Avoid, asked.Plan = "", nil, ""
 	if p.Task.Limit == 0 {
 		asked.Limit = 0
+	}
+	if p.verifiesOneKind() {
+		asked.Copies = p.Task.Copies
 	}
 	if !sameTask(asked, p.Task) || c.Task.Plan != p.ID {
 		return ErrPlan.with("the task differs from the one in plan %q", p.ID)

@@ -18,7 +18,8 @@ type ReportOperation struct {
 	Summary string  `json:"summary,omitempty"` // as in Part; version 6
 	Cause   Cause   `json:"cause,omitempty"`   // as in Part; version 6
 
-	Deadline int64 `json:"deadline,omitempty"` // a later one for the step, since the work advances; version 7
+	Deadline  int64 `json:"deadline,omitempty"`  // a later one for the step, since the work advances; version 7
+	Remaining int64 `json:"remaining,omitempty"` // with the end of StepSweep: bytes in the repository; version 11
 }
 
 // CancelOperation ends a rolling operation at once if no node is stopped, otherwise after the current member. Without EndBy
@@ -37,7 +38,7 @@ func (CancelOperation) Kind() string { return "operation.cancel" }
 
 func (c ReportOperation) minVersion() uint32 {
 	return max(sinceIf(4, c.Stored != nil || c.Damaged), sinceIf(detailsVersion, c.Summary != "" || c.Cause != ""),
-		sinceIf(7, c.Deadline != 0))
+		sinceIf(7, c.Deadline != 0), sinceIf(costSince, c.Remaining != 0))
 }
 
 func (c CancelOperation) minVersion() uint32 { return sinceIf(8, c.EndBy != 0) }

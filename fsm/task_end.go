@@ -11,6 +11,9 @@ func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 	case c.Damaged && (c.Fault == "" || step.Name != StepCheck && step.Name != StepFetch):
 		return ErrStep.with("damage can only be reported as a fault of step %q or %q", StepCheck, StepFetch)
 	}
+	if good && step.Name == StepSweep && c.Remaining > 0 {
+		s.noteRepositorySize(t.Repository, c.Remaining)
+	}
 	b, known := s.Backups[t.Backup]
 	readable := known && (b.State == BackupDone || b.State == BackupDamaged)
 	at := o.clampReportTime(e.At)

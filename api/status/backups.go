@@ -74,8 +74,13 @@ func BackupSummaries(state *fsm.State, now int64) []*BackupSummary {
 		summary(b.Repository, b.Copies).add(b, now)
 	}
 	for _, r := range state.Series {
+		s := summaries[key{r.Repository, r.Copies}]
+		if s == nil {
+			continue
+		}
+		s.Stored += r.Retained
 		// Without a plan, a single verification by hand would count as overdue forever.
-		if s := summaries[key{r.Repository, r.Copies}]; s != nil && hasVerifyPlan(state, r.Repository) {
+		if hasVerifyPlan(state, r.Repository, r.Copies) {
 			s.trackedSince, s.VerifiedAt = r.Since, max(s.VerifiedAt, r.Verified)
 			s.Verified = wire.FormatMillis(s.VerifiedAt)
 		}
@@ -93,9 +98,9 @@ func BackupSummaries(state *fsm.State, now int64) []*BackupSummary {
 	})
 }
 
-func hasVerifyPlan(state *fsm.State, repository string) bool {
+func hasVerifyPlan(state *fsm.State, repository, kind string) bool {
 	for _, p := range state.Plans {
-		if p.Name == fsm.KindVerify && !p.Disabled && p.Task.Repository == repository {
+		if p.Name == fsm.KindVerify && !p.Disabled && p.Task.Repository == repository && cmp.Or(p.Task.Copies, kind) == kind {
 			return true
 		}
 	}
@@ -105,6 +110,7 @@ func hasVerifyPlan(state *fsm.State, repository string) bool {
 // add must be called with the newest backup first.
 func (s *BackupSummary) add(b fsm.Backup, now int64) {
 	s.States[b.State]++
+	s.Stored += b.Of.Stored
 	switch b.State {
 	case fsm.BackupDone:
 		if s.Good++; s.Good == 1 {
@@ -112,7 +118,6 @@ func (s *BackupSummary) add(b fsm.Backup, now int64) {
 			s.AgeSeconds = max(format.Seconds(b.Ended, now), 0)
 		}
 		s.oldest = b.Ended
-		s.Stored += b.Of.Stored
 		s.VerifiedAt = max(s.VerifiedAt, b.Verified)
 		s.Verified = wire.FormatMillis(s.VerifiedAt)
 	case fsm.BackupRunning:

@@ -46,8 +46,9 @@ func (s *Snapshot) newestBackup(t fsm.Task) (ended int64) {
 
 // checkVerificationAges reports each kind of backup that a plan has not verified in its turn, nor one run later.
 func (s *Snapshot) checkVerificationAges(alerts *Alerts, p fsm.Plan) {
+	planned := verifyrest.Kinds(s.State, p.Task)
 	kinds := slices.DeleteFunc(BackupSummaries(s.State, s.Now.UnixMilli()), func(b *BackupSummary) bool {
-		return b.Repository != p.Task.Repository || b.Good == 0
+		return b.Repository != p.Task.Repository || !slices.Contains(planned, b.Kind)
 	})
 	if p.Count+p.Skipped < uint64(len(kinds)) {
 		return // a new plan has not reached every kind yet

@@ -44,7 +44,7 @@ type BackupStanding struct {
 	AgeSeconds float64  `json:"age_seconds"`         // its age; -1: there is none
 	Verified   string   `json:"verified,omitempty"`  // when a good backup was last verified
 	Good       int      `json:"good"`                // number of good backups
-	Stored     int64    `json:"stored"`              // bytes that they added to the repository
+	Stored     int64    `json:"stored"`              // bytes that this kind takes in the repository
 	Running    []string `json:"running,omitempty"`   // ids
 	Damaged    []string `json:"damaged,omitempty"`   // ids
 	Failed     string   `json:"failed,omitempty"`    // id of a backup that failed after Last

@@ -4,11 +4,14 @@ import "roundtable/chain"
 
 // BlockLookup is the response of GET /cluster/blocks.
 type BlockLookup struct {
-	Block  ChainBlock `json:"block"`         // the block with the number, or the last one at or before the time
-	At     string     `json:"at,omitempty"`  // the time that was asked for
-	Gap    *BlockGap  `json:"gap,omitempty"` // set if that time's slot has no block
-	Member string     `json:"member"`        // whose node was asked
-	Calls  int        `json:"calls"`         // requests to that node
+	Block  ChainBlock `json:"block,omitzero"` // the block with the number, or the last one at or before the time
+	At     string     `json:"at,omitempty"`   // the time that was asked for
+	Gap    *BlockGap  `json:"gap,omitempty"`  // set if that time's slot has no block
+	Member string     `json:"member"`         // whose node was asked
+	Calls  int        `json:"calls"`          // requests to that node
+
+	// Estimate replaces Block for a future time, if it was requested. It assumes that no slot is missed until then.
+	Estimate uint32 `json:"estimate,omitempty"`
 }
 
 // ChainBlock is a block of a node's current chain.

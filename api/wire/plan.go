@@ -6,7 +6,7 @@ import "roundtable/fsm"
 type Plan struct {
 	ID         string `json:"id"`
 	Action     string `json:"action"`         // backup, verify, sweep, handoff
-	Kind       string `json:"kind,omitempty"` // backup: data or snapshot
+	Kind       string `json:"kind,omitempty"` // data or snapshot; omitted for a verify plan: both
 	Repository string `json:"repository"`
 	Member     string `json:"member,omitempty"` // omitted: any fit member
 	Keep       string `json:"keep,omitempty"`   // backup: retention
@@ -98,4 +98,6 @@ type PlanPatch struct {
 type PlanSet struct {
 	Index uint64 `json:"index"`
 	Plan  Plan   `json:"plan"`
+	// MonthlyDownload is an estimate of the bytes that a verify plan reads in 30 days; omitted: unknown.
+	MonthlyDownload int64 `json:"monthly_download,omitempty"`
 }

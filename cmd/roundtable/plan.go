@@ -62,10 +62,11 @@ func planAddCommand() *cobra.Command {
 --action says what the plan does:
 
   backup  make a backup of the given --kind
-  verify  read the newest unverified backup, of each kind in turn; with --trial, start a node on it
+  verify  read the newest unverified backup, of one --kind or each in turn; with --trial, start a node on it
   sweep   remove failed and expired backups, which managers also do automatically
 
-Each data backup stops a node, so data backups must be at least 10 minutes, or 1200 blocks, apart.`,
+Each data backup stops a node, so data backups must be at least 10 minutes, or 1200 blocks, apart. Beside
+snapshots, a verify plan without --kind reads a data backup at most once a week.`,
 		Example: "roundtable plan add nightly --every 1d --keep 30d --jitter 20m --retries 2\n" +
 			"roundtable plan add snapshots --kind snapshot --every 6h --catch-up\n" +
 			"roundtable plan add proof --action verify --trial --every 7d",
@@ -93,11 +94,17 @@ Each data backup stops a node, so data backups must be at least 10 minutes, or 1
 				due = "never: it is disabled"
 			}
 			w.Line("plan %s: %s; next %s", v.Plan.ID, view.PlanSummary(v.Plan), due)
+			switch {
+			case v.MonthlyDownload > 0:
+				w.Line("it downloads about %s a month, at the size of today's backups", view.Size(v.MonthlyDownload))
+			case v.Plan.Action == fsm.KindVerify:
+				w.Line("its monthly download is unknown until there is a backup: each run reads a whole one")
+			}
 		})
 	})
 	f := cmd.Flags()
 	f.StringVar(&p.Action, "action", fsm.KindBackup, "what the plan does: backup, verify or sweep")
-	f.StringVar(&p.Kind, "kind", "", "backup kind: data (default) or snapshot")
+	f.StringVar(&p.Kind, "kind", "", "backup kind: data or snapshot (default: data; for verify: both)")
 	addRepository(cmd, &p.Repository)
 	addDuration(cmd, &p.Every, "every", "run at this interval, such as 6h or 7d")
 	f.StringVar(&p.Cron, "cron", "", "UTC schedule (minute, hour, day, month, weekday), such as \"30 3 * * *\"")
@@ -218,7 +225,7 @@ func checkPlan(p *wire.PlanRequest) error {
 		return exit.Usagef(`such as --every 24h, --cron "30 3 * * *", or --blocks 172800`,
 			"one of --every, --cron and --blocks must be given")
 	}
-	if p.Action != fsm.KindBackup {
+	if p.Action != fsm.KindBackup && p.Kind == "" {
 		return nil
 	}
 	p.Kind = cmp.Or(p.Kind, fsm.CopiesData)

@@ -1,39 +1,55 @@
-// Package verifyrest keeps a frequent verify plan from downloading the same backup again and again. The planner and the
-// alert about overdue verifications share its rule.
+// Package verifyrest keeps a frequent verify plan from downloading a whole data backup again and again. The planner,
+// the alert about overdue verifications and the estimate of a plan's traffic share its rule.
 package verifyrest
 
 import (
+	"slices"
 	"time"
 
 	"roundtable/fsm"
 )
 
-// longest is how long a verification lasts if no newer backup is made.
-const longest = 7 * 24 * time.Hour
+// Period is how long the verification of a data backup lasts for a plan that also verifies snapshots.
+const Period = 7 * 24 * time.Hour
 
-// Until returns up to when a kind of backup needs no verification by a plan's task, in Unix ms: for a week after the
-// last one, or until there is a newer backup. It is 0 if no good backup is verified, or if one is suspect.
-func Until(s *fsm.State, t fsm.Task, kind string) int64 {
-	var good []fsm.Backup
+// Kinds returns the sorted kinds of good backups that a plan's task verifies.
+func Kinds(s *fsm.State, t fsm.Task) (kinds []string) {
 	for _, b := range s.Backups {
-		if b.Repository == t.Repository && b.Copies == kind && b.State == fsm.BackupDone {
-			if good = append(good, b); b.Suspect {
-				return 0
-			}
+		if b.Repository == t.Repository && b.State == fsm.BackupDone && (t.Copies == "" || t.Copies == b.Copies) {
+			kinds = append(kinds, b.Copies)
 		}
 	}
-	var latest int64
-	for _, verified := range good {
-		if verified.Verified == 0 || t.Trial && !verified.Trial {
-			continue
-		}
-		until := verified.Verified + longest.Milliseconds()
-		for _, b := range good {
-			if b.Created > verified.Created {
-				until = min(until, b.Ended)
-			}
-		}
-		latest = max(latest, until)
+	slices.Sort(kinds)
+	return slices.Compact(kinds)
+}
+
+// Until returns up to when a plan's task skips a kind of backup, in Unix ms. It skips only data backups beside
+// snapshots, and not while one is suspect.
+func Until(s *fsm.State, t fsm.Task, kind string) int64 {
+	if kind != fsm.CopiesData || len(Kinds(s, t)) < 2 {
+		return 0
 	}
-	return latest
+	var verified int64
+	for _, b := range s.Backups {
+		switch {
+		case b.Repository != t.Repository || b.Copies != kind || b.State != fsm.BackupDone:
+		case b.Suspect:
+			return 0
+		case b.Trial || !t.Trial:
+			verified = max(verified, b.Verified)
+		}
+	}
+	for _, expired := range s.Series {
+		switch {
+		case expired.Repository != t.Repository || expired.Copies != kind:
+		case t.Trial:
+			verified = max(verified, expired.TestRestored)
+		default:
+			verified = max(verified, expired.Verified)
+		}
+	}
+	if verified == 0 {
+		return 0
+	}
+	return verified + Period.Milliseconds()
 }

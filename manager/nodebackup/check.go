@@ -186,6 +186,9 @@ func (b *backups) sweep(
 			return "", err
 		}
 	}
+	if t.Measured != nil {
+		t.Measured(swept.Remaining)
+	}
 	what := fmt.Sprintf("removed %d backups and %d packs, freeing %s",
 		len(swept.Gone), swept.Packs, meter.FormatSize(swept.Bytes))
 	if swept.Failed > 0 {

@@ -71,6 +71,8 @@ type BackupTask struct {
 	Dropped   []string   // for a sweep: backups removed from the catalogue. Others may have referenced their data and no longer do
 	Cluster   string     // name of the cluster
 	ChainID   string     // of the cluster; "" if not known yet
+
+	Measured func(bytes int64) // for a sweep: receives the size of what remains in the repository; may be nil
 }
 
 // Fate is what a sweep does with a backup.

@@ -1,7 +1,6 @@
 package operations
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/basechoice"
 	"roundtable/internal/hint"
 	"roundtable/logkey"
 	"roundtable/meter"
@@ -177,9 +177,10 @@ func (c *taskMember) backupTask(ctx context.Context, j *stepRun) (BackupTask, *f
 			t.Drops = append(t.Drops, id)
 		}
 	}
-	slices.SortStableFunc(t.Bases, func(a, b string) int { // the engine uses only the first few
-		x, y := s.Backups[a], s.Backups[b]
-		return cmp.Or(-control.CompareBool(x.Copies == t.Copies, y.Copies == t.Copies), -control.CompareBool(x.Member == c.id, y.Member == c.id), cmp.Compare(y.Created, x.Created))
+	// The engine examines only the first few.
+	basechoice.Sort(t.Bases, func(id string) basechoice.Candidate {
+		b := s.Backups[id]
+		return basechoice.Candidate{SameKind: b.Copies == t.Copies, Own: b.Member == c.id, Created: b.Created}
 	})
 	for _, d := range s.Dropped {
 		if j.kind == fsm.KindSweep && d.Repository == t.Repository {
@@ -360,6 +361,13 @@ func (c *taskMember) sweep(ctx context.Context, j *stepRun, t BackupTask, s *fsm
 			return nil
 		}
 		return err
+	}
+	t.Measured = func(bytes int64) {
+		if view, _ := c.cluster.View(); view.VersionInUse() >= 11 {
+			j.mu.Lock()
+			defer j.mu.Unlock()
+			j.now.remaining = bytes
+		}
 	}
 	what, err := c.backups.Sweep(ctx, t, fate, dropped, j.say)
 	if err == nil && len(kept) > 0 {

@@ -268,7 +268,7 @@ func TestWhatABackupMayReferTo(t *testing.T) {
 		})
 		advanceTime(time.Second)
 		got := v.tasks[slices.Index(v.calls, "prepare")]
-		if want := []string{"6", "2", "3", "1", "7"}; !got.Known || !slices.Equal(got.Bases, want) {
+		if want := []string{"6", "3", "2", "7", "1"}; !got.Known || !slices.Equal(got.Bases, want) {
 			t.Errorf("known %v, %v, want %v", got.Known, got.Bases, want)
 		}
 	})

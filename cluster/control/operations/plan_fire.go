@@ -93,7 +93,7 @@ func (in fireInput) start() (*fsm.StartOperation, string) {
 	case fsm.KindBackup:
 		t.Backup = in.id
 	case fsm.KindVerify:
-		if t.Backup = in.backupToVerify(); t.Backup == "" {
+		if t.Backup, t.Copies = in.backupToVerify(), ""; t.Backup == "" {
 			return nil, nothingToVerify
 		}
 	}
@@ -119,7 +119,7 @@ func (in fireInput) start() (*fsm.StartOperation, string) {
 
 // backupToVerify returns the backup for a run of a verify plan, or "". The kinds take turns by the plan's count of
 // runs, which neither expired backups, failures nor other plans disturb. A retry stays with its run's turn. A kind
-// with nothing new passes its turn on; if all do, the run reads the smallest backup.
+// that rests passes its turn on.
 func (in fireInput) backupToVerify() string {
 	turn := in.plan.Count
 	if in.retry != nil {
@@ -129,26 +129,14 @@ func (in fireInput) backupToVerify() string {
 		}
 		turn--
 	}
-	var kinds []string
-	for _, b := range in.state.Backups {
-		if b.Repository == in.plan.Task.Repository && b.State == fsm.BackupDone && !slices.Contains(kinds, b.Copies) {
-			kinds = append(kinds, b.Copies)
-		}
-	}
-	if len(kinds) == 0 {
-		return ""
-	}
-	slices.Sort(kinds)
-	var resting []fsm.Backup
+	kinds := verifyrest.Kinds(in.state, in.plan.Task)
 	for i := range uint64(len(kinds)) {
 		kind := kinds[(turn+i)%uint64(len(kinds))]
-		id := toVerify(in.state, in.plan.Task, kind)
 		if verifyrest.Until(in.state, in.plan.Task, kind) <= in.at.UnixMilli() {
-			return id
+			return toVerify(in.state, in.plan.Task, kind)
 		}
-		resting = append(resting, in.state.Backups[id])
 	}
-	return slices.MinFunc(resting, func(a, b fsm.Backup) int { return cmp.Compare(a.Of.Data, b.Of.Data) }).ID
+	return ""
 }
 
 // toVerify returns the backup of a kind to verify next: the newest one without such a verification, or else the one

@@ -110,15 +110,16 @@ func TestFailedSweepers(t *testing.T) {
 	}
 }
 
-func TestAnUnchangedKindIsVerifiedOnceAWeek(t *testing.T) {
+func TestDataBesideSnapshotsIsVerifiedOnceAWeek(t *testing.T) {
 	for name, c := range map[string]struct {
 		age   time.Duration
 		newer bool
 		want  string
 	}{
-		"verified yesterday": {24 * time.Hour, false, "snapshot"},
-		"verified long ago":  {8 * 24 * time.Hour, false, "data"},
-		"a newer backup":     {24 * time.Hour, true, "newer"},
+		"verified yesterday":           {24 * time.Hour, false, "snapshot"},
+		"verified long ago":            {8 * 24 * time.Hour, false, "data"},
+		"a newer backup":               {24 * time.Hour, true, "snapshot"},
+		"a newer backup, a week later": {8 * 24 * time.Hour, true, "newer"},
 	} {
 		w := plans(verifying)
 		b := w.s.Backups["data"]
@@ -130,6 +131,22 @@ func TestAnUnchangedKindIsVerifiedOnceAWeek(t *testing.T) {
 		}
 		if got := w.input().backupToVerify(); got != c.want {
 			t.Errorf("%s: the turn of data went to %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAnExpiredBackupsVerificationCounts(t *testing.T) {
+	for _, c := range []struct {
+		kind  string
+		trial bool
+		want  string
+	}{{"", false, "snapshot"}, {"", true, "data"}, {fsm.CopiesData, false, "data"}, {fsm.CopiesSnapshot, true, "snapshot"}} {
+		w := plans(verifying)
+		w.s.Series = []fsm.BackupSeries{{Repository: "main", Copies: fsm.CopiesData, Verified: w.at.UnixMilli()}}
+		in := w.input()
+		in.plan.Task.Copies, in.plan.Task.Trial = c.kind, c.trial
+		if got := in.backupToVerify(); got != c.want {
+			t.Errorf("kind %q, test restore %v: got %q, want %q", c.kind, c.trial, got, c.want)
 		}
 	}
 }

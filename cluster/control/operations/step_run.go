@@ -51,7 +51,8 @@ type progress struct {
 	stored  *fsm.Stored // content of the backup, at the end of its last step
 	damaged bool        // the fault is that the backup is damaged
 
-	deadline int64 // a later one for the step; 0: none
+	deadline  int64 // a later one for the step; 0: none
+	remaining int64 // bytes in the repository, at the end of a sweep
 }
 
 func (j *stepRun) progress() progress {
@@ -101,7 +102,10 @@ func (j *stepRun) ended(ctx context.Context, text string, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	last := j.now.text
-	j.now = progress{percent: j.now.percent, text: text, ended: true, stored: j.now.stored, damaged: errors.Is(err, ErrDamaged)}
+	j.now = progress{
+		percent: j.now.percent, text: text, ended: true,
+		stored: j.now.stored, remaining: j.now.remaining, damaged: errors.Is(err, ErrDamaged),
+	}
 	switch {
 	case err == nil:
 		j.now.percent, j.now.cause = 100, j.resultCause

@@ -160,6 +160,7 @@ func (j *stepRun) refused(err error) {
 	defer j.mu.Unlock()
 	if j.now.fault == "" {
 		j.now.fault, j.now.stored, j.now.damaged = "its result was rejected: "+err.Error(), nil, false
+		j.now.remaining = 0
 	}
 }
 
@@ -168,6 +169,7 @@ func (c *stepRunner) reportProgress(ctx context.Context, op uint64, number int, 
 	return control.Propose(ctx, c.cluster, fsm.ReportOperation{
 		ID: op, Number: number, Member: c.id, Incarnation: c.incarnation, Percent: p.percent, Text: p.text, Ended: p.ended, Fault: p.fault,
 		Stored: p.stored, Damaged: p.damaged, Cause: p.cause, Summary: p.summary, Deadline: p.deadline,
+		Remaining: p.remaining,
 	}, "")
 }
 

@@ -1,0 +1,56 @@
+package api
+
+import (
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/chain"
+	"roundtable/cluster/control/operations"
+	"roundtable/fsm"
+	"roundtable/internal/verifyrest"
+)
+
+const month = 30 * 24 * time.Hour
+
+// monthlyDownload estimates the bytes that a verify plan reads in a month, at the size of today's backups. It is 0 for
+// another plan, and while there is nothing to verify.
+func monthlyDownload(state *fsm.State, p fsm.Plan, now time.Time) int64 {
+	kinds := verifyrest.Kinds(state, p.Task)
+	if p.Name != fsm.KindVerify || len(kinds) == 0 {
+		return 0
+	}
+	all := runsPerMonth(p, now)
+	runs := map[string]float64{kinds[0]: all}
+	if len(kinds) > 1 {
+		data := min(all/2, float64(month)/float64(verifyrest.Period))
+		runs = map[string]float64{fsm.CopiesData: data, fsm.CopiesSnapshot: all - data}
+	}
+	var bytes float64
+	for _, s := range status.BackupSummaries(state, now.UnixMilli()) {
+		if s.Repository != p.Task.Repository {
+			continue
+		}
+		size := s.Newest.Of.Stored
+		if s.Kind == fsm.CopiesData { // it shares packs with earlier ones, so only bounds are known
+			size = max(size, min(s.Newest.Of.Data, s.Stored))
+		}
+		bytes += runs[s.Kind] * float64(size)
+	}
+	return int64(bytes)
+}
+
+// runsPerMonth averages over a plan's next runs, since a cron schedule can be uneven.
+func runsPerMonth(p fsm.Plan, now time.Time) float64 {
+	const mostRuns = 2000
+	if every := max(p.Every, int64(p.Blocks)*chain.SlotMillis); every > 0 {
+		return float64(month.Milliseconds()) / float64(every)
+	}
+	runs, last := 0, now
+	for ; runs < mostRuns && last.Sub(now) < 12*month; runs++ {
+		var err error
+		if last, err = operations.NextDue(p, last); err != nil {
+			return 0
+		}
+	}
+	return float64(runs) * float64(month) / float64(last.Sub(now))
+}
