@@ -3,10 +3,12 @@ package proc
 import (
 	"errors"
 	"io/fs"
+	"math"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // Memory is what this process and its children may still use, in bytes.
@@ -39,6 +41,19 @@ func FreeMemory(root fs.FS) (Memory, error) {
 		lower(&m.Swap, "memory.swap.max", "memory.swap.current", 0)
 	}
 	return m, nil
+}
+
+// Allocatable returns the bytes that this process can still allocate without swapping or hitting one of its limits.
+func Allocatable(root fs.FS) (int64, error) {
+	free, err := FreeMemory(root)
+	used := readCounters(root, "proc/self/status")
+	for resource, counter := range map[int]string{syscall.RLIMIT_DATA: "VmData:", syscall.RLIMIT_AS: "VmSize:"} {
+		var limit syscall.Rlimit
+		if syscall.Getrlimit(resource, &limit) == nil && limit.Cur < math.MaxInt64 {
+			free.Available = min(free.Available, max(int64(limit.Cur)-used[counter]<<10, 0))
+		}
+	}
+	return free.Available, err
 }
 
 // Installed is a host's whole memory, in bytes. It is zero if unknown.

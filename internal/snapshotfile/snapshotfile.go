@@ -15,6 +15,7 @@ import (
 
 	"roundtable/inflate"
 	"roundtable/internal/hint"
+	"roundtable/internal/proc"
 )
 
 // A file's format is detected from its content. Names only help to choose among the entries of a .tar.
@@ -23,9 +24,10 @@ const (
 	// Magic begins a chain snapshot.
 	Magic = "\x50\x05\x51\x30"
 
-	memory    = 1 << 31 // the node is not running yet, and its state needs far more: zstd --long=31 is accepted
-	headSize  = 512     // enough to recognize every format
-	maxLayers = 4       // of compression and tar around a snapshot
+	mostMemory  = 1 << 31 // for one layer: enough for zstd --long=31
+	leastMemory = 8 << 20 // enough for the default levels of zstd and xz
+	headSize    = 512     // enough to recognize every format
+	maxLayers   = 4       // of compression and tar around a snapshot
 )
 
 var errNoSnapshot = errors.New("it contains no .bin file or other chain snapshot")
@@ -34,20 +36,41 @@ var errNoSnapshot = errors.New("it contains no .bin file or other chain snapshot
 type File struct {
 	*inflate.Reader
 	Head []byte // its first bytes
+
+	innerMemory int64 // the budget of the next layer, in bytes
 }
 
-// Decompress removes one layer of compression, if there is one.
+// Decompress removes one layer of compression, if there is one. It refuses a file that would take most of the free
+// memory, since the manager and perhaps its node are running.
 func Decompress(r io.Reader) (File, error) {
-	plain, err := inflate.Open(r, memory)
+	free, err := proc.Allocatable(os.DirFS("/"))
 	if err != nil {
-		return File{}, err
+		return decompress(r, inflate.Memory)
+	}
+	return decompress(r, free*2/3)
+}
+
+func explainMemory(err error) error {
+	if errors.Is(err, inflate.ErrMemory) {
+		return hint.With(err, "free some memory, or unpack it elsewhere and use the resulting file")
+	}
+	return err
+}
+
+func decompress(r io.Reader, memory int64) (File, error) {
+	plain, err := inflate.Open(r, uint32(min(max(memory, leastMemory), mostMemory)))
+	if err != nil {
+		return File{}, explainMemory(err)
 	}
 	head, err := plain.Peek(headSize)
 	if err != nil && !errors.Is(err, io.EOF) {
 		plain.Close()
-		return File{}, fmt.Errorf("it cannot be read: %w", err)
+		return File{}, explainMemory(fmt.Errorf("it cannot be read: %w", err))
 	}
-	return File{plain, bytes.Clone(head)}, nil
+	if plain.Packed {
+		memory /= 4 // so that all layers together fit
+	}
+	return File{plain, bytes.Clone(head), memory}, nil
 }
 
 // CheckFormat returns an error that names a file's format if the file can be neither a chain snapshot nor a .tar.
@@ -86,7 +109,7 @@ func (f File) unwrap(layers int, use func(io.Reader) error) error {
 	case format == inflate.Tar:
 		return onlySnapshot(f, func(entry File) error { return entry.unwrap(layers-1, use) })
 	}
-	inner, err := Decompress(f)
+	inner, err := decompress(f, f.innerMemory)
 	if err != nil {
 		return err
 	}
@@ -96,7 +119,7 @@ func (f File) unwrap(layers int, use func(io.Reader) error) error {
 
 // onlySnapshot finds the one chain snapshot in a .tar: an entry that begins like one or, without any, is named like
 // one.
-func onlySnapshot(r io.Reader, use func(File) error) error {
+func onlySnapshot(r File, use func(File) error) error {
 	var sure, named []string
 	failed := errNoSnapshot // the result for the best entry so far
 	for t := tar.NewReader(r); ; {
@@ -116,7 +139,7 @@ func onlySnapshot(r io.Reader, use func(File) error) error {
 			continue
 		}
 		looksLike := strings.HasSuffix(h.Name, ".bin") || path.Ext(strings.TrimSuffix(h.Name, path.Ext(h.Name))) == ".bin"
-		entry, err := Decompress(t)
+		entry, err := decompress(t, r.innerMemory)
 		if err != nil {
 			return fmt.Errorf("entry %.200q: %w", h.Name, err)
 		}

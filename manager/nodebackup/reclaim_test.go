@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"roundtable/manager/nodebackup/internal/nodedata"
+	"roundtable/test/files"
 )
 
 // TestReclaim: when the disk runs out, all but the newest local chain snapshot and all former data go; what an operator may miss stays.
@@ -54,6 +57,41 @@ func TestReclaim(t *testing.T) {
 	for path, want := range map[string]bool{old: false, older: false, newest: true, operators: true, former: false, blocks: true, foreign: true} {
 		if _, err := os.Stat(path); (err == nil) != want {
 			t.Errorf("%s is there: %v", path, err == nil)
+		}
+	}
+}
+
+func TestSnapshotsFromBeforeUpgradesAgeOut(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		days         int
+		local, tight bool
+		want         []string
+	}{
+		"recent":               {days: 5, local: true, want: []string{"v0", "v1"}},
+		"recent, a tight disk": {days: 5, tight: true, want: []string{"v1"}},
+		"old":                  {days: 40, local: true},
+		"old, no other":        {days: 40, want: []string{"v1"}},
+	} {
+		runner := newRig(t).filed()
+		file := fmt.Sprintf("snapshot-%08x%056d.bin", 9, 0)
+		for i, tag := range []string{"v0", "v1"} {
+			dir, at := filepath.Join(runner.paths.UpgradeFolder(), tag), time.Now().AddDate(0, 0, i-c.days)
+			files.Write(t, filepath.Join(dir, file), "snapshot")
+			if err := os.Chtimes(dir, at, at); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if c.local {
+			files.Write(t, filepath.Join(runner.paths.LocalFolder(), file), "snapshot")
+		}
+		if runner.data.PruneExpired(t.Context()); c.tight {
+			if _, err := runner.ReclaimSnapshots(runner.paths.LocalFolder()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := nodedata.Subfolders(runner.paths.UpgradeFolder()); !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }

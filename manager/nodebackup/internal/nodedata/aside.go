@@ -189,9 +189,10 @@ func (m *Mover) Kept() Kept { return *m.kept.Load() }
 // keptInterval is how soon the removal of kept data is noticed.
 const keptInterval = 5 * time.Second
 
-// PruneExpired prunes the expired folders aside, updates Kept, and returns the time until the next one expires; 0 means
-// never.
+// PruneExpired prunes the expired folders aside and snapshots from before upgrades, updates Kept, and returns the time
+// until the next folder expires; 0 means never.
 func (m *Mover) PruneExpired(ctx context.Context) (next time.Duration) {
+	m.expireUpgradeSnapshots()
 	var kept Kept
 	for _, folder := range m.asides() {
 		for _, name := range Subfolders(folder) {

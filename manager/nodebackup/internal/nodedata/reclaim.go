@@ -5,18 +5,21 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
+	"roundtable/logkey"
 	"roundtable/meter"
 	"roundtable/node"
 )
 
-// ReclaimSnapshots removes the local chain snapshots on a folder's disk, except the newest and those that a reader may
-// need. It returns what it removed, "" for nothing.
+// ReclaimSnapshots removes the local chain snapshots on a folder's disk, except the newest, that of the last upgrade,
+// and those that a reader may need. It returns what it removed, "" for nothing.
 func (m *Mover) ReclaimSnapshots(dir string) (removed string, err error) {
 	if !node.SameDisk(dir, m.paths.LocalFolder()) {
 		return "", nil
 	}
-	size := int64(0)
+	upgrades := m.paths.UpgradeFolders()
+	size, err := m.removeUpgradeSnapshots(upgrades[min(len(upgrades), 1):], upgradeGrace)
 	for _, f := range m.surplusSnapshots(1) {
 		if failed := os.Remove(f.Path); failed != nil {
 			err = errors.Join(err, failed)
@@ -28,6 +31,56 @@ func (m *Mover) ReclaimSnapshots(dir string) (removed string, err error) {
 		removed = fmt.Sprintf("old chain snapshots, %s", meter.FormatSize(size))
 	}
 	return removed, err
+}
+
+// How long a snapshot from before an upgrade is kept: normally, and on a tight disk.
+const (
+	upgradeRetention = 30 * 24 * time.Hour
+	upgradeGrace     = 24 * time.Hour
+)
+
+// expireUpgradeSnapshots removes the old snapshots from before upgrades, unless one is the member's newest snapshot.
+func (m *Mover) expireUpgradeSnapshots() {
+	folders := m.paths.UpgradeFolders()
+	if len(folders) == 0 {
+		return
+	}
+	if local := m.paths.LocalSnapshots(); len(local) == 0 || !modified(local[0].Path).After(modified(folders[0])) {
+		folders = folders[1:]
+	}
+	if size, err := m.removeUpgradeSnapshots(folders, upgradeRetention); err != nil {
+		m.log.Warn("cannot delete an old chain snapshot", logkey.Err, err)
+	} else if size > 0 {
+		m.log.Info("deleted expired chain snapshots from before upgrades", "bytes", size)
+	}
+}
+
+// removeUpgradeSnapshots removes those of the folders that are older than age, and returns their size.
+func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (size int64, err error) {
+	for _, dir := range folders {
+		if at := modified(dir); at.IsZero() || m.now().Sub(at) < age {
+			continue
+		}
+		files := filesIn(dir)
+		if err := os.RemoveAll(dir); err != nil {
+			return size, err
+		}
+		for _, f := range files {
+			if f.info != nil {
+				size += f.info.Size()
+			}
+		}
+	}
+	return size, nil
+}
+
+// modified returns a file's modification time, or zero if it is unknown.
+func modified(path string) time.Time {
+	info, err := os.Stat(path)
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
 }
 
 // ReclaimAside removes the node's former data on a folder's disk before its time, except what may exist nowhere else.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"roundtable/logkey"
 	"roundtable/node"
@@ -145,6 +146,9 @@ func (m *Mover) KeepSnapshot(path, chainID string) error {
 func (m *Mover) LinkForUpgrade(path, from, to string, fresh bool) (string, error) {
 	dir := filepath.Join(m.paths.UpgradeFolder(), from)
 	link := filepath.Join(dir, filepath.Base(path))
+	for _, needed := range []string{to, from} { // neither may expire during the switch, if it exists
+		_ = os.Chtimes(filepath.Join(m.paths.UpgradeFolder(), needed), time.Time{}, time.Now().Add(-time.Second))
+	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
