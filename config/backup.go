@@ -74,7 +74,8 @@ type Repository struct {
 	KeepMonthly int `toml:"keep_monthly" shared:"retention"`
 	// keep all backups up to this age
 	KeepWithin Duration `toml:"keep_within" shared:"retention"`
-	// of the backups that the other rules keep, expire the oldest until the rest fit in this size
+	// of the backups that the other rules keep, expire the oldest until what the rest added is below this size.
+	// Data that they share with removed backups does not count
 	KeepBytes Size `toml:"keep_bytes" shared:"retention"`
 	// upload rate in bytes per second, such as "20MiB"; default: no limit
 	UploadLimit   Size `toml:"upload_limit"`

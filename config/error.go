@@ -57,7 +57,9 @@ func (l *problems) add(c *Config, key, hint, format string, args ...any) {
 	if file == "" {
 		file = "configuration"
 	}
-	*l = append(*l, &Problem{File: file, Key: key, Value: c.show(key), Message: fmt.Sprintf(format, args...), Hint: hint})
+	*l = append(*l, &Problem{
+		File: file, Key: key, Value: hideMisplaced(c.show(key)), Message: fmt.Sprintf(format, args...), Hint: hint,
+	})
 }
 
 // join is all of them in one, in the order of the keys; nil for none.

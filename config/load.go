@@ -191,9 +191,9 @@ func (f field) showRaw(v any) string {
 		return ""
 	}
 	if s, ok := v.(string); ok {
-		return strconv.Quote(s)
+		return hideMisplaced(strconv.Quote(s))
 	}
-	s := fmt.Sprint(v)
+	s := hideMisplaced(fmt.Sprint(v))
 	return s[:min(len(s), 80)]
 }
 

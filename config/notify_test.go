@@ -88,3 +88,15 @@ func TestWherePlainHTTPIsAllowed(t *testing.T) {
 		}
 	}
 }
+
+func TestAURLUnderTheWrongKeyIsNotPrinted(t *testing.T) {
+	for _, key := range []string{"format", "heartbeat_interval"} {
+		c, err := Parse("config.toml", []byte("[notify]\n"+key+` = "https://chat.example.org/hunter2"`), nil, nil)
+		if err == nil {
+			err = c.Finish()
+		}
+		if err == nil || !strings.Contains(err.Error(), "notify."+key) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("got %v, want an error that names notify.%s without its value", err, key)
+		}
+	}
+}

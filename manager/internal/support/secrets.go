@@ -27,6 +27,9 @@ func secretsOf(c *config.Config) []string {
 	for _, file := range jobs.SecretFiles(c) {
 		values = append(values, secrets.InFile(file)...)
 	}
+	for _, program := range secrets.Tagged(c, "program") {
+		values = append(values, secrets.InScript(program)...)
+	}
 	for _, entry := range os.Environ() {
 		if name, value, _ := strings.Cut(entry, "="); secrets.IsSecretName(name) {
 			values = append(values, secrets.Sift(entry, []string{value})...)

@@ -1,0 +1,23 @@
+package secrets
+
+import (
+	"regexp"
+	"strings"
+)
+
+// assignment matches NAME=value with a literal value, as shells and most script languages write it.
+var assignment = regexp.MustCompile(`(?m)(\w+)(?:=| ?= ?["'])([\w+/=.:@?&%~-]+)(?:["'\s;]|$)`)
+
+// InScript returns the values that a script assigns to names such as ROUTING_KEY. A trace or an error may print them.
+func InScript(file string) (values []string) {
+	text, _ := ReadFile(file) // there may be none
+	if !strings.HasPrefix(text, "#!") {
+		return nil
+	}
+	for _, m := range assignment.FindAllStringSubmatch(text, -1) {
+		if HoldsSecret(m[1]) && len(m[2]) >= minWord && !hasPublicForm(m[2]) {
+			values = append(values, Sift(m[0], m[2:])...)
+		}
+	}
+	return values
+}
