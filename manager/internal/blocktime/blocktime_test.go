@@ -249,3 +249,14 @@ func TestRefusals(t *testing.T) {
 		}
 	}
 }
+
+func TestAFutureTimeIsEstimatedOnRequest(t *testing.T) {
+	info, _ := shortChain().Info(t.Context())
+	got, err := lookUp(t, shortChain(), "estimate=true&at="+wire.FormatTime(info.HeadTime.Add(24*time.Hour)))
+	if want := info.HeadNum + 172_800; err != nil || got.Estimate != want || got.Block.Num != 0 {
+		t.Errorf("got %+v and error %v, want only the estimate %d", got, err, want)
+	}
+	if got, err := lookUp(t, shortChain(), "estimate=true&at=9999-12-31"); err == nil {
+		t.Errorf("got %+v, want an error for a time beyond the last block number", got)
+	}
+}

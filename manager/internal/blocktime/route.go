@@ -1,9 +1,11 @@
 package blocktime
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -38,7 +40,10 @@ func Extension(self string, local Node, now func() time.Time) api.Extension {
 		return api.Response{Body: found}, err
 	}
 	return api.Extension{Name: "blocks", Routes: []api.Route{
-		{Method: http.MethodGet, Path: "/cluster/blocks", Role: wire.Read, Query: []string{"at", "num"}, Handle: handle},
+		{
+			Method: http.MethodGet, Path: "/cluster/blocks", Role: wire.Read, Handle: handle,
+			Query: []string{"at", "num", "estimate"},
+		},
 	}}
 }
 
@@ -55,8 +60,9 @@ func newService(self string, local Node, now func() time.Time) *service {
 
 // question asks for a number or, if that is 0, for a time.
 type question struct {
-	num uint32
-	at  time.Time
+	num      uint32
+	at       time.Time
+	estimate bool // a future time gets an estimate
 }
 
 var timeLayouts = []string{
@@ -72,6 +78,10 @@ func parseQuestion(query url.Values) (question, error) {
 	if len(query["at"])+len(query["num"]) != 1 {
 		return bad("such as ?at=2026-01-02T15:04:05Z or ?num=123456", `give either "at" or "num", once`)
 	}
+	estimate, err := strconv.ParseBool(cmp.Or(query.Get("estimate"), "false"))
+	if err != nil {
+		return bad("such as estimate=true", "estimate must be true or false")
+	}
 	if query.Has("num") {
 		num, err := strconv.ParseUint(query.Get("num"), 10, 32)
 		if err != nil || num == 0 {
@@ -86,7 +96,7 @@ func parseQuestion(query url.Values) (question, error) {
 	}
 	for _, layout := range timeLayouts {
 		if at, err := time.Parse(layout, text); err == nil {
-			return question{at: at}, nil
+			return question{at: at, estimate: estimate}, nil
 		}
 	}
 	return bad("such as 2026-01-02T15:04:05Z or 2026-01-02; in a URL, write the + of an offset as %2B",
@@ -111,6 +121,12 @@ func (s *service) lookUp(ctx context.Context, query url.Values) (wire.BlockLooku
 	info, err := s.node.Info(ctx)
 	if err != nil {
 		return wire.BlockLookup{}, s.unavailable(err)
+	}
+	if q.estimate && q.at.After(s.now()) && q.at.After(info.HeadTime.Time) {
+		slots := (q.at.UnixMilli() - info.HeadTime.UnixMilli()) / chain.SlotMillis
+		if num := int64(info.HeadNum) + slots; num <= math.MaxUint32 {
+			return wire.BlockLookup{Estimate: uint32(num), At: wire.FormatTime(q.at), Member: s.self, Calls: 1}, nil
+		}
 	}
 	blocks := &counter{Blocks: s.node}
 	found, err := q.find(ctx, blocks, info)

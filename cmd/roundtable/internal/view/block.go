@@ -10,6 +10,12 @@ import (
 // BlockLookup shows a block, and the missed slots after it if the time that was asked for is among them.
 func BlockLookup(w *term.Printer, v wire.BlockLookup) {
 	const width = 10
+	if v.Estimate != 0 {
+		w.Line("about block %d", v.Estimate)
+		w.Field(width, "time", v.At)
+		w.Field(width, "state", "an estimate: each slot that the chain misses delays this block by 0.5 s")
+		return
+	}
 	state := "reversible: a fork may still replace it"
 	if v.Block.Irreversible {
 		state = "irreversible"
