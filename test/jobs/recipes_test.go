@@ -41,6 +41,7 @@ func TestRecipes(t *testing.T) {
 	// This one comes first, while the chain is short.
 	t.Run("follow the chain", func(t *testing.T) { c.in(t).followChain(worker) })
 	c.runActionRecipes()
+	t.Run("query transfers", func(t *testing.T) { c.in(t).queryTransfers(worker) })
 	t.Run("feed an oracle", func(t *testing.T) { c.in(t).feedOracle() })
 	t.Run("publish a snapshot", func(t *testing.T) { c.in(t).publishSnapshot() })
 	c.CheckSlots(false)
@@ -227,9 +228,7 @@ func (c cluster) followChain(dir string) {
 	files.WriteMode(t, filepath.Join(shell.dir, "worker.sh"), example(t, "worker.sh"), 0o755)
 	files.Write(t, filepath.Join(shell.dir, "ca.pem"), files.Read(t, c.Members[0].Files().CA))
 	shell.enter(excerpt(t, "add blocks"))
-	settings := excerpt(t, "settings of a worker", "https://bp1.example.org:9080", c.Members[0].API,
-		"https://bp2.example.org:9080", c.Members[1].API, "https://bp3.example.org:9080", c.Members[2].API,
-		"http://127.0.0.1:8888", c.Members[0].NodeHTTP())
+	settings := c.workerSettings()
 
 	// The workers take turns at one job and one database.
 	var job wire.Job
@@ -267,6 +266,28 @@ func (c cluster) followChain(dir string) {
 	expectAll()
 	c.run("job", "disable", "blocks")
 	c.until("blocks", "its last firing", func(j wire.Job) bool { return j.Firing == nil })
+}
+
+func (c cluster) workerSettings() string {
+	return excerpt(c.T, "settings of a worker", "https://bp1.example.org:9080", c.Members[0].API,
+		"https://bp2.example.org:9080", c.Members[1].API, "https://bp3.example.org:9080", c.Members[2].API,
+		"http://127.0.0.1:8888", c.Members[0].NodeHTTP())
+}
+
+// queryTransfers continues followChain with only the worker in Go, and finds the transfer of payAndVote.
+func (c cluster) queryTransfers(dir string) {
+	needPrograms(c.T, "curl", "jq", "sqlite3")
+	shell := terminal{c.T, dir, c.env()}
+	shell.leave(c.workerSettings() + excerpt(c.T, "start the Go worker"))
+	c.run("job", "enable", "blocks")
+	c.Eventually(patience, "the transfer is indexed", func(context.Context) error {
+		const want = `"from":"mybp","to":"alice","quantity":"3.0000 SYS"`
+		if got := shell.enter(excerpt(c.T, "query transfers")); strings.Count(got, want) != 1 {
+			return fmt.Errorf("got %q, want one row with %s", got, want)
+		}
+		return nil
+	})
+	c.run("job", "disable", "blocks")
 }
 
 func (c cluster) publishSnapshot() {

@@ -184,7 +184,7 @@ func (n *Node) getBlock(body []byte) response {
 		if s == nil {
 			return `"` + id.String() + `"`
 		}
-		return fmt.Sprintf(`{"id":"%s",%s}`, id, s.fields())
+		return fmt.Sprintf(`{"id":"%s",%s,"transaction":{"actions":[%s]}}`, id, s.fields(), s.actionsJSON())
 	})
 }
 

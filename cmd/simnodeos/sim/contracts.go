@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"roundtable/chain/abi"
 	"roundtable/node/tx"
 )
 
@@ -181,6 +182,23 @@ func (n *Node) getRawABI(body []byte) response {
 	}
 	abi := base64.StdEncoding.EncodeToString(packABI(q.Name))
 	return ok200(fmt.Sprintf(`{"account_name":%q,"abi":%q}`, q.Name, abi))
+}
+
+// actionsJSON lists a transaction's actions as get_block does. Data that no ABI describes stays hex.
+func (s signedTransaction) actionsJSON() string {
+	t, _ := s.unpack() // it is in a block
+	var actions []string
+	for _, a := range t.actions {
+		data := fmt.Appendf(nil, `"%x"`, a.data)
+		if contract, err := abi.Parse(packABI(a.account)); err == nil && builtInAction(a) {
+			fields, _ := contract.Action(a.name)
+			if decoded, err := fields.AppendJSON(nil, a.data); err == nil {
+				data = decoded
+			}
+		}
+		actions = append(actions, fmt.Sprintf(`{"account":%q,"name":%q,"data":%s}`, a.account, a.name, data))
+	}
+	return strings.Join(actions, ",")
 }
 
 // packABI returns the binary ABI of a built-in contract; nil for another account.

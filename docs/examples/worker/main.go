@@ -1,7 +1,9 @@
-// Command worker stores each block in blocks.db. Usage: worker NAME, with SERVERS and NODE in the environment.
+// Command worker stores each block, its transactions and their actions in blocks.db.
+// Usage: worker NAME, with SERVERS and NODE in the environment.
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -51,8 +53,8 @@ func attempt(ctx context.Context, a *client.Attempt) error {
 }
 
 func store(ctx context.Context, num uint32) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, os.Getenv("NODE")+"/v1/chain/get_block_info",
-		strings.NewReader(fmt.Sprintf(`{"block_num": %d}`, num)))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, os.Getenv("NODE")+"/v1/chain/get_block",
+		strings.NewReader(fmt.Sprintf(`{"block_num_or_id": %d}`, num)))
 	if err != nil {
 		return err
 	}
@@ -64,17 +66,69 @@ func store(ctx context.Context, num uint32) error {
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("the node answers %s", resp.Status)
 	}
-	var block struct{ ID, Timestamp, Producer string }
-	if err := json.NewDecoder(resp.Body).Decode(&block); err != nil {
+	var b block
+	if err := json.NewDecoder(resp.Body).Decode(&b); err != nil {
 		return err
 	}
-	insert := fmt.Sprintf("INSERT OR REPLACE INTO blocks VALUES (%d, %s, %s, %s)",
-		num, quote(block.ID), quote(block.Timestamp), quote(block.Producer))
-	out, err := exec.CommandContext(ctx, "sqlite3", "-cmd", ".timeout 10000", "blocks.db", insert).CombinedOutput()
+	inserts, err := b.inserts(num)
 	if err != nil {
+		return err
+	}
+	sqlite := exec.CommandContext(ctx, "sqlite3", "-bail", "-cmd", ".timeout 10000", "blocks.db")
+	sqlite.Stdin = strings.NewReader("BEGIN IMMEDIATE;" + schema + inserts + "COMMIT;")
+	if out, err := sqlite.CombinedOutput(); err != nil {
 		return fmt.Errorf("sqlite3: %w: %s", err, out)
 	}
 	return nil
+}
+
+const schema = `
+CREATE TABLE IF NOT EXISTS transactions (id TEXT, block INTEGER, status TEXT, PRIMARY KEY (id, block));
+CREATE TABLE IF NOT EXISTS actions (
+	block INTEGER, trx TEXT, position INTEGER, contract TEXT, name TEXT, data TEXT, PRIMARY KEY (block, trx, position));
+`
+
+type block struct {
+	ID, Timestamp, Producer string
+	Transactions            []struct {
+		Status string
+		Trx    json.RawMessage // a transaction, or only the ID of a deferred one
+	}
+}
+
+type transaction struct {
+	ID          string
+	Transaction struct {
+		Actions []struct {
+			Account, Name string
+			Data          json.RawMessage // a hex string if the node cannot decode it
+		}
+	}
+}
+
+// inserts returns the SQL that stores a block. Running it twice does no harm.
+func (b block) inserts(num uint32) (string, error) {
+	var sql strings.Builder
+	fmt.Fprintf(&sql, "INSERT OR REPLACE INTO blocks VALUES (%d, %s, %s, %s);\n",
+		num, quote(b.ID), quote(b.Timestamp), quote(b.Producer))
+	for _, receipt := range b.Transactions {
+		var t transaction
+		if json.Unmarshal(receipt.Trx, &t.ID) != nil {
+			if err := json.Unmarshal(receipt.Trx, &t); err != nil {
+				return "", err
+			}
+		}
+		fmt.Fprintf(&sql, "INSERT OR REPLACE INTO transactions VALUES (%s, %d, %s);\n",
+			quote(t.ID), num, quote(receipt.Status))
+		if receipt.Status != "executed" {
+			continue
+		}
+		for i, a := range t.Transaction.Actions {
+			fmt.Fprintf(&sql, "INSERT OR REPLACE INTO actions VALUES (%d, %s, %d, %s, %s, %s);\n",
+				num, quote(t.ID), i, quote(a.Account), quote(a.Name), quote(cmp.Or(string(a.Data), "null")))
+		}
+	}
+	return sql.String(), nil
 }
 
 func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
