@@ -15,6 +15,7 @@ x-service: &service
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
+  logging: {driver: json-file, options: {max-size: 50m, max-file: "5"}}
   ulimits:
     core: 0 # there are keys in memory
 

@@ -72,7 +72,8 @@ for arch in "${@:2}"; do
 	(cd "$root" && find usr -type f -print0 | sort -z | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
 	sed -e "s|@VERSION@|$package_version|; s|@ARCH@|$arch|; s|@MAINTAINER@|$maintainer|; s|@SIZE@|$(du -k --apparent-size -s "$root" | cut -f1)|" \
 		packaging/debian/control >"$root/DEBIAN/control"
-	dpkg-deb --root-owner-group -Zxz --build "$root" "$out/roundtable_${package_version}_$arch.deb" >/dev/null
+	# GitHub would rename a file with a ~, which SHA256SUMS would then miss.
+	dpkg-deb --root-owner-group -Zxz --build "$root" "$out/roundtable_${package_version//\~/.}_$arch.deb" >/dev/null
 done
 cd "$out"
 sha256sum roundtable[-_]*.{deb,tar.gz} >SHA256SUMS

@@ -14,7 +14,7 @@ import (
 
 const (
 	packaged        = "v1.2.3-rc1"
-	packagedDebian  = "1.2.3~rc1"
+	packagedDebian  = "1.2.3.rc1" // in the file's name, without the version's ~
 	sourceDateEpoch = "SOURCE_DATE_EPOCH=1700000000"
 )
 
