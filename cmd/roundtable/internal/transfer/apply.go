@@ -3,6 +3,7 @@ package transfer
 import (
 	"bytes"
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"syscall"
 	"time"
 
 	"roundtable/config"
@@ -154,8 +156,29 @@ func move(from, to string) error {
 	if err := durable.MkdirAll(filepath.Dir(to)); err != nil {
 		return err
 	}
-	if err := os.Rename(from, to); err != nil {
+	err := os.Rename(from, to)
+	if errors.Is(err, syscall.EXDEV) {
+		err = moveAcrossMounts(from, to)
+	}
+	if err != nil {
 		return err
 	}
 	return durable.Sync(filepath.Dir(to))
+}
+
+// moveAcrossMounts replaces a file at once, by a copy with the draft's mode and time.
+func moveAcrossMounts(from, to string) error {
+	info, errInfo := os.Stat(from)
+	content, errRead := os.ReadFile(from)
+	if err := cmp.Or(errInfo, errRead); err != nil {
+		return err
+	}
+	beside := filepath.Join(filepath.Dir(to), ".import-"+rand.Text())
+	defer func() { _ = os.Remove(beside) }()
+	err := cmp.Or(durable.Write(beside, content), os.Chmod(beside, info.Mode()),
+		os.Chtimes(beside, time.Time{}, info.ModTime()))
+	if err != nil {
+		return err
+	}
+	return os.Rename(beside, to)
 }
