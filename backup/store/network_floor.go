@@ -7,75 +7,67 @@ import (
 )
 
 const (
-	// floorShare is the part of its best rate that a transfer keeps, whatever the delay. The line has carried that
-	// rate, so even two transfers at their floors cannot build a queue by themselves.
-	floorShare = 0.4
-	// contestedShare replaces floorShare while yielding does not shorten the delay.
-	contestedShare = 0.8
-	// probingShare alternates with contestedShare, and stays while it raises the rate: a transfer that began beside
-	// others has never seen what the line can carry. At worst, it lengthens the round trip by that factor.
-	probingShare = 1.35
-	// ratePeriod is how long a rate is measured. It evens out the bursts that follow a lost packet.
-	ratePeriod = 2 * time.Second
-	// harmfulQueue is a delay that comes close to causing an election.
-	harmfulQueue = 200 * time.Millisecond
-	// longestQueue bounds the delay that the floor makes up for, so that it cannot chase its own queue without end.
-	longestQueue = time.Second
-	// slowPeriods is how many periods in a row must miss the floor, with a harmful queue, before the line counts as
-	// slower than it was.
-	slowPeriods = 3
+	// floorPeriod is how long the floor keeps a size. It evens out the bursts that follow a lost packet.
+	floorPeriod = 2 * time.Second
+	// floorStep is the factor by which it rises or falls.
+	floorStep = 1.35
+	// clearChange is the factor by which the rate must follow a step.
+	clearChange = 1.12
 )
 
-// floor keeps delay that others cause from starving a transfer. All connections to a store share one for each
-// direction. It is safe for concurrent use.
+// floor keeps delay that others cause from starving a transfer. While yielding does not shorten the delay, it holds the
+// bytes in flight at a size that it moves step by step: up for as long as the rate follows, and down for as long as it
+// does not. So it stays near the point from which more data would only queue.
+//
+// All connections to a store share one for each direction. It is safe for concurrent use.
 type floor struct {
+	// precedent, if not nil, turns this floor off while it is needed itself. Both directions share one round trip, so
+	// each would take the other's queue for a reason to rise.
+	precedent *floor
+
 	mu      sync.Mutex
-	best    float64               // bytes per second
+	size    float64               // bytes in flight on all connections; 0: no floor
+	rose    bool                  // at the last step
+	rate    float64               // bytes per second in the last period
 	active  map[*window]time.Time // when each last delivered data
 	began   time.Time             // of the current period
 	bytes   uint64                // delivered in it
-	probe   time.Duration         // the round trip at its start, if it probes
-	slow    int                   // periods in a row that missed the floor
 	yielded time.Time             // when a lasting delay last held a window down
 }
 
-// leastSize records a window's round, and returns the size that gives it its part of the floor. empty is the round trip
-// of the empty line.
-func (f *floor) leastSize(w *window, delivered uint64, empty time.Duration) int {
-	now, trip := w.last.at, min(w.last.trip, empty+longestQueue)
-	share, contested := floorShare, f.yielding(now)
-	if contested {
-		share = contestedShare
-	}
+// leastSize records a window's round, and returns its part of the floor.
+func (f *floor) leastSize(w *window, delivered uint64) int {
+	now := w.last.at
+	needed := f.yielding(now) && (f.precedent == nil || !f.precedent.yielding(now))
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.active == nil {
 		f.active, f.began = map[*window]time.Time{}, now
 	}
 	f.active[w] = now
-	maps.DeleteFunc(f.active, func(_ *window, at time.Time) bool { return now.Sub(at) > ratePeriod })
+	maps.DeleteFunc(f.active, func(_ *window, at time.Time) bool { return now.Sub(at) > floorPeriod })
 	f.bytes += delivered
-	if elapsed := now.Sub(f.began); elapsed >= ratePeriod {
+	if elapsed := now.Sub(f.began); elapsed >= max(floorPeriod, 4*w.last.trip) {
 		rate := float64(f.bytes) / elapsed.Seconds()
-		probes := rate > 1.1*f.best
-		if f.probe == 0 { // begin only if the delay has outlasted a lower rate, and so is not ours
-			probes = contested && w.delayed > patience/4 && rate < 0.95*f.best
+		if needed && rate > f.rate/2 {
+			f.step(rate, float64(len(f.active)*leastWindow*w.last.segment))
+		} else { // the delay is gone, or the line has changed
+			f.size, f.rose = 0, false
 		}
-		if f.began, f.bytes, f.probe = now, 0, 0; probes {
-			f.probe = trip
-		}
-		f.updateBest(rate, trip-empty >= harmfulQueue && rate < share*f.best)
+		f.began, f.bytes, f.rate = now, 0, rate
 	}
-	inFlight := f.best * max(share*trip.Seconds(), probingShare*f.probe.Seconds())
-	return int(inFlight) / len(f.active)
+	return int(f.size) / len(f.active)
 }
 
-func (f *floor) updateBest(rate float64, missedFloor bool) {
-	if f.slow++; !missedFloor {
-		f.slow = 0
-	}
-	if rate > f.best || f.slow >= slowPeriods {
-		f.best = rate
+// step ends a period. smallest is what the connections have in flight without a floor.
+func (f *floor) step(rate, smallest float64) {
+	switch {
+	case f.size <= smallest, f.rose && rate > f.rate*clearChange, !f.rose && rate < f.rate/clearChange:
+		f.size, f.rose = max(f.size*floorStep, max(f.size, smallest)+smallest), true
+	case f.rose:
+		f.size, f.rose = min(f.size/floorStep, f.size-smallest), false
+	default: // less data has cost no speed, so the queue is ours
+		f.size /= 2
 	}
 }
 
@@ -88,7 +80,7 @@ func (f *floor) noteYielding(now time.Time) {
 func (f *floor) yielding(now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return now.Sub(f.yielded) < 2*ratePeriod
+	return now.Sub(f.yielded) < 3*floorPeriod
 }
 
 // Yielding reports whether transfers are holding back because of a lasting delay on the line.

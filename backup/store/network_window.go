@@ -62,8 +62,8 @@ func (w *window) update(f flow) {
 	if w.size == 0 {
 		w.size = firstWindow * f.segment
 	}
-	empty := w.base(f)
-	base := min(max(empty, w.usual), empty+mostSlack)
+	base := w.base(f)
+	base = min(max(base, w.usual), base+mostSlack)
 	if elapsed > 4*w.round() { // the connection was idle, so its rate says nothing about the line
 		return
 	}
@@ -73,7 +73,7 @@ func (w *window) update(f flow) {
 	queue := f.trip - base
 	least := leastWindow * f.segment
 	if delivered > uint64(f.segment) { // more than a request or its answer
-		least = max(least, w.floor.leastSize(w, delivered, empty))
+		least = max(least, w.floor.leastSize(w, delivered))
 	}
 	if w.delayed++; queue <= queueTarget {
 		w.delayed = 0
@@ -94,7 +94,7 @@ func (w *window) update(f flow) {
 		w.size = max(w.size, 4*bytesIn(base+queueTarget))
 	}
 	w.size = max(w.size, least)
-	if w.lowest && w.delayed > patience/2 {
+	if w.lowest && w.delayed > patience/2 && f.trip > f.minTrip+mostSlack+queueTarget {
 		w.floor.noteYielding(f.at)
 	}
 }

@@ -104,3 +104,21 @@ func TestALimitReplacesTheWindowInItsDirection(t *testing.T) {
 		t.Errorf("got %+v, want a window only for uploads", conn)
 	}
 }
+
+func TestASlowerLineGetsNoLastingQueue(t *testing.T) {
+	const trip, harmful = 30 * time.Millisecond, 240 * time.Millisecond
+	w := window{floor: new(floor)}
+	f := flow{at: time.Now(), segment: 1448, minTrip: trip}
+	for _, rate := range []float64{12e6, 4e6, 12e6, 2.5e6} {
+		var harmed time.Duration
+		for from := f.at; f.at.Sub(from) < time.Minute; w.update(f) {
+			if f.trip = max(trip, time.Duration(float64(w.size)/rate*1e9)); f.trip > harmful {
+				harmed += f.trip
+			}
+			f.at, f.bytes = f.at.Add(f.trip), f.bytes+uint64(w.size)
+		}
+		if harmed > time.Second {
+			t.Errorf("at %.0f B/s: got a round trip above %v for %v, want at most a second", rate, harmful, harmed)
+		}
+	}
+}
