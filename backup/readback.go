@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"time"
 
 	"filippo.io/age"
 	"lukechampine.com/blake3"
@@ -16,6 +17,9 @@ import (
 
 // verifiedSuffix follows a backup's ID in the name of the journal of packs that were read back. No ID contains a plus.
 const verifiedSuffix = "+verified"
+
+// readbackGrace is how long reading may go on after the last upload. Readback does the rest, and reports its progress.
+const readbackGrace = time.Minute
 
 // streamer is a Store that can read an object without holding it in memory.
 type streamer interface {
@@ -35,6 +39,7 @@ func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait 
 		return func(storedPack) {}, func() {}
 	}
 	verified, _ := w.r.openJournal(w.id + verifiedSuffix)
+	ctx, stop := context.WithCancel(ctx)
 	queue := make(chan storedPack, 3*w.r.transfers)
 	checkers := make(chan *checker, w.r.parallel) // shared, since each holds a whole segment
 	for range cap(checkers) {
@@ -58,7 +63,9 @@ func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait 
 	}
 	return add, func() {
 		close(queue)
+		defer time.AfterFunc(readbackGrace, stop).Stop()
 		readers.Wait()
+		stop()
 		verified.close()
 		for range cap(checkers) {
 			(<-checkers).decoder.Close()

@@ -74,12 +74,12 @@ type Repository struct {
 	KeepMonthly int `toml:"keep_monthly" shared:"retention"`
 	// keep all backups up to this age
 	KeepWithin Duration `toml:"keep_within" shared:"retention"`
-	// of the backups that the other rules keep, expire the oldest until what the rest added is below this size.
-	// Data that they share with removed backups does not count
+	// of the backups that the other rules keep, expire the oldest until the rest stay within this size.
+	// Each counts only with the bytes that it added to the repository
 	KeepBytes Size `toml:"keep_bytes" shared:"retention"`
-	// upload rate in bytes per second, such as "20MiB"; default: no limit
+	// upload rate in bytes per second, such as "20MiB", in place of yielding to other traffic; default: no limit
 	UploadLimit   Size `toml:"upload_limit"`
-	DownloadLimit Size `toml:"download_limit"` // download rate in bytes per second; default: no limit
+	DownloadLimit Size `toml:"download_limit"` // the same for downloads; default: no limit
 	// another cluster's repository, which [bootstrap] reads from in place of backup.repository; nothing is written to it
 	ReadOnly bool `toml:"read_only"`
 }

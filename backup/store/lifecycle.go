@@ -104,7 +104,7 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 		}
 	}
 
-	f := deletion.Finding{Effect: deletion.Unknown, Rule: c.suggestRule(prefix)}
+	f := deletion.Finding{Effect: deletion.Unknown, Rule: c.suggestRule(prefix), RulesRead: rulesErr == nil}
 	switch {
 	case versionsErr != nil:
 		f.Detail = "it is unknown whether the bucket keeps deleted objects: " + versionsErr.Error()

@@ -98,7 +98,7 @@ snapshots, a verify plan without --kind reads a data backup at most once a week.
 			case v.MonthlyDownload > 0:
 				w.Line("it downloads about %s a month, at the size of today's backups", view.Size(v.MonthlyDownload))
 			case v.Plan.Action == fsm.KindVerify:
-				w.Line("its monthly download is unknown until there is a backup: each run reads a whole one")
+				w.Line("its monthly download is not known yet: each run reads a whole backup")
 			}
 		})
 	})

@@ -272,7 +272,7 @@ groups:
           max by (cluster) (cluster_id:roundtable_alerts:max{code="verify_old"})
           or time() - max by (cluster, repository, kind) (roundtable_backup_last_verified_timestamp_seconds) > 15 * 86400
           and on (cluster, repository, kind) (roundtable_backups{state="done"} > 0 and roundtable_backups offset 1d > 0)
-          unless on (cluster, repository, kind) roundtable_backup_planned{action="verify"} == 1
+          unless on (cluster, repository) roundtable_backup_planned{action="verify"} == 1
           unless on (cluster, repository, kind) (roundtable_backup_planned{action="backup"} == 1
           and ignoring (action) roundtable_backup_last_verified_timestamp_seconds == 0)
         labels: {severity: warning}

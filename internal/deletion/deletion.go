@@ -20,4 +20,6 @@ type Finding struct {
 	Detail string `json:"detail"`
 	Hint   string `json:"hint,omitempty"`
 	Rule   string `json:"rule,omitempty"` // the lifecycle rule that Hint asks for, in the provider's JSON
+
+	RulesRead bool `json:"-"` // for Keeps and Unknown: the rules are known to spare current objects
 }

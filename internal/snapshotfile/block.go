@@ -47,14 +47,19 @@ func Block(path string) (num uint32, id string) {
 }
 
 // NeedsSpring reports whether a chain snapshot is known to have a version that Leap cannot read (fact 67).
-func NeedsSpring(path string) bool {
+func NeedsSpring(path string) bool { return Version(path) >= firstSpringVersion }
+
+// Version returns the version of a chain snapshot's content, or 0 if it is unknown.
+func Version(path string) uint32 {
 	f, err := os.Open(path)
 	if err != nil {
-		return false
+		return 0
 	}
 	defer f.Close()
-	header := section(f, headerSection)
-	return len(header) >= 4 && binary.LittleEndian.Uint32(header) >= firstSpringVersion
+	if header := section(f, headerSection); len(header) >= 4 {
+		return binary.LittleEndian.Uint32(header)
+	}
+	return 0
 }
 
 // section returns the beginning of the rows in a section, nil if there is no such section. Each has its size, its

@@ -3,6 +3,7 @@ package snapshotfile
 
 import (
 	"archive/tar"
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
@@ -45,7 +46,7 @@ type File struct {
 func Decompress(r io.Reader) (File, error) {
 	free, err := proc.Allocatable(os.DirFS("/"))
 	if err != nil {
-		return decompress(r, inflate.Memory)
+		return decompress(r, mostMemory)
 	}
 	return decompress(r, free*2/3)
 }
@@ -58,7 +59,13 @@ func explainMemory(err error) error {
 }
 
 func decompress(r io.Reader, memory int64) (File, error) {
-	plain, err := inflate.Open(r, uint32(min(max(memory, leastMemory), mostMemory)))
+	packed := bufio.NewReader(r)
+	start, err := packed.Peek(inflate.Head)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return File{}, err
+	}
+	format := inflate.Format(start)
+	plain, err := inflate.Open(packed, uint32(min(max(memory, leastMemory), mostMemory)))
 	if err != nil {
 		return File{}, explainMemory(err)
 	}
@@ -67,8 +74,8 @@ func decompress(r io.Reader, memory int64) (File, error) {
 		plain.Close()
 		return File{}, explainMemory(fmt.Errorf("it cannot be read: %w", err))
 	}
-	if plain.Packed {
-		memory /= 4 // so that all layers together fit
+	if format == inflate.Zstd || format == inflate.XZ { // the others need little
+		memory = max(memory-mostMemory, memory/4)
 	}
 	return File{plain, bytes.Clone(head), memory}, nil
 }

@@ -1,6 +1,7 @@
 package nodebackup
 
 import (
+	"encoding/binary"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/internal/snapshotfile"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/test/files"
 )
@@ -64,28 +66,30 @@ func TestReclaim(t *testing.T) {
 func TestSnapshotsFromBeforeUpgradesAgeOut(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		days         int
-		local, tight bool
-		want         []string
+		days  int
+		local byte // the version of a newer snapshot; 0: there is none
+		tight bool
+		want  []string
 	}{
-		"recent":               {days: 5, local: true, want: []string{"v0", "v1"}},
+		"recent":               {days: 5, local: 6, want: []string{"v0", "v1"}},
 		"recent, a tight disk": {days: 5, tight: true, want: []string{"v1"}},
-		"old":                  {days: 40, local: true},
+		"old":                  {days: 40, local: 6},
+		"old, another format":  {days: 40, local: 8, want: []string{"v1"}},
 		"old, no other":        {days: 40, want: []string{"v1"}},
 	} {
 		runner := newRig(t).filed()
 		file := fmt.Sprintf("snapshot-%08x%056d.bin", 9, 0)
 		for i, tag := range []string{"v0", "v1"} {
 			dir, at := filepath.Join(runner.paths.UpgradeFolder(), tag), time.Now().AddDate(0, 0, i-c.days)
-			files.Write(t, filepath.Join(dir, file), "snapshot")
+			files.Write(t, filepath.Join(dir, file), snapshotOfVersion(6))
 			if err := os.Chtimes(dir, at, at); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if c.local {
-			files.Write(t, filepath.Join(runner.paths.LocalFolder(), file), "snapshot")
+		if c.local != 0 {
+			files.Write(t, filepath.Join(runner.paths.LocalFolder(), file), snapshotOfVersion(c.local))
 		}
-		if runner.data.PruneExpired(t.Context()); c.tight {
+		if runner.data.ExpireUpgradeSnapshots(); c.tight {
 			if _, err := runner.ReclaimSnapshots(runner.paths.LocalFolder()); err != nil {
 				t.Fatal(err)
 			}
@@ -94,4 +98,12 @@ func TestSnapshotsFromBeforeUpgradesAgeOut(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
+}
+
+// snapshotOfVersion returns a chain snapshot that has only its header.
+func snapshotOfVersion(version byte) string {
+	header := append(binary.LittleEndian.AppendUint64(nil, 1), "eosio::chain::chain_snapshot_header\x00"...)
+	header = append(header, version, 0, 0, 0)
+	start := binary.LittleEndian.AppendUint64([]byte(snapshotfile.Magic+"\x01\x00\x00\x00"), uint64(len(header)))
+	return string(start) + string(header) + strings.Repeat("\xff", 8)
 }

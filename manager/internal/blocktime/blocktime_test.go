@@ -239,6 +239,7 @@ func TestRefusals(t *testing.T) {
 		{shortChain(), "num=101", wire.CodeBlockNotYet, "after the newest block on m1: block 100"},
 		{shortChain(), "at=2018-06-08T00:00:56Z", wire.CodeBlockNotYet, "after the newest block"},
 		{shortChain(), "at=9999-12-31", wire.CodeBlockNotYet, "in the future"},
+		{shortChain(), "at=2018-06-09", wire.CodeBlockNotYet, "the estimate is block 172"},
 		{nil, "num=1", wire.CodeBlockUnavailable, "witness"},
 		{broken, "at=2018-06-08T00:00:30Z", wire.CodeBlockUnavailable, "connection refused"},
 	} {

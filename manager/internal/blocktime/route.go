@@ -122,11 +122,8 @@ func (s *service) lookUp(ctx context.Context, query url.Values) (wire.BlockLooku
 	if err != nil {
 		return wire.BlockLookup{}, s.unavailable(err)
 	}
-	if q.estimate && q.at.After(s.now()) && q.at.After(info.HeadTime.Time) {
-		slots := (q.at.UnixMilli() - info.HeadTime.UnixMilli()) / chain.SlotMillis
-		if num := int64(info.HeadNum) + slots; num <= math.MaxUint32 {
-			return wire.BlockLookup{Estimate: uint32(num), At: wire.FormatTime(q.at), Member: s.self, Calls: 1}, nil
-		}
+	if num := s.estimate(q.at, info); q.estimate && num != 0 {
+		return wire.BlockLookup{Estimate: num, At: wire.FormatTime(q.at), Member: s.self, Calls: 1}, nil
 	}
 	blocks := &counter{Blocks: s.node}
 	found, err := q.find(ctx, blocks, info)
@@ -141,6 +138,15 @@ func (s *service) lookUp(ctx context.Context, query url.Values) (wire.BlockLooku
 		v.Gap = &wire.BlockGap{MissedSlots: uint64(slotOf(*next) - slotOf(found.Block) - 1), Next: view(*next, info)}
 	}
 	return v, nil
+}
+
+// estimate returns the number of the block at a future time if no slot is missed, and 0 for any other time.
+func (s *service) estimate(at time.Time, info node.Info) uint32 {
+	num := int64(info.HeadNum) + (at.UnixMilli()-info.HeadTime.UnixMilli())/chain.SlotMillis
+	if !at.After(s.now()) || num <= int64(info.HeadNum) || num > math.MaxUint32 {
+		return 0
+	}
+	return uint32(num)
 }
 
 func (q question) find(ctx context.Context, blocks Blocks, info node.Info) (found Found, err error) {
@@ -176,6 +182,10 @@ func (s *service) explain(q question, info node.Info, err error) error {
 		return s.unavailable(err)
 	case q.at.After(s.now()):
 		e.Message, e.Hint = asked+" is in the future", "a time without a zone is UTC"
+		if num := s.estimate(q.at, info); num != 0 {
+			e.Message += fmt.Sprintf(": the estimate is block %d, if the chain misses no slot", num)
+			e.Hint = "to get the estimate as the result, add --estimate (API: estimate=true); " + e.Hint
+		}
 	default:
 		e.Hint = "if that is not recent, the node is behind or the chain has stopped; see: roundtable status"
 		e.Message = fmt.Sprintf("%s is after the newest block on %s: block %d at %s",

@@ -12,7 +12,6 @@ import (
 	"roundtable/backup"
 	"roundtable/backup/store"
 	"roundtable/config"
-	"roundtable/internal/deletion"
 )
 
 // storeTimeout limits the check of a reader's store, including the search for credentials.
@@ -45,7 +44,7 @@ func (e *exam) checkReaderStore(ctx context.Context) {
 	}
 	l.ok("%s can be listed", store.Mask(r.Store))
 	// A reader deletes nothing but one-block files, so otherwise it has no old versions.
-	if f := bucket.Deletion(ctx, oneBlocksAt); r.PruneOneBlocks || f.Effect != deletion.Keeps {
+	if f := bucket.Deletion(ctx, oneBlocksAt); r.PruneOneBlocks || !f.RulesRead {
 		e.reportDeletion("reader store", f)
 	}
 }

@@ -189,10 +189,9 @@ func (m *Mover) Kept() Kept { return *m.kept.Load() }
 // keptInterval is how soon the removal of kept data is noticed.
 const keptInterval = 5 * time.Second
 
-// PruneExpired prunes the expired folders aside and snapshots from before upgrades, updates Kept, and returns the time
-// until the next folder expires; 0 means never.
+// PruneExpired prunes the expired folders aside, updates Kept, and returns the time until the next one expires; 0 means
+// never.
 func (m *Mover) PruneExpired(ctx context.Context) (next time.Duration) {
-	m.expireUpgradeSnapshots()
 	var kept Kept
 	for _, folder := range m.asides() {
 		for _, name := range Subfolders(folder) {
@@ -284,9 +283,14 @@ func (m *Mover) wakePruner() {
 // pruneInterval is the interval between checks while nothing is aside.
 const pruneInterval = time.Hour
 
-// Run prunes the folders aside as they expire, and keeps Kept up to date, until ctx ends.
+// Run prunes the folders aside and the snapshots from before upgrades, and keeps Kept up to date, until ctx ends.
 func (m *Mover) Run(ctx context.Context) {
+	var snapshotsChecked time.Time
 	for {
+		if time.Since(snapshotsChecked) >= pruneInterval {
+			snapshotsChecked = time.Now()
+			m.ExpireUpgradeSnapshots()
+		}
 		next := m.PruneExpired(ctx)
 		switch {
 		case next > 0: // backup.keep_old may be lowered meanwhile

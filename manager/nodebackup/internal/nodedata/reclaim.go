@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
+	"roundtable/internal/snapshotfile"
 	"roundtable/logkey"
 	"roundtable/meter"
 	"roundtable/node"
@@ -39,13 +41,13 @@ const (
 	upgradeGrace     = 24 * time.Hour
 )
 
-// expireUpgradeSnapshots removes the old snapshots from before upgrades, unless one is the member's newest snapshot.
-func (m *Mover) expireUpgradeSnapshots() {
+// ExpireUpgradeSnapshots removes the old snapshots from before upgrades. The last one needs a replacement.
+func (m *Mover) ExpireUpgradeSnapshots() {
 	folders := m.paths.UpgradeFolders()
 	if len(folders) == 0 {
 		return
 	}
-	if local := m.paths.LocalSnapshots(); len(local) == 0 || !modified(local[0].Path).After(modified(folders[0])) {
+	if !m.hasReplacement(folders[0]) {
 		folders = folders[1:]
 	}
 	if size, err := m.removeUpgradeSnapshots(folders, upgradeRetention); err != nil {
@@ -55,6 +57,19 @@ func (m *Mover) expireUpgradeSnapshots() {
 	}
 }
 
+// hasReplacement reports whether a newer local snapshot has the format of one in dir, so that the nodeos that wrote that
+// one can read it too.
+func (m *Mover) hasReplacement(dir string) bool {
+	local := m.paths.LocalSnapshots()
+	if len(local) == 0 || !modified(local[0].Path).After(modified(dir)) {
+		return false
+	}
+	version := snapshotfile.Version(local[0].Path)
+	return version != 0 && slices.ContainsFunc(filesIn(dir), func(f file) bool {
+		return snapshotfile.Version(f.path) == version
+	})
+}
+
 // removeUpgradeSnapshots removes those of the folders that are older than age, and returns their size.
 func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (size int64, err error) {
 	for _, dir := range folders {
@@ -62,8 +77,9 @@ func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (siz
 			continue
 		}
 		files := filesIn(dir)
-		if err := os.RemoveAll(dir); err != nil {
-			return size, err
+		if failed := os.RemoveAll(dir); failed != nil {
+			err = errors.Join(err, failed)
+			continue
 		}
 		for _, f := range files {
 			if f.info != nil {
@@ -71,7 +87,7 @@ func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (siz
 			}
 		}
 	}
-	return size, nil
+	return size, err
 }
 
 // modified returns a file's modification time, or zero if it is unknown.
