@@ -32,7 +32,7 @@ func (b *s3Bucket) expiries(ctx context.Context) ([]expiry, error) {
 	switch {
 	case refused && api.ErrorCode() == "NoSuchLifecycleConfiguration":
 		return nil, nil
-	case notImplemented(err):
+	case notImplemented(err), err == nil && len(out.Rules) == 0: // S3 has no empty configuration, so this is something else
 		return nil, errRulesHidden
 	case err != nil:
 		return nil, withPermission("s3:GetLifecycleConfiguration", err)

@@ -102,6 +102,7 @@ func TestDeletionWhenS3Refuses(t *testing.T) {
 		detail    string
 	}{
 		{false, http.StatusForbidden, "AccessDenied", deletion.Unknown, "lack s3:GetLifecycleConfiguration"},
+		{false, http.StatusOK, "Unrelated", deletion.Unknown, "our objects"},
 		{false, http.StatusNotFound, "NoSuchLifecycleConfiguration", deletion.Frees, ""},
 		{true, http.StatusNotFound, "NoSuchLifecycleConfiguration", deletion.Keeps, "frees nothing"},
 		{true, http.StatusForbidden, "AccessDenied", deletion.Unknown, "lack s3:GetLifecycleConfiguration"},

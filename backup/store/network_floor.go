@@ -9,15 +9,14 @@ import (
 const (
 	// floorPeriod is how long the floor keeps a size. It evens out the bursts that follow a lost packet.
 	floorPeriod = 2 * time.Second
-	// floorStep is the factor by which it rises or falls.
-	floorStep = 1.35
-	// clearChange is the factor by which the rate must follow a step.
-	clearChange = 1.12
+	// probeGain and drainGain are the floor in relation to the last period's rate.
+	probeGain = 1.35
+	drainGain = 0.8
 )
 
-// floor keeps delay that others cause from starving a transfer. While yielding does not shorten the delay, it holds the
-// bytes in flight at a size that it moves step by step: up for as long as the rate follows, and down for as long as it
-// does not. So it stays near the point from which more data would only queue.
+// floor keeps delay that others cause from starving a transfer. While yielding does not shorten the delay, it keeps the
+// rate near that of the last period. It probes above that for as long as the rate follows. Then it stays below until the
+// rate has fallen, which shows that no queue of ours is left.
 //
 // All connections to a store share one for each direction. It is safe for concurrent use.
 type floor struct {
@@ -26,9 +25,9 @@ type floor struct {
 	precedent *floor
 
 	mu      sync.Mutex
-	size    float64               // bytes in flight on all connections; 0: no floor
-	rose    bool                  // at the last step
-	rate    float64               // bytes per second in the last period
+	gain    float64               // in the current period; 0: no floor
+	rate    float64               // bytes per second, to which gain applies
+	trip    time.Duration         // at the start of the period. A later one would include the floor's own queue
 	active  map[*window]time.Time // when each last delivered data
 	began   time.Time             // of the current period
 	bytes   uint64                // delivered in it
@@ -48,26 +47,30 @@ func (f *floor) leastSize(w *window, delivered uint64) int {
 	maps.DeleteFunc(f.active, func(_ *window, at time.Time) bool { return now.Sub(at) > floorPeriod })
 	f.bytes += delivered
 	if elapsed := now.Sub(f.began); elapsed >= max(floorPeriod, 4*w.last.trip) {
-		rate := float64(f.bytes) / elapsed.Seconds()
-		if needed && rate > f.rate/2 {
-			f.step(rate, float64(len(f.active)*leastWindow*w.last.segment))
-		} else { // the delay is gone, or the line has changed
-			f.size, f.rose = 0, false
-		}
-		f.began, f.bytes, f.rate = now, 0, rate
+		smallest := float64(len(f.active)*leastWindow*w.last.segment) / w.last.trip.Seconds()
+		f.step(needed, float64(f.bytes)/elapsed.Seconds(), smallest)
+		f.began, f.bytes, f.trip = now, 0, w.last.trip
 	}
-	return int(f.size) / len(f.active)
+	trip := f.trip
+	if f.gain == drainGain {
+		trip = min(trip, w.last.trip)
+	}
+	return int(f.gain*f.rate*trip.Seconds()) / len(f.active)
 }
 
-// step ends a period. smallest is what the connections have in flight without a floor.
-func (f *floor) step(rate, smallest float64) {
+// step ends a period that had the given rate. smallest is the rate of the smallest windows, which cannot fall.
+func (f *floor) step(needed bool, rate, smallest float64) {
 	switch {
-	case f.size <= smallest, f.rose && rate > f.rate*clearChange, !f.rose && rate < f.rate/clearChange:
-		f.size, f.rose = max(f.size*floorStep, max(f.size, smallest)+smallest), true
-	case f.rose:
-		f.size, f.rose = min(f.size/floorStep, f.size-smallest), false
-	default: // less data has cost no speed, so the queue is ours
-		f.size /= 2
+	case !needed: // remember the rate for the few periods that it takes to notice a delay
+		f.gain, f.rate = 0, max(rate, f.rate*drainGain)
+	case f.gain == 0:
+		f.gain, f.rate = drainGain, max(rate, f.rate*drainGain)
+	case f.gain == probeGain && rate > 1.1*f.rate:
+		f.rate = rate
+	case f.gain == drainGain && (rate < 0.95*f.rate || rate < 2*smallest):
+		f.gain, f.rate = probeGain, max(rate, min(f.rate, rate/drainGain))
+	default:
+		f.gain, f.rate = drainGain, rate
 	}
 }
 

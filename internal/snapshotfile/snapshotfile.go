@@ -51,13 +51,6 @@ func Decompress(r io.Reader) (File, error) {
 	return decompress(r, free*2/3)
 }
 
-func explainMemory(err error) error {
-	if errors.Is(err, inflate.ErrMemory) {
-		return hint.With(err, "free some memory, or unpack it elsewhere and use the resulting file")
-	}
-	return err
-}
-
 func decompress(r io.Reader, memory int64) (File, error) {
 	packed := bufio.NewReader(r)
 	start, err := packed.Peek(inflate.Head)
@@ -67,12 +60,12 @@ func decompress(r io.Reader, memory int64) (File, error) {
 	format := inflate.Format(start)
 	plain, err := inflate.Open(packed, uint32(min(max(memory, leastMemory), mostMemory)))
 	if err != nil {
-		return File{}, explainMemory(err)
+		return File{}, err
 	}
 	head, err := plain.Peek(headSize)
 	if err != nil && !errors.Is(err, io.EOF) {
 		plain.Close()
-		return File{}, explainMemory(fmt.Errorf("it cannot be read: %w", err))
+		return File{}, fmt.Errorf("it cannot be read: %w", err)
 	}
 	if format == inflate.Zstd || format == inflate.XZ { // the others need little
 		memory = max(memory-mostMemory, memory/4)
