@@ -143,7 +143,7 @@ func (b *sandbox) kill(c cell) time.Duration {
 	}
 	victim := b.Get(map[string]string{sourceManager: source, sourceNode: source, targetManager: target, targetNode: target, leaderManager: leader}[c.victim])
 	restarted := b.killAndRestart(c, victim)
-	_, err := box.Await(ctx, 4*recoverTime, b.CheckOneHolder)
+	_, err := box.Await(ctx, b.T, 4*recoverTime, "one holder", b.CheckOneHolder)
 	took := box.Ran(restarted) // the time until its process was back does not count
 	if err != nil {
 		b.T.Errorf("%v: after %v: %v", c, took, err)
@@ -181,7 +181,7 @@ func (b *sandbox) killAndRestart(c cell, victim *drill.Member) time.Time {
 	box.Must(b.T, b.KillManager(victim))
 	b.HoldAll("")
 	if c.late {
-		took, err := box.Await(ctx, 4*recoverTime, b.CheckOneHolder)
+		took, err := box.Await(ctx, b.T, 4*recoverTime, "one holder", b.CheckOneHolder)
 		if err != nil {
 			b.T.Errorf("%v: without %s the others did not find one holder in %v: %v", c, victim.ID, took, err)
 		}

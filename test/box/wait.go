@@ -21,20 +21,19 @@ func Must(t testing.TB, err error) {
 // Eventually is Await that fails the test, and returns the elapsed time.
 func Eventually(t *testing.T, d time.Duration, what string, f func(context.Context) error) time.Duration {
 	t.Helper()
-	began := time.Now()
-	took, err := Await(t.Context(), d, f)
+	took, err := Await(t.Context(), t, d, what, f)
 	if err != nil {
 		t.Fatalf("%s: not within %v: %v", what, d, err)
-	}
-	if _, stalls := runningTime(Since(began)); took > d && len(stalls) > 0 {
-		logExcuse(t, began, fmt.Sprintf("%s took %v, want at most %v", what, took.Round(time.Millisecond), d), stalls)
 	}
 	return took
 }
 
 // Await polls until f returns no error, or the machine has run for d (see Ran). Polling slows down over time, because
-// it takes more CPU than an idle cluster.
-func Await(ctx context.Context, d time.Duration, f func(context.Context) error) (time.Duration, error) {
+// it takes more CPU than an idle cluster. A success that needed the stalls' extra time counts as an excuse.
+func Await(
+	ctx context.Context, t testing.TB, d time.Duration, what string, f func(context.Context) error,
+) (time.Duration, error) {
+	t.Helper()
 	since := time.Now()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -53,7 +52,11 @@ func Await(ctx context.Context, d time.Duration, f func(context.Context) error) 
 		}
 		return last
 	})
-	return time.Since(since), err
+	took := time.Since(since)
+	if _, stalls := runningTime(Since(since)); err == nil && took > d && len(stalls) > 0 {
+		logExcuse(t, since, fmt.Sprintf("%s took %v, want at most %v", what, took.Round(time.Millisecond), d), stalls)
+	}
+	return took, err
 }
 
 // AwaitSlot lets the chain run until a slot.

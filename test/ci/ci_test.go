@@ -142,8 +142,10 @@ func TestVerdicts(t *testing.T) {
 		{name: "listed only for plain users", events: log("only root can") + end(skipped, "TestA") + other,
 			fails: os.Geteuid() == 0},
 		{name: "skips are summed up", want: "skipped:   2  ROUNDTABLE_TEST_NODEOS\n",
-			events: log("set ROUNDTABLE_TEST_NODEOS") + end(skipped, "TestA") + other +
+			events: log("set ROUNDTABLE_TEST_NODEOS") + end(skipped, "TestA") + other + end(passed, "TestB/ran") +
 				strings.ReplaceAll(log("no ROUNDTABLE_TEST_NODEOS")+end(skipped, "TestA"), "TestA", "TestB/sub")},
+		{name: "all subtests skip", short: true, want: "1 passed, 0 failed, 2 skipped", events: log("begun") +
+			strings.ReplaceAll(log("runs a node")+end(skipped, "TestA"), "TestA", "TestA/sub") + end(passed, "TestA") + other},
 		{name: "excuses", events: log("excused: one") + log("excused: two") + end(passed, "TestA") + other,
 			want: "machine: 2, in 1 tests"},
 	} {

@@ -17,6 +17,7 @@ type options struct {
 	whole, again, failedOnly bool
 	sample                   int      // 0 leaves the choice to chooseSample
 	nodeos                   []string // the programs of the suite real
+	build                    string   // the command that builds the programs under test, if the tests do not build their own
 }
 
 // fullRun runs suites of the full tier, and resumes from the record.
@@ -33,6 +34,10 @@ func runFull(ctx context.Context, out io.Writer, o options, steps []plannedStep)
 	f := &fullRun{options: o, out: out, suites: map[string]*suiteReport{}, prepared: map[string]bool{}}
 	if f.tree, err = readTree(ctx); err != nil {
 		return err
+	}
+	// After hashing, so that an edit can never be newer than the programs and still count as tested.
+	if output, err := command(ctx, nil, "sh", "-c", o.build).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", o.build, err, output)
 	}
 	if f.record, err = openRecord(); err != nil {
 		return err
@@ -110,7 +115,12 @@ func (f *fullRun) schedule(ctx context.Context, steps []plannedStep) {
 
 // prepare runs a step's preparation, unless another step has, and reports whether it succeeded.
 func (f *fullRun) prepare(ctx context.Context, p plannedStep) bool {
-	f.prepared[p.prepare] = f.prepared[p.prepare] || f.runnerOf(ctx, p).runCommand(ctx, p.prepare, nil)
+	r := f.runnerOf(ctx, p)
+	report := r.report
+	r.report = func(results ...result) { // a preparation can fail a suite, but is no test that has passed
+		report(slices.DeleteFunc(results, func(r result) bool { return r.outcome == passed })...)
+	}
+	f.prepared[p.prepare] = f.prepared[p.prepare] || r.runCommand(ctx, p.prepare, nil)
 	return f.prepared[p.prepare]
 }
 

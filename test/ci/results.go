@@ -100,6 +100,7 @@ func (rs *results) take(pkg string) (all []result) {
 			all = append(all, *r)
 		}
 	}
+	skipEmptyParents(all)
 	if whole.outcome == failed {
 		stray := rs.of(test{})
 		whole.output, stray.output = append(whole.output, stray.output...), nil
@@ -107,6 +108,22 @@ func (rs *results) take(pkg string) (all []result) {
 	}
 	rs.hasFailed = rs.hasFailed || slices.ContainsFunc(all, func(r result) bool { return r.outcome == failed })
 	return all
+}
+
+// skipEmptyParents turns the pass of a test whose subtests all skipped into a skip, with the last one's reason.
+// Subtests must follow their parents.
+func skipEmptyParents(all []result) {
+	for i := range slices.Backward(all) {
+		var last *result
+		for j := i + 1; j < len(all) && (last == nil || last.outcome == skipped); j++ {
+			if strings.HasPrefix(all[j].name, all[i].name+"/") {
+				last = &all[j]
+			}
+		}
+		if all[i].outcome == passed && last != nil && last.outcome == skipped {
+			all[i].outcome, all[i].output = skipped, slices.Concat(all[i].output, last.output)
+		}
+	}
 }
 
 // finish returns the remaining results after the command has ended with err.

@@ -86,7 +86,7 @@ func (h *host) findLitter() map[string]bool {
 // and descriptors that have doubled since the first episode.
 func (h *host) checkLeaks() {
 	c, old := h.cluster, slices.Sorted(maps.Keys(h.litter))
-	if !within(patience, func() bool {
+	if !h.cluster.within(patience, func() bool {
 		h.litter = h.findLitter()
 		old = slices.DeleteFunc(old, func(item string) bool { return !h.litter[item] })
 		return len(old) == 0

@@ -30,6 +30,8 @@ type cluster struct {
 	tags  map[string]string // of the versions, by kind
 	story *log.Logger       // steps, commands and changes of the status, for whoever reads a failure
 
+	excusedAlerts sync.Map // by code and start, so that each is counted once
+
 	history *history // nil without that trait
 
 	view      atomic.Pointer[wire.Overview] // the newest
@@ -56,8 +58,8 @@ type cluster struct {
 }
 
 // within reports whether a condition comes true in time. Stalls of the machine do not count.
-func within(limit time.Duration, condition func() bool) bool {
-	_, err := box.Await(context.Background(), limit, func(context.Context) error {
+func (c *cluster) within(limit time.Duration, condition func() bool) bool {
+	_, err := box.Await(context.Background(), c.T, limit, "a wait", func(context.Context) error {
 		if !condition() {
 			return os.ErrDeadlineExceeded
 		}

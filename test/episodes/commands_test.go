@@ -32,7 +32,7 @@ func (e *episode) command(s step, on *host, line string, promise func() bool) {
 	case s.manner == "ctrl-c":
 		limit = 2 * time.Second
 	}
-	if out, ok := e.run(on, limit, line); ok && promise != nil && !within(5*time.Second, promise) {
+	if out, ok := e.run(on, limit, line); ok && promise != nil && !e.within(5*time.Second, promise) {
 		e.complain("false success: %q said: %s", line, out)
 	} else if !ok && s.manner == "must" {
 		e.complain("failure: %q said: %s", line, out)
@@ -80,7 +80,7 @@ func (e *episode) maintenance(s step) {
 	}
 	e.run(nil, commandLimit, "maintenance on "+id)
 	time.Sleep(seconds(s.args[1]))
-	within(3*time.Minute, func() bool {
+	e.within(3*time.Minute, func() bool {
 		_, ok := e.run(nil, commandLimit, "maintenance off "+id)
 		return ok
 	})
@@ -170,7 +170,7 @@ func (e *episode) backup(s step) {
 	before, _ := e.storedBackups() // without an answer, every backup counts as new
 	e.command(s, nil, "backup create --wait --kind "+s.args[0], func() bool {
 		var after []string
-		within(time.Minute, func() bool { // all hosts may be down
+		e.within(time.Minute, func() bool { // all hosts may be down
 			var err error
 			after, err = e.storedBackups()
 			return err == nil

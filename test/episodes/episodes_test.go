@@ -67,7 +67,7 @@ func (c *cluster) judge(list steps) outcome {
 		return result
 	}
 	checkProduction()
-	if !within(30*time.Second, func() bool { return e.running.Load() == 0 }) {
+	if !c.within(30*time.Second, func() bool { return e.running.Load() == 0 }) {
 		c.complain("hang: a command still waits, although the cluster is sound")
 	}
 	if e.checkTransfers() && result == alone {

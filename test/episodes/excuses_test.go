@@ -112,7 +112,15 @@ func (c *cluster) isNoise(a wire.Alert) bool {
 	c.must(err)
 	event := box.Since(since)
 	event.To = since.Add(window)
-	return c.ready.IsZero() || since.Before(c.ready) || box.Stalled(event)
+	what := "the alert " + a.Code + " since " + a.Since
+	if _, counted := c.excusedAlerts.Load(what); counted || c.ready.IsZero() || since.Before(c.ready) {
+		return true
+	}
+	if !box.Excuse(c.T, event, what) {
+		return false
+	}
+	c.excusedAlerts.Store(what, true)
+	return true
 }
 
 // mayDiscardOverlay reports whether the present episode has given the cluster a reason to blame an overlay.

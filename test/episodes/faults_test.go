@@ -58,7 +58,7 @@ func (e *episode) expectSameNode(h *host, ownFaults int32) (check func()) {
 	fit := slices.ContainsFunc(own.Members, func(m wire.Member) bool { return m.ID == h.ID && m.Fit })
 	disturbed := func() bool { return h.faults.Load() > ownFaults || h.turns.Load() != turns }
 	return func() {
-		if fit && within(8*time.Second, func() bool { return h.node() != node }) && !within(time.Second, disturbed) {
+		if fit && e.within(8*time.Second, func() bool { return h.node() != node }) && !within(time.Second, disturbed) {
 			e.complain("restart: the node of %s did not outlive its manager", h.ID)
 		}
 	}
@@ -109,7 +109,7 @@ func (e *episode) lose(s step) {
 		e.cancel(s)
 	}
 	noMajority := func() bool { return e.view.Load().Leader == "" }
-	if !within(patience, func() bool { return !e.busy(h) || noMajority() }) {
+	if !e.within(patience, func() bool { return !e.busy(h) || noMajority() }) {
 		e.complain("stuck: an operation still waits for the lost %s: %s", h.ID, summarize(*e.view.Load()))
 	}
 }
@@ -143,7 +143,7 @@ func (e *episode) dropGossip(s step) {
 		"meta l4proto { tcp, udp } th dport %s drop; }; }", gossipPort.FindSubmatch(config)[1]))
 	defer h.configureNetwork("nft", "delete table ip deaf")
 	time.Sleep(seconds(s.args[1]))
-	if !within(30*time.Second, func() bool { return e.view.Load().Leader != h.ID }) {
+	if !e.within(30*time.Second, func() bool { return e.view.Load().Leader != h.ID }) {
 		e.complain("stuck: %s hears nobody, and still leads", h.ID)
 	}
 }
@@ -168,7 +168,7 @@ func (e *episode) fillDisks(s step) {
 		return unix.Mount("", disk, "", unix.MS_REMOUNT, fmt.Sprint("size=", size))
 	}
 	for _, disk := range map[string][]string{"data": {h.dataDir()}, "home": {h.Home}, "both": {h.dataDir(), h.Home}}[s.args[2]] {
-		if !within(time.Minute, func() bool { // the kernel refuses the size if a file has grown meanwhile
+		if !e.within(time.Minute, func() bool { // the kernel refuses the size if a file has grown meanwhile
 			var st unix.Statfs_t
 			return unix.Statfs(disk, &st) == nil && resize(disk, max(st.Blocks-st.Bfree, 1)*uint64(st.Bsize)) == nil
 		}) {

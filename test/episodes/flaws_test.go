@@ -130,7 +130,7 @@ func (e *episode) editWithFlaw(s step, line string) {
 		return a.Code == wire.AlertConfigurationFailed && a.Subject != "overlay" ||
 			a.Code == alertCrashLoop && e.mayTakeEveryNode(f)
 	}
-	if !within(3*patience+e.crashDelay(), func() bool {
+	if !e.within(3*patience+e.crashDelay(), func() bool {
 		view := e.view.Load()
 		wentBack := len(view.Operations) == 0 && !slices.ContainsFunc(e.nodes, func(h *host) bool { return h.runs().has(line) })
 		return !slices.ContainsFunc(e.nodes, inFile) ||

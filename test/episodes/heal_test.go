@@ -56,7 +56,7 @@ func (e *episode) heal() (result outcome, problems []string) {
 		h.stop()
 		h.start()
 		h.mu.Unlock()
-		within(40*time.Second, func() bool {
+		e.within(40*time.Second, func() bool {
 			ok, _, _ := h.APIClient().Health(e.T.Context(), "synced")
 			return ok || !h.hasNode
 		})

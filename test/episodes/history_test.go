@@ -95,7 +95,7 @@ func (h *history) check() {
 	for name, read := range parts {
 		var has blockRange
 		var err error
-		within(30*time.Second, func() bool { // the node may lag behind the head
+		h.cluster.within(30*time.Second, func() bool { // the node may lag behind the head
 			has, err = read()
 			return err != nil || has.last >= head
 		})

@@ -146,7 +146,7 @@ func (h *host) start() {
 // stop stops the service as systemd would. The caller holds h.mu.
 func (h *host) stop() {
 	h.signal(keeperProcess, syscall.SIGTERM)
-	if !within(3*time.Minute, func() bool { return !h.Running() && len(h.processes(anyProcess)) == 0 }) {
+	if !h.cluster.within(3*time.Minute, func() bool { return !h.Running() && len(h.processes(anyProcess)) == 0 }) {
 		h.cluster.complain("stop: %s still has processes 3 minutes after SIGTERM", h.ID)
 		h.powerOff()
 	}

@@ -83,7 +83,7 @@ func (e *episode) play() {
 		e.story.Print("STEP ", s.text)
 		e.spawn(func() { verbOf(s).play(e, s) })
 	}
-	if !within(commandLimit, func() bool { return e.running.Load() == e.waiting.Load() }) {
+	if !e.within(commandLimit, func() bool { return e.running.Load() == e.waiting.Load() }) {
 		e.complain("hang: the steps have not ended after %s", commandLimit)
 	}
 }
@@ -100,7 +100,7 @@ func (e *episode) spawn(f func()) {
 func (e *episode) awaitPhase(s step) {
 	const rolloutDelay = 8 * time.Second // an automatic rollout has begun by then
 	began := time.Now()
-	within(2*time.Minute, func() bool {
+	e.within(2*time.Minute, func() bool {
 		running := e.view.Load().Operations
 		idle := e.running.Load() == 0 && len(running) == 0 && (s.phase == "idle" || time.Since(began) > rolloutDelay)
 		return s.phase == "" || idle || slices.ContainsFunc(running, func(op wire.Operation) bool {

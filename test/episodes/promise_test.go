@@ -93,7 +93,7 @@ func (c *cluster) weaken(names []string) []string {
 	}
 	time.Sleep(noticeTime)
 	for wait := time.Second; len(names) > 0; wait = noticeTime {
-		if within(wait, c.saysOK) {
+		if c.within(wait, c.saysOK) {
 			return names
 		}
 		c.story.Print("REPAIR ", names[0])

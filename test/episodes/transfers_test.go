@@ -61,7 +61,7 @@ func (e *episode) addBonus(s step) {
 
 // awaitBonus waits until the chain has this episode's bonus, if there is one.
 func (e *episode) awaitBonus() {
-	if !within(2*patience, func() bool {
+	if !e.within(2*patience, func() bool {
 		_, got, _ := e.received() // 0 after an error
 		return got >= e.bonuses.Load()
 	}) {
@@ -81,7 +81,7 @@ func (e *episode) checkTransfers() (settled bool) {
 		}
 	}
 	await := func(name string, check func(job wire.Job, pays, bonuses uint64) error) {
-		if _, err := box.Await(e.T.Context(), 2*patience, func(ctx context.Context) error {
+		if _, err := box.Await(e.T.Context(), e.T, 2*patience, "the job "+name, func(ctx context.Context) error {
 			job, err1 := e.hosts[0].APIClient().Job(ctx, name)
 			pays, bonuses, err2 := e.received()
 			if err := errors.Join(err1, err2); err != nil {

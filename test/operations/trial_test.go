@@ -13,6 +13,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/internal/excuse"
 	"roundtable/test/box"
 	"roundtable/test/files"
 )
@@ -140,16 +141,14 @@ func TestAProgramThatDiesWhenItProducesSparesANode(t *testing.T) {
 
 // The release 45b50b1 waits for upgrade.min_ready, but for no window.
 func TestRollsOutAGoodVersionAtMostARoundSlower(t *testing.T) {
-	took := map[string]time.Duration{}
+	took := map[string]excuse.Period{}
 	for name, manager := range map[string]string{"this build": thisBuild(), "45b50b1": box.BuildAt(t, built, "45b50b1")} {
 		t.Run(name, func(t *testing.T) {
 			p := newPackaged(t, manager)
 			o := p.RunOperation(p.upgradeTo(p.sound()), 2*endTime)
-			took[name] = box.RanDuring(box.PeriodOf(t, o))
-			t.Logf("%s, %d slots missed", took[name].Round(time.Second), len(p.CheckSlots(false).MissedSlots))
+			took[name] = box.PeriodOf(t, o)
+			t.Logf("%s, %d slots missed", box.RanDuring(took[name]).Round(time.Second), len(p.CheckSlots(false).MissedSlots))
 		})
 	}
-	if got, want := took["this build"], took["45b50b1"]+round; got > want {
-		t.Errorf("got an upgrade of %s, want at most %s", got, want)
-	}
+	box.ErrorIfSlow(t, took["this build"], box.RanDuring(took["45b50b1"])+round, "the upgrade")
 }
