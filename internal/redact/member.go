@@ -63,9 +63,13 @@ func Output(text string) string { return member.Redact(text) }
 // queries of URLs, and advice such as PUBLIC=KEY:PRIVATE.
 func Text(text string) string { return hideLogins(hideCredentials(member.hideKnown(text))) }
 
-// proseFields are the names of the fields that hold sentences rather than data.
-var proseFields = strings.Fields(`Detail Error Fault FirstConflict LogProblem Problem Reason Refusal Sealed Summary
-	Text Trouble Unserved Unsure Why Withheld`)
+// proseFields are the names of the fields that hold sentences rather than data. Package redacttest fails on a new
+// name until it is listed here or there.
+var proseFields = strings.Fields(`Advice Detail Error Exit Fault FirstConflict Held LogProblem Problem Reason Refusal
+	Sealed Skip Summary Text Trouble Unserved Unsure Why Withheld`)
+
+// IsProse reports whether Fields redacts the string fields of this name.
+func IsProse(field string) bool { return slices.Contains(proseFields, field) }
 
 // Fields returns a struct with Text applied to its sentences, including those of the structs that it contains or
 // points to. It does not look into lists and maps, and leaves v unchanged.
@@ -81,7 +85,7 @@ func hideFields(v reflect.Value) {
 		for i := range v.NumField() {
 			if field := v.Field(i); field.Kind() != reflect.String {
 				hideFields(field)
-			} else if field.Len() > 0 && slices.Contains(proseFields, v.Type().Field(i).Name) {
+			} else if field.Len() > 0 && IsProse(v.Type().Field(i).Name) {
 				field.SetString(Text(field.String()))
 			}
 		}

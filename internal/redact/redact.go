@@ -57,6 +57,12 @@ func hideLogins(text string) string {
 	return login.ReplaceAllString(text, "://"+Hidden+"@")
 }
 
+var traceLine = regexp.MustCompile(`^(\++ [\w./\[:-]+[ =]).+`)
+
+// Trace reduces a line of a shell's trace (set -x) to its command or variable. The rest may be any secret that the script
+// has read.
+func Trace(line string) string { return traceLine.ReplaceAllString(line, "${1}"+Hidden) }
+
 // Keys hides private keys and tokens.
 func Keys(text string) string { return hideCredentials(NodeLine(text)) }
 
