@@ -91,7 +91,7 @@ func (c *controller) authorizeAction(a action, signers []k1.PublicKey, used map[
 			used[keys[signed]] = true
 		} else if !dry {
 			return &chainRefusal{3090003, "unsatisfied_authorization",
-				"Provided keys, permissions, and delays do not satisfy declared authorizations",
+				"The signatures fall short of the declared authority",
 				"transaction declares authority '" + declared + "', but does not have signatures for it"}
 		}
 	}

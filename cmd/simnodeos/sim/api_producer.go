@@ -61,7 +61,7 @@ func (n *Node) createSnapshot([]byte) response {
 			}
 			if errors.Is(err, errForkedOut) {
 				answer <- failure(500, "Internal Service Error", 3170009, "snapshot_finalization_exception", "Snapshot Finalization Exception",
-					httpDetail{"Snapshotted block was forked out of the chain.  ID: " + at.id.String(), "pending_snapshot.hpp", 59, "finalize"})
+					httpDetail{"A fork replaced the block of this snapshot: " + at.id.String(), "pending_snapshot.hpp", 59, "finalize"})
 				return
 			}
 			if err != nil {

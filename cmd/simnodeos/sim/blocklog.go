@@ -172,7 +172,7 @@ func openLogFile(path string) (*logFile, json.RawMessage, error) {
 		return l, h.Genesis, logError(indexPath(path)+" file is empty, please use spring-util to fix the problem.", fmt.Sprintf(`{"index_file":%q}`, indexPath(path)), 744)
 	}
 	if len(idx)%8 != 0 {
-		return l, h.Genesis, logError(indexPath(path)+" file is invalid, please use spring-util to reconstruct the index.", "", 747)
+		return l, h.Genesis, logError(indexPath(path)+" file is invalid: rebuild the index with spring-util.", "", 747)
 	}
 	l.last = l.first + uint32(len(idx)/8) - 1
 	if len(idx) > 0 {
@@ -188,7 +188,7 @@ func openLogFile(path string) (*logFile, json.RawMessage, error) {
 		}
 		last, err := l.readAt(int64(want)) // checked by the read
 		if at != want || err != nil || last.Num() != l.last {
-			return l, h.Genesis, logError(fmt.Sprintf("The last block position from %s is at %d which does not match the last block position %d from %s, "+
+			return l, h.Genesis, logError(fmt.Sprintf("%s has its last block at %d, which differs from the position %d in %s, "+
 				"please use spring-util to fix the inconsistency.", path, at, want, indexPath(path)), "", 756)
 		}
 	}

@@ -25,8 +25,8 @@ func (o *options) checkRetention() error {
 	splits := o.set("blocks-retained-dir") || o.set("blocks-archive-dir") || o.set("blocks-log-stride") ||
 		o.set("max-retained-block-files")
 	if splits && o.set("block-log-retain-blocks") {
-		return configError("block-log-retain-blocks cannot be specified together with blocks-retained-dir, "+
-			"blocks-archive-dir or blocks-log-stride or max-retained-block-files.", "", chainSite(701))
+		return configError("block-log-retain-blocks conflicts with the options that split the log: "+
+			"blocks-log-stride, blocks-retained-dir, max-retained-block-files, blocks-archive-dir", "", chainSite(701))
 	}
 	return nil
 }

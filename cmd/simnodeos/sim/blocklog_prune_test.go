@@ -53,7 +53,7 @@ func TestAPrunedLogOutrunsASnapshot(t *testing.T) {
 	}
 	for arg, want := range map[string]string{
 		"--snapshot=" + pruned.Snapshots[0].Path: "is outside the block log",
-		"--blocks-log-stride=10":                 "cannot be specified together",
+		"--blocks-log-stride=10":                 "conflicts with the options",
 	} {
 		if log, code := r.run(retain, arg); code == 0 || !strings.Contains(log, want) {
 			t.Errorf("%s: got the exit code %d and %s, want %q", arg, code, tail(log), want)

@@ -66,7 +66,7 @@ func (c *controller) receive(b *Block) (bool, error) {
 		return false, nil
 	}
 	if slotStart(b.Slot).Sub(c.clock.now()) > 7*time.Second {
-		return false, fmt.Errorf("received a block from the future, ignoring it: %s", id)
+		return false, fmt.Errorf("block %s is dated too far ahead", id)
 	}
 	if err := c.sched.verify(b, c.savanna); err != nil {
 		return false, err

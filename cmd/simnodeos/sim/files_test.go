@@ -230,8 +230,8 @@ func TestReadsItsConfigurationAsNodeosDoes(t *testing.T) {
 		t.Error(err)
 	}
 	for line, want := range map[string]string{
-		"p2p-server-address = a:1\np2p-server-address = b:1": "may not be specified more times than p2p-listen-endpoint",
-		"http-category-address = chain_ro,127.0.0.1:1":       "http-server-address must be set as `http-category-address`",
+		"p2p-server-address = a:1\np2p-server-address = b:1": "occurs more often than p2p-listen-endpoint",
+		"http-category-address = chain_ro,127.0.0.1:1":       "categories need http-server-address",
 		"blocks-dir = my blocks":                             "the argument ('my blocks') for option 'blocks-dir' is invalid",
 		"chain-threads":                                      "invalid line",
 		"\ufeffchain-threads = 2":                            "Unknown option",

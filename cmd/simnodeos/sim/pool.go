@@ -44,7 +44,7 @@ func (n *Node) admit(t transaction, from *peer, dry bool) *chainRefusal {
 	}
 	if !c.refers(t) {
 		return &chainRefusal{3040007, "invalid_ref_block_exception", "Invalid Reference Block",
-			"Transaction's reference block did not match. Is this transaction from a different fork?"}
+			"This chain lacks the block that the transaction refers to"}
 	}
 	if r := c.authorize(t, dry); r != nil {
 		return r

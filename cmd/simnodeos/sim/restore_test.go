@@ -170,12 +170,12 @@ func TestDamagedData(t *testing.T) {
 		{"a flipped bit in the state", func(r *rig) { flip(r, "state/shared_memory.bin", runsBegin+5) }, nil, segv, ""},
 		{"an empty state", func(r *rig) { cut(r, "state/shared_memory.bin", 0) }, nil, 254, "Failed to read DB header"},
 		{"a cut off log", func(r *rig) { cut(r, "blocks/blocks.log", int64(len(r.read("blocks/blocks.log"))-5)) }, nil, 254, "block_log.cpp:261 block_num_at"},
-		{"a log longer than its index", func(r *rig) { cut(r, "blocks/blocks.index", int64(len(r.read("blocks/blocks.index"))-8)) }, nil, 254, "does not match the last block position"},
+		{"a log longer than its index", func(r *rig) { cut(r, "blocks/blocks.index", int64(len(r.read("blocks/blocks.index"))-8)) }, nil, 254, "differs from the position"},
 		{"killed between log and index", func(r *rig) {
 			cut(r, "blocks/blocks.index", int64(len(r.read("blocks/blocks.index"))-8))
 			flip(r, "state/shared_memory.bin", dirtyOffset)
 		}, nil, 2, "database dirty flag set"},
-		{"an index of odd length", func(r *rig) { cut(r, "blocks/blocks.index", 13) }, nil, 254, "please use spring-util to reconstruct the index"},
+		{"an index of odd length", func(r *rig) { cut(r, "blocks/blocks.index", 13) }, nil, 254, "rebuild the index with spring-util"},
 		{"a damaged header of the log", func(r *rig) { flip(r, "blocks/blocks.log", 2) }, nil, 254, "Block log version is 65539 while code supports version(s) [1,3]"},
 		{"no index", func(r *rig) { remove(r, "blocks/blocks.index") }, nil, 254, "file is empty, please use spring-util"},
 		{"no chain head", func(r *rig) { remove(r, "state/chain_head.dat") }, nil, 254, "No existing chain_head.dat file"},

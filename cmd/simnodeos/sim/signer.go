@@ -258,7 +258,7 @@ func (s signers) sign(auth authority, digest Hash) ([]string, error) {
 		sigs = append(sigs, text)
 		signer, err := recoverKey(digest, text)
 		if err != nil {
-			return nil, assertError("unable to reconstruct public key from signature", "", site{"elliptic_secp256k1.cpp", 160, "public_key"})
+			return nil, assertError("the signature yields no public key", "", site{"elliptic_secp256k1.cpp", 160, "public_key"})
 		}
 		keys = append(keys, signer)
 	}

@@ -73,6 +73,6 @@ func (s *snapshots) publish(block *node) error {
 func (s *snapshots) discard(block *node) error {
 	err := removeIfThere(s.node.snapshotPath(block.id, ".pending-"))
 	s.node.logInfo(site{"pending_snapshot.hpp", 57, "finalize"},
-		"Snapshot created at block id %s invalidated because block was forked out", block.id)
+		"Dropping the snapshot of block %s, which a fork replaced", block.id)
 	return errors.Join(errForkedOut, err)
 }

@@ -55,7 +55,7 @@ func (n *Node) initialize() error {
 	}
 	n.log.log(logNet, levelInfo, netSite(4372, "plugin_initialize"), "Initialize net plugin")
 	if len(n.opts.all("p2p-server-address")) > len(n.opts.endpoints()) {
-		return n.pluginFailed("net_plugin", configError("p2p-server-address may not be specified more times than p2p-listen-endpoint", "", netSite(4429, "plugin_initialize")), netSite(4538, "plugin_initialize"))
+		return n.pluginFailed("net_plugin", configError("p2p-server-address occurs more often than p2p-listen-endpoint", "", netSite(4429, "plugin_initialize")), netSite(4538, "plugin_initialize"))
 	}
 	for _, p := range n.opts.all("plugin") {
 		if !contains(knownPlugins, strings.TrimPrefix(p, "eosio::")) {
@@ -86,7 +86,7 @@ func (n *Node) checkHTTP() error {
 		return nil
 	}
 	at := site{"http_plugin.cpp", 438, "plugin_initialize"}
-	return n.pluginFailed("http_plugin", configError("when http-category-address is specified, http-server-address must be set as `http-category-address` and `unix-socket-path` must be left unspecified", "", at), at)
+	return n.pluginFailed("http_plugin", configError("categories need http-server-address = http-category-address, and no unix-socket-path", "", at), at)
 }
 
 func (n *Node) versionLine(at site) { n.logInfo(at, "nodeos version %s %s", Version, fullVersion()) }

@@ -113,7 +113,7 @@ func openState(f folders, size stateSize, genesis json.RawMessage) (*stateFile, 
 		return nil, errors.Join(badState("Database incompatible; All environment parameters must match"), file.Close())
 	}
 	if s.head.Unborn { // fact 56
-		return nil, errors.Join(newError(3060005, "bad_database_version_exception", "Database is an unknown or unsupported version",
+		return nil, errors.Join(newError(3060005, "bad_database_version_exception", "The state has no usable version",
 			"state database version pre-dates versioning, please restore from a compatible snapshot or replay!", "", site{"controller.cpp", 2042, "validate_db_version"}), file.Close())
 	}
 	if want := size.mib << 20; want > s.head.Size { // a smaller one than is there is no error

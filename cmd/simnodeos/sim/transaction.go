@@ -14,7 +14,7 @@ func (n *Node) sendTransaction(body []byte) response {
 	if !n.opts.flag("api-accept-transactions") {
 		return failure(500, "Internal Service Error", 3110001, "missing_chain_api_plugin_exception",
 			"Missing Chain API Plugin",
-			httpDetail{"Not allowed, node has api-accept-transactions = false", "chain_plugin.cpp", 1210, "validate"})
+			httpDetail{"This node refuses transactions: api-accept-transactions = false", "chain_plugin.cpp", 1210, "validate"})
 	}
 	return n.transact(body, false)
 }
