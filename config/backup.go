@@ -40,8 +40,8 @@ type Backup struct {
 	HookTimeout Duration `toml:"hook_timeout" change:"live"`
 	// executable that snapshots the node's volume to minimize downtime; see deploy/volume
 	VolumeDriver string `toml:"volume_driver" change:"live" secret:"program"`
-	// when to restore a backup if nodeos' database is dirty: `last` (only if a replay is impossible), `first`
-	// (immediately, without waiting for a replay) or `off`
+	// when to restore a backup if nodeos' database is dirty: `last` (if a replay is impossible, or
+	// [much slower](backup-rules.md#what-a-node-starts-from)), `first` (immediately, without waiting for a replay) or `off`
 	AutoRestore string `toml:"auto_restore" change:"manager"`
 	// how long the node of `roundtable backup verify --trial` may take to start without its state growing
 	TrialLimit Duration `toml:"trial_limit" change:"live"`

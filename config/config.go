@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/internal/duration"
 	"roundtable/internal/urlmask"
 	"roundtable/node/options"
 )
@@ -246,7 +247,7 @@ type Duration time.Duration
 func (d Duration) D() time.Duration { return time.Duration(d) }
 
 // String writes it as it is read.
-func (d Duration) String() string { return time.Duration(d).String() }
+func (d Duration) String() string { return duration.Format(time.Duration(d)) }
 
 // MarshalText writes it as it is read.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }

@@ -34,6 +34,10 @@ func (m *Manager) mayPatch(c fsm.PatchCluster) error {
 			return err
 		}
 	}
+	if c.Slots != nil && *c.Slots > fsm.MaxSlots {
+		return Refuse(fsm.ErrConfig, fmt.Sprintf("a lease of %d slots is too long", *c.Slots),
+			fmt.Sprintf("use %d to %d", max(m.minSlots, 1), fsm.MaxSlots))
+	}
 	if c.Slots != nil && *c.Slots < m.minSlots {
 		return &fsm.Refusal{
 			Rule: fsm.ErrConfig.Rule,

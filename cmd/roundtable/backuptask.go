@@ -19,7 +19,7 @@ func backupVerifyCommand() *cobra.Command {
 	var from directRepository
 
 	cmd := withWait(remote(&cobra.Command{
-		Use: "verify ID", Aliases: []string{"test"}, Short: "Verify a backup with a full read or a trial restore",
+		Use: "verify ID", Aliases: []string{"test"}, Short: "Verify a backup with a full read or a test restore",
 		Args: cobra.ExactArgs(1),
 		Long: `Reads a whole backup and checks it against its checksums. A backup that fails is marked as damaged.
 With --trial, a standby restores the backup into a scratch folder and starts an isolated node on it,
@@ -117,7 +117,7 @@ named by --to, which a node can then use as its data folder.`,
 	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, "`ID` of the member to restore")
 	from.addFlags(cmd)
 	cmd.Flags().BoolVar(&req.ReplaceHistory, "replace-history", false,
-		"set the block log and state history aside even if the backup fits them, to leave a wrong fork")
+		"set the block log and state history aside even if the backup matches them, to leave a wrong fork")
 	cmd.Flags().StringVar(&given.Snapshot, "snapshot", "", "restore the chain snapshot at `FILE|URL` instead of a backup")
 	cmd.Flags().StringVar(&given.SHA256, "sha256", "", "with --snapshot: `CHECKSUM` of the file before it is unpacked")
 	cmd.Flags().BoolVar(&given.AcceptHistoryLoss, "accept-history-loss", false,

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -21,12 +22,12 @@ func blockCommand() *cobra.Command {
 		Use: "block NUMBER|TIME", Short: "Find the block at a time, or the time of a block", Args: cobra.ExactArgs(1),
 		Long: `Looks up a block by number or by time on a member's node. For a time, it shows the last block at or
 before that time, and says if the slot was missed. A time without a zone is UTC, and a date without
-a time means midnight. For a future time, it estimates the number, but still exits with 1, since
-there is no such block yet; with --estimate, that is a success.`,
+a time means midnight. For a future time, it estimates the number. With --output json or yaml,
+that needs --estimate, so that a script never takes an estimate for a block.`,
 		Example: "roundtable block 2026-01-02T15:04:05Z\nroundtable block 2026-01-02\nroundtable block 123456",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		if strings.Trim(args[0], "0123456789") != "" {
-			if estimate {
+			if estimate || con.human() {
 				return get(cmd.Context(), con, blockOrEstimate(cl, args[0]), view.BlockLookup)
 			}
 			return get(cmd.Context(), con, bind(cl.BlockAt, args[0]), view.BlockLookup)
@@ -38,15 +39,19 @@ there is no such block yet; with --estimate, that is a success.`,
 		}
 		return get(cmd.Context(), con, bind(cl.Block, uint32(num)), view.BlockLookup)
 	})
-	cmd.Flags().BoolVar(&estimate, "estimate", false, "accept an estimate for a future time as the result")
+	cmd.Flags().BoolVar(&estimate, "estimate", false, "estimate a future time in JSON or YAML, too")
 	return cmd
 }
 
+// blockOrEstimate asks for an estimate only if there is no block yet, because earlier releases refuse the parameter.
 func blockOrEstimate(cl *client.Client, at string) request[wire.BlockLookup] {
-	return func(ctx context.Context, opts ...client.Option) (found wire.BlockLookup, err error) {
-		resp, err := cl.Do(ctx, http.MethodGet, "/cluster/blocks?estimate=true&at="+url.QueryEscape(at), nil, opts...)
-		if err == nil {
-			err = resp.Decode(&found)
+	return func(ctx context.Context, opts ...client.Option) (wire.BlockLookup, error) {
+		found, err := cl.BlockAt(ctx, at, opts...)
+		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == wire.CodeBlockNotYet {
+			path := "/cluster/blocks?estimate=true&at=" + url.QueryEscape(at)
+			if resp, failed := cl.Do(ctx, http.MethodGet, path, nil, opts...); failed == nil && resp.Err() == nil {
+				err = resp.Decode(&found)
+			}
 		}
 		return found, err
 	}

@@ -49,6 +49,7 @@ func TestChangeCommands(t *testing.T) {
 	s.run("members set d --priority 10 --nofailover")
 	s.run("members set d --nofailover=false")
 	s.run("members set d")
+	s.run("members remove nobody")
 	s.run("members remove d")
 	f.on("GET /cluster/raft", raftWith("d", "voter"), raftWith("d", ""))
 	s.run("members remove d --yes --wait")

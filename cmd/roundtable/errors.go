@@ -67,6 +67,8 @@ func refusalHint(e *client.Error, uncertain bool) string {
 		return quorum
 	case e.Code == wire.CodeNoLeader:
 		return "nothing was changed: " + quorum
+	case uncertain && e.Code != wire.CodeUnknownOutcome: // that server's hint knows nothing of the earlier attempt
+		return mayHaveApplied
 	}
 	return e.Hint
 }

@@ -99,7 +99,7 @@ remote worker keeps its own output. Needs the operate role.`,
 		return view.JobLogsFailure(args[0], logs)
 	})
 	cmd.Flags().StringVar(&filter.Member, "member", "", "ask only the member with this `ID`")
-	cmd.Flags().Uint64Var(&filter.Firing, "firing", 0, "show the last attempt of firing `N`, as numbered by job show")
+	cmd.Flags().Uint64Var(&filter.Firing, "firing", 0, "show the last attempt of run `N`, as numbered by job show")
 	cmd.Flags().Uint64Var(&filter.Attempt, "attempt", 0, "show the attempt with this `ID`")
 	completeFlag(cmd, "member", completeMembers)
 	return cmd

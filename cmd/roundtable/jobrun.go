@@ -65,7 +65,7 @@ must be behind the job's cursor, which does not move. Needs the operate role.`,
 // withResult is withWait for a command that waits by default. It accepts --wait, which other commands need.
 func withResult(cmd *cobra.Command) *cobra.Command {
 	withWait(cmd, jobWait).Flag("wait").Hidden = true
-	cmd.Flag("timeout").Usage = "how long to wait; the firing continues after a timeout"
+	cmd.Flag("timeout").Usage = "how long to wait; the run continues after a timeout"
 	cmd.Flags().Bool("no-wait", false, "return once the request is queued")
 	return cmd
 }

@@ -118,7 +118,13 @@ role.`,
 		ValidArgsFunction: firstArg(completeMembers),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		id := args[0]
-		warnOfRemoval(cmd.Context(), con, cl, id)
+		o, _ := cl.Overview(cmd.Context()) // the removal reports a cluster that does not answer
+		known := len(o.Members) == 0 || slices.ContainsFunc(o.Members, func(m wire.Member) bool { return m.ID == id })
+		if !known && !con.yes && term.Columns(con.stdin) == 0 {
+			return exit.Usagef("see: roundtable members; if only the raft group has it, add --yes",
+				"%.64q is not a member of %s", id, view.OrDash(o.Cluster))
+		}
+		warnOfRemoval(con, o, id)
 		if err := con.confirm("remove "+id, func() (string, error) { return removalPrompt(cmd.Context(), cl, id) }); err != nil {
 			return err
 		}
@@ -135,8 +141,7 @@ role.`,
 
 // warnOfRemoval says what the cluster will lack without a member. The cluster itself protects its majority and its
 // holder.
-func warnOfRemoval(ctx context.Context, con *console, cl *client.Client, id string) {
-	o, _ := cl.Overview(ctx) // the removal reports a cluster that does not answer
+func warnOfRemoval(con *console, o wire.Overview, id string) {
 	for _, loss := range o.HostLosses {
 		for _, risk := range loss.Risks {
 			protected := risk.Need == hostloss.Majority || risk.Need == hostloss.Standby && !o.NoProducer

@@ -185,6 +185,8 @@ func (s *service) explain(q question, info node.Info, err error) error {
 		if num := s.estimate(q.at, info); num != 0 {
 			e.Message += fmt.Sprintf(": the estimate is block %d, if the chain misses no slot", num)
 			e.Hint = "to get the estimate as the result, add --estimate (API: estimate=true); " + e.Hint
+		} else if q.at.After(s.now().AddDate(1, 0, 0)) {
+			e.Message += ", beyond the highest block number"
 		}
 	default:
 		e.Hint = "if that is not recent, the node is behind or the chain has stopped; see: roundtable status"

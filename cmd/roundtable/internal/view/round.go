@@ -57,6 +57,13 @@ func ours(r wire.Round, producer string) string {
 
 // MissedLine summarizes recently missed slots and the periods that were not counted.
 func MissedLine(r wire.Round) string {
+	if r.Current != nil && r.Current.Missed > 0 { // the totals have only finished windows
+		return fmt.Sprintf("%d in this window; earlier: %s", r.Current.Missed, missedEarlier(r))
+	}
+	return missedEarlier(r)
+}
+
+func missedEarlier(r wire.Round) string {
 	since, gaps := "", ""
 	for _, u := range r.Uncounted {
 		switch {
