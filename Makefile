@@ -7,7 +7,7 @@ LINT_VER    := v2.15.0
 LINT        := $(TOOLS)/golangci-lint-$(LINT_VER)
 export CGO_ENABLED ?= 0
 
-.PHONY: all build bin/ci lint-kubernetes release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe vulncheck lint-workflows versitygw fake-gcs-server grpcurl lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-backup-far bench-backup-busy bench-proxy bench-signing bench-jobs bench-reader fuzz-reader drill sim sim-day mutants clean
+.PHONY: all build install bin/ci lint-kubernetes release image compose-up compose-down compose-drill compat kubernetes k8s-apiserver demo test test-all test-observe vulncheck lint-workflows versitygw fake-gcs-server grpcurl lint bench bench-lease bench-gate bench-raft bench-api bench-log bench-backup bench-backup-far bench-backup-busy bench-proxy bench-signing bench-jobs bench-reader fuzz-reader drill sim sim-day mutants clean
 
 all: build
 
@@ -17,6 +17,12 @@ PROGRAMS = ./cmd/roundtable ./cmd/simnodeos ./test/baseline/cmd/baseline
 build:
 	@mkdir -p bin
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o bin/ $(PROGRAMS)
+
+# The program alone, without the package's service and user.
+PREFIX ?= /usr/local
+install: PROGRAMS = ./cmd/roundtable
+install: build
+	install -D -m 755 bin/roundtable '$(DESTDIR)$(PREFIX)/bin/roundtable'
 
 # What users install, in bin/release: a Debian package and a tar.gz for each of ARCHS, and SHA256SUMS.
 ARCHS ?= amd64 arm64

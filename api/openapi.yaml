@@ -431,7 +431,7 @@ paths:
         While the node runs, the member checks free space, then downloads the backup next to the node's data and verifies it. The node then restarts
         on the backup. If it does not become healthy, the old data is put back. `finalizers/` is never touched.
 
-        Check the member's `history` first. If present, a snapshot that fits replaces only the state. Any other backup shortens the logs listed there, and is
+        Check the member's `history` first. If present, a snapshot that matches replaces only the state. Any other backup shortens the logs listed there, and is
         refused without `accept_history_loss` or `replace_history`. A snapshot that turns out to be on another fork shortens them too.
       parameters:
         - {$ref: "#/components/parameters/wait"}
@@ -930,7 +930,7 @@ paths:
       tags: [jobs]
       operationId: getJob
       x-role: read
-      summary: Get a job with its next firing and last results
+      summary: Get a job with its next run and last results
       responses:
         "200": {description: "The job", content: {application/json: {schema: {$ref: "#/components/schemas/Job"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -941,7 +941,7 @@ paths:
       x-role: operate
       summary: Enable or disable a job
       description: |
-        Disabling drops queued firings; running attempts continue.
+        Disabling drops queued runs; running attempts continue.
       parameters:
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/JobPatchRequest"}}}}
@@ -973,13 +973,13 @@ paths:
       x-role: operate
       summary: Fire a job now
       description: |
-        The firing follows the one in progress; the schedule is unchanged. If the job is disabled or removed during the wait, the response is 409
+        The run follows the one in progress; the schedule is unchanged. If the job is disabled or removed during the wait, the response is 409
         `job.stale`.
       parameters:
         - {$ref: "#/components/parameters/wait"}
         - {$ref: "#/components/parameters/idempotencyKey"}
       responses:
-        "200": {description: "The firing ended within the wait; see `result.outcome`", content: {application/json: {schema: {$ref: "#/components/schemas/JobRun"}}}}
+        "200": {description: "The run ended within the wait; see `result.outcome`", content: {application/json: {schema: {$ref: "#/components/schemas/JobRun"}}}}
         "202": {description: "Queued", content: {application/json: {schema: {$ref: "#/components/schemas/JobRun"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
@@ -998,7 +998,7 @@ paths:
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/RedoRequest"}}}}
       responses:
-        "200": {description: "The firing ended within the wait; see `result.outcome`", content: {application/json: {schema: {$ref: "#/components/schemas/JobRun"}}}}
+        "200": {description: "The run ended within the wait; see `result.outcome`", content: {application/json: {schema: {$ref: "#/components/schemas/JobRun"}}}}
         "202": {description: "Queued", content: {application/json: {schema: {$ref: "#/components/schemas/JobRun"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Refused"}
@@ -1009,10 +1009,10 @@ paths:
       tags: [jobs]
       operationId: settleJob
       x-role: operate
-      summary: Say whether a firing with an unknown outcome has taken effect
+      summary: Say whether a run with an unknown outcome has taken effect
       description: |
-        For a firing that has `doubt` or `transaction`. One that is not done goes on and signs its action anew. That
-        answer is refused while a transaction of the firing can still take effect.
+        For a run that has `doubt` or `transaction`. One that is not done goes on and signs its action anew. That
+        answer is refused while a transaction of the run can still take effect.
       parameters:
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/SettleRequest"}}}}
@@ -1046,7 +1046,7 @@ paths:
         `problem`.
       parameters:
         - {name: member, in: query, description: Ask only this member, schema: {type: string}}
-        - {name: firing, in: query, description: Number of the firing, schema: {type: integer, format: int64, minimum: 1}}
+        - {name: firing, in: query, description: Number of the run, schema: {type: integer, format: int64, minimum: 1}}
         - {name: attempt, in: query, description: ID of the attempt, schema: {type: integer, format: int64, minimum: 1}}
       responses:
         "200": {description: "The output, newest first", content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/JobLog"}}}}}
@@ -2097,8 +2097,8 @@ components:
       properties:
         id: {type: string}
         kind: {type: string, enum: [action, command, worker]}
-        status: {type: string, enum: [running, waiting, idle, finished, disabled, orphaned], description: "`waiting`: a firing is due, queued or has begun, but no attempt is running. `orphaned`: no member has its file any more"}
-        disabled: {type: boolean, description: "True even while its last firing is still running"}
+        status: {type: string, enum: [running, waiting, idle, finished, disabled, orphaned], description: "`waiting`: a run is due, queued or has begun, but no attempt is running. `orphaned`: no member has its file any more"}
+        disabled: {type: boolean, description: "True even while its last run is still in progress"}
         schedule: {type: string, description: "In words, such as \"every 1m\""}
         definition: {$ref: "#/components/schemas/JobDefinition"}
         actor: {type: string, description: "Who added it through the API"}
@@ -2107,17 +2107,17 @@ components:
         outdated: {type: array, items: {type: string}, description: "Members that have another version of the file"}
         unconfined: {type: array, items: {$ref: "#/components/schemas/UnconfinedMember"}, description: "Members on which the job's program can read the manager's keys"}
         refused: {type: array, items: {$ref: "#/components/schemas/RefusedJobFile"}, description: "Refused job files with this name"}
-        next: {type: string, description: "Time of the next firing, if it is known"}
+        next: {type: string, description: "Time of the next run, if it is known"}
         next_block: {type: integer, format: int64}
         waits: {type: string, description: "Why work that is due has not started"}
-        queued: {type: integer, description: "Events and requests that wait for a firing"}
+        queued: {type: integer, description: "Events and requests that wait for a run"}
         dropped: {type: array, items: {$ref: "#/components/schemas/DroppedFirings"}, description: "Newest first"}
         firing: {$ref: "#/components/schemas/JobFiring"}
         cursor: {type: integer, format: int64, description: "Every block of the range up to this one is done"}
         state: {nullable: true, description: "Any JSON, from the last report that had one"}
         counts: {$ref: "#/components/schemas/JobCounts"}
-        failures: {type: integer, description: "Failed firings since the last success"}
-        succeeded: {type: string, description: "When the last successful firing ended"}
+        failures: {type: integer, description: "Failed runs since the last success"}
+        succeeded: {type: string, description: "When the last successful run ended"}
         results: {type: array, items: {$ref: "#/components/schemas/JobResult"}, description: "Newest first"}
         items: {type: integer}
         items_size: {type: integer, format: int64, description: "Total size of the job's items in bytes"}
@@ -2173,7 +2173,7 @@ components:
       type: object
       required: [piece, parallel]
       properties:
-        from: {type: integer, format: int64, description: "Omitted: the last irreversible block at the first firing"}
+        from: {type: integer, format: int64, description: "Omitted: the last irreversible block at the first run"}
         to: {type: integer, format: int64, description: "Last block; omitted if the job follows the chain"}
         piece: {type: integer, format: int64}
         parallel: {type: integer}
@@ -2188,8 +2188,8 @@ components:
       required: [done, failed, skipped, dropped]
       properties:
         done: {type: integer, format: int64}
-        failed: {type: integer, format: int64, description: "Firings that failed or ended with an unknown outcome"}
-        skipped: {type: integer, format: int64, description: "Firings that were skipped or canceled"}
+        failed: {type: integer, format: int64, description: "Runs that failed or ended with an unknown outcome"}
+        skipped: {type: integer, format: int64, description: "Runs that were skipped or canceled"}
         dropped: {type: integer, format: int64, description: "Events that found the queue full"}
     JobFiring:
       type: object
@@ -2198,7 +2198,7 @@ components:
         number: {type: integer, format: int64, description: "0 for the removal of an item"}
         trigger: {type: string, enum: [schedule, event, manual, redo, remove]}
         subject: {type: string, description: "The event's subject, or the item's name"}
-        due: {type: string, description: "When the firing was due or requested"}
+        due: {type: string, description: "When the run was due or requested"}
         started: {type: string}
         from: {type: integer, format: int64}
         to: {type: integer, format: int64}
@@ -2209,7 +2209,7 @@ components:
         later: {type: boolean, description: "The attempts so far have asked to be repeated later, and none has failed"}
         transaction: {type: string, description: "ID of the transaction that was signed and is not irreversible yet"}
         expires: {type: string, description: "When that transaction expires"}
-        doubt: {type: string, description: "Why its action may have taken effect without a record; the firing waits to be settled"}
+        doubt: {type: string, description: "Why its action may have taken effect without a record; the run waits to be settled"}
         span: {$ref: "#/components/schemas/JobSpan"}
     JobSpan:
       type: object
@@ -2222,7 +2222,7 @@ components:
         to: {type: integer, format: int64}
     DroppedFirings:
       type: object
-      description: "Firings that never ran, because the queue was full or the job had to wait"
+      description: "Runs that never started, because the queue was full or the job had to wait"
       required: [due, count]
       properties:
         due: {type: string, description: "When the first of them was due"}
@@ -2290,11 +2290,11 @@ components:
         to: {type: integer, format: int64}
     JobRun:
       type: object
-      description: "`result` is absent unless the firing ended during the wait. It can report a failure as well as a success."
+      description: "`result` is absent unless the run ended during the wait. It can report a failure as well as a success."
       required: [job, request]
       properties:
         job: {type: string}
-        request: {type: integer, format: int64, description: "Identifies the firing among the results"}
+        request: {type: integer, format: int64, description: "Identifies the run among the results"}
         result: {$ref: "#/components/schemas/JobResult"}
     JobItem:
       type: object
@@ -2349,7 +2349,7 @@ components:
       properties:
         total: {type: integer}
         running: {type: integer, description: "Jobs with a running attempt"}
-        failing: {type: array, items: {type: string}, description: "Enabled jobs that have not succeeded since a failed firing"}
+        failing: {type: array, items: {type: string}, description: "Enabled jobs that have not succeeded since a failed run"}
         disabled: {type: array, items: {type: string}, description: "Disabled jobs, sorted by name"}
         refused_files: {type: integer, description: "Number of refused job files, over all members"}
     Reader:
@@ -2488,7 +2488,7 @@ components:
       required: [job, firing, attempt, trigger, due, timeout_ms]
       properties:
         job: {type: string}
-        firing: {type: integer, format: int64, description: "Number of the firing, the same for all its attempts; 0 for the removal of an item"}
+        firing: {type: integer, format: int64, description: "Number of the run, the same for all its attempts; 0 for the removal of an item"}
         attempt: {type: integer, format: int64, description: "Never reused; a higher one replaces a lower one"}
         trigger: {type: string, enum: [schedule, event, manual, redo, remove]}
         due: {type: string}
@@ -2697,7 +2697,7 @@ components:
       properties:
         member: {type: string, description: The member to restore}
         accept_history_loss: {type: boolean, description: "Allow a backup that does not fit the node's block log or state history, and so shortens them"}
-        replace_history: {type: boolean, description: "Set the node's block log and state history aside even if the backup fits them, to leave a wrong fork"}
+        replace_history: {type: boolean, description: "Set the node's block log and state history aside even if the backup matches them, to leave a wrong fork"}
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     SnapshotRestoreRequest:
@@ -2709,7 +2709,7 @@ components:
         sha256: {type: string, description: "Checksum of the file before it is unpacked; required for an http:// URL of another host"}
         accept_downtime: {type: boolean, description: "Allow stopping the cluster's only node while it produces"}
         accept_history_loss: {type: boolean, description: "Allow a snapshot that does not fit the node's block log or state history, and so shortens them"}
-        replace_history: {type: boolean, description: "Set the node's block log and state history aside even if the snapshot fits them, to leave a wrong fork"}
+        replace_history: {type: boolean, description: "Set the node's block log and state history aside even if the snapshot matches them, to leave a wrong fork"}
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
     VerifyRequest:

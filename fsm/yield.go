@@ -4,13 +4,14 @@ import (
 	"roundtable/chain"
 )
 
-// The lines of the history about it.
+// The kinds of history events for a yield and its end.
 const (
 	ProductionYielded   = "production.yielded"
 	ProductionReclaimed = "production.reclaimed"
 )
 
-// Yielded is the account's production given to a node outside of the cluster. No lease contains a slot from From on until a Reclaim. Version 5.
+// Yielded records that a node outside the cluster produces for our account. Until a Reclaim, every lease ends before
+// From. Version 5.
 type Yielded struct {
 	From   chain.Slot `json:"from"` // the first slot that the other node may sign
 	Index  uint64     `json:"index"`
@@ -20,15 +21,16 @@ type Yielded struct {
 	Reason string     `json:"reason,omitempty"`
 }
 
-// Yield gives production to a node outside of the cluster, from a slot on or, if more was granted already, from the end of the lease on. It is
-// accepted in any state; repeating it changes nothing. Version 5.
+// Yield gives production to a node outside the cluster. That node begins at From, or after the current lease if that
+// ends later. Repeating it changes nothing. Version 5.
 type Yield struct {
 	From   chain.Slot `json:"from"`
 	Reason string     `json:"reason,omitempty"`
 }
 
-// Reclaim takes production back: an operator confirms that the other node is stopped. The same commit grants the lease, unless a member still
-// holds it. Yield is the Index in the state: a late one must not end the next yield. Version 5.
+// Reclaim takes production back, once an operator has confirmed that the other node is stopped. It also grants the lease,
+// unless a member still holds it. Yield must equal Yielded.Index, so that a delayed Reclaim cannot end a later yield.
+// Version 5.
 type Reclaim struct {
 	Yield uint64 `json:"yield"`
 	Grant *Grant `json:"grant,omitempty"`
@@ -89,7 +91,7 @@ func (s *State) mayReach(last chain.Slot) error {
 	return nil
 }
 
-// Within cuts the end of a range that a lease is to have to the slots that the cluster may sign.
+// Within returns last, or the slot before a yield begins if that is earlier.
 func (s *State) Within(last chain.Slot) chain.Slot {
 	if s.Yielded == nil {
 		return last

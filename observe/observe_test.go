@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"roundtable/chain"
 	"roundtable/node"
 	"roundtable/test/poll"
@@ -135,14 +137,23 @@ func TestAHealthyNodeIsOnlyRead(t *testing.T) {
 	t.Parallel()
 	f := newFake()
 	s := watch(t, f, "mybp").Status()
-	if len(s.Alerts) > 0 || len(s.Unknown) > 0 || s.Peers == nil || *s.Peers != 1 || s.Paused == nil || *s.Paused || s.Round.Missed != 0 || s.Round.Next == nil || s.Round.Next.Producer != "mybp" {
-		t.Errorf("%+v", s)
+	if len(s.Alerts) > 0 || len(s.Unknown) > 0 {
+		t.Errorf("got the alerts %q and the unknowns %q, want none", codes(s), s.Unknown)
+	}
+	if diff := cmp.Diff(new(1), s.Peers) + cmp.Diff(new(false), s.Paused); diff != "" {
+		t.Errorf("peers and paused (-want +got):\n%s", diff)
+	}
+	if s.Round.Missed != 0 {
+		t.Errorf("got %d missed slots, want 0", s.Round.Missed)
+	}
+	if next := s.Round.Next; next == nil || next.Producer != "mybp" {
+		t.Errorf("got the next window %+v, want one of mybp", next)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for path := range f.asked {
 		if !strings.HasPrefix(path, "/v1/chain/get_") && !slices.Contains([]string{"/v1/producer/paused", "/v1/net/connections", "/v1/db_size/get"}, path) {
-			t.Errorf("it asked for %s", path)
+			t.Errorf("got a request for %s, want only reads", path)
 		}
 	}
 }

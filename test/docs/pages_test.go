@@ -250,20 +250,23 @@ func TestFilesExist(t *testing.T) {
 	}
 }
 
-// TestIndex requires every page below docs in the README.
+// TestIndex requires every page below docs in the index.
 func TestIndex(t *testing.T) {
-	index := strings.Join(pageOf(t, "README.md").lines, "\n")
+	index := strings.Join(pageOf(t, "docs/index.md").lines, "\n")
 	for _, p := range pages(t) {
-		if strings.HasPrefix(p.file, "docs/") && !strings.Contains(index, "("+p.file+")") {
-			t.Errorf("README.md does not name %s", p.file)
+		name, inManual := strings.CutPrefix(p.file, "docs/")
+		if inManual && name != "index.md" && !strings.Contains(index, "("+name+")") {
+			t.Errorf("docs/index.md does not name %s", name)
 		}
 	}
 }
 
+const releasedLinks = "../testdata/released-links.txt"
+
 // manualLink matches a link into the manual as the program, the web page and the alert rules write it.
 var manualLink = regexp.MustCompile(`((?:reference/|design/)?[a-z-]+\.md)#([\w-]+)`)
 
-// TestLinksIntoTheManual follows the links that an operator gets with an alert.
+// TestLinksIntoTheManual follows the links that an operator gets with an alert, from this build or a released one.
 func TestLinksIntoTheManual(t *testing.T) {
 	scripts, err := filepath.Glob(filepath.Join(root, "web", "page", "*.js"))
 	if err != nil {
@@ -274,7 +277,7 @@ func TestLinksIntoTheManual(t *testing.T) {
 		anchors[p.file] = p.anchors
 	}
 	followed := 0
-	for _, file := range slices.Concat(goFiles(t), scripts, []string{filepath.Join(root, rules)}) {
+	for _, file := range slices.Concat(goFiles(t), scripts, []string{filepath.Join(root, rules), releasedLinks}) {
 		for _, m := range manualLink.FindAllStringSubmatch(files.Read(t, file), -1) {
 			if followed++; !anchors["docs/"+m[1]][m[2]] {
 				t.Errorf("%s: the link %s leads nowhere", file, m[0])

@@ -65,7 +65,7 @@ func TestStatusReference(t *testing.T) {
 	checkGenerated(t, symptoms, markdown(statusHead)+
 		section("Problems", "or the log says", "")+
 		section("Jobs", "says of a job", "job")+
-		"\nA disabled job raises no alert, except about a firing whose outcome is unknown.\n"+
+		"\nA disabled job raises no alert, except about a run whose outcome is unknown.\n"+
 		section("Readers", "says of a reader", "reader")+
 		"\nA reader that has reached its `stop_block` raises no alert, although its node stays stopped.\n"+
 		markdown(codesHead)+codes)

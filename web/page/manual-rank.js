@@ -4,7 +4,7 @@ import {fillers, oneTypoApart, synonymsOf, tokens, words} from './manual-words.j
 // An operator who searches is often in trouble, and rarely means a page for developers.
 const pageWeights = {
   'runbook.md': 1.1, 'troubleshooting.md': 1.1, 'operate.md': 1.1,
-  'contributing.md': 0.4, 'measurements.md': 0.4, 'api.md': 0.4, 'upgrading.md': 0.4,
+  'contributing.md': 0.4, 'measurements.md': 0.4, 'api.md': 0.4, 'upgrading.md': 0.4, 'index.md': 0.4,
 }
 const typicalWords = 150 // of a section
 const fewestWords = 20 // a shorter section only points elsewhere

@@ -11,7 +11,10 @@ import (
 	"roundtable/internal/serving"
 )
 
-// endsService returns a reason if no other member would cover for a relay that serves; or "".
+// These rules keep an operation from cutting off a relay's clients. One relay covers for another if it offers at least
+// the same APIs and history. What no other relay offers is unique, and interrupting it needs the operator's consent.
+
+// endsService explains why stopping a member would leave its clients without service, or returns "".
 func (p *planView) endsService(id string) string {
 	if !p.peers[id].Serves() || p.interrupts || len(p.substitutes(id)) > 0 {
 		return ""
@@ -22,8 +25,8 @@ func (p *planView) endsService(id string) string {
 	return fmt.Sprintf("no other node would serve the clients of %s while it stands still", id)
 }
 
-// awaitedRelay returns a relay that must get its peers and load balancers back before this member stops serving; or "".
-// One settled relay is not enough, because a producer may dial only some of them.
+// awaitedRelay returns another relay that has just restarted and is still regaining its clients, or "". This member must
+// wait for every such relay before it stops, because a producer may dial only some of them.
 func (p *planView) awaitedRelay(id string) string {
 	for _, other := range p.state.MemberIDs() {
 		if other != id && p.peers[id].Serves() && p.alive(other) && p.peers[other].Report.Service == health.Returning {
@@ -47,23 +50,24 @@ func (p *planView) substitutes(id string) (others []health.Peer) {
 	return others
 }
 
+// unique describes what only this member offers, or returns "".
 func (p *planView) unique(id string) string { return serving.Unique(p.state, p.peers, id) }
 
-// acceptsLoss reports whether the operator has accepted that what only this relay offers is gone while it stands still.
-// A rolling operation was asked before it began, and a plan when it was added. If the members have come to differ since,
-// the operation must still end, and the backups must go on.
+// acceptsLoss reports whether this relay may be stopped although it offers something unique. Consent is checked when a
+// rolling operation starts or a plan is added. It is assumed afterwards, so that a relay that becomes unique later blocks
+// neither.
 func (p *planView) acceptsLoss(id string) bool {
 	switch roll, task := p.op.Roll, p.op.Task; {
 	case roll != nil:
 		return roll.Downtime || p.op.ID != 0
 	case task != nil:
-		better := func(other string) bool { // it could do the task, and has cover
+		canDoItUnnoticed := func(other string) bool {
 			m := p.state.Members[other]
 			return m.HasNode() && !m.Maintenance && p.alive(other) && !p.down(other) &&
 				!p.lacksRepository(other, task.Repository) && p.unique(other) == ""
 		}
 		accepted := task.Downtime || task.Plan != ""
-		return accepted && (task.Member == id || !slices.ContainsFunc(p.state.MemberIDs(), better))
+		return accepted && (task.Member == id || !slices.ContainsFunc(p.state.MemberIDs(), canDoItUnnoticed))
 	}
 	return p.snapshotConsent
 }
@@ -108,7 +112,7 @@ func withoutUnique(s *fsm.State, peers map[string]health.Peer, offers map[string
 // not refused. A longer outage has another cause, which the operation's result then names.
 const reopenTime = 10 * time.Second
 
-// closedRelay returns the part of the operation that ended last among the relays that do not serve.
+// closedRelay finds the relays that the operation has worked on and that do not serve yet, and returns the latest work.
 func (p *planView) closedRelay() (last fsm.Part, found bool) {
 	for _, step := range p.op.Steps {
 		for _, part := range step.Parts {

@@ -63,7 +63,7 @@ func parseJob(q wire.JobRequest) (fsm.JobSpec, error) {
 	if errors.Is(err, fsm.ErrJobProgram) {
 		code = fsm.ErrJobProgram.Rule
 	}
-	hint := cmp.Or(invalid.Hint, "docs/jobs.md describes the keys")
+	hint := cmp.Or(invalid.Hint, "reference/job-rules.md in the manual describes the keys")
 	return job, &wire.Error{Status: http.StatusBadRequest, Code: code, Message: invalid.Message(), Hint: hint}
 }
 

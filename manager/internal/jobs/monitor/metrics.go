@@ -13,7 +13,7 @@ import (
 	"roundtable/meter"
 )
 
-// Delays are the bounds for the time from a firing's due time to the start of its work.
+// Delays are the bounds for the time from a run's due time to the start of its work.
 var Delays = []time.Duration{
 	10 * time.Millisecond, 25 * time.Millisecond, 50 * time.Millisecond, 100 * time.Millisecond, 250 * time.Millisecond,
 	500 * time.Millisecond, time.Second, 2500 * time.Millisecond, 10 * time.Second, time.Minute, 5 * time.Minute,
@@ -27,17 +27,17 @@ var declared metrics.Set
 // A job's label is "name", because Prometheus sets "job" itself.
 var (
 	metricFirings = declared.Counter("job_firings_total",
-		"Finished firings, cluster-wide, by outcome: done, failed (includes unknown outcomes) or skipped "+
-			"(includes canceled firings).",
+		"Finished runs, cluster-wide, by outcome: done, failed (includes unknown outcomes) or skipped "+
+			"(includes canceled runs).",
 		"name", "outcome")
 	metricDropped = declared.Counter("job_events_dropped_total",
 		"Events that found the job's queue full and never fired, cluster-wide.", "name")
 	metricSuccess = declared.Gauge("job_last_success_timestamp_seconds",
-		"Unix time the last successful firing ended; 0 if never.", "name")
+		"Unix time the last successful run ended; 0 if never.", "name")
 	metricEnabled = declared.Gauge("job_enabled", "1 unless the job is disabled.", "name", "kind")
 	metricRunning = declared.Gauge("job_running", "Running attempts.", "name")
 	metricFailing = declared.Gauge("job_failing",
-		"1 if an enabled job has not succeeded since a failed firing; see roundtable job show.", "name")
+		"1 if an enabled job has not succeeded since a failed run; see roundtable job show.", "name")
 	metricCursor = declared.Gauge("job_cursor",
 		"Last block up to which the job's range is done; absent if the job has no range, or its first block is "+
 			"not known yet.", "name")
@@ -51,7 +51,7 @@ var (
 	metricRefused = declared.Gauge("job_files_refused",
 		"Files in jobs.d that a member refused, up to 8; see roundtable job list.", "id")
 	metricDelay = declared.Histogram("job_start_delay_seconds",
-		"Time from a firing's due time to the start of its first attempt on this member. Includes the job's jitter.")
+		"Time from a run's due time to the start of its first attempt on this member. Includes the job's jitter.")
 )
 
 // Metrics collects the metrics of jobs.
