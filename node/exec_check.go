@@ -11,9 +11,9 @@ import (
 
 	"roundtable/chain"
 	"roundtable/clock"
-	"roundtable/internal/logline"
 	"roundtable/internal/nodeproc"
 	"roundtable/node/gate"
+	"roundtable/node/internal/logline"
 	"roundtable/node/k1"
 )
 

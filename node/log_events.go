@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/internal/logline"
+	"roundtable/node/internal/logline"
 )
 
 // EventKind is the kind of an event in nodeos' log.

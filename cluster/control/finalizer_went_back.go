@@ -9,8 +9,8 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
+	"roundtable/cluster/internal/timeline"
 	"roundtable/fsm"
-	"roundtable/internal/timeline"
 	"roundtable/logkey"
 )
 

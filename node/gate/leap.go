@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/internal/logline"
+	"roundtable/node/internal/logline"
 )
 
 // leapLog derives the slot of a block from the log of Leap 5, which announces a block without it [S13]. Leap takes the slot

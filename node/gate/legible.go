@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"roundtable/chain"
-	"roundtable/internal/logline"
+	"roundtable/node/internal/logline"
 )
 
 const (

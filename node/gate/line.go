@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/internal/logline"
+	"roundtable/node/internal/logline"
 )
 
 // A log line of nodeos has a head of fixed width (console_appender.cpp; fact 2), each part truncated or padded:

@@ -7,9 +7,9 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/control"
+	"roundtable/cluster/internal/recheck"
 	"roundtable/fsm"
 	"roundtable/internal/downtime"
-	"roundtable/internal/recheck"
 	"roundtable/internal/serving"
 )
 
