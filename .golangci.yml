@@ -54,9 +54,9 @@ linters:
         - pattern: ^time\.Sleep$
           msg: no sleeps as synchronisation; wait for the event, or for a timer and the context
         - pattern: ^(unix|syscall)\.(Flock|Statfs|Fstatfs)$
-          msg: use internal/fsutil
+          msg: use internal/lib/fsutil
         - pattern: (^|\.)Pdeathsig$
-          msg: use internal/child
+          msg: use internal/lib/child
   exclusions:
     rules:
       # Lines have 120 columns in new packages, and at most 160 in those that were rewrapped.
@@ -69,8 +69,8 @@ linters:
       - path: (_test\.go|test/|clustertest/)
         text: time\.Sleep
       # The stand-in, the baseline and tests stay independent of the code that they check.
-      - path: _test\.go|^test/|^cmd/simnodeos/|^internal/(fsutil|child)/
-        text: use internal/(fsutil|child)
+      - path: _test\.go|^test/|^cmd/simnodeos/|^internal/lib/(fsutil|child)/
+        text: use internal/lib/(fsutil|child)
       - path: node/node_helpers_test\.go # a fake nodeos: it prints
         linters: [forbidigo]
       - text: exported method \w+\.Kind should have comment # of fsm.Command: the interface describes it

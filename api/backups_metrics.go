@@ -6,7 +6,7 @@ import (
 	"roundtable/api/internal/format"
 	"roundtable/api/status"
 	"roundtable/fsm"
-	"roundtable/internal/metrics"
+	"roundtable/internal/lib/metrics"
 )
 
 var backupMetrics metrics.Set

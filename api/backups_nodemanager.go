@@ -12,8 +12,8 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/downtime"
-	"roundtable/internal/nodeformat"
+	"roundtable/internal/antelope/nodeformat"
+	"roundtable/internal/feature/downtime"
 )
 
 // This file has the backup commands of dfuse's and StreamingFast's node-manager. Each starts an ordinary operation on

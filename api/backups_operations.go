@@ -9,7 +9,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/downtime"
+	"roundtable/internal/feature/downtime"
 )
 
 const (

@@ -12,10 +12,10 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/capability"
-	"roundtable/internal/downtime"
-	"roundtable/internal/hint"
-	datasource "roundtable/internal/source"
+	"roundtable/internal/feature/capability"
+	"roundtable/internal/feature/downtime"
+	datasource "roundtable/internal/feature/source"
+	"roundtable/internal/lib/hint"
 )
 
 // majorityTimeout is how long a majority may take to answer before a restore does without it: several elections.

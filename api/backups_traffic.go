@@ -7,7 +7,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/verifyrest"
+	"roundtable/internal/feature/verifyrest"
 )
 
 const month = 30 * 24 * time.Hour

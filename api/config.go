@@ -10,7 +10,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 )
 
 func (s *Server) getConfig(*Request) (Response, error) { return Response{Body: s.configView()}, nil }

@@ -12,8 +12,8 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster"
 	"roundtable/fsm"
-	"roundtable/internal/hint"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
 )
 
 func newError(status int, code, message, hint string) *wire.Error {

@@ -6,7 +6,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/hostloss"
+	"roundtable/internal/feature/hostloss"
 )
 
 // Range of the duration of a maintenance that ends automatically.

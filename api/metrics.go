@@ -14,8 +14,8 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/internal/alert"
-	"roundtable/internal/metrics"
+	"roundtable/internal/feature/alert"
+	"roundtable/internal/lib/metrics"
 )
 
 // collector reads the metrics at scrape time from what other components publish, so that nothing is counted in two

@@ -5,7 +5,7 @@ import (
 
 	"roundtable/api/status"
 	"roundtable/api/wire"
-	"roundtable/internal/metrics"
+	"roundtable/internal/lib/metrics"
 )
 
 var (

@@ -3,7 +3,7 @@ package api
 import (
 	"roundtable/api/status"
 	"roundtable/chain"
-	"roundtable/internal/metrics"
+	"roundtable/internal/lib/metrics"
 	"roundtable/meter"
 )
 

@@ -1,6 +1,6 @@
 package api
 
-import "roundtable/internal/metrics"
+import "roundtable/internal/lib/metrics"
 
 // Dashboards and alert rules, ours and operators', depend on the names, types and labels of the metrics, so those never
 // change. A help text should say what to do. docs/reference/metrics.md is generated from these declarations.

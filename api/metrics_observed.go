@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"roundtable/api/status"
-	"roundtable/internal/metrics"
+	"roundtable/internal/lib/metrics"
 )
 
 // ObservedMetrics returns a collector for a node that no manager runs. It uses the same names as a manager.

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"roundtable/internal/metrics"
+	"roundtable/internal/lib/metrics"
 	"roundtable/meter"
 )
 

@@ -7,7 +7,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/internal/metrics"
+	"roundtable/internal/lib/metrics"
 )
 
 var (

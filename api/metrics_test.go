@@ -19,7 +19,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/metrics"
+	"roundtable/internal/lib/metrics"
 )
 
 func scrape(t testing.TB, srv *httptest.Server) string {

@@ -9,7 +9,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/internal/metrics"
+	"roundtable/internal/lib/metrics"
 )
 
 // totals accumulates what the state keeps only for a while: finished windows, ended operations and history events. It

@@ -17,7 +17,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/downtime"
+	"roundtable/internal/feature/downtime"
 )
 
 // nodeManagerRoutes lists the routes of dfuse's and StreamingFast's node-manager, except those for backups. They keep

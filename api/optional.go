@@ -6,7 +6,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/cluster/control"
 	"roundtable/cluster/control/operations"
-	"roundtable/internal/capability"
+	"roundtable/internal/feature/capability"
 )
 
 // These methods cannot be added to Cluster, Control and Operations, which other programs implement, so they are found

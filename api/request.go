@@ -12,7 +12,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/duration"
+	"roundtable/internal/lib/duration"
 )
 
 // Request is an admitted request. Its context carries the client's name, which the history records with each change.

@@ -12,7 +12,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/downtime"
+	"roundtable/internal/feature/downtime"
 )
 
 // Limits of the request for a rolling operation.

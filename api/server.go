@@ -18,7 +18,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/meter"
 )
 

@@ -16,7 +16,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/tokenuse"
+	"roundtable/internal/feature/tokenuse"
 )
 
 // Cluster is the API's view of raft and gossip; *cluster.Cluster implements it. Only Raft and the methods that take a

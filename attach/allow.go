@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"roundtable/durable"
-	"roundtable/internal/fsutil"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/fsutil"
 )
 
 // Allow gives a folder to the owner of a home, and opens it in the sandbox of the home's unit, as Attach does for

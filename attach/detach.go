@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/finalizerkey"
+	"roundtable/internal/feature/finalizerkey"
 	"roundtable/node/options"
 )
 

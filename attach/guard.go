@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"roundtable/durable"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/textfile"
 )
 

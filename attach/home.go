@@ -11,8 +11,8 @@ import (
 	"syscall"
 
 	"roundtable/durable"
-	"roundtable/internal/instance"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/feature/instance"
 )
 
 // detachedMarker is part of the name of a home that was detached.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"roundtable/internal/fsutil"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 	"roundtable/node/running"
 )

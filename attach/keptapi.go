@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 )
 
 // The manager needs APIs that control the node. A proxy may pass on everything that the old port or socket has, also on

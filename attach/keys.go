@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/redact"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/node/k1"

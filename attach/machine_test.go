@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/instance"
-	"roundtable/internal/nodedirs"
-	"roundtable/internal/proc"
-	"roundtable/internal/proc/proctest"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/proc"
+	"roundtable/internal/lib/proc/proctest"
 	"roundtable/node/k1"
 	"roundtable/node/running"
 )

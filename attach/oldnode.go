@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/node"
 	"roundtable/node/options"
 	"roundtable/node/running"

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/proc"
-	"roundtable/internal/proc/proctest"
+	"roundtable/internal/lib/proc"
+	"roundtable/internal/lib/proc/proctest"
 	"roundtable/node/running"
 )
 

@@ -3,8 +3,8 @@ package attach
 import (
 	"fmt"
 
-	"roundtable/internal/instance"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/feature/instance"
 )
 
 // checkUnitIsFree refuses to use a home's unit while that serves another home. Whatever changes, starts or stops the

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 )
 
 // occupyDefaultUnit gives roundtable.service to a member in another home, and returns its drop-in.

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"roundtable/internal/nodedirs"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/node"
 	"roundtable/node/running"
 	"roundtable/textfile"

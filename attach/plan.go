@@ -16,9 +16,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/durable"
-	"roundtable/internal/finalizerkey"
-	"roundtable/internal/instance"
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/feature/instance"
 	"roundtable/node"
 	"roundtable/node/running"
 	"roundtable/textfile"

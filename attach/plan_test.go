@@ -8,7 +8,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files anew, to be reviewed")

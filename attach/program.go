@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/child"
+	"roundtable/internal/lib/child"
 	"roundtable/node"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"roundtable/durable"
-	"roundtable/internal/fsutil"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/node/running"
 )
 

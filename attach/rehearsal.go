@@ -14,10 +14,10 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/internal/child"
-	"roundtable/internal/fsutil"
-	"roundtable/internal/instance"
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/child"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 	"roundtable/node"
 	"roundtable/test/binaries"
 )

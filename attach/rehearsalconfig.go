@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/nodedirs"
 	"roundtable/node"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/chain"
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 )
 
 // State is what this member's manager knows of the cluster.

@@ -15,9 +15,9 @@ import (
 	"unicode/utf8"
 
 	"roundtable/durable"
-	"roundtable/internal/instance"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/feature/instance"
 	"roundtable/node/running"
 )
 

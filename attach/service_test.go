@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/finalizerkey"
-	"roundtable/internal/instance"
-	"roundtable/internal/proc"
-	"roundtable/internal/proc/proctest"
+	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/proc"
+	"roundtable/internal/lib/proc/proctest"
 	"roundtable/node"
 )
 

@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"roundtable/durable"
-	"roundtable/internal/child"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/child"
 )
 
 // Root runs a command line of the operator as root only if it has to, and never if that would run a program which

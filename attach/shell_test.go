@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/child"
+	"roundtable/internal/lib/child"
 	"roundtable/test/files"
 )
 

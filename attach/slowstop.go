@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/internal/hang"
+	"roundtable/internal/lib/hang"
 	"roundtable/node/running"
 )
 

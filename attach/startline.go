@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 )
 
 // riskyOption is an option of nodeos that does harm when a start line repeats it.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/nodedirs"
 	"roundtable/node"
 	"roundtable/node/k1"
 	"roundtable/node/options"

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/node"
 )
 

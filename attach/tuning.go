@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/instance"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/feature/instance"
 	"roundtable/node/running"
 )
 

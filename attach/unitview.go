@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/instance"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/feature/instance"
 )
 
 // Unit is a manager's installed unit, as the properties that systemctl show prints.

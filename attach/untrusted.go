@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/hint"
-	"roundtable/internal/nodedirs"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/node"
 )
 

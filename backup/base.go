@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"roundtable/internal/basechoice"
+	"roundtable/internal/feature/basechoice"
 )
 
 // base is an earlier backup that a new one may refer to. Only its method has is safe for concurrent use.

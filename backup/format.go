@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // formatVersion is the version that this program writes, and the newest that it reads.

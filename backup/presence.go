@@ -5,7 +5,7 @@ import (
 	"errors"
 	"iter"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // errVanished differs from ErrNoRepository, which may mean that no backup was ever made.

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // Repository is a store that holds backups. It is safe for concurrent use. A backup normally has one writer at a time,

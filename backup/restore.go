@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"roundtable/durable"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // Marker is the name of the file that marks a folder as restored or being restored. Settle removes it once the folder

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // defaultGrace is the default of Keep.Grace.

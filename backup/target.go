@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/fsutil"
+	"roundtable/internal/lib/fsutil"
 )
 
 // target caches the file that one goroutine of a restore is writing. Segments of one file mostly arrive together.

@@ -10,7 +10,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 	"roundtable/meter"
 )
 

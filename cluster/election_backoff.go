@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 	"roundtable/logkey"
 )
 

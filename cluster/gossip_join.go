@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 )
 
 // join keeps looking for other managers: at configured addresses without a known manager, and at the addresses of known

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"roundtable/fsm"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 )
 
 const (

@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"roundtable/fsm"
-	"roundtable/internal/leaseanswer"
+	"roundtable/internal/feature/leaseanswer"
 )
 
 // AnsweredLease returns the newest lease of this process that a leader has sent with its answer to an extension, and a

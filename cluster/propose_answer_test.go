@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/leaseanswer"
+	"roundtable/internal/feature/leaseanswer"
 )
 
 // knownLease returns the lease by which the holder would sign.

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"roundtable/clock"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 )
 
 // rpcTimeout bounds one raft RPC. Heartbeats have streams of their own, so that a slow disk does not delay them.

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"roundtable/internal/hint"
-	"roundtable/internal/redact"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/security"
 	"roundtable/textfile"
 )

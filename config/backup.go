@@ -15,7 +15,7 @@ import (
 	"filippo.io/age"
 
 	"roundtable/backup/store"
-	"roundtable/internal/fileaccess"
+	"roundtable/internal/lib/fileaccess"
 	"roundtable/textfile"
 )
 

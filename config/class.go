@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"strings"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // Class is when a key that was changed in the file takes effect, while a manager runs.

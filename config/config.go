@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/duration"
-	"roundtable/internal/urlmask"
+	"roundtable/internal/lib/duration"
+	"roundtable/internal/lib/urlmask"
 	"roundtable/node/options"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/authority"
-	"roundtable/internal/chainname"
+	"roundtable/internal/antelope/authority"
+	"roundtable/internal/antelope/chainname"
 )
 
 // LastResort unregisters the producer when the chain shows that it has stopped producing. This needs neither a quorum

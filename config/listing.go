@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/redact"
-	"roundtable/internal/urlmask"
+	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/urlmask"
 )
 
 // Listing returns the settings in force, one per line, for a bug report. URLs have no user and no parameters, and

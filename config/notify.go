@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/fileaccess"
+	"roundtable/internal/lib/fileaccess"
 	"roundtable/textfile"
 )
 

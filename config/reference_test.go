@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"roundtable/internal/sharedconf"
+	"roundtable/internal/feature/sharedconf"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write docs/reference/config.md anew")

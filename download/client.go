@@ -11,8 +11,8 @@ import (
 	"net/url"
 	"time"
 
-	"roundtable/internal/backoff"
-	"roundtable/internal/urlmask"
+	"roundtable/internal/lib/backoff"
+	"roundtable/internal/lib/urlmask"
 )
 
 // maxSmall limits documents that are read into memory, in bytes.

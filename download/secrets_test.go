@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"roundtable/internal/urlmask"
+	"roundtable/internal/lib/urlmask"
 )
 
 func TestAFailedConnectionShowsNoCredential(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/blskey"
+	"roundtable/internal/antelope/blskey"
 	"roundtable/node"
 	"roundtable/node/k1"
 	"roundtable/node/tx"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/blskey"
+	"roundtable/internal/antelope/blskey"
 	"roundtable/node/k1"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // ErrNoTarget means that a fault found no process to hit, because an earlier fault had ended or frozen it.

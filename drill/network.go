@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 var errNoWire = errors.New("drill: the sandbox has no wire (Options.Wire)")

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/child"
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/child"
+	"roundtable/internal/lib/proc"
 )
 
 // namespace is an unnamed network namespace. It exists only while a process, a socket or our file refers to it. So the

@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 )
 
 // WriteMarkdown writes the table as Markdown: a row for each report, followed by the rows of its baselines.

@@ -14,7 +14,7 @@ import (
 
 	"roundtable/clock"
 	"roundtable/drill/stall"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // Plan describes a drill.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 )
 
 // The limits hold for a cluster at rest: its holder does not lead [L14], and has a successor, and so a reserve of one

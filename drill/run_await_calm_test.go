@@ -9,7 +9,7 @@ import (
 
 	apiwire "roundtable/api/wire"
 	"roundtable/clock"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 )
 
 func viewOf(holder, leader string, reserveMs int64) View {

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // cpuTimes is one reading of the machine's CPU times.

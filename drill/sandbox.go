@@ -17,8 +17,8 @@ import (
 	"time"
 
 	apiwire "roundtable/api/wire"
-	"roundtable/internal/blskey"
-	"roundtable/internal/hint"
+	"roundtable/internal/antelope/blskey"
+	"roundtable/internal/lib/hint"
 	"roundtable/node"
 	"roundtable/node/k1"
 )

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/child"
+	"roundtable/internal/lib/child"
 )
 
 // Compose is the cluster of containers that docker-compose.yml describes: the managers m1, m2 and m3 on their own

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/finalizerkey"
+	"roundtable/internal/feature/finalizerkey"
 	"roundtable/manager"
 )
 

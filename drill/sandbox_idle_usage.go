@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // MeasureIdle prints the share of a core and the resident memory that each manager uses while the cluster does nothing

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // KillMember kills a manager and its node with SIGKILL.

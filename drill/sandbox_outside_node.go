@@ -19,9 +19,9 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/internal/blskey"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/proc"
+	"roundtable/internal/antelope/blskey"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/proc"
 	"roundtable/manager/localnode"
 )
 

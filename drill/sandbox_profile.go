@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/profile"
+	"roundtable/internal/antelope/profile"
 )
 
 func (s *Sandbox) profile() profile.Profile {

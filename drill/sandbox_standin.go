@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // StandIn is the name of the program that simulates nodeos and keeps a ledger. It is a separate program, and also part

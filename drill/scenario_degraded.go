@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	apiwire "roundtable/api/wire"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // Scenarios in which a member is alive but useless, or all members share one fault.

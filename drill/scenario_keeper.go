@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/internal/keeper"
-	"roundtable/internal/proc"
+	"roundtable/internal/feature/keeper"
+	"roundtable/internal/lib/proc"
 )
 
 // managerOf returns the manager below a keeper, or pid itself if it has none: earlier releases and the baselines are

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/node"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 )
 
 // The values of Report.Verdict.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"roundtable/drill/stall"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 )
 
 // addEvent adds an event of the demo or the Compose drill, with its limit.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"roundtable/drill/replay"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 )
 
 // Each event may miss up to its own limit, and no other slot may be missed.

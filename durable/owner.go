@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // ErrForeign is returned to root where another user could change what the path leads to. Nothing was changed.

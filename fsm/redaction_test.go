@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"roundtable/internal/redact/redacttest"
+	"roundtable/internal/lib/redact/redacttest"
 )
 
 func TestEveryTextOfACommandIsClassified(t *testing.T) {

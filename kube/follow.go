@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 )
 
 // ConfigMap is one key of a ConfigMap.

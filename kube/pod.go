@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // Error says what keeps a ConfigMap from being read, and what to do. It contains no token and nothing of the ConfigMap.

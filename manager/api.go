@@ -9,9 +9,9 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/config"
-	"roundtable/internal/capability"
-	"roundtable/internal/finalizerkey"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/capability"
+	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/feature/instance"
 	"roundtable/logkey"
 	"roundtable/manager/nodeupdate"
 )

@@ -16,7 +16,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/fsutil"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/manager/internal/jobs"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/command"

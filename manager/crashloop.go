@@ -8,7 +8,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/status"
 	"roundtable/clock"
-	"roundtable/internal/keeper"
+	"roundtable/internal/feature/keeper"
 	"roundtable/meter"
 	"roundtable/notify"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/internal/firststart"
+	"roundtable/internal/feature/firststart"
 	"roundtable/logkey"
 )
 

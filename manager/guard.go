@@ -11,7 +11,7 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/status"
-	"roundtable/internal/panics"
+	"roundtable/internal/lib/panics"
 )
 
 // guard catches the panics of one feature. After the first one it ends the feature's loops and skips its callbacks:

@@ -7,7 +7,7 @@ import (
 
 	"roundtable/api"
 	"roundtable/cluster/control"
-	"roundtable/internal/metrics"
+	"roundtable/internal/lib/metrics"
 	"roundtable/logkey"
 	"roundtable/manager/announce"
 )

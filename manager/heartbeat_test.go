@@ -3,7 +3,7 @@ package manager
 import (
 	"testing"
 
-	"roundtable/internal/metrics/metricstest"
+	"roundtable/internal/lib/metrics/metricstest"
 )
 
 func TestMetricsReference(t *testing.T) {

@@ -3,7 +3,7 @@ package manager
 import (
 	"roundtable/api"
 	"roundtable/api/status"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 )
 

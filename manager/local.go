@@ -10,7 +10,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/keeper"
+	"roundtable/internal/feature/keeper"
 	"roundtable/logkey"
 	"roundtable/manager/internal/reading"
 	"roundtable/manager/localnode"

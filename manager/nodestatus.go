@@ -9,7 +9,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/snapshotalert"
+	"roundtable/internal/feature/snapshotalert"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/offer"
+	"roundtable/internal/feature/offer"
 )
 
 func TestPublicAddresses(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"roundtable/cluster/health"
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/node"
 	"roundtable/node/options"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/node"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/wire"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 )
 
 // These tests compare the references with the routes, alerts and metrics of all features, which package api cannot see.

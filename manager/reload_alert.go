@@ -7,7 +7,7 @@ import (
 
 	"roundtable/api"
 	"roundtable/api/status"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 )
 
 // waitingSettingsAlert names the changed keys that this manager does not use yet, with one alert for each section.

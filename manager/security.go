@@ -13,7 +13,7 @@ import (
 
 	"roundtable/api"
 	"roundtable/config"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/security"
 	"roundtable/textfile"

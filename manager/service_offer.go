@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"roundtable/config"
-	"roundtable/internal/nodehistory"
-	"roundtable/internal/offer"
+	"roundtable/internal/antelope/nodehistory"
+	"roundtable/internal/feature/offer"
 	"roundtable/node"
 )
 

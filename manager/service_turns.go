@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/internal/serving"
+	"roundtable/internal/feature/serving"
 )
 
 func (m *manager) turnsClientsAway() bool {

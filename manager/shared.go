@@ -10,10 +10,10 @@ import (
 
 	"roundtable/backup/store"
 	"roundtable/clock"
-	"roundtable/internal/backoff"
-	"roundtable/internal/panics"
-	"roundtable/internal/sharedconf"
-	"roundtable/internal/sharedconf/fields"
+	"roundtable/internal/feature/sharedconf"
+	"roundtable/internal/feature/sharedconf/fields"
+	"roundtable/internal/lib/backoff"
+	"roundtable/internal/lib/panics"
 )
 
 // summarizeSettings keeps the digests of this member's shared settings current. Their files are not watched.

@@ -12,8 +12,8 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/sharedconf"
-	"roundtable/internal/sharedconf/fields"
+	"roundtable/internal/feature/sharedconf"
+	"roundtable/internal/feature/sharedconf/fields"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/spec"
 )

@@ -5,8 +5,8 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/sharedconf"
-	"roundtable/internal/sharedconf/fields"
+	"roundtable/internal/feature/sharedconf"
+	"roundtable/internal/feature/sharedconf/fields"
 	"roundtable/manager/nodebackup"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/sharedconf"
+	"roundtable/internal/feature/sharedconf"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/test/files"
 )

@@ -7,7 +7,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/status"
 	"roundtable/cluster/health"
-	"roundtable/internal/panics"
+	"roundtable/internal/lib/panics"
 )
 
 const alertFeatureStopped = "feature_stopped"

@@ -13,7 +13,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // tokensFile holds the hashed first tokens from init until the founder has added them to the cluster's state.

@@ -7,8 +7,8 @@ import (
 	"os"
 	"time"
 
-	"roundtable/internal/authority"
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/authority"
+	"roundtable/internal/antelope/nodeargs"
 )
 
 // Transaction is a signed transaction in nodeos' format; node/tx creates one.

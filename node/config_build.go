@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 )
 
 // Fence is the mechanism that keeps a node without a lease from signing.

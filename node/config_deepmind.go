@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 )
 
 // DeepMind are the settings of a reader's node: it prints what it executes, never signs and takes no transactions.

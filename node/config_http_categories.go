@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 )
 
 // byCategory is the http-server-address of a node whose API is split over several addresses.

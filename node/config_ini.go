@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/node/options"
 )
 

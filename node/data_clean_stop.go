@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"roundtable/internal/fsutil"
+	"roundtable/internal/lib/fsutil"
 )
 
 // ErrNotClean means that the data was not left by a clean stop: a copy of it would not start.

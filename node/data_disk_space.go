@@ -13,10 +13,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/backoff"
-	"roundtable/internal/fsutil"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/backoff"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/meter"
 )
 

@@ -6,7 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 
-	"roundtable/internal/nodehistory"
+	"roundtable/internal/antelope/nodehistory"
 )
 
 // HistoryOf returns the history that a node keeps. A block log that cannot be inspected counts as one of unknown

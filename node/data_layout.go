@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
 )
 
 // Layout lists the directories of a nodeos' chain data (fact 16), as absolute paths if the data directory is one. It is derived from options

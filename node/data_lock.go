@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/fsutil"
-	"roundtable/internal/hang"
+	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/hang"
 )
 
 // LockName is the lock file in the data directory.

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/internal/child"
+	"roundtable/internal/lib/child"
 )
 
 // startHelper starts a process other than nodeos in its own group, which dies with this process, and passes each line of its stdout and

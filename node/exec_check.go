@@ -11,7 +11,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/clock"
-	"roundtable/internal/nodeproc"
+	"roundtable/internal/antelope/nodeproc"
 	"roundtable/node/gate"
 	"roundtable/node/internal/logline"
 	"roundtable/node/k1"

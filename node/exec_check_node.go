@@ -20,10 +20,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/chain"
-	"roundtable/internal/child"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/proc"
-	"roundtable/internal/redact"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/child"
+	"roundtable/internal/lib/proc"
+	"roundtable/internal/lib/redact"
 	"roundtable/node/gate"
 	"roundtable/node/k1"
 )

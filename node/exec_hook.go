@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 	"roundtable/test/poll"
 )
 

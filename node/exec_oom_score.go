@@ -1,6 +1,6 @@
 package node
 
-import "roundtable/internal/proc"
+import "roundtable/internal/lib/proc"
 
 // expendableScore makes the kernel's OOM killer choose a process before any other. Less is not enough: compared with nodeos, which may
 // fill most of the memory, all other processes are small.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 )
 
 // TrialConfig configures Trial.

@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/proc"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/proc"
+	"roundtable/internal/lib/redact"
 )
 
 const (

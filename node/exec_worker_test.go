@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 	"roundtable/test/poll"
 )
 

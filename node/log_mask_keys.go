@@ -1,6 +1,6 @@
 package node
 
-import "roundtable/internal/redact"
+import "roundtable/internal/lib/redact"
 
 // Mask replaces private keys in nodeos' output, and its list of options, by ***.
 func Mask(s string) string { return redact.NodeLine(s) }

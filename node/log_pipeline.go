@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"time"
 	"unsafe"
 
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 )
 
 // stream consumes the lines of one of nodeos' outputs, in order.

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/keeper"
+	"roundtable/internal/feature/keeper"
 	"roundtable/notify"
 )
 

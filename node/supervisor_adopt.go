@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/keeper"
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/feature/keeper"
 	"roundtable/logkey"
 )
 

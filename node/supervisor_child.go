@@ -7,9 +7,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/child"
-	"roundtable/internal/keeper"
-	"roundtable/internal/nodeproc"
+	"roundtable/internal/antelope/nodeproc"
+	"roundtable/internal/feature/keeper"
+	"roundtable/internal/lib/child"
 )
 
 // nodeProcess is a nodeos that this process or its keeper has started.

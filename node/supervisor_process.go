@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/nodedirs"
-	"roundtable/internal/proc"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/proc"
 )
 
 // process identifies a process beyond its lifetime: pids are reused.

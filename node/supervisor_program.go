@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // Program is what one start runs: the nodeos binary, additional arguments, and its sidecars.

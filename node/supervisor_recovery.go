@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/nodehistory"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/nodehistory"
 	"roundtable/logkey"
 	"roundtable/meter"
 )

@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/internal/backoff"
-	"roundtable/internal/hang"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/nodehistory"
-	"roundtable/internal/redact"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/nodehistory"
+	"roundtable/internal/lib/backoff"
+	"roundtable/internal/lib/hang"
+	"roundtable/internal/lib/redact"
 	"roundtable/logkey"
 )
 

@@ -3,7 +3,7 @@ package node
 import (
 	"syscall"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // ReloadIfSafe is Reload, unless the signal might kill the node. It reports whether it sent the signal.

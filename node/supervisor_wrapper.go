@@ -3,7 +3,7 @@ package node
 import (
 	"syscall"
 
-	"roundtable/internal/nodeproc"
+	"roundtable/internal/antelope/nodeproc"
 )
 
 // unwrapped is a child whose signals reach nodeos even below a wrapper. The keeper does the same, but may be of an

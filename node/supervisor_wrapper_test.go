@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // wrappedRig runs nodeosUnderTest through a script, in which NODEOS stands for the whole command.

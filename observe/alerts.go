@@ -9,7 +9,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/internal/slotloss"
+	"roundtable/internal/feature/slotloss"
 	"roundtable/meter"
 	"roundtable/node"
 )

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"roundtable/internal/offer"
+	"roundtable/internal/feature/offer"
 	"roundtable/logkey"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/offer"
+	"roundtable/internal/feature/offer"
 )
 
 // asRelay configures a server without a signing key.

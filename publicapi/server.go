@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"roundtable/internal/offer"
-	"roundtable/internal/panics"
+	"roundtable/internal/feature/offer"
+	"roundtable/internal/lib/panics"
 	"roundtable/meter"
 )
 

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/durable"
-	"roundtable/internal/fileaccess"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/fileaccess"
+	"roundtable/internal/lib/hint"
 )
 
 // OpenError reports that users other than its owner and root have access to a file.

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"roundtable/durable"
-	"roundtable/internal/fsutil"
-	"roundtable/internal/redact"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/textlimit"
 )
 
 // Files holds the paths of a member's files. CAKey exists on the member that founded the cluster, and wherever the

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"roundtable/durable"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/textlimit"
 )
 
 // Found creates a cluster's CA and gossip key in the home of its first member, and returns the CA and the content of

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 )
 
 // A certificate is renewed when a third of its lifetime is left, or up to a further thirtieth earlier.

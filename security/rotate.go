@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"roundtable/durable"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/textlimit"
 )
 
 // A cluster rotates its CA in three steps, during which any two members can always connect. NewCA makes one member

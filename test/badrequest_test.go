@@ -21,7 +21,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 	"roundtable/security"
 	"roundtable/test/box"
 	"roundtable/test/seed"

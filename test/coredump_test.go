@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 	"roundtable/security"
 	"roundtable/test/box"
 	"roundtable/test/files"

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	nodekeeper "roundtable/internal/keeper"
-	"roundtable/internal/proc"
+	nodekeeper "roundtable/internal/feature/keeper"
+	"roundtable/internal/lib/proc"
 	"roundtable/test/box"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 	"roundtable/test/box"
 )
 

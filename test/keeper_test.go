@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"roundtable/drill"
-	nodekeeper "roundtable/internal/keeper"
-	"roundtable/internal/proc"
+	nodekeeper "roundtable/internal/feature/keeper"
+	"roundtable/internal/lib/proc"
 	"roundtable/test/box"
 	"roundtable/test/files"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 	"roundtable/node/k1"
 	"roundtable/test/box"
 	"roundtable/test/files"

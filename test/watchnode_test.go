@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 	"roundtable/test/box"
 	"roundtable/test/files"
 )

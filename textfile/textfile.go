@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"unicode/utf16"
 
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/textlimit"
 )
 
 // ErrEncoding means that a file's first bytes indicate no known encoding. It contains none of the file's text.

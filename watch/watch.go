@@ -19,7 +19,7 @@ import (
 	"github.com/fsnotify/fsnotify"
 
 	"roundtable/clock"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/textlimit"
 )
 
 const (

@@ -20,7 +20,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/clock"
-	"roundtable/internal/duration"
+	"roundtable/internal/lib/duration"
 )
 
 const (

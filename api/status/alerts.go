@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 )
 
 // AlertType holds what all alerts with one code have in common.

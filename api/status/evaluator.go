@@ -11,8 +11,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/clock"
-	"roundtable/internal/alert"
-	"roundtable/internal/hint"
+	"roundtable/internal/feature/alert"
+	"roundtable/internal/lib/hint"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cluster/health"
-	"roundtable/internal/serving"
+	"roundtable/internal/feature/serving"
 )
 
 // policyLag is how many slots a node's head may be behind a head that another member has reported, for its finalizer

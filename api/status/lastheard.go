@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"roundtable/api/wire"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 )
 
 // lastHeard has the problems of each member when it last reported. A member that falls silent has repaired nothing.

@@ -10,7 +10,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/verifyrest"
+	"roundtable/internal/feature/verifyrest"
 )
 
 // checkBackupAges reports what a plan should have renewed. Without a plan, no age is too old.

@@ -8,7 +8,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/admission"
+	"roundtable/internal/feature/admission"
 )
 
 func isolate(r *health.Report) {

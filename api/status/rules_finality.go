@@ -8,7 +8,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
-	"roundtable/internal/finalizerkey"
+	"roundtable/internal/feature/finalizerkey"
 )
 
 const (

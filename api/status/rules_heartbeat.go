@@ -8,7 +8,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/slotloss"
+	"roundtable/internal/feature/slotloss"
 )
 
 // Vitals returns whether the cluster is seen to be alive and producing, and otherwise why not. That takes a leader, a

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"roundtable/cluster/health"
-	"roundtable/internal/nodehistory"
+	"roundtable/internal/antelope/nodehistory"
 )
 
 func TestTheRangeThatARestoreMayUse(t *testing.T) {

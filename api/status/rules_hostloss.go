@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"roundtable/api/wire"
-	"roundtable/internal/hostloss"
-	"roundtable/internal/serving"
+	"roundtable/internal/feature/hostloss"
+	"roundtable/internal/feature/serving"
 )
 
 // without returns what the cluster would lack if a member's host died now.

@@ -10,9 +10,9 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/alert"
-	"roundtable/internal/peerlogs"
-	"roundtable/internal/serving"
+	"roundtable/internal/feature/alert"
+	"roundtable/internal/feature/peerlogs"
+	"roundtable/internal/feature/serving"
 )
 
 const (

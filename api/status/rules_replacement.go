@@ -6,7 +6,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/admission"
+	"roundtable/internal/feature/admission"
 )
 
 // checkReplacements reports members that would produce differently after a failover: for other accounts, or with other

@@ -12,7 +12,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/internal/slotloss"
+	"roundtable/internal/feature/slotloss"
 )
 
 const (

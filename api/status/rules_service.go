@@ -12,7 +12,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
-	"roundtable/internal/serving"
+	"roundtable/internal/feature/serving"
 )
 
 // NoProducer reports whether the cluster only serves. A member that starts without a majority may have no state yet.

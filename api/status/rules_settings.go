@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"roundtable/internal/hint"
-	"roundtable/internal/hostloss"
-	"roundtable/internal/memberhost"
-	"roundtable/internal/sharedconf"
+	"roundtable/internal/feature/hostloss"
+	"roundtable/internal/feature/memberhost"
+	"roundtable/internal/feature/sharedconf"
+	"roundtable/internal/lib/hint"
 )
 
 const alertSettingsDiffer = "settings_differ"

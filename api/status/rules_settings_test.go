@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/hostloss"
-	"roundtable/internal/sharedconf"
+	"roundtable/internal/feature/hostloss"
+	"roundtable/internal/feature/sharedconf"
 )
 
 func TestDifferentSettingsRaiseOneWarning(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
-	"roundtable/internal/alert"
-	"roundtable/internal/peerlogs"
-	"roundtable/internal/statesize"
+	"roundtable/internal/antelope/statesize"
+	"roundtable/internal/feature/alert"
+	"roundtable/internal/feature/peerlogs"
 	"roundtable/meter"
 )
 

@@ -12,9 +12,9 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
-	"roundtable/internal/alert"
-	"roundtable/internal/hint"
-	"roundtable/internal/redact"
+	"roundtable/internal/feature/alert"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
 )
 
 // flapWindow is how long an alert may be absent and still keep its start time.

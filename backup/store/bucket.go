@@ -14,7 +14,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/clock"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 )
 
 // Bucket is an open store. It is safe for concurrent use. Every method returns soon after its context ends, except on a

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"syscall"
 
-	"roundtable/internal/fileaccess"
-	"roundtable/internal/hint"
-	"roundtable/internal/redact"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/fileaccess"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/textfile"
 )
 

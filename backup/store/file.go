@@ -20,8 +20,8 @@ import (
 
 	"roundtable/backup"
 	"roundtable/durable"
-	"roundtable/internal/fsutil"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/hint"
 )
 
 // unfinished is the folder, within the store, of files being written. They are renamed once they are complete and

@@ -14,7 +14,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"roundtable/clock"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 )
 
 // guard is the mechanism that keeps a bucket from replacing an object. A repository depends on this: two processes may

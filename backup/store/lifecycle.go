@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/deletion"
+	"roundtable/internal/feature/deletion"
 )
 
 const (

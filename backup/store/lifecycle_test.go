@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/deletion"
+	"roundtable/internal/feature/deletion"
 )
 
 func expectDeletion(t *testing.T, b *Bucket, want deletion.Effect, detail string) {

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/textlimit"
 )
 
 // errStalled aborts a transfer without progress.

@@ -26,7 +26,7 @@ import (
 	"lukechampine.com/blake3"
 
 	"roundtable/backup"
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 	"roundtable/test/seed"
 )
 

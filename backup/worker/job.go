@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // The kinds of job.

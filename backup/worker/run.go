@@ -20,7 +20,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/store"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // encoder turns JSON into binary data.

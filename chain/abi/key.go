@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/base58"
-	"roundtable/internal/hint"
+	"roundtable/internal/antelope/base58"
+	"roundtable/internal/lib/hint"
 )
 
 // The schemes of keys and signatures, by their number in the binary form.

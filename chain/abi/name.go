@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"roundtable/internal/chainname"
+	"roundtable/internal/antelope/chainname"
 )
 
 var errName = errors.New("must be a name: up to 12 of a-z, 1-5 and dots, perhaps a 13th up to j, no dot at the end")

@@ -8,7 +8,7 @@ import (
 
 	"roundtable/clock"
 	"roundtable/fsm"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 )
 
 // Controller reconciles one concern.

@@ -11,8 +11,8 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/capability"
-	"roundtable/internal/offer"
+	"roundtable/internal/feature/capability"
+	"roundtable/internal/feature/offer"
 	"roundtable/meter"
 )
 

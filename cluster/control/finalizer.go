@@ -10,7 +10,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 	"roundtable/logkey"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/authority"
+	"roundtable/internal/antelope/authority"
 	"roundtable/logkey"
 )
 

@@ -10,7 +10,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/capability"
+	"roundtable/internal/feature/capability"
 	"roundtable/logkey"
 )
 

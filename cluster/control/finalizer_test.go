@@ -10,7 +10,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/authority"
+	"roundtable/internal/antelope/authority"
 )
 
 func TestPlanFinalizer(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/internal/capability"
-	"roundtable/internal/leaseanswer"
+	"roundtable/internal/feature/capability"
+	"roundtable/internal/feature/leaseanswer"
 )
 
 // usesAnswers reports whether this member relies on the leader's answers to extend its lease [S16].

@@ -7,8 +7,8 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/capability"
-	"roundtable/internal/leaseanswer"
+	"roundtable/internal/feature/capability"
+	"roundtable/internal/feature/leaseanswer"
 )
 
 // What a holder may sign is lost with it, so it asks for each slot as late as it can afford. Nothing in this file bears on

@@ -7,7 +7,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 )
 
 // If one member is both leader and holder, its death needs an election and then a grant, and costs 3 or 4 slots. So a

@@ -10,7 +10,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/slotloss"
+	"roundtable/internal/feature/slotloss"
 )
 
 // A holder can look healthy, and even sign, while its blocks reach the chain late or never. So the outcome moves the

@@ -7,7 +7,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/fence"
+	"roundtable/internal/feature/fence"
 )
 
 // The fence between a recovered cluster and the group that it replaced (docs/design/cluster.md, "Recovery"). A group that

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // memberController keeps this member's record in the state. At each process start it adds the new incarnation, which a

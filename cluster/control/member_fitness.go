@@ -11,8 +11,8 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/serving"
-	"roundtable/internal/trial"
+	"roundtable/internal/feature/serving"
+	"roundtable/internal/feature/trial"
 )
 
 // Candidate is a member's rating as a possible holder. A relay is fit while it serves.

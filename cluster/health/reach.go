@@ -1,6 +1,6 @@
 package health
 
-import "roundtable/internal/sharedconf"
+import "roundtable/internal/feature/sharedconf"
 
 // Reach is what a member can do for the cluster if another host dies.
 type Reach struct {

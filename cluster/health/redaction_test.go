@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"roundtable/internal/redact/redacttest"
+	"roundtable/internal/lib/redact/redacttest"
 )
 
 func TestEveryTextOfAReportIsClassified(t *testing.T) {

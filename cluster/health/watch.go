@@ -3,7 +3,7 @@ package health
 import (
 	"slices"
 
-	"roundtable/internal/nodehistory"
+	"roundtable/internal/antelope/nodehistory"
 )
 
 // Watch is what a member's watchdog (manager/watchdog) sees at its node. Times are in seconds.

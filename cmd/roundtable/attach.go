@@ -17,7 +17,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/config"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 	"roundtable/security"
 )
 

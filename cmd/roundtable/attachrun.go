@@ -10,7 +10,7 @@ import (
 	"sync"
 	"syscall"
 
-	"roundtable/internal/child"
+	"roundtable/internal/lib/child"
 )
 
 // runner runs the programs of attach and detach. Each gets a session of its own, so that neither Ctrl-C nor a dropped

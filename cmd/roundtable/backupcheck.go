@@ -15,9 +15,9 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/config"
-	"roundtable/internal/deletion"
-	"roundtable/internal/hint"
-	"roundtable/internal/redact"
+	"roundtable/internal/feature/deletion"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
 )
 
 // repositoryCheck is the result of backup check for one repository.

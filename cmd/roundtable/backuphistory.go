@@ -11,7 +11,7 @@ import (
 	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/nodehistory"
+	"roundtable/internal/antelope/nodehistory"
 )
 
 // keepsHistory reports whether the restore of a backup leaves a node's history whole. h may be nil.

@@ -9,7 +9,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/fsm"
-	"roundtable/internal/nodeformat"
+	"roundtable/internal/antelope/nodeformat"
 )
 
 // latestBackup can be given instead of a backup's id.

@@ -12,8 +12,8 @@ import (
 	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/internal/hint"
-	"roundtable/internal/source"
+	"roundtable/internal/feature/source"
+	"roundtable/internal/lib/hint"
 )
 
 // restoreArgs checks that backup restore has either an ID or --snapshot, and only the flags that go with it.

@@ -16,7 +16,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/fsm"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 func TestTables(t *testing.T) {

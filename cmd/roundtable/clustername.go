@@ -10,7 +10,7 @@ import (
 
 	"roundtable/api/client"
 	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 )
 
 // nameTimeout limits how long asking for a cluster's name may delay a change.

@@ -16,7 +16,7 @@ import (
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 )
 
 // clusterRow is one line of roundtable clusters.

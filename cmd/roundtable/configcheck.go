@@ -12,8 +12,8 @@ import (
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
-	"roundtable/internal/hint"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/hint"
 	"roundtable/security"
 	"roundtable/textfile"
 )

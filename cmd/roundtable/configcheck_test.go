@@ -12,8 +12,8 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/doctor"
 	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/internal/instance"
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/feature/instance"
 )
 
 const witnessConfig = "sandbox = true\n[cluster]\nname = \"demo\"\nproducers = [\"bp\"]\n[manager]\nid = \"w\"\nwitness = true\n" +

@@ -17,7 +17,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/textlimit"
 )
 
 // console is a command's input and output, as set by --output, --color and --yes.

@@ -24,7 +24,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/web"
 )
 

@@ -16,7 +16,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/target"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/security"
 )
 

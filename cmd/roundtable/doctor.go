@@ -15,7 +15,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/config"
-	"roundtable/internal/deletion"
+	"roundtable/internal/feature/deletion"
 	"roundtable/node"
 	"roundtable/node/running"
 )

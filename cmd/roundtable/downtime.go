@@ -9,7 +9,7 @@ import (
 	"roundtable/api/client"
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/downtime"
+	"roundtable/internal/feature/downtime"
 )
 
 // bindWithDowntime is bind for an operation that may need a node that no other can cover for. If the cluster says so,

@@ -13,7 +13,7 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/drill"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 )
 
 // errDrill is returned by a drill that ran and found a problem.

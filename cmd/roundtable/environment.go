@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"roundtable/cmd/roundtable/internal/doctor"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 )
 
 // adoptEnvironment gives this process the variables of the service that runs a home, so that it sees the same

@@ -17,7 +17,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/duration"
+	"roundtable/internal/lib/duration"
 )
 
 // eventFilter selects events by --since and --kind.

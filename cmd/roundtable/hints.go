@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"roundtable/api/wire"
-	"roundtable/internal/hint"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/hint"
 )
 
 // A pasted hint must act on the cluster that it is about. So its commands name the cluster as the user did.

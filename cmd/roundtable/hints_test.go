@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 	"roundtable/test/files"
 )
 

@@ -12,7 +12,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/transfer"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 )
 
 func homeCommand() *cobra.Command {

@@ -20,10 +20,10 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/transfer"
 	"roundtable/config"
-	"roundtable/internal/alert"
-	"roundtable/internal/hint"
-	"roundtable/internal/keeper"
-	"roundtable/internal/sharedconf"
+	"roundtable/internal/feature/alert"
+	"roundtable/internal/feature/keeper"
+	"roundtable/internal/feature/sharedconf"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"roundtable/api/wire"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 )
 
 func TestAnImportsOwnChangeDoesNotPreventItsReload(t *testing.T) {

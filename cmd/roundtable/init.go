@@ -14,7 +14,7 @@ import (
 
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/config"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 )
 
 func initCommand() *cobra.Command {

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"roundtable/cmd/roundtable/internal/setup"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 func TestInitHidesASnapshotURLThatLacksItsScheme(t *testing.T) {

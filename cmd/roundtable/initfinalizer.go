@@ -9,8 +9,8 @@ import (
 	"roundtable/clock"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
-	"roundtable/internal/finalizerkey"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/feature/instance"
 )
 
 // How long init --start waits for a node to get its finalizer keys.

@@ -13,7 +13,7 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 	"roundtable/node/options"
 	"roundtable/node/running"
 )

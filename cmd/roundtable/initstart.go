@@ -19,10 +19,10 @@ import (
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/config"
-	"roundtable/internal/finalizerkey"
-	"roundtable/internal/firststart"
-	"roundtable/internal/instance"
-	"roundtable/internal/keeper"
+	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/feature/firststart"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/feature/keeper"
 	"roundtable/manager"
 )
 

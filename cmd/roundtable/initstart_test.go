@@ -14,7 +14,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/firststart"
+	"roundtable/internal/feature/firststart"
 )
 
 func TestANewMemberIsReadyOnlyWithARecentBlock(t *testing.T) {

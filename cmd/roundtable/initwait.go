@@ -15,8 +15,8 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/config"
-	"roundtable/internal/firststart"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/firststart"
+	"roundtable/internal/feature/instance"
 	"roundtable/node"
 )
 

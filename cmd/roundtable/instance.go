@@ -17,7 +17,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/neighbor"
 	"roundtable/cmd/roundtable/internal/setup"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 )
 
 func instanceCommand() *cobra.Command {

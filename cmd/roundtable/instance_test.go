@@ -16,7 +16,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/neighbor"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 	"roundtable/test/loopback"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/target"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 )
 
 // addInstanceFlags adds --instance to every command that has --home.

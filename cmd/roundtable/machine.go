@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"roundtable/clock"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 )
 
 // localSocket is the manager's socket in the default home of the packages and images.

@@ -12,8 +12,8 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/hostloss"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/hostloss"
+	"roundtable/internal/feature/instance"
 )
 
 func membersCommand() *cobra.Command {

@@ -9,7 +9,7 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager/announce"
 )
 

@@ -16,7 +16,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/node/reader"
 )
 

@@ -20,7 +20,7 @@ import (
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/manager"
 )
 

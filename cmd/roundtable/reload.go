@@ -17,8 +17,8 @@ import (
 	"roundtable/cmd/roundtable/internal/target"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
-	"roundtable/internal/hint"
-	"roundtable/internal/keeper"
+	"roundtable/internal/feature/keeper"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
 )

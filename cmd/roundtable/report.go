@@ -13,7 +13,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/node"
 	"roundtable/node/gate"
 )

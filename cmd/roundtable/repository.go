@@ -23,7 +23,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
 	"roundtable/durable"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 	"roundtable/meter"
 	"roundtable/textfile"
 )

@@ -15,8 +15,8 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/hint"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/hint"
 )
 
 func statusCommand() *cobra.Command {

@@ -12,7 +12,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // TestCheck: status --check prints exactly one line and exits like a Nagios plugin.

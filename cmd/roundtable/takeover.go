@@ -9,7 +9,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/finalizerkey"
+	"roundtable/internal/feature/finalizerkey"
 )
 
 func takeoverCommand() *cobra.Command {

@@ -15,7 +15,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/fsm"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 )
 
 // version is set by the linker: -X main.version=v1.2.3. Otherwise it is the tag or commit that the go command recorded.

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/clock"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/internal/leaseanswer"
+	"roundtable/internal/feature/leaseanswer"
 )
 
 // answer is the newest lease that a leader has sent to a process [S16]. The zero value is none.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"roundtable/chain"
-	"roundtable/internal/fence"
+	"roundtable/internal/feature/fence"
 )
 
 // After a recovery, two groups share only the chain. The model tries every pair of slots in which they can decide to

@@ -16,7 +16,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/panics"
+	"roundtable/internal/lib/panics"
 	"roundtable/logkey"
 	"roundtable/meter"
 	"roundtable/notify"

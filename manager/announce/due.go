@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/internal/alert"
-	"roundtable/internal/backoff"
+	"roundtable/internal/feature/alert"
+	"roundtable/internal/lib/backoff"
 )
 
 // due returns the notifications that it is this member's turn to send.

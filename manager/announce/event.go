@@ -9,8 +9,8 @@ import (
 	"unicode"
 
 	"roundtable/api/wire"
-	"roundtable/internal/alert"
-	"roundtable/internal/hint"
+	"roundtable/internal/feature/alert"
+	"roundtable/internal/lib/hint"
 	"roundtable/meter"
 )
 

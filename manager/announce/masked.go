@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 )
 
 // holds reports whether a message that was sent, or is about to be, explains an alert for now. An alert that lasts

@@ -7,7 +7,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/memberhost"
+	"roundtable/internal/feature/memberhost"
 )
 
 const (

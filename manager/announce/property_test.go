@@ -13,7 +13,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 	"roundtable/test/seed"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"roundtable/config"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 )
 
 // maxAbsence is how long a member may be away and still learn from its peers what they sent in the meantime.

@@ -11,7 +11,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 )
 
 // listen returns a function that lets ten minutes pass with member b as given, and returns what was announced of a

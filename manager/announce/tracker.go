@@ -10,7 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 )
 
 const (

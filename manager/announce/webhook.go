@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"roundtable/config"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // Limits of one request to a webhook.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/internal/admission"
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/feature/admission"
 	"roundtable/logkey"
 	"roundtable/node"
 )

@@ -4,8 +4,8 @@ import (
 	"regexp"
 	"strings"
 
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/nodehistory"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/nodehistory"
 )
 
 // harmless matches values that are no secret, whatever the option.

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/fsutil"
+	"roundtable/internal/lib/fsutil"
 )
 
 // EnvDisk is an environment variable for sandboxes only: the path of a file with a line "disk SIZE FREE", in MiB. While it has one, the

@@ -10,7 +10,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/config"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/node/k1"

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"roundtable/cluster/control"
-	"roundtable/internal/authority"
-	"roundtable/internal/finalizerkey"
+	"roundtable/internal/antelope/authority"
+	"roundtable/internal/feature/finalizerkey"
 	"roundtable/node"
 )
 

@@ -12,7 +12,7 @@ import (
 	"roundtable/chain"
 	"roundtable/clock"
 	"roundtable/config"
-	"roundtable/internal/keeper"
+	"roundtable/internal/feature/keeper"
 	"roundtable/logkey"
 	"roundtable/node"
 	"roundtable/node/gate"

@@ -10,7 +10,7 @@ import (
 
 	"roundtable/clock"
 	"roundtable/cluster/health"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/node"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/internal/hang"
+	"roundtable/internal/lib/hang"
 	"roundtable/meter"
 	"roundtable/node"
 )

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"roundtable/config"
-	"roundtable/internal/hint"
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/lib/hint"
 )
 
 const (

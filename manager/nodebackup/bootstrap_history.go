@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodebackup/internal/startplan"

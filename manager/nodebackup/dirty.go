@@ -10,7 +10,7 @@ import (
 	"roundtable/clock"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"

@@ -4,7 +4,7 @@ import (
 	"os"
 	"time"
 
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 )
 
 // A chain snapshot may have failed because of the host, so it gets another chance. One attempt can take most of an hour.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"roundtable/durable"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/logkey"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"roundtable/config"
 	"roundtable/download"
-	"roundtable/internal/hint"
-	"roundtable/internal/source"
+	"roundtable/internal/feature/source"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/meter"
 )

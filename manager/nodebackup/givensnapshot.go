@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"roundtable/inflate"
-	"roundtable/internal/hint"
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/lib/hint"
 )
 
 // openSnapshot begins to read the source, unless its first bytes show that it holds no chain snapshot.

@@ -8,8 +8,8 @@ import (
 
 	"roundtable/download"
 	"roundtable/inflate"
-	"roundtable/internal/hint"
-	"roundtable/internal/source"
+	"roundtable/internal/feature/source"
+	"roundtable/internal/lib/hint"
 )
 
 const (

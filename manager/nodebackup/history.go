@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/nodehistory"
-	"roundtable/internal/panics"
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/nodehistory"
+	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/lib/panics"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodebackup/internal/startplan"

@@ -12,7 +12,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/nodehistory"
+	"roundtable/internal/antelope/nodehistory"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"

@@ -8,7 +8,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/worker"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"

@@ -13,7 +13,7 @@ import (
 	"roundtable/backup/worker"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/fsutil"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"

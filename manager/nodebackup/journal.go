@@ -11,7 +11,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // journal is a member's record of its part in an operation: its progress and what it has to clean up. It is stored in

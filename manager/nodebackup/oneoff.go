@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"roundtable/durable"
-	"roundtable/internal/hint"
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"

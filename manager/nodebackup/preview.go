@@ -8,11 +8,11 @@ import (
 
 	"roundtable/config"
 	"roundtable/inflate"
-	"roundtable/internal/hint"
-	"roundtable/internal/redact"
-	"roundtable/internal/snapshotfile"
-	"roundtable/internal/source"
-	"roundtable/internal/urlmask"
+	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/feature/source"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/urlmask"
 	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"
 )

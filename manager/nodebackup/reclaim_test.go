@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/test/files"
 )

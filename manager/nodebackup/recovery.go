@@ -8,9 +8,9 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/hint"
-	"roundtable/internal/peerlogs"
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/feature/peerlogs"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/manager/nodebackup/internal/startplan"
 	"roundtable/node"

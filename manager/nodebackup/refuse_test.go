@@ -18,7 +18,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/fsutil"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 	"roundtable/test/noderig"

@@ -10,8 +10,8 @@ import (
 
 	"roundtable/backup"
 	"roundtable/cluster/control/operations"
-	"roundtable/internal/hint"
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"
 	"roundtable/manager/nodebackup/internal/nodedata"

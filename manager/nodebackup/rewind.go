@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )

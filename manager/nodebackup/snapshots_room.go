@@ -5,9 +5,9 @@ import (
 	"os"
 
 	"roundtable/fsm"
-	"roundtable/internal/capability"
-	"roundtable/internal/hint"
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/feature/capability"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup/internal/nodedata"
 )
 

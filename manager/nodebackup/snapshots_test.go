@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"roundtable/internal/fsutil"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 	"roundtable/test/noderig"
 	"roundtable/test/poll"

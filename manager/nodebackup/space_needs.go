@@ -6,8 +6,8 @@ import (
 
 	"roundtable/backup"
 	"roundtable/fsm"
-	"roundtable/internal/fsutil"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"

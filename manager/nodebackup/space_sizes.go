@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"roundtable/durable"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"roundtable/cluster/control/operations"
-	"roundtable/internal/hint"
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/lib/hint"
 	"roundtable/node"
 )
 

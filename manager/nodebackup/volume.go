@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"roundtable/internal/hint"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/node"
 )

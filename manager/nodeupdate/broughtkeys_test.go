@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"roundtable/fsm"
-	"roundtable/internal/finalizerkey"
+	"roundtable/internal/feature/finalizerkey"
 	"roundtable/node"
 	"roundtable/test/noderig"
 	"roundtable/test/poll"

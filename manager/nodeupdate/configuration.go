@@ -18,10 +18,10 @@ import (
 
 	"roundtable/config"
 	"roundtable/durable"
-	"roundtable/internal/finalizerkey"
-	"roundtable/internal/hint"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/statesize"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/statesize"
+	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/lib/hint"
 	"roundtable/node"
 	"roundtable/textfile"
 )

@@ -3,7 +3,7 @@ package nodeupdate
 import (
 	"slices"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/node"
 )
 

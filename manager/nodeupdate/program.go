@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 	"roundtable/node"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/internal/hang"
+	"roundtable/internal/lib/hang"
 	"roundtable/node"
 )
 

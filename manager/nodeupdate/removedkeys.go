@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"roundtable/durable"
-	"roundtable/internal/finalizerkey"
+	"roundtable/internal/feature/finalizerkey"
 	"roundtable/logkey"
 	"roundtable/node"
 )

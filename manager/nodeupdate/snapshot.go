@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"roundtable/cluster/control/operations"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/node"
 )
 

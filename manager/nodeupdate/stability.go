@@ -14,7 +14,7 @@ import (
 	"roundtable/clock"
 	"roundtable/cluster/health"
 	"roundtable/durable"
-	"roundtable/internal/trial"
+	"roundtable/internal/feature/trial"
 	"roundtable/logkey"
 	"roundtable/node"
 )

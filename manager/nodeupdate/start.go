@@ -13,8 +13,8 @@ import (
 
 	"roundtable/cluster/control/operations"
 	"roundtable/durable"
-	"roundtable/internal/finalizerkey"
-	"roundtable/internal/hint"
+	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/lib/hint"
 	"roundtable/node"
 	"roundtable/node/versions"
 	"roundtable/textfile"

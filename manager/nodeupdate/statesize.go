@@ -6,8 +6,8 @@ import (
 	"os"
 	"strings"
 
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/statesize"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/statesize"
 )
 
 // checkStateSize refuses a change to a state that cannot fit into memory. What the node already has is never refused.

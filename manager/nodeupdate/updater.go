@@ -18,7 +18,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/child"
+	"roundtable/internal/lib/child"
 	"roundtable/kube"
 	"roundtable/logkey"
 	"roundtable/manager/localnode"

@@ -16,7 +16,7 @@ import (
 	"roundtable/chain"
 	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/node"
 )

@@ -13,7 +13,7 @@ import (
 	"roundtable/clock"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/finalizerkey"
+	"roundtable/internal/feature/finalizerkey"
 	"roundtable/logkey"
 	"roundtable/watch"
 )

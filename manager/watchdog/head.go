@@ -5,8 +5,8 @@ import (
 
 	"roundtable/chain"
 	"roundtable/cluster/health"
-	"roundtable/internal/backoff"
-	"roundtable/internal/peerlogs"
+	"roundtable/internal/feature/peerlogs"
+	"roundtable/internal/lib/backoff"
 )
 
 const (

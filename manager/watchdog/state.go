@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"roundtable/cluster/health"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/statesize"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/statesize"
 	"roundtable/node"
 )
 

@@ -14,7 +14,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/panics"
+	"roundtable/internal/lib/panics"
 	"roundtable/logkey"
 	"roundtable/node"
 )

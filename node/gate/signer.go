@@ -9,8 +9,8 @@ import (
 	"os"
 	"syscall"
 
-	"roundtable/internal/fileaccess"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/fileaccess"
+	"roundtable/internal/lib/hint"
 	"roundtable/node/k1"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // stdout is where the process that asks for a signature writes its log. The zero value means that this is unknown.

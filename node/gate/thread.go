@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // threadWidth is the width of the thread's name in a log line, in bytes.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"roundtable/internal/base58"
+	"roundtable/internal/antelope/base58"
 )
 
 // maxText limits the input of a parser; the longest form, a signature, has about 101 characters.

@@ -5,7 +5,7 @@ package options
 import (
 	"strings"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 )
 
 // Setting is one `key = value` of a config.ini, or one option of a command line. Its fields are the strings Key and

@@ -3,7 +3,7 @@ package running
 import (
 	"slices"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/node/options"
 )
 

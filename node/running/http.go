@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 )
 
 // Has reports whether a plugin is loaded, such as producer_api_plugin. One that another plugin needs is loaded without being named.

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
 )
 
 // mapping leads from the paths of a process with mounts of its own to those of this host; nil where they are the same.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // Process identifies a process whatever its name, also after its pid has been reused.

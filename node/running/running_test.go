@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/proc"
-	"roundtable/internal/proc/proctest"
+	"roundtable/internal/lib/proc"
+	"roundtable/internal/lib/proc/proctest"
 	"roundtable/node/options"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // Tuning is what a process inherited from whatever started it. A field that cannot be read has its zero value.

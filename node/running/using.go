@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"roundtable/internal/fsutil"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 )
 

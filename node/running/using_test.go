@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"testing"
 
-	"roundtable/internal/nodedirs"
-	"roundtable/internal/proc"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/proc"
 )
 
 // child adds a process with a parent, a name and a state; it shares this host's mounts.

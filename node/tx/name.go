@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"roundtable/internal/chainname"
+	"roundtable/internal/antelope/chainname"
 )
 
 // Name is the name of an account, an action or a permission, as text.

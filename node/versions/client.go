@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"roundtable/download"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 	"roundtable/textfile"
 )
 

@@ -17,8 +17,8 @@ import (
 
 	"roundtable/download"
 	"roundtable/durable"
-	"roundtable/internal/fsutil"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/hint"
 )
 
 // Names in a home.

@@ -8,7 +8,7 @@ import (
 
 	"roundtable/download"
 	"roundtable/durable"
-	"roundtable/internal/fsutil"
+	"roundtable/internal/lib/fsutil"
 )
 
 // lockPoll is the interval between attempts to take a lock.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"roundtable/download"
-	"roundtable/internal/urlmask"
+	"roundtable/internal/lib/urlmask"
 )
 
 // releaseAsset is a file of a release, as described by GitHub's API and compatible ones.

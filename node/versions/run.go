@@ -14,8 +14,8 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/hint"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/textfile"
 )
 

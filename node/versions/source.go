@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"roundtable/download"
-	"roundtable/internal/urlmask"
+	"roundtable/internal/lib/urlmask"
 )
 
 // Origins of a version.

@@ -17,7 +17,7 @@ import (
 
 	"roundtable/download"
 	"roundtable/durable"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // stagedName is the file in a version's folder that records its origin. Folders created by an operator have none.

@@ -16,7 +16,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 	"roundtable/test/box"
 	"roundtable/test/servers"
 	"roundtable/test/wan"

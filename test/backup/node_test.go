@@ -15,7 +15,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/drill"
 	"roundtable/fsm"
-	"roundtable/internal/child"
+	"roundtable/internal/lib/child"
 	"roundtable/test/box"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 	"roundtable/test/box"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"roundtable/drill"
 	"roundtable/drill/stall"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 )
 
 // cluster is a sandbox of real processes.

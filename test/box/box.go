@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/internal/keeper"
+	"roundtable/internal/feature/keeper"
 	"roundtable/test/files"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 	"roundtable/test/files"
 )
 

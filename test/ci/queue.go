@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // job is a test in its own process.

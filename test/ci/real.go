@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"roundtable/internal/child"
+	"roundtable/internal/lib/child"
 )
 
 const (

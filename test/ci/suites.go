@@ -9,7 +9,7 @@ const clusterPackages = "test test/backup test/balance test/drills test/jobs tes
 	"test/observe test/operations test/public test/reader test/relays"
 
 // exhaustivePackages repeat a scenario at every byte, step or seed, which takes too long with the race detector.
-const exhaustivePackages = "attach backup chain/abi internal/jobs/schedule node/reader/internal/child " +
+const exhaustivePackages = "attach backup chain/abi internal/feature/jobs/schedule node/reader/internal/child " +
 	"node/reader/internal/deepmind"
 
 // seededPackages have unit tests that take their seed from test/seed or from rapid.

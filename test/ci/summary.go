@@ -13,7 +13,7 @@ import (
 	"strings"
 	"sync"
 
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 	"roundtable/test/sample"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"roundtable/api/wire"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 	"roundtable/test/files"
 )
 

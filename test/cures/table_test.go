@@ -8,7 +8,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 	"roundtable/test/box"
 	"roundtable/test/files"
 	"roundtable/test/sample"

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"roundtable/config"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 	"roundtable/manager"
 	"roundtable/test/tools"
 )

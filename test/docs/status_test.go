@@ -5,13 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 	"roundtable/meter"
 )
 
 const statusHead = `# Messages of status
 
-<!-- Written by: go test ./test/docs -run StatusReference -rewrite. Change internal/alert/alerts.toml instead. -->
+<!-- Written by: go test ./test/docs -run StatusReference -rewrite. Change internal/feature/alert/alerts.toml instead. -->
 
 This page explains each problem that 'roundtable status', the web page or a notification can report. During an outage,
 begin with the [runbook](../runbook.md). [Monitoring](../monitoring.md#status) shows the output of a healthy cluster, and

@@ -16,7 +16,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 	"roundtable/test/box"
 	"roundtable/test/files"
 )

@@ -12,7 +12,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/drill"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 	"roundtable/test/box"
 	"roundtable/test/sample"
 	"roundtable/test/seed"

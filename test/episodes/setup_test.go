@@ -14,8 +14,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/proc"
-	"roundtable/internal/profile"
+	"roundtable/internal/antelope/profile"
+	"roundtable/internal/lib/proc"
 	"roundtable/test/box"
 	"roundtable/test/files"
 )

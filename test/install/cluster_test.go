@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 	"roundtable/test/box"
 )
 

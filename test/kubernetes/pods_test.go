@@ -16,7 +16,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"roundtable/internal/blskey"
+	"roundtable/internal/antelope/blskey"
 	"roundtable/node/k1"
 	"roundtable/test/files"
 	"roundtable/test/kubeapi"

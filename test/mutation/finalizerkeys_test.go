@@ -14,9 +14,9 @@ var _ = register(
 		world: "a new member votes beside the old producer, with the same key",
 	},
 	mutant{
-		name: "key watch: takes a lack of certificates for silence", guard: oneVoter, file: "internal/finalizerkey/watch.go",
+		name: "key watch: takes a lack of certificates for silence", guard: oneVoter, file: "internal/feature/finalizerkey/watch.go",
 		edits: []string{"case !visible:", "case false && !visible:"},
-		pkg:   "internal/finalizerkey", by: []string{"TestWatch"},
+		pkg:   "internal/feature/finalizerkey", by: []string{"TestWatch"},
 		world: "a second node votes with our key just when the chain has no quorum",
 	},
 	mutant{

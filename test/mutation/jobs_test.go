@@ -10,7 +10,7 @@ const (
 	jobDoubted   = "a missing record is no proof [J6]"
 	jobOutage    = "a log is not believed across an outage [J7]"
 
-	jobPlanner = "internal/jobs/schedule"
+	jobPlanner = "internal/feature/jobs/schedule"
 	jobActions = "manager/internal/jobs/action"
 )
 

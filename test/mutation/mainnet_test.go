@@ -9,8 +9,8 @@ const (
 var _ = register(
 	caughtIn("node/gate", "TestAdoptionTrustsOnlyWholeLines", adoption, "gate: adopts a pipe as if a line began",
 		"node/gate/frame.go", "open: true, full: true, ", "", "a peer chooses the slot of the first request"),
-	caughtIn("internal/keeper", "TestTheKeeperReadsOnlyBetweenManagers", adoption, "keeper: reads beside the gate",
-		"internal/keeper/node.go", "n.stopDraining()\n\treturn n.pipes", "return n.pipes",
+	caughtIn("internal/feature/keeper", "TestTheKeeperReadsOnlyBetweenManagers", adoption, "keeper: reads beside the gate",
+		"internal/feature/keeper/node.go", "n.stopDraining()\n\treturn n.pipes", "return n.pipes",
 		"the gate misses an announcement, and signs for the slot before"),
 	caughtIn("fsm", "TestStandstills", oneStandstill, "state: allows two turns", "fsm/standstill.go",
 		"if s.Standstill.Active(at) {", "if false {", "both standbys write a snapshot at once"),

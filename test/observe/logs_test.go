@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 	"roundtable/logkey"
 	"roundtable/test/box"
 )

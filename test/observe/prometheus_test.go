@@ -19,7 +19,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 	"roundtable/test/box"
 	"roundtable/test/tools"
 )

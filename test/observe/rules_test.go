@@ -16,7 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 	"roundtable/test/box"
 	"roundtable/test/tools"
 )

@@ -13,7 +13,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/child"
+	"roundtable/internal/lib/child"
 	"roundtable/test/box"
 	"roundtable/test/kubeapi"
 )

@@ -12,7 +12,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/nodehistory"
+	"roundtable/internal/antelope/nodehistory"
 	"roundtable/node"
 	"roundtable/test/box"
 	"roundtable/test/files"

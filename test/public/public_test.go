@@ -17,7 +17,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
-	"roundtable/internal/excuse"
+	"roundtable/internal/feature/excuse"
 	"roundtable/test/binaries"
 	"roundtable/test/box"
 )

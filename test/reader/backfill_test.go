@@ -16,7 +16,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"roundtable/api/wire"
-	"roundtable/internal/storemark"
+	"roundtable/internal/feature/storemark"
 	"roundtable/test/box"
 	"roundtable/test/files"
 	"roundtable/test/poll"

@@ -14,7 +14,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 	"roundtable/test/box"
 	"roundtable/test/files"
 )

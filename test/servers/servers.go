@@ -23,7 +23,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/fsutil"
+	"roundtable/internal/lib/fsutil"
 )
 
 // The root user of an S3 server.

@@ -8,7 +8,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/chain"
-	"roundtable/internal/slotloss"
+	"roundtable/internal/feature/slotloss"
 )
 
 // checkChain checks invariants once a slot while time passes. It also tells the nodes which block the state calls final,

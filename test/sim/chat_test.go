@@ -13,7 +13,7 @@ import (
 	"roundtable/cluster/health"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/snapshotalert"
+	"roundtable/internal/feature/snapshotalert"
 	"roundtable/manager/announce"
 )
 

@@ -14,9 +14,9 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
-	jobschedule "roundtable/internal/jobs/schedule"
-	"roundtable/internal/wiring"
+	"roundtable/internal/feature/jobs/runner"
+	jobschedule "roundtable/internal/feature/jobs/schedule"
+	"roundtable/internal/feature/wiring"
 )
 
 // life is one run of a member's processes: the manager's, and its node's (PR_SET_PDEATHSIG).

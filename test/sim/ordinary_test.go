@@ -17,7 +17,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/profile"
+	"roundtable/internal/antelope/profile"
 )
 
 // finality is how a chain makes blocks final, and whether the cluster may switch its finalizer key.

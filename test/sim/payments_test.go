@@ -10,7 +10,7 @@ import (
 
 	"roundtable/clock"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
+	"roundtable/internal/feature/jobs/runner"
 )
 
 // payingJobs are the actions of a schedule with Jobs. The contract of "claim" refuses only an immediate repeat, so a

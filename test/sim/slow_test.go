@@ -9,8 +9,8 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/control/operations"
 	"roundtable/config"
-	"roundtable/internal/capability"
-	"roundtable/internal/profile"
+	"roundtable/internal/antelope/profile"
+	"roundtable/internal/feature/capability"
 )
 
 // slowNode adds the durations of a profile to a member's node, with the default settings.

@@ -16,7 +16,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/control/operations"
 	"roundtable/fsm"
-	"roundtable/internal/profile"
+	"roundtable/internal/antelope/profile"
 )
 
 // week is a run with a profile and default settings: daily backups of both kinds, one upgrade that rebuilds the state,

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/node"
 	"roundtable/node/k1"
 	"roundtable/node/tx"

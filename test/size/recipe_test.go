@@ -14,8 +14,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/config"
-	"roundtable/internal/fsutil"
-	"roundtable/internal/profile"
+	"roundtable/internal/antelope/profile"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/test/box"
 	"roundtable/test/files"
 )

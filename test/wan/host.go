@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 const threadNamespace = "/proc/thread-self/ns/net"

@@ -10,7 +10,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/capability"
+	"roundtable/internal/feature/capability"
 	"roundtable/notify"
 )
 

@@ -11,10 +11,10 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/backoff"
-	"roundtable/internal/nodeformat"
-	"roundtable/internal/nodehistory"
-	"roundtable/internal/serving"
+	"roundtable/internal/antelope/nodeformat"
+	"roundtable/internal/antelope/nodehistory"
+	"roundtable/internal/feature/serving"
+	"roundtable/internal/lib/backoff"
 	"roundtable/logkey"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"roundtable/fsm"
-	"roundtable/internal/nodehistory"
+	"roundtable/internal/antelope/nodehistory"
 )
 
 func TestAnAutomaticRestoreMustFitTheHistory(t *testing.T) {

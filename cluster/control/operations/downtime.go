@@ -9,8 +9,8 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/internal/recheck"
 	"roundtable/fsm"
-	"roundtable/internal/downtime"
-	"roundtable/internal/serving"
+	"roundtable/internal/feature/downtime"
+	"roundtable/internal/feature/serving"
 )
 
 // A cluster with one node has nobody to cover for it. An operator may accept that for an operation, which is then planned

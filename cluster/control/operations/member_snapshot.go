@@ -10,8 +10,8 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/backoff"
-	"roundtable/internal/capability"
+	"roundtable/internal/feature/capability"
+	"roundtable/internal/lib/backoff"
 	"roundtable/logkey"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/basechoice"
-	"roundtable/internal/hint"
+	"roundtable/internal/feature/basechoice"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/meter"
 )

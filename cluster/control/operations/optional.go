@@ -8,7 +8,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
-	"roundtable/internal/capability"
+	"roundtable/internal/feature/capability"
 )
 
 // Routine snapshots and scheduled backups are optional: nobody is waiting for them. So they never go ahead at the price

@@ -10,7 +10,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/verifyrest"
+	"roundtable/internal/feature/verifyrest"
 )
 
 // fireInput is the input of planFire.

@@ -10,7 +10,7 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 	"roundtable/logkey"
 )
 

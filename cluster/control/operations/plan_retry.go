@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/nodehistory"
+	"roundtable/internal/antelope/nodehistory"
 )
 
 // memberWithRepository returns member a of a cluster of three that all have a repository.

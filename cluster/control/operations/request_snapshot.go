@@ -6,8 +6,8 @@ import (
 
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/capability"
-	"roundtable/internal/hint"
+	"roundtable/internal/feature/capability"
+	"roundtable/internal/lib/hint"
 )
 
 // SnapshotRestores returns the way to restore this member's node from a file or URL.

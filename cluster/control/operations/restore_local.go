@@ -12,8 +12,8 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/capability"
-	"roundtable/internal/hint"
+	"roundtable/internal/feature/capability"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 )
 

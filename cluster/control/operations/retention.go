@@ -11,7 +11,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 )
 
 // retentionController expires backups that have reached their end or that a repository's retention does not keep. It runs

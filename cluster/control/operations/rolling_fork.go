@@ -9,7 +9,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/internal/serving"
+	"roundtable/internal/feature/serving"
 )
 
 // bestNum returns the highest head among the live members.

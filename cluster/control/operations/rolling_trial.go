@@ -7,7 +7,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/internal/trial"
+	"roundtable/internal/feature/trial"
 )
 
 // A standby cannot show what a change does to production. So a changed node signs a window while the last unchanged one

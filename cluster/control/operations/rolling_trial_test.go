@@ -9,7 +9,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/trial"
+	"roundtable/internal/feature/trial"
 )
 
 func (w *operationFixture) stability(id string, change func(*health.Stability)) *operationFixture {

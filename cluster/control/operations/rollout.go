@@ -9,7 +9,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 	"roundtable/logkey"
 )
 

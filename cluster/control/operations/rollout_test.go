@@ -10,7 +10,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/downtime"
+	"roundtable/internal/feature/downtime"
 )
 
 func TestPlanRollout(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/serving"
+	"roundtable/internal/feature/serving"
 )
 
 // These rules keep an operation from cutting off a relay's clients. One relay covers for another if it offers at least

@@ -8,7 +8,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/offer"
+	"roundtable/internal/feature/offer"
 )
 
 // asRelays turns the members a, b and c into relays in these states.

@@ -9,8 +9,8 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/capability"
-	"roundtable/internal/hostloss"
+	"roundtable/internal/feature/capability"
+	"roundtable/internal/feature/hostloss"
 )
 
 // Nodes stand still one at a time, whether for a stop, a backup or a local chain snapshot. This file has the decisions;

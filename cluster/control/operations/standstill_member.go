@@ -12,9 +12,9 @@ import (
 	"roundtable/clock"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/backoff"
-	"roundtable/internal/capability"
-	"roundtable/internal/hang"
+	"roundtable/internal/feature/capability"
+	"roundtable/internal/lib/backoff"
+	"roundtable/internal/lib/hang"
 	"roundtable/logkey"
 )
 

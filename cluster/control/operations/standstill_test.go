@@ -6,7 +6,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/capability"
+	"roundtable/internal/feature/capability"
 )
 
 func TestPlanSnapshot(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/hang"
+	"roundtable/internal/lib/hang"
 )
 
 // A configured limit is for a step that makes no progress: a main-net node needs up to an hour for what takes seconds

@@ -10,7 +10,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/notify"
 )
 

@@ -13,7 +13,7 @@ import (
 	"fmt"
 
 	"roundtable/chain"
-	"roundtable/internal/chainname"
+	"roundtable/internal/antelope/chainname"
 )
 
 // Hash is a SHA-256 value: a block id, a transaction id or a digest. As text it is 64 hex digits.

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/snapshotfile"
 	product "roundtable/node"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/profile"
+	"roundtable/internal/antelope/profile"
 	boost "roundtable/node/options"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"roundtable/internal/chainname"
+	"roundtable/internal/antelope/chainname"
 	"roundtable/node/k1"
 )
 

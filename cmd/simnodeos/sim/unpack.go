@@ -7,7 +7,7 @@ import (
 	"errors"
 	"time"
 
-	"roundtable/internal/chainname"
+	"roundtable/internal/antelope/chainname"
 )
 
 // signedTransaction is a transaction as clients send it, and as it travels between nodes and stands in a block.

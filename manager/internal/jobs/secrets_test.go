@@ -11,7 +11,7 @@ import (
 
 	"roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
 	"roundtable/test/files"
 )
 

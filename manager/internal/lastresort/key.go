@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/authority"
-	"roundtable/internal/hint"
-	"roundtable/internal/redact"
+	"roundtable/internal/antelope/authority"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/node/k1"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"roundtable/chain"
-	"roundtable/internal/panics"
+	"roundtable/internal/lib/panics"
 	"roundtable/node"
 )
 

@@ -11,7 +11,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/status"
 	"roundtable/chain"
-	"roundtable/internal/metrics"
+	"roundtable/internal/lib/metrics"
 	"roundtable/logkey"
 )
 

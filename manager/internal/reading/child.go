@@ -13,8 +13,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/clock"
-	"roundtable/internal/backoff"
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/backoff"
+	"roundtable/internal/lib/proc"
 	"roundtable/logkey"
 	"roundtable/node"
 	"roundtable/node/reader"

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 	"roundtable/logkey"
 	"roundtable/node"
 )

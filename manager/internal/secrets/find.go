@@ -14,7 +14,7 @@ import (
 	"syscall"
 
 	"roundtable/backup/store"
-	"roundtable/internal/fileaccess"
+	"roundtable/internal/lib/fileaccess"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/chainname"
+	"roundtable/internal/antelope/chainname"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 )
 
 func TestOnlyTheSecretsOfAFileAreFound(t *testing.T) {

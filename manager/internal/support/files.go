@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"roundtable/api/wire"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/redact"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/redact"
 	"roundtable/manager/internal/secrets"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode"
 
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/redact"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/redact"
 )
 
 // printable replaces control characters other than newline and tab.

@@ -13,7 +13,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 )
 
 const (

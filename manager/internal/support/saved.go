@@ -12,7 +12,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/clock"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"roundtable/config"
-	"roundtable/internal/finalizerkey"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/redact"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/lib/redact"
 	"roundtable/manager/internal/jobs"
 	"roundtable/manager/internal/jobs/command"
 	"roundtable/manager/internal/jobs/spec"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"roundtable/config"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 	"roundtable/test/files"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/internal/child"
+	"roundtable/internal/lib/child"
 	"roundtable/test/wan"
 )
 

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"roundtable/internal/child"
+	"roundtable/internal/lib/child"
 )
 
 // usage is the resources used by one run of a program.

@@ -7,7 +7,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/clock"
 	"roundtable/drill"
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // result is what one phase measured.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"roundtable/drill"
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 	roundtable "roundtable/node"
 	"roundtable/publicapi"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 var (

@@ -18,11 +18,11 @@ import (
 
 	"roundtable/clock"
 	"roundtable/download"
-	"roundtable/internal/child"
-	"roundtable/internal/hint"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/redact"
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/lib/child"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
 	"roundtable/node"
 )
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 const (

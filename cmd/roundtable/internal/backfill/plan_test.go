@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 func TestRangesMeetWithoutAHole(t *testing.T) {

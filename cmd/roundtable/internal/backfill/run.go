@@ -11,8 +11,8 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/store"
-	"roundtable/internal/fsutil"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/hint"
 	"roundtable/node/reader"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"roundtable/backup"
-	"roundtable/internal/hint"
-	"roundtable/internal/storemark"
+	"roundtable/internal/feature/storemark"
+	"roundtable/internal/lib/hint"
 	"roundtable/node/reader"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"roundtable/config"
-	"roundtable/internal/hint"
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"
 	"roundtable/node"

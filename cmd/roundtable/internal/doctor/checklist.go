@@ -7,7 +7,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/hostloss"
+	"roundtable/internal/feature/hostloss"
 )
 
 // checklist is the part of the manual that sets up whatever is Missing.

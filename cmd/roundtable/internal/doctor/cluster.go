@@ -14,7 +14,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster"
 	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 	"roundtable/manager"
 	"roundtable/security"
 )

@@ -1,6 +1,6 @@
 package doctor
 
-import "roundtable/internal/deletion"
+import "roundtable/internal/feature/deletion"
 
 // deletionCheck names the check of whether deleting from a store frees space.
 const deletionCheck = "deletion"

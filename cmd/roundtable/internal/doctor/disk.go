@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/fsutil"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/meter"
 	"roundtable/node"
 )

@@ -19,7 +19,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/neighbor"
 	"roundtable/config"
-	"roundtable/internal/deletion"
+	"roundtable/internal/feature/deletion"
 	"roundtable/manager"
 	"roundtable/manager/nodebackup"
 	"roundtable/manager/nodeupdate"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 )
 
 // Environment is what only root can know of the service's variables.

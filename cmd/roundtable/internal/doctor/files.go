@@ -15,9 +15,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/fsutil"
-	"roundtable/internal/hint"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
 )
 
 // writes returns the folders that the manager and its node write to. They need not exist yet.

@@ -14,7 +14,7 @@ import (
 	"roundtable/attach"
 	"roundtable/clock"
 	"roundtable/cluster"
-	"roundtable/internal/fsutil"
+	"roundtable/internal/lib/fsutil"
 	"roundtable/node"
 	"roundtable/node/running"
 )

@@ -7,7 +7,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 	"roundtable/manager"
 	"roundtable/node"
 )

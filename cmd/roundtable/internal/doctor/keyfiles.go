@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"roundtable/config"
-	"roundtable/internal/hint"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
 	"roundtable/node/gate"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"roundtable/attach"
 	"roundtable/cluster/control"
-	"roundtable/internal/authority"
-	"roundtable/internal/finalizerkey"
-	"roundtable/internal/redact"
+	"roundtable/internal/antelope/authority"
+	"roundtable/internal/feature/finalizerkey"
+	"roundtable/internal/lib/redact"
 	"roundtable/manager/localnode"
 	"roundtable/node"
 	"roundtable/node/gate"

@@ -8,7 +8,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/config"
 	"roundtable/fsm"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodebackup"
 )
 

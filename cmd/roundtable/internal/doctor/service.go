@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/attach"
-	"roundtable/internal/hint"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager"
 )
 

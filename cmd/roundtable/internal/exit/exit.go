@@ -4,8 +4,8 @@ package exit
 import (
 	"fmt"
 
-	"roundtable/internal/hint"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
 )
 
 // The exit codes are a contract: see docs/reference/cli.md.

@@ -8,9 +8,9 @@ import (
 	"syscall"
 
 	"roundtable/config"
-	"roundtable/internal/hint"
-	"roundtable/internal/instance"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/hint"
 )
 
 // Neighbor is another instance on this host, running or not.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"roundtable/config"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/node/options"
 )
 

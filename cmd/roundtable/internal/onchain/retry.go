@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/clock"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 	"roundtable/node"
 )
 

@@ -15,7 +15,7 @@ import (
 	"roundtable/drill"
 	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/manager"
 	"roundtable/node/k1"
 	"roundtable/security"

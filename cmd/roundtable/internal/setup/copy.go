@@ -11,7 +11,7 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/durable"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/security"
 )
 

@@ -17,9 +17,9 @@ import (
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/internal/firststart"
-	"roundtable/internal/hint"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/feature/firststart"
+	"roundtable/internal/lib/hint"
 	"roundtable/node"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/firststart"
+	"roundtable/internal/feature/firststart"
 	"roundtable/test/files"
 )
 

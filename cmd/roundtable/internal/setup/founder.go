@@ -8,9 +8,9 @@ import (
 	"roundtable/config"
 	"roundtable/durable"
 	"roundtable/fsm"
-	"roundtable/internal/firststart"
-	"roundtable/internal/hint"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/firststart"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager"
 	"roundtable/security"
 )

@@ -17,9 +17,9 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/durable"
-	"roundtable/internal/firststart"
-	"roundtable/internal/hint"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/firststart"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager/nodeupdate"
 )
 

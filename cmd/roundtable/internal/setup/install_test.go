@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/finalizerkey"
+	"roundtable/internal/feature/finalizerkey"
 	"roundtable/test/files"
 )
 

@@ -18,8 +18,8 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/durable"
-	"roundtable/internal/firststart"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/feature/firststart"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/security"
 )
 

@@ -13,7 +13,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/config"
 	"roundtable/durable"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
 	"roundtable/security"
 	"roundtable/textfile"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/internal/firststart"
+	"roundtable/internal/feature/firststart"
 	"roundtable/security"
 	"roundtable/test/files"
 )

@@ -10,7 +10,7 @@ import (
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/neighbor"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 	"roundtable/node/gate"
 	"roundtable/security"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"roundtable/durable"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // Input opens a file for a home.

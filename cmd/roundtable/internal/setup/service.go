@@ -8,8 +8,8 @@ import (
 	"os/exec"
 	"strings"
 
-	"roundtable/internal/hint"
-	"roundtable/internal/instance"
+	"roundtable/internal/feature/instance"
+	"roundtable/internal/lib/hint"
 )
 
 // Service starts and stops an instance's unit, even after this process has given up root: a shell waits with root's

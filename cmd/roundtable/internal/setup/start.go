@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"roundtable/cmd/roundtable/internal/exit"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 )
 
 // StartOptions holds the flags of init that make a member ready to start without an edit of its config.toml.

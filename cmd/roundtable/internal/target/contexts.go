@@ -16,9 +16,9 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/durable"
-	"roundtable/internal/fileaccess"
-	"roundtable/internal/hint"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/fileaccess"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/textlimit"
 )
 
 // Contexts is the file contexts.toml: named profiles, one of them current. It may contain tokens, so only its owner may

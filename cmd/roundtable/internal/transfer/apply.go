@@ -16,8 +16,8 @@ import (
 
 	"roundtable/config"
 	"roundtable/durable"
-	"roundtable/internal/hint"
-	"roundtable/internal/sharedconf/fields"
+	"roundtable/internal/feature/sharedconf/fields"
+	"roundtable/internal/lib/hint"
 	"roundtable/node/gate"
 	"roundtable/textfile"
 )

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"roundtable/config"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/security"
 	"roundtable/textfile"
 )

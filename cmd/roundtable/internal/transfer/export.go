@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"roundtable/config"
-	"roundtable/internal/hint"
-	"roundtable/internal/redact"
-	"roundtable/internal/sharedconf"
-	"roundtable/internal/sharedconf/fields"
+	"roundtable/internal/feature/sharedconf"
+	"roundtable/internal/feature/sharedconf/fields"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
 	"roundtable/manager"
 	"roundtable/textfile"
 )

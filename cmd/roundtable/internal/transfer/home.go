@@ -13,7 +13,7 @@ import (
 
 	"roundtable/backup/store"
 	"roundtable/config"
-	"roundtable/internal/sharedconf/fields"
+	"roundtable/internal/feature/sharedconf/fields"
 	"roundtable/node/k1"
 	"roundtable/textfile"
 )

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"roundtable/config"
-	"roundtable/internal/hint"
-	"roundtable/internal/sharedconf"
-	"roundtable/internal/sharedconf/fields"
+	"roundtable/internal/feature/sharedconf"
+	"roundtable/internal/feature/sharedconf/fields"
+	"roundtable/internal/lib/hint"
 	"roundtable/manager"
 	"roundtable/textfile"
 )

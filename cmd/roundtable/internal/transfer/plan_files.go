@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/hint"
-	"roundtable/internal/sharedconf"
-	"roundtable/internal/sharedconf/fields"
+	"roundtable/internal/feature/sharedconf"
+	"roundtable/internal/feature/sharedconf/fields"
+	"roundtable/internal/lib/hint"
 	"roundtable/node/gate"
 	"roundtable/textfile"
 )

@@ -14,7 +14,7 @@ import (
 
 	"roundtable/backup/worker"
 	"roundtable/config"
-	"roundtable/internal/sharedconf/fields"
+	"roundtable/internal/feature/sharedconf/fields"
 	"roundtable/node/k1"
 	"roundtable/security"
 	"roundtable/test/files"

@@ -3,7 +3,7 @@ package view
 import (
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/alert"
+	"roundtable/internal/feature/alert"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/hostloss"
+	"roundtable/internal/feature/hostloss"
 )
 
 // hostLossLine says whether any one host may die.

@@ -10,7 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/memberhost"
+	"roundtable/internal/feature/memberhost"
 	"roundtable/meter"
 	"roundtable/node/versions"
 )

@@ -10,7 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 	"roundtable/node/gate"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
+	"roundtable/internal/feature/jobs/runner"
 	"roundtable/manager/internal/blocktime"
 	"roundtable/node"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
+	"roundtable/internal/feature/jobs/runner"
 	"roundtable/node"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"roundtable/fsm"
-	"roundtable/internal/authority"
+	"roundtable/internal/antelope/authority"
 	"roundtable/node"
 	"roundtable/node/gate"
 	"roundtable/node/k1"

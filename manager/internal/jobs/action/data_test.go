@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
+	"roundtable/internal/feature/jobs/runner"
 )
 
 func (w *world) prints(output string) {

@@ -22,7 +22,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
+	"roundtable/internal/feature/jobs/runner"
 	"roundtable/node"
 	"roundtable/node/k1"
 	"roundtable/node/tx"

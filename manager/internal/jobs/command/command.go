@@ -17,7 +17,7 @@ import (
 	"sync"
 
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
+	"roundtable/internal/feature/jobs/runner"
 	"roundtable/manager/internal/jobs/spec"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/feature/jobs/runner"
 	"roundtable/test/poll"
 )
 

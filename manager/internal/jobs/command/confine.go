@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 	"roundtable/node"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"roundtable/internal/nodedirs"
-	"roundtable/internal/redact"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/lib/redact"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/manager/internal/secrets"
 	"roundtable/node"

@@ -15,9 +15,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/child"
-	"roundtable/internal/panics"
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/child"
+	"roundtable/internal/lib/panics"
+	"roundtable/internal/lib/proc"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"roundtable/internal/panics"
+	"roundtable/internal/lib/panics"
 )
 
 func TestAPanicInTheOutputReachesTheHandler(t *testing.T) {

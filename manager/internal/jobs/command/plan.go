@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/manager/internal/secrets"
 )

@@ -10,7 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
+	"roundtable/internal/feature/jobs/runner"
 )
 
 // reports reads the reports in a command's stdout. No line ends the program: it may be halfway through its work.

@@ -16,8 +16,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
-	"roundtable/internal/proc"
+	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/lib/proc"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/test/poll"
 )

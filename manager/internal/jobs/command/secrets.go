@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"roundtable/api/wire"
-	"roundtable/internal/jobs/runner"
-	"roundtable/internal/redact"
+	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/lib/redact"
 	"roundtable/manager/internal/jobs/spec"
 	"roundtable/manager/internal/secrets"
 )

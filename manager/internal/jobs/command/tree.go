@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/backoff"
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/backoff"
+	"roundtable/internal/lib/proc"
 )
 
 // tree is the launcher's view of a program and its descendants. The launcher adopts orphans, so none can leave it.

@@ -11,7 +11,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/schedule"
+	"roundtable/internal/feature/jobs/schedule"
 	"roundtable/manager/internal/jobs/action"
 	"roundtable/manager/internal/jobs/spec"
 )

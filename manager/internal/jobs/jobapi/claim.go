@@ -15,8 +15,8 @@ import (
 	"roundtable/clock"
 	"roundtable/cluster"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
-	"roundtable/internal/jobs/schedule"
+	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/feature/jobs/schedule"
 )
 
 const (

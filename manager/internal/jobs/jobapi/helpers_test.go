@@ -23,7 +23,7 @@ import (
 	"roundtable/cluster"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
+	"roundtable/internal/feature/jobs/runner"
 	"roundtable/security"
 )
 

@@ -11,7 +11,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
+	"roundtable/internal/feature/jobs/runner"
 	"roundtable/manager/internal/jobs/action"
 )
 

@@ -12,8 +12,8 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
-	"roundtable/internal/panics"
+	"roundtable/internal/feature/jobs/runner"
+	"roundtable/internal/lib/panics"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"roundtable/clock"
 	"roundtable/cluster"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/runner"
+	"roundtable/internal/feature/jobs/runner"
 )
 
 const (

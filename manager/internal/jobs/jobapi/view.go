@@ -11,7 +11,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/schedule"
+	"roundtable/internal/feature/jobs/schedule"
 )
 
 // jobView returns what clients see of a job. Of a transaction it shows only the id: anybody could send its bytes.

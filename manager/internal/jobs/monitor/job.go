@@ -9,7 +9,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/chain"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/schedule"
+	"roundtable/internal/feature/jobs/schedule"
 	"roundtable/meter"
 )
 

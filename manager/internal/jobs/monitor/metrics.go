@@ -8,8 +8,8 @@ import (
 
 	"roundtable/api"
 	"roundtable/fsm"
-	"roundtable/internal/jobs/schedule"
-	"roundtable/internal/metrics"
+	"roundtable/internal/feature/jobs/schedule"
+	"roundtable/internal/lib/metrics"
 	"roundtable/meter"
 )
 

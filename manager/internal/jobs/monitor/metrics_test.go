@@ -12,7 +12,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
-	"roundtable/internal/metrics/metricstest"
+	"roundtable/internal/lib/metrics/metricstest"
 	"roundtable/meter"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"roundtable/fsm"
-	"roundtable/internal/authority"
-	"roundtable/internal/chainname"
+	"roundtable/internal/antelope/authority"
+	"roundtable/internal/antelope/chainname"
 )
 
 // readActions reads the actions of a transaction. If the job has a command, that supplies the data which they lack.

@@ -13,7 +13,7 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 
 	"roundtable/fsm"
-	"roundtable/internal/textlimit"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/textfile"
 )
 

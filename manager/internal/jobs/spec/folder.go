@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/fsm"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // maxFiles bounds the work of one look at the folder.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
-	"roundtable/internal/redact"
+	"roundtable/internal/lib/redact"
 	"roundtable/logkey"
 )
 

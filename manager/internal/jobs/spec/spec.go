@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"roundtable/fsm"
-	"roundtable/internal/hint"
+	"roundtable/internal/lib/hint"
 )
 
 // MaxText is the size of the largest definition, in bytes.

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"roundtable/api/wire"
-	"roundtable/internal/metrics"
+	"roundtable/internal/lib/metrics"
 )
 
 var declared metrics.Set

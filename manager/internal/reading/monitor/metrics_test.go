@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"roundtable/api/wire"
-	"roundtable/internal/metrics/metricstest"
+	"roundtable/internal/lib/metrics/metricstest"
 )
 
 func scrape(t *testing.T, r wire.Reader) map[string]float64 {

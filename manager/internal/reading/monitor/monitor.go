@@ -12,7 +12,7 @@ import (
 	"roundtable/api"
 	"roundtable/api/wire"
 	"roundtable/fsm"
-	"roundtable/internal/panics"
+	"roundtable/internal/lib/panics"
 )
 
 // memberTimeout is the wait for another member; less than a client waits for this one.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
 	"roundtable/logkey"
 	"roundtable/node"
 )

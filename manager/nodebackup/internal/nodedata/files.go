@@ -9,7 +9,7 @@ import (
 	"strings"
 	"syscall"
 
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
 )
 
 // Exists reports whether there is anything at a path. A link is not followed.

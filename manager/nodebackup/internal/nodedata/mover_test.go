@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"roundtable/config"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
 	"roundtable/test/files"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"roundtable/config"
-	"roundtable/internal/nodeargs"
-	"roundtable/internal/nodedirs"
-	"roundtable/internal/nodehistory"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/internal/antelope/nodehistory"
 	"roundtable/node"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/snapshotfile"
+	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/logkey"
 	"roundtable/meter"
 	"roundtable/node"

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"roundtable/internal/nodeargs"
+	"roundtable/internal/antelope/nodeargs"
 	"roundtable/node"
 )
 

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/backup"
-	"roundtable/internal/nodedirs"
+	"roundtable/internal/antelope/nodedirs"
 	"roundtable/node"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/nodehistory"
-	"roundtable/internal/peerlogs"
+	"roundtable/internal/antelope/nodehistory"
+	"roundtable/internal/feature/peerlogs"
 )
 
 // Source is what a node starts from.

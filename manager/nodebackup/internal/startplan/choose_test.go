@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"roundtable/internal/nodehistory"
+	"roundtable/internal/antelope/nodehistory"
 )
 
 const (

@@ -3,7 +3,7 @@ package startplan
 import (
 	"time"
 
-	"roundtable/internal/nodehistory"
+	"roundtable/internal/antelope/nodehistory"
 )
 
 // Facts are all that Choose knows about a node.

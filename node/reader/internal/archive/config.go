@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/internal/storemark"
+	"roundtable/internal/feature/storemark"
 )
 
 var (

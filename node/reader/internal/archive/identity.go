@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"roundtable/backup"
-	"roundtable/internal/storemark"
+	"roundtable/internal/feature/storemark"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"
 )

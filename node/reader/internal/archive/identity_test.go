@@ -3,7 +3,7 @@ package archive
 import (
 	"testing"
 
-	"roundtable/internal/storemark"
+	"roundtable/internal/feature/storemark"
 	"roundtable/node/reader/internal/block"
 )
 

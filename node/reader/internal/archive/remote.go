@@ -13,7 +13,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/store"
-	"roundtable/internal/storemark"
+	"roundtable/internal/feature/storemark"
 	"roundtable/node/reader/internal/dbin"
 )
 

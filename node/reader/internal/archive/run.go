@@ -8,7 +8,7 @@ import (
 
 	"roundtable/backup/store"
 	"roundtable/clock"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 	"roundtable/logkey"
 	"roundtable/notify"
 )

@@ -15,7 +15,7 @@ import (
 	weighted "golang.org/x/sync/semaphore"
 
 	"roundtable/backup"
-	"roundtable/internal/storemark"
+	"roundtable/internal/feature/storemark"
 	"roundtable/logkey"
 	"roundtable/node/reader/internal/block"
 	"roundtable/node/reader/internal/dbin"

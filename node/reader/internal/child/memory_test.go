@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 	"roundtable/node/reader/internal/dmlogtest"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/clock"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 	"roundtable/logkey"
 	"roundtable/node/reader/internal/archive"
 	"roundtable/node/reader/internal/block"

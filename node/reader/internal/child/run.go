@@ -15,7 +15,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/backup/store"
 	"roundtable/clock"
-	"roundtable/internal/tokenuse"
+	"roundtable/internal/feature/tokenuse"
 	"roundtable/logkey"
 	"roundtable/node/reader/internal/archive"
 	"roundtable/node/reader/internal/dirlock"

@@ -10,8 +10,8 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/backup/store"
-	"roundtable/internal/hint"
-	"roundtable/internal/storemark"
+	"roundtable/internal/feature/storemark"
+	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/node/reader/internal/archive"
 	"roundtable/node/reader/internal/firehose"

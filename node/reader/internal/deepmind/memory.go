@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"roundtable/internal/proc"
+	"roundtable/internal/lib/proc"
 )
 
 // hasMemory reports whether this process can get that many more bytes. Go cannot recover from a failed allocation.

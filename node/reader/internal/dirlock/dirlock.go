@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"roundtable/durable"
-	"roundtable/internal/fsutil"
+	"roundtable/internal/lib/fsutil"
 )
 
 // ErrLocked means that another process has the lock.

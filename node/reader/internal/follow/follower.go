@@ -11,7 +11,7 @@ import (
 
 	"roundtable/clock"
 	"roundtable/durable"
-	"roundtable/internal/backoff"
+	"roundtable/internal/lib/backoff"
 	"roundtable/logkey"
 	"roundtable/node/reader/internal/block"
 )

@@ -1,0 +1,76 @@
+package nodedirs
+
+import (
+	"io/fs"
+	"os"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/internal/lib/fsutil"
+)
+
+// Device identifies the file system that a path is on, or would be on if it were created. Links are followed.
+// Files can only be renamed within one mount, and a device may have several: see [Mounts.Of].
+func Device(path string) (uint64, error) { return device(fsutil.NearestExisting(path)) }
+
+// SameDevice reports whether two paths exist and are on one file system.
+func SameDevice(a, b string) bool {
+	first, errA := device(a)
+	second, errB := device(b)
+	return errA == nil && errB == nil && first == second
+}
+
+func device(path string) (uint64, error) {
+	var st unix.Stat_t
+	if err := unix.Stat(path, &st); err != nil {
+		return 0, &fs.PathError{Op: "stat", Path: path, Err: err}
+	}
+	return st.Dev, nil
+}
+
+// Mount is a line of a mountinfo file.
+type Mount struct {
+	Device string // major:minor
+	Root   string // the folder of the file system that is mounted
+	Point  string // where it appears
+	Type   string // such as "ext4"
+}
+
+// InMemory reports whether the mount's files are lost at a reboot.
+func (m Mount) InMemory() bool {
+	return m.Type == "tmpfs" || m.Type == "ramfs" || m.Type == "hugetlbfs"
+}
+
+// Mounts are the mounts of a process, in the kernel's order.
+type Mounts []Mount
+
+// OwnMountInfo is the mountinfo file of this process.
+const OwnMountInfo = "/proc/self/mountinfo"
+
+// ReadMounts parses a mountinfo file.
+func ReadMounts(file string) (Mounts, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
+	var all Mounts
+	for line := range strings.Lines(string(text)) {
+		before, after, _ := strings.Cut(line, " - ")
+		if f, source := strings.Fields(before), strings.Fields(after); len(f) >= 5 && len(source) > 0 {
+			all = append(all, Mount{Device: f[2], Root: unescape(f[3]), Point: unescape(f[4]), Type: source[0]})
+		}
+	}
+	return all, nil
+}
+
+// Of returns the mount that holds an absolute path without links: see [Resolve].
+func (all Mounts) Of(path string) (mount Mount, found bool) {
+	for _, m := range all {
+		if Within(path, m.Point) && len(m.Point) >= len(mount.Point) { // a later mount hides an earlier one
+			mount, found = m, true
+		}
+	}
+	return mount, found
+}

@@ -1,0 +1,141 @@
+package nodehistory
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/nodedirs"
+)
+
+// Node is what decides which history a node keeps.
+type Node struct {
+	Dirs     nodedirs.Dirs
+	Settings []nodeargs.Setting
+	// Unsure means that Settings may be incomplete. Every log that exists then counts, whether its plugin is on or not.
+	Unsure bool
+	Relay  bool
+}
+
+// Load returns the Node of a nodeos with these arguments and the config.ini in configDir. Before its first start there
+// is no config.ini; template, the file that it is made from, is then the best guess. It may be "".
+func Load(configDir, dataDir, template string, args []string) Node {
+	file, err := readINI(filepath.Join(configDir, "config.ini"))
+	if err != nil {
+		file, _ = readINI(template) // Unsure covers a failure
+	}
+	settings := nodeargs.Merge(file, nodeargs.Parse(args))
+	return Node{Dirs: nodedirs.Of(configDir, dataDir, settings), Settings: settings, Unsure: err != nil}
+}
+
+func readINI(path string) ([]nodeargs.Setting, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return nodeargs.ParseINI(string(text))
+}
+
+// Blocks describes a block log with its retained strides.
+type Blocks struct {
+	First, Last uint32 // 0: unknown, or there are none
+	Pruned      bool
+	Unknown     bool // it may hold blocks that First and Last do not include
+}
+
+// Read returns the node's history. A log that cannot be read counts as one that no snapshot fits.
+func (n Node) Read(blocks Blocks) History {
+	h := History{Fit: everything}
+	add := func(kind Kinds, fit Range, err error) {
+		switch {
+		case errors.Is(err, errNoBlocks):
+			return
+		case err != nil:
+			fit = Range{}
+		}
+		h.Kinds, h.Fit = h.Kinds|kind, h.Fit.intersect(fit)
+	}
+	for _, log := range stateHistoryLogs {
+		if n.Unsure || nodeargs.HasPlugin(n.Settings, "state_history_plugin") && n.isOn(log.option) {
+			fit, err := readStateHistory(n.Dirs, log.name)
+			if log.restarts {
+				fit.From = 0
+			}
+			add(StateHistory, fit, err)
+		}
+	}
+	if n.Unsure || nodeargs.HasPlugin(n.Settings, "trace_api_plugin") {
+		last, err := lastTrace(n.Dirs.Traces)
+		add(Traces, Range{To: last}, err)
+	}
+	if n.Relay && n.mayBeFull(blocks) {
+		h.Kinds |= BlockLog
+	}
+	switch {
+	case !h.Kept():
+		return History{}
+	case blocks.Last != 0:
+		h.Fit = h.Fit.intersect(continuing(blocks.First, blocks.Last))
+	case blocks.Unknown || h.Kinds&BlockLog != 0:
+		h.Fit = Range{}
+	}
+	return h
+}
+
+// FirstBlock returns the block from which the node has all of its state history and traces; 0 if it has none that can
+// be read.
+func (n Node) FirstBlock() (first uint32) {
+	for _, log := range stateHistoryLogs {
+		if !nodeargs.HasPlugin(n.Settings, "state_history_plugin") || !n.isOn(log.option) {
+			continue
+		}
+		if fit, err := readStateHistory(n.Dirs, log.name); err == nil {
+			first = max(first, fit.From+1)
+		}
+	}
+	if nodeargs.HasPlugin(n.Settings, "trace_api_plugin") {
+		first = max(first, firstTrace(n.Dirs.Traces))
+	}
+	return first
+}
+
+// errNoBlocks is returned for a log that is missing or empty.
+var errNoBlocks = errors.New("the log has no blocks")
+
+// mayBeFull reports whether a block log reaches back to block 1, be it only in its archive, or cannot be told from one
+// that does. A log that began at a snapshot is no history: any snapshot gives the node another one like it.
+func (n Node) mayBeFull(b Blocks) bool {
+	switch {
+	case b.Pruned:
+		return false
+	case b.Last == 0 && b.Unknown && b.First <= 1, b.First == 1 && b.Last > 1:
+		return true
+	}
+	return slices.ContainsFunc([]string{n.Dirs.RetainedBlocks, n.Dirs.ArchivedBlocks}, func(dir string) bool {
+		names, err := list(dir)
+		first := func(name string) bool { return strings.HasPrefix(name, "blocks-1-") }
+		return err != nil || slices.ContainsFunc(names, first)
+	})
+}
+
+func (n Node) isOn(option string) bool {
+	value, found := nodeargs.Lookup(n.Settings, option)
+	on, valid := nodeargs.Bool(value)
+	return found && (on || !valid)
+}
+
+// list returns the sorted names in a folder. A missing folder, or "", is empty.
+func list(dir string) (names []string, err error) {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names, err
+}

@@ -1,0 +1,84 @@
+// Package nodeproc finds and signals nodeos when our child is a wrapper that does not exec it. A signal to such a
+// wrapper would end only the wrapper, and nodeos would then be killed with its process group.
+package nodeproc
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"roundtable/internal/lib/child"
+	"roundtable/internal/lib/proc"
+)
+
+// Find returns the process that has the state database open: the child itself, or one that it started. It returns 0
+// early in a start, and for a nodeos that runs elsewhere, as in a container.
+func Find(childPID int) int {
+	if isNodeos(childPID) {
+		return childPID
+	}
+	all, _ := proc.Default.All()
+	for _, pid := range all.Family(childPID) {
+		if isNodeos(pid) {
+			return pid
+		}
+	}
+	return 0
+}
+
+func isNodeos(pid int) bool {
+	files, err := proc.Default.Files(pid)
+	if errors.Is(err, fs.ErrPermission) { // as with file capabilities
+		args, _ := proc.Default.Args(pid)
+		return slices.Contains(args, "--data-dir") && filepath.Base(args[0]) != "sudo"
+	}
+	return slices.ContainsFunc(files, func(f proc.File) bool {
+		isState := strings.HasSuffix(strings.TrimSuffix(f.Target, " (deleted)"), "/shared_memory.bin")
+		return isState && proc.Default.MayWrite(pid, f.FD)
+	})
+}
+
+// Bypass sends signals past a wrapper, during one run. The zero value is ready for use, also concurrently.
+type Bypass struct {
+	mu       sync.Mutex
+	stopping *os.Process // it still writes files after it has closed its state
+}
+
+// Signal sends a signal to a nodeos below the child, and reports whether it did. If not, the signal is for the child:
+// that is nodeos itself, or a wrapper that has not started it yet or has outlived it.
+func (b *Bypass) Signal(childPID int, sig syscall.Signal) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	target := b.stopping
+	if target == nil {
+		pid := Find(childPID)
+		if pid == 0 || pid == childPID {
+			return false
+		}
+		target, _ = os.FindProcess(pid) // never fails on Linux
+	}
+	if sig == syscall.SIGTERM {
+		b.stopping = target
+	}
+	alive, _ := proc.Default.Alive(target.Pid)
+	return alive && target.Signal(sig) == nil
+}
+
+// Start starts nodeos or its wrapper, which gets SIGTERM if this process dies. A nodeos that outlives its wrapper is
+// stopped cleanly, and the child is done only after that.
+func Start(cmd *exec.Cmd) (*child.Process, error) {
+	return child.Start(cmd, child.Options{DeathSignal: syscall.SIGTERM, OnExit: stopOrphan})
+}
+
+func stopOrphan(childPID int) {
+	for b := new(Bypass); b.Signal(childPID, syscall.SIGTERM); {
+		<-time.After(time.Second)
+	}
+}

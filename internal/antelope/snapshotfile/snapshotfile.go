@@ -1,0 +1,225 @@
+// Package snapshotfile finds a chain snapshot in a file as people publish it: compressed, in a .tar, or both.
+package snapshotfile
+
+import (
+	"archive/tar"
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"strings"
+	"unicode"
+
+	"roundtable/inflate"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/proc"
+)
+
+// A file's format is detected from its content. Names only help to choose among the entries of a .tar.
+
+const (
+	// Magic begins a chain snapshot.
+	Magic = "\x50\x05\x51\x30"
+
+	mostMemory  = 1 << 31 // for one layer: enough for zstd --long=31
+	leastMemory = 8 << 20 // enough for the default levels of zstd and xz
+	headSize    = 512     // enough to recognize every format
+	maxLayers   = 4       // of compression and tar around a snapshot
+)
+
+var errNoSnapshot = errors.New("it contains no .bin file or other chain snapshot")
+
+// File is a file without its compression.
+type File struct {
+	*inflate.Reader
+	Head []byte // its first bytes
+
+	innerMemory int64 // the budget of the next layer, in bytes
+}
+
+// Decompress removes one layer of compression, if there is one. It refuses a file that would take most of the free
+// memory, since the manager and perhaps its node are running.
+func Decompress(r io.Reader) (File, error) {
+	free, err := proc.Allocatable(os.DirFS("/"))
+	if err != nil {
+		return decompress(r, mostMemory)
+	}
+	return decompress(r, free*2/3)
+}
+
+func decompress(r io.Reader, memory int64) (File, error) {
+	packed := bufio.NewReader(r)
+	start, err := packed.Peek(inflate.Head)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return File{}, err
+	}
+	format := inflate.Format(start)
+	plain, err := inflate.Open(packed, uint32(min(max(memory, leastMemory), mostMemory)))
+	if err != nil {
+		return File{}, err
+	}
+	head, err := plain.Peek(headSize)
+	if err != nil && !errors.Is(err, io.EOF) {
+		plain.Close()
+		return File{}, fmt.Errorf("it cannot be read: %w", err)
+	}
+	if format == inflate.Zstd || format == inflate.XZ { // the others need little
+		memory = max(memory-mostMemory, memory/4)
+	}
+	return File{plain, bytes.Clone(head), memory}, nil
+}
+
+// CheckFormat returns an error that names a file's format if the file can be neither a chain snapshot nor a .tar.
+func CheckFormat(head []byte) error {
+	if format := inflate.Foreign(head); format != "" {
+		return hint.With(fmt.Errorf("it is packed with %s, which is not supported", format),
+			"unpack it, and use the resulting file; zstd, gzip, xz, bzip2 and tar are read directly")
+	}
+	text := bytes.TrimSpace(bytes.TrimPrefix(head, []byte("\ufeff")))
+	binary := bytes.ContainsFunc(text, func(c rune) bool { return unicode.IsControl(c) && !unicode.IsSpace(c) })
+	switch {
+	case binary:
+	case len(text) == 0 || text[0] == '<':
+		return hint.New("it is a web page (HTML or XML), or empty", "use the file's direct download link")
+	case bytes.HasPrefix(text, []byte("version https://git-lfs")):
+		return hint.New("it is a Git LFS pointer", "use the file's direct download link")
+	case len(head) < headSize:
+		return hint.New("it is a short text, such as a server's error message",
+			"read it, and use the file's direct download link")
+	}
+	return nil
+}
+
+// Unwrap passes the chain snapshot in a file to use. It may call use again with a better candidate.
+func (f File) Unwrap(use func(io.Reader) error) error { return f.unwrap(maxLayers, use) }
+
+func (f File) unwrap(layers int, use func(io.Reader) error) error {
+	switch format := inflate.Format(f.Head); {
+	case format == "":
+		if err := CheckFormat(f.Head); err != nil {
+			return err
+		}
+		return use(f)
+	case layers == 0:
+		return hint.New("it is packed too many times", "unpack it, and use the resulting file")
+	case format == inflate.Tar:
+		return onlySnapshot(f, func(entry File) error { return entry.unwrap(layers-1, use) })
+	}
+	inner, err := decompress(f, f.innerMemory)
+	if err != nil {
+		return err
+	}
+	defer inner.Close()
+	return inner.unwrap(layers-1, use)
+}
+
+// onlySnapshot finds the one chain snapshot in a .tar: an entry that begins like one or, without any, is named like
+// one.
+func onlySnapshot(r File, use func(File) error) error {
+	var sure, named []string
+	failed := errNoSnapshot // the result for the best entry so far
+	for t := tar.NewReader(r); ; {
+		h, err := t.Next()
+		switch {
+		case errors.Is(err, io.EOF) && len(sure) == 0 && len(named) > 1:
+			return severalSnapshots(named)
+		case errors.Is(err, io.EOF) && failed != nil:
+			return failed
+		case errors.Is(err, io.EOF):
+			return ReadTrailer(r)
+		case err != nil && !errors.Is(err, tar.ErrInsecurePath): // the name is not used
+			return fmt.Errorf("it cannot be read: %w", err)
+		case path.Base(h.Name) == "shared_memory.bin":
+			return hint.New("it is a copy of a node's data folder", "use bootstrap.archive instead")
+		case !Regular(h) || strings.HasPrefix(path.Base(h.Name), "."): // macOS' attributes, unfinished snapshots
+			continue
+		}
+		looksLike := strings.HasSuffix(h.Name, ".bin") || path.Ext(strings.TrimSuffix(h.Name, path.Ext(h.Name))) == ".bin"
+		entry, err := decompress(t, r.innerMemory)
+		if err != nil {
+			return fmt.Errorf("entry %.200q: %w", h.Name, err)
+		}
+		switch {
+		case bytes.HasPrefix(entry.Head, []byte(Magic)):
+			if sure = append(sure, h.Name); len(sure) == 1 {
+				failed = use(entry)
+			}
+		case looksLike && (strings.HasSuffix(h.Name, ".bin") || entry.Packed || inflate.Foreign(entry.Head) != ""):
+			if named = append(named, h.Name); len(sure) == 0 && len(named) == 1 {
+				failed = use(entry)
+			}
+		}
+		entry.Close()
+		switch {
+		case len(sure) > 1:
+			return severalSnapshots(sure)
+		case len(sure) == 1 && failed != nil:
+			return failed
+		}
+	}
+}
+
+func severalSnapshots(names []string) error {
+	return fmt.Errorf("it contains more than one chain snapshot: %.200q and %.200q", names[0], names[1])
+}
+
+// Regular reports whether an entry of a .tar is a file with content.
+func Regular(h *tar.Header) bool {
+	return h.Typeflag == tar.TypeReg || h.Typeflag == tar.TypeGNUSparse || h.Typeflag == tar.TypeCont
+}
+
+// Readable reports whether nodeos can read a chain snapshot as it is.
+func Readable(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	head := make([]byte, headSize)
+	n, _ := io.ReadFull(f, head)
+	return inflate.Format(head[:n]) == "" && inflate.Foreign(head[:n]) == ""
+}
+
+// ErrIncomplete is the error of Verify for a file that begins like a chain snapshot, such as an unfinished copy.
+var ErrIncomplete = errors.New("cut off or damaged")
+
+// Verify checks that a file is a complete chain snapshot: its sections, each preceded by its size, lead from
+// the header to the end mark. The format has no checksum.
+func Verify(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	word := make([]byte, 8)
+	if _, err := f.ReadAt(word, 0); err != nil || !bytes.HasPrefix(word, []byte(Magic)) {
+		return fmt.Errorf("%s is not a chain snapshot", path)
+	}
+	for at := int64(len(word)); ; {
+		_, err := f.ReadAt(word, at)
+		switch size := int64(binary.LittleEndian.Uint64(word)); {
+		case err == nil && size == -1:
+			return nil
+		case err != nil || size <= 0:
+			return fmt.Errorf("the chain snapshot %s is %w at byte %d", path, ErrIncomplete, at)
+		default:
+			at += int64(len(word)) + size
+		}
+	}
+}
+
+// ReadTrailer reads what follows the last entry of a .tar: blocks of zeros, and the checksum of the compressed data.
+func ReadTrailer(r io.Reader) error {
+	const largestRecord = 64 << 20 // tar --blocking-factor
+	switch _, err := io.CopyN(io.Discard, r, largestRecord); {
+	case err == nil:
+		return errors.New("there is data after the end of the archive")
+	case !errors.Is(err, io.EOF):
+		return fmt.Errorf("it cannot be read: %w", err)
+	}
+	return nil
+}

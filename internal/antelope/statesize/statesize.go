@@ -1,0 +1,68 @@
+// Package statesize judges the size of nodeos' state database against the host's memory. nodeos enlarges the file
+// before it finds out that it cannot map it, and never shrinks it, so a wrong size outlasts its rollback (fact 80).
+package statesize
+
+import (
+	"fmt"
+	"io/fs"
+	"strconv"
+
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/proc"
+)
+
+// Option sets the size, in MiB.
+const Option = "chain-state-db-size-mb"
+
+// Setup is how a node keeps its state.
+type Setup struct {
+	MiB  uint64
+	Mode string // database-map-mode
+}
+
+// Of returns the setup that a node's settings give it.
+func Of(settings []nodeargs.Setting) Setup {
+	s := Setup{MiB: 1024, Mode: "mapped"}
+	text, _ := nodeargs.Lookup(settings, Option)
+	if n, err := strconv.ParseUint(text, 10, 64); err == nil {
+		s.MiB = n
+	}
+	if mode, ok := nodeargs.Lookup(settings, "database-map-mode"); ok {
+		s.Mode = mode
+	}
+	return s
+}
+
+// Limit returns the largest size that the host allows in this mode, in MiB; 0 if there is no known limit. root is the
+// root of the file system.
+func (s Setup) Limit(root fs.FS) uint64 {
+	switch host := proc.InstalledMemory(root); {
+	case s.Mode == "locked":
+		return host.RAM >> 20
+	case s.Mode == "heap", s.Mode == "mapped_private" && !host.Overcommits:
+		return (host.RAM + host.Swap) >> 20
+	}
+	return 0
+}
+
+// Check returns an error if the state cannot fit.
+func (s Setup) Check(root fs.FS) error {
+	if limit := s.Limit(root); limit != 0 && s.MiB > limit {
+		return fmt.Errorf("%s = %d does not fit: with database-map-mode = %s, this host's memory allows at most %d",
+			Option, s.MiB, s.Mode, limit)
+	}
+	return nil
+}
+
+// Next returns the size to advise for a state that is filling up: a quarter more, within a limit other than 0. It
+// returns 0 if the limit leaves too little room to be worth a restart.
+func Next(size, limit uint64) uint64 {
+	next := size + size/4
+	if limit != 0 {
+		next = min(next, limit-limit/10) // the rest is for nodeos itself and the system
+	}
+	if next < size+size/16 {
+		return 0
+	}
+	return next
+}

@@ -1,0 +1,116 @@
+// Package admission compares the settings that decide which transactions a nodeos puts into its blocks. Members
+// exchange only a digest of them.
+package admission
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"roundtable/internal/antelope/nodeargs"
+)
+
+// The producer API shows the values in effect, which an operator can change while nodeos runs.
+const (
+	listsPath    = "/v1/producer/get_whitelist_blacklist"
+	greylistPath = "/v1/producer/get_greylist"
+	runtimePath  = "/v1/producer/get_runtime_options"
+)
+
+// option is one setting of nodeos.
+type option struct {
+	name        string
+	path, field string // where the API shows it; "" if it does not
+	fallback    string // nodeos' default, if the API does not show it
+}
+
+// options is part of the gossip format: add to its end only.
+var options = []option{
+	{name: "actor-whitelist", path: listsPath, field: "actor_whitelist"},
+	{name: "actor-blacklist", path: listsPath, field: "actor_blacklist"},
+	{name: "contract-whitelist", path: listsPath, field: "contract_whitelist"},
+	{name: "contract-blacklist", path: listsPath, field: "contract_blacklist"},
+	{name: "action-blacklist", path: listsPath, field: "action_blacklist"},
+	{name: "key-blacklist", path: listsPath, field: "key_blacklist"},
+	{name: "greylist-account", path: greylistPath, field: "accounts"},
+	{name: "greylist-limit", path: runtimePath, field: "greylist_limit"},
+	{name: "max-transaction-time", path: runtimePath, field: "max_transaction_time"},
+	{name: "subjective-cpu-leeway-us", path: runtimePath, field: "subjective_cpu_leeway_us"},
+	{name: "sender-bypass-whiteblacklist"},
+	{name: "disable-subjective-account-billing"},
+	{name: "disable-subjective-p2p-billing", fallback: "true"},
+	{name: "disable-subjective-api-billing", fallback: "true"},
+	{name: "subjective-account-max-failures", fallback: "3"},
+	{name: "p2p-accept-transactions", fallback: "true"},
+	{name: "maximum-variable-signature-length", fallback: "16384"},
+}
+
+// hashBytes is each option's share of a digest.
+const hashBytes = 2
+
+// Unreadable stands in for the digest of a healthy node whose settings cannot be read. It is shorter than any hash.
+const Unreadable = "?"
+
+// Answer has the fields of one response of the producer API.
+type Answer map[string]json.RawMessage
+
+// Digest hashes the options of a node that was started with settings. ask returns nil for a route that nodeos lacks.
+func Digest(settings []nodeargs.Setting, ask func(path string) (Answer, error)) (digest []byte, err error) {
+	answers := map[string]Answer{}
+	for _, path := range []string{listsPath, greylistPath, runtimePath} {
+		if answers[path], err = ask(path); err != nil {
+			return nil, err
+		}
+	}
+	for _, o := range options {
+		values := o.configured(settings)
+		if live, shown := answers[o.path][o.field]; shown {
+			values = elements(live)
+		}
+		slices.Sort(values)
+		sum := sha256.Sum256([]byte(strings.Join(slices.Compact(values), "\n")))
+		digest = append(digest, sum[:hashBytes]...)
+	}
+	return digest, nil
+}
+
+// configured returns the option's values at the node's start.
+func (o option) configured(settings []nodeargs.Setting) (values []string) {
+	for _, s := range settings {
+		if s.Key != o.name {
+			continue
+		}
+		if on, ok := nodeargs.Bool(s.Value); ok && o.fallback == "true" {
+			s.Value = strconv.FormatBool(on)
+		}
+		if s.Value != o.fallback {
+			values = append(values, s.Value)
+		}
+	}
+	return values
+}
+
+// elements returns the texts of a JSON array's elements, or that of any other value.
+func elements(value json.RawMessage) (texts []string) {
+	var list []json.RawMessage
+	if json.Unmarshal(value, &list) != nil {
+		return []string{string(value)}
+	}
+	for _, element := range list {
+		texts = append(texts, string(element))
+	}
+	return texts
+}
+
+// Differences names the options in which two digests differ, among those that both have.
+func Differences(a, b []byte) (names []string) {
+	for i, o := range options {
+		if from, to := i*hashBytes, (i+1)*hashBytes; to <= min(len(a), len(b)) && !bytes.Equal(a[from:to], b[from:to]) {
+			names = append(names, o.name)
+		}
+	}
+	return names
+}

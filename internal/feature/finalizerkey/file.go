@@ -1,0 +1,242 @@
+// Package finalizerkey keeps a finalizer key with one host. It owns the file with the host's own key (file.go) and the
+// record of which keys the node may have (standing.go), and reads from the chain whether a key is in use elsewhere
+// (watch.go) or registered (registered.go). It never starts a node, and its errors contain no private key.
+package finalizerkey
+
+import (
+	"cmp"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"roundtable/durable"
+	"roundtable/internal/antelope/blskey"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/lib/hint"
+	"roundtable/security"
+	"roundtable/textfile"
+)
+
+// File is the file in a home that has the host's own keys, as lines of config.ini.
+const File = "finalizer-key.ini"
+
+const (
+	publicFile = "finalizer.json" // a Public
+	header     = "# This host's own finalizer key. Never copy it to another host.\n"
+)
+
+// Public is the public part of a generated key, as regfinkey takes it.
+type Public struct {
+	Key   string `json:"key"`
+	Proof string `json:"proof"`
+
+	Separate bool `json:"separate,omitempty"` // the key was put into the File; false: into the template
+}
+
+func (p Public) save(home string) error {
+	text, _ := json.Marshal(p) // cannot fail
+	return durable.Write(filepath.Join(home, publicFile), text)
+}
+
+// Exists reports whether a home has the File, or may have it.
+func Exists(home string) bool {
+	_, err := os.Lstat(filepath.Join(home, File))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// Generate gives a new key to a home whose File is missing or has only comments, which it keeps. The File comes last,
+// so an interrupted call can be repeated.
+func Generate(home string) error {
+	path, start, write := filepath.Join(home, File), header, durable.Create
+	if Exists(home) {
+		text, err := textfile.Read(path)
+		if err != nil || len(Keys(string(text))) > 0 {
+			return err
+		}
+		start, write = strings.TrimSpace(string(text))+"\n", durable.Write
+	}
+	key, err := blskey.Generate(rand.Reader)
+	if err != nil {
+		return err
+	}
+	if err := (Public{Key: key.Public, Proof: key.Proof, Separate: true}).save(home); err != nil {
+		return err
+	}
+	if err := SetStanding(home, key.Public, Own); err != nil {
+		return err
+	}
+	return write(path, []byte(start+key.Provider()+"\n"))
+}
+
+// Generated returns the key that was generated for a home, if any.
+func Generated(home string) (p Public, ok bool) {
+	text, err := os.ReadFile(filepath.Join(home, publicFile))
+	ok = err == nil && json.Unmarshal(text, &p) == nil && p.Key != ""
+	return p, ok
+}
+
+// Dropped returns the former line of a home's generated key, if the next template would leave the node without a key.
+// Earlier releases put that key into the template.
+func Dropped(home, former, next string) string {
+	generated, ok := Generated(home)
+	if !ok || generated.Separate || Exists(home) || len(Keys(next)) > 0 || IsRetired(next, generated.Key) {
+		return ""
+	}
+	return Line(former, generated.Key)
+}
+
+// Rescue puts a line that Dropped returned into the File, which earlier releases do not read.
+func Rescue(home, line string) error {
+	if err := durable.Create(filepath.Join(home, File), []byte(header+line)); err != nil {
+		return err
+	}
+	generated, ok := Generated(home)
+	if !ok {
+		return nil
+	}
+	generated.Separate = true
+	return generated.save(home)
+}
+
+// Append returns a template followed by lines with the host's own keys, if there are any.
+func Append(template, lines string) string {
+	if lines == "" {
+		return template
+	}
+	return template + "\n" + header + lines
+}
+
+// Line returns the line of config.ini that provides a key, or "".
+func Line(ini, key string) string {
+	for line := range strings.Lines(ini) {
+		if keyOf(line) == key {
+			return strings.TrimSpace(line) + "\n"
+		}
+	}
+	return ""
+}
+
+// AddTo returns a template followed by the lines of a home's File, except for keys that the template has.
+func AddTo(template, home string) (string, error) {
+	if !Exists(home) {
+		return template, nil
+	}
+	path := filepath.Join(home, File)
+	text, err := textfile.Read(path)
+	if err != nil {
+		return "", fmt.Errorf("read the finalizer key: %w", err)
+	}
+	if open, ok := errors.AsType[*security.OpenError](security.ClosedToReaders(path)); ok {
+		return "", hint.With(open, open.Hint)
+	}
+	for i, line := range strings.Split(string(text), "\n") {
+		if settings, err := nodeargs.ParseINI(line); err != nil || len(settings) > 0 && keyOf(line) == "" {
+			return "", hint.With(fmt.Errorf("%s: line %d is not a finalizer key", path, i+1),
+				"write it as in config.ini: signature-provider = PUB_BLS_...=KEY:...")
+		}
+	}
+	return template + "\n" + Without(string(text), Keys(template)), nil
+}
+
+// Keys returns the public finalizer keys in lines of config.ini.
+func Keys(ini string) (keys []string) {
+	for line := range strings.Lines(ini) {
+		if key := keyOf(line); key != "" {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// Split returns lines of config.ini without their finalizer keys, and a File with those keys; "" if there are none.
+func Split(ini string) (rest, file string) {
+	keys := Keys(ini)
+	for _, key := range keys {
+		file = cmp.Or(file, header) + Line(ini, key)
+	}
+	return Without(ini, keys), file
+}
+
+// ActivateCommand returns the shell line that makes a key an account's active one.
+func ActivateCommand(account, key string) string {
+	return fmt.Sprintf(`cleos push action eosio actfinkey '["%[1]s", "%[2]s"]' -p %[1]s@active`, account, key)
+}
+
+// Without returns lines of config.ini without those that provide the given keys.
+func Without(ini string, keys []string) string {
+	var rest strings.Builder
+	for line := range strings.Lines(ini) {
+		if !slices.Contains(keys, keyOf(line)) {
+			rest.WriteString(line)
+		}
+	}
+	return rest.String()
+}
+
+// keyOf returns the public finalizer key that a line provides, without its padding, or "".
+func keyOf(line string) string {
+	settings, _ := nodeargs.ParseINI(line) // an invalid line is refused when config.ini is built
+	for _, s := range settings {
+		key, _, found := strings.Cut(s.Value, "=")
+		if found && s.Key == "signature-provider" && strings.HasPrefix(key, "PUB_BLS_") {
+			return key
+		}
+	}
+	return ""
+}
+
+// Short returns enough of a public key to identify it.
+func Short(key string) string { return fmt.Sprintf("%.24s", key) }
+
+// RetireLine returns the comment with which an operator confirms that a key is removed on purpose.
+func RetireLine(key string) string { return "# retire " + Short(key) }
+
+// IsRetired reports whether lines of config.ini contain a key's RetireLine.
+func IsRetired(ini, key string) bool { return strings.Contains(ini, RetireLine(key)) }
+
+// EvenIfActive follows a RetireLine to remove a key whatever the chain shows.
+const EvenIfActive = "even if active"
+
+// IsGivenUp reports whether lines of config.ini retire a key with EvenIfActive.
+func IsGivenUp(ini, key string) bool {
+	for line := range strings.Lines(ini) {
+		if IsRetired(line, key) && strings.Contains(line, EvenIfActive) {
+			return true
+		}
+	}
+	return false
+}
+
+// KeepRemoved saves the keys that the next config.ini lacks in a home's folder "replaced". The former config.ini may
+// have the only copy.
+func KeepRemoved(home, former, next string) error {
+	for _, key := range Keys(Without(former, Keys(next))) {
+		line := []byte(Line(former, key))
+		name := fmt.Sprintf("%s.%.8x", File, sha256.Sum256(line))
+		if err := durable.Write(filepath.Join(home, "replaced", name), line); err != nil {
+			return fmt.Errorf("keep a copy of the finalizer key %s...: %w", Short(key), err)
+		}
+	}
+	return nil
+}
+
+// Source names the files in which an operator finds a key's line.
+func Source(home, key string) string {
+	var names []string
+	for _, name := range []string{"nodeos.ini", File} {
+		if text, err := textfile.Read(filepath.Join(home, name)); err == nil && Line(string(text), key) != "" {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return "config.ini template"
+	}
+	return strings.Join(names, " and ")
+}

@@ -1,0 +1,26 @@
+package finalizerkey
+
+import (
+	"path/filepath"
+	"regexp"
+
+	"roundtable/internal/antelope/blskey"
+	"roundtable/textfile"
+)
+
+var privateKey = regexp.MustCompile(`PVT_BLS_[\w-]+`)
+
+// Proofs returns the proofs of possession of the keys in a home's File and in a template file, by public key. A proof
+// is no secret: regfinkey publishes it.
+func Proofs(home, template string) map[string]string {
+	proofs := map[string]string{}
+	for _, path := range []string{filepath.Join(home, File), template} {
+		text, _ := textfile.Read(path) // either may be missing
+		for _, private := range privateKey.FindAllString(string(text), -1) {
+			if key, err := blskey.Parse(private); err == nil {
+				proofs[key.Public] = key.Proof
+			}
+		}
+	}
+	return proofs
+}

@@ -1,0 +1,47 @@
+package hostloss
+
+import (
+	"roundtable/api/wire"
+	"roundtable/internal/feature/serving"
+)
+
+// checkService requires another node that covers for the lost one, and has its own way to the chain, in a cluster
+// without a producer.
+func (l *loss) checkService() {
+	if !l.serves(l.lost) {
+		return
+	}
+	served, covered, connected, known := false, false, false, true
+	for _, id := range l.survivors {
+		if l.serves(id) {
+			peers, complete := l.outsidePeers(id, l.lost)
+			served, connected, known = true, connected || peers > 0, known && complete
+			covered = covered || serving.Covers(l.Peers[id], l.Peers[l.lost].Report)
+		}
+	}
+	switch unique := serving.Unique(l.State, l.Peers, l.lost); {
+	case l.State.OnlyNode() != "": // which is the operator's choice
+		l.add(Standby, wire.Info, "there is no other node")
+	case !served:
+		l.add(Standby, wire.Warning, "no other node serves")
+	case unique != "": // and so is this
+		l.add(Standby, wire.Info, "no other node offers %s", unique)
+	case !covered:
+		l.add(Standby, wire.Warning, "no other node that offers as much serves")
+	}
+	switch now, complete := l.outsidePeers(l.lost, ""); {
+	case !served, connected:
+	case !known:
+		l.add(Chain, Unknown, "the p2p peers of the other nodes are not known to reach the chain")
+	case now == 0 && complete: // an outage, whose repair may need a restart
+		l.add(Chain, Unknown, "no node has a p2p peer outside the cluster")
+	default:
+		l.add(Chain, wire.Warning, "no other node reaches the chain: give each a p2p peer outside the cluster%s",
+			l.uncounted())
+	}
+}
+
+// serves reports whether a member serves the cluster's chain. An older program serves any.
+func (l *loss) serves(id string) bool {
+	return l.Peers[id].Serves() && serving.OnChain(l.State.Cluster.ChainID, l.Peers[id].Report.Chain)
+}

@@ -1,0 +1,278 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"roundtable/api/wire"
+	"roundtable/fsm"
+	"roundtable/internal/feature/jobs/schedule"
+	"roundtable/internal/lib/panics"
+	"roundtable/logkey"
+)
+
+const (
+	reportEvery = time.Second            // at most, while the work runs
+	retryPause  = 250 * time.Millisecond // between proposals of one report
+	// fresh is the age up to which an attempt begins at once. An older one may have been abandoned without this member
+	// knowing, so it must commit a report first.
+	fresh = 2 * time.Second
+)
+
+var (
+	errStopping = errors.New("the manager was stopped")
+	errGone     = errors.New("the attempt has ended")
+	errCutOff   = fmt.Errorf("stopped, because no report reached the cluster for %s", schedule.MemberPatience)
+)
+
+// attempt supervises the work of one attempt.
+type attempt struct {
+	cfg     Config
+	job     fsm.Job
+	piece   fsm.Piece
+	work    wire.Work
+	dir     string
+	pending *pending
+
+	order  uint32                    // of the last committed report
+	until  atomic.Pointer[time.Time] // see Attempt.Until
+	cutOff *time.Timer               // ends the work at that time
+}
+
+func newAttempt(cfg Config, job fsm.Job, piece fsm.Piece) *attempt {
+	a := &attempt{
+		cfg: cfg, job: job, piece: piece, work: Work(job, piece), dir: filepath.Join(cfg.Dir, job.Spec.ID),
+		pending: newPending(job, piece), order: piece.Attempt.Order,
+	}
+	a.work.Node = cfg.Node
+	return a
+}
+
+var errPanicked = errors.New("the member's jobs have stopped because of a bug: see its log")
+
+// run does the work and reports its end. manager ends when the manager stops, current when reports are of no more use.
+func (a *attempt) run(manager, current context.Context) {
+	work, stop := context.WithCancelCause(current)
+	defer stop(nil)
+	defer context.AfterFunc(manager, func() { stop(errStopping) })()
+	if manager.Err() != nil {
+		stop(errStopping)
+	}
+
+	age := a.cfg.Now().Sub(time.UnixMilli(a.piece.Attempt.Started))
+	a.cutOff = time.AfterFunc(schedule.MemberPatience, func() { stop(errCutOff) })
+	defer a.cutOff.Stop()
+	a.extend(time.Now().Add(-min(max(age, 0), fresh)))
+	if age.Abs() > fresh {
+		if err := a.commit(current, fsm.ReportAttempt{}); err != nil {
+			stop(err)
+		}
+	}
+
+	done := make(chan Result, 1)
+	go func() {
+		result := Failed(errPanicked)
+		defer func() { done <- result }()
+		defer panics.Recover(manager)
+		result = a.execute(work, stop)
+	}()
+	result := a.follow(current, done, stop)
+	if result.End == fsm.EndError && current.Err() == nil {
+		a.cfg.Log.Warn("an attempt of a job failed", "job", a.work.Job, "attempt", a.work.Attempt,
+			"reason", result.Text)
+	}
+	a.finish(current, result)
+}
+
+// extend lets the work go on, counting from a time at or after which the leader heard of it.
+func (a *attempt) extend(heard time.Time) {
+	until := heard.Add(schedule.MemberPatience)
+	a.until.Store(&until)
+	a.cutOff.Reset(time.Until(until))
+}
+
+// execute does the work within its time limits.
+func (a *attempt) execute(ctx context.Context, stop context.CancelCauseFunc) Result {
+	timeout, stall := milliseconds(a.job.Spec.Timeout), milliseconds(a.job.Spec.Stall)
+	defer time.AfterFunc(timeout, func() { stop(fmt.Errorf("timed out after %s", timeout)) }).Stop()
+	advanced := func() {}
+	if stall > 0 {
+		timer := time.AfterFunc(stall, func() { stop(fmt.Errorf("no progress for %s", stall)) })
+		defer timer.Stop()
+		advanced = func() { timer.Reset(stall) }
+	}
+	var result Result
+	if ctx.Err() == nil {
+		result = a.perform(ctx, advanced)
+	}
+	switch cause := context.Cause(ctx); {
+	case cause == nil, result.End == fsm.EndFinal:
+		return result
+	case errors.Is(cause, errStopping):
+		return Result{End: fsm.EndLater, Text: cause.Error()}
+	case result.Text == "" || result.Text == cause.Error() || result.Text == ctx.Err().Error():
+		return Failed(cause)
+	default:
+		return Failed(fmt.Errorf("%w: %s", cause, result.Text))
+	}
+}
+
+func milliseconds(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
+
+// perform removes an expired file, or prepares the job's folder and calls the executor.
+func (a *attempt) perform(ctx context.Context, advanced func()) Result {
+	trigger := a.job.Firing.Trigger
+	executor := a.cfg.Executors[a.job.Spec.Kind]
+	switch {
+	case trigger.Kind == fsm.TriggerRemoval && a.work.Remove == nil:
+		return Result{End: fsm.EndFinal}
+	case trigger.Kind == fsm.TriggerRemoval && a.work.Remove.Path != "":
+		return a.removeFile()
+	case executor == nil:
+		return Failed(fmt.Errorf("%s cannot run %s jobs", a.cfg.Member, a.job.Spec.Kind))
+	}
+	if err := a.prepareFolder(); err != nil {
+		return Failed(err)
+	}
+	if a.cfg.Started != nil && a.job.Firing.Attempts == 1 && trigger.Kind != fsm.TriggerRemoval {
+		a.cfg.Started(max(a.cfg.Now().Sub(time.UnixMilli(trigger.At)), 0))
+	}
+	output, closeOutput := a.openLog()
+	defer closeOutput()
+	return executor.Execute(ctx, Attempt{
+		Job: a.job, Work: a.work, Member: a.cfg.Member, Dir: a.dir, Log: output,
+		Until:  func() time.Time { return *a.until.Load() },
+		Report: func(r wire.WorkReport) error { return a.report(r, advanced) },
+	})
+}
+
+func (a *attempt) openLog() (w io.Writer, closeLog func()) {
+	if a.cfg.Logs == "" {
+		return io.Discard, func() {}
+	}
+	log := &attemptLog{open: func() (*os.File, error) {
+		return a.cfg.Logs.create(a.work.Job, Output{Firing: a.work.Firing, Attempt: a.work.Attempt})
+	}}
+	return log, func() {
+		if err := log.close(); err != nil {
+			a.cfg.Log.Warn("cannot keep the output of a job", "job", a.work.Job, logkey.Err, err)
+		}
+	}
+}
+
+// report checks an executor's report and adds it to the next one for the cluster.
+func (a *attempt) report(w wire.WorkReport, advanced func()) error {
+	r, err := Report(w, a.cfg.Member)
+	if err != nil {
+		return err
+	}
+	if err := observeFiles(a.dir, r.Items); err != nil {
+		return err
+	}
+	r.Text = w.Message
+	progress, err := a.pending.add(r)
+	if progress {
+		advanced()
+	}
+	return err
+}
+
+// follow sends reports and heartbeats until the work is done. A refused report stops the work.
+func (a *attempt) follow(ctx context.Context, done <-chan Result, stop context.CancelCauseFunc) Result {
+	tick := time.NewTimer(reportEvery)
+	defer tick.Stop()
+	for sent := time.Now(); ; tick.Reset(reportEvery) {
+		select {
+		case result := <-done:
+			return result
+		case <-tick.C:
+		}
+		if a.pending.empty() && time.Since(sent) < schedule.Heartbeat {
+			continue
+		}
+		sent = time.Now()
+		r, _ := a.pending.take()
+		if err := a.commit(ctx, r); err != nil {
+			stop(err)
+			<-done
+			a.pending.drop() // a later cursor must not pass what was refused
+			return Failed(err)
+		}
+	}
+}
+
+// finish commits what is left to report, and the result. If that is refused, the attempt fails with the reason.
+func (a *attempt) finish(ctx context.Context, result Result) {
+	var r fsm.ReportAttempt
+	var err error
+	for last := false; !last && err == nil; {
+		if r, last = a.pending.take(); last {
+			r.End, r.Block, r.BlockTime, r.Works = result.End, result.Block, result.BlockTime, result.Works
+			if r.Text = result.Text; r.Text == "" {
+				r.Text = a.pending.message()
+			}
+		}
+		err = a.commit(ctx, r)
+	}
+	if err == nil || errors.Is(err, errGone) {
+		return
+	}
+	if !errors.Is(err, fsm.ErrGap) { // before a gap, the cursor and the items are valid
+		r = fsm.ReportAttempt{}
+	}
+	r.End, r.Text, r.Works = fsm.EndError, err.Error(), false
+	if err := a.commit(ctx, r); err != nil && !errors.Is(err, errGone) {
+		a.cfg.Log.Warn("cannot report the end of an attempt", "job", a.work.Job, logkey.Err, err)
+	}
+}
+
+// commit proposes the next report until its outcome is known. The error is errGone, or a *refusedError.
+func (a *attempt) commit(ctx context.Context, r fsm.ReportAttempt) error {
+	r.ID, r.Attempt, r.Order = a.work.Job, a.work.Attempt, a.order+1
+	for first := time.Now(); ctx.Err() == nil; {
+		sent := time.Now()
+		limited, cancel := context.WithTimeout(ctx, schedule.Heartbeat)
+		state, _ := a.cfg.Cluster.View()
+		_, err := a.cfg.Cluster.Propose(limited, Understandable(state, r), "")
+		cancel()
+		state, _ = a.cfg.Cluster.View()
+		piece, current := state.Jobs[r.ID].PieceOf(r.Attempt)
+		refusal, refused := errors.AsType[*fsm.Refusal](err)
+		switch {
+		case err == nil, current && piece.Attempt.Order >= r.Order:
+			if err != nil { // any of the proposals may be the one that took effect
+				sent = first
+			}
+			a.order = r.Order
+			a.extend(sent)
+			return nil
+		case !current, errors.Is(err, fsm.ErrAttempt), errors.Is(err, fsm.ErrNoJob):
+			return errGone
+		case refused && !errors.Is(err, fsm.ErrReportOrder): // which means that an earlier proposal took effect
+			return &refusedError{refusal}
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(retryPause):
+		}
+	}
+	return errGone
+}
+
+// refusedError words a refusal as the reason of a failed attempt.
+type refusedError struct{ refusal *fsm.Refusal }
+
+func (e *refusedError) Unwrap() error { return e.refusal }
+
+func (e *refusedError) Error() string {
+	if e.refusal.Hint == "" {
+		return e.refusal.Message
+	}
+	return e.refusal.Message + "; " + e.refusal.Hint
+}

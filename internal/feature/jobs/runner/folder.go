@@ -1,0 +1,88 @@
+package runner
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"roundtable/fsm"
+	"roundtable/internal/lib/fsutil"
+)
+
+// prepareFolder creates the job's folder if the attempt needs it, and checks the free space there.
+func (a *attempt) prepareFolder() error {
+	if !a.job.Spec.HasProgram && a.work.Space == 0 {
+		return nil
+	}
+	if err := os.MkdirAll(a.dir, 0o700); err != nil {
+		return fmt.Errorf("cannot create the job's folder: %w", err)
+	}
+	if a.work.Space == 0 {
+		return nil
+	}
+	free, err := fsutil.Available(a.dir)
+	if err != nil {
+		return fmt.Errorf("the free space in %s is unknown: %w", a.dir, err)
+	}
+	if free < a.work.Space {
+		const mib = 1 << 20
+		return fmt.Errorf("not enough disk space: the job needs %d MiB, and %s has %d MiB free",
+			(a.work.Space-1)/mib+1, a.dir, free/mib)
+	}
+	return nil
+}
+
+// observeFiles checks that the items with a path are files in dir, and sets their clean paths and true sizes.
+func observeFiles(dir string, items []fsm.Item) error {
+	for i := range items {
+		if item := &items[i]; item.Member != "" {
+			if err := observeFile(dir, item); err != nil {
+				return fmt.Errorf("the item %q is not a file in the job's folder: %w", item.Place, err)
+			}
+		}
+	}
+	return nil
+}
+
+func observeFile(dir string, item *fsm.Item) error {
+	path := filepath.Clean(item.Place)
+	if relative, err := filepath.Rel(dir, path); err == nil && filepath.IsAbs(path) {
+		path = relative
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }()
+	info, err := root.Lstat(path)
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return failed.Err
+	}
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() {
+		return errors.New("it is a folder, a link or a special file")
+	}
+	item.Place, item.Size = path, uint64(info.Size())
+	return nil
+}
+
+// removeFile deletes the expired file. One that is gone already counts as removed.
+func (a *attempt) removeFile() Result {
+	item := fsm.Item{Member: a.cfg.Member, Place: a.work.Remove.Path}
+	if name := a.job.Firing.Trigger.Subject; name != item.Name() {
+		return Failed(fmt.Errorf("%s is a file on another member", name))
+	}
+	root, err := os.OpenRoot(a.dir)
+	if err == nil {
+		defer func() { _ = root.Close() }()
+		err = root.Remove(item.Place)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return Failed(err)
+	}
+	return Result{End: fsm.EndFinal}
+}

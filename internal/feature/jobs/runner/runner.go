@@ -1,0 +1,141 @@
+package runner
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"roundtable/fsm"
+	"roundtable/internal/lib/panics"
+	"roundtable/logkey"
+)
+
+// stopTime is how long a stopping runner tries to report that its attempts have ended.
+const stopTime = 2 * time.Second
+
+// Cluster is the runner's part of cluster.Cluster.
+type Cluster interface {
+	View() (*fsm.State, <-chan struct{})
+	Propose(ctx context.Context, c fsm.Command, key string) (uint64, error)
+}
+
+// Config configures a Runner.
+type Config struct {
+	Member      string
+	Incarnation string
+	Cluster     Cluster
+	Executors   map[fsm.JobKind]Executor
+
+	Dir  string // has a folder for each job that needs one
+	Logs Logs   // "": output is dropped
+	Node string // the URL of this member's chain API
+
+	Started func(delay time.Duration) // is told how late each firing's first attempt begins; may be nil
+	Now     func() time.Time          // nil: time.Now
+	Log     *slog.Logger              // nil: none
+}
+
+// Runner runs this process's attempts.
+type Runner struct{ cfg Config }
+
+// New returns a runner. It touches no file until an attempt needs one.
+func New(cfg Config) *Runner {
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
+	if cfg.Log == nil {
+		cfg.Log = slog.New(slog.DiscardHandler)
+	}
+	return &Runner{cfg}
+}
+
+// running is an attempt that the runner has begun.
+type running struct {
+	job    string
+	cancel context.CancelFunc
+	ended  bool
+}
+
+// Run runs attempts until ctx ends. It then ends them with "later", so that a planned stop raises no alarm.
+func (r *Runner) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	begun, ended := map[uint64]*running{}, make(chan uint64)
+	reporting, stopReporting := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopReporting()
+	var known map[string]fsm.Job
+	for {
+		state, changed := r.cfg.Cluster.View()
+		r.dropLogs(known, state.Jobs)
+		known = state.Jobs
+		leaving := cancelGone(begun, state)
+		for id, job := range state.Jobs {
+			if job.Firing == nil || leaving[id] {
+				continue
+			}
+			for _, piece := range job.Firing.Pieces {
+				if !r.mine(piece) || begun[piece.Attempt.ID] != nil {
+					continue
+				}
+				current, cancel := context.WithCancel(reporting)
+				begun[piece.Attempt.ID] = &running{job: id, cancel: cancel}
+				wg.Go(func() {
+					defer panics.Recover(ctx)
+					defer cancel()
+					newAttempt(r.cfg, job, piece).run(ctx, current)
+					select {
+					case ended <- piece.Attempt.ID:
+					case <-ctx.Done():
+					}
+				})
+			}
+		}
+		if ctx.Err() != nil { // after a last look, which hands back attempts that have only just arrived
+			defer time.AfterFunc(stopTime, stopReporting).Stop()
+			wg.Wait()
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		case id := <-ended:
+			begun[id].ended = true
+		}
+	}
+}
+
+func (r *Runner) mine(p fsm.Piece) bool {
+	return p.Attempt != nil && p.Attempt.On == fsm.Runner{Member: r.cfg.Member, Incarnation: r.cfg.Incarnation}
+}
+
+// cancelGone cancels the attempts that the state no longer has. It returns the jobs with such work that has not stopped
+// yet: their next attempts must wait.
+func cancelGone(begun map[uint64]*running, state *fsm.State) (leaving map[string]bool) {
+	for id, a := range begun {
+		switch _, current := state.Jobs[a.job].PieceOf(id); {
+		case current:
+		case a.ended:
+			delete(begun, id)
+		default:
+			a.cancel()
+			if leaving == nil {
+				leaving = map[string]bool{}
+			}
+			leaving[a.job] = true
+		}
+	}
+	return leaving
+}
+
+// dropLogs deletes the output of removed jobs. Their folders stay: they hold the user's data.
+func (r *Runner) dropLogs(before, now map[string]fsm.Job) {
+	for id := range before {
+		if _, ok := now[id]; !ok && r.cfg.Logs != "" {
+			if err := os.RemoveAll(filepath.Join(string(r.cfg.Logs), id)); err != nil {
+				r.cfg.Log.Warn("cannot delete the output of a removed job", "job", id, logkey.Err, err)
+			}
+		}
+	}
+}

@@ -1,0 +1,194 @@
+package schedule
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+
+	"roundtable/cluster/control"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+	"roundtable/internal/lib/panics"
+	"roundtable/logkey"
+)
+
+// Cluster is the part of control.Cluster that the leader's loop uses.
+type Cluster interface {
+	View() (*fsm.State, <-chan struct{})
+	Propose(ctx context.Context, c fsm.Command, key string) (uint64, error)
+	Peers() map[string]health.Peer
+}
+
+// Config configures Lead.
+type Config struct {
+	Cluster Cluster
+	Clock   func() (off bool, apart time.Duration) // as control.Manager.Clock; nil: the clock is right
+	Now     func() time.Time                       // with a monotonic reading; nil: time.Now
+	Log     *slog.Logger                           // nil: none
+
+	FollowedBy func(member string) bool // as cluster.Cluster.FollowedBy; nil: all members follow
+}
+
+const (
+	// maxApart is how far two clocks may differ if there is no third one to compare with.
+	maxApart = time.Minute
+
+	lookAgain   = time.Second            // at the latest, since the wall clock may jump
+	pollAgain   = 100 * time.Millisecond // while a job waits for the members' reports
+	proposeTime = 2 * time.Second
+	// After a failed proposal its job pauses, twice as long each time.
+	firstRest, mostRest = 50 * time.Millisecond, 5 * time.Second
+)
+
+// Lead fires the jobs and replaces lost attempts until ctx ends. It runs only while this member leads; since is when it
+// had applied all entries of earlier leaders. Without jobs it only confirms the log.
+func Lead(ctx context.Context, c Config, since time.Time) {
+	if c.Clock == nil {
+		c.Clock = func() (bool, time.Duration) { return false, 0 }
+	}
+	if c.FollowedBy == nil {
+		c.FollowedBy = func(string) bool { return true }
+	}
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	if c.Log == nil {
+		c.Log = slog.New(slog.DiscardHandler)
+	}
+	l := &leader{Config: c, since: since, watch: watch{}, proposed: map[string]decision{}, rests: map[string]rest{},
+		answers: make(chan answer)}
+	defer l.proposals.Wait()
+	defer panics.Recover(ctx)
+	timer := time.NewTimer(lookAgain)
+	defer timer.Stop()
+	for ctx.Err() == nil {
+		s, changed := c.Cluster.View()
+		now, off := c.Now(), l.clockIsOff() // read once, so that no jump of the clock falls between the check and the plan
+		ready, again := l.confirm(ctx, s, now, off)
+		if ready && len(s.Jobs) > 0 {
+			again = l.reconcile(ctx, s, now, off)
+		}
+		timer.Reset(again)
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		case <-timer.C:
+		case a := <-l.answers:
+			l.note(a)
+		}
+	}
+}
+
+// leader has at most one proposal under way for each job, and none waits for another job's.
+type leader struct {
+	Config
+	since     time.Time
+	watch     watch
+	proposed  map[string]decision // by job: under way
+	rests     map[string]rest     // by job
+	answers   chan answer
+	proposals sync.WaitGroup
+
+	continuous   bool      // no outage came before this leadership, or the jobs are marked for it
+	confirmAfter time.Time // the end of the pause after a failed confirmation
+}
+
+func (l *leader) clockIsOff() bool {
+	off, apart := l.Clock()
+	return off || apart > maxApart
+}
+
+// rest is a job's pause after failed proposals. A refusal changes the state's index too, and so wakes the loop at once.
+type rest struct {
+	until time.Time
+	pause time.Duration
+}
+
+type answer struct {
+	job string
+	err error
+}
+
+// reconcile proposes the next step of every job, and returns when to look again if the state does not change. Nothing
+// starts while the clock is off.
+func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, off bool) time.Duration {
+	l.watch.update(s, now)
+	maps.DeleteFunc(l.rests, func(id string, _ rest) bool { return s.Jobs[id].Revision == 0 })
+	in := newLook(s, l.Cluster.Peers(), now)
+	in.since = l.since
+	for id, d := range l.proposed {
+		in.reserve(s.Jobs[id], d)
+	}
+	again := lookAgain
+	for _, j := range inTurn(s) {
+		id := j.Spec.ID
+		if _, busy := l.proposed[id]; busy {
+			continue
+		}
+		if left := l.rests[id].until.Sub(now); left > 0 {
+			again = min(again, left)
+			continue
+		}
+		d := decision{command: l.watch.abandon(s, j, now)}
+		if d.command == nil && !off {
+			d = in.plan(j)
+		}
+		if d.command != nil {
+			in.reserve(j, d)
+			l.propose(ctx, id, d)
+			continue
+		}
+		if d.poll {
+			again = min(again, pollAgain)
+		}
+		if d.at > in.millis() {
+			again = min(again, time.UnixMilli(d.at).Sub(now))
+		}
+	}
+	return again
+}
+
+// reserve counts a proposed attempt against the limits.
+func (l *look) reserve(j fsm.Job, d decision) {
+	if d.starts {
+		if l.attempts++; j.Spec.Kind == fsm.JobAction {
+			l.actions++
+		}
+	}
+}
+
+func (l *leader) propose(ctx context.Context, job string, d decision) {
+	l.proposed[job] = d
+	l.proposals.Go(func() {
+		defer panics.Recover(ctx)
+		bounded, cancel := context.WithTimeout(ctx, proposeTime)
+		defer cancel()
+		_, err := l.Cluster.Propose(bounded, d.command, "")
+		select {
+		case l.answers <- answer{job, err}:
+		case <-ctx.Done():
+		}
+	})
+}
+
+// note handles the answer to a proposal. An unknown outcome needs no care: the job is planned anew from the state.
+func (l *leader) note(a answer) {
+	command := l.proposed[a.job].command
+	delete(l.proposed, a.job)
+	if a.err == nil {
+		delete(l.rests, a.job)
+		if abandon, ok := command.(fsm.AbandonAttempt); ok {
+			l.Log.Warn("a job's attempt is lost", "job", a.job, "attempt", abandon.Attempt, logkey.Reason, abandon.Reason)
+		}
+		return
+	}
+	before := l.rests[a.job].pause
+	pause := min(max(2*before, firstRest), mostRest)
+	l.rests[a.job] = rest{until: l.Now().Add(pause), pause: pause}
+	if pause == mostRest && before != mostRest { // one line per problem; a few failures are normal
+		l.Log.Warn("a job cannot proceed", "job", a.job, "entry", command.Kind(), "refused", control.Refused(a.err),
+			logkey.Err, a.err)
+	}
+}

@@ -1,0 +1,203 @@
+package schedule
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"roundtable/cluster/control"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+	"roundtable/internal/feature/sharedconf"
+)
+
+// choose returns the member for a job's next attempt, or why there is none. Its node must have the irreversible block
+// needs. Workers claim their attempts, so for their jobs it returns nil, and only checks that one of them is there.
+func (l *look) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, string) {
+	if j.Spec.Kind == fsm.JobWorker {
+		if len(l.workers(j)) == 0 {
+			return nil, fmt.Sprintf("no worker that can %q is connected", j.Spec.Needs)
+		}
+		return nil, l.noRoom(j)
+	}
+	var able, unable []string
+	for _, id := range l.state.MemberIDs() {
+		if !candidate(l.state, j, id) {
+			continue
+		}
+		if why := l.unable(j, id, needs); why != "" {
+			unable = append(unable, id+": "+why)
+		} else {
+			able = append(able, id)
+		}
+	}
+	if searcher := l.searcher(j, len(able) > 0); searcher != "" {
+		able = []string{searcher}
+	}
+	switch {
+	case len(able)+len(unable) == 0 && j.Spec.Member != "":
+		return nil, fmt.Sprintf("there is no member %q", j.Spec.Member)
+	case len(able) == 0:
+		return nil, "no member can run it: " + cmp.Or(strings.Join(unable, "; "), "none has a node that takes transactions")
+	case l.noRoom(j) != "":
+		return nil, l.noRoom(j)
+	}
+	id := slices.MinFunc(able, func(a, b string) int {
+		return cmp.Or(
+			control.CompareBool(a == failedOn, b == failedOn),
+			control.CompareBool(MayLackFiles(j, l.peers[a]), MayLackFiles(j, l.peers[b])),
+			control.CompareBool(holds(l.state, a), holds(l.state, b)),
+			control.CompareBool(j.HasFile(b), j.HasFile(a)), // the key lies beside the file
+			control.CompareBool(l.unheard(a), l.unheard(b)),
+			cmp.Compare(runningOn(j, a), runningOn(j, b)),
+			control.CompareBool(a <= j.Runner, b <= j.Runner), // in turn
+			cmp.Compare(a, b),
+		)
+	})
+	if l.unheard(id) {
+		return nil, fmt.Sprintf("the new leader has not heard from %s yet", id)
+	}
+	return &fsm.Runner{Member: id, Incarnation: l.state.Members[id].Incarnation}, ""
+}
+
+// searcher returns the member that looks for a job's unresolved transaction next, or "" if the usual choice applies.
+// Searching needs only the blocks, so once the usual members have failed, or if none is able, every node gets a turn.
+func (l *look) searcher(j fsm.Job, anyAble bool) string {
+	const usualTries = 2
+	if f := j.Firing; f == nil || f.Tx == nil || anyAble && f.Pieces[0].Failures < usualTries {
+		return ""
+	}
+	fit := slices.DeleteFunc(l.state.MemberIDs(), func(id string) bool {
+		return l.unfit[id] != "" || l.peers[id].Report.Leaving
+	})
+	if len(fit) == 0 {
+		return ""
+	}
+	return fit[max(slices.IndexFunc(fit, func(id string) bool { return id > j.Runner }), 0)]
+}
+
+func candidate(s *fsm.State, j fsm.Job, id string) bool {
+	return j.Spec.Member == id || j.Spec.Member == "" && s.Members[id].TakesTransactions()
+}
+
+// MayRun reports whether a job's definition lets a member run it. Any other member only searches for its transaction.
+func MayRun(s *fsm.State, j fsm.Job, id string) bool {
+	return candidate(s, j, id) && barred(s, j, id) == ""
+}
+
+// MayLackFiles reports whether a job that is not tied to a member may fail on this one, which reports a missing script
+// or key, or a key that does not work. The report does not say for which job.
+func MayLackFiles(j fsm.Job, p health.Peer) bool {
+	r := p.Report.Reach
+	return j.Spec.Member == "" && r != nil && (r.Settings.Of(sharedconf.JobFiles) == sharedconf.Missing ||
+		j.Spec.Kind == fsm.JobAction && r.Settings.Of(sharedconf.JobKeys) == sharedconf.Refused)
+}
+
+// barred returns why a job's definition keeps a member from running it, or "".
+func barred(s *fsm.State, j fsm.Job, id string) string {
+	switch {
+	case j.Spec.Kind == fsm.JobAction && s.Members[id].Reader:
+		return "is a reader: its node takes no transactions"
+	case j.Spec.Member == "" && s.Members[id].Maintenance:
+		return "is in maintenance"
+	case j.Spec.HasProgram && j.Files[id] == "":
+		return "does not have the job's file"
+	case j.Spec.HasProgram && !j.HasFile(id):
+		return "has another version of the job's file"
+	case holds(s, id) && !j.Spec.Holder:
+		return "holds the lease, and the job does not have holder = true"
+	}
+	return ""
+}
+
+// unable returns why a member cannot run a job now, or "".
+func (l *look) unable(j fsm.Job, id string, needs uint32) string {
+	switch report, why := l.peers[id].Report, barred(l.state, j, id); {
+	case l.unfit[id] != "":
+		return l.unfit[id]
+	case report.Leaving:
+		return "is about to stop"
+	case why != "":
+		return why
+	case report.LIB < needs:
+		return fmt.Sprintf("block %d is not irreversible on its node yet", needs)
+	}
+	return ""
+}
+
+func holds(s *fsm.State, id string) bool { return s.Lease.Open() && s.Lease.Holder == id }
+
+// unheard reports whether a member's last report is older than this leadership: one that died together with the
+// previous leader looks alive for another second.
+func (l *look) unheard(id string) bool { return l.peers[id].Seen.Before(l.since) }
+
+// away returns why a member's manager cannot take an attempt, whatever the state of its node; "" if it can.
+func (l *look) away(id string) string {
+	p := l.peers[id]
+	if !p.Alive || l.at.Sub(p.Seen) > control.Fresh || l.unheard(id) || p.Report.Leaving ||
+		p.Report.Incarnation != l.state.Members[id].Incarnation {
+		return id + " is not alive"
+	}
+	return ""
+}
+
+// noRoom returns the limit that keeps a job from getting another attempt, or "".
+func (l *look) noRoom(j fsm.Job) string {
+	switch {
+	case l.attempts >= fsm.MaxAttempts:
+		return fmt.Sprintf("%d attempts are running, which is the limit", fsm.MaxAttempts)
+	case j.Spec.Kind == fsm.JobAction && (j.Firing == nil || j.Firing.Tx == nil) && l.actions >= fsm.MaxTransactions:
+		return fmt.Sprintf("%d actions are under way, which is the limit", fsm.MaxTransactions)
+	}
+	return ""
+}
+
+// runningOn returns how many attempts of a job a member or worker has.
+func runningOn(j fsm.Job, name string) int {
+	n := 0
+	if j.Firing != nil {
+		for _, p := range j.Firing.Pieces {
+			if p.Attempt != nil && p.Attempt.On.Name() == name {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// inTurn returns the jobs, the least recently fired first, so that none starves at a limit.
+func inTurn(s *fsm.State) []fsm.Job {
+	type turn struct {
+		id   string
+		last int64
+	}
+	turns := make([]turn, 0, len(s.Jobs))
+	for id, j := range s.Jobs {
+		turns = append(turns, turn{id, lastServed(j)})
+	}
+	slices.SortFunc(turns, func(a, b turn) int { return cmp.Or(cmp.Compare(a.last, b.last), cmp.Compare(a.id, b.id)) })
+	jobs := make([]fsm.Job, len(turns))
+	for i, t := range turns {
+		jobs[i] = s.Jobs[t.id]
+	}
+	return jobs
+}
+
+// lastServed returns when a job last had an attempt, as far as its record tells. Skipped firings had none.
+func lastServed(j fsm.Job) int64 {
+	last := max(j.Succeeded, j.Swept)
+	for _, r := range j.Results {
+		if r.Attempts > 0 {
+			last = max(last, r.Ended)
+		}
+	}
+	if f := j.Firing; f != nil && f.Attempts > 0 {
+		for _, p := range f.Pieces {
+			if last = max(last, p.Ended); p.Attempt != nil {
+				last = max(last, p.Attempt.Started)
+			}
+		}
+	}
+	return last
+}

@@ -1,0 +1,105 @@
+package keeper
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/internal/lib/child"
+)
+
+// managerProcess is one incarnation of the manager.
+type managerProcess struct {
+	*child.Process
+	conn     *conn
+	messages chan message // closed when it has exited, after its last message
+	started  time.Time
+
+	ready, gaveUp, reloading bool
+}
+
+// installedProgram returns the path at which an upgrade replaces this program. It may be a link.
+func installedProgram() (string, error) {
+	path, _ := exec.LookPath(os.Args[0])
+	named, _ := os.Stat(path)
+	if running, _ := os.Stat("/proc/self/exe"); os.SameFile(named, running) {
+		return path, nil
+	}
+	return os.Executable()
+}
+
+// command returns the command line of a manager, with further arguments.
+func (k *keeper) command(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, k.program, slices.Concat(k.Args, args)...)
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "NOTIFY_SOCKET=") || strings.HasPrefix(v, "WATCHDOG_PID=")
+	})
+	cmd.Env = append(cmd.Env, fmt.Sprint("WATCHDOG_USEC=", k.watchdog.Microseconds()))
+	return cmd
+}
+
+func (k *keeper) startManager() (*managerProcess, error) {
+	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil, err
+	}
+	theirs := os.NewFile(uintptr(fds[1]), "keeper")
+	defer theirs.Close()
+	m := &managerProcess{messages: make(chan message), started: time.Now()}
+	if m.conn, err = newConn(fds[0]); err != nil {
+		return nil, err
+	}
+	cmd := k.command(context.Background())
+	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = os.Stdout, os.Stderr, []*os.File{theirs}
+	if m.Process, err = child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL}); err != nil {
+		_ = m.conn.Close()
+		return nil, err
+	}
+	hello := message{Kind: kindHello, Crashed: k.crashed}
+	if k.node != nil {
+		hello.Node = &k.node.Node
+	}
+	m.send(hello)
+	go func() {
+		for next, err := m.conn.receive(); err == nil; next, err = m.conn.receive() {
+			m.messages <- next
+		}
+		<-m.Done() // only then has its gate certainly stopped reading and signing
+		_ = m.conn.Close()
+		close(m.messages)
+	}()
+	return m, nil
+}
+
+// send ignores errors: they mean that the manager is ending, which the keeper learns anyway. m may be nil.
+func (m *managerProcess) send(next message) {
+	if m != nil {
+		_ = m.conn.send(next)
+	}
+}
+
+// incoming returns the manager's messages. m may be nil.
+func (m *managerProcess) incoming() <-chan message {
+	if m == nil {
+		return nil
+	}
+	return m.messages
+}
+
+// checkInstalled asks the installed program whether it can take over, with this keeper and the configuration on disk.
+func (k *keeper) checkInstalled() error {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	if out, err := k.command(ctx, "--check").CombinedOutput(); err != nil {
+		return fmt.Errorf("%s cannot take over, so nothing was changed (%w): %s", k.program, err, bytes.TrimSpace(out))
+	}
+	return nil
+}

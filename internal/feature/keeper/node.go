@@ -1,0 +1,116 @@
+package keeper
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/internal/antelope/nodeproc"
+	"roundtable/internal/lib/child"
+)
+
+// keptNode is the keeper's nodeos.
+type keptNode struct {
+	Node
+	process *child.Process
+	bypass  nodeproc.Bypass
+	// pipes are reading ends of its stdout and stderr. They are plain descriptors: as files, they would wake this
+	// process for every line that the manager reads.
+	pipes []int
+
+	draining []*os.File
+	drained  sync.WaitGroup
+}
+
+// reopen opens a new reading end of a pipe.
+func reopen(fd int) (int, error) {
+	return unix.Open(fmt.Sprint("/proc/self/fd/", fd), unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+}
+
+// startNode carries out a message of kindStart.
+func startNode(m message) (*keptNode, error) {
+	if m.Node == nil || len(m.fds) != 2 {
+		closeAll(m.fds)
+		return nil, errors.New("the keeper did not get a program and two pipes")
+	}
+	stdout, stderr := os.NewFile(uintptr(m.fds[0]), "stdout"), os.NewFile(uintptr(m.fds[1]), "stderr")
+	defer stdout.Close()
+	defer stderr.Close()
+	n := &keptNode{Node: *m.Node}
+	for _, fd := range m.fds {
+		r, err := reopen(fd)
+		if err != nil {
+			n.close()
+			return nil, errors.New("the keeper cannot open the node's pipe: " + err.Error()) // not the program's errno
+		}
+		n.pipes = append(n.pipes, r)
+	}
+	cmd := &exec.Cmd{Path: n.Path, Args: n.Args, Env: n.Env, Stdout: stdout, Stderr: stderr}
+	p, err := nodeproc.Start(cmd)
+	if err != nil {
+		n.close()
+		return nil, err
+	}
+	n.process, n.PID, n.Started = p, p.PID(), time.Now()
+	return n, nil
+}
+
+func (n *keptNode) signal(sig syscall.Signal) {
+	n.Stopping = n.Stopping || sig != syscall.SIGHUP
+	if delivered := n.bypass.Signal(n.PID, sig); sig == syscall.SIGKILL {
+		n.process.Kill()
+	} else if !delivered {
+		_ = n.process.Signal(sig) // it is our child, so this cannot be refused
+	}
+}
+
+// drain discards the node's output until stopDraining, since a full pipe blocks nodeos (fact 12). Only a manager can
+// mask the secrets in it.
+func (n *keptNode) drain() error {
+	n.stopDraining()
+	for _, pipe := range n.pipes {
+		fd, err := reopen(pipe)
+		if err != nil {
+			return err
+		}
+		f := os.NewFile(uintptr(fd), "nodeos")
+		n.draining = append(n.draining, f)
+		n.drained.Go(func() { _, _ = io.Copy(io.Discard, f) })
+	}
+	return nil
+}
+
+// passPipes returns the pipes once this process no longer reads them: a gate must miss no packet [S5].
+func (n *keptNode) passPipes() []int {
+	n.stopDraining()
+	return n.pipes
+}
+
+// stopDraining waits for the reads in progress.
+func (n *keptNode) stopDraining() {
+	for _, f := range n.draining {
+		_ = f.Close()
+	}
+	n.draining = nil
+	n.drained.Wait()
+}
+
+func (n *keptNode) close() {
+	n.stopDraining()
+	closeAll(n.pipes)
+}
+
+// exited is closed when the node has exited. n may be nil.
+func (n *keptNode) exited() <-chan struct{} {
+	if n == nil {
+		return nil
+	}
+	return n.process.Done()
+}

@@ -1,0 +1,120 @@
+package serving
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"roundtable/cluster/health"
+	"roundtable/internal/feature/offer"
+)
+
+const (
+	// MaxLag is how many blocks a node may be behind a member that covers for it, and still serve.
+	MaxLag = 6
+	// lagTime is how long it may be further behind. Blocks can arrive in bursts, and on one node before the other.
+	lagTime = time.Second
+	// hangTime is how long a node may show no sign of life, beyond the 2 or 3 s that a request waits for it.
+	hangTime = 5 * time.Second
+	// SettleTime is how long a member must have been in service before load balancers are sure to have noticed.
+	SettleTime = 3 * time.Second
+)
+
+// Input is what the local member knows at one moment.
+type Input struct {
+	Now  time.Time
+	Down string // why the node cannot answer; "" if it can, however slowly
+	Node Node
+	// Received is the newest block in the node's log. A busy node writes that long before its API shows the block.
+	Received uint32
+	// Stuck is for how long its main thread has neither answered nor applied a block, and Mute for how long not even
+	// get_info or a client has had an answer.
+	Stuck, Mute time.Duration
+
+	Offer  *offer.Offer
+	Others map[string]health.Peer // the other members that have clients
+}
+
+// Verdict is what follows for the local member.
+type Verdict struct {
+	Problem  string // why it does not serve; "": it does
+	CaughtUp bool
+	Covered  bool // another member can stand in for it
+	Settled  bool // and load balancers have had time to notice that member
+}
+
+// Judge applies the rule to the local member. The zero value is ready for use. It is not safe for concurrent use.
+type Judge struct {
+	Sync Sync
+
+	serves      bool
+	behindSince time.Time
+	seenSince   map[string]time.Time // since when each other member has been in service
+}
+
+// Decide takes a new look.
+func (j *Judge) Decide(in Input) (v Verdict) {
+	j.noteService(in)
+	own := health.Report{Offer: in.Offer, Head: in.Node.Head}
+	head := max(in.Node.Head.Num, in.Received)
+	var better, answering string
+	var newest uint32
+	for _, id := range slices.Sorted(maps.Keys(j.seenSince)) {
+		p := in.Others[id]
+		newest = max(newest, p.Report.Head.Num)
+		if !Covers(p, own) {
+			continue
+		}
+		settled := p.Report.Service == health.Serving || in.Now.Sub(j.seenSince[id]) >= SettleTime
+		v.Covered, v.Settled = true, v.Settled || settled
+		if settled && head != 0 && p.Report.Head.Num > head+MaxLag {
+			better = id
+		}
+		if settled && p.Report.Fit {
+			answering = id
+		}
+	}
+	if better == "" {
+		j.behindSince = time.Time{}
+	} else if j.behindSince.IsZero() {
+		j.behindSince = in.Now
+	}
+
+	v.CaughtUp = in.Down == "" && j.Sync.CaughtUp(in.Node, newest, in.Now)
+	switch {
+	case in.Down != "":
+		v.Problem = in.Down
+	case in.Mute >= hangTime:
+		v.Problem = "the node does not answer at all"
+	case in.Stuck >= hangTime && answering != "":
+		v.Problem = "the node hangs, and that of " + answering + " does not"
+	case !v.CaughtUp:
+		v.Problem = catchingUp(in.Node)
+	case better != "" && (!j.serves || in.Now.Sub(j.behindSince) >= lagTime):
+		v.Problem = "the node is behind that of " + better
+	}
+	j.serves = v.Problem == ""
+	return v
+}
+
+func (j *Judge) noteService(in Input) {
+	seen := map[string]time.Time{}
+	for id, p := range in.Others {
+		if !InService(p) {
+			continue
+		}
+		if seen[id] = j.seenSince[id]; seen[id].IsZero() {
+			seen[id] = in.Now
+		}
+	}
+	j.seenSince = seen
+}
+
+func catchingUp(n Node) string {
+	if n.Head.Slot == 0 {
+		return "the node is not synced yet"
+	}
+	made := time.UnixMilli(n.Head.Slot.UnixMilli()).UTC()
+	return fmt.Sprintf("the node is not synced yet: its newest block is of %s", made.Format("2006-01-02 15:04 MST"))
+}

@@ -1,0 +1,119 @@
+// Package fields reads the tag "shared" of the configuration's fields, which declares what members compare and what
+// `roundtable home export` copies. Its value is a sharedconf.Topic's tag. With ",loose", the key is copied, but members
+// may differ in it.
+package fields
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"roundtable/config"
+	"roundtable/internal/feature/sharedconf"
+)
+
+// Field is a key of config.toml with its value.
+type Field struct {
+	Key        string // such as backup.repositories.main.url
+	Value      reflect.Value
+	Repository string // "" for a key outside of [backup.repositories]
+
+	Shared bool
+	Topic  sharedconf.Topic // if Shared
+	Loose  bool
+
+	secret string // the tag
+}
+
+// IsProgram reports whether the value is the path of an executable.
+func (f Field) IsProgram() bool { return f.secret == "program" }
+
+// IsSecret reports whether the value may contain a secret, and must not be shown.
+func (f Field) IsSecret() bool { return f.secret != "" }
+
+// File returns the path of the secret or program that the key names, or "".
+func (f Field) File() string {
+	if f.secret == "file" || f.IsProgram() {
+		return f.Value.String()
+	}
+	return ""
+}
+
+// All returns every key of a configuration. Read-only repositories serve one host's first start, and are not shared.
+func All(c *config.Config) []Field {
+	all := walk(reflect.ValueOf(c).Elem(), "", "")
+	for i, f := range all {
+		all[i].Shared = f.Shared && !c.Backup.Repositories[f.Repository].ReadOnly
+	}
+	return all
+}
+
+// ByKey returns All as a map.
+func ByKey(c *config.Config) map[string]Field {
+	byKey := map[string]Field{}
+	for _, f := range All(c) {
+		byKey[f.Key] = f
+	}
+	return byKey
+}
+
+func walk(table reflect.Value, prefix, repository string) (all []Field) {
+	for field, value := range table.Fields() {
+		switch key := prefix + field.Tag.Get("toml"); {
+		case key == prefix:
+		case value.Kind() == reflect.Struct:
+			all = append(all, walk(value, key+".", "")...)
+		case value.Type() == reflect.TypeFor[map[string]config.Repository]():
+			names := value.MapKeys()
+			slices.SortFunc(names, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
+			for _, name := range names {
+				all = append(all, walk(value.MapIndex(name), key+"."+name.String()+".", name.String())...)
+			}
+		default:
+			tag, loose := strings.CutSuffix(field.Tag.Get("shared"), ",loose")
+			f := Field{Key: key, Value: value, Repository: repository, Loose: loose, secret: field.Tag.Get("secret")}
+			for topic := range sharedconf.NumTopics {
+				if topic.Tag() == tag {
+					f.Shared, f.Topic = true, topic
+				}
+			}
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+// Shares reports whether a member's role has a use for a topic, and the member has not declared it its own.
+func Shares(c *config.Config, t sharedconf.Topic) bool {
+	switch {
+	case slices.Contains(c.Manager.OwnSettings, t.Group()):
+		return false
+	case t == sharedconf.Notifications:
+		return true
+	case t == sharedconf.LastResort:
+		return !c.Cluster.NoProducer
+	case t == sharedconf.Finalizer:
+		return c.MaySign()
+	case t == sharedconf.Credentials:
+		return Shares(c, sharedconf.Repositories)
+	case t == sharedconf.JobFiles, t == sharedconf.JobKeys:
+		return c.HasNode() && !c.Manager.Reader
+	}
+	return c.HasNode()
+}
+
+// Enabled reports whether config.toml turns on the feature that a topic belongs to. Jobs are not defined there.
+func Enabled(c *config.Config, t sharedconf.Topic) bool {
+	switch t {
+	case sharedconf.Notifications:
+		return c.Notify.Active() || c.Notify.HeartbeatFile != ""
+	case sharedconf.Repositories, sharedconf.Encryption, sharedconf.Retention, sharedconf.Credentials:
+		return len(c.Backup.Writable()) > 0
+	case sharedconf.Finalizer:
+		return c.Finalizer.KeyFile != ""
+	case sharedconf.LastResort:
+		return c.LastResort.MissedRounds > 0
+	default:
+		return false
+	}
+}

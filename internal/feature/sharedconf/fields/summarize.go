@@ -1,0 +1,120 @@
+package fields
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+
+	"roundtable/config"
+	"roundtable/internal/feature/sharedconf"
+	"roundtable/textfile"
+)
+
+// Summarize returns the digests of a configuration and of the files that it names. The topics of jobs stay exempt.
+func Summarize(c *config.Config) *sharedconf.Summary {
+	s, all := new(sharedconf.Summary), All(c)
+	for topic := range sharedconf.NumTopics {
+		switch {
+		case !Shares(c, topic), topic == sharedconf.Retention:
+		case Enabled(c, topic):
+			s.Set(topic, digest(all, func(f Field) bool { return f.Topic == topic }))
+		case slices.Contains(features, topic):
+			s.Set(topic, sharedconf.Missing)
+		}
+	}
+	for _, name := range c.Backup.Writable() {
+		s.AddRules(name, KeepRules(c, name))
+	}
+	return s
+}
+
+// features has one topic for each feature, so that a member without a repository does not also lack its keys.
+var features = []sharedconf.Topic{
+	sharedconf.Notifications, sharedconf.Repositories, sharedconf.Finalizer, sharedconf.LastResort,
+}
+
+// KeepRules returns the digest of a repository's keep rules.
+func KeepRules(c *config.Config, repository string) sharedconf.Digest {
+	return digest(All(c), func(f Field) bool { return f.Topic == sharedconf.Retention && f.Repository == repository })
+}
+
+// digest skips empty values, so that a release can add a key without differing from the one before.
+func digest(all []Field, selected func(Field) bool) sharedconf.Digest {
+	var values []string
+	for _, f := range all {
+		if !f.Shared || !selected(f) || f.Value.IsZero() {
+			continue
+		}
+		value, err := f.canonical()
+		if err != nil {
+			return sharedconf.Missing
+		}
+		if !f.Loose && value != "" {
+			values = append(values, f.Key, value)
+		}
+	}
+	return sharedconf.Hash(values...)
+}
+
+// canonical returns the same text for all spellings of a value.
+func (f Field) canonical() (string, error) {
+	switch list, isList := reflect.TypeAssert[[]string](f.Value); {
+	case isList:
+		return strings.Join(slices.Sorted(slices.Values(list)), "\n"), nil
+	case f.IsProgram():
+		return ReadProgram(f.File())
+	case f.File() != "":
+		return ReadSecret(f.File())
+	case f.secret == "url":
+		if u, err := url.Parse(f.Value.String()); err == nil {
+			u.Path, u.RawQuery = strings.TrimRight(u.Path, "/"), u.Query().Encode()
+			return u.String(), nil
+		}
+	}
+	return fmt.Sprint(f.Value), nil
+}
+
+// ReadSecret returns the lines of a file with keys or a URL, sorted, and without comments and surrounding space.
+func ReadSecret(path string) (string, error) {
+	text, err := readStart(path)
+	if err == nil {
+		text, err = textfile.Decode(text)
+	}
+	var lines []string
+	for line := range strings.Lines(string(text)) {
+		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+			lines = append(lines, line)
+		}
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n"), err
+}
+
+// ReadProgram returns the text of a script. All binaries count as equal, since hosts differ in CPUs and packages.
+func ReadProgram(path string) (string, error) {
+	text, err := readStart(path)
+	if bytes.IndexByte(text, 0) >= 0 {
+		return "binary", err
+	}
+	return string(text), err
+}
+
+// readStart bounds the cost of a file that is read every few seconds.
+func readStart(path string) ([]byte, error) {
+	const limit = 256 << 10
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // a pipe would block
+		return nil, errors.New("not a regular file")
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, limit))
+}

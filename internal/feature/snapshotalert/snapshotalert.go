@@ -1,0 +1,56 @@
+// Package snapshotalert reports a member whose local chain snapshots are refused, put off or overdue.
+package snapshotalert
+
+import (
+	"cmp"
+	"time"
+
+	"roundtable/api/status"
+	"roundtable/api/wire"
+	"roundtable/config"
+	"roundtable/fsm"
+	"roundtable/internal/feature/capability"
+)
+
+// Member is what a member knows about its own snapshots.
+type Member struct {
+	ID        string
+	Snapshots capability.Snapshots
+	Waits     string // why the one that is due is put off
+	Backup    config.Backup
+}
+
+// Check adds a note as soon as a snapshot is put off, and a warning after two intervals without one. A member that
+// waits on purpose needs no warning while it can recover from a backup by itself. One that cannot take its next
+// snapshot, as for lack of space, gets a warning at once, because waiting does not cure that.
+func (m Member) Check(s *status.Snapshot, alerts *status.Alerts) {
+	age, limit := m.Snapshots.Age(s.Now), 2*m.Snapshots.Every
+	if limit > 0 && age <= limit && m.Snapshots.Problem != "" {
+		alerts.Add("snapshot_old", "member %s cannot take its next chain snapshot", m.ID).
+			Detail(": %s", m.Snapshots.Problem).Member(m.ID).Shared()
+		return
+	}
+	if limit == 0 || age <= limit && m.Waits == "" {
+		return
+	}
+	d := alerts.Add("snapshot_old", "member %s has no recent chain snapshot to recover from", m.ID).
+		Detail(": none for %s", age.Round(time.Second)).Member(m.ID).Shared()
+	if reason := cmp.Or(m.Snapshots.Problem, m.Waits); reason != "" {
+		d.Detail("; %s", reason)
+	}
+	if age <= limit || m.Waits != "" && m.Snapshots.Problem == "" && m.hasRecentBackup(s) {
+		d.Severity(wire.Info)
+	}
+}
+
+func (m Member) hasRecentBackup(s *status.Snapshot) bool {
+	oldest := s.Now.Add(-2 * max(m.Snapshots.Every, 24*time.Hour)).UnixMilli()
+	for _, b := range s.State.Backups {
+		_, reachable := m.Backup.Repositories[b.Repository]
+		good := b.State == fsm.BackupDone && !b.Suspect && b.Of.ChainID == s.State.Cluster.ChainID
+		if reachable && good && b.Created > oldest {
+			return m.Backup.AutoRestore != config.RestoreOff
+		}
+	}
+	return false
+}

@@ -1,0 +1,113 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"roundtable/download"
+	"roundtable/internal/lib/hint"
+)
+
+const (
+	stall   = 2 * time.Minute // longest wait for data
+	retries = 2               // without progress
+)
+
+// Options say how to open a source. Only Name is optional.
+type Options struct {
+	Dir    string // a folder for this download alone, which the caller removes
+	Name   string // what errors call a URL; by default, its masked form
+	SumBy  string // who gave the checksum, such as "configuration"
+	Room   func(missing int64) error
+	Report func(done, size int64, text string) // size is 0 if it is unknown
+	Step   func(op string)                     // called after each change on disk
+}
+
+// File is an open source: complete, and with the right checksum if it has one.
+type File struct {
+	*os.File
+	Fetched bool // it is a download, and not the operator's own file
+	Size    int64
+}
+
+// Open downloads a source if it is on a server, and compares its checksum. Without a checksum, nothing of an earlier
+// download is used, because a URL may have new content.
+func (s Source) Open(ctx context.Context, o Options) (*File, error) {
+	if s.url != nil {
+		f, err := s.fetch(ctx, o)
+		if err != nil {
+			return nil, renamed(err, cmp.Or(o.Name, s.String()))
+		}
+		return f, nil
+	}
+	f, err := s.openPath()
+	if err != nil || s.sha256 == "" {
+		return f, err
+	}
+	have, _, err := download.Sum(ctx, f.File, o.Report)
+	if err == nil && have != s.sha256 {
+		err = hint.Withf(fmt.Errorf("it has SHA-256 %s, not %s", have, s.sha256),
+			"check the sha256 in the %s, which is that of the file before it is unpacked, or get the file again", o.SumBy)
+	}
+	if err == nil {
+		_, err = f.Seek(0, io.SeekStart)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// CheckFile returns why this process cannot read the source's file. It does not ask a server.
+func (s Source) CheckFile() error {
+	if s.url != nil {
+		return nil
+	}
+	f, err := s.openPath()
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
+
+func (s Source) openPath() (*File, error) {
+	const advice = "put the file there, readable by the user that runs roundtable, or use roundtable home put FILE: " +
+		"the service cannot see /home, /root or /tmp; a URL must start with https://"
+	info, err := os.Stat(s.path)
+	if err != nil {
+		return nil, hint.With(errors.Unwrap(err), advice) // without the path, which may be a malformed URL
+	}
+	if !info.Mode().IsRegular() { // opening a pipe would block
+		return nil, hint.With(fmt.Errorf("%s is not a regular file", s.path), advice)
+	}
+	f, err := os.Open(s.path)
+	if err != nil {
+		return nil, hint.With(err, advice)
+	}
+	return &File{File: f, Size: info.Size()}, nil
+}
+
+func (s Source) fetch(ctx context.Context, o Options) (*File, error) {
+	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
+		return nil, err
+	}
+	c := download.New(download.Config{Retries: retries, Stall: stall})
+	defer c.Close()
+	path, size, err := c.Fetch(ctx, download.File{
+		Request: download.Request{URL: s.url}, SHA256: s.sha256, By: o.SumBy, Dir: o.Dir, Report: o.Report, Step: o.Step,
+		Room: func(missing, _ int64) error { return o.Room(missing) },
+	})
+	if err != nil {
+		return nil, err
+	}
+	f, err := os.OpenFile(path, os.O_RDWR, 0) // download.Reclaim writes
+	if err != nil {
+		return nil, err
+	}
+	return &File{File: f, Fetched: true, Size: size}, nil
+}

@@ -1,0 +1,96 @@
+// Package source parses, opens and masks a file or URL that an operator names as the source of a node's data. No error
+// or name that it returns contains a secret of the URL, and it never changes the operator's file.
+package source
+
+import (
+	"errors"
+	"net"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"roundtable/download"
+	"roundtable/internal/lib/hint"
+	"roundtable/internal/lib/redact"
+	"roundtable/internal/lib/urlmask"
+)
+
+// Source is a file on this host or on a server.
+type Source struct {
+	path   string
+	url    *url.URL // nil for a path
+	sha256 string   // in lower case; "" allows any content
+}
+
+var checksum = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
+// IsURL reports whether a name is meant as a URL, well-formed or not.
+func IsURL(name string) bool { return strings.Contains(name, "://") }
+
+// Label returns a name without a URL's login, query and fragment. Homes record their bootstraps under it.
+func Label(name string) string {
+	if IsURL(name) {
+		return urlmask.Label(name)
+	}
+	return name
+}
+
+// Parse checks the form of a name and of its checksum, which may be "". It opens nothing.
+func Parse(name, sha256 string) (Source, error) {
+	s := Source{sha256: strings.ToLower(sha256)}
+	if sha256 != "" && !checksum.MatchString(s.sha256) {
+		return Source{}, hint.New("its checksum is not a SHA-256", "sha256sum FILE shows it: 64 hex digits")
+	}
+	if !IsURL(name) {
+		if s.path = name; !filepath.IsAbs(name) {
+			return Source{}, hint.New("it is neither an absolute path nor a URL",
+				"give the file's full path on the member's host, or a URL that starts with https://")
+		}
+		return s, nil
+	}
+	var err error
+	if s.url, err = url.Parse(name); err != nil || s.url.Host == "" || s.url.Scheme != "https" && s.url.Scheme != "http" {
+		return Source{}, hint.New("it is not a URL that can be fetched", // err would quote it
+			"write https://HOST/FILE, or a path; percent-encode / ? # and % in a password")
+	}
+	return s, nil
+}
+
+// Unprotected reports whether somebody on the network could replace the content unnoticed.
+func (s Source) Unprotected() bool {
+	if s.url == nil || s.url.Scheme == "https" || s.sha256 != "" {
+		return false
+	}
+	host := s.url.Hostname()
+	return host != "localhost" && !net.ParseIP(host).IsLoopback()
+}
+
+// String names the source for people. A path that names no file is hidden, since it may be a malformed URL.
+func (s Source) String() string {
+	switch {
+	case s.url != nil:
+		return urlmask.Mask(s.url.String())
+	case redact.CheckPath(s.path) != nil:
+		return urlmask.Hidden
+	}
+	return s.path
+}
+
+// anyURL also matches the target of a redirect, which net/http quotes if it is malformed.
+var anyURL = regexp.MustCompile(`https?://\S*[^\s:,"]|Location header ".*`)
+
+// renamed returns an error of a download, with name in place of every URL, and with its hint in the text.
+func renamed(err error, name string) error {
+	message, advice := hint.Split(hint.With(err, download.Hint(err)))
+	return hint.With(&maskedError{anyURL.ReplaceAllLiteralString(message, name), err}, advice)
+}
+
+// maskedError has no Unwrap, so that nothing can print its cause.
+type maskedError struct {
+	text  string
+	cause error
+}
+
+func (e *maskedError) Error() string        { return e.text }
+func (e *maskedError) Is(target error) bool { return errors.Is(e.cause, target) }

@@ -1,0 +1,68 @@
+// Package wiring creates the cluster and the controllers of a manager or a simulated member. Their own constructors
+// accept a missing option or method and turn its rule off, because released callers rely on that. These refuse.
+package wiring
+
+import (
+	"context"
+
+	"roundtable/cluster"
+	"roundtable/cluster/control"
+	"roundtable/cluster/control/operations"
+	"roundtable/internal/feature/capability"
+)
+
+// Cluster is all that the controllers need of the raft group.
+type Cluster interface {
+	control.Cluster
+	capability.Insister
+	capability.AnswerKeeper
+}
+
+// SetCluster is control.Manager.SetCluster for a cluster that can insist [L15] and keeps answers [S16].
+func SetCluster(m *control.Manager, c Cluster) { m.SetCluster(c) }
+
+// OpenCluster is cluster.Open with all rules on.
+func OpenCluster(ctx context.Context, c cluster.Config) (*cluster.Cluster, error) {
+	err := capability.Require("cluster.Config", map[string]bool{
+		"Admit":       c.Admit != nil,               // the leader bounds each lease [L6]
+		"Incarnation": c.Incarnation != "",          // a member without a log does not vote
+		"Founded":     c.Founded != nil || !c.Found, // a cluster is founded only once
+		"OnFatal":     c.OnFatal != nil,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return cluster.Open(ctx, c)
+}
+
+// NewControl is control.NewManager with all rules on. Connect the cluster with SetCluster.
+func NewControl(c control.Config) (*control.Manager, error) {
+	activates := c.Finalizer != nil
+	err := capability.Require("control.Config", map[string]bool{
+		"Jumped":          c.Jumped != nil,  // no lease after a jump of the clock
+		"OnFatal":         c.OnFatal != nil, // a node with another member's finalizer key stops
+		"MinSlots":        c.MinSlots > 0,   // a lease outlasts an election
+		"Node":            c.Node != nil || !c.Record.HasNode(),
+		"Gate":            c.Gate != nil || !c.Record.MaySign(),
+		"Node.ReadVotes":  !activates || capability.Has[capability.VoteReader[control.Votes]](c.Node),
+		"Finalizer.Check": !activates || capability.Has[control.FinalizerChecker](c.Finalizer),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return control.NewManager(c), nil
+}
+
+// NewOperations is operations.New with all rules on.
+func NewOperations(c operations.Config) (*operations.Coordinator, error) {
+	snapshots := capability.Has[capability.Snapshotter](c.Updater)
+	err := capability.Require("operations.Config", map[string]bool{
+		"Updater.SnapshotBefore": c.Node == nil || snapshots,           // an upgrade has a way back
+		"BeforeStop":             c.Node == nil || c.BeforeStop != nil, // the active finalizer key moves away first
+		"Backups.WriteSnapshot":  c.Backups == nil || capability.Has[capability.LocalSnapshotter](c.Backups),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return operations.New(c), nil
+}

@@ -1,0 +1,31 @@
+// Package fileaccess decides whether a file's mode is fit for a secret. It never reads a file or changes its mode.
+package fileaccess
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+
+	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/hint"
+)
+
+// CheckPrivate refuses a file whose mode grants anything to its group or to others, unless the file is Mounted.
+func CheckPrivate(path string, info fs.FileInfo) error {
+	mode := info.Mode().Perm()
+	if mode&0o077 == 0 || Mounted(path) {
+		return nil
+	}
+	return hint.Withf(fmt.Errorf("others may read %s (mode %04o)", path, mode), "chmod 600 %s", hint.Quote(path))
+}
+
+// Mounted reports whether a path is on a container's read-only mount, such as a Kubernetes Secret. The mount decides
+// who sees such a file, and its mode cannot be changed.
+func Mounted(path string) bool {
+	readOnly, err := fsutil.ReadOnly(path)
+	return err == nil && readOnly && !InService()
+}
+
+// InService reports whether systemd started this process. A unit's read-only mounts apply to that service alone, so
+// other users still reach those paths.
+func InService() bool { return os.Getenv("INVOCATION_ID") != "" }

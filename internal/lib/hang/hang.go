@@ -1,0 +1,138 @@
+// Package hang tells a nodeos that works silently from one that hangs, by what the kernel counts.
+package hang
+
+import (
+	"slices"
+	"time"
+
+	"roundtable/internal/lib/proc"
+)
+
+// effort is the work a process has done since it started, as counted by the kernel.
+type effort struct {
+	ticks uint64 // CPU time, user and system
+	pages uint64 // memory touched for the first time, read from or written to a disk
+	waits bool   // currently waiting for a disk: an msync of the whole state shows nothing else
+}
+
+// Workload is the effort of a process and its family, by pid: nodeos may run under a script and have helpers.
+type Workload map[int]effort
+
+// WorkloadOf reads /proc; unreadable processes count as zero.
+func WorkloadOf(group int) Workload {
+	w := Workload{}
+	all, _ := proc.Default.All()
+	family := all.Family(group)
+	for _, s := range all {
+		if slices.Contains(family, s.PID) {
+			w[s.PID] = effortOf(s)
+		}
+	}
+	return w
+}
+
+// Bytes estimates how much memory and disk data the processes have worked on.
+func (w Workload) Bytes() (n int64) {
+	for _, e := range w {
+		n += int64(e.pages) * 4096
+	}
+	return n
+}
+
+func effortOf(s proc.Stat) effort {
+	read, written, _ := proc.Default.DiskIO(s.PID)
+	return effort{
+		ticks: uint64(s.CPU / proc.Tick),
+		pages: s.MinorFaults + 64*s.MajorFaults + read/4096 + written/4096, // a fault that waited for a disk counts more
+		waits: s.State == proc.DiskWait,
+	}
+}
+
+// Minimum work per second. A hanging nodeos still answers HTTP and hears its peers, which takes a few pages and ticks.
+const (
+	workPages = 32
+	workTicks = 5 // out of 100: a busy machine may grant no more
+)
+
+// Since compares with an earlier workload: advances means that data was processed, busy only that CPU time was used.
+func (w Workload) Since(before Workload, d time.Duration) (advances, busy bool) {
+	var ticks, pages uint64
+	for pid, now := range w {
+		was, known := before[pid]
+		if !known {
+			continue
+		}
+		if now.waits && was.waits {
+			return true, true
+		}
+		ticks += now.ticks - min(was.ticks, now.ticks)
+		pages += now.pages - min(was.pages, now.pages)
+	}
+	return float64(pages) >= workPages*d.Seconds(), float64(ticks) >= workTicks*d.Seconds()
+}
+
+// Limits are the limits after which a starting or stopping nodeos counts as hanging.
+type Limits struct {
+	Still  time.Duration // neither log lines nor work
+	Busy   time.Duration // only CPU time: with a truncated state it spins forever (fact 21)
+	Silent time.Duration // working without log lines; 0: no limit
+	Whole  time.Duration // in total; 0: no limit
+}
+
+// Detector watches one process that starts or stops.
+type Detector struct {
+	Limits
+	group              int
+	began, moved, spun time.Time // moved: last progress or output; spun: last progress, output or CPU use
+	looked             time.Time
+	seen               Workload
+}
+
+// NewDetector begins to watch a process group.
+func NewDetector(p Limits, group int, now time.Time) *Detector {
+	return &Detector{Limits: p, group: group, began: now, moved: now, spun: now, looked: now, seen: WorkloadOf(group)}
+}
+
+// Check returns why the process counts as hanging, or "". spoke is the time of its last output.
+func (v *Detector) Check(spoke time.Time) string {
+	return v.look(time.Now(), spoke, WorkloadOf(v.group))
+}
+
+// Elapsed is how long the process has been watched.
+func (v *Detector) Elapsed() time.Duration { return time.Since(v.began) }
+
+// look is Check for a given workload.
+func (v *Detector) look(now, spoke time.Time, seen Workload) (hangs string) {
+	if d := now.Sub(v.looked); d > 0 {
+		advances, busy := seen.Since(v.seen, d)
+		if advances {
+			v.moved = now
+		}
+		if advances || busy {
+			v.spun = now
+		}
+		v.looked, v.seen = now, seen
+	}
+	if spoke.Before(v.began) {
+		spoke = v.began
+	}
+	moved, spun := later(v.moved, spoke), later(v.spun, spoke)
+	switch {
+	case v.Whole > 0 && now.Sub(v.began) > v.Whole:
+		return "it takes too long"
+	case v.Silent > 0 && now.Sub(spoke) > v.Silent:
+		return "it works but logs nothing"
+	case now.Sub(moved) > v.Still && now.Sub(spun) > v.Still:
+		return "it neither logs nor works"
+	case now.Sub(moved) > max(v.Still, v.Busy):
+		return "it only uses the processor and logs nothing"
+	}
+	return ""
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}

@@ -1,0 +1,37 @@
+// Package textlimit refuses text files that would exhaust memory: by their size before they are read, and by their
+// nesting before they are decoded. docs/reference/limits.md lists the limits.
+package textlimit
+
+import (
+	"fmt"
+	"io"
+	"os"
+
+	"roundtable/internal/lib/hint"
+)
+
+// MaxSize is the limit in bytes of a text file that has no smaller one of its own.
+const MaxSize = 16 << 20
+
+// ErrTooLarge means that a text exceeds MaxSize.
+var ErrTooLarge = hint.New(fmt.Sprintf("it is larger than %d MiB, the limit of a text file", MaxSize>>20),
+	"check that this is the right file")
+
+// ReadFile is os.ReadFile up to MaxSize.
+func ReadFile(name string) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return ReadAll(f, name)
+}
+
+// ReadAll is io.ReadAll up to MaxSize. The name is for the error.
+func ReadAll(r io.Reader, name string) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
+	if len(text) > MaxSize {
+		return nil, fmt.Errorf("%s: %w", name, ErrTooLarge)
+	}
+	return text, err
+}
