@@ -211,11 +211,38 @@ func TestWhoMayImportWhom(t *testing.T) {
 			}
 			allowed := within(imported, rule) || slices.Contains(strings.Fields(siblings[rule]), imported) ||
 				!slices.Contains(bare, rule) && (slices.Contains(strings.Fields(basics), imported) || within(imported, "internal"))
+			allowed = allowed || within(rule, "cluster") && within(imported, "cluster/internal")
 			if rule == "cluster" && within(imported, "cluster/control") || rule == "cluster/control" && imported == "cluster/control/operations" {
 				allowed = false // the upper package acts through a small interface, not the other way round
 			}
 			if !allowed {
 				t.Errorf("%s imports %s: %s may import only %q", s.file, i, rule, siblings[rule])
+			}
+		}
+	}
+}
+
+// layers are the folders of internal, from the bottom up. All but the last hold helpers.
+var layers = []string{"internal/lib", "internal/antelope", "internal/feature"}
+
+// leaves are the helpers outside internal that its helpers may import.
+const leaves = basics + " chain inflate node/k1 textfile"
+
+func TestHelpersImportNothingAboveThem(t *testing.T) {
+	layerOf := func(dir string) int { return slices.IndexFunc(layers, func(l string) bool { return within(dir, l) }) }
+	for _, s := range sources(t) {
+		layer := layerOf(s.dir)
+		if layer < 0 && within(s.dir, "internal") {
+			t.Errorf("got %s, want it below one of %v", s.file, layers)
+		}
+		if layer < 0 || layer == len(layers)-1 || s.isTest {
+			continue
+		}
+		for _, i := range s.imports {
+			imported, ours := strings.CutPrefix(i, module+"/")
+			other := layerOf(imported)
+			if ours && (other > layer || other < 0 && !slices.Contains(strings.Fields(leaves), imported)) {
+				t.Errorf("%s imports %s, want only %v and %s", s.file, i, layers[:layer+1], leaves)
 			}
 		}
 	}

@@ -94,7 +94,7 @@ func (w *window) update(f flow) {
 		w.size = max(w.size, 4*bytesIn(base+queueTarget))
 	}
 	w.size = max(w.size, least)
-	if w.lowest && w.delayed > patience/2 && f.trip > f.minTrip+mostSlack+queueTarget {
+	if w.lowest && w.delayed > patience/2 && f.trip > mostSlack+queueTarget { // patience cures a shorter one
 		w.floor.noteYielding(f.at)
 	}
 }

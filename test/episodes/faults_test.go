@@ -58,7 +58,7 @@ func (e *episode) expectSameNode(h *host, ownFaults int32) (check func()) {
 	fit := slices.ContainsFunc(own.Members, func(m wire.Member) bool { return m.ID == h.ID && m.Fit })
 	disturbed := func() bool { return h.faults.Load() > ownFaults || h.turns.Load() != turns }
 	return func() {
-		if fit && e.within(8*time.Second, func() bool { return h.node() != node }) && !within(time.Second, disturbed) {
+		if fit && e.within(8*time.Second, func() bool { return h.node() != node }) && !e.within(time.Second, disturbed) {
 			e.complain("restart: the node of %s did not outlive its manager", h.ID)
 		}
 	}
