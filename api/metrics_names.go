@@ -137,7 +137,7 @@ var (
 	metricNodeStarts   = coreMetrics.Counter("node_starts_total", "Node starts.")
 	metricNodeRestarts = coreMetrics.Counter("node_restarts_total", "Restarts after an unexpected exit; see the manager's log.")
 	metricStandstill   = coreMetrics.Gauge("node_standstill",
-		"1 while the node is stopped as planned, for a chain snapshot, a backup, a restart or an upgrade.")
+		"1 while the node is out of service as planned, for a chain snapshot, a backup, a restart or an upgrade.")
 	metricSnapshotAge = coreMetrics.Gauge("node_snapshot_age_seconds",
 		"Age of the newest local chain snapshot or, without one, how long the node has run.")
 	metricNodeDisk = coreMetrics.Gauge("node_disk_bytes",

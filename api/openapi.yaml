@@ -971,7 +971,7 @@ paths:
       tags: [jobs]
       operationId: runJob
       x-role: operate
-      summary: Fire a job now
+      summary: Run a job now
       description: |
         The run follows the one in progress; the schedule is unchanged. If the job is disabled or removed during the wait, the response is 409
         `job.stale`.
@@ -2696,7 +2696,7 @@ components:
       required: [member]
       properties:
         member: {type: string, description: The member to restore}
-        accept_history_loss: {type: boolean, description: "Allow a backup that does not fit the node's block log or state history, and so shortens them"}
+        accept_history_loss: {type: boolean, description: "Allow a backup that does not match the node's block log or state history, and so shortens them"}
         replace_history: {type: boolean, description: "Set the node's block log and state history aside even if the backup matches them, to leave a wrong fork"}
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}
@@ -2708,7 +2708,7 @@ components:
         snapshot: {type: string, description: "A URL, or an absolute path on the member's host. The file may be compressed, or a .tar"}
         sha256: {type: string, description: "Checksum of the file before it is unpacked; required for an http:// URL of another host"}
         accept_downtime: {type: boolean, description: "Allow stopping the cluster's only node while it produces"}
-        accept_history_loss: {type: boolean, description: "Allow a snapshot that does not fit the node's block log or state history, and so shortens them"}
+        accept_history_loss: {type: boolean, description: "Allow a snapshot that does not match the node's block log or state history, and so shortens them"}
         replace_history: {type: boolean, description: "Set the node's block log and state history aside even if the snapshot matches them, to leave a wrong fork"}
         limit: {type: string, description: "Time per step, 1s to 7d (24h while a node is stopped); empty: as configured"}
         queue: {type: string, description: "Time to wait for a conflicting operation, 1s to 720h; empty: fail immediately"}

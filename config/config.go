@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"roundtable/internal/lib/duration"
 	"roundtable/internal/lib/urlmask"
 	"roundtable/node/options"
 )
@@ -246,8 +245,8 @@ type Duration time.Duration
 // D is the plain duration.
 func (d Duration) D() time.Duration { return time.Duration(d) }
 
-// String writes it as it is read.
-func (d Duration) String() string { return duration.Format(time.Duration(d)) }
+// String writes it as it is read. Members and exports compare this text, so it must never change.
+func (d Duration) String() string { return time.Duration(d).String() }
 
 // MarshalText writes it as it is read.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }

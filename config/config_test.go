@@ -231,7 +231,7 @@ func TestBadInput(t *testing.T) {
 		{name: "a hook that is no program", flags: map[string]string{"upgrade.hook": "keys"}, key: "upgrade.hook", message: "cannot be run", hint: "chmod +x"},
 		{name: "no time for the hook", flags: map[string]string{"upgrade.hook_timeout": "10ms"}, key: "upgrade.hook_timeout", message: "1s to 1h", hint: "5m"},
 		{name: "no time to stop", flags: map[string]string{"upgrade.step_timeout": "2m"}, key: "upgrade.step_timeout",
-			message: "more than node.stop_timeout (2m)", hint: "the default is 10m"},
+			message: "more than node.stop_timeout (2m0s)", hint: "the default is 10m"},
 		{name: "too long a proof", flags: map[string]string{"upgrade.min_ready": "31m"}, key: "upgrade.min_ready", message: "0s to 30m",
 			hint: "the default is 5m"},
 		{name: "too long a step", flags: map[string]string{"upgrade.step_timeout": "61m"}, key: "upgrade.step_timeout",

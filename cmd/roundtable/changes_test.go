@@ -49,7 +49,6 @@ func TestChangeCommands(t *testing.T) {
 	s.run("members set d --priority 10 --nofailover")
 	s.run("members set d --nofailover=false")
 	s.run("members set d")
-	s.run("members remove nobody")
 	s.run("members remove d")
 	f.on("GET /cluster/raft", raftWith("d", "voter"), raftWith("d", ""))
 	s.run("members remove d --yes --wait")
@@ -184,5 +183,14 @@ func TestSecretShownBefore(t *testing.T) {
 	code, out, errs := command("token", "create", "bob", "--role", "read", "--server", slow.URL+","+quick.URL)
 	if code != exit.OK || out != secretToken+"\n" {
 		t.Errorf("exit %d: %s%s", code, out, errs)
+	}
+}
+
+func TestRemoveChecksTheNameBeforeAskingForYes(t *testing.T) {
+	f := newFakeAPI(t)
+	f.on("GET /cluster", wire.Overview{Cluster: "demo", Members: []wire.Member{{ID: "a"}}})
+	const want = `"x" is not a member of demo`
+	if code, _, got := command("members", "remove", "x", "--server", f.URL); code != 2 || !strings.Contains(got, want) {
+		t.Errorf("got exit code %d and %q, want 2 and %q", code, got, want)
 	}
 }

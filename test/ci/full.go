@@ -17,7 +17,7 @@ type options struct {
 	whole, again, failedOnly bool
 	sample                   int      // 0 leaves the choice to chooseSample
 	nodeos                   []string // the programs of the suite real
-	build                    string   // the command that builds the programs under test, if the tests do not build their own
+	build                    string   // the command that builds the programs under test
 }
 
 // fullRun runs suites of the full tier, and resumes from the record.

@@ -222,7 +222,8 @@ func TestStaleAndLoggedOut(t *testing.T) {
 }
 
 // TestPicture takes the picture in docs/monitoring.md, of the page that a sandbox serves: start `roundtable sandbox
-// --producers 21 --readers 1`, add its job, and after a few rounds, with the address that it printed:
+// --producers 21 --readers 1`, make a backup, and run its job with a period of an hour: a run waits minutes for
+// finality. After a few rounds, with the address that it printed:
 //
 //	ROUNDTABLE_PAGE='http://127.0.0.1:PORT/#key=KEY' ROUNDTABLE_PICTURE=$PWD/docs/images/dashboard.png go test ./test/page -run TestPicture
 func TestPicture(t *testing.T) {

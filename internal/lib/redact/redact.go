@@ -59,8 +59,8 @@ func hideLogins(text string) string {
 
 var traceLine = regexp.MustCompile(`^(\++ [\w./\[:-]+[ =]).+`)
 
-// Trace reduces a line of a shell's trace (set -x) to its command or variable. The rest may be any secret that the script
-// has read.
+// Trace reduces a line of a shell's trace (set -x) to its command or variable. The rest may be any secret that the
+// script has read.
 func Trace(line string) string { return traceLine.ReplaceAllString(line, "${1}"+Hidden) }
 
 // Keys hides private keys and tokens.

@@ -114,14 +114,14 @@ func (b *bench) compareOnBusyLines(ctx context.Context, programs []string, round
 			}
 		}
 	}
-	fmt.Printf("\nMbit/s of %d, medians: %v\n", busyLine.Rate*8/1e6, programs)
+	fmt.Fprintf(os.Stdout, "\nMbit/s of %d, medians: %v\n", busyLine.Rate*8/1e6, programs)
 	for _, s := range situations {
-		fmt.Printf("%-42s", s.name)
+		fmt.Fprintf(os.Stdout, "%-42s", s.name)
 		for _, program := range programs {
 			rate, _ := b.median(s.name, program)
-			fmt.Printf("%6.0f", rate)
+			fmt.Fprintf(os.Stdout, "%6.0f", rate)
 		}
-		fmt.Println()
+		fmt.Fprintln(os.Stdout)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ var (
 			"(includes canceled runs).",
 		"name", "outcome")
 	metricDropped = declared.Counter("job_events_dropped_total",
-		"Events that found the job's queue full and never fired, cluster-wide.", "name")
+		"Events that found the job's queue full and never ran, cluster-wide.", "name")
 	metricSuccess = declared.Gauge("job_last_success_timestamp_seconds",
 		"Unix time the last successful run ended; 0 if never.", "name")
 	metricEnabled = declared.Gauge("job_enabled", "1 unless the job is disabled.", "name", "kind")

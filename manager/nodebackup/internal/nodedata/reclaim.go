@@ -57,8 +57,8 @@ func (m *Mover) ExpireUpgradeSnapshots() {
 	}
 }
 
-// hasReplacement reports whether a newer local snapshot has the format of one in dir, so that the nodeos that wrote that
-// one can read it too.
+// hasReplacement reports whether a newer local snapshot has the format of one in dir, so that the nodeos that wrote
+// that one can read it too.
 func (m *Mover) hasReplacement(dir string) bool {
 	local := m.paths.LocalSnapshots()
 	if len(local) == 0 || !modified(local[0].Path).After(modified(dir)) {
