@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"roundtable/internal/feature/sharedconf"
+	"roundtable/internal/lib/duration"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write docs/reference/config.md anew")
@@ -173,6 +174,9 @@ func meanings(t *testing.T, said map[string]string, owner reflect.Type, f field)
 	meaning, byDefault, _ = strings.Cut(strings.ReplaceAll(meaning, "|", `\|`), "; default: ")
 	if byDefault == "" {
 		byDefault = defaultWords(f)
+		if d, ok := f.value.Interface().(Duration); ok {
+			byDefault = strings.Replace(byDefault, d.String(), duration.Format(d.D()), 1)
+		}
 	}
 	return meaning, byDefault
 }

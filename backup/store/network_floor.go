@@ -40,11 +40,11 @@ func (f *floor) leastSize(w *window, delivered uint64) int {
 	needed := f.yielding(now) && (f.precedent == nil || !f.precedent.yielding(now))
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.active == nil {
-		f.active, f.began = map[*window]time.Time{}, now
+	maps.DeleteFunc(f.active, func(_ *window, at time.Time) bool { return now.Sub(at) > max(floorPeriod, 2*w.last.trip) })
+	if len(f.active) == 0 { // after a pause, nothing is known of the line
+		f.active, f.began, f.bytes, f.gain, f.rate = map[*window]time.Time{}, now, 0, 0, 0
 	}
 	f.active[w] = now
-	maps.DeleteFunc(f.active, func(_ *window, at time.Time) bool { return now.Sub(at) > floorPeriod })
 	f.bytes += delivered
 	if elapsed := now.Sub(f.began); elapsed >= max(floorPeriod, 4*w.last.trip) {
 		smallest := float64(len(f.active)*leastWindow*w.last.segment) / w.last.trip.Seconds()

@@ -57,7 +57,7 @@ func hideLogins(text string) string {
 	return login.ReplaceAllString(text, "://"+Hidden+"@")
 }
 
-var traceLine = regexp.MustCompile(`^(\++ [\w./\[:-]+[ =]).+`)
+var traceLine = regexp.MustCompile(`^(\++ [^\s=]+[ =]).+`)
 
 // Trace reduces a line of a shell's trace (set -x) to its command or variable. The rest may be any secret that the
 // script has read.

@@ -2,15 +2,19 @@ package transfer
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"roundtable/config"
 	"roundtable/internal/feature/sharedconf"
 	"roundtable/internal/feature/sharedconf/fields"
+	"roundtable/internal/lib/duration"
 	"roundtable/internal/lib/hint"
 	"roundtable/manager"
 	"roundtable/textfile"
@@ -207,7 +211,7 @@ func (p *Plan) keeps(s setting, b *bundle) bool {
 
 // edit gives a key its imported value in the text.
 func (p *Plan) edit(current fields.Field, byDefault []byte) {
-	old, value := literal(current), p.values[current.Key]
+	old, value := readable(current, literal(current)), readable(current, p.values[current.Key])
 	if bytes.Equal(old, value) {
 		return
 	}
@@ -218,8 +222,17 @@ func (p *Plan) edit(current fields.Field, byDefault []byte) {
 	if _, had := p.config.Backup.Repositories[current.Repository]; had && current.Topic == sharedconf.Retention {
 		p.note("once all members have these keep rules, the backups that they do not cover expire")
 	}
-	if bytes.Equal(value, byDefault) {
+	if bytes.Equal(value, readable(current, byDefault)) {
 		change.Action, value = "unset", nil
 	}
 	p.text, p.Changes = setKey(p.text, current.Key, value), append(p.Changes, change)
+}
+
+// readable shortens the literal of a duration, which an export writes as "720h0m0s".
+func readable(f fields.Field, value json.RawMessage) json.RawMessage {
+	d, err := time.ParseDuration(strings.Trim(string(value), `"`))
+	if _, isDuration := f.Value.Interface().(config.Duration); !isDuration || err != nil {
+		return value
+	}
+	return strconv.AppendQuote(nil, duration.Format(d))
 }
