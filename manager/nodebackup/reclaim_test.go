@@ -2,6 +2,7 @@ package nodebackup
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -69,19 +70,31 @@ func TestSnapshotsFromBeforeUpgradesAgeOut(t *testing.T) {
 		days  int
 		local byte // the version of a newer snapshot; 0: there is none
 		tight bool
+		back  bool // v1 was rolled back to v0, which writes an older format
 		want  []string
 	}{
-		"recent":               {days: 5, local: 6, want: []string{"v0", "v1"}},
-		"recent, a tight disk": {days: 5, tight: true, want: []string{"v1"}},
-		"old":                  {days: 40, local: 6},
-		"old, another format":  {days: 40, local: 8, want: []string{"v1"}},
-		"old, no other":        {days: 40, want: []string{"v1"}},
+		"rolled back":                   {days: 40, back: true, want: []string{"v0", "v1"}},
+		"rolled back, a tight disk":     {days: 5, tight: true, back: true, want: []string{"v0", "v1"}},
+		"rolled back, a newer snapshot": {days: 40, local: 5, back: true},
+		"recent":                        {days: 5, local: 6, want: []string{"v0", "v1"}},
+		"recent, a tight disk":          {days: 5, tight: true, want: []string{"v1"}},
+		"old":                           {days: 40, local: 6},
+		"old, another format":           {days: 40, local: 8, want: []string{"v1"}},
+		"old, no other":                 {days: 40, want: []string{"v1"}},
 	} {
 		runner := newRig(t).filed()
 		file := fmt.Sprintf("snapshot-%08x%056d.bin", 9, 0)
+		versions := []byte{6, 6}
+		if c.back {
+			versions[0] = 5
+			current := filepath.Join(runner.paths.Config().Manager.Home, "current")
+			if err := errors.Join(os.Remove(current), os.Symlink("versions/v0", current)); err != nil {
+				t.Fatal(err)
+			}
+		}
 		for i, tag := range []string{"v0", "v1"} {
 			dir, at := filepath.Join(runner.paths.UpgradeFolder(), tag), time.Now().AddDate(0, 0, i-c.days)
-			files.Write(t, filepath.Join(dir, file), snapshotOfVersion(6))
+			files.Write(t, filepath.Join(dir, file), snapshotOfVersion(versions[i]))
 			if err := os.Chtimes(dir, at, at); err != nil {
 				t.Fatal(err)
 			}

@@ -95,6 +95,15 @@ func (p Paths) LocalSnapshots() []node.SnapshotFile {
 // their chain.
 func (p Paths) UpgradeFolder() string { return filepath.Join(p.LocalFolder(), "before-upgrade") }
 
+// runningVersion returns the tag that the home's link names, or "" if there is no link.
+func (p Paths) runningVersion() string {
+	target, err := os.Readlink(filepath.Join(p.Config().Manager.Home, "current"))
+	if err != nil {
+		return ""
+	}
+	return filepath.Base(target)
+}
+
 // UpgradeFolders lists the folders of all versions, the most recently written first.
 func (p Paths) UpgradeFolders() []string {
 	var dirs []string

@@ -57,8 +57,8 @@ func (m *Mover) ExpireUpgradeSnapshots() {
 	}
 }
 
-// hasReplacement reports whether a newer local snapshot has the format of one in dir, so that the nodeos that wrote
-// that one can read it too.
+// hasReplacement reports whether there is a newer local snapshot that the nodeos which wrote those in dir can read:
+// one in the same format, or in an older one.
 func (m *Mover) hasReplacement(dir string) bool {
 	local := m.paths.LocalSnapshots()
 	if len(local) == 0 || !modified(local[0].Path).After(modified(dir)) {
@@ -66,14 +66,18 @@ func (m *Mover) hasReplacement(dir string) bool {
 	}
 	version := snapshotfile.Version(local[0].Path)
 	return version != 0 && slices.ContainsFunc(filesIn(dir), func(f file) bool {
-		return snapshotfile.Version(f.path) == version
+		return snapshotfile.Version(f.path) >= version
 	})
 }
 
-// removeUpgradeSnapshots removes those of the folders that are older than age, and returns their size.
+// removeUpgradeSnapshots removes those of the folders that are older than age, and returns their size. After a rollback,
+// the running version has a folder too. That one needs a replacement, since the node may be unable to read any other.
 func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (size int64, err error) {
 	for _, dir := range folders {
 		if at := modified(dir); at.IsZero() || m.now().Sub(at) < age {
+			continue
+		}
+		if filepath.Base(dir) == m.paths.runningVersion() && !m.hasReplacement(dir) {
 			continue
 		}
 		files := filesIn(dir)
