@@ -199,7 +199,7 @@ func checkPlanFields(q wire.PlanRequest) error {
 	case q.Action == fsm.KindSweep && (q.Kind != "" || q.Keep != ""):
 		return badInput("leave them out", `"kind" and "keep" are for backups, not for a %s`, q.Action)
 	case q.Action == fsm.KindVerify && q.Keep != "":
-		return badInput("leave it out", `"keep" is for backups, not for a verify`)
+		return badInput("leave it out", `"keep" is for backups, not for a verify plan`)
 	case (q.Action == fsm.KindBackup || q.Kind != "") && !slices.Contains(backupKinds, q.Kind):
 		return badBackupKind(q.Kind)
 	case q.Trial && q.Action != fsm.KindVerify, q.Unknown && q.Action != fsm.KindSweep:

@@ -12,6 +12,9 @@ import (
 
 const month = 30 * 24 * time.Hour
 
+// repositorySizeSince is the entry version from which a summary's size includes the packs of expired backups.
+const repositorySizeSince = 11
+
 // monthlyDownload estimates the bytes that a verify plan reads in a month, at the size of today's backups. It is 0 for
 // another plan, and while there is nothing to verify.
 func monthlyDownload(state *fsm.State, p fsm.Plan, now time.Time) int64 {
@@ -32,7 +35,11 @@ func monthlyDownload(state *fsm.State, p fsm.Plan, now time.Time) int64 {
 		}
 		size := s.Newest.Of.Stored
 		if s.Kind == fsm.CopiesData { // it shares packs with earlier ones, so only bounds are known
-			size = max(size, min(s.Newest.Of.Data, s.Stored))
+			most := s.Newest.Of.Data
+			if state.VersionInUse() >= repositorySizeSince {
+				most = min(most, s.Stored)
+			}
+			size = max(size, most)
 		}
 		bytes += runs[s.Kind] * float64(size)
 	}

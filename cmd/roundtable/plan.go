@@ -65,8 +65,8 @@ func planAddCommand() *cobra.Command {
   verify  read the newest unverified backup, of one --kind or each in turn; with --trial, start a node on it
   sweep   remove failed and expired backups, which managers also do automatically
 
-Each data backup stops a node, so data backups must be at least 10 minutes, or 1200 blocks, apart. Beside
-snapshots, a verify plan without --kind reads a data backup at most once a week.`,
+Each data backup stops a node, so data backups must be at least 10 minutes, or 1200 blocks, apart. If the
+repository also has snapshots, a verify plan without --kind reads a data backup only once a week.`,
 		Example: "roundtable plan add nightly --every 1d --keep 30d --jitter 20m --retries 2\n" +
 			"roundtable plan add snapshots --kind snapshot --every 6h --catch-up\n" +
 			"roundtable plan add proof --action verify --trial --every 7d",

@@ -135,6 +135,21 @@ func TestDataBesideSnapshotsIsVerifiedOnceAWeek(t *testing.T) {
 	}
 }
 
+func TestOnlyASuspectNewestBackupIsVerifiedWithinTheWeek(t *testing.T) {
+	for suspect, want := range map[string]string{"data": "snapshot", "newer": "newer"} {
+		w := plans(verifying)
+		b := w.s.Backups["data"]
+		b.Verified = w.at.Add(-24 * time.Hour).UnixMilli()
+		for _, b.ID = range []string{"data", "newer"} {
+			b.Created, b.Suspect = b.Created+1, b.ID == suspect
+			w.s.Backups[b.ID] = b
+		}
+		if got := w.input().backupToVerify(); got != want {
+			t.Errorf("%s is suspect: the turn of data went to %q, want %q", suspect, got, want)
+		}
+	}
+}
+
 func TestAnExpiredBackupsVerificationCounts(t *testing.T) {
 	for _, c := range []struct {
 		kind  string

@@ -3,6 +3,7 @@
 package verifyrest
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -24,20 +25,27 @@ func Kinds(s *fsm.State, t fsm.Task) (kinds []string) {
 }
 
 // Until returns up to when a plan's task skips a kind of backup, in Unix ms. It skips only data backups beside
-// snapshots, and not while one is suspect.
+// snapshots, and not while the newest one is suspect. Older suspects do not count: newer backups always come first, so
+// they may stay suspect until they expire.
 func Until(s *fsm.State, t fsm.Task, kind string) int64 {
 	if kind != fsm.CopiesData || len(Kinds(s, t)) < 2 {
 		return 0
 	}
 	var verified int64
+	var newest fsm.Backup
 	for _, b := range s.Backups {
-		switch {
-		case b.Repository != t.Repository || b.Copies != kind || b.State != fsm.BackupDone:
-		case b.Suspect:
-			return 0
-		case b.Trial || !t.Trial:
+		if b.Repository != t.Repository || b.Copies != kind || b.State != fsm.BackupDone {
+			continue
+		}
+		if cmp.Or(cmp.Compare(b.Created, newest.Created), cmp.Compare(b.ID, newest.ID)) > 0 {
+			newest = b
+		}
+		if !b.Suspect && (b.Trial || !t.Trial) {
 			verified = max(verified, b.Verified)
 		}
+	}
+	if newest.Suspect {
+		return 0
 	}
 	for _, expired := range s.Series {
 		switch {
