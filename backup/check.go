@@ -29,7 +29,7 @@ type check struct {
 	visit    func(h *checker, p piece, segment []byte) error // called concurrently; may be nil
 	failFast bool                                            // stop at the first damage
 	progress *progress
-	verified map[uint32]record // the backup's own packs that need not be read again
+	verified verifiedPacks // the backup's own packs that need not be read again
 
 	loaded [][]entry // cached tables, if there are few
 	mu     sync.Mutex

@@ -21,7 +21,8 @@ func (r *Repository) Readback(ctx context.Context, id string, report func(Progre
 		return err
 	}
 	c := &check{r: r, m: m, want: func(p packRef) bool { return p.Of == id }, progress: newProgress(report, "reading back", 0)}
-	c.verified = r.verifiedPacks(id)
+	c.verified = r.openVerified(id)
+	defer c.verified.close()
 	var presence errgroup.Group
 	presence.Go(func() error { return r.checkPresent(ctx, m) })
 	if err := cmp.Or(c.run(ctx), presence.Wait()); err != nil {

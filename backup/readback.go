@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
 	"os"
@@ -117,19 +118,57 @@ func (r *Repository) verifyStream(ctx context.Context, checkers chan *checker, p
 	return nil
 }
 
-// verifiedPacks returns the packs of a backup that were read back during its upload, by number.
-func (r *Repository) verifiedPacks(id string) map[uint32]record {
+// verifiedPacks is the journal of the packs that were read back during a backup's upload. A large state's would take
+// hundreds of megabytes, so only the positions of its records are in memory. The zero value is empty.
+type verifiedPacks struct {
+	file    *os.File
+	records map[uint32]fileRange // by the pack's number
+}
+
+type fileRange struct{ offset, length int64 }
+
+// openVerified returns a backup's verified packs. Without their journal there are none, and all packs are read.
+func (r *Repository) openVerified(id string) verifiedPacks {
 	if r.cache == "" {
-		return nil
+		return verifiedPacks{}
 	}
-	content, _ := os.ReadFile(r.journalPath(id + verifiedSuffix)) // without it, all packs are read
-	packs, _ := parseJournal(content)
-	return packs
+	file, err := os.Open(r.journalPath(id + verifiedSuffix))
+	if err != nil {
+		return verifiedPacks{}
+	}
+	v := verifiedPacks{file, map[uint32]fileRange{}}
+	var head [journalHead + 4]byte
+	for offset := int64(0); ; {
+		if _, err := file.ReadAt(head[:], offset); err != nil {
+			return v
+		}
+		length := journalHead + int64(binary.LittleEndian.Uint32(head[len(sum{}):]))
+		v.records[binary.LittleEndian.Uint32(head[journalHead:])] = fileRange{offset, length}
+		offset += length
+	}
+}
+
+// get returns a pack's record, unless it is missing or damaged.
+func (v verifiedPacks) get(number uint32) (record, bool) {
+	at, ok := v.records[number]
+	if !ok {
+		return record{}, false
+	}
+	content, _ := io.ReadAll(io.NewSectionReader(v.file, at.offset, at.length)) // a part of it fails its checksum
+	records, _ := parseJournal(content)
+	rec, ok := records[number]
+	return rec, ok
+}
+
+func (v verifiedPacks) close() {
+	if v.file != nil {
+		v.file.Close()
+	}
 }
 
 // alreadyVerified reports whether a pack was read back, and had every segment that the tables expect in it.
 func (c *check) alreadyVerified(ref packRef, pieces []piece) bool {
-	rec, ok := c.verified[ref.Number]
+	rec, ok := c.verified.get(ref.Number)
 	if !ok || rec.sum != ref.Sum {
 		return false
 	}

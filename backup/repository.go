@@ -19,7 +19,7 @@ import (
 // but two writers of the same backup do not harm each other.
 type Repository struct {
 	store     Store
-	streamer  streamer // nil if the store is none
+	streamer  streamer // nil if the store cannot stream
 	format    format
 	keys      keys
 	log       *slog.Logger
