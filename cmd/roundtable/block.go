@@ -22,12 +22,13 @@ func blockCommand() *cobra.Command {
 		Use: "block NUMBER|TIME", Short: "Find the block at a time, or the time of a block", Args: cobra.ExactArgs(1),
 		Long: `Looks up a block by number or by time on a member's node. For a time, it shows the last block at or
 before that time, and says if the slot was missed. A time without a zone is UTC, and a date without
-a time means midnight. For a future time, it estimates the number. With --output json or yaml,
-that needs --estimate, so that a script never takes an estimate for a block.`,
-		Example: "roundtable block 2026-01-02T15:04:05Z\nroundtable block 2026-01-02\nroundtable block 123456",
+a time means midnight. For a future time, it estimates the number, but exits with 1, since that
+block does not exist yet. With --estimate, it prints the estimate as its result, and exits with 0.`,
+		Example: "roundtable block 2026-01-02T15:04:05Z\nroundtable block 2026-01-02\nroundtable block 123456\n" +
+			"roundtable block --estimate 2030-01-01",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		if strings.Trim(args[0], "0123456789") != "" {
-			if estimate || con.human() {
+			if estimate {
 				return get(cmd.Context(), con, blockOrEstimate(cl, args[0]), view.BlockLookup)
 			}
 			return get(cmd.Context(), con, bind(cl.BlockAt, args[0]), view.BlockLookup)
@@ -39,7 +40,7 @@ that needs --estimate, so that a script never takes an estimate for a block.`,
 		}
 		return get(cmd.Context(), con, bind(cl.Block, uint32(num)), view.BlockLookup)
 	})
-	cmd.Flags().BoolVar(&estimate, "estimate", false, "estimate a future time in JSON or YAML, too")
+	cmd.Flags().BoolVar(&estimate, "estimate", false, "for a future time, accept an estimated block number as the result")
 	return cmd
 }
 

@@ -17,7 +17,10 @@ func TestBlockEstimatesAFutureTime(t *testing.T) {
 		http.Error(w, `{"error":{"code":"block.not_yet","message":"in the future"}}`, http.StatusNotFound)
 	}))
 	defer server.Close()
-	for flags, want := range map[string]bool{"": true, "--output json": false, "--output json --estimate": true} {
+	for flags, want := range map[string]bool{
+		"": false, "--output json": false, // scripts wait for a time by the exit code
+		"--estimate": true, "--output json --estimate": true,
+	} {
 		code, out, _ := command(strings.Fields("block 2099-01-01 --server " + server.URL + " " + flags)...)
 		if (code == 0) != want || strings.Contains(out, "4711") != want {
 			t.Errorf("%q: got exit code %d and %q, want an estimate: %v", flags, code, out, want)
