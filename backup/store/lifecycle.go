@@ -62,7 +62,7 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lifecycleTimeout)
 	defer cancel()
-	ours, loss := []string{""}, "can make them unavailable"
+	ours, loss := []string{""}, "can make block files unavailable"
 	if prefix == "" {
 		ours, loss = backupObjects, "endangers all backups, since new ones share objects with old ones"
 	}
@@ -84,7 +84,7 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 	})
 	if found := dangers(rules, c.prefix, ours); len(found) > 0 {
 		return deletion.Finding{
-			Effect: deletion.Destroys, Detail: strings.Join(found, "; ") + ": that " + loss,
+			Effect: deletion.Destroys, Detail: strings.Join(found, "; ") + ", which " + loss,
 			Hint: "let the bucket's rules delete or archive only old versions",
 		}
 	}
@@ -94,7 +94,7 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 	case unversioned:
 		return deletion.Finding{
 			Effect: deletion.Unknown,
-			Detail: "it is unknown whether a lifecycle rule deletes or archives our objects: " + rulesErr.Error(),
+			Detail: "it is unknown whether a lifecycle rule deletes or archives Roundtable's objects: " + rulesErr.Error(),
 			Hint:   "grant any missing permission, or check in the provider's console that no rule does",
 		}
 	}

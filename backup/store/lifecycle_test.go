@@ -17,7 +17,7 @@ func expectDeletion(t *testing.T, b *Bucket, want deletion.Effect, detail string
 	if got.Effect != want || !strings.Contains(got.Detail, detail) {
 		t.Errorf("got %+v, want effect %q and %q in the detail", got, want, detail)
 	}
-	needsRule := want == deletion.Keeps || want == deletion.Unknown && !strings.Contains(got.Detail, "our objects")
+	needsRule := want == deletion.Keeps || want == deletion.Unknown && !strings.Contains(got.Detail, "Roundtable's objects")
 	if needsRule && (!json.Valid([]byte(got.Rule)) || !strings.Contains(got.Rule, `at/"`)) {
 		t.Errorf("rule = %s, want JSON with the prefix", got.Rule)
 	}
@@ -102,7 +102,7 @@ func TestDeletionWhenS3Refuses(t *testing.T) {
 		detail    string
 	}{
 		{false, http.StatusForbidden, "AccessDenied", deletion.Unknown, "lack s3:GetLifecycleConfiguration"},
-		{false, http.StatusOK, "Unrelated", deletion.Unknown, "our objects"},
+		{false, http.StatusOK, "Unrelated", deletion.Unknown, "Roundtable's objects"},
 		{false, http.StatusNotFound, "NoSuchLifecycleConfiguration", deletion.Frees, ""},
 		{true, http.StatusNotFound, "NoSuchLifecycleConfiguration", deletion.Keeps, "frees nothing"},
 		{true, http.StatusForbidden, "AccessDenied", deletion.Unknown, "lack s3:GetLifecycleConfiguration"},

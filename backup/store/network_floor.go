@@ -20,9 +20,9 @@ const (
 //
 // All connections to a store share one for each direction. It is safe for concurrent use.
 type floor struct {
-	// precedent, if not nil, turns this floor off while it is needed itself. Both directions share one round trip, so
+	// overriddenBy, if not nil, turns this floor off while it is needed itself. Both directions share one round trip, so
 	// each would take the other's queue for a reason to rise.
-	precedent *floor
+	overriddenBy *floor
 
 	mu      sync.Mutex
 	gain    float64               // in the current period; 0: no floor
@@ -37,7 +37,7 @@ type floor struct {
 // leastSize records a window's round, and returns its part of the floor.
 func (f *floor) leastSize(w *window, delivered uint64) int {
 	now := w.last.at
-	needed := f.yielding(now) && (f.precedent == nil || !f.precedent.yielding(now))
+	needed := f.yielding(now) && (f.overriddenBy == nil || !f.overriddenBy.yielding(now))
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	maps.DeleteFunc(f.active, func(_ *window, at time.Time) bool { return now.Sub(at) > max(floorPeriod, 2*w.last.trip) })

@@ -94,8 +94,8 @@ func (w *window) update(f flow) {
 		w.size = max(w.size, 4*bytesIn(base+queueTarget))
 	}
 	w.size = max(w.size, least)
-	// A short round trip needs no floor, since usual absorbs its delay. The queue alone would not tell: a connection that
-	// began behind other traffic has never seen the empty line.
+	// A short round trip needs no floor, since w.usual absorbs its delay. The queue alone would not tell: a connection
+	// that began behind other traffic has never seen the empty line.
 	if w.lowest && w.delayed > patience/2 && f.trip > mostSlack+queueTarget {
 		w.floor.noteYielding(f.at)
 	}

@@ -76,12 +76,16 @@ func TestALongDelayDoesNotStarveATransfer(t *testing.T) {
 	f := flow{at: time.Now(), segment: 1448, minTrip: trip}
 	for _, delay := range []time.Duration{0, 300 * time.Millisecond, 0} {
 		from := f
+		var queue time.Duration // the longest, once the window has adapted
 		for f.at.Sub(from.at) < 10*time.Minute {
 			f.trip = max(trip+delay, time.Duration(float64(w.size)/rate*1e9))
+			if f.at.Sub(from.at) > 4*baseAge {
+				queue = max(queue, f.trip-trip-delay)
+			}
 			f.at, f.bytes = f.at.Add(f.trip), f.bytes+uint64(w.size)
 			w.update(f)
 		}
-		got, queue := float64(f.bytes-from.bytes)/f.at.Sub(from.at).Seconds(), f.trip-trip-delay
+		got := float64(f.bytes-from.bytes) / f.at.Sub(from.at).Seconds()
 		if got < rate/3 || queue > max(2*queueTarget, delay/2) {
 			t.Errorf("delay %v: got %.0f B/s and a queue of %v, want a third of the line and a short queue", delay, got, queue)
 		}

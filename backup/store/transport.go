@@ -35,7 +35,7 @@ const idleConnections = 64
 
 func newTransport(o Options, caFile string) (*transport, error) {
 	t := &transport{limits: o.Limits, stall: o.Stall}
-	t.down.precedent = &t.up
+	t.down.overriddenBy = &t.up
 	base := &http.Transport{
 		Proxy:                 http.ProxyFromEnvironment,
 		DialContext:           t.dial,

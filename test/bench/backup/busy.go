@@ -145,7 +145,7 @@ func (b *bench) prepareBusy(ctx context.Context, program string) error {
 }
 
 func (b *bench) runWorker(ctx context.Context, program string, job worker.Job) error {
-	job.Source = &backup.Source{Dir: b.source, Meta: backup.Meta{Kind: "data", Created: 1}}
+	job.Source = &backup.Source{Dir: b.source, Meta: backup.Meta{Kind: "data", Created: 1}, ReadBack: true}
 	text, err := json.Marshal(job)
 	if err == nil {
 		_, _, err = execute(ctx, "", string(text), nil, program, "worker")
@@ -162,7 +162,7 @@ func (b *bench) measureRate(ctx context.Context, n network, program string, s si
 	defer func() { _ = os.RemoveAll(job.Folder) }()
 	direction := &n.Back
 	if s.job == worker.DoBackup {
-		job.ID, direction = rand.Text(), &n.Out
+		job.ID, job.Cache, direction = rand.Text(), job.Folder, &n.Out
 	}
 	ctx, stop := context.WithCancel(ctx)
 	running, ctx := errgroup.WithContext(ctx)
