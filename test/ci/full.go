@@ -17,7 +17,7 @@ type options struct {
 	whole, again, failedOnly bool
 	sample                   int      // 0 leaves the choice to chooseSample
 	nodeos                   []string // the programs of the suite real
-	build                    string   // the command that builds the programs under test
+	build                    string   // builds the programs under test; "": make build
 }
 
 // fullRun runs suites of the full tier, and resumes from the record.
@@ -35,9 +35,10 @@ func runFull(ctx context.Context, out io.Writer, o options, steps []plannedStep)
 	if f.tree, err = readTree(ctx); err != nil {
 		return err
 	}
-	// After hashing, so that an edit can never be newer than the programs and still count as tested.
-	if output, err := command(ctx, nil, "sh", "-c", o.build).CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w\n%s", o.build, err, output)
+	// After hashing, so that no pass is recorded for sources that are newer than the programs.
+	build := cmp.Or(o.build, "make build")
+	if output, err := command(ctx, nil, "sh", "-c", build).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", build, err, output)
 	}
 	if f.record, err = openRecord(); err != nil {
 		return err
@@ -68,7 +69,7 @@ func runFull(ctx context.Context, out io.Writer, o options, steps []plannedStep)
 			f.suites[p.suite].outcomes = append(f.suites[p.suite].outcomes, f.record.get(p.key(t)).Outcome)
 		}
 	}
-	return f.writeReport(reports)
+	return f.writeReport(reports, steps)
 }
 
 // schedule runs the steps in an order that keeps heavy work away from tests in real time: it builds what the clusters
@@ -117,7 +118,7 @@ func (f *fullRun) schedule(ctx context.Context, steps []plannedStep) {
 func (f *fullRun) prepare(ctx context.Context, p plannedStep) bool {
 	r := f.runnerOf(ctx, p)
 	report := r.report
-	r.report = func(results ...result) { // a preparation can fail a suite, but is no test that has passed
+	r.report = func(results ...result) { // a preparation can fail a suite, but does not count as a passed test
 		report(slices.DeleteFunc(results, func(r result) bool { return r.outcome == passed })...)
 	}
 	f.prepared[p.prepare] = f.prepared[p.prepare] || r.runCommand(ctx, p.prepare, nil)

@@ -94,7 +94,6 @@ func run(ctx context.Context, o options, suites []string) error {
 		return !slices.Contains(suites, p.suite)
 	})
 	if slices.Contains(names(fullTier), suites[0]) {
-		o.build = "make build"
 		return runFull(ctx, os.Stdout, o, forEachNodeos(steps, o.nodeos))
 	}
 	s := newSummary(os.Getenv("CI") == "true")

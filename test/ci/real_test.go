@@ -15,7 +15,7 @@ func TestTheSuiteRealNeedsANodeos(t *testing.T) {
 		t.Errorf("got the error %v, want one that asks for a nodeos", err)
 	}
 	var out strings.Builder
-	if err := (&fullRun{record: new(record), out: &out}).writeReport(nil); err != nil || !strings.Contains(out.String(), "proves no release") {
+	if err := (&fullRun{record: new(record), out: &out}).writeReport(nil, nil); err != nil || !strings.Contains(out.String(), "proves no release") {
 		t.Errorf("got %q and %v, want a report that says what is not proved", &out, err)
 	}
 }
