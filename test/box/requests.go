@@ -49,7 +49,7 @@ func repeat(t *testing.T, expected func(error) bool, send func(ctx context.Conte
 			if len(stalls) == 0 {
 				t.Fatal(err)
 			}
-			logExcuse(t, began, err.Error(), stalls)
+			logExcuse(t, Since(began), err.Error(), stalls)
 		}
 		if IsRefusal(err, http.StatusConflict, "") { // the same key would return the same refusal
 			key = rand.Text()

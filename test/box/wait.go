@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"roundtable/clock"
+	"roundtable/internal/feature/excuse"
 	"roundtable/test/poll"
 )
 
@@ -54,7 +55,8 @@ func Await(
 	})
 	took := time.Since(since)
 	if _, stalls := runningTime(Since(since)); err == nil && took > d && len(stalls) > 0 {
-		logExcuse(t, since, fmt.Sprintf("%s took %v, want at most %v", what, took.Round(time.Millisecond), d), stalls)
+		failure := fmt.Sprintf("%s took %v, want at most %v", what, took.Round(time.Millisecond), d)
+		logExcuse(t, excuse.At(since), failure, stalls)
 	}
 	return took, err
 }

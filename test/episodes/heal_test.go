@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/internal/feature/excuse"
 	"roundtable/test/box"
 )
 
@@ -208,6 +209,8 @@ func (c *cluster) settleUnless(waits func() bool) []string {
 	const steady = 4 * time.Second
 	began := time.Now()
 	seen, changed, unsound, active := map[string]bool{}, began, began, began
+	limit := max(patience, 2*c.crashDelay())
+	var overdue excuse.Period // a wait that only stalls have kept within the limit
 	for ; ; time.Sleep(time.Second) {
 		problems := c.reportedProblems()
 		if len(problems) == 0 {
@@ -219,6 +222,7 @@ func (c *cluster) settleUnless(waits func() bool) []string {
 		case c.lastBlock.Load() < began.UnixMilli():
 			problems = []string{"no block of ours reaches the chain"}
 		case time.Since(unsound) > steady:
+			box.ErrorIfSlow(c.T, overdue, limit, "the wait for the cluster to heal")
 			return nil
 		}
 		for _, p := range problems {
@@ -229,8 +233,12 @@ func (c *cluster) settleUnless(waits func() bool) []string {
 		if !waits() {
 			active = time.Now()
 		}
-		if len(problems) > 0 && (box.Ran(changed) > max(patience, 2*c.crashDelay()) || time.Since(active) > steady/2) {
+		switch waited := box.Since(changed); {
+		case len(problems) == 0:
+		case box.RanDuring(waited) > limit || time.Since(active) > steady/2:
 			return problems
+		case waited.To.Sub(waited.From) > limit:
+			overdue = waited
 		}
 	}
 }
