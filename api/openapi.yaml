@@ -825,7 +825,7 @@ paths:
       x-role: operate
       summary: Create or replace a plan
       description: |
-        Each run fires once cluster-wide, even across restarts and leader changes. Reusing an ID replaces that plan but keeps its past runs. `unknown`
+        Each run starts once cluster-wide, even across restarts and leader changes. Reusing an ID replaces that plan but keeps its past runs. `unknown`
         requires `admin`.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/PlanRequest"}}}}
@@ -2247,7 +2247,7 @@ components:
       properties:
         firing: {type: integer, format: int64}
         trigger: {type: string, enum: [schedule, event, manual, redo, remove]}
-        request: {type: integer, format: int64, description: "The `request` that a run or redo returned, or the index of the event that fired the job"}
+        request: {type: integer, format: int64, description: "The `request` that a run or redo returned, or the index of the event that started the run"}
         outcome: {type: string, enum: [done, failed, skipped, canceled, unknown, unneeded]}
         runner: {type: string, description: "The member or worker of the last attempt"}
         attempts: {type: integer}

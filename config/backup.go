@@ -40,8 +40,8 @@ type Backup struct {
 	HookTimeout Duration `toml:"hook_timeout" change:"live"`
 	// executable that snapshots the node's volume to minimize downtime; see deploy/volume
 	VolumeDriver string `toml:"volume_driver" change:"live" secret:"program"`
-	// when to restore a backup if nodeos' database is dirty: `last` (if a replay is impossible, or
-	// much slower), `first` (immediately, without waiting for a replay) or `off`
+	// when to restore a backup if nodeos' database is dirty: `last` (if the host has no snapshot and cannot replay,
+	// or if that is much slower), `first` (also in place of any replay) or `off`
 	AutoRestore string `toml:"auto_restore" change:"manager"`
 	// how long the node of `roundtable backup verify --trial` may take to start without its state growing
 	TrialLimit Duration `toml:"trial_limit" change:"live"`
@@ -75,7 +75,7 @@ type Repository struct {
 	// keep all backups up to this age
 	KeepWithin Duration `toml:"keep_within" shared:"retention"`
 	// of the backups that the other rules keep, expire the oldest until the rest stay within this size.
-	// Each counts only with the bytes that it added to the repository
+	// Only the bytes that each backup added count to the repository
 	KeepBytes Size `toml:"keep_bytes" shared:"retention"`
 	// upload rate in bytes per second, such as "20MiB", in place of yielding to other traffic; default: no limit
 	UploadLimit   Size `toml:"upload_limit"`

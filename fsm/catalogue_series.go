@@ -17,7 +17,7 @@ type BackupSeries struct {
 
 	TestRestored int64 `json:"test_restored,omitempty"` // like Verified, if it started a node. Version 11
 	// Retained is what the last sweep left in the repository beyond what the catalogue's backups added, in bytes. Most
-	// of it are packs of removed backups that newer ones share. Version 11.
+	// of it is packs of removed backups that newer ones share. Version 11.
 	Retained int64 `json:"retained,omitempty"`
 }
 

@@ -68,6 +68,9 @@ func refusalHint(e *client.Error, uncertain bool) string {
 	case e.Code == wire.CodeNoLeader:
 		return "nothing was changed: " + quorum
 	case uncertain && e.Code != wire.CodeUnknownOutcome: // that server's hint knows nothing of the earlier attempt
+		if cure := strings.TrimPrefix(e.Hint, "nothing was changed; "); cure != "" {
+			return mayHaveApplied + "; otherwise: " + cure
+		}
 		return mayHaveApplied
 	}
 	return e.Hint

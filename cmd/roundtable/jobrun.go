@@ -27,7 +27,7 @@ var lostAfter = 30
 
 func jobRunCommand() *cobra.Command {
 	return withResult(remote(&cobra.Command{
-		Use: "run NAME", Short: "Fire a job now, and wait for its result", Args: cobra.ExactArgs(1),
+		Use: "run NAME", Short: "Run a job now, and wait for its result", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: firstArg(completeJobs),
 		Long: `Fires a job once, and waits for the result. If a firing is already in progress, the new one follows
 it. An action is done when its block is irreversible. The exit code is 0 only if the command saw the

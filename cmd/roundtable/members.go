@@ -121,7 +121,7 @@ role.`,
 		o, _ := cl.Overview(cmd.Context()) // the removal reports a cluster that does not answer
 		known := len(o.Members) == 0 || slices.ContainsFunc(o.Members, func(m wire.Member) bool { return m.ID == id })
 		if !known && !con.yes && term.Columns(con.stdin) == 0 {
-			return exit.Usagef("see: roundtable members; if only the raft group has it, add --yes",
+			return exit.Usagef("see: roundtable members; to remove it from the raft group anyway, add --yes",
 				"%.64q is not a member of %s", id, view.OrDash(o.Cluster))
 		}
 		warnOfRemoval(con, o, id)

@@ -35,7 +35,7 @@ func (a *dmlogAppender) open(names ...string) error {
 		default:
 			fd, err := unix.Open(name, unix.O_WRONLY|unix.O_CREAT|unix.O_APPEND|unix.O_CLOEXEC, 0o666)
 			if err != nil {
-				return fmt.Errorf("The deep mind log %s cannot be opened", name) //nolint:staticcheck // nodeos' text
+				return fmt.Errorf("the deep mind log %s cannot be opened", name)
 			}
 			a.fds = append(a.fds, fd)
 		}

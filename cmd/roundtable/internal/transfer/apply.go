@@ -166,7 +166,7 @@ func move(from, to string) error {
 	return durable.Sync(filepath.Dir(to))
 }
 
-// moveAcrossMounts replaces a file at once, by a copy with the draft's mode and time.
+// moveAcrossMounts replaces a file atomically, by a copy with the draft's mode and time.
 func moveAcrossMounts(from, to string) error {
 	info, errInfo := os.Stat(from)
 	content, errRead := os.ReadFile(from)
