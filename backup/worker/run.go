@@ -24,9 +24,8 @@ import (
 )
 
 const (
-	maxJob      = 16 << 20               // bytes; a job may list many files
-	maxObject   = 32 << 20               // bytes; each object is read into memory whole
-	reportEvery = 200 * time.Millisecond // minimum interval between progress reports
+	maxJob    = 16 << 20 // bytes; a job may list many files
+	maxObject = 32 << 20 // bytes; each object is read into memory whole
 )
 
 // Run reads a job from in, runs it until it finishes or ctx ends, and reports on out. It also reports any error there.
@@ -47,12 +46,14 @@ func Run(ctx context.Context, in io.Reader, out io.Writer) error {
 
 // worker runs a job and writes its output lines.
 type worker struct {
-	mu       sync.Mutex
-	out      *json.Encoder
-	last     backup.Progress
-	reported time.Time
-	failed   error
-	bucket   *store.Bucket // nil until it is open
+	mu     sync.Mutex
+	out    *json.Encoder
+	failed error
+
+	progressMu sync.Mutex
+	last       backup.Progress // without yieldingNote
+	reported   time.Time
+	yielding   bool
 }
 
 func (w *worker) put(l Line) {
@@ -61,21 +62,6 @@ func (w *worker) put(l Line) {
 	if err := w.out.Encode(l); err != nil && w.failed == nil {
 		w.failed = fmt.Errorf("worker: output pipe closed: %w", err)
 	}
-}
-
-// progress sends progress reports at a limited rate.
-func (w *worker) progress(p backup.Progress) {
-	if w.bucket != nil && p.Percent < 100 && w.bucket.Yielding() {
-		p.Text += " (yielding on a busy line)"
-	}
-	w.mu.Lock()
-	if p.Percent == w.last.Percent && p.Text == w.last.Text && p.Percent < 100 && time.Since(w.reported) < 5*reportEvery || time.Since(w.reported) < reportEvery && p.Percent < 100 {
-		w.mu.Unlock()
-		return
-	}
-	w.last, w.reported = p, time.Now()
-	w.mu.Unlock()
-	w.put(Line{Progress: &p})
 }
 
 func (w *worker) run(ctx context.Context, in io.Reader) error {
@@ -110,7 +96,7 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 		return err
 	}
 	defer func() { _ = bucket.Close() }()
-	w.bucket = bucket
+	defer w.watchYielding(ctx, bucket.Yielding)()
 	r, err := backup.Open(ctx, bucket, backup.Options{
 		Identities: identities, Recipients: recipients, Create: j.Create, Parallel: j.Parallel, Cache: j.Cache, Reserve: j.Reserve, Manifests: j.Manifests,
 		Log: slog.New(warnings{w}),

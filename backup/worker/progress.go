@@ -1,0 +1,62 @@
+package worker
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"roundtable/backup"
+	"roundtable/clock"
+)
+
+const (
+	reportEvery  = 200 * time.Millisecond // minimum interval between progress reports
+	yieldingNote = " (yielding on a busy line)"
+)
+
+// progress sends progress reports at a limited rate.
+func (w *worker) progress(p backup.Progress) {
+	w.progressMu.Lock()
+	defer w.progressMu.Unlock()
+	pause := reportEvery
+	if p.Percent == w.last.Percent && p.Text == w.last.Text {
+		pause *= 5
+	}
+	if p.Percent == 100 || time.Since(w.reported) >= pause {
+		w.last = p
+		w.sendProgress()
+	}
+}
+
+// sendProgress sends the last report. The caller holds progressMu.
+func (w *worker) sendProgress() {
+	p := w.last
+	if w.yielding && p.Percent < 100 {
+		p.Text += yieldingNote
+	}
+	w.reported = time.Now()
+	w.put(Line{Progress: &p})
+}
+
+// watchYielding repeats the last report when transfers begin or cease to yield, until stop is called. The next report
+// comes only with a whole pack, which can take minutes on such a line.
+func (w *worker) watchYielding(ctx context.Context, yielding func() bool) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for clock.Sleep(ctx, time.Second) == nil {
+			w.setYielding(yielding())
+		}
+	})
+	return func() { cancel(); watcher.Wait() }
+}
+
+func (w *worker) setYielding(yielding bool) {
+	w.progressMu.Lock()
+	defer w.progressMu.Unlock()
+	changed := yielding != w.yielding
+	w.yielding = yielding
+	if changed && !w.reported.IsZero() && w.last.Percent < 100 {
+		w.sendProgress()
+	}
+}
