@@ -75,7 +75,7 @@ type Repository struct {
 	// keep all backups up to this age
 	KeepWithin Duration `toml:"keep_within" shared:"retention"`
 	// of the backups that the other rules keep, expire the oldest until the rest stay within this size.
-	// Only the bytes that each backup added count to the repository
+	// It counts only the bytes that each backup added to the repository
 	KeepBytes Size `toml:"keep_bytes" shared:"retention"`
 	// upload rate in bytes per second, such as "20MiB", in place of yielding to other traffic; default: no limit
 	UploadLimit   Size `toml:"upload_limit"`

@@ -95,7 +95,7 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 		return deletion.Finding{
 			Effect: deletion.Unknown,
 			Detail: "it is unknown whether a lifecycle rule deletes or archives Roundtable's objects: " + rulesErr.Error(),
-			Hint:   "grant any missing permission, or check in the provider's console that no rule does",
+			Hint:   "check in the provider's console that no rule does, or grant the permission if one is missing",
 		}
 	}
 	if days, ok := expiresAfter(rules, prefix); ok {

@@ -132,6 +132,7 @@ func checkEndpoint(endpoint string) error {
 // s3Codes are S3's error codes that are more specific than their HTTP status.
 var s3Codes = map[string]verdict{
 	"InvalidAccessKeyId":                 {code: Credentials},
+	"XAdminUserNotFound":                 {code: Credentials}, // Versity, with status 404
 	"InvalidClientTokenId":               {code: Credentials},
 	"SignatureDoesNotMatch":              {code: Credentials},
 	"InvalidToken":                       {code: Credentials},

@@ -37,7 +37,7 @@ func backupCreateCommand() *cobra.Command {
 		Use: "create", Aliases: []string{"make"}, Short: "Back up the best standby", Args: cobra.NoArgs,
 		Long: `Backs up the node of a standby. There are two kinds of backup (--kind).
 
-A data backup has the blocks, the state and the rest of the node's data folder. The member stops the
+A data backup has the block log and the state, but no state history or traces. The member stops the
 node cleanly, copies its state on the local disk, restarts the node and then uploads the copy. If
 there is no room for a copy, the node stays down until the upload ends.
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -77,8 +78,9 @@ func prepareInput(con *console, home, path string) (setup.Input, error) {
 		return func() (io.ReadCloser, error) { return os.Open(path) }, err
 	}
 	file, err := os.Open(path)
-	if err != nil {
-		return nil, exit.Usagef("check the file's path", "%v", err)
+	if err != nil { // the path may be a secret that was meant for stdin
+		return nil, exit.Usagef("check the file's path; to paste a secret, run: roundtable home put - NAME",
+			"cannot open the file: %v", errors.Unwrap(err))
 	}
 	return func() (io.ReadCloser, error) { return file, nil }, nil
 }

@@ -104,7 +104,7 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 	})
 	f := cmd.Flags()
 	f.StringVar(&p.Action, "action", fsm.KindBackup, "what the plan does: backup, verify or sweep")
-	f.StringVar(&p.Kind, "kind", "", "backup kind: data or snapshot (default: data; for verify: both)")
+	f.StringVar(&p.Kind, "kind", "", "backup kind: data or snapshot (default: data; for verify: every kind)")
 	addRepository(cmd, &p.Repository)
 	addDuration(cmd, &p.Every, "every", "run at this interval, such as 6h or 7d")
 	f.StringVar(&p.Cron, "cron", "", "UTC schedule (minute, hour, day, month, weekday), such as \"30 3 * * *\"")

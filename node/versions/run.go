@@ -166,7 +166,8 @@ func load(dir, tag string) (Version, error) {
 		text, err = textfile.Decode(text)
 	}
 	if err != nil {
-		return v, problem(ErrRunFile, "write one: name = \""+tag+"\" and, below [node], binary = \"nodeos\"", "version %s", tag).Because(err)
+		return v, problem(ErrRunFile, `write one with two lines: [node] and binary = "PATH", relative to its folder`,
+			"version %s", tag).Because(err)
 	}
 	r, err := parseRun(name, text)
 	if err != nil {

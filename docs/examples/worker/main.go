@@ -22,6 +22,9 @@ import (
 )
 
 func main() {
+	if len(os.Args) != 2 || os.Getenv("NODE") == "" {
+		log.Fatal("usage: worker NAME, with SERVERS and NODE in the environment")
+	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(read("ca.pem"))
 	cluster, err := client.New(client.Config{
