@@ -64,7 +64,7 @@ systemctl start nodeos`)
 func (m *machine) followGuidesAs(owner string) {
 	backups, keys := read(m.t, "backups.md", "## Set up"), read(m.t, "security.md", "## Change keys")
 	m.run(backups.take("", 0) + "\n" + backups.take("", 1))
-	m.run("roundtable home allow /mnt/backups\n" + addRepository + "\n" + backups.take("", 3))
+	m.run("roundtable home allow /mnt/backups\n" + addRepository + "\n" + backups.take("", 4))
 	m.run("rm /etc/systemd/system/roundtable.service.d/allow-*")
 
 	notify := read(m.t, "monitoring.md", introduction)
