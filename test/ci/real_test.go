@@ -15,7 +15,8 @@ func TestTheSuiteRealNeedsANodeos(t *testing.T) {
 		t.Errorf("got the error %v, want one that asks for a nodeos", err)
 	}
 	var out strings.Builder
-	if err := (&fullRun{record: new(record), out: &out}).writeReport(nil, nil); err != nil || !strings.Contains(out.String(), "proves no release") {
+	run := &fullRun{record: new(record), out: &out}
+	if err := run.writeReport(nil, nil); err != nil || !strings.Contains(out.String(), "proves no release") {
 		t.Errorf("got %q and %v, want a report that says what is not proved", &out, err)
 	}
 }

@@ -70,8 +70,8 @@ func (m *Mover) hasReplacement(dir string) bool {
 	})
 }
 
-// removeUpgradeSnapshots removes those of the folders that are older than age, and returns their size. After a rollback,
-// the running version has a folder too. That one needs a replacement, since the node may be unable to read any other.
+// removeUpgradeSnapshots removes those of the folders that are older than age, and returns their size. After a
+// rollback, the running version has a folder too. That one needs a replacement, since the node may read no other.
 func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (size int64, err error) {
 	for _, dir := range folders {
 		if at := modified(dir); at.IsZero() || m.now().Sub(at) < age {
