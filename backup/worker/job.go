@@ -15,6 +15,7 @@ const (
 	DoBackup   = "backup"   // store Source; with Source.Ahead, only what can be read while the node runs
 	DoReadback = "readback" // read back and verify what a backup has stored
 	DoCommit   = "commit"
+	DoFinish   = "finish"  // DoReadback and then DoCommit, on the same connections
 	DoRestore  = "restore" // into Folder
 	DoVerify   = "verify"
 	DoSweep    = "sweep"

@@ -145,6 +145,10 @@ func (w *worker) do(ctx context.Context, r *backup.Repository, j Job) error {
 		return r.Readback(ctx, j.ID, w.progress)
 	case j.Do == DoCommit:
 		info, err = r.Commit(ctx, j.ID)
+	case j.Do == DoFinish:
+		if err = r.Readback(ctx, j.ID, w.progress); err == nil {
+			info, err = r.Commit(ctx, j.ID)
+		}
 	case j.Do == DoRestore && j.Folder != "":
 		info, err = r.Restore(ctx, j.ID, j.Folder, w.progress)
 	case j.Do == DoVerify:

@@ -237,3 +237,26 @@ func TestOnlyTheFirstBackupCreatesItsFolder(t *testing.T) {
 		}
 	}
 }
+
+func TestFinishCommitsOnlyWhatItReadBack(t *testing.T) {
+	source, store := t.TempDir(), t.TempDir()
+	files.Write(t, filepath.Join(source, "blocks.log"), strings.Repeat("block", 1<<10))
+	for id, damage := range map[string]bool{"sound": false, "damaged": true} {
+		job := Job{
+			Do: DoBackup, ID: id, Create: true, Repository: Repository{URL: "file://" + store},
+			Source: &backup.Source{Dir: source, Meta: backup.Meta{Kind: "data"}},
+		}
+		if _, err := runJob(t, t.Context(), job); err != nil {
+			t.Fatal(err)
+		}
+		if packs, _ := filepath.Glob(filepath.Join(store, "packs", id, "*")); damage {
+			files.Write(t, packs[0], strings.Repeat("x", len(files.Read(t, packs[0]))))
+		}
+		job.Do = DoFinish
+		_, err := runJob(t, t.Context(), job)
+		_, missing := os.Stat(filepath.Join(store, "manifests", id))
+		if (err != nil) != damage || (missing != nil) != damage {
+			t.Errorf("%s: got the error %v, and %v for the manifest; want errors: %v", id, err, missing, damage)
+		}
+	}
+}

@@ -405,17 +405,13 @@ func (b *backups) store(ctx context.Context, t operations.BackupTask, report pro
 		}
 	}
 	b.release(ctx, j) // an image costs the node disk space or speed
-	job, err := b.repos.job(t.Repository, worker.DoReadback, t.Backup)
+	job, err := b.repos.job(t.Repository, worker.DoFinish, t.Backup)
 	if err != nil {
 		return fsm.Stored{}, err
 	}
 	job.Manifests[t.Backup] = j.Manifest // the catalogue gets the checksum of what was written, not of what is there now
-	if err := b.repos.run(ctx, job, report, 60, 95, nil); err != nil {
-		return fsm.Stored{}, err
-	}
 	var info backup.Info
-	job.Do = worker.DoCommit
-	if err := b.repos.run(ctx, job, nil, 0, 0, func(l worker.Line) {
+	if err := b.repos.run(ctx, job, report, 60, 95, func(l worker.Line) {
 		if l.Info != nil {
 			info = *l.Info
 		}

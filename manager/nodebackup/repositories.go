@@ -185,17 +185,16 @@ const lostHint = "this repository existed before: is its disk mounted, and is th
 
 // jobDescriptions name the jobs in error messages.
 var jobDescriptions = map[string]string{
-	worker.DoBackup:   "upload the backup",
-	worker.DoReadback: "read the backup back",
-	worker.DoCommit:   "commit the backup",
-	worker.DoRestore:  "download the backup",
-	worker.DoVerify:   "verify the backup",
-	worker.DoSweep:    "sweep",
-	worker.DoList:     "list the repository",
-	worker.DoInfo:     "look up the backup",
-	worker.DoImage:    "make a local copy",
-	worker.DoReady:    "test the repository",
-	worker.DoProve:    "check new backups",
+	worker.DoBackup:  "upload the backup",
+	worker.DoFinish:  "read the backup back and commit it",
+	worker.DoRestore: "download the backup",
+	worker.DoVerify:  "verify the backup",
+	worker.DoSweep:   "sweep",
+	worker.DoList:    "list the repository",
+	worker.DoInfo:    "look up the backup",
+	worker.DoImage:   "make a local copy",
+	worker.DoReady:   "test the repository",
+	worker.DoProve:   "check new backups",
 }
 
 func progressText(task string, p backup.Progress) string {

@@ -71,13 +71,8 @@ func ours(name string, encrypted bool) *tool {
 		return run(ctx, b, worker.Job{Do: worker.DoBackup, ID: id, Source: source})
 	}
 	t.proof = func(ctx context.Context, b *bench) (usage, error) {
-		u, err := run(ctx, b, worker.Job{Do: worker.DoReadback, ID: id})
-		if err != nil {
-			return u, err
-		}
 		bases = append(bases, id)
-		v, err := run(ctx, b, worker.Job{Do: worker.DoCommit, ID: id})
-		return usage{u.seconds + v.seconds, u.cpu + v.cpu, max(u.rss, v.rss)}, err
+		return run(ctx, b, worker.Job{Do: worker.DoFinish, ID: id})
 	}
 	t.restore = func(ctx context.Context, b *bench, into string) (usage, error) {
 		return run(ctx, b, worker.Job{Do: worker.DoRestore, ID: id, Folder: into})
