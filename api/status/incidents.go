@@ -225,14 +225,17 @@ func (i *incident) explains(start, end int64) int {
 	return int((end - start) / chain.SlotMillis)
 }
 
-// blame returns the incident that explains slots missed between start and end, or nil. Routine ones come last.
-func blame(list []*incident, start, end int64) *incident {
-	for _, routine := range []bool{false, true} {
-		for _, i := range list {
-			if i.routine == routine && i.explains(start, end) > 0 {
-				return i
-			}
+// blame returns the incident that explains slots missed between start and end, or nil. A lost quorum comes first,
+// since the failover at its end is no fault of the holder. Routine ones come last.
+func blame(list []*incident, start, end int64) (cause *incident) {
+	for _, i := range list {
+		switch {
+		case i.explains(start, end) == 0:
+		case i.Kind == fsm.QuorumLost:
+			return i
+		case cause == nil || cause.routine && !i.routine:
+			cause = i
 		}
 	}
-	return nil
+	return cause
 }

@@ -58,6 +58,11 @@ func TestIncidents(t *testing.T) {
 			f.at(60, failover, missedAt(54, 3), missedAt(54, 4), lost) // the window is counted twice
 			f.wantIncidents("failover from a to b: not heard; 4 slots missed")
 		},
+		"a failover at the end of a lost quorum": func(f *fixture) {
+			outage := fsm.NoteIncident{Name: fsm.QuorumLost, Text: "no leader", Since: millisAt(30), Until: millisAt(60)}
+			f.at(60, failover, outage, missedAt(48, 12))
+			f.wantIncidents("no leader; 12 slots missed", "failover from a to b: not heard")
+		},
 		"failover stored by an older version": func(f *fixture) {
 			f.at(60, grant("b", "failover from a: not heard", fsm.Details{}), lost)
 			f.at(358, back)
