@@ -36,15 +36,26 @@ func (c *cluster) alert(code string, words ...string) advice {
 	return found
 }
 
-// sources returns what the operator reads, in order: the hint, the line, the reference, and the linked section.
+// sources returns what the operator reads, in order: the hint, the line, the reference, the linked section, and the
+// rules that this one links to.
 func (a advice) sources() []string {
 	texts := []string{a.Hint, a.Text}
 	for _, m := range alert.Of(a.Code).Messages {
 		texts = append(texts, m.Advice)
 	}
-	page, anchor, _ := strings.Cut(alert.Of(a.Code).Link, "#")
+	guide := a.section(alert.Of(a.Code).Link)
+	texts = append(texts, guide)
+	for _, link := range regexp.MustCompile(`reference/[\w-]+\.md#[\w-]+`).FindAllString(guide, -1) {
+		texts = append(texts, a.section(link))
+	}
+	return texts
+}
+
+// section returns the part of the manual that a link leads to.
+func (a advice) section(link string) string {
+	page, anchor, _ := strings.Cut(link, "#")
 	heading := `(?im)^#+ .*` + strings.ReplaceAll(anchor, "-", `\W+`) + `\W*$(?s:.*?)(^## |\z)`
-	return append(texts, regexp.MustCompile(heading).FindString(files.Read(a.c.T, "../../docs/"+page)))
+	return regexp.MustCompile(heading).FindString(files.Read(a.c.T, "../../docs/"+page))
 }
 
 // says requires that the advice matches a pattern, and returns the match of its last group.

@@ -141,7 +141,7 @@ func aBadBootstrap(c *cluster) {
 	c.write(c.last, "bootstrap.snapshot", quote(c.put(in(c.last, "empty.bin"), "")))
 	c.must(c.Start())
 	a := c.alert("alarm.bootstrap")
-	a.says("correct or remove the key")
+	a.says("Correct or remove that key")
 	c.awaitMember(c.first, "produces", func(m wire.Member) bool { return m.LIB > 2 })
 	c.write(c.last, "bootstrap.snapshot", quote(c.snapshotOf(c.first)))
 	a.ends()
