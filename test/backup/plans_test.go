@@ -29,7 +29,8 @@ func TestPlans(t *testing.T) {
 		leader := b.Get(b.View().Leader)
 		n := b.planned("often").Count
 		box.Must(t, b.KillMember(t.Context(), leader))
-		b.Eventually(endTime, "the plan fires under the next leader", func(context.Context) error {
+		// The sweeps may queue behind a backup that waits a minute for the killed member, and behind a task of that member.
+		b.Eventually(2*endTime, "the plan fires under the next leader", func(context.Context) error {
 			if now := b.planned("often"); now.Count < n+2 {
 				return fmt.Errorf("it fired %d times, and %d before: %+v", now.Count, n, now)
 			}
