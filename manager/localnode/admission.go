@@ -20,6 +20,20 @@ const (
 	admissionFailures = 6
 )
 
+// admissionReading is the digest of the node's rules for transactions.
+type admissionReading struct {
+	digest []byte
+	start  int // which start of the node it was read from
+}
+
+// current returns the digest, or nil once a restarted node is healthy, since that may have other rules.
+func (r admissionReading) current(healthy bool, start int) []byte {
+	if healthy && start != r.start {
+		return nil
+	}
+	return r.digest
+}
+
 // followAdmission keeps the digest of the node's rules for transactions up to date. A node that is not healthy keeps
 // its last one.
 func (n *Node) followAdmission(ctx context.Context) {
@@ -29,17 +43,20 @@ func (n *Node) followAdmission(ctx context.Context) {
 		if v, _ := n.Monitor.View(); !v.Healthy || program == nil {
 			continue
 		}
+		start := n.Supervisor.Status().Starts
 		digest, err := n.readAdmission(ctx, program.Args)
 		if err == nil {
 			failures = 0
-		} else if failures++; failures == admissionFailures {
-			n.log.Warn("cannot read the node's rules for transactions", logkey.Err, err)
+		} else if failures++; failures >= admissionFailures {
 			digest = []byte(admission.Unreadable)
 		} else {
 			continue
 		}
+		if failures == admissionFailures {
+			n.log.Warn("cannot read the node's rules for transactions", logkey.Err, err)
+		}
 		n.mu.Lock()
-		n.admission = digest
+		n.admission = admissionReading{digest, start}
 		n.mu.Unlock()
 	}
 }

@@ -80,7 +80,7 @@ func (n *Node) View() control.NodeView {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	out.Unseen, out.Admission = n.unseen(v.Head), n.admission
+	out.Unseen, out.Admission = n.unseen(v.Head), n.admission.current(v.Healthy, st.Starts)
 	if n.forkedAt.After(st.StartedAt) {
 		out.ForkedAt = n.forkedAt
 	}

@@ -59,7 +59,7 @@ type Node struct {
 	toldAt time.Time
 
 	forkedAt  time.Time // of nodeos' last line about a forked peer
-	admission []byte    // see health.Report
+	admission admissionReading
 }
 
 // Start configures the start of the node.
