@@ -71,8 +71,10 @@ func TestSnapshotsFromBeforeUpgradesAgeOut(t *testing.T) {
 		local byte // the version of a newer snapshot; 0: there is none
 		tight bool
 		back  bool // v1 was rolled back to v0, which writes an older format
+		lost  bool // the link to the running version is missing
 		want  []string
 	}{
+		"an unknown version":            {days: 40, back: true, lost: true, want: []string{"v0", "v1"}},
 		"rolled back":                   {days: 40, back: true, want: []string{"v0", "v1"}},
 		"rolled back, a tight disk":     {days: 5, tight: true, back: true, want: []string{"v0", "v1"}},
 		"rolled back, a newer snapshot": {days: 40, local: 5, back: true},
@@ -85,10 +87,15 @@ func TestSnapshotsFromBeforeUpgradesAgeOut(t *testing.T) {
 		runner := newRig(t).filed()
 		file := fmt.Sprintf("snapshot-%08x%056d.bin", 9, 0)
 		versions := []byte{6, 6}
+		current := filepath.Join(runner.paths.Config().Manager.Home, "current")
 		if c.back {
 			versions[0] = 5
-			current := filepath.Join(runner.paths.Config().Manager.Home, "current")
 			if err := errors.Join(os.Remove(current), os.Symlink("versions/v0", current)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if c.lost {
+			if err := os.Remove(current); err != nil {
 				t.Fatal(err)
 			}
 		}

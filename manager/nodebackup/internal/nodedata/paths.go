@@ -95,13 +95,10 @@ func (p Paths) LocalSnapshots() []node.SnapshotFile {
 // their chain.
 func (p Paths) UpgradeFolder() string { return filepath.Join(p.LocalFolder(), "before-upgrade") }
 
-// runningVersion returns the tag that the home's link names, or "" if there is no link.
-func (p Paths) runningVersion() string {
+// mayBeRunning reports whether the home's link names a version. If the link cannot be read, any version may be running.
+func (p Paths) mayBeRunning(tag string) bool {
 	target, err := os.Readlink(filepath.Join(p.Config().Manager.Home, "current"))
-	if err != nil {
-		return ""
-	}
-	return filepath.Base(target)
+	return err != nil || filepath.Base(target) == tag
 }
 
 // UpgradeFolders lists the folders of all versions, the most recently written first.

@@ -77,7 +77,7 @@ func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (siz
 		if at := modified(dir); at.IsZero() || m.now().Sub(at) < age {
 			continue
 		}
-		if filepath.Base(dir) == m.paths.runningVersion() && !m.hasReplacement(dir) {
+		if m.paths.mayBeRunning(filepath.Base(dir)) && !m.hasReplacement(dir) {
 			continue
 		}
 		files := filesIn(dir)
