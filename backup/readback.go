@@ -154,7 +154,8 @@ func (v verifiedPacks) get(number uint32) (record, bool) {
 	if !ok {
 		return record{}, false
 	}
-	content, _ := io.ReadAll(io.NewSectionReader(v.file, at.offset, at.length)) // a part of it fails its checksum
+	// After a read error, the record is incomplete and fails its checksum.
+	content, _ := io.ReadAll(io.NewSectionReader(v.file, at.offset, at.length))
 	records, _ := parseJournal(content)
 	rec, ok := records[number]
 	return rec, ok

@@ -20,8 +20,8 @@ const (
 //
 // All connections to a store share one for each direction. It is safe for concurrent use.
 type floor struct {
-	// overriddenBy, if not nil, turns this floor off while it is needed itself. Both directions share one round trip, so
-	// each would take the other's queue for a reason to rise.
+	// overriddenBy is the other direction's floor, or nil. While that direction yields, this floor is off: both share
+	// one round trip, so each would mistake the other's queue for foreign traffic and rise.
 	overriddenBy *floor
 
 	mu      sync.Mutex
