@@ -231,7 +231,7 @@ func TestRefusals(t *testing.T) {
 		"there is nobody else": {func(s *fsm.State, _ map[string]health.Peer) {
 			delete(s.Members, "b")
 			delete(s.Members, "c")
-		}, restart(""), downtime.ErrUnconfirmed, "your slots are missed while a stands still"},
+		}, restart(""), downtime.ErrUnconfirmed, "your slots are missed while a is unavailable"},
 		"nor for the holder":        {alone, restart("a"), ErrRestart, "no standby could take over from a"},
 		"a standby that is not fit": {alone, restart("b"), nil, ""},
 		"nobody produces":           {func(s *fsm.State, _ map[string]health.Peer) { s.Lease.Released = true }, restart("b"), ErrRestart, "nobody holds the lease"},

@@ -20,9 +20,9 @@ func (p *planView) endsService(id string) string {
 		return ""
 	}
 	if unique := p.unique(id); unique != "" && !p.acceptsLoss(id) {
-		return fmt.Sprintf("no other node offers %s if %s stands still", unique, id)
+		return fmt.Sprintf("no other node offers %s if %s is unavailable", unique, id)
 	}
-	return fmt.Sprintf("no other node would serve the clients of %s while it stands still", id)
+	return fmt.Sprintf("no other node would serve the clients of %s while it is unavailable", id)
 }
 
 // awaitedRelay returns another relay that has just restarted and is still regaining its clients, or "". This member must
@@ -82,7 +82,7 @@ func (p *planView) costOfPlan(t fsm.Task) (cost string) {
 		if p.unique(id) == "" {
 			return ""
 		}
-		cost = fmt.Sprintf("no other node offers %s while %s stands still for a backup", p.unique(id), id)
+		cost = fmt.Sprintf("no other node offers %s while %s is unavailable for a backup", p.unique(id), id)
 	}
 	return cost
 }

@@ -15,7 +15,7 @@ func TestPlanSnapshot(t *testing.T) {
 	last := snapshotPlan{blocked: "no fit standby would be left: c is not alive in gossip"}
 	alone := snapshotPlan{blocked: "no other member can produce meanwhile"}
 	sole := snapshotPlan{now: true, sole: true}
-	unserved := snapshotPlan{blocked: "no other node would serve the clients of a while it stands still"}
+	unserved := snapshotPlan{blocked: "no other node would serve the clients of a while it is unavailable"}
 	ago := func(minutes time.Duration) time.Time { return testNow.Add(-minutes * time.Minute) }
 	longGap := func(w *operationFixture) { w.s.Round.Schedule = append([]string{"us"}, make([]string, 20)...) }
 	onlyNode := func(w *operationFixture) { w.s.Members = map[string]fsm.Member{"a": w.s.Members["a"]} }

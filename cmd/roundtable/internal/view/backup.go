@@ -161,7 +161,7 @@ func taskPurpose(o wire.Operation) string {
 	case "verify":
 		text = o.Backup
 		if o.Trial {
-			text += ", trial restore"
+			text += ", test restore"
 		}
 	default:
 		text = o.Repository

@@ -45,7 +45,7 @@ func planPurpose(p wire.Plan) string {
 		text += " by " + p.Member
 	}
 	if p.Trial {
-		text += ", trial restore"
+		text += ", test restore"
 	}
 	if p.Unknown {
 		text += ", including unknown backups"
