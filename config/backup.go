@@ -41,8 +41,7 @@ type Backup struct {
 	// executable that snapshots the node's volume to minimize downtime; see deploy/volume
 	VolumeDriver string `toml:"volume_driver" change:"live" secret:"program"`
 	// when to restore a backup if nodeos' database is dirty: `last` (if the host has no snapshot and cannot replay,
-	// or if that is [much slower](backup-rules.md#what-a-node-starts-from)), `first` (also in place of any replay) or
-	// `off`
+	// or if that is much slower), `first` (also in place of any replay) or `off`
 	AutoRestore string `toml:"auto_restore" change:"manager"`
 	// how long the node of `roundtable backup verify --trial` may take to start without its state growing
 	TrialLimit Duration `toml:"trial_limit" change:"live"`
