@@ -33,7 +33,7 @@ func TestSnapshotOfAForkedOutBlock(t *testing.T) {
 	b.stderr.wait(t, 1, `Snapshot creation at block \d+ complete`)
 
 	b.post("/v1/net/connect", quoteJSON(ra.p2p))
-	b.stderr.wait(t, 1, `Snapshot created at block`)
+	b.stderr.wait(t, 1, `Dropping the snapshot of block`)
 	if body := <-answer; !strings.Contains(body, `"code":3170009,"name":"snapshot_finalization_exception"`) {
 		t.Errorf("the answer is %s", body)
 	}
