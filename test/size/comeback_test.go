@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/clock"
+	"roundtable/drill"
 	"roundtable/node"
 	"roundtable/test/box"
 	"roundtable/test/files"
@@ -183,18 +185,29 @@ func (c *cluster) expectRebuild(from node.SnapshotFile, event func()) {
 	c.expectNoWarning()
 }
 
-// expectPercentage waits for nodeos' progress in status. A small state is loaded before any is shown.
+// expectPercentage waits for nodeos' progress in status. That appears only after 10 s, and a fast machine loads 2 GiB
+// sooner, so the node is frozen for most of the wait. A small state would still be loaded before any is shown.
 func (c *cluster) expectPercentage() {
 	if *stateMiB < 2048 {
 		return
 	}
 	progress := regexp.MustCompile(`\b\d\d? % of the snapshot loaded`)
-	c.Eventually(patience, "the progress in status", func(context.Context) error {
-		if out, _ := c.try("status"); !progress.MatchString(strings.Join(strings.Fields(out), " ")) { // whatever its verdict
-			return fmt.Errorf("got\n%swant %q", out, progress)
+	c.Eventually(patience, "the progress in status", func(ctx context.Context) error {
+		out, _ := c.try("status") // whatever its verdict
+		if progress.MatchString(strings.Join(strings.Fields(out), " ")) {
+			return nil
 		}
-		return nil
+		return errors.Join(fmt.Errorf("got\n%swant %q", out, progress), c.freezeStandby(ctx, 2*time.Second))
 	})
+}
+
+// freezeStandby stops the standby's nodeos for a while. It fails between two starts of nodeos.
+func (c *cluster) freezeStandby(ctx context.Context, d time.Duration) error {
+	err := c.Freeze(c.standby, drill.Node)
+	if err == nil {
+		err = clock.Sleep(ctx, d)
+	}
+	return errors.Join(err, c.Thaw(c.standby, drill.Node))
 }
 
 func (c *cluster) expectSameNodes() (check func()) {
