@@ -183,6 +183,29 @@ func TestAllClearsFollowTheFacts(t *testing.T) {
 	}
 }
 
+func TestARestartForgetsTheEndOfAnAlertThatIsBack(t *testing.T) {
+	down := wire.Alert{Code: wire.AlertMemberDown, Member: "d", Severity: wire.Warning}
+	for back, want := range map[bool]bool{false: true, true: false} {
+		r, now := &receiver{tracker: newTracker()}, time.Unix(1e9, 0)
+		r.tracker.filter.severity = wire.Warning
+		for second := range 60 {
+			now = now.Add(time.Second)
+			in := input{now: now}
+			if second < 10 || back && second == 59 {
+				in.alerts = []wire.Alert{down}
+			}
+			for _, n := range r.tracker.update(in) {
+				r.tracker.markSent(n.id, now)
+			}
+		}
+		restarted := newTracker()
+		restarted.restore(r.saved(now), now)
+		if _, got := restarted.sent[newEventID("ends", keyOf(down))]; got != want {
+			t.Errorf("the alert is back: %t; got a report of its end: %t, want %t", back, got, want)
+		}
+	}
+}
+
 // sentWithin returns what a lone member sends of one alert. severityAt is "" while the alert is absent.
 func sentWithin(seconds int, code string, severityAt func(second int) string) (sent []string) {
 	tr := newTracker()

@@ -95,10 +95,15 @@ func (t *tracker) restore(s savedState, now time.Time) {
 func (r *receiver) saved(now time.Time) savedState {
 	t := r.tracker
 	s := savedState{
-		Time: now, History: t.cursor, Alerts: maps.Clone(t.alerts), HasPeers: t.hasPeers, Sent: t.sent,
+		Time: now, History: t.cursor, Alerts: maps.Clone(t.alerts), HasPeers: t.hasPeers, Sent: maps.Clone(t.sent),
 		Failing: r.problem != nil,
 	}
-	maps.DeleteFunc(s.Alerts, func(_ string, a *trackedAlert) bool { return a.unsent() && !a.Ours && !a.Escalating })
+	for key, a := range t.alerts {
+		if a.unsent() && !a.Ours && !a.Escalating {
+			delete(s.Alerts, key)
+			delete(s.Sent, a.endID) // of its previous occurrence; the peers would take it for the end of this one
+		}
+	}
 	for _, h := range t.pending {
 		s.Pending = append(s.Pending, savedEvent{h.event, h.id, h.dueAt, h.isLoss})
 	}
