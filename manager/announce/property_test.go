@@ -23,8 +23,12 @@ type fact struct {
 	present   bool
 	changedAt int // the second at which it came or went
 	open      bool
+	last      delivery
+	unheard   bool     // a sender stopped before its peers heard of its message, so the incident may end twice
 	story     []string // the last things that happened to it
 }
+
+type delivery struct{ member, second int }
 
 // A modelMember runs a tracker as the announcer does, with instant deliveries.
 type modelMember struct {
@@ -72,6 +76,7 @@ func (m *model) disturb() {
 		member := &m.members[i]
 		for _, f := range m.facts {
 			m.note(f, "%d reloads", i)
+			f.unheard = f.unheard || f.last == delivery{i, m.second}
 		}
 		if err := save(member.file, map[string]*receiver{webhook: member.receiver}, m.now()); err != nil {
 			m.t.Fatal(err)
@@ -141,10 +146,11 @@ func (m *model) receive(from int, e Event) {
 	switch {
 	case e.State == Ended && f.present:
 		m.t.Errorf("seed %d: got an all-clear of %s, want none while it lasts: %s", m.seed, e.Key, f.story)
-	case e.State == Ended && !f.open:
+	case e.State == Ended && !f.open && !f.unheard:
 		m.t.Errorf("seed %d: got an all-clear of %s, want its start first: %s", m.seed, e.Key, f.story)
 	}
-	f.open = e.State == Begins
+	f.unheard = f.unheard && f.open
+	f.open, f.last = e.State == Begins, delivery{from, m.second}
 }
 
 func TestAllClearsFollowTheFacts(t *testing.T) {
