@@ -31,8 +31,12 @@ func TestKillsAfterStalls(t *testing.T) {
 				b.Up()
 				for i := first; i < kills; i += clusters { // the moments are spread evenly over a slot
 					missed := killAfterStalls(b, chain.SlotMillis*time.Millisecond*time.Duration(i)/time.Duration(kills))
+					cost := len(box.Unexcused(t, missed))
+					if cost > 2 { // fail here, so that this cluster's logs are kept
+						t.Fatalf("kill %d: got the missed slots %v, %d of them unexcused, want at most 2", i, missed, cost)
+					}
 					mu.Lock()
-					costs, unexcused = append(costs, len(missed)), append(unexcused, len(box.Unexcused(t, missed)))
+					costs, unexcused = append(costs, len(missed)), append(unexcused, cost)
 					mu.Unlock()
 				}
 			})
@@ -43,8 +47,8 @@ func TestKillsAfterStalls(t *testing.T) {
 	}
 	slices.Sort(costs)
 	t.Logf("%d kills cost a mean of %.2f slots: %v", len(costs), mean(costs), costs)
-	if mean(unexcused) >= 2 || slices.Max(unexcused) > 2 {
-		t.Errorf("got the unexcused costs %v, want at most 2 slots, and a mean below 2", unexcused)
+	if mean(unexcused) >= 2 {
+		t.Errorf("got the unexcused costs %v, want a mean below 2", unexcused)
 	}
 }
 
