@@ -51,6 +51,11 @@ const beforeExpiringDoubt = "45b50b1"
 // beforeWholeLines is a release whose gate needs each log line and its newline in two writes.
 const beforeWholeLines = "ef01500"
 
+// beforeBlockLines is a release that has the present entry version, so there is nothing to finalize.
+const beforeBlockLines = "05a9a45"
+
+func TestRollsFromEntryVersion11(t *testing.T) { rollByReloads(t, beforeBlockLines) }
+
 func TestRollsToEntryVersion8(t *testing.T) { rollByReloads(t, beforeEvidence) }
 
 func TestRollsToEntryVersion9(t *testing.T) { rollByReloads(t, beforeOutages) }
@@ -90,7 +95,7 @@ func rollByReloads(t *testing.T, release string) {
 			t.Errorf("got new nodes on %v, want the reloads to keep all", restarted)
 		}
 		b.awaitWork()
-		if i == 2 {
+		if i == 2 && release != beforeBlockLines {
 			b.finalize()
 		}
 		overlay := files.Write(t, filepath.Join(b.Dir, "overlay"), fmt.Sprintf("max-clients = %d\n", 30+i))
