@@ -43,8 +43,8 @@ func (u *Updater) inheritKeys() {
 		ini, _ := os.ReadFile(filepath.Join(c.Node.ConfigDir, "config.ini")) // without it, the chain decides
 		u.brought.written = finalizerkey.Keys(string(ini))
 	} else if exists(filepath.Join(c.Manager.Home, attachRecord)) {
-		template, _, _ := u.template() // open reports an error
-		u.brought.written = finalizerkey.Keys(template)
+		lines, _, _ := u.ownLines() // open reports an error
+		u.brought.written = finalizerkey.Keys(lines)
 	}
 	for _, key := range u.brought.written {
 		u.setStanding(key, u.standing(key))

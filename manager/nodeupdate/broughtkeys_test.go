@@ -56,6 +56,7 @@ func TestWhichKeysANodeStartsWith(t *testing.T) {
 		"brought with a config.ini": {func(r *rig) { r.Template(blsLine); r.File("node/config/config.ini", blsLine) }, 0},
 		"attached":                  {func(r *rig) { r.Template(blsLine); r.File(attachRecord, "{}") }, 1},
 		"of an earlier release":     {(*rig).earlierRelease, 1},
+		"attached, with a key file": {func(r *rig) { r.File(finalizerkey.File, blsLine); r.File(attachRecord, "{}") }, 1},
 		"generated": {func(r *rig) {
 			if err := finalizerkey.Generate(r.Cfg.Manager.Home); err != nil {
 				r.T.Fatal(err)

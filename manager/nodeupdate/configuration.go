@@ -89,13 +89,8 @@ func (u *Updater) read(overlay string, former configuration, v version) (here co
 	if u.outdated {
 		here.Revision++
 	}
-	if here.Template, here.from, err = u.template(); err != nil {
+	if here.Template, here.from, err = u.ownLines(); err != nil {
 		return here, b, err
-	}
-	if c.MaySign() {
-		if here.Template, err = finalizerkey.AddTo(here.Template, c.Manager.Home); err != nil {
-			return here, b, err
-		}
 	}
 	text, err := textfile.Read(loggingFile(c))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -106,6 +101,15 @@ func (u *Updater) read(overlay string, former configuration, v version) (here co
 		return here, b, err
 	}
 	return here, b, u.checkStateSize(b, former, v)
+}
+
+// ownLines returns all lines of config.ini that this host supplies: the template and the finalizer key file. from is the
+// key of config.toml that names the template.
+func (u *Updater) ownLines() (lines, from string, err error) {
+	if lines, from, err = u.template(); err == nil && u.Config().MaySign() {
+		lines, err = finalizerkey.AddTo(lines, u.Config().Manager.Home)
+	}
+	return lines, from, err
 }
 
 // loggingFile is the optional file with an operator's loggers.
