@@ -45,9 +45,10 @@ func (m *message) takes(text string) bool {
 	return m.loose && !startsWithAny(text, ownLines[:5])
 }
 
-// noisyLines are logged as debug: hundreds of lines per start and two per second afterwards (170k a day on a paused standby).
+// noisyLines are logged as debug: they say nothing that the manager does not show. The lines about blocks are not among
+// them, because producers explain lost slots with those.
 var noisyLines = []string{
-	"Produced block ", "Received block ", "Support for builtin protocol feature ", "Saved default specification for builtin",
+	"Support for builtin protocol feature ", "Saved default specification for builtin",
 	"Not producing block because production is explicitly paused", "Starting block #", "Produce block timer for ",
 	"Non-default options:", "p2p client connections: ",
 }

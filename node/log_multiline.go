@@ -18,6 +18,7 @@ const (
 
 // record is a masked line on its way to slog.
 type record struct {
+	at     time.Time // when it was read
 	stream string
 	text   string
 	line   LogLine // of the message's first line, if that had nodeos' format
@@ -85,12 +86,12 @@ func (p *Pipeline) emit(open map[string]record, stream string) {
 		return
 	}
 	delete(open, stream)
-	attrs := make([]slog.Attr, 0, 4)
+	r := slog.NewRecord(m.at, m.level, m.text, 0)
 	if m.line.File != "" {
-		attrs = append(attrs, slog.String("thread", m.line.Thread), slog.String("file", m.line.File), slog.String("func", m.line.Func))
+		r.AddAttrs(slog.String("thread", m.line.Thread), slog.String("file", m.line.File), slog.String("func", m.line.Func))
 	}
 	if stream != "stderr" {
-		attrs = append(attrs, slog.String("stream", stream))
+		r.AddAttrs(slog.String("stream", stream))
 	}
-	p.cfg.Log.LogAttrs(context.Background(), m.level, m.text, attrs...)
+	_ = p.cfg.Log.Handler().Handle(context.Background(), r) // like slog.Logger, which would stamp it with the present time
 }

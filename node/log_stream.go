@@ -252,7 +252,7 @@ func (s *stream) log(parsed bool, text string) {
 		return
 	}
 	if !m.lost {
-		r := record{stream: s.name, text: strings.Clone(text), level: m.level, more: more}
+		r := record{at: s.at, stream: s.name, text: strings.Clone(text), level: m.level, more: more}
 		if parsed {
 			s.times.line(r.text, &r.line)
 			r.text = r.line.Message

@@ -263,8 +263,10 @@ func TestLog(t *testing.T) {
 	b.said(t, at, want{m.ID, fail, "gate sealed until restart", "", nil, 1})
 }
 
-// quiet requires that nothing above debug is logged while nothing happens for some slots; on a busy machine the raft group may have problems
-// meanwhile, but not one line per slot.
+var blockLine = regexp.MustCompile(`^(Produced|Received) block `)
+
+// quiet requires that nothing above debug is logged, but for nodeos' blocks, while nothing happens for some slots; on a
+// busy machine the raft group may have problems meanwhile, but not one line per slot.
 func (b *sandbox) quiet(t *testing.T, slots uint64) {
 	t.Helper()
 	at := b.mark()
@@ -274,6 +276,7 @@ func (b *sandbox) quiet(t *testing.T, slots uint64) {
 		for _, l := range list {
 			switch {
 			case l.level == "DEBUG":
+			case l.part == "nodeos" && blockLine.MatchString(l.msg):
 			case l.part == "raft" || l.part == "cluster" || l.part == "gossip":
 				troubles = append(troubles, l.period(t, 0))
 			default:

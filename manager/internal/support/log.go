@@ -20,15 +20,34 @@ import (
 	"roundtable/api/wire"
 	"roundtable/config"
 	"roundtable/logkey"
+	"roundtable/node"
 )
 
 // Sizes in bytes.
 const (
-	maxKept      = 1 << 20  // for each source, so that a flood from nodeos does not displace the manager's lines
+	maxKept      = 1 << 20  // for each share
 	maxText      = 24 << 10 // of a message, and of its fields
 	maxPage      = 64 << 10 // with one more line and JSON's escapes, below what members accept from each other
 	lineOverhead = 128
 )
+
+// share is a class of lines that has its own room, so that a flood from nodeos does not displace the manager's lines,
+// and the line for every block does not displace the rare ones of nodeos.
+type share struct {
+	source string
+	blocks bool
+}
+
+func shareOf(l wire.LogLine) share { return share{l.Source, isAboutBlock(l)} }
+
+// isAboutBlock reports whether a line is nodeos' `Produced block` or `Received block`.
+func isAboutBlock(l wire.LogLine) bool {
+	if l.Source != wire.SourceNodeos {
+		return false
+	}
+	e, ok := node.ParseEvent(l.Message)
+	return ok && (e.Kind == node.EventProduced || e.Kind == node.EventReceived)
+}
 
 // Log is a member's recent log. It is safe for concurrent use.
 type Log struct {
@@ -36,15 +55,15 @@ type Log struct {
 
 	mu      sync.Mutex
 	lines   []wire.LogLine // by ID, not yet redacted
-	size    map[string]int // by source
-	lost    map[string]int64
+	size    map[share]int
+	lost    map[share]int64 // ID of the newest discarded line
 	newest  int64
 	changed chan struct{} // closed by the next line; nil if nobody waits
 }
 
 // NewLog returns an empty log. settings returns the current configuration and must not block.
 func NewLog(settings func() *config.Config) *Log {
-	return &Log{settings: settings, size: map[string]int{}, lost: map[string]int64{}}
+	return &Log{settings: settings, size: map[share]int{}, lost: map[share]int64{}}
 }
 
 func sizeOf(l wire.LogLine) int { return len(l.Message) + len(l.Fields) + lineOverhead }
@@ -55,13 +74,14 @@ func (l *Log) add(line wire.LogLine) {
 	defer l.mu.Unlock()
 	line.ID = max(line.ID, l.newest+1)
 	l.lines, l.newest = append(l.lines, line), line.ID
-	if l.size[line.Source] += sizeOf(line); l.size[line.Source] > maxKept {
+	s := shareOf(line)
+	if l.size[s] += sizeOf(line); l.size[s] > maxKept {
 		l.lines = slices.DeleteFunc(l.lines, func(old wire.LogLine) bool { // an eighth at once, so that this is rare
-			if old.Source != line.Source || l.size[old.Source] <= maxKept*7/8 {
+			if l.size[s] <= maxKept*7/8 || shareOf(old) != s {
 				return false
 			}
-			l.size[old.Source] -= sizeOf(old)
-			l.lost[old.Source] = old.ID
+			l.size[s] -= sizeOf(old)
+			l.lost[s] = old.ID
 			return true
 		})
 	}
@@ -85,11 +105,15 @@ var levels = []string{"debug", "info", "warn", "error"}
 // Page returns the first lines that match, redacted.
 func (l *Log) Page(q Query) wire.LogPage {
 	page := l.rawPage(q)
-	for i := range page.Lines {
-		line := &page.Lines[i]
+	l.redactLines(page.Lines)
+	return page
+}
+
+func (l *Log) redactLines(lines []wire.LogLine) {
+	for i := range lines {
+		line := &lines[i]
 		line.Message, line.Fields = l.redact(line.Message), l.redact(line.Fields)
 	}
-	return page
 }
 
 func (l *Log) rawPage(q Query) wire.LogPage {
@@ -101,9 +125,6 @@ func (l *Log) rawPage(q Query) wire.LogPage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	page := wire.LogPage{Lines: []wire.LogLine{}, Next: l.newest, Newest: l.newest}
-	for source, id := range l.lost {
-		page.Gap = page.Gap || fromSource(source) && q.After > 0 && id > q.After
-	}
 	start, _ := slices.BinarySearchFunc(l.lines, q.After+1, func(line wire.LogLine, id int64) int {
 		return cmp.Compare(line.ID, id)
 	})
@@ -124,6 +145,11 @@ func (l *Log) rawPage(q Query) wire.LogPage {
 			page.Next = line.ID
 			break
 		}
+	}
+	for s, id := range l.lost {
+		// Lines about blocks are discarded all the time, so only the page on which they begin tells of that.
+		noticed := !s.blocks || id <= page.Next && slices.Contains(wanted, "info")
+		page.Gap = page.Gap || fromSource(s.source) && q.After > 0 && id > q.After && noticed
 	}
 	return page
 }

@@ -2,12 +2,15 @@ package support
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync"
 	"time"
 
 	"roundtable/api/wire"
@@ -17,17 +20,20 @@ import (
 
 const (
 	saveEvery = time.Second
-	maxSaved  = 1 << 20 // bytes of the file, after which it replaces the previous one
+	maxSaved  = 1 << 20 // bytes of a file, after which it replaces the previous one
 )
 
 func savedFile(home string) string { return filepath.Join(home, "log", "recent.jsonl") }
+
+// blocksFile has nodeos' lines about blocks, which would displace all others from savedFile within an hour.
+func blocksFile(home string) string { return filepath.Join(home, "log", "blocks.jsonl") }
 
 // Load reads the member's secrets, and puts the saved lines of earlier runs before those of this one. It returns the
 // ID of the last saved line.
 func (l *Log) Load(home string) (saved int64, err error) {
 	redact.Learn(secretsOf(l.settings()))
-	earlier := NewLog(nil)
-	for _, file := range []string{savedFile(home) + ".1", savedFile(home)} {
+	var lines []wire.LogLine
+	for _, file := range []string{savedFile(home) + ".1", savedFile(home), blocksFile(home) + ".1", blocksFile(home)} {
 		text, readErr := os.ReadFile(file)
 		if !errors.Is(readErr, fs.ErrNotExist) {
 			err = errors.Join(err, readErr)
@@ -35,9 +41,14 @@ func (l *Log) Load(home string) (saved int64, err error) {
 		for encoded := range bytes.Lines(text) {
 			var line wire.LogLine
 			if json.Unmarshal(encoded, &line) == nil { // a crash can leave half a line
-				earlier.add(line)
+				lines = append(lines, line)
 			}
 		}
+	}
+	slices.SortStableFunc(lines, func(a, b wire.LogLine) int { return cmp.Compare(a.ID, b.ID) })
+	earlier := NewLog(nil)
+	for _, line := range slices.Compact(lines) { // a write that failed in part was repeated
+		earlier.add(line)
 	}
 	saved = earlier.newest
 	l.mu.Lock()
@@ -49,22 +60,47 @@ func (l *Log) Load(home string) (saved int64, err error) {
 	return saved, err
 }
 
-// Save appends the lines after the given one to a file in the home, redacted, until ctx ends. Lines that cannot be
+// Save appends the lines after the given one to files in the home, redacted, until ctx ends. Lines that cannot be
 // written are tried again while they are in memory.
 func (l *Log) Save(ctx context.Context, home string, after int64) {
 	for last := false; !last; _ = clock.Sleep(ctx, clock.NextTick(saveEvery)) {
 		l.await(ctx, after)
 		last = ctx.Err() != nil
-		redact.Learn(secretsOf(l.settings()))
-		page := l.Page(Query{After: after})
-		for end := page.Newest; after < end && appendLines(savedFile(home), page.Lines) == nil; {
+		learn := sync.OnceFunc(func() { redact.Learn(secretsOf(l.settings())) })
+		page := l.rawPage(Query{After: after})
+		for end := page.Newest; after < end && l.saveLines(home, page.Lines, learn) == nil; {
 			after = page.Next
-			page = l.Page(Query{After: after})
+			page = l.rawPage(Query{After: after})
 		}
 	}
 }
 
+// saveLines redacts lines and appends each to its file. learn reads the secrets again, which is not worth doing every
+// second for lines about blocks.
+func (l *Log) saveLines(home string, lines []wire.LogLine, learn func()) error {
+	var blocks, others []wire.LogLine
+	for _, line := range lines {
+		if isAboutBlock(line) {
+			blocks = append(blocks, line)
+		} else {
+			others = append(others, line)
+		}
+	}
+	if len(others) > 0 {
+		learn()
+	}
+	l.redactLines(others)
+	l.redactLines(blocks)
+	if err := appendLines(savedFile(home), others); err != nil {
+		return err
+	}
+	return appendLines(blocksFile(home), blocks)
+}
+
 func appendLines(file string, lines []wire.LogLine) error {
+	if len(lines) == 0 {
+		return nil
+	}
 	var text bytes.Buffer
 	for _, line := range lines {
 		if err := json.NewEncoder(&text).Encode(line); err != nil {

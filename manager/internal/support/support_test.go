@@ -21,10 +21,12 @@ func newLog(c *config.Config) (*Log, *slog.Logger) {
 	return l, slog.New(l.Handler(slog.NewTextHandler(new(strings.Builder), nil)))
 }
 
-func saveNow(l *Log, home string) {
+func saveNow(l *Log, home string) { saveAfter(l, home, 0) }
+
+func saveAfter(l *Log, home string, after int64) {
 	ended, end := context.WithCancel(context.Background())
 	end()
-	l.Save(ended, home, 0)
+	l.Save(ended, home, after)
 }
 
 func TestNoPlantedSecretIsShown(t *testing.T) {
