@@ -45,8 +45,8 @@ func (m *message) takes(text string) bool {
 	return m.loose && !startsWithAny(text, ownLines[:5])
 }
 
-// noisyLines are logged as debug: they say nothing that the manager does not show. The lines about blocks are not among
-// them, because producers explain lost slots with those.
+// noisyLines are logged as debug; docs/reference/log.md lists them. The lines about blocks are as frequent, but producers
+// explain lost slots with those.
 var noisyLines = []string{
 	"Support for builtin protocol feature ", "Saved default specification for builtin",
 	"Not producing block because production is explicitly paused", "Starting block #", "Produce block timer for ",

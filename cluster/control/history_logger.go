@@ -31,12 +31,15 @@ func (c *historyLogger) Reconcile(ctx context.Context, s *fsm.State) (time.Durat
 		c.begun, c.seen = true, beforeJoining(s, c.id)
 	}
 	for _, e := range newer(s.History, c.seen) {
-		if !c.concerns(e) {
+		if !c.concerns(e) && !c.heldMissedSlot(s, e) {
 			continue
 		}
 		attrs := []slog.Attr{slog.String(logkey.Event, e.Kind), slog.Uint64(logkey.Index, e.Index), slog.String(logkey.By, e.By), slog.String(logkey.Subject, e.Subject), slog.String(logkey.Text, e.Text)}
 		if e.Actor != "" {
 			attrs = append(attrs, slog.String(logkey.Actor, e.Actor))
+		}
+		if e.Kind == roundMissed {
+			attrs = append(attrs, c.explainMissed(s, e.Details().First)...)
 		}
 		c.log.LogAttrs(ctx, levelOf(e), strings.ReplaceAll(e.Kind, ".", " "), attrs...)
 	}
@@ -75,7 +78,7 @@ func levelOf(e fsm.Event) slog.Level {
 	switch {
 	case strings.HasPrefix(e.Kind, "alarm."):
 		return slog.LevelError
-	case e.Kind == "lease.released", e.Kind == "operation.failed", e.Kind == "operation.expired", e.Kind == "operation.fault", e.Kind == "round.missed", e.Kind == "backup.damaged",
+	case e.Kind == "lease.released", e.Kind == "operation.failed", e.Kind == "operation.expired", e.Kind == "operation.fault", e.Kind == roundMissed, e.Kind == "backup.damaged",
 		e.Kind == fsm.MemberLost, e.Kind == fsm.QuorumLost, e.Kind == fsm.ProductionWithheld, e.Kind == "job.failing",
 		e.Kind == "job.in_doubt":
 		return slog.LevelWarn

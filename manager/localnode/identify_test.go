@@ -1,6 +1,7 @@
 package localnode_test
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,13 +13,15 @@ import (
 )
 
 // TestHeadThatWasNotApplied: the node's log reports a head that it does not apply while it produces, and the node is asked for that block's
-// producer. A forged line before it has no effect.
+// producer. The line's time is the block's arrival. A forged line before it has no effect.
 func TestHeadThatWasNotApplied(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs a node")
 	}
 	r := noderig.New(t)
-	n, err := localnode.Open(t.Context(), r.Cfg, nil, time.Now, r.Logger())
+	var shift atomic.Int64 // of the clock, to the time of the head
+	now := func() time.Time { return time.Now().Add(time.Duration(shift.Load())) }
+	n, err := localnode.Open(t.Context(), r.Cfg, nil, now, r.Logger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,17 +49,21 @@ func TestHeadThatWasNotApplied(t *testing.T) {
 		t.Fatal(err)
 	}
 	head := info.Head()
+	shift.Store(int64(time.Until(time.UnixMilli(head.Slot.UnixMilli()))))
 	forged := chain.Block{Num: 7, ID: "00000007" + head.ID[8:]}
 	for _, b := range []chain.Block{forged, {Num: head.Num, ID: head.ID}} {
 		for n.Waiting() > 0 {
 			time.Sleep(time.Millisecond)
 		}
-		n.Tell(node.Event{Kind: node.EventStaleHead, Block: b})
+		n.Tell(node.Event{Kind: node.EventStaleHead, Block: b, Time: time.UnixMilli(head.Slot.UnixMilli() + 340)})
 	}
 	select {
 	case got := <-heard:
 		if got != (told{head, info.HeadProducer}) {
 			t.Errorf("%+v, want %+v of %q", got, head, info.HeadProducer)
+		}
+		if got, _ := n.Arrivals().Window(head.Slot); got.Last.Latency != 340*time.Millisecond {
+			t.Errorf("got the arrival %+v, want a latency of 340 ms", got)
 		}
 	case <-time.After(10 * time.Second):
 		t.Error("nobody told whose it is")

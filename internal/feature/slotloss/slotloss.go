@@ -1,5 +1,5 @@
-// Package slotloss tells the missed slots of an ordinary day from those that need attention. A window is written with
-// one character for each slot: s signed, m missed, . not counted.
+// Package slotloss tells the missed slots of an ordinary day from those that need attention, and keeps what explains
+// them (arrivals.go). A window is written with one character for each slot: s signed, m missed, . not counted.
 package slotloss
 
 import (

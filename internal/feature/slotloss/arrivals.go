@@ -1,0 +1,79 @@
+package slotloss
+
+import (
+	"sync"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/internal/antelope/chainname"
+)
+
+// keptWindows is a little more than a round of the longest schedule, which has 125 producers: 13 minutes.
+const keptWindows = 128
+
+// Arrival tells when a block reached the node.
+type Arrival struct {
+	Slot    chain.Slot
+	Latency time.Duration // after the time of its slot; negative for a block that was made ahead of it, as most are
+}
+
+// Received is the first and the last of a window's blocks that reached the node, in the order of their slots.
+type Received struct {
+	Producer    string
+	First, Last Arrival
+}
+
+// Arrivals remembers how late the blocks of the recent windows reached a node. It takes them from nodeos' log, in which
+// a peer can forge a line, so its size is fixed and nothing may be decided by it. The zero value is ready for use, and
+// safe for concurrent use.
+type Arrivals struct {
+	mu      sync.Mutex
+	windows [keptWindows]Received // by the window's number, as a ring
+}
+
+// Add records a block. A block that is reported again, as in a switch of forks, keeps its earlier arrival.
+func (a *Arrivals) Add(producer string, b Arrival, now chain.Slot) {
+	if !chainname.Valid(producer) || b.Slot > now+chain.WindowSlots || isStale(b.Slot, now) {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	w := &a.windows[b.Slot.Window()%keptWindows]
+	if w.Producer != producer || w.First.Slot.Window() != b.Slot.Window() {
+		*w = Received{Producer: producer, First: b, Last: b}
+		return
+	}
+	if b.Slot < w.First.Slot || b.Slot == w.First.Slot && b.Latency < w.First.Latency {
+		w.First = b
+	}
+	if b.Slot > w.Last.Slot || b.Slot == w.Last.Slot && b.Latency < w.Last.Latency {
+		w.Last = b
+	}
+}
+
+// isStale reports whether a slot's window may have to share its place in the ring with one that is due.
+func isStale(slot, now chain.Slot) bool { return slot.Window()+keptWindows <= now.Window()+1 }
+
+// Window returns what has arrived of the window with that slot; false if no block is known.
+func (a *Arrivals) Window(slot chain.Slot) (Received, bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if w := a.windows[slot.Window()%keptWindows]; w.Producer != "" && w.First.Slot.Window() == slot.Window() {
+		return w, true
+	}
+	return Received{}, false
+}
+
+// ByProducer returns the newest finished window of each producer that had one recently.
+func (a *Arrivals) ByProducer(now chain.Slot) map[string]Received {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	newest := map[string]Received{}
+	for _, w := range &a.windows {
+		slot := w.First.Slot
+		if w.Producer != "" && slot.Window() < now.Window() && !isStale(slot, now) && slot > newest[w.Producer].First.Slot {
+			newest[w.Producer] = w
+		}
+	}
+	return newest
+}

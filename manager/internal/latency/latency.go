@@ -1,0 +1,40 @@
+// Package latency exports how late each producer's blocks reach the local node.
+package latency
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"roundtable/chain"
+	"roundtable/internal/feature/slotloss"
+	"roundtable/internal/lib/metrics"
+)
+
+var (
+	declared metrics.Set
+
+	// A gauge, because latencies are often negative, which the sum of a histogram must not be.
+	metricLatency = declared.Gauge("block_latency_seconds",
+		"How long after its slot's time the first and the last block of a producer's latest window reached this node. "+
+			"Below 0 is normal. If the last block of the producer before you is above 0, your first slots are at risk.",
+		"producer", "block")
+)
+
+// Collector is the prometheus.Collector of the metric.
+type Collector struct {
+	Arrivals *slotloss.Arrivals
+	Now      func() time.Time
+}
+
+// Describe implements prometheus.Collector.
+func (Collector) Describe(ch chan<- *prometheus.Desc) { declared.Describe(ch) }
+
+// Collect implements prometheus.Collector.
+func (c Collector) Collect(ch chan<- prometheus.Metric) {
+	out := metrics.Writer(ch)
+	for producer, w := range c.Arrivals.ByProducer(chain.SlotAt(c.Now().UnixMilli())) {
+		out.Value(metricLatency, w.First.Latency.Seconds(), producer, "first")
+		out.Value(metricLatency, w.Last.Latency.Seconds(), producer, "last")
+	}
+}
