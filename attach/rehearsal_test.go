@@ -44,7 +44,7 @@ func TestSandboxOfTheRehearsal(t *testing.T) {
 	must(t, err)
 	got := fmt.Sprint(executionDirectives(instance.Default, string(unit)+"[Service]\nRemoveIPC=yes\nReadWritePaths=/a \\\n/100%%\n"))
 	// StateDirectory would change the home's owner, and RemoveIPC would delete the live state from /dev/shm.
-	newMachine(t, "").contains(got, "{ProtectHome yes}", "{ProtectSystem strict}", "{SystemCallFilter ~@privileged}", "/100%}",
+	newMachine(t, "").contains(got, "{ProtectHome yes}", "{ProtectSystem strict}", "{SystemCallFilter ~@privileged:EPERM}", "/100%}",
 		"!StateDirectory", "!RemoveIPC", "!ExecStart", "!Restart", "!notify")
 }
 

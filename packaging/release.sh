@@ -32,6 +32,7 @@ build "$host"
 program=$work/$host/roundtable
 put 644 deploy/systemd/roundtable.service usr/lib/systemd/system/roundtable.service
 put 644 deploy/systemd/roundtable@.service usr/lib/systemd/system/roundtable@.service
+put 644 deploy/systemd/wg-quick.conf usr/lib/systemd/system/wg-quick@.service.d/roundtable.conf
 put 644 deploy/systemd/roundtable.sysusers usr/lib/sysusers.d/roundtable.conf
 put 644 deploy/systemd/roundtable.tmpfiles usr/lib/tmpfiles.d/roundtable.conf
 put 644 packaging/debian/lintian-overrides usr/share/lintian/overrides/roundtable

@@ -2,69 +2,24 @@ package install
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
-
-	"roundtable/test/box"
 )
 
 const root = "../.."
-
-var (
-	codename = cmp.Or(os.Getenv("ROUNDTABLE_TEST_DEBIAN"), "bookworm")
-	imageTag = codename + "-4" // a change of debian.sh needs a new number
-	debian   = "roundtable-test/debian:" + imageTag
-)
 
 // machine is a bare Debian in a container with systemd as PID 1.
 type machine struct {
 	t    *testing.T
 	name string // of the container, and its host name
-}
-
-// needDebian makes the image if the engine does not have it, and the releases. Only then does it continue in
-// parallel with the other tests, so that no compiler runs beside their clusters.
-func needDebian(t *testing.T, versions ...string) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("installs a Debian: minutes")
-	}
-	if out, err := command(t, time.Minute, "docker", "info"); err != nil {
-		t.Skipf("no Docker engine answers: %v: %s", err, out)
-	}
-	makeImage(t)
-	for _, version := range versions {
-		build(t, version)
-	}
-	t.Parallel()
-	box.WatchStalls(t)
-}
-
-func makeImage(t *testing.T) {
-	t.Helper()
-	if _, err := command(t, time.Minute, "docker", "image", "inspect", debian); err == nil {
-		return
-	}
-	if _, err := exec.LookPath("debootstrap"); err != nil || os.Geteuid() != 0 {
-		if os.Getenv("CI") == "true" {
-			t.Fatalf("a Debian cannot be made: it takes root and debootstrap (%v)", err)
-		}
-		t.Skip("skipped: only root can make a Debian, with debootstrap (Debian: apt-get install debootstrap)")
-	}
-	cache := filepath.Join(root, ".tools", "install", imageTag+".tar")
-	if out, err := command(t, 10*time.Minute, "./debian.sh", debian, cache, codename); err != nil {
-		t.Fatalf("debian.sh: %v\n%s", err, out)
-	}
 }
 
 // command runs a program on this machine.
@@ -99,10 +54,15 @@ var hierarchy = sync.OnceValue(func() []string {
 // those of docker run.
 func boot(t *testing.T, network, names string, options ...string) *machine {
 	t.Helper()
+	return usualDebian.boot(t, network, names, options...)
+}
+
+func (d debian) boot(t *testing.T, network, names string, options ...string) *machine {
+	t.Helper()
 	name, _, _ := strings.Cut(names, " ")
 	m := &machine{t, fmt.Sprintf("rt-%d-%s-%s", os.Getpid(), t.Name(), name)}
 	args := []string{"run", "--detach", "--name", m.name, "--hostname", name, "--network", network, "--env", "container=docker", "--stop-signal", "SIGRTMIN+3",
-		"--tmpfs", "/run", "--tmpfs", "/run/lock", "--tmpfs", "/tmp:exec",
+		"--tmpfs", "/run", "--tmpfs", "/run/lock", "--tmpfs", "/tmp:" + d.tmp,
 		// A real file system for data, logs and programs. On fuse-overlayfs, rename and unlink of a plain file can fail
 		// with ENOTDIR, and one daemon serves all files, so that dpkg or docker exec can freeze a node.
 		"--volume", "/var/lib", "--volume", "/home", "--volume", "/var/log", "--volume", "/usr/bin",
@@ -124,7 +84,7 @@ func boot(t *testing.T, network, names string, options ...string) *machine {
 			t.Errorf("%s is left: %v: %s", m.name, err, out)
 		}
 	})
-	must(t, "docker", append(args, debian)...)
+	must(t, "docker", append(args, d.image())...)
 	return m
 }
 
