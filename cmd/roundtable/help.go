@@ -44,16 +44,22 @@ const helpWidth = 100
 // printHelp prints --help, wrapped to the terminal.
 func printHelp(cmd *cobra.Command, _ []string) {
 	w := cmd.OutOrStdout()
-	width := helpWidth
+	page := helpPage{width: helpWidth}
 	if n := term.Columns(w); n > 0 {
-		width = min(n, helpWidth)
+		page = helpPage{width: min(n, helpWidth), terminal: true}
 	}
-	fmt.Fprintf(w, "%s\n\n%s", reflow(cmp.Or(cmd.Long, cmd.Short), width), usage(cmd, width))
+	fmt.Fprintf(w, "%s\n\n%s", page.reflow(cmp.Or(cmd.Long, cmd.Short)), page.usage(cmd))
+}
+
+// helpPage lays out the help. On a terminal, it keeps commands whole.
+type helpPage struct {
+	width    int
+	terminal bool
 }
 
 // reflow rewraps a text. Lines that were broken only for their length are joined first; indented lines hang below their
 // second column.
-func reflow(text string, width int) string {
+func (p helpPage) reflow(text string) string {
 	const full = 80 // a shorter line was broken on purpose
 	var lines []string
 	for l := range strings.SplitSeq(text, "\n") {
@@ -69,11 +75,11 @@ func reflow(text string, width int) string {
 		l = strings.ReplaceAll(l, "\n", " ")
 		indent := length(l) - length(strings.TrimLeft(l, " "))
 		if at := strings.Index(l[indent:], "  "); indent > 0 && at > 0 {
-			if column := len(l) - len(strings.TrimLeft(l[indent+at:], " ")); column < width/2 {
+			if column := len(l) - len(strings.TrimLeft(l[indent+at:], " ")); column < p.width/2 {
 				indent = column
 			}
 		}
-		lines[i] = hanging(l, indent, width)
+		lines[i] = p.hanging(l, indent)
 	}
 	return strings.Join(lines, "\n")
 }
@@ -83,16 +89,19 @@ func lastLine(s string) string { return s[strings.LastIndexByte(s, '\n')+1:] }
 func length(s string) int { return len([]rune(s)) }
 
 // hanging wraps a line and indents its continuation.
-func hanging(l string, indent, width int) string {
-	if length(l) <= width {
+func (p helpPage) hanging(l string, indent int) string {
+	if length(l) <= p.width {
 		return l
 	}
-	head, rest := l[:indent], l[indent:]
-	return head + strings.Join(term.Wrap(rest, width-indent, width-indent), "\n"+strings.Repeat(" ", indent))
+	wrap, room := term.WrapWords, p.width-indent
+	if p.terminal {
+		wrap = term.Wrap
+	}
+	return l[:indent] + strings.Join(wrap(l[indent:], room, room), "\n"+strings.Repeat(" ", indent))
 }
 
 // usage returns the part of the help below the description.
-func usage(cmd *cobra.Command, width int) string {
+func (p helpPage) usage(cmd *cobra.Command) string {
 	var b strings.Builder
 	b.WriteString("Usage:\n")
 	if cmd.Runnable() && cmd.HasParent() {
@@ -107,7 +116,7 @@ func usage(cmd *cobra.Command, width int) string {
 	if cmd.HasExample() {
 		b.WriteString("\nExamples:\n")
 		for l := range strings.SplitSeq(cmd.Example, "\n") {
-			b.WriteString(example(l, width))
+			b.WriteString(p.example(l))
 		}
 	}
 	list := func(title, group string) {
@@ -115,28 +124,28 @@ func usage(cmd *cobra.Command, width int) string {
 			if i == 0 {
 				fmt.Fprintf(&b, "\n%s\n", title)
 			}
-			b.WriteString(hanging(fmt.Sprintf("  %-*s  %s", c.NamePadding(), c.Name(), c.Short), c.NamePadding()+4, width) + "\n")
+			b.WriteString(p.hanging(fmt.Sprintf("  %-*s  %s", c.NamePadding(), c.Name(), c.Short), c.NamePadding()+4) + "\n")
 		}
 	}
 	for _, g := range cmd.Groups() {
 		list(g.Title, g.ID)
 	}
 	list("Commands:", "")
-	if own := flagUsage(cmd, false, width); own != "" {
+	if own := p.flagUsage(cmd, false); own != "" {
 		fmt.Fprintf(&b, "\nFlags:\n%s", own)
 	}
-	if common := flagUsage(cmd, true, width); common != "" {
+	if common := p.flagUsage(cmd, true); common != "" {
 		fmt.Fprintf(&b, "\nCommon flags:\n%s", common)
 	}
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintf(&b, "\nMore about a command: %s COMMAND --help\n", cmd.CommandPath())
 	}
-	fmt.Fprintf(&b, "\n%s\n", reflow(exitHelp, width))
+	fmt.Fprintf(&b, "\n%s\n", p.reflow(exitHelp))
 	return b.String()
 }
 
-// example breaks a command line before its flags, so that it can still be pasted.
-func example(l string, width int) string {
+// example indents a command line. In a pipe, it breaks a long one before its flags, so that it can still be pasted.
+func (p helpPage) example(l string) string {
 	var b strings.Builder
 	b.WriteString("  ")
 	at := 2
@@ -144,7 +153,7 @@ func example(l string, width int) string {
 		if i > 0 {
 			part = " --" + part
 		}
-		if i > 0 && at+length(part)+2 > width {
+		if i > 0 && at+length(part)+2 > p.width && !p.terminal {
 			b.WriteString(" \\\n     ")
 			at = 5
 		}
@@ -155,7 +164,7 @@ func example(l string, width int) string {
 }
 
 // flagUsage describes a command's own flags, or those that most commands have.
-func flagUsage(cmd *cobra.Command, common bool, width int) string {
+func (p helpPage) flagUsage(cmd *cobra.Command, common bool) string {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if _, is := f.Annotations[commonFlag]; is == common {
@@ -165,7 +174,10 @@ func flagUsage(cmd *cobra.Command, common bool, width int) string {
 	if !set.HasAvailableFlags() {
 		return ""
 	}
-	return set.FlagUsagesWrapped(width)
+	if !p.terminal {
+		return set.FlagUsagesWrapped(p.width)
+	}
+	return p.reflow(set.FlagUsages())
 }
 
 func showHelp(cmd *cobra.Command, _ []string) error { return cmd.Help() }

@@ -41,7 +41,8 @@ func TestHelp(t *testing.T) {
 			t.Errorf("%s has no example", c.CommandPath())
 		}
 		for _, width := range []int{helpWidth, 80} {
-			for l := range strings.SplitSeq(reflow(cmp.Or(c.Long, c.Short), width)+"\n"+usage(c, width), "\n") {
+			page := helpPage{width: width}
+			for l := range strings.SplitSeq(page.reflow(cmp.Or(c.Long, c.Short))+"\n"+page.usage(c), "\n") {
 				if length(l) > width {
 					t.Errorf("%s: %d characters, not %d: %s", c.CommandPath(), length(l), width, l)
 				}

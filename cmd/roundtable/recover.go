@@ -291,8 +291,7 @@ func confirmClock(con *console, checked bool) error {
 	}
 	con.err.Line("")
 	con.err.Line("%s", term.Red.Paint("If this machine's clock is behind, slots may be signed twice. It is "+why+"."))
-	fmt.Fprintf(con.err, "It shows %s. Compare it with another clock; if it is right to the second, type yes: ",
-		view.Stamp(con.now()))
+	con.err.Ask("It shows " + view.Stamp(con.now()) + ". Compare it with another clock; if it is right to the second, type yes:")
 	answer, _ := textlimit.ReadLine(con.stdin)
 	if strings.TrimSpace(answer) != "yes" {
 		return exit.New(exit.Failed, "the clock is not confirmed. Nothing was changed", "")
@@ -331,8 +330,7 @@ func confirmOff(con *console, lost, off []string, relays bool) error {
 	}
 	con.err.Line("")
 	con.err.Line("%s", term.Red.Paint(risk))
-	fmt.Fprint(con.err, "Make sure that the lost members are "+state+", then type their IDs ("+
-		term.Printable(strings.Join(lost, ","))+"): ")
+	con.err.Ask("Make sure that the lost members are " + state + ", then type their IDs (" + strings.Join(lost, ",") + "):")
 	answer, _ := textlimit.ReadLine(con.stdin)
 	typed := strings.FieldsFunc(answer, func(r rune) bool { return r == ',' || r == ' ' || r == '\n' || r == '\r' })
 	if unconfirmedIDs := missing(typed); len(unconfirmedIDs) > 0 {

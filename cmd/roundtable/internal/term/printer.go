@@ -83,14 +83,28 @@ func (p *Printer) Line(format string, args ...any) {
 		}
 	}
 	for l := range strings.SplitSeq(fmt.Sprintf(format, args...), "\n") {
-		const hang = 4
-		indent := len(l) - len(strings.TrimLeft(l, " "))
-		if p.Width > 0 && indent+hang < p.Width/2 {
-			l = l[:indent] + strings.Join(Wrap(l[indent:], p.Width-indent, p.Width-indent-hang),
-				"\n"+strings.Repeat(" ", indent+hang))
-		}
-		fmt.Fprintln(p, l)
+		fmt.Fprintln(p, p.wrapLine(l))
 	}
+}
+
+// wrapLine wraps a line with a hanging indent. An indented line that begins with a command is all command.
+func (p *Printer) wrapLine(l string) string {
+	const hang = 4
+	indent := len(l) - len(strings.TrimLeft(l, " "))
+	if p.Width == 0 || indent+hang >= p.Width/2 || indent > 0 && beginsCommand(bareWords(l[indent:])) {
+		return l
+	}
+	lines := Wrap(l[indent:], p.Width-indent, p.Width-indent-hang)
+	return l[:indent] + strings.Join(lines, "\n"+strings.Repeat(" ", indent+hang))
+}
+
+// Ask writes a question, of which each line is an item, and leaves the cursor after its end.
+func (p *Printer) Ask(question string) {
+	lines := strings.Split(question, "\n")
+	for i, l := range lines {
+		lines[i] = p.wrapLine(Printable(l))
+	}
+	fmt.Fprint(p, strings.Join(lines, "\n")+" ")
 }
 
 // Raw writes lines without wrapping them, so that they can be copied.
@@ -134,11 +148,18 @@ func (p *Printer) Redraw(draw func(*Printer)) error {
 	return err
 }
 
-// Wrap breaks s between words. The first line is at most first columns wide, the rest others. Words are never broken,
-// since one may be a command or a token.
-func Wrap(s string, first, others int) []string {
+// Wrap breaks s between words. The first line is at most first columns wide, the rest others. Words and commands are
+// never broken, so that they can be pasted: one that is too wide gets a line of its own.
+func Wrap(s string, first, others int) []string { return fill(units(s), first, others) }
+
+// WrapWords is Wrap for a text of a fixed layout, which may break within a command.
+func WrapWords(s string, first, others int) []string {
+	return fill(strings.Split(s, " "), first, others)
+}
+
+func fill(words []string, first, others int) []string {
 	lines, used := []string{""}, 0
-	for i, word := range strings.Split(s, " ") {
+	for i, word := range words {
 		width, room := text.StringWidthWithoutEscSequences(word), others
 		if len(lines) == 1 {
 			room = first

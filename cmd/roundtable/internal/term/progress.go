@@ -43,13 +43,7 @@ func (p *Progress) Show(text string, below ...string) {
 }
 
 // cut shortens a line so that margin columns stay free.
-func (p *Progress) cut(line string, margin int) string {
-	line = Printable(line)
-	if room := p.w.Width - margin; len([]rune(line)) > room {
-		line = string([]rune(line)[:max(room, 0)])
-	}
-	return line
-}
+func (p *Progress) cut(line string, margin int) string { return Cut(Printable(line), p.w.Width-margin) }
 
 // Keep writes a permanent line.
 func (p *Progress) Keep(format string, args ...any) {

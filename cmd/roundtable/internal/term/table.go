@@ -12,28 +12,66 @@ import (
 // Table prints rows under a header. If the terminal is too narrow, it first wraps cells, then drops the columns whose
 // name ends with a question mark, last first, and finally prints each row as a list.
 func (p *Printer) Table(header []string, rows [][]any) {
-	all := slices.Clone(header)
-	for i, h := range header {
-		all[i] = strings.TrimSuffix(h, "?")
+	names, cells := dropColumns(header, rows, func(names []string, cells [][]any) bool {
+		_, fits := p.fit(measure(names, cells))
+		return fits
+	})
+	if widths, fits := p.fit(measure(names, cells)); fits {
+		p.render(names, cells, widths, func(cell string, width int) []string { return Wrap(cell, width, width) })
+		return
 	}
-	widths, fits := p.fit(all, rows)
-	names, cells := all, rows
-	for i := len(header) - 1; i >= 0 && !fits; i-- {
-		if header[i] == all[i] {
+	p.list(columnNames(header), rows)
+}
+
+// shortestCell is the width below which a shortened cell would say too little.
+const shortestCell = 12
+
+// Rows is Table with one line for each row. If the terminal is too narrow, it first drops the optional columns, and
+// then shortens the widest cells. If that is not enough either, it is Table.
+func (p *Printer) Rows(header []string, rows [][]any) {
+	names, cells := dropColumns(header, rows, func(names []string, cells [][]any) bool {
+		natural, _ := measure(names, cells)
+		_, fits := p.fit(natural, natural)
+		return fits
+	})
+	natural, _ := measure(names, cells)
+	widths, fits := p.fit(natural, slices.Repeat([]int{shortestCell}, len(names)))
+	if !fits {
+		p.Table(header, rows)
+		return
+	}
+	p.render(names, cells, widths, func(cell string, width int) []string {
+		const rest = "..."
+		return []string{Cut(cell, width-len(rest)) + rest}
+	})
+}
+
+func columnNames(header []string) []string {
+	names := slices.Clone(header)
+	for i, h := range header {
+		names[i] = strings.TrimSuffix(h, "?")
+	}
+	return names
+}
+
+// dropColumns drops optional columns, last first, until the rest fits or none is left.
+func dropColumns(header []string, rows [][]any, fits func([]string, [][]any) bool) (names []string, cells [][]any) {
+	names, cells = columnNames(header), rows
+	for i := len(header) - 1; i >= 0 && !fits(names, cells); i-- {
+		if header[i] == names[i] {
 			continue
 		}
 		without := make([][]any, len(cells))
 		for j, r := range cells {
 			without[j] = slices.Delete(slices.Clone(r), min(i, len(r)), min(i+1, len(r)))
 		}
-		names, cells = slices.Delete(slices.Clone(names), i, i+1), without
-		widths, fits = p.fit(names, cells)
+		names, cells = slices.Delete(names, i, i+1), without
 	}
-	if fits {
-		p.render(names, cells, widths)
-		return
-	}
-	header = all
+	return names, cells
+}
+
+// list prints each cell on a line of its own.
+func (p *Printer) list(header []string, rows [][]any) {
 	label := 0
 	for _, h := range header {
 		label = max(label, len(h)+2)
@@ -52,7 +90,8 @@ func (p *Printer) Table(header []string, rows [][]any) {
 // gap is the space between columns.
 const gap = 2
 
-// measure returns the width of each column, and that of its longest word.
+// measure returns the width of each column, and that of its longest word or command. A command in the last column
+// does not count, since it can run past the edge.
 func measure(header []string, rows [][]any) (natural, least []int) {
 	natural, least = make([]int, len(header)), make([]int, len(header))
 	for i, h := range header {
@@ -63,7 +102,11 @@ func measure(header []string, rows [][]any) (natural, least []int) {
 			}
 			cell := Printable(styled(r[i]).Text)
 			natural[i] = max(natural[i], text.StringWidth(cell))
-			for word := range strings.FieldsSeq(cell) {
+			words := units(cell)
+			if i == len(header)-1 {
+				words = strings.Fields(cell)
+			}
+			for _, word := range words {
 				least[i] = max(least[i], text.StringWidth(word))
 			}
 		}
@@ -71,12 +114,12 @@ func measure(header []string, rows [][]any) (natural, least []int) {
 	return natural, least
 }
 
-// fit narrows the widest columns until the table fits the terminal, without breaking words.
-func (p *Printer) fit(header []string, rows [][]any) (widths []int, fits bool) {
-	widths, least := measure(header, rows)
+// fit narrows the widest columns until the table fits the terminal, but none below its least width.
+func (p *Printer) fit(natural, least []int) (widths []int, fits bool) {
 	if p.Width == 0 {
 		return nil, true
 	}
+	widths = slices.Clone(natural)
 	over := gap*(len(widths)-1) - p.Width
 	for _, w := range widths {
 		over += w
@@ -96,8 +139,8 @@ func (p *Printer) fit(header []string, rows [][]any) (widths []int, fits bool) {
 	return widths, true
 }
 
-// render prints the rows. widths limits the columns unless it is nil.
-func (p *Printer) render(header []string, rows [][]any, widths []int) {
+// render prints the rows. widths limits the columns unless it is nil, and narrow returns the lines of a wider cell.
+func (p *Printer) render(header []string, rows [][]any, widths []int, narrow func(cell string, width int) []string) {
 	t := table.NewWriter()
 	style := table.StyleDefault
 	style.Options = table.OptionsNoBordersAndSeparators
@@ -106,7 +149,7 @@ func (p *Printer) render(header []string, rows [][]any, widths []int) {
 	t.SetStyle(style)
 	var limits []table.ColumnConfig
 	for i, w := range widths {
-		limits = append(limits, table.ColumnConfig{Number: i + 1, WidthMax: w, WidthMaxEnforcer: text.WrapSoft})
+		limits = append(limits, table.ColumnConfig{Number: i + 1, WidthMin: w})
 	}
 	t.SetColumnConfigs(limits)
 	head := make(table.Row, len(header))
@@ -117,7 +160,18 @@ func (p *Printer) render(header []string, rows [][]any, widths []int) {
 	for _, r := range rows {
 		cells := make(table.Row, len(r))
 		for i, c := range r {
-			cells[i] = p.escape(c)
+			cell := styled(c)
+			lines := []string{Printable(cell.Text)}
+			if i < len(widths) && text.StringWidth(lines[0]) > widths[i] {
+				lines = narrow(lines[0], widths[i])
+			}
+			for j, l := range lines {
+				if j < len(lines)-1 {
+					l = text.Pad(l, widths[i], ' ')
+				}
+				lines[j] = p.escape(cell.Style.Paint(l))
+			}
+			cells[i] = strings.Join(lines, "\n")
 		}
 		t.AppendRow(cells)
 	}

@@ -104,7 +104,7 @@ func truncate(s string, limit int) string {
 	if len(r) <= limit {
 		return s
 	}
-	head := string(r[:max(limit-len(rest), 0)])
+	head := term.Cut(s, limit-len(rest))
 	if i := strings.LastIndexByte(head, ' '); i > 0 && r[len([]rune(head))] != ' ' {
 		head = head[:i]
 	}

@@ -1,0 +1,121 @@
+package term
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A command that is wrapped or cut cannot be pasted. This file finds the commands in a text, so that no caller has to
+// mark them. In doubt it takes a word too many, which only moves a line break.
+
+var (
+	// programs begin a command. So does any other word that is followed by an option.
+	programs = strings.Fields(`cleos spring-util leap-util sudo runuser ssh scp rsync curl systemctl
+		journalctl timedatectl chronyc sysctl chmod chown chgrp mkdir cp mv rm ln ls cat kill useradd usermod apt apt-get
+		docker kubectl aws gcloud roundtable`)
+	// prose are words of a sentence that no command has outside of quotes.
+	prose = strings.Fields(`an and are as at because before but by can does for from has if in is it its lists of once
+		or prints puts says shows so than that the then there this to unless until was when where which while will with
+		without`)
+	operators = []string{"|", "&&", "||", ">", ">>", "<"}
+
+	sgr       = regexp.MustCompile("\x1b\\[[0-9;]*m")
+	option    = regexp.MustCompile(`^--?[A-Za-z]`)
+	plainWord = regexp.MustCompile(`^[A-Za-z]+[,;.]?$`)
+)
+
+// units splits a text at the spaces where a line may end: between words, but not within a command.
+func units(s string) (list []string) {
+	for words, bare := strings.Split(s, " "), bareWords(s); len(words) > 0; {
+		n := max(commandLength(bare), 1)
+		list, words, bare = append(list, strings.Join(words[:n], " ")), words[n:], bare[n:]
+	}
+	return list
+}
+
+// bareWords splits a text at each space, and drops its styles.
+func bareWords(s string) []string { return strings.Split(sgr.ReplaceAllString(s, ""), " ") }
+
+// beginsCommand reports whether the first of the words is the start of a command. Whatever is in backticks is one.
+func beginsCommand(words []string) bool {
+	first := strings.TrimLeft(words[0], `("`)
+	if _, substituted, ok := strings.Cut(first, "=$("); ok {
+		first = substituted
+	}
+	switch {
+	case strings.HasPrefix(first, "`"), slices.Contains(programs, first):
+		return true
+	case first == "" || first == "-" || slices.Contains(prose, first) || endsClause(first) || len(words) == 1:
+		return false
+	}
+	return option.MatchString(words[1])
+}
+
+func endsClause(word string) bool {
+	return word != "" && !strings.HasSuffix(word, "..") && strings.ContainsAny(word[len(word)-1:], ",;.:?")
+}
+
+// commandLength returns how many words the command at their start has, or 0 if there is none.
+func commandLength(words []string) int {
+	if !beginsCommand(words) {
+		return 0
+	}
+	var open nesting
+	enclosed := strings.ContainsAny(words[0][:1], "(\"`") // it ends where these close, unless a pipeline goes on
+	for i, word := range words[:len(words)-1] {
+		open.read(word)
+		switch next := words[i+1]; {
+		case open.quote != 0 || open.depth > 0, slices.Contains(operators, word):
+		case slices.Contains(operators, next):
+			enclosed = false
+		case !enclosed && strings.HasSuffix(word, ":") && !plainWord.MatchString(next): // as in chown USER: PATH
+		case enclosed, open.depth < 0, endsClause(word), next == "", next[0] == '(', slices.Contains(prose, next):
+			return i + 1
+		}
+	}
+	return len(words)
+}
+
+// nesting follows the quotes and parentheses of a shell line.
+type nesting struct {
+	quote rune
+	depth int
+}
+
+var apostrophe = regexp.MustCompile(`^[\w.-]+('[a-z]|s')[,;.:]?$`)
+
+func (n *nesting) read(word string) {
+	if n.quote == 0 && apostrophe.MatchString(word) {
+		return
+	}
+	for _, r := range word {
+		switch {
+		case r == n.quote:
+			n.quote = 0
+		case n.quote != 0:
+		case r == '\'' || r == '"' || r == '`':
+			n.quote = r
+		case r == '(':
+			n.depth++
+		case r == ')':
+			n.depth--
+		}
+	}
+}
+
+// Cut returns the first runes of s, at most limit of them. It leaves out a command that does not fit whole.
+func Cut(s string, limit int) string {
+	runes, start := []rune(s), 0
+	if limit = max(limit, 0); len(runes) <= limit {
+		return s
+	}
+	for _, unit := range units(s) {
+		end := start + len([]rune(unit))
+		if start < limit && limit < end && strings.Contains(unit, " ") {
+			return strings.TrimRight(string(runes[:start]), " ")
+		}
+		start = end + 1
+	}
+	return string(runes[:limit])
+}
