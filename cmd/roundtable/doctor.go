@@ -35,7 +35,8 @@ func doctorCommand() *cobra.Command {
 their stalls, nodeos and its configuration, the chain id, the signing and finalizer keys, jobs, backup
 repositories and a reader's store. Each line has the measured value and, for a problem, the fix. A
 check that could not be made is "unknown" and says why. An item of the install guide's production
-checklist that is not set up is "missing", which never changes the exit code.
+checklist that is not set up is "missing", which never changes the exit code. A terminal shows what is
+not ok and counts the rest; a pipe or a file gets every check.
 
 Run it on every host. Under root it checks as the owner of the home. It is safe on the holder: it
 starts nodeos for a trial only while this member's node is down. Until the node is in sync, keys

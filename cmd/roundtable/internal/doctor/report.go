@@ -86,12 +86,19 @@ var labels = map[Status]term.Styled{
 	Unknown: term.Plain.Paint("unknown"), Missing: term.Yellow.Paint("missing"),
 }
 
-// Print writes one line per check, and a summary.
+// Print writes one line per check, and a summary. On a terminal, what is ok is only counted.
 func (r Report) Print(w *term.Printer) {
+	brief := w.Width > 0
 	for _, c := range r.Checks {
-		c.print(w)
+		if !brief || c.Status != OK {
+			c.print(w)
+		}
 	}
-	if len(r.HostLosses) > 0 {
+	switch atRisk := func(loss wire.HostLoss) bool { return len(loss.Risks) > 0 }; {
+	case brief && slices.ContainsFunc(r.HostLosses, atRisk):
+		w.Line("\nIf a host died now:")
+		view.HostLossReasons(w, r.HostLosses)
+	case !brief && len(r.HostLosses) > 0:
 		w.Line("\nWhat would be left if a host died now:")
 		view.HostLosses(w, r.lossesWithGaps())
 	}
@@ -99,6 +106,9 @@ func (r Report) Print(w *term.Printer) {
 		w.Line("\n%s missing from the production checklist: see %s", view.Plural(r.Missing, "item"), checklist)
 	}
 	w.Line("\n%d passed, %s, %d failed, %d not checked", r.Passed, view.Plural(r.Warnings, "warning"), r.Failed, r.Unknown)
+	if brief && r.Passed > 0 {
+		w.Line("To see the checks that passed, add: | cat")
+	}
 }
 
 // PrintProblems writes the warnings and failures. If strict, a check that could not be made is a problem too.
@@ -118,11 +128,15 @@ func (c Check) print(w *term.Printer) {
 	if c.Subject != "" {
 		text = c.Subject + ": " + text
 	}
-	command := strings.Contains(c.Fix, "roundtable ") || strings.HasPrefix(c.Fix, "cleos ")
-	if w.Width > 0 && c.Fix != "" && (command || c.Name == deletionCheck) {
-		defer w.Raw("         Fix: ", c.Fix) // a wrapped command or rule could not be pasted
-	} else if c.Fix != "" {
+	const fixLabel = "         Fix: "
+	switch {
+	case c.Fix == "":
+	case w.Width == 0:
 		text = strings.TrimSuffix(text, ".") + ". Fix: " + c.Fix
+	case c.Name == deletionCheck:
+		defer w.Raw(fixLabel, c.Fix) // a wrapped rule could not be pasted
+	default:
+		defer w.Para(term.Plain, fixLabel, c.Fix)
 	}
 	w.Para(labels[c.Status].Style, fmt.Sprintf("%-8s %-14s ", labels[c.Status].Text, c.Name), text)
 }

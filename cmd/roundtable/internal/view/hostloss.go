@@ -39,15 +39,10 @@ func HostLosses(w *term.Printer, losses []wire.HostLoss) {
 		"": {Text: "ok"}, wire.Warning: term.Red.Paint("NO"), wire.Info: {Text: "note"}, hostloss.Unknown: {Text: "?"},
 	}
 	var rows [][]any
-	var reasons []string
-	hosts := map[string][]string{} // by reason
 	for _, loss := range losses {
 		severities := map[string]string{} // by need
 		for _, r := range loss.Risks {
-			if severities[r.Need] = r.Severity; hosts[r.Text] == nil {
-				reasons = append(reasons, r.Text)
-			}
-			hosts[r.Text] = append(hosts[r.Text], loss.Member)
+			severities[r.Need] = r.Severity
 		}
 		row := []any{loss.Member}
 		for _, need := range hostloss.Needs {
@@ -56,6 +51,21 @@ func HostLosses(w *term.Printer, losses []wire.HostLoss) {
 		rows = append(rows, row)
 	}
 	w.Table(append([]string{"without"}, hostloss.Needs...), rows)
+	HostLossReasons(w, losses)
+}
+
+// HostLossReasons prints what the cluster would lack without a host, once for all hosts to which it applies.
+func HostLossReasons(w *term.Printer, losses []wire.HostLoss) {
+	var reasons []string
+	hosts := map[string][]string{} // by reason
+	for _, loss := range losses {
+		for _, r := range loss.Risks {
+			if hosts[r.Text] == nil {
+				reasons = append(reasons, r.Text)
+			}
+			hosts[r.Text] = append(hosts[r.Text], loss.Member)
+		}
+	}
 	for _, reason := range reasons {
 		w.Line("without %s: %s", strings.Join(hosts[reason], " or "), reason)
 	}

@@ -39,13 +39,18 @@ func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withH
 			rows[i] = rows[i][:len(header)]
 		}
 	}
-	if withHosts {
+	if !withHosts {
+		w.Table(header, rows)
+	} else {
 		header = append(header, "host")
+		for _, optional := range []string{"head", "peers", "clock"} { // status has them
+			header[slices.Index(header, optional)] += "?"
+		}
 		for i, m := range list {
 			rows[i] = append(rows[i], cmp.Or(memberhost.Of(m.API, m.Raft), "?"))
 		}
+		w.Rows(header, rows)
 	}
-	w.Table(header, rows)
 	for _, n := range notes {
 		w.Para(term.Red, "", n)
 	}
@@ -91,7 +96,7 @@ func Versions(w *term.Printer, list []wire.Member) {
 			m.ID, OrDash(m.Version), OrDash(m.NodeVersion), nodeVersion(m.Home), settings(m), Relative(m.Started, w.Now()),
 		})
 	}
-	w.Table([]string{"member", "version", "nodeos", "runs", "set", "started"}, rows)
+	w.Rows([]string{"member", "version", "nodeos", "runs", "set", "started?"}, rows)
 }
 
 // Member prints the details of one member.
