@@ -1671,6 +1671,16 @@ components:
         candidates: {type: array, items: {$ref: "#/components/schemas/Candidate"}, description: "Best first; in /cluster/lease only"}
         past: {type: array, items: {$ref: "#/components/schemas/PastLease"}, description: "Newest first; in /cluster/lease only"}
         outdated: {type: boolean, description: "The responding member is cut off, and another one may be signing"}
+        other_node: {$ref: "#/components/schemas/OtherNode"}
+    OtherNode:
+      type: object
+      description: "What the members' nodes have seen of an external node with your keys; in /cluster/lease only. An absent time is unknown."
+      required: [seen]
+      properties:
+        seen: {type: boolean, description: "It signed within the last round or voted within the last 15 s, or a slot was signed twice"}
+        block: {type: integer, format: int64, description: "Your newest block of the last round that this cluster did not sign"}
+        signed_at: {type: string, description: The time of that block}
+        voted_at: {type: string, description: "The last vote of your active finalizer key, if no member has that key"}
     Reserve:
       type: object
       description: "The safety margin by which the holder extends its lease earlier than one slot ahead, or the length of a fixed lease."

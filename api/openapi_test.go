@@ -53,7 +53,7 @@ func TestOpenAPISchemasMatchTypes(t *testing.T) {
 		"HandoffRequest": wire.HandoffRequest{}, "Started": wire.Started{},
 		"Home": wire.Home{}, "Part": wire.Part{}, "TableRow": wire.TableRow{}, "RestartRequest": wire.RestartRequest{},
 		"UpgradeRequest": wire.UpgradeRequest{}, "RolloutRequest": wire.RolloutRequest{},
-		"Finality":       wire.Finality{},
+		"Finality": wire.Finality{}, "OtherNode": wire.OtherNode{},
 		"ClusterVersion": wire.ClusterVersion{}, "MemberProgram": wire.MemberProgram{}, "Finalized": wire.Finalized{},
 		"Signing": wire.Signing{}, "SigningKey": wire.SigningKey{}, "GateRefusal": wire.GateRefusal{}, "Rollout": wire.Rollout{},
 		"YieldRequest": wire.YieldRequest{}, "YieldedTo": wire.YieldedTo{}, "Yielded": wire.Yielded{}, "Reserve": wire.Reserve{},

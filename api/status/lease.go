@@ -58,9 +58,10 @@ func (s *Snapshot) Lease() wire.Lease {
 	return view
 }
 
-// LeaseDetails is Lease with the candidates and the past leases.
+// LeaseDetails is Lease with the candidates, the past leases and the node outside the cluster.
 func (s *Snapshot) LeaseDetails() wire.Lease {
 	l := s.Lease()
+	l.OtherNode = new(s.otherNode())
 	for _, c := range s.Candidates {
 		l.Candidates = append(l.Candidates, wire.Candidate{Member: c.ID, Fit: c.Fit, Reason: c.Reason})
 	}

@@ -2,7 +2,7 @@ package wire
 
 import "roundtable/chain"
 
-// Lease is the slot lease. Only GET /cluster/lease includes Candidates and Past.
+// Lease is the slot lease. Only GET /cluster/lease includes Candidates, Past and OtherNode.
 type Lease struct {
 	Epoch      uint64      `json:"epoch"` // 0: never granted
 	Holder     string      `json:"holder"`
@@ -19,6 +19,18 @@ type Lease struct {
 	Yielded    *Yielded    `json:"yielded,omitempty"`
 	Candidates []Candidate `json:"candidates,omitempty"` // best first
 	Past       []PastLease `json:"past,omitempty"`       // newest first
+
+	OtherNode *OtherNode `json:"other_node,omitempty"` // omitted by older managers
+}
+
+// OtherNode is what the members' nodes have seen of a node outside the cluster that has our keys. An empty time is
+// unknown; it does not mean that there is no such node.
+type OtherNode struct {
+	// Seen is set if it has signed within the last round or voted within the last seconds, or a slot was signed twice.
+	Seen     bool   `json:"seen"`
+	Block    uint32 `json:"block,omitempty"`     // our newest block of the last round that this cluster did not sign
+	SignedAt string `json:"signed_at,omitempty"` // the time of that block
+	VotedAt  string `json:"voted_at,omitempty"`  // the last vote of our active finalizer key, if no member has that key
 }
 
 // Reserve is how much earlier than one slot ahead the holder extends the lease, or the length of a fixed lease.

@@ -107,6 +107,11 @@ func Elsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot) strin
 		"(or wait until %s, a whole round without such a block)", f.Producer, stamp(f.Since), f.Num, stamp(f.Slot), stamp(f.Until))
 }
 
+// SignedElsewhere returns the block that Elsewhere tells of, if there is one.
+func SignedElsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (health.Foreign, bool) {
+	return foreignBlock(s, peers, now)
+}
+
 // foreignBlock returns the newest reported block of ours that no node of this cluster can have signed. A lagging member
 // may report a block whose lease it has not applied; s has that lease.
 func foreignBlock(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (newest health.Foreign, ok bool) {

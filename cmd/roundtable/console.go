@@ -176,6 +176,14 @@ func (con *console) showRecord(raw []byte) error { return writeRecord(con.out, c
 // confirm prompts on a terminal and requires --yes elsewhere. Call it before changing anything. question is called only
 // if there is a prompt.
 func (con *console) confirm(what string, question func() (string, error)) error {
+	return con.confirmWord(what, func() (text, word string, err error) {
+		text, err = question()
+		return text, "", err
+	})
+}
+
+// confirmWord is confirm for a question that may return a word. Then only that word confirms, and a habitual y does not.
+func (con *console) confirmWord(what string, question func() (text, word string, err error)) error {
 	if con.yes {
 		return nil
 	}
@@ -185,14 +193,17 @@ func (con *console) confirm(what string, question func() (string, error)) error 
 	if con.beforePrompt != nil {
 		con.beforePrompt()
 	}
-	text, err := question()
+	text, word, err := question()
 	if err != nil {
 		return err
 	}
-	fmt.Fprint(con.err, term.Printable(text)+" [y/N] ")
+	prompt, accepted := " [y/N]", []string{"y", "yes"}
+	if word != "" {
+		prompt, accepted = fmt.Sprintf(" type %q:", word), []string{word}
+	}
+	con.err.Ask(text + prompt)
 	answer, err := textlimit.ReadLine(con.stdin)
-	switch strings.ToLower(strings.TrimSpace(answer)) {
-	case "y", "yes":
+	if slices.Contains(accepted, strings.ToLower(strings.TrimSpace(answer))) {
 		return nil
 	}
 	if err != nil {

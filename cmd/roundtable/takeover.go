@@ -23,6 +23,9 @@ the gap after its window. Then run this command to start producing at once. With
 cluster waits until a whole round of the schedule has passed without an outside block. After
 "roundtable yield" or "roundtable init --start", the command is always required.
 
+The question shows when the other node last signed and voted. While that is recent, or after a slot
+was signed twice, you must type "stopped" rather than "y". --yes skips the question in any case.
+
 A cluster that was down and restarts without one of its members also waits for this command. First
 make sure that nobody ran "roundtable recover" on the missing member.`,
 		Example: "roundtable takeover\nroundtable takeover --yes",
@@ -30,14 +33,15 @@ make sure that nobody ran "roundtable recover" on the missing member.`,
 		if o, err := cl.Overview(cmd.Context()); err == nil { // the request below reports an error
 			warnOfVote(con, o)
 		}
-		err := con.confirm("take production over", func() (string, error) {
+		err := con.confirmWord("take production over", func() (text, word string, err error) {
 			l, err := cl.Lease(cmd.Context())
 			if err != nil {
-				return "", err
+				return "", "", err
 			}
 			con.err.Line("%s", l.Reason)
-			return "Slots are signed twice if another node still produces, or if a missing member was recovered. " +
-				"Have you ruled that out?", nil
+			view.OtherNode(con.err, l.OtherNode)
+			text, word = takeoverQuestion(l.OtherNode)
+			return text, word, nil
 		})
 		if err != nil {
 			return err
@@ -46,6 +50,20 @@ make sure that nobody ran "roundtable recover" on the missing member.`,
 			w.Line("%s produces starting at slot %d (%s)", v.Lease.Holder, v.Lease.First, v.Lease.FirstAt)
 		})
 	}))
+}
+
+// takeoverQuestion asks for more than a y unless the other node is known to show no sign of life. It never refuses: a
+// node that was stopped a moment ago, as it should be, still has recent blocks and votes.
+func takeoverQuestion(other *wire.OtherNode) (text, word string) {
+	const risk = "Slots are signed twice if another node still produces, or if a missing member was recovered.\n"
+	switch {
+	case other == nil:
+		return risk + "If no other node can sign any more,", "stopped"
+	case other.Seen:
+		return risk + "The other node was running a moment ago, and may still be.\nIf you have stopped or paused it since,",
+			"stopped"
+	}
+	return risk + "Have you ruled that out?", ""
 }
 
 func yieldCommand() *cobra.Command {

@@ -197,7 +197,7 @@ func TestPrompts(t *testing.T) {
 	f.on("GET /cluster/lease", wire.Lease{Reason: "another node produces; stop it"})
 	for line, want := range map[string]string{
 		"init --witness --advertise h --join - --home " + t.TempDir(): "Paste the join string: ",
-		"takeover --server " + f.URL:                                  "another node produces; stop it\nSlots are signed twice if",
+		"takeover --server " + f.URL:                                  "another node produces; stop it\nthe other node\n",
 	} {
 		code, shown := newTerminal(t, 24, 200).typed(t, "n\n").run(nil, strings.Fields(line)...)
 		if code == exit.OK || !strings.Contains(shown, want) {

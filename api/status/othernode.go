@@ -1,0 +1,32 @@
+package status
+
+import (
+	"time"
+
+	"roundtable/api/internal/format"
+	"roundtable/api/wire"
+	"roundtable/cluster/control"
+)
+
+// otherNode returns the signs of life of a node outside the cluster that has our keys.
+func (s *Snapshot) otherNode() wire.OtherNode {
+	other := wire.OtherNode{Seen: s.sawDoubled()}
+	if block, ok := control.SignedElsewhere(s.State, s.Peers, s.slot()); ok {
+		other.Seen, other.Block, other.SignedAt = true, block.Num, format.Slot(block.Slot)
+	}
+	if policy, key := s.policy(); policy != nil && policy.Voted != 0 && key != "" && s.finalizerKeyOwner(key) == "" {
+		other.VotedAt = voteTime(policy.Voted)
+		other.Seen = other.Seen || s.age(policy.Voted.UnixMilli()) < finalizerGraceSeconds*time.Second
+	}
+	return other
+}
+
+// sawDoubled reports whether any member has seen a block of ours that another node signed during a lease.
+func (s *Snapshot) sawDoubled() bool {
+	for id := range s.State.Members {
+		if s.Peers[id].Report.Doubled > 0 {
+			return true
+		}
+	}
+	return s.Doubled > 0
+}

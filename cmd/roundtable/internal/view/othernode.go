@@ -1,0 +1,27 @@
+package view
+
+import (
+	"fmt"
+
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/term"
+)
+
+// OtherNode prints when a node outside the cluster last signed and voted. other is nil if the manager does not say.
+func OtherNode(w *term.Printer, other *wire.OtherNode) {
+	signed, voted := "unknown: this manager is too old to tell", "unknown"
+	if other != nil {
+		signed = "unknown: no block of it was seen in the last round"
+		voted = "unknown: no vote was seen from a key that no member has"
+		if at := other.SignedAt; at != "" {
+			signed = fmt.Sprintf("%s (block %d at %s)", Relative(at, w.Now()), other.Block, Clock(at))
+		}
+		if at := other.VotedAt; at != "" {
+			voted = fmt.Sprintf("%s (at %s)", Relative(at, w.Now()), Clock(at))
+		}
+	}
+	const label = 13
+	w.Line("the other node")
+	w.Field(label, "last signed", signed)
+	w.Field(label, "last voted", voted)
+}
