@@ -34,7 +34,8 @@ func (n *receivingNode) Arrivals() *slotloss.Arrivals { return &n.arrivals }
 func TestRoundMissedExplainsEachSlot(t *testing.T) {
 	const first chain.Slot = 3612 // of bp's window, between alice's and carol's
 	const text = "4 of 12 slots in the window from slot 3612"
-	const neighbors = "previous=alice previous_block=11th previous_latency=340ms next=carol next_block=1st next_latency=-25ms"
+	const neighbors = "previous=alice previous_block=11th previous_latency=340ms " +
+		"next=carol next_block=1st next_latency=-25ms"
 	held := func(holder, incarnation string, from, to chain.Slot) fsm.Lease {
 		return fsm.Lease{Epoch: uint64(from), Holder: holder, Incarnation: incarnation, First: from, Last: to}
 	}

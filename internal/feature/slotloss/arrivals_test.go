@@ -14,7 +14,9 @@ const start chain.Slot = 12_000 // the first slot of a window
 
 func TestArrivalsKeepTheEdgesOfAWindow(t *testing.T) {
 	var a Arrivals
-	for _, b := range []Arrival{{start + 1, 5}, {start, 900}, {start + 10, -40}, {start + 4, 7}, {start, -3}, {start + 10, 800}} {
+	for _, b := range []Arrival{
+		{start + 1, 5}, {start, 900}, {start + 10, -40}, {start + 4, 7}, {start, -3}, {start + 10, 800},
+	} {
 		a.Add("alice", b, start+11)
 	}
 	want := Received{Producer: "alice", First: Arrival{start, -3}, Last: Arrival{start + 10, -40}}
