@@ -38,7 +38,8 @@ func (p process) open() (int, error) {
 	if err != nil {
 		return -1, fmt.Errorf("node: pidfd_open %d: %w", p.PID, err)
 	}
-	if now := processOf(p.PID); now != p {
+	now := processOf(p.PID)
+	if its, _ := proc.Default.BootIDOf(p.PID); now.Start != p.Start || now.Boot != p.Boot && its != p.Boot {
 		_ = unix.Close(fd)
 		return -1, nil
 	}

@@ -23,7 +23,9 @@ func (n *Node) Process() Process { return Process{PID: n.PID, Start: n.start, Bo
 // Alive reports whether a process still runs. After an error the answer is unknown.
 func (p Proc) Alive(process Process) (bool, error) {
 	if boot := p.boot(); process.Boot != "" && boot != "" && boot != process.Boot {
-		return false, nil
+		if its, _ := p.fs().BootIDOf(process.PID); its != process.Boot {
+			return false, nil
+		}
 	}
 	s, err := p.fs().Stat(process.PID)
 	switch {

@@ -100,6 +100,10 @@ func TestAlive(t *testing.T) {
 			t.Errorf("%+v: %v, %v", process, got, err)
 		}
 	}
+	h.write("proc/41/root/proc/sys/kernel/random/boot_id", "of the kernel\n")
+	if got, err := h.proc().Alive(Process{41, 500, "of the kernel"}); !got || err != nil {
+		t.Errorf("a service that sees another boot ID than this container: got %t, %v, want it alive", got, err)
+	}
 	h.write("proc/45/stat", "cut off")
 	if _, err := h.proc().Alive(Process{PID: 45}); err == nil {
 		t.Error("an unreadable process is not reported as unknown")

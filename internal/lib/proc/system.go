@@ -17,6 +17,10 @@ func (f FS) BootID() (string, error) {
 	return strings.TrimSpace(string(id)), err
 }
 
+// BootIDOf returns the boot ID as a process sees it. A system container mounts its own over the kernel's, and a service
+// with a private /proc sees the kernel's again.
+func (f FS) BootIDOf(pid int) (string, error) { return FS(f.Path(pid, "root/proc")).BootID() }
+
 // StartTime converts Stat.StartTicks to a time.
 func (f FS) StartTime(ticks uint64) (time.Time, error) {
 	s, err := f.system()
