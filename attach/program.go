@@ -3,6 +3,7 @@ package attach
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -27,8 +28,18 @@ func (p *Plan) runNodeos(ctx context.Context, option string) (string, error) {
 
 // checkGate tries nodeos with a signing gate, as its user.
 func (p *Plan) checkGate(ctx context.Context) error {
+	standIn, err := p.makeRehearsalDir() // for the home, which does not exist yet
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(standIn) }()
+	if os.Geteuid() == 0 {
+		if err := os.Lchown(standIn, p.Node.UID, p.Node.GID); err != nil {
+			return err
+		}
+	}
 	return asUserWithGroups(p.Node.UID, p.Node.GID, p.groups, func() error {
-		warnings, err := node.CheckProgram(ctx, node.Program{Path: p.Program, Env: p.environ()})
+		warnings, err := node.CheckProgram(ctx, node.Program{Path: p.Program, Env: p.environ(), Home: standIn})
 		for _, warning := range warnings {
 			note(&p.checked, "warning: %s: %s", p.Program, warning)
 		}

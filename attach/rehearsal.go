@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/trialdir"
 	"roundtable/internal/feature/instance"
 	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/fsutil"
@@ -50,7 +51,8 @@ func (p *Plan) rehearse(ctx context.Context, s *System) error {
 	}
 	if output, err := command.runUntilAPIAnswers(ctx, address); err != nil {
 		return &Problem{
-			fmt.Sprintf("nodeos does not start %s with the generated configuration (%v):\n%s", where, err, failureLines(output)),
+			fmt.Sprintf("nodeos does not start %s with the generated configuration (%v%s):\n%s",
+				where, err, trialdir.Note(dir), failureLines(output)),
 			"correct that in " + p.Node.ConfigFile + " or on this host, and run the command again",
 		}
 	}
@@ -108,19 +110,13 @@ func executionDirectives(name instance.Name, unit string) (all []directive) {
 	return all
 }
 
-// makeRehearsalDir makes the rehearsal's folder beside the home, because /tmp may be hidden from the service or mounted
-// noexec.
+// makeRehearsalDir makes the rehearsal's folder beside the home, because /tmp may be hidden from the service.
 func (p *Plan) makeRehearsalDir() (string, error) {
-	const pattern = ".roundtable-trial-"
 	parent := filepath.Dir(p.unit.home)
 	if parent == instance.HomesDir { // the unit hides that too
 		parent = filepath.Dir(parent)
 	}
-	dir, err := os.MkdirTemp(fsutil.NearestExisting(parent), pattern)
-	if err != nil {
-		return os.MkdirTemp("", pattern)
-	}
-	return dir, nil
+	return trialdir.Make(append([]string{fsutil.NearestExisting(parent)}, trialdir.Places("")...)...)
 }
 
 // prepareRehearsal writes the configuration and the start script, and returns the address of the API.

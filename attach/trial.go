@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/trialdir"
 	"roundtable/node"
 )
 
@@ -44,7 +45,7 @@ func (r Rehearsal) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "roundtable-trial-")
+	dir, err := trialdir.Make(trialdir.Places(r.Program.Home)...)
 	if err != nil {
 		return err
 	}
@@ -60,7 +61,8 @@ func (r Rehearsal) Run(ctx context.Context) error {
 		return err
 	}
 	return &Problem{
-		fmt.Sprintf("nodeos does not start with it (%v): %s", err, strings.Join(strings.Fields(failureLines(output)), " ")),
+		fmt.Sprintf("nodeos does not start with it (%v): %s", err, strings.Join(strings.Fields(failureLines(output)), " ")) +
+			trialdir.Note(dir),
 		"correct node.config_template or node.args",
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	apiwire "roundtable/api/wire"
 	"roundtable/internal/antelope/blskey"
+	"roundtable/internal/antelope/trialdir"
 	"roundtable/internal/lib/hint"
 	"roundtable/node"
 	"roundtable/node/k1"
@@ -149,7 +150,7 @@ func NewSandbox(o Options) (*Sandbox, error) {
 		}
 	}
 	if o.Dir == "" {
-		if o.Dir, err = os.MkdirTemp("", "roundtable-"); err != nil {
+		if o.Dir, err = os.MkdirTemp(trialdir.Choose(trialdir.Places("")...), "roundtable-"); err != nil {
 			return nil, fmt.Errorf("drill: %w", err)
 		}
 	}

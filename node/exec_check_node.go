@@ -21,6 +21,7 @@ import (
 
 	"roundtable/chain"
 	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/trialdir"
 	"roundtable/internal/lib/child"
 	"roundtable/internal/lib/proc"
 	"roundtable/internal/lib/redact"
@@ -44,7 +45,8 @@ type checkChain struct {
 
 // checkNode is a nodeos on that chain, with a gate and a folder of its own.
 type checkNode struct {
-	dir       string
+	dir       string // has the configuration and the gate's socket
+	trialDir  string // has the data
 	gate      *gate.Gate
 	child     *child.Process
 	process   *unwrapped
@@ -75,7 +77,10 @@ func (c checkChain) start(ctx context.Context, listen, peer string, paused bool)
 		return nil, err
 	}
 	n := &checkNode{dir: dir, closeGate: func() {}}
-	if err = c.writeFiles(dir, listen, peer, paused); err == nil {
+	if n.trialDir, err = trialdir.Make(trialdir.Places(c.program.Home)...); err == nil {
+		err = c.writeFiles(dir, listen, peer, paused)
+	}
+	if err == nil {
 		err = n.openGate(ctx)
 	}
 	if err == nil {
@@ -161,7 +166,7 @@ func (n *checkNode) spawn(c checkChain) error {
 	defer stdout.Close()
 	n.gate.ExpectHead()(chain.Block{Num: 1, Slot: chain.SlotAt(c.genesis.UnixMilli())}) // this nodeos has no API to ask
 	cmd := exec.Command(c.program.Path, "--config-dir", n.dir,                          //nolint:noctx // close kills its whole group
-		"--data-dir", filepath.Join(n.dir, "data"), "--genesis-json", filepath.Join(n.dir, "genesis.json"))
+		"--data-dir", filepath.Join(n.trialDir, "data"), "--genesis-json", filepath.Join(n.dir, "genesis.json"))
 	cmd.Env, cmd.Stdout, cmd.Stderr = environment(c.program.Env), stdout, stderr
 	if n.child, err = startChild(cmd); err != nil {
 		return fmt.Errorf("%w; check the path and that this user may run it", err)
@@ -178,7 +183,7 @@ func (n *checkNode) close() {
 		<-n.child.Done()
 	}
 	n.closeGate()
-	_ = os.RemoveAll(n.dir) // only the check's own chain is in it
+	_ = errors.Join(os.RemoveAll(n.dir), os.RemoveAll(n.trialDir)) // only the check's own chain is in them
 }
 
 func (n *checkNode) stderr() string {
@@ -209,7 +214,7 @@ func (n *checkNode) toldGate(prefix string) bool {
 // exit describes how the node has ended.
 func (n *checkNode) exit() string {
 	if why := lastWords(strings.Split(n.stderr(), "\n")); why != "" {
-		return exitOf(n.child) + ": " + redact.Output(why)
+		return exitOf(n.child) + ": " + redact.Output(why) + trialdir.Note(n.trialDir)
 	}
 	return exitOf(n.child)
 }
@@ -228,7 +233,7 @@ func (n *checkNode) stop(ctx context.Context) string {
 		return fmt.Sprintf("it did not stop within %s of SIGTERM, so each stop may end in a rebuild", checkStopTime)
 	}
 	_ = n.gate.Flush(ctx)
-	if c, err := DefaultLayout(filepath.Join(n.dir, "data")).Holds(); err != nil || !c.Clean() {
+	if c, err := DefaultLayout(filepath.Join(n.trialDir, "data")).Holds(); err != nil || !c.Clean() {
 		return "SIGTERM left no clean state (" + exitOf(n.child) + "), so each stop may end in a rebuild"
 	}
 	return ""

@@ -18,6 +18,7 @@ type Program struct {
 	Args     []string  // after --config-dir, --data-dir, -e, --pause-on-startup; must pass CheckArgs
 	Env      []string  // nil = this process's; JOURNAL_STREAM (fact 4) and ROUNDTABLE_* are removed
 	Sidecars []Sidecar // started and stopped with nodeos
+	Home     string    // the manager's; trials run in or beside it if the temporary folder is mounted noexec
 
 	// Launch, if set, replaces Args for this start. It is called after Config.Prepare, when the layout is final and no
 	// other process uses the data. An error counts as one of Prepare.

@@ -13,6 +13,7 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/drill"
+	"roundtable/internal/antelope/trialdir"
 	"roundtable/internal/feature/excuse"
 )
 
@@ -78,7 +79,7 @@ the drill.
 			defer stop()
 			keep := p.Sandbox.Dir != ""
 			if !keep {
-				dir, err := os.MkdirTemp("", "roundtable-")
+				dir, err := os.MkdirTemp(trialdir.Choose(trialdir.Places("")...), "roundtable-")
 				if err != nil {
 					return err
 				}

@@ -12,6 +12,7 @@ import (
 
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/drill"
+	"roundtable/internal/antelope/trialdir"
 )
 
 func drillSoakCommand() *cobra.Command {
@@ -36,7 +37,7 @@ is 1 otherwise, and 2 for a usage error. Missed slots and failovers do not affec
 			defer stop()
 			keep := p.Sandbox.Dir != ""
 			if !keep {
-				if p.Sandbox.Dir, err = os.MkdirTemp("", "roundtable-"); err != nil {
+				if p.Sandbox.Dir, err = os.MkdirTemp(trialdir.Choose(trialdir.Places("")...), "roundtable-"); err != nil {
 					return err
 				}
 			}

@@ -44,7 +44,7 @@ func (u *Updater) Program(ctx context.Context) (node.Program, error) {
 func (u *Updater) plain(v version) node.Program {
 	return node.Program{
 		Tag: v.Tag, Path: cmp.Or(v.Binary, u.adopted.Path), Args: slices.Concat(u.adopted.Args, v.Args),
-		Env: nodeEnv(os.Environ(), u.adopted.Env), Sidecars: v.Sidecars,
+		Env: nodeEnv(os.Environ(), u.adopted.Env), Sidecars: v.Sidecars, Home: u.Config().Manager.Home,
 	}
 }
 

@@ -110,8 +110,11 @@ func (u *Updater) dropTrial(dir string) {
 
 // formatProgram is a version without the settings that only the real node needs.
 func (u *Updater) formatProgram(v version) node.Program {
-	c := u.Config().Node
-	return node.Program{Tag: v.Tag, Path: cmp.Or(v.Binary, c.Path), Args: v.Args, Env: nodeEnv(os.Environ(), c.Env)}
+	c := u.Config()
+	return node.Program{
+		Tag: v.Tag, Path: cmp.Or(v.Binary, c.Node.Path), Args: v.Args, Env: nodeEnv(os.Environ(), c.Node.Env),
+		Home: c.Manager.Home,
+	}
 }
 
 // sameFile reports whether two paths refer to the same file.

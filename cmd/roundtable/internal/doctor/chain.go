@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"roundtable/cluster/control"
+	"roundtable/internal/antelope/trialdir"
 	"roundtable/meter"
 	"roundtable/node"
 )
@@ -116,7 +117,7 @@ func (e *exam) ownChain(ctx context.Context) chainID {
 }
 
 func (e *exam) tryGenesis(ctx context.Context) (node.Info, error) {
-	dir, err := os.MkdirTemp("", "roundtable-trial-")
+	dir, err := trialdir.Make(trialdir.Places(e.cfg.Manager.Home)...)
 	if err != nil {
 		return node.Info{}, err
 	}

@@ -68,7 +68,7 @@ func checkNodeos(ctx context.Context, host Host, opts Options) error {
 		host.printf("Not checked: whether %s works with the signing gate. It is not installed here.", opts.Nodeos)
 		return nil //nolint:nilerr // homes are often created before nodeos is installed, or on another machine
 	}
-	warnings, err := node.CheckProgram(ctx, node.Program{Path: path})
+	warnings, err := node.CheckProgram(ctx, node.Program{Path: path, Home: opts.Home})
 	for _, warning := range warnings {
 		host.printf("Warning: %s: %s", path, warning)
 	}

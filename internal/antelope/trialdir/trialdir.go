@@ -1,0 +1,71 @@
+// Package trialdir chooses the folder of a nodeos that is started only to try something. A nodeos with EOS VM OC maps a
+// file of its state as code, so it does not start on a file system that is mounted noexec, as /tmp often is.
+package trialdir
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	prefix    = ".roundtable-trial-"
+	abandoned = 24 * time.Hour // no trial on an empty chain takes nearly as long
+)
+
+// Places returns the usual places for a trial, the best first. home may be empty, or not exist yet.
+func Places(home string) []string {
+	places := []string{os.TempDir()}
+	if home != "" {
+		places = append(places, home, filepath.Dir(home))
+	}
+	own, _ := os.UserHomeDir()
+	return append(places, "/var/tmp", own)
+}
+
+// Choose returns the first place that this process can write to and that allows code. If none does, it returns the
+// first writable one, since a nodeos without EOS VM OC runs there.
+func Choose(places ...string) string {
+	writable := slices.DeleteFunc(slices.Clone(places), func(dir string) bool {
+		return unix.Faccessat(unix.AT_FDCWD, dir, unix.W_OK|unix.X_OK, unix.AT_EACCESS) != nil
+	})
+	if i := slices.IndexFunc(writable, func(dir string) bool { return !noexec(dir) }); i >= 0 {
+		return writable[i]
+	}
+	return append(writable, os.TempDir())[0]
+}
+
+// Make creates a private folder in the chosen place, and removes those that killed processes left there. The caller
+// removes its own.
+func Make(places ...string) (string, error) {
+	parent := Choose(places...)
+	left, _ := filepath.Glob(filepath.Join(parent, prefix+"*")) // with a bad pattern they stay
+	for _, dir := range left {
+		var s unix.Stat_t
+		if unix.Lstat(dir, &s) == nil && int(s.Uid) == os.Geteuid() && time.Since(time.Unix(s.Mtim.Unix())) > abandoned {
+			_ = os.RemoveAll(dir)
+		}
+	}
+	dir, err := os.MkdirTemp(parent, prefix)
+	if err != nil {
+		return "", fmt.Errorf("%w; set TMPDIR to a writable folder", err)
+	}
+	return filepath.Abs(dir)
+}
+
+// Note returns a clause for the error of a nodeos that did not start in a folder, or "" if the folder is not to blame.
+func Note(dir string) string {
+	if !noexec(dir) {
+		return ""
+	}
+	return "; " + filepath.Dir(dir) + " is mounted noexec, which EOS VM OC cannot use: set TMPDIR to another folder"
+}
+
+func noexec(dir string) bool {
+	var fs unix.Statfs_t
+	return unix.Statfs(dir, &fs) == nil && fs.Flags&unix.ST_NOEXEC != 0
+}
