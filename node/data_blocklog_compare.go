@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"roundtable/internal/lib/fsutil"
 )
 
 // maxLogHeader bounds a block log without blocks: the largest part of its header is a genesis.
@@ -75,7 +77,7 @@ func (l Layout) Supersedes(log string) (now, soon bool) {
 	// A block names its predecessor, so logs that agree on one block agree on all before it.
 	theirs := readBlock(log, head.last)
 	for _, own := range l.logFiles() {
-		if theirs != nil && !sameFile(own, log) && bytes.Equal(readBlock(own, head.last), theirs) {
+		if theirs != nil && !fsutil.SameFile(own, log) && bytes.Equal(readBlock(own, head.last), theirs) {
 			return true, false
 		}
 	}
@@ -90,12 +92,6 @@ func (l Layout) logFiles() []string {
 		all = append(all, filepath.Join(l.Retained, s.name+".log"))
 	}
 	return all
-}
-
-func sameFile(a, b string) bool {
-	one, err1 := os.Stat(a)
-	other, err2 := os.Stat(b)
-	return err1 == nil && err2 == nil && os.SameFile(one, other)
 }
 
 // readBlock returns a block as the log stores it, nil if that fails.

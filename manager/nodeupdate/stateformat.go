@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"roundtable/internal/lib/fsutil"
 	"roundtable/logkey"
 	"roundtable/node"
 )
@@ -63,7 +64,7 @@ func (u *Updater) tryFormats(ctx context.Context, from, to string) (stateFit, er
 		return fitUnknown, err
 	}
 	before, after := u.formatProgram(old), u.formatProgram(next)
-	if sameFile(before.Path, after.Path) && slices.Equal(before.Args, after.Args) {
+	if fsutil.SameFile(before.Path, after.Path) && slices.Equal(before.Args, after.Args) {
 		return fitsBothWays, nil
 	}
 	dir, err := u.trialFolder()
@@ -115,11 +116,4 @@ func (u *Updater) formatProgram(v version) node.Program {
 		Tag: v.Tag, Path: cmp.Or(v.Binary, c.Node.Path), Args: v.Args, Env: nodeEnv(os.Environ(), c.Node.Env),
 		Home: c.Manager.Home,
 	}
-}
-
-// sameFile reports whether two paths refer to the same file.
-func sameFile(a, b string) bool {
-	first, err1 := os.Stat(a)
-	second, err2 := os.Stat(b)
-	return err1 == nil && err2 == nil && os.SameFile(first, second)
 }
