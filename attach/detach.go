@@ -312,8 +312,8 @@ func (m *move) noteFinalizerKey() {
 	config, _ := m.r.oldSettings()
 	for _, provider := range values(config, "signature-provider") {
 		if key, _, _ := strings.Cut(provider, "="); strings.HasPrefix(key, "PUB_BLS_") && m.r.Peers {
-			m.Say("another member may have the active finalizer key: before you stop that member, "+
-				"activate the old node's: %s", finalizerkey.ActivateCommand(cmp.Or(cmp.Or(m.r.Accounts...), "PRODUCER"), key))
+			m.Say("another member may have the active finalizer key: before you stop that member, activate the old node's:")
+			m.Say("  %s", finalizerkey.ActivateCommand(cmp.Or(cmp.Or(m.r.Accounts...), "PRODUCER"), key))
 		}
 	}
 }

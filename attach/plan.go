@@ -57,6 +57,7 @@ type Plan struct {
 
 	PublicSettings PublicSettings    // for Public
 	Env            map[string]string // node.env; the values may be secret
+	CPU            string            // node.cpu
 
 	kept    string // the old API's address, if nodeos goes on serving only the old paths there
 	record  *Record
@@ -266,6 +267,7 @@ func (p *Plan) planService(ctx context.Context, s *System, o Options, layout dat
 		t.tune(old, s.Proc.Tuning(os.Getpid()))
 	}
 	t.logFile(old)
+	p.CPU = t.cpu
 	p.unit = service{
 		home: o.Home, uid: n.UID, gid: n.GID, proc: s.Proc, privileged: p.privileged(), tuning: t.directives,
 		writes: layout.writes, renames: layout.renames, reads: append([]string{p.Program}, p.Settings.reads...),
@@ -310,6 +312,7 @@ func (p *Plan) fillRecord(s *System, o Options, nodeOwner Owner) {
 		ChainAPI: p.api.chain, ProducerAPI: p.api.producer, ResumeAPI: p.api.resume,
 		Manager: Manager{Start: o.ManagerStart, Stop: o.ManagerStop, UID: n.UID, GID: n.GID},
 	}
+	p.recordProgram()
 	if o.ManagerStart != "" {
 		p.record.Manager.Dir, _ = os.Getwd() // without one, the caller's folder of each later run
 	}

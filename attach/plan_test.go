@@ -91,3 +91,12 @@ func TestADirtyBuildIsItsOwnVersion(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestThePlanSaysWhatBecomesOfTheVote(t *testing.T) {
+	m := newMachine(t, producerINI)
+	m.planHas("!finalizer key")
+	m.chain.change(func() { m.chain.savanna = true })
+	m.planHas("it has no finalizer key")
+	m.configure(producerINI + "signature-provider = PUB_BLS_own=KEY:PVT_BLS_hush\n")
+	m.planHas("its finalizer key PUB_BLS_own... stays with it", "!hush", "!has no finalizer key")
+}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"roundtable/internal/feature/finalizerkey"
 	"roundtable/meter"
 )
 
@@ -21,6 +22,12 @@ func (p *Plan) Lines() []string {
 		add("%s was changed after nodeos started: the changes take effect now", n.ConfigFile)
 	}
 	all = append(all, p.describeKeys())
+	for _, key := range p.finalizers {
+		add("its finalizer key %s... stays with it, and cannot vote while it restarts", finalizerkey.Short(key))
+	}
+	if len(p.finalizers) == 0 && p.evidence.savanna && !p.NoProducer {
+		add("it has no finalizer key, so it cannot vote in place of another member; see the manual, Finalizer keys")
+	}
 	all = append(all, p.checked...)
 	add("made: %s, the manager's home", r.Home)
 	for _, f := range r.Files {

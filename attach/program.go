@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"time"
 
 	"roundtable/internal/lib/child"
@@ -16,13 +17,18 @@ import (
 
 // runNodeos runs nodeos as its user, with an option that only prints something.
 func (p *Plan) runNodeos(ctx context.Context, option string) (string, error) {
+	program := node.Program{Path: p.Program, Env: p.environ()}
+	return runNodeos(ctx, program, option, credential(p.Node.UID, p.Node.GID, p.groups))
+}
+
+func runNodeos(ctx context.Context, p node.Program, option string, user *syscall.Credential) (string, error) {
 	const limit = 10 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, p.Program, option)
+	cmd := exec.CommandContext(ctx, p.Path, option)
 	var out strings.Builder
-	cmd.Env, cmd.Stdout, cmd.WaitDelay = p.environ(), &out, time.Second
-	err := child.Run(cmd, child.Options{User: credential(p.Node.UID, p.Node.GID, p.groups)})
+	cmd.Env, cmd.Stdout, cmd.WaitDelay = p.Env, &out, time.Second
+	err := child.Run(cmd, child.Options{User: user})
 	return out.String(), err
 }
 

@@ -74,6 +74,9 @@ type Record struct {
 	Relayed          bool     `json:"relayed,omitempty"`            // the manager's public API takes over ChainAPI's port
 	Relay            bool     `json:"relay,omitempty"`              // its cluster has no producer
 
+	Program string `json:"program,omitempty"` // the nodeos that its owner starts; for a container, this host's copy
+	Image   string `json:"image,omitempty"`   // the version of nodeos in its container
+
 	OldSeen  time.Time       `json:"old_seen,omitzero"` // when the old node was last seen running
 	Ending   running.Process `json:"ending,omitzero"`   // its process at that time
 	Launched time.Time       `json:"launched,omitzero"` // since when its start command may have run

@@ -1,6 +1,7 @@
 package attach
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -22,6 +23,7 @@ type tuner struct {
 	settings   *Settings
 	systemd    bool // runs the manager
 	directives []directive
+	cpu        string // node.cpu
 }
 
 // carry keeps a setting if systemd runs the manager. Otherwise only the operator's command could.
@@ -63,13 +65,7 @@ func serviceTuning(init running.Tuning) running.Tuning {
 // tune compares the old node's tuning with what the new node would have without help.
 func (t *tuner) tune(old, base running.Tuning) {
 	drop := t.settings.drop
-	switch what := "CPU affinity " + old.CPUs; {
-	case old.CPUs == "" || old.CPUs == base.CPUs:
-	case !strings.ContainsAny(old.CPUs, ",-"):
-		drop("%s: the manager would have to share that one CPU with nodeos; see the manual, Pin nodeos to a CPU", what)
-	default:
-		t.carry(what, directive{"CPUAffinity", old.CPUs})
-	}
+	t.affinity(old, base.CPUs)
 	if what := fmt.Sprintf("nice value %d", old.Nice); old.Nice < base.Nice {
 		t.carry(what, directive{"Nice", strconv.Itoa(old.Nice)})
 	} else if old.Nice > base.Nice {
@@ -98,6 +94,25 @@ func (t *tuner) tune(old, base running.Tuning) {
 		}
 	}
 	t.limits(old.Limits, base.Limits)
+}
+
+// affinity keeps the CPUs of the main thread in node.cpu, and those of the other threads in the unit.
+func (t *tuner) affinity(old running.Tuning, base string) {
+	inherited := base
+	switch others := cmp.Or(old.OtherCPUs, old.CPUs); {
+	case others == "" || others == base:
+	case !strings.ContainsAny(others, ",-"):
+		t.settings.drop("CPU affinity %s of the threads besides the main one: the manager would have to share that CPU", others)
+	default:
+		t.carry("CPU affinity "+others, directive{"CPUAffinity", others})
+		if t.systemd {
+			inherited = others
+		}
+	}
+	if old.CPUs != "" && old.CPUs != inherited {
+		t.cpu = old.CPUs
+		t.settings.change("CPU affinity %s of the main thread: node.cpu in config.toml", old.CPUs)
+	}
 }
 
 // serviceOOMShield is the negated OOMScoreAdjust of roundtable.service.

@@ -27,7 +27,7 @@ func TestEveryKeyHasAClass(t *testing.T) {
 	for class, want := range map[Class]string{
 		Live: "manager.priority manager.nofailover manager.stop_delay manager.log_level manager.own_settings " +
 			"node.start_timeout node.start_limit node.stop_timeout node.stop_limit node.snapshot_every " +
-			"node.snapshot_accept_downtime node.snapshot_keep node.watchdog node.crash_budget node.crash_window " +
+			"node.snapshot_accept_downtime node.snapshot_keep node.watchdog node.crash_budget node.crash_window node.cpu " +
 			"upgrade.auto_install upgrade.source upgrade.asset upgrade.checksums upgrade.binary upgrade.token_file upgrade.connection_retries " +
 			"upgrade.folders upgrade.keep upgrade.hook upgrade.hook_timeout upgrade.step_timeout upgrade.min_ready upgrade.rollout " +
 			"backup.repository backup.parallel backup.step_limit backup.scratch backup.keep_old backup.pre_hook backup.post_hook backup.hook_timeout " +
@@ -52,6 +52,8 @@ func another(t *testing.T, v reflect.Value) {
 		*p += Duration(time.Second)
 	case *string:
 		*p += "x"
+	case *CPUs:
+		*p += "1"
 	case *bool:
 		*p = !*p
 	case *int:

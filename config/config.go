@@ -93,6 +93,9 @@ type Cluster struct {
 	AwaitTakeover bool `toml:"await_takeover" change:"manager"`
 }
 
+// CPUs is a CPU's number or a list, as for taskset -c; "" if it is not set.
+type CPUs string
+
 // Node is the local nodeos.
 type Node struct {
 	Path string   `toml:"path" change:"node"`              // nodeos binary; a bare name is looked up in PATH
@@ -131,6 +134,8 @@ type Node struct {
 	// period in which crashes count toward crash_budget
 	CrashWindow Duration          `toml:"crash_window" change:"live"`
 	Env         map[string]string `toml:"env" change:"node" secret:"all"` // extra nodeos environment variables
+	// pin nodeos' main thread, and no other, to this CPU once the node is up; a list such as "2-3" works too
+	CPU CPUs `toml:"cpu" change:"live"`
 	// replaces config_template in a pod: a ConfigMap (NAME or NAMESPACE/NAME), watched through the Kubernetes API
 	ConfigMap string `toml:"config_map" change:"node"`
 	// the key in that ConfigMap that holds the config.ini lines

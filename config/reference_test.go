@@ -199,6 +199,8 @@ func kindWords(t *testing.T, f field) string {
 		return "duration"
 	case Size:
 		return "size"
+	case CPUs:
+		return "number or string"
 	case map[string]Repository:
 		return "table of sections"
 	case string:

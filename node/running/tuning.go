@@ -14,7 +14,8 @@ import (
 
 // Tuning is what a process inherited from whatever started it. A field that cannot be read has its zero value.
 type Tuning struct {
-	CPUs         string // those that it may run on, such as 0-3,8
+	CPUs         string // those that its main thread may run on, such as 0-3,8
+	OtherCPUs    string // the same for most of its other threads
 	Nice         int
 	Scheduler    string            // batch, idle, fifo or rr; "" for the default
 	IOPriority   string            // such as best-effort/2; "" for the default
@@ -49,6 +50,7 @@ func (p Proc) Tuning(pid int) Tuning {
 	}
 	status, _ := p.fs().Fields(pid, "status")
 	t.CPUs, t.Umask = status["Cpus_allowed_list"], status["Umask"]
+	t.OtherCPUs = p.fs().ThreadCPUs(pid)
 	t.Capabilities, _ = strconv.ParseUint(status["CapEff"], 16, 64)
 	for group := range strings.FieldsSeq(status["Groups"]) {
 		if id, err := strconv.Atoi(group); err == nil {

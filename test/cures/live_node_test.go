@@ -1,6 +1,7 @@
 package cures
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/internal/lib/proc"
 	"roundtable/test/box"
 	"roundtable/test/files"
 	"roundtable/test/poll"
@@ -82,6 +84,40 @@ func liveWatchdog(c *cluster) {
 	c.expect("grep -c 'lack of room' manager.log", "^0$")
 	c.set("node.watchdog", "true")
 	c.AwaitOtherHolder(c.first.ID)
+}
+
+func liveCPU(c *cluster) {
+	c.here = c.first
+	c.up()
+	all := c.cpusOfNode()
+	last := all[strings.LastIndexAny(all, ",-")+1:]
+	if last == all {
+		c.T.Skip("this user may not run on two CPUs")
+	}
+	await := func(want string) {
+		c.Eventually(time.Minute, "the main thread alone is on "+want, func(context.Context) error {
+			if got := c.cpusOfNode(); got != want {
+				return fmt.Errorf("got the CPUs %s", got)
+			}
+			return nil
+		})
+	}
+	c.set("node.cpu", last)
+	await(last)
+	if got := proc.Default.ThreadCPUs(c.NodePIDs()[c.first.ID]); got != all {
+		c.T.Errorf("got the other threads on %s, want %s", got, all)
+	}
+	c.expect("roundtable restart "+c.first.ID+" --yes --wait", "")
+	await(last)
+	c.set("node.cpu", `""`)
+	await(all)
+}
+
+// cpusOfNode returns the CPUs of the first node's main thread.
+func (c *cluster) cpusOfNode() string {
+	status, err := proc.Default.Fields(c.NodePIDs()[c.first.ID], "status")
+	box.Must(c.T, err)
+	return status["Cpus_allowed_list"]
 }
 
 // release writes a version of the stand-in into a folder of that name, and returns the folder.

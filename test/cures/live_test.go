@@ -30,6 +30,7 @@ var liveTable = map[string]liveRow{
 	"stops":      {"node", "stop_timeout stop_limit", pair, liveStops},
 	"snapshots":  {"node", "snapshot_every snapshot_accept_downtime snapshot_keep", single, liveSnapshots},
 	"watchdog":   {"node", "watchdog", pair, liveWatchdog},
+	"the CPU":    {"node", "cpu", single, liveCPU},
 	"downloads": {
 		"upgrade", "auto_install source asset checksums binary token_file connection_retries keep", pair, liveDownloads,
 	},

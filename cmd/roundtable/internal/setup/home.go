@@ -193,6 +193,10 @@ func (m homeSpec) renderNode(p func(format string, args ...any)) {
 		for _, name := range slices.Sorted(maps.Keys(m.Attached.Env)) {
 			p("env.%q = %q", name, m.Attached.Env[name])
 		}
+		if m.Attached.CPU != "" {
+			p("# nodeos' main thread runs here, as it did before roundtable attach.")
+			p("cpu = %q", m.Attached.CPU)
+		}
 	}
 	p("")
 	if m.reader {

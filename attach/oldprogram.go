@@ -1,0 +1,129 @@
+package attach
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/trialdir"
+	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/proc"
+	"roundtable/node"
+	"roundtable/node/running"
+)
+
+// An upgrade of the cluster leaves the old node's program as it was, so detach may go back to another version.
+
+const formatTimeout = 2 * time.Minute // the trial takes a few seconds
+
+// recordProgram notes which nodeos detach will go back to. A script that the operator has named is taken for the old
+// node's own wrapper.
+func (p *Plan) recordProgram() {
+	r, n := p.record, &p.Node
+	r.Program = p.Program
+	if n.Container != "" {
+		r.Image = release(p.info.Version)
+	} else if _, script := readScript(p.Program); !script && filepath.IsAbs(n.Program) {
+		r.Program = n.Program
+	}
+}
+
+// CheckOldProgram compares the nodeos that Detach would start with the one that runs now, and says how they differ. It
+// refuses a program that could not start. Nothing is stopped or changed.
+func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
+	nodes, _ := s.System.machine().Using(r.Data) // without a node, there is nothing to compare with
+	i := slices.IndexFunc(nodes, func(n running.Node) bool { return n.Managed && n.Program != "" })
+	if i < 0 {
+		s.Say("not checked: whether %s can read the state, because this member's node does not run", r.Program)
+		return nil
+	}
+	now := node.Program{Path: s.System.executable(nodes[i]), Args: withoutFolders(nodes[i].Args), Env: nodes[i].Env}
+	old := node.Program{Path: r.Program, Env: now.Env}
+	if r.Owner.Container == "" && fsutil.SameFile(old.Path, now.Path) {
+		return nil
+	}
+	version := "of unknown version"
+	if state, err := s.newMove(r, "detach").state(ctx); err == nil {
+		if info, err := query(ctx, s.System.machine(), state.NodeAPI, nodeAPI.Info); err == nil {
+			version = release(info.Version)
+		}
+	}
+	return r.Manager.asUser(func() error { return s.compare(ctx, r, old, now, version) })
+}
+
+// compare is CheckOldProgram for two different files. version is that of the running one.
+func (s *Steps) compare(ctx context.Context, r *Record, old, now node.Program, version string) error {
+	cure := fmt.Sprintf("install nodeos %s as %s; or, if the old node starts another program by now, name that: "+
+		"roundtable detach --nodeos PATH", version, old.Path)
+	out, err := runNodeos(ctx, old, "--full-version", nil)
+	its, where := release(out), old.Path
+	if r.Owner.Container != "" {
+		its, where = cmp.Or(r.Image, its), "in the "+r.Owner.String()
+		cure = "a container cannot get another image, so keep it stopped: roundtable detach --keep-production; " +
+			"or, if you have replaced its nodeos, name a copy on this host: roundtable detach --nodeos PATH"
+	} else if cannotRun(err) {
+		return &Problem{fmt.Sprintf("the old nodeos, %s, does not run (%v): nothing was changed", old.Path, err), cure}
+	}
+	difference := fmt.Sprintf("this member runs nodeos %s, and the old node would run %s (%s)",
+		version, cmp.Or(its, "an unknown version"), where)
+	reads := false
+	if err == nil && its != release(out) {
+		err = errors.New("this host has no copy of that version")
+	} else if err == nil {
+		reads, err = readsState(ctx, r.Home, old, now)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err != nil:
+		s.Say("%s; it is unknown whether that can read the state: %v", difference, err)
+	case !reads:
+		return &Problem{difference + ", which cannot read the state: nothing was changed", cure}
+	case its != version:
+		s.Say("%s, which can read the state", difference)
+	}
+	return nil
+}
+
+// cannotRun reports whether a program is missing, may not be run, or has failed by itself. A timeout proves nothing.
+func cannotRun(err error) bool {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return exit.Exited()
+	}
+	return errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrPermission)
+}
+
+// readsState tries on an empty chain whether one nodeos can load the state that another writes.
+func readsState(ctx context.Context, home string, reader, writer node.Program) (bool, error) {
+	dir, err := trialdir.Make(trialdir.Places(home)...)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // only the trial's own chain is in it
+	ctx, cancel := context.WithTimeout(ctx, formatTimeout)
+	defer cancel()
+	return node.ReadsState(ctx, node.TrialConfig{Program: writer, Dir: dir}, reader)
+}
+
+// executable returns a path of the file that a node runs, even if a package has replaced it since.
+func (s *System) executable(n running.Node) string {
+	exe := proc.FS(s.Proc).Path(n.PID, "exe")
+	if fsutil.SameFile(n.Program, exe) {
+		return n.Program
+	}
+	return exe
+}
+
+// withoutFolders returns a running node's arguments without those that the manager adds, or that belong to its chain.
+func withoutFolders(args []string) []string {
+	return nodeargs.Parse(isolatedArgs(nodeargs.Parse(args))).Without(func(o nodeargs.Option) bool {
+		return o.MayBe("config-dir", "data-dir", "pause-on-startup", "enable-stale-production", "genesis-json")
+	}).Args()
+}

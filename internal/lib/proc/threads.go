@@ -1,0 +1,24 @@
+package proc
+
+import (
+	"os"
+	"strconv"
+)
+
+// ThreadCPUs returns the list of CPUs that most threads of a process may run on, leaving out its main thread. It is ""
+// if no other thread can be read.
+func (f FS) ThreadCPUs(pid int) (most string) {
+	tasks := FS(f.Path(pid, "task"))
+	entries, _ := os.ReadDir(string(tasks))
+	count := map[string]int{}
+	for _, entry := range entries {
+		id, _ := strconv.Atoi(entry.Name())
+		status, _ := tasks.Fields(id, "status")
+		if list := status["Cpus_allowed_list"]; id != pid && list != "" {
+			if count[list]++; count[list] > count[most] {
+				most = list
+			}
+		}
+	}
+	return most
+}

@@ -1,0 +1,54 @@
+package manager
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/clock"
+	"roundtable/config"
+	"roundtable/internal/antelope/nodeproc"
+	"roundtable/internal/lib/cpulist"
+	"roundtable/logkey"
+	"roundtable/node"
+)
+
+// followCPU keeps nodeos' main thread on node.cpu. It waits until the node is up, because a thread inherits the CPUs of
+// the one that starts it, and nodeos starts its pools before its API answers.
+func (m *manager) followCPU(ctx context.Context) {
+	var pinned config.CPUs
+	var run time.Time // the start of the node that pinned refers to
+	for clock.Sleep(ctx, clock.NextTick(time.Second)) == nil {
+		status, want := m.local.Supervisor.Status(), m.config().Node.CPU
+		if !status.StartedAt.Equal(run) {
+			pinned, run = "", status.StartedAt
+		}
+		if status.State != node.StateRunning || want == pinned {
+			continue
+		}
+		pinned = want
+		if err := pinMainThread(cmp.Or(nodeproc.Find(status.PID), status.PID), want); err != nil {
+			m.log.Warn("cannot pin the main thread of nodeos", "cpu", want, logkey.Err, err,
+				"hint", "set node.cpu to a CPU that lscpu lists, and that the service may use")
+		} else {
+			m.log.Info("the main thread of nodeos has new CPUs", "cpu", cmp.Or(want, "those of the manager"))
+		}
+	}
+}
+
+// pinMainThread sets the CPUs of a process' first thread. Without a list, that gets the CPUs of this process.
+func pinMainThread(pid int, cpus config.CPUs) (err error) {
+	set := new(unix.CPUSet)
+	if cpus == "" {
+		err = unix.SchedGetaffinity(os.Getpid(), set)
+	} else {
+		set, err = cpulist.Parse(string(cpus))
+	}
+	if err != nil {
+		return err
+	}
+	return unix.SchedSetaffinity(pid, set)
+}
