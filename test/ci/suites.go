@@ -119,7 +119,9 @@ var fullTier = []suite{
 	}},
 	{"baseline", []step{{clusters: clustersAtOnce, env: everyMoment, tests: []selection{{packages: "test/baseline"}}}}},
 	{realSuite, []step{ // once for each nodeos: see forEachNodeos
-		{clusters: clustersAtOnce, tests: []selection{{packages: "test/drills", names: "OnARealNodeos.*", clusters: 2}}},
+		{clusters: clustersAtOnce, tests: []selection{
+			{packages: "test/drills drill", names: "OnARealNodeos.*", clusters: 2},
+		}},
 		{clusters: clustersAtOnce, onDisk: true, tests: []selection{ // nodeos refuses mapped_private on a tmpfs
 			{packages: "test/cures", names: "ARealStateFills", clusters: 3},
 		}},

@@ -35,3 +35,5 @@ func TestOnARealNodeosReload(t *testing.T) { onARealNodeos(t, drill.Plan{Scenari
 func TestOnARealNodeosRestore(t *testing.T) {
 	onARealNodeos(t, drill.Plan{Scenario: "restore", Runs: 1})
 }
+
+func TestOnARealNodeosAttach(t *testing.T) { onARealNodeos(t, drill.Plan{Scenario: "attach", Runs: 1}) }
