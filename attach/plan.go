@@ -266,7 +266,7 @@ func (p *Plan) planService(ctx context.Context, s *System, o Options, layout dat
 	} else {
 		t.tune(old, s.Proc.Tuning(os.Getpid()))
 	}
-	t.logFile(old)
+	t.log(old)
 	p.CPU = t.cpu
 	p.unit = service{
 		home: o.Home, uid: n.UID, gid: n.GID, proc: s.Proc, privileged: p.privileged(), tuning: t.directives,

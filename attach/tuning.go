@@ -207,10 +207,12 @@ func (p *Plan) environ() []string {
 	return env
 }
 
-// logFile notes that a log file stops growing.
-func (t *tuner) logFile(old running.Tuning) {
+// log notes where nodeos' lines go, and that a log file stops growing.
+func (t *tuner) log(old running.Tuning) {
+	t.settings.change("nodeos' log: now in the manager's, where its lines begin differently; " +
+		"see the manual, The lines of nodeos")
 	if filepath.IsAbs(old.Log) && !nodedirs.Within(old.Log, "/dev") {
-		t.settings.drop("the log file %s: nodeos' lines are now part of the manager's log", old.Log)
+		t.settings.drop("the log file %s, which stops growing", old.Log)
 	}
 }
 

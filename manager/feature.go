@@ -76,7 +76,7 @@ func (m *manager) listFeatures() []feature {
 	}
 	all := slices.Concat([]feature{
 		lease, operations, nodeData, configMap, m.readerFeature(), m.watchdogFeature(),
-		m.serviceFeature(), m.publicFeature(),
+		m.serviceFeature(), m.publicFeature(), {Name: "node.cpu", RunWithNode: m.followCPU},
 		{Name: "backup status", Extension: api.Backups}, m.jobsFeature(), m.blockTime(),
 		m.readerStatus(), m.notifications(), m.heartbeatFeature(), {Name: "support", Extension: m.recent.Extension},
 		{Name: "overlay", Extension: droppedLinesAlert}, {Name: "node status", Extension: m.nodeStatus},
