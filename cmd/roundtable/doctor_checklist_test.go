@@ -68,3 +68,14 @@ func TestDoctorFailsNoScriptForAMissingItem(t *testing.T) {
 		t.Errorf("--strict --quiet: got error %v and output %q, want neither", err, out.String())
 	}
 }
+
+func TestDoctorMissesASecondCopyOfTheCAKey(t *testing.T) {
+	for want, change := range map[string]func(*wire.Overview){
+		"only m2 is known to have it": func(o *wire.Overview) { o.HostLosses = onlyCAKeyOn("m2") },
+		"no member has it":            func(o *wire.Overview) { o.Alerts = []wire.Alert{{Code: "ca_key_missing"}} },
+	} {
+		p := newPatient(t)
+		p.run(change)
+		p.expect(doctor.Missing, "ca key", want)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -60,12 +61,13 @@ expires after --ttl. --wait waits until the member has joined and is a voter. Ne
 		Example: "roundtable members add m4\nroundtable members add m4 --ttl 24h --wait",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		id := args[0]
+		overview := sync.OnceValues(func() (wire.Overview, error) { return cl.Overview(cmd.Context()) })
 		err := change(cmd.Context(), con, bind(cl.InviteMember, wire.InviteRequest{ID: id, TTL: ttl}),
 			func(w *term.Printer, v wire.Invited) {
 				w.Line("%s is invited until %s (%s). As root on its machine:", v.ID, view.DateTime(v.Expires), view.Relative(v.Expires, con.now()))
 				w.Line("")
 				flags := " --join - --advertise HOST"
-				if o, err := cl.Overview(cmd.Context()); err == nil && o.NoProducer {
+				if o, err := overview(); err == nil && o.NoProducer {
 					flags += " --no-producer"
 				}
 				if name := instance.Of(localHome(cl)); name != instance.Default {
@@ -93,6 +95,9 @@ expires after --ttl. --wait waits until the member has joined and is a voter. Ne
 		}
 		if err := con.flush(); err != nil { // nobody can join without the string
 			return err
+		}
+		if o, err := overview(); err == nil {
+			warnOfMissingCAKey(con.err, o, id, localHome(cl))
 		}
 		return awaitMember(cmd, con, cl, "the joining of "+id, id+" has joined and votes", func(ctx context.Context) string {
 			switch m, err := cl.Member(ctx, id); {

@@ -36,6 +36,7 @@ func (e *exam) checkChecklist(ctx context.Context) {
 			e.about("settings", "").missing("see operate.md#copy-settings-to-another-host in the manual", "%s", a.Summary)
 		}
 	}
+	e.checkCAKeyCopies()
 	e.checkFirstBackup()
 	e.checkPlans(ctx)
 	if !e.cluster.NoProducer {
@@ -59,6 +60,17 @@ func (e *exam) checkReceivers() {
 		l.missing("set notify.heartbeat_file", "this member calls no monitor that would notice if all hosts went down")
 	case !e.blocked(l, "notify.heartbeat_file"):
 		l.ok("a monitor is " + untested)
+	}
+}
+
+// checkCAKeyCopies sees only the members' copies. Keeping the key offline is a choice, so it never fails a script.
+func (e *exam) checkCAKeyCopies() {
+	const fix = "see security.md#ca in the manual"
+	switch l, last := e.about("ca key", ""), hostloss.LastWithCAKey(*e.cluster); {
+	case hostloss.NobodyHasCAKey(*e.cluster):
+		l.missing(fix, "no member has it, so no host can join and no certificate is renewed")
+	case last != "":
+		l.missing(fix, "only %s is known to have it; to replace that host, you would need another copy", last)
 	}
 }
 

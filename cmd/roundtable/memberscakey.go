@@ -1,0 +1,29 @@
+package main
+
+import (
+	"slices"
+
+	"roundtable/api/wire"
+	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/feature/hostloss"
+	"roundtable/internal/feature/instance"
+)
+
+// warnOfMissingCAKey says if no member can admit an invited one now. The invitation is not refused, because a cluster
+// that keeps the key offline installs it only for the join.
+func warnOfMissingCAKey(w *term.Printer, o wire.Overview, invited, home string) {
+	last := hostloss.LastWithCAKey(o)
+	var reason string
+	switch {
+	case hostloss.NobodyHasCAKey(o):
+		reason = "no member has the CA key"
+	case slices.ContainsFunc(o.Members, func(m wire.Member) bool { return m.ID == last && !m.Alive }):
+		reason = last + " has the CA key, but is not alive, and no running member is known to have it"
+	default:
+		return
+	}
+	w.Line("")
+	w.Para(term.Yellow, "warning: ", invited+" cannot join yet: "+reason+". If every copy is lost, replace the CA "+
+		"(see security.md#ca in the manual), and invite "+invited+" again. Otherwise install yours on a running member:")
+	w.Raw("    ", "roundtable home put ca.key tls/"+instance.Flag(home))
+}
