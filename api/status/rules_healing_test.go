@@ -58,8 +58,8 @@ func TestAHalfDoneUpgradeIsReported(t *testing.T) {
 	f.want()
 	runs("c", "v1.2.3", "v1.2.3")
 	f.State.Operations = []fsm.Operation{{
-		ID: 7, Kind: fsm.KindUpgrade, Outcome: fsm.Canceled,
-		Roll: &fsm.Roll{Upgrade: &fsm.Upgrade{Tag: "v1.2.3"}, Done: []string{"c"}},
+		ID: 7, Kind: fsm.KindUpgrade, Outcome: fsm.Canceled, Started: now.UnixMilli(),
+		Roll: &fsm.Roll{Upgrade: &fsm.Upgrade{Tag: "v1.2.3"}, Members: []string{"a", "b", "c"}, Done: []string{"c"}},
 	}}
 	f.want("warning versions_differ: the nodes run different versions of nodeos: a v1.2.2, b v1.2.2, c v1.2.3; " +
 		"upgrade 7 canceled; hint: roundtable upgrade v1.2.3 --yes --wait")
@@ -75,8 +75,8 @@ func TestAfterACrashTheHintNamesTheWayBack(t *testing.T) {
 	}
 	f.State.Decisions = []fsm.Operation{{ID: 7, Kind: fsm.KindUpgrade, Outcome: fsm.Failed, Roll: &fsm.Roll{
 		Upgrade: &fsm.Upgrade{Tag: "v1.2.3"}, Before: before, Done: []string{"b", "c"},
-		Crashed: map[string]string{"b": "sigsegv"},
-	}}}
+		Members: []string{"a", "b", "c"}, Crashed: map[string]string{"b": "sigsegv"},
+	}, Started: now.UnixMilli()}}
 	const back = "roundtable upgrade v1.2.2 --members b,c --yes --wait"
 	f.want("warning versions_differ: *; upgrade 7 failed; v1.2.3 has crashed; go back to the previous one; hint: " + back)
 	if got := Operation(f.State, f.State.Decisions[0], 0).WayBack; got != back {

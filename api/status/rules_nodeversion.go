@@ -62,9 +62,26 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 		other := slices.IndexFunc(tags, func(tag string) bool { return tag != last.Roll.Upgrade.Tag })
 		d.Detail("; %s has crashed", last.Roll.Upgrade.Tag).Hint("roundtable upgrade %s --yes --wait", tags[other])
 	case last.ID != 0 && slices.Contains(tags, last.Roll.Upgrade.Tag):
-		d.Hint("roundtable upgrade %s --yes --wait", last.Roll.Upgrade.Tag)
+		s.adviseUpgrade(d, last.Roll.Upgrade.Tag, last)
 	default:
-		d.Hint("roundtable upgrade %s --yes --wait", named[0])
+		s.adviseUpgrade(d, named[0], last)
+	}
+}
+
+// adviseUpgrade gives the command that brings all nodes to a tag, after naming the members that may not have it yet,
+// such as a new host. No member reports which versions it has installed.
+func (s *Snapshot) adviseUpgrade(d *Draft, tag string, last fsm.Operation) {
+	d.Hint("roundtable upgrade %s --yes --wait", tag)
+	mayLack := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool {
+		m := s.State.Members[id]
+		// An upgrade installs its version on all of its members before it changes the first.
+		staged := last.ID != 0 && last.Outcome != fsm.Done && last.Roll.Upgrade.Tag == tag && m.Joined <= last.Started &&
+			slices.Contains(last.Roll.Members, id)
+		return !m.HasNode() || s.State.Homes[id].Runs.Tag == tag || staged
+	})
+	if len(mayLack) > 0 && tag != configuredTag {
+		d.Detail("; on %s, first make sure that the home has versions/%s, "+
+			"or that upgrade.source and upgrade.auto_install are set", strings.Join(mayLack, ", "), tag)
 	}
 }
 

@@ -83,7 +83,8 @@ func (h *Home) check(req Request) error {
 		return problem(ErrUnknown, "the manager makes it at its start: roundtable reload", "%s is not there, and is not fetched", Genesis)
 	}
 	if req.Source == "" {
-		return problem(ErrMissing, "put it into versions/"+req.Tag+" of each home, or configure where versions come from",
+		return problem(ErrMissing, "on that host, put it into "+h.folder(req.Tag)+" with a run.toml, "+
+			"or set upgrade.source and upgrade.auto_install (see operate.md#upgrade-nodeos); then repeat the upgrade",
 			"version %s is not there; there are: %s", req.Tag, h.installedTags())
 	}
 	_, err := parseSum(req.SHA256)
