@@ -2,7 +2,9 @@ package main
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -30,8 +32,31 @@ type interview struct {
 	home    string
 }
 
-// ask repeats a question until check accepts the answer. An empty answer takes the default, and is not checked.
+// ask asks for something that is no secret. A join string that is pasted by mistake is neither shown nor accepted.
 func (v interview) ask(question, byDefault string, check func(answer string) error) string {
+	return v.repeat(v.readShown, question, byDefault, func(answer string) error {
+		if isJoinString(answer) {
+			return errors.New("that is a join string, which this question does not ask for")
+		}
+		return check(answer)
+	})
+}
+
+func isJoinString(answer string) bool { return strings.Contains(answer, setup.JoinPrefix) }
+
+func (v interview) readShown(prompt string) string {
+	return term.Ask(v.stdin, v.answers, v.err, prompt, setup.JoinPrefix)
+}
+
+func (v interview) readHidden(prompt string) string {
+	defer term.HideInput(v.stdin)()
+	fmt.Fprint(v.err, prompt)
+	line, _ := v.answers.ReadString('\n') // the end of the input takes the default
+	return line
+}
+
+// repeat repeats a question until check accepts the answer. An empty answer takes the default, and is not checked.
+func (v interview) repeat(read func(prompt string) string, question, byDefault string, check func(string) error) string {
 	if term.Columns(v.stdin) == 0 {
 		return byDefault
 	}
@@ -39,9 +64,7 @@ func (v interview) ask(question, byDefault string, check func(answer string) err
 		question += " [" + byDefault + "]"
 	}
 	for {
-		fmt.Fprint(v.err, question+": ")
-		line, _ := v.answers.ReadString('\n') // the end of the input takes the default
-		answer := strings.TrimSpace(line)
+		answer := strings.TrimSpace(read(question + ": "))
 		if answer == "" {
 			return byDefault
 		}
@@ -54,8 +77,7 @@ func (v interview) ask(question, byDefault string, check func(answer string) err
 }
 
 func (v interview) askSecret(question string, check func(answer string) error) string {
-	defer term.HideInput(v.stdin)()
-	return v.ask(question, "", check)
+	return v.repeat(v.readHidden, question, "", check)
 }
 
 // checkOption returns a check of an answer as one option among valid ones.
@@ -131,15 +153,38 @@ func checkSnapshot(source string) error {
 	return snapshotfile.CheckFormat(content.Head)
 }
 
+func checkJoinString(text string) error {
+	return checkOption(func(o *setup.Options, text string) {
+		o.Join, o.ID, o.Cluster, o.Producers = text, "", "", nil
+	})(text)
+}
+
+// askJoin returns the input from which setup reads the string of "--join -". On a terminal it asks at once, because the
+// operator has just copied the string, and pastes it at the first question.
+func (v interview) askJoin(o setup.Options) io.Reader {
+	if o.Join != "-" || term.Columns(v.stdin) == 0 || setup.IsComplete(v.home) {
+		return v.stdin
+	}
+	return strings.NewReader(v.askSecret(setup.JoinQuestion, checkJoinString) + "\n")
+}
+
 // askCluster completes the options that say which member of which cluster this is.
 func (v interview) askCluster(o *setup.Options) {
 	if o.Join == "" && o.Cluster == "" {
-		o.Cluster = v.ask("Name of the new cluster (leave empty to join an existing one)", "",
-			checkOption(func(o *setup.Options, name string) { o.Cluster = name }))
-		if o.Cluster == "" {
-			o.Join = v.askSecret("Paste the join string", checkOption(func(o *setup.Options, text string) {
-				o.Join, o.ID, o.Cluster, o.Producers = text, "", "", nil
-			}))
+		const question = "Name of the new cluster (leave empty to join an existing one)"
+		answer := v.repeat(v.readShown, question, "", func(answer string) error {
+			if isJoinString(answer) {
+				return checkJoinString(answer)
+			}
+			return checkOption(func(o *setup.Options, name string) { o.Cluster = name })(answer)
+		})
+		switch {
+		case answer == "":
+			o.Join = v.askSecret(setup.JoinQuestion, checkJoinString)
+		case isJoinString(answer):
+			o.Join = answer
+		default:
+			o.Cluster = answer
 		}
 	}
 	if o.Join == "" && len(o.Producers) == 0 && !o.NoProducer {

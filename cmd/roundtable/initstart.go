@@ -45,6 +45,8 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	}
 	keepInstancePorts(cmd, &o)
 	v := interview{con, bufio.NewReader(con.stdin), o.Home}
+	host := con.setupHost()
+	host.Stdin, host.Overview = v.askJoin(o), localOverview
 	if o.Cluster != "" || o.Join != "" || !setup.IsComplete(o.Home) {
 		v.askCluster(&o)
 	}
@@ -70,8 +72,6 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 		return err
 	}
 	stop := func() error { return stopForCorrection(ctx, con, o.Home, service.Stop) }
-	host := con.setupHost()
-	host.Overview = localOverview
 
 	for _, step := range []func() error{
 		func() error { return becomeOwner(o.Home) },

@@ -25,6 +25,13 @@ import (
 
 const joinTimeout = 30 * time.Second
 
+const (
+	// JoinQuestion asks for a join string on a terminal.
+	JoinQuestion = "Paste the join string"
+	// JoinPrefix is the start of every join string.
+	JoinPrefix = "rtj1_"
+)
+
 // Join creates the home of an invited member.
 func Join(ctx context.Context, host Host, opts Options) error {
 	text, err := ReadJoinString(host, opts.Join)
@@ -172,7 +179,8 @@ func ReadJoinString(host Host, given string) (string, error) {
 		return given, nil
 	}
 	if term.Columns(host.Stdin) > 0 {
-		fmt.Fprint(host.Stderr, "Paste the join string: ")
+		defer term.HideInput(host.Stdin)()
+		fmt.Fprint(host.Stderr, JoinQuestion+": ")
 	}
 	line, err := textlimit.ReadLine(host.Stdin)
 	if err != nil && line == "" {

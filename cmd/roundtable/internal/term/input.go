@@ -8,6 +8,11 @@ import (
 
 // HideInput keeps the terminal behind f from showing what is typed, until the returned function is called.
 func HideInput(f any) (restore func()) {
+	return changeMode(f, func(t *unix.Termios) { t.Lflag = t.Lflag&^unix.ECHO | unix.ECHONL })
+}
+
+// changeMode changes the settings of the terminal behind f, if there is one, until the returned function is called.
+func changeMode(f any, change func(*unix.Termios)) (restore func()) {
 	file, ok := f.(*os.File)
 	if !ok {
 		return func() {}
@@ -17,8 +22,8 @@ func HideInput(f any) (restore func()) {
 	if err != nil {
 		return func() {}
 	}
-	hidden := *before
-	hidden.Lflag = hidden.Lflag&^unix.ECHO | unix.ECHONL
-	_ = unix.IoctlSetTermios(fd, unix.TCSETS, &hidden) // it has just answered as a terminal
+	changed := *before
+	change(&changed)
+	_ = unix.IoctlSetTermios(fd, unix.TCSETS, &changed) // it has just answered as a terminal
 	return func() { _ = unix.IoctlSetTermios(fd, unix.TCSETS, before) }
 }
