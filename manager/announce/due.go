@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"roundtable/api/wire"
+	"roundtable/fsm"
 	"roundtable/internal/feature/alert"
 	"roundtable/internal/lib/backoff"
 )
@@ -103,9 +104,12 @@ func (a *trackedAlert) outlastsItsCause(alerts []*trackedAlert, in input) bool {
 }
 
 // isReturn reports whether the end of an alert means that the holder of the last failover is back. That is news, even
-// if only the failover has told of its absence.
-func (t *tracker) isReturn(a *trackedAlert) bool {
-	return a.Alert.Code == wire.AlertMemberDown && t.followsFailover(a)
+// if only the failover has told of its absence. The removal of that member also ends the alert, but is no return.
+func (t *tracker) isReturn(a *trackedAlert, history []fsm.Event) bool {
+	removed := func(e fsm.Event) bool {
+		return e.Kind == "member.removed" && e.Subject == a.Alert.Member && e.At >= t.failoverAt.UnixMilli()
+	}
+	return a.Alert.Code == wire.AlertMemberDown && t.followsFailover(a) && !slices.ContainsFunc(history, removed)
 }
 
 // adoptConsequences makes the member that ends another's alert responsible for what may outlast it.
@@ -137,7 +141,7 @@ func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input)
 	end := func(a *trackedAlert, cause string) {
 		if !a.BeginSent { // no end goes out without its start
 			start := notification{event: a.event(Begins), id: a.beginID, at: in.now, replaces: a.beginID}
-			if start.event.Cause = cause; t.isReturn(a) {
+			if start.event.Cause = cause; t.isReturn(a, in.history) {
 				start.event.Cause = codeFailover
 			}
 			list = append(list, start)
@@ -155,7 +159,7 @@ func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input)
 		}
 		partOfFailover := t.followsFailover(a) && a.Gone.Sub(t.failoverAt) < failoverWindow
 		switch {
-		case a.unsent() && (causes[a] != nil || (partOfFailover || !a.heldAt.IsZero()) && !t.isReturn(a)):
+		case a.unsent() && (causes[a] != nil || (partOfFailover || !a.heldAt.IsZero()) && !t.isReturn(a, in.history)):
 			// Its cause has said it all.
 			a.Closed = true
 		case a.unsent() && in.now.Sub(a.Began) < a.minAge(in)+delay:

@@ -106,3 +106,23 @@ func TestAnOutageIsAsLongAsInTheHistory(t *testing.T) {
 		t.Errorf("got %+v, want an outage that is resolved after 29 s", events)
 	}
 }
+
+func TestOnlyTheReturnOfAFailedHolderIsNews(t *testing.T) {
+	for kind, want := range map[string]bool{fsm.MemberBack: true, "member.removed": false} {
+		sent, _ := play(t, func(second int, _ time.Time) (alerts []wire.Alert, history []fsm.Event) {
+			history = []fsm.Event{{Index: 1, At: (1e9 - 900) * 1000, Kind: "member.removed", Subject: "m1"}}
+			if second >= 10 {
+				history = append(history, fsm.Event{Index: 2, At: (1e9 + 10) * 1000, Kind: "lease.released", Subject: "m1"})
+			}
+			if second >= 60 {
+				history = append(history, fsm.Event{Index: 3, At: (1e9 + 60) * 1000, Kind: kind, Subject: "m1"})
+			} else if second >= 12 {
+				alerts = []wire.Alert{{Code: wire.AlertMemberDown, Severity: wire.Warning, Member: "m1"}}
+			}
+			return alerts, history
+		})
+		if _, got := sent["ended "+wire.AlertMemberDown]; got != want {
+			t.Errorf("after %s: got an all-clear: %t, want %t; sent: %v", kind, got, want, sent)
+		}
+	}
+}
