@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"roundtable/durable"
@@ -18,13 +19,17 @@ import (
 
 // Allow gives a folder to the owner of a home, and opens it in the sandbox of the home's unit, as Attach does for
 // nodeos' folders. It succeeds only if a process in that sandbox has written there. It needs root.
+//
+// A folder of another user is never taken from that user. It is allowed only if the service's files there become that
+// user's too, as on a share that maps all hosts to one user: otherwise the hosts could not read each other's files.
 func (s *System) Allow(ctx context.Context, home, dir string) error {
 	name := instance.Of(home)
 	info, err := os.Stat(home)
 	if err != nil {
 		return err
 	}
-	if err := giveFolder(dir, info); err != nil {
+	owner, err := giveFolder(dir, info)
+	if err != nil {
 		return err
 	}
 	var text strings.Builder
@@ -38,7 +43,8 @@ func (s *System) Allow(ctx context.Context, home, dir string) error {
 	if err := s.install(ctx, map[string]string{dropIn: text.String()}); err != nil {
 		return err
 	}
-	err = s.tryWriting(ctx, name, dir)
+	uid, _ := ownerOf(info)
+	err = s.checkWriting(ctx, allowedFolder{dir: dir, home: home, owner: int(owner), service: int(uid)})
 	if err != nil && isNew {
 		removeErr := os.Remove(filepath.Join(s.Etc, dropIn))
 		_, reloadErr := s.Run(ctx, "systemctl", "daemon-reload")
@@ -47,53 +53,75 @@ func (s *System) Allow(ctx context.Context, home, dir string) error {
 	return err
 }
 
-// tryWriting creates a file in a folder, as a unit's user and in its sandbox.
-func (s *System) tryWriting(ctx context.Context, name instance.Name, dir string) error {
+// allowedFolder is a folder that the service of a home is to write to.
+type allowedFolder struct {
+	dir, home      string
+	owner, service int // UIDs
+}
+
+// checkWriting checks that the service can write to a folder as the folder's owner.
+func (s *System) checkWriting(ctx context.Context, f allowedFolder) error {
+	name := instance.Of(f.home)
 	unit, err := s.Run(ctx, "systemctl", "cat", name.Unit())
 	sandbox := executionDirectives(name, unit)
 	if err != nil || len(sandbox) == 0 {
 		return &Problem{"systemd does not show " + name.Unit(), "install the package, and repeat the command"}
 	}
-	args := append(transientUnit(sandbox), "/bin/sh", "-c", `f=$$(mktemp -p "$$0") && rm "$$f"`,
+	writesAs, err := s.tryWriting(ctx, name, sandbox, f.dir)
+	if f.owner != f.service && writesAs != strconv.Itoa(f.owner) {
+		return s.refuseForeign(ctx, f)
+	}
+	return err
+}
+
+// tryWriting creates a file in a folder, as a unit's user and in its sandbox. It returns the UID that the file got.
+func (s *System) tryWriting(ctx context.Context, name instance.Name, sandbox []directive, dir string) (string, error) {
+	args := append(transientUnit(sandbox), "/bin/sh", "-c", `f=$$(mktemp -p "$$0") && ls -n "$$f" && rm "$$f"`,
 		strings.ReplaceAll(dir, "$", "$$"))
-	if _, err := s.Run(ctx, "systemd-run", args...); err != nil {
+	listing, err := s.Run(ctx, "systemd-run", args...)
+	if err != nil {
 		_, output, _ := strings.Cut(err.Error(), "\n") // the first line has the whole sandbox
-		return &Problem{
+		return "", &Problem{
 			fmt.Sprintf("%s cannot write to %s: %s", name.Unit(), dir, strings.TrimSpace(output)),
 			"the service's user must be able to enter each folder above it, and its disk must be writable; " +
 				"or choose another folder",
 		}
 	}
-	return nil
+	var mode, links, uid string
+	_, _ = fmt.Sscan(listing, &mode, &links, &uid) // an unknown UID matches no owner
+	return uid, nil
 }
 
-// giveFolder gives a new or empty folder to the owner of a home.
-func giveFolder(dir string, home fs.FileInfo) error {
+// giveFolder gives a new or empty folder to the owner of a home, unless it belongs to a user already. It returns the
+// folder's owner.
+func giveFolder(dir string, home fs.FileInfo) (owner uint32, err error) {
 	uid, gid := ownerOf(home)
-	if info, err := os.Stat(dir); err == nil && info.IsDir() {
-		if owner, _ := ownerOf(info); owner == uid {
-			return nil
+	existing, err := os.Stat(dir)
+	if err == nil && existing.IsDir() {
+		if owner, _ = ownerOf(existing); owner == uid {
+			return owner, nil
 		}
 	}
 	if err := durable.Walk(dir, func(at string, info fs.FileInfo) error {
-		if owner, _ := ownerOf(info); owner != 0 { // its owner could turn it into a link to anywhere
+		isForeignFolder := owner != 0 && os.SameFile(info, existing)   // which is left as it is
+		if other, _ := ownerOf(info); other != 0 && !isForeignFolder { // its owner could turn it into a link to anywhere
 			return &Problem{at + " does not belong to root", "choose a folder below one that root owns"}
 		}
 		return nil
-	}); err != nil {
-		return err
+	}); err != nil || owner != 0 {
+		return owner, err
 	}
 	if err := mkdirWorldReadable(dir); err != nil {
-		return err
+		return 0, err
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" }) {
-		return &Problem{dir + " is not empty", "choose a new folder, or give this one to the home's owner with chown -R"}
+		return 0, &Problem{dir + " is not empty", "choose a new folder, or give this one to the home's owner with chown -R"}
 	}
-	return os.Chown(dir, int(uid), int(gid))
+	return uid, os.Chown(dir, int(uid), int(gid))
 }
 
 // mkdirWorldReadable creates the missing folders of a path so that all users can enter them, whatever the umask is.

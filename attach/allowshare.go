@@ -1,0 +1,42 @@
+package attach
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"roundtable/internal/feature/instance"
+)
+
+// refuseForeign explains that the service's user is not the folder's, and how to make them the same.
+func (s *System) refuseForeign(ctx context.Context, f allowedFolder) *Problem {
+	name := instance.Of(f.home)
+	text := fmt.Sprintf("%s belongs to %s, but %s runs as %s; members that share a folder need the same UID",
+		f.dir, describeUID(f.owner), name.Unit(), describeUID(f.service))
+	// attach has written the UID into the unit, and the old nodeos' files have it too.
+	_, notAttached := os.Lstat(filepath.Join(f.home, RecordName))
+	if notAttached != nil && f.service != 0 && !s.idExists(ctx, "passwd", f.owner) {
+		return &Problem{text, fmt.Sprintf("give the service that UID, and repeat this command. "+
+			"If it has folders outside its home, add them to chown:\n"+
+			"  systemctl stop %[1]s && usermod -u %[2]d %[3]s && chown -hR --from=%[4]d %[2]d %[5]s && systemctl start %[1]s",
+			name.Service(), f.owner, name.User(), f.service, shellQuoted(f.home+"/"))}
+	}
+	cure := fmt.Sprintf("this host's service cannot take that UID. Choose another folder; or let the share map all "+
+		"hosts to that UID (NFS: all_squash,anonuid=%d), and repeat this command", f.owner)
+	if f.service != 0 {
+		cure += fmt.Sprintf(".\nOr give the folder to this host's UID. "+
+			"The other hosts then cannot use it until you repeat this command there too, and follow its hint:\n"+
+			"  chown -hR --from=%d %d %s", f.owner, f.service, shellQuoted(f.dir+"/"))
+	}
+	return &Problem{text, cure}
+}
+
+func describeUID(uid int) string {
+	number := strconv.Itoa(uid)
+	if name := userName(uid); name != number {
+		return "UID " + number + " (" + name + ")"
+	}
+	return "UID " + number
+}
