@@ -12,6 +12,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/drill"
+	"roundtable/internal/feature/memberhost"
 	"roundtable/test/binaries"
 	"roundtable/test/box"
 )
@@ -44,11 +45,17 @@ func normalize(text string) string {
 // differs compares the screen with an overview, and returns "" if they agree.
 func differs(s screenState, o drill.Overview) string {
 	holder, tone, summary := o.Holder(), "calm", fine
-	headlines := []string{"Producing on " + holder + "."}
+	where := holder
+	for _, m := range o.Members {
+		if m.ID == holder {
+			where += " (" + memberhost.Of(m.API, m.Raft) + ")"
+		}
+	}
+	headlines := []string{"Producing on " + where + "."}
 	if len(o.Alerts) > 0 {
 		summary = ""
 		if worst := o.Alerts[0]; worst.Severity != wire.Info {
-			tone, summary, headlines = worst.Severity, worst.Summary, []string{"Still producing, on " + holder + "."}
+			tone, summary, headlines = worst.Severity, worst.Summary, []string{"Still producing, on " + where + "."}
 		}
 	}
 	// Which of the two it is depends on the slots that were missed so far. TestAreWeProducing covers that.

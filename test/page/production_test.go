@@ -30,7 +30,7 @@ func TestAreWeProducing(t *testing.T) {
 		{func(o *wire.Overview) {
 			o.Lease.Holder, o.Members[0].Role, o.Members[1].Role = "m2", wire.RoleStandby, wire.RoleHolder
 			o.Alerts = []wire.Alert{lose(&o.Members[0])}
-		}, "Still producing, on m2.", "Member m1 is not alive.", "warning"},
+		}, "Still producing, on m2 (m2.example.org).", "Member m1 is not alive.", "warning"},
 		{alert(wire.AlertMaintenance, wire.Warning), still, "Some alert.", "warning"},
 		{alert(wire.AlertHolderPaused, wire.Info), calm, "", "calm"}, // during a handoff
 		{alert(wire.AlertHolderPaused, wire.Critical), stopped, "The node of the holder m1 is paused.", "critical"},

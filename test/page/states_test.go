@@ -14,8 +14,8 @@ import (
 
 // The headlines, and the summary of a healthy cluster.
 const (
-	calm    = "Producing on m1."
-	still   = "Still producing, on m1."
+	calm    = "Producing on m1 (m1.example.org)."
+	still   = "Still producing, on m1 (m1.example.org)."
 	stopped = "Not producing."
 	unknown = "Production unknown."
 	fine    = "Nothing is wrong."

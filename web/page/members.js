@@ -5,7 +5,7 @@ import {
 import {formatAgo, formatDuration} from './clock.js'
 import {confirmCancel, confirmHandoff, mayAct, mayHandOver} from './actions.js'
 import {finalizerSummary} from './finality.js'
-import {holderOf, productionOf} from './production.js'
+import {holderOf, hostOf, productionOf} from './production.js'
 import {addressOf, linkTo} from './route.js'
 
 // stateOf returns a member's color and status text.
@@ -41,7 +41,6 @@ function currentWork(o, id) {
   return null
 }
 
-const hostOf = m => (m.api || m.raft || '').replace(/^\w+:\/\/|:\d+\/?$/g, '')
 
 export function show(o) {
   const holder = holderOf(o)

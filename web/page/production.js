@@ -9,6 +9,8 @@ export function holderOf(o) {
   return l.epoch > 0 && !l.released && l.slots_left >= 0 && holder?.role === 'holder' ? l.holder : ''
 }
 
+export const hostOf = m => (m.api || m.raft || '').replace(/^\w+:\/\/|:\d+\/?$/g, '')
+
 export const producers = o => o.producers.join(', ') || o.cluster || 'Roundtable'
 
 // missedInARow counts our newest slots that the chain shows as missed, back to the last signed one or to the slot from.

@@ -1,7 +1,7 @@
 // The overall state of the cluster: the headline, the alerts, the page's color and the tab's title.
 import {$, make, manualURL, printable, sentence, setContent, setText, syncRows, setAttr, setVisible} from './dom.js'
 import {formatCountdown, formatDuration, formatMoment, formatTime, now} from './clock.js'
-import {productionOf} from './production.js'
+import {hostOf, productionOf} from './production.js'
 
 const maxAlerts = 3 // until the user asks for all; an outage shows only its cause
 const staleAfter = 3000 // ms without a response
@@ -18,11 +18,17 @@ const sideTopic = a => ({job: 'jobs', reader: 'readers'})[a.code.split('_')[0]]
 
 const unknownHeadline = o => o.no_producer ? 'Service unknown.' : 'Production unknown.'
 
-function headlineOf(o, production, troubled) {
+// withHost returns a member's ID, followed by its host if that is known and has another name.
+function withHost(o, id) {
+  const host = hostOf(o.members.find(m => m.id === id) ?? {})
+  return host && host !== id ? `${id} (${host})` : id
+}
+
+function headlineOf(o, production, troubled, where) {
   const doing = o.no_producer ? 'serving' : 'producing'
   if (production.answer === 'unknown') return unknownHeadline(o)
   if (production.answer === 'no') return production.elsewhere ? 'Not producing here.' : `Not ${doing}.`
-  return troubled ? `Still ${doing}, on ${production.holder}.` : sentence(`${doing} on ${production.holder}`)
+  return troubled ? `Still ${doing}, on ${where}.` : sentence(`${doing} on ${where}`)
 }
 
 // detailOf returns an alert's text without a beginning that the summary has already.
@@ -45,7 +51,8 @@ function verdictOf(o, age, error) {
   const worst = causes.find(a => a.severity === 'critical') ?? causes.find(a => a.severity === 'warning')
   const topics = [...new Set(alerts.filter(a => a.severity === 'warning').map(sideTopic))].sort().join(' and ')
   const tone = tones.findLast(t => t === production.tone || t === worst?.severity || t === 'warning' && topics)
-  const headline = headlineOf(o, production, worst), answer = headline.slice(0, -1), mark = tone === 'calm' ? '●' : '▲'
+  const headline = headlineOf(o, production, worst, withHost(o, production.holder)), mark = tone === 'calm' ? '●' : '▲'
+  const answer = headlineOf(o, production, worst, production.holder).slice(0, -1) // a tab has no room for the host
   const rest = alerts.filter(a => a !== worst)
   if (production.answer !== 'yes') {
     const summary = sentence(production.why)

@@ -10,6 +10,7 @@ import (
 
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
+	"roundtable/internal/feature/memberhost"
 	"roundtable/internal/lib/hint"
 	"roundtable/node/gate"
 )
@@ -27,7 +28,7 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 		printHostLosses(w, o)
 	} else {
 		purpose = "producing for " + OrDash(strings.Join(o.Producers, ", "))
-		w.Para("", "holder    ", holderLine(o))
+		printHolder(w, o)
 		w.Para("", "round     ", RoundLine(o.Round))
 		w.Para("", "missed    ", MissedLine(o.Round))
 		printHostLosses(w, o)
@@ -67,6 +68,14 @@ func printHostLosses(w *term.Printer, o wire.Overview) {
 	}
 }
 
+// printHolder names the host only on a terminal, because scripts read this line.
+func printHolder(w *term.Printer, o wire.Overview) {
+	if w.Width > 0 {
+		o.Lease.Holder = nameWithHost(o.Members, o.Lease.Holder)
+	}
+	w.Para("", "holder    ", holderLine(o))
+}
+
 // holderLine is holder, except that a member without a leader cannot know what happened after the last lease it saw.
 func holderLine(o wire.Overview) string {
 	if l := o.Lease; o.Leader == "" && l.Epoch > 0 && l.SlotsLeft < 0 && l.Yielded == nil {
@@ -76,6 +85,16 @@ func holderLine(o wire.Overview) string {
 		return "unknown without a quorum; " + l.Holder + " had the lease until " + Clock(l.LastAt)
 	}
 	return holder(o.Lease, o.At)
+}
+
+// nameWithHost returns a member's ID, followed by its host if that is known and has another name.
+func nameWithHost(members []wire.Member, id string) string {
+	for _, m := range members {
+		if host := memberhost.Of(m.API, m.Raft); m.ID == id && host != "" && host != id {
+			return id + " (" + host + ")"
+		}
+	}
+	return id
 }
 
 // holder describes who may sign and since when. The alerts explain why if no member may.
