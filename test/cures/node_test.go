@@ -102,6 +102,18 @@ func halfAnUpgrade(c *cluster) {
 	c.alert("versions_differ").follow("upgrade").ends()
 }
 
+// The first member is like a host that has joined after an upgrade.
+func aHostWithoutTheVersion(c *cluster) {
+	c.up()
+	c.runOn(c.first, "mv versions/$(ls versions | tail -1) download")
+	c.runOn(c.last, "roundtable upgrade $(ls versions | tail -1) --members m2 --yes --wait")
+	a := c.alert("versions_differ", "on m1, first")
+	folder := a.says(`the home has (versions/[^,]+)`)
+	c.expect("! "+a.command("upgrade")+" 2>&1", `(?s)m1.*/`+folder+` with a run.toml`)
+	c.runOn(c.first, "mv download "+folder)
+	a.follow("upgrade").ends()
+}
+
 // The last node comes back with data from before the others' block logs begin.
 func aStrandedNode(c *cluster) {
 	c.up()

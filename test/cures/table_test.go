@@ -41,6 +41,7 @@ var table = map[string]row{
 	"a new package":            {codes: "program_replaced", shape: pair, play: aNewPackage},
 	"a wrapper":                {codes: "node_wrapped", shape: pair, play: aWrapperWithoutExec},
 	"half an upgrade":          {codes: "versions_differ", shape: versioned, play: halfAnUpgrade},
+	"a host without a version": {codes: "versions_differ", shape: versioned, play: aHostWithoutTheVersion},
 	"a stranded node":          {codes: "node_stranded node_without_blocks", play: aStrandedNode, shortens: true},
 	"nothing to recover from":  {codes: "cannot_recover", shape: pair, play: nothingToRecoverFrom, shortens: true},
 	"a dirty state":            {codes: "alarm.dirty", shape: pair, play: aDirtyState, shortens: true},
