@@ -54,3 +54,35 @@ func TestFirstScreen(t *testing.T) {
 		}
 	}
 }
+
+// TestAHostsNameIsNotBroken: a name is neither wrapped nor cut while there is room beside it.
+func TestAHostsNameIsNotBroken(t *testing.T) {
+	const broken = `return [...document.querySelectorAll('.member .host')].filter(e => {
+		const text = document.createRange()
+		text.selectNodeContents(e)
+		return text.getClientRects().length > 1 || e.scrollWidth > e.clientWidth
+	}).map(e => e.textContent)`
+	b := openBrowser(t)
+	for name, jobs := range map[string][]wire.Job{"one-job": someJobs().Jobs[:1], "jobs": someJobs().Jobs, "no-jobs": {}} {
+		o := healthy(21, 100)
+		if len(jobs) > 0 {
+			o.Jobs = &wire.JobSummary{Total: len(jobs)}
+		}
+		for i, host := range []string{"bp2.example.org", "bp3.fra.example.org", "bp1.amsterdam.example.org"} {
+			o.Members[i].API = "https://" + host + ":9080"
+		}
+		s := newFakeServer(t, o)
+		s.set("jobs", &wire.JobList{Jobs: jobs, Refused: []wire.RefusedJobFile{}})
+		b.open(s.URL)
+		b.awaitText("list", "bp2.example.org")
+		if len(jobs) > 0 {
+			b.awaitText("job-list", "claim")
+		}
+		for _, on := range []screen{phone, small, laptop} {
+			b.use(on, "light")
+			b.expectNone(name+", "+on.name+": broken", broken)
+			b.expectNone(name+", "+on.name, faultsScript)
+			b.picture("hosts-"+name, on, "light")
+		}
+	}
+}
