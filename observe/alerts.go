@@ -114,7 +114,7 @@ func (w *Watcher) checkProduction(alerts *status.Alerts, v *node.View, now time.
 		d := alerts.Add(wire.AlertSlotsMissed, "%s", strings.Join(missed, "; "))
 		if paused {
 			d.Detail("; its production is paused, which is right only if another node should produce").
-				Hint("curl -X POST http://%s/v1/producer/resume", w.cfg.Node)
+				Detail("; resume it only once no other node can sign")
 		} else if ordinary {
 			d.Detail(", as any producer does now and then").Severity(wire.Info)
 		}

@@ -114,6 +114,7 @@ func (e *Evaluator) evaluate(s *Snapshot) []wire.Alert {
 			r.Check(s, alerts)
 		}
 		e.lastHeard.keep(s, alerts)
+		s.makeHintsSafe(alerts)
 	})
 	e.lastHeard.note(s, list)
 	for i := range list {

@@ -68,7 +68,7 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 	if s.State.Lease.Epoch == 0 {
 		alerts.Add(wire.AlertProducedOutside, "the cluster has not begun to produce").
 			Detail("; if you are attaching your nodes, attach the producer next").
-			Detail("; otherwise first stop any other node that signs for you").Hint("roundtable takeover").Since(y.At).
+			Detail("; otherwise first stop any other node that signs for you").Hint(hintTakeover).Since(y.At).
 			Severity(wire.Warning)
 		return
 	}
@@ -81,7 +81,7 @@ func (s *Snapshot) addYielded(alerts *Alerts) {
 		timeText(from)).Since(from)
 	if first, ok := control.Neglected(s.State, s.Peers, s.slot()); ok {
 		d.Detail(", and it signed nothing in our window of %s", timeText(first.UnixMilli())).
-			Detail(": start it, or stop it and take production back").Severity(wire.Warning)
+			Detail(": start it, or stop it and take production back").Hint(hintTakeover).Severity(wire.Warning)
 		return
 	}
 	d.optionalDetail(": ", y.Reason).Detail(advice)

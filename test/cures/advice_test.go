@@ -84,7 +84,7 @@ func (a advice) command(begins string, replacements ...string) string {
 func (a advice) follow(begins string, replacements ...string) advice {
 	a.c.T.Helper()
 	line := a.command(begins, replacements...)
-	if slices.Contains([]string{"backup restore", "backup rm", "job remove", "token revoke"}, begins) {
+	if slices.Contains([]string{"backup restore", "backup rm", "job remove", "token revoke", "upgrade"}, begins) {
 		line += " --yes"
 	}
 	a.c.run(line)

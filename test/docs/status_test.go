@@ -18,7 +18,9 @@ begin with the [runbook](../runbook.md). [Monitoring](../monitoring.md#status) s
 [How it works](../how-it-works.md) explains the words.
 
 - Lines that begin with '!' are problems, the worst first. The consequences of a problem are indented below it.
-- 'try:' shows a command that helps. You can paste it: it names the cluster as you did.
+- 'try:' shows a command that helps. You can paste it: it names the cluster as you did, and in the state in which it
+  is shown it cannot sign twice, lose data or stop production without asking. 'takeover' is not offered while another
+  node signs or votes for you.
 - An alarm, which is a line that begins with a word in capitals such as 'DIRTY', is shown until its cause is fixed. An
   alarm about a single event, such as 'JOIN', is shown for an hour.
 `

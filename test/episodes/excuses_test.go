@@ -133,7 +133,7 @@ func (c *cluster) mayDiscardOverlay() bool {
 		(slices.ContainsFunc(list, step.isFlawed) || c.tally.Load().looksLikeABadConfiguration())
 }
 
-var upgradeHint = regexp.MustCompile(`^roundtable upgrade (\S+)(?: --members (\S+))? --yes --wait$`)
+var upgradeHint = regexp.MustCompile(`^roundtable upgrade (\S+)(?: --members (\S+))?(?: --yes)? --wait$`)
 
 // mayNeed reports whether the manual lets the cluster wait for a hinted command after this episode's steps.
 func (e *episode) mayNeed(hint string) bool {
