@@ -26,6 +26,8 @@ type network struct {
 	program   string // the file of the stand-in
 	key       string // our producer's
 	nodeos    string // the stand-in as a script at /usr/bin/nodeos
+	binary    string // if set, this file is /usr/bin/nodeos instead, and needs the lines of ini
+	ini       string
 	peer, old *machine
 	steps     []step
 }
@@ -56,15 +58,18 @@ func begin(t *testing.T, docker, program string) *network {
 // the same key can share one nodeos.
 func beginIn(t *testing.T, docker, program, domain string, others *k1.PrivateKey) *network {
 	t.Helper()
-	return beginWith(t, docker, program, domain, others, chainOptions{})
+	return beginWith(t, docker, program, domain, others, chainOptions{system: usualDebian, old: "old." + domain + ".org"})
 }
 
 // chainOptions are additions to a plain chain.
 type chainOptions struct {
-	args     string // for every nodeos, each after a space
-	peerINI  string
-	accounts []simAccount
-	docker   []string // options of docker run
+	system          debian
+	binary          string // a stand-in that is a program of its own, like a packaged nodeos
+	ini             string // for every nodeos, with a binary
+	peerINI, oldINI string
+	old             string // the name of our producer's machine
+	accounts        []simAccount
+	docker          []string // options of docker run
 }
 
 // simAccount is an account in the stand-in's genesis.
@@ -98,39 +103,68 @@ func (o chainOptions) genesis(t *testing.T, key *k1.PrivateKey) []byte {
 // beginWith is beginIn with options.
 func beginWith(t *testing.T, docker, program, domain string, others *k1.PrivateKey, o chainOptions) *network {
 	t.Helper()
-	ours, peer, old := newKey(t), "peer1."+domain+".net", "old."+domain+".org"
-	script := "#!/bin/sh\nexec " + standIn + o.args + " --sim-schedule " + strings.Join(producers, ",")
+	ours, peer := newKey(t), "peer1."+domain+".net"
+	script, ini := "#!/bin/sh\nexec "+standIn, o.ini
+	option := func(name, value string) { script += " --" + name + " " + value; ini += name + " = " + value + "\n" }
+	option("sim-schedule", strings.Join(producers, ","))
 	for _, name := range producers[1:] {
-		script += " --sim-keys " + name + "=" + others.Public().String()
+		option("sim-keys", name+"="+others.Public().String())
 	}
-	n := &network{program: program, key: ours.Export(), nodeos: script + " \"$@\"\n"}
-	genesis := o.genesis(t, ours)
-	n.peer = boot(t, docker, peer+" peer2."+domain+".net", o.docker...)
-	// As on a host, root may read how another user's process was started. attach needs that.
-	n.old = boot(t, docker, old, append([]string{"--cap-add", "SYS_PTRACE"}, o.docker...)...)
-	for _, host := range []struct {
-		*machine
-		key  *k1.PrivateKey
-		sign []string
-		peer string
-		ini  string
-	}{{n.peer, others, producers[1:], old, o.peerINI}, {n.old, ours, producers[:1], peer, ""}} {
-		host.up()
-		n.install(host.machine)
-		host.put(program, "/usr/bin/roundtable")
-		host.write("/etc/nodeos/genesis.json", "644", string(genesis))
-		host.write("/etc/nodeos/config.ini", "600", fmt.Sprintf("http-server-address = 127.0.0.1:8888\np2p-listen-endpoint = 0.0.0.0:9876\nagent-name = %s\n"+
-			"p2p-max-nodes-per-host = 2\n"+
-			"enable-stale-production = true\nsignature-provider = %s=KEY:%s\nproducer-name = %s\np2p-peer-address = %s:9876\n"+
-			"plugin = eosio::chain_api_plugin\nplugin = eosio::producer_plugin\nplugin = eosio::producer_api_plugin\nplugin = eosio::net_plugin\n",
-			host.name, host.key.Public(), host.key.Export(), strings.Join(host.sign, "\nproducer-name = "),
-			host.peer)+host.ini)
-		host.write("/etc/systemd/system/nodeos.service", "644", nodeosUnit)
-		host.run("systemctl enable --now nodeos")
+	n := &network{program: program, key: ours.Export(), nodeos: script + " \"$@\"\n", binary: o.binary}
+	if n.binary != "" {
+		n.ini = ini
 	}
+	genesis := string(o.genesis(t, ours))
+	n.peer = o.system.boot(t, docker, peer+" peer2."+domain+".net", o.docker...)
+	n.old = o.system.boot(t, docker, o.old, slices.Concat(mayAttach, o.docker)...)
+	// The test itself asks the peer for the votes.
+	n.runPlain(n.peer, genesis, "http-server-address = 0.0.0.0:8888\n"+producerINI(others, o.old, producers[1:])+o.peerINI)
+	n.runPlain(n.old, genesis, localAPI+producerINI(ours, peer, producers[:1])+o.oldINI)
 	// It is answered once the block is final.
 	n.peer.run("until curl --fail -X POST -o snapshot.json http://127.0.0.1:8888/v1/producer/create_snapshot; do sleep 0.2; done < /dev/null > /dev/null 2>&1 &")
 	return n
+}
+
+// mayAttach lets root read how another user's process was started, as on a host. attach needs that.
+var mayAttach = []string{"--cap-add", "SYS_PTRACE"}
+
+const localAPI = "http-server-address = 127.0.0.1:8888\n"
+
+// producerINI is the config.ini of a plain producer, without the address of its API.
+func producerINI(key *k1.PrivateKey, peer string, accounts []string) string {
+	return fmt.Sprintf(`p2p-listen-endpoint = 0.0.0.0:9876
+p2p-max-nodes-per-host = 2
+p2p-peer-address = %s:9876
+enable-stale-production = true
+signature-provider = %s=KEY:%s
+producer-name = %s
+plugin = eosio::chain_api_plugin
+plugin = eosio::producer_plugin
+plugin = eosio::producer_api_plugin
+plugin = eosio::net_plugin
+`, peer, key.Public(), key.Export(), strings.Join(accounts, "\nproducer-name = "))
+}
+
+// identity returns the lines of config.ini that name a node. Unlike nodeos, the stand-in does not announce its host's
+// name by itself, so nobody would recognize it when it dials in.
+func (m *machine) identity() string {
+	return fmt.Sprintf("agent-name = %s\np2p-server-address = %s:9876\n", m.name, m.run("hostname"))
+}
+
+// runPlain starts a nodeos under systemd. A packaged one has a user of its own.
+func (n *network) runPlain(m *machine, genesis, ini string) {
+	n.install(m.up())
+	m.write("/etc/nodeos/genesis.json", "644", genesis)
+	m.write("/etc/nodeos/config.ini", "600", ini+n.ini+m.identity())
+	unit := nodeosUnit
+	if n.binary == "" {
+		m.put(n.program, "/usr/bin/roundtable")
+	} else {
+		m.run("useradd nodeos; chown -R nodeos: /etc/nodeos")
+		unit = "[Service]\nUser=nodeos\nStateDirectory=nodeos\n" + unit
+	}
+	m.write("/etc/systemd/system/nodeos.service", "644", unit)
+	m.run("systemctl enable --now nodeos")
 }
 
 func newKey(t *testing.T) *k1.PrivateKey {
@@ -147,6 +181,10 @@ const standIn = "/usr/local/bin/simnodeos"
 
 // install puts nodeos on a machine.
 func (n *network) install(m *machine) {
+	if n.binary != "" {
+		m.put(n.binary, "/usr/bin/nodeos")
+		return
+	}
 	m.write("/usr/bin/nodeos", "755", n.nodeos)
 	m.put(n.program, standIn) // a link would make an upgrade of Roundtable replace nodeos
 }
@@ -164,6 +202,8 @@ func (n *network) snapshot(t *testing.T) string {
 	return file
 }
 
+const blockTime = "2006-01-02T15:04:05.000"
+
 var received = regexp.MustCompile(`Received block .* @ (\S+) signed by ` + producers[0] + ` `)
 
 // signed returns the slots of ours whose blocks the peer has received, in order.
@@ -174,7 +214,7 @@ func (n *network) signed(t *testing.T) (slots []uint64) {
 		t.Fatalf("the peer received no block of %s: %v", producers[0], err)
 	}
 	for _, m := range received.FindAllStringSubmatch(log, -1) {
-		at, err := time.Parse("2006-01-02T15:04:05.000", m[1])
+		at, err := time.Parse(blockTime, m[1])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -196,15 +236,26 @@ func (n *network) judge(t *testing.T) int {
 		}
 	}
 	for _, slot := range box.Unexcused(t, missed) {
-		at, in := time.UnixMilli(chain.Slot(slot).UnixMilli()), n.steps[0]
-		for _, s := range n.steps {
-			if s.from.Before(at) {
-				in = s
-			}
-		}
-		t.Errorf("the chain lacks our block of %s, number %d of its window, %v into the step %q",
-			at.UTC().Format("15:04:05.000"), slot%chain.WindowSlots+1, at.Sub(in.from).Round(time.Millisecond), in.name)
+		t.Errorf("the chain lacks our block of %s, number %d of its window", n.describe(slot), slot%chain.WindowSlots+1)
 	}
 	n.steps = nil
 	return len(signed)
 }
+
+// stepAt returns the step in which a slot began.
+func (n *network) stepAt(slot uint64) step {
+	in := n.steps[0]
+	for _, s := range n.steps {
+		if s.from.Before(slotTime(slot)) {
+			in = s
+		}
+	}
+	return in
+}
+
+func (n *network) describe(slot uint64) string {
+	at, in := slotTime(slot), n.stepAt(slot)
+	return fmt.Sprintf("%s, %v into the step %q", at.UTC().Format("15:04:05.000"), at.Sub(in.from).Round(time.Millisecond), in.name)
+}
+
+func slotTime(slot uint64) time.Time { return time.UnixMilli(chain.Slot(slot).UnixMilli()) }

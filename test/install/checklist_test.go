@@ -2,29 +2,36 @@ package install
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"roundtable/test/binaries"
 	"roundtable/test/servers"
 )
 
 // A step is a command on a host, or an edit.
 const (
 	maxSteps     = 65
-	membersSteps = 24 // of the chapter "Three hosts", with the package and the files that it asks for
+	membersSteps = 24 // until the checklist, with the package and the files that the guide asks for
 )
 
-// TestChecklist follows the production checklist of docs/install.md, and then lives through a first month.
+// TestChecklist moves a running producer into a cluster by docs/install.md, follows the production checklist, and then
+// lives through a first month. With -v, it prints each screen.
 func TestChecklist(t *testing.T) {
+	nodeos := filepath.Join(binaries.Build(t, "cmd/simnodeos"), "simnodeos")
 	servers.InstallS3()
-	needDebian(t, "v0.0.1", "v0.0.2")
-	s := newSite(t, build(t, "v0.0.1"))
+	oldestDebian.need(t, "v0.0.1", "v0.0.2")
+	s := newSite(t, build(t, "v0.0.1"), nodeos)
+	s.moveIn()
 	s.hosts[0].expect("roundtable doctor | grep ^missing || true",
 		`(?s)repository.*notifications.*heartbeat.*finalizer.*backup.*backup plan.*claim.*prometheus`)
 
+	s.chain.step("the checklist")
 	o := &operator{site: s, list: read(t, "install.md", "## Production checklist"), steps: membersSteps}
 	o.configure()
+	s.expectOneStartEach()
 	o.putToWork()
 	o.list.complete()
 	t.Logf("the setup took %d steps", o.steps)
@@ -55,10 +62,10 @@ func (o *operator) run(block string, secrets ...string) {
 		switch {
 		case strings.HasPrefix(line, "cleos "): // the genesis has its effect: see permission
 		case strings.Contains(line, "home put - "):
-			o.hosts[0].enter(line, secrets[0]+"\n")
+			o.hosts[0].typeWithInput(line, secrets[0])
 			secrets = secrets[1:]
 		default:
-			o.hosts[0].run(line)
+			o.hosts[0].typeIn(line)
 		}
 	}
 }
@@ -100,7 +107,7 @@ func (o *operator) configure() {
 func (o *operator) putToWork() {
 	bp1, take := o.hosts[0], o.list.take
 	o.produceOnM1()
-	o.run(take("6.", 0) + " --yes") // instead of the answer to the restore's question
+	o.run(take("6.", 0))
 
 	o.appendTo("claim.toml", take("7.", 0))
 	o.run(take("7.", 1))
@@ -115,6 +122,7 @@ func (o *operator) putToWork() {
 	done`, `^\d+\n\d+\n\d+$`)
 
 	for _, line := range o.lines(take("9.", 0)) {
+		bp1.typeIn(line + " || true")
 		bp1.expectComplete(line)
 	}
 }
@@ -146,48 +154,62 @@ func (s *site) produceOnM1() {
 	bp1 := s.hosts[0]
 	bp1.until("three members are fit", "roundtable members", `(?s)( yes\b.*){3}`)
 	if !strings.Contains(bp1.run("roundtable lease --output json"), `"holder": "m1"`) {
-		bp1.run("roundtable handoff m1 --wait")
+		bp1.typeIn("roundtable handoff m1 --wait")
 	}
 }
 
 // rotateSecret checks that the procedure brings a changed s3.env to every host.
 func (s *site) rotateSecret() {
 	s.hosts[0].write("s3.env", "600", "# rotated\n"+s3Credentials+"\n")
-	s.hosts[0].run(read(s.t, "backups.md", "## Rotate the S3 secret").take("", 0))
+	s.hosts[0].typeIn(read(s.t, "backups.md", "## Rotate the S3 secret").take("", 0))
 	s.everywhere("grep -q rotated /var/lib/roundtable/s3.env")
 }
 
-// replaceHost returns the new host of m3, whose old one is lost.
+// replaceHost returns the new host of m2, whose old one is lost.
 func (s *site) replaceHost() *machine {
 	bp1, bp4 := s.hosts[0], s.newHost("bp4.example.org")
 	bp1.trustedBy(bp4)
-	s.hosts[2] = bp4
-	bp1.until("m3 is missed", "roundtable status || true", "m3 is not alive")
+	s.hosts[1] = bp4
+	bp1.until("m2 is missed", "roundtable status || true", "m2 is not alive")
 
 	page := read(s.t, "troubleshooting.md", "## Replace a member")
-	invitation := bp1.run(page.take("", 0, "remove m3", "remove m3 --yes")) // --yes: there is no terminal
+	invitation := bp1.typeIn(page.take("", 0, "m3", "m2"))
 	join := read(s.t, "install.md", "## Three hosts").take("2.", 1, "bp2", "bp4")
-	s.register(bp4.enter(join, lastLine(invitation)+"\n"))
-	s.awaitLack("m3", "notifications", "backup", "jobs", "finalizer")
+	s.register(s.keyIn(bp4.typeWithJoinString(join, invitation), "regfinkey"))
+	s.awaitLack("m2", "notifications", "backup", "jobs", "finalizer")
 
-	bp1.run(page.take("", 1, "bp3", "bp4"))
+	bp1.typeIn(page.take("", 1, "bp3", "bp4"))
 	page.complete()
 	s.awaitEqualSettings()
+	bp1.until("status says how m2 gets the others' nodeos", "roundtable status || true",
+		`(?s)on m2, first .*upgrade.source.*roundtable upgrade v1.2.3`)
+	s.allowDownloads(bp4)
+	bp1.typeIn(read(s.t, "operate.md", "## Upgrade nodeos").take("", 1))
 	return bp4
 }
 
-// relyOn leaves a backup and the job to m3 alone.
-func (s *site) relyOn(m3 *machine) {
+// relyOn leaves a backup and the job to m2 alone.
+func (s *site) relyOn(m2 *machine) {
 	bp1 := s.hosts[0]
 	s.produceOnM1()
-	m3.expectComplete("roundtable doctor")
-	made := bp1.run("roundtable backup create --kind snapshot --member m3 --wait")
-	backup := regexp.MustCompile(`done: (\S+):`).FindStringSubmatch(made)[1]
-	bp1.run("roundtable backup restore " + backup + " --member m2 --wait --yes")
+	m2.expectComplete("roundtable doctor")
+	s.restore("m3", "m2")
 
 	// mybp may not claim again today, so the job now claims for another account with the same key.
 	s.produceOnM1()
-	bp1.run("roundtable maintenance on m2; sed -i s/mybp/alpha/ claim.toml; roundtable job add claim.toml")
-	bp1.expect("roundtable job run claim", `\bm3\b`)
-	bp1.run("roundtable maintenance off m2")
+	bp1.typeIn("roundtable maintenance on m3; sed -i s/mybp/alpha/ claim.toml; roundtable job add claim.toml")
+	if screen := bp1.typeIn("roundtable job run claim"); !regexp.MustCompile(`\bm2\b`).MatchString(screen) {
+		s.t.Errorf("got this screen, want a run on m2:\n%s", screen)
+	}
+	bp1.typeIn("roundtable maintenance off m3")
+}
+
+// restore gives a standby a new backup of another member.
+func (s *site) restore(member, from string) {
+	made := s.hosts[0].typeIn("roundtable backup create --kind snapshot --member " + from + " --wait")
+	backup := regexp.MustCompile(`done:\s+(\S+):`).FindStringSubmatch(made)
+	if backup == nil {
+		s.t.Fatalf("got this screen, want the backup's name:\n%s", made)
+	}
+	s.hosts[0].typeIn("roundtable backup restore " + backup[1] + " --member " + member + " --wait")
 }

@@ -53,7 +53,7 @@ func TestThreeHosts(t *testing.T) {
 	}
 	t.Run("Remove", func(t *testing.T) { c.in(t).remove() })
 	if t.Run("Disasters", func(t *testing.T) { c.in(t).disasters() }) { // stop after a failure, so that the last log lines show it
-		t.Run("Leave", func(t *testing.T) { c.in(t).leave(func(string) {}) })
+		t.Run("Leave", func(t *testing.T) { c.in(t).leave() })
 	}
 }
 

@@ -44,19 +44,18 @@ func (c *cluster) replaceFounder() {
 }
 
 // leave moves the producer to a plain nodeos on bp1 and uninstalls the cluster.
-// moveVote gets the output of yield.
-func (c *cluster) leave(moveVote func(printed string)) {
+func (c *cluster) leave() {
 	bp1, bp2 := c.hosts[0], c.hosts[1]
 	page := read(c.t, "troubleshooting.md", "## Go back to plain nodeos")
 	c.chain.step("Leave")
 	bp1.run("cp --remove-destination /usr/bin/roundtable " + standIn) // nodeos must outlive the package
 	bp1.run(page.take("", 0))
+	bp1.expect(`key=$(grep -o 'PUB_BLS_.*=KEY:.*' /var/lib/roundtable/finalizer-key.ini); grep -cF "$key" /etc/nodeos/config.ini`, "^1$")
 	bp1.run(page.take("", 1))
 	bp1.until("nodeos follows the chain", "journalctl -u nodeos -o cat --no-pager -n 3", "Received block")
 	bp2.until("our window runs", "roundtable round", "ours: [1-8] of 12")
-	printed := bp2.run(page.take("", 2) + " --yes")
+	bp2.run(page.take("", 2) + " --yes")
 	bp1.run(page.take("", 3))
-	moveVote(printed)
 	page.complete()
 	c.everywhere(read(c.t, "install.md", "## Uninstall").take("", 0))
 	bp1.until("nodeos signs a window", "journalctl -u nodeos -o cat --no-pager | grep -c 'Produced block'", `^(1[2-9]|[2-9]\d)$`)

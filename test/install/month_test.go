@@ -2,15 +2,19 @@ package install
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net/http"
+	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
+	"roundtable/chain"
 	"roundtable/test/box"
 	"roundtable/test/files"
 )
@@ -18,46 +22,74 @@ import (
 // An incident may take this many chat messages, with its all-clear.
 const messagesPerIncident = 4
 
-// liveAMonth does an operator's work by the manual, with two incidents in between, and judges the messages of each
-// part. With -v, it prints them all.
+// liveAMonth does an operator's work by the manual, with two incidents in between. It judges the messages of each part,
+// and the slots and votes of all but the incidents. With -v, it prints the messages.
 func (s *site) liveAMonth() {
 	s.expectMessages("the checklist", 0)
-	s.rebootAll()
-	s.expectMessages("three reboots", 0)
-	s.upgradeNodeosByApt()
-	s.expectMessages("nodeos by apt", 0)
-	s.upgradeRoundtable(build(s.t, "v0.0.2"))
-	s.expectMessages("an upgrade of Roundtable", 0)
-	s.rotateSecret()
-	s.rotateChatToken()
-	s.expectMessages("rotations", 0)
+	s.planned("three reboots", s.rebootAll)
+	s.planned("nodeos by apt", s.upgradeNodeosByApt)
+	s.planned("nodeos from upgrade.source", s.upgradeNodeosFromSource)
+	s.planned("a restore of the primary", func() { s.produceOnM1(); s.restore("m3", "m2") })
+	s.planned("an upgrade of Roundtable", func() { s.upgradeRoundtable(build(s.t, "v0.0.2")) })
+	s.planned("rotations", func() { s.rotateSecret(); s.rotateChatToken() })
 
 	bp1 := s.hosts[0]
+	s.chain.step("a handoff")
 	s.produceOnM1()
-	bp1.run("roundtable handoff m3 --wait")
-	power(false, s.hosts[2])
-	s.inbox.await(bp1, `/chat .*Still producing, on m\d \(bp\d.*m3 is on bp3.example.org`)
+	bp1.typeIn("roundtable handoff m2 --wait")
+	s.judge()
+	power(false, s.hosts[1])
+	s.inbox.await(bp1, `/chat .*Still producing, on m\d \(bp\d.*m2 is on bp2.example.org`)
 	box.Eventually(s.t, 3*time.Minute, "a page for the dead host", func(context.Context) error {
-		if open := s.openIncidents(); !strings.Contains(fmt.Sprint(open), "member_down/m3") {
+		if open := s.openIncidents(); !strings.Contains(fmt.Sprint(open), "member_down/m2") {
 			return fmt.Errorf("got the incidents %q", open)
 		}
 		return nil
 	})
+	s.votes.await()
+	s.chain.step("the replacement of a host")
 	bp4 := s.replaceHost()
 	s.relyOn(bp4)
 	s.expectMessages("a dead holder and its replacement", messagesPerIncident)
+	s.judge()
 
-	power(false, s.hosts[:2]...)
+	attached := []*machine{s.hosts[2], bp1} // in the order of their first start, so that each gets its address back
+	power(false, attached...)
 	s.inbox.await(bp4, "/chat .*quorum lost")
-	for _, m := range s.hosts[:2] { // in order, so that each gets its address back
+	for _, m := range attached {
 		power(true, m)
 		m.up()
 	}
 	s.well("after the outage")
 	s.expectMessages("a lost majority", messagesPerIncident)
+	s.votes.await()
 
-	s.leaveWithTheVote()
-	s.expectMessages("leaving", 0)
+	s.planned("leaving", s.moveOut)
+	s.judge()
+}
+
+// planned does a part of the month that may cost no message, slot or vote.
+func (s *site) planned(part string, do func()) {
+	s.t.Helper()
+	s.chain.step(part)
+	do()
+	s.expectMessages(part, 0)
+}
+
+// judge ends the steps so far, once the peer has another block and vote of ours: only those show a gap at the end.
+func (s *site) judge() {
+	s.t.Helper()
+	now := uint64(chain.SlotAt(time.Now().UnixMilli()))
+	box.Eventually(s.t, time.Minute, "another block of ours", func(context.Context) error {
+		if last := slices.Max(s.chain.signed(s.t)); last <= now {
+			time.Sleep(time.Second)
+			return fmt.Errorf("got the slot %d, want one after %d", last, now)
+		}
+		return nil
+	})
+	s.votes.await()
+	s.votes.judge(s.chain)
+	s.t.Logf("the chain has %d blocks of ours", s.chain.judge(s.t))
 }
 
 // addPager installs the PagerDuty example on bp1, whose config.toml ends with [notify].
@@ -109,10 +141,9 @@ func (s *site) rebootAll() {
 	page := read(s.t, "operate.md", "## Reboot a host")
 	stop, await := page.take("", 1, "reboot", ""), page.take("", 2)
 	for _, m := range s.hosts {
-		m.run(stop)
-		power(false, m)
-		power(true, m)
-		m.up().run(await)
+		m.typeIn(stop)
+		m.reboot()
+		m.typeIn(await)
 		m.until("three members are fit", "roundtable members", `(?s)( yes\b.*){3}`)
 	}
 }
@@ -121,15 +152,48 @@ func (s *site) rebootAll() {
 func (s *site) upgradeNodeosByApt() {
 	const section = "Upgrade nodeos with apt"
 	page := read(s.t, "operate.md", "## Upgrade nodeos")
-	install := page.take(section, 0)
+	deb := packageNodeos(s.t, "1.2.2+1", files.Read(s.t, s.chain.binary)+"the next release")
 	for _, m := range s.hosts {
-		m.write("/root/spring/usr/bin/nodeos", "755", s.chain.nodeos+"\n# the next release\n")
-		m.write("/root/spring/DEBIAN/control", "644",
-			"Package: antelope-spring\nVersion: 2\nArchitecture: all\nMaintainer: none\nDescription: the stand-in\n")
-		m.run("chmod -R a+rX spring; dpkg-deb --build spring antelope-spring_NEW.deb; " + install)
+		m.put(deb, "/root/antelope-spring_NEW.deb")
+		m.typeIn(page.take(section, 0))
 	}
 	s.hosts[0].until("status warns at once", "roundtable status || true", "was replaced")
-	s.hosts[0].run(page.take(section, 1))
+	s.hosts[0].typeIn(page.take(section, 1))
+}
+
+// upgradeNodeosFromSource lets each member download and install a package, in its unit's sandbox.
+func (s *site) upgradeNodeosFromSource() {
+	deb := packageNodeos(s.t, "1.2.3", "#!/bin/sh\nexec /usr/bin/nodeos --sim-version v1.2.3 \"$@\"\n")
+	sum := fmt.Sprintf("%x\n", sha256.Sum256([]byte(files.Read(s.t, deb))))
+	box.Must(s.t, os.WriteFile(deb+".sha256", []byte(sum), 0o600))
+	s.source = serve(s.t, s.gateway, http.FileServer(http.Dir(filepath.Dir(deb)))) + "/antelope-spring_{version}.deb"
+	for _, m := range s.hosts {
+		s.allowDownloads(m)
+	}
+	s.hosts[0].typeIn(read(s.t, "operate.md", "## Upgrade nodeos").take("", 1))
+	s.everywhere("curl -fsS 127.0.0.1:8888/v1/chain/get_info | grep -F v1.2.3")
+}
+
+func (s *site) allowDownloads(m *machine) {
+	m.enter("cat >> /var/lib/roundtable/config.toml", fmt.Sprintf("\n[upgrade]\nsource = %q\nauto_install = true\n", s.source))
+	m.typeIn("roundtable config check")
+}
+
+// packageNodeos returns the file of a Debian package with a program as /usr/bin/nodeos.
+func packageNodeos(t *testing.T, version, program string) string {
+	t.Helper()
+	tree, deb := t.TempDir(), filepath.Join(t.TempDir(), "antelope-spring_"+version+".deb")
+	for file, content := range map[string]string{
+		"usr/bin/nodeos": program,
+		"DEBIAN/control": "Package: antelope-spring\nVersion: " + version +
+			"\nArchitecture: all\nMaintainer: none\nDescription: the stand-in\n",
+	} {
+		box.Must(t, os.MkdirAll(filepath.Dir(filepath.Join(tree, file)), 0o700))
+		box.Must(t, os.WriteFile(filepath.Join(tree, file), []byte(content), 0o700))
+	}
+	must(t, "chmod", "-R", "a+rX", tree)
+	must(t, "dpkg-deb", "-Zgzip", "-z1", "--root-owner-group", "--build", tree, deb)
+	return deb
 }
 
 func (s *site) upgradeRoundtable(to release) {
@@ -137,37 +201,20 @@ func (s *site) upgradeRoundtable(to release) {
 	s.deb = to.deb
 	for _, m := range s.hosts {
 		m.put(to.deb, "/root/")
-		m.expect(commands, to.version+`(?s).*`+to.version)
+		_, versions, _ := strings.Cut(m.typeIn(commands), "Setting up")
+		if strings.Count(versions, to.version) < 2 {
+			s.t.Errorf("got this screen, want %s for the command and the manager:\n%s", to.version, versions)
+		}
 	}
 }
 
 func (s *site) rotateChatToken() {
 	block := read(s.t, "monitoring.md", "## Change the chat's token").take("", 0, "sudo ", "", "bp2", "bp2.example.org")
 	put, rest, _ := strings.Cut(block, "\n")
-	s.hosts[0].enter(put, s.inbox.url+"/chat?token=new\n")
-	s.hosts[0].run(rest)
+	s.hosts[0].typeWithInput(put, s.inbox.url+"/chat?token=new")
+	s.hosts[0].typeIn(rest)
 	s.hosts[0].until("status warns of the third host", "roundtable status || true", `! .*ssh bp3.example.org`)
 	time.Sleep(8 * time.Second) // any other warning would be sent by now
-	s.hosts[0].run(strings.Replace(lastLine(rest), "bp2", "bp3", 1))
+	s.hosts[0].typeIn(strings.Replace(lastLine(rest), "bp2", "bp3", 1))
 	s.awaitEqualSettings()
-}
-
-// leaveWithTheVote purges the hosts with pauses, so that the last one has time to miss the others.
-func (s *site) leaveWithTheVote() {
-	s.chain.steps = nil // the incidents have cost slots
-	s.leave(func(printed string) {
-		key := regexp.MustCompile(`actfinkey .*"(PUB_BLS_[^"]+)"`).FindStringSubmatch(printed)
-		if key == nil {
-			s.t.Fatalf("got this output, want an actfinkey:\n%s", printed)
-		}
-		s.chain.peer.run(fmt.Sprintf(`policy=$(sed 's/^mybp .*/mybp %s/' %s); echo "$policy" > %[2]s`, key[1], policyFile))
-		s.chain.peer.run("chmod a+r " + policyFile) // a member's stand-in has written it, and nodeos has another user now
-		s.hosts[2].run("systemctl stop roundtable")
-		s.hosts[1].until("the last member has no majority", "roundtable status || true", "quorum lost")
-		time.Sleep(30 * time.Second)
-	})
-	const lastVote = `curl -s 127.0.0.1:8888/v1/chain/get_finalizer_info |
-		jq '[.last_tracked_votes[] | select(.description == "mybp").voted_for_block_num] | max'`
-	head := s.chain.peer.run("curl -s 127.0.0.1:8888/v1/chain/get_info | jq .head_block_num")
-	s.chain.peer.until("the plain node votes", fmt.Sprintf("[ $(%s) -gt %s ] && echo votes", lastVote, head), "votes")
 }

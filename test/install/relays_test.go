@@ -28,7 +28,7 @@ func TestRelays(t *testing.T) {
 	third.write("/etc/systemd/system/nodeos.service", "644", "[Service]\nUser=eos\nStateDirectory=nodeos\n"+nodeosUnit)
 	third.run("useradd eos; chown -R eos: /etc/nodeos; systemctl enable --now nodeos")
 	third.until("nodeos follows the chain", "journalctl -u nodeos -o cat -n 3", "Received block")
-	attach := read(t, "install.md", "## Move an existing producer").take("", 1, "bp2", "bp3")
+	attach := read(t, "install.md", "## Move an existing producer").take("3.", 1)
 	third.enter(attach+" --yes", lastLine(hosts[0].run("roundtable members add m3"))+"\n")
 	third.until("all serve", "roundtable status", `(?s)^ok.*serving +m1, m2, m3`)
 	third.until("three voters", "roundtable raft", `(?s)( voter.*){3}`)

@@ -2,6 +2,7 @@ package install
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"net"
@@ -16,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"roundtable/internal/antelope/blskey"
 	"roundtable/node/k1"
 	"roundtable/test/box"
 	"roundtable/test/servers"
@@ -27,61 +29,79 @@ const (
 	// All machines share the file in which the stand-in keeps the chain's finalizers.
 	policyDir  = "/mnt/chain"
 	policyFile = policyDir + "/finalizers"
+
+	policyDelay = 4 // blocks from an actfinkey until the key is active
 )
 
-// site is a cluster just after its takeover, on a chain with instant finality, with the services that the production
-// checklist needs.
+// site is a producer on a chain with instant finality, with the services that the production checklist needs. Its
+// hosts are a paused backup, a new host and the primary.
 type site struct {
 	cluster
 	docker, deb, snapshot string
 	mount                 []string // docker's option for policyDir
 	switchKey, jobKey     *k1.PrivateKey
 	s3                    string // the server's URL
+	gateway               string
+	source                string // upgrade.source, once it is set
 	inbox                 *inbox
+	votes                 *votes
 	messagesSeen          int
 }
 
-func newSite(t *testing.T, r release) *site {
+// newSite returns a site that does not use Roundtable yet. nodeos is the stand-in's program.
+func newSite(t *testing.T, r release, nodeos string) *site {
 	t.Helper()
 	s := &site{
 		cluster: cluster{t: t}, docker: newNetwork(t), deb: r.deb, switchKey: newKey(t), jobKey: newKey(t),
 	}
-	gateway := gatewayOf(t, s.docker)
+	s.gateway = gatewayOf(t, s.docker)
 	store := servers.S3(t)
 	box.Must(t, os.Mkdir(filepath.Join(store.Dir, "my-bucket"), 0o700))
-	forward(t, gateway+":9000", strings.TrimPrefix(store.URL, "http://"))
-	s.s3, s.inbox = "http://"+gateway+":9000", newInbox(t, gateway)
+	forward(t, s.gateway+":9000", strings.TrimPrefix(store.URL, "http://"))
+	s.s3, s.inbox = "http://"+s.gateway+":9000", newInbox(t, s.gateway)
 
-	s.beginChain(r.program)
-	for i := range 3 {
-		s.hosts = append(s.hosts, s.newHost(fmt.Sprintf("bp%d.example.org", i+1)))
+	s.beginChain(nodeos)
+	primary := s.chain.old
+	backup := oldestDebian.boot(t, s.docker, "bp1.example.org", slices.Concat(mayAttach, s.mount)...)
+	s.chain.runPlain(backup, primary.run("cat /etc/nodeos/genesis.json"),
+		primary.run("grep -Ev '^(sim-|agent-name|p2p-server-address)|PUB_BLS' /etc/nodeos/config.ini")+"\npause-on-startup = true\n")
+	s.hosts = []*machine{backup, s.newHost("bp2.example.org"), primary}
+	for _, m := range []*machine{backup, primary} {
+		s.prepare(m)
+		m.run(read(t, "install.md", "## The package").take("", 0))
 	}
-	bp1, guide := s.hosts[0], read(t, "install.md", "## Three hosts")
-	bp1.trustedBy(s.hosts[1:]...)
-	for _, printed := range s.form(guide) {
-		s.register(printed)
-	}
-	bp1.until("a member has our vote", "roundtable members", `m\d .* active`)
-	bp1.run(guide.take("3.", 0) + " --yes")
+	backup.trustedBy(s.hosts[1:]...)
+	backup.until("the backup follows the chain", "journalctl -u nodeos -o cat -n 3", "Received block")
 	return s
 }
 
-// beginChain starts a chain on which the peer's vote is enough for finality, and nobody produces for us.
-func (s *site) beginChain(program string) {
-	dir := s.t.TempDir()
+// beginChain starts a chain on which the peer's vote is enough for finality, and the primary produces and votes for us.
+func (s *site) beginChain(nodeos string) {
+	dir, active := s.t.TempDir(), newFinalizerKey(s.t)
 	policy := filepath.Join(dir, filepath.Base(policyFile))
-	box.Must(s.t, os.WriteFile(policy, []byte("alpha PUB_BLS_alpha\n+threshold 1\n"), 0o600))
+	box.Must(s.t, os.WriteFile(policy, fmt.Appendf(nil,
+		"alpha PUB_BLS_alpha\nmybp %s\n+registered mybp %[1]s\n+threshold 1\n+delay %d\n", active.Public, policyDelay), 0o600))
+	box.Must(s.t, os.WriteFile(policy+".lock", nil, 0o600))
 	must(s.t, "chmod", "-R", "a+rwX", dir)
 	s.mount = []string{"--volume", dir + ":" + policyDir}
 	permissions := []simPermission{s.permission("1.", s.switchKey), s.permission("4.", s.jobKey)}
-	s.chain = beginWith(s.t, s.docker, program, "example", newKey(s.t), chainOptions{
-		args:     " --sim-savanna --sim-finalizers " + policyFile,
+	s.chain = beginWith(s.t, s.docker, "", "example", newKey(s.t), chainOptions{
+		system: oldestDebian, binary: nodeos, old: "bp3.example.org",
+		ini:      "sim-savanna = true\nsim-finalizers = " + policyFile + "\n",
 		peerINI:  "signature-provider = PUB_BLS_alpha=KEY:PVT_BLS_alpha\nproduction-pause-vote-timeout-ms = 0\n",
+		oldINI:   active.Provider() + "\nchain-state-db-size-mb = 256\nresource-monitor-not-shutdown-on-threshold-exceeded = true\n",
 		accounts: []simAccount{{"mybp", permissions}, {"alpha", permissions}},
 		docker:   s.mount,
 	})
 	s.snapshot = s.chain.snapshot(s.t)
-	s.chain.old.run("systemctl disable --now nodeos")
+	s.votes = watchVotes(s.t, s.chain.peer)
+}
+
+func newFinalizerKey(t *testing.T) blskey.Key {
+	t.Helper()
+	key, err := blskey.Generate(rand.Reader)
+	box.Must(t, err)
+	return key
 }
 
 // permission returns what the cleos commands in a step of the checklist would create.
@@ -97,23 +117,41 @@ func (s *site) permission(step string, key *k1.PrivateKey) simPermission {
 
 // newHost starts a machine that is ready for init.
 func (s *site) newHost(name string) *machine {
-	m := boot(s.t, s.docker, name, s.mount...).up()
+	m := oldestDebian.boot(s.t, s.docker, name, s.mount...).up()
 	s.chain.install(m)
-	m.write("/etc/systemd/system/roundtable.service.d/chain.conf", "644", "[Service]\nReadWritePaths=-"+policyDir+"\n")
-	m.put(s.deb, "/root/")
+	s.prepare(m)
 	m.bring(s.chain.key, s.snapshot)
+	m.enter("cat >> nodeos.ini", s.chain.ini+m.identity())
 	return m
 }
 
-// register has the effect of the regfinkey that init has printed. An account's first key becomes active.
-func (s *site) register(printed string) {
+// prepare brings the package to a host, and will let its member change the chain's finalizers.
+func (s *site) prepare(m *machine) {
+	m.write("/etc/systemd/system/roundtable.service.d/chain.conf", "644", "[Service]\nReadWritePaths=-"+policyDir+"\n")
+	m.put(s.deb, "/root/")
+}
+
+// keyIn returns the finalizer key of a cleos command on a screen. The command must be on one line, to be pasted.
+func (s *site) keyIn(screen, action string) string {
 	s.t.Helper()
-	key := regexp.MustCompile(`regfinkey .*"(PUB_BLS_[^"]+)"`).FindStringSubmatch(printed)
+	key := regexp.MustCompile(`cleos push action eosio ` + action + ` .*"(PUB_BLS_[^"\n]+)".* -p mybp@active`).FindStringSubmatch(screen)
 	if key == nil {
-		s.t.Fatalf("got this output, want a regfinkey:\n%s", printed)
+		s.t.Fatalf("got this screen, want a line with a whole %s command:\n%s", action, screen)
 	}
-	s.chain.peer.run(fmt.Sprintf(
-		"echo +registered mybp %[1]s >> %[2]s; grep -q ^mybp %[2]s || echo mybp %[1]s >> %[2]s", key[1], policyFile))
+	return key[1]
+}
+
+// register has the effect of a regfinkey.
+func (s *site) register(key string) { s.addToContract("+registered mybp " + key) }
+
+// activate has the effect of an actfinkey.
+func (s *site) activate(key string) {
+	const head = "$(curl -fsS 127.0.0.1:8888/v1/chain/get_info | jq .head_block_num)"
+	s.addToContract(fmt.Sprintf("+proposed mybp %s $((%s + %d))", key, head, policyDelay))
+}
+
+func (s *site) addToContract(line string) {
+	s.chain.peer.run(fmt.Sprintf(`flock %s.lock sed -i "\$a %s" %[1]s`, policyFile, line))
 }
 
 // inbox is the chat and the heartbeat's monitor.
@@ -125,13 +163,19 @@ type inbox struct {
 }
 
 func newInbox(t *testing.T, host string) *inbox {
+	in := &inbox{}
+	in.url = serve(t, host, in)
+	return in
+}
+
+// serve returns the URL of a server that runs until the test ends.
+func serve(t *testing.T, host string, handler http.Handler) string {
 	listener, err := net.Listen("tcp", host+":0")
 	box.Must(t, err)
-	in := &inbox{url: "http://" + listener.Addr().String()}
-	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: in}}
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: handler}}
 	server.Start()
 	t.Cleanup(server.Close)
-	return in
+	return server.URL
 }
 
 func (in *inbox) ServeHTTP(_ http.ResponseWriter, r *http.Request) {

@@ -120,7 +120,8 @@ func (f *finalizers) change(edit func(contractState) contractState) error {
 	}
 	f.read = time.Time{}
 	fresh := f.file + ".new"
-	return errors.Join(os.WriteFile(fresh, []byte(text.String()), 0o644), os.Rename(fresh, f.file))
+	// Nodes of other users read it, whatever this one's umask is.
+	return errors.Join(os.WriteFile(fresh, []byte(text.String()), 0o644), os.Chmod(fresh, 0o644), os.Rename(fresh, f.file))
 }
 
 // promote activates the proposed keys that waited for a certificate. f.mu is held.
