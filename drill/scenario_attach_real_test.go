@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/clock"
 	"roundtable/internal/lib/proc"
 	"roundtable/node"
 	"roundtable/node/running"
@@ -117,7 +118,7 @@ func (v movingVoter) keepsVoting(command string, args ...string) {
 		defer stop()
 		args := append([]string{command, "--home", v.outside.Home, "--yes"}, args...)
 		if commandErr = v.runLogged(ctx, command, "", args...); commandErr == nil {
-			commandErr = v.pause(ctx, 2*v.roundTime())
+			commandErr = clock.Sleep(ctx, 2*v.roundTime())
 		}
 	}()
 	var final uint32
