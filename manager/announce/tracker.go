@@ -280,11 +280,19 @@ func (a *trackedAlert) expires() bool {
 	return alert.Of(a.Alert.Code).Past && !lasting
 }
 
+// wholeHint points to status in place of a hint that sanitize would cut: half a command is not safe to paste.
+func wholeHint(hint string) string {
+	if len([]rune(hint)) > maxLine {
+		return "roundtable status"
+	}
+	return sanitize(hint)
+}
+
 func (a *trackedAlert) event(state string) Event {
 	current := a.Alert
 	e := Event{
 		State: state, Code: current.Code, Severity: current.Severity, Member: sanitize(current.Member), Since: current.Since,
-		Text: sanitize(current.Text), Hint: sanitize(current.Hint), Link: sanitize(current.Link),
+		Text: sanitize(current.Text), Hint: wholeHint(current.Hint), Link: sanitize(current.Link),
 		summary: sanitize(current.Summary), Once: a.expires(),
 		Key: sanitize(strings.TrimSuffix(current.Code+"/"+current.Member+"/"+current.Subject, "/")),
 	}

@@ -256,3 +256,14 @@ func TestHook(t *testing.T) {
 		t.Errorf("a world-writable program: %v", err)
 	}
 }
+
+func TestAHintIsNeverCut(t *testing.T) {
+	for hint, want := range map[string]string{
+		"roundtable lease": "roundtable lease", "cleos push action " + strings.Repeat("k", maxLine): "roundtable status",
+	} {
+		a := trackedAlert{Alert: wire.Alert{Hint: hint}}
+		if got := a.event(Begins).Hint; got != want {
+			t.Errorf("got the hint %q, want %q", got, want)
+		}
+	}
+}
