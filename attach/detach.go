@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,28 +11,35 @@ import (
 	"roundtable/node/options"
 )
 
-// Back describes what Detach will do, for the confirmation prompt. keep is Detach's argument.
-func (r *Record) Back(keep bool) string {
+// Back describes what Detach will do, one item a line, for the confirmation prompt. keep is Detach's argument.
+func (r *Record) Back(keep bool) string { return "- " + strings.Join(r.wayBack(keep), "\n- ") }
+
+func (r *Record) wayBack(keep bool) []string {
+	old := r.Owner.String()
+	leaves, starts := r.Member+" leaves the cluster and is stopped.", old+" starts with its old configuration."
 	switch {
 	case r.Step == Preparing:
-		return fmt.Sprintf("%s keeps its node. The manager is stopped, its home is kept under another name.", r.Owner)
+		return []string{old + " keeps its node.", "The manager is stopped, and its home is kept under another name."}
 	case r.Relay && keep:
-		return fmt.Sprintf("%s leaves the cluster. %s stays stopped.", r.Member, r.Owner)
+		return []string{r.Member + " leaves the cluster.", old + " stays stopped."}
 	case r.Relay:
-		return fmt.Sprintf("%s leaves the cluster and is stopped. %s starts with its old configuration. "+
-			"Its ports are closed in between, which takes minutes with a large state. "+
-			"A public API that you have added ends: point your proxy back at nodeos.", r.Member, r.Owner)
+		return []string{
+			leaves, starts, "Its ports are closed in between, which takes minutes with a large state.",
+			"A public API that you have added ends: point your proxy back at nodeos.",
+		}
 	case keep:
-		return fmt.Sprintf("%s leaves the cluster, which continues to produce. %s stays stopped.", r.Member, r.Owner)
+		return []string{r.Member + " leaves the cluster, which continues to produce.", old + " stays stopped."}
 	case r.Others:
-		return fmt.Sprintf("%s starts with its old configuration. If it can sign, the cluster must have yielded.", r.Owner)
+		return []string{starts, "If it can sign, the cluster must have yielded."}
 	case r.Produced:
-		return fmt.Sprintf("The cluster stops producing after our window. %s is stopped, "+
-			"%s starts with its old configuration and produces. Nobody signs until nodeos has stopped and started, "+
-			"which takes minutes with a large state: each window that passes costs 12 slots.", r.Member, r.Owner)
+		return []string{
+			"The cluster stops producing after our window.", r.Member + " is stopped.",
+			old + " starts with its old configuration and produces.",
+			"Nobody signs until nodeos has stopped and started, which takes minutes with a large state: " +
+				"each window that passes costs 12 slots.",
+		}
 	}
-	return fmt.Sprintf("%s leaves the cluster and is stopped. %s starts with its old configuration. "+
-		"If the chain wants its key by now and it is not paused, the cluster yields to it.", r.Member, r.Owner)
+	return []string{leaves, starts, "If the chain wants its key by now and it is not paused, the cluster yields to it."}
 }
 
 // Detach restores the node as it was, and returns where the home is now. If the old node does not work, production

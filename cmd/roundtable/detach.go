@@ -21,7 +21,7 @@ import (
 )
 
 type detachOptions struct {
-	home                          string
+	home, nodeos                  string
 	keep, noSigner, allowOneStart bool
 }
 
@@ -49,6 +49,8 @@ deleted. The command is safe to rerun if interrupted.`,
 		"confirm that the cluster has yielded or is stopped, if this host cannot reach it")
 	f.BoolVar(&o.allowOneStart, "allow-one-start-options", false,
 		"start the old node even if an option meant for one start, such as --delete-all-blocks, may apply again")
+	f.StringVar(&o.nodeos, "nodeos", "",
+		"the `PATH` of the nodeos that the old node starts, if you have changed that since attach")
 	return c
 }
 
@@ -71,14 +73,20 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 	case r.Manager.Start == "" && os.Geteuid() != 0:
 		return exit.Usagef("run it as root: sudo roundtable detach", "only root can change services")
 	}
-	if err := con.confirm("detach nodeos", func() (string, error) { return r.Back(o.keep) + "\nContinue?", nil }); err != nil {
-		return err
-	}
 	steps, done, err := newSteps(con, home)
 	if err != nil {
 		return err
 	}
 	defer done()
+	if !o.keep {
+		if err := checkOldProgram(ctx, steps, *r, o.nodeos); err != nil {
+			return err
+		}
+	}
+	question := func() (string, error) { return r.Back(o.keep) + "\nContinue?", nil }
+	if err := con.confirm("detach nodeos", question); err != nil {
+		return err
+	}
 	steps.NoSigner, steps.AllowOneStart = o.noSigner || othersYielded(ctx, r), o.allowOneStart
 	to := ""
 	err = exclusively(ctx, steps, func(ctx context.Context) (err error) {
