@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"roundtable/internal/lib/fsutil"
 )
 
 const (
@@ -67,5 +69,5 @@ func Note(dir string) string {
 
 func noexec(dir string) bool {
 	var fs unix.Statfs_t
-	return unix.Statfs(dir, &fs) == nil && fs.Flags&unix.ST_NOEXEC != 0
+	return fsutil.Statfs(dir, &fs) == nil && fs.Flags&unix.ST_NOEXEC != 0
 }
