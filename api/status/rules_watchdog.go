@@ -108,7 +108,7 @@ func adviseStateSize(d *Draft, size, limit uint64, inArgs []string) {
 		d.Detail("; raise --%s to %d in node.args of %s", statesize.Option, next, strings.Join(inArgs, ", "))
 	default:
 		// If the overlay cannot be read, it must not be replaced by this one line.
-		d.Hint(`old=$(roundtable config get overlay) && (echo "$old" | grep -v %s; echo %[1]s = %d) | `+
+		d.Hint("old=$(roundtable config get overlay) && (echo \"$old\" | grep -v %s; echo %[1]s = %d) | "+
 			"roundtable config set --overlay - --wait", statesize.Option, next)
 	}
 }
