@@ -132,6 +132,9 @@ func (o *operator) putToWork() {
 func (m *machine) expectComplete(doctor string) {
 	m.t.Helper()
 	out := m.run(doctor + " || true")
+	if strings.Contains(out, "\nmissing ") {
+		m.t.Errorf("%s: got this report, want nothing missing:\n%s", doctor, out)
+	}
 	for _, item := range []string{
 		"finalizer", "notifications", "heartbeat", "repository", "backup", "backup plan", "job", "claim", "prometheus",
 	} {
@@ -153,7 +156,7 @@ func (s *site) produceOnM1() {
 	s.t.Helper()
 	bp1 := s.hosts[0]
 	bp1.until("three members are fit", "roundtable members", `(?s)( yes\b.*){3}`)
-	if !strings.Contains(bp1.run("roundtable lease --output json"), `"holder": "m1"`) {
+	if bp1.run("roundtable lease --output json | jq -r .holder") != "m1" {
 		bp1.typeIn("roundtable handoff m1 --wait")
 	}
 }
@@ -180,6 +183,7 @@ func (s *site) replaceHost() *machine {
 
 	bp1.typeIn(page.take("", 1, "bp3", "bp4"))
 	page.complete()
+	s.copyCAKey(bp4) // the lost host had the second copy
 	s.awaitEqualSettings()
 	bp1.until("status says how m2 gets the others' nodeos", "roundtable status || true",
 		`(?s)on m2, first .*upgrade.source.*roundtable upgrade v1.2.3`)

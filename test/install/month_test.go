@@ -53,9 +53,16 @@ func (s *site) liveAMonth() {
 	s.expectMessages("a dead holder and its replacement", messagesPerIncident)
 	s.judge()
 
-	attached := []*machine{s.hosts[2], bp1} // in the order of their first start, so that each gets its address back
+	s.loseTheMajority()
+	s.planned("leaving", s.moveOut)
+	s.judge()
+}
+
+// loseTheMajority cuts the power of both attached hosts for a while.
+func (s *site) loseTheMajority() {
+	attached := []*machine{s.hosts[2], s.hosts[0]} // in the order of their first start, so that each gets its address back
 	power(false, attached...)
-	s.inbox.await(bp4, "/chat .*quorum lost")
+	s.inbox.await(s.hosts[1], "/chat .*quorum lost")
 	for _, m := range attached {
 		power(true, m)
 		m.up()
@@ -63,9 +70,6 @@ func (s *site) liveAMonth() {
 	s.well("after the outage")
 	s.expectMessages("a lost majority", messagesPerIncident)
 	s.votes.await()
-
-	s.planned("leaving", s.moveOut)
-	s.judge()
 }
 
 // planned does a part of the month that may cost no message, slot or vote.

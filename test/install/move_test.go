@@ -36,9 +36,13 @@ func (s *site) moveIn() {
 		`(?s)m1 [^\n]* standby .*m2 [^\n]* standby .*m3 [^\n]* active `)
 	backup.awaitWindow()
 	backup.typeIn(read(s.t, "install.md", "## Three hosts").take("4.", 0))
-	fresh.write("ca.key", "600", backup.run("cat /var/lib/roundtable/tls/ca.key")+"\n")
-	fresh.typeIn(read(s.t, "security.md", "## Change keys").take("CA", 0))
+	s.copyCAKey(fresh)
 	backup.typeIn("roundtable members")
+}
+
+func (s *site) copyCAKey(to *machine) {
+	to.write("ca.key", "600", s.hosts[0].run("cat /var/lib/roundtable/tls/ca.key")+"\n")
+	to.typeIn(read(s.t, "security.md", "## Change keys").take("CA", 0))
 }
 
 // expectOneStartEach wants that no member has restarted its node yet.
@@ -48,8 +52,8 @@ func (s *site) expectOneStartEach() {
 	}
 }
 
-// moveOut gives production and the vote back to the primary. The other hosts leave with a pause, so that the last one
-// has time to miss the others.
+// moveOut gives production and the vote back to the primary. Before the other hosts leave, they lose their majority for a
+// while, which is no longer worth a message.
 func (s *site) moveOut() {
 	backup, fresh, primary := s.hosts[0], s.hosts[1], s.hosts[2]
 	detach := read(s.t, "install.md", "## Detach").take("", 0)
@@ -64,6 +68,8 @@ func (s *site) moveOut() {
 	fresh.typeIn("systemctl stop roundtable")
 	backup.until("the last member has no majority", "roundtable status || true", "quorum lost")
 	time.Sleep(30 * time.Second)
+	fresh.typeIn("systemctl start roundtable")
+	backup.until("the majority is back", "roundtable members", `(?s)( yes\b.*){2}`)
 	backup.typeIn(detach)
 	for _, m := range s.hosts {
 		m.typeIn(read(s.t, "install.md", "## Uninstall").take("", 0))
