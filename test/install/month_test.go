@@ -167,7 +167,8 @@ func (s *site) upgradeNodeosByApt() {
 
 // upgradeNodeosFromSource lets each member download and install a package, in its unit's sandbox.
 func (s *site) upgradeNodeosFromSource() {
-	deb := packageNodeos(s.t, "1.2.3", "#!/bin/sh\nexec /usr/bin/nodeos --sim-version v1.2.3 \"$@\"\n")
+	// A script would not do: its process would run the old program.
+	deb := packageNodeos(s.t, "1.2.3", strings.ReplaceAll(files.Read(s.t, s.chain.binary), "v1.2.2", "v1.2.3"))
 	sum := fmt.Sprintf("%x\n", sha256.Sum256([]byte(files.Read(s.t, deb))))
 	box.Must(s.t, os.WriteFile(deb+".sha256", []byte(sum), 0o600))
 	s.source = serve(s.t, s.gateway, http.FileServer(http.Dir(filepath.Dir(deb)))) + "/antelope-spring_{version}.deb"
