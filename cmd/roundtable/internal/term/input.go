@@ -2,6 +2,8 @@ package term
 
 import (
 	"os"
+	"os/signal"
+	"sync"
 
 	"golang.org/x/sys/unix"
 )
@@ -25,5 +27,26 @@ func changeMode(f any, change func(*unix.Termios)) (restore func()) {
 	changed := *before
 	change(&changed)
 	_ = unix.IoctlSetTermios(fd, unix.TCSETS, &changed) // it has just answered as a terminal
-	return func() { _ = unix.IoctlSetTermios(fd, unix.TCSETS, before) }
+	return alsoAtSignal(func() { _ = unix.IoctlSetTermios(fd, unix.TCSETS, before) })
+}
+
+// alsoAtSignal returns a function that calls restore. If a signal such as Ctrl-C comes first, restore is called before
+// the signal takes effect.
+func alsoAtSignal(restore func()) func() {
+	signals, done := make(chan os.Signal, 1), make(chan struct{})
+	signal.Notify(signals, unix.SIGINT, unix.SIGTERM, unix.SIGQUIT)
+	go func() {
+		defer close(done)
+		caught := <-signals
+		signal.Stop(signals)
+		restore()
+		if number, ok := caught.(unix.Signal); ok {
+			_ = unix.Kill(os.Getpid(), number)
+		}
+	}()
+	return sync.OnceFunc(func() {
+		signal.Stop(signals)
+		close(signals)
+		<-done
+	})
 }

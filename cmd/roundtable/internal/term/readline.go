@@ -16,6 +16,7 @@ const (
 	keyBackspace     = 'H' - '@'
 	keyEraseLine     = 'U' - '@'
 	keyEraseWord     = 'W' - '@'
+	keyEscape        = 0x1b
 	keyDelete        = 0x7f
 )
 
@@ -41,6 +42,8 @@ func editLine(keys io.RuneReader, w io.Writer, secretStart string) string {
 			return string(line)
 		case key == keyDelete, key == keyBackspace:
 			line = line[:max(0, len(line)-1)]
+		case key == keyEscape:
+			skipSequence(keys)
 		case key == keyEraseLine:
 			line = nil
 		case key == keyEraseWord:
@@ -56,5 +59,13 @@ func editLine(keys io.RuneReader, w io.Writer, secretStart string) string {
 		for ; shown > len(line); shown-- {
 			fmt.Fprint(w, "\b \b")
 		}
+	}
+}
+
+// skipSequence reads the rest of what a key such as an arrow sends: [ or O, any digits, and a final character.
+func skipSequence(keys io.RuneReader) {
+	key, _, err := keys.ReadRune()
+	for more := key == '[' || key == 'O'; more && err == nil; more = key < '@' && key != '\n' {
+		key, _, err = keys.ReadRune()
 	}
 }

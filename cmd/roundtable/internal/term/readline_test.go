@@ -1,8 +1,16 @@
 package term
 
 import (
+	"io"
+	"os"
+	"os/signal"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
+	"time"
+
+	"roundtable/test/poll"
 )
 
 func TestALineIsEditedAndItsSecretHidden(t *testing.T) {
@@ -19,4 +27,24 @@ func TestALineIsEditedAndItsSecretHidden(t *testing.T) {
 			t.Errorf("%q: got %q, shown as %q; want %q, shown as %q", tc.typed, line, &shown, tc.line, tc.shown)
 		}
 	}
+}
+
+func TestArrowKeysAreNotPartOfTheAnswer(t *testing.T) {
+	if got := editLine(strings.NewReader("a\x1b[D\x1bOAb\x1b[1;5Cc\n"), io.Discard, "secret"); got != "abc" {
+		t.Errorf("got %q, want abc", got)
+	}
+}
+
+func TestASignalRestoresTheTerminal(t *testing.T) {
+	delivered := make(chan os.Signal, 2) // in place of the default, which would end the test
+	signal.Notify(delivered, syscall.SIGINT)
+	defer signal.Stop(delivered)
+	var restored atomic.Bool
+	defer alsoAtSignal(func() { restored.Store(true) })()
+	if err := syscall.Kill(os.Getpid(), syscall.SIGINT); err != nil {
+		t.Fatal(err)
+	}
+	poll.True(t, time.Minute, "the terminal is restored", restored.Load)
+	<-delivered
+	poll.True(t, time.Minute, "the signal is raised again", func() bool { return len(delivered) > 0 })
 }
