@@ -1678,6 +1678,7 @@ components:
       required: [seen]
       properties:
         seen: {type: boolean, description: "It signed within the last round or voted within the last 15 s, or a slot was signed twice"}
+        blind: {type: boolean, description: "No member's node could have seen it, because none is up and in sync"}
         block: {type: integer, format: int64, description: "Your newest block of the last round that this cluster did not sign"}
         signed_at: {type: string, description: The time of that block}
         voted_at: {type: string, description: "The last vote of your active finalizer key, if no member has that key"}

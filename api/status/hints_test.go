@@ -146,6 +146,15 @@ func TestTakeoverIsNotOfferedWhileAnotherNodeRuns(t *testing.T) {
 	}
 }
 
+func TestAClusterThatIsBehindCannotTellWhetherAnotherNodeRuns(t *testing.T) {
+	f := newFixture(t)
+	before := f.otherNode().Blind
+	f.report(func(r *health.Report) { r.Unsure = "it is behind" }, nodes...)
+	if after := f.otherNode().Blind; before || !after {
+		t.Errorf("blind in sync and behind: got %t and %t, want false and true", before, after)
+	}
+}
+
 func (f *fixture) offers(command string) bool {
 	return slices.ContainsFunc(f.alerts(), func(a wire.Alert) bool { return a.Hint == command })
 }

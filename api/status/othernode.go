@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"time"
 
 	"roundtable/api/internal/format"
@@ -10,7 +11,7 @@ import (
 
 // otherNode returns the signs of life of a node outside the cluster that has our keys.
 func (s *Snapshot) otherNode() wire.OtherNode {
-	other := wire.OtherNode{Seen: s.sawDoubled()}
+	other := wire.OtherNode{Seen: s.sawDoubled(), Blind: !slices.ContainsFunc(s.State.MemberIDs(), s.watchesChain)}
 	if block, ok := control.SignedElsewhere(s.State, s.Peers, s.slot()); ok {
 		other.Seen, other.Block, other.SignedAt = true, block.Num, format.Slot(block.Slot)
 	}
@@ -19,6 +20,12 @@ func (s *Snapshot) otherNode() wire.OtherNode {
 		other.Seen = other.Seen || s.age(policy.Voted.UnixMilli()) < finalizerGraceSeconds*time.Second
 	}
 	return other
+}
+
+// watchesChain reports whether a member would see the blocks of such a node.
+func (s *Snapshot) watchesChain(id string) bool {
+	p := s.Peers[id]
+	return p.Alive && p.Report.Node == "running" && p.Report.Unsure == ""
 }
 
 // sawDoubled reports whether any member has seen a block of ours that another node signed during a lease.

@@ -28,6 +28,7 @@ type Lease struct {
 type OtherNode struct {
 	// Seen is set if it has signed within the last round or voted within the last seconds, or a slot was signed twice.
 	Seen     bool   `json:"seen"`
+	Blind    bool   `json:"blind,omitempty"`     // no member's node could have seen it: none is up and in sync
 	Block    uint32 `json:"block,omitempty"`     // our newest block of the last round that this cluster did not sign
 	SignedAt string `json:"signed_at,omitempty"` // the time of that block
 	VotedAt  string `json:"voted_at,omitempty"`  // the last vote of our active finalizer key, if no member has that key

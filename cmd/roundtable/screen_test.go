@@ -104,6 +104,8 @@ func TestTakeoverNeedsMoreThanAYWhileTheOtherNodeIsSeen(t *testing.T) {
 		{votes, "--yes", "", true},
 		{silent, "y", "last signed  unknown", true},
 		{silent, "n", "last voted   5 min ago", false},
+		{&wire.OtherNode{Blind: true}, "y", "cannot tell", false},
+		{&wire.OtherNode{Seen: true}, "y", "has signed beside the cluster", false},
 		{nil, "y", "too old to tell", false},
 		{nil, "stopped", "last voted   unknown", true},
 	} {

@@ -23,8 +23,9 @@ the gap after its window. Then run this command to start producing at once. With
 cluster waits until a whole round of the schedule has passed without an outside block. After
 "roundtable yield" or "roundtable init --start", the command is always required.
 
-The question shows when the other node last signed and voted. While that is recent, or after a slot
-was signed twice, you must type "stopped" rather than "y". --yes skips the question in any case.
+The question shows when the other node last signed and voted. While that is recent, if no member
+can tell, or after a slot was signed twice, you must type "stopped" rather than "y". --yes skips
+the question in any case.
 
 A cluster that was down and restarts without one of its members also waits for this command. First
 make sure that nobody ran "roundtable recover" on the missing member.`,
@@ -57,8 +58,10 @@ make sure that nobody ran "roundtable recover" on the missing member.`,
 func takeoverQuestion(other *wire.OtherNode) (text, word string) {
 	const risk = "Slots are signed twice if another node still produces, or if a missing member was recovered.\n"
 	switch {
-	case other == nil:
-		return risk + "If no other node can sign any more,", "stopped"
+	case other == nil, other.Blind && !other.Seen:
+		return risk + "The cluster cannot tell whether another node runs.\nIf none can sign any more,", "stopped"
+	case other.Seen && other.SignedAt == "" && other.VotedAt == "":
+		return risk + "Another node has signed beside the cluster before.\nIf you have stopped it since,", "stopped"
 	case other.Seen:
 		return risk + "The other node was running a moment ago, and may still be.\nIf you have stopped or paused it since,",
 			"stopped"
