@@ -21,7 +21,11 @@ import (
 
 // An upgrade of the cluster leaves the old node's program as it was, so detach may go back to another version.
 
-const formatTimeout = 2 * time.Minute // the trial takes a few seconds
+const (
+	formatTimeout = 2 * time.Minute // the trial takes a few seconds
+
+	orNameIt = "; or, if the old node starts another program by now, name that: roundtable detach --nodeos PATH"
+)
 
 // recordProgram notes which nodeos detach will go back to. A script that the operator has named is taken for the old
 // node's own wrapper.
@@ -40,6 +44,12 @@ func (p *Plan) recordProgram() {
 func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 	nodes, _ := s.System.machine().Using(r.Data) // without a node, there is nothing to compare with
 	i := slices.IndexFunc(nodes, func(n running.Node) bool { return n.Managed && n.Program != "" })
+	if _, err := exec.LookPath(r.Program); err != nil && r.Owner.Container == "" {
+		return &Problem{
+			fmt.Sprintf("the old nodeos does not run (%v)", err),
+			"install the version that the cluster ran as " + r.Program + orNameIt,
+		}
+	}
 	if i < 0 {
 		s.Say("not checked: whether %s can read the state, because this member's node does not run", r.Program)
 		return nil
@@ -60,8 +70,7 @@ func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 
 // compare is CheckOldProgram for two different files. version is that of the running one.
 func (s *Steps) compare(ctx context.Context, r *Record, old, now node.Program, version string) error {
-	cure := fmt.Sprintf("install nodeos %s as %s; or, if the old node starts another program by now, name that: "+
-		"roundtable detach --nodeos PATH", version, old.Path)
+	cure := fmt.Sprintf("install nodeos %s as %s", version, old.Path) + orNameIt
 	out, err := runNodeos(ctx, old, "--full-version", nil)
 	its, where := release(out), old.Path
 	if r.Owner.Container != "" {
@@ -69,7 +78,7 @@ func (s *Steps) compare(ctx context.Context, r *Record, old, now node.Program, v
 		cure = "a container cannot get another image, so keep it stopped: roundtable detach --keep-production; " +
 			"or, if you have replaced its nodeos, name a copy on this host: roundtable detach --nodeos PATH"
 	} else if cannotRun(err) {
-		return &Problem{fmt.Sprintf("the old nodeos, %s, does not run (%v): nothing was changed", old.Path, err), cure}
+		return &Problem{fmt.Sprintf("the old nodeos, %s, does not run (%v)", old.Path, err), cure}
 	}
 	difference := fmt.Sprintf("this member runs nodeos %s, and the old node would run %s (%s)",
 		version, cmp.Or(its, "an unknown version"), where)
@@ -85,7 +94,7 @@ func (s *Steps) compare(ctx context.Context, r *Record, old, now node.Program, v
 	case err != nil:
 		s.Say("%s; it is unknown whether that can read the state: %v", difference, err)
 	case !reads:
-		return &Problem{difference + ", which cannot read the state: nothing was changed", cure}
+		return &Problem{difference + ", which cannot read the state", cure}
 	case its != version:
 		s.Say("%s, which can read the state", difference)
 	}

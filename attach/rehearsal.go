@@ -116,7 +116,11 @@ func (p *Plan) makeRehearsalDir() (string, error) {
 	if parent == instance.HomesDir { // the unit hides that too
 		parent = filepath.Dir(parent)
 	}
-	return trialdir.Make(append([]string{fsutil.NearestExisting(parent)}, trialdir.Places("")...)...)
+	others := trialdir.Places("")
+	if p.service != nil { // the unit hides all of those
+		others = []string{"/opt"}
+	}
+	return trialdir.Make(append([]string{fsutil.NearestExisting(parent)}, others...)...)
 }
 
 // prepareRehearsal writes the configuration and the start script, and returns the address of the API.

@@ -78,10 +78,8 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 		return err
 	}
 	defer done()
-	if !o.keep {
-		if err := checkOldProgram(ctx, steps, *r, o.nodeos); err != nil {
-			return err
-		}
+	if err := checkOldProgram(ctx, steps, *r, o); err != nil {
+		return err
 	}
 	question := func() (string, error) { return r.Back(o.keep) + "\nContinue?", nil }
 	if err := con.confirm("detach nodeos", question); err != nil {

@@ -2,29 +2,42 @@ package main
 
 import (
 	"context"
+	"errors"
 	"path/filepath"
 
 	"roundtable/attach"
 )
 
-// checkOldProgram checks the nodeos that detach goes back to; named is the flag --nodeos. An interrupted run is finished
-// without the check, because nobody may be signing.
-func checkOldProgram(ctx context.Context, steps *attach.Steps, r attach.Record, named string) (err error) {
+// checkOldProgram checks the nodeos that detach goes back to. An interrupted run is finished without the check, because
+// nobody may be signing.
+func checkOldProgram(ctx context.Context, steps *attach.Steps, r attach.Record, o detachOptions) (err error) {
+	const unchecked = "not checked: the version of the old nodeos, because "
 	switch {
-	case r.Step != attach.Attached:
+	case r.Step != attach.Attached && r.Step != attach.Kept:
 		return nil
-	case named != "":
+	case o.nodeos != "":
 		r.Image = ""
-		if r.Program, err = filepath.Abs(named); err != nil {
+		if r.Program, err = filepath.Abs(o.nodeos); err != nil {
 			return err
 		}
+	case r.Program == "" && r.Owner.Container != "":
+		steps.Say(unchecked + "the release that attached the container did not record it")
+		return nil
 	case r.Program == "": // earlier releases wrote it only into config.toml
 		c, err := loadConfig(r.Home)
 		if c == nil {
-			steps.Say("not checked: the version of the old nodeos, because config.toml cannot be read: %v", err)
+			steps.Say(unchecked+"config.toml cannot be read: %v", err)
 			return nil
 		}
 		r.Program = c.Node.Path
+		steps.Say("the old node is assumed to start %s; if it starts another nodeos, add --nodeos PATH", r.Program)
 	}
-	return steps.CheckOldProgram(ctx, &r)
+	err = steps.CheckOldProgram(ctx, &r)
+	if problem, ok := errors.AsType[*attach.Problem](err); ok && o.keep { // the old node is not started yet
+		steps.Say("warning, for when you start the old node: %s", problem.Text)
+		return nil
+	} else if ok {
+		problem.Text += ": nothing was changed"
+	}
+	return err
 }
