@@ -142,6 +142,11 @@ func TestDoctorNamesMistakes(t *testing.T) {
 			old := running.Node{PID: 42, Settings: []node.Setting{{Key: "producer-name", Value: "bp"}}}
 			p.host.Nodes = func() ([]running.Node, int, error) { return []running.Node{old}, 0, nil }
 		}},
+		"a CPU that the node did not get": {warning, "cpu", "node.cpu is 1023", func(p *patient) {
+			p.edit("\n[node]\n", "\n[node]\ncpu = 1023\n")
+			own := running.Node{PID: os.Getpid(), DataDir: filepath.Dir(p.write("node/data/file", "")), Managed: true}
+			p.host.Nodes = func() ([]running.Node, int, error) { return []running.Node{own}, 0, nil }
+		}},
 		"another chain's genesis": {failed, "chain id", "cdcd", func(p *patient) { p.chainID = strings.Repeat("cd", 32) }},
 		"only a public key": {failed, "signer", "only public keys", func(p *patient) {
 			p.write("keys", p.key.Public().String())

@@ -96,6 +96,7 @@ func Examine(ctx context.Context, o Options) Report {
 	if e.cfg.HasNode() {
 		e.checkNodeos(ctx, built)
 		e.checkOtherNodes()
+		e.checkCPU()
 		e.checkChain(ctx)
 		defer e.chain.close()
 	}

@@ -1,0 +1,35 @@
+package doctor
+
+import (
+	"slices"
+
+	"roundtable/internal/lib/cpulist"
+	"roundtable/internal/lib/fsutil"
+	"roundtable/internal/lib/proc"
+	"roundtable/node/running"
+)
+
+// checkCPU compares the CPUs of the node's main thread with node.cpu.
+func (e *exam) checkCPU() {
+	want, err := cpulist.Parse(string(e.cfg.Node.CPU))
+	if err != nil { // it is not set
+		return
+	}
+	l := e.about("cpu", "")
+	all, _, _ := e.Host.Nodes()
+	i := slices.IndexFunc(all, func(n running.Node) bool { return fsutil.SameFile(n.DataDir, e.cfg.Node.DataDir) })
+	if i < 0 {
+		l.unknown("the node does not run, or this user cannot see it")
+		return
+	}
+	list := running.Proc(proc.Default).Tuning(all[i].PID).CPUs
+	switch got, err := cpulist.Parse(list); {
+	case err != nil:
+		l.unknown("the CPUs of process %d cannot be read", all[i].PID)
+	case *got != *want:
+		l.warn("if the node is up, set node.cpu to a CPU that lscpu lists, and that the service may use",
+			"nodeos' main thread runs on %s, but node.cpu is %s", list, e.cfg.Node.CPU)
+	default:
+		l.ok("nodeos' main thread runs on %s", list)
+	}
+}
