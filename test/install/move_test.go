@@ -2,6 +2,7 @@ package install
 
 import (
 	"regexp"
+	"strings"
 	"time"
 )
 
@@ -19,12 +20,16 @@ func (s *site) moveIn() {
 	backup.enter("cat >> /etc/nodeos/config.ini", key.Provider()+"\n")
 	s.register(key.Public)
 	invitation := backup.typeIn(guide.take("1.", 0))
-	backup.typeIn("roundtable status || true")
+	if items := strings.Count(invitation, "\n- "); items < 10 {
+		s.t.Errorf("got a plan of %d lines, want one for each item:\n%s", items, invitation)
+	}
+	backup.expectNoTakeoverHint()
 
 	s.chain.step("add the new host")
 	s.register(s.keyIn(fresh.typeWithJoinString(guide.take("2.", 0), invitation), "regfinkey"))
 	invitation = backup.typeIn(guide.take("3.", 0))
 
+	primary.run("taskset -cp 0 $(systemctl show -P MainPID nodeos)")
 	s.chain.step(primaryRestart)
 	primary.typeWithJoinString(guide.take("3.", 1), invitation)
 	guide.complete()
@@ -32,12 +37,22 @@ func (s *site) moveIn() {
 	s.chain.step("finish the setup")
 	s.votes.await()
 	primary.typeIn("roundtable status || true")
+	primary.until("the main thread has its CPU again", "roundtable doctor | grep ' cpu ' || true", `^ok .* runs on 0$`)
 	backup.until("each member has a finalizer key, and the primary's is active", "roundtable members",
 		`(?s)m1 [^\n]* standby .*m2 [^\n]* standby .*m3 [^\n]* active `)
 	backup.awaitWindow()
 	backup.typeIn(read(s.t, "install.md", "## Three hosts").take("4.", 0))
 	s.copyCAKey(fresh)
 	backup.typeIn("roundtable members")
+}
+
+// expectNoTakeoverHint reads status while a plain nodeos produces, once the member's node has seen a window of it.
+func (m *machine) expectNoTakeoverHint() {
+	m.t.Helper()
+	m.until("the plain node is seen", "roundtable lease --output json", `"seen": true`)
+	if screen := m.typeIn("roundtable status || true"); strings.Contains(screen, "try: roundtable takeover") {
+		m.t.Errorf("got this screen, want no offer of a takeover:\n%s", screen)
+	}
 }
 
 func (s *site) copyCAKey(to *machine) {
@@ -63,7 +78,7 @@ func (s *site) moveOut() {
 	}
 	s.activate(s.keyIn(screen, "actfinkey"))
 	backup.until("no member has the active key", "roundtable members | grep -c ' active ' || true", "^0$")
-	backup.typeIn("roundtable status || true")
+	backup.expectNoTakeoverHint()
 
 	fresh.typeIn("systemctl stop roundtable")
 	backup.until("the last member has no majority", "roundtable status || true", "quorum lost")

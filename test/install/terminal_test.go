@@ -13,7 +13,7 @@ import (
 	"roundtable/test/box"
 )
 
-// typeIn runs commands as root at a terminal of 80 columns, and answers each question with y. It returns the screen.
+// typeIn runs commands as root at a terminal of 80 columns, and confirms each question. It returns the screen.
 func (m *machine) typeIn(commands string) string {
 	m.t.Helper()
 	return m.atTerminal(commands, &keyboard{})
@@ -65,7 +65,8 @@ type keyboard struct {
 
 func (k *keyboard) Write(p []byte) (int, error) {
 	k.output.Write(p)
-	for prompt, answer := range map[string]string{"[y/N] ": "y", "Paste the join string: ": k.join} {
+	answers := map[string]string{"[y/N] ": "y", `type "stopped": `: "stopped", "Paste the join string: ": k.join}
+	for prompt, answer := range answers {
 		if strings.HasSuffix(k.output.String(), prompt) {
 			_, err := io.WriteString(k.keys, answer+"\n")
 			return len(p), err
