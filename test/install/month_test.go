@@ -22,6 +22,9 @@ import (
 // An incident may take this many chat messages, with its all-clear.
 const messagesPerIncident = 4
 
+// A lost vote has a cure of its own, so it is never folded into the message about its cause.
+const messagesPerLostVote = 2
+
 // liveAMonth does an operator's work by the manual, with two incidents in between. It judges the messages of each part,
 // and the slots and votes of all but the incidents. With -v, it prints the messages.
 func (s *site) liveAMonth() {
@@ -68,7 +71,7 @@ func (s *site) loseTheMajority() {
 		m.up()
 	}
 	s.well("after the outage")
-	s.expectMessages("a lost majority", messagesPerIncident)
+	s.expectMessages("a lost majority", messagesPerIncident+messagesPerLostVote)
 	s.votes.await()
 }
 
