@@ -29,7 +29,7 @@ func (s *site) moveIn() {
 	s.register(s.keyIn(fresh.typeWithJoinString(guide.take("2.", 0), invitation), "regfinkey"))
 	invitation = backup.typeIn(guide.take("3.", 0))
 
-	primary.run("taskset -cp 0 $(systemctl show -P MainPID nodeos)")
+	primary.run("runuser -u nodeos -- taskset -cp 0 $(systemctl show -P MainPID nodeos)")
 	s.chain.step(primaryRestart)
 	primary.typeWithJoinString(guide.take("3.", 1), invitation)
 	guide.complete()
