@@ -309,7 +309,9 @@ func (m *move) removeMember(ctx context.Context) (string, error) {
 	if old, err := m.oldNodes(); err != nil || len(old) == 0 {
 		return "", errors.Join(errors.New("the old node has exited in the meantime"), err)
 	}
-	m.noteFinalizerKey()
+	if !state.VotesOutside { // or activating this node's key would take the vote from another plain node
+		m.noteFinalizerKey()
+	}
 	return m.cleanUp(ctx, Detached)
 }
 

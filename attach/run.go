@@ -28,6 +28,8 @@ type State struct {
 	APIs       []string            // the URLs of the other members
 	NodeAPI    Endpoint            // of this member's node
 	Lease      *Lease              // nil: not reported
+
+	VotesOutside bool // the chain has a finalizer key of ours, and no member has it
 }
 
 // Lease is the cluster's signing lease.

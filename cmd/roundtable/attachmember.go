@@ -65,6 +65,9 @@ func stateOf(o wire.Overview) attach.State {
 	if y := o.Lease.Yielded; y != nil {
 		s.Lease.Yielded = y.From
 	}
+	if f := o.Finality; f != nil {
+		s.VotesOutside = f.State == "active" && f.Member == ""
+	}
 	voters, otherVotes := 0, 0
 	for _, peer := range o.Members {
 		if peer.Fit {
