@@ -29,7 +29,7 @@ type Join struct {
 }
 
 // ErrJoin is returned for a text that is not a join string.
-var ErrJoin = errors.New("security: not a join string")
+var ErrJoin = errors.New("not a join string")
 
 // Text encodes the join as one string of letters, digits, dashes and underscores.
 func (j Join) Text() string {

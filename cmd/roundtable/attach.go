@@ -130,14 +130,19 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 		}
 	}
 	printCluster(con.err, cluster, home)
-	text := "- " + strings.Join(append(plan.Lines(), "ports: "+l.Ports()), "\n- ")
+	items := append(plan.Lines(), "ports: "+l.Ports())
+	if l.Join != "" {
+		items = append(items, "the join string is for member "+o.Member)
+	}
+	text := "- " + strings.Join(items, "\n- ")
 	if dry || con.yes {
 		con.printf("%s", text)
 	}
 	if dry {
 		return nil
 	}
-	if err := con.confirm("attach nodeos", func() (string, error) { return text + "\nContinue?", nil }); err != nil {
+	question := func() (string, error) { return text + "\nNothing has changed yet. Continue?", nil }
+	if err := con.confirm("attach nodeos", question); err != nil {
 		return err
 	}
 	l.NoProducer = plan.NoProducer
@@ -153,7 +158,8 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 		})
 	}, home, plan.Node.DataDir)
 	if err == nil {
-		con.printf("nodeos belongs to the cluster now: roundtable status%s. To undo it: roundtable detach%[1]s", instance.Flag(home))
+		con.out.Line("nodeos belongs to the cluster now: roundtable status%s. To undo it: roundtable detach%[1]s",
+			instance.Flag(home))
 	}
 	return err
 }

@@ -209,5 +209,8 @@ func (con *console) confirmWord(what string, question func() (text, word string,
 	if err != nil {
 		con.err.Line("")
 	}
+	if word != "" {
+		return exit.New(exit.Failed, fmt.Sprintf("nothing was changed: the answer was not %q", word), "")
+	}
 	return exit.New(exit.Failed, "nothing was changed", "")
 }

@@ -103,7 +103,8 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 			hint.Quote(to))
 		return nil
 	}
-	con.printf("The old node runs again, with its old configuration. The manager's home is kept: %s", to)
+	con.out.Line("The old node runs again, with its old configuration. The manager's home is kept: %s", to)
+	con.out.Line("That folder still has this member's private keys.")
 	if r.Relay {
 		con.printf("If your proxy uses a public API that you added, or checks /v1/health, point it back at nodeos.")
 	}

@@ -11,10 +11,12 @@ import (
 	"io/fs"
 	"net/http"
 	"os/exec"
+	"strings"
 	"time"
 
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/exit"
+	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/node"
 )
 
@@ -30,7 +32,12 @@ type Host struct {
 }
 
 // printf writes a line to stdout without wrapping or escaping it.
-func (h Host) printf(format string, args ...any) { fmt.Fprintf(h.Stdout, format+"\n", args...) }
+func (h Host) printf(format string, args ...any) {
+	p := term.Printer{Writer: h.Stdout, Width: term.Columns(h.Stdout)}
+	for line := range strings.SplitSeq(fmt.Sprintf(format, args...), "\n") {
+		p.Line("%s", line)
+	}
+}
 
 // Run validates the options, and creates the homes that they ask for.
 func Run(ctx context.Context, host Host, opts Options) error {

@@ -10,6 +10,8 @@ const (
 	maxCauses       = 6 // shown by status
 	longCauses      = 2 // the first ones may wrap; later ones are truncated
 	maxConsequences = 4 // below each cause, on a terminal
+
+	causeMark = "!   "
 )
 
 // Alerts prints the first causes, each with its hint and its consequences, and returns the alerts that it has shown.
@@ -17,13 +19,14 @@ func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
 	if alert.AllWell(list) {
 		w.Para(term.ThinGreen, "", "ok: nothing is wrong")
 	}
-	groups := alert.Fold(list)
+	groups, cut := alert.Fold(list), false
 	for i, g := range groups {
 		if i == maxCauses {
 			w.Line("!   and %d more, which --output json lists", len(groups)-i)
 			break
 		}
 		printCause(w, g.Alert, i < longCauses)
+		cut = cut || i >= longCauses && fitLine(w, causeMark, g.Text) != g.Text
 		shown = append(shown, g.Alert)
 		for j, a := range g.Consequences {
 			if j == maxConsequences && w.Width > 0 {
@@ -32,26 +35,29 @@ func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
 			}
 			const mark = "!     - "
 			w.Para("", mark, fitLine(w, mark, a.Text))
+			cut = cut || fitLine(w, mark, a.Text) != a.Text
 			shown = append(shown, a)
 		}
+	}
+	if cut {
+		w.Line("    To see the whole lines, add: | cat")
 	}
 	return shown
 }
 
 // printCause never wraps or cuts a hint, so that it can be pasted.
 func printCause(w *term.Printer, a wire.Alert, mayWrap bool) {
-	const mark = "!   "
 	style, text := map[string]term.Style{wire.Critical: term.Red, wire.Warning: term.Yellow}[a.Severity], a.Text
 	if !mayWrap {
-		text = fitLine(w, mark, text)
+		text = fitLine(w, causeMark, text)
 	}
 	switch whole := text + "; try: " + a.Hint; {
 	case a.Hint == "":
-		w.Para(style, mark, text)
-	case fitLine(w, mark, whole) == whole:
-		w.Para(style, mark, whole)
+		w.Para(style, causeMark, text)
+	case fitLine(w, causeMark, whole) == whole:
+		w.Para(style, causeMark, whole)
 	default:
-		w.Para(style, mark, text)
+		w.Para(style, causeMark, text)
 		w.Raw("    try: ", a.Hint)
 	}
 }
