@@ -17,24 +17,29 @@ const (
 	newBlockAge = 4
 	// maxBlindRequests is how many requests in a row may come without an announcement. One is lost to a garbled line at times.
 	maxBlindRequests = 3
+	// failureLasts is for how many slots a failed attempt to sign counts. Only another attempt could refute it, and an
+	// unfit member gets no lease for one.
+	failureLasts = 120
 	// maxQuoted limits a log line in a reason, which travels in the member's report.
 	maxQuoted = 80
 )
 
 // legibility is the evidence of one run of nodeos that the gate cannot follow its log. Each piece lasts until the log shows
-// the opposite, or nodeos restarts.
+// the opposite, or nodeos restarts; timer and blind also expire.
 type legibility struct {
 	start  string // what is wrong with the newest `Starting block` line
 	timer  string // the same for `Produce block timer`
 	blind  int    // requests in a row that no announcement belonged to
 	detour string // why the last of them could not be matched with the log, if its stdout shows that
 
+	failedAt chain.Slot // when timer or blind was last set, by the clock
+
 	// When, by the clock, nodeos applied the first and the last new block that no `Starting block` line followed.
 	silentFrom, silentTo chain.Slot
 }
 
 // read takes note of a trusted line.
-func (l *legibility) read(line logLine) {
+func (l *legibility) read(line logLine, now chain.Slot) {
 	switch {
 	case line.kind == lineStart:
 		l.start, l.silentFrom, l.silentTo = "", 0, 0
@@ -45,7 +50,7 @@ func (l *legibility) read(line logLine) {
 	case strings.HasPrefix(line.unknown, logline.Starting):
 		l.start = "unknown line " + quote(line.unknown)
 	case line.unknown != "":
-		l.timer = "unknown line " + quote(line.unknown)
+		l.timer, l.failedAt = "unknown line "+quote(line.unknown), now
 	}
 }
 
@@ -57,15 +62,16 @@ func quote(message string) string {
 }
 
 // problem returns why no block of this run can be signed, or "".
-func (l *legibility) problem() string {
+func (l *legibility) problem(now chain.Slot) string {
+	failedLately := now < l.failedAt+failureLasts
 	switch {
 	case l.detour != "" && (l.blind >= maxBlindRequests || l.blind > 0 && l.start != ""):
 		return l.detour
 	case l.start != "":
 		return l.start
-	case l.timer != "":
+	case l.timer != "" && failedLately:
 		return l.timer
-	case l.blind >= maxBlindRequests:
+	case l.blind >= maxBlindRequests && failedLately:
 		return "it asks for signatures without announcing the block"
 	case l.silentTo-l.silentFrom >= maxSilence:
 		return `it follows the chain without writing "Starting block" lines`
@@ -93,5 +99,5 @@ func (g *Gate) LogProblem() string {
 	if g.run == nil {
 		return ""
 	}
-	return g.run.log.problem()
+	return g.run.log.problem(g.clock())
 }

@@ -60,6 +60,30 @@ func TestLogProblem(t *testing.T) {
 				n.ask("a")
 			}
 		}, "without announcing the block"},
+		{"no timer line, a while ago", func(g *Gate, n *fakeNode) {
+			g.Permit(Permit{Epoch: 1, First: 1, Last: slot})
+			for range maxBlindRequests {
+				n.say(startLine(27, slot, "eosio"))
+				n.ask("a")
+			}
+			now = now.Add(failureLasts * chain.SlotMillis * time.Millisecond)
+		}, ""},
+		{"another timer line, a while ago", func(g *Gate, n *fakeNode) {
+			n.say(line("operator()", "Produce block timer for #27"), startLine(27, slot, "eosio"))
+			g.look(g.run)
+			now = now.Add(failureLasts * chain.SlotMillis * time.Millisecond)
+		}, ""},
+		{"requests that piled up while the manager stalled", func(g *Gate, n *fakeNode) {
+			g.Permit(Permit{Epoch: 1, First: 1, Last: slot})
+			n.say(startLine(27, slot, "other"))
+			for range maxBlindRequests {
+				abandoned := func() error { return errHungUp }
+				q := request{run: 1, key: public(t, devPublic), stdout: n.stdout, hungUp: abandoned}
+				if _, _, err := g.sign(t.Context(), q); err == nil {
+					t.Error("got a signature for an abandoned request, want a refusal")
+				}
+			}
+		}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			now = time.UnixMilli(chain.Slot(slot).UnixMilli())

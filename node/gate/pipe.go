@@ -236,7 +236,7 @@ func (g *Gate) line(r *run, text string) {
 	if l.thread != "" {
 		r.other = strings.TrimRight(l.thread, " ")
 	}
-	r.log.read(l)
+	r.log.read(l, g.clock())
 	r.block = r.block.next(l)
 	if l.kind == lineStart && l.doubt == "" && r == g.run && g.ours[l.producer] && l.slot <= g.clock()+g.cfg.MaxAhead {
 		g.lastStarted = l.slot

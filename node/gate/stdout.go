@@ -36,8 +36,8 @@ func pipeName(fd int) string {
 	return fmt.Sprintf("pipe:[%d]", st.Ino)
 }
 
-// detour returns why a request may have overtaken the lines before it, or "" [S8]. A filter passes lines on whole, so
-// two writes are evidence enough where the requester cannot be inspected.
+// detour returns why a request may have overtaken the lines before it, or "" [S8]. Where the requester cannot be
+// inspected, it accepts an announcement in two writes, which a filter usually joins, though not always.
 func (r *run) detour(from stdout) string {
 	switch {
 	case from.target != "" && from.target != r.pipe:
