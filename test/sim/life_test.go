@@ -63,6 +63,10 @@ func (w *world) start(m *member) error {
 	if v := w.peers.voting; v != nil && v.switchable {
 		conf.Finalizer = v
 	}
+	if m.witness {
+		conf.Record.Witness, conf.Record.Fence, conf.Record.P2P = true, "", ""
+		conf.Node, conf.Gate, ops.Node, ops.Gate, ops.Updater = nil, nil, nil, nil, nil
+	}
 	conf.Hold = func(step string) bool { return w.hold.holds(m.id, step) }
 	if m == w.members[0] {
 		conf.First = fsm.Cluster{Name: "sim", Producers: []string{producer}, FixedLease: w.sched.Fixed}
@@ -81,7 +85,9 @@ func (w *world) start(m *member) error {
 		}
 		return after, err
 	}
-	m.homeNow.boot()
+	if !m.witness {
+		m.homeNow.boot()
+	}
 	if m.cluster, err = wiring.OpenCluster(context.Background(), c); err != nil {
 		return err
 	}

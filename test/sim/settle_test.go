@@ -50,17 +50,17 @@ func (w *world) unsettled(thoroughly bool) string {
 			return m.id + " lags"
 		}
 		v := m.node.View()
-		if v.Paused != (m != holder) {
+		if !m.witness && v.Paused != (m != holder) {
 			return fmt.Sprintf("the node of %s: paused %v", m.id, v.Paused)
 		}
-		if now := chain.SlotAt(m.clock.Now().UnixMilli()); v.Head.Slot+2 < now {
+		if now := chain.SlotAt(m.clock.Now().UnixMilli()); !m.witness && v.Head.Slot+2 < now {
 			return fmt.Sprintf("the head of %s is at slot %d of %d", m.id, v.Head.Slot, now)
 		}
 		if !thoroughly {
 			continue
 		}
 		for _, c := range m.manager.Candidates() {
-			if !c.Fit {
+			if !c.Fit && !w.named(c.ID).witness {
 				return fmt.Sprintf("%s sees %s unfit: %s", m.id, c.ID, c.Reason)
 			}
 		}
