@@ -48,3 +48,23 @@ func TestADamagedLogIsExplained(t *testing.T) {
 		}
 	}
 }
+
+func TestLostSnapshotsAreExplained(t *testing.T) {
+	for name, lose := range map[string]func(state string) error{
+		"deleted": func(state string) error { return os.RemoveAll(filepath.Dir(state)) },
+		"damaged": func(state string) error { return os.WriteFile(state, []byte("{}"), 0o600) },
+	} {
+		dir := raftFolder(t, true)
+		db, err := openLog(dir, true)
+		check(t, err)
+		check(t, errors.Join(db.DeleteRange(1, 3), db.Close())) // the snapshot has these entries
+		check(t, MayStart(dir, false, []string{"peer:1"}))
+
+		states, err := filepath.Glob(filepath.Join(dir, "snapshots", "*", "state.bin"))
+		check(t, err)
+		check(t, lose(states[0]))
+		if err := MayStart(dir, false, []string{"peer:1"}); err == nil || !strings.Contains(err.Error(), "is damaged") {
+			t.Errorf("%s: got %v, want the advice for a damaged log", name, err)
+		}
+	}
+}
