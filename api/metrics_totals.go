@@ -9,6 +9,7 @@ import (
 	"roundtable/api/status"
 	"roundtable/chain"
 	"roundtable/fsm"
+	"roundtable/internal/feature/opstep"
 	"roundtable/internal/lib/metrics"
 )
 
@@ -102,7 +103,7 @@ func (t *totals) operations(v *status.Snapshot, out metrics.Writer) {
 // its turn, a block or a feature, which can take weeks.
 func busySince(o fsm.Operation) int64 {
 	for i := len(o.Steps) - 1; i >= 0; i-- {
-		if name := o.Steps[i].Name; name != fsm.StepQueued && name != fsm.StepTrigger {
+		if !opstep.Of(o.Steps[i].Name).Waits {
 			continue
 		}
 		if i+1 == len(o.Steps) {

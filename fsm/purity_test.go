@@ -10,11 +10,11 @@ import (
 )
 
 // TestPurity: the state machine must produce the same state from the same log on every member, so it has no clock, no I/O,
-// no goroutine and no randomness. Of the module's packages it may import only chain.
+// no goroutine and no randomness. Of the module's packages it may import only chain, and the table of steps.
 func TestPurity(t *testing.T) {
 	allowed := map[string]bool{
 		"bytes": true, "cmp": true, "encoding/json": true, "errors": true, "fmt": true, "maps": true, "slices": true, "strings": true,
-		"unicode/utf8": true, "roundtable/chain": true,
+		"unicode/utf8": true, "roundtable/chain": true, "roundtable/internal/feature/opstep": true,
 	}
 	files, err := os.ReadDir(".")
 	if err != nil {

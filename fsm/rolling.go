@@ -3,6 +3,8 @@ package fsm
 import (
 	"slices"
 	"strings"
+
+	"roundtable/internal/feature/opstep"
 )
 
 // The kinds of rolling operations. They handle the members' nodes one at a time; the holder's comes last, after a handoff.
@@ -118,7 +120,7 @@ func (s Step) Over() bool {
 			left++
 		case s.Name == StepTrigger && p.Fault == "":
 			return true
-		case p.Fault != "" && s.Name != StepFork && s.Name != StepArm && s.Name != StepStage && s.Name != StepTrigger:
+		case p.Fault != "" && !opstep.Of(s.Name).AllParts:
 			return true
 		}
 	}
@@ -158,13 +160,7 @@ func (s Step) Part(member string) (Part, bool) {
 }
 
 // stepStopsNodes reports whether a step stops nodes.
-func stepStopsNodes(step string) bool {
-	switch step {
-	case StepRestart, StepSwitch, StepUndo, StepFork, StepCopy, StepReplace:
-		return true
-	}
-	return false
-}
+func stepStopsNodes(step string) bool { return opstep.Of(step).Stops }
 
 // hasFailed reports whether the step failed: a part has failed, or the deadline passed before all ended.
 func (s Step) hasFailed() bool { return s.Faults() != "" || !s.Over() }

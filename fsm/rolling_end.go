@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"roundtable/internal/feature/opstep"
+)
 
 // ReportOperation reports a member's progress in the current step, or its end. Version 3.
 type ReportOperation struct {
@@ -125,10 +129,10 @@ func (o *Operation) report(part Part, at int64) {
 
 // markDone records a member that finished its part of a step.
 func (r *Roll) markDone(step, member string) {
-	switch step {
-	case StepRestart, StepSwitch, StepFork:
+	switch traits := opstep.Of(step); {
+	case traits.Applies():
 		r.Done = append(slices.Clip(slices.Clone(r.Done)), member)
-	case StepUndo:
+	case traits.Undoes:
 		r.Undone = append(slices.Clip(slices.Clone(r.Undone)), member)
 	}
 }

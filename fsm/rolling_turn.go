@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"roundtable/internal/feature/opstep"
+)
 
 // turns lists the steps that may follow each step, by the operation's kind. It has no endless cycle: each member's node is
 // stopped at most once for its own step and once for its rollback, and such a step lies between any two handovers. So
@@ -193,7 +197,7 @@ func (r Roll) checkStepOrder(now, step, fault string) error {
 
 // checkStepDeadline refuses a deadline that is too far away.
 func (s *State) checkStepDeadline(e Entry, step string, deadline int64) error {
-	if step != StepQueued && step != StepTrigger {
+	if !opstep.Of(step).Waits {
 		return mayLast(e, deadline)
 	}
 	if deadline-MaxWait > e.At {
@@ -205,11 +209,11 @@ func (s *State) checkStepDeadline(e Entry, step string, deadline int64) error {
 // mayDo refuses a step that its members cannot do.
 func (s *State) mayDo(o Operation, c TurnOperation) error {
 	r := o.Roll
-	leads := c.Step == StepHandOver || c.Step == StepTakeOver || c.Step == StepResume || c.Step == StepValidate
+	traits := opstep.Of(c.Step)
 	switch {
-	case leads != (len(c.Members) == 0):
+	case traits.Leader != (len(c.Members) == 0):
 		return ErrStep.with("wrong number of members (%d) for step %q", len(c.Members), c.Step)
-	case len(c.Members) > 1 && (c.Step == StepRestart || c.Step == StepSwitch || c.Step == StepUndo || c.Step == StepSnapshot):
+	case len(c.Members) > 1 && traits.Halts:
 		return ErrStep.with("step %q takes one member at a time", c.Step)
 	case c.Step == StepStage && len(c.Members) != len(s.Left(o)):
 		return ErrStep.with("step %q must include all remaining members", c.Step)
@@ -230,8 +234,7 @@ func (s *State) mayDo(o Operation, c TurnOperation) error {
 			return ErrMember.with("%q", id)
 		case slices.Contains(c.Members[:i], id):
 			return ErrMember.with("%q is listed twice", id)
-		case (stepStopsNodes(c.Step) && c.Step != StepFork || c.Step == StepSnapshot) && s.Lease.Open() && s.Lease.Holder == id &&
-			!s.MayInterrupt(o):
+		case traits.Halts && s.Lease.Open() && s.Lease.Holder == id && !s.MayInterrupt(o):
 			return ErrHolds.with("%q", id)
 		case stepStopsNodes(c.Step) && o.Kind != KindRestart && known == "" && c.Step != StepSwitch: // another version may fix a node that cannot report what it runs
 			return ErrStep.with("it is unknown what %q runs, so it could not be rolled back", id)

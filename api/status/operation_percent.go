@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"roundtable/fsm"
+	"roundtable/internal/feature/opstep"
 )
 
 const handoffSteps = 5
@@ -53,8 +54,7 @@ func rollPercent(o fsm.Operation) int {
 	if r.Upgrade != nil {
 		units, sum = units+1, sum+stagingPercent(o)
 	}
-	switch step := o.Steps[len(o.Steps)-1]; step.Name {
-	case fsm.StepRestart, fsm.StepSwitch, fsm.StepFork, fsm.StepUndo:
+	if step := o.Steps[len(o.Steps)-1]; opstep.Of(step.Name).Rolls {
 		for _, p := range step.Parts {
 			if p.Ended == 0 && !slices.Contains(r.Done, p.Member) {
 				sum += p.Percent

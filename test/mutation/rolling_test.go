@@ -4,7 +4,7 @@ package mutation_test
 var rollingMutants = []mutant{
 	{
 		name: "turn: the holder's node may be stopped", guard: neverHolder, file: "fsm/rolling_turn.go",
-		edits: []string{"case (stepStopsNodes(c.Step) && c.Step != StepFork || c.Step == StepSnapshot) && s.Lease.Open()", "case false && s.Lease.Open()"},
+		edits: []string{"case traits.Halts && s.Lease.Open()", "case false && s.Lease.Open()"},
 		pkg:   "fsm", by: []string{"TestRules", "TestGolden", "TestWalks"},
 		world: "a failover moves production while the next step is on its way: the new holder is told to stop its node (it looks again before it does)",
 	},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/feature/opstep"
 )
 
 // ErrLate is the refusal of a cancellation after the last safe moment.
@@ -86,7 +87,8 @@ func canceledText(s *fsm.State, o fsm.Operation) string {
 			text += prefix + strings.Join(ids, ", ")
 		}
 	}
-	interrupted := (oneByOne(step.Name) || taskStepStopsNode(step.Name)) && !step.Over()
+	traits := opstep.Of(step.Name)
+	interrupted := traits.Stops && traits.Halts && !step.Over()
 	if r := o.Roll; r != nil {
 		text += fmt.Sprintf(", %d of %d were done", len(r.Done), len(r.Members))
 		list(": ", r.Done)

@@ -12,6 +12,7 @@ import (
 	"roundtable/cluster/control"
 	"roundtable/fsm"
 	"roundtable/internal/feature/basechoice"
+	"roundtable/internal/feature/opstep"
 	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
 	"roundtable/meter"
@@ -41,19 +42,10 @@ func (*taskMember) Name() string { return "task member" }
 
 // taskUrgency orders the steps of several operations: those that stop the node come first, since others wait for them.
 func taskUrgency(step string) int {
-	if taskStepStopsNode(step) {
+	if opstep.Of(step).Stops {
 		return 1
 	}
 	return 0
-}
-
-// pausesOnHolder reports whether a step pauses while this member holds the lease. Steps that stop the node check that themselves.
-func pausesOnHolder(step string) bool {
-	switch step {
-	case fsm.StepPrepare, fsm.StepSnapshot, fsm.StepStore, fsm.StepFetch, fsm.StepCheck:
-		return true
-	}
-	return false
 }
 
 // The causes that end a run from outside.
@@ -68,7 +60,7 @@ func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 	if c.obsolete(o, ok) && !c.givenUp() {
 		return 0, nil
 	}
-	waits := ok && pausesOnHolder(o.Current().Name) && c.lease.Holds(s.Lease) && !s.MayInterrupt(o)
+	waits := ok && opstep.Of(o.Current().Name).PausesOnHolder && c.lease.Holds(s.Lease) && !s.MayInterrupt(o)
 	if c.run != nil && waits && !c.run.progress().ended && !c.givenUp() {
 		return 0, nil
 	}

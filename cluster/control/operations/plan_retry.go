@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/feature/opstep"
 	"roundtable/internal/lib/backoff"
 )
 
@@ -55,9 +56,7 @@ func (in fireInput) defaultRetryBlocker(last fsm.Operation, next fsm.Task) strin
 	if id, _, _ := in.choose(in.plan.Name, next); id == failed {
 		return "no other member can retry it"
 	}
-	halted := slices.ContainsFunc(last.Steps, func(s fsm.Step) bool {
-		return taskStepStopsNode(s.Name) || s.Name == fsm.StepSnapshot
-	})
+	halted := slices.ContainsFunc(last.Steps, func(s fsm.Step) bool { return opstep.Of(s.Name).Halts })
 	if halted && in.absenceReason(failed) == "" && in.unhealthyReason(failed) != "" {
 		return "the retry waits until that node is healthy again"
 	}

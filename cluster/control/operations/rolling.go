@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/feature/opstep"
 )
 
 // Time limits of the steps that no member's own limit bounds.
@@ -213,7 +214,7 @@ func (p *rollPlan) planRunningStep() decision {
 		}
 	}
 	// The member got the lease while the order to stop was on its way: it waits until production has moved on.
-	if len(at) == 1 && at[0] == p.holder && oneByOne(p.step.Name) {
+	if len(at) == 1 && at[0] == p.holder && opstep.Of(p.step.Name).RollsOne() {
 		if failed, _ := p.failedHandoffTargets(); len(failed) < handOverTries {
 			if to := p.successor(failed, nil); to != "" {
 				return decision{handoff: to}
@@ -234,11 +235,6 @@ func (p *rollPlan) planRunningStep() decision {
 		}
 	}
 	return p.wait("%s: %s", p.step.Name, strings.Join(at, ", "))
-}
-
-// oneByOne reports whether a step stops the node of a single member.
-func oneByOne(step string) bool {
-	return step == fsm.StepRestart || step == fsm.StepSwitch || step == fsm.StepUndo
 }
 
 // next starts the next member, or ends the operation after the last.

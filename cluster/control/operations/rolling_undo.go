@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"roundtable/fsm"
+	"roundtable/internal/feature/opstep"
 )
 
 // undo rolls members back: first the failed ones, then, if requested, the finished ones, the holder last. fault is the
@@ -77,9 +78,7 @@ func (p *rollPlan) failing() []string {
 		return p.crashOf(id) == "" && !blamed || hadIt
 	})
 	for _, step := range p.op.Steps {
-		switch step.Name {
-		case fsm.StepRestart, fsm.StepSwitch, fsm.StepFork:
-		default:
+		if !opstep.Of(step.Name).Applies() {
 			continue
 		}
 		for _, part := range step.Parts {

@@ -11,20 +11,16 @@ import (
 	"roundtable/fsm"
 	"roundtable/internal/feature/capability"
 	"roundtable/internal/feature/hostloss"
+	"roundtable/internal/feature/opstep"
 )
 
 // Nodes stand still one at a time, whether for a stop, a backup or a local chain snapshot. This file has the decisions;
 // standstill_member.go carries them out.
 
-// halts reports whether a step takes one member's node out of service.
-func halts(step string) bool {
-	return oneByOne(step) || taskStepStopsNode(step) || step == fsm.StepSnapshot
-}
-
 // takingTurns delays a decision that would halt a second node, or move production while one is halted.
 func takingTurns(in planInput, d decision) decision {
 	p := newPlanView(in)
-	if d.turn == nil || !halts(d.turn.Step) && d.turn.Step != fsm.StepHandOver || p.outage() {
+	if d.turn == nil || !opstep.Of(d.turn.Step).Halts && d.turn.Step != fsm.StepHandOver || p.outage() {
 		return d
 	}
 	id := p.holder

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/feature/opstep"
 	"roundtable/internal/lib/hang"
 )
 
@@ -33,7 +34,8 @@ func (j *stepRun) withLimit(ctx context.Context, limit time.Duration, cause erro
 
 // waitsForNode reports whether a step can be held up by the member's own node.
 func waitsForNode(step string) bool {
-	return halts(step) || step == fsm.StepFork || step == fsm.StepStage
+	traits := opstep.Of(step)
+	return traits.Halts || traits.Stops || step == fsm.StepStage
 }
 
 // observe notes whether the run has advanced since the last call. It returns its progress, with a later deadline if one

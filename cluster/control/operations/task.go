@@ -10,6 +10,7 @@ import (
 	"roundtable/chain"
 	"roundtable/cluster/control"
 	"roundtable/fsm"
+	"roundtable/internal/feature/opstep"
 )
 
 const (
@@ -56,7 +57,7 @@ func planTask(in planInput) decision {
 		return p.finish(fsm.Failed, fault)
 	case next == "":
 		return p.finish(fsm.Done, "")
-	case taskStepStopsNode(next):
+	case opstep.Of(next).Stops:
 		if reason := p.backupStopBlocker(p.task.Member); reason != "" {
 			return p.awaitMembers(p.op.Deadline, p.step.Parts[0].Ended, reason)
 		}
@@ -85,15 +86,12 @@ func (p *taskPlan) awaitMembers(deadline, since int64, reason string) decision {
 	return p.waitUntil(deadline, reason)
 }
 
-// taskStepStopsNode reports whether a step of a backup operation stops a node.
-func taskStepStopsNode(step string) bool { return step == fsm.StepCopy || step == fsm.StepReplace }
-
 func (p *taskPlan) turn(step string, members ...string) decision {
 	limit := time.Duration(p.task.Limit) * time.Millisecond
 	switch {
 	case step == fsm.StepValidate:
 		limit = taskPlanTime
-	case taskStepStopsNode(step):
+	case opstep.Of(step).Stops:
 		limit = min(limit, fsm.MaxStopped*time.Millisecond)
 	}
 	return decision{turn: &fsm.TurnOperation{ID: p.op.ID, Number: p.op.Number(), Step: step, Members: members, Deadline: p.at.Add(limit).UnixMilli()}}

@@ -7,6 +7,7 @@ import (
 
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/feature/opstep"
 )
 
 // An operation advances or ends. A step's deadline is for work that is slow, and may be hours away. A member that cannot
@@ -46,8 +47,7 @@ func (p *planView) unavailable(id string, standbySince int64) string {
 
 // awaitsRepair reports whether a step waits for a node that only a restore can start, which in turn waits for the step.
 func (p *planView) awaitsRepair(id string) bool {
-	needsNode := p.step.Name == fsm.StepSnapshot || p.step.Name == fsm.StepArm || p.step.Name == fsm.StepFork
-	return needsNode && p.peers[id].Report.Problems&health.NodeDamaged != 0
+	return opstep.Of(p.step.Name).NeedsNode && p.peers[id].Report.Problems&health.NodeDamaged != 0
 }
 
 // giveUp fails the part of an unavailable member. The operation then goes on as after any other failure.

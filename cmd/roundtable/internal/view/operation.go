@@ -11,6 +11,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/fsm"
+	"roundtable/internal/feature/opstep"
 )
 
 func isBackupTask(o wire.Operation) bool { return o.Repository != "" || o.Kind == fsm.KindRestore }
@@ -255,11 +256,7 @@ func memberStates(o wire.Operation) string {
 // stopped reports whether an operation may have stopped a member's node.
 func stopped(o wire.Operation, member string) bool {
 	return slices.ContainsFunc(o.Steps, func(s wire.Step) bool {
-		switch s.Name {
-		case fsm.StepRestart, fsm.StepSwitch, fsm.StepFork, fsm.StepUndo:
-			return slices.ContainsFunc(s.Parts, func(p wire.Part) bool { return p.Member == member })
-		}
-		return false
+		return opstep.Of(s.Name).Rolls && slices.ContainsFunc(s.Parts, func(p wire.Part) bool { return p.Member == member })
 	})
 }
 

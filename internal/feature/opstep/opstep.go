@@ -1,0 +1,62 @@
+// Package opstep has the properties of each step of an operation. The state machine reads them, so changing one of an
+// existing step changes the effect of entries that are already in users' logs.
+package opstep
+
+// Traits are the properties of a step.
+type Traits struct {
+	Leader   bool // the leader does it, and no member has a part
+	Waits    bool // it may last for weeks, and blocks no other operation
+	AllParts bool // a part that fails does not end it, so that each member's outcome is known
+
+	Stops  bool // it stops nodes
+	Halts  bool // it takes a single node out of service, so its member must not hold the lease
+	Rolls  bool // it restarts a node with the operation's change, or undoes that
+	Undoes bool
+
+	NeedsNode      bool // only a running node can do it
+	PausesOnHolder bool // in a backup operation, it pauses while its member holds the lease
+}
+
+// table has a row for each Step constant of package fsm, by its value.
+var table = map[string]Traits{
+	"queued":   {Leader: true, Waits: true},
+	"validate": {Leader: true},
+
+	// A handoff.
+	"await window": {},
+	"stop":         {},
+	"start":        {},
+	"verify":       {Leader: true},
+
+	// Restarts, rollouts and upgrades.
+	"stage":          {AllParts: true},
+	"await trigger":  {Waits: true, AllParts: true},
+	"chain snapshot": {Halts: true, NeedsNode: true, PausesOnHolder: true},
+	"restart":        {Stops: true, Halts: true, Rolls: true},
+	"switch":         {Stops: true, Halts: true, Rolls: true},
+	"roll back":      {Stops: true, Halts: true, Rolls: true, Undoes: true},
+	"hand over":      {Leader: true},
+	"take over":      {Leader: true},
+	"arm":            {AllParts: true, NeedsNode: true},
+	"fork":           {AllParts: true, Stops: true, Rolls: true, NeedsNode: true},
+	"resume":         {Leader: true},
+
+	// Backup operations.
+	"prepare": {PausesOnHolder: true},
+	"copy":    {Stops: true, Halts: true},
+	"store":   {PausesOnHolder: true},
+	"fetch":   {PausesOnHolder: true},
+	"replace": {Stops: true, Halts: true},
+	"check":   {PausesOnHolder: true},
+	"sweep":   {},
+	"scan":    {},
+}
+
+// Of returns the properties of a step. An unknown one has none.
+func Of(step string) Traits { return table[step] }
+
+// Applies reports whether the step gives a node the operation's change.
+func (t Traits) Applies() bool { return t.Rolls && !t.Undoes }
+
+// RollsOne reports whether the step of a rolling operation restarts a single node.
+func (t Traits) RollsOne() bool { return t.Rolls && t.Halts }
