@@ -58,8 +58,8 @@ func New(cfg Config) *Jobs {
 	logs := runner.Logs(filepath.Join(c.Manager.Home, "jobs", "logs"))
 	j := &Jobs{cfg: cfg, logs: logs, delays: meter.NewHistogram(monitor.Delays)}
 	j.files = spec.NewFiles(spec.Config{
-		Dir: c.Jobs.Dir, Member: c.Manager.ID, Cluster: cfg.Cluster, FirstDue: j.firstDue,
-		Unconfined: command.Unconfined, Log: cfg.Log,
+		Dir: c.Jobs.Dir, Member: c.Manager.ID, Incarnation: cfg.Incarnation, Cluster: cfg.Cluster,
+		FirstDue: j.firstDue, Unconfined: command.Unconfined, Log: cfg.Log,
 	})
 	commands := newCommands(c, j.files.Lookup, func() command.Guard {
 		state, _ := cfg.Cluster.View()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"roundtable/api"
 	"roundtable/api/wire"
@@ -26,26 +27,29 @@ func (s *server) add(r *api.Request) (api.Response, error) {
 	if err != nil {
 		return api.Response{}, err
 	}
-	warning := ""
+	var warnings []string
 	index, err := r.Change(body, func(ctx context.Context, key string) (uint64, error) {
 		put := fsm.PutJob{Spec: job}
 		if err := s.state().Understood(put); err != nil { // before the operator is sent to repair a key
 			return 0, err
 		}
 		if err := s.checkJob(ctx, job); errors.Is(err, action.ErrRefusedNow) {
-			warning = err.Error()
+			warnings = append(warnings, err.Error())
 		} else if err != nil {
 			return 0, err
 		}
 		if put.Due, err = s.firstDue(job); err != nil {
 			return 0, err
 		}
+		if expired := schedule.KeepWarning(s.state(), put, "", s.now()); expired != "" {
+			warnings = append(warnings, expired)
+		}
 		return s.control.Change(ctx, put, key)
 	})
 	if err != nil {
 		return api.Response{}, err
 	}
-	resp, err := s.changed(index, job.ID, warning)
+	resp, err := s.changed(index, job.ID, strings.Join(warnings, "; "))
 	resp.Status, resp.Location = http.StatusCreated, "/cluster/jobs/"+job.ID
 	return resp, err
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"roundtable/api/status"
-	"roundtable/api/wire"
 	"roundtable/meter"
 )
 
@@ -23,8 +22,7 @@ func check(s *status.Snapshot, alerts *status.Alerts) {
 		switch {
 		case j.Disabled:
 		case j.Orphaned():
-			j.add(wire.AlertJobFileMissing, "no member has the file of job %s", id).
-				Detail(", so it cannot run: put %s.toml back, or remove the job", id)
+			j.reportMissingFile()
 		default:
 			j.checkFailures()
 			j.checkProgress()

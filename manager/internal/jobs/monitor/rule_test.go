@@ -161,6 +161,9 @@ var ruleCases = []struct {
 		"info job_files_differ: the members have different files for job feed: the one on m1, m2 is in force; copy it to m3"},
 	{"no file", func(_ snapshot, j jobState) { fail(j); j.Files = nil },
 		"info job_file_missing: no member has the file of job feed"},
+	{"only an older file", func(_ snapshot, j jobState) { j.Files = map[string]string{"m3": "old"} },
+		"info job_file_missing: no member has the file of job feed that was last in force, so it cannot run: " +
+			"put that feed.toml back, or touch the older one on m3 to use it"},
 
 	{"dropped events", func(_ snapshot, j jobState) { j.Counts.Dropped, j.DroppedAt = 2, ago(time.Minute) },
 		"warning job_events_dropped: job feed has dropped firings"},

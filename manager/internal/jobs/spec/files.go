@@ -27,9 +27,11 @@ type Cluster interface {
 
 // Config is what Files needs. All fields are required.
 type Config struct {
-	Dir     string // the jobs folder
-	Member  string
-	Cluster Cluster
+	Dir    string // the jobs folder
+	Member string
+	// Incarnation tells when the local state has caught up: it is then in the member's record.
+	Incarnation string
+	Cluster     Cluster
 	// FirstDue returns fsm.PutJob.Due for a job whose schedule starts now.
 	FirstDue func(fsm.JobSpec) (int64, error)
 	// Unconfined returns fsm.JobHost.Unconfined.

@@ -262,8 +262,72 @@ func TestDifferentVersionsDoNotTakeTurns(t *testing.T) {
 		a.expectRuns("x", time.Minute)
 
 		g.must(os.Remove(a.path("x.toml")))
-		g.expect("a job.withdraw", "b job.put")
+		g.expect("a job.withdraw") // the older version does not come back by itself
+		b.date("x.toml", time.Now())
+		g.expect("b job.put")
 		b.expectRuns("x", 2*time.Minute)
+	})
+}
+
+func TestAnOlderFileReturnsOnlyWhenTouched(t *testing.T) {
+	older := func(m *member) {
+		m.write("x.toml", every("2m"))
+		m.date("x.toml", time.Now().Add(-time.Hour))
+	}
+	for name, lose := range map[string]func(g *group, a, b *member) (hasOlder *member){
+		"a typo in the newer file": func(g *group, a, b *member) *member {
+			older(b)
+			g.settle()
+			a.write("x.toml", "every = 1m")
+			return b
+		},
+		"its host is removed": func(g *group, a, b *member) *member {
+			older(b)
+			g.settle()
+			a.stop()
+			_, err := b.Propose(context.Background(), fsm.RemoveMember{ID: "a"}, "")
+			g.must(err)
+			return b
+		},
+		"its host is restored with the older file": func(_ *group, a, _ *member) *member {
+			a.stop()
+			older(a)
+			a.start()
+			return a
+		},
+		"a host with the older file returns later": func(g *group, a, b *member) *member {
+			g.must(os.Remove(a.path("x.toml")))
+			g.settle()
+			older(b)
+			return b
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inGroup(t, func(g *group, a, b *member) {
+				a.write("x.toml", every("1m"))
+				g.settle()
+				m := lose(g, a, b)
+				g.settle()
+				if job := g.job("x"); !job.Orphaned() || job.Spec.When.Every != time.Minute.Milliseconds() {
+					t.Fatalf("got the job %+v, want the newer version to wait for its file", job)
+				}
+				m.date("x.toml", time.Now())
+				g.settle()
+				m.expectRuns("x", 2*time.Minute)
+				m.expectFaults()
+			})
+		})
+	}
+}
+
+func TestAnOperatorMayMoveAnOlderFileBack(t *testing.T) {
+	inGroup(t, func(g *group, a, _ *member) {
+		a.write("x.toml", every("1m"))
+		g.settle()
+		a.write("x.toml", every("2m"))
+		a.date("x.toml", time.Now().Add(-time.Hour))
+		g.settle()
+		a.expectRuns("x", 2*time.Minute)
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"roundtable/fsm"
+	"roundtable/internal/feature/jobs/schedule"
 	"roundtable/internal/lib/redact"
 	"roundtable/logkey"
 )
@@ -59,7 +60,7 @@ func (f *Files) state() *fsm.State {
 
 func (f *Files) mayPropose() bool {
 	state := f.state()
-	if _, member := state.Members[f.cfg.Member]; !member {
+	if self, member := state.Members[f.cfg.Member]; !member || self.Incarnation != f.cfg.Incarnation {
 		return false
 	}
 	err := state.Understood(fsm.PutJobHost{})
@@ -89,7 +90,8 @@ func (r *round) withdrawFiles(ctx context.Context) {
 }
 
 // putJob offers a file that the state does not list, or that should replace the version in force. An older version is
-// offered once and then left alone, so members with different files do not take turns.
+// offered once and then left alone, so members with different files do not take turns. It stays out even when the
+// newer one is gone.
 func (r *round) putJob(ctx context.Context, v version) {
 	id, state := v.job.Spec.ID, r.state()
 	job := state.Jobs[id]
@@ -98,14 +100,17 @@ func (r *round) putJob(ctx context.Context, v version) {
 		r.mu.Lock()
 		r.offered[id] = v.job
 		r.mu.Unlock()
-		outdated := job.File != nil && !job.Orphaned() && v.modified.UnixMilli() <= job.File.Modified
+		outdated := job.File != nil && v.modified.UnixMilli() <= job.File.Modified
 		if job.HasFile(r.cfg.Member) || outdated {
 			return
 		}
 	}
 	put, problem := r.prepare(state, v)
 	if problem == nil {
-		r.propose(ctx, put)
+		expired := schedule.KeepWarning(state, put, r.cfg.Member, time.Now())
+		if r.propose(ctx, put); r.err == nil && expired != "" {
+			r.cfg.Log.Warn("a job file expires items", "job", id, logkey.Reason, expired)
+		}
 		return
 	}
 	if s := r.seen[id+extension]; s.looks >= looksToRefuse { // a short firing or a starting node is no fault
@@ -119,9 +124,29 @@ func (r *round) putJob(ctx context.Context, v version) {
 	}
 }
 
+var errSuperseded = errors.New("it is older than the version that was last in force")
+
+// revives reports whether offering a file would put an older version back in force, as when a host returns after the
+// newer file was lost. A file that replaces the newer one while the manager watches is the operator's choice.
+func (r *round) revives(job fsm.Job, v version) bool {
+	if job.File == nil || v.job.Digest == job.File.Digest || r.offered[job.Spec.ID].Digest == job.File.Digest {
+		return false
+	}
+	job.Files = maps.Clone(job.Files)
+	delete(job.Files, r.cfg.Member)
+	inForce := time.UnixMilli(job.File.Modified)
+	return job.Orphaned() && v.modified.Before(inForce) && inForce.Before(time.Now()) // a wrong clock must not win forever
+}
+
 // prepare tries the command on the local state. A refused entry would still take a place in the log, every second.
 func (r *round) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 	spec := v.job.Spec
+	if r.revives(state.Jobs[spec.ID], v) {
+		return fsm.PutJob{}, &Error{
+			File: spec.ID + extension, Cause: errSuperseded.Error(), rule: errSuperseded,
+			Hint: "put the newer file back, or touch this one to use it",
+		}
+	}
 	put := fsm.PutJob{Spec: spec, File: &fsm.JobFile{Digest: v.job.Digest, Modified: v.modified.UnixMilli()}}
 	var dueErr error
 	put.Due, dueErr = r.cfg.FirstDue(spec) // not needed if the schedule stays as it is

@@ -1,0 +1,26 @@
+package schedule
+
+import (
+	"fmt"
+	"time"
+
+	"roundtable/fsm"
+)
+
+// KeepWarning returns how many items a change of a job's keep would expire at once, or "" if it would expire none.
+// member is the one that offers the job's file.
+func KeepWarning(s *fsm.State, put fsm.PutJob, member string, now time.Time) string {
+	expired := func(s *fsm.State) (n int) {
+		for _, item := range s.Jobs[put.Spec.ID].Items {
+			if item.Expired(now.UnixMilli()) {
+				n++
+			}
+		}
+		return n
+	}
+	after, _ := s.Apply(fsm.Entry{Index: s.Index + 1, At: now.UnixMilli(), By: member, Command: put})
+	if n := expired(after) - expired(s); n > 0 {
+		return fmt.Sprintf("the new keep expires %d of the job's %d items at once", n, len(s.Jobs[put.Spec.ID].Items))
+	}
+	return ""
+}
