@@ -25,6 +25,9 @@ const cleanTailBlocks = 2
 // JoinBlockLog aligns the ends of blocks.log and blocks.index: it adds positions missing from the index and cuts off an incomplete block,
 // which peers send again. change describes what it did, "" for nothing. Call it only while no nodeos uses the files.
 func (l Layout) JoinBlockLog() (change string, err error) {
+	if info, err := os.Lstat(l.log()); err == nil && info.Mode().IsRegular() && info.Size() == 0 {
+		return "deleted an empty blocks.log", os.Remove(l.log()) // left by an interrupted start (fact 81)
+	}
 	head, err := readLogHead(l.log())
 	if err != nil || head.last == 0 {
 		return "", nil // no block yet, or a log of an unknown format

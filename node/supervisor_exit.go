@@ -50,6 +50,7 @@ const (
 	CauseNoChain        Cause = "no_chain"        // the same, because nodeos would begin its default chain
 	CauseNoConfig       Cause = "no_config"       // the same, because the node's first configuration is not there yet
 	CauseSignerAway     Cause = "signer_away"     // the same, because the keys of an external signer are not known yet
+	CauseNotMounted     Cause = "not_mounted"     // the same, because a file system with the node's data is missing
 	CauseUnknown        Cause = "unknown"
 
 	causeOversized Cause = "state_too_large" // code 254: the state's file was enlarged beyond the host's memory (fact 80)
@@ -174,6 +175,7 @@ var hints = map[Cause]string{
 	CauseStopTimeout:    "it had to be killed, so the next start replays; raise node.stop_timeout",
 	CauseVotesLost:      "put finalizers/safety.dat back where it was, or give the node a new finalizer key; see the manual, Lost record of votes",
 	CauseNoChain:        "run roundtable backup restore --snapshot FILE, or name the chain's genesis in [bootstrap]",
+	CauseNotMounted:     "mount that file system, and restart the service; see the manual, nodeos is down",
 	CauseUnknown:        "this exit is not recognized, so see nodeos' message; if that points to its data, run roundtable backup restore --snapshot FILE",
 	CauseCannotStart:    "check the program's path, permissions and arguments: node.path and node.args, or run.toml of the version",
 }

@@ -111,7 +111,7 @@ func bootLabel(source startplan.Source, b config.Bootstrap) string {
 // wantsBootstrap implements Runner.WantsBootstrap.
 func (s *starter) wantsBootstrap() bool {
 	v, unreadable := s.survey()
-	if v.bootstrap == (config.Bootstrap{}) {
+	if v.bootstrap == (config.Bootstrap{}) || s.missingMount() != "" {
 		return false
 	}
 	f := v.bootFacts()

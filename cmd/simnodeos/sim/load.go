@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"os"
 )
 
 // This file carries out a startPlan, in two steps. Between them the node opens deep mind and the state history, which
@@ -34,6 +35,9 @@ func (n *Node) claimData() error {
 	if err != nil {
 		return errors.Join(err, n.chain.disk.close())
 	}
+	if err := n.leaveEmptyLog(); err != nil {
+		return err
+	}
 	n.preload()
 	state, err := openState(n.dirs, n.opts.stateSize(), n.chain.genesis.raw)
 	if err == nil || n.startPlan.source == fromSnapshot { // the shutdown closes a snapshot's state even if half made
@@ -43,6 +47,14 @@ func (n *Node) claimData() error {
 		n.logInfo(ownSite, "starting from %s", n.startPlan.source)
 	}
 	return err
+}
+
+// leaveEmptyLog creates blocks.log without a header, as nodeos does before it loads a snapshot (fact 81).
+func (n *Node) leaveEmptyLog() error {
+	if n.startPlan.source != fromSnapshot || n.chain.disk != nil || n.opts.strides().noLog {
+		return nil
+	}
+	return os.WriteFile(n.dirs.log(), nil, 0o644)
 }
 
 // identify sets the chain's genesis, schedule and id. The id also covers the options that all nodes must share.

@@ -81,11 +81,7 @@ func (l productionLog) failed(err error) {
 	if !errors.As(err, &exception) {
 		exception = newError(0, "exception", "unspecified", err.Error(), "", siteFailure)
 	}
-	name := logProducer
-	if l.leap {
-		name = logDefault
-	}
-	l.out.log(name, levelWarn, siteFailure, "%s", exception.detail())
+	l.out.log(logDefault, levelWarn, siteFailure, "%s", exception.detail())
 	l.debug(siteFailure, "Aborting block due to produce_block error")
 }
 

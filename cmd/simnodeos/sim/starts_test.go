@@ -164,6 +164,7 @@ func TestStartsAfterFaults(t *testing.T) {
 			text  string
 		}{
 			"an empty state":    {cut("state/shared_memory.bin", 1<<30), "Failed to read DB header"},
+			"an empty log":      {cut("blocks/blocks.log", 1<<30), ""},
 			"a torn log":        {cut("blocks/blocks.log", 5), "block_log_"},
 			"a short index":     {cut("blocks/blocks.index", 8), "block_log_"},
 			"an empty index":    {cut("blocks/blocks.index", 1<<30), "block_log_"},

@@ -3,6 +3,7 @@ package nodedirs
 import (
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -40,6 +41,16 @@ type Mount struct {
 // InMemory reports whether the mount's files are lost at a reboot.
 func (m Mount) InMemory() bool {
 	return m.Type == "tmpfs" || m.Type == "ramfs" || m.Type == "hugetlbfs"
+}
+
+// Origin returns where the mount's file system is mounted. That is above Point if a folder is bound to itself, as
+// systemd does for the folders that a service may write.
+func (m Mount) Origin() string {
+	point, root := m.Point, m.Root
+	for point != "/" && filepath.Base(point) == filepath.Base(root) {
+		point, root = filepath.Dir(point), filepath.Dir(root)
+	}
+	return point
 }
 
 // Mounts are the mounts of a process, in the kernel's order.

@@ -1,0 +1,103 @@
+package nodebackup
+
+import (
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"roundtable/durable"
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/logkey"
+	"roundtable/node"
+)
+
+// A folder whose file system is not mounted looks like one that an operator has emptied. A rebuild would then set the
+// good state aside, and begin a new block log under the mount point.
+
+// mountRecord is HOME/backup/mounts.json: where each folder of chain data was at the node's last start.
+type mountRecord map[string]folderMount
+
+type folderMount struct {
+	Real  string `json:"real"`  // the folder without links
+	Mount string `json:"mount"` // where its file system was mounted
+}
+
+func (s *starter) mountsPath() string { return s.paths.Journal("mounts.json") }
+
+// chainFolders returns the folders whose loss a start would make worse.
+func (s *starter) chainFolders() []string {
+	c := s.cfg().Node
+	dirs, _ := nodedirs.Load(c.ConfigDir, c.DataDir, c.Args) // nodeos does not start with an unreadable config.ini
+	return slices.DeleteFunc(append(dirs.Monitored(), dirs.RetainedBlocks), func(dir string) bool {
+		return dir == dirs.Data || dir == dirs.Snapshots
+	})
+}
+
+// missingMount names a file system that the node's data was on and that is gone, or returns "".
+func (s *starter) missingMount() string {
+	var record mountRecord
+	mounts, err := nodedirs.ReadMounts(nodedirs.OwnMountInfo)
+	if err != nil || readJSON(s.mountsPath(), &record) != nil {
+		return "" // the start reports that it cannot record them
+	}
+	for _, folder := range s.chainFolders() {
+		if was, known := record[folder]; known && was.fellBack(folder, mounts) {
+			return fmt.Sprintf("%s is not mounted; to go on without its data, delete %s", was.Mount, s.mountsPath())
+		}
+	}
+	return ""
+}
+
+// fellBack reports whether a folder is empty, and on a file system that is mounted above its former one.
+func (was folderMount) fellBack(folder string, mounts nodedirs.Mounts) bool {
+	if _, err := os.Stat(folder); err == nil && nodedirs.Resolve(folder) != was.Real {
+		return false // a link was changed
+	}
+	now, found := mounts.Of(was.Real)
+	return found && now.Origin() != was.Mount && nodedirs.Within(was.Mount, now.Origin()) && !hasFiles(was.Real)
+}
+
+func hasFiles(dir string) (found bool) {
+	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error { // a missing folder has none
+		if found = err == nil && !entry.IsDir(); found {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return found
+}
+
+// checkMounts holds the node back while a file system is missing, and otherwise records where its data is.
+func (s *starter) checkMounts() error {
+	if text := s.missingMount(); text != "" {
+		return &node.HeldError{Cause: node.CauseNotMounted, Text: text, Why: s.missingMount}
+	}
+	if err := s.recordMounts(); err != nil {
+		s.log.Warn("cannot record the file systems of the node's data", logkey.Err, err)
+	}
+	return nil
+}
+
+func (s *starter) recordMounts() error {
+	mounts, err := nodedirs.ReadMounts(nodedirs.OwnMountInfo)
+	if err != nil {
+		return err
+	}
+	var before mountRecord
+	now := mountRecord{}
+	for _, folder := range s.chainFolders() {
+		target := nodedirs.Resolve(folder)
+		if mount, found := mounts.Of(target); found {
+			now[folder] = folderMount{Real: target, Mount: mount.Origin()}
+		}
+	}
+	if readJSON(s.mountsPath(), &before) == nil && maps.Equal(before, now) {
+		return nil
+	}
+	text, _ := json.MarshalIndent(now, "", "  ") // cannot fail
+	return durable.Write(s.mountsPath(), append(text, '\n'))
+}

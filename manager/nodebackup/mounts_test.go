@@ -1,0 +1,85 @@
+package nodebackup
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"roundtable/internal/antelope/nodedirs"
+	"roundtable/node"
+)
+
+func TestWhichEmptyFoldersHaveLostTheirMount(t *testing.T) {
+	disk := nodedirs.Resolve(t.TempDir())
+	blocks, filled := filepath.Join(disk, "blocks"), filepath.Join(disk, "filled")
+	link, relinked := filepath.Join(t.TempDir(), "link"), filepath.Join(t.TempDir(), "relinked")
+	for _, err := range []error{
+		os.Mkdir(filled, 0o700), os.WriteFile(filepath.Join(filled, "blocks.log"), nil, 0o600),
+		os.Symlink(blocks, link), os.Symlink(t.TempDir(), relinked),
+	} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	root, mounted := nodedirs.Mount{Root: "/", Point: "/"}, nodedirs.Mount{Root: "/", Point: disk}
+	for name, c := range map[string]struct {
+		folder, target string
+		mounts         nodedirs.Mounts
+		want           bool
+	}{
+		"deleted by an operator":    {blocks, blocks, nodedirs.Mounts{root, mounted}, false},
+		"not mounted":               {blocks, blocks, nodedirs.Mounts{root}, true},
+		"behind a link":             {link, blocks, nodedirs.Mounts{root}, true},
+		"the link was changed":      {relinked, blocks, nodedirs.Mounts{root}, false},
+		"moved to the other disk":   {filled, filled, nodedirs.Mounts{root}, false},
+		"deleted, in a service":     {blocks, blocks, nodedirs.Mounts{root, mounted, {Root: "/blocks", Point: blocks}}, false},
+		"not mounted, in a service": {blocks, blocks, nodedirs.Mounts{root, {Root: disk, Point: disk}}, true},
+	} {
+		if got := (folderMount{Real: c.target, Mount: disk}).fellBack(c.folder, c.mounts); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestTheNodeWaitsForItsFileSystem(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("mounts a file system, which root may")
+	}
+	t.Parallel()
+	r := newBackupRig(t)
+	disk, blocks := t.TempDir(), nodedirs.Resolve(t.TempDir())
+	mount := func() {
+		if err := unix.Mount(disk, blocks, "", unix.MS_BIND, ""); err != nil {
+			t.Skip("mounts a file system, which this machine does not allow: ", err)
+		}
+	}
+	unmount := func() {
+		if err := unix.Unmount(blocks, unix.MNT_DETACH); err != nil {
+			t.Error(err)
+		}
+	}
+	mount()
+	t.Cleanup(unmount)
+	r.Template("blocks-dir = " + blocks + "\n")
+	r.begins()
+	r.Produce()
+	r.head(5)
+	r.End()
+
+	unmount()
+	if err := r.OpenHome(); err != nil {
+		t.Fatal(err)
+	}
+	r.RunNode()
+	r.Until("the mount is named", func() bool {
+		return strings.Contains(r.Supervisor.Status().Reason, blocks+" is not mounted")
+	})
+	mount()
+	r.Until("up", func() bool { return r.Supervisor.Status().State == node.StateRunning })
+	if c := r.nodeContents(); c.First != 1 || r.head(0).HeadNum < 5 {
+		t.Errorf("got the data %+v, want the blocks from before", c)
+	}
+}

@@ -1,0 +1,73 @@
+package operations
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"roundtable/drill"
+	"roundtable/test/box"
+)
+
+// TestAnInterruptedStartIsRepaired kills a standby's nodeos at several points of each kind of start.
+func TestAnInterruptedStartIsRepaired(t *testing.T) {
+	t.Parallel()
+	for name, start := range map[string]struct {
+		snapshot bool
+		deleted  []string
+	}{
+		"a plain start":          {},
+		"a replay":               {deleted: []string{"state"}},
+		"a snapshot with blocks": {snapshot: true, deleted: []string{"state"}},
+		"a snapshot alone":       {snapshot: true, deleted: []string{"state", "blocks"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := layOut(t, drill.Options{Producers: 3, Nodeos: os.Getenv("ROUNDTABLE_TEST_NODEOS")})
+			b.up()
+			m := b.Other(b.View().Holder())
+			if start.snapshot {
+				status, body, err := box.HTTP(t.Context(), "POST", m.NodeHTTP()+"/v1/producer/create_snapshot")
+				if err != nil || status/100 != 2 {
+					t.Fatalf("got %d, %q and %v, want a snapshot", status, body, err)
+				}
+			}
+			for _, opened := range []string{"", "blocks/blocks.log", "state/shared_memory.bin", "blocks/blocks.index"} {
+				b.Stop(m)
+				for _, folder := range start.deleted {
+					box.Must(t, os.RemoveAll(filepath.Join(dataOf(m), folder)))
+				}
+				box.Must(t, b.StartMember(m))
+				b.killNodeOnceItHas(m, filepath.Join(dataOf(m), opened))
+				b.Eventually(endTime, "the node is back after a kill at "+opened, func(ctx context.Context) error {
+					return b.CheckHead(ctx, m)
+				})
+				b.AwaitHealthy()
+			}
+			b.CheckSlots(false)
+		})
+	}
+}
+
+// killNodeOnceItHas kills a member's node as soon as it runs and a file exists. It does not sleep, since the moment
+// is short.
+func (b *sandbox) killNodeOnceItHas(m *drill.Member, file string) {
+	b.T.Helper()
+	var process *os.Process
+	for deadline := time.Now().Add(endTime); time.Now().Before(deadline); {
+		if process == nil {
+			if pid, err := b.NodePID(m); err == nil {
+				process, _ = os.FindProcess(pid) // it never fails on Linux
+			}
+		} else if _, err := os.Stat(file); err == nil {
+			if process.Kill() == nil {
+				return
+			}
+			process = nil // it only printed its version
+		}
+	}
+	box.Must(b.T, fmt.Errorf("got no node of %s with %s, want one", m.ID, file))
+}
