@@ -7,13 +7,16 @@ import (
 	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/internal/feature/admission"
+	"roundtable/internal/feature/opstep"
 )
 
 // checkReplacements reports members that would produce differently after a failover: for other accounts, or with other
 // transactions.
 func (s *Snapshot) checkReplacements(alerts *Alerts) {
 	holder, want := s.State.Lease.Holder, slices.Sorted(slices.Values(s.State.Cluster.Producers))
-	rolling := slices.ContainsFunc(s.State.RunningOperations(), fsm.Operation.Rolling)
+	rolling := slices.ContainsFunc(s.State.RunningOperations(), func(o fsm.Operation) bool {
+		return o.Rolling() && !opstep.Of(o.Current().Name).Waits
+	})
 	for _, id := range s.State.MemberIDs() {
 		has := slices.Sorted(slices.Values(s.State.Members[id].Producers))
 		if len(has) > 0 && len(want) > 0 && !slices.Equal(has, want) {

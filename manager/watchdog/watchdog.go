@@ -14,6 +14,7 @@ import (
 	"roundtable/cluster/control/operations"
 	"roundtable/cluster/health"
 	"roundtable/fsm"
+	"roundtable/internal/feature/opstep"
 	"roundtable/internal/lib/panics"
 	"roundtable/logkey"
 	"roundtable/node"
@@ -194,7 +195,8 @@ func (w *Watchdog) lookAtHead(s *fsm.State) headLook {
 	l.busy = m.Maintenance || halted || fork || works && o.Kind != fsm.KindRestart || w.Node.Shooting() ||
 		peers[w.ID].Report.Working
 	l.forked, l.pruned = peers[w.ID].Report.Forked, prunedByAll(peers, w.ID, v.Head.Num+1)
-	l.shared = len(s.RunningOperations()) > 0 || s.Cluster.Maintenance
+	active := func(o fsm.Operation) bool { return !opstep.Of(o.Current().Name).Waits } // an upgrade may wait for weeks
+	l.shared = slices.ContainsFunc(s.RunningOperations(), active) || s.Cluster.Maintenance
 	return l
 }
 

@@ -332,3 +332,19 @@ func TestStateDatabase(t *testing.T) {
 		}
 	}
 }
+
+func TestAWaitingUpgradeDelaysNoRestart(t *testing.T) {
+	t.Parallel()
+	for step, want := range map[string]bool{fsm.StepTrigger: true, fsm.StepHandOver: false} {
+		w := newWorld(t, "b", "alice")
+		w.state.Operations = []fsm.Operation{{
+			ID: 1, Kind: fsm.KindUpgrade, Outcome: fsm.Running, Steps: []fsm.Step{{Name: step}},
+			Roll: &fsm.Roll{Upgrade: &fsm.Upgrade{}},
+		}}
+		restarted := false
+		w.pass(2*time.Minute, func() { restarted = restarted || slices.Contains(w.done, "restart a") })
+		if restarted != want {
+			t.Errorf("at the step %q: got a restart: %t, want %t", step, restarted, want)
+		}
+	}
+}
