@@ -14,7 +14,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/cmd/roundtable/internal/view"
-	"roundtable/fsm"
+	"roundtable/internal/lib/textlimit"
 	"roundtable/textfile"
 )
 
@@ -245,7 +245,7 @@ func readOverlay(file string, in io.Reader) (string, error) {
 		defer f.Close()
 		in = f
 	}
-	text, err := io.ReadAll(io.LimitReader(in, fsm.MaxOverlay+1)) // the server refuses one that is too long
+	text, err := textlimit.ReadAll(in, file) // the server refuses one that is too long for an overlay
 	if err == nil {
 		text, err = textfile.Decode(text)
 	}
