@@ -41,7 +41,7 @@ var fastTier = []suite{
 	{"core", []step{
 		{extra: true, flags: "-short", tests: []selection{{packages: "test/sim test/mutation"}}},
 		{exact: true, tests: []selection{
-			{packages: "test/sim", names: "Repeats Seeds PutBackSeeds Schedules What.*Costs.*"},
+			{packages: "test/sim", names: "Repeats Seeds PutBackSeeds PassingFaults Schedules What.*Costs.*"},
 		}},
 		{exact: true, tests: []selection{{packages: "test/sim", names: "OrdinaryDay NeighborsMoveNothing OptionalWork.*"}}},
 		{tests: []selection{{packages: "fsm/... test/wiring"}}},
@@ -94,7 +94,8 @@ var fullTier = []suite{
 	{"clusters", []step{{prepare: "make -s versitygw grpcurl", clusters: clustersAtOnce, tests: []selection{
 		// The simulated line and the flood of requests each keep a core busy.
 		{packages: "test/backup test", names: "BackupOnASharedLine BadRequests", clusters: clustersAtOnce},
-		{packages: "test/drills", names: "KillsAfterStalls", clusters: 4},
+		{packages: "test/drills", names: "KillsAfter.*", clusters: 4},
+		{packages: "test/operations", names: "AnInterruptedStartIsRepaired", clusters: 4},
 		{packages: "test/backup", names: "SeededKills", clusters: 2},
 		{packages: clusterPackages},
 	}}}},
@@ -127,6 +128,7 @@ var fullTier = []suite{
 		}},
 		{extra: true, clusters: clustersAtOnce, tests: []selection{
 			{packages: "test/operations", names: "ARollbackKeepsTheLogs APowerLossKeepsTheLogs", clusters: 2},
+			{packages: "test/operations", names: "AnInterruptedStartIsRepaired", clusters: 4},
 		}},
 		{extra: true, flags: "-p=1", tests: []selection{
 			{packages: "cmd/simnodeos/sim", names: "Starts StartsAfterFaults"},

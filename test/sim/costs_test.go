@@ -65,6 +65,25 @@ func killAfterStalls(d dice) []step {
 	return append(steps, hit("kill", "holder", 4*time.Second)(d)...)
 }
 
+// killAfter stalls a member, and kills the holder within 3 s after the stall's end.
+func killAfter(kind, who string) fault {
+	return func(d dice) []step {
+		length := d.between(700*time.Millisecond, 3*time.Second)
+		return []step{
+			{After: d.moment(), Kind: kind, Who: who, For: length},
+			{After: length + d.between(0, 3*time.Second), Kind: "kill", Who: "holder", For: span(4 * time.Second)},
+		}
+	}
+}
+
+// killLeadingHolder kills the holder before it has passed the leadership on again.
+func killLeadingHolder(d dice) []step {
+	return []step{
+		{After: d.moment(), Kind: "leadership", To: "holder"},
+		{After: d.between(50*time.Millisecond, 300*time.Millisecond), Kind: "kill", Who: "holder", For: span(4 * time.Second)},
+	}
+}
+
 // apart is a cluster whose members have a round trip between them.
 func apart(roundTrip time.Duration) schedule {
 	return schedule{Wire: span(roundTrip / 2), P2P: span(roundTrip / 2)}
@@ -160,6 +179,10 @@ func TestWhatAFaultCosts(t *testing.T) {
 		{"200 ms, holder killed", farthest, hit("kill", "holder", long), 3, 3},
 		{"200 ms, handoff", farthest, plannedHandoff, 0, 0},
 		{"after stalls, holder killed", near, killAfterStalls, 2, 2},
+		{"after a standby's pause, holder killed", near, killAfter("freeze", "other"), 2, 2},
+		{"after the leader's pause, holder killed", near, killAfter("freeze", "leader"), 2, 2},
+		{"after a standby's disk stalled, holder killed", near, killAfter("disk-stall", "other"), 2, 2},
+		{"holder killed while it leads", near, killLeadingHolder, 2, 2},
 		{"version 8, holder killed", older, hit("kill", "holder", long), 1, 2},
 		{"version 8, holder's disk hangs", older, hit("disk-stall", "holder", long), 1, 3},
 	} {
