@@ -49,6 +49,7 @@ type Files struct {
 
 	// The rest belongs to Run.
 	seen        map[string]*sighting // by file name
+	dates       map[string]time.Time // by job: its file's time while the job still had the version in force
 	folder      *Error
 	folderLooks int                    // in a row that found folder
 	logged      map[fsm.FileFault]bool // the current faults
@@ -76,6 +77,7 @@ type sighting struct {
 // NewFiles reads the folder once, so that Lookup works at once. It does not use the cluster yet.
 func NewFiles(cfg Config) *Files {
 	f := &Files{cfg: cfg, usable: map[string]version{}, offered: map[string]Job{}, seen: map[string]*sighting{}}
+	f.dates = map[string]time.Time{}
 	f.look(1)
 	return f
 }

@@ -295,6 +295,29 @@ func TestAnOlderFileReturnsOnlyWhenTouched(t *testing.T) {
 			a.start()
 			return a
 		},
+		"both hosts are restored with the older file": func(g *group, a, b *member) *member {
+			b.write("x.toml", every("1m"))
+			g.settle()
+			for _, m := range []*member{a, b} {
+				m.stop()
+				older(m)
+			}
+			a.start()
+			b.start()
+			g.settle()
+			g.must(os.Remove(b.path("x.toml")))
+			return a
+		},
+		"the newer file was dated by a wrong clock": func(g *group, a, b *member) *member {
+			a.write("x.toml", every("3m"))
+			g.settle()
+			older(b)
+			a.write("x.toml", every("1m"))
+			a.date("x.toml", time.Now().AddDate(1, 0, 0))
+			g.settle()
+			g.must(os.Remove(a.path("x.toml")))
+			return b
+		},
 		"a host with the older file returns later": func(g *group, a, b *member) *member {
 			g.must(os.Remove(a.path("x.toml")))
 			g.settle()
@@ -318,6 +341,16 @@ func TestAnOlderFileReturnsOnlyWhenTouched(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNothingIsOfferedFromAnOutdatedState(t *testing.T) {
+	inGroup(t, func(g *group, a, _ *member) {
+		g.locked(func() {
+			g.state.Members["a"] = fsm.Member{ID: "a", Incarnation: "before", EntryVersion: fsm.EntryVersion}
+		})
+		a.write("x.toml", every("1m"))
+		g.expect()
+	})
 }
 
 func TestAnOperatorMayMoveAnOlderFileBack(t *testing.T) {

@@ -95,17 +95,23 @@ func (r *round) withdrawFiles(ctx context.Context) {
 func (r *round) putJob(ctx context.Context, v version) {
 	id, state := v.job.Spec.ID, r.state()
 	job := state.Jobs[id]
-	listed := job.Files[r.cfg.Member]
+	listed, touched := job.Files[r.cfg.Member], r.touched(job, v)
 	if listed == v.job.Digest {
 		r.mu.Lock()
 		r.offered[id] = v.job
 		r.mu.Unlock()
-		outdated := job.File != nil && v.modified.UnixMilli() <= job.File.Modified
+		outdated := job.File != nil && !touched && v.modified.UnixMilli() <= job.File.Modified
 		if job.HasFile(r.cfg.Member) || outdated {
 			return
 		}
 	}
 	put, problem := r.prepare(state, v)
+	if !touched && r.revives(job, v) {
+		problem = &Error{
+			File: id + extension, Cause: errSuperseded.Error(), rule: errSuperseded,
+			Hint: "put the newer file back, or touch this one to use it",
+		}
+	}
 	if problem == nil {
 		expired := schedule.KeepWarning(state, put, r.cfg.Member, time.Now())
 		if r.propose(ctx, put); r.err == nil && expired != "" {
@@ -132,21 +138,24 @@ func (r *round) revives(job fsm.Job, v version) bool {
 	if job.File == nil || v.job.Digest == job.File.Digest || r.offered[job.Spec.ID].Digest == job.File.Digest {
 		return false
 	}
-	job.Files = maps.Clone(job.Files)
-	delete(job.Files, r.cfg.Member)
-	inForce := time.UnixMilli(job.File.Modified)
-	return job.Orphaned() && v.modified.Before(inForce) && inForce.Before(time.Now()) // a wrong clock must not win forever
+	older := v.modified.UnixMilli() < job.File.Modified
+	return older && (job.Orphaned() || job.HasFile(r.cfg.Member))
+}
+
+// touched reports whether a file has been modified since its job lost the version in force. It then counts as the newest,
+// even if a wrong clock has dated that version in the future.
+func (r *round) touched(job fsm.Job, v version) bool {
+	before, seen := r.dates[v.job.Spec.ID]
+	if !seen || !job.Orphaned() {
+		r.dates[v.job.Spec.ID] = v.modified
+		return false
+	}
+	return v.modified.After(before)
 }
 
 // prepare tries the command on the local state. A refused entry would still take a place in the log, every second.
 func (r *round) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 	spec := v.job.Spec
-	if r.revives(state.Jobs[spec.ID], v) {
-		return fsm.PutJob{}, &Error{
-			File: spec.ID + extension, Cause: errSuperseded.Error(), rule: errSuperseded,
-			Hint: "put the newer file back, or touch this one to use it",
-		}
-	}
 	put := fsm.PutJob{Spec: spec, File: &fsm.JobFile{Digest: v.job.Digest, Modified: v.modified.UnixMilli()}}
 	var dueErr error
 	put.Due, dueErr = r.cfg.FirstDue(spec) // not needed if the schedule stays as it is
