@@ -25,8 +25,8 @@ const cleanTailBlocks = 2
 // JoinBlockLog aligns the ends of blocks.log and blocks.index: it adds positions missing from the index and cuts off an incomplete block,
 // which peers send again. change describes what it did, "" for nothing. Call it only while no nodeos uses the files.
 func (l Layout) JoinBlockLog() (change string, err error) {
-	if info, err := os.Lstat(l.log()); err == nil && info.Mode().IsRegular() && info.Size() == 0 {
-		return "deleted an empty blocks.log", os.Remove(l.log()) // left by an interrupted start (fact 81)
+	if l.logIsUnwritten() {
+		return "deleted an empty blocks.log", os.Remove(l.log())
 	}
 	head, err := readLogHead(l.log())
 	if err != nil || head.last == 0 {
@@ -55,6 +55,17 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 		return "", fmt.Errorf("node: joining the block log: %w", err)
 	}
 	return change, nil
+}
+
+// logIsUnwritten reports whether an interrupted start has left an empty blocks.log (fact 81). One beside an index with
+// entries has lost its blocks, which must not go unnoticed.
+func (l Layout) logIsUnwritten() bool {
+	log, err := os.Lstat(l.log())
+	if err != nil || !log.Mode().IsRegular() || log.Size() > 0 {
+		return false
+	}
+	index, err := os.Stat(l.index())
+	return errors.Is(err, os.ErrNotExist) || err == nil && index.Size() == 0
 }
 
 func joinEnds(log, index *os.File, head logHead, reach int64) (change string, err error) {

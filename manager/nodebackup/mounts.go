@@ -45,7 +45,9 @@ func (s *starter) missingMount() string {
 		return "" // the start reports that it cannot record them
 	}
 	for _, folder := range s.chainFolders() {
-		if was, known := record[folder]; known && was.fellBack(folder, mounts) {
+		was, known := record[folder]
+		copied := nodedirs.Within(nodedirs.Resolve(s.mountsPath()), was.Mount) // the record itself was on that file system
+		if known && !copied && was.fellBack(folder, mounts) {
 			return fmt.Sprintf("%s is not mounted; to go on without its data, delete %s", was.Mount, s.mountsPath())
 		}
 	}
@@ -57,8 +59,8 @@ func (was folderMount) fellBack(folder string, mounts nodedirs.Mounts) bool {
 	if _, err := os.Stat(folder); err == nil && nodedirs.Resolve(folder) != was.Real {
 		return false // a link was changed
 	}
-	now, found := mounts.Of(was.Real)
-	return found && now.Origin() != was.Mount && nodedirs.Within(was.Mount, now.Origin()) && !hasFiles(was.Real)
+	now, found := mounts.PointOf(was.Real)
+	return found && now != was.Mount && nodedirs.Within(was.Mount, now) && !hasFiles(was.Real)
 }
 
 func hasFiles(dir string) (found bool) {
@@ -91,8 +93,8 @@ func (s *starter) recordMounts() error {
 	now := mountRecord{}
 	for _, folder := range s.chainFolders() {
 		target := nodedirs.Resolve(folder)
-		if mount, found := mounts.Of(target); found {
-			now[folder] = folderMount{Real: target, Mount: mount.Origin()}
+		if point, found := mounts.PointOf(target); found {
+			now[folder] = folderMount{Real: target, Mount: point}
 		}
 	}
 	if readJSON(s.mountsPath(), &before) == nil && maps.Equal(before, now) {

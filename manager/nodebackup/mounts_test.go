@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"roundtable/cluster/control/operations"
 	"roundtable/internal/antelope/nodedirs"
 	"roundtable/node"
 )
@@ -24,7 +25,11 @@ func TestWhichEmptyFoldersHaveLostTheirMount(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	root, mounted := nodedirs.Mount{Root: "/", Point: "/"}, nodedirs.Mount{Root: "/", Point: disk}
+	root := nodedirs.Mount{Device: "8:1", Root: "/@", Point: "/"}
+	mounted := nodedirs.Mount{Device: "8:1", Root: disk, Point: disk} // a subvolume that is named like its mount point
+	selfBound := func(m nodedirs.Mount, folder string) nodedirs.Mount {
+		return nodedirs.Mount{Device: m.Device, Root: filepath.Join(m.Root, strings.TrimPrefix(folder, m.Point)), Point: folder}
+	}
 	for name, c := range map[string]struct {
 		folder, target string
 		mounts         nodedirs.Mounts
@@ -35,8 +40,8 @@ func TestWhichEmptyFoldersHaveLostTheirMount(t *testing.T) {
 		"behind a link":             {link, blocks, nodedirs.Mounts{root}, true},
 		"the link was changed":      {relinked, blocks, nodedirs.Mounts{root}, false},
 		"moved to the other disk":   {filled, filled, nodedirs.Mounts{root}, false},
-		"deleted, in a service":     {blocks, blocks, nodedirs.Mounts{root, mounted, {Root: "/blocks", Point: blocks}}, false},
-		"not mounted, in a service": {blocks, blocks, nodedirs.Mounts{root, {Root: disk, Point: disk}}, true},
+		"deleted, in a service":     {blocks, blocks, nodedirs.Mounts{root, mounted, selfBound(mounted, blocks)}, false},
+		"not mounted, in a service": {blocks, blocks, nodedirs.Mounts{root, selfBound(root, disk)}, true},
 	} {
 		if got := (folderMount{Real: c.target, Mount: disk}).fellBack(c.folder, c.mounts); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
@@ -77,6 +82,10 @@ func TestTheNodeWaitsForItsFileSystem(t *testing.T) {
 	r.Until("the mount is named", func() bool {
 		return strings.Contains(r.Supervisor.Status().Reason, blocks+" is not mounted")
 	})
+	if err := r.runner.Fetch(t.Context(), operations.BackupTask{}, quiet); err == nil ||
+		!strings.Contains(err.Error(), "is not mounted") {
+		t.Errorf("got %v from a restore, want the missing mount", err)
+	}
 	mount()
 	r.Until("up", func() bool { return r.Supervisor.Status().State == node.StateRunning })
 	if c := r.nodeContents(); c.First != 1 || r.head(0).HeadNum < 5 {

@@ -2,6 +2,7 @@ package nodebackup
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"sync"
@@ -165,6 +166,9 @@ func (r *Runner) Store(
 // Fetch downloads a backup next to the node's data, on the same file system, and verifies all of it. It does not touch
 // the node.
 func (r *Runner) Fetch(ctx context.Context, t operations.BackupTask, say func(percent int, text string)) error {
+	if missing := r.starter.missingMount(); missing != "" { // the data would end up under the mount point
+		return errors.New(missing)
+	}
 	return r.backups.fetch(ctx, t, say)
 }
 

@@ -35,14 +35,14 @@ func TestAnInterruptedStartIsRepaired(t *testing.T) {
 					t.Fatalf("got %d, %q and %v, want a snapshot", status, body, err)
 				}
 			}
-			for _, opened := range []string{"", "blocks/blocks.log", "state/shared_memory.bin", "blocks/blocks.index"} {
+			for _, at := range moments(start.deleted) {
 				b.Stop(m)
 				for _, folder := range start.deleted {
 					box.Must(t, os.RemoveAll(filepath.Join(dataOf(m), folder)))
 				}
 				box.Must(t, b.StartMember(m))
-				b.killNodeOnceItHas(m, filepath.Join(dataOf(m), opened))
-				b.Eventually(endTime, "the node is back after a kill at "+opened, func(ctx context.Context) error {
+				b.killNodeAt(m, at)
+				b.Eventually(endTime, fmt.Sprintf("the node is back after a kill at %+v", at), func(ctx context.Context) error {
 					return b.CheckHead(ctx, m)
 				})
 				b.AwaitHealthy()
@@ -52,10 +52,25 @@ func TestAnInterruptedStartIsRepaired(t *testing.T) {
 	}
 }
 
-// killNodeOnceItHas kills a member's node as soon as it runs and a file exists. It does not sleep, since the moment
-// is short.
-func (b *sandbox) killNodeOnceItHas(m *drill.Member, file string) {
+// startMoment is a time after the node's process, and a file in its data folder, have appeared.
+type startMoment struct {
+	file  string
+	after time.Duration
+}
+
+func moments(deleted []string) []startMoment {
+	list := []startMoment{{}, {after: 30 * time.Millisecond}, {after: 150 * time.Millisecond}}
+	firstFile := map[string]string{"state": "state/shared_memory.bin", "blocks": "blocks/blocks.log"}
+	for _, folder := range deleted {
+		list = append(list, startMoment{file: firstFile[folder]})
+	}
+	return list
+}
+
+// killNodeAt polls without a pause, since the moment is short.
+func (b *sandbox) killNodeAt(m *drill.Member, at startMoment) {
 	b.T.Helper()
+	file := filepath.Join(dataOf(m), at.file)
 	var process *os.Process
 	for deadline := time.Now().Add(endTime); time.Now().Before(deadline); {
 		if process == nil {
@@ -63,11 +78,11 @@ func (b *sandbox) killNodeOnceItHas(m *drill.Member, file string) {
 				process, _ = os.FindProcess(pid) // it never fails on Linux
 			}
 		} else if _, err := os.Stat(file); err == nil {
-			if process.Kill() == nil {
+			if time.Sleep(at.after); process.Kill() == nil {
 				return
 			}
 			process = nil // it only printed its version
 		}
 	}
-	box.Must(b.T, fmt.Errorf("got no node of %s with %s, want one", m.ID, file))
+	b.T.Fatalf("got no node of %s with %s, want one", m.ID, file)
 }

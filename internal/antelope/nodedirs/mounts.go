@@ -43,16 +43,6 @@ func (m Mount) InMemory() bool {
 	return m.Type == "tmpfs" || m.Type == "ramfs" || m.Type == "hugetlbfs"
 }
 
-// Origin returns where the mount's file system is mounted. That is above Point if a folder is bound to itself, as
-// systemd does for the folders that a service may write.
-func (m Mount) Origin() string {
-	point, root := m.Point, m.Root
-	for point != "/" && filepath.Base(point) == filepath.Base(root) {
-		point, root = filepath.Dir(point), filepath.Dir(root)
-	}
-	return point
-}
-
 // Mounts are the mounts of a process, in the kernel's order.
 type Mounts []Mount
 
@@ -84,4 +74,18 @@ func (all Mounts) Of(path string) (mount Mount, found bool) {
 		}
 	}
 	return mount, found
+}
+
+// PointOf returns where the file system that holds a path is mounted. Unlike Of, it ignores a folder that is bound to
+// itself, as systemd does for those that a service may write.
+func (all Mounts) PointOf(path string) (point string, found bool) {
+	mount, found := all.Of(path)
+	for _, outer := range all {
+		inside, _ := filepath.Rel(outer.Point, mount.Point) // both are absolute
+		sameFolder := outer.Device == mount.Device && filepath.Join(outer.Root, inside) == mount.Root
+		if sameFolder && Within(mount.Point, outer.Point) {
+			mount = outer
+		}
+	}
+	return mount.Point, found
 }
