@@ -25,7 +25,8 @@ const (
 )
 
 // legibility is the evidence of one run of nodeos that the gate cannot follow its log. Each piece lasts until the log shows
-// the opposite, or nodeos restarts; timer and blind also expire.
+// the opposite, or nodeos restarts. timer and blind also expire, unless a detour explains them: that lasts as
+// long as the process.
 type legibility struct {
 	start  string // what is wrong with the newest `Starting block` line
 	timer  string // the same for `Produce block timer`

@@ -5,7 +5,7 @@ package opstep
 // Traits are the properties of a step.
 type Traits struct {
 	Leader   bool // the leader does it, and no member has a part
-	Waits    bool // it may last for weeks, and blocks no other operation
+	Waits    bool // it may last for weeks, and leaves the nodes alone
 	AllParts bool // a part that fails does not end it, so that each member's outcome is known
 
 	Stops  bool // it stops nodes

@@ -31,7 +31,7 @@ type Host struct {
 	Overview func(ctx context.Context, home string) (wire.Overview, error)
 }
 
-// printf writes a line to stdout without wrapping or escaping it.
+// printf writes lines to stdout, wrapped on a terminal.
 func (h Host) printf(format string, args ...any) {
 	p := term.Printer{Writer: h.Stdout, Width: term.Columns(h.Stdout)}
 	for line := range strings.SplitSeq(fmt.Sprintf(format, args...), "\n") {
