@@ -104,7 +104,8 @@ func openState(f folders, size stateSize, genesis json.RawMessage) (*stateFile, 
 	if fresh {
 		s.head = stateHead{Size: size.mib << 20, Genesis: genesis, Unborn: true, Build: size.build}
 		s.head.Runs = max(min(size.data<<20, s.head.Size-runsBegin)/runSize, 0)
-		return s, errors.Join(file.Truncate(s.head.Size), s.write([]byte(size.magic+"\x00"), 0), s.lock(), s.mark(1), s.fill(), s.writeHead())
+		dirtyHeader := []byte(size.magic + "\x01") // in one write: a kill must not leave a clean state without a head
+		return s, errors.Join(file.Truncate(s.head.Size), s.write(dirtyHeader, 0), s.lock(), s.mark(1), s.fill(), s.writeHead())
 	}
 	if err := s.check(); err != nil {
 		return nil, err
