@@ -23,7 +23,7 @@ const folders = "api attach backup chain clock cluster cmd config deploy docs do
 // basics are leaves that every package may import, except those in bare. The same holds for all of internal.
 const basics = "clock clock/due logkey meter notify"
 
-var bare = []string{"fsm", "api/wire", "test/baseline", "drill/internal/checker"}
+var bare = []string{"fsm", "internal/feature/opstep", "api/wire", "test/baseline", "drill/internal/checker"}
 
 // siblings lists the other packages of this module that those below a folder may import; the longest matching folder
 // applies. A package may always import its own subpackages. Unlisted folders are unrestricted: cmd connects everything,
@@ -45,6 +45,7 @@ var siblings = map[string]string{
 	"internal/feature/capability":    "fsm",
 	"internal/feature/leaseanswer":   "fsm",
 	"internal/feature/downtime":      "fsm",
+	"internal/feature/opstep":        "",
 	"internal/feature/storemark":     "backup backup/store",
 	"internal/feature/jobs":          "chain fsm api/wire cluster/health cluster/control",
 	"internal/feature/snapshotalert": "config fsm api/wire api/status",
@@ -63,7 +64,7 @@ var siblings = map[string]string{
 
 	"docs/examples": "api/client api/wire", // as a user's program does
 
-	"fsm":             "chain",
+	"fsm":             "chain internal/feature/opstep",
 	"cluster":         "chain fsm durable api/wire",
 	"cluster/health":  "chain",
 	"cluster/control": "chain fsm cluster/health",
