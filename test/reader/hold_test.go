@@ -64,8 +64,12 @@ func TestTheNodeIsHeld(t *testing.T) {
 		r.print(filler(300))
 		r.await("a new piece", func(wire.Reader) bool { return r.piece() != piece })
 		r.servesAll(2)
-		if info, err := os.Stat(r.piece()); err != nil || info.Size() == 0 || r.nodePID() != pid {
-			r.T.Errorf("the same node does not print to the new piece: %v", err)
+		r.await("the node prints to the new piece", func(wire.Reader) bool {
+			info, err := os.Stat(r.piece())
+			return err == nil && info.Size() > 0
+		})
+		if got := r.nodePID(); got != pid {
+			r.T.Errorf("got the node's pid %d, want still %d", got, pid)
 		}
 	})
 	step("for a backlog", func(r *rig) {
