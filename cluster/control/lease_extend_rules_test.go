@@ -1,0 +1,258 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+// withAnswers gives the scene a leader whose last answer extended the lease to a slot.
+func withAnswers(last chain.Slot) func(*scene) {
+	return func(c *scene) {
+		answer := c.s.Lease
+		answer.Last = last
+		c.SetCluster(answering{c.group, &answer})
+	}
+}
+
+func TestWhoseLeaseAnAnswerExtends(t *testing.T) {
+	rows[chain.Slot]{
+		"the holder's":    {withAnswers(106), 106},
+		"not a standby's": {all(func(c *scene) { c.s.Lease.Holder = "b" }, withAnswers(106)), 104},
+	}.check(t, unchanged, func(c *scene) chain.Slot { return c.withAnswer(c.s).Lease.Last })
+	rows[bool]{
+		"all members read answers": {unchanged, true},
+		"one cannot":               {atVersion8, false},
+	}.check(t, withAnswers(104), func(c *scene) bool { return c.usesAnswers(c.s) })
+}
+
+func TestTheLogsLagBeginsAgainWithEachEpoch(t *testing.T) {
+	lag := logLag{awaited: 110, since: timeOf(100)}
+	if got := lag.observe(fsm.Lease{Epoch: 3, Last: 104}, fsm.Lease{Epoch: 4, Last: 110}, timeOf(108)); got != 0 {
+		t.Errorf("got a lag of %s, want none", got)
+	}
+}
+
+func TestHowFarALeaseReachesAtAWindowsEnd(t *testing.T) {
+	rows[chain.Slot]{
+		"the last two slots wait for a signature": {atSlot(116), 117},
+		"but not with a learned reserve":          {all(atSlot(116), atVersion8), 124},
+		"between our windows":                     {atSlot(122), 130},
+	}.check(t, amongOthers, func(c *scene) chain.Slot { return planExtend(c.s, GateView{}, c.now(), slotTime) })
+}
+
+var logIsStuck = reports("a", func(r *health.Report) { r.LogProblem = "full" })
+
+func TestWhenAHolderExtends(t *testing.T) {
+	rows[bool]{
+		"it is well":                {unchanged, true},
+		"its log is stuck":          {logIsStuck, false},
+		"but it has answers":        {all(logIsStuck, withAnswers(104)), true},
+		"its node is not healthy":   {func(c *scene) { c.node.view.Healthy = false }, false},
+		"its clock has just jumped": {func(c *scene) { c.jumped = func() bool { return true } }, false},
+	}.check(t, atSlot(104), func(c *scene) bool {
+		c.reconcile(t, &extendController{Manager: c.Manager})
+		return len(c.group.Log) > 0
+	})
+}
+
+func TestHowFarARepeatedExtensionReaches(t *testing.T) {
+	rows[chain.Slot]{
+		"a moment later":      {atSlot(106), 105},
+		"with a fixed lease":  {all(atSlot(106), fixedLease), 110},
+		"after a long outage": {atSlot(130), 131},
+	}.check(t, unchanged, func(c *scene) chain.Slot {
+		controller := &extendController{Manager: c.Manager, from: c.s.Lease, asked: 105}
+		c.group.Before = func(fsm.Command) error { return errLost }
+		c.reconcile(t, controller)
+		return controller.asked
+	})
+}
+
+func TestWhatFollowsAnAttemptToExtend(t *testing.T) {
+	answer := func(err error, meanwhile func(*fsm.State)) func(*scene) {
+		return func(c *scene) {
+			c.group.Before = func(fsm.Command) error { c.group.Set(meanwhile); return err }
+		}
+	}
+	same, extended := func(*fsm.State) {}, func(s *fsm.State) { s.Lease.Last++ }
+	rows[string]{
+		"it is committed":               {unchanged, "retries false, fails false"},
+		"it has no answer":              {answer(errLost, same), "retries true, fails false"},
+		"it is refused":                 {answer(fsm.ErrRange, same), "retries false, fails true"},
+		"as an earlier one has arrived": {answer(fsm.ErrRange, extended), "retries false, fails false"},
+	}.check(t, atSlot(104), func(c *scene) string {
+		controller := &extendController{Manager: c.Manager}
+		err := c.ask(controller)
+		return fmt.Sprintf("retries %t, fails %t", controller.retries, err != nil)
+	})
+}
+
+func TestADelayLastsWhileTheHolderLearnsNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		retries     bool
+		change      func(*scene)
+		wantPending bool
+	}{
+		"its log is stuck in an attempt": {true, logIsStuck, true},
+		"its log is stuck between two":   {false, logIsStuck, false},
+		"its node fails in an attempt":   {true, func(c *scene) { c.node.view.Healthy = false }, false},
+	} {
+		s := newScene(t)
+		c.change(s)
+		s.reserve.Store(&health.Reserve{})
+		s.reconcile(t, &extendController{Manager: s.Manager, retries: c.retries, from: s.s.Lease})
+		if got := s.reserve.Load() != nil; got != c.wantPending {
+			t.Errorf("%s: got a reported reserve: %t, want %t", name, got, c.wantPending)
+		}
+	}
+}
+
+func TestTheReserveOutlastsOnlyALongAbsence(t *testing.T) {
+	for name, c := range map[string]struct {
+		away func(*scene)
+		long time.Duration
+	}{
+		"no successor":   {all(nodeOf("b", "failed"), nodeOf("c", "failed")), 2 * time.Second},
+		"no spare voter": {dead("c"), 3 * time.Second},
+	} {
+		s := newScene(t)
+		withAnswers(104)(s)
+		controller := &extendController{Manager: s.Manager}
+		controller.plan(s.s, GateView{}, s.now())
+		for _, step := range []struct {
+			slot chain.Slot
+			want time.Duration
+		}{{110, slotTime}, {111, c.long}} {
+			all(atSlot(step.slot), c.away)(s)
+			if _, got := controller.plan(s.s, GateView{}, s.now()); got != step.want {
+				t.Errorf("%s since slot 103: got a reserve of %s in slot %d, want %s", name, got, step.slot, step.want)
+			}
+		}
+	}
+}
+
+// hanging answers no extension.
+type hanging struct{ *group }
+
+func (hanging) Insist(ctx context.Context, _ fsm.Command, _ time.Duration) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestHowLongAnAttemptToExtendMayTake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rows[time.Duration]{
+			"under one leader":    {unchanged, leaderTime},
+			"with a long reserve": {func(c *scene) { c.reserve.Store(&health.Reserve{Ms: 1000}) }, slotTime},
+		}.check(t, func(c *scene) { c.SetCluster(hanging{c.group}) }, func(c *scene) time.Duration {
+			began := time.Now()
+			if err := (&extendController{Manager: c.Manager}).extend(t.Context(), c.s, 106); err == nil {
+				t.Error("got an extension, want none")
+			}
+			return time.Since(began)
+		})
+	})
+}
+
+func TestLateExtensionsAreCountedAndLoggedOnce(t *testing.T) {
+	c := newScene(t)
+	controller := &extendController{Manager: c.Manager}
+	if controller.count(c.s.Lease, nil, timeOf(100), timeOf(102)); c.unextended.Load() != 1 {
+		t.Errorf("got %d late extensions, want 1", c.unextended.Load())
+	}
+	for _, step := range []struct {
+		slot  chain.Slot
+		lines int
+	}{{103, 0}, {104, 1}, {105, 1}} {
+		if controller.count(c.s.Lease, errLost, timeOf(102), timeOf(step.slot)); c.logged("reconcile failed") != step.lines {
+			t.Errorf("slot %d: got this log, want %d lines:\n%s", step.slot, step.lines, &c.lines)
+		}
+	}
+}
+
+func TestADelayIsRankedOnce(t *testing.T) {
+	var sum delaySummary
+	sum.rank(delay{began: timeOf(100), length: 2 * time.Second})
+	if sum.rank(delay{began: timeOf(100), length: time.Second}); sum.longest.length != 2*time.Second || sum.second.length != 0 {
+		t.Errorf("got %+v, want one delay of 2 s", sum)
+	}
+
+	var days delays
+	s, _ := world()
+	tomorrow := timeOf(100).Add(24 * time.Hour)
+	days.add(s, timeOf(100), timeOf(104), health.ReservePause)
+	days.add(s, tomorrow, tomorrow.Add(time.Second), health.ReservePause)
+	if got := days.lastDay(tomorrow.Add(time.Second)); got.longest.length != time.Second || got.stalls != 1 {
+		t.Errorf("got %+v, want only today's stall of 1 s", got)
+	}
+}
+
+func TestWhenEveryVoterIsNeeded(t *testing.T) {
+	rows[bool]{
+		"three work":               {unchanged, false},
+		"one is dead":              {dead("c"), true},
+		"one has not joined again": {replacedProcess("c"), true},
+		"a single member has no use for a margin": {onlyMemberA, false},
+	}.check(t, unchanged, func(c *scene) bool { return lacksSpareVoter(c.s, c.peers, c.now()) })
+}
+
+// refusingTransfer counts the attempts to pass the leadership on.
+type refusingTransfer struct {
+	*group
+	attempts *int
+	err      error
+}
+
+func (g refusingTransfer) TransferLeadership(context.Context, string) error {
+	*g.attempts++
+	return g.err
+}
+
+func TestWhenALeadingHolderPassesTheLeadershipOn(t *testing.T) {
+	deaf := func(id string) func(*scene) { return reports(id, func(r *health.Report) { r.DeafAt = "x:9060" }) }
+	rows[int]{
+		"two others can lead": {unchanged, 1},
+		"one is deaf":         {deaf("c"), 0},
+		"it is stopping":      {func(c *scene) { c.stopping.Store(true) }, 0},
+	}.check(t, atSlot(101), func(c *scene) (attempts int) {
+		c.SetCluster(refusingTransfer{c.group, &attempts, nil})
+		c.reconcile(t, &apartLeader{Manager: c.Manager, notBefore: timeOf(100)})
+		return attempts
+	})
+
+	for name, c := range map[string]struct {
+		before    int
+		err       error
+		wantError bool
+	}{
+		"a first failure": {0, errLost, false},
+		"a repeated one":  {apartDoublings, errLost, true},
+		"a success":       {0, nil, false},
+	} {
+		s := newScene(t)
+		atSlot(101)(s)
+		s.SetCluster(refusingTransfer{s.group, new(int), c.err})
+		err := s.ask(&apartLeader{Manager: s.Manager, notBefore: timeOf(100), attempts: c.before})
+		kept := err != nil || s.logged("keeping the leadership") > 0
+		if (err != nil) != c.wantError || kept != (c.err != nil) {
+			t.Errorf("%s: got the error %v and the log %q, want an error: %t", name, err, &s.lines, c.wantError)
+		}
+	}
+
+	rows[int]{
+		"it hears the others":           {atSlot(200), 0},
+		"it is deaf while they produce": {deaf("a"), 0},
+		"and the lease is vacant":       {all(deaf("a"), leaseReleased), 1},
+	}.check(t, unchanged, func(c *scene) (attempts int) {
+		c.SetCluster(refusingTransfer{c.group, &attempts, nil})
+		c.reconcile(t, &deafLeader{Manager: c.Manager, since: timeOf(90)})
+		return attempts
+	})
+}

@@ -1,0 +1,190 @@
+package control
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"roundtable/chain"
+	"roundtable/cluster/health"
+	"roundtable/fsm"
+)
+
+func TestWhoGetsAnExpiredLease(t *testing.T) {
+	leads := func(id string) func(*scene) { return func(c *scene) { c.in.leader = id } }
+	elected := func(c *scene) { c.in.since, c.in.offsets = c.slot, map[string]time.Duration{"b": 0} }
+	restartedWithoutC := all(startedAt(108, "a", "b", "c"), unheard("c"))
+	rows[string]{
+		"a standby":                     {unchanged, "grant to b"},
+		"not the leader":                {leads("b"), "grant to c"},
+		"the leader, for a first lease": {all(noLeaseYet, leads("a")), "grant to a"},
+		"the leader, for a fixed lease": {all(fixedLease, leads("b")), "grant to b"},
+		"a first lease in maintenance":  {all(noLeaseYet, func(c *scene) { c.s.Cluster.Maintenance = true }), "grant to a"},
+		"the only node with the blocks": {all(leaseReleased, headOf("b", 100), headOf("c", 100)), "grant to a"},
+		"the only node that runs": {all(atSlot(1002), nodeOf("b", "failed"), nodeOf("c", "failed"), func(c *scene) {
+			c.s.Lease.Last, c.s.LastBlock = 1000, blockOf(1000)
+		}), "grant to a"},
+		"a node that an operator has restored": {func(c *scene) {
+			c.s.Final, c.s.Operations = blockOf(200), restores(150, "c", false)
+		}, "grant to c"},
+
+		"after a yield":       {yieldedFrom(105), "outside of this cluster"},
+		"taken back":          {all(yieldedFrom(105), takingOver), "grant to"},
+		"a member is unheard": {restartedWithoutC, "restarted without c"},
+		"taken over from it":  {all(restartedWithoutC, takingOver), "grant to"},
+
+		"a new leader hears the holder": {elected, "giving the holder time"},
+		"it has not heard it for a second": {all(elected, func(c *scene) {
+			c.peer("a", func(p *health.Peer) { p.Seen = p.Seen.Add(-graceSilence) })
+		}), "grant to b"},
+		"a single member has no clocks to compare": {
+			all(onlyMemberA, leaseReleased, func(c *scene) { c.in.since = c.slot }), "grant to a"},
+
+		"before a hard fork":            {hardForkAt(200, 0), "grant to b"},
+		"a node has the fork's block":   {hardForkAt(109, 0), "hard fork"},
+		"only a dead member claims it":  {all(hardForkAt(200, 0), headOf("c", 200), dead("c")), "grant to b"},
+		"the state has that block":      {all(hardForkAt(200, 0), func(c *scene) { c.s.LastBlock.Num = 200 }), "hard fork"},
+		"one member has just passed it": {hardForkAt(200, 109, "c"), "hard fork"},
+		"the others stay behind":        {hardForkAt(200, 40, "c", "b"), "grant to c"},
+	}.check(t, atSlot(110), func(c *scene) string {
+		d := planLease(c.input())
+		if d.grant != nil {
+			return "grant to " + d.grant.Holder
+		}
+		return d.reason
+	})
+}
+
+func TestTheRangeOfAGrant(t *testing.T) {
+	rows[string]{
+		"a failover":     {unchanged, "110 to 112, rollback false"},
+		"a takeover":     {takingOver, "111 to 112"},
+		"before a yield": {yieldedFrom(112), "110 to 111"},
+		"a forked node, while no final block is recorded": {onFork("b"), "rollback false"},
+	}.check(t, atSlot(110), func(c *scene) string {
+		g := newGrant(c.input(), "b")
+		return fmt.Sprintf("%d to %d, rollback %t", g.First, g.Last, g.Rollback)
+	})
+}
+
+func TestAReclaimedRangeIsClamped(t *testing.T) {
+	c := newScene(t)
+	admitted, err := c.Admit(fsm.Reclaim{Grant: &fsm.Grant{First: 104, Last: 500}})
+	if got, _ := admitted.(fsm.Reclaim); err != nil || got.Grant.Last != c.slot+fsm.MaxLease {
+		t.Errorf("got %+v and the error %v, want a range up to slot %d", got.Grant, err, c.slot+fsm.MaxLease)
+	}
+}
+
+func TestTheLeaderWaitsForAnExtensionInItsOwnLog(t *testing.T) {
+	admitted := func(epoch uint64, last chain.Slot) func(*scene) {
+		return func(c *scene) { c.admitted.Store(&fsm.Extend{Epoch: epoch, Last: last}) }
+	}
+	rows[bool]{
+		"it is on its way":        {admitted(3, 106), false},
+		"it is of an older epoch": {admitted(2, 106), true},
+		"it is applied":           {admitted(3, 104), true},
+		"it will be refused":      {admitted(3, 105+fsm.MaxLease), true},
+	}.check(t, atSlot(106), func(c *scene) (granted bool) {
+		c.reconcile(t, &leaseController{Manager: c.Manager})
+		return len(c.group.Log) > 0
+	})
+}
+
+func TestANewLeaseEndsTheWaitForNewerBlocks(t *testing.T) {
+	c := newScene(t)
+	controller := &leaseController{Manager: c.Manager, waitEnds: 90}
+	if c.reconcile(t, controller); controller.waitEnds != 0 {
+		t.Errorf("got a wait until slot %d, want none", controller.waitEnds)
+	}
+}
+
+func TestOnlyANewReasonForNoGrantIsLogged(t *testing.T) {
+	for name, c := range map[string]struct {
+		second leaseDecision
+		want   int
+	}{
+		"other numbers":     {leaseDecision{reason: "b is 40 slots behind"}, 1},
+		"another member":    {leaseDecision{reason: "c is 3 slots behind"}, 2},
+		"other punctuation": {leaseDecision{reason: "b is -3 slots behind"}, 2},
+		"a grant":           {leaseDecision{reason: "failover", grant: &fsm.Grant{}}, 1},
+		"the lease is held": {leaseDecision{reason: heldReason, cause: LeaseHeld}, 1},
+	} {
+		s := newScene(t)
+		controller := &leaseController{Manager: s.Manager}
+		controller.noteReason(leaseDecision{reason: "b is 3 slots behind"})
+		if controller.noteReason(c.second); s.logged("lease not granted") != c.want {
+			t.Errorf("%s: got this log, want %d lines:\n%s", name, c.want, &s.lines)
+		}
+	}
+}
+
+func TestWhyALeaseWasGranted(t *testing.T) {
+	restarted := record("a", func(m *fsm.Member) { m.Incarnation = "another" })
+	rows[string]{
+		"it ran out":       {unchanged, "the holder's lease ran out"},
+		"it released":      {leaseReleased, "the lease was released"},
+		"it restarted":     {restarted, "the holder was restarted"},
+		"a takeover":       {takingOver, takenOver},
+		"after a yield":    {all(takingOver, yieldedFrom(105)), takenBack},
+		"ahead of a yield": {yieldedFrom(120), "the holder's lease ran out"},
+	}.check(t, atSlot(110), func(c *scene) string {
+		reason, details := grantReason(c.input(), "a")
+		if details.Cause == fsm.CauseFailover {
+			return "a failover"
+		}
+		return reason
+	})
+	rows[string]{
+		"no known cause":     {startedAt(50, "a"), "it is reachable"},
+		"it was removed":     {func(c *scene) { delete(c.s.Members, "a") }, "it was removed"},
+		"a restart, undated": {restarted, "its manager was restarted."},
+		"it is dead":         {dead("a"), "not heard since"},
+		"its report is old":  {func(c *scene) { c.slot += 3 }, "not heard since"},
+		"its log is stuck":   {reports("a", func(r *health.Report) { r.LogProblem = "full" }), "does not advance: full"},
+		"its clock is off":   {func(c *scene) { c.in.offsets = map[string]time.Duration{"a": time.Second} }, "1000 ms off"},
+		"its gate is sealed": {reports("a", func(r *health.Report) { r.Sealed = "jump" }), "sealed: jump"},
+		"its node is unfit":  {nodeOf("a", "running"), "its node is not fit."},
+	}.check(t, atSlot(110), func(c *scene) string { return lostHolder(c.input()) + "." })
+}
+
+func TestDetailsAreThoseOfTheRightEvent(t *testing.T) {
+	c := newScene(t)
+	if err := c.Release(t.Context(), c.s.Lease, "tired"); err != nil {
+		t.Fatal(err)
+	}
+	if got := leaseDetails(c.group.State, "lease.granted", 3); got != (fsm.Details{}) {
+		t.Errorf("got %+v for the grant, want nothing of the release", got)
+	}
+}
+
+func TestAVacancyIsExplained(t *testing.T) {
+	allParked := func(c *scene) {
+		for id := range c.s.Members {
+			record(id, func(m *fsm.Member) { m.NoFailover = true })(c)
+		}
+	}
+	rows[string]{
+		"a grant is due": {unchanged, `"" ""`},
+		"two clocks differ": {all(dead("a"), func(c *scene) {
+			c.peer("b", func(p *health.Peer) { p.Report.At += 2000 })
+		}), "timedatectl"},
+		"the holder may have more blocks": {
+			all(startedAt(108, "a", "b", "c"), dead("a"), headOf("b", 100), headOf("c", 100)), `" "` + takeOverCommand + `"`},
+		"nobody may take over by itself": {allParked, handoffCommand + "a"},
+		"and the first one is dead":      {all(allParked, dead("a"), dead("b"), dead("c")), `" ""`},
+		"and all lack a final block":     {all(allParked, func(c *scene) { c.s.Final = blockOf(200) }), `" ""`},
+		"a node is starting": {
+			all(leaseReleased, startedAt(108, "a", "b", "c"), nodeOf("a", "starting")), `newer blocks" ""`},
+	}.check(t, atSlot(110), func(c *scene) string {
+		reason, command, _ := ExplainVacancy(c.s, c.peers, c.now())
+		return fmt.Sprintf("%q %q", reason, command)
+	})
+}
+
+func TestExplainJoinsAMemberAndItsReason(t *testing.T) {
+	for reason, want := range map[string]string{"is dead": "b is dead", "its node is down": "b: its node is down"} {
+		if got := Explain("b", reason); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
