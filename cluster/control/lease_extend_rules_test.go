@@ -256,3 +256,71 @@ func TestWhenALeadingHolderPassesTheLeadershipOn(t *testing.T) {
 		return attempts
 	})
 }
+
+// signaling has a channel that is closed at its next answer.
+type signaling struct {
+	*group
+	changed chan struct{}
+}
+
+func (g signaling) AnsweredLease() (fsm.Lease, <-chan struct{}) { return g.State.Lease, g.changed }
+
+func TestAnAnswerWithoutNewsCopiesNoState(t *testing.T) {
+	c := newScene(t)
+	cluster := signaling{c.group, make(chan struct{})}
+	c.SetCluster(cluster)
+	if c.withAnswer(c.s) != c.s || c.answerChanged() != cluster.changed {
+		t.Error("got a copy of the state or another channel, want the same state and the cluster's channel")
+	}
+}
+
+func TestWhichDelaysAreRecorded(t *testing.T) {
+	var controller *extendController
+	pending := func(since chain.Slot, from fsm.Lease) {
+		controller.retries, controller.due, controller.from, controller.asked = true, timeOf(since), from, 106
+	}
+	rows[string]{
+		"a slow commit after the clock was set back": {func(c *scene) {
+			controller.due = timeOf(500)
+			c.group.Before = func(fsm.Command) error { c.offset += time.Second; return nil }
+		}, "1s commit"},
+		"an attempt that has arrived after all": {func(c *scene) {
+			pending(100, fsm.Lease{})
+			c.s.Lease.Last = 119
+		}, "2s commit"},
+		"a second attempt": {func(c *scene) { pending(100, c.s.Lease) }, "2s commit"},
+	}.check(t, func(c *scene) {
+		atSlot(104)(c)
+		controller = &extendController{Manager: c.Manager, leader: "a"}
+	}, func(c *scene) string {
+		c.reconcile(t, controller)
+		longest := controller.delays.lastDay(c.now()).longest
+		return fmt.Sprint(longest.length, " ", longest.cause)
+	})
+}
+
+// unapplied commits an extension, which this member has not applied yet.
+type unapplied struct{ *group }
+
+func (unapplied) Insist(context.Context, fsm.Command, time.Duration) error { return nil }
+
+func TestAHolderLooksAgainRightAfterAnExtension(t *testing.T) {
+	c := newScene(t)
+	atSlot(104)(c)
+	c.SetCluster(unapplied{c.group})
+	if wait, err := (&extendController{Manager: c.Manager}).Reconcile(t.Context(), c.s); wait != time.Millisecond || err != nil {
+		t.Errorf("got a wait of %s and the error %v, want 1ms and none", wait, err)
+	}
+}
+
+func TestTheEndOfALeadershipIsNoFailedTransfer(t *testing.T) {
+	c := newScene(t)
+	atSlot(101)(c)
+	c.SetCluster(refusingTransfer{c.group, new(int), context.Canceled})
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	controller := &apartLeader{Manager: c.Manager, notBefore: timeOf(100), attempts: apartDoublings}
+	if _, err := controller.Reconcile(ctx, c.s); err != nil {
+		t.Errorf("got the error %v, want none", err)
+	}
+}

@@ -188,3 +188,24 @@ func TestExplainJoinsAMemberAndItsReason(t *testing.T) {
 		}
 	}
 }
+
+func TestASilentHolderStaysAheadOfTheUnfit(t *testing.T) {
+	got := silentHolderLast([]Candidate{{ID: "a", Fit: true}, {ID: "b", Fit: true}, {ID: "c"}}, "a")
+	if got[0].ID != "b" || got[1].ID != "a" {
+		t.Errorf("got %+v, want b, a, c", got)
+	}
+}
+
+func TestATakeoverComesBeforeAHandoffWithoutAHolder(t *testing.T) {
+	handoff := func(c *scene) {
+		c.s.Operations = []fsm.Operation{{
+			ID: 5, Kind: fsm.KindHandoff, Outcome: fsm.Running, Steps: []fsm.Step{{Name: fsm.StepStop}},
+			Vacant:  true,
+			Handoff: &fsm.Handoff{To: "c", Epoch: 3}, Deadline: chain.Slot(200).UnixMilli(),
+		}}
+	}
+	rows[uint64]{
+		"the handoff": {unchanged, 5},
+		"a takeover":  {takingOver, 0},
+	}.check(t, all(atSlot(110), leaseReleased, handoff), func(c *scene) uint64 { return planLease(c.input()).handoff })
+}

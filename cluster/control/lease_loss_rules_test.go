@@ -135,3 +135,10 @@ func TestWhichBlocksOfAFormerHolderDoNotCount(t *testing.T) {
 		"its blocks are the chain":      {func(c *scene) { c.s.Round.Schedule = []string{"bp"} }, 112},
 	}.check(t, base, func(c *scene) chain.Slot { return withoutUndelivered(c.s, c.peers)["a"].Report.Head.Slot })
 }
+
+func TestAnUnknownScheduleHasNoOtherProducers(t *testing.T) {
+	c := newScene(t)
+	if noSchedule(c); sharesChain(c.s) {
+		t.Error("got other producers, want none while the schedule is unknown")
+	}
+}

@@ -37,6 +37,15 @@ func TestAProofIsReportedForARound(t *testing.T) {
 	}.check(t, unchanged, func(c *scene) bool { return c.foreignReport(c.s, c.node.view) != nil })
 }
 
+func TestANewerForeignBlockReplacesAProof(t *testing.T) {
+	c := newScene(t)
+	c.proof.Store(&seenBlock{block: blockOf(101), producer: "bp"})
+	c.Saw(blockOf(106), "bp")
+	if got := c.foreignReport(c.s, c.node.view); got.Slot != 106 {
+		t.Errorf("got %+v, want the block of slot 106", got)
+	}
+}
+
 func TestWhenAMemberCannotRuleOutAnotherProducer(t *testing.T) {
 	behind := func(c *scene) { c.node.view.Behind = 9 }
 	peers := func(configured, connected []string) func(*scene) {
@@ -74,6 +83,9 @@ func TestWhatATakeoverProposes(t *testing.T) {
 		"another node was seen":      {signsElsewhere(106), "whose last block was 106"},
 		"the lease is held":          {atSlot(102), "refused"},
 		"a yield that has not begun": {all(atSlot(102), yieldedFrom(120)), "lease.reclaim"},
+		"while a proof is reported": {all(atSlot(103), yieldedFrom(120), signsElsewhere(100),
+			reports("b", func(r *health.Report) { r.Foreign.Proved = true })), "lease.reclaim"},
+		"by a clock at its start":    {all(noLeaseYet, atSlot(2), onlyMemberA), "first lease"},
 		"a yield, and no fit member": {all(yieldedFrom(105), dead("a"), dead("b"), dead("c")), "refused"},
 	}.check(t, atSlot(110), func(c *scene) (proposed string) {
 		c.group.Before = func(command fsm.Command) error {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"roundtable/chain"
+	"roundtable/cluster/health"
 	"roundtable/fsm"
 )
 
@@ -134,5 +135,21 @@ func TestAHolderWaitsOnlyForTheSlotJustBeforeItsOwn(t *testing.T) {
 		if got := newScene(t).production().whenWaiting(in); (got < slotTime/2) != c.soon {
 			t.Errorf("%s: got the next look after %s, want it soon: %t", name, got, c.soon)
 		}
+	}
+}
+
+func TestAHolderWhoseClockStaysOffReleases(t *testing.T) {
+	c := newScene(t)
+	for slot := chain.Slot(100); slot < 140 && len(c.group.Log) == 0; slot++ {
+		atSlot(slot)(c)
+		for _, id := range []string{"b", "c"} {
+			reports(id, func(r *health.Report) { r.At += 2000 })(c)
+		}
+		follows(slot-1, slot, slot-1)(c)
+		c.observeClocks(c.peers)
+		c.reconcile(t, &releaseController{Manager: c.Manager})
+	}
+	if c.logged("ms off the median") == 0 {
+		t.Errorf("got the entries %+v, want a release for the clock", c.group.Log)
 	}
 }

@@ -138,8 +138,24 @@ func TestWhenARecoveredClusterYields(t *testing.T) {
 }
 
 func TestARecoveredClusterWaitsForItsTurn(t *testing.T) {
-	c := newScene(t)
-	if recovered(c); c.awaitsTurn(c.s, c.node.view, c.slot) == "" {
-		t.Error("got no wait before an empty window, want one")
+	rows[bool]{
+		"our windows stay empty":   {unchanged, true},
+		"the node cannot tell":     {func(c *scene) { c.Manager.node = c.node }, false},
+		"the old group has signed": {func(c *scene) { c.Saw(blockOf(150), "bp") }, false},
+	}.check(t, all(recovered, func(c *scene) {
+		c.node.view.Schedule = []string{"bp"}
+		c.sights.noteSchedule(c.node.view)
+		c.Manager.node = countingNode{c.node, 0}
+	}), func(c *scene) (getsTurn bool) {
+		for slot := chain.Slot(300); slot < 300+2*chain.WindowSlots; slot++ {
+			getsTurn = getsTurn || c.awaitsTurn(c.s, c.node.view, slot) == ""
+		}
+		return getsTurn
+	})
+}
+
+func TestAClockAtItsStartSeesNoLostLease(t *testing.T) {
+	if c := newScene(t); awaitsLostLease(c.s, c.peers, 5) != "" {
+		t.Errorf("got %q, want no wait", awaitsLostLease(c.s, c.peers, 5))
 	}
 }

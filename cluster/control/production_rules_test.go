@@ -258,3 +258,23 @@ func TestAnAlarmThatIsNotRecordedIsLogged(t *testing.T) {
 		}
 	}
 }
+
+// countingReports counts how often the members' reports are copied.
+type countingReports struct {
+	*group
+	copies *int
+}
+
+func (g countingReports) Peers() map[string]health.Peer { *g.copies++; return g.Reports }
+
+func TestAnIdleStandbyAsksForNothing(t *testing.T) {
+	c := newScene(t)
+	requests := 0
+	c.s.Lease.Holder, c.s.After = "b", blockOf(99)
+	c.Manager.node = askedNode{c.node, &requests, nil}
+	c.SetCluster(countingReports{c.group, &requests})
+	c.reconcile(t, c.production())
+	if c.reconcile(t, c.watching()); requests != 0 {
+		t.Errorf("got %d requests for blocks or reports, want none", requests)
+	}
+}
