@@ -113,7 +113,7 @@ const forkNoticeTime = 2 * time.Minute
 func (m *Manager) forked(s *fsm.State, n NodeView) bool {
 	final := s.Final
 	switch {
-	case final.Num == 0 || n.Head.Num == 0:
+	case n.Head.Num == 0:
 		return false
 	case n.Head.Num < final.Num:
 		noRoom := n.Head.Slot+chain.Slot(final.Num-n.Head.Num) > final.Slot // for the blocks in between

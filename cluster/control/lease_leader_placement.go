@@ -41,7 +41,7 @@ func planLeaderPlacement(s *fsm.State, peers map[string]health.Peer, self string
 // otherVoters returns the voters besides one member that pass a test, and the number of all voters.
 func otherVoters(s *fsm.State, self string, passes func(id string) bool) (others []string, voters int) {
 	for _, id := range s.MemberIDs() {
-		if !s.Members[id].Nonvoter && !s.Unconfirmed(id) {
+		if !s.Members[id].Nonvoter {
 			voters++
 			if id != self && passes(id) {
 				others = append(others, id)

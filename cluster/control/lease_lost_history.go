@@ -30,7 +30,7 @@ func awaitsLostLease(s *fsm.State, peers map[string]health.Peer, now chain.Slot)
 func unloggedSlot(s *fsm.State, r health.Report) chain.Slot {
 	last := r.Signed.Slot
 	released := func(l fsm.Lease) bool { return l.Epoch == r.Epoch && l.Incarnation == r.Incarnation && l.Released }
-	if r.LeaseEnd > s.Lease.Last && !released(s.Lease) && !slices.ContainsFunc(s.Past, released) {
+	if !released(s.Lease) && !slices.ContainsFunc(s.Past, released) {
 		last = max(last, r.LeaseEnd)
 	}
 	if last <= s.Lease.Last {

@@ -121,7 +121,7 @@ func foreignBlock(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (n
 		switch {
 		case f == nil || f.Slot <= newest.Slot || now > f.Until || !s.Cluster.Ours(f.Producer):
 		case f.Until > f.Slot+longestRound+settleSlots || f.Slot > now+headAhead: // an impossible report must not stop production forever
-		case r.Chain != "" && !strings.HasPrefix(s.Cluster.ChainID, r.Chain) && s.Cluster.ChainID != "":
+		case !strings.HasPrefix(s.Cluster.ChainID, r.Chain) && s.Cluster.ChainID != "":
 		case f.Slot > s.Lease.Last || f.Proved && f.Slot >= s.Lease.First:
 			newest, ok = *f, true
 		}

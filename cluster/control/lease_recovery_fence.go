@@ -110,8 +110,8 @@ func (m *Manager) fenceView(s *fsm.State, n NodeView) fence.Chain {
 	return fence.Chain{
 		Round: roundOf(n.Schedule),
 		Ours: func(slot chain.Slot) bool {
-			name, known := m.sights.owner(slot)
-			return known && s.Cluster.Ours(name)
+			name, _ := m.sights.owner(slot) // "" if it is unknown
+			return s.Cluster.Ours(name)
 		},
 		Empty: func(first chain.Slot) bool {
 			blocks, known := m.node.Signed(first, first.WindowLast())

@@ -86,7 +86,7 @@ func planRelease(in releaseInput) string {
 // hangs reports whether nodeos has left a slot unsigned for longer than lateBlock, although nothing kept it from signing.
 // A nodeos that is paused or gives a reason has until silentSlots: another node would probably do the same.
 func hangs(in releaseInput) bool {
-	if in.state.FixedLease() || in.long || in.resumed == 0 || in.node.PausedKnown && in.node.Paused || refusalSince(in) != "" {
+	if in.state.FixedLease() || in.long || in.node.PausedKnown && in.node.Paused || refusalSince(in) != "" {
 		return false
 	}
 	in.now = slotAt(in.at.Add(-lateBlock)) + 1
@@ -186,7 +186,7 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	in := releaseInput{
 		state: s, gate: c.gate.View(), node: node, now: now, at: at,
 		ours: c.Holds(l), owner: c.sights.owner,
-		handingOn: c.handing.Load() == l.Epoch && l.Epoch != 0,
+		handingOn: c.handing.Load() == l.Epoch,
 	}
 	if ahead, _, wrong := c.clocks.judge(c.now()); wrong {
 		in.clock = ahead

@@ -23,7 +23,7 @@ func (m *Manager) Yield(ctx context.Context, reason, key string) (uint64, error)
 // sign it; the next one if nobody signs here. The state moves it beyond what was granted already.
 func planYield(s *fsm.State, now chain.Slot) chain.Slot {
 	switch {
-	case !s.Lease.Open() || len(s.Round.Schedule) == 0:
+	case !s.Lease.Open():
 		return now + 1
 	case chain.Gapless(s.Round.Schedule, s.Cluster.Ours):
 		return (now + 1).WindowLast() + 1
@@ -36,8 +36,8 @@ func givenAway(s *fsm.State, now chain.Slot) bool {
 	if s.Yielded == nil {
 		return false
 	}
-	next, ok := now.Next(s.Round.Schedule, s.Cluster.Ours) // the block of slot(now) may be late
-	return now >= s.Yielded.From || ok && next >= s.Yielded.From
+	next, _ := now.Next(s.Round.Schedule, s.Cluster.Ours) // 0 for none; the block of slot(now) may be late
+	return now >= s.Yielded.From || next >= s.Yielded.From
 }
 
 // Away returns a message if production is with a node outside of this cluster, or is about to be: since when, and what to do. "" if it is not.
@@ -72,6 +72,6 @@ func Neglected(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (firs
 	if BestHead(s, peers) < first && !chain.Gapless(schedule, s.Cluster.Ours) {
 		return 0, false
 	}
-	newest, seen := foreignBlock(s, peers, now)
-	return first, !seen || newest.Slot < first
+	newest, _ := foreignBlock(s, peers, now) // in slot 0 if there is none
+	return first, newest.Slot < first
 }

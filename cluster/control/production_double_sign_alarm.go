@@ -83,7 +83,7 @@ func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		switch {
 		case b.problem != "":
 			c.alarm(ctx, b, b.problem)
-		case signable(s, b.block) && c.contradictedByGossip(ctx, b, signed):
+		case c.contradictedByGossip(ctx, b, signed):
 		case signable(s, b.block):
 			c.recent = append(c.recent, b)
 		case c.slotNow() < b.block.Slot+suspectSlots:
