@@ -309,7 +309,7 @@ func (m *move) removeMember(ctx context.Context) (string, error) {
 	if old, err := m.oldNodes(); err != nil || len(old) == 0 {
 		return "", errors.Join(errors.New("the old node has exited in the meantime"), err)
 	}
-	if !state.VotesOutside { // or activating this node's key would take the vote from another plain node
+	if !m.votesOutside { // or activating this node's key would take the vote from another plain node
 		m.noteFinalizerKey()
 	}
 	return m.cleanUp(ctx, Detached)

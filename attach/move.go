@@ -37,6 +37,7 @@ type move struct {
 	noStrays     bool // the start command has never run, so looking for its strays would only cost time
 	startChecked bool // the old node's start line has passed checkOneStart
 	early        bool // the cluster may take over while the old node writes its state
+	votesOutside bool // as in the last State that was read
 	starts       int  // how often this run has started the manager
 	restarts     int  // how many of those starts replaced a manager that had exited
 	start        *job // the old node's start command, if this run has run it
@@ -79,6 +80,7 @@ func (m *move) state(ctx context.Context) (State, error) {
 	if state.holder() != "" {
 		m.yielded = false
 	}
+	m.votesOutside = state.VotesOutside
 	return state, nil
 }
 

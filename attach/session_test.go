@@ -391,6 +391,7 @@ func (s *session) State(ctx context.Context) (now State, err error) {
 			Node: "backoff", NodeAPI: Endpoint{Address: "managed"}, Round: Round{s.schedule, []string{account}},
 			Lease: &Lease{Holder: s.holder, Fit: s.holder != "", Yielded: s.yieldedAt, Signed: s.newest(clusterSide)},
 		}
+		now.VotesOutside = s.Vote == "outside"
 		if s.member {
 			now.Members++
 		}

@@ -252,6 +252,20 @@ func TestAttachThenDetach(t *testing.T) {
 	}
 }
 
+func TestDetachAdvisesToMoveOnlyAVoteThatAMemberHas(t *testing.T) {
+	for _, role := range []string{"", "paused"} {
+		for vote, want := range map[string]bool{"inside": true, "outside": false} {
+			model(t, setup{Role: role, Vote: vote}, 0, func(w *world) {
+				w.expect(w.attach(fault{}), true, "")
+				if o := w.detach(fault{}); !o.ok() || strings.Contains(o.messages, "actfinkey") != want {
+					t.Errorf("role %q, vote %s: got %v and these messages, want an actfinkey: %t\n%s",
+						role, vote, o.err, want, o.messages)
+				}
+			})
+		}
+	}
+}
+
 // TestNoSlotIsLost moves a producer there and back, beginning at every point of the round.
 func TestNoSlotIsLost(t *testing.T) {
 	for phase := time.Duration(0); phase < 18*time.Second; phase += 1250 * time.Millisecond {

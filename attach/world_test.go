@@ -33,6 +33,7 @@ type setup struct {
 	Replaced  bool   // the old node restarts between the plan and the stop
 	Rotated   bool   // the chain wants another key after the attach
 	OneStart  string // an option for one start in the start line
+	Vote      string // the old node has a finalizer key, and the active one is "inside" or "outside" the cluster
 }
 
 const (
@@ -136,6 +137,9 @@ func newWorld(t *testing.T, s setup, dir string, phase time.Duration) *world {
 		key = spareKey
 	}
 	w.ini = "producer-name = " + account + "\nsignature-provider = " + key + "=KEY:secret\n"
+	if w.Vote != "" {
+		w.ini += "signature-provider = PUB_BLS_own=KEY:secret\n"
+	}
 	if s.Role == "paused" || s.Role == "resumed" {
 		w.ini += "pause-on-startup = true\n"
 	}
