@@ -64,7 +64,8 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 			continue
 		}
 		due += w.Due
-		lasts = !s.Held() || w.Missed > 0 && !strings.HasSuffix(w.Slots, "s") && s.State.Lease.First <= w.First
+		nobodySigns := !s.Held() && s.State.Yielded == nil
+		lasts = nobodySigns || w.Missed > 0 && !strings.HasSuffix(w.Slots, "s") && s.State.Lease.First <= w.First
 		if series[w.Producer] = series[w.Producer].Add(s.besideNeighbors(w), w.Missed); w.Missed == 0 {
 			continue
 		}

@@ -436,6 +436,16 @@ func TestRoundAlerts(t *testing.T) {
 			f.State.Lease.Last = slotNow - 11
 			f.want("critical no_holder", "warning slots_missed: *were missed; hint")
 		},
+		"an outage that is over stays a warning after a yield": func(f *fixture) {
+			first := slotNow.WindowFirst() - 120
+			f.State.Round.Windows = []fsm.Window{
+				window(first, 12).Window, window(first+12, 12).Window, window(first+24, 12).Window, window(first+36, 0).Window,
+			}
+			f.State.Lease.Released, f.State.Yielded = true, &fsm.Yielded{From: slotNow}
+			if got := f.alert(wire.AlertSlotsMissed, "").Severity; got != wire.Warning {
+				f.Errorf("got the severity %s, want %s", got, wire.Warning)
+			}
+		},
 		"missed slots age": func(f *fixture) {
 			miss := func(each int, age time.Duration) {
 				first := slotNow.WindowFirst() - chain.Slot(age/(500*time.Millisecond))
