@@ -66,9 +66,9 @@ func killAfterStalls(d dice) []step {
 }
 
 // killAfter stalls a member, and kills the holder within 3 s after the stall's end.
-func killAfter(kind, who string) fault {
+func killAfter(kind, who string, longest time.Duration) fault {
 	return func(d dice) []step {
-		length := d.between(700*time.Millisecond, 3*time.Second)
+		length := d.between(longest/4, longest)
 		return []step{
 			{After: d.moment(), Kind: kind, Who: who, For: length},
 			{After: length + d.between(0, 3*time.Second), Kind: "kill", Who: "holder", For: span(4 * time.Second)},
@@ -142,7 +142,7 @@ func TestWhatAFaultCosts(t *testing.T) {
 	if raced || testing.Short() {
 		t.Skip("many runs")
 	}
-	const long = 4 * time.Second
+	const long, stall = 4 * time.Second, 3 * time.Second
 	near := apart(40 * time.Millisecond)
 	five, full, older, far, farthest := near, near, near, apart(100*time.Millisecond), apart(200*time.Millisecond)
 	five.Members, full.Fill, older.Older = 5, span(100*time.Millisecond), true
@@ -179,9 +179,9 @@ func TestWhatAFaultCosts(t *testing.T) {
 		{"200 ms, holder killed", farthest, hit("kill", "holder", long), 3, 3},
 		{"200 ms, handoff", farthest, plannedHandoff, 0, 0},
 		{"after stalls, holder killed", near, killAfterStalls, 2, 2},
-		{"after a standby's pause, holder killed", near, killAfter("freeze", "other"), 2, 2},
-		{"after the leader's pause, holder killed", near, killAfter("freeze", "leader"), 2, 2},
-		{"after a standby's disk stalled, holder killed", near, killAfter("disk-stall", "other"), 2, 2},
+		{"after a standby's pause, holder killed", near, killAfter("freeze", "other", stall), 2, 2},
+		{"after the leader's pause, holder killed", near, killAfter("freeze", "leader", stall), 2, 2},
+		{"after a standby's disk stalled, holder killed", near, killAfter("disk-stall", "other", stall), 2, 2},
 		{"holder killed while it leads", near, killLeadingHolder, 2, 2},
 		{"version 8, holder killed", older, hit("kill", "holder", long), 1, 2},
 		{"version 8, holder's disk hangs", older, hit("disk-stall", "holder", long), 1, 3},
