@@ -142,8 +142,8 @@ func (r *round) revives(job fsm.Job, v version) bool {
 	return older && (job.Orphaned() || job.HasFile(r.cfg.Member))
 }
 
-// touched reports whether a file has been modified since its job lost the version in force. It then counts as the newest,
-// even if a wrong clock has dated that version in the future.
+// touched reports whether a file has been modified since its job lost the version in force. It then counts as the
+// newest, even if a wrong clock has dated that version in the future.
 func (r *round) touched(job fsm.Job, v version) bool {
 	before, seen := r.dates[v.job.Spec.ID]
 	if !seen || !job.Orphaned() {
