@@ -191,6 +191,9 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 	if change, err := layout.JoinBlockLog(); err != nil || change != "" {
 		s.log.Warn("blocks.log and blocks.index did not agree", "change", change, "err", err)
 	}
+	if dropped, err := layout.dropUnwrittenState(); dropped {
+		s.log.Warn("deleting a state that an interrupted start left empty", "err", err)
+	}
 	history := nodehistory.Load(s.cfg.ConfigDir, s.cfg.DataDir, "", s.program.Args)
 	if dropped, err := nodehistory.DropBadIndexes(history.Dirs.StateHistory); len(dropped) > 0 {
 		s.log.Warn("deleting damaged indexes of the state history, which nodeos rebuilds", "paths", dropped, "err", err)

@@ -2,6 +2,7 @@ package operations
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -46,6 +47,16 @@ func TestAnInterruptedStartIsRepaired(t *testing.T) {
 					return b.CheckHead(ctx, m)
 				})
 				b.AwaitHealthy()
+			}
+			if len(start.deleted) > 0 { // a kill rarely hits this moment
+				b.Stop(m)
+				state := filepath.Join(dataOf(m), "state")
+				memory := filepath.Join(state, "shared_memory.bin")
+				box.Must(t, errors.Join(os.RemoveAll(state), os.Mkdir(state, 0o700), os.WriteFile(memory, nil, 0o600),
+					os.Truncate(memory, 1<<30), b.StartMember(m)))
+				b.Eventually(endTime, "the node is back from a state without a header", func(ctx context.Context) error {
+					return b.CheckHead(ctx, m)
+				})
 			}
 			b.CheckSlots(false)
 		})

@@ -1,0 +1,34 @@
+package node
+
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// unwrittenStateSize is the most disk space that a state's file takes before nodeos writes its header.
+const unwrittenStateSize = 64 << 10
+
+// dropUnwrittenState deletes a state's file that a killed nodeos has created but not begun (fact 81). nodeos would
+// take it for the state of another build, which no repair deletes. Call it only while no nodeos uses the file.
+func (l Layout) dropUnwrittenState() (dropped bool, err error) {
+	if !l.stateIsUnwritten() {
+		return false, nil
+	}
+	return true, os.Remove(l.memory())
+}
+
+func (l Layout) stateIsUnwritten() bool {
+	var st unix.Stat_t
+	if unix.Lstat(l.memory(), &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG || st.Blocks*512 > unwrittenStateSize {
+		return false
+	}
+	f, err := os.Open(l.memory())
+	if err != nil {
+		return false // nodeos will say what is wrong
+	}
+	defer f.Close()
+	var magic [8]byte
+	_, err = f.ReadAt(magic[:], 0)
+	return err == nil && magic == [8]byte{}
+}
