@@ -66,8 +66,8 @@ func TestWhenAHolderIsCutOff(t *testing.T) {
 	}.check(t, base, func(c *scene) string {
 		controller := &releaseController{Manager: c.Manager, apart: c.now().Add(-cutOffTime)}
 		reason := controller.cutOff(c.s)
-		if name := c.report(c.s); name.Fit && !name.Forked && !controller.apart.IsZero() {
-			return "a well holder's time is running"
+		if r := c.report(c.s); r.Fit && !r.Forked && !controller.apart.IsZero() {
+			return "a healthy holder counts as cut off"
 		}
 		return reason
 	})

@@ -42,11 +42,12 @@ func (s *starter) missingMount() string {
 	var record mountRecord
 	mounts, err := nodedirs.ReadMounts(nodedirs.OwnMountInfo)
 	if err != nil || readJSON(s.mountsPath(), &record) != nil {
-		return "" // the start reports that it cannot record them
+		return "" // unknown: the node may start, as a plain nodeos would
 	}
+	recordPath := nodedirs.Resolve(s.mountsPath())
 	for _, folder := range s.chainFolders() {
 		was, known := record[folder]
-		copied := nodedirs.Within(nodedirs.Resolve(s.mountsPath()), was.Mount) // the record itself was on that file system
+		copied := nodedirs.Within(recordPath, was.Mount) // the record was on that file system, so the home has moved
 		if known && !copied && was.fellBack(folder, mounts) {
 			return fmt.Sprintf("%s is not mounted; to go on without its data, delete %s", was.Mount, s.mountsPath())
 		}

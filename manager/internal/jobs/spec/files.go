@@ -76,8 +76,10 @@ type sighting struct {
 
 // NewFiles reads the folder once, so that Lookup works at once. It does not use the cluster yet.
 func NewFiles(cfg Config) *Files {
-	f := &Files{cfg: cfg, usable: map[string]version{}, offered: map[string]Job{}, seen: map[string]*sighting{}}
-	f.dates = map[string]time.Time{}
+	f := &Files{
+		cfg: cfg, usable: map[string]version{}, offered: map[string]Job{}, seen: map[string]*sighting{},
+		dates: map[string]time.Time{},
+	}
 	f.look(1)
 	return f
 }
