@@ -94,7 +94,7 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 		}
 		printClusterOf(con.machine, home)
 		return exclusively(ctx, steps, func(ctx context.Context) error {
-			if r, err = attach.ReadRecord(home); err != nil { // another run may have changed it before the lock
+			if r, err = attach.ReadRecord(home); err != nil { // another run may have changed it before we took the lock
 				return err
 			}
 			return steps.Resume(ctx, r)
@@ -164,7 +164,7 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 	return err
 }
 
-// checkHomeForAttach refuses a home that is in use, and has no record of an attach.
+// checkHomeForAttach refuses a home that is already in use. The caller has found no attach record there.
 func checkHomeForAttach(home string) error {
 	if !setup.IsComplete(home) {
 		return setup.CheckUnused(home)
@@ -195,7 +195,7 @@ func checkAttach(l *setup.Options, o *attach.Options) error {
 		o.Member = l.ID
 	}
 	if l.Producers == nil {
-		l.Producers = []string{"any"} // a placeholder; the plan finds them
+		l.Producers = []string{"any"} // a placeholder; the plan detects the real ones
 	}
 	given := *l
 	if l.Join != "" {
@@ -220,7 +220,7 @@ func exclusively(ctx context.Context, steps *attach.Steps, do func(context.Conte
 	return do(ctx)
 }
 
-// explainAttach adds the hint that an error of package attach carries.
+// explainAttach converts an error from package attach into an exit error with its hint.
 func explainAttach(err error) error {
 	var p *attach.Problem
 	var s *attach.Stopped
@@ -233,7 +233,7 @@ func explainAttach(err error) error {
 	return err
 }
 
-// newSteps returns the steps for this machine and the manager of a home. Call done afterward.
+// newSteps returns the attach steps for this machine and the home's manager. Call done afterward.
 func newSteps(con *console, home string) (steps *attach.Steps, done func(), err error) {
 	cl, err := client.New(client.Config{Servers: []string{"unix://" + filepath.Join(home, "api.sock")}})
 	if err != nil {

@@ -120,8 +120,8 @@ func (m *localMember) TakeOver(ctx context.Context) error {
 const removeTimeout = 5 * time.Second
 
 // Remove takes this member out of the cluster. The response may never arrive, because the others drop their connections
-// to a removed member, so its own state is polled too. A refusal is retried, since the end of its lease may not be
-// known yet.
+// to a removed member, so Remove also polls the local state. A refusal is retried, since the end of the member's lease
+// may not be known yet.
 func (m *localMember) Remove(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, removeTimeout)
 	defer cancel()

@@ -13,14 +13,14 @@ import (
 	"roundtable/internal/lib/child"
 )
 
-// runner runs the programs of attach and detach. Each gets a session of its own, so that neither Ctrl-C nor a dropped
-// SSH connection reaches it or the node that it starts. Its output goes to a file, which that node may keep open.
+// runner runs the programs of attach and detach. Each gets its own session, so that neither Ctrl-C nor a dropped SSH
+// connection reaches it or the node that it starts. Its output goes to a file, which that node may keep open.
 type runner struct {
 	mu   sync.Mutex
 	open map[string]string // output files that are still in use, with their command lines
 }
 
-// run waits for a program. When ctx ends, the program is killed with whatever it has left running.
+// run runs a program and waits for it. When ctx ends, it kills the program's whole process group.
 func (r *runner) run(ctx context.Context, program string, args ...string) (string, error) {
 	line := program + " " + strings.Join(args, " ")
 	out, err := os.CreateTemp("", "roundtable-*.log")
@@ -60,7 +60,7 @@ func (r *runner) track(file, line string) {
 	}
 }
 
-// close deletes the output files that have stayed empty, and names the others: a node may be logging to them.
+// close deletes the empty output files and reports the others, since a node may be logging to them.
 func (r *runner) close(logf func(format string, args ...any)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -79,8 +79,8 @@ func lastLines(text string) string {
 	return strings.Join(lines[max(0, len(lines)-maxLines):], "\n")
 }
 
-// surviveSignals turns the signals of a terminal, a dropped session and a closed pipe into the end of a context, so
-// that the steps decide where they can stop. It catches them instead of ignoring them, which children would inherit.
+// surviveSignals turns terminal and hangup signals into context cancellation, so that the steps decide where to stop.
+// It also survives SIGPIPE. Signals are caught rather than ignored, because children inherit ignored signals.
 func surviveSignals(ctx context.Context, logf func(format string, args ...any)) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	signals, pipes, done := make(chan os.Signal, 1), make(chan os.Signal, 1), make(chan struct{})

@@ -81,8 +81,8 @@ it may have other credentials, and systemd may deny it access to a folder.`,
 	return cmd
 }
 
-// selectRepositories returns the repositories to check. missing reports other files that the home's config.toml names
-// and that do not exist.
+// selectRepositories returns the repositories to check. missing reports any other nonexistent files that config.toml
+// names.
 func selectRepositories(home string, from directRepository, args []string) (list []namedRepository, missing, err error) {
 	if from.url != "" {
 		if len(args) > 0 {

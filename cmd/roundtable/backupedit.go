@@ -123,7 +123,7 @@ func patchBackup(cl *client.Client, patch wire.BackupPatch) backupSender {
 // backupEdit is a change to catalog entries.
 type backupEdit struct {
 	send    backupSender
-	applied func(wire.Backup) bool   // such backups are skipped in a batch, so that an interrupted command can be rerun
+	applied func(wire.Backup) bool   // a batch skips these, so that an interrupted command can be rerun
 	result  func(wire.Backup) string // follows "backup ID" in the output
 }
 

@@ -14,7 +14,7 @@ import (
 	"roundtable/internal/antelope/nodehistory"
 )
 
-// keepsHistory reports whether the restore of a backup leaves a node's history whole. h may be nil.
+// keepsHistory reports whether restoring b leaves a node's history intact. h may be nil.
 func keepsHistory(h *wire.NodeHistory, b wire.Backup) bool {
 	if h == nil {
 		return true
@@ -25,7 +25,7 @@ func keepsHistory(h *wire.NodeHistory, b wire.Backup) bool {
 	return h.FitsTo != 0 && h.FitsFrom <= b.Head && b.Head <= h.FitsTo
 }
 
-// preferFitting returns the backups that leave the history of a member's node whole, or all if none does.
+// preferFitting returns the backups that keep the member's history intact, or all backups if none does.
 func preferFitting(con *console, list []wire.Backup, m wire.Member) []wire.Backup {
 	fitting := slices.DeleteFunc(slices.Clone(list), func(b wire.Backup) bool { return !keepsHistory(m.History, b) })
 	if len(fitting) == 0 {
@@ -37,8 +37,8 @@ func preferFitting(con *console, list []wire.Backup, m wire.Member) []wire.Backu
 	return fitting
 }
 
-// announceHistory says what a restore does to the history of the member's node, if that keeps one. It does so even
-// with --yes. The request accepts a loss only after the warning.
+// announceHistory prints how a restore affects the node's history, if it keeps any, even with --yes. It sets
+// req.AcceptHistoryLoss only together with that notice.
 func announceHistory(
 	ctx context.Context, con *console, cl *client.Client, id string, req *wire.RestoreRequest,
 ) (stateOnly bool, err error) {
@@ -56,7 +56,7 @@ func announceHistory(
 	h := m.History
 	keeps := strings.Join(h.Keeps, ", ")
 	if keepsHistory(h, b) && b.Kind == fsm.CopiesData {
-		req.AcceptHistoryLoss = true // an older manager asks for that with any data backup
+		req.AcceptHistoryLoss = true // older managers require this for every data backup
 		con.err.Line("the backup has the blocks from 1 to %d, so %s keeps a full block log; the restore %s",
 			b.Head, m.ID, h.Loss)
 		return false, nil

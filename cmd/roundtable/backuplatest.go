@@ -17,7 +17,7 @@ const latestBackup = "latest"
 
 // resolveBackup returns id, or for latestBackup the id of the newest good backup of any kind. The command resolves it
 // once, so that the backup that was confirmed is the one that is used. If a member is named, backups that its nodeos is
-// known to read come first.
+// known to support are preferred.
 func resolveBackup(ctx context.Context, con *console, cl *client.Client, id, member string) (string, error) {
 	if id != latestBackup {
 		return id, nil
@@ -43,7 +43,7 @@ func resolveBackup(ctx context.Context, con *console, cl *client.Client, id, mem
 	return b.ID, nil
 }
 
-// newestReadable returns the first backup that a member's nodeos is known to read, or else the first one with a warning.
+// newestReadable returns the first backup that the member's nodeos is known to support, or warns and returns list[0].
 func newestReadable(con *console, list []wire.Backup, m wire.Member) wire.Backup {
 	i := slices.IndexFunc(list, func(b wire.Backup) bool { return nodeformat.Reads(m.NodeVersion, b.Kind, b.NodeVersion) })
 	switch {

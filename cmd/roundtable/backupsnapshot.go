@@ -42,7 +42,7 @@ func restoreArgs(cmd *cobra.Command, args []string) error {
 	return cobra.ExactArgs(1)(cmd, args)
 }
 
-// restoreSnapshot is backup restore --snapshot. member is "" for the one on this host.
+// restoreSnapshot implements backup restore --snapshot. An empty member means the local one.
 func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member string, req wire.SnapshotRestoreRequest) (err error) {
 	onHost := localHome(cl) != ""
 	if member == "" && !onHost {
@@ -69,7 +69,7 @@ func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member
 			announceSnapshotHistory(con, m, req)
 		}
 	}
-	con.beforePrompt() // names the cluster, which the client of a single member does not
+	con.beforePrompt() // print the cluster's name; the single-member client does not
 	if err := con.confirm("replace the data of a node", func() (string, error) {
 		return fmt.Sprintf("Replace the state of %s's node with the snapshot %s? The node is stopped meanwhile. "+
 			"A block log that does not fit is moved aside. So is the current state, or it is deleted if there is no "+
@@ -81,16 +81,16 @@ func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member
 		return own.RestoreSnapshot(ctx, member, req, opts...)
 	}
 	if onHost {
-		cl = own // no other member knows of a restore without a majority
+		cl = own // without a majority, no other member learns of the restore
 	}
 	return start(cmd, con, cl, bindWithDowntime(con, send, &req, &req.AcceptDowntime))
 }
 
-// clientOf returns a client that talks only to one member. If that member cannot be addressed, as through the socket of
-// another one, it is the client of the first server, whose refusal says what to do.
+// clientOf returns a client that talks only to one member. If that member cannot be addressed, for example through
+// another member's socket, it falls back to the first server, whose error says what to do.
 func clientOf(ctx context.Context, cl *client.Client, member string) *client.Client {
 	if localHome(cl) == "" {
-		_, _ = cl.Members(ctx) // puts a server that answers first
+		_, _ = cl.Members(ctx) // moves a responsive server to the front
 		_ = cl.Discover(ctx)
 		for _, one := range cl.Split() {
 			if one.Servers()[0].Member == member {
@@ -101,7 +101,7 @@ func clientOf(ctx context.Context, cl *client.Client, member string) *client.Cli
 	return cl.Split()[0]
 }
 
-// announceSnapshotHistory is announceHistory for a snapshot whose block is not known before it is fetched.
+// announceSnapshotHistory is like announceHistory, for a snapshot whose block is unknown until it is fetched.
 func announceSnapshotHistory(con *console, m wire.Member, req wire.SnapshotRestoreRequest) {
 	h, keeps := m.History, strings.Join(m.History.Keeps, ", ")
 	switch {

@@ -22,7 +22,7 @@ import (
 	"roundtable/security"
 )
 
-// certificateView is `roundtable certificate show` for programs.
+// certificateView is the machine-readable output of `roundtable certificate show`.
 type certificateView struct {
 	Member    string   `json:"member"`
 	Hosts     []string `json:"hosts"`
@@ -156,7 +156,7 @@ must be on this host.`,
 	return changesHome(cmd)
 }
 
-// requestCertificate gets a certificate request signed by the first member that can.
+// requestCertificate asks each server in turn to sign a certificate request.
 func requestCertificate(ctx context.Context, client *http.Client, servers []string, request []byte) (security.Issued, error) {
 	if len(servers) == 0 {
 		return security.Issued{}, exit.New(exit.Failed, "this home does not have the cluster's CA key",
@@ -175,8 +175,8 @@ func requestCertificate(ctx context.Context, client *http.Client, servers []stri
 		"use the member that has tls/ca.key")
 }
 
-// memberClient returns an HTTP client for api.AskMember. It follows no redirects, so that secrets go only where they
-// were addressed.
+// memberClient returns an HTTP client for api.AskMember. It follows no redirects, so that secrets reach only the
+// intended server.
 func memberClient(cfg *tls.Config) *http.Client {
 	return &http.Client{
 		Transport:     &http.Transport{TLSClientConfig: cfg, DisableKeepAlives: true},

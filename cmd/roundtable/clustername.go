@@ -24,10 +24,10 @@ func printCluster(w *term.Printer, cluster, home string) {
 	w.Line("cluster: %s", cluster)
 }
 
-// askClusterName returns the name that the fastest server reports. It leaves the client's order of servers as it is.
+// askClusterName returns the name that the fastest server reports. It does not reorder the client's servers.
 func askClusterName(ctx context.Context, cl *client.Client) string {
 	limit := nameTimeout
-	if deadline, ok := ctx.Deadline(); ok { // most of --timeout belongs to the change
+	if deadline, ok := ctx.Deadline(); ok { // leave most of --timeout for the change
 		limit = min(limit, time.Until(deadline)/4)
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -36,7 +36,7 @@ func askClusterName(ctx context.Context, cl *client.Client) string {
 	names := make(chan string, len(servers))
 	for _, server := range servers {
 		go func() {
-			o, _ := server.Overview(ctx) // the change itself reports what is wrong with a server
+			o, _ := server.Overview(ctx) // the change itself will report server errors
 			names <- o.Cluster
 		}()
 	}
@@ -56,15 +56,15 @@ func localHome(cl *client.Client) string {
 	return ""
 }
 
-// changesHome makes a command name the cluster of its home first. remote does that for commands that send requests.
+// changesHome makes a command print its home's cluster name first. remote does this for commands that send requests.
 func changesHome(cmd *cobra.Command) *cobra.Command {
 	cmd.PreRun = func(cmd *cobra.Command, _ []string) { printClusterOf(machineOf(cmd), homeOf(cmd)) }
 	return cmd
 }
 
-// printClusterOf is printCluster with the name in a home's config.toml.
+// printClusterOf prints the cluster name from a home's config.toml.
 func printClusterOf(m machine, home string) {
-	if c, _ := loadConfig(home); c != nil { // the command reports what is wrong with the home
+	if c, _ := loadConfig(home); c != nil { // the command itself reports a broken home
 		printCluster(&term.Printer{Writer: m.stderr}, c.Cluster.Name, c.Manager.Home)
 	}
 }

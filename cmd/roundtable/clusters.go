@@ -55,7 +55,7 @@ The exit code is 0 whatever the states are. For monitoring, use roundtable statu
 	})
 }
 
-// listClusters returns the instances and then the contexts. A context of an instance's home shares its row.
+// listClusters returns the instances, then the contexts. A context that points to an instance shares its row.
 func listClusters(m machine) ([]*clusterRow, error) {
 	installed, err := instance.List(m.root)
 	if err != nil {
@@ -80,7 +80,7 @@ func listClusters(m machine) ([]*clusterRow, error) {
 	return rows, nil
 }
 
-// ask fills the row in.
+// ask queries the cluster and fills in the row.
 func (r *clusterRow) ask(ctx context.Context, m machine) {
 	var o wire.Overview
 	cl, err := r.profile.Connect(client.Config{}, strings.NewReader(""), m.now)
@@ -121,7 +121,7 @@ func printClusters(w *term.Printer, rows []*clusterRow) {
 	w.Table([]string{"select with", "cluster", "state", "holder", "problem"}, table)
 }
 
-// onDuty names the holder, or the relays that serve.
+// onDuty returns the holder, or the serving relays.
 func (r clusterRow) onDuty() string {
 	if len(r.Serving) > 0 {
 		return "serving: " + strings.Join(r.Serving, ",")

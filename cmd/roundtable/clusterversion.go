@@ -58,7 +58,7 @@ the command changes nothing and succeeds. Needs the admin role.`,
 	}))
 }
 
-// explainOlderManager translates the answer of a manager that does not have the routes of cluster-version.
+// explainOlderManager explains the 404 from a manager that predates the cluster-version routes.
 func explainOlderManager(err error) error {
 	if refusedWith(err, http.StatusNotFound) {
 		return exit.New(exit.Failed, "the manager that answered does not know this request: it runs an older version of Roundtable",

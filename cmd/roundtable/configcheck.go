@@ -18,7 +18,7 @@ import (
 	"roundtable/textfile"
 )
 
-// configVerdict is the output of config check for programs.
+// configVerdict is the machine-readable output of config check.
 type configVerdict struct {
 	File     string          `json:"file"`
 	OK       bool            `json:"ok"`
@@ -103,7 +103,7 @@ func checkOwnConfig(ctx context.Context, c *config.Config) error {
 	}
 }
 
-// memberOfHome returns the ID in a home's certificate or, without TLS, that of its running manager; "" if unknown.
+// memberOfHome returns the member ID from a home's certificate or, without TLS, its running manager; "" if unknown.
 func memberOfHome(ctx context.Context, c *config.Config) string {
 	if c.Plain() {
 		o, _ := localOverview(ctx, c.Manager.Home)
@@ -116,7 +116,7 @@ func memberOfHome(ctx context.Context, c *config.Config) string {
 	return ""
 }
 
-// checkLastResortKey reads the last resort's key, without which a manager starts but cannot send unregprod.
+// checkLastResortKey checks the last-resort key. Without it, a manager starts but cannot send unregprod.
 func checkLastResortKey(c *config.Config) error {
 	if c.LastResort.MissedRounds == 0 {
 		return nil
@@ -124,7 +124,7 @@ func checkLastResortKey(c *config.Config) error {
 	return doctor.CheckKeyFile(c, "last_resort.key_file", c.LastResort.KeyFile)
 }
 
-// configWarnings returns what is wrong although the file is valid. envErr is the error of the environment file.
+// configWarnings returns the warnings for a valid file. envErr is the error from reading the environment file.
 func configWarnings(c *config.Config, envErr error) (warnings []configProblem) {
 	warn := func(key string, err error) {
 		message, advice := hint.Split(err)
@@ -139,7 +139,7 @@ func configWarnings(c *config.Config, envErr error) (warnings []configProblem) {
 	return warnings
 }
 
-// skippedChecks returns what this command or its user cannot check. envErr is the error of the environment file.
+// skippedChecks lists the checks that this command or user cannot run. envErr is as in configWarnings.
 func skippedChecks(c *config.Config, envErr error) (checks []string) {
 	if isOthersHome(c.Manager.Home) {
 		checks = append(checks, "whether the home's owner can read the files; for that, run this as root on a file in the home")

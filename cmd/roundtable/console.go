@@ -28,10 +28,10 @@ type console struct {
 	yes      bool
 
 	beforePrompt func()             // may be nil
-	environment  doctor.Environment // of the home's service, for a command that works in a home
+	environment  doctor.Environment // the service's environment, for commands that work in a home
 }
 
-// newConsole validates the output flags. A command without them prints for people.
+// newConsole validates the output flags. A command without them prints human-readable output.
 func newConsole(cmd *cobra.Command) (*console, error) {
 	con, color := &console{machine: machineOf(cmd), format: "table"}, "auto"
 	if cmd.Flag("output") != nil {
@@ -61,7 +61,7 @@ var (
 
 type localFunc func(cmd *cobra.Command, args []string, con *console) error
 
-// local completes a command that needs no manager: it adds the output flags and runs f with a console.
+// local sets up a command that needs no manager: it adds the output flags and runs f with a console.
 func local(cmd *cobra.Command, f localFunc) *cobra.Command {
 	cmd.Flags().StringP("output", "o", "table", "output format: table, json or yaml")
 	cmd.Flags().String("color", "auto", "when to use color: auto (on a terminal, unless NO_COLOR is set), always or never")
@@ -85,7 +85,7 @@ func local(cmd *cobra.Command, f localFunc) *cobra.Command {
 
 func notWritten(err error) error { return fmt.Errorf("the output was not written: %w", err) }
 
-// interactive is local for a command that has no machine-readable output.
+// interactive is like local, for a command without machine-readable output.
 func interactive(cmd *cobra.Command, f localFunc) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		con, err := newConsole(cmd)
@@ -97,7 +97,7 @@ func interactive(cmd *cobra.Command, f localFunc) *cobra.Command {
 	return cmd
 }
 
-// atHome is local for a command that works in a manager's home: see homeOf. Root runs it as the home's owner.
+// atHome is like local, for a command that works in a manager's home (see homeOf). Root runs it as the home's owner.
 func atHome(cmd *cobra.Command, f localFunc) *cobra.Command {
 	return atHomeAsRoot(cmd, func(cmd *cobra.Command, args []string, con *console) error {
 		home, err := enterHome(homeOf(cmd))
@@ -111,7 +111,7 @@ func atHome(cmd *cobra.Command, f localFunc) *cobra.Command {
 	})
 }
 
-// atHomeAsRoot is atHome for a command that needs root's rights at first, and calls becomeOwner itself.
+// atHomeAsRoot is like atHome, but keeps root privileges until the command calls becomeOwner.
 func atHomeAsRoot(cmd *cobra.Command, f localFunc) *cobra.Command {
 	cmd.Flags().String("home", "", "the manager's home `DIR` (env: ROUNDTABLE_HOME)")
 	return local(cmd, func(cmd *cobra.Command, args []string, con *console) error {
@@ -129,11 +129,11 @@ func loadConfig(home string) (*config.Config, error) {
 	return config.Load(filepath.Join(home, "config.toml"), os.Environ(), nil)
 }
 
-// human reports whether the output is for people.
+// human reports whether the output format is human-readable.
 func (con *console) human() bool { return con.format == "table" }
 
-// show calls render for people. For programs, raw becomes the command's result, which is printed as JSON or YAML when
-// the command ends: see document.
+// show calls render for human-readable output. Otherwise it stores raw as the command's result, which is printed as
+// JSON or YAML when the command ends (see document).
 func (con *console) show(raw []byte, render func(w *term.Printer)) error {
 	if con.human() {
 		render(con.out)
@@ -154,7 +154,7 @@ func (con *console) flush() error {
 	return err
 }
 
-// showValue is show for a value that is not yet encoded.
+// showValue encodes v and passes it to show.
 func (con *console) showValue(v any, render func(*term.Printer)) error {
 	raw, err := json.Marshal(v)
 	if err != nil {
@@ -163,7 +163,7 @@ func (con *console) showValue(v any, render func(*term.Printer)) error {
 	return con.show(raw, render)
 }
 
-// showLine is showValue with one line for people.
+// showLine is like showValue, with one line of human-readable output.
 func (con *console) showLine(v any, format string, args ...any) error {
 	return con.showValue(v, func(w *term.Printer) { w.Line(format, args...) })
 }
@@ -182,7 +182,7 @@ func (con *console) confirm(what string, question func() (string, error)) error 
 	})
 }
 
-// confirmWord is confirm for a question that may return a word. Then only that word confirms, and a habitual y does not.
+// confirmWord is like confirm, but if question returns a word, the user must type it. A habitual y is not enough.
 func (con *console) confirmWord(what string, question func() (text, word string, err error)) error {
 	if con.yes {
 		return nil

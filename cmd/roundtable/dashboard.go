@@ -131,7 +131,7 @@ type dashboard struct {
 
 func newDashboard(cl *client.Client) *dashboard { return &dashboard{cl: cl, key: rand.Text()} }
 
-// address returns the page's URL. The key is in the fragment, which browsers send to no server.
+// address returns the page's URL. The key is in the fragment, which browsers never send.
 func (d *dashboard) address(l net.Listener) string {
 	return fmt.Sprintf("http://%s/#key=%s", l.Addr(), d.key)
 }

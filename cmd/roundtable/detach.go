@@ -88,7 +88,7 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 	steps.NoSigner, steps.AllowOneStart = o.noSigner || othersYielded(ctx, r), o.allowOneStart
 	to := ""
 	err = exclusively(ctx, steps, func(ctx context.Context) (err error) {
-		if r, err = attach.ReadRecord(home); err != nil { // another run may have changed it before the lock
+		if r, err = attach.ReadRecord(home); err != nil { // another run may have changed it before we took the lock
 			return err
 		}
 		to, err = steps.Detach(ctx, r, o.keep)

@@ -8,8 +8,8 @@ import (
 	"roundtable/attach"
 )
 
-// checkOldProgram checks the nodeos that detach goes back to. An interrupted run is finished without the check, because
-// nobody may be signing.
+// checkOldProgram checks the nodeos binary that detach restores. Resuming an interrupted run skips the check, because
+// production may be down.
 func checkOldProgram(ctx context.Context, steps *attach.Steps, r attach.Record, o detachOptions) (err error) {
 	const unchecked = "not checked: the version of the old nodeos, because "
 	switch {

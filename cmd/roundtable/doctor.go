@@ -109,7 +109,7 @@ func showReport(con *console, r doctor.Report, strict, quiet bool) error {
 	return nil
 }
 
-// diagnoseRepository is backup check for one repository.
+// diagnoseRepository runs backup check on one repository.
 func diagnoseRepository(ctx context.Context, name string, r config.Repository) (doctor.Check, deletion.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, repositoryTimeout)
 	defer cancel()

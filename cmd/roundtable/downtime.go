@@ -12,8 +12,8 @@ import (
 	"roundtable/internal/feature/downtime"
 )
 
-// bindWithDowntime is bind for an operation that may need a node that no other can cover for. If the cluster says so,
-// it has the operator confirm the cost, sets accept, which is a field of req, and asks again.
+// bindWithDowntime is like bind, for an operation that may stop a node that no other can replace. If the cluster
+// refuses for that reason, it asks the operator to confirm, sets accept (a field of req) and retries.
 func bindWithDowntime[R any](
 	con *console, send func(context.Context, R, ...client.Option) (wire.Started, error), req *R, accept *bool,
 ) request[wire.Started] {
@@ -32,7 +32,7 @@ func bindWithDowntime[R any](
 	}
 }
 
-// withDowntimeYes adds --yes to a command whose only question is that of bindWithDowntime.
+// withDowntimeYes adds --yes to a command whose only prompt comes from bindWithDowntime.
 func withDowntimeYes(cmd *cobra.Command) *cobra.Command {
 	withYes(cmd).Flag("yes").Usage = "accept the downtime of a node that no other can cover for, without being asked"
 	return cmd

@@ -219,7 +219,7 @@ func sandboxFlags(c *cobra.Command, o *drill.Options) {
 	c.Flags().BoolVar(&o.FixedLease, "fixed-lease", false, "use the fixed lease instead of the default one")
 }
 
-// clusterFlags adds those of sandboxFlags that do not concern the lease.
+// clusterFlags adds the sandbox flags that do not concern the lease.
 func clusterFlags(c *cobra.Command, o *drill.Options) {
 	f := c.Flags()
 	f.IntVar(&o.Managers, "managers", 3, "number of managers")

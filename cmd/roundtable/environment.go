@@ -11,8 +11,8 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// adoptEnvironment gives this process the variables of the service that runs a home, so that it sees the same
-// configuration, credentials and proxy. Root must call it before it becomes the home's owner.
+// adoptEnvironment loads the environment of a home's service into this process, so that it sees the same configuration,
+// credentials and proxy. Root must call it before switching to the home's owner.
 func (m machine) adoptEnvironment(home string) doctor.Environment {
 	home, err := filepath.Abs(home)
 	if err != nil {
@@ -24,7 +24,7 @@ func (m machine) adoptEnvironment(home string) doctor.Environment {
 		name, value, _ := strings.Cut(pair, "=")
 		env.Err = errors.Join(env.Err, os.Setenv(name, value))
 	}
-	// Of two lines with the same name, the later one counts.
+	// If a variable is set twice, the last value wins.
 	env.Pairs = slices.DeleteFunc(env.Pairs, func(pair string) bool { return !slices.Contains(os.Environ(), pair) })
 	return env
 }

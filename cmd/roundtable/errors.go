@@ -18,7 +18,7 @@ import (
 	"roundtable/cmd/roundtable/internal/target"
 )
 
-// explain converts an error of the client into one with an exit code and a hint. It returns other errors unchanged.
+// explain converts a client error into one with an exit code and a hint. It returns other errors unchanged.
 func explain(err error) error {
 	if _, ok := errors.AsType[*exit.Error](err); ok {
 		return err
@@ -67,7 +67,7 @@ func refusalHint(e *client.Error, uncertain bool) string {
 		return quorum
 	case e.Code == wire.CodeNoLeader:
 		return "nothing was changed: " + quorum
-	case uncertain && e.Code != wire.CodeUnknownOutcome: // that server's hint knows nothing of the earlier attempt
+	case uncertain && e.Code != wire.CodeUnknownOutcome: // that server's hint ignores the earlier attempt
 		if cure := strings.TrimPrefix(e.Hint, "nothing was changed; "); cure != "" {
 			return mayHaveApplied + "; otherwise: " + cure
 		}

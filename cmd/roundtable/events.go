@@ -180,7 +180,7 @@ func followEvents(ctx context.Context, con *console, cl *client.Client, filter e
 	return err
 }
 
-// showEvent prints one event. For programs that is the object as received, with its id as the first field.
+// showEvent prints one event. The machine-readable form is the object as received, with its id prepended.
 func showEvent(con *console, id wire.Cursor, e wire.Event, raw []byte) error {
 	if con.human() {
 		view.Event(con.out, id.String(), e)

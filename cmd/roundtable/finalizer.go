@@ -55,7 +55,7 @@ with it, or might. Stop that node for good first, and let this one catch up.`,
 	}))
 }
 
-// finalizerAction returns the cleos command for an action of the system contract about our finalizer.
+// finalizerAction returns the cleos command for a system contract action on our finalizer.
 func finalizerAction(o wire.Overview, name string, fields ...string) string {
 	account := "ACCOUNT"
 	if len(o.Producers) == 1 {
@@ -64,7 +64,7 @@ func finalizerAction(o wire.Overview, name string, fields ...string) string {
 	return fmt.Sprintf(`cleos push action eosio %s '["%s","%s"]' -p %[2]s@active`, name, account, strings.Join(fields, `","`))
 }
 
-// warnOfVote says so if our vote for finality is not known to be with a member.
+// warnOfVote warns unless a member is known to cast our finality vote.
 func warnOfVote(con *console, o wire.Overview) {
 	switch f := o.Finality; {
 	case o.NoProducer, f == nil, f.State == "off", f.State == "none", f.Member != "":

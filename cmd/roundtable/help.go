@@ -51,7 +51,7 @@ func printHelp(cmd *cobra.Command, _ []string) {
 	fmt.Fprintf(w, "%s\n\n%s", page.reflow(cmp.Or(cmd.Long, cmd.Short)), page.usage(cmd))
 }
 
-// helpPage lays out the help. On a terminal, it keeps commands whole.
+// helpPage lays out the help. On a terminal, it does not wrap inside commands.
 type helpPage struct {
 	width    int
 	terminal bool

@@ -14,12 +14,12 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// A pasted hint must act on the cluster that it is about. So its commands name the cluster as the user did.
+// A pasted hint must act on the right cluster, so its commands select the cluster the same way the user did.
 
 // clusterName is how a command line or the environment selects a cluster.
 type clusterName struct {
 	flag    string // such as "instance"; "" if nothing was named
-	words   string // the flags with their values, after a space
+	words   string // the flags and their values, with a leading space
 	service string // the systemd service of a named local instance, or ""
 
 	root *cobra.Command // for looking up commands; cobra never frees a tree, so status --watch must not build new ones
@@ -58,14 +58,14 @@ func clusterNameOf(cmd *cobra.Command) (n clusterName) {
 }
 
 var (
-	// managersFlag is how a manager names its own cluster, which holds only on its host.
+	// managersFlag matches the flag by which a manager selects its own cluster. It is valid only on that host.
 	managersFlag = regexp.MustCompile(` --(instance|home) ('.*'|\S+)$`)
 	clusterFlag  = regexp.MustCompile(` --(instance|home|context|server|dir)\b`)
 	serviceName  = regexp.MustCompile(`\b(systemctl [a-z -]+|journalctl -u) roundtable($|[ ,;)])`)
 )
 
-// inAlert replaces the manager's name for the cluster wherever a command can take the user's.
-// A command for a member's host keeps the manager's: only that knows whether the member's home is this one.
+// inAlert replaces the manager's cluster flag with the user's in every command that accepts it. Commands to be run on a
+// member's host keep the manager's flag, since only the manager knows that member's home.
 func (n clusterName) inAlert(member, text string) string {
 	return hint.EditCommands(text, func(args string) string {
 		cmd, _, err := n.root.Find(strings.Fields(args))
@@ -82,7 +82,7 @@ func (n clusterName) inAlert(member, text string) string {
 // mentionedCommand matches a command anywhere in a sentence, up to the end of its clause.
 var mentionedCommand = regexp.MustCompile(`(^|[\s(])roundtable(?: [^\s|;&()]*[^\s|;&(),.:])+`)
 
-// inAdvice names the cluster in the hint of an error or a check, where a sentence may go on after the command.
+// inAdvice adds the cluster flag to commands in an error's or check's hint, where text may follow the command.
 func (n clusterName) inAdvice(text string) string {
 	if n.service != "" {
 		text = serviceName.ReplaceAllString(text, "$1 "+n.service+"$2")

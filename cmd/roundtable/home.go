@@ -25,7 +25,7 @@ func homeCommand() *cobra.Command {
 	return cmd
 }
 
-// homePath is the result of the commands under home.
+// homePath is the result of the home subcommands.
 type homePath struct {
 	Path string `json:"path"`
 }
@@ -64,8 +64,8 @@ file of that name moves to the home's folder "replaced".`,
 	})
 }
 
-// prepareInput returns the opener of a file that the operator has named for a home; "-" is stdin, and "" gives nil. Root
-// opens it now, unless it is in the home: there it is opened later, with the owner's rights.
+// prepareInput returns an opener for a file that the operator wants copied into a home; "-" is stdin, and "" gives nil.
+// Root opens the file now. A file inside the home is opened later, with the owner's permissions.
 func prepareInput(con *console, home, path string) (setup.Input, error) {
 	switch path {
 	case "":

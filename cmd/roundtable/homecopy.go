@@ -65,7 +65,7 @@ or a block-signing or BLS key.`,
 	})
 }
 
-// importResult is the output of home import for programs.
+// importResult is the machine-readable output of home import.
 type importResult struct {
 	*transfer.Plan
 	Written  bool `json:"written"`
@@ -98,7 +98,7 @@ func importSettings(cmd *cobra.Command, _ []string, con *console) error {
 		return exit.Usagef("on the other host, run: "+copySettingsLine, "the export must come from a pipe or a file")
 	}
 	before, err := enterConfig(homeOf(cmd))
-	if before == nil { // the import may cure any lesser problem
+	if before == nil { // the import may fix any lesser problem
 		return err
 	}
 	plan, err := transfer.Prepare(before, con.stdin, func(repository string) bool {
@@ -121,10 +121,10 @@ func importSettings(cmd *cobra.Command, _ []string, con *console) error {
 	return errors.Join(err, con.showValue(result, result.print))
 }
 
-// askTime bounds a question to a store or to the local manager.
+// askTime limits a request to a store or to the local manager.
 const askTime = 10 * time.Second
 
-// keyMayOpen is false only if a repository was seen not to exist, or to have another key.
+// keyMayOpen returns false only if the repository is known to be missing or to use a different key.
 func keyMayOpen(ctx context.Context, settings config.Repository) bool {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
@@ -162,7 +162,7 @@ func (r *importResult) print(w *term.Printer) {
 // reloadedSections are the shared sections of config.toml that a manager reads only when it starts.
 var reloadedSections = []string{"finalizer", "last_resort"}
 
-// reloadIfNeeded puts the imported settings in force, including those that an earlier import left waiting.
+// reloadIfNeeded applies the imported settings, including any left pending by an earlier import.
 func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before *config.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, reloadTime)
 	defer cancel()
@@ -200,8 +200,8 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 	return awaitCheck(ctx, con, cl, check)
 }
 
-// judgeReload reports whether a member's shared settings wait for a reload, and why the operator should decide on one.
-// imported are the live keys that the import has changed: a manager may make them wait with the others.
+// judgeReload reports whether a member's shared settings need a reload, and any reason to leave that to the operator.
+// imported lists the live keys that the import changed; a manager may defer them along with the others.
 func judgeReload(alerts []wire.Alert, member string, imported []string) (waiting bool, obstacle string) {
 	risks := []string{wire.AlertNoQuorumMargin, wire.AlertNoStandby, wire.AlertOneMember, wire.AlertTwoMembers}
 	for _, a := range alerts {

@@ -127,13 +127,13 @@ creates the files as the home's owner.`,
 	return c
 }
 
-// listenOnIPv6 makes nodeos listen on both address families if the others may reach this host by IPv6. Unlike the
+// listenOnIPv6 makes nodeos listen on both address families if other members may reach this host by IPv6. Unlike the
 // manager, nodeos takes 0.0.0.0 to mean IPv4 alone.
 func listenOnIPv6(cmd *cobra.Command, o *setup.Options) {
 	if cmd.Flags().Changed("p2p") {
 		return
 	}
-	hostname, _ := os.Hostname() // Options.Check reports the lack of one
+	hostname, _ := os.Hostname() // Options.Check reports a missing hostname
 	hosts := []string{cmp.Or(o.Advertise, hostname)}
 	if len(o.Members) > 0 {
 		hosts = o.Members
@@ -152,7 +152,7 @@ func listenOnIPv6(cmd *cobra.Command, o *setup.Options) {
 // allInterfaces turns a default loopback address into one that listens on all interfaces.
 func allInterfaces(addr string) string { return strings.Replace(addr, "127.0.0.1", "0.0.0.0", 1) }
 
-// setupHost returns what package setup needs of the machine.
+// setupHost adapts the machine for package setup.
 func (m machine) setupHost() setup.Host {
 	return setup.Host{
 		Stdin: m.stdin, Stdout: m.stdout, Stderr: m.stderr, Now: m.now, Client: memberClient,

@@ -24,7 +24,7 @@ import (
 	"roundtable/textfile"
 )
 
-// interview asks an operator on a terminal for what the flags of init --start leave open. Elsewhere it takes the
+// interview prompts the operator for the options that init --start was not given. Without a terminal it uses the
 // defaults.
 type interview struct {
 	*console
@@ -32,7 +32,7 @@ type interview struct {
 	home    string
 }
 
-// ask asks for something that is no secret. A join string that is pasted by mistake is neither shown nor accepted.
+// ask prompts for a non-secret value. A join string pasted by mistake is neither shown nor accepted.
 func (v interview) ask(question, byDefault string, check func(answer string) error) string {
 	return v.repeat(v.readShown, question, byDefault, func(answer string) error {
 		if isJoinString(answer) {
@@ -51,7 +51,7 @@ func (v interview) readShown(prompt string) string {
 func (v interview) readHidden(prompt string) string {
 	defer term.HideInput(v.stdin)()
 	fmt.Fprint(v.err, prompt)
-	line, _ := v.answers.ReadString('\n') // the end of the input takes the default
+	line, _ := v.answers.ReadString('\n') // EOF selects the default
 	return line
 }
 
@@ -80,7 +80,7 @@ func (v interview) askSecret(question string, check func(answer string) error) s
 	return v.repeat(v.readHidden, question, "", check)
 }
 
-// checkOption returns a check of an answer as one option among valid ones.
+// checkOption returns a function that validates an answer by setting it in otherwise valid options.
 func checkOption(set func(o *setup.Options, answer string)) func(string) error {
 	return func(answer string) error {
 		d := config.Default()
@@ -100,7 +100,7 @@ func setProducers(o *setup.Options, answer string) {
 	}
 }
 
-// expandHome replaces a leading ~ as a shell would have. Under sudo, it means the user who typed it.
+// expandHome expands a leading ~ as a shell would. Under sudo, it means the invoking user.
 func (v interview) expandHome(path string) string {
 	rest, found := strings.CutPrefix(path, "~/")
 	if !found {
@@ -117,7 +117,7 @@ func (v interview) homeHas(name string) bool {
 	return err == nil
 }
 
-// askFile returns the path of a file that the home lacks.
+// askFile prompts for a file's path, unless the home already has that file.
 func (v interview) askFile(name, question string, check func(path string) error) string {
 	if v.homeHas(name) {
 		return ""
@@ -159,8 +159,8 @@ func checkJoinString(text string) error {
 	})(text)
 }
 
-// askJoin returns the input from which setup reads the string of "--join -". On a terminal it asks at once, because the
-// operator has just copied the string, and pastes it at the first question.
+// askJoin returns the input from which setup reads the string of "--join -". On a terminal it prompts first, because
+// the operator has just copied the string and will paste it at the first prompt.
 func (v interview) askJoin(o setup.Options) io.Reader {
 	if o.Join != "-" || term.Columns(v.stdin) == 0 || setup.IsComplete(v.home) {
 		return v.stdin
@@ -168,7 +168,7 @@ func (v interview) askJoin(o setup.Options) io.Reader {
 	return strings.NewReader(v.askSecret(setup.JoinQuestion, checkJoinString) + "\n")
 }
 
-// askCluster completes the options that say which member of which cluster this is.
+// askCluster fills in the options that identify the member and its cluster.
 func (v interview) askCluster(o *setup.Options) {
 	if o.Join == "" && o.Cluster == "" {
 		const question = "Name of the new cluster (leave empty to join an existing one)"
@@ -191,12 +191,12 @@ func (v interview) askCluster(o *setup.Options) {
 		setProducers(o, v.ask(`Producer account, or "-" for relays and API nodes`, "", checkOption(setProducers)))
 	}
 	if o.Advertise == "" {
-		hostname, _ := os.Hostname() // Options.Check reports the lack of one
+		hostname, _ := os.Hostname() // Options.Check reports a missing hostname
 		o.Advertise = v.ask("Name or address at which the other members reach this host", hostname, security.CheckHost)
 	}
 }
 
-// askInputs returns the files for the home. It refuses a node that would lack its key.
+// askInputs returns the files to copy into the home. It fails if a signing node has no key.
 func (v interview) askInputs(o *setup.Options) (in setup.Inputs, err error) {
 	s, isNew := &o.Start, !o.Witness && !setup.IsComplete(v.home)
 	if isNew && s.Template == "" {

@@ -19,7 +19,7 @@ const (
 	keyStartPatience = time.Minute     // from then until the node restarts
 )
 
-// awaitReadyWithKeys is awaitReady until the node also runs with the finalizer keys in its home.
+// awaitReadyWithKeys is like awaitReady, but also waits until the node uses the home's finalizer keys.
 func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Overview, error) {
 	keys, err := setup.FinalizerKeys(home)
 	if err != nil {
@@ -64,7 +64,7 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 	}
 }
 
-// uncheckedKeys returns the keys that the operator brought and that are not known to be active.
+// uncheckedKeys returns the operator-supplied keys that are not known to be active.
 func uncheckedKeys(o wire.Overview, keys []string, generated string) []string {
 	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
 		return key == generated || o.Finality != nil && o.Finality.Key == key

@@ -18,17 +18,17 @@ import (
 	"roundtable/node/running"
 )
 
-// checkRunningNodeos points to attach before init creates a home or spends an invitation.
+// checkRunningNodeos suggests attach before init creates a home or uses up an invitation.
 func checkRunningNodeos(ctx context.Context, m machine, o setup.Options, start bool) error {
 	if o.Home == "" || o.From != "" || o.Witness || setup.IsComplete(o.Home) {
 		return nil
 	}
-	nodes, _, _ := running.Proc(filepath.Join(m.root, "proc")).Find() // doctor reports what cannot be seen
+	nodes, _, _ := running.Proc(filepath.Join(m.root, "proc")).Find() // doctor reports hidden processes
 	return adviseAttach(ctx, m, o, nodes, start)
 }
 
-// adviseAttach refuses only a start that is bound to fail. A nodeos on other ports may follow another chain, and a
-// script without --start may stop it later.
+// adviseAttach refuses only a start that is bound to fail. A nodeos on other ports may be on another chain, and without
+// --start, a script may still stop it.
 func adviseAttach(ctx context.Context, m machine, o setup.Options, nodes []running.Node, start bool) error {
 	i := slices.IndexFunc(nodes, func(n running.Node) bool { return !n.Managed })
 	if i < 0 {
@@ -54,7 +54,7 @@ func adviseAttach(ctx context.Context, m machine, o setup.Options, nodes []runni
 	return nil
 }
 
-// takenNodeAddress returns an address of the new node on which another program listens, or "".
+// takenNodeAddress returns one of the new node's addresses that is already in use, or "".
 func takenNodeAddress(ctx context.Context, o setup.Options) string {
 	for _, address := range []string{
 		cmp.Or(os.Getenv("ROUNDTABLE_NODE_HTTP"), o.HTTP),

@@ -26,7 +26,8 @@ import (
 	"roundtable/manager"
 )
 
-// initAndStart takes a host to a running member. Root only opens the operator's files and starts the service.
+// initAndStart sets up and starts a member on this host. It uses root only to open the operator's files and start the
+// service.
 func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	if o.Dir != "" || o.From != "" {
 		return exit.Usagef("leave out --dir and --from", "--start is for the member of this host")
@@ -53,7 +54,7 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	if o.Join == "" {
 		o.ID = cmp.Or(o.ID, "m1")
 	}
-	if path, err := exec.LookPath(o.Nodeos); err == nil { // the service has another PATH
+	if path, err := exec.LookPath(o.Nodeos); err == nil { // the service has a different PATH
 		o.Nodeos = path
 	}
 	listenOnIPv6(cmd, &o)
@@ -94,13 +95,13 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	return err
 }
 
-// keepInstancePorts gives a named instance that has been ready its own ports again. placeInstance has found them in
-// use, and chosen others.
+// keepInstancePorts restores the configured ports of a named instance that has been ready before. placeInstance saw
+// them in use and chose others.
 func keepInstancePorts(cmd *cobra.Command, o *setup.Options) {
 	if instance.Of(o.Home) == instance.Default || firststart.Pending(o.Home) {
 		return
 	}
-	c, _ := config.Load(filepath.Join(o.Home, "config.toml"), nil, nil) // an invalid one has ports too
+	c, _ := config.Load(filepath.Join(o.Home, "config.toml"), nil, nil) // even an invalid config has ports
 	if c == nil {
 		return
 	}
@@ -126,7 +127,7 @@ func localOverview(ctx context.Context, home string) (wire.Overview, error) {
 	return cl.Overview(ctx)
 }
 
-// stopForCorrection stops a new member, unless production depends on it, or that is unknown.
+// stopForCorrection stops a new member, but only if production is known not to depend on it.
 func stopForCorrection(ctx context.Context, con *console, home string, stop func() error) error {
 	if !manager.Runs(ctx, &config.Config{Manager: config.Manager{Home: home}}) {
 		return stop() // the unit may be about to start it again
@@ -152,7 +153,7 @@ func stopForCorrection(ctx context.Context, con *console, home string, stop func
 	return stop()
 }
 
-// checkNewHost runs doctor before a start. A manager that runs already takes corrected files by itself.
+// checkNewHost runs doctor before a start. A running manager picks up corrected files by itself.
 func checkNewHost(ctx context.Context, con *console, exam doctor.Options) error {
 	if _, err := keeper.Inspect(exam.Home); err == nil {
 		return nil

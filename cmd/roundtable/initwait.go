@@ -23,15 +23,15 @@ import (
 // How long init --start waits.
 const (
 	syncTimeout    = 2 * time.Minute  // for a member that shows no progress
-	failureTimeout = time.Minute      // for a node that has failed; one from before this run is tried again within 30 s
+	failureTimeout = time.Minute      // for a failed node; one that failed before this run is retried within 30 s
 	refusalTimeout = 20 * time.Second // for a likely mistake, such as peers on another chain
-	adviceDelay    = 10 * time.Second // without progress, before it names a likely cause
+	adviceDelay    = 10 * time.Second // time without progress before a likely cause is shown
 )
 
 // obstacle is what a new member still waits for.
 type obstacle struct {
 	text    string
-	fix     string        // "": see the status
+	fix     string        // if empty, the hint points to status
 	timeout time.Duration // how long it may last without progress
 }
 
@@ -150,7 +150,7 @@ func nodeObstacle(self wire.Member, behind, anotherChain bool) *obstacle {
 	return &obstacle{state + ": " + self.Reason, correctFiles, syncTimeout}
 }
 
-// peersHaveAnotherChain reports whether nodeos has logged that refusal since its manager started.
+// peersHaveAnotherChain reports whether nodeos has logged a wrong-chain error since its manager started.
 func peersHaveAnotherChain(ctx context.Context, cl *client.Client, self wire.Member) bool {
 	const lines = 100
 	started, _ := time.Parse(time.RFC3339, self.Started)

@@ -57,7 +57,7 @@ not need this step.`,
 	return cmd
 }
 
-// addInstance creates an instance's user and home. A home that is in use keeps its owner, who may be nodeos' user.
+// addInstance creates an instance's user and home. A home that is in use keeps its owner, which may be nodeos' user.
 func addInstance(ctx context.Context, name instance.Name) error {
 	entry := fmt.Sprintf(`u %s - "Roundtable %s" %s`, name.User(), name, name.Home())
 	if out, err := exec.CommandContext(ctx, "systemd-sysusers", "--inline", entry).CombinedOutput(); err != nil {
@@ -79,8 +79,8 @@ func addInstance(ctx context.Context, name instance.Name) error {
 	return errors.Join(os.Chmod(instance.HomesDir, 0o755), os.Chmod(name.Home(), 0o700), os.Chown(name.Home(), uid, gid))
 }
 
-// placeInstance fits a new home in beside the other instances: it looks them up, and gives a named instance its own
-// ports wherever no flag chose one. A home that no unit runs is left alone, since it may be meant for another host.
+// placeInstance finds the host's other instances, and picks free ports for a named instance unless flags set them. It
+// ignores a home that no unit runs, since that may be meant for another host.
 func placeInstance(cmd *cobra.Command, o *setup.Options) error {
 	home, err := filepath.Abs(o.Home)
 	name := instance.Of(home)

@@ -29,8 +29,8 @@ func addInstanceFlags(cmd *cobra.Command) {
 	})
 }
 
-// selectInstance turns --instance or ROUNDTABLE_INSTANCE into --home. Flags win over the environment, and two choices of
-// the same rank are refused.
+// selectInstance turns --instance or ROUNDTABLE_INSTANCE into --home. Flags override the environment; conflicting flags
+// or conflicting variables are an error.
 func selectInstance(cmd *cobra.Command) error {
 	flag, m := cmd.Flag("instance"), machineOf(cmd)
 	if flag == nil {
@@ -63,10 +63,10 @@ func selectInstance(cmd *cobra.Command) error {
 	return cmd.Flags().Set("home", home)
 }
 
-// rivalFlag returns a given flag that also selects a home or a cluster, or "".
+// rivalFlag returns the name of another given flag that selects a home or cluster, or "".
 func rivalFlag(cmd *cobra.Command) string {
 	rivals := []string{"home", "context"}
-	if cmd.Flag("ca") != nil { // elsewhere, --server is whom a command asks on behalf of a home
+	if cmd.Flag("ca") != nil { // elsewhere, --server is the member to ask on a home's behalf
 		rivals = append(rivals, "server")
 	}
 	if cmd.Name() == "init" {
@@ -80,7 +80,7 @@ func rivalFlag(cmd *cobra.Command) string {
 	return ""
 }
 
-// instanceNames returns the instances of this host, for hints and completion.
+// instanceNames returns this host's instances, for hints and completion.
 func (m machine) instanceNames() (names []string) {
 	installed, _ := instance.List(m.root)
 	for _, i := range installed {

@@ -18,11 +18,11 @@ import (
 	"roundtable/fsm"
 )
 
-// jobWait is the default of --timeout. It exceeds the default timeout of one attempt.
+// jobWait is the default --timeout. It exceeds an attempt's default timeout.
 const jobWait = 15 * time.Minute
 
-// lostAfter is the number of polls in a row that must show no trace of a request before it counts as lost. One is not
-// enough, because the member that answers may be behind. Tests lower it.
+// lostAfter is how many consecutive polls must miss a request before it counts as lost. One is not enough, because the
+// member that answers may be behind. Tests lower it.
 var lostAfter = 30
 
 func jobRunCommand() *cobra.Command {
@@ -62,7 +62,7 @@ must be behind the job's cursor, which does not move. Needs the operate role.`,
 	return cmd
 }
 
-// withResult is withWait for a command that waits by default. It accepts --wait, which other commands need.
+// withResult is like withWait, for a command that waits by default. It still accepts --wait, which other commands need.
 func withResult(cmd *cobra.Command) *cobra.Command {
 	withWait(cmd, jobWait).Flag("wait").Hidden = true
 	cmd.Flag("timeout").Usage = "how long to wait; the run continues after a timeout"
@@ -70,7 +70,7 @@ func withResult(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// fire requests a firing and reports how it ended.
+// fire requests a run and reports its result.
 func fire(cmd *cobra.Command, con *console, cl *client.Client, id string, send request[wire.JobRun]) error {
 	noWait, _ := cmd.Flags().GetBool("no-wait")
 	if noWait && shouldWait(cmd) {
@@ -97,7 +97,7 @@ func fire(cmd *cobra.Command, con *console, cl *client.Client, id string, send r
 	return con.showLine(run, "%s", view.JobEnding(id, *run.Result))
 }
 
-// firing shows a job's progress until the firing of a request has ended.
+// firing shows a job's progress until the requested run has ended.
 func (w waiter) firing(ctx context.Context, id string, request uint64) (result *wire.JobResult, err error) {
 	s := &subject{name: "the firing of " + id, check: "check with: roundtable job show " + id}
 	unseen := 0
@@ -130,7 +130,7 @@ func (w waiter) firing(ctx context.Context, id string, request uint64) (result *
 	return result, err
 }
 
-// hasRequests reports whether a requested firing may be queued or running.
+// hasRequests reports whether a requested run may be queued or in progress.
 func hasRequests(j wire.Job) bool {
 	return j.Queued > 0 ||
 		j.Firing != nil && (j.Firing.Trigger == fsm.TriggerManual || j.Firing.Trigger == fsm.TriggerRedo)

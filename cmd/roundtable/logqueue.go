@@ -14,15 +14,15 @@ const (
 	logFlushTime  = 500 * time.Millisecond
 )
 
-// logQueue writes lines in the background, so that whoever reads the log cannot block this process. It drops what does
-// not fit, and says so once the reader has caught up.
+// logQueue writes lines in the background, so that a slow log reader cannot block this process. It drops lines when
+// full, and reports that once the reader has caught up.
 type logQueue struct {
 	lines   chan queuedLine
-	size    atomic.Int64 // of the queued lines, in bytes
+	size    atomic.Int64 // total bytes queued
 	dropped atomic.Int64
 }
 
-// queuedLine is a text, or a marker of flush.
+// queuedLine is a log line or a flush marker.
 type queuedLine struct {
 	text    []byte
 	reached chan struct{}
@@ -62,7 +62,7 @@ func (q *logQueue) copyTo(w io.Writer, log *slog.Logger) {
 	}
 }
 
-// flush waits until the lines queued so far are written, but not for long.
+// flush waits up to logFlushTime for the queued lines to be written.
 func (q *logQueue) flush() {
 	marker, timeout := queuedLine{reached: make(chan struct{})}, time.After(logFlushTime)
 	select {

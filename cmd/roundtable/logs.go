@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	followWait  = 20 * time.Second       // for a new line, in one request
+	followWait  = 20 * time.Second       // long-poll time for new lines
 	followPause = 250 * time.Millisecond // so that a busy log is fetched in batches
 	followRetry = 2 * time.Second
 	gapNotice   = "lines are missing here: they were discarded before they could be read"
@@ -57,7 +57,7 @@ operate role.`,
 		filter.Since = from.from
 		ctx, stop := interruptible(cmd)
 		defer stop()
-		home, _ := localConfig(cl) // support reports its problems
+		home, _ := localConfig(cl) // the support command reports config errors
 		_, _ = cl.Members(ctx)     // finds the other members if the local manager is down
 		_ = cl.Discover(ctx)       // the given servers may be enough
 		err = showLog(ctx, con, &memberLog{cl: cl, member: args[0], filter: filter}, home, follow)
@@ -85,7 +85,7 @@ func showLog(ctx context.Context, con *console, log *memberLog, home *config.Con
 				printLogLine(con.out, line)
 				continue
 			}
-			raw, _ := json.Marshal(line) // texts and a number always encode
+			raw, _ := json.Marshal(line) // cannot fail: only strings and a number
 			if err := con.showRecord(raw); err != nil {
 				return err
 			}
@@ -120,12 +120,12 @@ func showLog(ctx context.Context, con *console, log *memberLog, home *config.Con
 	}
 }
 
-// mayRecover reports whether a member could not be reached.
+// mayRecover reports whether err means that a member is unreachable.
 func mayRecover(err error) bool {
 	return errors.As(err, new(*client.UnreachableError)) || refusedWith(err, http.StatusServiceUnavailable)
 }
 
-// printLogLine indents the further lines of a message, so that none can pass for a message of its own.
+// printLogLine indents continuation lines, so that they cannot pass for separate messages.
 func printLogLine(w *term.Printer, l wire.LogLine) {
 	first, rest, _ := strings.Cut(strings.TrimSpace(l.Message+"  "+l.Fields), "\n")
 	w.Raw("", fmt.Sprintf("%s %-5s %-7s %s", l.At, strings.ToUpper(l.Level), l.Source, first))
@@ -153,7 +153,7 @@ func (l *memberLog) readSaved(saved manager.Saved, show func(wire.LogPage) error
 	})
 }
 
-// pages shows the lines up to the one that is the newest now.
+// pages shows the lines up to the currently newest one.
 func (l *memberLog) pages(show func(wire.LogPage) error, fetch func() (wire.LogPage, error)) error {
 	for end := int64(-1); end < 0 || l.filter.After < end; {
 		page, err := fetch()
@@ -171,8 +171,8 @@ func (l *memberLog) pages(show func(wire.LogPage) error, fetch func() (wire.LogP
 	return nil
 }
 
-// askAny sends a request about a member to each known server until one succeeds: one may be too old to pass it on, or
-// cut off from that member. A server's own explanation is preferred to a failure to reach it.
+// askAny sends a request about a member to each known server until one succeeds: a server may be too old to forward it,
+// or cut off from that member. If all fail, an error response is preferred to a connection error.
 func askAny[T any](cl *client.Client, member string, ask func(*client.Client) (T, error)) (result T, failure error) {
 	best := 0
 	for _, c := range cl.Split() {

@@ -26,7 +26,7 @@ type machine struct {
 	now            func() time.Time
 	synced         func() (bool, error) // whether the kernel reports the clock as synchronized
 	socket         string               // the default server, if it exists
-	root           string               // of the file system with the instances
+	root           string               // file system root for finding instances
 	result         *document            // for stdout; set by run
 }
 

@@ -74,7 +74,7 @@ without --for removes the time limit. Without arguments, the command shows the c
 	return cmd
 }
 
-// printRemaining lists the maintenance that is still on after some was ended.
+// printRemaining lists any maintenance still in effect after "maintenance off".
 func printRemaining(ctx context.Context, cl *client.Client, w *term.Printer) {
 	o, err := cl.Overview(ctx)
 	if err != nil {

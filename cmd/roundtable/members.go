@@ -123,7 +123,7 @@ role.`,
 		ValidArgsFunction: firstArg(completeMembers),
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		id := args[0]
-		o, _ := cl.Overview(cmd.Context()) // the removal reports a cluster that does not answer
+		o, _ := cl.Overview(cmd.Context()) // the removal itself reports an unreachable cluster
 		known := len(o.Members) == 0 || slices.ContainsFunc(o.Members, func(m wire.Member) bool { return m.ID == id })
 		if !known && !con.yes && term.Columns(con.stdin) == 0 {
 			return exit.Usagef("see: roundtable members; to remove it from the raft group anyway, add --yes",
@@ -144,7 +144,7 @@ role.`,
 	}), shortWait))
 }
 
-// warnOfRemoval says what the cluster will lack without a member. The cluster itself protects its majority and its
+// warnOfRemoval warns of what the cluster would lose with a member. The cluster itself protects its majority and its
 // holder.
 func warnOfRemoval(con *console, o wire.Overview, id string) {
 	for _, loss := range o.HostLosses {
@@ -217,7 +217,7 @@ func voteCommand(name, short, long, suffrage string) *cobra.Command {
 	}), shortWait)
 }
 
-// awaitMember, with --wait, polls until pending returns "" and then prints result.
+// awaitMember implements --wait: it polls until pending returns "", then prints result.
 func awaitMember(cmd *cobra.Command, con *console, cl *client.Client, name, result string,
 	pending func(context.Context) string) error {
 	if !shouldWait(cmd) {

@@ -9,8 +9,8 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// warnOfMissingCAKey says if no member can admit an invited one now. The invitation is not refused, because a cluster
-// that keeps the key offline installs it only for the join.
+// warnOfMissingCAKey warns if no member can currently admit the invitee. The invitation is not refused, because a
+// cluster that keeps the key offline installs it only for the join.
 func warnOfMissingCAKey(w *term.Printer, o wire.Overview, invited, home string) {
 	last := hostloss.LastWithCAKey(o)
 	var reason string

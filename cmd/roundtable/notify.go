@@ -22,7 +22,7 @@ func notifyCommand() *cobra.Command {
 	return cmd
 }
 
-// deliveryResult is a receiver's result, for programs.
+// deliveryResult is the machine-readable result for one receiver.
 type deliveryResult struct {
 	announce.Outcome
 	OK    bool   `json:"ok"`

@@ -14,11 +14,11 @@ import (
 	"roundtable/api/wire"
 )
 
-// document is what a command prints for programs. It is held back until the command ends, so that an error can become
-// part of it: a script that parses stdout gets exactly one JSON or YAML document.
+// document is a command's machine-readable output. It is held back until the command ends, so that it can include an
+// error: a script that parses stdout gets exactly one JSON or YAML document.
 type document struct {
 	held    []byte // JSON; nil if there is no result
-	printed bool   // by console.flush, so an error goes to stderr only
+	printed bool   // already flushed, so an error goes to stderr only
 }
 
 // finish prints the held result, with the failure if there is one. Without a result the failure is printed as one
@@ -38,8 +38,8 @@ func (d *document) finish(w io.Writer, format string, failure *wire.Error) error
 	return writeDocument(w, format, withError(d.held, field))
 }
 
-// withError adds the error to a result that is an object. A list has no place for it and stays as it is, since scripts
-// expect all of its elements to be alike.
+// withError adds the error to a result that is an object. A list is left unchanged, since scripts expect uniform
+// elements.
 func withError(result, failure []byte) []byte {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(result, &fields) != nil || len(fields) == 0 || fields["error"] != nil {
@@ -86,7 +86,7 @@ func programFormat(cmd *cobra.Command, args []string, rejected bool) string {
 		flags.ParseErrorsAllowlist.UnknownFlags = true
 		flags.SetOutput(io.Discard)
 		flags.StringVarP(&format, "output", "o", format, "")
-		_ = flags.Parse(args) // what it has read up to a mistake is all there is to know
+		_ = flags.Parse(args) // on error, use whatever was parsed so far
 	}
 	if format != "json" && format != "yaml" {
 		return ""

@@ -19,8 +19,8 @@ import (
 	"roundtable/manager"
 )
 
-// enterHome makes root the owner of a home, and returns that as an absolute path: the working directory may be closed
-// to the owner.
+// enterHome switches from root to a home's owner. It then returns an absolute path, since the owner may lack access to
+// the working directory.
 func enterHome(home string) (string, error) {
 	if owner, ok := ownerOf(home); !ok || owner == 0 || os.Geteuid() != 0 {
 		return home, nil
@@ -32,14 +32,14 @@ func enterHome(home string) (string, error) {
 	return home, becomeOwner(home)
 }
 
-// isOthersHome reports whether a home's manager runs as another user than this process. That is the home's owner,
-// except where root lets this user write into its folder, as at the top of a pod's volume.
+// isOthersHome reports whether a home's manager runs as a different user than this process. The manager runs as the
+// home's owner, unless root owns the home and this user can write to it, as with a pod's volume.
 func isOthersHome(home string) bool {
 	owner, ok := ownerOf(home)
 	return ok && owner != os.Geteuid() && (owner != 0 || unix.Access(home, unix.W_OK) != nil)
 }
 
-// inHome reports whether a path leads through a home, whose owner can then choose where it ends.
+// inHome reports whether a path passes through a home, whose owner could redirect it.
 func inHome(home, path string) bool {
 	dir, err := os.Stat(home)
 	found := false
@@ -52,7 +52,8 @@ func inHome(home, path string) bool {
 	return found
 }
 
-// enterHomeOfFlags is enterHome for a command that works without a manager, if one of these flags names a file in the home.
+// enterHomeOfFlags switches to the home's owner if a named flag points into the home, for commands that work without a
+// manager.
 func enterHomeOfFlags(cmd *cobra.Command, names ...string) error {
 	names = slices.DeleteFunc(names, func(name string) bool { return !cmd.Flags().Changed(name) })
 	if !slices.ContainsFunc(names, func(name string) bool { return inHome(homeOf(cmd), stringFlag(cmd, name)) }) {
@@ -67,8 +68,8 @@ func enterHomeOfFlags(cmd *cobra.Command, names ...string) error {
 	return becomeOwner(homeOf(cmd))
 }
 
-// becomeOwner gives up root for the owner of a home. Root would pass every test of permissions, leave its own files in
-// repositories, and run programs that the owner chose.
+// becomeOwner drops root privileges and becomes the home's owner. Root would pass every permission check, leave
+// root-owned files in repositories, and run programs that the owner chose.
 func becomeOwner(home string) error {
 	info, err := os.Stat(home)
 	if err != nil || os.Geteuid() != 0 {
@@ -84,7 +85,7 @@ func becomeOwner(home string) error {
 		if id, err := strconv.Atoi(u.Gid); err == nil {
 			gid, dir = id, u.HomeDir
 		}
-		names, _ := u.GroupIds() // without them it has fewer rights, never more
+		names, _ := u.GroupIds() // on error, the process only has fewer permissions
 		for _, name := range names {
 			if id, err := strconv.Atoi(name); err == nil {
 				groups = append(groups, id)
@@ -102,7 +103,7 @@ func becomeOwner(home string) error {
 	return nil
 }
 
-// enterConfig is loadConfig as the home's owner. From then on, the home's secrets are hidden.
+// enterConfig loads the configuration as the home's owner, and starts redacting the home's secrets.
 func enterConfig(home string) (*config.Config, error) {
 	home, err := enterHome(home)
 	if err != nil {

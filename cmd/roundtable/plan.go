@@ -136,9 +136,9 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 	return cmd
 }
 
-// warnOfDefaultRetry says that a cluster in the middle of an upgrade may not store --retries 0.
+// warnOfDefaultRetry warns that a cluster in the middle of an upgrade may not store --retries 0.
 func warnOfDefaultRetry(ctx context.Context, con *console, cl *client.Client) {
-	status, _ := cl.Overview(ctx) // adding the plan reports a cluster that does not answer
+	status, _ := cl.Overview(ctx) // adding the plan reports an unreachable cluster
 	for _, a := range status.Alerts {
 		if a.Code == wire.AlertUpgradeUnfinalized {
 			con.err.Line("warning: finalizing the upgrade may give this plan one retry; add it again afterwards")
@@ -146,7 +146,7 @@ func warnOfDefaultRetry(ctx context.Context, con *console, cl *client.Client) {
 	}
 }
 
-// createPlanWithRetries is Client.CreatePlan, but sends the number of retries even if it is 0.
+// createPlanWithRetries is like Client.CreatePlan, but sends the retry count even if it is 0.
 func createPlanWithRetries(cl *client.Client, p wire.PlanRequest) request[wire.PlanSet] {
 	body := struct {
 		wire.PlanRequest

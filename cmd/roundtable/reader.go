@@ -138,7 +138,8 @@ func (f *readerFlags) run(cmd *cobra.Command, input string, con *console) error 
 		if err := f.prepareStore(&o, con); err != nil {
 			return err
 		}
-		// A closed stdout must be an error, not the end of the process: the blocks so far have to reach the store.
+		// A closed stdout must cause an error rather than kill the process, so that decoded blocks still reach the
+		// store.
 		broken := make(chan os.Signal, 1)
 		signal.Notify(broken, syscall.SIGPIPE)
 		defer signal.Stop(broken)
@@ -154,7 +155,7 @@ func (f *readerFlags) run(cmd *cobra.Command, input string, con *console) error 
 	if failure, ok := errors.AsType[*reader.ConvertError](err); ok {
 		return exit.New(exit.Failed, err.Error(), failure.Hint)
 	}
-	if err == nil && summary.Interrupted && size > 0 { // for a pipe, that is the usual end
+	if err == nil && summary.Interrupted && size > 0 { // a pipe normally ends this way
 		return exit.New(exit.Failed, "interrupted before the end of "+o.Name, "run it again to convert the rest")
 	}
 	return err
@@ -211,7 +212,7 @@ func (f *readerFlags) prepareStore(o *reader.ConvertOptions, con *console) (err 
 	return nil
 }
 
-// outputStore is storeAccess for --out, and creates a folder.
+// outputStore is like storeAccess, but creates a missing folder.
 func outputStore(out, envFile string) (storeURL string, env []string, err error) {
 	if storeURL, env, err = storeAccess(out, envFile); err != nil || isURL(out) {
 		return storeURL, env, err
@@ -244,18 +245,18 @@ func storeAccess(place, envFile string) (storeURL string, env []string, err erro
 	return storeURL, env, nil
 }
 
-// readerWorkerCommand is the child process of a member with the role reader.
+// readerWorkerCommand is the child process of a reader member.
 func readerWorkerCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: reader.Subcommand, Short: "Run the reader of a manager", Hidden: true, Args: cobra.NoArgs,
 		Long: "Reads its configuration as JSON lines from stdin, and reports its status in JSON lines on stdout. " +
 			"It is started by a manager, and ends with stdin.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_ = node.Expendable(os.Getpid()) // it loses nothing when it is killed
+			_ = node.Expendable(os.Getpid()) // killing it loses nothing
 			if err := security.NoCoreDumps(); err != nil {
 				return err
 			}
-			signal.Ignore(syscall.SIGPIPE) // to stop in order when the manager dies
+			signal.Ignore(syscall.SIGPIPE) // shut down cleanly when the manager dies
 			ctx, stop := interruptible(cmd)
 			defer stop()
 			return reader.RunChild(ctx, cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr())

@@ -12,10 +12,10 @@ import (
 	"roundtable/node/reader"
 )
 
-// progressLineEvery is the time between two lines of progress in a log.
+// progressLineEvery is the interval between progress lines in a log.
 const progressLineEvery = 10 * time.Second
 
-// readerProgress shows a conversion on stderr. The input is read through it, to know how much of a file is done.
+// readerProgress shows a conversion's progress on stderr. It wraps the input to count the bytes read.
 type readerProgress struct {
 	in       io.Reader
 	size     int64 // 0 if unknown
@@ -25,7 +25,7 @@ type readerProgress struct {
 	display     *term.Progress
 	quiet       bool // blocks are printed to the same terminal
 	began, last time.Time
-	warnings    int // those already printed
+	warnings    int // number already printed
 	storeError  string
 }
 
@@ -89,7 +89,7 @@ func (p *readerProgress) finish(s reader.ConvertSummary, out string) {
 		out = store.Mask(out)
 	}
 	switch {
-	case out == "" || s.Waiting > 0: // the error says more
+	case out == "" || s.Waiting > 0: // the error explains it
 	case s.Uploaded == 0:
 		p.con.err.Line("No bundle of 100 irreversible blocks is complete: the blocks are in one-blocks/ of %s.", out)
 	case s.Uploaded < s.Last:

@@ -163,7 +163,7 @@ func printJobsInDoubt(con *console, before, after *fsm.State) {
 	}
 }
 
-// mayHaveFired reports whether the lost members may have fired a job, or one that it follows.
+// mayHaveFired reports whether the lost members may have run a job, or a job that it follows.
 func mayHaveFired(s *fsm.State, j fsm.Job) bool {
 	followed, follows := s.Jobs[j.Spec.When.Follows]
 	return j.MayHaveFired() || follows && mayHaveFired(s, followed)
@@ -243,7 +243,7 @@ func printSurvivor(con *console, self string, r *manager.Recovery) {
 
 const untilJoined = "nothing is produced until another member has joined."
 
-// whyNoSigner describes a member that never signs, and returns "" for any other.
+// whyNoSigner returns why a member never signs, or "" if it can.
 func whyNoSigner(s *fsm.State, id string) string {
 	switch m, ok := s.Members[id]; {
 	case ok && !m.HasNode():

@@ -26,10 +26,10 @@ import (
 // reloadTime bounds a reload. It is below the unit's TimeoutStartSec, which also applies to ExecReload.
 const reloadTime = 110 * time.Second
 
-// reloadResult is the output of reload for programs.
+// reloadResult is the machine-readable output of reload.
 type reloadResult struct {
 	Check string `json:"check"` // the strictest health check that passed before and after
-	// Change says what becomes of a changed configuration of the node; omitted if there is none.
+	// Change describes the state of a pending change to the node's configuration, if any.
 	Change string `json:"change,omitempty"`
 }
 
@@ -86,8 +86,8 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 	})
 }
 
-// checkFirstSource returns the error with which a reload ends if the node has no data and cannot use [bootstrap]. That
-// reload still takes place, since it stops no node, and may be needed for another reason.
+// checkFirstSource returns an error if the node has no data and cannot use [bootstrap]. The reload still goes ahead
+// before reporting it, since it stops no node and may be needed for another reason.
 func checkFirstSource(con *console, c *config.Config) error {
 	if !c.HasNode() || c.Bootstrap == (config.Bootstrap{}) {
 		return nil
@@ -111,7 +111,7 @@ func checkFirstSource(con *console, c *config.Config) error {
 	return nil
 }
 
-// pendingChange describes a change of this member's node that has not taken effect; "" if there is none.
+// pendingChange describes a pending configuration change for this member's node; "" if there is none.
 func pendingChange(ctx context.Context, cl *client.Client) string {
 	const changed = "nodeos' configuration has changed"
 	status, err1 := cl.Overview(ctx)
@@ -136,7 +136,7 @@ func pendingChange(ctx context.Context, cl *client.Client) string {
 	}
 }
 
-// strictestCheck returns the strictest health check that a member passes, apart from those for a role.
+// strictestCheck returns the strictest health check that a member passes, ignoring role checks.
 func strictestCheck(ctx context.Context, cl *client.Client) string {
 	for _, check := range []string{"synced", "ready"} {
 		if ok, _, _ := cl.Health(ctx, check); ok {
@@ -146,7 +146,7 @@ func strictestCheck(ctx context.Context, cl *client.Client) string {
 	return "live"
 }
 
-// warnOfReload prints the alerts under which a reload may cost slots.
+// warnOfReload prints any alerts that mean a reload may cost slots.
 func warnOfReload(ctx context.Context, con *console, cl *client.Client) {
 	status, err := cl.Overview(ctx)
 	if err != nil {
@@ -160,7 +160,7 @@ func warnOfReload(ctx context.Context, con *console, cl *client.Client) {
 	}
 }
 
-// awaitCheck waits until the new manager has joined the cluster and passes a health check. A long wait is explained.
+// awaitCheck waits until the new manager has joined the cluster and passes a health check. It explains long waits.
 func awaitCheck(ctx context.Context, con *console, cl *client.Client, check string) error {
 	const pause, pollsPerNotice = 500 * time.Millisecond, 20
 	shown := map[string]bool{}
@@ -170,7 +170,7 @@ func awaitCheck(ctx context.Context, con *console, cl *client.Client, check stri
 			ok, reason, _ = cl.Health(ctx, "ready")
 		}
 		last = cmp.Or(reason, last)
-		// After a pass, this pause lets the member's report reach the others, one of which may be reloaded next.
+		// Pause even after a pass, so that the member's report reaches the others before one is reloaded next.
 		if late := clock.Sleep(ctx, pause) != nil; ok {
 			return nil
 		} else if late {

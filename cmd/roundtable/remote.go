@@ -11,7 +11,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 )
 
-// remote completes a command that sends requests: it adds the output and connection flags and runs f with a client.
+// remote sets up a command that sends requests: it adds the output and connection flags and runs f with a client.
 func remote(cmd *cobra.Command, f func(*cobra.Command, []string, *console, *client.Client) error) *cobra.Command {
 	return local(withConnection(cmd), func(cmd *cobra.Command, args []string, con *console) error {
 		var cl *client.Client
@@ -72,7 +72,7 @@ func connect(cmd *cobra.Command, cfg client.Config) (*client.Client, error) {
 	return p.Connect(cfg, m.stdin, m.now)
 }
 
-// request is a method of the client with its arguments bound.
+// request is a client method with its arguments bound.
 type request[T any] = func(context.Context, ...client.Option) (T, error)
 
 func bind[A, T any](f func(context.Context, A, ...client.Option) (T, error), a A) request[T] {
@@ -94,7 +94,7 @@ func get[T any](ctx context.Context, con *console, send request[T], render func(
 	return con.show(raw, func(w *term.Printer) { render(w, v) })
 }
 
-// change is get for a request that changes the cluster.
+// change is like get, for a request that modifies the cluster.
 func change[T any](ctx context.Context, con *console, send request[T], render func(*term.Printer, T)) error {
 	return unconfirmed(get(ctx, con, send, render), "roundtable status")
 }

@@ -32,7 +32,7 @@ func report(err error, stderr io.Writer, name clusterName) int {
 	return list[0].Code
 }
 
-// failures returns what to report for an error. Only a configuration can have more than one.
+// failures splits an error into the failures to report. Only configuration errors yield several.
 func failures(err error) (list []*exit.Error) {
 	invalid := func(message, hint string) *exit.Error {
 		return exit.New(exit.Failed, message, hint).Because(fsm.ErrConfig.Rule)
@@ -63,7 +63,7 @@ func failures(err error) (list []*exit.Error) {
 }
 
 // errorForPrograms returns an error in the API's format, or nil if there is none or the exit code is the whole result.
-// Several problems of a configuration become the lines of one message.
+// Multiple configuration problems are joined into one message.
 func errorForPrograms(err error) *wire.Error {
 	if err == nil {
 		return nil

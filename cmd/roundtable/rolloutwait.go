@@ -23,11 +23,11 @@ const blockedTime = 5 * time.Second
 // rolloutWait follows a configuration change through the rollouts that it needs.
 type rolloutWait struct {
 	waiter
-	revision uint64 // of the awaited overlay
+	revision uint64 // the overlay revision to wait for
 
 	config  wire.ClusterConfig // the last response
-	rollout *trackedOperation  // the last one that was seen running, or nil
-	blocked time.Time          // since when; zero if it is not blocked
+	rollout *trackedOperation  // the last rollout seen running, or nil
+	blocked time.Time          // when it became blocked; zero if it is not
 }
 
 // awaitRollout succeeds once every member has reported that its node runs that revision of the overlay.
@@ -100,8 +100,8 @@ func (w *rolloutWait) summary(out *term.Printer) {
 	out.Line("every node runs this configuration")
 }
 
-// followRollout is operations --follow for a rollout, which may not have started yet. followed is false if there is
-// none to report on. list holds the cluster's operations, of which only rollouts may be running.
+// followRollout implements operations --follow for a rollout, which may not have started yet. followed is false if
+// there is none to report. list holds the cluster's operations; only rollouts may be running.
 func followRollout(ctx context.Context, w waiter, list []wire.Operation) (followed bool, err error) {
 	c, err := w.cl.Settings(ctx)
 	if err != nil {
@@ -125,8 +125,8 @@ func followRollout(ctx context.Context, w waiter, list []wire.Operation) (follow
 	return false, nil // no node needed a restart
 }
 
-// endsWith reports whether a failed rollout is the newest operation, apart from its handoffs and from the rollout that
-// brings the members it had finished back to the previous overlay.
+// endsWith reports whether a failed rollout is the newest operation, ignoring its handoffs and the rollout that reverts
+// the members it had already updated.
 func endsWith(list []wire.Operation, id string) bool {
 	i := slices.IndexFunc(list, func(o wire.Operation) bool { return o.ID == id })
 	if i < 0 {

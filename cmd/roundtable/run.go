@@ -123,15 +123,15 @@ func prepareProcess(home string) (*config.Config, error) {
 		}
 		crashBySignal()
 	}
-	if conf.PublicAPI.Listen == "" || conf.MaySign() { // the public may use all cores, but not those of a producer
+	if conf.PublicAPI.Listen == "" || conf.MaySign() { // a public API may use all cores, except on a producer
 		oneProcessor()
 	}
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGPIPE) // children would inherit signal.Ignore
 	return conf, nil
 }
 
-// exitThrough ends the process with a code, or that of an error. Returning the error would print it directly, and a
-// full pipe would then keep a failed raft leader alive.
+// exitThrough exits with code, or with err's code after reporting err through the queue. Returning the error would
+// print it directly, and a full pipe would then keep a failed raft leader alive.
 func exitThrough(queue *logQueue, code int, err error) {
 	code = cmp.Or(report(err, queue, clusterName{}), code)
 	queue.flush()
@@ -144,9 +144,9 @@ func exitThrough(queue *logQueue, code int, err error) {
 func crashBySignal() { debug.SetTraceback("crash") }
 
 // oneProcessor stops the Go runtime from waking a second thread whenever a goroutine becomes ready, which is most of an
-// idle manager's cost: without it a holder and leader uses a third more CPU, and its gate answers in 0.54 ms instead of
-// 0.40. A burst of work can delay a signature, but the runtime preempts after 10 ms and nodeos waits 400. GOMAXPROCS
-// overrides it.
+// idle manager's cost: without this, a member that is both holder and leader uses a third more CPU, and its gate
+// answers in 0.54 ms instead of 0.40. A burst of work can delay a signature, but the runtime preempts after 10 ms and
+// nodeos waits 400. GOMAXPROCS overrides it.
 func oneProcessor() {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(1)

@@ -88,7 +88,7 @@ var settingKeys = []string{
 	"cluster", "chain_id", "producers", "slots", "fixed_lease", "maintenance", "overlay", "take_over",
 }
 
-// settingOfFileKey maps the keys of config.toml that are also settings of the cluster.
+// settingOfFileKey maps config.toml keys to the corresponding cluster settings.
 var settingOfFileKey = map[string]string{
 	"cluster.name": "cluster", "cluster.producers": "producers",
 	"lease.slots": "slots", "lease.fixed": "fixed_lease",
@@ -157,7 +157,7 @@ the new overlay, and 1 if the rollout fails or cannot start.`,
 	return cmd
 }
 
-// setConfig changes the settings, and with --wait follows a new overlay to the nodes. keys lists the settings to print.
+// setConfig changes the settings, and with --wait follows a new overlay's rollout. keys lists the settings to print.
 func setConfig(cmd *cobra.Command, con *console, cl *client.Client, patch wire.ConfigPatch, keys []string) error {
 	changed := func(w *term.Printer, v wire.ConfigSet) {
 		for _, s := range settingsOf(v.Config) {
@@ -186,7 +186,7 @@ func setConfig(cmd *cobra.Command, con *console, cl *client.Client, patch wire.C
 	if v.Config.Rollout == nil {
 		return errNoRolloutStatus
 	}
-	// A revision is the index of its entry. A higher one belongs to a later change.
+	// A revision is its entry's log index. A higher one belongs to a later change.
 	r, err := awaitRollout(ctx, w, min(v.Config.Rollout.Revision, v.Index))
 	if err != nil {
 		return err
@@ -245,7 +245,7 @@ func readOverlay(file string, in io.Reader) (string, error) {
 		defer f.Close()
 		in = f
 	}
-	text, err := textlimit.ReadAll(in, file) // the server refuses one that is too long for an overlay
+	text, err := textlimit.ReadAll(in, file) // the server enforces the overlay's size limit
 	if err == nil {
 		text, err = textfile.Decode(text)
 	}

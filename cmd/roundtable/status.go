@@ -66,8 +66,8 @@ With --output json, --check prints the alerts: code, severity, member, since, te
 	return cmd
 }
 
-// alertsOf returns the alerts of an overview. If it came from the manager of a local home, that is also compared
-// with the installed version.
+// alertsOf returns an overview's alerts. For a local home, it adds one if the manager's version differs from the
+// installed one.
 func alertsOf(o wire.Overview, home string) []wire.Alert {
 	list := slices.Clone(o.Alerts)
 	if len(list) == 0 { // an older manager sends only texts
@@ -100,7 +100,8 @@ var nagios = map[string]struct {
 	word string
 }{"": {0, "OK"}, wire.Info: {0, "OK"}, wire.Warning: {1, "WARNING"}, wire.Critical: {2, "CRITICAL"}, "unknown": {3, "UNKNOWN"}}
 
-// checkStatus is status --check. It prints no notices: the output is one line, and an unreachable member has an alert.
+// checkStatus implements status --check. It prints no notices: the output is one line, and an unreachable member has an
+// alert.
 func checkStatus(cmd *cobra.Command, con *console) error {
 	cl, err := connect(cmd, client.Config{})
 	if err != nil {
@@ -122,7 +123,7 @@ func checkStatus(cmd *cobra.Command, con *console) error {
 	return reportCheck(con, severity, text, list)
 }
 
-// worstAlert sums alerts up in one line. Without alerts, both results are empty.
+// worstAlert summarizes alerts in one line. Without alerts, both results are empty.
 func worstAlert(list []wire.Alert) (severity, text string) {
 	if len(list) == 0 {
 		return "", ""
@@ -134,8 +135,8 @@ func worstAlert(list []wire.Alert) (severity, text string) {
 	return worst.Severity, worst.Text
 }
 
-// reportUnknown reports that the cluster could not be checked. Programs get the error, since an empty list of alerts
-// would mean that all is well.
+// reportUnknown reports that the cluster could not be checked. Scripts get the error, since an empty alert list would
+// mean that all is well.
 func reportUnknown(con *console, err error) error {
 	if con.human() {
 		return reportCheck(con, "unknown", err.Error(), nil)
@@ -144,7 +145,7 @@ func reportUnknown(con *console, err error) error {
 	return exit.New(nagios["unknown"].code, f.Message, f.Hint).Because(cmp.Or(f.Reason, exit.DefaultReason(f.Code)))
 }
 
-// reportCheck prints a Nagios status line, or the alerts for programs, and returns the severity's exit code.
+// reportCheck prints a Nagios status line, or machine-readable alerts, and returns the severity's exit code.
 func reportCheck(con *console, severity, text string, list []wire.Alert) error {
 	result := nagios[severity]
 	if result.code >= nagios[wire.Critical].code {
@@ -160,7 +161,7 @@ func reportCheck(con *console, severity, text string, list []wire.Alert) error {
 
 const refreshInterval = time.Second
 
-// watchStatus is status --watch. While no member answers, it shows the last response with its age.
+// watchStatus implements status --watch. While no member answers, it shows the last response with its age.
 func watchStatus(cmd *cobra.Command, con *console) error {
 	notice := ""
 	cl, err := connect(cmd, client.Config{Notify: func(n client.Notice) {

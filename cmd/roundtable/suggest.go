@@ -69,8 +69,8 @@ func onlyArgs(words ...string) cobra.PositionalArgs {
 	}
 }
 
-// commandBeforeFlags returns cobra's handler for a bad flag in the command line args. If the command is mistyped, it
-// reports that instead: the flag is probably right for the intended command.
+// commandBeforeFlags returns cobra's flag error handler for the command line args. If the command is mistyped, the
+// handler reports that instead: the flag is probably right for the intended command.
 func commandBeforeFlags(args []string) func(*cobra.Command, error) error {
 	return func(cmd *cobra.Command, badFlag error) error {
 		_, rest, err := cmd.Root().Find(args)
@@ -105,7 +105,7 @@ func suggestions(cmd *cobra.Command, word string) (list []string) {
 	if own, ok := equivalents[strings.ToLower(word)]; ok && !cmd.HasParent() {
 		return []string{cmd.CommandPath() + " " + own}
 	}
-	if elsewhere := pathsOf(cmd.Root(), word); len(elsewhere) == 1 { // the right word below the wrong command
+	if elsewhere := pathsOf(cmd.Root(), word); len(elsewhere) == 1 { // a valid subcommand under the wrong parent
 		list = elsewhere
 	}
 	const typos = 2

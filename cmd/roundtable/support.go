@@ -83,7 +83,7 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 	for _, m := range overview.Members {
 		ids = append(ids, m.ID)
 	}
-	raft, raftErr := cl.Raft(ctx) // a manager that started without a quorum may know the members only from there
+	raft, raftErr := cl.Raft(ctx) // after a start without quorum, only raft may know the members
 	r.miss("the members of the raft group", raftErr)
 	for _, p := range raft.Peers {
 		ids = append(ids, p.ID)
@@ -103,7 +103,7 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 	if len(errs) > 0 && refusedWith(errs[0], 401, 403) && len(r.files) == 0 {
 		return errs[0]
 	}
-	if err == nil && !slices.Contains(errs, nil) { // older members have at least these
+	if err == nil && !slices.Contains(errs, nil) { // older members provide at least these
 		r.files["status.json"] = manager.RedactJSON(status)
 		_, err := cl.History(ctx, 0, client.RawBody(&history))
 		r.files["history.json"] = manager.RedactJSON(history)

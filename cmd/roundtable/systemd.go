@@ -11,7 +11,7 @@ import (
 	"roundtable/clock"
 )
 
-// service is a running manager, as systemd needs to see it (manager.Live).
+// service is systemd's view of a running manager (manager.Live).
 type service interface {
 	Check(ctx context.Context) error
 	Line() string
@@ -20,7 +20,7 @@ type service interface {
 // statusEvery is how often the status line is checked for changes.
 const statusEvery = time.Second
 
-// notifier sends messages of sd_notify(3).
+// notifier sends sd_notify(3) messages.
 type notifier func(text string)
 
 func (n notifier) send(format string, args ...any) { n(fmt.Sprintf(format, args...)) }
@@ -35,8 +35,8 @@ func (n notifier) stopping(bound time.Duration) {
 // extendEvery is how often the stop timeout is extended. It is well below the shortest extension.
 const extendEvery = 10 * time.Second
 
-// extendStop keeps extending the stop timeout until ctx ends, because a node that writes a large state is waited for
-// as long as it makes progress (node.stop_limit).
+// extendStop keeps extending the stop timeout until ctx ends, because a node may keep writing a large state as long as
+// it makes progress (node.stop_limit).
 func (n notifier) extendStop(ctx context.Context, every time.Duration, bound func() time.Duration) {
 	for clock.Sleep(ctx, every) == nil {
 		n.send("%s\nEXTEND_TIMEOUT_USEC=%d", daemon.SdNotifyWatchdog, bound().Microseconds())

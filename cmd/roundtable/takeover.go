@@ -53,8 +53,8 @@ make sure that nobody ran "roundtable recover" on the missing member.`,
 	}))
 }
 
-// takeoverQuestion asks for more than a y unless the other node is known to show no sign of life. It never refuses: a
-// node that was stopped a moment ago, as it should be, still has recent blocks and votes.
+// takeoverQuestion requires a typed word rather than y, unless the other node is known to be inactive. It never
+// refuses: a node that was just stopped, as instructed, still has recent blocks and votes.
 func takeoverQuestion(other *wire.OtherNode) (text, word string) {
 	const risk = "Slots are signed twice if another node still produces, or if a missing member was recovered.\n"
 	switch {
@@ -88,7 +88,7 @@ sign. Your slots are missed until that node starts producing.`,
 			return err
 		}
 
-		before, _ := cl.Overview(cmd.Context()) // without it, the advice on the vote has placeholders
+		before, _ := cl.Overview(cmd.Context()) // on error, the vote advice uses placeholders
 		return change(cmd.Context(), con, bind(cl.Yield, wire.YieldRequest{Reason: reason}), func(w *term.Printer, v wire.YieldedTo) {
 			w.Line("the cluster signs nothing from slot %d (%s) on%s", v.From, view.Clock(v.FromAt), nextWindow(v.NextAt))
 			adviseOnVote(w, before)
@@ -99,7 +99,7 @@ sign. Your slots are missed until that node starts producing.`,
 	return cmd
 }
 
-// adviseOnVote says how the finality vote follows production. The other node is often that of a stopped member.
+// adviseOnVote explains how to move the finality vote too. The other node often belongs to a stopped member.
 func adviseOnVote(w *term.Printer, o wire.Overview) {
 	if f := o.Finality; f != nil && (f.State == "off" || f.State == "none") {
 		return

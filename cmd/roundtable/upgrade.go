@@ -74,7 +74,7 @@ To finalize an upgrade of Roundtable itself, see "roundtable cluster-version".`,
 	return cmd
 }
 
-// notTags maps words that look like subcommands of upgrade to the commands that do their work.
+// notTags maps words that look like subcommands of upgrade to the real commands.
 var notTags = map[string]string{
 	"finalize": "cluster-version finalize",
 	"finalise": "cluster-version finalize",

@@ -55,7 +55,7 @@ func versionOf(info *debug.BuildInfo) string {
 
 const versionTimeout = 2 * time.Second
 
-// versionReport is the output of the version command for programs.
+// versionReport is the machine-readable output of the version command.
 type versionReport struct {
 	Client wire.Version  `json:"client"`
 	Server *wire.Version `json:"server,omitempty"`

@@ -56,8 +56,7 @@ type waiter struct {
 // withWaitTimeout applies --timeout. Tests replace it with one that needs no clock.
 var withWaitTimeout = context.WithTimeout
 
-// newWaiter also returns the context to wait with, which ends on Ctrl-C and after the command's --timeout, if it has
-// one.
+// newWaiter returns a waiter and its context, which ends on Ctrl-C or after the command's --timeout, if any.
 func newWaiter(cmd *cobra.Command, con *console, cl *client.Client) (waiter, context.Context, func()) {
 	ctx, stop := interruptible(cmd)
 	timeout, _ := cmd.Flags().GetDuration("timeout")
@@ -68,7 +67,7 @@ func newWaiter(cmd *cobra.Command, con *console, cl *client.Client) (waiter, con
 	return waiter{con, cl, timeout}, ctx, func() { cancel(); stop() }
 }
 
-// subject describes what is waited for, for when the wait ends first.
+// subject describes what is awaited, for timeout and interrupt messages.
 type subject struct {
 	name   string // such as "restart 563"
 	check  string // how to check on it later
@@ -80,7 +79,7 @@ type pollFunc func(context.Context, *term.Progress) (pending string, done bool, 
 
 // poll calls f until it is done or ctx ends.
 func (w waiter) poll(ctx context.Context, s *subject, f pollFunc) error {
-	_ = w.cl.Discover(ctx) // on failure the configured servers have to do
+	_ = w.cl.Discover(ctx) // on failure, use the configured servers
 	p := w.con.err.Progress()
 	defer p.Clear()
 	pending := ""

@@ -125,7 +125,7 @@ func watchNode(ctx context.Context, con *console, o watchOptions) error {
 // watchedNode is the node to watch.
 type watchedNode struct {
 	address   string
-	host      string   // Host header that it requires; "" for the address
+	host      string   // required Host header; "" to use the address
 	producers []string // accounts whose windows are counted
 }
 
@@ -193,7 +193,7 @@ func nodeAddress(text string) (string, error) {
 	return u.Host, nil
 }
 
-// awaitFirstStatus waits until the node has answered every query, or has had enough time to.
+// awaitFirstStatus waits until the node has answered every query, or times out.
 func awaitFirstStatus(ctx context.Context, w *observe.Watcher) error {
 
 	for began := time.Now(); w.Complete() != nil; {
@@ -258,7 +258,7 @@ func followNode(ctx context.Context, con *console, w *observe.Watcher) error {
 	}
 }
 
-// changeKey returns a value that changes when a new line is due: on other alerts, or after one of our windows.
+// changeKey returns a value that changes when a new line is due: when alerts change, or after one of our windows.
 func changeKey(s observe.Status) string {
 	var parts []string
 	for _, alert := range s.Alerts {

@@ -13,12 +13,13 @@ import (
 	"roundtable/node"
 )
 
-// verdictSeverity has the verdicts that are a problem. A standby producer is never in the schedule.
+// verdictSeverity rates the verdicts that indicate a problem. A standby producer is never in the schedule.
 var verdictSeverity = map[onchain.Verdict]string{
 	onchain.MissingSlots: wire.Warning, onchain.NotScheduled: wire.Warning, onchain.NotProducing: wire.Critical,
 }
 
-// watchChain is watch --chain-api. Every failure exits as unknown, since the code of a usage error means an outage here.
+// watchChain implements watch --chain-api. Every failure exits as unknown, since the usage exit code would mean an
+// outage here.
 func watchChain(ctx context.Context, con *console, o watchOptions) error {
 	const requestTimeout = 5 * time.Second
 	unknown := nagios["unknown"].code
