@@ -14,7 +14,7 @@ import (
 var (
 	numberGiven = regexp.MustCompile(`^(\d+)=(.+)$`)
 	idInName    = regexp.MustCompile(`(?:^|[^0-9a-f])([0-9a-f]{8})[0-9a-f]{56}(?:$|[^0-9a-f])`)
-	// numberAtEnd also captures what precedes the number. A part of a date has fewer digits.
+	// numberAtEnd also captures the text before the number. Date components have fewer digits.
 	numberAtEnd = regexp.MustCompile(`^(|.*[-_])(\d{5,10})(?:\.[a-z][a-z0-9]*)*$`)
 	dateAtEnd   = regexp.MustCompile(`(?:\d{4}[-_.]?\d\d[-_.]?\d\d|\d\d[-_.]\d\d[-_.]\d{4})[-_T]+$`)
 
@@ -37,7 +37,7 @@ func IsSnapshot(text string) bool {
 	return numberGiven.MatchString(text) || ending == "" || snapshotExtension.MatchString(ending)
 }
 
-// parseSnapshot returns the block of a snapshot that is given as SOURCE or as NUMBER=SOURCE.
+// parseSnapshot returns the block number and source of a snapshot given as SOURCE or NUMBER=SOURCE.
 func parseSnapshot(text string) (block uint64, source string, err error) {
 	const remedy = "write the snapshot as NUMBER=FILE or NUMBER=URL"
 	if m := numberGiven.FindStringSubmatch(text); m != nil {
@@ -59,9 +59,9 @@ func parseSnapshot(text string) (block uint64, source string, err error) {
 	return block, text, nil
 }
 
-// mayBeTime reports whether the digits at the end of a name can be read as a date or a time. before precedes them.
+// mayBeTime reports whether a name's trailing digits could be a date or time. before is the preceding text.
 func mayBeTime(before, digits string) bool {
-	const firstYear = 2018 // of any Antelope chain
+	const firstYear = 2018 // no Antelope chain is older
 	recent := func(t time.Time) bool { return t.Year() >= firstYear && t.Year() <= time.Now().Year()+1 }
 	for _, layout := range []string{"20060102", "02012006", "01022006", "060102", "200601", "2006010215", "0601021504"} {
 		if t, err := time.Parse(layout, digits); err == nil && len(digits) == len(layout) && recent(t) {

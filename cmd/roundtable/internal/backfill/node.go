@@ -29,21 +29,21 @@ import (
 const (
 	deepMindPipe = "/dev/fd/3" // the first of a command's ExtraFiles
 
-	// answerPatience is how long a node may take from its first deep mind, the ABIs, to its first answer.
+	// answerPatience limits the time from a node's first deep-mind output (the ABIs) to its first API response.
 	answerPatience = 5 * time.Minute
 
 	downloadRetries = 5
 	downloadStall   = 2 * time.Minute
 )
 
-// process is a nodeos whose state is thrown away afterwards. Reading it gives its deep mind.
+// process is a throwaway nodeos. Reading from it yields its deep-mind output.
 type process struct {
 	*child.Process
 	output *os.File
 	read   atomic.Int64 // bytes of output
-	ended  atomic.Bool  // the output is at its end
+	ended  atomic.Bool  // output reached EOF
 	log    string
-	http   string // its address
+	http   string // API address
 }
 
 func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, error) {
@@ -87,7 +87,7 @@ func (j Job) startNode(ctx context.Context, dir, logPath string) (*process, erro
 	return &process{Process: p, output: output, log: logPath, http: http}, nil
 }
 
-// writeConfig gives the node the options of a member that is a reader.
+// writeConfig configures the node like a reader member's.
 func (j Job) writeConfig(ctx context.Context, dir string) error {
 	tiersUp, err := node.TiersUp(ctx, node.Program{Path: j.Nodeos})
 	if err != nil {
@@ -127,7 +127,7 @@ func (j Job) writeConfig(ctx context.Context, dir string) error {
 		os.WriteFile(filepath.Join(dir, "logging.json"), logging, 0o600))
 }
 
-// fetch returns the absolute path of a file, which it first downloads into dir if it is a URL.
+// fetch returns the absolute path of source, first downloading it into dir if it is a URL.
 func (j Job) fetch(ctx context.Context, source, dir string) (string, error) {
 	if !strings.Contains(source, "://") {
 		if err := redact.CheckPath(source); err != nil {
@@ -153,7 +153,7 @@ func (j Job) fetch(ctx context.Context, source, dir string) (string, error) {
 	return path, err
 }
 
-// unpack returns a snapshot as nodeos reads it: the file itself, or its content in the file to.
+// unpack returns the path of a snapshot that nodeos can read, unpacking it into to if necessary.
 func (j Job) unpack(ctx context.Context, path, to string) (string, error) {
 	if snapshotfile.Readable(path) {
 		return path, nil
@@ -192,8 +192,8 @@ func (p *process) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// awaitChainID asks the node for its chain; "" if it ends first, or prints deep mind for long without an answer. A node
-// answers only while its output is read, so that goes to a file in dir meanwhile, which it returns rewound.
+// awaitChainID asks the node for its chain ID; "" if the node exits first or exceeds answerPatience. A node answers
+// only while its output is drained, so the output is spooled to a file in dir, which is returned rewound.
 func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string, printed *os.File, err error) {
 	api, err := node.NewClient(node.ClientConfig{Addr: p.http})
 	if err != nil {
@@ -209,7 +209,7 @@ func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string,
 		copied <- err
 	}()
 	for silent := time.Now(); chainID == "" && len(copied) == 0 && time.Since(silent) < answerPatience; {
-		if p.read.Load() == 0 { // loading a snapshot may take any time
+		if p.read.Load() == 0 { // loading a snapshot has no time limit
 			silent = time.Now()
 		}
 		if info, err := api.Info(ctx); err == nil {
@@ -218,7 +218,7 @@ func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string,
 			break
 		}
 	}
-	_ = p.output.SetReadDeadline(time.Now()) // a pipe has deadlines
+	_ = p.output.SetReadDeadline(time.Now()) // pipes support deadlines
 	if err = <-copied; err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		_, err = printed.Seek(0, io.SeekStart)
 	}
@@ -234,7 +234,7 @@ func (p *process) kill() {
 	p.output.Close()
 }
 
-// failure describes a node that has ended by itself.
+// failure describes a node that exited unexpectedly.
 func (p *process) failure() error {
 	code, signal := p.Exit()
 	how := fmt.Sprintf("with exit code %d", code)
@@ -245,7 +245,7 @@ func (p *process) failure() error {
 		"correct the cause, and run this range again; the whole log is "+p.log)
 }
 
-// logTail returns the end of the node's log, to follow an error's text: a container's files do not outlast it.
+// logTail returns the end of the node's log for an error message, since a container's files vanish with it.
 func (p *process) logTail() string {
 	const tailBytes, tailLines = 16 << 10, 12
 	log, err := os.Open(p.log)

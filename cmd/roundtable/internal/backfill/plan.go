@@ -1,4 +1,4 @@
-// Package backfill divides a chain's history into ranges, and converts one of them with a nodeos of its own.
+// Package backfill divides a chain's history into ranges, and converts each range with its own nodeos.
 package backfill
 
 import (
@@ -19,7 +19,7 @@ const (
 	maxBlock   = math.MaxUint32 - 2*bundleSize
 )
 
-// Range is whole bundles, and where a node starts to make them. Either Snapshot or Genesis is set, to a file or a URL.
+// Range is a run of whole bundles and the node's starting point. Either Snapshot or Genesis is set, to a file or URL.
 type Range struct {
 	First    uint32 `json:"first"`
 	Last     uint32 `json:"last"`
@@ -27,9 +27,9 @@ type Range struct {
 	Genesis  string `json:"genesis,omitempty"`
 }
 
-// Plan returns ranges that meet without a hole. Each begins with the first bundle after its snapshot. They end with the
-// bundle of block stop or, if that is 0, before the range that the newest snapshot would begin. genesis may be empty.
-// Comments and files that are no snapshots are left out.
+// Plan returns contiguous ranges. Each begins with the first bundle after its snapshot. The last ends with the bundle
+// containing block stop or, if stop is 0, where the newest snapshot's range would begin. genesis may be empty. Comments
+// and non-snapshot files are skipped.
 func Plan(genesis string, snapshots []string, stop uint32) ([]Range, error) {
 	type start struct {
 		Range
@@ -49,7 +49,7 @@ func Plan(genesis string, snapshots []string, stop uint32) ([]Range, error) {
 		}
 		starts = append(starts, start{Range{First: nextBundle(uint32(block)), Snapshot: source}, block})
 	}
-	// Of the snapshots within one hundred, the newest has the least to replay.
+	// Among snapshots in the same bundle, the newest has the least to replay.
 	slices.SortFunc(starts, func(a, b start) int {
 		return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(b.block, a.block))
 	})
@@ -71,7 +71,7 @@ func Plan(genesis string, snapshots []string, stop uint32) ([]Range, error) {
 	return plan, nil
 }
 
-// nextBundle returns the first block of the bundle after that of a block.
+// nextBundle returns the first block of the bundle that follows block's.
 func nextBundle(block uint32) uint32 { return (min(block, maxBlock)/bundleSize + 1) * bundleSize }
 
 func linesOf(plan []byte) []string {
@@ -82,7 +82,7 @@ func linesOf(plan []byte) []string {
 // Count returns the number of ranges in a plan.
 func Count(plan []byte) int { return len(linesOf(plan)) }
 
-// Select returns a range of a plan, which has one on each line as JSON. The first has the index 0.
+// Select returns the range at a zero-based index in a plan, which has one JSON range per line.
 func Select(plan []byte, index int) (Range, error) {
 	lines := linesOf(plan)
 	if index < 0 || index >= len(lines) {

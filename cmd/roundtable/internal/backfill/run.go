@@ -22,9 +22,9 @@ const stallLimit = 15 * time.Minute
 // Job is the work on one range.
 type Job struct {
 	Range
-	Store   string   // a URL of package store
+	Store   string   // a URL for package store
 	Env     []string // its credentials
-	WorkDir string   // gets a folder for this range
+	WorkDir string   // parent of this range's folder
 
 	Nodeos   string
 	Template string // the text of a config.ini; may be empty
@@ -32,10 +32,10 @@ type Job struct {
 	Console  bool
 
 	Say      func(format string, args ...any)                  // reports a step
-	Progress func(s reader.ConvertSummary, first, last uint32) // of the blocks that were missing
+	Progress func(s reader.ConvertSummary, first, last uint32) // covers only the missing blocks
 }
 
-// Run returns nil only after it has written or read all bundles of the range. It can be repeated after any failure.
+// Run returns nil only after it has written or read all bundles of the range. It can be retried after any failure.
 func (j Job) Run(ctx context.Context) error {
 	first, last, err := j.missing(ctx, false)
 	if err != nil {
@@ -63,7 +63,7 @@ func (j Job) Run(ctx context.Context) error {
 		return hint.With(fmt.Errorf("cannot lock %s: %w", dir, err), "is this range running already?")
 	}
 	defer lock.Close()
-	// The state of an earlier node is of no use, because it would not print its blocks again.
+	// An earlier node's state is useless, because the node would not print its blocks again.
 	scratch := filepath.Join(dir, "scratch")
 	if err := os.RemoveAll(scratch); err != nil {
 		return err
@@ -81,8 +81,7 @@ func (j Job) Run(ctx context.Context) error {
 	return os.RemoveAll(dir)
 }
 
-// convert starts a node, checks its chain against the store, and makes the blocks from first to last;
-// none if first is 0.
+// convert starts a node, checks its chain against the store, and converts blocks first to last (none if first is 0).
 func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, first, last uint32) error {
 	n, err := j.startNode(ctx, dir, log)
 	if err != nil {

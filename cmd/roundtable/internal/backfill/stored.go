@@ -19,8 +19,8 @@ import (
 var errNoChainID = hint.New("nodeos does not tell its chain, so it cannot be compared with the store's",
 	"check that --nodeos-config leaves the chain API on, and run this range again")
 
-// missing returns the first and the last block that the store lacks of the range, or zeros. It fails if a bundle is
-// damaged, or does not link to the one before or after it.
+// missing returns the range's first and last block missing from the store, or zeros. It fails if a bundle is damaged or
+// does not link to its neighbors.
 func (j Job) missing(ctx context.Context, listOnly bool) (first, last uint32, err error) {
 	report, err := reader.Check(ctx, reader.CheckOptions{
 		Store: j.Store, Env: j.Env, From: j.First - 1, To: j.Last + 1, ListOnly: listOnly,
@@ -30,7 +30,7 @@ func (j Job) missing(ctx context.Context, listOnly bool) (first, last uint32, er
 	}
 	for _, p := range report.Problems {
 		switch {
-		case p.Last < j.First || p.First > j.Last: // a neighbor's own
+		case p.Last < j.First || p.First > j.Last: // a neighboring range's problem
 		case p.Kind == "missing":
 			first, last = cmp.Or(first, max(p.First, j.First)), min(p.Last, j.Last)
 		default:
@@ -43,20 +43,20 @@ func (j Job) missing(ctx context.Context, listOnly bool) (first, last uint32, er
 	return first, last, nil
 }
 
-// receipt names the object which says that the range's snapshot or genesis is of the store's chain.
+// receipt names the object recording that the range's snapshot or genesis matches the store's chain.
 func (j Job) receipt() string {
 	const sample = 1 << 20 // a snapshot begins with its block
 	source, _, _ := strings.Cut(cmp.Or(j.Genesis, j.Snapshot), "?")
 	digest := sha256.New()
 	digest.Write([]byte(source))
 	if file, err := os.Open(source); err == nil {
-		_, _ = io.CopyN(digest, file, sample) // a wrong digest only costs a start of nodeos
+		_, _ = io.CopyN(digest, file, sample) // a wrong digest only costs one nodeos start
 		file.Close()
 	}
 	return fmt.Sprintf("%sranges/%010d-%x", storemark.Folder, j.First, digest.Sum(nil)[:16])
 }
 
-// needsChainID reports whether a range that is stored whole must still be compared with the store's mark.
+// needsChainID reports whether a fully stored range must still be checked against the store's chain mark.
 func (j Job) needsChainID(ctx context.Context, s backup.Store) (bool, error) {
 	marked, err := storemark.Check(ctx, s, "")
 	if err != nil {
