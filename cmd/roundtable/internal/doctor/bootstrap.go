@@ -12,16 +12,15 @@ import (
 	"roundtable/node"
 )
 
-// CheckBootstrap returns an error if a new manager would stop a node that has data, to replace that data with a local
-// file that cannot be read, is truncated or does not begin like a snapshot. One that has been applied may be gone. It
-// also returns an error if it cannot tell.
+// CheckBootstrap fails if a new manager would stop a node that has data in order to install a local file that is
+// unreadable, truncated or not a snapshot. An already applied file may be missing. It also fails if it cannot tell.
 func CheckBootstrap(c *config.Config) error {
 	setup, origin, problem := previewBootstrap(c)
 	if problem == nil {
 		return nil
 	}
 	if data, err := setup.Layout().Holds(); err == nil && (data.Empty() || !data.Memory && origin.File == "") {
-		return nil // the node is waiting for data already
+		return nil // the node is already waiting for data
 	}
 	if origin.File == "" {
 		return fmt.Errorf("cannot check [bootstrap]: %w", problem)
@@ -30,7 +29,8 @@ func CheckBootstrap(c *config.Config) error {
 		"install a complete copy with roundtable home put FILE, or correct or remove bootstrap.snapshot")
 }
 
-// UncheckedBootstrap describes what only the node's next start will verify of its source in [bootstrap], or returns "".
+// UncheckedBootstrap describes the part of the [bootstrap] source that only the node's next start can verify, or
+// returns "".
 func UncheckedBootstrap(c *config.Config) string {
 	_, origin, err := previewBootstrap(c)
 	switch b := c.Bootstrap; {
@@ -56,7 +56,7 @@ func previewBootstrap(c *config.Config) (node.Setup, nodebackup.Origin, error) {
 		return node.Setup{}, nodebackup.Origin{}, nil
 	}
 	start, err := nodeupdate.PreviewStart(c)
-	if err != nil { // the manager reports that, and would apply the snapshot all the same
+	if err != nil { // the manager reports this, but would still apply the snapshot
 		start.DataDir, start.Program.Args = c.Node.DataDir, c.Node.Args
 	}
 	origin, err := nodebackup.PreviewOrigin(c, start.Setup)

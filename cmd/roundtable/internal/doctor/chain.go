@@ -13,13 +13,13 @@ import (
 	"roundtable/node"
 )
 
-// maxHeadAge is the greatest age of a head whose state is taken for the chain's. It allows for a few missed windows.
+// maxHeadAge is how old a head block may be and still count as current. It allows for a few missed windows.
 const maxHeadAge = 30 * time.Second
 
 // chainView is the API through which the checks read the chain.
 type chainView struct {
-	api   *node.Client // nil: there is none
-	own   bool         // it is this member's node
+	api   *node.Client // nil if none is available
+	own   bool         // api is this member's node
 	stale string       // how old its state is; "" if it is current
 }
 
@@ -29,7 +29,7 @@ func (v chainView) close() {
 	}
 }
 
-// unusable returns why the chain's present state cannot be read, or "".
+// unusable returns why the chain's current state cannot be read, or "".
 func (v chainView) unusable() string {
 	if v.api == nil {
 		return "the node is not running; name an API of the chain with --chain-api URL"
@@ -37,10 +37,10 @@ func (v chainView) unusable() string {
 	return v.stale
 }
 
-// chainID is the chain that one source names.
+// chainID is a chain ID and its source.
 type chainID struct{ source, id string }
 
-// checkChain compares the chain of the node with those of the cluster and the APIs, and chooses the exam's view.
+// checkChain compares the node's chain ID with the cluster's and the APIs', and selects the API for later checks.
 func (e *exam) checkChain(ctx context.Context) {
 	l := e.about("chain id", "")
 	own := e.ownChain(ctx)
@@ -91,7 +91,7 @@ func (e *exam) checkChain(ctx context.Context) {
 	}
 }
 
-// ownChain asks the running node for its chain, or lets nodeos compute the id of a genesis. Loading a snapshot or the
+// ownChain asks the running node for its chain ID, or has nodeos compute it from the genesis. Loading a snapshot or the
 // state just for that would take too long.
 func (e *exam) ownChain(ctx context.Context) chainID {
 	if self, _ := e.self(); self.Node == "running" {
@@ -121,7 +121,7 @@ func (e *exam) tryGenesis(ctx context.Context) (node.Info, error) {
 	if err != nil {
 		return node.Info{}, err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // only the trial's own chain is in it
+	defer func() { _ = os.RemoveAll(dir) }() // it holds only the trial's chain
 	program := e.start.Program
 	program.Args = []string{"--genesis-json", e.origin.Genesis}
 	return e.Host.Trial(ctx, node.TrialConfig{Program: program, Dir: dir})

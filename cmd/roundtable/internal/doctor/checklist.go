@@ -10,16 +10,16 @@ import (
 	"roundtable/internal/feature/hostloss"
 )
 
-// checklist is the part of the manual that sets up whatever is Missing.
+// checklist is the manual section that explains how to set up Missing items.
 const checklist = "install.md#production-checklist"
 
-// The checks that the table of host losses also depends on.
+// Checks that also feed the host-loss table.
 const (
 	notificationsCheck = "notifications"
 	planCheck          = "backup plan"
 )
 
-// checkChecklist looks for the items of the production checklist. Other checks test whether those that exist work.
+// checkChecklist looks for the production checklist's items. Other checks test whether they work.
 func (e *exam) checkChecklist(ctx context.Context) {
 	if e.cfg.HasNode() {
 		e.checkReceivers()
@@ -108,7 +108,7 @@ func (e *exam) checkPlans(ctx context.Context) {
 	}
 }
 
-// checkClaim goes by names, because the action differs between chains, and a command may send it.
+// checkClaim matches jobs by name, because the action differs between chains, and a command may send it.
 func (e *exam) checkClaim() {
 	l := e.about("claim", "")
 	if e.jobsErr != nil {
@@ -142,8 +142,8 @@ func (e *exam) checkPrometheus(ctx context.Context) {
 	}
 }
 
-// lossesWithGaps adds a note to the host losses for what is not set up. No host's death can take that away, so the
-// table would call it ok.
+// lossesWithGaps adds notes to the host losses for features that are not set up. Losing a host cannot break those, so
+// the table would otherwise show "ok".
 func (r Report) lossesWithGaps() []wire.HostLoss {
 	needs := map[string]string{notificationsCheck: hostloss.Notify, planCheck: hostloss.Backups}
 	losses := slices.Clone(r.HostLosses)

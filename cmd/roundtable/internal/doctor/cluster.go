@@ -71,7 +71,7 @@ func (e *exam) otherAPIs() (urls []string) {
 	return urls
 }
 
-// memberTransport shows this member's certificate, and accepts that of any member. It is nil without a certificate.
+// memberTransport presents this member's certificate and accepts any member's. It returns nil without a certificate.
 func (e *exam) memberTransport() http.RoundTripper {
 	if e.cfg.Plain() {
 		return &http.Transport{DisableKeepAlives: true}
@@ -181,17 +181,17 @@ func (e *exam) checkClock() {
 	}
 }
 
-// maxStalls is the number of stalls a day from which a cluster loses more slots to them than a plain nodeos.
+// maxStalls is the daily stall count at which a cluster starts losing more slots to stalls than a plain nodeos.
 const maxStalls = 100
 
-// checkStalls judges the hosts by the delays that the members have met, which a short measurement would miss. A stall
-// often moves the lease, so the holder's count alone would hide the host that is at fault.
+// checkStalls rates the hosts by the delays that members have recorded, which a short measurement would miss. A stall
+// often moves the lease, so the holder's count alone would hide the faulty host.
 func (e *exam) checkStalls() {
 	if e.cluster == nil || e.cluster.NoProducer || e.cluster.Lease.Reserve == nil {
 		return
 	}
 	l, r := e.about("stalls", ""), e.cluster.Lease.Reserve
-	worst, stalls := e.cluster.Lease.Holder, r.Stalls // an older member reports them only as the holder
+	worst, stalls := e.cluster.Lease.Holder, r.Stalls // older members report stalls only while they are the holder
 	for _, m := range e.cluster.Members {
 		if m.Stalls > stalls {
 			worst, stalls = m.ID, m.Stalls
@@ -222,7 +222,7 @@ func (e *exam) alive() (n int) {
 	return n
 }
 
-// checkAlerts repeats the problems that the running manager knows.
+// checkAlerts reports the running manager's alerts.
 func (e *exam) checkAlerts() {
 	if !e.running || e.cluster == nil {
 		return

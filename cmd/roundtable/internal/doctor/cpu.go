@@ -12,7 +12,7 @@ import (
 // checkCPU compares the CPUs of the node's main thread with node.cpu.
 func (e *exam) checkCPU() {
 	want, err := cpulist.Parse(string(e.cfg.Node.CPU))
-	if err != nil { // it is not set
+	if err != nil { // node.cpu is not set
 		return
 	}
 	l := e.about("cpu", "")

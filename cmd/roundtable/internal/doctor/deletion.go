@@ -2,7 +2,7 @@ package doctor
 
 import "roundtable/internal/feature/deletion"
 
-// deletionCheck names the check of whether deleting from a store frees space.
+// deletionCheck names the check that tests whether deleting from a store frees space.
 const deletionCheck = "deletion"
 
 // reportDeletion adds a line for a store that keeps deleted objects, or may do so.

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	homeNeeds = 64 << 20 // bytes without which raft cannot save a snapshot for long
+	homeNeeds = 64 << 20 // bytes; with less, raft soon cannot save a snapshot
 	homeWants = 1 << 30
 	maxFsync  = 10 * time.Millisecond
 )
@@ -65,7 +65,7 @@ func (e *exam) checkNodeSpace(s node.Space) {
 	l, layout := e.about("disk space", ""), e.start.Layout()
 	var state unix.Stat_t
 	if node.SameDisk(fsutil.NearestExisting(s.Dir), fsutil.NearestExisting(layout.Snapshots)) {
-		_ = unix.Stat(filepath.Join(layout.State, "shared_memory.bin"), &state) // without a state, no copy needs room
+		_ = unix.Stat(filepath.Join(layout.State, "shared_memory.bin"), &state) // without a state, the copy size is 0
 	}
 	switch copySize := uint64(state.Blocks) * 512; {
 	case s.Tight():
@@ -77,7 +77,7 @@ func (e *exam) checkNodeSpace(s node.Space) {
 	}
 }
 
-// checkFsync measures the disk of the raft log. One slow write does not condemn a disk.
+// checkFsync measures the raft log's disk. A single slow write does not fail the check.
 func (e *exam) checkFsync(ctx context.Context) {
 	const fix = "put the home on a local SSD that nothing else keeps busy"
 	l, dir := e.about("fsync", ""), fsutil.NearestExisting(e.cfg.RaftDir())

@@ -1,8 +1,8 @@
-// Package doctor tests whether a host and a manager's home are fit to run, before the first start or beside a running
-// manager. Wherever the manager, init or attach has a check, it calls that one.
+// Package doctor checks whether a host and a manager's home are fit to run, before the first start or while a manager
+// runs. It reuses the checks of the manager, init and attach wherever they exist.
 //
-// It changes no file of the home and nothing in the cluster. Beside a running node it neither binds a port nor starts a
-// nodeos. Read this file first: Examine lists the checks in their order.
+// It changes nothing in the home or the cluster. While the node runs, it neither binds a port nor starts a nodeos. Read
+// this file first: Examine lists the checks in order.
 package doctor
 
 import (
@@ -29,11 +29,11 @@ import (
 // Options says what to examine.
 type Options struct {
 	Home        string       // absolute
-	ChainAPI    *node.Client // stands in for the member's node while that is not in sync; may be nil
+	ChainAPI    *node.Client // used while the member's node is not in sync; may be nil
 	Host        Host
 	Neighbors   []neighbor.Neighbor
 	Environment Environment
-	// Repository tests a backup repository and returns a Check without a name, and what deleting does there.
+	// Repository tests a backup repository. It returns an unnamed Check, and the effect of deleting there.
 	Repository func(ctx context.Context, name string, r config.Repository) (Check, deletion.Finding)
 }
 
@@ -46,12 +46,12 @@ type exam struct {
 	checks []Check
 
 	cfg     *config.Config
-	invalid []string // the keys of config.toml that have a problem
+	invalid []string // config.toml keys that have a problem
 
 	running bool           // a manager runs in the home
 	cluster *wire.Overview // as this or another member sees it; nil if none answered
-	manager *client.Client // of the member that answered
-	skew    skew           // of this clock against that member's
+	manager *client.Client // connected to the member that answered
+	skew    skew           // relative to that member's clock
 	jobs    []wire.Job
 	jobsErr error // why the cluster's jobs are not known
 
@@ -118,7 +118,7 @@ func Examine(ctx context.Context, o Options) Report {
 }
 
 // Validate reads a config.toml as a starting manager would, and checks the files that it names. The configuration is
-// nil if the file cannot be parsed. config.Problems lists what the error holds.
+// nil if the file cannot be parsed. config.Problems unpacks the error.
 func Validate(file string) (*config.Config, error) {
 	c, err := config.Load(file, os.Environ(), nil)
 	if err == nil {
@@ -146,7 +146,7 @@ func (e *exam) checkConfig() {
 	}
 }
 
-// blocked reports a check as not made if one of the keys that it needs has a problem.
+// blocked marks a check as unknown if a key that it needs is invalid.
 func (e *exam) blocked(l line, keys ...string) bool {
 	i := slices.IndexFunc(keys, func(key string) bool { return slices.Contains(e.invalid, key) })
 	if i >= 0 {

@@ -10,10 +10,10 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// Environment is what only root can know of the service's variables.
+// Environment holds the service's environment variables, which only root can read.
 type Environment struct {
 	Pairs   []string // NAME=value, from the environment file; this process has adopted them
-	Running []string // those of the service's process; nil if it does not run
+	Running []string // the service process's variables; nil if it is not running
 	Err     error    // why either is unknown
 }
 
@@ -32,7 +32,7 @@ func (env Environment) WithRunning(ctx context.Context, host Host, home string) 
 	return env
 }
 
-// checkEnvironment compares the environment file with what the running service got from it.
+// checkEnvironment compares the environment file with the running service's environment.
 func (e *exam) checkEnvironment() {
 	l, env, name := e.about("environment", ""), e.Environment, instance.Of(e.Home)
 	var changed []string

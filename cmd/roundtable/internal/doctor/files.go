@@ -40,7 +40,7 @@ func (e *exam) writes() []string {
 // reads returns the files that config.toml names and that must be visible to the manager.
 func (e *exam) reads() []string {
 	c := e.cfg
-	files := []string{ // those whose keys are tagged secret
+	files := []string{ // settings tagged secret
 		c.TLS.Key, c.TLS.GossipKey, c.Finalizer.KeyFile, c.LastResort.KeyFile, c.Notify.WebhookFile, e.origin.File,
 		c.Reader.EnvFile, c.Reader.Key, c.Notify.OnEvent, c.Upgrade.Hook,
 	}
@@ -59,7 +59,7 @@ func (e *exam) reads() []string {
 	for _, name := range c.Backup.RepositoryNames() {
 		files = append(files, c.Backup.Repositories[name].EnvFile, c.Backup.Repositories[name].EncryptionKeyFile)
 	}
-	// A path that names no file is reported elsewhere, and may be a misplaced secret.
+	// A nonexistent path is reported elsewhere, and may be a misplaced secret.
 	files = slices.DeleteFunc(files, func(file string) bool { return redact.CheckPath(file) != nil })
 	return slices.DeleteFunc(append(files, others...), func(file string) bool { return file == "" })
 }
@@ -81,7 +81,8 @@ func userName() string {
 	return id
 }
 
-// checkPermissions finds what a copy as root left behind. config.toml's own checks cover the files that it names.
+// checkPermissions finds inaccessible files, such as those copied as root. Config validation covers the files that
+// config.toml names.
 func (e *exam) checkPermissions() {
 	writes := e.writes()
 	inner := []string{e.cfg.RaftDir()}
@@ -90,7 +91,7 @@ func (e *exam) checkPermissions() {
 		inner = append(inner, e.cfg.Node.ConfigDir, l.Blocks, filepath.Join(l.Blocks, "reversible"), l.State, l.Finalizers)
 	}
 	for _, dir := range inner {
-		entries, _ := os.ReadDir(dir) // a missing folder has none, and a closed one is reported itself
+		entries, _ := os.ReadDir(dir) // a missing folder is fine; an unreadable one is reported below
 		for _, entry := range entries {
 			if entry.Name() != "lost+found" {
 				writes = append(writes, filepath.Join(dir, entry.Name()))
@@ -133,7 +134,7 @@ func (e *exam) checkAccess(writes, reads []string) {
 	}
 }
 
-// accessFix returns the command that gives the denied paths to a user. It never names a folder above ours.
+// accessFix returns a command that makes a user the owner of the denied paths. It never names a parent of our folders.
 func (e *exam) accessFix(who string, denied []string) string {
 	if e.cfg == nil {
 		return "run this as the manager's user, who must own " + e.Home + " and the files in it"

@@ -53,7 +53,7 @@ func ThisHost() Host {
 
 const (
 	fsyncSamples = 20
-	fsyncBudget  = time.Second      // after which no further write begins
+	fsyncBudget  = time.Second      // no write starts after this
 	fsyncTimeout = 10 * time.Second // for a disk that hangs
 )
 

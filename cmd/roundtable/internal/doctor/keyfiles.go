@@ -10,7 +10,7 @@ import (
 	"roundtable/node/gate"
 )
 
-// CheckKeyFiles reads the private keys without which a manager does not start.
+// CheckKeyFiles checks the private keys that a manager needs to start.
 func CheckKeyFiles(c *config.Config) (err error) {
 	if c.MaySign() && c.Signer.Kind == "file" {
 		err = CheckKeyFile(c, "signer.key_file", c.Signer.KeyFile)

@@ -17,7 +17,7 @@ import (
 	"roundtable/node/gate"
 )
 
-// checkSigner reads the signer's public keys. It asks for no signature.
+// checkSigner reads the signer's public keys without requesting a signature.
 func (e *exam) checkSigner(ctx context.Context) {
 	l, s := e.about("signer", ""), e.cfg.Signer
 	if e.blocked(l, "signer.kind", "signer.key_file", "signer.url") {
@@ -46,7 +46,7 @@ func (e *exam) checkSigner(ctx context.Context) {
 	l.ok("%s has the private key of %s", s.KeyFile, strings.Join(e.keys, ", "))
 }
 
-// checkSigningKey compares the signer's keys with those that the chain has for each producer.
+// checkSigningKey compares the signer's keys with each producer's keys on chain.
 func (e *exam) checkSigningKey(ctx context.Context) {
 	l, accounts := e.about("signing key", ""), e.cfg.Node.Producers
 	if e.cluster != nil && len(e.cluster.Producers) > 0 && !slices.ContainsFunc(accounts, func(name string) bool {
@@ -171,7 +171,7 @@ func (e *exam) registerCommand(key string) string {
 		e.cfg.Finalizer.Account, key, proof)
 }
 
-// checkFinalizerKeys makes sure that no other node votes with a key of this one.
+// checkFinalizerKeys checks that no other node votes with this node's keys.
 func (e *exam) checkFinalizerKeys() {
 	l := e.about("finalizer key", "")
 	for _, key := range e.start.BLSKeys {

@@ -17,10 +17,10 @@ import (
 	"roundtable/config"
 )
 
-// roundTripSamples is the number of connections to a port, of which the fastest counts.
+// roundTripSamples is the number of connection attempts per port. The fastest counts.
 const roundTripSamples = 3
 
-// peer is another member, and what connecting to it has shown.
+// peer is another member and the results of probing it.
 type peer struct {
 	name   string
 	status *wire.Member // nil if only manager.join names it
@@ -112,7 +112,7 @@ func (e *exam) checkMembers(ctx context.Context) {
 	}
 }
 
-// checkReached reports a port from which no answer came. Otherwise it returns the round trip.
+// checkReached reports any port that did not answer. Otherwise it returns the round-trip time.
 func (p peer) checkReached(l line) (rtt time.Duration, reached bool) {
 	rtt = p.ports[0].rtt
 	for _, port := range p.ports {
@@ -145,7 +145,7 @@ func (e *exam) checkRoundTrip(l line, rtt time.Duration) bool {
 	return false
 }
 
-// checkListening judges a peer whose host answers in time.
+// checkListening checks the ports of a peer whose host answers in time.
 func (e *exam) checkListening(l line, p peer, rtt time.Duration) {
 	var open []string
 	for _, port := range p.ports {

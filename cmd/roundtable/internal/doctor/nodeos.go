@@ -59,7 +59,7 @@ func (e *exam) checkNodeos(ctx context.Context, built error) {
 	e.checkRecovery(ctx)
 }
 
-// mayRun refuses a program that is missing, or that another user could have replaced.
+// mayRun reports whether the program exists and no other user could have replaced it.
 func (e *exam) mayRun(l line) bool {
 	if e.blocked(l, "node.path", "manager.home", "node.config_template") {
 		return false
@@ -78,7 +78,7 @@ func (e *exam) mayRun(l line) bool {
 
 const programFix = "install a tested nodeos, or correct node.path: see reference/nodeos-versions.md in the manual"
 
-// checkNextProgram checks what a running node would start next, which a package may have replaced.
+// checkNextProgram checks the binary that a running node would start next, which a package may have replaced.
 func (e *exam) checkNextProgram(ctx context.Context, l line) {
 	if e.start == nil || !e.cfg.MaySign() || !e.mayRun(l) {
 		return
@@ -105,7 +105,7 @@ func warnOfProgram(l line, name string, warnings []string) {
 	}
 }
 
-// checkRunningNodeos does not rehearse the configuration, which may need as much memory as the running node.
+// checkRunningNodeos skips the trial run, which may need as much memory as the running node.
 func (e *exam) checkRunningNodeos(program, settings line) {
 	self, _ := e.self()
 	switch {
@@ -134,7 +134,7 @@ func (e *exam) checkRunningNodeos(program, settings line) {
 func (e *exam) checkProgram(ctx context.Context, l line) bool {
 	p := e.start.Program
 	name := p.Path
-	// ReadVersion fails for a build without a version, and for one that needs node.env. The trials decide.
+	// ReadVersion fails for unversioned builds and those that need node.env, so the trial runs decide.
 	version, versionErr := node.ReadVersion(ctx, p.Path)
 	if versionErr == nil {
 		name += " " + version.String()
@@ -185,14 +185,14 @@ func (e *exam) rehearse(ctx context.Context, l line) {
 	}
 }
 
-// isStranded reports whether the manager says that its node does not get beyond an old block.
+// isStranded reports whether the manager says that its node is stuck at an old block.
 func (e *exam) isStranded() bool {
 	return slices.ContainsFunc(e.cluster.Alerts, func(a wire.Alert) bool {
 		return a.Code == alert.NodeStranded && a.Member == e.cfg.Manager.ID
 	})
 }
 
-// checkData finds out whether the node has a chain to start from.
+// checkData checks that the node has chain data to start from.
 func (e *exam) checkData() {
 	l, o := e.about("chain data", ""), e.origin
 	if e.start == nil {

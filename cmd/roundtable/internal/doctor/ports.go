@@ -23,7 +23,7 @@ func portOf(address string) string {
 
 func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
-// checkAddress finds out whether other machines could reach the address that this member gives them.
+// checkAddress checks whether other machines could reach this member's advertised address.
 func (e *exam) checkAddress() {
 	l, m := e.about("address", ""), e.cfg.Manager
 	if e.blocked(l, "manager.advertise", "manager.api", "manager.raft", "manager.gossip") {
@@ -73,7 +73,7 @@ func (e *exam) checkPorts(ctx context.Context) {
 	}
 }
 
-// checkFree binds an address for a moment.
+// checkFree briefly binds an address.
 func checkFree(ctx context.Context, l line, p neighbor.Listener) bool {
 	var network net.ListenConfig
 	tcp, err := network.Listen(ctx, "tcp", p.Address)
@@ -103,7 +103,7 @@ func takenFix(p neighbor.Listener) string {
 	return "stop it, or choose another port; this shows it: ss -tulpn 'sport = :" + portOf(p.Address) + "'"
 }
 
-// checkOpen connects to an address. Binding it could take it from a node that restarts.
+// checkOpen connects to an address. Binding it could steal it from a restarting node.
 func (e *exam) checkOpen(ctx context.Context, l line, p neighbor.Listener) bool {
 	self, _ := e.self()
 	if p.Key == "node.p2p" && !e.nodeIsDown() { // nodeos exits without this port, and would log a probe as an error

@@ -20,7 +20,7 @@ const storeTimeout = 30 * time.Second
 // oneBlocksAt is the prefix of one-block files in a reader's store.
 const oneBlocksAt = "one-blocks/"
 
-// checkReaderStore only reads: a reader needs no right to delete, so a test file might stay in the store forever.
+// checkReaderStore only reads: a reader needs no delete permission, so a test file might stay in the store forever.
 func (e *exam) checkReaderStore(ctx context.Context) {
 	l, r := e.about("reader store", ""), e.cfg.Reader
 	if e.blocked(l, "reader.store", "reader.env_file") {
@@ -43,7 +43,7 @@ func (e *exam) checkReaderStore(ctx context.Context) {
 		return
 	}
 	l.ok("%s can be listed", store.Mask(r.Store))
-	// A reader deletes nothing but one-block files, so otherwise it has no old versions.
+	// A reader deletes only one-block files, so without pruning there are no old versions.
 	if f := bucket.Deletion(ctx, oneBlocksAt); r.PruneOneBlocks || !f.RulesRead {
 		e.reportDeletion("reader store", f)
 	}
@@ -71,7 +71,7 @@ func openStore(ctx context.Context, r config.Reader) (_ *store.Bucket, err error
 }
 
 func listStore(ctx context.Context, bucket *store.Bucket) error {
-	for _, err := range bucket.List(ctx, backup.CheckAt) { // a prefix without blocks, of which there may be millions
+	for _, err := range bucket.List(ctx, backup.CheckAt) { // a prefix without block files, which may number millions
 		if err != nil {
 			return err
 		}

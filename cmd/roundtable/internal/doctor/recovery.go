@@ -12,10 +12,10 @@ import (
 	"roundtable/manager/nodebackup"
 )
 
-// recentBackup is the age up to which a backup is as good as a local chain snapshot.
+// recentBackup is the maximum age at which a backup is as good as a local chain snapshot.
 const recentBackup = 48 * time.Hour
 
-// checkRecovery names the way in which the node would come back from a crash.
+// checkRecovery reports how the node would recover from a crash.
 func (e *exam) checkRecovery(ctx context.Context) {
 	l := e.about("recovery", "")
 	text, err := nodebackup.PreviewRecovery(e.cfg, time.Now())

@@ -86,7 +86,7 @@ var labels = map[Status]term.Styled{
 	Unknown: term.Plain.Paint("unknown"), Missing: term.Yellow.Paint("missing"),
 }
 
-// Print writes one line per check, and a summary. On a terminal, what is ok is only counted.
+// Print writes one line per check, and a summary. On a terminal, passed checks are only counted.
 func (r Report) Print(w *term.Printer) {
 	brief := w.Width > 0
 	for _, c := range r.Checks {
@@ -150,7 +150,7 @@ type line struct {
 func (e *exam) about(name, subject string) line { return line{e, name, subject} }
 
 func (l line) add(status Status, fix, format string, args ...any) {
-	detail := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; ") // of joined errors
+	detail := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; ") // flatten joined errors
 	l.exam.checks = append(l.exam.checks, Check{l.name, l.subject, status, exit.Scrub(detail), fix})
 }
 
@@ -165,7 +165,7 @@ func (l line) missing(fix, format string, args ...any) { l.add(Missing, fix, for
 func (l line) failWith(err error, fix string) {
 	detail, hints := hint.Split(err)
 	if n, ok := errors.AsType[*node.ConfigError](err); ok {
-		detail = n.Key + ": " + n.Text // the check's name already says what its prefix would
+		detail = n.Key + ": " + n.Text // the check's name replaces the prefix
 	}
 	l.fail(cmp.Or(hints, fix), "%s", detail)
 }

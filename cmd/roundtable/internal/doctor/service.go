@@ -19,7 +19,8 @@ import (
 	"roundtable/manager"
 )
 
-// checkService checks that the unit starts, and compares the paths with its sandbox, in which these checks do not run.
+// checkService checks that the unit starts and that its sandbox allows our paths, since doctor runs outside that
+// sandbox.
 func (e *exam) checkService(ctx context.Context) {
 	l, name := e.about("service", ""), instance.Of(e.Home)
 	unit, err := e.Host.Unit(ctx, name.Unit())
@@ -59,7 +60,7 @@ func (e *exam) checkService(ctx context.Context) {
 	}
 }
 
-// checkDropIns reports additions to the unit, such as those of home allow, that are newer than the running service.
+// checkDropIns reports unit drop-ins, such as those from home allow, that are newer than the running service.
 func (e *exam) checkDropIns(l line, name instance.Name, unit attach.Unit) {
 	if unit["ActiveState"] != "active" || unit["DropInPaths"] == "" {
 		return
