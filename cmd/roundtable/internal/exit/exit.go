@@ -24,7 +24,7 @@ type Error struct {
 	Message string
 	Hint    string // what the operator can do about it
 
-	Reason    string // the error code for programs; "": DefaultReason
+	Reason    string // machine-readable error code; if empty, DefaultReason applies
 	Operation string // id of the operation that failed, if any
 }
 
@@ -48,7 +48,7 @@ func (e *Error) Because(reason string) *Error {
 	return e
 }
 
-// DefaultReason returns the error code for programs of a failure that has no more specific one. These are a contract
+// DefaultReason returns the machine-readable error code for a failure without a more specific one. These are a contract
 // too.
 func DefaultReason(code int) string {
 	switch code {
