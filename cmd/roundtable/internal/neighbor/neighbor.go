@@ -16,8 +16,8 @@ import (
 // Neighbor is another instance on this host, running or not.
 type Neighbor struct {
 	Name   instance.Name
-	UID    int            // of its home's owner
-	Config *config.Config // nil if it cannot be read, which usually takes root
+	UID    int            // the home's owner
+	Config *config.Config // nil if unreadable; reading usually requires root
 }
 
 // Find returns the instances of the file system at root, except the one in home.
@@ -35,14 +35,14 @@ func Find(root, home string) ([]Neighbor, error) {
 		if info, err := os.Stat(other.Home); err == nil {
 			n.UID = int(info.Sys().(*syscall.Stat_t).Uid)
 		}
-		n.Config, _ = config.Load(filepath.Join(other.Home, "config.toml"), nil, nil) // an invalid one has ports too
+		n.Config, _ = config.Load(filepath.Join(other.Home, "config.toml"), nil, nil) // invalid configs have ports too
 		all = append(all, n)
 	}
 	return all, nil
 }
 
-// ExposedTo reports whether a service of this user could get at the neighbor's keys. The units hide the homes from each
-// other, but a process can look into others of its user through /proc, and root can ask systemd for anything.
+// ExposedTo reports whether a service running as uid could read the neighbor's keys. The units hide the homes from each
+// other, but a process can inspect same-user processes through /proc, and root can ask systemd for anything.
 func (n Neighbor) ExposedTo(uid int) bool { return uid == 0 || uid == n.UID }
 
 // Conflicts returns an error for each port and folder that both c and the neighbor use.

@@ -12,7 +12,7 @@ import (
 	"roundtable/node/options"
 )
 
-// Listener is an address that config.toml has a member listen on.
+// Listener is a listen address from a member's config.toml.
 type Listener struct {
 	Key, Address string
 	OfNode       bool // nodeos opens it
@@ -39,7 +39,7 @@ func Listeners(c *config.Config) []Listener {
 	return all
 }
 
-// listensOn returns the key of the neighbor's setting that takes an address.
+// listensOn returns the key of the neighbor's setting that conflicts with an address.
 func (n Neighbor) listensOn(address string) (key string, taken bool) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || n.Config == nil {
@@ -55,11 +55,11 @@ func (n Neighbor) listensOn(address string) (key string, taken bool) {
 	return "", false
 }
 
-// maxOffset keeps the default ports of gossip, raft and the API, which are 10 apart, from running into each other.
+// maxOffset keeps the default gossip, raft and API ports, which are 10 apart, from colliding.
 const maxOffset = 9
 
-// ShiftPorts raises the ports of all addresses by the lowest offset at which neither a neighbor nor a running program
-// has any of them. Offset 0 is left to the default instance.
+// ShiftPorts adds to all ports the lowest offset that avoids both neighbors and running programs. Offset 0 is reserved
+// for the default instance.
 func ShiftPorts(ctx context.Context, neighbors []Neighbor, addresses []*string) error {
 	for offset := 1; offset <= maxOffset; offset++ {
 		if slices.ContainsFunc(addresses, func(a *string) bool { return !isFree(ctx, neighbors, shifted(*a, offset)) }) {
@@ -75,7 +75,7 @@ func ShiftPorts(ctx context.Context, neighbors []Neighbor, addresses []*string) 
 }
 
 func shifted(address string, offset int) string {
-	host, port, _ := net.SplitHostPort(address) // a default, and so valid
+	host, port, _ := net.SplitHostPort(address) // defaults are always valid
 	number, _ := strconv.Atoi(port)
 	return net.JoinHostPort(host, strconv.Itoa(number+offset))
 }
