@@ -1,5 +1,5 @@
-// Package onchain asks somebody else's chain API whether a producer signed its last window. It needs no manager, and so
-// few requests that a distant API with a rate limit will do.
+// Package onchain asks a third-party chain API whether a producer signed its last window. It needs no manager, and
+// sends few enough requests for a distant, rate-limited API.
 package onchain
 
 import (
@@ -62,7 +62,7 @@ func (p Producer) String() string {
 		text, p.Signed, chain.WindowSlots, chain.Clock(p.WindowAt.UnixMilli()))
 }
 
-// Ask judges the producers. An error means that the answer is unknown.
+// Ask returns a verdict for each producer. An error means that the answer is unknown.
 func Ask(ctx context.Context, api API, producers []string, now time.Time) (Report, error) {
 	api = patientAPI{api}
 	info, err := api.Info(ctx)

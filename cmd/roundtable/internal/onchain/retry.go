@@ -11,8 +11,8 @@ import (
 	"roundtable/node"
 )
 
-// patientAPI repeats the requests that a public API refuses for a moment: because of its rate limit, or because one of
-// its backends is down or behind.
+// patientAPI retries requests that a public API rejects temporarily, because of its rate limit or because a backend is
+// down or behind.
 type patientAPI struct{ API }
 
 const (
