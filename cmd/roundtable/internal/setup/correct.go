@@ -23,15 +23,15 @@ import (
 	"roundtable/node"
 )
 
-// attempt is the content of a home's mark: what a member that has never been ready was last set up with.
+// attempt is the content of a home's marker file: the last setup of a member that has never been ready.
 type attempt struct {
-	Options  string `json:"options"`  // their fingerprint
+	Options  string `json:"options"`  // fingerprint of the options
 	Snapshot string `json:"snapshot"` // a checksum, or a URL
 	Files    string `json:"files"`    // a checksum of the keys, nodeos.ini and config.toml
 
 	Founds string      `json:"founds,omitempty"` // see Options.founds
 	Join   string      `json:"join,omitempty"`   // so that it need not be pasted again
-	Tokens []fsm.Token `json:"tokens,omitempty"` // the hashes of those that were printed
+	Tokens []fsm.Token `json:"tokens,omitempty"` // hashes of the printed tokens
 }
 
 func readAttempt(home string) (a attempt, err error) {
@@ -42,7 +42,7 @@ func readAttempt(home string) (a attempt, err error) {
 	return a, cmp.Or(err, json.Unmarshal(text, &a))
 }
 
-// updateAttempt changes or creates a home's mark. No manager may run there, since it could have removed the mark.
+// updateAttempt changes or creates a home's marker file. The manager must be stopped, since it could remove the marker.
 func updateAttempt(home string, change func(*attempt)) error {
 	a, err := readAttempt(home)
 	if err != nil {
@@ -53,8 +53,8 @@ func updateAttempt(home string, change func(*attempt)) error {
 	return durable.Write(filepath.Join(home, firststart.MarkFile), text)
 }
 
-// installPending makes a home, or makes again the parts of it that a corrected run changes. It deletes nothing. The
-// mark is brought up to date last, so that an interrupted run is finished by the next one.
+// installPending creates a home, or recreates the parts that a corrected run changes. It deletes nothing. The marker is
+// updated last, so that the next run finishes an interrupted one.
 func installPending(ctx context.Context, host Host, opts Options, in Inputs, options []byte, stop func() error) error {
 	home := opts.Home
 	last, err := readAttempt(home)
@@ -114,7 +114,7 @@ func joinString(host Host, given, last string) (string, error) {
 	return text, err
 }
 
-// founds describes what the first start of a founder fixes for all members; "" if the options join a cluster.
+// founds describes the settings that a founder's first start makes permanent; "" if the options join a cluster.
 func (opts Options) founds() string {
 	if opts.Join != "" {
 		return ""
@@ -122,7 +122,7 @@ func (opts Options) founds() string {
 	return fmt.Sprint(opts.Cluster, " ", opts.ID, " ", opts.Producers)
 }
 
-// checkCorrection refuses options before anything has changed.
+// checkCorrection rejects invalid corrections before anything changes.
 func checkCorrection(opts Options, last attempt, remake bool) error {
 	if !remake {
 		return nil
@@ -200,7 +200,7 @@ func filesOf(home string) (sums string) {
 	return sums
 }
 
-// setDataAside moves away what the node has built from another snapshot. Its record of votes stays.
+// setDataAside moves away the data built from a previous snapshot. The voting record stays.
 func setDataAside(host Host, home string, c *config.Config) error {
 	if !hasBootstrapped(home) {
 		return nil
@@ -222,8 +222,8 @@ func setDataAside(host Host, home string, c *config.Config) error {
 	return setAside(home, slices.Concat([]string{"reader", "synced.json"}, bootstrapJournals)...)
 }
 
-// reopenGroup lets a home enter a cluster anew. A founder that is still alone creates its cluster again, because the
-// first start has fixed its accounts and its chain. The CA and the tokens stay.
+// reopenGroup resets a home so that it can join or found a cluster again. A founder that is still alone recreates its
+// cluster, because the first start made its accounts and chain permanent. The CA and the tokens stay.
 func reopenGroup(home string, last attempt, sameGroup, remake bool) error {
 	group := []string{"raft", "configured.json", "timeline.json", "notified.json"}
 	switch {
@@ -234,7 +234,7 @@ func reopenGroup(home string, last attempt, sameGroup, remake bool) error {
 		return updateAttempt(home, func(a *attempt) { a.Tokens = nil })
 	case last.Join != "" || hasOtherMembers(home):
 		return nil
-	case remake: // the certificate has the id and the address
+	case remake: // the certificate contains the id and the address
 		group = append(group, "tls/cert.pem")
 	}
 	if err := setAside(home, group...); err != nil {
@@ -259,7 +259,7 @@ func remakeConfig(ctx context.Context, host Host, opts Options, options []byte) 
 	return Run(ctx, host, opts)
 }
 
-// setAside moves those of a home's files and folders that exist to its folder replaced.
+// setAside moves the named files and folders, if they exist, to the home's "replaced" folder.
 func setAside(home string, names ...string) error {
 	for _, name := range names {
 		if !exists(home, name) {
@@ -268,7 +268,7 @@ func setAside(home string, names ...string) error {
 		if err := keepCopy(home, name); err != nil {
 			return err
 		}
-		if err := os.RemoveAll(filepath.Join(home, name)); err != nil { // the first name of a file that has two now
+		if err := os.RemoveAll(filepath.Join(home, name)); err != nil { // keepCopy may have only hard-linked it
 			return err
 		}
 	}

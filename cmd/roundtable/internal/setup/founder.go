@@ -63,7 +63,7 @@ func prepareFounding(host Host, home, tokenDir string) (printTokens func(), err 
 	}
 	if len(last.Tokens) > 0 {
 		printTokens = func() { host.printf("The tokens of the first run stay valid.") }
-		if exists(home, "raft") { // the cluster has them
+		if exists(home, "raft") { // already stored in the cluster
 			return printTokens, nil
 		}
 		return printTokens, permitFounding(home, last.Tokens)
@@ -102,7 +102,7 @@ func firstTokens(host Host, home, dir string, more ...fsm.Token) (printTokens fu
 		return nil, err
 	}
 	return func() {
-		if firststart.Pending(home) { // after an error, a correction prints new ones
+		if firststart.Pending(home) { // if saving fails, a corrected run prints new tokens
 			defer func() { _ = updateAttempt(home, func(a *attempt) { a.Tokens = kept }) }()
 		}
 		if dir != "" {

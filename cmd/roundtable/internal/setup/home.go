@@ -23,7 +23,7 @@ import (
 	"roundtable/manager/nodeupdate"
 )
 
-// homeSpec describes one home to create. Its own fields take the place of the options with the same names.
+// homeSpec describes one home to create. Its own fields override the options of the same name.
 type homeSpec struct {
 	Options
 	home      string
@@ -34,7 +34,7 @@ type homeSpec struct {
 	joins     []string // gossip addresses
 	peers     []string // p2p addresses
 	nodeArgs  []string
-	keyFile   string // "": the default, keys in the home
+	keyFile   string // if empty, the home's "keys" file
 }
 
 func (opts Options) spec(home, id, advertise string) homeSpec {
@@ -257,7 +257,7 @@ func (m homeSpec) renderReader(p func(format string, args ...any)) {
 	p("# chain_name = \"eos\"")
 }
 
-// renderPublic writes the settings that an attached node's public port had.
+// renderPublic writes the settings of an attached node's former public port.
 func renderPublic(p func(format string, args ...any), s attach.PublicSettings) {
 	p("allow_origin = %q", s.AllowOrigin)
 	p("allow_headers = %q", s.AllowHeaders)

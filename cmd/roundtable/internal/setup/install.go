@@ -29,15 +29,15 @@ const (
 	TemplateFile = "nodeos.ini"
 	SnapshotFile = "snapshot.bin"
 
-	optionsFile = "init.sha256" // of the options that config.toml was made from
+	optionsFile = "init.sha256" // fingerprint of the options behind config.toml
 )
 
-// Inputs are the operator's files for a home. With nil, the home's own file stays.
+// Inputs are the operator's files for a home. A nil input keeps the home's existing file.
 type Inputs struct{ Keys, Template, Snapshot Input }
 
-// Install fills a home and completes it, as its owner. A repetition takes corrected files. Until the member has been
-// ready, it also takes corrected options and another snapshot; for those it calls stop, which stops the manager.
-// After that, see lateCorrection.
+// Install fills and completes a home, as its owner. A rerun accepts corrected files. Until the member has been ready
+// once, it also accepts corrected options and another snapshot, calling stop to stop the manager first. After that, see
+// lateCorrection.
 func Install(ctx context.Context, host Host, opts Options, in Inputs, stop func() error) error {
 	opts.Guided, opts.KeyFile, opts.Start.Template = true, "", ""
 	if in.Snapshot != nil {
@@ -81,7 +81,7 @@ func fingerprint(opts Options, in Inputs) ([]byte, error) {
 	return fmt.Appendf(nil, "%x\n", sha256.Sum256(text)), err
 }
 
-// hasOptions reports whether a run describes the member. One that does not takes the home as it is.
+// hasOptions reports whether this run describes the member. If not, the home is used as is.
 func (opts Options) hasOptions() bool { return opts.Cluster != "" || opts.Join != "" }
 
 func putInputs(ctx context.Context, host Host, opts Options, in Inputs) error {
@@ -105,7 +105,7 @@ func putInputs(ctx context.Context, host Host, opts Options, in Inputs) error {
 	return putTemplate(ctx, opts, in.Template)
 }
 
-// putTemplate writes nodeos.ini. A node that would have no finalizer key gets one, in a file of its own.
+// putTemplate writes nodeos.ini. If the node has no finalizer key, it generates one in a separate file.
 func putTemplate(ctx context.Context, opts Options, open Input) error {
 	old, err := textfile.Read(filepath.Join(opts.Home, TemplateFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -132,13 +132,13 @@ func putTemplate(ctx context.Context, opts Options, open Input) error {
 	return Put(opts.Home, TemplateFile, Text(next))
 }
 
-// keepFinalizerKeys adds the node's own keys from the old template to a next one that has none. They stay in the
+// keepFinalizerKeys carries the node's own keys from the old template over to a new one that has none. They stay in the
 // template, because earlier releases read no other file. Put keeps a copy of the old template.
 func keepFinalizerKeys(home, old, next string) (string, error) {
 	if len(finalizerkey.Keys(next)) > 0 {
 		return next, nil
 	}
-	// After an edit in place, only the node's config.ini, if there is one, still has the key.
+	// After an in-place edit, only the node's config.ini, if any, still has the key.
 	running, _ := os.ReadFile(filepath.Join(home, "node", "config", "config.ini"))
 	lines := finalizerkey.Dropped(home, old+"\n"+string(running), next)
 	kept, err := finalizerkey.AddTo(finalizerkey.Append(next, lines), home)
@@ -155,7 +155,7 @@ func keepFinalizerKeys(home, old, next string) (string, error) {
 	return finalizerkey.Append(next, lines), nil
 }
 
-// canVote reports whether a home's node has a use for a finalizer key. A repetition need not repeat the options.
+// canVote reports whether a home's node can use a finalizer key. A rerun may omit the options.
 func canVote(ctx context.Context, opts Options) bool {
 	signs, nodeos := opts.Signs(), opts.Nodeos
 	if IsComplete(opts.Home) {

@@ -87,7 +87,7 @@ func Join(ctx context.Context, host Host, opts Options) error {
 		return err
 	}
 	host.printf("%s is the home of %s, a member of cluster %s. Others reach it at %s.", home, m.id, m.Cluster, m.advertise)
-	if m.Guided { // it may make config.toml again until the member has been ready
+	if m.Guided { // a rerun may recreate config.toml until the member has been ready
 		return nil
 	}
 	if err := errors.Join(os.Remove(filepath.Join(home, firststart.JoinedFile)), durable.Sync(home)); err != nil {
@@ -107,7 +107,7 @@ func parseJoin(text string) (security.Join, error) {
 	return join, nil
 }
 
-// invited returns the home of an invited member, with placeholders for what only the cluster's response has.
+// invited returns an invited member's spec, with placeholders for the values that the cluster's response supplies.
 func (m homeSpec) invited(join security.Join) homeSpec {
 	m.id, m.Cluster, m.Producers, m.joins = join.Member, "unknown", []string{"unknown"}, []string{"unknown:1"}
 	if m.NoProducer {

@@ -18,8 +18,8 @@ import (
 	"roundtable/textfile"
 )
 
-// lateCorrection repairs the mistakes of a founder that show only after it has been ready: an address that the others
-// cannot reach, or that it should have joined. It needs a member that is alone and has never produced.
+// lateCorrection fixes mistakes that show only after a founder has been ready: an unreachable address, or founding a
+// cluster instead of joining one. The member must be alone and must never have produced.
 type lateCorrection struct {
 	host            Host
 	opts            Options
@@ -35,7 +35,7 @@ type Address struct {
 	Configured string
 }
 
-// Addresses returns the options that say where a member listens and is reached.
+// Addresses returns a member's listen and advertise options.
 func (opts *Options) Addresses(c *config.Config) []Address {
 	all := []Address{
 		{"advertise", &opts.Advertise, c.Manager.Advertise}, {"api", &opts.API, c.Manager.API},
@@ -137,7 +137,7 @@ func (l lateCorrection) changeAddresses(ctx context.Context, old *config.Config)
 	return durable.Write(filepath.Join(home, optionsFile), l.record)
 }
 
-// join gives up the member's own cluster, by marking the home as one that has never been ready.
+// join abandons the member's own cluster by marking the home as never ready.
 func (l lateCorrection) join(ctx context.Context, old *config.Config) error {
 	home := l.opts.Home
 	if err := l.checkOtherCluster(old); err != nil {

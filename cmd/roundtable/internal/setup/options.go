@@ -15,7 +15,7 @@ import (
 	"roundtable/security"
 )
 
-// Options holds the flags of roundtable init, and what attach passes in their place.
+// Options holds the flags of roundtable init, or their equivalents from attach.
 type Options struct {
 	Home, Dir   string
 	Mounted     string // where each home of Dir is mounted when its manager runs
@@ -44,13 +44,13 @@ type Options struct {
 	Start       StartOptions
 	Attached    *attach.Plan // set if the node is already running
 
-	Guided       bool                // by init --start, which does the next steps itself
-	PublicAPI    string              // its address; "": off
-	ReaderListen string              // "": the default
+	Guided       bool                // set by init --start, which does the next steps itself
+	PublicAPI    string              // listen address; empty disables it
+	ReaderListen string              // empty for the default
 	Neighbors    []neighbor.Neighbor // the other instances, whose ports are taken
 }
 
-// Signs reports whether the one member that the options describe needs the producer's key.
+// Signs reports whether the described member needs the producer's key.
 func (opts Options) Signs() bool { return !opts.Witness && !opts.Reader && !opts.NoProducer }
 
 // Check validates the flags and fills in defaults, before anything is written.
@@ -117,7 +117,7 @@ func (opts *Options) Check() error {
 	return opts.checkKeyFile()
 }
 
-// Validate is Check, and also refuses the values that config.toml would not accept.
+// Validate runs Check, and also rejects values that config.toml would not accept.
 func (opts Options) Validate() error {
 	if err := opts.Check(); err != nil {
 		return err

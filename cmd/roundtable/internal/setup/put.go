@@ -16,15 +16,15 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// Input opens a file for a home.
+// Input opens a file to be copied into a home.
 type Input func() (io.ReadCloser, error)
 
-// Text is an Input from memory.
+// Text returns an Input that reads a string.
 func Text(text string) Input {
 	return func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(text)), nil }
 }
 
-// Put copies a file into a home, whole or not at all. A different file of that name is kept.
+// Put atomically copies a file into a home. If it replaces a different file, it keeps a copy.
 func Put(home, name string, open Input) error {
 	source, err := open()
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// Service starts and stops an instance's unit, even after this process has given up root: a shell waits with root's
-// rights for these few orders, and for no other.
+// Service starts and stops an instance's unit, even after this process has dropped root: a root shell stays behind and
+// accepts only these few commands.
 type Service struct {
 	name    instance.Name
 	orders  io.Writer
@@ -47,7 +47,7 @@ func OpenService(ctx context.Context, name instance.Name) (*Service, error) {
 // Start enables and starts the unit.
 func (s *Service) Start() error { return s.order("start") }
 
-// Stop returns when the unit has stopped.
+// Stop stops the unit and waits for it.
 func (s *Service) Stop() error { return s.order("stop") }
 
 // ClearFailure stops a unit that keeps failing, and forgets its failures. It leaves a running one alone.
@@ -56,7 +56,7 @@ func (s *Service) ClearFailure() {
 }
 
 func (s *Service) order(verb string) error {
-	_, _ = io.WriteString(s.orders, verb+"\n") // a shell that has ended gives no answer either
+	_, _ = io.WriteString(s.orders, verb+"\n") // a dead shell is detected by the reads below
 	output, _ := s.answers.ReadString(0)
 	if status, _ := s.answers.ReadString('\n'); status != "0\n" {
 		return hint.With(fmt.Errorf("%s did not %s: %s", s.name.Unit(), verb, strings.Trim(output, "\n\x00")),

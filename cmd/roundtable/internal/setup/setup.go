@@ -27,7 +27,7 @@ type Host struct {
 	Now            func() time.Time
 	// Client returns the client for a request to join a cluster.
 	Client func(*tls.Config) *http.Client
-	// Overview asks the manager of a home. Without it, a member that has been ready takes no corrections.
+	// Overview queries a home's manager. If it is nil, a member that has been ready cannot be corrected.
 	Overview func(ctx context.Context, home string) (wire.Overview, error)
 }
 

@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/lib/redact"
 )
 
-// StartOptions holds the flags of init that make a member ready to start without an edit of its config.toml.
+// StartOptions holds the init flags that let a member start without editing its config.toml.
 type StartOptions struct {
 	Template   string
 	Snapshot   string
@@ -18,7 +18,7 @@ type StartOptions struct {
 	NoFailover bool
 }
 
-// SnapshotHint is the advice for a snapshot that names no file.
+// SnapshotHint is the hint for a snapshot path that does not exist.
 const SnapshotHint = "check the path, and that this user can reach it; a URL must start with https://"
 
 // checkStart validates the StartOptions and makes their paths absolute.
@@ -65,13 +65,13 @@ func resolveFile(flag string, path *string) (err error) {
 	return f.Close()
 }
 
-// useHomeFiles takes the nodeos.ini and snapshot.bin that a home has, where no flag names another.
+// useHomeFiles uses the home's nodeos.ini and snapshot.bin, unless flags name others.
 func (opts *Options) useHomeFiles() {
 	if opts.Home == "" || opts.Witness {
 		return
 	}
 	for name, option := range map[string]*string{TemplateFile: &opts.Start.Template, SnapshotFile: &opts.Start.Snapshot} {
-		path, _ := filepath.Abs(filepath.Join(opts.Home, name)) // "" after an error, which does not exist
+		path, _ := filepath.Abs(filepath.Join(opts.Home, name)) // on error the path is "", and Stat fails
 		if _, err := os.Stat(path); err == nil && *option == "" {
 			*option = path
 		}
