@@ -7,14 +7,14 @@ import (
 )
 
 // A command that is wrapped or cut cannot be pasted. This file finds the commands in a text, so that no caller has to
-// mark them. In doubt it takes a word too many, which only moves a line break.
+// mark them. When in doubt, it includes an extra word, which only moves a line break.
 
 var (
 	// programs begin a command. So does any other word that is followed by an option.
 	programs = strings.Fields(`cleos spring-util leap-util sudo runuser ssh scp rsync curl systemctl
 		journalctl timedatectl chronyc sysctl chmod chown chgrp mkdir cp mv rm ln ls cat kill useradd usermod apt apt-get
 		docker kubectl aws gcloud roundtable`)
-	// prose are words of a sentence that no command has outside of quotes.
+	// prose lists English words that never appear unquoted in a command.
 	prose = strings.Fields(`an and are as at because before but by can does for from has if in is it its lists of once
 		or prints puts says shows so than that the then there this to unless until was when where which while will with
 		without`)
@@ -25,7 +25,7 @@ var (
 	plainWord = regexp.MustCompile(`^[A-Za-z]+[,;.]?$`)
 )
 
-// units splits a text at the spaces where a line may end: between words, but not within a command.
+// units splits a text at possible line breaks: between words, but not within a command.
 func units(s string) (list []string) {
 	for words, bare := strings.Split(s, " "), bareWords(s); len(words) > 0; {
 		n := max(commandLength(bare), 1)
@@ -37,7 +37,7 @@ func units(s string) (list []string) {
 // bareWords splits a text at each space, and drops its styles.
 func bareWords(s string) []string { return strings.Split(sgr.ReplaceAllString(s, ""), " ") }
 
-// beginsCommand reports whether the first of the words is the start of a command. Whatever is in backticks is one.
+// beginsCommand reports whether words starts with a command. Anything in backticks counts as one.
 func beginsCommand(words []string) bool {
 	first := strings.TrimLeft(words[0], `("`)
 	if _, substituted, ok := strings.Cut(first, "=$("); ok {
@@ -56,13 +56,13 @@ func endsClause(word string) bool {
 	return word != "" && !strings.HasSuffix(word, "..") && strings.ContainsAny(word[len(word)-1:], ",;.:?")
 }
 
-// commandLength returns how many words the command at their start has, or 0 if there is none.
+// commandLength returns the word count of the command that starts words, or 0 if there is none.
 func commandLength(words []string) int {
 	if !beginsCommand(words) {
 		return 0
 	}
 	var open nesting
-	enclosed := strings.ContainsAny(words[0][:1], "(\"`") // it ends where these close, unless a pipeline goes on
+	enclosed := strings.ContainsAny(words[0][:1], "(\"`") // it ends at the closing delimiter, except in a pipeline
 	for i, word := range words[:len(words)-1] {
 		open.read(word)
 		switch next := words[i+1]; {
@@ -77,7 +77,7 @@ func commandLength(words []string) int {
 	return len(words)
 }
 
-// nesting follows the quotes and parentheses of a shell line.
+// nesting tracks the quotes and parentheses of a shell line.
 type nesting struct {
 	quote rune
 	depth int
@@ -104,7 +104,7 @@ func (n *nesting) read(word string) {
 	}
 }
 
-// Cut returns the first runes of s, at most limit of them. It leaves out a command that does not fit whole.
+// Cut truncates s to at most limit runes. It omits a command that does not fit entirely.
 func Cut(s string, limit int) string {
 	runes, start := []rune(s), 0
 	if limit = max(limit, 0); len(runes) <= limit {

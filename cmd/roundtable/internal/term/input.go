@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// HideInput keeps the terminal behind f from showing what is typed, until the returned function is called.
+// HideInput turns off echo on f's terminal until the returned function is called.
 func HideInput(f any) (restore func()) {
 	return changeMode(f, func(t *unix.Termios) { t.Lflag = t.Lflag&^unix.ECHO | unix.ECHONL })
 }
@@ -26,7 +26,7 @@ func changeMode(f any, change func(*unix.Termios)) (restore func()) {
 	}
 	changed := *before
 	change(&changed)
-	_ = unix.IoctlSetTermios(fd, unix.TCSETS, &changed) // it has just answered as a terminal
+	_ = unix.IoctlSetTermios(fd, unix.TCSETS, &changed) // TCGETS just succeeded, so fd is a terminal
 	return alsoAtSignal(func() { _ = unix.IoctlSetTermios(fd, unix.TCSETS, before) })
 }
 

@@ -1,4 +1,4 @@
-// Package term writes text for people: colors, wrapped lines, tables and progress. It knows nothing about clusters.
+// Package term writes human-readable text: colors, wrapped lines, tables and progress. It knows nothing about clusters.
 // Start with printer.go.
 package term
 
@@ -87,7 +87,7 @@ func (p *Printer) Line(format string, args ...any) {
 	}
 }
 
-// wrapLine wraps a line with a hanging indent. An indented line that begins with a command is all command.
+// wrapLine wraps a line with a hanging indent. An indented line that begins with a command is never wrapped.
 func (p *Printer) wrapLine(l string) string {
 	const hang = 4
 	indent := len(l) - len(strings.TrimLeft(l, " "))
@@ -98,7 +98,7 @@ func (p *Printer) wrapLine(l string) string {
 	return l[:indent] + strings.Join(lines, "\n"+strings.Repeat(" ", indent+hang))
 }
 
-// Ask writes a question, of which each line is an item, and leaves the cursor after its end.
+// Ask writes a question, wrapping each line separately, and leaves the cursor at its end.
 func (p *Printer) Ask(question string) {
 	lines := strings.Split(question, "\n")
 	for i, l := range lines {
@@ -152,7 +152,7 @@ func (p *Printer) Redraw(draw func(*Printer)) error {
 // never broken, so that they can be pasted: one that is too wide gets a line of its own.
 func Wrap(s string, first, others int) []string { return fill(units(s), first, others) }
 
-// WrapWords is Wrap for a text of a fixed layout, which may break within a command.
+// WrapWords is like Wrap, but may break within a command. It is for fixed-layout text.
 func WrapWords(s string, first, others int) []string {
 	return fill(strings.Split(s, " "), first, others)
 }

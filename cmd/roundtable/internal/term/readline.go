@@ -11,7 +11,7 @@ import (
 
 // The keys that edit a line.
 const (
-	keyTypedAheadEOF = 0 // Linux stores a Ctrl-D like this while it edits the line itself
+	keyTypedAheadEOF = 0 // how Linux stores a Ctrl-D typed ahead in canonical mode
 	keyEOF           = 'D' - '@'
 	keyBackspace     = 'H' - '@'
 	keyEraseLine     = 'U' - '@'
@@ -20,8 +20,8 @@ const (
 	keyDelete        = 0x7f
 )
 
-// Ask writes a prompt, and reads a line from the keys of the terminal behind f. It shows what is typed, except for
-// whatever follows secretStart. The end of the input ends the line.
+// Ask writes a prompt and reads a line from f's terminal via keys. It echoes the input, except for anything after
+// secretStart. EOF ends the line.
 func Ask(f any, keys io.RuneReader, w io.Writer, prompt, secretStart string) string {
 	defer changeMode(f, func(t *unix.Termios) {
 		t.Lflag &^= unix.ECHO | unix.ECHONL | unix.ICANON
@@ -62,7 +62,7 @@ func editLine(keys io.RuneReader, w io.Writer, secretStart string) string {
 	}
 }
 
-// skipSequence reads the rest of what a key such as an arrow sends: [ or O, any digits, and a final character.
+// skipSequence consumes the rest of an escape sequence, such as an arrow key's: [ or O, digits, and a final character.
 func skipSequence(keys io.RuneReader) {
 	key, _, err := keys.ReadRune()
 	for more := key == '[' || key == 'O'; more && err == nil; more = key < '@' && key != '\n' {

@@ -23,11 +23,11 @@ func (p *Printer) Table(header []string, rows [][]any) {
 	p.list(columnNames(header), rows)
 }
 
-// shortestCell is the width below which a shortened cell would say too little.
+// shortestCell is the minimum useful width of a truncated cell.
 const shortestCell = 12
 
-// Rows is Table with one line for each row. If the terminal is too narrow, it first drops the optional columns, and
-// then shortens the widest cells. If that is not enough either, it is Table.
+// Rows is like Table, with one line per row. If the terminal is too narrow, it first drops the optional columns, then
+// truncates the widest cells, and finally falls back to Table.
 func (p *Printer) Rows(header []string, rows [][]any) {
 	names, cells := dropColumns(header, rows, func(names []string, cells [][]any) bool {
 		natural, _ := measure(names, cells)
@@ -114,7 +114,7 @@ func measure(header []string, rows [][]any) (natural, least []int) {
 	return natural, least
 }
 
-// fit narrows the widest columns until the table fits the terminal, but none below its least width.
+// fit narrows the widest columns until the table fits the terminal, but none below its minimum width.
 func (p *Printer) fit(natural, least []int) (widths []int, fits bool) {
 	if p.Width == 0 {
 		return nil, true
