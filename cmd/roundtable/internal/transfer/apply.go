@@ -68,7 +68,7 @@ func (p *Plan) validate(drafts string) error {
 	}
 	errs := []error{c.Finish()}
 	for _, problem := range config.Problems(errors.Join(c.Missing(), c.CheckReceivers())) {
-		if p.Covers(problem.Key) { // the others keep no manager from starting
+		if p.Covers(problem.Key) { // other problems do not stop a manager from starting
 			errs = append(errs, problem)
 		}
 	}
@@ -92,7 +92,7 @@ func (p *Plan) withDrafts(use func(dir string) error) error {
 		if err = durable.Write(path, f.Content); err == nil && f.Executable {
 			err = os.Chmod(path, 0o700)
 		}
-		if err == nil { // a copy is no newer than its original
+		if err == nil { // preserve the original's modification time
 			err = os.Chtimes(path, time.Time{}, f.Modified)
 		}
 		if err != nil {
@@ -102,8 +102,8 @@ func (p *Plan) withDrafts(use func(dir string) error) error {
 	return use(dir)
 }
 
-// Apply carries the plan out. Each file changes at once, and before the job file or config.toml that names it. After an
-// interruption, the same import completes the work.
+// Apply carries out the plan. Each file is replaced atomically, before the job file or config.toml that names it.
+// Repeating an interrupted import completes it.
 func (p *Plan) Apply(now time.Time) error {
 	if text, err := textfile.Read(p.config.File()); err != nil || !bytes.Equal(text, p.original) {
 		return hint.With(fmt.Errorf("%s has changed in the meantime", configName), "repeat the import")
@@ -166,7 +166,7 @@ func move(from, to string) error {
 	return durable.Sync(filepath.Dir(to))
 }
 
-// moveAcrossMounts replaces a file atomically, by a copy with the draft's mode and time.
+// moveAcrossMounts atomically replaces a file with a copy that has the draft's mode and time.
 func moveAcrossMounts(from, to string) error {
 	info, errInfo := os.Stat(from)
 	content, errRead := os.ReadFile(from)

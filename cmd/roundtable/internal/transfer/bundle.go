@@ -24,14 +24,14 @@ import (
 const (
 	blockType     = "ROUNDTABLE SETTINGS"
 	formatVersion = "1"
-	maxContent    = 32 << 20       // of all files together
+	maxContent    = 32 << 20       // total for all files
 	maxExport     = 2 * maxContent // they are encoded twice
 )
 
 // bundle is the content of an export.
 type bundle struct {
 	Member       string    `json:"member"`
-	Partial      bool      `json:"partial,omitempty"` // only some groups were asked for
+	Partial      bool      `json:"partial,omitempty"` // only some groups were requested
 	Repositories []string  `json:"repositories"`
 	Settings     []setting `json:"settings"`
 	Jobs         []file    `json:"jobs"`
@@ -39,21 +39,22 @@ type bundle struct {
 
 type setting struct {
 	Key   string          `json:"key"`
-	Value json.RawMessage `json:"value"`           // a string, number or list, which reads the same as TOML
-	File  *file           `json:"file,omitempty"`  // what the value names
-	Named []file          `json:"named,omitempty"` // what that file names, such as a CA certificate
+	Value json.RawMessage `json:"value"`           // a string, number or list, also valid as TOML
+	File  *file           `json:"file,omitempty"`  // the file that the value names
+	Named []file          `json:"named,omitempty"` // files that File refers to, such as a CA certificate
 }
 
 type file struct {
-	// Path is relative to the home, or to the jobs folder in bundle.Jobs. It is absolute if another file names it so.
+	// Path is relative to the home, or to the jobs folder in bundle.Jobs. It is absolute if another file uses its
+	// absolute path.
 	Path       string    `json:"path"`
 	Content    []byte    `json:"content"`
 	Executable bool      `json:"executable,omitempty"`
 	Modified   time.Time `json:"modified"`
 }
 
-// ciphers derives a cipher from each gossip key, so that only the cluster's members can read or make an export.
-// A cluster without TLS has no secret, and is known only by its name.
+// ciphers derives a cipher from each gossip key, so that only the cluster's members can read or make an export. A
+// cluster without TLS has no secret, so only its name identifies it.
 func ciphers(c *config.Config) (list []cipher.AEAD, err error) {
 	secrets := [][]byte{make([]byte, security.GossipKeySize)}
 	if !c.Plain() {
@@ -102,12 +103,12 @@ func (b *bundle) seal(c *config.Config) ([]byte, error) {
 	return pem.EncodeToMemory(block), nil
 }
 
-// checksum tells damage from a wrong key, which the cipher cannot.
+// checksum distinguishes corruption from a wrong key, which the cipher cannot.
 func checksum(block *pem.Block) string {
 	return fmt.Sprintf("%x", sha256.Sum256(append([]byte(block.Headers["Cluster"]), block.Bytes...)))
 }
 
-// newEncoder leaves the & of a URL readable.
+// newEncoder returns an encoder that does not escape the & in URLs.
 func newEncoder(w io.Writer) *json.Encoder {
 	encoder := json.NewEncoder(w)
 	encoder.SetEscapeHTML(false)

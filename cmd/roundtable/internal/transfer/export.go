@@ -17,9 +17,8 @@ import (
 	"roundtable/textfile"
 )
 
-// Export returns the shared settings of a home and their files, encrypted for the cluster's members. It leaves out the
-// features that are off, so that copying in the wrong direction turns nothing off. If groups are given, it has only
-// those.
+// Export returns the shared settings of a home and their files, encrypted for the cluster's members. It omits disabled
+// features, so that copying in the wrong direction turns nothing off. If groups are given, it exports only those.
 func Export(c *config.Config, groups ...string) ([]byte, error) {
 	text, err := textfile.Read(c.File())
 	if err != nil {
@@ -65,7 +64,7 @@ func Export(c *config.Config, groups ...string) ([]byte, error) {
 type exporter struct {
 	config   *config.Config
 	hostKeys hostKeys
-	size     int64 // of the files so far
+	size     int64 // total bytes so far
 }
 
 // addFiles adds the files that a key names. A secret from outside the home gets a name inside it. A program from
@@ -97,7 +96,7 @@ func (e *exporter) addFiles(s *setting, f fields.Field) error {
 	return nil
 }
 
-// importedName is the place for a key's file if its own cannot be used.
+// importedName is the fallback path for a key's file.
 func importedName(key string) string { return filepath.Join("imported", key) }
 
 func (e *exporter) jobFiles() ([]file, error) {
@@ -119,7 +118,7 @@ func (e *exporter) jobFiles() ([]file, error) {
 	return files, nil
 }
 
-// readIfInHome is for a file that another one names by its full path. Outside the home, only the path is exported.
+// readIfInHome reads a file that another file references by absolute path. Outside the home, only the path is exported.
 func (e *exporter) readIfInHome(path string) (file, error) {
 	if _, inHome := within(e.config.Manager.Home, path); !inHome {
 		return file{Path: path}, nil

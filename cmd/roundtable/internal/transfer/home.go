@@ -30,7 +30,7 @@ func within(dir, path string) (string, bool) {
 	return name, err == nil && filepath.IsLocal(name)
 }
 
-// usedBy returns what uses a path in the home, among the manager itself and the selected keys; "" if none does.
+// usedBy returns the user of a path in the home: the manager itself, one of the selected keys, or "".
 func usedBy(c *config.Config, path string, selected func(fields.Field) bool) string {
 	if name, _ := within(c.Manager.Home, path); reserved.MatchString(name) {
 		return "the manager"
@@ -61,7 +61,7 @@ func InUse(c *config.Config, path string) bool {
 
 // namedByCredentials returns the files that an env_file refers to, such as a service account's key.
 func namedByCredentials(envFile string) (paths []string) {
-	pairs, _ := store.ReadEnv(envFile) // the check of the configuration reports errors
+	pairs, _ := store.ReadEnv(envFile) // config validation reports errors
 	for _, pair := range pairs {
 		_, value, _ := strings.Cut(pair, "=")
 		if info, err := os.Stat(value); err == nil && info.Mode().IsRegular() && filepath.IsAbs(value) {
@@ -81,7 +81,7 @@ func literal(f fields.Field) json.RawMessage {
 	return bytes.TrimSpace(b.Bytes())
 }
 
-// asWritten returns the keys of a config.toml and the environment, without completed paths and derived defaults.
+// asWritten parses config.toml and the environment by key, without resolving paths or deriving defaults.
 func asWritten(file string, text []byte) (map[string]fields.Field, error) {
 	c, err := config.Parse(file, text, os.Environ(), nil)
 	if err != nil {
@@ -95,10 +95,10 @@ var (
 	blsKeyPattern     = regexp.MustCompile(`PVT_BLS_[\w+/-]{20}`)
 )
 
-// hostKeys recognizes the keys that never leave a host by their content, whatever a file or link is called.
+// hostKeys recognizes keys that must never leave a host. It matches by content, so file names do not matter.
 type hostKeys struct {
 	signing []k1.PublicKey
-	texts   map[string]string // what each is
+	texts   map[string]string // key text to description
 }
 
 func readHostKeys(c *config.Config) hostKeys {

@@ -26,16 +26,16 @@ type Plan struct {
 	Changes  []Change `json:"changes"`
 	Notes    []string `json:"notes,omitempty"`
 	Warnings []string `json:"warnings,omitempty"` // to be shown before Apply
-	Kept     string   `json:"kept,omitempty"`     // the folder with what Apply has replaced
+	Kept     string   `json:"kept,omitempty"`     // the folder with the files that Apply replaced
 
 	config   *config.Config
 	original []byte            // config.toml
-	text     []byte            // the same after the import
-	values   map[string][]byte // what each imported key must come to
+	text     []byte            // config.toml after the import
+	values   map[string][]byte // the expected value of each imported key
 	fileOf   map[string]string // the file that is written for a key
 	claimed  map[string][]byte // the content of each imported file, changed or not
 	files    []file            // those to write, relative to the home
-	newer    []file            // those of jobs that stay, because this host's are newer
+	newer    []file            // job files skipped because this host's are newer
 
 	hasBackups func(repository string) bool
 }
@@ -47,8 +47,8 @@ type Change struct {
 	Detail  string `json:"detail,omitempty"`
 }
 
-// Prepare reads an export, and works out and checks what it would change. c may have problems that the import cures.
-// hasBackups reports whether a repository may have backups that this host's present key opens.
+// Prepare reads an export, then computes and checks its changes. c may have problems that the import fixes. hasBackups
+// reports whether a repository may have backups that need this host's current key.
 func Prepare(c *config.Config, export io.Reader, hasBackups func(repository string) bool) (*Plan, error) {
 	b, err := readBundle(c, export)
 	if err != nil {
@@ -85,7 +85,7 @@ func Prepare(c *config.Config, export io.Reader, hasBackups func(repository stri
 	return p, p.check()
 }
 
-// Covers reports whether the import has brought a key, whether or not that changes it.
+// Covers reports whether the import includes a key, changed or not.
 func (p *Plan) Covers(key string) bool { return p.values[key] != nil }
 
 func (p *Plan) note(format string, args ...any) {
@@ -94,7 +94,7 @@ func (p *Plan) note(format string, args ...any) {
 	}
 }
 
-// accepts reports whether this host takes a topic, and notes why not.
+// accepts reports whether this host accepts a topic, and adds a note if not.
 func (p *Plan) accepts(topic sharedconf.Topic) bool {
 	switch {
 	case fields.Shares(p.config, topic):
@@ -112,7 +112,7 @@ const keptNote = "kept %s, which is not in the export; unless that is deliberate
 // noteUnmatched names the features and repositories that only this host has.
 func (p *Plan) noteUnmatched() {
 	sectionOf := func(key string) string { return "[" + key[:strings.LastIndexByte(key, '.')] + "]" }
-	matched := map[string]bool{"[backup]": true} // its repositories are named instead
+	matched := map[string]bool{"[backup]": true} // its repositories are listed individually
 	for key := range p.values {
 		matched[sectionOf(key)] = true
 	}
@@ -141,7 +141,7 @@ func (p *Plan) warnOfOtherJobs() {
 	}
 }
 
-// warnOfCredentials names the remote repositories that are new here, and come without their credentials.
+// warnOfCredentials warns of newly added remote repositories that come without credentials.
 func (p *Plan) warnOfCredentials(b *bundle) {
 	for _, name := range b.Repositories {
 		section := "backup.repositories." + name
@@ -209,7 +209,7 @@ func (p *Plan) keeps(s setting, b *bundle) bool {
 	return true
 }
 
-// edit gives a key its imported value in the text.
+// edit writes a key's imported value into p.text.
 func (p *Plan) edit(current fields.Field, byDefault []byte) {
 	old, value := readable(current, literal(current)), readable(current, p.values[current.Key])
 	if bytes.Equal(old, value) {

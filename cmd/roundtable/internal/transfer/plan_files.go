@@ -18,7 +18,7 @@ import (
 	"roundtable/textfile"
 )
 
-// addFilesOf chooses the place of a key's file, and makes the key name it.
+// addFilesOf chooses the path for a key's file, and points the key to it.
 func (p *Plan) addFilesOf(s setting, current fields.Field) error {
 	for _, named := range s.Named {
 		if err := p.addFixedFile(named); err != nil {
@@ -44,7 +44,7 @@ func (p *Plan) addFilesOf(s setting, current fields.Field) error {
 	return p.addFile(f)
 }
 
-// withNeededKeys adds the keys of this host's file to their replacement, if backups may depend on them. The members
+// withNeededKeys appends this host's encryption keys to the replacement file if backups may depend on them. The members
 // then differ until the others have those keys too.
 func (p *Plan) withNeededKeys(replacement []byte, oldFile, repository string) []byte {
 	old, _ := fields.ReadSecret(oldFile) // no keys, if it cannot be read
@@ -63,7 +63,7 @@ func (p *Plan) withNeededKeys(replacement []byte, oldFile, repository string) []
 	return fmt.Appendf(nil, "%s\n%s\n", bytes.TrimSpace(text), strings.Join(lost, "\n"))
 }
 
-// addFixedFile adds a file whose place cannot be chosen: it is in the jobs folder, or another file names its full path.
+// addFixedFile adds a file whose path is fixed: it is in the jobs folder, or another file references its absolute path.
 func (p *Plan) addFixedFile(f file) error {
 	path := f.Path
 	if !filepath.IsAbs(path) {
@@ -107,15 +107,15 @@ func (p *Plan) addFile(f file) error {
 	return nil
 }
 
-// definesAJob reports whether a file is in the jobs folder, and is no key. Replacing it may change a job for the whole
-// cluster, and what that job then pays cannot be taken back.
+// definesAJob reports whether a file is in the jobs folder and is not a key. Replacing it may change a job for the
+// whole cluster, and that job's payments cannot be undone.
 func (p *Plan) definesAJob(path string) bool {
 	_, inFolder := within(p.config.Jobs.Dir, path)
 	_, err := gate.ReadKeys(path)
 	return inFolder && err != nil && filepath.Ext(path) != ".key"
 }
 
-// checkWholeJobs refuses to take only one of a job file and its script.
+// checkWholeJobs refuses to import a job file without its script, or vice versa.
 func (p *Plan) checkWholeJobs() error {
 	names := func(a, b file) bool { return bytes.Contains(a.Content, []byte("/"+filepath.Base(b.Path))) }
 	for _, kept := range p.newer {
@@ -147,7 +147,7 @@ func (p *Plan) checkPlace(f file) error {
 	return checkNoLinks(p.config.Manager.Home, f.Path)
 }
 
-// checkNoLinks refuses a name that is anything but a plain file in plain folders, as far as it exists.
+// checkNoLinks requires the existing parts of a path to be real folders and a regular file.
 func checkNoLinks(home, name string) error {
 	for part := name; part != "."; part = filepath.Dir(part) {
 		info, err := os.Lstat(filepath.Join(home, part))

@@ -15,7 +15,7 @@ type statement struct {
 	value      int // where the value starts
 }
 
-// statements parses a text as far as it is valid.
+// statements parses a text up to the first syntax error.
 func statements(text []byte) (list []statement) {
 	var parser unstable.Parser
 	parser.Reset(text)
@@ -47,7 +47,7 @@ func statements(text []byte) (list []statement) {
 func setKey(text []byte, key string, value []byte) []byte {
 	dot := strings.LastIndexByte(key, '.')
 	section := key[:dot]
-	var last *statement // of the key's section
+	var last *statement // the last statement in the key's section
 	for _, s := range statements(text) {
 		switch {
 		case s.key == key && value == nil:
