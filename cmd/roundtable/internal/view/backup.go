@@ -143,7 +143,7 @@ func backupSummary(b wire.BackupStanding) string {
 	return text
 }
 
-// taskPurpose is Purpose for an operation on backups.
+// taskPurpose implements Purpose for backup operations.
 func taskPurpose(o wire.Operation) string {
 	var text string
 	switch o.Kind {
@@ -175,7 +175,7 @@ func taskPurpose(o wire.Operation) string {
 	return text
 }
 
-// taskResult is resultText for an operation on backups.
+// taskResult implements resultText for backup operations.
 func taskResult(o wire.Operation) string {
 	text := ""
 	switch o.Kind {

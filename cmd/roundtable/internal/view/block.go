@@ -7,7 +7,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 )
 
-// BlockLookup shows a block, and the missed slots after it if the time that was asked for is among them.
+// BlockLookup shows a block, and any missed slots after it that include the requested time.
 func BlockLookup(w *term.Printer, v wire.BlockLookup) {
 	const width = 10
 	if v.Estimate != 0 {

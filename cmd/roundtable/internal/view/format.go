@@ -1,4 +1,4 @@
-// Package view renders the API's responses for people. It sends no requests and reads no flags.
+// Package view renders the API's responses as readable text. It sends no requests and reads no flags.
 //
 // Times are printed in UTC and marked as such, whatever TZ is, because members and operators may be in different zones.
 // Start with status.go.
@@ -15,7 +15,7 @@ import (
 	"roundtable/meter"
 )
 
-// formatUTC formats a timestamp of the API, or returns "-" if there is none.
+// formatUTC formats an API timestamp, or returns "-" if there is none.
 func formatUTC(t, layout string) string {
 	at, err := time.Parse(time.RFC3339, t)
 	if err != nil {
@@ -36,7 +36,7 @@ func DateTime(t string) string { return formatUTC(t, "2006-01-02 15:04:05Z") }
 // Stamp formats a time in RFC 3339, in UTC.
 func Stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// Relative formats a timestamp of the API as "5 min ago" or "in 5 min".
+// Relative formats an API timestamp as "5 min ago" or "in 5 min".
 func Relative(t string, now time.Time) string {
 	at, err := time.Parse(time.RFC3339, t)
 	switch {

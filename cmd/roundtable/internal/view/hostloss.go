@@ -10,12 +10,12 @@ import (
 	"roundtable/internal/feature/hostloss"
 )
 
-// hostLossLine says whether any one host may die.
+// hostLossLine says whether the cluster can lose any single host.
 func hostLossLine(losses []wire.HostLoss) string {
 	hosts, first := map[string][]string{}, map[string]wire.Risk{} // by severity
 	for _, loss := range losses {
 		for _, r := range loss.Risks {
-			if r.Need == hostloss.Standby { // the only relay raises no alert, but is needed all the same
+			if r.Need == hostloss.Standby { // a sole relay raises no alert, but is still needed
 				r.Severity = wire.Warning
 			}
 			hosts[r.Severity] = slices.Compact(append(hosts[r.Severity], loss.Member))
@@ -54,7 +54,7 @@ func HostLosses(w *term.Printer, losses []wire.HostLoss) {
 	HostLossReasons(w, losses)
 }
 
-// HostLossReasons prints what the cluster would lack without a host, once for all hosts to which it applies.
+// HostLossReasons prints what the cluster would lack without each host, grouping hosts with the same reason.
 func HostLossReasons(w *term.Printer, losses []wire.HostLoss) {
 	var reasons []string
 	hosts := map[string][]string{} // by reason

@@ -75,7 +75,7 @@ func jobActions(d wire.JobDefinition) []wire.JobAction {
 	return append([]wire.JobAction{*d.Action}, d.MoreActions...)
 }
 
-// JobNext describes when a job fires next.
+// JobNext describes when a job runs next.
 func JobNext(j wire.Job, now time.Time) string {
 	d := j.Definition
 	at, err := time.Parse(time.RFC3339, j.Next)

@@ -44,7 +44,7 @@ func jobOutcome(o fsm.JobOutcome) term.Styled {
 	}
 }
 
-// JobActivity describes what a job is doing, for somebody who waits for a firing.
+// JobActivity describes what a job is doing, for a user who awaits a run.
 func JobActivity(j wire.Job) string {
 	f := j.Firing
 	if f == nil {
@@ -71,7 +71,7 @@ func detail(text string) string {
 	return ": " + text
 }
 
-// JobEnding describes how a firing ended.
+// JobEnding describes how a run ended.
 func JobEnding(id string, r wire.JobResult) string {
 	verb := "was " + string(r.Outcome)
 	switch r.Outcome {
@@ -98,7 +98,7 @@ func JobEnding(id string, r wire.JobResult) string {
 	return text + detail(r.Message)
 }
 
-// JobFailure returns the error for a firing that did not succeed.
+// JobFailure returns the error for a run that did not succeed.
 func JobFailure(id string, r wire.JobResult) error {
 	hint := "see: roundtable job show " + id
 	switch r.Outcome {
@@ -111,7 +111,7 @@ func JobFailure(id string, r wire.JobResult) error {
 	return exit.New(exit.Failed, term.Printable(JobEnding(id, r)), hint)
 }
 
-// JobLogs prints the newest output to w, and to notes where it comes from and which members did not answer.
+// JobLogs prints the newest output to w. Its source, and any members that did not answer, go to notes.
 func JobLogs(w, notes *term.Printer, logs []wire.JobLog) {
 	for _, l := range logs {
 		if l.Problem != "" {

@@ -43,7 +43,7 @@ func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withH
 		w.Table(header, rows)
 	} else {
 		header = append(header, "host")
-		for _, optional := range []string{"head", "peers", "clock"} { // status has them
+		for _, optional := range []string{"head", "peers", "clock"} { // status shows these too
 			header[slices.Index(header, optional)] += "?"
 		}
 		for i, m := range list {
@@ -76,7 +76,7 @@ func figures(m wire.Member) (head, lag, peers, clock any) {
 // hasHead reports whether a member's node is known to run and has answered.
 func hasHead(m wire.Member) bool { return m.Alive && m.Node == "running" && m.Head.Num > 0 }
 
-// headLine describes a node's place on the chain.
+// headLine describes a node's position on the chain.
 func headLine(m wire.Member) string {
 	switch {
 	case hasHead(m):
@@ -185,7 +185,7 @@ func nodeState(m wire.Member) any {
 		return term.Red.Paint("waiting")
 	case m.Node == "failed":
 		return term.Red.Paint(m.Node)
-	case m.Paused && hasHead(m) && m.Reader == nil && m.Role != wire.RoleRelay: // those have no production to pause
+	case m.Paused && hasHead(m) && m.Reader == nil && m.Role != wire.RoleRelay: // those roles never produce
 		return "paused"
 	}
 	return m.Node

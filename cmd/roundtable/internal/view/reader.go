@@ -74,7 +74,7 @@ func printReader(w *term.Printer, r wire.Reader) {
 	}
 	head := blockOrNone(r.Head)
 	if at, err := time.Parse(time.RFC3339, r.HeadTime); err == nil {
-		// A block is made shortly before the time that it carries.
+		// A block is produced shortly before its timestamp.
 		head += " (" + Age(max(w.Now().Sub(at), 0)) + " ago)"
 	}
 	field("head", head)
@@ -112,7 +112,7 @@ func readerState(r wire.Reader) any {
 	return term.Red.Paint(text)
 }
 
-// readerNode describes what the manager does with the node for the reader's sake, if anything.
+// readerNode describes what the manager is doing to the node on the reader's behalf, if anything.
 func readerNode(r wire.Reader) any {
 	switch {
 	case r.Held != "":

@@ -239,7 +239,7 @@ func missedCell(n int) any {
 	return n
 }
 
-// Totals sums the hours since from by the period that layout formats, and prints them.
+// Totals groups the hours since from into periods, as formatted by layout, and prints their sums.
 func Totals(w *term.Printer, unit, layout string, from time.Time, hours []wire.Total) {
 	var list []wire.Total
 	for _, t := range hours {

@@ -76,7 +76,7 @@ func printHolder(w *term.Printer, o wire.Overview) {
 	w.Para("", "holder    ", holderLine(o))
 }
 
-// holderLine is holder, except that a member without a leader cannot know what happened after the last lease it saw.
+// holderLine is like holder, but a member without a leader cannot know what happened after the last lease it saw.
 func holderLine(o wire.Overview) string {
 	if l := o.Lease; o.Leader == "" && l.Epoch > 0 && l.SlotsLeft < 0 && l.Yielded == nil {
 		if fenced(l) {
@@ -87,7 +87,7 @@ func holderLine(o wire.Overview) string {
 	return holder(o.Lease, o.At)
 }
 
-// nameWithHost returns a member's ID, followed by its host if that is known and has another name.
+// nameWithHost returns a member's ID, followed by its host if that is known and differs.
 func nameWithHost(members []wire.Member, id string) string {
 	for _, m := range members {
 		if host := memberhost.Of(m.API, m.Raft); m.ID == id && host != "" && host != id {
@@ -148,7 +148,7 @@ func operationLine(o wire.Operation) string {
 	return fmt.Sprintf("%s %s, %s: %s, %sfor %.1f s", o.Kind, o.ID, Purpose(o), Activity(o), percent, o.Seconds)
 }
 
-// leaseRefusals are a gate's reasons that follow from any outage or change of the holder, and so explain none.
+// leaseRefusals are gate refusals that accompany any outage or holder change, and so explain nothing.
 var leaseRefusals = []string{gate.ReasonNoLease, gate.ReasonClosed, gate.ReasonOutOfRange}
 
 // printSigning prints the gate's last refusal if slots were missed, and a line for each signing key.

@@ -19,7 +19,7 @@ const ReportEvery = 5 * time.Second
 // waitEvery is how often the reason for a wait is printed without a terminal, if only its figures change.
 const waitEvery = 30 * time.Second
 
-// Tracker prints the progress of one operation from successive states of it. The zero value is ready to use.
+// Tracker prints one operation's progress from its successive states. The zero value is ready to use.
 type Tracker struct {
 	steps    int // number of steps printed
 	reported map[partKey]report
