@@ -15,8 +15,8 @@ import (
 	"roundtable/textfile"
 )
 
-// checkAccess refuses files that other users may change, if the manager runs what they are or name. Who changes config.toml can run any program as
-// the manager's user.
+// checkAccess rejects files that other users can modify, if the manager runs them or programs that they name. Anyone
+// who can change config.toml can run any program as the manager's user.
 func (c *Config) checkAccess(found *problems) {
 	paths := [][2]string{{"", c.file}, {"manager.home", c.Manager.Home}}
 	if c.HasNode() {
@@ -31,7 +31,8 @@ func (c *Config) checkAccess(found *problems) {
 	c.closed(found, paths...)
 }
 
-// closed refuses paths, each with its key, that other users may change. A folder on the way to several is named once.
+// closed rejects paths, given as (key, path) pairs, that other users can modify. A shared parent folder is reported
+// once.
 func (c *Config) closed(found *problems, paths ...[2]string) {
 	said := map[string]bool{}
 	for _, p := range paths {
@@ -44,8 +45,8 @@ func (c *Config) closed(found *problems, paths ...[2]string) {
 	}
 }
 
-// OpenVolume warns if the home is a mounted volume that other users of this machine may change and only root can close. That is usual in
-// containers, which have no other users, and is no reason not to start.
+// OpenVolume warns if the home is a mounted volume that other local users can modify and only root can restrict. That
+// is normal in containers, which have no other users, so it does not prevent a start.
 func (c *Config) OpenVolume() error {
 	for _, open := range security.OpenToWriters(c.Manager.Home) {
 		if c.tolerated(open) {
@@ -57,8 +58,7 @@ func (c *Config) OpenVolume() error {
 
 const missingProgramHint = "give the path of a program, without arguments; put a command line into a script (chmod +x)"
 
-// CheckProgram refuses to run a hook or another program of the configuration that is missing, or that other users may
-// change.
+// CheckProgram rejects a hook or other configured program that is missing or that other users can modify.
 func (c *Config) CheckProgram(path string) error {
 	if err := redact.CheckPath(path); err != nil && filepath.IsAbs(path) {
 		return hint.With(fmt.Errorf("the program cannot be run: %w", err), missingProgramHint)
@@ -69,7 +69,7 @@ func (c *Config) CheckProgram(path string) error {
 	return nil
 }
 
-// opened lists how other users may change what a path leads to. See OpenVolume for the exception.
+// opened lists the ways in which other users can modify a path's target. See OpenVolume for the exception.
 func (c *Config) opened(path string) []*security.OpenError {
 	if path == "" {
 		return nil
@@ -79,7 +79,7 @@ func (c *Config) opened(path string) []*security.OpenError {
 
 func (c *Config) tolerated(o *security.OpenError) bool { return o.Volume && o.Path == c.Manager.Home }
 
-// checkTemplate refuses a template that is too large, or that has a private key and that other users may read.
+// checkTemplate rejects a template that is too large, or that contains a private key and is readable by others.
 func (c *Config) checkTemplate(found *problems) {
 	const key = "node.config_template"
 	text, err := textfile.Read(c.Node.ConfigTemplate)

@@ -77,7 +77,8 @@ type Repository struct {
 	// of the backups that the other rules keep, expire the oldest until the rest stay within this size.
 	// It counts only the bytes that each backup added to the repository
 	KeepBytes Size `toml:"keep_bytes" shared:"retention"`
-	// upload rate in bytes per second, such as "20MiB", in place of yielding to other traffic; default: no limit
+	// upload rate limit in bytes per second, such as "20MiB"; if set, uploads do not yield to other traffic; default:
+	// no limit
 	UploadLimit   Size `toml:"upload_limit"`
 	DownloadLimit Size `toml:"download_limit"` // the same for downloads; default: no limit
 	// another cluster's repository, which [bootstrap] reads from in place of backup.repository; nothing is written to it
@@ -110,12 +111,12 @@ type Bootstrap struct {
 	Genesis string `toml:"genesis" change:"live" secret:"url"`
 }
 
-// SnapshotFile reports whether Snapshot is a path or a URL and not the id of a backup.
+// SnapshotFile reports whether Snapshot is a path or URL rather than a backup ID.
 func (b Bootstrap) SnapshotFile() bool {
 	return b.Snapshot != "" && !backupIDPattern.MatchString(b.Snapshot)
 }
 
-// SnapshotSHA256 is the checksum of the snapshot's file, "" if it is not known.
+// SnapshotSHA256 returns the snapshot file's checksum, or "" if it is unknown.
 func (b Bootstrap) SnapshotSHA256() string {
 	if b.Archive != "" {
 		return ""
@@ -135,7 +136,7 @@ const (
 	repositoriesKey = "backup.repositories"
 )
 
-// RepositoryNames are those that are configured, the one that is used by default first.
+// RepositoryNames returns the configured repositories' names, the default first.
 func (b Backup) RepositoryNames() []string {
 	names := slices.Sorted(maps.Keys(b.Repositories))
 	if i := slices.Index(names, b.Repository); i > 0 {
@@ -150,12 +151,12 @@ var (
 	backupIDPattern   = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,63}$`)
 )
 
-// Writable is RepositoryNames without the read-only ones.
+// Writable returns RepositoryNames without the read-only ones.
 func (b Backup) Writable() []string {
 	return slices.DeleteFunc(b.RepositoryNames(), func(name string) bool { return b.Repositories[name].ReadOnly })
 }
 
-// fillBackup completes paths.
+// fillBackup resolves the backup and bootstrap paths.
 func (c *Config) fillBackup(under func(p *string, byDefault ...string)) {
 	b := &c.Backup
 	under(&b.Scratch, "backup", "scratch")
@@ -175,7 +176,7 @@ func (c *Config) fillBackup(under func(p *string, byDefault ...string)) {
 		under(&c.Bootstrap.Snapshot)
 	}
 	for _, p := range []*string{&c.Bootstrap.Archive, &c.Bootstrap.Genesis} {
-		if !strings.Contains(*p, "://") { // a URL stays whole, so that its secrets can be found
+		if !strings.Contains(*p, "://") { // leave URLs intact, so that their secrets can be found
 			under(p)
 		}
 	}
@@ -214,7 +215,7 @@ func (c *Config) checkBackup(found *problems) {
 	}
 }
 
-// schemes are those of the stores.
+// schemes lists the supported store URL schemes.
 var schemes = []string{"file", "s3", "gs", "azblob"}
 
 func (c *Config) checkRepository(found *problems, name string, r Repository) {
@@ -262,8 +263,8 @@ func (c *Config) checkStoreURL(found *problems, key, address string) {
 	}
 }
 
-// Missing lists files named in the section that are not on this disk, or may not be used. They keep no manager from starting
-// and no changed file from taking effect: a node that has its data needs none of them, and an operation that does fails.
+// Missing reports backup files that are absent or unusable. These problems block neither a start nor a configuration
+// change: a node that has data needs none of the files, and an operation that needs one fails.
 func (c *Config) Missing() error {
 	var found problems
 	b := c.Backup
@@ -305,7 +306,7 @@ func (c *Config) Missing() error {
 	return found.join()
 }
 
-// mixed reports whether some of a repository's readers have post-quantum keys, and others classic ones.
+// mixed reports whether a repository's keys mix post-quantum and classic ones.
 func mixed(keys []age.Identity, recipients []string) bool {
 	quantum, all := 0, len(keys)
 	for _, k := range keys {
@@ -314,7 +315,7 @@ func mixed(keys []age.Identity, recipients []string) bool {
 		}
 	}
 	for _, text := range recipients {
-		more, _ := age.ParseRecipients(strings.NewReader(text)) // checked before
+		more, _ := age.ParseRecipients(strings.NewReader(text)) // already validated
 		all += len(more)
 		for _, r := range more {
 			if _, ok := r.(*age.HybridRecipient); ok {
@@ -325,7 +326,7 @@ func mixed(keys []age.Identity, recipients []string) bool {
 	return quantum > 0 && quantum < all
 }
 
-// ReadKey is the text of an encryption_key_file, which only its owner may read. No error quotes it.
+// ReadKey reads an encryption_key_file, which must be private to its owner. Errors never quote it.
 func ReadKey(file string) (string, error) {
 	info, err := os.Stat(file)
 	if err != nil {
@@ -338,7 +339,7 @@ func ReadKey(file string) (string, error) {
 	return string(text), err
 }
 
-// fetched checks a key that may hold a URL, and returns its scheme; "" if it is none that can be fetched.
+// fetched validates a value that may be a URL, and returns its scheme; "" unless it is a valid HTTP(S) URL.
 func (c *Config) fetched(found *problems, key, value, ending string) (scheme string) {
 	scheme, _, isURL := strings.Cut(value, "://")
 	if !isURL {
@@ -352,8 +353,7 @@ func (c *Config) fetched(found *problems, key, value, ending string) (scheme str
 	return scheme
 }
 
-// checkBootstrap does not ask whether files are there: that matters when they are wanted, and a node that has its data must start
-// without them.
+// checkBootstrap does not check that the files exist, since a node that has data must start without them.
 func (c *Config) checkBootstrap(found *problems) {
 	b := c.Bootstrap
 	needs := func(key, value string) {

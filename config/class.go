@@ -7,17 +7,17 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// Class is when a key that was changed in the file takes effect, while a manager runs.
+// Class says when a changed key takes effect in a running manager.
 type Class string
 
-// The classes. Each field of the configuration names its own by a change tag.
+// The classes. Each configuration field declares its class in a change tag.
 const (
 	Live      Class = "live"    // at once
-	AtNode    Class = "node"    // with the next start of this member's node
-	AtManager Class = "manager" // with the next start of this manager
+	AtNode    Class = "node"    // when this member's node next starts
+	AtManager Class = "manager" // when this manager next starts
 )
 
-// Changes are the keys of a class whose values another configuration has otherwise, in the order of the structs.
+// Changes returns the keys of a class whose values differ in to, in declaration order.
 func (c *Config) Changes(to *Config, class Class) []string {
 	var list []string
 	others := to.fields()
@@ -29,7 +29,7 @@ func (c *Config) Changes(to *Config, class Class) []string {
 	return list
 }
 
-// same compares two values; an empty list is the same as none.
+// same compares two values, treating empty and nil as equal.
 func same(a, b reflect.Value) bool {
 	if k := a.Kind(); (k == reflect.Slice || k == reflect.Map) && a.Len() == 0 && b.Len() == 0 {
 		return true
@@ -37,8 +37,8 @@ func same(a, b reflect.Value) bool {
 	return reflect.DeepEqual(a.Interface(), b.Interface())
 }
 
-// Adopt returns a copy with the values that another configuration has for the keys of some classes. Check reports whether
-// the result would be a valid file.
+// Adopt returns a copy of c that takes the keys of the given classes from another configuration. Use Check to validate
+// the result.
 func (c *Config) Adopt(from *Config, classes ...Class) *Config {
 	next := *c
 	others := from.fields()
@@ -53,11 +53,10 @@ func (c *Config) Adopt(from *Config, classes ...Class) *Config {
 	return &next
 }
 
-// Check is what Finish checks, of a configuration that is filled in.
+// Check validates a configuration whose defaults are already filled in.
 func (c *Config) Check() error { return c.validate() }
 
-// Words are problems in one line, for the log and the history: what is wrong and what to do, at most so many of them. No
-// secret is in them.
+// Words formats up to most problems and their hints on one line, for the log and the history. It includes no secrets.
 func Words(err error, most int) string {
 	all := Problems(err)
 	var list []string

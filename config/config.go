@@ -12,9 +12,8 @@ import (
 	"roundtable/node/options"
 )
 
-// Config is one manager's configuration. The toml names of the fields are the keys of config.toml, their
-// change tags the class of each key (class.go). After Load, or Finish for one made in code, everything optional is filled in
-// and every path is absolute.
+// Config is one manager's configuration. The toml tags are the keys of config.toml, and the change tags are their
+// classes (class.go). After Load or Finish, all defaults are filled in and every path is absolute.
 type Config struct {
 	// run as a test cluster: loopback only, no TLS, and every client is an admin
 	Sandbox   bool      `toml:"sandbox" change:"manager"`
@@ -39,7 +38,7 @@ type Config struct {
 	file    string          // for messages
 	set     map[string]bool // keys that were given, not defaulted
 	origin  map[string]string
-	environ []string // what was laid over the file
+	environ []string // overrides, kept for Again
 	flags   map[string]string
 }
 
@@ -84,7 +83,8 @@ type Manager struct {
 type Cluster struct {
 	Name      string   `toml:"name" change:"manager"`      // the cluster's name, the same on all members
 	Producers []string `toml:"producers" change:"manager"` // producer accounts; default: node.producers
-	// URLs of chain APIs outside the cluster, to confirm our blocks; they only inform; default: those of the last resort
+	// URLs of chain APIs outside the cluster, to confirm our blocks; informational only; default: those of the last
+	// resort
 	OutsideAPIs []string `toml:"outside_apis" change:"manager" secret:"all"`
 	// a cluster of relays and API nodes, without keys and without a lease; the same on all members; omit producers,
 	// [signer], [finalizer] and [last_resort]
@@ -93,7 +93,7 @@ type Cluster struct {
 	AwaitTakeover bool `toml:"await_takeover" change:"manager"`
 }
 
-// CPUs is a CPU's number or a list, as for taskset -c; "" if it is not set.
+// CPUs is a CPU number or list, as for taskset -c; "" if unset.
 type CPUs string
 
 // Node is the local nodeos.
@@ -244,19 +244,19 @@ type TLS struct {
 	Hosts []string `toml:"hosts" change:"live"` // extra names and addresses for this member's API, such as a load balancer's
 }
 
-// Duration is a time.Duration that is written as Go writes one: "300ms", "1m30s".
+// Duration is a time.Duration written in Go's syntax: "300ms", "1m30s".
 type Duration time.Duration
 
-// D is the plain duration.
+// D returns d as a time.Duration.
 func (d Duration) D() time.Duration { return time.Duration(d) }
 
-// String writes it as it is read. Members and exports compare this text, so it must never change.
+// String formats d in Go's syntax. Members and exports compare this text, so it must never change.
 func (d Duration) String() string { return time.Duration(d).String() }
 
-// MarshalText writes it as it is read.
+// MarshalText implements encoding.TextMarshaler.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-// Default is the configuration before anything is read.
+// Default returns the default configuration.
 func Default() *Config {
 	return &Config{
 		Manager: Manager{API: "127.0.0.1:9080", Raft: "127.0.0.1:9070", Gossip: "127.0.0.1:9060", LogLevel: "info", LogFormat: "text", AgentCheckRole: "holder"},
@@ -290,7 +290,7 @@ func Default() *Config {
 	}
 }
 
-// fill completes what was left out.
+// fill fills in defaults and resolves paths.
 func (c *Config) fill() {
 	if c.Manager.Home == "" && c.file != "" {
 		c.Manager.Home = filepath.Dir(c.file)
@@ -357,7 +357,7 @@ func (c *Config) fill() {
 	}
 }
 
-// File is the config.toml that this one was read from; "" for one made in code.
+// File returns the path of config.toml, or "" for a configuration built in code.
 func (c *Config) File() string { return c.file }
 
 // HasNode reports whether this member runs a node.
@@ -368,10 +368,10 @@ func (c *Config) MaySign() bool {
 	return !c.Manager.Witness && !c.Manager.Reader && !c.Cluster.NoProducer
 }
 
-// Plain reports that raft, gossip and API go without TLS, which only loopback addresses may.
+// Plain reports whether raft, gossip and the API run without TLS, which is allowed only on loopback.
 func (c *Config) Plain() bool { return c.Sandbox || c.TLS.Off }
 
-// Level is manager.log_level.
+// Level returns manager.log_level.
 func (c *Config) Level() slog.Level {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(c.Manager.LogLevel)); err != nil {
@@ -380,16 +380,16 @@ func (c *Config) Level() slog.Level {
 	return level
 }
 
-// Socket is the path of the gate's unix socket.
+// Socket returns the path of the gate's unix socket.
 func (c *Config) Socket() string { return filepath.Join(c.Manager.Home, "gate.sock") }
 
-// APISocket is the manager's own API socket: whoever may open it needs no token.
+// APISocket returns the path of the manager's API socket, which needs no token.
 func (c *Config) APISocket() string { return filepath.Join(c.Manager.Home, "api.sock") }
 
-// RaftDir is the folder of raft's log and snapshots.
+// RaftDir returns the folder of raft's log and snapshots.
 func (c *Config) RaftDir() string { return filepath.Join(c.Manager.Home, "raft") }
 
-// reached is the address that others reach one of ours by.
+// reached converts a listen address to the advertised one.
 func (c *Config) reached(listen string) string {
 	host, port, err := net.SplitHostPort(listen)
 	if err != nil {
@@ -401,16 +401,16 @@ func (c *Config) reached(listen string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// RaftAddr is the host:port that the others reach this member's raft by.
+// RaftAddr returns the advertised host:port for raft.
 func (c *Config) RaftAddr() string { return c.reached(c.Manager.Raft) }
 
-// GossipAddr is the host:port that the others reach this member's gossip by.
+// GossipAddr returns the advertised host:port for gossip.
 func (c *Config) GossipAddr() string { return c.reached(c.Manager.Gossip) }
 
-// P2PAddr is the host:port that the others' nodes reach this member's node by.
+// P2PAddr returns the node's advertised p2p host:port.
 func (c *Config) P2PAddr() string { return c.reached(options.HostPort(c.Node.P2P)) }
 
-// APIURL is the URL that the others reach this member's API by.
+// APIURL returns the advertised URL of this member's API.
 func (c *Config) APIURL() string {
 	if c.Plain() {
 		return "http://" + c.reached(c.Manager.API)
@@ -418,7 +418,7 @@ func (c *Config) APIURL() string {
 	return "https://" + c.reached(c.Manager.API)
 }
 
-// Hosts are the names and addresses that this member's certificate must be good for, loopback aside.
+// Hosts returns the non-loopback names and addresses that this member's certificate must cover.
 func (c *Config) Hosts() []string {
 	var list []string
 	for _, addr := range []string{c.reached(c.Manager.API), c.reached(c.Manager.Raft)} {
@@ -440,8 +440,8 @@ func hostOf(addr string) string {
 	return host
 }
 
-// LogValue is the configuration in one log line: without the node's arguments and environment and without a password in
-// the signer's URL, since any of them may be secret.
+// LogValue summarizes the configuration for the log. It omits the node's arguments and environment and the signer URL's
+// password, since these may be secret.
 func (c *Config) LogValue() slog.Value {
 	signer := c.Signer.URL
 	if signer != "" {

@@ -8,13 +8,13 @@ import (
 	"roundtable/kube"
 )
 
-// Names in Kubernetes: of a namespace and of a ConfigMap, and a key's.
+// Valid Kubernetes names: [namespace/]ConfigMap, and a ConfigMap key.
 var (
 	mapPattern = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?/)?[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$`)
 	keyPattern = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._-]{0,252}$`)
 )
 
-// TemplateMap is the ConfigMap with the operator's lines of config.ini; false if they are in a file or there are none.
+// TemplateMap returns the ConfigMap that holds the config.ini template, or false if none is configured.
 func (c *Config) TemplateMap() (kube.ConfigMap, bool) {
 	namespace, name, ok := strings.Cut(c.Node.ConfigMap, "/")
 	if !ok {
@@ -23,8 +23,8 @@ func (c *Config) TemplateMap() (kube.ConfigMap, bool) {
 	return kube.ConfigMap{Namespace: namespace, Name: name, Key: c.Node.ConfigMapKey}, name != ""
 }
 
-// Template is the file with the operator's lines of config.ini, and the key that names their source; an empty file is none. For a ConfigMap it is
-// the manager's copy, which need not exist yet.
+// Template returns the config.ini template's path ("" if there is none) and the key that configures it. For a
+// ConfigMap, the path is the manager's copy, which may not exist yet.
 func (c *Config) Template() (file, key string) {
 	if c.Node.ConfigMap == "" {
 		return c.Node.ConfigTemplate, "node.config_template"

@@ -1,8 +1,8 @@
-// Package config is the configuration of one manager: config.toml, then the environment (ROUNDTABLE_<SECTION>_<KEY>),
-// then what the caller's flags set, each over the one before.
+// Package config loads one manager's configuration from config.toml, the environment (ROUNDTABLE_<SECTION>_<KEY>) and
+// the caller's flags, in increasing order of precedence.
 //
-// It owns the names of the keys, their defaults and what may stand in them. It is strict: a key that it does not know, a
-// value of the wrong kind or one that would break a promise stops the start, and every problem found is reported at once
-// with file, key, value and a hint. It opens no socket and starts nothing, never changes a file, and holds no secret:
-// keys are named by file. Read config.go first, then validate.go.
+// It defines the keys, their defaults and their valid values. It is strict: an unknown key, a value of the wrong type
+// or one that would break a guarantee prevents the start. All problems are reported together, with file, key, value and
+// a hint. The package opens no socket, starts nothing, changes no file, and holds no secrets: private keys are
+// referenced by path. Read config.go first, then validate.go.
 package config

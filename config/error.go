@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// Problem is one thing that is wrong with the configuration.
+// Problem is one configuration error.
 type Problem struct {
-	File    string // where the key stands: a file, "environment" or "flags"
-	Key     string // such as "lease.slots"; empty where the file as a whole is meant
-	Value   string // as given; empty where there is none, or the key can hold a secret
+	File    string // the key's source: a file, "environment" or "flags"
+	Key     string // such as "lease.slots"; empty for the whole file
+	Value   string // as given; empty if absent or possibly secret
 	Message string
 	Hint    string // how to fix it
 }
 
-// Error names file, key and value.
+// Error returns the file, key, value and message.
 func (p *Problem) Error() string {
 	var b strings.Builder
 	b.WriteString(p.File)
@@ -29,7 +29,7 @@ func (p *Problem) Error() string {
 	return b.String() + ": " + p.Message
 }
 
-// Problems lists the problems in an error of this package.
+// Problems lists the problems in an error from this package.
 func Problems(err error) []*Problem {
 	var list []*Problem
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
@@ -45,10 +45,10 @@ func Problems(err error) []*Problem {
 	return list
 }
 
-// problems collects.
+// problems accumulates configuration errors.
 type problems []error
 
-// add notes a problem with a key; file and value are looked up.
+// add records a problem with a key, looking up its file and value.
 func (l *problems) add(c *Config, key, hint, format string, args ...any) {
 	file := c.origin[key]
 	if file == "" {
@@ -62,7 +62,7 @@ func (l *problems) add(c *Config, key, hint, format string, args ...any) {
 	})
 }
 
-// join is all of them in one, in the order of the keys; nil for none.
+// join returns the problems as one error, sorted by key; nil if there are none.
 func (l problems) join() error {
 	slices.SortStableFunc(l, func(a, b error) int { return strings.Compare(keyOf(a), keyOf(b)) })
 	return errors.Join(l...)

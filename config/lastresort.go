@@ -34,7 +34,7 @@ const (
 
 var chainIDPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// checkLastResort does not open the key file: a problem with it raises an alert, and keeps no manager from starting.
+// checkLastResort does not open the key file: a problem with it raises an alert, but does not prevent a start.
 func (c *Config) checkLastResort(found *problems) {
 	l := c.LastResort
 	if l.MissedRounds == 0 {
@@ -68,7 +68,7 @@ func (c *Config) checkLastResortPermission(found *problems) {
 	}
 }
 
-// checkAPIs checks a list of chain APIs. It quotes no URL: a refused one may contain a password.
+// checkAPIs checks a list of chain APIs. It never quotes a URL, which may contain a password.
 func (c *Config) checkAPIs(found *problems, key string, apis []string) {
 	const example = `such as ["https://api.example.com", "https://api.example.org"]`
 	if len(apis) == 0 || len(apis) > maxLastResortAPIs {

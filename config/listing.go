@@ -12,8 +12,8 @@ import (
 	"roundtable/internal/lib/urlmask"
 )
 
-// Listing returns the settings in force, one per line, for a bug report. URLs have no user and no parameters, and
-// texts that may be secret are left out.
+// Listing returns the effective settings, one per line, for a bug report. It omits URL credentials and parameters, and
+// values that may be secret.
 func (c *Config) Listing() string {
 	var b strings.Builder
 	for _, f := range c.fields() {
@@ -51,7 +51,7 @@ func (c *Config) listed(f field) string {
 	return notShown
 }
 
-// relativeName matches what some keys take in place of a URL: github.com/OWNER/REPO, SHA256SUMS or a backup's ID.
+// relativeName matches what some keys accept instead of a URL: github.com/OWNER/REPO, SHA256SUMS or a backup's ID.
 var relativeName = regexp.MustCompile(`^(github\.com/[\w.-]+/)?[\w.{}*-]+$`)
 
 // isKnownPath reports whether a key's value names a file or is its default. Any other may be a misplaced secret.

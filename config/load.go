@@ -18,11 +18,11 @@ import (
 	"roundtable/textfile"
 )
 
-// maxFile bounds a config.toml in bytes.
+// maxFile limits config.toml's size in bytes.
 const maxFile = 1 << 20
 
-// Load reads a config.toml, lays the environment (os.Environ's shape) and then the flags (key to value, "lease.slots" to
-// "6") over it, fills in the defaults and checks everything. The error lists every problem that was found; see Problems.
+// Load reads a config.toml, applies environ (as from os.Environ) and then flags (such as "lease.slots": "6"), fills in
+// the defaults and validates the result. The error lists every problem found; see Problems.
 func Load(file string, environ []string, flags map[string]string) (*Config, error) {
 	if abs, err := filepath.Abs(file); err == nil {
 		file = abs
@@ -49,10 +49,10 @@ func Load(file string, environ []string, flags map[string]string) (*Config, erro
 	return c, c.Finish()
 }
 
-// Again reads the file once more, with the same environment and flags.
+// Again reloads the file with the same environment and flags.
 func (c *Config) Again() (*Config, error) { return Load(c.file, c.environ, c.flags) }
 
-// Parse is Load without the file system: no defaults are filled in and nothing is checked but names and kinds.
+// Parse is like Load, but reads no files, derives no defaults, and checks only key names and types.
 func Parse(file string, text []byte, environ []string, flags map[string]string) (*Config, error) {
 	c := Default()
 	c.file, c.environ, c.flags = file, environ, flags
@@ -106,7 +106,7 @@ func (c *Config) putAll(table map[string]any, prefix string, found *problems) {
 	}
 }
 
-// suggest is the hint for an unknown key.
+// suggest returns the hint for an unknown key.
 func (c *Config) suggest(key string) string {
 	if !strings.Contains(key, ".") {
 		if n := Nearest(key, c.sections()); n != "" {
@@ -129,11 +129,11 @@ func (c *Config) suggest(key string) string {
 	return "the sections are " + strings.Join(c.sections(), ", ")
 }
 
-// Kubernetes puts such variables into every container for each service, whatever its name.
+// Kubernetes injects such variables into every container, for each service.
 var kubernetes = regexp.MustCompile(`_SERVICE_(HOST|PORT.*)$|_PORT(_\d+_(TCP|UDP|SCTP).*)?$`)
 
-// overlay lays the environment and then the flags over the file. A variable that starts like one of a section but is no
-// key's is a mistake; any other ROUNDTABLE_ variable is ignored (ROUNDTABLE_SERVER is the client's).
+// overlay applies the environment and then the flags. An unknown variable with a section's prefix is an error; other
+// unknown ROUNDTABLE_ variables are ignored (ROUNDTABLE_SERVER is the client's).
 func (c *Config) overlay(environ []string, flags map[string]string, found *problems) {
 	keys := map[string]string{}
 	var names []string
@@ -185,7 +185,7 @@ func (c *Config) parse(key, value, origin string, found *problems) {
 	}
 }
 
-// showRaw is a value of the wrong kind for a message.
+// showRaw formats an invalid value for a message.
 func (f field) showRaw(v any) string {
 	if f.secret != notSecret {
 		return ""
@@ -197,7 +197,7 @@ func (f field) showRaw(v any) string {
 	return s[:min(len(s), 80)]
 }
 
-// Finish fills in what was left out and checks everything, as Load does; for a configuration made in code, from Default.
+// Finish fills in defaults and validates, as Load does. It is for a configuration built in code from Default.
 func (c *Config) Finish() error {
 	c.fill()
 	return c.validate()

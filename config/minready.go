@@ -2,7 +2,7 @@ package config
 
 import "time"
 
-// The values of upgrade.min_ready if it is not set. A small chain is rebuilt in seconds, so it risks little.
+// Defaults for upgrade.min_ready. A small chain is rebuilt in seconds, so the risk is low.
 const (
 	minReadyLarge = 5 * time.Minute
 	minReadySmall = 20 * time.Second
@@ -11,8 +11,8 @@ const (
 	longestMinReady = 30 * time.Minute // an operation waits for at most twice as long
 )
 
-// MinReady returns how long a node must run with a change before the last unchanged node gets it. stateSize is the
-// used size of its state in bytes; 0 if it is unknown.
+// MinReady returns how long a node must run with a change before the last unchanged node gets it. stateSize is the used
+// size of its state in bytes; 0 if unknown.
 func (c *Config) MinReady(stateSize uint64) time.Duration {
 	given := c.Upgrade.MinReady.D()
 	if c.set["upgrade.min_ready"] || given != minReadyLarge || stateSize == 0 || stateSize >= largeState {

@@ -67,7 +67,8 @@ func (c *Config) checkNotify(found *problems) {
 	}
 }
 
-// CheckReceivers reports what is wrong with the files that the section names. That keeps no manager from starting: the node and the lease need none of them.
+// CheckReceivers checks the files named in [notify]. Problems do not prevent a start, since neither the node nor the
+// lease needs them.
 func (c *Config) CheckReceivers() error {
 	n := c.Notify
 	var found problems
@@ -91,19 +92,19 @@ func (c *Config) CheckReceivers() error {
 	return found.join()
 }
 
-// maxNotify bounds the time of one attempt to tell.
+// maxNotify limits one delivery attempt.
 const maxNotify = 5 * time.Minute
 
-// maxWebhookFile bounds the file with the URL, in bytes.
+// maxWebhookFile limits the URL file's size in bytes.
 const maxWebhookFile = 8 << 10
 
-// Webhook reads the URL of the webhook. No error quotes it.
+// Webhook reads the webhook's URL. Errors never quote it.
 func (n Notify) Webhook() (*url.URL, error) { return readSecretURL(n.WebhookFile, n.Format) }
 
-// Heartbeat reads the URL of the outside monitor. No error quotes it.
+// Heartbeat reads the outside monitor's URL. Errors never quote it.
 func (n Notify) Heartbeat() (*url.URL, error) { return readSecretURL(n.HeartbeatFile, "") }
 
-// readSecretURL reads a file with one URL, which must have what the webhook format needs, if one is given.
+// readSecretURL reads a file with one URL, and checks that it suits the webhook format, if given.
 func readSecretURL(file, format string) (*url.URL, error) {
 	info, err := os.Stat(file)
 	switch {
@@ -139,7 +140,7 @@ func readSecretURL(file, format string) (*url.URL, error) {
 	return u, nil
 }
 
-// webhookHint shows what the URL of a service looks like.
+// webhookHint shows an example URL for a format.
 func webhookHint(format string) string {
 	switch format {
 	case FormatSlack:
@@ -157,7 +158,7 @@ func webhookHint(format string) string {
 // sharedAddresses is the range of RFC 6598, from which Tailscale and other overlay networks assign addresses.
 var sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")
 
-// privateName matches names without a domain, and those of Kubernetes, Tailscale and the domains for private use.
+// privateName matches single-label names, and Kubernetes, Tailscale and private-use domains.
 var privateName = regexp.MustCompile(`(?i)^[^.]*$|\.(svc|local|internal|home\.arpa|ts\.net)\.?$`)
 
 // nearby reports whether a host is this machine or in a private network.

@@ -7,7 +7,7 @@ import (
 	"roundtable/node/options"
 )
 
-// p2pSuffix matches what may follow the port of a p2p address: the kind of traffic, and a limit for serving old blocks.
+// p2pSuffix matches what may follow a p2p address's port: the traffic type, and a rate limit for serving old blocks.
 var p2pSuffix = regexp.MustCompile(`^(:(trx|blk))?(:(\d*\.?\d*([eE]\d+)? ?(([KMGT]i?)?B/s)?))?$`)
 
 // checkP2P checks the peers, and what follows the port in node.p2p.

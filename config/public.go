@@ -56,7 +56,7 @@ func (c *Config) checkPublicAPI(found *problems) {
 			found.add(c, "public_api.members", `write { ID = "host:port" } of each`, "%q of %q is not a host:port that can be reached", p.Members[id], id)
 		}
 	}
-	// nodeos sends these as they are written, so any text is accepted that fits into a header.
+	// nodeos sends these verbatim, so accept any valid header text.
 	if strings.ContainsFunc(p.AllowOrigin, unicode.IsControl) {
 		found.add(c, "public_api.allow_origin", "write *, or one such as https://wallet.example.org", "has a control character")
 	}

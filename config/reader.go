@@ -51,17 +51,17 @@ var defaultReader = Reader{
 }
 
 const (
-	readerPort = "10015" // the usual one of Firehose
+	readerPort = "10015" // Firehose's usual port
 	minBacklog = 1 << 20
 )
 
-// ReaderDir is the folder of the reader's own files. It is not part of a node's backup.
+// ReaderDir returns the folder of the reader's own files. It is not part of a node's backup.
 func (c *Config) ReaderDir() string { return filepath.Join(c.Manager.Home, "reader") }
 
 // ReaderTLS reports whether the reader serves gRPC with TLS.
 func (c *Config) ReaderTLS() bool { return c.Reader.TLS && (!c.Plain() || c.Reader.Cert != "") }
 
-// ReaderAddr is the host:port that the others reach this member's gRPC service by.
+// ReaderAddr returns the advertised host:port for gRPC.
 func (c *Config) ReaderAddr() string { return c.reached(c.Reader.Listen) }
 
 func (c *Config) fillReader(under func(p *string, byDefault ...string)) {
@@ -125,7 +125,7 @@ func (c *Config) checkReader(found *problems) {
 	c.between(found, "reader.max_streams", r.MaxStreams, 1, 10_000, "the default is 100")
 }
 
-// checkReaderRole refuses what only a member that signs needs.
+// checkReaderRole rejects settings that do not apply to a reader.
 func (c *Config) checkReaderRole(found *problems) {
 	for _, section := range []string{"signer", "finalizer"} {
 		if c.set[section] {

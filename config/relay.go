@@ -7,8 +7,8 @@ import (
 
 // Defaults in a cluster without a producer.
 const (
-	relayStopDelay = 5 * time.Second // a few checks of a load balancer
-	relayTimeout   = time.Minute     // more than most clients and load balancers wait
+	relayStopDelay = 5 * time.Second // long enough for a few load balancer checks
+	relayTimeout   = time.Minute     // longer than most clients and load balancers wait
 	// relayRetryTimeout covers a transaction's expiration and then finality, which takes three minutes before Savanna.
 	relayRetryTimeout = 15 * time.Minute
 )
@@ -36,7 +36,7 @@ func (c *Config) RetryTimeout() time.Duration {
 	return c.PublicAPI.Timeout.D()
 }
 
-// checkNoProducer keeps whatever could sign for a producer off a host that faces the public.
+// checkNoProducer keeps signing settings off a public-facing host.
 func (c *Config) checkNoProducer(found *problems) {
 	const reason = "a cluster without a producer signs nothing"
 	if len(c.Cluster.Producers) > 0 {

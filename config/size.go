@@ -10,7 +10,7 @@ import (
 // Size is a number of bytes, written as "512", "20MiB", "1.5GB".
 type Size int64
 
-// units are those of a Size, in bytes, the largest first of each kind.
+// units lists the size suffixes in bytes, largest first within each group.
 var units = []struct {
 	name  string
 	bytes int64
@@ -22,7 +22,7 @@ var units = []struct {
 
 var errSize = errors.New(`must be a size, such as "20MiB" or "500GB"`)
 
-// parseSize reads what String writes, and more.
+// parseSize parses a number with any of the suffixes in units.
 func parseSize(text string) (Size, error) {
 	for _, u := range units {
 		number, ok := strings.CutSuffix(text, u.name)
@@ -38,7 +38,7 @@ func parseSize(text string) (Size, error) {
 	return 0, errSize
 }
 
-// String writes it with the largest unit that leaves it whole.
+// String formats s in the largest binary unit that divides it evenly.
 func (s Size) String() string {
 	for _, u := range units[:4] {
 		if s != 0 && int64(s)%u.bytes == 0 {
@@ -48,10 +48,10 @@ func (s Size) String() string {
 	return strconv.FormatInt(int64(s), 10)
 }
 
-// MarshalText writes it as it is read.
+// MarshalText implements encoding.TextMarshaler.
 func (s Size) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText reads a size as config.toml has it.
+// UnmarshalText parses a size in config.toml's syntax.
 func (s *Size) UnmarshalText(text []byte) (err error) {
 	*s, err = parseSize(string(text))
 	return err

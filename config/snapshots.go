@@ -7,8 +7,8 @@ const (
 	longestSnapshotInterval  = 24 * time.Hour
 )
 
-// SnapshotInterval returns the time between local chain snapshots that halt the node for the given time; 0 for never.
-// Unless node.snapshot_every is set, that is two hours for each second of the halt, up to a day.
+// SnapshotInterval returns the interval between local chain snapshots, given how long each halts the node; 0 means
+// never. Unless node.snapshot_every is set, it is two hours per second of halt, up to a day.
 func (c *Config) SnapshotInterval(takes time.Duration) time.Duration {
 	if c.SnapshotIntervalIsSet() {
 		return c.Node.SnapshotEvery.D()

@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// A table of tables, such as [backup.repositories.NAME], is one key of the configuration whose value is a map of structs: it has one
-// class, is compared and adopted as a whole, and can be given in the environment or by a flag only as a whole, as TOML. Its content
-// is checked as strictly as the rest, key by key.
+// A table of tables, such as [backup.repositories.NAME], is a single key whose value is a map of structs. It has one
+// class, and is compared, adopted and overridden (as TOML, by the environment or a flag) only as a whole. Its content
+// is still validated key by key.
 
-// tableOf reports whether values of a type are such tables, and of what.
+// tableOf returns the element type if t is a table of tables.
 func tableOf(t reflect.Type) (reflect.Type, bool) {
 	if t.Kind() != reflect.Map || t.Elem().Kind() != reflect.Struct {
 		return nil, false
@@ -19,7 +19,7 @@ func tableOf(t reflect.Type) (reflect.Type, bool) {
 	return t.Elem(), true
 }
 
-// inside lists the keys of one entry of a table; the values are a copy.
+// inside lists the keys of one table entry. Their values are copies.
 func (f field) inside(name string) []field {
 	t, ok := tableOf(f.value.Type())
 	if !ok {
@@ -36,7 +36,7 @@ func (f field) inside(name string) []field {
 	return list
 }
 
-// putTable stores a table of tables and reports all that is wrong with it.
+// putTable stores a table of tables and reports all its problems.
 func (c *Config) putTable(f field, v any, origin string, found *problems) {
 	bad := func(key, message, hint string) {
 		*found = append(*found, &Problem{File: origin, Key: key, Message: message, Hint: hint})
@@ -82,7 +82,7 @@ func (c *Config) putTable(f field, v any, origin string, found *problems) {
 	f.value.Set(all)
 }
 
-// names are the last parts of keys.
+// names returns the last component of each key.
 func names(fields []field) []string {
 	list := make([]string, len(fields))
 	for i, f := range fields {

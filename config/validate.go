@@ -28,16 +28,16 @@ import (
 	"roundtable/security"
 )
 
-// Bounds that the lease or the machine sets.
+// Limits imposed by the lease or the machine.
 const (
-	maxSocketPath = 107 // bytes in sockaddr_un, less the final 0
+	maxSocketPath = 107 // bytes in sockaddr_un, minus the trailing NUL
 	slot          = 500 * time.Millisecond
-	minHeartbeat  = 100 * time.Millisecond // below it a loaded machine flaps
+	minHeartbeat  = 100 * time.Millisecond // below this, a loaded machine flaps
 	maxLeaseSlots = 14                     // fsm.MaxSlots
-	// measured: with 300 ms timeouts the slowest election took 820 ms; it grows with them.
+	// With 300 ms timeouts, the slowest measured election took 820 ms. It scales with the timeouts.
 	measuredElection = 820 * time.Millisecond
 	measuredTimeout  = 300 * time.Millisecond
-	// The keosd-provider-timeout that manager writes leaves the signer 400 ms; the gate must have answered before.
+	// The manager sets keosd-provider-timeout so that the signer gets 400 ms; the gate must answer sooner.
 	maxSignerTimeout = 350 * time.Millisecond
 	maxStep          = time.Hour       // fsm.MaxStep
 	afterStop        = 5 * time.Minute // for a node to come back
@@ -45,16 +45,16 @@ const (
 
 var idPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
-// WorstElection is how long a cluster with these timeouts may be without a leader.
+// WorstElection returns how long a cluster with these timeouts may be without a leader.
 func (r Raft) WorstElection() time.Duration {
 	return time.Duration(float64(measuredElection) * float64(max(r.Election, r.Heartbeat)) / float64(measuredTimeout))
 }
 
-// MinSlots is the lowest lease.slots that lets a lease outlast the worst election and two slots: an election must not move
-// production. It may be more than a lease may have.
+// MinSlots returns the lowest lease.slots that outlasts the worst election plus two slots, so that an election cannot
+// move production. The result may exceed the maximum lease.
 func (r Raft) MinSlots() int { return int((r.WorstElection()+2*slot)/slot) + 1 }
 
-// validate reports everything that is wrong.
+// validate reports all problems.
 func (c *Config) validate() error {
 	var found problems
 	c.checkManager(&found)
@@ -98,7 +98,7 @@ func keyOf(err error) string {
 	return ""
 }
 
-// maxStopDelay leaves an operation's step its time.
+// maxStopDelay leaves enough time for the rest of an operation's step.
 const maxStopDelay = 2 * time.Minute
 
 func (c *Config) checkManager(found *problems) {
@@ -144,7 +144,7 @@ func (c *Config) checkManager(found *problems) {
 	}
 }
 
-// checkAddresses checks what is listened on and what is reached.
+// checkAddresses checks the listen, advertise and join addresses.
 func (c *Config) checkAddresses(found *problems) {
 	listen := map[string]string{"manager.api": c.Manager.API, "manager.raft": c.Manager.Raft, "manager.gossip": c.Manager.Gossip}
 	if c.HasNode() {
@@ -301,7 +301,8 @@ func (c *Config) checkNode(found *problems) {
 	}
 }
 
-// secondSigner finds a signature-provider that is not for finalizer votes: BLS keys can only be given to nodeos itself.
+// secondSigner reports whether arg sets a block-signing provider. Finalizer (BLS) keys are allowed, since only nodeos
+// can hold them.
 func secondSigner(arg string) bool {
 	return strings.Contains(arg, "signature-provider") && !strings.Contains(arg, "PUB_BLS_") || strings.Contains(arg, "=KEY:") && !strings.Contains(arg, "PUB_BLS_")
 }
@@ -359,7 +360,7 @@ func (c *Config) checkFinalizer(found *problems) {
 		found.add(c, "finalizer.account", "name the producer whose finalizer keys the members have", "%q is not in cluster.producers %q", f.Account, c.Cluster.Producers)
 	}
 	switch {
-	case authority.ControlsAccount(f.Permission): // such a key on each host is worth stealing
+	case authority.ControlsAccount(f.Permission): // such a key on every host would invite theft
 		found.add(c, "finalizer.permission", "make one that can do nothing but actfinkey: see the manual, Finalizer keys", "%q may do anything with the account", f.Permission)
 	case len(f.Permission) > 12 || !chainname.Valid(f.Permission):
 		found.add(c, "finalizer.permission",
@@ -389,7 +390,7 @@ func (c *Config) checkUpgrade(found *problems) {
 	if u.TokenFile != "" {
 		c.readable(found, "upgrade.token_file", u.TokenFile, true)
 	}
-	for _, tag := range slices.Sorted(maps.Keys(u.Folders)) { // whether it is there matters when it is wanted
+	for _, tag := range slices.Sorted(maps.Keys(u.Folders)) { // a folder need not exist until it is used
 		wrong("upgrade.folders", versions.CheckTag(tag))
 		switch {
 		case tag == versions.Genesis:
@@ -424,7 +425,7 @@ func (c *Config) between(found *problems, key string, n, least, most int, hint s
 	}
 }
 
-// executable checks that a file is there that can be run.
+// executable checks that a file exists and can be run.
 func (c *Config) executable(found *problems, key, file string) {
 	if err := redact.CheckPath(file); err != nil {
 		found.add(c, key, missingProgramHint, "cannot be run: %v", err)
@@ -433,9 +434,9 @@ func (c *Config) executable(found *problems, key, file string) {
 	}
 }
 
-// readable checks that a file is there, and for one with a key in it that only its owner can read it.
+// readable checks that a file is readable and, if private, only by its owner.
 func (c *Config) readable(found *problems, key, file string, private bool) {
-	info, err := os.Stat(file) // first: opening a pipe would wait for a writer
+	info, err := os.Stat(file) // stat first: opening a pipe would wait for a writer
 	if err == nil && info.Mode().IsRegular() {
 		var f *os.File
 		if f, err = os.Open(file); err == nil {
@@ -469,7 +470,7 @@ func (c *Config) oneOf(found *problems, key, value string, known ...string) {
 	}
 }
 
-// splitAddr checks a host:port. Port 0 (any free one) only where it makes sense.
+// splitAddr parses a host:port. zero allows port 0 (any free port).
 func splitAddr(addr string, zero bool) (host, port string, err error) {
 	host, port, err = net.SplitHostPort(addr)
 	if err != nil {
