@@ -32,8 +32,8 @@ const imagePreamble = `Roundtable's programs contain the following modules. Thei
 from the Go module proxy by these names and versions.
 `
 
-// common are long licences that each Debian system has below /usr/share/common-licenses. Its packages must refer to them instead of
-// repeating them. What a module's file says besides stays.
+// common lists long licenses that every Debian system has in /usr/share/common-licenses. Packages must refer to them
+// instead of repeating them. Any other text in a module's file is kept.
 var common = []struct {
 	text       *regexp.Regexp
 	name, file string
@@ -43,23 +43,23 @@ var common = []struct {
 	{regexp.MustCompile(`(?s)Mozilla Public License, version 2\.0\s+1\. Definitions.*Mozilla Public License, v\. 2\.0\.`), "Mozilla Public License 2.0", "MPL-2.0"},
 }
 
-// license is a text and the modules that are under it.
+// license is a license text and the modules that use it.
 type license struct {
 	text    string
 	modules []string
 }
 
-// writeCopyright writes the licences of the repository at root and of all modules that its program contains.
+// writeCopyright writes the licenses of the repository at root and of all modules linked into its program.
 func writeCopyright(root string, w io.Writer) error {
 	return writeLinked(root, w, fmt.Sprintf(preamble, where(common[0].file)), shorten)
 }
 
-// writeLicenses writes the modules' licences in full, for the container image, which has no Debian files to refer to.
+// writeLicenses writes the modules' licenses in full, for the container image, which has no Debian files to refer to.
 func writeLicenses(root string, w io.Writer) error {
 	return writeLinked(root, w, imagePreamble, func(text string) string { return text })
 }
 
-// writeLinked writes an introduction and the modules' licences, each passed through edit.
+// writeLinked writes an introduction and the modules' licenses, each passed through edit.
 func writeLinked(root string, w io.Writer, intro string, edit func(string) string) error {
 	licenses, err := linked(root, edit)
 	if err != nil {
@@ -76,7 +76,7 @@ func where(file string) string {
 	return "On Debian systems its full text is in\n/usr/share/common-licenses/" + file + "."
 }
 
-// linked are the licences of the modules in the program, in the order of the modules' names.
+// linked returns the licenses of the linked modules, ordered by module name.
 func linked(root string, edit func(string) string) ([]*license, error) {
 	list := exec.Command("go", "list", "-deps", "-f", //nolint:noctx // a short command
 		"{{if .Standard}}Go\t{{context.GOROOT}}{{else if .Module.Version}}{{.Module.Path}} {{.Module.Version}}\t{{.Module.Dir}}{{end}}", program)
@@ -106,7 +106,7 @@ func linked(root string, edit func(string) string) ([]*license, error) {
 	return all, nil
 }
 
-// licenseIn is what a module's folder says about its licence.
+// licenseIn returns the license and notice texts in a module's folder.
 func licenseIn(dir string, edit func(string) string) (string, error) {
 	var parts []string
 	for _, pattern := range []string{"LICENSE*", "COPYRIGHT*", "NOTICE*"} {
@@ -128,7 +128,7 @@ func licenseIn(dir string, edit func(string) string) (string, error) {
 	return strings.Join(parts, "\n\n"), nil
 }
 
-// shorten refers to the common licences instead of repeating them.
+// shorten replaces the common licenses with references to them.
 func shorten(text string) string {
 	for _, c := range common {
 		text = c.text.ReplaceAllLiteralString(text, c.name+". "+where(c.file))

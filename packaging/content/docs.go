@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// installed are the files and folders of the repository that belong to the documentation, and where they are in it.
+// installed maps the repository's documentation files and folders to their installed paths.
 var installed = []struct{ from, to string }{
 	{"docs", "."},
 	{"README.md", "README.md"},
@@ -24,8 +24,8 @@ var installed = []struct{ from, to string }{
 	{"deploy/volume", "deploy/volume"},
 }
 
-// place is where a path of the repository is installed; "" if it is not. Go files are not, because they build only with
-// a checkout.
+// place returns where a repository path is installed, or "" if it is not. Go files are skipped, because they build only
+// in a checkout.
 func place(file string) string {
 	if path.Ext(file) == ".go" {
 		return ""
@@ -81,11 +81,10 @@ func copyDocs(root, into string) error {
 	return nil
 }
 
-// A link of Markdown to a file: text, path, anchor.
+// link matches a Markdown link to a file: text, path, anchor.
 var link = regexp.MustCompile(`\[([^\]]*)\]\(([^)#: ]+)(#[^)]*)?\)`)
 
-// relink makes a page's links lead from where the page is installed to where their targets are. Of a link to something that is not
-// installed its text remains.
+// relink rewrites a page's links for the installed layout. Links to files that are not installed become plain text.
 func relink(text, page string) string {
 	from := path.Dir(place(page))
 	return link.ReplaceAllStringFunc(text, func(whole string) string {

@@ -1,5 +1,5 @@
-// Command content writes those files of a package that are not simply copied: the documentation, with links that work where it is
-// installed, and the licences of everything that is linked into the program. It runs in the root of the repository.
+// Command content generates the package files that are not plain copies: the documentation, with links adjusted for the
+// installed layout, and the licenses of all linked modules. Run it from the repository root.
 //
 //	content docs DIR
 //	content copyright > FILE
