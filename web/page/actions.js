@@ -1,4 +1,4 @@
-// The actions that change the cluster. Each needs a confirmation that names the cluster and the member, and shows its
+// Actions that change the cluster. Each asks for a confirmation that names the cluster and member, then shows its
 // result.
 import {$, make, sentence, setText} from './dom.js'
 import {formatDuration} from './clock.js'
@@ -13,7 +13,7 @@ export const roleKnown = () => role !== ''
 export const setRole = r => { role = r }
 export const dialogOpen = () => $('dialog').open
 
-// Without a response, or after an error of the server, the request may have taken effect.
+// Without a response, or after a server error, the request may have taken effect.
 const failureText = error => error.status === 0 || error.status >= 500 ? 'The result is unknown' : 'Refused'
 
 // openDialog shows a confirmation. act runs once it is confirmed, and returns the result as text.

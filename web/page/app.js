@@ -16,13 +16,13 @@ import * as timeline from './timeline.js'
 import * as jobs from './jobs.js'
 import * as readers from './readers.js'
 
-const maxBelowMembers = 2 // readers and jobs; more of them get a column
+const maxBelowMembers = 2 // readers plus jobs; beyond this, they get their own column
 
 let overview = null // the newest response
 let receivedAt = performance.now()
-let lastError = '' // why there is no newer one
+let lastError = '' // why the last poll failed
 let polling = false, lastSecond = 0
-let viewTitle = '' // of the second level, while it is open
+let viewTitle = '' // title of the open detail view, if any
 let sessionAt = 0, version = null
 let servedByMember = false, wasLoggedIn = false
 
@@ -108,7 +108,7 @@ function show() {
   $('board').classList.toggle('little-work', work <= maxBelowMembers)
 }
 
-// offerOtherMembers links to the pages of the other members, and to their runbook: the one that serves this page may be down.
+// offerOtherMembers links to the other members' pages and runbook, since the member serving this page may be down.
 function offerOtherMembers(offer) {
   const others = overview.members.filter(m => offer && m.id !== overview.member && m.alive && /^https:\/\/[^/]/.test(m.api))
   setVisible($('elsewhere'), others.length)
@@ -156,7 +156,7 @@ initThemeButton()
 login.init(poll)
 feed.init(show)
 details.init(show)
-addEventListener('hashchange', () => login.retry(poll)) // the address may have a key now
+addEventListener('hashchange', () => login.retry(poll)) // the URL may have a key now
 $('more-alerts').addEventListener('click', () => {
   showAllAlerts()
   show()

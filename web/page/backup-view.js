@@ -1,4 +1,4 @@
-// The details of one backup, and the list of all.
+// The backup detail and list views.
 import {formatCount, formatSize, sentence} from './dom.js'
 import {formatAgo, formatDuration, formatMoment, formatWhen} from './clock.js'
 import {problemOf, read} from './feed.js'

@@ -1,4 +1,4 @@
-// The names of well-known chains, by the start of their ids.
+// Names of well-known chains, by chain ID prefix.
 const names = {
   'aca376f206b8fc25': 'Vaulta (EOS)',
   '73e4385a2708e6d7': 'Jungle 4 testnet',

@@ -1,4 +1,4 @@
-// The server's clock, because the browser's may be wrong, and the formats of times and durations.
+// Tracks the server's clock, because the browser's may be wrong, and formats times and durations.
 
 let offset = null // the server's clock minus performance.now()
 
@@ -25,7 +25,7 @@ export const formatTime = at => new Date(at).toISOString().slice(11, 19)
 
 const dateFormat = new Intl.DateTimeFormat('en', {month: 'short', day: 'numeric', timeZone: 'UTC'}) // Dec 26
 
-// formatMoment is formatTime for today, and adds the date for other days.
+// formatMoment is like formatTime, but adds the date unless it is today.
 export function formatMoment(at) {
   const text = new Date(at).toISOString()
   const today = new Date(now()).toISOString().slice(0, 10)

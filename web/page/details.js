@@ -1,4 +1,4 @@
-// The second level of the page. A view is a function of the overview and an ID that returns:
+// The detail views. A view is a function that takes the overview and an ID, and returns:
 //
 //   title     and, unless there is nothing to show, state: content for setContent
 //   note      why the view is empty or out of date
@@ -28,7 +28,7 @@ function currentView() {
 
 export const isOpen = () => !!currentView()
 
-// show renders the view that the address selects, and returns its title. It returns '' for the overview.
+// show renders the view that the URL selects, and returns its title. It returns '' for the overview.
 export function show(o) {
   const view = currentView()?.(o)
   setVisible($('details'), view)
@@ -87,8 +87,7 @@ function fillTable(table, rows) {
   })
 }
 
-// init follows the address. The focus moves to the title of a view that opens, and afterwards returns to the link that
-// opened it.
+// init watches the URL. Focus moves to the title when a view opens, and returns to the link when it closes.
 export function init(render) {
   let opener = null, wasOpen = isOpen()
   addEventListener('hashchange', () => {

@@ -2,7 +2,7 @@
 
 export const $ = id => document.getElementById(id)
 
-// A terminal's sequences for colors and the cursor, and those for titles and links.
+// Terminal escape sequences: colors, cursor movement, titles and links.
 const escapes = /(?:\x1b\[|\x9b)[0-?]*[ -\/]*[@-~]|\x1b\][^\x07\x1b]*(?:\x07|\x1b\\)|\x1b\(B/g
 
 // printable removes escape sequences. Other control characters, including those that change the writing direction, become
@@ -10,7 +10,7 @@ const escapes = /(?:\x1b\[|\x9b)[0-?]*[ -\/]*[@-~]|\x1b\][^\x07\x1b]*(?:\x07|\x1
 export const printable = text =>
   text.replace(escapes, '').replaceAll('\r\n', '\n').replace(/[^\P{Cc}\n\t]|\p{Bidi_Control}/gu, ' ')
 
-// setText and setAttr skip unchanged values, to avoid a new layout.
+// setText and setAttr skip unchanged values, to avoid a reflow.
 export function setText(node, text) {
   text = String(text ?? '')
   if (node.lastText === text) return
@@ -27,7 +27,7 @@ export function formatSize(bytes) {
   return `${bytes.toFixed(units[0] === 'B' || bytes >= 99.95 ? 0 : 1)} ${units[0]}`
 }
 
-// sentence adds a period and a capital. A first word with a digit, a dot or a hyphen is a name, and keeps its case.
+// sentence capitalizes text and adds a period. A first word with a digit, dot or hyphen is a name, and keeps its case.
 export function sentence(text) {
   if (!text) return ''
   return text.replace(/^[a-z](?=[a-z]*(?:[\s:,]|$))/, c => c.toUpperCase()) + (/[.!?]$/.test(text) ? '' : '.')

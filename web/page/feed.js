@@ -1,9 +1,9 @@
-// Responses other than the overview. A part of the page reads what it needs each time that it is rendered, and is rendered
-// again when a new response has arrived. So only what is on the screen is fetched, and a slow response delays nothing else.
+// Caches responses other than the overview. Each part of the page reads what it needs on every render, and is rendered
+// again when a new response arrives. So only visible data is fetched, and a slow response delays nothing else.
 import {request} from './request.js'
 
-const forgetAfter = 30000 // ms without a reader
-const refusedPause = 60000 // ms until a refused request is repeated: members log each refusal
+const forgetAfter = 30000 // ms since the last read
+const refusedPause = 60000 // ms before retrying a refused request: members log each refusal
 
 const feeds = new Map() // by path
 let onResponse = () => {}

@@ -8,7 +8,7 @@ import {addressOf} from './route.js'
 // readJobs returns the feed of the jobs. It is fetched early if their summary has changed.
 export const readJobs = o => read('cluster/jobs', 2000, JSON.stringify(o.jobs))
 
-const maxDetailed = 5 // with more jobs, those without trouble take one line each
+const maxDetailed = 5 // with more jobs, healthy ones take one line each
 
 const failing = j => j.failures > 0 && !j.disabled
 
@@ -38,7 +38,7 @@ function factsOf(j) {
   }
 }
 
-// reason explains why a job waits, or why its last firing did not succeed. The job's own view has every message.
+// reason explains why a job waits, or why its last run did not succeed. The job's own view has every message.
 function reason(j) {
   if (j.firing?.later) return j.firing.retry ? `Not due yet. Next attempt: ${formatMoment(j.firing.retry)}` : ''
   const last = j.results?.[0]

@@ -6,12 +6,12 @@ let isOpen = false, openedAt = 0, triedAt = 0
 
 export const shown = () => isOpen
 
-// open shows the form instead of the board, after a request has failed with 401.
+// open shows the form instead of the dashboard, after a request has failed with 401.
 export function open(error, wasLoggedIn) {
   if (isOpen) return
   isOpen = true
   openedAt = triedAt = performance.now()
-  const formless = hasKey() || error.code === 'page_key' // roundtable dashboard has a key, and no form
+  const formless = hasKey() || error.code === 'page_key' // roundtable dashboard uses a key instead of the form
   setVisible($('login-form'), !formless)
   setVisible($('login-hint'), !formless)
   const why = wasLoggedIn ? `Log in again: ${error.message}.` : 'Log in with a token to see the cluster.'

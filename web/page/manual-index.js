@@ -21,7 +21,7 @@ function rowPassage(head, line) {
   return {name: first, text: [first, values].filter(Boolean).join(' — '), words: words(row.join(' '))}
 }
 
-// A row that defines a name, such as an alert's code or a key of config.toml. The name may link to its section.
+// Matches a row that defines a name, such as an alert code or a config.toml key. The name may link to its section.
 const definition = /^\| (?:<a id="([\w-]+)"><\/a>(\w+)|\[?`([\w.-]+)`(?:\]\((?:\.\.\/)?([^)]+)\))?) \|/
 
 function split(path, markdown) {
@@ -52,7 +52,7 @@ function split(path, markdown) {
   return page
 }
 
-// addRow adds a row to its section. A row of the reference that defines a name is also a section of its own.
+// addRow adds a row to its section. A reference row that defines a name also becomes its own section.
 function addRow(section, head, line) {
   const {page} = section, passage = rowPassage(head, line), row = page.reference && definition.exec(line)
   section.passages.push(passage)

@@ -1,20 +1,20 @@
 // Ranks the manual's sections for a query, and picks an excerpt of each.
 import {fillers, oneTypoApart, synonymsOf, tokens, words} from './manual-words.js'
 
-// An operator who searches is often in trouble, and rarely means a page for developers.
+// An operator who searches is often in trouble, and rarely wants a developer page.
 const pageWeights = {
   'runbook.md': 1.1, 'troubleshooting.md': 1.1, 'operate.md': 1.1,
   'contributing.md': 0.4, 'measurements.md': 0.4, 'api.md': 0.4, 'upgrading.md': 0.4, 'index.md': 0.4,
 }
-const typicalWords = 150 // of a section
+const typicalWords = 150 // typical section length
 const fewestWords = 20 // a shorter section only points elsewhere
-const shortestGuess = 5 // letters
+const shortestGuess = 5 // minimum length for fuzzy matching
 const synonymCredit = 0.7, prefixCredit = 0.5 // the word itself earns 1
 
 const sum = (list, value) => list.reduce((total, item) => total + value(item), 0)
 
-// termOf returns the manual's words that stand for a word of the query, each with its credit, and the term's weight:
-// a rare word says more than a common one. Prefixes count, so that results appear while typing.
+// termOf returns the manual's words that match a query word, each with its credit, and the term's weight: rare words
+// count more than common ones. Prefixes match, so that results appear while typing.
 function termOf(token, sections, vocabulary) {
   const [word] = words(token)
   let similar = vocabulary.filter(known => known.startsWith(token) || known.split('_').includes(word))
@@ -32,14 +32,14 @@ function termOf(token, sections, vocabulary) {
 
 const credit = (term, list) => list.reduce((best, word) => Math.max(best, term.credits.get(word) ?? 0), 0)
 
-// share returns how much of the query a list of words has, from 0 to 1.
+// share returns the weighted fraction of the query that a word list matches, from 0 to 1.
 const share = (terms, list) => sum(terms, term => term.weight * credit(term, list)) / sum(terms, term => term.weight)
 
-// closeness is the largest share that a few consecutive words have.
+// closeness is the highest share of any short run of consecutive words.
 const closeness = (terms, list) => list.reduce((best, word, i) => terms.some(term => term.credits.has(word))
   ? Math.max(best, share(terms, list.slice(i, i + terms.length + 2))) : best, 0)
 
-// likeness is 1 if a title has the whole query and nothing else.
+// likeness is 1 if a title matches the whole query and nothing else.
 const likeness = (terms, title) =>
   share(terms, title) * (1 + Math.min(1, sum(terms, term => credit(term, title)) / (title.length || 1))) / 2
 
@@ -55,8 +55,8 @@ function score(section, terms) {
   return evidence * coverage * substance * (pageWeights[section.page.file] ?? (section.page.reference ? 0.7 : 1))
 }
 
-// search returns at most limit hits: the definitions of a name, and then the sections, the best first. complete says
-// whether anything has all words of the query.
+// search returns at most limit hits: name definitions, then sections, best first. complete says whether any hit matches
+// every query word.
 export function search(pages, text, limit) {
   const query = text.trim().toLowerCase(), all = pages.flatMap(page => page.sections)
   const sections = all.filter(section => !section.isName)
@@ -72,8 +72,8 @@ export function search(pages, text, limit) {
   }
 }
 
-// excerpt returns the passage that fits best, or the section's opening if the title fits as well. A long passage skips
-// to the sentence with the query's rarest word, but never into a sentence: that could drop a "do not".
+// excerpt returns the best-matching passage, or the section's opening if the title matches equally well. A long passage
+// starts at the sentence with the query's rarest word, never mid-sentence, which could drop a "do not".
 function excerpt({passages, titleWords}, terms) {
   const length = 240, margin = 60
   const fit = list => share(terms, list) + closeness(terms, list)

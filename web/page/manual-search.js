@@ -44,7 +44,7 @@ async function showResults() {
   const list = add(results, 'ol')
   for (const hit of hits) {
     const item = add(list, 'li'), title = hit.title === hit.page.title ? hit.title : `${hit.page.title}: ${hit.title}`
-    addLink(item, title, hit.link).addEventListener('click', closeResults) // a section of this page loads nothing
+    addLink(item, title, hit.link).addEventListener('click', closeResults) // a link within this page causes no reload
     add(item, 'p', hit.excerpt)
   }
 }

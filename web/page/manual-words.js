@@ -7,13 +7,13 @@ const stem = word => word === 'nodeos' ? word : word.replace(/(?<=\w\w)ie[sd]$/,
 export const tokens = text =>
   text.toLowerCase().replace(/\b\w+n['’]t\b|\bcannot\b/g, 'not').match(/[\p{L}\p{N}_]+/gu) ?? []
 
-const stems = new Map() // the manual repeats its words often
+const stems = new Map() // cached, since words repeat often
 export const words = text => tokens(text).map(word => stems.get(word) ?? stems.set(word, stem(word)).get(word))
 
 export const fillers = new Set(tokens(
   'a an the how do does can i it my our we is are was be to of on in for from with and what when where why'))
 
-// Each group has words that operators use for the same thing.
+// Groups of words that operators use as synonyms.
 const groups = [
   'upgrade update', 'change rotate renew replace', 'change edit', 'remove delete decommission', 'add join new',
   'member host server machine node', 'secret credential password', 'certificate cert tls ssl', 'move migrate',
@@ -26,7 +26,7 @@ const groups = [
 
 export const synonymsOf = word => groups.filter(group => group.includes(word)).flat()
 
-// oneTypoApart reports whether two words differ by one letter that is missing, added or wrong, or by two swapped ones.
+// oneTypoApart reports whether two words differ by one insertion, deletion, substitution or transposition.
 export function oneTypoApart(a, b) {
   let i = 0
   while (i < a.length && a[i] === b[i]) i++

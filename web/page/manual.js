@@ -49,7 +49,7 @@ function table(lines) {
 const fence = /^\s*```/
 const item = /^(\s*)([-*]|\d+\.)\s+(.*)$/
 
-// list takes the items of one depth; deeper ones belong to the item before them.
+// list renders one level of a list; deeper items nest under the preceding item.
 function list(lines) {
   const [, indent, mark] = item.exec(lines[0])
   const whole = make(/\d/.test(mark) ? 'ol' : 'ul')

@@ -22,7 +22,7 @@ export function stateOf(m, holder) {
   return ['bad', m.reason ? `not fit: ${m.reason}` : 'not fit']
 }
 
-// readerState describes a reader's node. The reader itself has a card of its own.
+// readerState describes a reader's node. The reader has its own card.
 function readerState(m) {
   if (m.reader.held) return ['rest', 'reader, node held']
   if (m.reader.replaying) return ['rest', 'reader, replaying']
@@ -91,7 +91,7 @@ export function show(o) {
   setContent($('backup-summary'), backups(o.backups))
 }
 
-// A node that does not run has no head and no peers to show.
+// A node that is not running has no head or peers to show.
 export const hasHead = m => m.node === 'running' && m.head.num > 0
 
 export const clockOffset = m => `${m.clock_offset_ms < 0 ? '−' : '+'}${Math.abs(m.clock_offset_ms)} ms`

@@ -1,4 +1,4 @@
-// The details of one operation, and the list of all.
+// The operation detail and list views.
 import {formatCount, joined, sentence} from './dom.js'
 import {formatDuration, formatMoment, formatWhen} from './clock.js'
 import {confirmCancel, mayAct} from './actions.js'

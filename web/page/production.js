@@ -13,7 +13,7 @@ export const hostOf = m => (m.api || m.raft || '').replace(/^\w+:\/\/|:\d+\/?$/g
 
 export const producers = o => o.producers.join(', ') || o.cluster || 'Roundtable'
 
-// missedInARow counts our newest slots that the chain shows as missed, back to the last signed one or to the slot from.
+// missedInARow counts our latest consecutive missed slots, going back no further than slot from.
 function missedInARow(round, from) {
   const current = round.current ? [round.current] : []
   let missed = 0
@@ -35,13 +35,13 @@ export function seesMajority(o) {
 const no = (why, tone = 'critical') => ({answer: 'no', why, tone})
 const unknown = (why, tone = 'warning') => ({answer: 'unknown', why, tone})
 
-// productionOf returns the answer: 'yes' with the holder, or 'no' or 'unknown' with the reason and the mildest tone that
-// the page may have. A lease alone is no proof, since the holder's node may be unable to use it.
+// productionOf returns 'yes' with the holder, or 'no' or 'unknown' with the reason and the page's minimum severity
+// (tone). A lease alone is no proof, since the holder's node may be unable to use it.
 export function productionOf(o) {
   if (o.no_producer) return o.serving ? {answer: 'yes', holder: o.serving.join(', '), tone: 'calm'} : no('no node serves', 'warning')
   const holder = o.members.find(m => m.id === holderOf(o))
   const production = holder ? withHolder(o, holder) : withoutHolder(o)
-  // The rules below see what has stopped, and an alert that explains others knows why.
+  // The rules below see only symptoms, so prefer the reason from a root-cause alert.
   const explains = a => a.severity === 'critical' && !a.cause && o.alerts.some(other => other.cause === a.code)
   const cause = o.leader && o.alerts?.find(a => explains(a) && a.code !== 'no_holder')
   return cause && production.why ? {...production, why: cause.summary} : production
@@ -50,7 +50,7 @@ export function productionOf(o) {
 function withoutHolder(o) {
   if (o.lease.yielded && !o.lease.epoch) return no('the cluster waits for roundtable takeover', 'warning')
   if (o.lease.yielded) return {...no('production was yielded to a node outside the cluster', 'warning'), elsewhere: true}
-  // The other members may have gone on without this one, unless the chain shows that they have not.
+  // The other members may still be producing, unless the chain shows otherwise.
   if (!o.leader && !seesMajority(o) && !missedInARow(o.round, o.lease.last + 1)) {
     return unknown(noMajority(o), 'critical')
   }
@@ -80,7 +80,7 @@ function sharedReason(o) {
 
 function withHolder(o, holder) {
   const alert = code => o.alerts?.find(a => a.code === code)
-  const lasting = code => alert(code) && alert(code).severity !== 'info' // these pass by in every handoff
+  const lasting = code => alert(code) && alert(code).severity !== 'info' // these appear briefly in every handoff
   const {schedule} = o.round, who = `the holder ${holder.id}`
   if (schedule.length && !o.producers.some(name => schedule.includes(name))) {
     return no(`the chain's schedule does not include ${producers(o)}`, 'calm')

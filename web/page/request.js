@@ -4,7 +4,7 @@
 // key is stored for this tab.
 let key = null
 
-// takeKey reads the key, and replaces it in the address by another fragment.
+// takeKey reads the key from the URL, and replaces it there with fragment.
 function takeKey(fragment) {
   const given = /^#key=(\w+)$/.exec(location.hash)
   key = given?.[1] ?? key
@@ -20,7 +20,7 @@ function takeKey(fragment) {
 }
 
 takeKey('')
-// A link to a view that was opened in a new tab lacks the key. Pasting the address with the key returns to that view.
+// A view opened in a new tab lacks the key. Pasting the URL with the key returns to that view.
 addEventListener('hashchange', event => takeKey(new URL(event.oldURL).hash))
 
 export const hasKey = () => !!key

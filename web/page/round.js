@@ -1,5 +1,5 @@
-// The round, drawn as a table: one seat per producer in schedule order, the current one lit, and a countdown in the
-// middle.
+// The round, drawn as a round table: one seat per producer in schedule order, the current one lit, and a central
+// countdown.
 import {$, makeSVG, setText, setAttr} from './dom.js'
 import {now} from './clock.js'
 

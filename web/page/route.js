@@ -1,5 +1,5 @@
-// The page's addresses. The fragment selects a view: #member/m1 is one member, #backups is a list, and any fragment that
-// names no view is the overview.
+// URL routing. The fragment selects a view: #member/m1 is one member, #backups is a list, and any other fragment is the
+// overview.
 
 // currentRoute returns the name of the view and its ID, which is '' for a list.
 export function currentRoute() {

@@ -36,7 +36,7 @@ function build() {
   return row
 }
 
-// showEntries fills a list with one line for each of the first entries. An open one stays when it is pushed past limit.
+// showEntries renders the first limit entries, one line each. An expanded entry stays even when pushed past limit.
 export function showEntries(list, entries, limit = maxEntries) {
   const shown = entries.filter((e, i) => i < limit || list.known?.get(e.key)?.parts.box.open)
   syncRows(list, shown, e => e.key, build, (row, e) => {

@@ -7,7 +7,7 @@ const maxAlerts = 3 // until the user asks for all; an outage shows only its cau
 const staleAfter = 3000 // ms without a response
 const tones = ['calm', 'warning', 'critical']
 
-let announced = '' // identifies the last verdict that screen readers got
+let announced = '' // identifies the last verdict announced to screen readers
 let allAlerts = false
 
 export const showAllAlerts = () => { allAlerts = true }
@@ -18,7 +18,7 @@ const sideTopic = a => ({job: 'jobs', reader: 'readers'})[a.code.split('_')[0]]
 
 const unknownHeadline = o => o.no_producer ? 'Service unknown.' : 'Production unknown.'
 
-// withHost returns a member's ID, followed by its host if that is known and has another name.
+// withHost returns a member's ID, followed by its host if that is known and differs.
 function withHost(o, id) {
   const host = hostOf(o.members.find(m => m.id === id) ?? {})
   return host && host !== id ? `${id} (${host})` : id
@@ -31,11 +31,11 @@ function headlineOf(o, production, troubled, where) {
   return troubled ? `Still ${doing}, on ${where}.` : sentence(`${doing} on ${where}`)
 }
 
-// detailOf returns an alert's text without a beginning that the summary has already.
+// detailOf returns an alert's text without the prefix that the summary already shows.
 const detailOf = (a, said) => sentence(a.text.slice(a.text.startsWith(said) ? said.length : 0).replace(/^[:;,\s]+/, ''))
 
-// verdictOf summarizes an overview that is age ms old. The headline tells whether we produce, and the summary names the
-// worst problem. rest holds the alerts that the summary does not cover.
+// verdictOf summarizes an overview that is age ms old. The headline says whether we are producing, and the summary
+// names the worst problem. rest holds the alerts that the summary does not cover.
 function verdictOf(o, age, error) {
   if (age > staleAfter) {
     const silence = `no contact for ${formatDuration(age)}`

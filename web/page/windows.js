@@ -5,7 +5,7 @@ import {now, formatMoment} from './clock.js'
 const maxWindows = 8
 const day = 24 * 3600 * 1000
 
-// uncounted returns the periods of the last ms in which our slots were not counted, newest first.
+// uncounted returns the periods within the last ms milliseconds when our slots were not counted, newest first.
 const uncounted = (round, ms) => (round.uncounted ?? []).filter(u => !u.until || Date.parse(u.until) > now() - ms)
 
 const period = u => u.until ? `Not counted from ${formatMoment(u.since)} to ${formatMoment(u.until)}.` : `Not counted since ${formatMoment(u.since)}.`
