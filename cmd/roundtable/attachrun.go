@@ -91,7 +91,7 @@ func surviveSignals(ctx context.Context, logf func(format string, args ...any)) 
 			select {
 			case s := <-signals:
 				cancel()
-				logf("%s: stopping as soon as one side can sign; a move that has begun is finished first", s)
+				logf("%s: stopping once the old node or the cluster can sign; a move in progress finishes first", s)
 			case <-done:
 				return
 			}

@@ -172,7 +172,7 @@ func printChecks(w *term.Printer, views []repositoryCheck) {
 		w.Line("  url        %s", v.URL)
 		w.Line("  store      %s", v.Store)
 		if len(v.Unused) > 0 {
-			w.Para(term.Yellow, "  unused     ", "variables of env_file without effect: "+strings.Join(v.Unused, ", "))
+			w.Para(term.Yellow, "  unused     ", "env_file variables with no effect: "+strings.Join(v.Unused, ", "))
 		}
 		switch {
 		case v.Problem != "":

@@ -24,7 +24,7 @@ func bindWithDowntime[R any](
 			return started, err
 		}
 		con.err.Line("%s", refusal.Message)
-		if err := con.confirm("stop that node", func() (string, error) { return "Go on?", nil }); err != nil {
+		if err := con.confirm("stop that node", func() (string, error) { return "Continue?", nil }); err != nil {
 			return started, err
 		}
 		*accept = true

@@ -16,9 +16,9 @@ func jobCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "job", Aliases: []string{"jobs"}, Args: onlyArgs(),
 		Short: "Manage jobs: actions, commands and workers that run on one member",
-		Long: `A job sends an action to the chain, runs a command, or hands work to a remote worker. Each firing
-(one run of a job) happens once in the whole cluster, and moves to another member if the member that
-runs it fails.
+		Long: `A job sends an action to the chain, runs a command, or hands work to a remote worker. Each run of a
+job happens once in the whole cluster, and moves to another member if the member that executes it
+fails.
 
 Define a job in a TOML file. Then either copy the file to jobs.d on the members, or add it with
 "roundtable job add".
@@ -55,12 +55,12 @@ func jobToggleCommand(disable bool) *cobra.Command {
 	c := &cobra.Command{
 		Use: "enable NAME", Short: "Enable a job", Args: cobra.ExactArgs(1), Example: "roundtable job enable claim",
 		ValidArgsFunction: firstArg(completeJobs),
-		Long: `Enables a job. Firings that were due while the job was disabled are skipped, but a job with a block
+		Long: `Enables a job. Runs that were due while the job was disabled are skipped, but a job with a block
 range continues at its cursor. Needs the operate role.`,
 	}
 	if disable {
 		c.Use, c.Short, c.Example = "disable NAME", "Disable a job", "roundtable job disable claim"
-		c.Long = "Disables a job, so that it does not fire until it is enabled again. Running attempts continue. Needs the " +
+		c.Long = "Disables a job, so that it does not run until it is enabled again. Running attempts continue. Needs the " +
 			"operate role."
 	}
 	return remote(c, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
@@ -68,9 +68,9 @@ range continues at its cursor. Needs the operate role.`,
 		return changeJob(cmd.Context(), con, send, func(w *term.Printer, v wire.JobSet) {
 			switch {
 			case !v.Job.Disabled:
-				w.Line("job %s is enabled; next firing: %s", v.Job.ID, view.JobNext(v.Job, con.now()))
+				w.Line("job %s is enabled; next run: %s", v.Job.ID, view.JobNext(v.Job, con.now()))
 			case v.Job.Firing != nil:
-				w.Line("job %s is disabled; its current firing has not ended yet", v.Job.ID)
+				w.Line("job %s is disabled; its current run has not ended yet", v.Job.ID)
 			default:
 				w.Line("job %s is disabled", v.Job.ID)
 			}

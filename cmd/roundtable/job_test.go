@@ -118,7 +118,7 @@ func TestJobAdd(t *testing.T) {
 	f.answer("POST /cluster/jobs", http.StatusCreated, wire.JobSet{Job: actionJob()})
 	dir := t.TempDir()
 	file := func(name, text string) string { return writeFile(t, dir+"/"+name, text) }
-	const added = "job claim: action eosio::claimrewards, 24h1s after a success; next firing: in "
+	const added = "job claim: action eosio::claimrewards, 24h1s after a success; next run: in "
 	for _, c := range []struct {
 		args, stdin, sent, want string
 		code                    int

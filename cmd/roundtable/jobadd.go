@@ -46,7 +46,7 @@ such a file to jobs.d instead.`,
 		}
 		send := bind(cl.AddJob, wire.JobRequest{ID: jobName(cmd, args[0]), TOML: text})
 		return changeJob(cmd.Context(), con, send, func(w *term.Printer, v wire.JobSet) {
-			w.Line("job %s: %s; next firing: %s", v.Job.ID, view.JobSummary(v.Job), view.JobNext(v.Job, con.now()))
+			w.Line("job %s: %s; next run: %s", v.Job.ID, view.JobSummary(v.Job), view.JobNext(v.Job, con.now()))
 			if v.Warning != "" {
 				w.Para(term.Yellow, "warning: ", v.Warning)
 			}

@@ -29,9 +29,9 @@ func jobRunCommand() *cobra.Command {
 	return withResult(remote(&cobra.Command{
 		Use: "run NAME", Short: "Run a job now, and wait for its result", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: firstArg(completeJobs),
-		Long: `Fires a job once, and waits for the result. If a firing is already in progress, the new one follows
+		Long: `Runs a job once, and waits for the result. If a run is already in progress, the new one follows
 it. An action is done when its block is irreversible. The exit code is 0 only if the command saw the
-firing succeed, or find nothing to do. Needs the operate role.`,
+run succeed, or find nothing to do. Needs the operate role.`,
 		Example: "roundtable job run claim\nroundtable job run claim --no-wait",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		return fire(cmd, con, cl, args[0], bind2(cl.RunJob, args[0], 0))
@@ -84,7 +84,7 @@ func fire(cmd *cobra.Command, con *console, cl *client.Client, id string, send r
 		return unconfirmed(err, show)
 	}
 	if noWait || cmd.Flags().Changed("wait") && !shouldWait(cmd) {
-		return con.showLine(run, "a firing of %s is queued; see its result with: %s", id, show)
+		return con.showLine(run, "a run of %s is queued; see its result with: %s", id, show)
 	}
 	if run.Result == nil {
 		if run.Result, err = w.firing(ctx, id, run.Request); err != nil {
@@ -99,13 +99,13 @@ func fire(cmd *cobra.Command, con *console, cl *client.Client, id string, send r
 
 // firing shows a job's progress until the requested run has ended.
 func (w waiter) firing(ctx context.Context, id string, request uint64) (result *wire.JobResult, err error) {
-	s := &subject{name: "the firing of " + id, check: "check with: roundtable job show " + id}
+	s := &subject{name: "the run of " + id, check: "check with: roundtable job show " + id}
 	unseen := 0
 	err = w.poll(ctx, s, func(ctx context.Context, p *term.Progress) (string, bool, error) {
 		job, err := w.cl.Job(ctx, id)
 		switch {
 		case refusedWith(err, http.StatusNotFound, http.StatusUnauthorized, http.StatusForbidden):
-			return "", false, fmt.Errorf("the result of the firing is not known: %w", err)
+			return "", false, fmt.Errorf("the result of the run is not known: %w", err)
 		case err != nil:
 			return explain(err).Error(), false, nil
 		}
@@ -120,7 +120,7 @@ func (w waiter) firing(ctx context.Context, id string, request uint64) (result *
 		case unseen >= lostAfter && job.Disabled:
 			return "", false, exit.New(exit.Failed, id+" was disabled, and the request has no result", s.check)
 		case unseen >= lostAfter:
-			return "", false, exit.New(exit.Failed, "the result of the firing is not known: "+
+			return "", false, exit.New(exit.Failed, "the result of the run is not known: "+
 				"it is neither queued nor among the last results of "+id, s.check)
 		}
 		activity := view.JobActivity(job)

@@ -93,7 +93,8 @@ func (p *readerProgress) finish(s reader.ConvertSummary, out string) {
 	case s.Uploaded == 0:
 		p.con.err.Line("No bundle of 100 irreversible blocks is complete: the blocks are in one-blocks/ of %s.", out)
 	case s.Uploaded < s.Last:
-		p.con.err.Line("The bundles in %s reach block %d. Blocks that fill no bundle are in one-blocks/.", out, s.Uploaded)
+		p.con.err.Line("The bundles in %s reach block %d. Blocks that do not fill a bundle are in one-blocks/.",
+			out, s.Uploaded)
 	default:
 		p.con.err.Line("The bundles in %s reach block %d.", out, s.Uploaded)
 	}

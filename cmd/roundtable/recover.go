@@ -153,7 +153,7 @@ func printJobsInDoubt(con *console, before, after *fsm.State) {
 	const warning = "The lost members may have sent the actions of these jobs: "
 	if len(waiting) > 0 {
 		con.out.Line("  3. %s", term.Yellow.Paint(warning+strings.Join(waiting, ", ")+"."))
-		con.out.Line("     None is sent again unless the chain or you show that it is no repeat. For each one that")
+		con.out.Line("     None is sent again unless the chain or you confirm it is not a repeat. For each one that")
 		con.out.Line("     `roundtable status` names, look on the chain in the span that `roundtable job show NAME` gives,")
 		con.out.Line("     and run `roundtable job settle NAME --done`, or `--not-done`.")
 	}
