@@ -239,9 +239,9 @@ func (p *process) failure() error {
 	code, signal := p.Exit()
 	how := fmt.Sprintf("with exit code %d", code)
 	if signal != 0 {
-		how = "by the signal " + signal.String()
+		how = "on signal " + signal.String()
 	}
-	return hint.With(fmt.Errorf("nodeos has ended before the range was complete, %s%s", how, p.logTail()),
+	return hint.With(fmt.Errorf("nodeos exited before the range was complete, %s%s", how, p.logTail()),
 		"correct the cause, and run this range again; the whole log is "+p.log)
 }
 

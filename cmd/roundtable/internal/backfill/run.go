@@ -106,14 +106,14 @@ func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, 
 		Name: "nodeos' output", Start: first, Stop: last, Store: j.Store, Env: j.Env, WorkDir: dir, Suffix: "backfill",
 		Progress: func(s reader.ConvertSummary) {
 			if s.First > first { // fail now, rather than at the end of the range
-				cancel(hint.With(fmt.Errorf("the snapshot is of block %d, too late for block %d", s.First-1, first),
-					"plan again, and give its true block as NUMBER=FILE"))
+				cancel(hint.With(fmt.Errorf("the snapshot is from block %d, too late for block %d", s.First-1, first),
+					"plan again, and give its actual block as NUMBER=FILE"))
 			}
 			if now := n.read.Load(); now != read || s.Waiting > 0 {
 				read, grew = now, time.Now()
 			} else if time.Since(grew) > stallLimit {
-				cancel(hint.With(errors.New("nodeos gets no blocks"+n.logTail()),
-					"check that its peers are of this chain, admit it, and have the range's blocks"))
+				cancel(hint.With(errors.New("nodeos is receiving no blocks"+n.logTail()),
+					"check that its peers are on this chain, accept its connection, and have the range's blocks"))
 			}
 			j.Progress(s, first, last)
 		},

@@ -16,7 +16,7 @@ import (
 	"roundtable/node/reader"
 )
 
-var errNoChainID = hint.New("nodeos does not tell its chain, so it cannot be compared with the store's",
+var errNoChainID = hint.New("nodeos does not report its chain ID, so it cannot be compared with the store's",
 	"check that --nodeos-config leaves the chain API on, and run this range again")
 
 // missing returns the range's first and last block missing from the store, or zeros. It fails if a bundle is damaged or
@@ -63,7 +63,7 @@ func (j Job) needsChainID(ctx context.Context, s backup.Store) (bool, error) {
 		return false, err
 	}
 	if !marked {
-		j.Say("its bundles are intact and link up; the store does not say which chain they are of")
+		j.Say("its bundles are intact and link up; the store does not record their chain")
 		return false, nil
 	}
 	if _, err = s.Get(ctx, j.receipt()); errors.Is(err, backup.ErrNotFound) {
