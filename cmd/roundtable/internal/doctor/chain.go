@@ -79,13 +79,13 @@ func (e *exam) checkChain(ctx context.Context) {
 	}
 	switch {
 	case len(all) == 0:
-		l.unknown("it shows once the node has loaded its data")
+		l.unknown("it is known once the node has loaded its data")
 	case own.id == "":
-		l.unknown("the node's shows once it has loaded its data; it must be %.64s, as given by %s%s",
+		l.unknown("the node's is known once it has loaded its data; it must be %.64s, as given by %s%s",
 			all[0].id, all[0].source, agreed)
 	case control.IsDefaultChain(own.id):
 		l.warn("unless this is a test, name a snapshot of your chain in [bootstrap]",
-			"%s has %s, the chain that nodeos begins when it has no data", own.source, own.id)
+			"%s has %s, the default chain of a nodeos without data", own.source, own.id)
 	default:
 		l.ok("%.64s, as given by %s%s", own.id, own.source, agreed)
 	}

@@ -48,7 +48,7 @@ func (e *exam) checkChecklist(ctx context.Context) {
 }
 
 func (e *exam) checkReceivers() {
-	const untested = "configured; roundtable notify test tries it"
+	const untested = "configured; try it with roundtable notify test"
 	switch l := e.about(notificationsCheck, ""); {
 	case !e.cfg.Notify.Active():
 		l.missing("set notify.webhook_file or notify.on_event", "%s sends alerts to no chat or pager", e.cfg.Manager.ID)
@@ -57,7 +57,7 @@ func (e *exam) checkReceivers() {
 	}
 	switch l := e.about("heartbeat", ""); {
 	case e.cfg.Notify.HeartbeatFile == "":
-		l.missing("set notify.heartbeat_file", "this member calls no monitor that would notice if all hosts went down")
+		l.missing("set notify.heartbeat_file", "this member has no outside monitor to notice if all hosts go down")
 	case !e.blocked(l, "notify.heartbeat_file"):
 		l.ok("a monitor is " + untested)
 	}

@@ -166,7 +166,7 @@ func (e *exam) checkListening(l line, p peer, rtt time.Duration) {
 		l.unknown("%s refuses connections, as it does before its manager starts (round trip %s)",
 			p.ports[closed].address, millis(rtt))
 	case !e.running || p.status == nil:
-		l.ok("%s (UDP shows only once this manager runs)", reached)
+		l.ok("%s (UDP is checked once this manager runs)", reached)
 	case !alive || p.status.RTTMs == 0:
 		l.warn("allow its gossip port for UDP too, in both directions; after a start, wait a few seconds",
 			"%s; but it has answered no gossip ping over UDP", reached)

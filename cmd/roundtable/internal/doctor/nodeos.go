@@ -201,7 +201,7 @@ func (e *exam) checkData() {
 	}
 	once := slices.DeleteFunc(slices.Clone(o.OneOffs), func(name string) bool { return name == "--genesis-json" })
 	if len(once) > 0 {
-		e.about("nodeos config", "").warn("remove it; [bootstrap] names what a node begins with",
+		e.about("nodeos config", "").warn("remove it; use [bootstrap] for a node's initial data",
 			"node.args has %s, which is meant for a single start", strings.Join(once, " and "))
 	}
 	self, _ := e.self()
@@ -212,7 +212,7 @@ func (e *exam) checkData() {
 		}
 		switch {
 		case e.isStranded():
-			l.fail("roundtable backup restore --snapshot FILE", "the node stays at block %d; %s", self.Head.Num,
+			l.fail("roundtable backup restore --snapshot FILE", "the node is stuck at block %d; %s", self.Head.Num,
 				peerlogs.Explain(self.Head.Num))
 		case self.Peers == 0:
 			l.warn("check node.peers, and that firewalls allow the p2p ports", "the node is at block %d, and has no peer",
