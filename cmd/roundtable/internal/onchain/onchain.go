@@ -70,7 +70,7 @@ func Ask(ctx context.Context, api API, producers []string, now time.Time) (Repor
 		return Report{}, err
 	}
 	if info.HeadNum == 0 {
-		return Report{}, errors.New("the API names no head block")
+		return Report{}, errors.New("the API reports no head block")
 	}
 	if age := now.Sub(info.HeadTime.Time); age > maxHeadAge {
 		return Report{}, fmt.Errorf("the API's newest block is %s old: it is behind, or the chain has halted",
@@ -82,7 +82,7 @@ func Ask(ctx context.Context, api API, producers []string, now time.Time) (Repor
 	}
 	schedule := schedules.Active.Names()
 	if len(schedule) == 0 {
-		return Report{}, errors.New("the API names no schedule")
+		return Report{}, errors.New("the API reports no schedule")
 	}
 	r := Report{ChainID: info.ChainID, Head: info.HeadNum}
 	for _, name := range producers {
