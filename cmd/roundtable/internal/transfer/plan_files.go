@@ -59,7 +59,7 @@ func (p *Plan) withNeededKeys(replacement []byte, oldFile, repository string) []
 		return replacement
 	}
 	p.note("the backups in %s may need this host's key, so its key file has both. Copy the settings from this host "+
-		"to all others, and put that file into your safe", repository)
+		"to all others, and keep a safe copy of that file", repository)
 	return fmt.Appendf(nil, "%s\n%s\n", bytes.TrimSpace(text), strings.Join(lost, "\n"))
 }
 
@@ -156,7 +156,7 @@ func checkNoLinks(home, name string) error {
 		case err != nil:
 			return err
 		case info.Mode()&fs.ModeSymlink != 0:
-			return fmt.Errorf("%s is a link, and an import writes through none", filepath.Join(home, part))
+			return fmt.Errorf("%s is a link, and an import does not follow links", filepath.Join(home, part))
 		case part == name && !info.Mode().IsRegular():
 			return fmt.Errorf("%s is not a regular file", filepath.Join(home, part))
 		}
