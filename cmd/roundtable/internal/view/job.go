@@ -136,10 +136,10 @@ func jobState(w *term.Printer, j wire.Job) {
 	field("next", next)
 	field("waiting", term.Yellow.Paint(j.Waits))
 	if j.Queued > 0 {
-		field("queued", Plural(j.Queued, "firing"))
+		field("queued", Plural(j.Queued, "run"))
 	}
 	if f := j.Firing; f != nil {
-		field("firing", firingSummary(*f, w.Now()))
+		field("current run", firingSummary(*f, w.Now()))
 		field("message", f.Message)
 		if f.Doubt != "" {
 			field("in doubt", term.Red.Paint(f.Doubt))
@@ -166,9 +166,9 @@ func jobState(w *term.Printer, j wire.Job) {
 	if j.Counts.Dropped > 0 {
 		counts += fmt.Sprintf("; events dropped from a full queue: %d", j.Counts.Dropped)
 	}
-	field("firings", counts)
+	field("runs", counts)
 	if j.Failures > 0 {
-		field("failing", term.Red.Paint(Plural(j.Failures, "failed firing")+" in a row"))
+		field("failing", term.Red.Paint(Plural(j.Failures, "failed run")+" in a row"))
 	}
 	if j.Succeeded != "" {
 		field("succeeded", Relative(j.Succeeded, w.Now())+", "+DateTime(j.Succeeded))
@@ -206,7 +206,7 @@ func jobSettings(w *term.Printer, d wire.JobDefinition) {
 	}
 	field("params", string(d.Params))
 	if r := d.Range; r != nil {
-		from, to := "the block at its first firing", "following the chain"
+		from, to := "the block at its first run", "following the chain"
 		if r.From != 0 {
 			from = fmt.Sprintf("block %d", r.From)
 		}

@@ -26,7 +26,7 @@ func jobResults(w *term.Printer, list []wire.JobResult) {
 			jobTook(r), r.Trigger, OrDash(r.Message),
 		})
 	}
-	w.Table([]string{"firing", "ended", "outcome", "on", "block?", "attempts?", "took?", "trigger?", "message"}, rows)
+	w.Table([]string{"run", "ended", "outcome", "on", "block?", "attempts?", "took?", "trigger?", "message"}, rows)
 }
 
 func jobTook(r wire.JobResult) string {
@@ -48,20 +48,20 @@ func jobOutcome(o fsm.JobOutcome) term.Styled {
 func JobActivity(j wire.Job) string {
 	f := j.Firing
 	if f == nil {
-		return "waiting: " + cmp.Or(j.Waits, "the firing has not begun")
+		return "waiting: " + cmp.Or(j.Waits, "the run has not begun")
 	}
 	var runners []string
 	for _, a := range f.Running {
 		runners = append(runners, attemptRunner(a))
 	}
-	name := fmt.Sprintf("firing %d", f.Number)
+	name := fmt.Sprintf("run %d", f.Number)
 	if f.Trigger == fsm.TriggerRemoval {
 		name = "the removal of " + f.Subject
 	}
 	if len(runners) == 0 {
-		return name + " waits" + detail(j.Waits) + detail(f.Message)
+		return name + " is waiting" + detail(j.Waits) + detail(f.Message)
 	}
-	return name + " runs on " + strings.Join(runners, ", ") + detail(f.Message)
+	return name + " is in progress on " + strings.Join(runners, ", ") + detail(f.Message)
 }
 
 func detail(text string) string {
@@ -85,7 +85,7 @@ func JobEnding(id string, r wire.JobResult) string {
 		verb = "ended with an unknown outcome"
 	case fsm.JobSkipped, fsm.JobCanceled:
 	}
-	text := fmt.Sprintf("firing %d of %s %s", r.Firing, id, verb)
+	text := fmt.Sprintf("run %d of %s %s", r.Firing, id, verb)
 	if r.Attempts > 0 {
 		text += fmt.Sprintf(" on %s after %s", r.Runner, jobTook(r))
 	}
@@ -124,9 +124,9 @@ func JobLogs(w, notes *term.Printer, logs []wire.JobLog) {
 		notes.Line("no member has kept such output")
 	case i < 0:
 	case logs[i].Text == "":
-		notes.Line("firing %d, attempt %d on %s has printed nothing", logs[i].Firing, logs[i].Attempt, logs[i].Member)
+		notes.Line("run %d, attempt %d on %s has printed nothing", logs[i].Firing, logs[i].Attempt, logs[i].Member)
 	default:
-		notes.Line("firing %d, attempt %d on %s:", logs[i].Firing, logs[i].Attempt, logs[i].Member)
+		notes.Line("run %d, attempt %d on %s:", logs[i].Firing, logs[i].Attempt, logs[i].Member)
 		w.Raw("", strings.ReplaceAll(logs[i].Text, "\r\n", "\n"))
 	}
 }
@@ -165,7 +165,7 @@ func droppedFirings(w *term.Printer, list []wire.DroppedFirings) {
 		if d.Block != 0 {
 			block = fmt.Sprint(d.Block)
 		}
-		rows = append(rows, []any{Plural(int(d.Count), "firing"), DateTime(d.Due), block})
+		rows = append(rows, []any{Plural(int(d.Count), "run"), DateTime(d.Due), block})
 	}
 	w.Table([]string{"dropped", "first due", "block"}, rows)
 }

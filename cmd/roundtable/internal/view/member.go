@@ -112,7 +112,7 @@ func Member(w *term.Printer, m wire.Member) {
 	case m.Alive:
 		field("alive", "yes")
 	case m.SeenSeconds < 0:
-		field("alive", term.Red.Paint("no: not heard since the responding member started"))
+		field("alive", term.Red.Paint("no: not heard from since the responding member started"))
 	default:
 		silence := meter.FormatDuration(time.Duration(m.SeenSeconds) * time.Second)
 		field("alive", term.Red.Paint("no: last heard "+silence+" ago"))

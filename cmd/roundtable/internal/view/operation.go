@@ -166,7 +166,7 @@ func Canceled(w *term.Printer, o wire.Operation) {
 		w.Line("%s %s stops after the current member: %s", o.Kind, o.ID, Activity(o))
 	}
 	if o.Outcome == fsm.Running {
-		w.Line("to see what it leaves: roundtable operations %s --follow", o.ID)
+		w.Line("to see the result: roundtable operations %s --follow", o.ID)
 	}
 }
 
@@ -180,7 +180,7 @@ func Failure(o wire.Operation, consequence string) error {
 		hint = "see: roundtable operations " + o.ID
 	}
 	if o.WayBack != "" {
-		hint = "to take the upgraded nodes back: " + o.WayBack
+		hint = "to roll back the upgraded nodes: " + o.WayBack
 	}
 	message := fmt.Sprintf("%s %s %s%s: %s%s", o.Kind, o.ID, o.Outcome, step, markedReason(o), consequence)
 	if states := memberStates(o); states != "" {
