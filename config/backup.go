@@ -225,7 +225,8 @@ func (c *Config) checkRepository(found *problems, name string, r Repository) {
 	}
 	c.checkStoreURL(found, at("url"), r.URL)
 	if r.EncryptionKeyFile == "" && len(r.Recipients) > 0 {
-		found.add(c, at("recipients"), "name encryption_key_file too: a member reads back what it has stored", "are set without encryption_key_file")
+		found.add(c, at("recipients"), "set encryption_key_file too: a member must be able to read its own backups",
+			"are set without encryption_key_file")
 	}
 	for _, text := range r.Recipients {
 		if _, err := age.ParseRecipients(strings.NewReader(text)); err != nil {
@@ -385,6 +386,6 @@ func (c *Config) checkBootstrap(found *problems) {
 		found.add(c, "bootstrap.snapshot", "write https://, or give the SHA-256 of the file", "would be downloaded without TLS or a checksum")
 	}
 	if b.Backup != "" && b.Snapshot != "" {
-		found.add(c, "bootstrap.snapshot", "set only one of them", "bootstrap.backup is named, too")
+		found.add(c, "bootstrap.snapshot", "set only one of them", "bootstrap.backup is also set")
 	}
 }

@@ -126,7 +126,7 @@ func readSecretURL(file, format string) (*url.URL, error) {
 	case line == "":
 		return nil, errors.New("the file is empty")
 	case strings.ContainsAny(line, " \t\r\n"):
-		return nil, errors.New("there is more than a URL in the file")
+		return nil, errors.New("the file contains more than a URL")
 	case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "":
 		return nil, errors.New("there is no https:// URL in the file")
 	case u.Scheme == "http" && !nearby(u.Hostname()):

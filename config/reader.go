@@ -169,7 +169,7 @@ func (c *Config) checkReaderAccess(found *problems) {
 	case (r.Cert == "") != (r.Key == ""):
 		found.add(c, "reader.cert", "name both, or neither for this member's certificate", "goes together with reader.key")
 	case r.Cert != "" && !r.TLS:
-		found.add(c, "reader.cert", "remove it, or set reader.tls = true", "is of no use without TLS")
+		found.add(c, "reader.cert", "remove it, or set reader.tls = true", "has no effect without TLS")
 	case r.Cert != "":
 		c.readable(found, "reader.cert", r.Cert, false)
 		c.readable(found, "reader.key", r.Key, true)

@@ -65,7 +65,7 @@ func (c *Config) putTable(f field, v any, origin string, found *problems) {
 		for _, k := range slices.Sorted(maps.Keys(inner)) {
 			i := slices.IndexFunc(fields, func(o field) bool { return o.key == key+"."+k })
 			if i < 0 || strings.Contains(k, ".") {
-				hint := "known are " + strings.Join(names(fields), ", ")
+				hint := "the keys are " + strings.Join(names(fields), ", ")
 				if n := Nearest(k, names(fields)); n != "" {
 					hint = "did you mean " + n + "?"
 				}

@@ -187,9 +187,10 @@ func (c *Config) checkAddresses(found *problems) {
 			found.add(c, key, "listen on 127.0.0.1: this API can pause production and asks for no password", "nodeos' API must not be reachable from other machines")
 		case key != "node.p2p" && c.TLS.Off:
 			found.add(c, key, "listen on 127.0.0.1, or remove tls.off = true and set up [tls]",
-				"without TLS only loopback addresses may be listened on")
+				"without TLS, only loopback addresses are allowed")
 		case unspecified(host) && c.Manager.Advertise == "" && key != "manager.agent_check" && key != "public_api.listen":
-			found.add(c, key, "set manager.advertise to the name or address that the other members reach this one by", "listens on all addresses, so it is unknown which one the other members should use")
+			found.add(c, key, "set manager.advertise to the name or address at which the other members reach this one",
+				"listens on all addresses, so it is unknown which one the other members should use")
 		}
 	}
 	if a := c.Manager.Advertise; a != "" && security.CheckHost(a) != nil {
@@ -380,7 +381,7 @@ func (c *Config) checkUpgrade(found *problems) {
 		wrong("upgrade.source", versions.CheckSource(u.Source))
 	} else if u.AutoInstall {
 		found.add(c, "upgrade.source",
-			"name where versions come from, such as github.com/OWNER/REPO, or remove upgrade.auto_install",
+			"set the download source, such as github.com/OWNER/REPO, or remove upgrade.auto_install",
 			"is missing: with upgrade.auto_install there is nothing to fetch from")
 	}
 	wrong("upgrade.asset", versions.CheckAsset(u.Asset))
@@ -397,7 +398,7 @@ func (c *Config) checkUpgrade(found *problems) {
 			found.add(c, "upgrade.folders", "that version runs node.path, so set that instead",
 				"%s is the name of the initial version", tag)
 		case u.Folders[tag] == "":
-			found.add(c, "upgrade.folders", "name the folder that has it", "%q has no folder", tag)
+			found.add(c, "upgrade.folders", "name the folder that contains it", "%q has no folder", tag)
 		}
 	}
 	c.between(found, "upgrade.connection_retries", u.ConnectionRetries, 0, 1000, "the default is 5")
@@ -449,7 +450,7 @@ func (c *Config) readable(found *problems, key, file string, private bool) {
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && strings.HasPrefix(key, "tls."):
-		found.add(c, key, "roundtable init makes it; or put the file there, or name another one"+note, "%v", err)
+		found.add(c, key, "roundtable init creates it; or put the file there, or name another one"+note, "%v", err)
 	case errors.Is(err, fs.ErrNotExist):
 		found.add(c, key, "put the file there, or name another one"+note, "%v", err)
 	case err != nil:
