@@ -17,7 +17,7 @@ export function jobView(o, id) {
       {title: 'Alerts', rows: alertRows((o.alerts ?? []).filter(a => a.code.startsWith('job_') && a.subject === id))},
       {title: 'Status', facts: statusFacts(j)},
       {title: 'Definition', facts: definitionFacts(j, j.definition)},
-      {title: 'Current firing', facts: j.firing ? firingFacts(j.firing) : {}},
+      {title: 'Current run', facts: j.firing ? firingFacts(j.firing) : {}},
       {title: 'Running attempts', rows: (j.firing?.running ?? []).map(attemptRow)},
       {title: 'Last results', rows: (j.results ?? []).map(r => resultRow(o, r))},
       {title: 'Output', ...j.definition.program ? output(id) : {}}
@@ -36,11 +36,11 @@ const blocks = ({from, to}) => to && `${formatCount(from)} to ${formatCount(to)}
 
 const statusFacts = j => ({
   Schedule: j.schedule,
-  'Next firing': !j.disabled && (j.next_block ? `at block ${formatCount(j.next_block)}` : j.next && formatWhen(j.next)),
+  'Next run': !j.disabled && (j.next_block ? `at block ${formatCount(j.next_block)}` : j.next && formatWhen(j.next)),
   Queued: j.queued,
   'Last success': j.succeeded ? formatWhen(j.succeeded) : 'none yet',
   'Failures in a row': j.failures > 0 && {text: j.failures, tone: 'bad'},
-  Firings: firingCounts(j),
+  Runs: firingCounts(j),
   'Done up to block': j.cursor && formatCount(j.cursor),
   'Saved state': json(j.state),
   Items: j.items > 0 && `${formatCount(j.items)}, ${formatSize(j.items_size)}`
@@ -84,7 +84,7 @@ const attemptRow = a => ({
 const resultRow = (o, r) => ({
   key: r.firing,
   cells: {
-    Ended: formatMoment(r.ended), Firing: formatCount(r.firing),
+    Ended: formatMoment(r.ended), Run: formatCount(r.firing),
     Outcome: {text: r.outcome, tone: {done: 'good', failed: 'bad', unknown: 'bad'}[r.outcome]},
     'Ran on': o.members.some(m => m.id === r.runner) ? linkTo('member', r.runner) : r.runner,
     Duration: r.attempts > 0 && formatDuration(r.took_ms), Block: r.block && formatCount(r.block), Message: r.message
@@ -98,7 +98,7 @@ function output(id) {
   const feed = read(`cluster/jobs/${encodeURIComponent(id)}/logs`, 3000)
   const newest = feed.data?.find(l => !l.problem)
   const gaps = (feed.data ?? []).filter(l => l.problem).map(l => `The output on ${l.member} is unknown: ${l.problem}.`)
-  const source = newest && `Firing ${newest.firing} on ${newest.member}${newest.text ? '.' : ' printed nothing.'}`
+  const source = newest && `Run ${newest.firing} on ${newest.member}${newest.text ? '.' : ' printed nothing.'}`
   return {
     note: [problemOf(feed), source, ...gaps].filter(Boolean).join(' ') || 'No output yet.',
     output: newest?.text

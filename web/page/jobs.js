@@ -33,7 +33,7 @@ function factsOf(j) {
     Schedule: j.schedule,
     Next: j.next_block ? `block ${formatCount(j.next_block)}` : j.next ? formatMoment(j.next) : '–',
     Last: last ? `${last.outcome} ${formatMoment(last.ended)}${last.runner ? ` on ${last.runner}` : ''}` : '–',
-    Firings: firingCounts(j),
+    Runs: firingCounts(j),
     ...j.cursor ? {'Done up to': formatCount(j.cursor)} : {}
   }
 }
