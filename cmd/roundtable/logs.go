@@ -93,7 +93,7 @@ func showLog(ctx context.Context, con *console, log *memberLog, home *config.Con
 		return con.out.Err
 	}
 	err := log.read(ctx, show)
-	if err != nil && mayRecover(err) && home != nil && home.Manager.ID == log.member {
+	if err != nil && isUnreachable(err) && home != nil && home.Manager.ID == log.member {
 		con.err.Line("%s's manager does not answer; this is the log that it saved", log.member)
 		var saved manager.Saved
 		if saved, err = manager.ReadSaved(home); err == nil {
@@ -108,7 +108,7 @@ func showLog(ctx context.Context, con *console, log *memberLog, home *config.Con
 		switch {
 		case err == nil:
 			pause = followPause
-		case !mayRecover(err):
+		case !isUnreachable(err):
 			return err
 		case pause != followRetry:
 			con.err.Line("%s does not answer; waiting for it: %s", log.member, err)
@@ -120,8 +120,8 @@ func showLog(ctx context.Context, con *console, log *memberLog, home *config.Con
 	}
 }
 
-// mayRecover reports whether err means that a member is unreachable.
-func mayRecover(err error) bool {
+// isUnreachable reports whether err means that a member is unreachable.
+func isUnreachable(err error) bool {
 	return errors.As(err, new(*client.UnreachableError)) || refusedWith(err, http.StatusServiceUnavailable)
 }
 
