@@ -24,13 +24,13 @@ const (
 func retry[T any](ctx context.Context, ask func(context.Context) (T, error)) (T, error) {
 	for attempt := 1; ; attempt++ {
 		answer, err := ask(ctx)
-		if !mayPass(err) || attempt == attempts || clock.Sleep(ctx, backoff.Delay(firstPause, lastPause, attempt-1)) != nil {
+		if !isTransient(err) || attempt == attempts || clock.Sleep(ctx, backoff.Delay(firstPause, lastPause, attempt-1)) != nil {
 			return answer, err
 		}
 	}
 }
 
-func mayPass(err error) bool {
+func isTransient(err error) bool {
 	refusal, ok := errors.AsType[*node.APIError](err)
 	busy := ok && (refusal.Status == http.StatusTooManyRequests || refusal.Status >= http.StatusBadGateway)
 	return busy || errors.Is(err, node.ErrUnknownBlock)
