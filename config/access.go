@@ -28,15 +28,14 @@ func (c *Config) checkAccess(found *problems) {
 			paths = append(paths, [2]string{"upgrade.folders", folder})
 		}
 	}
-	c.closed(found, paths...)
+	c.checkNotWritable(found, paths...)
 }
 
-// closed rejects paths, given as (key, path) pairs, that other users can modify. A shared parent folder is reported
-// once.
-func (c *Config) closed(found *problems, paths ...[2]string) {
+// checkNotWritable rejects (key, path) pairs that other users can modify. A shared parent folder is reported once.
+func (c *Config) checkNotWritable(found *problems, paths ...[2]string) {
 	said := map[string]bool{}
 	for _, p := range paths {
-		for _, open := range c.opened(p[1]) {
+		for _, open := range c.writableByOthers(p[1]) {
 			if !said[open.Path] {
 				said[open.Path] = true
 				found.add(c, p[0], open.Hint, "%v", open)
@@ -63,14 +62,14 @@ func (c *Config) CheckProgram(path string) error {
 	if err := redact.CheckPath(path); err != nil && filepath.IsAbs(path) {
 		return hint.With(fmt.Errorf("the program cannot be run: %w", err), missingProgramHint)
 	}
-	for _, open := range c.opened(path) {
+	for _, open := range c.writableByOthers(path) {
 		return hint.With(open, open.Hint)
 	}
 	return nil
 }
 
-// opened lists the ways in which other users can modify a path's target. See OpenVolume for the exception.
-func (c *Config) opened(path string) []*security.OpenError {
+// writableByOthers lists the ways in which other users can modify a path's target. See OpenVolume for the exception.
+func (c *Config) writableByOthers(path string) []*security.OpenError {
 	if path == "" {
 		return nil
 	}

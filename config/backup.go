@@ -272,7 +272,7 @@ func (c *Config) Missing() error {
 	for key, file := range map[string]string{"backup.pre_hook": b.PreHook, "backup.post_hook": b.PostHook, "backup.volume_driver": b.VolumeDriver} {
 		if file != "" {
 			c.executable(&found, key, file)
-			c.closed(&found, [2]string{key, file})
+			c.checkNotWritable(&found, [2]string{key, file})
 		}
 	}
 	for name, r := range b.Repositories {
@@ -340,8 +340,8 @@ func ReadKey(file string) (string, error) {
 	return string(text), err
 }
 
-// fetched validates a value that may be a URL, and returns its scheme; "" unless it is a valid HTTP(S) URL.
-func (c *Config) fetched(found *problems, key, value, ending string) (scheme string) {
+// checkFetchURL validates a value that may be a URL, and returns its scheme; "" unless it is a valid HTTP(S) URL.
+func (c *Config) checkFetchURL(found *problems, key, value, ending string) (scheme string) {
 	scheme, _, isURL := strings.Cut(value, "://")
 	if !isURL {
 		return ""
@@ -379,10 +379,10 @@ func (c *Config) checkBootstrap(found *problems) {
 		found.add(c, "bootstrap.archive", "name the archive, or remove bootstrap.sha256",
 			"is missing, although bootstrap.sha256 is set")
 	}
-	if scheme := c.fetched(found, "bootstrap.archive", b.Archive, ".tar.zst"); scheme != "" && b.SHA256 == "" {
+	if scheme := c.checkFetchURL(found, "bootstrap.archive", b.Archive, ".tar.zst"); scheme != "" && b.SHA256 == "" {
 		found.add(c, "bootstrap.sha256", "give the archive's SHA-256, from a source that you trust", "is missing: a downloaded archive must have a checksum")
 	}
-	if scheme := c.fetched(found, "bootstrap.snapshot", b.Snapshot, ".bin.zst"); scheme == "http" && b.SnapshotSHA256() == "" {
+	if scheme := c.checkFetchURL(found, "bootstrap.snapshot", b.Snapshot, ".bin.zst"); scheme == "http" && b.SnapshotSHA256() == "" {
 		found.add(c, "bootstrap.snapshot", "write https://, or give the SHA-256 of the file", "would be downloaded without TLS or a checksum")
 	}
 	if b.Backup != "" && b.Snapshot != "" {

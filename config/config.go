@@ -389,8 +389,8 @@ func (c *Config) APISocket() string { return filepath.Join(c.Manager.Home, "api.
 // RaftDir returns the folder of raft's log and snapshots.
 func (c *Config) RaftDir() string { return filepath.Join(c.Manager.Home, "raft") }
 
-// reached converts a listen address to the advertised one.
-func (c *Config) reached(listen string) string {
+// advertisedAddr converts a listen address to the advertised one.
+func (c *Config) advertisedAddr(listen string) string {
 	host, port, err := net.SplitHostPort(listen)
 	if err != nil {
 		return listen
@@ -402,26 +402,26 @@ func (c *Config) reached(listen string) string {
 }
 
 // RaftAddr returns the advertised host:port for raft.
-func (c *Config) RaftAddr() string { return c.reached(c.Manager.Raft) }
+func (c *Config) RaftAddr() string { return c.advertisedAddr(c.Manager.Raft) }
 
 // GossipAddr returns the advertised host:port for gossip.
-func (c *Config) GossipAddr() string { return c.reached(c.Manager.Gossip) }
+func (c *Config) GossipAddr() string { return c.advertisedAddr(c.Manager.Gossip) }
 
 // P2PAddr returns the node's advertised p2p host:port.
-func (c *Config) P2PAddr() string { return c.reached(options.HostPort(c.Node.P2P)) }
+func (c *Config) P2PAddr() string { return c.advertisedAddr(options.HostPort(c.Node.P2P)) }
 
 // APIURL returns the advertised URL of this member's API.
 func (c *Config) APIURL() string {
 	if c.Plain() {
-		return "http://" + c.reached(c.Manager.API)
+		return "http://" + c.advertisedAddr(c.Manager.API)
 	}
-	return "https://" + c.reached(c.Manager.API)
+	return "https://" + c.advertisedAddr(c.Manager.API)
 }
 
 // Hosts returns the non-loopback names and addresses that this member's certificate must cover.
 func (c *Config) Hosts() []string {
 	var list []string
-	for _, addr := range []string{c.reached(c.Manager.API), c.reached(c.Manager.Raft)} {
+	for _, addr := range []string{c.advertisedAddr(c.Manager.API), c.advertisedAddr(c.Manager.Raft)} {
 		list = append(list, hostOf(addr))
 	}
 	if c.Manager.Reader {

@@ -80,7 +80,7 @@ func (c *Config) checkAPIs(found *problems, key string, apis []string) {
 			found.add(c, key, example, "entry %d is not an https:// URL", i+1)
 		case u.User != nil || strings.ContainsAny(api, "?#"):
 			found.add(c, key, "these URLs appear in logs and alerts", "entry %d has a user, a query or a fragment", i+1)
-		case u.Scheme == "http" && !nearby(u.Hostname()):
+		case u.Scheme == "http" && !isPrivateHost(u.Hostname()):
 			found.add(c, key, "use https://", "entry %d uses http://, so anybody on the network path could fake missed rounds", i+1)
 		}
 	}

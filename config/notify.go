@@ -74,7 +74,7 @@ func (c *Config) CheckReceivers() error {
 	var found problems
 	if n.OnEvent != "" {
 		c.executable(&found, "notify.on_event", n.OnEvent)
-		c.closed(&found, [2]string{"notify.on_event", n.OnEvent})
+		c.checkNotWritable(&found, [2]string{"notify.on_event", n.OnEvent})
 	}
 	if n.WebhookFile != "" {
 		if c.readable(&found, "notify.webhook_file", n.WebhookFile, true); len(found) == 0 || keyOf(found[len(found)-1]) != "notify.webhook_file" {
@@ -129,7 +129,7 @@ func readSecretURL(file, format string) (*url.URL, error) {
 		return nil, errors.New("the file contains more than a URL")
 	case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "":
 		return nil, errors.New("there is no https:// URL in the file")
-	case u.Scheme == "http" && !nearby(u.Hostname()):
+	case u.Scheme == "http" && !isPrivateHost(u.Hostname()):
 		return nil, errors.New("the URL begins with http://, so anybody on the network path could read the secret in it")
 	case format == FormatTelegram && u.Query().Get("chat_id") == "":
 		return nil, errors.New("the URL names no chat_id")
@@ -161,8 +161,8 @@ var sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")
 // privateName matches single-label names, and Kubernetes, Tailscale and private-use domains.
 var privateName = regexp.MustCompile(`(?i)^[^.]*$|\.(svc|local|internal|home\.arpa|ts\.net)\.?$`)
 
-// nearby reports whether a host is this machine or in a private network.
-func nearby(host string) bool {
+// isPrivateHost reports whether a host is this machine or in a private network.
+func isPrivateHost(host string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return loopback(host) || ip.IsPrivate() || sharedAddresses.Contains(ip.Unmap())
 	}

@@ -83,8 +83,8 @@ func TestWherePlainHTTPIsAllowed(t *testing.T) {
 		"kuma.tail1234.ts.net": true, "kuma": true, "fd7a:115c:a1e0::1": true,
 		"100.128.0.1": false, "kuma.svc.example.com": false, "hosts.net": false, "2001:db8::1": false,
 	} {
-		if got := nearby(host); got != want {
-			t.Errorf("nearby(%s) = %t, want %t", host, got, want)
+		if got := isPrivateHost(host); got != want {
+			t.Errorf("isPrivateHost(%s) = %t, want %t", host, got, want)
 		}
 	}
 }

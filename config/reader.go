@@ -62,7 +62,7 @@ func (c *Config) ReaderDir() string { return filepath.Join(c.Manager.Home, "read
 func (c *Config) ReaderTLS() bool { return c.Reader.TLS && (!c.Plain() || c.Reader.Cert != "") }
 
 // ReaderAddr returns the advertised host:port for gRPC.
-func (c *Config) ReaderAddr() string { return c.reached(c.Reader.Listen) }
+func (c *Config) ReaderAddr() string { return c.advertisedAddr(c.Reader.Listen) }
 
 func (c *Config) fillReader(under func(p *string, byDefault ...string)) {
 	if !c.Manager.Reader {
