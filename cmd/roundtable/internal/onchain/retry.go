@@ -24,7 +24,8 @@ const (
 func retry[T any](ctx context.Context, ask func(context.Context) (T, error)) (T, error) {
 	for attempt := 1; ; attempt++ {
 		answer, err := ask(ctx)
-		if !isTransient(err) || attempt == attempts || clock.Sleep(ctx, backoff.Delay(firstPause, lastPause, attempt-1)) != nil {
+		if !isTransient(err) || attempt == attempts ||
+			clock.Sleep(ctx, backoff.Delay(firstPause, lastPause, attempt-1)) != nil {
 			return answer, err
 		}
 	}
