@@ -95,7 +95,7 @@ type (
 	ObservedNode = status.ObservedNode
 )
 
-// Stamp formats a time like all responses do.
+// Stamp formats a time as in all API responses.
 //
 // Deprecated: Use wire.FormatTime.
 func Stamp(t time.Time) string { return wire.FormatTime(t) }

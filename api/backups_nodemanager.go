@@ -54,8 +54,8 @@ func (b *backups) restoreSelf(kind, parameter string) Handler {
 	}
 }
 
-// findOfKind finds a backup by its id, or the newest good one if id is "latest" or empty. Those that fit the history
-// of this member's node come first, then those that its nodeos is known to read.
+// findOfKind finds a backup by its id, or the newest good one if id is "latest" or empty. It prefers backups that
+// preserve this node's history, and then those that its nodeos is known to read.
 func (b *backups) findOfKind(kind, id string) (fsm.Backup, error) {
 	if id != "" && id != "latest" {
 		backup, err := b.find(id)

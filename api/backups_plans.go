@@ -20,7 +20,7 @@ import (
 	"roundtable/fsm"
 )
 
-// planView adds to a plan's view why a due run has not started, which only the leader knows.
+// planView returns a plan's view, including why a due run has not started, which only the leader knows.
 func (b *backups) planView(state *fsm.State, p fsm.Plan) wire.Plan {
 	v := status.Plan(state, p)
 	v.Waits = b.cfg.Operations.PlanReason(p.ID)
@@ -73,7 +73,7 @@ func findPlan(state *fsm.State, id string) (fsm.Plan, error) {
 	return p, nil
 }
 
-// postPlan adds a plan. It replaces one with the same id, but keeps that one's record of runs.
+// postPlan adds a plan. It replaces one with the same id, but keeps its run history.
 func (b *backups) postPlan(r *Request) (Response, error) {
 	const omitted = math.MinInt // an explicit 0 turns the default retry off
 	body := wire.PlanRequest{Tries: omitted}

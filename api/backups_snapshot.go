@@ -18,7 +18,7 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// majorityTimeout is how long a majority may take to answer before a restore does without it: several elections.
+// majorityTimeout is how long a restore waits for a majority before proceeding without one. It spans several elections.
 const majorityTimeout = 4 * time.Second
 
 // restoreSnapshot restores this member's node from a file or URL. It needs the admin role, because it makes the manager
@@ -92,7 +92,7 @@ func (s *Server) hasMajority(ctx context.Context) bool {
 	return true
 }
 
-// localRestore returns the last restore that this member has begun without a majority.
+// localRestore returns the last restore that this member started without a majority.
 func (s *Server) localRestore() (o fsm.Operation, ok bool) {
 	if restorer, ok := s.cfg.Operations.(snapshotRestorer); ok {
 		o = restorer.SnapshotRestores().Local()

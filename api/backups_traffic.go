@@ -15,8 +15,8 @@ const month = 30 * 24 * time.Hour
 // repositorySizeSince is the entry version from which a summary's size includes the packs of expired backups.
 const repositorySizeSince = 11
 
-// monthlyDownload estimates the bytes that a verify plan reads in a month, at the size of today's backups. It is 0 for
-// another plan, and while there is nothing to verify.
+// monthlyDownload estimates the bytes that a verify plan reads in a month, at current backup sizes. It is 0 for other
+// plans, and while there is nothing to verify.
 func monthlyDownload(state *fsm.State, p fsm.Plan, now time.Time) int64 {
 	kinds := verifyrest.Kinds(state, p.Task)
 	if p.Name != fsm.KindVerify || len(kinds) == 0 {

@@ -78,7 +78,7 @@ func (s *Server) patchConfig(r *Request) (Response, error) {
 	return Response{Body: wire.ConfigSet{Index: index, Config: s.configView(), Warning: warning}}, err
 }
 
-// droppedBy names the entries of lists that a new overlay takes from the present one and from the local node.
+// droppedBy names the list entries that a new overlay would drop from the current overlay and from the local node.
 func (s *Server) droppedBy(overlay *string) string {
 	if overlay == nil {
 		return ""
@@ -95,8 +95,8 @@ func (s *Server) droppedBy(overlay *string) string {
 	return format.Prefixed("an overlay replaces whole lists, so these lines are dropped ", strings.Join(parts, "; "))
 }
 
-// changeConfig proposes a patch. It leaves out a FixedLease that is off and stays off: with it, older programs could no
-// longer read the log.
+// changeConfig proposes a patch. It omits FixedLease if that is off and stays off, because older versions could not
+// read such a log entry.
 func (s *Server) changeConfig(ctx context.Context, key string, patch fsm.PatchCluster) (uint64, error) {
 	if patch.FixedLease != nil && !*patch.FixedLease {
 		// Another member may just have switched it on.

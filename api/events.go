@@ -139,12 +139,12 @@ type eventStream struct {
 	pending bytes.Buffer
 	wait    time.Duration // until the next check; shortened when an event is held back
 
-	cursor     wire.Cursor // of the last history event
+	cursor     wire.Cursor // position of the last history event
 	lease      *leaseKey
 	operations map[uint64]sentProgress
 	backups    map[string]fsm.Backup // initially those at the start of the stream
 	plans      map[string]fsm.Plan
-	comparedAt time.Time  // of backups and plans
+	comparedAt time.Time  // when backups and plans were last compared
 	alerts     []alertKey // nil: not sent yet
 }
 

@@ -31,7 +31,7 @@ type Route struct {
 	Method string    // GET (which also serves HEAD), POST, PUT, PATCH or DELETE
 	Path   string    // a segment :name matches any value, which Request.PathValue returns
 	Role   wire.Role // the minimum role; required, so a public route must specify wire.None
-	Peers  bool      // other members may call it whatever its role, to serve a client; see Request.GetFromMember
+	Peers  bool      // other members may always call it for a client; see Request.GetFromMember
 	Query  []string  // the accepted parameters
 	Body   bool      // it accepts a JSON object; see Request.Decode
 	Handle Handler

@@ -25,7 +25,7 @@ const settledAfter = 4 * time.Minute
 // added only when its window is final. A missed slot is added at once, since alerts wait for it.
 type slotCounters struct {
 	after                          chain.Slot
-	added                          map[chain.Slot]addedWindow // for as long as the state or the own count has the window
+	added                          map[chain.Slot]addedWindow // kept while the state or our own count has the window
 	due, signed, missed, recovered int
 }
 

@@ -25,7 +25,7 @@ type totals struct {
 	alarms   uint64
 	ended    map[uint64]bool // counted operations that the state still has
 	outcomes map[[2]string]uint64
-	seconds  map[string]float64 // seconds by kind
+	seconds  map[string]float64 // total duration by kind
 }
 
 // These label values start at 0, because rate() misses the first event of a series that appears with it.

@@ -144,8 +144,8 @@ func parseSync(r *Request) (time.Duration, error) {
 	return maxWait, nil
 }
 
-// acceptsDowntime reports whether a command may stop this member's node without cover. Sending it to a relay is consent
-// enough. A producer would miss slots, which the caller must accept explicitly.
+// acceptsDowntime reports whether a command may stop this member's node when no other can cover for it. On a relay, the
+// command itself counts as consent. A producer would miss slots, which the caller must accept explicitly.
 func acceptsDowntime(r *Request) (bool, error) {
 	return parseSwitch(r, "accept_downtime", r.server.self().Relay, "lets it stop a node that no other can cover for")
 }

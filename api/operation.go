@@ -12,7 +12,7 @@ import (
 	"roundtable/fsm"
 )
 
-// operationView adds to an operation's view why it is blocked, which only the leader knows.
+// operationView returns an operation's view, including why it is blocked, which only the leader knows.
 func (s *Server) operationView(state *fsm.State, o fsm.Operation) wire.Operation {
 	v := status.LiveOperation(state, o, s.cfg.Cluster.Peers(), s.cfg.Now())
 	if o.Outcome == fsm.Running && v.Reason == "" {

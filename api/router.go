@@ -187,7 +187,7 @@ func (rt Route) checkInput(r *Request) error {
 	return nil
 }
 
-// noFields matches the bodies that Request.Decode takes for an empty object.
+// noFields matches the bodies that Request.Decode treats as an empty object.
 var noFields = regexp.MustCompile(`^\s*(\{\s*\}\s*)?$`)
 
 // rawBody is a response body that is already encoded.

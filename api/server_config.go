@@ -129,7 +129,7 @@ type Config struct {
 	// Handshakes counts the TLS handshakes refused on the raft port, by reason.
 	Handshakes func() map[string]uint64
 
-	// UsedTokens gets the tokens that clients show; it may be nil.
+	// UsedTokens records the tokens that clients present; it may be nil.
 	UsedTokens *tokenuse.Log
 
 	// Notified counts notifications by outcome.

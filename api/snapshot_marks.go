@@ -18,7 +18,7 @@ type remoteMarks struct {
 	cfg *Config
 
 	mu       sync.Mutex
-	first    chain.Slot // of the window
+	first    chain.Slot // first slot of the window
 	marks    string
 	at       time.Time // of the last fetch, by the real clock
 	fetching bool
