@@ -26,8 +26,8 @@ const (
 var (
 	// ErrLater is returned by Worker.Do, wrapped or not, for work that cannot be done yet.
 	ErrLater = errors.New("not yet")
-	// ErrAttemptLost is the cause with which the context of Worker.Do ends when the cluster has refused a report, or
-	// has accepted none for so long that it may soon give the work to another worker.
+	// ErrAttemptLost is the cancellation cause of Worker.Do's context when the cluster has refused a report, or has
+	// accepted none for so long that it may soon reassign the work.
 	ErrAttemptLost = errors.New("the attempt is lost")
 
 	errUnheard = fmt.Errorf("%w: no member has accepted a report in time", ErrAttemptLost)
@@ -42,7 +42,7 @@ type Attempt struct {
 	changed bool
 }
 
-// Report notes how far the work has come, and returns at once. The newest cursor, state, progress and message, and all
+// Report records the work's progress, and returns at once. The newest cursor, state, progress and message, and all
 // items, are sent about once a second and when Do returns. Final, Later and Error are ignored: Do's result decides. It
 // is safe for concurrent use.
 func (a *Attempt) Report(r wire.WorkReport) {
@@ -56,8 +56,8 @@ func (a *Attempt) Report(r wire.WorkReport) {
 	}
 }
 
-// take returns the next report, whether it has any news, and whether more is left. The cursor and the state wait for
-// the last items, or else a failure could leave those items unlisted for good.
+// take returns the next report, whether it has changes, and whether more is left. The cursor and state are sent with
+// the last items, or else a failure could lose those items for good.
 func (a *Attempt) take() (r wire.WorkReport, news, more bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -76,7 +76,7 @@ type reporter struct {
 	work     wire.Work
 	order    uint32
 	sent     time.Time     // when the last accepted report was first sent
-	patience time.Duration // after which the attempt counts as lost
+	patience time.Duration // silence after which the attempt counts as lost
 }
 
 // runAttempt calls do and reports on it. It returns why the cluster did not get do's result.
@@ -121,7 +121,7 @@ func (c *Client) runAttempt(ctx context.Context, work wire.Work, do func(context
 	return nil
 }
 
-// keepAlive sends news and heartbeats until returned is closed.
+// keepAlive sends updates and heartbeats until returned is closed.
 func (r *reporter) keepAlive(ctx context.Context, a *Attempt, returned <-chan struct{}) error {
 	for {
 		select {

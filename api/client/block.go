@@ -13,7 +13,7 @@ func (c *Client) BlockAt(ctx context.Context, at string, opts ...Option) (wire.B
 	return get[wire.BlockLookup](ctx, c, withQuery("/cluster/blocks", url.Values{"at": {at}}), opts)
 }
 
-// Block returns the block with a number, and thus its time.
+// Block returns a block, including its time, by number.
 func (c *Client) Block(ctx context.Context, num uint32, opts ...Option) (wire.BlockLookup, error) {
 	return get[wire.BlockLookup](ctx, c, "/cluster/blocks?num="+strconv.FormatUint(uint64(num), 10), opts)
 }

@@ -45,8 +45,8 @@ type Event struct {
 // zero cursor selects all the history that the cluster has. When a stream breaks or stalls, Follow resumes from
 // another member without losing or repeating a history event; a direct client returns the error instead.
 //
-// It always returns an error: ctx's, handle's, an *UnreachableError if no stream could be opened in the first place, an
-// *Error that every member would give, or ErrBadResponse.
+// It always returns an error: ctx's, handle's, an *UnreachableError if no stream could ever be opened, an *Error that
+// every member would return, or ErrBadResponse.
 func (c *Client) Follow(ctx context.Context, after wire.Cursor, handle func(Event) error) error {
 	f := &follower{client: c, after: after, handle: handle}
 	var errs []error // of the current round over the servers

@@ -30,8 +30,8 @@ func (c *Client) Job(ctx context.Context, id string, opts ...Option) (wire.Job, 
 	return get[wire.Job](ctx, c, jobPath(id), opts)
 }
 
-// AddJob adds a job. It replaces one of the same name that was added this way, and keeps that one's record. The member
-// that answers checks an action's key against the chain, so it needs a node and the key file.
+// AddJob adds a job. It replaces a job of the same name that was added this way, but keeps its record. The member that
+// answers checks an action's key against the chain, so it needs a node and the key file.
 func (c *Client) AddJob(ctx context.Context, req wire.JobRequest, opts ...Option) (wire.JobSet, error) {
 	return call[wire.JobSet](ctx, c, http.MethodPost, "/cluster/jobs", req, opts)
 }
@@ -50,7 +50,7 @@ func (c *Client) RemoveJob(ctx context.Context, id string, force bool, opts ...O
 	return call[wire.Removed](ctx, c, http.MethodDelete, path, nil, opts)
 }
 
-// RunJob requests a firing, and waits up to wait for its end. A firing that fails is no error: see JobRun.Result.
+// RunJob requests a run, and waits up to wait for it to end. A failed run is not an error: see JobRun.Result.
 func (c *Client) RunJob(ctx context.Context, id string, wait time.Duration, opts ...Option) (wire.JobRun, error) {
 	return call[wire.JobRun](ctx, c, http.MethodPost, withWait(jobPath(id)+"/run", wait), nil, opts)
 }
@@ -62,7 +62,7 @@ func (c *Client) RedoJob(
 	return call[wire.JobRun](ctx, c, http.MethodPost, withWait(jobPath(id)+"/redo", wait), req, opts)
 }
 
-// SettleJob says whether a firing with an unknown outcome has taken effect.
+// SettleJob declares whether a run with an unknown outcome took effect.
 func (c *Client) SettleJob(
 	ctx context.Context, id string, req wire.SettleRequest, opts ...Option,
 ) (wire.JobSet, error) {

@@ -16,10 +16,10 @@ type LogFilter struct {
 	Since  time.Time     // the oldest time
 	Level  string        // the lowest level
 	Source string        // wire.SourceManager or wire.SourceNodeos
-	Wait   time.Duration // for a new line, if there is none
+	Wait   time.Duration // how long to wait for a new line
 }
 
-// Logs returns one page of a member's log. Any member passes the request on.
+// Logs returns one page of a member's log. Any member can forward the request.
 func (c *Client) Logs(ctx context.Context, member string, f LogFilter, opts ...Option) (wire.LogPage, error) {
 	query := url.Values{"level": {f.Level}, "source": {f.Source}}
 	if f.After != 0 {

@@ -13,7 +13,7 @@ import (
 type Response struct {
 	Status int
 	Body   []byte
-	Server Server // that sent it
+	Server Server // the server that sent it
 
 	retryAfter time.Duration
 	uncertain  bool // an error from this response must match ErrUnknownOutcome

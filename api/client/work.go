@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	claimWait = 20 * time.Second // of one long poll, which is also how long a frozen member can hold up a worker
+	claimWait = 20 * time.Second // length of a long poll, and so of any delay by a frozen member
 	workRetry = time.Second
 	// A member that lags may not know a new token yet, so a 401 is only final once it has persisted this long.
 	tokenGrace = 5 * time.Second
@@ -31,7 +31,7 @@ func (c *Client) Claim(
 		return wire.Work{}, false, err
 	}
 	if err := resp.Decode(&work); err != nil {
-		c.move(resp.Server.URL, false) // a long poll at the next member never answers in time to be preferred
+		c.move(resp.Server.URL, false) // a hedged long poll would never answer in time to replace this server
 		return wire.Work{}, false, err
 	}
 	return work, true, nil
@@ -48,8 +48,8 @@ type Worker struct {
 	Name string   // no other worker may use it
 	Can  []string // its abilities: it gets the work of jobs that need one of them
 
-	// Do does one attempt. nil means that all of it is done, up to block To. An error that matches ErrLater has the
-	// work tried again without alarm, and any other fails the attempt.
+	// Do performs one attempt. Returning nil means that all work is done, up to block To. An error that matches
+	// ErrLater retries the work without an alarm; any other fails the attempt.
 	//
 	// Do must return soon after ctx ends: when the attempt's time is up, when Work's context ends, or with the cause
 	// ErrAttemptLost. The same blocks may be handed out twice, so doing them again must be harmless.
@@ -81,7 +81,7 @@ func (c *Client) Work(ctx context.Context, w Worker) error {
 	}
 }
 
-// nextWork claims until it gets work, or an error that will not pass.
+// nextWork claims until it gets work or a permanent error.
 func (c *Client) nextWork(ctx context.Context, w Worker) (wire.Work, error) {
 	req, key := wire.ClaimRequest{Worker: w.Name, Can: w.Can}, IdempotencyKey(rand.Text())
 	var unknownSince time.Time // when the token was first rejected
