@@ -61,7 +61,7 @@ type Draft struct {
 	estimated bool  // start may vary between evaluations
 	planned   bool
 	shared    bool
-	onHost    bool // the hint is for the host of the affected member
+	onHost    bool // the hint must be run on the affected member's host
 }
 
 // Detail appends to the alert's text, but not to its summary. The format begins with a separator, such as ": ".

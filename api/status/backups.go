@@ -79,7 +79,7 @@ func BackupSummaries(state *fsm.State, now int64) []*BackupSummary {
 			continue
 		}
 		s.Stored += r.Retained
-		// Without a plan, a single verification by hand would count as overdue forever.
+		// Without a plan, a single manual verification would count as overdue forever.
 		if hasVerifyPlan(state, r.Repository, r.Copies) {
 			s.trackedSince, s.VerifiedAt = r.Since, max(s.VerifiedAt, r.Verified)
 			s.Verified = wire.FormatMillis(s.VerifiedAt)

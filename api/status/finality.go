@@ -9,8 +9,8 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// policyLag is how many slots a node's head may be behind a head that another member has reported, for its finalizer
-// policy to count as the current one. A change of the policy takes about as long.
+// policyLag is how many slots a node's head may trail the best reported head while its finalizer policy still counts as
+// current. A policy change takes about as long.
 const policyLag = 6
 
 // Finality returns the state of our finalizer.
@@ -31,7 +31,7 @@ func (s *Snapshot) Finality() wire.Finality {
 		}
 		return f
 	}
-	// A member's key is only pending, or the policy has it under a name that is none of our producers.
+	// A member's key is only pending, or the policy lists it under an account that is not ours.
 	for _, id := range s.State.MemberIDs() {
 		if voted, active := policy.Members[id]; active {
 			f.Member, f.LastVoteAt = id, voteTime(voted)
@@ -88,7 +88,7 @@ func (s *Snapshot) policy() (policy *health.Policy, keyStart string) {
 	return best.Policy, best.Finality.Key
 }
 
-// onOurChain reports whether nothing in a report shows that its node is on another chain than the cluster.
+// onOurChain reports whether a node is on the cluster's chain, as far as its report shows.
 func (s *Snapshot) onOurChain(r health.Report) bool {
 	return serving.OnChain(s.State.Cluster.ChainID, r.Chain)
 }

@@ -74,7 +74,7 @@ func (s *Snapshot) Health(check string) (problem string, known bool) {
 	return "", true
 }
 
-// relaySyncProblem is the strict check of a relay that serves. It fails even if no other member is better.
+// relaySyncProblem is the strict check for a serving relay. It can fail even if no other member is better.
 func (s *Snapshot) relaySyncProblem(r health.Report) string {
 	switch {
 	case !r.Fit:

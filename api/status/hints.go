@@ -7,16 +7,16 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// A hint gets pasted, often without a look at the text beside it. So in the state in which it is shown, it must not be
-// able to sign a slot twice, lose data or stop production. The states that forbid a command are here rather than in the
-// rules, so that they hold for every alert.
+// Operators often paste a hint without reading the text next to it. So in the state in which it is shown, it must not
+// be able to sign a slot twice, lose data or stop production. These checks are here rather than in the rules, so that
+// they apply to every alert.
 
 const (
 	hintTakeover = "roundtable takeover"
 	hintLease    = "roundtable lease" // says what to do before a takeover
 )
 
-// opensAGate has the commands after which a member may sign that could not before.
+// opensAGate lists the commands that can let a member start signing.
 var opensAGate = []string{hintTakeover, "roundtable handoff", "roundtable reload", "roundtable maintenance off"}
 
 // makeHintsSafe replaces the hints that could do harm now.
@@ -34,7 +34,7 @@ func (s *Snapshot) makeHintsSafe(alerts *Alerts) {
 	}
 }
 
-// hasNodeWithoutCover reports whether there is a node that no other could ever stand in for.
+// hasNodeWithoutCover reports whether there is a node that no other could ever replace.
 func (s *Snapshot) hasNodeWithoutCover() bool {
 	unique := func(id string) bool { return serving.Unique(s.State, s.Peers, id) != "" }
 	return s.State.OnlyNode() != "" || slices.ContainsFunc(s.State.MemberIDs(), unique)

@@ -38,7 +38,7 @@ type incident struct {
 
 	missed  int
 	windows int  // with missed slots, if they have no known cause
-	filled  bool // it includes a range that was counted as a whole, so windows is too low
+	filled  bool // it includes a range counted in bulk, so windows is too low
 }
 
 // Incidents condenses a history to one event per problem, newest first. now is in Unix milliseconds.
@@ -67,7 +67,7 @@ func incidents(history []fsm.Event, now int64) []*incident {
 	return slices.DeleteFunc(list, func(i *incident) bool { return i.routine && i.missed == 0 })
 }
 
-// coverVacancy makes a grant that came long after a release explain the slots in between.
+// coverVacancy attributes the slots between a release and a much later grant to that grant's incident.
 func (i *incident) coverVacancy(released fsm.Event) {
 	if i.Kind != "lease.granted" || released.At == 0 || released.At >= i.blameFrom {
 		return
@@ -153,7 +153,7 @@ func mergeMemberOutages(list []*incident) []*incident {
 		case i.lost != "":
 			open[i.lost] = i
 		case i.Kind == fsm.MemberLost && last != nil && last.lost == i.Subject && i.At-last.At < seriesGap &&
-			i.Since < last.At+missedBefore: // a holder that was only slow is heard long after its failover
+			i.Since < last.At+missedBefore: // a holder that was merely slow keeps reporting after its failover
 			last.Since = i.Since
 			return true
 		case i.Kind == fsm.MemberLost:
@@ -210,8 +210,8 @@ func addMissedSlots(list []*incident, history []fsm.Event) []*incident {
 	return list
 }
 
-// explains returns how many of the slots between start and end an incident can have cost. A grant follows the trouble,
-// but a handoff cannot be the cause of what was missed before it.
+// explains returns how many of the slots between start and end an incident can have cost. A grant comes after the
+// problem that it fixes, but a handoff cannot have caused earlier misses.
 func (i *incident) explains(start, end int64) int {
 	if i.blameTo == 0 || start > i.blameTo || end < i.blameFrom {
 		return 0
@@ -225,8 +225,8 @@ func (i *incident) explains(start, end int64) int {
 	return int((end - start) / chain.SlotMillis)
 }
 
-// blame returns the incident that explains slots missed between start and end, or nil. A lost quorum comes first,
-// since the failover at its end is no fault of the holder. Routine ones come last.
+// blame returns the incident that explains slots missed between start and end, or nil. A lost quorum comes first, since
+// the failover that follows is not the holder's fault. Routine incidents come last.
 func blame(list []*incident, start, end int64) (cause *incident) {
 	for _, i := range list {
 		switch {

@@ -8,7 +8,7 @@ import (
 	"roundtable/internal/feature/alert"
 )
 
-// lastHeard has the problems of each member when it last reported. A member that falls silent has repaired nothing.
+// lastHeard remembers each member's alerts from its last report, because going silent does not fix them.
 type lastHeard struct {
 	mu     sync.Mutex
 	alerts []wire.Alert
@@ -26,7 +26,7 @@ func (l *lastHeard) note(s *Snapshot, current []wire.Alert) {
 	}
 }
 
-// keep raises the alerts of silent members again. None is critical, since production does not rest on those members.
+// keep raises the alerts of silent members again. None is critical, since production does not depend on those members.
 func (l *lastHeard) keep(s *Snapshot, alerts *Alerts) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

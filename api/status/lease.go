@@ -24,9 +24,9 @@ func (s *Snapshot) Held() bool {
 	return l.Open() && l.Last+s.lateSlots() >= s.slot() && s.State.Members[l.Holder].Incarnation == l.Incarnation
 }
 
-// lateSlots returns for how many slots after its range a lease that is extended slot by slot [L11] still counts as
-// held. The gate waits for the extension [L4], and a block may be a slot late. Other members may learn of it another
-// slot later.
+// lateSlots returns how many slots past its range a lease still counts as held, if it is extended slot by slot [L11].
+// The gate waits for the extension [L4], and a block may be a slot late. Other members may learn of it another slot
+// later.
 func (s *Snapshot) lateSlots() chain.Slot {
 	switch y := s.State.Yielded; {
 	case s.State.FixedLease(), y != nil && s.State.Lease.Last+1 >= y.From:
@@ -52,7 +52,7 @@ func (s *Snapshot) Lease() wire.Lease {
 	if l.Epoch > 0 {
 		view.SlotsLeft = int64(l.Last) - int64(s.slot())
 	}
-	if s.Held() { // clients take a negative number for an outage
+	if s.Held() { // clients treat a negative number as an outage
 		view.SlotsLeft = max(view.SlotsLeft, 0)
 	}
 	return view
@@ -89,7 +89,7 @@ func (s *Snapshot) leaseReason() string {
 	switch {
 	case s.holderSilent():
 		return s.silenceText() + "; " + s.silenceOutlook()
-	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.outdated(): // outlasts what a new leader waits for
+	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.outdated(): // outlasts a new leader's wait
 		return elsewhere
 	case s.Leading && s.LeaseCause == control.LeaseNoCandidate:
 		return reasonNoCandidate
@@ -101,7 +101,7 @@ func (s *Snapshot) leaseReason() string {
 		return control.Away(s.State)
 	case s.Peers[s.Self].Report.DisagreesWith != "":
 		return "this member's history contradicts that of " + s.Peers[s.Self].Report.DisagreesWith
-	case s.quorumLost(): // blocks that this member knows no lease for may be those of the others
+	case s.quorumLost(): // blocks without a known lease may be from the other members
 		return "a new lease needs a quorum; if the other members still reach each other, one of them may be signing"
 	case s.outdated():
 		return "this member's raft log does not advance, so ask another member"
@@ -144,7 +144,7 @@ func (s *Snapshot) holderSilent() bool {
 	return s.Held() && holder != s.Self && !s.deaf(s.Self) && (seen.IsZero() || s.Now.Sub(seen) > control.Fresh)
 }
 
-// silenceText describes for how long the holder has been silent.
+// silenceText describes how long the holder has been silent.
 func (s *Snapshot) silenceText() string {
 	holder := s.State.Lease.Holder
 	seen := s.Peers[holder].Seen

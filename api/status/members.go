@@ -52,7 +52,7 @@ func (s *Snapshot) Member(id string) wire.Member {
 			view.Fit, view.Reason = c.Fit, c.Reason
 		}
 	}
-	if _, stopped := s.State.Working(id); p.Serves() && !stopped { // a slow relay is not fit for an operation, but serves
+	if _, stopped := s.State.Working(id); p.Serves() && !stopped { // a slow relay serves, though unfit for operations
 		view.Fit, view.Reason, view.Returning = true, "", r.Service == health.Returning
 	}
 	if h, ok := s.State.Homes[id]; ok {

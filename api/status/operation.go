@@ -24,7 +24,7 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 		Percent: percent(o), Message: message(state, o), WaitsFor: waitsFor(state, o),
 		Started: wire.FormatMillis(o.Started), Ended: wire.FormatMillis(o.Ended), Seconds: format.Seconds(o.Started, end),
 	}
-	overdue := o.Rolling() && o.Current().Over() && now > o.Deadline // the next step may wait longer, and says why
+	overdue := o.Rolling() && o.Current().Over() && now > o.Deadline // the next step may be waiting, with a reason
 	if o.Outcome == fsm.Running && !overdue {
 		view.Deadline = wire.FormatMillis(o.Deadline)
 	}
@@ -33,7 +33,7 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 	}
 	if o.Roll != nil {
 		addRoll(&view, o.Roll)
-		if o.Outcome == fsm.Done { // the reason of any other outcome is still true
+		if o.Outcome == fsm.Done { // other outcomes keep their own reason
 			view.Reason = cmp.Or(crashText(o.Roll), o.Reason)
 		}
 	}
@@ -53,7 +53,7 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 	return view
 }
 
-// LiveOperation is Operation with what the members' reports add: the wait for a node to prove itself.
+// LiveOperation is like Operation, but uses the members' reports to show when it is waiting for a node to prove itself.
 func LiveOperation(state *fsm.State, o fsm.Operation, peers map[string]health.Peer, now time.Time) wire.Operation {
 	view := Operation(state, o, now.UnixMilli())
 	if wait := operations.ProofWait(state, o, peers, now); wait != "" {

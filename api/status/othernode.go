@@ -9,7 +9,7 @@ import (
 	"roundtable/cluster/control"
 )
 
-// otherNode returns the signs of life of a node outside the cluster that has our keys.
+// otherNode returns the evidence of a node outside the cluster that has our keys.
 func (s *Snapshot) otherNode() wire.OtherNode {
 	other := wire.OtherNode{Seen: s.sawDoubled(), Blind: !slices.ContainsFunc(s.State.MemberIDs(), s.watchesChain)}
 	if block, ok := control.SignedElsewhere(s.State, s.Peers, s.slot()); ok {
@@ -22,7 +22,7 @@ func (s *Snapshot) otherNode() wire.OtherNode {
 	return other
 }
 
-// watchesChain reports whether a member would see the blocks of such a node.
+// watchesChain reports whether a member would see an outside node's blocks.
 func (s *Snapshot) watchesChain(id string) bool {
 	p := s.Peers[id]
 	return p.Alive && p.Report.Node == "running" && p.Report.Unsure == ""

@@ -33,7 +33,7 @@ func Plan(state *fsm.State, p fsm.Plan) wire.Plan {
 	return view
 }
 
-// PlannedHandoff returns the view of a scheduled handoff, as a plan that fires once.
+// PlannedHandoff returns the view of a scheduled handoff, as a plan that runs once.
 func PlannedHandoff(id string, h fsm.PlannedHandoff) wire.Plan {
 	return wire.Plan{
 		ID: id, Action: fsm.KindHandoff, To: h.To, When: h.When,

@@ -12,7 +12,7 @@ import (
 	"roundtable/fsm"
 )
 
-// maxWindows limits the windows in a response to as many as the state stores. The local count may have more.
+// maxWindows limits a response to as many windows as the state stores. The local count may have more.
 const maxWindows = 32
 
 // Round returns the production round by the local clock.
@@ -55,8 +55,8 @@ func (s *Snapshot) round(hours []fsm.Hour) wire.Round {
 	return r
 }
 
-// producer returns the state of one of our producers. The stored state follows the schedule only, so it is corrected by
-// whether a member may sign.
+// producer returns the state of one of our producers. The stored state reflects only the schedule, so it is corrected
+// if no member may sign.
 func (s *Snapshot) producer(name string) wire.ProducerRound {
 	p, known := s.State.Round.Producers[name]
 	switch {

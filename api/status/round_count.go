@@ -86,7 +86,7 @@ func (s *Snapshot) countedSince(hours []fsm.Hour) int64 {
 	if len(hours) == 0 {
 		return 0
 	}
-	since := hours[0].At // exact to the hour, once the first lease is forgotten
+	since := hours[0].At // accurate only to the hour; used once the first lease is forgotten
 	if first.Epoch == 1 {
 		since = first.First.UnixMilli()
 	}

@@ -9,8 +9,8 @@ import (
 // recent is how long a one-off event raises an alert. After that it is only in the history.
 const recent = time.Hour
 
-// checkBuiltin runs the built-in rules. Their order is that of alerts of equal severity: double signing, lost
-// production, what would stop production at the next failure, and the rest.
+// checkBuiltin runs the built-in rules. Their order ranks alerts of equal severity: double signing, lost production,
+// risks to production at the next failure, and the rest.
 func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
 	rollout := operations.StatusOfRollout(s.State, s.Peers, s.Now)
 	producing := !s.NoProducer()

@@ -15,7 +15,7 @@ import (
 type configProblem struct {
 	flag    health.Problems
 	code    string
-	cause   fsm.Cause // of its alarms; "" matches any
+	cause   fsm.Cause // the cause in its alarms; "" matches any
 	subject string
 	text    string // shown if the history has no alarm
 	hint    string
@@ -130,7 +130,7 @@ func (s *Snapshot) alarmCause(e fsm.Event, problem *configProblem, headAt int64)
 	case !isMember:
 		return false, problem != nil // the member was removed
 	case r.At == 0:
-		// Only a report shows a cure, so an alarm from before this manager's start may be long over. The member's
+		// Only a report can show a fix, so an alarm from before this manager started may be long resolved. The member's
 		// silence has its own alert.
 		curable := problem != nil || e.Details().Cause == fsm.CauseNodeNotStarted
 		return false, curable && s.age(e.At) > s.Uptime

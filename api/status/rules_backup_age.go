@@ -13,7 +13,8 @@ import (
 	"roundtable/internal/feature/verifyrest"
 )
 
-// checkBackupAges reports what a plan should have renewed. Without a plan, no age is too old.
+// checkBackupAges reports backups and verifications that a plan should have renewed. Without a plan, there is no age
+// limit.
 func (s *Snapshot) checkBackupAges(alerts *Alerts) {
 	for _, id := range slices.Sorted(maps.Keys(s.State.Plans)) {
 		p := s.State.Plans[id]
@@ -34,7 +35,7 @@ func (s *Snapshot) checkBackupAges(alerts *Alerts) {
 	}
 }
 
-// newestBackup returns when the newest good backup like a task's ended, in Unix ms; 0 if there is none.
+// newestBackup returns when the newest good backup matching a task ended, in Unix ms; 0 if there is none.
 func (s *Snapshot) newestBackup(t fsm.Task) (ended int64) {
 	for _, b := range s.State.Backups {
 		if b.State == fsm.BackupDone && b.Repository == t.Repository && b.Copies == t.Copies {
@@ -44,7 +45,7 @@ func (s *Snapshot) newestBackup(t fsm.Task) (ended int64) {
 	return ended
 }
 
-// checkVerificationAges reports each kind of backup that a plan has not verified in its turn, nor one run later.
+// checkVerificationAges reports each kind of backup whose planned verification is more than one run overdue.
 func (s *Snapshot) checkVerificationAges(alerts *Alerts, p fsm.Plan) {
 	planned := verifyrest.Kinds(s.State, p.Task)
 	kinds := slices.DeleteFunc(BackupSummaries(s.State, s.Now.UnixMilli()), func(b *BackupSummary) bool {
@@ -68,18 +69,19 @@ func (s *Snapshot) checkVerificationAges(alerts *Alerts, p fsm.Plan) {
 	}
 }
 
-// unverifiedSince returns since when a kind of backup is known to have had no verification, in Unix ms.
+// unverifiedSince returns the start of the period, in Unix ms, in which a kind of backup is known to be unverified.
 func (s *Snapshot) unverifiedSince(p fsm.Plan, b *BackupSummary) int64 {
 	removed := b.States[fsm.BackupExpired] > 0 ||
 		slices.ContainsFunc(s.State.Dropped, func(d fsm.Dropped) bool { return d.Repository == b.Repository })
 	if !removed {
 		return max(b.VerifiedAt, b.oldest)
 	}
-	// Before entry version 10 a verification is forgotten with its backup, so any run may have made one.
+	// Before entry version 10, a verification is forgotten with its backup, so any run may have verified one.
 	return max(b.VerifiedAt, cmp.Or(b.trackedSince, p.Fired, b.oldest))
 }
 
-// missedRuns reports whether a plan should have finished some runs since a time in Unix ms, which is 0 for none.
+// missedRuns reports whether a plan should have finished that many runs since a time in Unix ms. It is false if since
+// is 0.
 func (s *Snapshot) missedRuns(p fsm.Plan, since int64, runs int) bool {
 	if p.Blocks > 0 {
 		p.Every = int64(p.Blocks) * chain.SlotMillis

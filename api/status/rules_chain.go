@@ -9,8 +9,8 @@ import (
 // isolationVersion is the first entry version whose members send health.Report.Isolation.
 const isolationVersion = 7
 
-// lostChain reports whether no running node follows the chain, and returns the view of the one that lost it last. A
-// member that is cut off cannot speak for the others.
+// lostChain reports whether no running node follows the chain, and returns the report of the last one to lose it. A
+// member without a quorum cannot judge this.
 func (s *Snapshot) lostChain() (latest health.Isolation, lost bool) {
 	if s.quorumLost() {
 		return latest, false
@@ -29,7 +29,7 @@ func (s *Snapshot) lostChain() (latest health.Isolation, lost bool) {
 	return latest, latest.Absent > 0
 }
 
-// outside merges what the outside APIs have told the live members.
+// outside merges the live members' results from the outside APIs.
 func (s *Snapshot) outside() (merged health.Outside) {
 	for _, p := range s.Peers {
 		if o := p.Report.Outside; p.Alive {
@@ -76,8 +76,8 @@ func (s *Snapshot) isolationCause(isolation health.Isolation) string {
 	return "our peers are cut off too, our nodes reject its blocks, or it has halted"
 }
 
-// unconfirmedFrom returns the first slot whose block may exist only on our nodes; 0 while they follow the chain. Nobody
-// has built on the window before the first empty one either.
+// unconfirmedFrom returns the first slot whose block may exist only on our nodes; 0 while they follow the chain. This
+// includes the window before the first empty one, since nobody has built on it.
 func (s *Snapshot) unconfirmedFrom() chain.Slot {
 	isolation, lost := s.lostChain()
 	if !lost {
@@ -86,7 +86,7 @@ func (s *Snapshot) unconfirmedFrom() chain.Slot {
 	return max(isolation.Since-chain.WindowSlots, s.outside().Confirmed+1, s.State.Final.Slot+1)
 }
 
-// markUnconfirmed flags the windows with such blocks.
+// markUnconfirmed flags the windows with unconfirmed blocks.
 func (s *Snapshot) markUnconfirmed(r *wire.Round) {
 	from := s.unconfirmedFrom()
 	if from == 0 {

@@ -126,7 +126,7 @@ func (s *Snapshot) checkMaintenance(alerts *Alerts) {
 	}
 }
 
-// setSince returns since when all events of a kind about subject show a setting as on, or 0 if the latest does not.
+// setSince returns when a setting was switched on, according to the events of a kind about subject; 0 if it is off.
 func (s *Snapshot) setSince(kind, subject string, on func(fsm.Event) bool) (at int64) {
 	for _, e := range slices.Backward(s.State.History) {
 		if e.Kind != kind || e.Subject != subject {

@@ -14,7 +14,7 @@ import (
 const (
 	finalizerGraceSeconds = 15  // a restarted node votes again within this time
 	newChainBlocks        = 600 // without instant finality, a new chain may take this long to finalize a block
-	stuckLag              = 6   // slots; a node that is further behind knows nothing about the present
+	stuckLag              = 6   // slots; a node further behind has outdated information
 )
 
 // checkFinality reports that no block becomes final, or that our finalizer does not vote.
@@ -39,7 +39,7 @@ func (s *Snapshot) checkFinality(alerts *Alerts) {
 	}
 }
 
-// checkWentBack reports the members whose hosts were put back from images, until they can vote safely.
+// checkWentBack reports the members whose hosts were restored from VM snapshots, until they can vote safely.
 func (s *Snapshot) checkWentBack(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
 		if !s.Peers[id].Report.Finality.WentBack {

@@ -58,7 +58,7 @@ func (s *Snapshot) Vitals() (ok bool, problem string) {
 	return true, ""
 }
 
-// lostToNeighbors reports whether a producer's latest window has only the losses of an ordinary day.
+// lostToNeighbors reports whether a producer's latest window has only routine losses at its edges.
 func (s *Snapshot) lostToNeighbors(latest fsm.Window) bool {
 	var series slotloss.Series
 	for _, w := range s.windows() {
@@ -70,7 +70,7 @@ func (s *Snapshot) lostToNeighbors(latest fsm.Window) bool {
 	return first+last > 0 && series.Ordinary() && !s.failedDuring(latest, incidents(s.State.History, s.Now.UnixMilli()))
 }
 
-// latestWindow returns a producer's last counted window, unless that is from an earlier time in the schedule. A new
+// latestWindow returns a producer's last counted window, unless it is from an earlier period in the schedule. A new
 // schedule can put almost two rounds between two windows.
 func (s *Snapshot) latestWindow(producer string) (fsm.Window, bool) {
 	maxAge := chain.Slot(2*len(s.State.Round.Schedule)+1)*chain.WindowSlots + countGrace

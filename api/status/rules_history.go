@@ -38,7 +38,7 @@ func (s *Snapshot) beingRestored(id string) bool {
 	return false
 }
 
-// historyView returns the history of a member's node as a restore would find it; nil if it keeps none.
+// historyView returns the history of a member's node, as it affects a restore; nil if it keeps none.
 func historyView(r health.Report) *wire.NodeHistory {
 	h := r.History()
 	if !h.Kept() {

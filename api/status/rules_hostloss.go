@@ -27,8 +27,8 @@ func (s *Snapshot) HostLosses() (list []wire.HostLoss) {
 	return list
 }
 
-// StopRisk returns a warning if the other voters that work are no majority without a member, and "" otherwise.
-// Without a producer, the warning is about the last node that serves.
+// StopRisk returns a warning if the working voters are not a majority without a member, and "" otherwise. Without a
+// producer, the warning is about the last serving node.
 func (s *Snapshot) StopRisk(member string) string {
 	need := hostloss.Majority
 	if s.NoProducer() {
@@ -44,7 +44,7 @@ func (s *Snapshot) StopRisk(member string) string {
 	return ""
 }
 
-// specificAlerts has the codes that say more about a risk than checkHostLosses can.
+// specificAlerts lists, for each risk, the alerts that are more specific than checkHostLosses'.
 var specificAlerts = map[string][]string{
 	hostloss.Majority: {
 		wire.AlertNoQuorumMargin, wire.AlertNoMajority, wire.AlertNoLeader, wire.AlertOneMember, wire.AlertTwoMembers,
@@ -55,7 +55,7 @@ var specificAlerts = map[string][]string{
 	hostloss.Settings:  {alertSettingsDiffer},
 }
 
-// checkHostLosses makes sure that there is an alert whenever some host must not die. It runs after the other rules.
+// checkHostLosses ensures an alert for every host that is a single point of failure. It runs after the other rules.
 func (s *Snapshot) checkHostLosses(alerts *Alerts) {
 	if s.Uptime < startupGrace {
 		return

@@ -20,11 +20,10 @@ func (s *Snapshot) logProblem(id string) string {
 	}
 }
 
-// outdated reports whether the others may have gone on without the local member, whose state then says nothing about
-// the present.
+// outdated reports whether the others may have moved on without the local member, leaving its state stale.
 func (s *Snapshot) outdated() bool { return s.quorumLost() || s.logProblem(s.Self) != "" }
 
-// fromEarlierRun reports whether the state is still the one that this manager has loaded from its disk.
+// fromEarlierRun reports whether the state is still the one that this manager loaded from disk.
 func (s *Snapshot) fromEarlierRun() bool {
 	recorded, own := s.State.Members[s.Self].Incarnation, s.Peers[s.Self].Report.Incarnation
 	return recorded != "" && recorded != own
@@ -46,7 +45,7 @@ func (s *Snapshot) checkLogs(alerts *Alerts) {
 	}
 }
 
-// knownMembers includes those of raft's configuration: after a restart without a leader, the state may be empty.
+// knownMembers includes the servers in raft's configuration: after a restart without a leader, the state may be empty.
 func (s *Snapshot) knownMembers() []string {
 	ids := s.State.MemberIDs()
 	for _, server := range s.Servers {
@@ -66,7 +65,7 @@ func (s *Snapshot) disagreement() (id, other string) {
 	return "", ""
 }
 
-// checkHistories reports two histories of which neither has won yet. A missing member may decide between them.
+// checkHistories reports two conflicting histories while neither has won. A missing member may decide between them.
 func (s *Snapshot) checkHistories(alerts *Alerts) {
 	id, other := s.disagreement()
 	if id == "" {

@@ -137,7 +137,7 @@ func (s *Snapshot) checkReaderNode(alerts *Alerts, m wire.Member, planned bool) 
 		optionalDetail(": ", reason).Member(m.ID).Planned(planned))
 }
 
-// suggestRepair gives the alert about an unfit member the command that repairs its node, if there is one.
+// suggestRepair adds a repair command, if there is one, to the alert about an unfit member.
 func (s *Snapshot) suggestRepair(id string, d *Draft) {
 	restore := s.restoreCommand(0)
 	switch r := s.Peers[id].Report; {
@@ -149,7 +149,7 @@ func (s *Snapshot) suggestRepair(id string, d *Draft) {
 	case r.Node == "failed" && crashedWithNewProgram(r.Stability):
 		d.Detail("; it has crashed since its nodeos was replaced, so install the previous package first").
 			Hint("roundtable restart %s --wait", id)
-	case r.Watch.History.Waits(): // checkNodeHistories says what it needs; a restore of any other backup loses history
+	case r.Watch.History.Waits(): // see checkNodeHistories; restoring any other backup loses history
 	case r.Forked && r.Watch.History.Kept():
 		d.Detail("; a restore takes it off that fork, but %s", r.Watch.History.Loss()).Hint(restore, id)
 	case r.Problems&health.NodeDamaged != 0 && r.Watch.History.Kept():
@@ -166,8 +166,8 @@ func crashedWithNewProgram(s health.Stability) bool {
 	return s.Program != 0 && s.CrashedAt != 0 && (s.Early || s.CrashedAt-s.ChangedAt < recent.Milliseconds())
 }
 
-// restoreCommand returns the format of the command that restores a member. For a node that is stranded after a block,
-// only a newer backup will do, from which its peers can continue.
+// restoreCommand returns a format string for the command that restores a member. A node stranded after a block needs a
+// newer backup, from which its peers can continue.
 func (s *Snapshot) restoreCommand(after uint32) string {
 	for _, b := range s.State.Backups {
 		fresh := after == 0 || b.Of.Head > after && s.age(b.Created) < peerlogs.Kept
@@ -178,7 +178,7 @@ func (s *Snapshot) restoreCommand(after uint32) string {
 	return "roundtable backup restore --snapshot FILE --member %s --wait"
 }
 
-// allNodesOn reports whether the running nodes are a majority, and all report these digits of a chain id.
+// allNodesOn reports whether a majority of the nodes are running, and all report the given chain id digits.
 func (s *Snapshot) allNodesOn(digits string) bool {
 	nodes, agree := 0, 0
 	for id, m := range s.State.Members {
@@ -205,7 +205,7 @@ func (s *Snapshot) addMemberDown(alerts *Alerts, m wire.Member) *Draft {
 	return d.optionalDetail(": ", s.server(m.ID).Trouble)
 }
 
-// addNoStandby reports that no standby is fit. If an operator has excluded them all, that will not pass by itself, so
+// addNoStandby reports that no standby is fit. If an operator has excluded them all, that will not resolve itself, so
 // there is no grace period.
 func (s *Snapshot) addNoStandby(alerts *Alerts, planned bool) {
 	d := alerts.Add(wire.AlertNoStandby, "no fit standby").Detail(": if the holder fails, production stops")

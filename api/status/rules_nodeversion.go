@@ -85,8 +85,8 @@ func (s *Snapshot) adviseUpgrade(d *Draft, tag string, last fsm.Operation) {
 	}
 }
 
-// wayBack returns the command for the members that an upgrade has left on a version that should not spread, and
-// that upgrade's id; "" if there are none.
+// wayBack returns the command that rolls back the members that an upgrade left on a bad version, and that upgrade's id;
+// "" if there are none.
 func wayBack(s *fsm.State) (command string, upgrade uint64) {
 	var tag string
 	var members []string
@@ -109,7 +109,8 @@ func shouldGoBack(s *fsm.State, o fsm.Operation) bool {
 	if o.Roll.Upgrade.HardFork || s.LeavesCrashedVersion(*o.Roll, o.Roll.Done[0]) {
 		return false
 	}
-	// It does not matter how a rollback went. But a member that the leader gave up says nothing about the version.
+	// A rollback counts, whatever its outcome, unless the leader gave up on the member: that says nothing about the
+	// version.
 	rolledBack := slices.ContainsFunc(o.Steps, func(step fsm.Step) bool { return step.Name == fsm.StepUndo }) &&
 		!o.ChangeFailedBy(fsm.CauseGivenUp)
 	return o.Crashed() || rolledBack || failed(o) && o.Roll.Upgrade.UndoAll

@@ -13,7 +13,7 @@ import (
 const flappingElections = 4
 
 // passedOnElections is added to flappingElections unless the lease is fixed: a holder that wins an election passes the
-// leadership on [L14], which is one more.
+// leadership on [L14], which causes another.
 const passedOnElections = 2
 
 // flapping reports whether there were too many elections within the last minute that the history does not explain.

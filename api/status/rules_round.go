@@ -21,7 +21,7 @@ const (
 	missedUrgent = 15 * time.Minute // after the last missed slot, the alert is a warning for this long
 
 	refusalOutOfRange = "out_of_range" // a gate's reason for a slot beyond its lease
-	refusalNoLease    = "no_lease"     // this and the next follow from any change of the holder, and so explain none
+	refusalNoLease    = "no_lease"     // any holder change causes this and the next, so they explain nothing
 	refusalClosed     = "closed"
 )
 
@@ -51,7 +51,7 @@ func (s *Snapshot) checkSchedule(alerts *Alerts) {
 	}
 }
 
-// checkMissedSlots reports the last hour's missed slots. Those of an ordinary day are only a note.
+// checkMissedSlots reports the last hour's missed slots. Routine losses are only informational.
 func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	var due, missed, burst, atStart, atEnd int
 	var first, last int64                  // starts of windows with missed slots
@@ -89,7 +89,7 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	d := alerts.Add(wire.AlertSlotsMissed, "%d of the last %d slots were missed%s",
 		missed, due, format.Prefixed(": ", cause))
 	d.optionalDetail("; ", detail).SinceAbout(first)
-	// The distance can cost slots while one leader stays, and then checkElections is silent.
+	// Latency can cost slots without a leader change, which checkElections would not report.
 	if rtt := s.majorityRoundTrip(); urgent && atStart+atEnd < missed && s.tooFar(rtt) {
 		d.Detail("; the members may be too far apart: the round trip to a majority takes %d ms, raft.heartbeat is %s",
 			rtt.Milliseconds(), s.Heartbeat)
@@ -139,8 +139,9 @@ func (s *Snapshot) refusalDuring(start int64) *wire.GateRefusal {
 	return r
 }
 
-// explainMisses returns the incident that cost the most slots between the starts of two windows, or "". A gate's
-// refusal during the last of them says more than a routine change of the holder. cause is short enough for a headline.
+// explainMisses describes the incident that cost the most slots between the starts of two windows, or returns "". A
+// gate's refusal in the last window takes precedence over a routine holder change. cause is short enough for a
+// headline.
 func (s *Snapshot) explainMisses(history []*incident, missed int, first, last int64) (cause, detail string) {
 	worst := &incident{routine: true}
 	for _, i := range history {
@@ -158,7 +159,7 @@ func (s *Snapshot) explainMisses(history []*incident, missed int, first, last in
 			cause = worst.headline()
 		}
 		return cause, fmt.Sprintf("%s lost to this incident: %s", slotsText(worst.missed), worst.text)
-	case refused && s.Held(): // an outage that lasts has no incident yet, and its own alert names the cause
+	case refused && s.Held(): // an ongoing outage has no incident yet; its own alert names the cause
 		return r.Member + " could not extend its lease in time", "an election, a disk or the network was slow"
 	}
 	return "", ""

@@ -51,7 +51,7 @@ func (s *Snapshot) checkService(alerts *Alerts) {
 
 func (s *Snapshot) hasOldHead(r health.Report) bool { return r.Head.Slot+serving.MaxHeadAge < s.slot() }
 
-// checkOldHeads reports nodes that serve old data, because no member that covers for them has newer blocks.
+// checkOldHeads reports nodes that serve old data because no member that could replace them has newer blocks.
 func (s *Snapshot) checkOldHeads(alerts *Alerts) {
 	all := s.Serving()
 	var old []string
@@ -108,7 +108,7 @@ func (s *Snapshot) RestartRisk(members ...string) string {
 	return strings.Join(full, ", ") + ": " + fullRisk
 }
 
-// acceptedDowntime reports whether the only node stands still with an operator's consent.
+// acceptedDowntime reports whether the only node is out of service with an operator's consent.
 func (s *Snapshot) acceptedDowntime() bool {
 	return slices.ContainsFunc(s.State.RunningOperations(), s.State.MayInterrupt) && s.plannedOutage(s.State.OnlyNode())
 }

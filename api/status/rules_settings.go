@@ -13,7 +13,7 @@ import (
 
 const alertSettingsDiffer = "settings_differ"
 
-// checkSharedSettings raises one alert for each member whose settings depart from the others'.
+// checkSharedSettings raises one alert for each member whose settings differ from the others'.
 func (s *Snapshot) checkSharedSettings(alerts *Alerts) {
 	const copyFormat = "roundtable home export | ssh %s roundtable home import"
 	all := hostloss.Cluster{State: s.State, Peers: s.Peers}.Differences()

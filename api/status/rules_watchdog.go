@@ -75,8 +75,8 @@ func (s *Snapshot) checkStateDatabases(alerts *Alerts) {
 	}
 }
 
-// fullestState returns the state database that is closest to full, if any runs out. advise adds the cure to an alert,
-// with a size that suits all those members.
+// fullestState returns the fullest of the state databases that are running out of space. advise adds the remedy to an
+// alert, with a size that suits all affected members.
 func (s *Snapshot) fullestState() (member string, fullest health.Room, advise func(*Draft)) {
 	var limit uint64
 	var inArgs []string

@@ -34,7 +34,7 @@ func forGossip(a wire.Alert, start int64) health.Alert {
 func (s *Snapshot) addSharedAlerts(alerts *Alerts) {
 	for _, id := range s.knownMembers() { // without a leader, a restarted member's state may list nobody
 		for _, a := range s.Peers[id].Alerts {
-			if !s.Peers[id].Alive && a.Severity == wire.Info { // its problems remain, but not what it was doing
+			if !s.Peers[id].Alive && a.Severity == wire.Info { // keep a dead member's problems, but not its activities
 				continue
 			}
 			if codePattern.MatchString(a.Code) && slices.Contains(severities, a.Severity) {

@@ -32,12 +32,12 @@ type Snapshot struct {
 
 	Candidates  []control.Candidate // best first
 	LeaseReason string              // the local lease controller's last decision; ignored unless Leading
-	LeaseCause  control.LeaseCause  // of LeaseReason
+	LeaseCause  control.LeaseCause  // the cause behind LeaseReason
 	Doubled     uint64              // double-signed blocks that the local member has seen
 	OwnCount    control.OwnCount
 
 	CertificateEnds    time.Time // of the local member; zero without TLS
-	CertificateProblem string    // with that certificate or its renewal
+	CertificateProblem string    // a problem with that certificate or its renewal
 
 	// MinSlots returns the shortest lease that outlasts an election at the given heartbeat timeout.
 	MinSlots func(heartbeat time.Duration) int
@@ -53,8 +53,8 @@ type Snapshot struct {
 
 func (s *Snapshot) slot() chain.Slot { return chain.SlotAt(s.Now.UnixMilli()) }
 
-// Leaderless reports whether no leader is known, other than for the moment of an election. Those are routine: a
-// leader that gets the lease passes the leadership on [L14].
+// Leaderless reports whether no leader is known, ignoring the brief gap of an election. Elections are routine: a leader
+// that gets the lease passes the leadership on [L14].
 func (s *Snapshot) Leaderless() bool { return s.Leader == "" && !s.Led }
 
 // age returns the time since ms, in Unix milliseconds.

@@ -28,7 +28,7 @@ func Timeline(state *fsm.State, now int64) []wire.TimelineEntry {
 	for _, i := range slices.Backward(incidents(state.History, now)) {
 		t.addIncident(i)
 	}
-	slices.Reverse(t.entries) // of entries with the same time, the later one stays first
+	slices.Reverse(t.entries) // so that the later of two simultaneous entries comes first
 	slices.SortStableFunc(t.entries, func(a, b wire.TimelineEntry) int { return cmp.Compare(b.At, a.At) })
 	return t.entries
 }
@@ -95,7 +95,8 @@ func (t *timeline) plannedChange(e fsm.Event) string {
 	return ""
 }
 
-// maintenanceChange describes a setting if it differs from the previous one. The events of other settings repeat it.
+// maintenanceChange describes a change of the maintenance setting. It ignores repeats, which events for other settings
+// contain.
 func (t *timeline) maintenanceChange(scope string, on bool) string {
 	was := t.inMaintenance[scope]
 	switch t.inMaintenance[scope] = on; {
@@ -107,8 +108,8 @@ func (t *timeline) maintenanceChange(scope string, on bool) string {
 	return "maintenance switched off for " + scope
 }
 
-// isPlannedChange reports whether an operation has ended, concerns production, and is no incident. Backups are left
-// out, because a plan that makes one every hour would crowd out everything else.
+// isPlannedChange reports whether an operation has ended, concerns production, and is not an incident. Backups are left
+// out, because hourly ones would crowd out everything else.
 func isPlannedChange(o fsm.Operation) bool {
 	switch {
 	case o.Outcome == fsm.Running:
