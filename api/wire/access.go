@@ -3,14 +3,14 @@ package wire
 // Role is what a client may do, or what a route requires.
 type Role string
 
-// Each of the first four roles includes the ones before it. Worker stands apart: it includes no other, and only Admin
-// includes it. Peer and Host are requirements of routes only: no token has them.
+// Each of the first four roles includes the ones before it. Worker is separate: it includes no other, and only Admin
+// includes it. Peer and Host are only route requirements: no token has them.
 const (
 	None    Role = "none"
 	Read    Role = "read"
 	Operate Role = "operate"
 	Admin   Role = "admin"
-	Worker  Role = "worker" // claims the work of jobs and reports on it
+	Worker  Role = "worker" // claims and reports on job work
 	Peer    Role = "member" // requires another member's certificate
 	Host    Role = "host"   // requires the manager's local socket
 )

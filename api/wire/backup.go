@@ -9,7 +9,7 @@ type Backup struct {
 	Repository  string          `json:"repository"`
 	State       fsm.BackupState `json:"state"`
 	Member      string          `json:"member,omitempty"`    // the member whose node was backed up
-	Operation   string          `json:"operation,omitempty"` // that created it; omitted if a scan found it
+	Operation   string          `json:"operation,omitempty"` // its creator; omitted if a scan found it
 	Plan        string          `json:"plan,omitempty"`
 	Created     string          `json:"created"`
 	Ended       string          `json:"ended,omitempty"`
@@ -73,7 +73,7 @@ type BackupRequest struct {
 	Limit      string `json:"limit,omitempty"`      // time limit per step; default: as configured
 	Queue      string `json:"queue,omitempty"`      // how long to wait for another operation; default: do not wait
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop a node that no other can cover for
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
 }
 
 // RestoreRequest is the body of POST /cluster/backups/:id/restore.
@@ -97,7 +97,7 @@ type SnapshotRestoreRequest struct {
 
 	ReplaceHistory    bool `json:"replace_history,omitempty"`
 	AcceptHistoryLoss bool `json:"accept_history_loss,omitempty"`
-	AcceptDowntime    bool `json:"accept_downtime,omitempty"` // it may stop the only node while that produces
+	AcceptDowntime    bool `json:"accept_downtime,omitempty"` // allow stopping the only node while it produces
 }
 
 // VerifyRequest is the body of POST /cluster/backups/:id/verify.

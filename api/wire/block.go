@@ -4,10 +4,10 @@ import "roundtable/chain"
 
 // BlockLookup is the response of GET /cluster/blocks.
 type BlockLookup struct {
-	Block  ChainBlock `json:"block,omitzero"` // the block with the number, or the last one at or before the time
-	At     string     `json:"at,omitempty"`   // the time that was asked for
+	Block  ChainBlock `json:"block,omitzero"` // the requested block, or the last one at or before the time
+	At     string     `json:"at,omitempty"`   // the requested time
 	Gap    *BlockGap  `json:"gap,omitempty"`  // set if that time's slot has no block
-	Member string     `json:"member"`         // whose node was asked
+	Member string     `json:"member"`         // the member whose node was queried
 	Calls  int        `json:"calls"`          // requests to that node
 
 	// Estimate replaces Block for a future time, if it was requested. It assumes that no slot is missed until then.

@@ -107,7 +107,7 @@ type ConfigPatch struct {
 type ConfigSet struct {
 	Index   uint64        `json:"index"`
 	Config  ClusterConfig `json:"config"`
-	Warning string        `json:"warning,omitempty"` // names the entries of lists that a new overlay drops
+	Warning string        `json:"warning,omitempty"` // the list entries that a new overlay drops
 }
 
 // MaintenanceRequest is the body of POST /cluster/maintenance.

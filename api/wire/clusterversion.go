@@ -4,11 +4,11 @@ package wire
 type ClusterVersion struct {
 	InUse  uint32 `json:"in_use"` // the entry version of the log; any program that understands it can be a member
 	Newest uint32 `json:"newest"` // the highest entry version that the responding member understands
-	// Finalized is false while the cluster uses less than Newest, so that members can go back to their former program.
+	// Finalized is false while InUse is below Newest, so that members can still be downgraded.
 	Finalized bool `json:"finalized"`
 	// Ready is true if the upgrade is not finalized, and every member is alive and understands Newest.
 	Ready       bool            `json:"ready"`
-	Unavailable []string        `json:"unavailable"` // what cannot be used until it is finalized
+	Unavailable []string        `json:"unavailable"` // features that require finalizing
 	Members     []MemberProgram `json:"members"`
 }
 
@@ -17,11 +17,11 @@ type MemberProgram struct {
 	ID           string `json:"id"`
 	Version      string `json:"version"`                 // of Roundtable, as last recorded
 	EntryVersion uint32 `json:"entry_version,omitempty"` // the highest that it understands; omitted if unknown
-	Obstacle     string `json:"obstacle,omitempty"`      // why it keeps the upgrade from being finalized
+	Obstacle     string `json:"obstacle,omitempty"`      // why it blocks finalizing
 }
 
 // Finalized is the response to POST /cluster/version/finalize.
 type Finalized struct {
 	Changed bool           `json:"changed"` // false: there was nothing to finalize
-	Version ClusterVersion `json:"version"` // afterwards
+	Version ClusterVersion `json:"version"` // the resulting state
 }

@@ -1,6 +1,6 @@
 package wire
 
-// Values of Member.Finalizer. FinalizerStandby is no value of Finality.State.
+// Values of Member.Finalizer. Finality.State is never FinalizerStandby.
 const (
 	FinalizerActive  = "active"  // one of its BLS keys is in the chain's active or pending finalizer policy
 	FinalizerStandby = "standby" // it has a BLS key, which is in neither policy
@@ -16,13 +16,12 @@ type Finality struct {
 	// State is "active" if the chain's policy has a key of ours, "none" if it has none, "off" without instant finality,
 	// and "unknown" if no running node has reported the policy. The other fields are only set if it is "active".
 	State string `json:"state"`
-	// Member has the active key; "": no member has it, so a node outside of this cluster votes for us, or none does.
+	// Member is the member with the active key. If it is empty, a node outside this cluster votes for us, or none does.
 	Member string `json:"member,omitempty"`
-	// Key is the active public BLS key. It ends in "..." if it is no member's key, and is "" if it is not known which
-	// of the member's keys it is.
+	// Key is the active public BLS key. It ends in "..." if no member has it, and is empty if it is unknown which of
+	// the member's keys is active.
 	Key string `json:"key,omitempty"`
-	// LastVoteAt is the time of the newest block that the key voted for; "": the nodes have seen no vote since
-	// their start.
-	// Votes are read every 2 s, so a few seconds of age are normal. The alert finalizer_silent reports more than that.
+	// LastVoteAt is the time of the newest block that the key voted for; empty if the nodes have seen no vote since
+	// they started. Votes are read every 2 s, so it is normally a few seconds old. Longer gaps raise finalizer_silent.
 	LastVoteAt string `json:"last_vote_at,omitempty"`
 }

@@ -22,8 +22,8 @@ type RefusedJobFile struct {
 // Values of Job.Status.
 const (
 	JobRunning  = "running"  // an attempt is running
-	JobWaiting  = "waiting"  // a firing is due, queued or has begun, but no attempt is running
-	JobIdle     = "idle"     // until its next firing
+	JobWaiting  = "waiting"  // a run is due, queued or has begun, but no attempt is running
+	JobIdle     = "idle"     // until its next run
 	JobFinished = "finished" // its range is done, or its only block has passed
 	JobDisabled = "disabled"
 	JobOrphaned = "orphaned" // no member has its file any more
@@ -34,29 +34,29 @@ type Job struct {
 	ID         string        `json:"id"`
 	Kind       fsm.JobKind   `json:"kind"`
 	Status     string        `json:"status"`
-	Disabled   bool          `json:"disabled"` // also while its last firing is still running
+	Disabled   bool          `json:"disabled"` // true even while its last run continues
 	Schedule   string        `json:"schedule"` // in words, such as "every 1m"
 	Definition JobDefinition `json:"definition"`
 	Actor      string        `json:"actor,omitempty"` // who added it through the API
 
 	FromFile   bool               `json:"from_file"`
-	Members    []string           `json:"members,omitempty"`    // that have the version of its file that is in force
+	Members    []string           `json:"members,omitempty"`    // those with the effective version of its file
 	Outdated   []string           `json:"outdated,omitempty"`   // members that have another version
 	Unconfined []UnconfinedMember `json:"unconfined,omitempty"` // where its program can read the manager's keys
 	Refused    []RefusedJobFile   `json:"refused,omitempty"`    // files with its name
 
-	Next      string `json:"next,omitempty"` // time of the next firing, if it is known
+	Next      string `json:"next,omitempty"` // time of the next run, if known
 	NextBlock uint32 `json:"next_block,omitempty"`
 	Waits     string `json:"waits,omitempty"`  // why work that is due has not started
-	Queued    int    `json:"queued,omitempty"` // events and requests that wait for a firing
+	Queued    int    `json:"queued,omitempty"` // events and requests waiting for a run
 
-	Firing *JobFiring      `json:"firing,omitempty"` // the one in progress
+	Firing *JobFiring      `json:"firing,omitempty"` // the run in progress
 	Cursor uint32          `json:"cursor,omitempty"` // every block of the range up to this one is done
 	State  json.RawMessage `json:"state,omitempty"`  // from the last report that had one
 
 	Counts    JobCounts   `json:"counts"`
-	Failures  int         `json:"failures"`            // failed firings since the last success
-	Succeeded string      `json:"succeeded,omitempty"` // the end of the last successful firing
+	Failures  int         `json:"failures"`            // failed runs since the last success
+	Succeeded string      `json:"succeeded,omitempty"` // the end of the last successful run
 	Results   []JobResult `json:"results"`             // newest first
 	Items     int         `json:"items"`
 	ItemsSize uint64      `json:"items_size"` // bytes
@@ -89,7 +89,7 @@ type JobDefinition struct {
 
 	Program bool            `json:"program"` // its file names a program
 	Action  *JobAction      `json:"action,omitempty"`
-	Needs   string          `json:"needs,omitempty"` // the ability that a worker must have
+	Needs   string          `json:"needs,omitempty"` // the ability a worker must have
 	Params  json.RawMessage `json:"params,omitempty"`
 	Range   *JobRange       `json:"range,omitempty"`
 	Keep    string          `json:"keep,omitempty"` // default lifetime of an item; omitted: forever
@@ -117,7 +117,7 @@ type JobSigner struct {
 
 // JobRange is the blocks that a job works through.
 type JobRange struct {
-	From     uint32 `json:"from,omitempty"` // omitted: the last irreversible block at the first firing
+	From     uint32 `json:"from,omitempty"` // omitted: the last irreversible block at the first run
 	To       uint32 `json:"to,omitempty"`   // omitted: it follows the chain
 	Piece    uint32 `json:"piece"`
 	Parallel int    `json:"parallel"`
@@ -129,19 +129,19 @@ type UnconfinedMember struct {
 	Reason string `json:"reason"`
 }
 
-// JobCounts counts a job's ended firings.
+// JobCounts counts a job's finished runs.
 type JobCounts struct {
 	Done    uint64 `json:"done"`
-	Failed  uint64 `json:"failed"`  // or ended with an unknown outcome
-	Skipped uint64 `json:"skipped"` // or canceled, or not needed
+	Failed  uint64 `json:"failed"`  // includes unknown outcomes
+	Skipped uint64 `json:"skipped"` // includes canceled and unneeded runs
 	Dropped uint64 `json:"dropped"` // events that found the queue full
 }
 
-// JobFiring is a firing in progress.
+// JobFiring is a run in progress.
 type JobFiring struct {
 	Number      uint64          `json:"number"` // 0 for the removal of an item
 	Trigger     fsm.TriggerKind `json:"trigger"`
-	Subject     string          `json:"subject,omitempty"` // of the event, or the name of the item
+	Subject     string          `json:"subject,omitempty"` // the event's subject, or the item's name
 	Due         string          `json:"due,omitempty"`     // when it was due or requested; omitted by an older member
 	Started     string          `json:"started"`
 	From        uint32          `json:"from,omitempty"`
@@ -151,13 +151,13 @@ type JobFiring struct {
 	Retry       string          `json:"retry,omitempty"`       // time of the next attempt, during a pause
 	Message     string          `json:"message,omitempty"`     // the last message or error
 	Later       bool            `json:"later,omitempty"`       // its attempts have only answered "later"
-	Transaction string          `json:"transaction,omitempty"` // id of the signed one, which is not irreversible yet
-	Expires     string          `json:"expires,omitempty"`     // of that transaction
+	Transaction string          `json:"transaction,omitempty"` // id of the signed transaction, until it is irreversible
+	Expires     string          `json:"expires,omitempty"`     // when that transaction expires
 	Doubt       string          `json:"doubt,omitempty"`       // why it waits for an operator to settle it
 	Span        JobSpan         `json:"span,omitzero"`         // where to look for its action, if its outcome is unknown
 }
 
-// JobSpan is the time and the blocks in which an action may have taken effect. An end that is unknown is omitted.
+// JobSpan is the time and block range in which an action may have taken effect. An unknown bound is omitted.
 type JobSpan struct {
 	Since string `json:"since,omitempty"`
 	Until string `json:"until"`
@@ -165,9 +165,9 @@ type JobSpan struct {
 	To    uint32 `json:"to,omitempty"`
 }
 
-// DroppedFirings are one or more firings that never ran, because the queue was full or the job had to wait.
+// DroppedFirings are one or more runs that never started, because the queue was full or the job had to wait.
 type DroppedFirings struct {
-	Due   string `json:"due"`             // of the first
+	Due   string `json:"due"`             // when the first was due
 	Block uint32 `json:"block,omitempty"` // its due block, or the block of the followed job's result
 	Count uint64 `json:"count"`
 }
@@ -185,7 +185,7 @@ type JobAttempt struct {
 	Cursor   uint32 `json:"cursor,omitempty"`
 }
 
-// JobResult is an ended firing.
+// JobResult is a finished run.
 type JobResult struct {
 	Firing   uint64          `json:"firing"`
 	Trigger  fsm.TriggerKind `json:"trigger"`
@@ -195,8 +195,8 @@ type JobResult struct {
 	Attempts int             `json:"attempts"`
 	Ended    string          `json:"ended"`
 	Took     int64           `json:"took_ms"`
-	Block    uint32          `json:"block,omitempty"`   // that has the transaction, or the last one of the range
-	Message  string          `json:"message,omitempty"` // or the error, or the id of an action's transaction
+	Block    uint32          `json:"block,omitempty"`   // the transaction's block, or the last one of the range
+	Message  string          `json:"message,omitempty"` // a message, an error, or an action's transaction id
 }
 
 // JobRequest is the body of POST /cluster/jobs.
@@ -214,14 +214,14 @@ type JobPatch struct {
 type JobSet struct {
 	Index uint64 `json:"index"`
 	Job   Job    `json:"job"`
-	// Warning is set if the chain refuses the job's action now, for a reason that may pass.
+	// Warning is set if the chain currently refuses the job's action, possibly only temporarily.
 	Warning string `json:"warning,omitempty"`
 }
 
 // SettleRequest is the body of POST /cluster/jobs/:id/settle.
 type SettleRequest struct {
 	Firing uint64 `json:"firing"`
-	Done   *bool  `json:"done"` // whether its action has taken effect; if not, the firing goes on
+	Done   *bool  `json:"done"` // whether its action took effect; if not, the run continues
 }
 
 // RedoRequest is the body of POST /cluster/jobs/:id/redo. Both blocks are included.
@@ -230,11 +230,11 @@ type RedoRequest struct {
 	To   uint32 `json:"to"`
 }
 
-// JobRun is the response to a request for a firing.
+// JobRun is the response to a request for a run.
 type JobRun struct {
 	Job     string     `json:"job"`
-	Request uint64     `json:"request"`          // identifies the firing: see JobResult.Request
-	Result  *JobResult `json:"result,omitempty"` // with any outcome; omitted: it has not been seen to end
+	Request uint64     `json:"request"`          // identifies the run: see JobResult.Request
+	Result  *JobResult `json:"result,omitempty"` // any outcome; omitted if the run was not seen to end
 }
 
 // JobItem is an element of GET /cluster/jobs/:id/items.

@@ -4,9 +4,9 @@ package wire
 type JobSummary struct {
 	Total        int      `json:"total"`
 	Running      int      `json:"running"`       // jobs with a running attempt
-	Failing      []string `json:"failing"`       // enabled jobs that have not succeeded since a failed firing
+	Failing      []string `json:"failing"`       // enabled jobs that have not succeeded since a failed run
 	Disabled     []string `json:"disabled"`      // by name, like Failing
-	RefusedFiles int      `json:"refused_files"` // of all members together
+	RefusedFiles int      `json:"refused_files"` // total over all members
 }
 
 // Values of Alert.Code for jobs. Their Alert.Subject is the job, or the refused file.

@@ -23,10 +23,10 @@ type Lease struct {
 	OtherNode *OtherNode `json:"other_node,omitempty"` // omitted by older managers
 }
 
-// OtherNode is what the members' nodes have seen of a node outside the cluster that has our keys. An empty time is
-// unknown; it does not mean that there is no such node.
+// OtherNode is what the members' nodes have seen of a node outside the cluster that has our keys. An empty time means
+// unknown, not that there is no such node.
 type OtherNode struct {
-	// Seen is set if it has signed within the last round or voted within the last seconds, or a slot was signed twice.
+	// Seen is set if it signed in the last round or voted in the last few seconds, or a slot was signed twice.
 	Seen     bool   `json:"seen"`
 	Blind    bool   `json:"blind,omitempty"`     // no member's node could have seen it: none is up and in sync
 	Block    uint32 `json:"block,omitempty"`     // our newest block of the last round that this cluster did not sign
@@ -38,15 +38,15 @@ type OtherNode struct {
 type Reserve struct {
 	Fixed   bool   `json:"fixed"`
 	Ms      *int64 `json:"ms,omitempty"` // nil: unknown
-	LimitMs int64  `json:"limit_ms"`     // lease.slots, and two more without a spare voter
+	LimitMs int64  `json:"limit_ms"`     // lease.slots, plus two slots without a spare voter
 	Cause   string `json:"cause"`
 	Reason  string `json:"reason"`           // the cause in words
-	Stalls  int    `json:"stalls,omitempty"` // of the holder, in the last day
+	Stalls  int    `json:"stalls,omitempty"` // the holder's stalls in the last day
 }
 
 // Values of Reserve.Cause. A newer holder may report others.
 const (
-	ReserveConstant    = "constant"     // one slot, and one more for each that ClusterConfig.Slots has above 4
+	ReserveConstant    = "constant"     // one slot, plus one for each of ClusterConfig.Slots above 4
 	ReserveCommit      = "commit"       // slow commits of extensions
 	ReservePause       = "pause"        // pauses of the holder's manager
 	ReserveAlone       = "alone"        // no other member could take over

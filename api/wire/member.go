@@ -18,7 +18,7 @@ type Member struct {
 	Leader        bool    `json:"leader"`
 	Alive         bool    `json:"alive"`
 	SeenSeconds   float64 `json:"seen_seconds"`        // age of its latest report; -1: none received
-	Fit           bool    `json:"fit"`                 // eligible for the lease; of a relay: it serves
+	Fit           bool    `json:"fit"`                 // eligible for the lease; for a relay, serving
 	Returning     bool    `json:"returning,omitempty"` // it serves, but its peers may not be back yet
 	Reason        string  `json:"reason"`              // why it is not fit
 	Node          string  `json:"node"`                // running, starting, stopping, stopped, backoff, failed, none
@@ -52,22 +52,22 @@ type Member struct {
 
 	History *NodeHistory `json:"history,omitempty"` // omitted if its node keeps none
 
-	Reader   *ReaderSummary `json:"reader,omitempty"`   // of a reader only
+	Reader   *ReaderSummary `json:"reader,omitempty"`   // readers only
 	Firehose string         `json:"firehose,omitempty"` // host:port of a reader's gRPC service
 
-	// Finalizer tells whether its node votes for us: active, standby, none or unknown. Older managers omit it.
-	// "active" is about the key, not the node: a member that is down stays active until another key is activated.
+	// Finalizer says whether its node votes for us: active, standby, none or unknown. Older managers omit it. "active"
+	// is about the key, not the node: a member that is down stays active until another key is activated.
 	Finalizer  string `json:"finalizer,omitempty"`
 	LastVoteAt string `json:"last_vote_at,omitempty"` // of an active finalizer: see Finality.LastVoteAt
 }
 
-// NodeHistory is the history that a member's node keeps. A restore of a chain snapshot of a block from FitsFrom to
-// FitsTo replaces only the node's state. Any other restore shortens the history.
+// NodeHistory is the history that a member's node keeps. Restoring a chain snapshot taken between FitsFrom and FitsTo
+// replaces only the node's state. Any other restore shortens the history.
 type NodeHistory struct {
 	Keeps    []string `json:"keeps"`     // full block log, state history, traces
 	FitsFrom uint32   `json:"fits_from"` // both are 0 if no snapshot fits
 	FitsTo   uint32   `json:"fits_to"`
-	Loss     string   `json:"loss"` // what any other restore does, for people
+	Loss     string   `json:"loss"` // describes what any other restore would lose
 }
 
 // Block identifies a block.

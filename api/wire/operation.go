@@ -55,7 +55,7 @@ type Operation struct {
 	Undone    []string `json:"undone,omitempty"`    // members that were rolled back
 	Fault     string   `json:"fault,omitempty"`     // why no further member is started
 	Canceling bool     `json:"canceling,omitempty"` // it stops after the current member, or once its node is back
-	WayBack   string   `json:"way_back,omitempty"`  // of a failed upgrade: the command that takes the upgraded nodes back
+	WayBack   string   `json:"way_back,omitempty"`  // failed upgrade: the command that rolls the nodes back
 }
 
 // Values of Operation.Undo and UpgradeRequest.Undo.
@@ -108,7 +108,7 @@ type RestartRequest struct {
 	Limit   string `json:"limit,omitempty"`   // time limit per member; default: as configured
 	Queue   string `json:"queue,omitempty"`   // how long to wait for another operation; default: fail if one is running
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop a node that no other can cover for
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
 }
 
 // UpgradeRequest is the body of POST /cluster/upgrade. Limit and Queue are as in RestartRequest.
@@ -125,7 +125,7 @@ type UpgradeRequest struct {
 	Limit    string    `json:"limit,omitempty"`
 	Queue    string    `json:"queue,omitempty"`
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop a node that no other can cover for
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
 }
 
 // RolloutRequest is the body of POST /cluster/rollout. Limit and Queue are as in RestartRequest.
@@ -133,5 +133,5 @@ type RolloutRequest struct {
 	Limit string `json:"limit,omitempty"`
 	Queue string `json:"queue,omitempty"`
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop a node that no other can cover for
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
 }

@@ -39,7 +39,7 @@ type Plan struct {
 	To   string `json:"to,omitempty"`   // handoff; omitted: the best standby at that time
 	When string `json:"when,omitempty"` // handoff: safe or now
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop a node that no other can cover for
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
 }
 
 // Values of Plan.Missed.
@@ -69,7 +69,7 @@ type PlanRequest struct {
 	Tries      int    `json:"tries,omitempty"` // omitted: one, on another member; a PlanPatch can set 0
 	Disabled   bool   `json:"disabled,omitempty"`
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // it may stop a node that no other can cover for
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
 }
 
 // PlanPatch is the body of PATCH /cluster/plans/:id.

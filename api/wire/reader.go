@@ -7,7 +7,7 @@ const (
 	ReaderStopping = "stopping" // it is draining streams and awaiting uploads
 	ReaderFinished = "finished" // the stop block is final and everything is uploaded
 	ReaderStopped  = "stopped"  // its process has ended and will be started again
-	ReaderFailed   = "failed"   // it cannot go on until an operator acts; see Reader.Error
+	ReaderFailed   = "failed"   // it cannot continue until an operator acts; see Reader.Error
 	ReaderUnknown  = "unknown"  // its process or its member does not report
 )
 
@@ -48,7 +48,7 @@ type Reader struct {
 	StartBlock uint32 `json:"start_block,omitempty"` // as configured
 	StopBlock  uint32 `json:"stop_block,omitempty"`  // as configured
 
-	// LastBundled and LastUploaded are the last blocks of the newest bundle that is written, and that is in the store.
+	// LastBundled and LastUploaded are the last blocks of the newest written and the newest uploaded bundle.
 	LastBundled  uint32 `json:"last_bundled"`
 	LastUploaded uint32 `json:"last_uploaded"`
 
@@ -56,7 +56,7 @@ type Reader struct {
 	StoreError   string       `json:"store_error,omitempty"` // of the last attempt, until one succeeds
 	Spool        ReaderSpool  `json:"spool"`
 	Conflicts    []string     `json:"conflicts,omitempty"`  // files in the store that are damaged, or not ours
-	BacklogBytes int64        `json:"backlog_bytes"`        // deep mind that is written and not read yet
+	BacklogBytes int64        `json:"backlog_bytes"`        // deep mind output not yet read
 	Gaps         []BlockRange `json:"gaps,omitempty"`       // oldest first
 	FillError    string       `json:"fill_error,omitempty"` // of the last attempt to fill a gap from other readers
 
@@ -64,10 +64,10 @@ type Reader struct {
 	Unchecked     []BlockRange `json:"unchecked,omitempty"`      // their bundles have not been seen in the store yet
 
 	Listen      string         `json:"listen"`                 // the gRPC address; "" while it does not listen
-	ListenError string         `json:"listen_error,omitempty"` // why not; it keeps reading, and tries again
+	ListenError string         `json:"listen_error,omitempty"` // why not; it keeps reading, and retries
 	TLS         bool           `json:"tls"`
-	Streams     int            `json:"streams"`             // open ones
-	TokenIDs    []string       `json:"token_ids,omitempty"` // of its clients in the last 8 days
+	Streams     int            `json:"streams"`             // open streams
+	TokenIDs    []string       `json:"token_ids,omitempty"` // its clients' tokens in the last 8 days
 	Counters    ReaderCounters `json:"counters"`
 }
 
@@ -92,7 +92,7 @@ type ReaderCounters struct {
 	Uploads        uint64 `json:"uploads"`
 	UploadFailures uint64 `json:"upload_failures"`
 	Streams        uint64 `json:"streams"`         // opened
-	StreamsRefused uint64 `json:"streams_refused"` // for a limit
+	StreamsRefused uint64 `json:"streams_refused"` // refused because of a limit
 	SentBlocks     uint64 `json:"sent_blocks"`
 	SentBytes      uint64 `json:"sent_bytes"`
 }
@@ -124,13 +124,13 @@ func (s ReaderSummary) Known() bool {
 	switch s.State {
 	case ReaderRunning, ReaderStopping, ReaderFinished:
 		return true
-	case ReaderStopped, ReaderFailed: // they are its last ones, if it got that far
+	case ReaderStopped, ReaderFailed: // its last known numbers, if it reported any
 		return s.Head > 0
 	}
 	return false
 }
 
-// Behind returns how many blocks up to a node's head the reader should have and does not.
+// Behind returns how many blocks the reader is missing, up to a node's head.
 func (s ReaderSummary) Behind(head uint32) uint32 {
 	if s.StopBlock > 0 {
 		head = min(head, s.StopBlock)
@@ -152,7 +152,7 @@ func (r Reader) Summary() ReaderSummary {
 	return s
 }
 
-// CodeNoReader is the Error.Code of GET /v1/reader on a member that is no reader.
+// CodeNoReader is the Error.Code of GET /v1/reader on a member that is not a reader.
 const CodeNoReader = "reader.none"
 
 // Values of Alert.Code for readers. Their Alert.Member is the reader.

@@ -2,10 +2,10 @@ package wire
 
 import "encoding/json"
 
-// Work is the request of one attempt. A command reads it from stdin, and a worker gets it when it claims work.
+// Work describes one attempt. A command reads it from stdin, and a worker gets it when it claims work.
 type Work struct {
 	Job     string `json:"job"`
-	Firing  uint64 `json:"firing"`  // the same for all attempts of one firing; 0 for a removal
+	Firing  uint64 `json:"firing"`  // the same for all attempts of one run; 0 for a removal
 	Attempt uint64 `json:"attempt"` // never reused; a higher one replaces a lower one
 	Trigger string `json:"trigger"` // schedule, event, manual, redo or remove
 	Due     string `json:"due"`
@@ -14,7 +14,7 @@ type Work struct {
 
 	Block  uint32     `json:"block,omitempty"` // the due block, if the schedule has one
 	Event  *WorkEvent `json:"event,omitempty"`
-	From   uint32     `json:"from,omitempty"` // the blocks to work through, both included
+	From   uint32     `json:"from,omitempty"` // the blocks to process, inclusive
 	To     uint32     `json:"to,omitempty"`
 	Remove *WorkItem  `json:"remove,omitempty"` // the expired item
 
@@ -24,7 +24,7 @@ type Work struct {
 	Node   string          `json:"node,omitempty"`   // for a command: the URL of its member's chain API
 }
 
-// WorkEvent is the line of the history that fired a job.
+// WorkEvent is the history event that triggered a job.
 type WorkEvent struct {
 	Kind    string `json:"kind"`
 	Subject string `json:"subject"`
@@ -32,8 +32,8 @@ type WorkEvent struct {
 
 // WorkItem is something that an attempt has produced. It has either a path or a place.
 type WorkItem struct {
-	Path    string `json:"path,omitempty"`  // of a command's file, relative to its working directory
-	Place   string `json:"place,omitempty"` // of anything else, such as a URL
+	Path    string `json:"path,omitempty"`  // a command's file, relative to its working directory
+	Place   string `json:"place,omitempty"` // anything else, such as a URL
 	Size    uint64 `json:"size,omitempty"`
 	From    uint32 `json:"from,omitempty"`
 	To      uint32 `json:"to,omitempty"`

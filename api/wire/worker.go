@@ -7,7 +7,7 @@ type RemoteWorker struct {
 	Name    string   `json:"name"`
 	Can     []string `json:"can"`
 	Actor   string   `json:"actor"`   // its token
-	Via     string   `json:"via"`     // the member that it asked
+	Via     string   `json:"via"`     // the member that it contacted
 	Seen    string   `json:"seen"`    // renewed about once a minute while it asks for work
 	Working []string `json:"working"` // the jobs of its running attempts
 }
