@@ -49,7 +49,7 @@ func (s *System) endpoints(ctx context.Context, n *running.Node) (apiEndpoints, 
 const httpPort, p2pPort = 8888, 9876
 
 // chooseAddresses decides where the new node listens. Its API has no authentication and can pause production, so it
-// stays on loopback, and the public API takes over a chain API at any other address. No address offers more than
+// stays on loopback, and the public API takes over a chain API at any other address. No address exposes more than
 // before.
 func (p *Plan) chooseAddresses(ctx context.Context, ctr *container) (err error) {
 	n := &p.Node
@@ -102,7 +102,7 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, ctr *container) (err error
 	case !isLoopback(host) && n.Has("chain_api_plugin"):
 		p.Public = address
 		p.HTTP, err = p.freeAddress(ctx, number+1)
-	case isLoopback(host) && (!grows && !p.NoProducer || !p.hasHTTP()): // a relay's own port shows that it has clients
+	case isLoopback(host) && (!grows && !p.NoProducer || !p.hasHTTP()): // a relay's own port implies it has clients
 		p.HTTP = address
 	default:
 		p.HTTP, err = p.freeAddress(ctx, distantPort(number))
@@ -116,10 +116,10 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, ctr *container) (err error
 	return err
 }
 
-// distantPort returns a port for the whole API that is not next to the old one. Those belong to the host's other nodes,
-// which may be stopped right now, and a proxy may point to them.
+// distantPort returns a port for the full API that is far from the old one. Nearby ports belong to the host's other
+// nodes, which may be stopped right now, and a proxy may point to them.
 func distantPort(old int) int {
-	const first, count = 10_000, 20_000 // below the ports that Linux hands out to clients
+	const first, count = 10_000, 20_000 // below Linux's ephemeral ports
 	return first + old%count
 }
 

@@ -17,11 +17,11 @@ import (
 	"roundtable/internal/lib/fsutil"
 )
 
-// Allow gives a folder to the owner of a home, and opens it in the sandbox of the home's unit, as Attach does for
-// nodeos' folders. It succeeds only if a process in that sandbox has written there. It needs root.
+// Allow gives a folder to the owner of a home, and makes it writable in the sandbox of the home's unit, as Attach does
+// for nodeos' folders. It succeeds only after a test write from that sandbox. It needs root.
 //
-// A folder of another user is never taken from that user. It is allowed only if the service's files there become that
-// user's too, as on a share that maps all hosts to one user: otherwise the hosts could not read each other's files.
+// Another user's folder keeps its owner. It is allowed only if files that the service creates there get that owner too,
+// as on a share that maps all hosts to one user: otherwise the hosts could not read each other's files.
 func (s *System) Allow(ctx context.Context, home, dir string) error {
 	name := instance.Of(home)
 	info, err := os.Stat(home)
@@ -53,7 +53,7 @@ func (s *System) Allow(ctx context.Context, home, dir string) error {
 	return err
 }
 
-// allowedFolder is a folder that the service of a home is to write to.
+// allowedFolder is a folder that a home's service needs to write to.
 type allowedFolder struct {
 	dir, home      string
 	owner, service int // UIDs
@@ -74,13 +74,13 @@ func (s *System) checkWriting(ctx context.Context, f allowedFolder) error {
 	return err
 }
 
-// tryWriting creates a file in a folder, as a unit's user and in its sandbox. It returns the UID that the file got.
+// tryWriting creates a file in a folder, as a unit's user and in its sandbox. It returns the new file's UID.
 func (s *System) tryWriting(ctx context.Context, name instance.Name, sandbox []directive, dir string) (string, error) {
 	args := append(transientUnit(sandbox), "/bin/sh", "-c", `f=$$(mktemp -p "$$0") && ls -n "$$f" && rm "$$f"`,
 		strings.ReplaceAll(dir, "$", "$$"))
 	listing, err := s.Run(ctx, "systemd-run", args...)
 	if err != nil {
-		_, output, _ := strings.Cut(err.Error(), "\n") // the first line has the whole sandbox
+		_, output, _ := strings.Cut(err.Error(), "\n") // the first line repeats all sandbox options
 		return "", &Problem{
 			fmt.Sprintf("%s cannot write to %s: %s", name.Unit(), dir, strings.TrimSpace(output)),
 			"the service's user must be able to enter each folder above it, and its disk must be writable; " +
@@ -92,7 +92,7 @@ func (s *System) tryWriting(ctx context.Context, name instance.Name, sandbox []d
 	return uid, nil
 }
 
-// giveFolder gives a new or empty folder to the owner of a home, unless it belongs to a user already. It returns the
+// giveFolder gives a new or empty folder to the owner of a home, unless a non-root user already owns it. It returns the
 // folder's owner.
 func giveFolder(dir string, home fs.FileInfo) (owner uint32, err error) {
 	uid, gid := ownerOf(home)
@@ -103,8 +103,8 @@ func giveFolder(dir string, home fs.FileInfo) (owner uint32, err error) {
 		}
 	}
 	if err := durable.Walk(dir, func(at string, info fs.FileInfo) error {
-		isForeignFolder := owner != 0 && os.SameFile(info, existing)   // which is left as it is
-		if other, _ := ownerOf(info); other != 0 && !isForeignFolder { // its owner could turn it into a link to anywhere
+		isForeignFolder := owner != 0 && os.SameFile(info, existing)   // left unchanged
+		if other, _ := ownerOf(info); other != 0 && !isForeignFolder { // its owner could swap in a symlink
 			return &Problem{at + " does not belong to root", "choose a folder below one that root owns"}
 		}
 		return nil

@@ -10,12 +10,12 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// refuseForeign explains that the service's user is not the folder's, and how to make them the same.
+// refuseForeign explains that the service's user does not own the folder, and how to fix that.
 func (s *System) refuseForeign(ctx context.Context, f allowedFolder) *Problem {
 	name := instance.Of(f.home)
 	text := fmt.Sprintf("%s belongs to %s, but %s runs as %s; members that share a folder need the same UID",
 		f.dir, describeUID(f.owner), name.Unit(), describeUID(f.service))
-	// attach has written the UID into the unit, and the old nodeos' files have it too.
+	// On an attached member the UID is fixed: it is in the unit, and owns the old nodeos' files.
 	_, notAttached := os.Lstat(filepath.Join(f.home, RecordName))
 	if notAttached != nil && f.service != 0 && !s.idExists(ctx, "passwd", f.owner) {
 		return &Problem{text, fmt.Sprintf("give the service that UID, and repeat this command. "+

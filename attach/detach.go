@@ -42,9 +42,9 @@ func (r *Record) wayBack(keep bool) []string {
 	return []string{leaves, starts, "If the chain wants its key by now and it is not paused, the cluster yields to it."}
 }
 
-// Detach restores the node as it was, and returns where the home is now. If the old node does not work, production
-// returns to the cluster. With keep the other members continue to produce, and the old node stays stopped. A run that
-// was interrupted is finished.
+// Detach restores the node as it was, and returns the home's new path. If the old node does not work, production
+// returns to the cluster. With keep, the other members continue to produce, and the old node stays stopped. It resumes
+// an interrupted run.
 func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, err error) {
 	if err := s.System.vet(ctx, r); err != nil {
 		return "", err
@@ -132,7 +132,7 @@ func (m *move) ensureManager(ctx context.Context, withNode bool) (State, error) 
 	return m.awaitNode(ctx, withNode && m.starts > 0, stuckTimeout), ctx.Err()
 }
 
-// prepareReturn returns when it is time to start the old node, or with the reason why it must not start.
+// prepareReturn waits until it is time to start the old node, or returns why it must not start.
 func (m *move) prepareReturn(ctx context.Context, state State) error {
 	refusal := m.checkReturn(ctx, state)
 	if m.signs {
@@ -162,7 +162,7 @@ func (m *move) checkReturn(ctx context.Context, state State) error {
 	accounts, keys := slices.Concat(r.Accounts, values(config, "producer-name")), slices.Concat(r.Keys, signingKeys(config))
 	schedules, scheduleErr := query(ctx, m.host, state.NodeAPI, nodeAPI.Schedule)
 	match := compareKeys(schedules, accounts, keys)
-	// An earlier release recorded an unpaused node as the producer, so its standbys pause or have no key.
+	// Earlier releases recorded any unpaused node as the producer, so their standbys are paused or keyless.
 	passive := r.Paused || r.PausedByArgument || startsPaused(config) || len(accounts) == 0 || r.Process.PID == 0
 	switch {
 	case r.Produced && len(match.missingKeys) > 0 && len(keys) > 0:
@@ -309,7 +309,7 @@ func (m *move) removeMember(ctx context.Context) (string, error) {
 	if old, err := m.oldNodes(); err != nil || len(old) == 0 {
 		return "", errors.Join(errors.New("the old node has exited in the meantime"), err)
 	}
-	if !m.votesOutside { // or activating this node's key would take the vote from another plain node
+	if !m.votesOutside { // otherwise, activating this key would take the vote from another unmanaged node
 		m.noteFinalizerKey()
 	}
 	return m.cleanUp(ctx, Detached)

@@ -1,8 +1,8 @@
 // Package attach moves a nodeos that runs without Roundtable into a cluster, and back. Look makes the Plan and changes
 // nothing. Steps carries it out and undoes it. Record holds what Detach needs.
 //
-// There are two sides that could sign, the old node and the cluster, and two moves between them: tocluster.go and
-// toold.go. Attach is the first and falls back on the second; Detach is the reverse. A move starts from what it
+// Two sides could sign, the old node and the cluster, and there are two moves between them: tocluster.go and toold.go.
+// Attach makes the first move and falls back on the second; Detach does the reverse. A move starts from what it
 // observes, not from what an earlier run intended, so either can follow a run that was killed. These rules hold:
 //
 //   - The cluster takes over only when the old node's processes have ended and its config.ini has been replaced by one

@@ -16,7 +16,7 @@ import (
 
 const (
 	requestTimeout = 3 * time.Second  // for each request to the old node
-	maxHeadDelay   = 10 * time.Second // beyond a round, before the old node counts as out of sync
+	maxHeadDelay   = 10 * time.Second // how far beyond one round the old node's head may lag and still be in sync
 	logTail        = 16 << 20         // bytes of its log that are searched
 )
 
@@ -118,7 +118,7 @@ func lastBlock(
 	return node.BlockInfo{}, no
 }
 
-// registrations returns the accounts' entries in the system contract's table of producers; nil unless it has them all.
+// registrations returns the accounts' rows in the system contract's producers table, or nil if any is missing.
 func registrations(ctx context.Context, c *node.Client, accounts []string) (all []node.Producer) {
 	for _, account := range accounts {
 		registered, found, err := c.Registration(ctx, account)
@@ -158,7 +158,7 @@ func origin(log []byte, block node.BlockInfo) answer {
 	return unknown
 }
 
-// producedSince reports whether a log shows a produced block that is younger than since.
+// producedSince reports whether a log shows a block produced after since.
 func producedSince(log []byte, since time.Time) bool {
 	for e := range blockEvents(log) {
 		if e.Kind == node.EventProduced && e.Block.Slot.UnixMilli() > since.UnixMilli() {

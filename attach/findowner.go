@@ -37,8 +37,8 @@ func (s *System) owner(ctx context.Context, n *running.Node, c *container, o Opt
 	return nodeOwner, err
 }
 
-// checkUnit makes sure that a unit exists to run this node. A node that cron, sshd or a supervisor has started is in
-// that program's unit, which must not be stopped.
+// checkUnit verifies that the unit is dedicated to this node. A node started by cron, sshd or a supervisor is in that
+// program's unit, which must not be stopped.
 func (s *System) checkUnit(ctx context.Context, n *running.Node) error {
 	main := 0
 	if s.Run != nil {
@@ -68,7 +68,7 @@ func (s *System) isWrapper(pid int) bool {
 	return err == nil && slices.Contains(wrappers, filepath.Base(strings.TrimSuffix(program, " (deleted)")))
 }
 
-// relativePath matches a word of a command line that can be a relative path, with what comes before it.
+// relativePath matches a word of a command line that may be a relative path, with its leading space.
 var relativePath = regexp.MustCompile(`(^|\s)([\w.][\w.+@/-]*)`)
 
 // withAbsolutePaths makes the relative paths in a command line absolute: the operator means the current folder, but the

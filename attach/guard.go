@@ -22,7 +22,7 @@ const guardText = `# The data of this node belongs to the Roundtable manager in 
 managed-by-roundtable = HOME
 `
 
-// guardMark comes before the home in a guard file.
+// guardMark precedes the home's path in a guard file.
 const guardMark = "\nmanaged-by-roundtable = "
 
 // installGuard replaces the old config.ini by one that nodeos refuses.
@@ -82,7 +82,7 @@ func (r *Record) restoreConfig() error {
 		if err := os.Rename(savedConfigPath(r.Config), r.Config); err != nil {
 			return err
 		}
-		_ = os.Remove(savedConfigPath(r.Config)) // a rename between two names of one file keeps both
+		_ = os.Remove(savedConfigPath(r.Config)) // rename does nothing if both names link to one file
 		return durable.Sync(filepath.Dir(r.Config))
 	})
 }

@@ -60,7 +60,7 @@ func (m *move) cleanUp(ctx context.Context, last Step) (home string, err error) 
 	if err := r.write(last); err != nil {
 		return "", err
 	}
-	if !r.retired() { // otherwise the unit and the data may have a new manager
+	if !r.retired() { // once retired, the unit and data may belong to a new manager
 		if err := errors.Join(m.System.uninstall(ctx, r), r.dropDataLock()); err != nil {
 			return "", err
 		}
@@ -69,7 +69,7 @@ func (m *move) cleanUp(ctx context.Context, last Step) (home string, err error) 
 			return "", err
 		}
 		if standard {
-			_, _ = m.System.Run(ctx, "systemd-tmpfiles", "--create", "roundtable.conf") // an empty one, for a new member
+			_, _ = m.System.Run(ctx, "systemd-tmpfiles", "--create", "roundtable.conf") // empty home for a new member
 		}
 	}
 	if last == Kept { // the guard file and the drop-in contain the home's path

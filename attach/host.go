@@ -15,7 +15,7 @@ import (
 
 // System is attach's access to the machine.
 type System struct {
-	// Run runs a program. When ctx ends, it should kill the program and whatever that has left running.
+	// Run runs a program. When ctx ends, it should kill the program and any processes left behind.
 	Run  func(ctx context.Context, program string, args ...string) (output string, err error)
 	Proc running.Proc
 	Etc  string // /etc
@@ -63,7 +63,7 @@ func (localHost) terminate(pid int) error { return syscall.Kill(pid, syscall.SIG
 
 func (localHost) dial(e Endpoint) (nodeAPI, error) { return e.dial() }
 
-// lockName is the file in a home that its manager has locked while it runs.
+// lockName is the file in a home that its manager keeps locked while it runs.
 const lockName = "manager.lock"
 
 func (localHost) managerRuns(home string) (bool, error) {

@@ -8,13 +8,13 @@ import (
 
 // job is a start or stop command that runs while its effect is observed. It may hang, and its result may be wrong.
 type job struct {
-	kill  context.CancelFunc // ends the command and what it has left running
+	kill  context.CancelFunc // kills the command and its children
 	done  chan struct{}
 	err   error     // valid after done
 	ended time.Time // valid after done
 }
 
-// launch starts a job. Only its kill ends it, not ctx: a node must not die with the command that started it.
+// launch starts a job. Only job.kill ends it, not ctx: a node must not die with the command that started it.
 func (s *Steps) launch(ctx context.Context, run func(context.Context) error) *job {
 	ctx, kill := context.WithCancel(context.WithoutCancel(ctx))
 	j := &job{kill: kill, done: make(chan struct{})}
@@ -46,8 +46,8 @@ func (j *job) explain(err error) error {
 	return err
 }
 
-// finishStop gives a stop command some time to clean up after its process has exited, and then kills it. Left running,
-// one that works by process name would wait for the next nodeos, or kill it.
+// finishStop gives a stop command some time to clean up after its target has exited, and then kills it. Left running, a
+// command that matches by process name would wait for the next nodeos, or kill it.
 func (s *Steps) finishStop(j *job, grace time.Duration) {
 	defer j.kill()
 	select {
@@ -65,8 +65,8 @@ func (s *Steps) finishStop(j *job, grace time.Duration) {
 	}
 }
 
-// grace returns the time limit for finishStop. A script may use a part of the gap. systemctl and docker get longer,
-// because killing them would not end the work that they have requested.
+// grace returns the time limit for finishStop. A script may use part of the gap between our windows. systemctl and
+// docker get longer, because killing them would not cancel the work that they have requested.
 func (m *move) grace(script bool) time.Duration {
 	if !script {
 		return time.Minute

@@ -8,8 +8,8 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
-// The manager needs APIs that control the node. A proxy may pass on everything that the old port or socket has, also on
-// loopback, so those addresses must not gain them. nodeos can limit an address to some categories of its API.
+// The manager needs APIs that control the node. A proxy may forward everything on the old port or socket, even on
+// loopback, so those addresses must not gain these APIs. nodeos can limit an address to certain API categories.
 
 // managerPlugins are the plugins with an API that the manager turns on.
 var managerPlugins = []string{"chain_api_plugin", "producer_api_plugin", "net_api_plugin", "db_size_api_plugin"}
@@ -20,8 +20,8 @@ func (p *Plan) hasHTTP() bool {
 	return p.Node.Get("http-server-address") != "" || slices.ContainsFunc(nodeargs.Categories, has)
 }
 
-// keepAPIsAt adds the lines that give an address the old node's categories. Those that control the node stay only at a
-// local address.
+// keepAPIsAt adds lines that serve the old node's API categories at an address. Categories that control the node are
+// kept only if the address is local.
 func (p *Plan) keepAPIsAt(address string, local bool) {
 	s := p.Settings
 	var kept []string

@@ -17,7 +17,7 @@ import (
 // developmentKey is the key that nodeos signs with if it has no signature-provider.
 const developmentKey = "EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV"
 
-// canonicalKey returns a K1 public key in one spelling, and any other key as it is.
+// canonicalKey normalizes a K1 public key. Other keys are returned unchanged.
 func canonicalKey(key string) string {
 	if k, err := k1.ParsePublic(key); err == nil {
 		return k.String()
@@ -105,8 +105,8 @@ func (p *Plan) checkKeys(accounts []string) error {
 	return CheckKeys(p.keys, accounts, p.evidence.schedules, p.registered)
 }
 
-// CheckKeys returns a *Problem if a member with these public keys could not sign for one of the accounts, as they stand
-// in the schedules, which may be nil, or as they are registered.
+// CheckKeys returns a *Problem if these public keys could not sign for one of the accounts, according to the schedules,
+// which may be nil, or the registrations.
 func CheckKeys(keys, accounts []string, schedules *node.Schedules, registered []node.Producer) error {
 	for _, e := range entries(schedules, accounts) {
 		if !hasKey(e.Producer, keys) {

@@ -19,7 +19,7 @@ const (
 	stopTimeout = 30 * time.Second
 )
 
-// startManager starts the manager unless it runs, and waits until it answers.
+// startManager starts the manager unless it is running, and waits until it answers.
 func (m *move) startManager(ctx context.Context) error {
 	var start *job
 	tries := 0
@@ -94,7 +94,7 @@ func (r *Record) installed() bool {
 	})
 }
 
-// awaitNode returns the manager's last state. If wanted is set, it first gives the member's node time to catch up.
+// awaitNode returns the manager's latest state. If wanted is set, it first gives the member's node time to catch up.
 func (m *move) awaitNode(ctx context.Context, wanted bool, limit time.Duration) (state State) {
 	started := m.Now()
 	_ = m.pollUntil(ctx, limit, "this member's node", func(ctx context.Context) (string, error) {
@@ -156,7 +156,7 @@ func (m *move) stopManager(ctx context.Context) error {
 	return nil
 }
 
-// managerRemains reports whether the manager or its node is still running, as text; "" if neither is.
+// managerRemains describes what is still running, the manager or its node; "" if neither is.
 func (m *move) managerRemains() (string, error) {
 	if runs, err := m.host.managerRuns(m.r.Home); runs || err != nil {
 		return "it still runs", err
@@ -173,7 +173,7 @@ func (m *move) managedRuns() (bool, error) {
 	return slices.ContainsFunc(all, func(n running.Node) bool { return n.Managed }), err
 }
 
-// yield returns when no member signs any more, and none will before a takeover.
+// yield waits until no member signs any more, and none will before a takeover.
 func (m *move) yield(ctx context.Context, limit time.Duration) error {
 	return m.pollUntil(ctx, limit, "the cluster to yield", func(ctx context.Context) (string, error) {
 		state, err := m.liveState(ctx)
@@ -194,7 +194,7 @@ func (m *move) yield(ctx context.Context, limit time.Duration) error {
 	})
 }
 
-// leaveCluster removes this member. That is recorded first: a member that was removed cannot yield any more.
+// leaveCluster removes this member. It records that first, because a removed member can no longer yield.
 func (m *move) leaveCluster(ctx context.Context) error {
 	const limit = 30 * time.Second
 	r := m.r

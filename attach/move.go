@@ -11,13 +11,13 @@ import (
 	"roundtable/meter"
 )
 
-// Limits of the steps.
+// Timeouts of the steps.
 const (
 	pollInterval = 100 * time.Millisecond
 	stateTimeout = 5 * time.Second  // for one answer of the manager
 	startTimeout = 2 * time.Minute  // for the manager to answer, and for the cluster to agree
 	readyTimeout = 15 * time.Minute // for a node to be ready
-	exitTimeout  = 15 * time.Minute // for a node to end after its stop command, unless it still works
+	exitTimeout  = 15 * time.Minute // for a node to exit after its stop command; extended while it is busy
 )
 
 // move is one run of attach or detach, with what it has observed so far.
@@ -34,13 +34,13 @@ type move struct {
 	oldWorks     bool // the old node was seen to work, and was not stopped since
 	moving       bool // a move has begun, so giving up may leave no signer
 	urgent       bool // the cluster holds the lease, but must give it up without waiting for a gap
-	noStrays     bool // the start command has never run, so looking for its strays would only cost time
+	noStrays     bool // the start command has never run, so there can be no strays
 	startChecked bool // the old node's start line has passed checkOneStart
 	early        bool // the cluster may take over while the old node writes its state
-	votesOutside bool // as in the last State that was read
+	votesOutside bool // from the latest State
 	starts       int  // how often this run has started the manager
 	restarts     int  // how many of those starts replaced a manager that had exited
-	start        *job // the old node's start command, if this run has run it
+	start        *job // the old node's start command, if launched by this run
 }
 
 func (s *Steps) newMove(r *Record, command string) *move {
@@ -51,7 +51,8 @@ func (s *Steps) since(t time.Time) time.Duration { return s.Now().Sub(t) }
 
 func (s *Steps) slot() chain.Slot { return chain.SlotAt(s.Now().UnixMilli()) }
 
-// recordStep records a step. Only a move that has not begun fails for that: a full disk must not prevent a rollback.
+// recordStep records a step. A failure is an error only before the move has begun: a full disk must not prevent a
+// rollback.
 func (m *move) recordStep(step Step) error {
 	before := m.r.Step
 	err := m.r.write(step)
@@ -84,8 +85,8 @@ func (m *move) state(ctx context.Context) (State, error) {
 	return state, nil
 }
 
-// pollUntil calls check until nothing is missing. A Problem ends it at once; other errors are retried. A long wait is
-// explained to the operator.
+// pollUntil calls check until it reports nothing missing. A Problem aborts at once; other errors are retried. A long
+// wait is explained to the operator.
 func (s *Steps) pollUntil(
 	ctx context.Context, limit time.Duration, what string, check func(context.Context) (missing string, err error),
 ) error {
@@ -126,7 +127,7 @@ type noRollbackError struct{ error }
 
 func (s *noRollbackError) Unwrap() error { return s.error }
 
-// The beginnings of Stopped.Now.
+// Prefixes of Stopped.Now.
 const (
 	onlyOld       = "Only the old node can sign now"
 	onlyCluster   = "Only the cluster can sign now"
@@ -136,7 +137,7 @@ const (
 	notAtStake    = "The old node is not a producer, so production stays where it was"
 )
 
-// failed adds to an error which side can sign. A Problem's own hint comes before the general one.
+// failed wraps an error with a description of which side can sign. A Problem's own hint overrides the given one.
 func (m *move) failed(ctx context.Context, err error, hint string) error {
 	if p, ok := errors.AsType[*Problem](err); ok && p.Hint != "" {
 		hint = p.Hint

@@ -16,14 +16,14 @@ import (
 	"roundtable/textfile"
 )
 
-// oldNode is a process of the old side.
+// oldNode is a process that belongs to the old node.
 type oldNode struct {
 	running.Node
 	stray bool // see Record.stray
 }
 
-// oldNodes returns the processes of the old side: the recorded one, whatever else uses the data without a manager,
-// and strays. After an error nothing may be concluded from the list.
+// oldNodes returns the old node's processes: the recorded one, any other unmanaged user of the data, and strays. After
+// an error, the list is unreliable.
 func (m *move) oldNodes() (all []oldNode, err error) {
 	r := m.r
 	users, err := m.host.Using(r.Data)
@@ -98,7 +98,7 @@ func processList(nodes []oldNode) string {
 // oldNodeServes reports whether the old node is still serving. nodeos closes its API as soon as it receives the stop
 // signal, long before it has written its state. head carries the head's number from one call to the next.
 func (m *move) oldNodeServes(ctx context.Context, head *uint32) bool {
-	const limit = 500 * time.Millisecond // the end of the process must not go unnoticed for long
+	const limit = 500 * time.Millisecond // keep it short, to notice the process's exit quickly
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if _, err := query(ctx, m.host, m.r.ProducerAPI, nodeAPI.Paused); err == nil {
@@ -130,7 +130,7 @@ func (r *Record) oldSettings() ([]options.Setting, error) {
 		return nil, err
 	}
 	all, err := nodeargs.ParseINI(string(text))
-	if err != nil { // its text may quote a key
+	if err != nil { // the error might quote a key
 		return nil, &Problem{file + " has a line that is not `key = value`", "correct it: nodeos would not start"}
 	}
 	return all, nil
@@ -161,9 +161,9 @@ func signingKeys(all []options.Setting) (keys []string) {
 // keyMatch compares a node's keys with those of its accounts in the active, pending and proposed schedules.
 type keyMatch struct {
 	scheduled   bool     // one of the accounts is in a schedule
-	matches     bool     // one of the keys is wanted
+	matches     bool     // at least one key is in a schedule
 	complete    bool     // the keys certainly reach every threshold
-	missingKeys []string // the keys of an authority of which the node has none
+	missingKeys []string // the keys of an authority that the node cannot sign for at all
 }
 
 func compareKeys(s node.Schedules, accounts, keys []string) keyMatch {

@@ -19,7 +19,7 @@ import (
 	"roundtable/node/running"
 )
 
-// An upgrade of the cluster leaves the old node's program as it was, so detach may go back to another version.
+// Upgrading the cluster does not upgrade the old node's program, so detach may return to a different version.
 
 const (
 	formatTimeout = 2 * time.Minute // the trial takes a few seconds
@@ -27,7 +27,7 @@ const (
 	orNameIt = "; or, if the old node starts another program by now, name that: roundtable detach --nodeos PATH"
 )
 
-// recordProgram notes which nodeos detach will go back to. A script that the operator has named is taken for the old
+// recordProgram records which nodeos detach will return to. A script named by the operator is assumed to be the old
 // node's own wrapper.
 func (p *Plan) recordProgram() {
 	r, n := p.record, &p.Node
@@ -39,7 +39,7 @@ func (p *Plan) recordProgram() {
 	}
 }
 
-// CheckOldProgram compares the nodeos that Detach would start with the one that runs now, and says how they differ. It
+// CheckOldProgram compares the nodeos that Detach would start with the running one, and prints how they differ. It
 // refuses a program that could not start. Nothing is stopped or changed.
 func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 	nodes, _ := s.System.machine().Using(r.Data) // without a node, there is nothing to compare with
@@ -68,7 +68,7 @@ func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 	return r.Manager.asUser(func() error { return s.compare(ctx, r, old, now, version) })
 }
 
-// compare is CheckOldProgram for two different files. version is that of the running one.
+// compare implements CheckOldProgram for two different files. version is the running program's.
 func (s *Steps) compare(ctx context.Context, r *Record, old, now node.Program, version string) error {
 	cure := fmt.Sprintf("install nodeos %s as %s", version, old.Path) + orNameIt
 	out, err := runNodeos(ctx, old, "--full-version", nil)
@@ -101,7 +101,7 @@ func (s *Steps) compare(ctx context.Context, r *Record, old, now node.Program, v
 	return nil
 }
 
-// cannotRun reports whether a program is missing, may not be run, or has failed by itself. A timeout proves nothing.
+// cannotRun reports whether a program is missing, is not executable, or exited with an error. A timeout proves nothing.
 func cannotRun(err error) bool {
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return exit.Exited()
@@ -109,19 +109,19 @@ func cannotRun(err error) bool {
 	return errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrPermission)
 }
 
-// readsState tries on an empty chain whether one nodeos can load the state that another writes.
+// readsState tests, on an empty chain, whether one nodeos can load the state written by another.
 func readsState(ctx context.Context, home string, reader, writer node.Program) (bool, error) {
 	dir, err := trialdir.Make(trialdir.Places(home)...)
 	if err != nil {
 		return false, err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // only the trial's own chain is in it
+	defer func() { _ = os.RemoveAll(dir) }() // holds only the trial's chain
 	ctx, cancel := context.WithTimeout(ctx, formatTimeout)
 	defer cancel()
 	return node.ReadsState(ctx, node.TrialConfig{Program: writer, Dir: dir}, reader)
 }
 
-// executable returns a path of the file that a node runs, even if a package has replaced it since.
+// executable returns a path to a node's running binary, even if a package has since replaced it.
 func (s *System) executable(n running.Node) string {
 	exe := proc.FS(s.Proc).Path(n.PID, "exe")
 	if fsutil.SameFile(n.Program, exe) {
@@ -130,7 +130,7 @@ func (s *System) executable(n running.Node) string {
 	return exe
 }
 
-// withoutFolders returns a running node's arguments without those that the manager adds, or that belong to its chain.
+// withoutFolders strips the manager's and the chain-specific options from a running node's arguments.
 func withoutFolders(args []string) []string {
 	return nodeargs.Parse(isolatedArgs(nodeargs.Parse(args))).Without(func(o nodeargs.Option) bool {
 		return o.MayBe("config-dir", "data-dir", "pause-on-startup", "enable-stale-production", "genesis-json")

@@ -34,7 +34,7 @@ func (o Owner) String() string {
 	return "`" + o.Stop + "`"
 }
 
-// container is what attach needs of `docker inspect`.
+// container holds the fields of `docker inspect` that attach needs.
 type container struct {
 	Name       string
 	HostConfig struct {
@@ -82,7 +82,7 @@ func (s *System) stop(ctx context.Context, r *Record, runs bool) error {
 		if err := s.setRestart(ctx, o, "no"); err != nil {
 			return err
 		}
-		_, err := s.Run(ctx, o.Engine, "stop", "--time", "600", o.Container) // killed earlier, its database would be dirty
+		_, err := s.Run(ctx, o.Engine, "stop", "--time", "600", o.Container) // an early kill leaves a dirty database
 		return err
 	case runs:
 		return s.shell(ctx, r, r.nodeCommand(o.Stop))
@@ -90,7 +90,8 @@ func (s *System) stop(ctx context.Context, r *Record, runs bool) error {
 	return nil
 }
 
-// setRestart sets a container's restart policy. One without a policy is left alone: older podmans cannot set any.
+// setRestart sets a container's restart policy. A container without one is left alone: older podman versions cannot set
+// it.
 func (s *System) setRestart(ctx context.Context, o Owner, policy string) error {
 	if o.Restart == "no" {
 		return nil
@@ -150,7 +151,7 @@ func (s *System) unblockUnit(ctx context.Context, unit string) error {
 	} else if err != nil {
 		return err
 	}
-	_ = os.Remove(filepath.Dir(file)) // if nothing else is in it
+	_ = os.Remove(filepath.Dir(file)) // only if empty
 	_, err := s.Run(ctx, "systemctl", "daemon-reload")
 	return err
 }

@@ -7,8 +7,8 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// checkUnitIsFree refuses to use a home's unit while that serves another home. Whatever changes, starts or stops the
-// unit asks first, because a record can be older than the other home.
+// checkUnitIsFree fails if a home's unit serves another home. Call it before changing, starting or stopping the unit,
+// because the other home may be newer than the record.
 func (s *System) checkUnitIsFree(home string) error {
 	name := instance.Of(home)
 	other := name.ConfiguredHome(s.Etc)
@@ -27,7 +27,7 @@ func tmpfilesFile(home string) string {
 	return "tmpfiles.d/" + instance.Of(home).Service() + "-attached.conf"
 }
 
-// unit returns the name of the unit that runs the manager, unless a script does.
+// unit returns the name of the manager's unit. It is unused if a script runs the manager.
 func (r *Record) unit() string { return instance.Of(r.Home).Unit() }
 
 // logHint says where the manager's log is.

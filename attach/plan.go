@@ -27,19 +27,19 @@ import (
 // Options are the operator's choices, from the command line.
 type Options struct {
 	Home         string
-	Member       string // its id; "": the invitation names it
-	Cluster      string // to found; "": it joins one
+	Member       string // the member's id; empty to take it from the invite
+	Cluster      string // the cluster to found; empty to join one
 	NoProducer   bool   // for a cluster without a producer, even if the node has a key
 	Producers    []string
-	Program      string // nodeos, where the old node's cannot be used
-	KeyFile      string // where the old configuration has no key
-	Unit         string // the old node's
+	Program      string // nodeos, if the old node's cannot be used
+	KeyFile      string // if the old configuration has no key
+	Unit         string // the old node's unit
 	PID          int
 	StartCommand string
 	StopCommand  string
-	ManagerStart string // "": systemd runs the manager
+	ManagerStart string // empty if systemd runs the manager
 	ManagerStop  string
-	Role         string // "producer" or "standby", for a node whose role cannot be observed; "": observe it
+	Role         string // "producer" or "standby" if the role cannot be observed; otherwise empty
 }
 
 // Plan is what attach will do.
@@ -51,7 +51,7 @@ type Plan struct {
 	Program    string
 	HTTP       string // node.http
 	P2P        string // node.p2p
-	Public     string // public_api.listen; "": the old node's API was not public
+	Public     string // public_api.listen; empty if the old node's API was not public
 	Schedule   []string
 	Logging    []byte
 
@@ -59,12 +59,12 @@ type Plan struct {
 	Env            map[string]string // node.env; the values may be secret
 	CPU            string            // node.cpu
 
-	kept    string // the old API's address, if nodeos goes on serving only the old paths there
+	kept    string // the old API address, if nodeos keeps serving only the old paths there
 	record  *Record
-	service map[string]string // files by path below /etc; nil: systemd does not run the manager
-	unit    service           // what they are made from
+	service map[string]string // files by path below /etc; nil without systemd
+	unit    service           // the source of those files
 
-	groups     []int // the old node's supplementary ones
+	groups     []int // the old node's supplementary groups
 	api        apiEndpoints
 	info       node.Info
 	evidence   evidence
@@ -213,7 +213,7 @@ func (p *Plan) readFiles() (layout dataLayout, err error) {
 
 // convert turns the old configuration into the manager's.
 func (p *Plan) convert(ctx context.Context, layout dataLayout) error {
-	help, _ := p.runNodeos(ctx, "--help") // without it, the trial run refuses what is misread
+	help, _ := p.runNodeos(ctx, "--help") // if this fails, the trial run catches misread options
 	c := converter{node: &p.Node, wanted: p.wantedKeys(), moved: layout.moved, usage: parseUsage(help), s: p.Settings}
 	if err := c.convert(string(p.config)); err != nil {
 		return err
@@ -257,7 +257,7 @@ func (p *Plan) decide(o Options) (err error) {
 	return p.checkAccounts(p.Producers)
 }
 
-// planService plans the manager's unit, or notes what the operator's own command has to provide.
+// planService plans the manager's unit, or notes what the operator's own command must provide.
 func (p *Plan) planService(ctx context.Context, s *System, o Options, layout dataLayout) error {
 	n, old := &p.Node, s.Proc.Tuning(p.Node.PID)
 	t := tuner{settings: p.Settings, systemd: o.ManagerStart == "", instance: instance.Of(o.Home)}
@@ -314,7 +314,7 @@ func (p *Plan) fillRecord(s *System, o Options, nodeOwner Owner) {
 	}
 	p.recordProgram()
 	if o.ManagerStart != "" {
-		p.record.Manager.Dir, _ = os.Getwd() // without one, the caller's folder of each later run
+		p.record.Manager.Dir, _ = os.Getwd() // if unknown, later runs use their own folder
 	}
 	if !n.Has("producer_api_plugin") {
 		p.record.ProducerAPI, p.record.ResumeAPI = Endpoint{}, Endpoint{}
@@ -385,7 +385,7 @@ func (p *Plan) writeFiles() error {
 	return writeAll(home, files)
 }
 
-// writeAll writes the files that have content below a folder.
+// writeAll writes the non-empty files into a folder.
 func writeAll(dir string, files map[string][]byte) error {
 	for name, text := range files {
 		if len(text) == 0 {

@@ -32,9 +32,9 @@ func runNodeos(ctx context.Context, p node.Program, option string, user *syscall
 	return out.String(), err
 }
 
-// checkGate tries nodeos with a signing gate, as its user.
+// checkGate tests nodeos with a signing gate, as its user.
 func (p *Plan) checkGate(ctx context.Context) error {
-	standIn, err := p.makeRehearsalDir() // for the home, which does not exist yet
+	standIn, err := p.makeRehearsalDir() // replaces the home, which does not exist yet
 	if err != nil {
 		return err
 	}

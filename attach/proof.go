@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// farWindow is the distance to our next window from which a ready node is proof enough.
+	// farWindow is how far away our next window must be for a ready node to count as proof.
 	farWindow = 30 * time.Second
-	// steadyTime is how long a node must stay ready for that.
+	// steadyTime is how long a node must stay ready to count as proof.
 	steadyTime = 2 * time.Second
 	// lateSlots is how long a block may take to appear.
 	lateSlots = 4
@@ -25,9 +25,9 @@ const (
 type observation struct {
 	now      time.Time
 	round    Round
-	signed   chain.Slot // of the newest block that it has signed
-	missing  string     // why it is not ready; "": no known obstacle
-	verified bool       // everything that production needs was checked, so it may be called ready without a block
+	signed   chain.Slot // slot of the newest block it signed
+	missing  string     // why it is not ready; empty if no obstacle is known
+	verified bool       // all prerequisites were checked, so it may count as ready without a block
 }
 
 // proof decides when a side has been seen to produce.
@@ -35,7 +35,7 @@ type proof struct {
 	side  string     // for messages
 	after chain.Slot // blocks up to this slot may be the other side's
 	late  bool       // the previous poll already found a missed window
-	ready time.Time  // since when nothing has been missing
+	ready time.Time  // when it became ready
 }
 
 // evaluate returns either the result for the operator, or what is still missing, or a Problem if the side has missed
@@ -97,7 +97,7 @@ func (m *move) checkThirdNode(ctx context.Context, state State) (known bool, err
 	if block == 0 {
 		return known, nil
 	}
-	// The old node may have signed that one, and been stopped since. Our next window will show which.
+	// That block may be from the old node, before it was stopped. Our next window will tell.
 	m.Say("a node outside of the cluster signed the block of %s: watching our next window", slotTime(block))
 	since = max(block.WindowLast(), m.slot())
 	wait := time.Duration(m.round.slots())*chain.SlotMillis*time.Millisecond + startTimeout
@@ -119,7 +119,7 @@ func (m *move) checkThirdNode(ctx context.Context, state State) (known bool, err
 	})
 }
 
-// slots is the length of a round and one window more.
+// slots returns the length of a round plus one window.
 func (r Round) slots() chain.Slot { return chain.Slot(len(r.Schedule)+1) * chain.WindowSlots }
 
 // latestOwnBlock returns the slot of our newest block that is after since and within the last round, or 0.

@@ -24,13 +24,13 @@ type Step string
 
 // The steps of attach, then those of detach.
 const (
-	Preparing Step = "preparing" // home, service, vote: the old node runs as before
+	Preparing Step = "preparing" // the member is being set up; the old node still runs
 	Stopping  Step = "stopping"  // the old node is being stopped; the cluster grants no lease
-	Taking    Step = "taking"    // it has ended, and the cluster may have taken over
+	Taking    Step = "taking"    // the old node has exited, and the cluster may have taken over
 	Attached  Step = "attached"
 	Yielding  Step = "yielding"  // the cluster is yielding production
 	Leaving   Step = "leaving"   // the cluster no longer signs: the manager may stop
-	Returning Step = "returning" // it is stopped: the old node may start
+	Returning Step = "returning" // the manager is stopped: the old node may start
 	Returned  Step = "returned"  // the old node was seen to work: the member may leave the cluster
 	Kept      Step = "kept"      // detached, and the old node stays stopped
 	Detached  Step = "detached"
@@ -53,12 +53,12 @@ type Record struct {
 
 	Owner   Owner    `json:"owner"`
 	Manager Manager  `json:"manager"`
-	Files   []string `json:"files"`  // made outside of the home
-	Others  bool     `json:"others"` // the member has left a cluster that still has others, which might produce
+	Files   []string `json:"files"`  // created outside the home
+	Others  bool     `json:"others"` // the member has left, and the remaining members might produce
 
-	// Earlier releases did not record the fields below: there, empty means unknown.
+	// Earlier releases did not record the fields below, so empty may mean unknown.
 
-	Process     running.Process `json:"process,omitzero"`      // PID with its start time: a later process may get the same number
+	Process     running.Process `json:"process,omitzero"`      // PID and start time, because PIDs are reused
 	Dir         string          `json:"dir,omitempty"`         // the old node's working directory, where its scripts are run
 	Resumed     bool            `json:"resumed,omitempty"`     // it starts paused, and was resumed through its API
 	Accounts    []string        `json:"accounts,omitempty"`    // its producer-name values
@@ -67,7 +67,7 @@ type Record struct {
 	ChainAPI    Endpoint        `json:"chain_api,omitzero"`    // serves get_info
 	ProducerAPI Endpoint        `json:"producer_api,omitzero"` // serves paused
 	ResumeAPI   Endpoint        `json:"resume_api,omitzero"`   // serves resume
-	OneStart    []string        `json:"one_start,omitempty"`   // names of its options that were for one start, such as snapshot
+	OneStart    []string        `json:"one_start,omitempty"`   // its one-time options, such as snapshot
 
 	OneStartInFiles  []string `json:"one_start_in_files,omitempty"` // those that attach found in the start line
 	PausedByArgument bool     `json:"paused_by_argument,omitempty"` // its command line has --pause-on-startup
@@ -79,16 +79,16 @@ type Record struct {
 
 	OldSeen  time.Time       `json:"old_seen,omitzero"` // when the old node was last seen running
 	Ending   running.Process `json:"ending,omitzero"`   // its process at that time
-	Launched time.Time       `json:"launched,omitzero"` // since when its start command may have run
+	Launched time.Time       `json:"launched,omitzero"` // earliest time its start command may have run
 	Peers    bool            `json:"peers,omitempty"`   // the cluster had other members when last checked
 	APIs     []string        `json:"apis,omitempty"`    // their URLs, after detach --keep-production
 	Found    []string        `json:"found,omitempty"`   // the entries that the home had before attach
 	Retired  string          `json:"retired,omitempty"` // the name under which the home is kept after detach
 
-	untrusted bool // root has read it, and another user could have written it: see vet
+	untrusted bool // read by root, but writable by another user; see vet
 }
 
-// Endpoint is where a nodeos serves a part of its API. The zero value means that it has none, or that it is unknown.
+// Endpoint is where a nodeos serves part of its API. The zero value means absent or unknown.
 type Endpoint struct {
 	Address string `json:"address"`        // HOST:PORT or unix:///PATH, as this host reaches it
 	Host    string `json:"host,omitempty"` // the Host header, if it must differ from Address
@@ -96,9 +96,9 @@ type Endpoint struct {
 
 // Manager is how this member's manager is started and stopped.
 type Manager struct {
-	Start string `json:"start,omitempty"` // command lines; empty: systemd runs it
+	Start string `json:"start,omitempty"` // command lines; empty if systemd runs it
 	Stop  string `json:"stop,omitempty"`
-	UID   int    `json:"uid"` // that it runs as
+	UID   int    `json:"uid"` // the user it runs as
 	GID   int    `json:"gid"`
 	Dir   string `json:"dir,omitempty"` // where the command lines are run
 }
@@ -132,8 +132,8 @@ func ReadRecord(home string) (*Record, error) {
 	return &r, nil
 }
 
-// write records the next step. Root keeps the file as its own, which tells a later run that the home's owner has not
-// changed it.
+// write records the next step. Root keeps ownership of the file, which proves to a later run that the home's owner has
+// not changed it.
 func (r *Record) write(step Step) error {
 	r.Step = step
 	text, err := json.MarshalIndent(r, "", "  ")
@@ -146,7 +146,7 @@ func (r *Record) write(step Step) error {
 	return r.Manager.asUser(func() error { return durable.Write(filepath.Join(r.Home, RecordName), text) })
 }
 
-// Lock excludes a second attach or detach of the same home or data, until it is released or the process ends.
+// Lock prevents a concurrent attach or detach of the same home or data, until it is released or the process ends.
 func Lock(dirs ...string) (release func(), err error) {
 	var held []*os.File
 	release = func() {

@@ -39,7 +39,7 @@ func (p *Plan) rehearse(ctx context.Context, s *System) error {
 	if err != nil {
 		return fmt.Errorf("attach: trial run of nodeos: %w", err)
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // only the trial's own chain is in it
+	defer func() { _ = os.RemoveAll(dir) }() // holds only the trial's chain
 	address, err := p.prepareRehearsal(ctx, dir)
 	if err != nil {
 		return fmt.Errorf("attach: trial run of nodeos: %w", err)
@@ -146,7 +146,7 @@ func (p *Plan) prepareRehearsal(ctx context.Context, dir string) (address string
 	}
 	var paths []string
 	err = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error { paths = append(paths, path); return err })
-	for _, path := range slices.Backward(paths) { // the folder last: until then, the user cannot swap anything in it
+	for _, path := range slices.Backward(paths) { // the folder last, so the user cannot swap files meanwhile
 		err = errors.Join(err, os.Lchown(path, p.Node.UID, p.Node.GID))
 	}
 	return address, err
@@ -182,10 +182,10 @@ func (p *Plan) rehearsalScript(dir string) string {
 type trialCommand struct {
 	cmd     *exec.Cmd
 	options child.Options
-	stop    func(*child.Process) // ends all that cmd has started
+	stop    func(*child.Process) // kills everything that cmd started
 }
 
-// directTrial is for a nodeos that runs below this process, and dies with it.
+// directTrial returns a trialCommand for a nodeos that is a child of this process, and dies with it.
 func directTrial(cmd *exec.Cmd) trialCommand {
 	return trialCommand{cmd, child.Options{DeathSignal: syscall.SIGKILL}, (*child.Process).Kill}
 }
@@ -212,7 +212,7 @@ func (p *Plan) rehearsalCommand(ctx context.Context, s *System, dir string, sand
 	}}
 }
 
-// transientUnit returns the options with which systemd-run waits for a command in a sandbox.
+// transientUnit returns the systemd-run options that run a command in a sandbox and wait for it.
 func transientUnit(sandbox []directive) []string {
 	args := []string{"--quiet", "--wait", "--pipe", "--collect"}
 	for _, d := range sandbox {

@@ -38,7 +38,7 @@ func (r Rehearsal) config(ctx context.Context, keys []string, stateHistory bool)
 			kept = append(kept, s)
 		}
 	}
-	// The size of the state would be allocated, and the temporary folder's disk does not matter.
+	// Avoid allocating the full state size, and ignore how full the temporary folder's disk is.
 	extra := []node.Setting{{Key: "resource-monitor-not-shutdown-on-threshold-exceeded", Value: "true"}}
 	for key, small := range map[string]string{"chain-state-db-size-mb": "128", "chain-state-db-guard-size-mb": "8"} {
 		i := slices.IndexFunc(template, func(s node.Setting) bool { return s.Key == key })
@@ -75,8 +75,8 @@ func namesExternalResource(key string) bool {
 	return slices.ContainsFunc(endings, func(oldNodeStop string) bool { return strings.HasSuffix(key, oldNodeStop) })
 }
 
-// isolate changes a setting so that a nodeos with it shares nothing with the live node and contacts no peer. An option
-// stays wherever it can, so that nodeos still refuses a name that it does not know.
+// isolate changes a setting so that the trial shares nothing with the live node and contacts no peer. Options are kept
+// where possible, so that nodeos still rejects unknown names.
 func (r Rehearsal) isolate(s node.Setting, api string, port func() string) (isolated node.Setting, keep bool) {
 	switch s.Key {
 	case "p2p-peer-address", "p2p-auto-bp-peer", "p2p-bp-gossip-endpoint", "p2p-server-address", "checkpoint",
@@ -108,7 +108,7 @@ func (r Rehearsal) isolate(s node.Setting, api string, port func() string) (isol
 // sparePorts hands out loopback addresses. They stay taken until release, so that none is handed out twice.
 type sparePorts struct {
 	held []net.Listener
-	err  error // the first one
+	err  error // the first error
 }
 
 func (s *sparePorts) take(ctx context.Context) string {

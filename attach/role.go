@@ -41,9 +41,9 @@ type evidence struct {
 	current       bool            // its head block is at most a round old
 	savanna       bool            // nodeos pauses itself when votes are missing
 	signed        answer          // the chain has a block of its accounts from the last round
-	signedHere    answer          // by its log, it produced that block; no: it received it
+	signedHere    answer          // its log shows that it produced (yes) or received (no) that block
 	logsBlocks    bool            // its log has a block that it produced within the last round, for whatever account
-	registered    answer          // outside the schedule: the system contract has one of its keys for the account
+	registered    answer          // if unscheduled: one of its keys is registered for the account
 	unknownReason string          // why the schedules or the pause flag are unknown
 }
 
@@ -51,11 +51,11 @@ type evidence struct {
 type verdict struct {
 	produces answer
 	why      string
-	harmless bool // although it is unknown: none of its accounts has a slot
+	harmless bool // unknown, but harmless because none of its accounts has a slot
 }
 
 // evaluate decides whether the old node is the producer. Both mistakes are costly: a wrong yes makes the cluster sign
-// beside the real producer, and a wrong no leaves the account without a signer.
+// alongside the real producer, and a wrong no leaves the account without a signer.
 func (e evidence) evaluate() verdict {
 	switch {
 	case len(e.accounts) == 0 && e.logsBlocks:
@@ -182,8 +182,8 @@ func hasKey(producer node.Producer, keys []string) bool {
 	return listed && producer.SignableWith(keys)
 }
 
-// chooseKind makes a relay of a node that produces nothing. One that joins with a key is a standby, unless the operator
-// says otherwise.
+// chooseKind decides whether the node becomes a relay. A non-producing node does, except that one joining with a key
+// becomes a standby by default.
 func (p *Plan) chooseKind(o Options) error {
 	s := p.Settings
 	signs := len(p.evidence.accounts)+len(o.Producers) > 0 || p.evidence.logsBlocks || o.KeyFile != ""

@@ -15,7 +15,7 @@ type Round struct{ Schedule, Ours []string }
 
 func (r Round) ours(account string) bool { return slices.Contains(r.Ours, account) }
 
-// gap is the longest time between two windows of ours; 0 if every slot is ours, or none.
+// gap returns the longest time between two of our windows; 0 if all slots or none are ours.
 func (r Round) gap() time.Duration {
 	if !slices.ContainsFunc(r.Schedule, r.ours) {
 		return 0

@@ -15,29 +15,29 @@ import (
 
 // State is what this member's manager knows of the cluster.
 type State struct {
-	Members int    // all of them
+	Members int    // total count
 	Voter   bool   // this member votes
 	Node    string // the state of this member's node
-	Fit     string // a member that could produce now; "": none
-	Ready   bool   // this member's could
-	Reason  string // why not
+	Fit     string // a member that could produce now, if any
+	Ready   bool   // this member's node could produce now
+	Reason  string // why it is not ready
 	Round
 
 	Finalizers map[string][]string // the public BLS keys of the other members, by member
 	Needed     bool                // the other members have no quorum without this one
 	APIs       []string            // the URLs of the other members
 	NodeAPI    Endpoint            // of this member's node
-	Lease      *Lease              // nil: not reported
+	Lease      *Lease              // nil if not reported
 
 	VotesOutside bool // the chain has a finalizer key of ours, and no member has it
 }
 
 // Lease is the cluster's signing lease.
 type Lease struct {
-	Holder  string     // the member that may sign now; "": none
+	Holder  string     // the member that may sign now, if any
 	Fit     bool       // the holder's node is fit to produce
-	Yielded chain.Slot // the first slot that is left to a node outside of the cluster; 0: production was not yielded
-	Signed  chain.Slot // the newest slot with a block that a member signed; 0: none was seen
+	Yielded chain.Slot // the first slot left to a node outside the cluster; 0 if not yielded
+	Signed  chain.Slot // the newest slot that a member was seen to sign, or 0
 }
 
 // holder returns the member that may sign now and is not yielding, or "".
@@ -51,14 +51,14 @@ func (s State) holder() string {
 // Cluster is this member's manager.
 type Cluster interface {
 	State(ctx context.Context) (State, error)
-	Yield(ctx context.Context, reason string) (next string, err error) // when our next window begins, if that is known
+	Yield(ctx context.Context, reason string) (next string, err error) // next is the start of our next window, if known
 	TakeOver(ctx context.Context) error
-	HandOver(ctx context.Context) error // production, to another member
-	Remove(ctx context.Context) error   // this member, from the cluster
+	HandOver(ctx context.Context) error // moves production to another member
+	Remove(ctx context.Context) error   // removes this member from the cluster
 }
 
-// Steps carries out a plan, and undoes it. Canceling the context ends a run only while both sides are as they were.
-// After that the run finishes, since half a move leaves no signer.
+// Steps carries out a plan, and undoes it. Canceling the context ends a run only while both sides are unchanged. After
+// that the run finishes, since half a move leaves no signer.
 type Steps struct {
 	System  *System
 	Cluster Cluster

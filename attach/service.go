@@ -44,8 +44,8 @@ type service struct {
 	proc       running.Proc
 }
 
-// writable returns the folders to open for writing, without links. systemd makes each one a mount of its own, and a
-// file cannot be renamed from one mount to another, so folders that exchange files get their common parent instead.
+// writable returns the folders to make writable, with symlinks resolved. systemd makes each one a separate mount, and a
+// file cannot be renamed across mounts, so folders that exchange files get their common parent instead.
 func (v service) writable() []string {
 	var all []string
 	for _, dir := range v.writes {
@@ -65,7 +65,7 @@ func (v service) writable() []string {
 	return v.outermost(all)
 }
 
-// outermost leaves out the folders that lie within another one on the same mount.
+// outermost drops folders that are inside another one on the same mount.
 func (v service) outermost(dirs []string) (kept []string) {
 	for _, dir := range dirs {
 		point, _ := v.proc.Mount(dir)
@@ -81,7 +81,7 @@ func (v service) outermost(dirs []string) (kept []string) {
 
 // directives are the additions to the unit's [Service] section, without its command.
 func (v service) directives() []directive {
-	// With RemoveIPC, each stop would delete the user's files in /dev/shm, where some keep the state.
+	// With RemoveIPC, each stop would delete the user's files in /dev/shm, where some operators keep the state.
 	all := []directive{{"User", strconv.Itoa(v.uid)}, {"Group", strconv.Itoa(v.gid)}, {"RemoveIPC", "no"}}
 	for _, group := range v.groups {
 		all = append(all, directive{"SupplementaryGroups", strconv.Itoa(group)})
@@ -102,7 +102,7 @@ func (v service) directives() []directive {
 	return append(all, v.tuning...)
 }
 
-// paths are all that the service must see, each as written and with its links followed.
+// paths returns every path that the service must see, both as written and with symlinks resolved.
 func (v service) paths() (all []string) {
 	for _, path := range slices.Concat([]string{v.home}, v.writes, v.reads) {
 		all = append(all, path, nodedirs.Resolve(path))
@@ -232,7 +232,7 @@ func hasOtherUsersFiles(dir string) bool {
 	return found
 }
 
-// inOtherUsersPrivateDir reports whether a path is, or lies below, another user's private file or folder.
+// inOtherUsersPrivateDir reports whether a path is, or is inside, another user's private file or folder.
 func inOtherUsersPrivateDir(path string) bool {
 	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
 		if info, err := os.Stat(path); err == nil && info.Mode()&0o005 != 0o005 {
@@ -319,7 +319,7 @@ func (s *System) writeWorldReadable(file, text string) error {
 	return errors.Join(durable.Write(file, []byte(text)), os.Chmod(file, 0o644))
 }
 
-// uninstall removes the unit's additions, unless they are another home's by now.
+// uninstall removes the unit's additions, unless they now belong to another home.
 func (s *System) uninstall(ctx context.Context, r *Record) error {
 	if ours := s.checkUnitIsFree(r.Home) == nil; !ours || len(r.Files) == 0 {
 		return nil
@@ -329,7 +329,7 @@ func (s *System) uninstall(ctx context.Context, r *Record) error {
 			return err
 		}
 		if strings.HasSuffix(filepath.Dir(file), ".service.d") {
-			_ = os.Remove(filepath.Dir(file)) // if nothing else is in it
+			_ = os.Remove(filepath.Dir(file)) // only if empty
 		}
 	}
 	_, err := s.Run(ctx, "systemctl", "daemon-reload")

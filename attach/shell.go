@@ -18,8 +18,8 @@ import (
 	"roundtable/internal/lib/child"
 )
 
-// Root runs a command line of the operator as root only if it has to, and never if that would run a program which
-// another user can change.
+// An operator's command line runs as root only if it has to, and never if that would run a program that another user
+// can change.
 
 var (
 	// userSwitch matches the start of a command that runs its arguments as another user.
@@ -35,8 +35,8 @@ var (
 
 // shellCommand is one of the operator's command lines.
 type shellCommand struct {
-	line, dir string // dir "" is the current folder
-	forNode   bool   // it starts or stops the old node, rather than the manager, which gives up root itself
+	line, dir string // an empty dir means the current folder
+	forNode   bool   // controls the old node, not the manager (which drops root by itself)
 }
 
 func (r *Record) nodeCommand(line string) shellCommand { return shellCommand{line, r.Dir, true} }
@@ -45,7 +45,7 @@ func (r *Record) managerCommand(line string) shellCommand {
 	return shellCommand{line, r.Manager.Dir, false}
 }
 
-// asRoot reports whether root runs a command with its own rights.
+// asRoot reports whether a command keeps root's privileges.
 func (r *Record) asRoot(c shellCommand) bool {
 	if r.Manager.UID == 0 {
 		return true
@@ -75,7 +75,7 @@ func (r *Record) checkCommands() error {
 	return nil
 }
 
-// missingProgram returns the path with which a command line begins, if there is no such file.
+// missingProgram returns the path at the start of a command line, if that file does not exist.
 func (c shellCommand) missingProgram() string {
 	first, _, _ := strings.Cut(strings.TrimSpace(c.line), " ")
 	if !strings.Contains(first, "/") || pathWord.FindString(first) != first {
@@ -88,7 +88,7 @@ func (c shellCommand) missingProgram() string {
 	return path
 }
 
-// describeUser says as whom a command runs, if that is not the caller.
+// describeUser names the user that a command runs as, if that is not the caller.
 func (r *Record) describeUser(c shellCommand) string {
 	if c.line == "" || os.Geteuid() != 0 || r.asRoot(c) {
 		return ""
@@ -120,14 +120,14 @@ func loginOf(uid int) string {
 	return fmt.Sprintf("export HOME=%s USER=%s LOGNAME=%[2]s; ", shellQuoted(account.HomeDir), shellQuoted(account.Username))
 }
 
-// withoutSwitchTo removes a leading change to a user, which that user could not make.
+// withoutSwitchTo removes a leading su, sudo or runuser to a user, since that user could not run it.
 func withoutSwitchTo(uid int, line string) string {
 	name := regexp.QuoteMeta(userName(uid))
 	line = regexp.MustCompile(`^\s*(runuser|sudo)\s+-u\s+`+name+`\s+(--\s+)?`).ReplaceAllString(line, "")
 	return regexp.MustCompile(`^\s*(su|runuser)\s+(-l?\s+)?`+name+`\s+-c\s+`).ReplaceAllLiteralString(line, `/bin/sh -c `)
 }
 
-// needsRoot reports whether a command line, or a script of root's that it names, calls a tool that needs root.
+// needsRoot reports whether a command line, or a root-owned script that it names, calls a tool that needs root.
 func needsRoot(line, dir string) bool {
 	const maxDepth = 3
 	var search func(text string, depth int) bool
@@ -144,8 +144,8 @@ func needsRoot(line, dir string) bool {
 	return search(line, 0)
 }
 
-// foreignFile returns a file that a command line would run, obey or overwrite with the caller's rights, and that not
-// only root can change; "" if it finds none.
+// foreignFile returns a file that a command line would run, take instructions from or overwrite with the caller's
+// rights, and that a non-root user can change; "" if it finds none.
 func (r *Record) foreignFile(c shellCommand) string {
 	dir := c.dir
 	for _, command := range commandEnd.Split(c.line, -1) {
@@ -179,7 +179,8 @@ func (r *Record) switchesToUser(command string) bool {
 	return userSwitch.MatchString(command) && regexp.MustCompile(`[\s=](`+user+`)([\s:]|$)`).MatchString(command)
 }
 
-// filesRun returns those words of a command that name a program. A tool of root's may take its orders from any file.
+// filesRun returns the words of a command that name a program. For a root tool, any file counts, since it may hold
+// instructions.
 func filesRun(words []string, dir string, isTool bool) (files []string) {
 	for i, word := range words {
 		info, err := os.Stat(nodedirs.Under(dir, word))
@@ -215,7 +216,7 @@ func isInterpreter(word string) bool {
 	return word == "." || slices.Contains(wrappers, name) || slices.Contains([]string{"source", "python", "perl", "node"}, name)
 }
 
-// isRoots reports whether only root can change what a path leads to.
+// isRoots reports whether only root can change or redirect a path.
 func isRoots(path string) bool {
 	return durable.Walk(path, func(_ string, info fs.FileInfo) error {
 		if !onlyRootWrites(info) {

@@ -14,12 +14,12 @@ import (
 	"roundtable/node/running"
 )
 
-// A main-net node writes its state for minutes after it has stopped signing.
+// A mainnet node spends minutes writing its state after it has stopped signing.
 
-// closedFor is how long the old node's API must have been closed, so that its last blocks have spread.
+// closedFor is how long the old node's API must have been closed, so that its last blocks have propagated.
 const closedFor = time.Second
 
-// watchableAPI returns the old node's producer API if it answers, and production may move before that node has exited.
+// watchableAPI returns the old node's producer API, provided that it answers and an early takeover is allowed.
 func (m *move) watchableAPI(ctx context.Context) Endpoint {
 	if !m.early || m.r.Config == "" || m.probe(ctx, m.r.ProducerAPI) != nil {
 		return Endpoint{}
@@ -35,7 +35,8 @@ func (m *move) probe(ctx context.Context, e Endpoint) error {
 }
 
 // takeOverEarly gives production to another member while the old node is still exiting. nodeos closes its listener only
-// after its main loop, which signs, has ended for good; a timeout proves nothing. The guard keeps a new one from starting.
+// after its main loop, which signs, has ended for good; a timeout proves nothing. The guard keeps a new nodeos from
+// starting.
 func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 	if e.api.Address == "" {
 		return nil
@@ -76,7 +77,7 @@ func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 	return nil
 }
 
-// pollWhile is pollUntil with a limit that begins again if the work is found to advance.
+// pollWhile is like pollUntil, but restarts the time limit while advances reports progress.
 func (m *move) pollWhile(ctx context.Context, limit time.Duration, what string,
 	check func(context.Context) (missing string, err error), advances func() bool,
 ) error {
@@ -87,7 +88,7 @@ func (m *move) pollWhile(ctx context.Context, limit time.Duration, what string,
 	}
 }
 
-// awaitExit waits for as long as the node on the data works.
+// awaitExit polls check, and keeps waiting while the node that uses the data is busy.
 func (m *move) awaitExit(ctx context.Context, what string, check func(context.Context) (string, error)) error {
 	return m.pollWhile(ctx, exitTimeout, what, check, func() bool {
 		nodes, _ := m.host.Using(m.r.Data)
@@ -95,7 +96,7 @@ func (m *move) awaitExit(ctx context.Context, what string, check func(context.Co
 	})
 }
 
-// works watches a process for a moment, and reports whether it processes data.
+// works samples a process briefly, and reports whether it is processing data.
 func works(ctx context.Context, pid int) bool {
 	const moment = 5 * time.Second
 	group, err := syscall.Getpgid(pid)

@@ -14,7 +14,7 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
-// riskyOption is an option of nodeos that does harm when a start line repeats it.
+// riskyOption is a nodeos option that does harm if it is used at every start.
 type riskyOption struct {
 	name     string
 	destroys bool // it deletes data; the others make the start fail or take long
@@ -29,7 +29,7 @@ var riskyOptions = []riskyOption{
 	{"snapshot", false},
 }
 
-// optionSources maps the names of risky options to where a start line has them.
+// optionSources maps each risky option in a start line to where it was found.
 type optionSources map[string]string
 
 func (m optionSources) names() []string { return slices.Sorted(maps.Keys(m)) }
@@ -65,7 +65,7 @@ func (m *move) checkOneStart(ctx context.Context) error {
 // oneStartOptions searches the old node's start line, and the scripts and environment files that it names.
 func (s *System) oneStartOptions(ctx context.Context, r *Record) optionSources {
 	line, name := r.Owner.Start, "the start command"
-	switch o := r.Owner; { // without an answer nothing is found, which checkOneStart does not take for "none"
+	switch o := r.Owner; { // a failure finds nothing, which checkOneStart does not mistake for "none"
 	case o.Unit != "":
 		line, _ = s.Run(ctx, "systemctl", "show", "--property=ExecStart,ExecStartPre,Environment,EnvironmentFiles", o.Unit)
 		name = o.Unit
@@ -119,7 +119,8 @@ func candidates(word string, dirs []string) (files []string) {
 	return files
 }
 
-// readScript reads a file that could be a script or a list of variables. Logs are not: nodeos prints its arguments.
+// readScript reads a file that could be a script or an environment file. It skips logs, because nodeos logs its
+// arguments.
 func readScript(file string) (text string, ok bool) {
 	const maxSize = 64 << 10
 	info, err := os.Stat(file)

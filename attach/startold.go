@@ -18,9 +18,9 @@ import (
 type oldNodeStart struct {
 	*move
 	proof         proof
-	ownerRestored bool      // the owner of a node that was already running may start it again
+	ownerRestored bool      // the owner of an already running node has been re-enabled
 	launched      time.Time // when the start command began
-	pid           int       // of the node at the last poll
+	pid           int       // the node's, at the last poll
 	pidSince      time.Time
 	api           apiEndpoints
 	logRead       time.Time
@@ -98,7 +98,8 @@ func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err e
 	return "no process uses the data", nil
 }
 
-// findAPI finds the API of a node that has just appeared. What its process does not show is taken from the record.
+// findAPI finds the API of a node that has just appeared. It falls back on the record if the process does not reveal
+// it.
 func (c *oldNodeStart) findAPI(ctx context.Context, n *running.Node) apiEndpoints {
 	r := c.r
 	found, err := c.System.endpoints(ctx, n)
@@ -120,7 +121,7 @@ func (c *oldNodeStart) readChain(ctx context.Context) (info node.Info, s node.Sc
 	return info, s, err
 }
 
-// identity returns the node's accounts and keys, as its process shows them or else as they were recorded.
+// identity returns the node's accounts and keys, from its process or else from the record.
 func (c *oldNodeStart) identity(n *running.Node) (accounts, keys []string) {
 	if len(n.Settings) == 0 {
 		return c.r.Accounts, c.r.Keys
@@ -215,14 +216,14 @@ func (r *Record) missingKeyError(s keyMatch) error {
 	}
 }
 
-// awaitStandby waits until a node that must not sign runs, and checks that it cannot.
+// awaitStandby waits until a node that must not sign is running, and checks that it cannot sign.
 func (c *oldNodeStart) awaitStandby(ctx context.Context, n *running.Node) (missing string, err error) {
 	r := c.r
 	errCanSign := &Problem{
 		"the old node was a standby, but has started with the producer's key and is not paused: it was stopped again",
 		"configure it with pause-on-startup, then repeat the command",
 	}
-	if c.start != nil && r.Paused && len(n.Settings) > 0 && !startsPaused(n.Settings) { // before it can sign
+	if c.start != nil && r.Paused && len(n.Settings) > 0 && !startsPaused(n.Settings) { // catch it before it can sign
 		c.mustStop = true
 		return "", errCanSign
 	}

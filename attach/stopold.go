@@ -15,7 +15,7 @@ import (
 // lingerTime is how long the old node's forks may outlive it before they get SIGTERM.
 const lingerTime = 5 * time.Second
 
-// stopOld returns when no process of the old node is left, and nothing can start it again.
+// stopOld stops the old node, waits for all its processes to exit, and keeps it from starting again.
 func (m *move) stopOld(ctx context.Context) error {
 	r := m.r
 	old, err := m.oldNodesWithoutOrphans(ctx)
@@ -73,12 +73,12 @@ type oldNodeStop struct {
 	stop     *job
 	began    time.Time
 	initial  []running.Process // the processes at that time
-	orphaned time.Time         // when they had all ended, and others were left
-	signaled bool              // those others were sent SIGTERM
+	orphaned time.Time         // when they had all exited, leaving orphans
+	signaled bool              // the orphans were sent SIGTERM
 	head     uint32
 
-	api      Endpoint  // whose closing shows that the node's main loop is over; zero: none
-	closed   time.Time // since when it has refused connections
+	api      Endpoint  // closes when the node's main loop ends; zero if not watched
+	closed   time.Time // when api began to refuse connections
 	tookOver bool
 }
 

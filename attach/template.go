@@ -14,8 +14,8 @@ import (
 	"roundtable/node/running"
 )
 
-// oneStartOptions only apply to the start that they were given for: later they would destroy or replace data, end the
-// node, or be refused.
+// oneStartOptions are meant for a single start: repeated, they would destroy or replace data, stop the node, or be
+// refused.
 var oneStartOptions = []string{
 	"snapshot", "genesis-json", "genesis-timestamp", "delete-all-blocks", "delete-state-history", "replay-blockchain",
 	"hard-replay-blockchain", "truncate-at-block", "terminate-at-block",
@@ -31,7 +31,7 @@ func oneStart(n *running.Node) (names []string) {
 	return names
 }
 
-// replaced are the options that the manager sets itself, with where their values go.
+// replaced maps the options that the manager sets itself to their replacements.
 var replaced = map[string]string{
 	"producer-name": "cluster.producers", "pause-on-startup": "set by Roundtable",
 	"keosd-provider-timeout": "set by Roundtable",
@@ -49,7 +49,7 @@ type Settings struct {
 	dropped []string // what is not carried over, without secrets
 	remote  []string // the public keys that the old node signs with through Keosd
 	reads   []string // files that the node must be able to read
-	sockets []string // that it creates
+	sockets []string // sockets that the node creates
 }
 
 func (s *Settings) change(format string, args ...any) { note(&s.Changes, format, args...) }
@@ -66,13 +66,13 @@ func note(lines *[]string, format string, args ...any) {
 type converter struct {
 	node   *running.Node
 	wanted []string          // the keys that sign blocks on the chain; nil if they are unknown
-	moved  map[string]string // see places
+	moved  map[string]string // see dataLayout.moved
 	usage  usage
 	lines  []string
 	s      *Settings
 }
 
-// convert converts the text of config.ini. Comments stay, without the keys in them.
+// convert converts the text of config.ini. Comments are kept, with any keys masked.
 func (c *converter) convert(text string) error {
 	given := nodeargs.Parse(c.node.Args).Settings()
 	for i, g := range given {
@@ -123,7 +123,7 @@ func (c *converter) convertArgument(g options.Setting) error {
 	case strings.Contains(g.Value, "#") && !slices.Contains(oneStartOptions, g.Key): // it would start a comment
 		c.s.Args = append(c.s.Args, "--"+g.Key+"="+g.Value)
 		return nil
-	case g.Key == "force-all-checks": // config.ini cannot have it
+	case g.Key == "force-all-checks": // not allowed in config.ini
 		c.s.Args = append(c.s.Args, "--"+g.Key)
 		return nil
 	case g.Value == "" && !c.usage[g.Key]:
@@ -140,7 +140,7 @@ func (c *converter) convertSetting(s options.Setting, line string) error {
 		return nil
 	case s.Key == "signature-provider":
 		return c.convertProvider(s.Value, line)
-	case s.Key == "private-key": // of EOSIO 1.x: ["PUBLIC","PRIVATE"]
+	case s.Key == "private-key": // EOSIO 1.x format: ["PUBLIC","PRIVATE"]
 		f := strings.Split(strings.Trim(s.Value, `[] `), ",")
 		return c.key(strings.Trim(f[len(f)-1], `" `))
 	case s.Key == "http-server-address", s.Key == "protocol-features-dir", c.moved[s.Key] != "": // noted elsewhere

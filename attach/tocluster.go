@@ -15,8 +15,8 @@ const (
 	stuckTimeout = time.Minute
 )
 
-// toCluster stops the old node and, if that produced, lets the cluster take over. As a last resort it accepts another
-// member's node; otherwise this member's must be ready too.
+// toCluster stops the old node and, if it was the producer, lets the cluster take over. With lastResort, any member's
+// node is enough; otherwise this member's must be ready too.
 func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 	m.early = m.signs && !lastResort
 	err := m.stopOld(ctx)
@@ -30,7 +30,7 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 		return err
 	}
 	t := &takeover{move: m, lastResort: lastResort}
-	// The manager ends a start that hangs.
+	// No limit is needed while the node starts: the manager aborts a hung start.
 	starts := func() bool { state, _ := m.state(ctx); return state.Node == "starting" }
 	if err := m.pollWhile(ctx, readyTimeout, "the cluster", t.step, starts); err != nil {
 		if _, broken := errors.AsType[*Problem](err); t.result != "" && !broken { // this member's node is merely slow
@@ -64,12 +64,12 @@ type takeover struct {
 	*move
 	lastResort bool
 	last       State
-	result     string    // how the cluster was seen to work; "": it was not yet
-	oldPID     int       // of an old node that runs again
-	oldSince   time.Time // since when
-	ownSince   time.Time // since when the manager's node has had the data to itself
+	result     string    // evidence that the cluster works; empty until then
+	oldPID     int       // an old node that is running again
+	oldSince   time.Time // when oldPID appeared
+	ownSince   time.Time // when the manager's node became the data's only user
 	reason     string    // why this member is unfit
-	reasonAt   time.Time // since when
+	reasonAt   time.Time // when reason last changed
 	proof      *proof    // nil before the cluster has taken over
 }
 
@@ -97,7 +97,8 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 	if missing == "" && !state.Ready && !t.lastResort {
 		missing = "this member's node is not ready: " + state.Reason
 	}
-	// A node that loads or replays may take long. One that runs and stays unfit for one reason will not get better.
+	// A node that is loading or replaying may take long. A running one that stays unfit for the same reason will not
+	// recover.
 	if missing != t.reason || state.Node != "running" && state.Node != "failed" {
 		t.reason, t.reasonAt = missing, t.Now()
 	}
@@ -138,7 +139,7 @@ func (t *takeover) produce(ctx context.Context, state State) (missing string, er
 		if missing, err := t.mayTakeOver(state); missing != "" || err != nil {
 			return missing, err
 		}
-		t.yielded = false // also if the answer is lost
+		t.yielded = false // even if the answer is lost
 		if err := t.Cluster.TakeOver(ctx); err != nil {
 			return "", err
 		}
@@ -150,7 +151,7 @@ func (t *takeover) produce(ctx context.Context, state State) (missing string, er
 	return missing, err
 }
 
-// mayTakeOver waits until the manager's node has the data. From then on no old node can start on it.
+// mayTakeOver requires that the manager's node holds the data. From then on, no old node can start on it.
 func (t *takeover) mayTakeOver(state State) (missing string, err error) {
 	if !t.lastResort && state.Node != "running" {
 		runs, err := t.managedRuns()

@@ -12,7 +12,7 @@ import (
 	"roundtable/node"
 )
 
-// toOld stops the manager, starts the old node, and returns when that is seen to work.
+// toOld stops the manager, starts the old node, and waits until it is seen to work.
 func (m *move) toOld(ctx context.Context) error {
 	r := m.r
 	if m.signs {
@@ -51,8 +51,8 @@ func (m *move) toOld(ctx context.Context) error {
 	return err
 }
 
-// ensureYield returns when it is certain that the cluster will not sign beside the old node. The record is not enough:
-// since it was written, an operator may have run roundtable takeover on any member.
+// ensureYield makes certain that the cluster will not sign alongside the old node. The record is not enough: since it
+// was written, an operator may have run roundtable takeover on any member.
 func (m *move) ensureYield(ctx context.Context) error {
 	r := m.r
 	_, stateErr := m.state(ctx)

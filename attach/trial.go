@@ -16,15 +16,15 @@ import (
 
 // Rehearsal is a node's configuration, for nodeos itself to check.
 type Rehearsal struct {
-	Program   node.Program // without options for one start
+	Program   node.Program // without one-time options
 	Template  string       // the operator's lines of config.ini
-	DataDir   string       // the live one; only ABI files are read from it
+	DataDir   string       // the live data folder; only ABI files are read from it
 	Producers []string     // none for a node that never signs
 }
 
 // Run starts nodeos as the calling user on an empty chain in a temporary folder, with none of the live node's folders,
-// ports and peers, and stops it as soon as its API answers. A *Problem means that nodeos refuses the configuration; with
-// any other error that is unknown.
+// ports and peers, and stops it as soon as its API answers. A *Problem means that nodeos refuses the configuration; any
+// other error is inconclusive.
 func (r Rehearsal) Run(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
 	defer cancel()
@@ -49,7 +49,7 @@ func (r Rehearsal) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // only the trial's own chain is in it
+	defer func() { _ = os.RemoveAll(dir) }() // holds only the trial's chain
 	if err := os.WriteFile(filepath.Join(dir, "config.ini"), config, 0o600); err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (r Rehearsal) Run(ctx context.Context) error {
 	}
 }
 
-// locksMemory reports a setting that needs the service's limits, which the caller's shell lacks.
+// locksMemory reports whether a setting needs the service's resource limits, which the caller's shell lacks.
 func locksMemory(s node.Setting) bool { return s.Key == "database-map-mode" && s.Value == "locked" }
 
 // isolatedArgs leaves out the arguments that reach outside of the trial, or would allocate the live state's size.

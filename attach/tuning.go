@@ -21,12 +21,12 @@ import (
 type tuner struct {
 	instance   instance.Name
 	settings   *Settings
-	systemd    bool // runs the manager
+	systemd    bool // systemd runs the manager
 	directives []directive
 	cpu        string // node.cpu
 }
 
-// carry keeps a setting if systemd runs the manager. Otherwise only the operator's command could.
+// carry keeps a setting if systemd runs the manager. Otherwise it is left to the operator's command.
 func (t *tuner) carry(what string, directives ...directive) {
 	if !t.systemd {
 		t.settings.drop("%s; set it in --manager-start if nodeos needs it", what)
@@ -62,7 +62,7 @@ func serviceTuning(init running.Tuning) running.Tuning {
 	return t
 }
 
-// tune compares the old node's tuning with what the new node would have without help.
+// tune compares the old node's tuning with the new node's defaults.
 func (t *tuner) tune(old, base running.Tuning) {
 	drop := t.settings.drop
 	t.affinity(old, base.CPUs)
@@ -155,8 +155,8 @@ var (
 	}
 )
 
-// environment keeps the variables that affect nodeos and names the others, never with their values. With inherits, the
-// manager gets this process' environment. The variables of a container refer to its own libraries.
+// environment keeps the variables that affect nodeos and lists the others, never with their values. With inherits, the
+// manager gets this process's environment. A container's variables are not kept, since they refer to its own libraries.
 func (p *Plan) environment(inherits bool) {
 	var inherited, lost []string
 	if inherits {
@@ -208,7 +208,7 @@ func (p *Plan) environ() []string {
 	return env
 }
 
-// log notes where nodeos' lines go, and that a log file stops growing.
+// log notes where nodeos' output will go, and that its old log file stops growing.
 func (t *tuner) log(old running.Tuning) {
 	t.settings.change("nodeos' log: now in the manager's, where its lines begin differently; " +
 		"see the manual, The lines of nodeos")
@@ -231,7 +231,7 @@ func (p *Plan) noteUnitCommands(ctx context.Context, s *System, unit string) {
 	}
 }
 
-// notePeers notes the peers that were added through the API, which no configuration has.
+// notePeers notes the peers that were added through the API, and so are in no configuration file.
 func (p *Plan) notePeers(ctx context.Context) {
 	address := p.Node.Endpoint("net_ro")
 	if address == "" || !p.Node.Has("net_api_plugin") {

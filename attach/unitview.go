@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// Unit is a manager's installed unit, as the properties that systemctl show prints.
+// Unit holds the properties of a manager's installed unit, as printed by systemctl show.
 type Unit map[string]string
 
 // ParseUnit reads the output of systemctl show.
@@ -74,7 +74,7 @@ func (u Unit) RequiredPaths() (paths []string) {
 // lists reports whether a property with a list of folders covers a path.
 func (u Unit) lists(path, property string) bool {
 	for _, entry := range listEntries(u[property]) {
-		parts := strings.Split(strings.TrimLeft(entry, "-+"), ":") // of a bind mount: source, destination, options
+		parts := strings.Split(strings.TrimLeft(entry, "-+"), ":") // a bind mount is source:destination:options
 		dir := parts[min(1, len(parts)-1)]
 		if property == "StateDirectory" {
 			dir = filepath.Join("/var/lib", parts[0])

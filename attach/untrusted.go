@@ -18,10 +18,10 @@ import (
 	"roundtable/node"
 )
 
-// Earlier releases gave the record to the home's owner, who can also replace root's. Root acts on such a record only as
-// that user, or where files of its own confirm it.
+// Earlier releases made the home's owner own the record, and that user can also replace a root-owned one. Root acts on
+// such a record only as that user, or where root's own files confirm it.
 
-// distrust marks a record as written by the owner of its file, or else of its home.
+// distrust marks a record as untrusted, and attributes it to the owner of its file, or else of its home.
 func (r *Record) distrust(file fs.FileInfo) error {
 	uid, _ := ownerOf(file)
 	if home, err := os.Stat(r.Home); uid == 0 && err == nil {
@@ -43,7 +43,8 @@ func (r *Record) distrust(file fs.FileInfo) error {
 	return nil
 }
 
-// vet removes from an untrusted record what root can work out itself, and refuses one that it cannot confirm.
+// vet replaces the fields of an untrusted record that root can derive itself, and refuses a record that it cannot
+// confirm.
 func (s *System) vet(ctx context.Context, r *Record) error {
 	if !r.untrusted {
 		return r.checkCommands()
@@ -56,7 +57,8 @@ func (s *System) vet(ctx context.Context, r *Record) error {
 	}
 	doubt := s.unconfirmed(ctx, r)
 	if doubt == "" {
-		// Detach removes the evidence, and may have to be repeated. So root adopts a record without command lines.
+		// Detach removes the evidence, and may have to be repeated. So a record without command lines is trusted from
+		// now on.
 		r.untrusted = r.Owner.Start+r.Owner.Stop+r.Manager.Start+r.Manager.Stop != ""
 		return nil
 	}
@@ -68,7 +70,7 @@ func (s *System) vet(ctx context.Context, r *Record) error {
 	}
 }
 
-// unconfirmed describes the first order of a record that would need root's rights without root's evidence, or "".
+// unconfirmed describes the first entry of a record that would need root's rights but that root cannot confirm, or "".
 func (s *System) unconfirmed(ctx context.Context, r *Record) string {
 	o := r.Owner
 	for _, line := range []string{o.Start, o.Stop, r.Manager.Start, r.Manager.Stop} {

@@ -16,7 +16,7 @@ import (
 // asUser runs do as the manager's user, so that it owns the files, and root never writes into another user's folder.
 func (m Manager) asUser(do func() error) error { return asUser(m.UID, m.GID, do) }
 
-// asUser runs do with a user's rights, if this process is root's. A program that do starts cannot get root's back.
+// asUser runs do with a user's rights, if this process is root. Programs that do starts cannot regain root.
 func asUser(uid, gid int, do func() error) error {
 	return asUserWithGroups(uid, gid, groupsOf(uid), do)
 }
@@ -40,8 +40,8 @@ func asUserWithGroups(uid, gid int, groups []int, do func() error) (err error) {
 	return do()
 }
 
-// asOwner runs do as the user that owns dir. If a link on the way is another user's than root's, then as that user,
-// who decides where it leads.
+// asOwner runs do as the owner of dir. If the path crosses a non-root user's symlink, it runs as that user, who
+// controls the target.
 func asOwner(dir string, do func() error) error {
 	uid, gid, err := controllerOf(dir)
 	if err != nil {
@@ -69,13 +69,13 @@ func controllerOf(dir string) (uid, gid uint32, err error) {
 	return uid, gid, err
 }
 
-// groupsOf returns the groups of a user's account; none if it has no account.
+// groupsOf returns a user's groups; none if the UID has no account.
 func groupsOf(uid int) (groups []int) {
 	account, err := user.LookupId(strconv.Itoa(uid))
 	if err != nil {
 		return nil
 	}
-	names, _ := account.GroupIds() // without them it has fewer rights, never more
+	names, _ := account.GroupIds() // a failure only means fewer rights
 	for _, name := range names {
 		if id, err := strconv.Atoi(name); err == nil {
 			groups = append(groups, id)
@@ -84,7 +84,8 @@ func groupsOf(uid int) (groups []int) {
 	return groups
 }
 
-// credential returns what starts a program as a user; nil if this process need not, or cannot, change its user.
+// credential returns the credential for starting a program as a user; nil if this process need not, or cannot, switch
+// users.
 func credential(uid, gid int, groups []int) *syscall.Credential {
 	if os.Geteuid() != 0 || uid == 0 {
 		return nil
@@ -96,7 +97,7 @@ func credential(uid, gid int, groups []int) *syscall.Credential {
 	return c
 }
 
-// onlyRootWrites reports whether nobody else can change a file or a link, or replace root's entries of a folder.
+// onlyRootWrites reports whether only root can change a file or symlink, or replace root's entries in a folder.
 func onlyRootWrites(info fs.FileInfo) bool {
 	uid, gid := ownerOf(info)
 	mode := info.Mode()
