@@ -2,17 +2,17 @@ package chain
 
 import "time"
 
-// UTC writes Unix milliseconds as a time for people. Everything that a member writes for others names its zone.
+// UTC formats Unix milliseconds for display. Every time that a member shows to others includes its time zone.
 func UTC(unixMilli int64) string {
 	return time.UnixMilli(unixMilli).UTC().Format("2006-01-02 15:04:05 UTC")
 }
 
-// Clock writes the time of day of Unix milliseconds, for what happened a moment ago.
+// Clock formats Unix milliseconds as a time of day, for recent events.
 func Clock(unixMilli int64) string { return time.UnixMilli(unixMilli).UTC().Format(clock) }
 
 const clock = "15:04:05 UTC"
 
-// Span writes a period in UTC, with the date once where it does not change.
+// Span formats a period in UTC. The date appears only once if both ends share it.
 func Span(since, until int64) string {
 	from, to := time.UnixMilli(since).UTC(), time.UnixMilli(until).UTC()
 	end := to.Format(clock)
