@@ -23,8 +23,8 @@ var errNoType = errors.New("the ABI has no such type")
 
 // Parse reads an ABI in the binary form of setabi and get_raw_abi. It keeps no reference to binary.
 //
-// A type that is undefined, or defined only by itself, is no error here: it fails the conversions that reach it. Of two
-// definitions with the same name, the first counts.
+// An undefined or circular type is not an error here: it fails the conversions that reach it. If two definitions have
+// the same name, the first wins.
 func Parse(binary []byte) (*ABI, error) {
 	def, err := readDefinition(&reader{data: binary})
 	if err != nil {
@@ -59,10 +59,10 @@ func (a *ABI) lookup(types map[string]*node, name string) (Type, bool) {
 	return Type{n, a.firehose}, ok
 }
 
-// Encode returns the binary form of one JSON value. As for cleos, a struct may be a list of its values, an integer may
-// be written as 7312.0, and a text as a whole number. Unlike cleos, Encode refuses unknown, repeated and missing fields, numbers out of
-// range, and times that the type would have to round. An error begins with the path of the field, such as
-// quotes[2].pair, and never repeats a value.
+// Encode returns the binary form of one JSON value. As in cleos, a struct may be a list of its values, an integer may
+// be written as 7312.0, and a string as a whole number. Unlike cleos, Encode refuses unknown, repeated and missing
+// fields, numbers out of range, and times that the type would have to round. An error begins with the path of the
+// field, such as quotes[2].pair, and never quotes a value.
 func (t Type) Encode(text []byte) ([]byte, error) {
 	if t.root == nil {
 		return nil, errNoType

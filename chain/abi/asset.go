@@ -53,7 +53,7 @@ func appendAsset(dst []byte, amount int64, symbol uint64) []byte {
 	return appendSymbolCode(append(dst, ' '), symbol>>8)
 }
 
-// packPadded appends text and fills it up to size bytes with zeros.
+// packPadded appends text, zero-padded to size bytes.
 func packPadded(dst []byte, text string, size int) []byte {
 	return append(append(dst, text...), make([]byte, size-len(text))...)
 }

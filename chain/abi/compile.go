@@ -124,7 +124,7 @@ func (c compiler) named(name string) *node {
 	return &node{err: fmt.Errorf("the ABI does not define the type %.64q", name)}
 }
 
-// target follows an alias to the type that it stands for.
+// target resolves an alias to its underlying type.
 func target(n *node, name string) *node {
 	for range maxDepth {
 		if n.kind != kindAlias {

@@ -16,7 +16,7 @@ var (
 type decoder struct {
 	reader
 	out   []byte
-	limit int // of len(out)
+	limit int // maximum len(out)
 
 	firehose bool
 }

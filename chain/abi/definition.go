@@ -47,7 +47,7 @@ func (d definition) results() []typedName {
 	return results
 }
 
-// size estimates the memory of the compiled definition, from above.
+// size returns an upper estimate of the compiled definition's memory use.
 func (d definition) size() int {
 	const (
 		perEntry    = 384 // a field or a map entry, and a node with an error
@@ -117,7 +117,7 @@ func readDefinition(r *reader) (definition, error) {
 	return def, r.err
 }
 
-// list reads a count and as many elements. It does not trust the count: read must consume data or fail.
+// list reads a count and that many elements. It does not trust the count: read must consume data or fail.
 func list[T any](r *reader, read func() T) (all []T) {
 	for n := r.varuint(); n > 0 && r.err == nil; n-- {
 		all = append(all, read())

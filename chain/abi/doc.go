@@ -1,4 +1,4 @@
-// Package abi converts the data of Antelope contracts between its binary form and JSON, by the contract's ABI.
+// Package abi converts Antelope contract data between binary and JSON, using the contract's ABI.
 //
 //	contract, err := abi.Parse(raw)
 //	transfer, ok := contract.Action("transfer")
@@ -36,7 +36,7 @@
 //
 // # Firehose's dialect
 //
-// An ABI from ParseFirehose gives what Firehose's Antelope reader gives, where that differs from the above:
+// An ABI from ParseFirehose decodes like Firehose's Antelope reader, which differs from the above as follows:
 //
 //   - A variant that holds a struct is that struct, without its type. One that holds a built-in type names that type,
 //     not its alias. Other alternatives are an error.

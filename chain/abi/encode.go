@@ -14,7 +14,7 @@ import (
 // encoder turns JSON into binary data.
 type encoder struct {
 	out    []byte
-	budget int // of work: an ABI that repeats a field's name has the same JSON encoded many times
+	budget int // work left; if an ABI repeats a field name, the same JSON is encoded many times
 }
 
 func (e *encoder) spend(work int) error {
@@ -189,7 +189,7 @@ func packScalar(dst []byte, n *node, v *value) ([]byte, error) {
 	case kindFloat:
 		return packFloat(dst, n.size, v.text)
 	}
-	// Cleos turns these into text, too. It would rewrite a fraction.
+	// cleos also converts booleans and whole numbers to strings. It would reformat a fraction.
 	isWord := v.form == formBoolean || v.form == formNumber && !strings.ContainsAny(v.text, ".eE")
 	if err := v.expect(formString); err != nil && (!isWord || n.kind != kindString && n.kind != kindName) {
 		return nil, err

@@ -17,7 +17,7 @@ var (
 	unsupported = &node{err: errors.New("the ABI does not define a type, or Firehose does not decode it")}
 )
 
-// firehoseTypes has the built-in types that differ. Those without a node do not exist.
+// firehoseTypes lists the built-in types that differ in Firehose. A nil node marks an unsupported type.
 var firehoseTypes = map[string]*node{
 	"bool":   builtIn["uint8"],
 	"bitset": nil,
@@ -25,7 +25,7 @@ var firehoseTypes = map[string]*node{
 }
 
 // ParseFirehose is Parse for the dialect of Firehose's Antelope reader, on which the consumers of its blocks rely. The
-// package comment lists the differences. The types of the result cannot encode.
+// package comment lists the differences. The resulting types cannot encode.
 func ParseFirehose(binary []byte) (*ABI, error) {
 	def, err := readDefinition(&reader{data: binary, wide: true})
 	if err != nil {
@@ -34,17 +34,16 @@ func ParseFirehose(binary []byte) (*ABI, error) {
 	return compileFirehose(def), nil
 }
 
-// firehoseCompiler has a namespace for each kind of definition, because their precedence depends on the place.
+// firehoseCompiler has a namespace for each kind of definition, because their precedence depends on the context.
 type firehoseCompiler struct {
 	aliases, structs, variants compiler
-	// objects has each variant again, restricted to its structs: only those can be an action, a row or a base.
+	// objects holds a copy of each variant, restricted to its structs: only those can be an action, a row or a base.
 	objects compiler
-	// steps has what an alias means where only one step is followed. Looking its target up again for each use would
-	// take quadratic time.
+	// steps caches each alias resolved by one step. Looking up its target for each use would take quadratic time.
 	steps map[string]meaning
 }
 
-// meaning is what a name stands for when aliases and suffixes do not count.
+// meaning is what a name refers to, ignoring aliases and suffixes.
 type meaning struct {
 	name                        string
 	structure, object, standard *node // each may be nil

@@ -15,13 +15,13 @@ import (
 // value is a JSON value. Unlike the result of json.Unmarshal, it keeps every digit and notices repeated keys.
 type value struct {
 	form     form
-	text     string // of a string, a number or a boolean
+	text     string // for a string, number or boolean
 	elements []*value
-	keys     []string // of an object, in the order of the text
+	keys     []string // an object's keys, in source order
 	members  map[string]*value
 }
 
-// form is a type of JSON, as an error names it.
+// form is a JSON type, as named in errors.
 type form string
 
 const (
@@ -40,8 +40,8 @@ func (v *value) expect(f form) error {
 	return nil
 }
 
-// integer returns the digits of a whole number, also of one that is written as 7312.0 or 1e3. It returns the text as it
-// is if a float64, as which cleos reads such a number, may have lost digits.
+// integer returns the digits of a whole number, even if written as 7312.0 or 1e3. cleos reads such a number as a
+// float64; if that may lose digits, the text is returned unchanged.
 func (v *value) integer() string {
 	const exact = 1 << 53
 	if v.form == formNumber && strings.ContainsAny(v.text, ".eE") {

@@ -28,8 +28,8 @@ var (
 // in base58.
 type keyFormat struct {
 	prefix string
-	legacy string // if set, this alone precedes K1, and the checksum does not cover the scheme
-	size   uint64 // of K1 and R1
+	legacy string // if set, replaces prefix and scheme for K1; the checksum then omits the scheme
+	size   uint64 // bytes, for K1 and R1
 	// WebAuthn adds some bytes, and then some blobs.
 	extraBytes uint64
 	extraBlobs int

@@ -11,7 +11,7 @@ const (
 	kindFixedArray
 	kindOptional
 
-	// Only ParseFirehose makes these.
+	// Only ParseFirehose creates these.
 	kindExtension     // its element, or nothing at the end of the data
 	kindObjectVariant // a variant of structs, which can be a base
 	kindNull
@@ -43,7 +43,7 @@ type node struct {
 	kind   kind
 	size   uint64  // bytes of a number or a checksum; elements of a fixed array
 	elem   *node   // the element, the base of a struct, or the target of an alias
-	fields []field // of a struct, or the alternatives of a variant
+	fields []field // a struct's fields, or a variant's alternatives
 	err    error   // why it is broken
 }
 

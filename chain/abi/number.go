@@ -43,7 +43,7 @@ func appendInt128(dst []byte, high, low uint64, signed bool) []byte {
 		low, borrow = bits.Sub64(0, low, 0)
 		high = -high - borrow
 	}
-	var digits [20]byte // those that must go before the rest fits 64 bits
+	var digits [20]byte // low digits, split off until the rest fits in 64 bits
 	first := len(digits)
 	for high > 0 {
 		var digit uint64
@@ -102,7 +102,7 @@ func packFloat(dst []byte, size uint64, text string) ([]byte, error) {
 		return nil, fmt.Errorf("must be a number in the range of a float%d", 8*size)
 	}
 	if math.IsNaN(v) {
-		v = math.Float64frombits(0x7ff8 << 48) // that of C++; Go's has another bit set
+		v = math.Float64frombits(0x7ff8 << 48) // the C++ NaN; Go's has another bit set
 	}
 	if size == 4 {
 		return binary.LittleEndian.AppendUint32(dst, math.Float32bits(float32(v))), nil

@@ -19,7 +19,7 @@ func inField(name string, err error) error { return within("."+printable(name), 
 
 func inElement(i int, err error) error { return within(fmt.Sprintf("[%d]", i), err) }
 
-// within puts a step before the error's path.
+// within prepends a step to the error's path.
 func within(step string, err error) error {
 	if inner, ok := errors.AsType[*pathError](err); ok {
 		return &pathError{step + inner.path, inner.err}
@@ -37,7 +37,7 @@ func printable(name string) string {
 	return fmt.Sprintf("%.40q", name)
 }
 
-// listNames returns the first names of fields, for a hint.
+// listNames returns the first few field names, for a hint.
 func listNames(fields []field) string {
 	const most = 16
 	if len(fields) == 0 {
