@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The file contains four words in the machine's byte order.
+// A clock file contains four words in the machine's byte order.
 const (
 	wordVersion = iota // odd while the others are being written
 	wordOffset         // ns
@@ -23,10 +23,10 @@ const (
 
 const size = words * 8
 
-// page is a mapped file.
+// page is a memory-mapped clock file.
 type page [words]int64
 
-// Clock reads such a file. It is safe for concurrent use; a nil Clock is valid.
+// Clock is a wall clock shifted by a clock file. It is safe for concurrent use; a nil Clock is valid.
 type Clock struct{ page *page }
 
 // Open maps a clock's file and creates it, without a shift, if it does not exist. The mapping lasts as long as the process.
@@ -60,7 +60,7 @@ func (c *Clock) shift(now int64) int64 {
 	return offset + drift(now-base, rate)
 }
 
-// read returns the words of a single Write.
+// read returns a consistent set of values, all from the same Write.
 func (c *Clock) read() (offset, rate, base int64) {
 	for {
 		version := atomic.LoadInt64(&c.page[wordVersion])

@@ -30,7 +30,7 @@ func NewJumps(shift func() time.Duration) *Jumps {
 	})
 }
 
-// Compare compares two clocks read by a test.
+// Compare returns a Jumps that reads its clocks through read, for tests.
 func Compare(read func() (wall, boot time.Duration)) *Jumps { return &Jumps{read: read} }
 
 // Look returns how far the wall clock has jumped since the last call; 0 if it did not.
@@ -47,7 +47,7 @@ func (w *Jumps) Look() time.Duration {
 
 func readClocks() (wall, boot time.Duration) { return readTogether(readClock) }
 
-// maxReadTime is how long reading both clocks may take. A thread that is preempted in between would take its wait for a jump.
+// maxReadTime is how long reading both clocks may take. Otherwise, preemption between the reads would look like a jump.
 const maxReadTime = 10 * time.Millisecond
 
 // readTogether reads both clocks at the same moment.

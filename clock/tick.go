@@ -2,9 +2,9 @@ package clock
 
 import "time"
 
-// The cost of an idle manager is its wake-ups, not its work: a wake-up costs a hundred times as much as most periodic work, and ten timers
-// that fire together cause a single one. So periodic work waits for the next multiple of its period, and periods divide a slot or are
-// multiples of it. This only saves wake-ups: nothing may depend on the order.
+// An idle manager's cost is dominated by wake-ups: one costs a hundred times as much as most periodic work, and ten
+// timers that fire together need only one. So periodic work waits for the next multiple of its period, and periods
+// divide a slot or are multiples of it. This only saves wake-ups: nothing may depend on the order.
 
 // slack is how early a timer may fire and still count for its tick, because timers and wall clock drift apart.
 const slack = time.Millisecond
