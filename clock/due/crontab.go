@@ -11,7 +11,7 @@ import (
 	"github.com/adhocore/gronx"
 )
 
-// cronYears is how far ahead an expression may be due: the 29th of February falls on a given weekday at least every 40.
+// cronYears limits the search for a due time: February 29 falls on any given weekday at least every 40 years.
 const cronYears = 41
 
 var nicknames = map[string]string{
@@ -22,7 +22,7 @@ var nicknames = map[string]string{
 // cronField is one of the five fields of an expression.
 type cronField struct {
 	low, high int
-	names     []string // of the values from low on
+	names     []string // value names, starting at low
 	of        func(time.Time) int
 }
 
@@ -40,12 +40,12 @@ var cronFields = [...]cronField{
 // crontab is a parsed expression. Its times are readings of a wall clock, given as UTC.
 type crontab struct {
 	matches   [len(cronFields)]func(time.Time) bool
-	eitherDay bool // both days are restricted, so one of them is enough
+	eitherDay bool // both day fields are restricted, so either may match
 	everyHour bool
 }
 
-// parseCron reads an expression as cron(8) does. A field in a form that a crontab lacks, such as L for the last day of
-// the month, is left to gronx.
+// parseCron reads an expression as cron(8) does. Fields with nonstandard syntax, such as L for the last day of the
+// month, are passed to gronx.
 func parseCron(expr string) (crontab, error) {
 	var c crontab
 	texts := strings.Fields(cmp.Or(nicknames[expr], expr))
@@ -71,9 +71,9 @@ func parseCron(expr string) (crontab, error) {
 	return c, nil
 }
 
-// parse returns the values of a list of *, N and N-M, each with an optional /STEP, as bits.
+// parse returns the bit set for a list of *, N and N-M, each with an optional /STEP.
 func (f cronField) parse(list string) (set uint64, ok bool) {
-	const saturday, sunday = 6, 7 // and 0
+	const saturday, sunday = 6, 7 // Sunday is also 0
 	isWeekday := f.high == sunday
 	for item := range strings.SplitSeq(list, ",") {
 		span, stepText, stepped := strings.Cut(item, "/")
@@ -92,7 +92,7 @@ func (f cronField) parse(list string) (set uint64, ok bool) {
 			last = sunday
 		}
 		if stepped {
-			step, _ = strconv.Atoi(stepText) // 0 if it is no number
+			step, _ = strconv.Atoi(stepText) // 0 if it is not a number
 		}
 		if first < f.low || last > f.high || first > last || step < 1 {
 			return 0, false
@@ -107,7 +107,7 @@ func (f cronField) parse(list string) (set uint64, ok bool) {
 	return set, true
 }
 
-// value returns the number of a name or of digits; -1 for anything else.
+// value parses a name or a number. It returns -1 for anything else.
 func (f cronField) value(text string) int {
 	if i := slices.Index(f.names, text); i >= 0 {
 		return f.low + i

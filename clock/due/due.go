@@ -29,23 +29,23 @@ func Jitter(name string, due, most int64) int64 {
 
 // Cron returns the first due time of a cron expression after a moment, in UTC. The expression is read in zone.
 //
-// Times that a change of the clocks skips are due once, at the change. A time that it repeats is due only the first
-// time. Neither applies if the hour is "*": such an expression keeps its rhythm.
+// Times skipped by a clock change are due once, at the change. Repeated times are due only the first time. Neither rule
+// applies if the hour is "*": such an expression keeps its interval.
 func Cron(expr string, zone *time.Location, after time.Time) (time.Time, error) {
 	table, err := parseCron(expr)
 	if err != nil {
 		return time.Time{}, err
 	}
-	// Each round searches a span of time in which the zone's offset is constant.
+	// Each iteration searches a period in which the zone's offset is constant.
 	for from := after.Truncate(time.Second).Add(time.Second); ; {
 		start, end := from.In(zone).ZoneBounds()
 		offset := offsetAt(from, zone)
-		if !end.IsZero() && !end.After(from) { // as package time answers on the last day of a leap year
+		if !end.IsZero() && !end.After(from) { // package time returns this on the last day of a leap year
 			end = from.Add(24 * time.Hour)
 		}
 		earliest := from.Add(offset)
 		if !start.IsZero() {
-			// Up to here the wall clock had come before the change.
+			// The wall clock's reading just before the change.
 			reached := start.Add(offsetAt(start.Add(-time.Second), zone))
 			if !table.everyHour && (from.Equal(start) || reached.After(earliest)) {
 				earliest = reached
