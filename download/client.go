@@ -26,8 +26,8 @@ type Config struct {
 	Transport *http.Transport                                  // nil: http.DefaultTransport; a copy is used
 	Token     string                                           // bearer token, sent to Origin only
 	Origin    string                                           // see Origin
-	Retries   int                                              // how often a lost connection is tried again without having come further
-	Stall     time.Duration                                    // a connection without data for this long is lost
+	Retries   int                                              // retries after a lost connection; reset by progress
+	Stall     time.Duration                                    // a connection that is silent this long counts as lost
 	Pause     func(ctx context.Context, d time.Duration) error // waits between two attempts; nil: see Pause
 }
 
@@ -67,7 +67,7 @@ func New(cfg Config) *Client {
 			req.Header.Del("Authorization") // net/http would still send it to a subdomain or another port
 		}
 		if Origin(req.URL) != Origin(last) {
-			req.Header.Del("Referer") // has the query, which may be a signature
+			req.Header.Del("Referer") // it contains the query, which may be a signature
 		}
 		return nil
 	}}
@@ -80,10 +80,11 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 // Origin is the scheme, host and port of a URL.
 func Origin(u *url.URL) string { return u.Scheme + "://" + u.Host }
 
-// Shown is a URL for people: without user, password, query and fragment, which may be secret.
+// Shown returns a URL for display, without user, password, query and fragment, which may be secret.
 func Shown(s string) string { return urlmask.Label(s) }
 
-// get sends one request. It returns responses with status 200, 206 or 416; any other status is an error. Errors of the body are problems, too.
+// get sends one request. It returns responses with status 200, 206 or 416; any other status is an error. Reading the
+// body also returns Problems.
 func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.Response, error) {
 	name := urlmask.Mask(r.URL.String())
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -166,7 +167,7 @@ func (c *Client) There(ctx context.Context, r Request) error {
 	})
 }
 
-// lost is the problem for a request without a response, or for a body that ended early.
+// lost returns the Problem for a request without a response, or a truncated body.
 func (c *Client) lost(ctx context.Context, name string, err error) error {
 	if cause := context.Cause(ctx); errors.Is(cause, ErrStalled) {
 		return NewProblem(ErrStalled, "look at the network and the server; a repeat goes on where it was", "%s: not a byte for %s", name, c.Stall)
@@ -205,8 +206,8 @@ func withoutAddresses(err error) string {
 	return err.Error()
 }
 
-// again retries after a lost connection, with growing delays. try returns its progress, in any unit; an attempt that got further than all
-// before resets the count.
+// again retries after a lost connection, with growing delays. try returns its progress, in any unit; getting further
+// than any earlier attempt resets the count.
 func (c *Client) again(ctx context.Context, try func() (reached int64, err error)) error {
 	var best int64
 	for failed := 0; ; {
@@ -258,7 +259,7 @@ func (c *Client) Small(ctx context.Context, r Request) (text []byte, err error) 
 	return text, err
 }
 
-// rangeOf parses "bytes 5-9/10": from 5 of 10, -1 if the total is unknown.
+// rangeOf parses a Content-Range: "bytes 5-9/10" gives 5 and 10. whole is -1 if unknown.
 func rangeOf(s string) (from, whole int64, ok bool) {
 	var to int64
 	if n, err := fmt.Sscanf(s, "bytes %d-%d/%d", &from, &to, &whole); err == nil && n == 3 {

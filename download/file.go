@@ -18,7 +18,7 @@ import (
 	"roundtable/durable"
 )
 
-// The files of a download. The part survives a kill; the note next to it identifies the file that it is a part of.
+// The files of a download. The partial file survives a kill; the note next to it identifies its source.
 const (
 	partName = "asset.part"
 	noteName = "asset.json"
@@ -26,16 +26,16 @@ const (
 
 const (
 	chunk    = 256 << 10 // size of a write, in bytes
-	roomLook = 64 << 20  // bytes between two looks at the free space: others write to the disk, too
+	roomLook = 64 << 20  // bytes between free space checks: others write to the disk, too
 )
 
 // File is one file to download.
 type File struct {
 	Request
 	SHA256 string // 64 lower-case hex digits; "": any content
-	By     string // source of the checksum, for people
-	Dir    string // an existing folder for this download alone, whose other contents are deleted
-	Most   int64  // size limit in bytes; 0: only the disk
+	By     string // source of the checksum, for messages
+	Dir    string // an existing folder dedicated to this download; other contents are deleted
+	Most   int64  // size limit in bytes; 0: limited only by the disk
 
 	// Room returns an error if the disk has no room for the missing bytes of a file of this size. Both are 0 if unknown.
 	Room func(missing, size int64) error
@@ -47,15 +47,15 @@ type File struct {
 
 // note identifies the file of a partial download. It is written before the part's first byte.
 type note struct {
-	Source   string `json:"source"` // as shown to people
+	Source   string `json:"source"` // in display form
 	SHA256   string `json:"sha256"`
 	Size     int64  `json:"size,omitempty"`     // total size, 0 if the server does not report it
 	ETag     string `json:"etag,omitempty"`     // only a strong one
 	Modified string `json:"modified,omitempty"` // Last-Modified, if there is no strong ETag
 }
 
-// validator is the value for If-Range, with which the server checks that the partial download is still valid. A date may stand for two files of
-// one second, which only a checksum notices.
+// validator returns the If-Range value, which lets the server check that the partial download is still valid. A date
+// cannot distinguish two versions from the same second, so it needs a checksum.
 func (n note) validator() string {
 	if n.ETag != "" || n.SHA256 == "" {
 		return n.ETag
@@ -68,14 +68,15 @@ type fetch struct {
 	*Client
 	File
 	source  string
-	resumed bool // a part of the data is from an earlier attempt
+	resumed bool // some data is from an earlier attempt
 }
 
 func (f *fetch) part() string { return filepath.Join(f.Dir, partName) }
 func (f *fetch) note() string { return filepath.Join(f.Dir, noteName) }
 
-// Fetch downloads a file, checks its SHA-256 and returns its path. It resumes an earlier attempt if the server confirms that the file is unchanged; that
-// of an earlier process only with a checksum, because a crash of the machine may have damaged it. A file with the wrong checksum is deleted.
+// Fetch downloads a file, checks its SHA-256 and returns its path. It resumes an earlier attempt if the server confirms
+// that the file is unchanged. Resuming an earlier process's attempt also requires a checksum, because a machine crash
+// may have damaged the data. A file with the wrong checksum is deleted.
 func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64, err error) {
 	f := &fetch{Client: c, File: file, source: Shown(file.URL.String())}
 	if f.SHA256 == "" {
@@ -112,7 +113,7 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 	}
 }
 
-// waits reports whether a part may stay until there is room for the rest of it, because others still have theirs.
+// waits reports whether a partial download may be kept until the rest fits, because it leaves others enough space.
 func (f *fetch) waits(err error) bool {
 	return errors.Is(err, ErrNoSpace) && !full(err) && f.Room(0, 0) == nil
 }
@@ -146,14 +147,14 @@ func (f *fetch) discard() {
 
 // Discard deletes what a download left in its folder, but not the folder.
 func Discard(dir string) {
-	entries, _ := os.ReadDir(dir) // also temporary files that durable left when it was killed
+	entries, _ := os.ReadDir(dir) // includes temporary files from an interrupted durable.Write
 	for _, e := range entries {
 		_ = os.Remove(filepath.Join(dir, e.Name()))
 	}
 }
 
-// Reclaim frees the disk space of what was read of a downloaded file up to its offset. The download is over then: the next Fetch starts anew. It fails
-// where the file system has no holes.
+// Reclaim frees the disk space of a downloaded file up to its current offset. This ends the download: the next Fetch
+// starts over. It fails if the file system cannot punch holes.
 func Reclaim(file *os.File) error {
 	if err := os.Remove(filepath.Join(filepath.Dir(file.Name()), noteName)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
@@ -199,13 +200,13 @@ func (f *fetch) try(ctx context.Context) error {
 	return f.write(resp.Body, n, have)
 }
 
-// confused discards the part because of a server that contradicts itself; the next attempt starts over.
+// confused discards the partial download because the server's responses are inconsistent; the next attempt starts over.
 func (f *fetch) confused(how string) error {
 	f.discard()
 	return NewProblem(ErrConnection, "try again", "%s: %s", f.source, how)
 }
 
-// copy fetches a file of this machine. The copy is what gets used, because the original could change after the check.
+// copy fetches a local file. It is copied because the original could change after the check.
 func (f *fetch) copy(ctx context.Context) error {
 	unreadable := func(err error) error {
 		return NewProblem(ErrSource, "the user that runs roundtable must be able to read it", "%s", f.source).Because(err)
@@ -242,7 +243,7 @@ func (f *fetch) write(body io.Reader, n note, have int64) error {
 	}
 	flags := os.O_WRONLY | os.O_CREATE
 	if have == 0 {
-		flags |= os.O_TRUNC // before the note: bytes of another file must never count for this one
+		flags |= os.O_TRUNC // before writing the note, so that it never describes another file's bytes
 	}
 	to, err := os.OpenFile(f.part(), flags, 0o600)
 	if err != nil {

@@ -20,7 +20,7 @@ var (
 
 // Problem is an error with a hint for the operator.
 type Problem struct {
-	Kind    error // one of the above, or of the caller's own
+	Kind    error // one of the above, or defined by the caller
 	Message string
 	Hint    string
 	Err     error // the system's error; nil if the message is complete
@@ -65,7 +65,7 @@ func Hint(err error) string {
 // full reports whether a write failed for lack of space.
 func full(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
 
-// Broken is the problem for a path on this machine that cannot be read or written.
+// Broken returns the Problem for a local path that cannot be read or written.
 func Broken(path string, err error) error {
 	if full(err) {
 		return NewProblem(ErrNoSpace, "free some room on that disk", "no room at %s", path).Because(err)

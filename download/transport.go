@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// Pinged returns a copy of a transport that notices within half of patience when an HTTP/2 connection is dead. Cancelling an HTTP/2 request keeps
-// its connection, so that without pings every retry would use the dead one. base nil is http.DefaultTransport.
+// Pinged returns a copy of a transport that detects a dead HTTP/2 connection within half of patience. Cancelling an
+// HTTP/2 request keeps its connection, so without pings every retry would reuse the dead one. A nil base means
+// http.DefaultTransport.
 func Pinged(base *http.Transport, patience time.Duration) *http.Transport {
 	if base == nil {
 		base = http.DefaultTransport.(*http.Transport) //nolint:forcetypeassert // nobody replaces it
