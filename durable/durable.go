@@ -1,8 +1,8 @@
 // Package durable writes small files that must survive a crash: keys, certificates, configurations.
 //
-// A reader sees either all the old or all the new bytes, whenever the machine stops, and only the owner may read
-// them. Root writes only where no other user can change what a path leads to: the owner of a folder could replace what root is
-// about to write, or to give away, by a link. It never appends, and never keeps a file open.
+// Writes are atomic, even across a machine crash, and only the owner may read the files. Root writes only to paths that
+// no other user can redirect: otherwise a folder's owner could substitute a symlink for what root is about to write or
+// chown. The package never appends, and never keeps a file open.
 package durable
 
 import (
@@ -11,12 +11,12 @@ import (
 	"path/filepath"
 )
 
-// Write replaces a file. A folder that is missing is made, for the owner alone.
+// Write replaces a file. A missing folder is created, accessible only to the owner.
 func Write(path string, data []byte) error {
 	return write(path, data, os.Rename)
 }
 
-// Create writes a file that must not be there yet: fs.ErrExist otherwise, and nothing was changed.
+// Create writes a new file. If it exists, Create changes nothing and returns fs.ErrExist.
 func Create(path string, data []byte) error {
 	return write(path, data, func(temporary, path string) error {
 		if err := os.Link(temporary, path); err != nil { // unlike a rename it never replaces
@@ -26,7 +26,7 @@ func Create(path string, data []byte) error {
 	})
 }
 
-// write fills a temporary file beside the final one and lets place give it its name.
+// write fills a temporary file in the target's folder, then calls place to move it.
 func write(path string, data []byte, place func(temporary, path string) error) (err error) {
 	dir := filepath.Dir(path)
 	if err := makeAll(dir); err != nil {
@@ -58,11 +58,11 @@ func write(path string, data []byte, place func(temporary, path string) error) (
 	return Sync(dir)
 }
 
-// MkdirAll makes a folder and those above it that are missing, for the owner alone, so that their names last. Root makes, and
-// uses, none in another user's folder: ErrForeign.
+// MkdirAll durably creates a folder and its missing parents, accessible only to the owner. For root, it returns
+// ErrForeign inside another user's folder.
 func MkdirAll(dir string) error {
 	missing := dir
-	for { // what is above the first one that is there need not be synced
+	for { // find the nearest existing ancestor; its parents need no sync
 		if _, err := os.Lstat(missing); err == nil || missing == filepath.Dir(missing) {
 			break
 		}
@@ -80,7 +80,7 @@ func MkdirAll(dir string) error {
 	return nil
 }
 
-// makeAll makes a folder and those above it, for the owner alone.
+// makeAll creates a folder and its parents, accessible only to the owner.
 func makeAll(dir string) error {
 	if err := ours(dir); err != nil {
 		return err
@@ -88,10 +88,10 @@ func makeAll(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	return ours(dir) // another user may have been faster, in a folder such as /tmp
+	return ours(dir) // another user may have created it first, as in /tmp
 }
 
-// Sync makes the names in a folder last: what was written, renamed or removed in it.
+// Sync makes the creations, renames and removals in a folder durable.
 func Sync(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

@@ -14,14 +14,15 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// ErrForeign is returned to root where another user could change what the path leads to. Nothing was changed.
+// ErrForeign is returned when running as root if another user could redirect the path. Nothing was changed.
 var ErrForeign = errors.New("root does not write into another user's folder")
 
-// maxLinks is how many symbolic links in one path the kernel follows.
+// maxLinks is the kernel's limit on symlinks in one path.
 const maxLinks = 40
 
-// ours refuses, to root, a folder whose path goes through anything that another user owns or may change; a folder with the
-// sticky bit, such as /tmp, is allowed. What passes can be changed by root alone until it is used. What is not there yet counts as what it will be made in.
+// ours, when running as root, refuses a folder if another user owns or may change any part of its path. Sticky folders
+// such as /tmp are allowed. Only root can then change the path before it is used. A missing folder is judged by its
+// nearest existing ancestor.
 func ours(dir string) error {
 	if os.Geteuid() != 0 {
 		return nil
@@ -29,8 +30,8 @@ func ours(dir string) error {
 	return Walk(dir, foreign)
 }
 
-// Walk calls visit for each folder and link that the kernel passes on its way to a path, and for what is there. It ends where something is
-// missing, or with visit's error.
+// Walk calls visit for each folder and symlink traversed in resolving a path, and for the target. It stops at a missing
+// entry, or with visit's error.
 func Walk(path string, visit func(at string, info fs.FileInfo) error) error {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -65,7 +66,7 @@ func Walk(path string, visit func(at string, info fs.FileInfo) error) error {
 		if len(rest) == 0 {
 			return nil
 		}
-		at, rest = filepath.Join(at, rest[0]), rest[1:] // "..": at has no links in it
+		at, rest = filepath.Join(at, rest[0]), rest[1:] // safe for "..", because at contains no symlinks
 	}
 }
 
