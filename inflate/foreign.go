@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// foreign are formats that people pack files with and that Open does not read, by their first bytes.
+// foreign lists the magic numbers of archive and compression formats that Open does not support.
 var foreign = []struct{ magic, name string }{
 	{"\x04\x22\x4d\x18", "lz4"},
 	{"\x02\x21\x4c\x18", "lz4"},
@@ -28,7 +28,8 @@ var foreign = []struct{ magic, name string }{
 	{"age-encryption.org/", "age"},
 }
 
-// Foreign names the format of a packed file that Open does not read, by its first bytes; "" for anything else.
+// Foreign identifies an unsupported archive or compression format by a file's first bytes. It returns "" for anything
+// else.
 func Foreign(head []byte) string {
 	for _, f := range foreign {
 		if bytes.HasPrefix(head, []byte(f.magic)) && Format(head) == "" {
@@ -49,7 +50,7 @@ func isTar(head []byte) bool {
 	if len(head) < tarBlock {
 		return false
 	}
-	const from, to = 148, 156 // the checksum, which counts as blanks
+	const from, to = 148, 156 // the checksum field, summed as spaces
 	sum := int64(' ' * (to - from))
 	for i, b := range head[:tarBlock] {
 		if i < from || i >= to {

@@ -1,6 +1,6 @@
-// Package inflate reads compressed files with a bound on the memory that they may ask for. The content tells the format, never the name.
+// Package inflate decompresses files within a memory limit. It detects the format from the content, never the name.
 //
-// It unpacks no archives: a .tar.zst becomes a .tar.
+// It does not extract archives: a .tar.zst becomes a .tar.
 package inflate
 
 import (
@@ -16,13 +16,13 @@ import (
 	"github.com/therootcompany/xz"
 )
 
-// Memory is enough for what the usual tools make unless they are told to use more: `zstd --ultra -22` and `xz -9`.
+// Memory is enough for the usual tools at `zstd --ultra -22` and `xz -9`, unless they are told to use more.
 const Memory = 128 << 20
 
 // ErrMemory reports a file whose decompression takes more memory than allowed.
 var ErrMemory = errors.New("unpacking it takes too much memory")
 
-// Formats of files.
+// File formats.
 const (
 	Gzip  = "gzip"
 	Zstd  = "zstd"
@@ -34,7 +34,7 @@ const (
 // Head is how many of a file's first bytes Format needs; for a .tar of the v7 format it needs 512.
 const Head = 262
 
-// Format finds a file's format by its first bytes; "" for anything else.
+// Format detects a file's format from its first bytes. It returns "" if unknown.
 func Format(head []byte) string {
 	switch {
 	case bytes.HasPrefix(head, []byte{0x1f, 0x8b}):
@@ -97,7 +97,7 @@ func Open(packed io.Reader, memory uint32) (*Reader, error) {
 	return r, nil
 }
 
-// members reads all members of a gzip file. Like gzip itself it accepts zeros after them, with which tar fills a record.
+// members reads all members of a gzip file. Like gzip itself, it accepts trailing zeros, which tar adds as padding.
 type members struct {
 	z  *gzip.Reader
 	in *bufio.Reader
@@ -127,7 +127,7 @@ func (m *members) Read(p []byte) (int, error) {
 	}
 }
 
-// limited names the limit in the errors of a decompressor.
+// limited adds the memory limit to a decompressor's errors.
 type limited struct {
 	io.Reader
 	memory uint32
