@@ -1,4 +1,5 @@
-// Package kube follows one key of one ConfigMap through Kubernetes' API, as a pod with a service account may.
+// Package kube watches one key of one ConfigMap through the Kubernetes API, using a pod's service account.
 //
-// It knows no other resource, writes nothing, and interprets no text. It is a leaf. Read follow.go first, then pod.go.
+// It supports no other resource, writes nothing, and does not parse the value. It is a leaf. Read follow.go first, then
+// pod.go.
 package kube

@@ -20,21 +20,21 @@ import (
 // ConfigMap is one key of a ConfigMap.
 type ConfigMap struct{ Namespace, Name, Key string }
 
-// String is for people.
+// String describes the key for messages.
 func (m ConfigMap) String() string {
 	return fmt.Sprintf("key %s of ConfigMap %s", m.Key, strings.TrimPrefix(m.Namespace+"/"+m.Name, "/"))
 }
 
 const (
 	answerTime = 10 * time.Second
-	watchTime  = time.Minute // the server ends a watch after it; the next one goes on from there, with the token of then
+	watchTime  = time.Minute // the server then ends the watch; the next one resumes with a fresh token
 	firstAgain = 200 * time.Millisecond
 	lastAgain  = 10 * time.Second
 	sizeLimit  = 8 << 20 // a ConfigMap has at most 1 MiB, in JSON a few times as much
 )
 
-// Follow calls tell with the key's text when it was read and whenever it may have changed, and with an error for each attempt to read it that
-// failed, until ctx ends. An empty namespace is the pod's own. A ConfigMap that was deleted is an error until it is made again.
+// Follow calls tell with the key's value, initially and whenever it may have changed, and with an error for each failed
+// read, until ctx ends. An empty namespace means the pod's own. A deleted ConfigMap is an error until it is recreated.
 func (p Pod) Follow(ctx context.Context, m ConfigMap, tell func(text []byte, err error)) {
 	delays := backoff.Backoff{First: firstAgain, Max: lastAgain}
 	for {
@@ -44,7 +44,7 @@ func (p Pod) Follow(ctx context.Context, m ConfigMap, tell func(text []byte, err
 			return
 		}
 		lost := new(awayError)
-		if err != nil && (!listed || !errors.As(err, &lost)) { // a connection that was lost is no failure until the next one is
+		if err != nil && (!listed || !errors.As(err, &lost)) { // report a lost connection only if reconnecting fails
 			tell(nil, err)
 		}
 		if time.Since(begun) > lastAgain { // it worked for a while
@@ -58,11 +58,11 @@ func (p Pod) Follow(ctx context.Context, m ConfigMap, tell func(text []byte, err
 	}
 }
 
-// errGone means that the server no longer knows the changes since a version: 410.
+// errGone means that the server no longer has the changes since a version (HTTP 410).
 var errGone = errors.New("the version is too old")
 
-// follow lists and watches until something fails; listed reports that it had come so far. The error is nil when the ConfigMap is only to be listed
-// again.
+// follow lists and then watches until something fails. listed reports whether the list succeeded. A nil error means
+// that the ConfigMap must be listed again.
 func (p Pod) follow(ctx context.Context, m ConfigMap, tell func([]byte, error)) (listed bool, err error) {
 	c, err := p.client()
 	if err != nil {
@@ -85,20 +85,20 @@ func (p Pod) follow(ctx context.Context, m ConfigMap, tell func([]byte, error)) 
 	return listed, err
 }
 
-// object is a ConfigMap, or what else the server sends in its place: a list of them, or a Status.
+// object decodes a ConfigMap, a list of them, or a Status.
 type object struct {
 	Metadata struct {
 		Name            string `json:"name"`
 		ResourceVersion string `json:"resourceVersion"`
 	} `json:"metadata"`
 	Data       map[string]string `json:"data"`
-	BinaryData map[string][]byte `json:"binaryData"` // what is not UTF-8
+	BinaryData map[string][]byte `json:"binaryData"` // values that are not UTF-8
 	Items      []object          `json:"items"`
 	Code       int               `json:"code"`
 	Message    string            `json:"message"`
 }
 
-// tell passes the key's text on.
+// tell passes the key's value to the callback.
 func (m ConfigMap) tell(o object, tell func([]byte, error)) {
 	text, ok := o.BinaryData[m.Key]
 	if s, plain := o.Data[m.Key]; plain {
@@ -116,7 +116,8 @@ func (m ConfigMap) missing() error {
 	return &Error{fmt.Sprintf("there is no ConfigMap %s/%s", m.Namespace, m.Name), fmt.Sprintf("kubectl -n %s create configmap %s --from-file=%s", m.Namespace, m.Name, m.Key)}
 }
 
-// list reads the ConfigMap and returns the version to watch from. To get it by its name would tell no version while it does not exist.
+// list reads the ConfigMap and returns the version to watch from. A get by name would return no version for a missing
+// ConfigMap.
 func (p Pod) list(ctx context.Context, c *http.Client, m ConfigMap, tell func([]byte, error)) (version string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
@@ -138,7 +139,7 @@ func (p Pod) list(ctx context.Context, c *http.Client, m ConfigMap, tell func([]
 	return all.Metadata.ResourceVersion, nil
 }
 
-// watch passes changes after a version on, and returns the last version when the server ends the watch.
+// watch reports the changes after a version, and returns the last version when the server ends the watch.
 func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version string, tell func([]byte, error)) (last string, err error) {
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, watchTime+answerTime) // for a server without pings
@@ -168,7 +169,7 @@ func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version str
 			m.tell(e.Object, tell)
 		case "DELETED":
 			tell(nil, m.missing())
-		case "BOOKMARK": // only says how far the watch is
+		case "BOOKMARK": // only advances the version
 		case "ERROR":
 			if e.Object.Code == http.StatusGone {
 				return "", errGone
@@ -179,7 +180,7 @@ func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version str
 	}
 }
 
-// ask requests the ConfigMaps with the name, as a list or a watch.
+// ask sends a list or watch request for the ConfigMap.
 func (p Pod) ask(ctx context.Context, c *http.Client, m ConfigMap, query url.Values) (io.ReadCloser, error) {
 	token, err := p.file("token")
 	if err != nil {
@@ -214,7 +215,7 @@ func (p Pod) ask(ctx context.Context, c *http.Client, m ConfigMap, query url.Val
 	return nil, m.refused(resp.StatusCode, status.Message)
 }
 
-// awayError is a connection that failed.
+// awayError reports a failed connection.
 type awayError struct{ cause error }
 
 func (e *awayError) Error() string { return "the API server does not answer: " + e.cause.Error() }

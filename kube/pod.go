@@ -16,7 +16,7 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// Error says what keeps a ConfigMap from being read, and what to do. It contains no token and nothing of the ConfigMap.
+// Error says why a ConfigMap cannot be read, and what to do. It contains no token or ConfigMap data.
 type Error struct{ Text, Hint string }
 
 func (e *Error) Error() string { return hint.Format(e.Text, e.Hint) }
@@ -24,10 +24,10 @@ func (e *Error) Error() string { return hint.Format(e.Text, e.Hint) }
 // accountFolder is where Kubernetes mounts a service account.
 const accountFolder = "/var/run/secrets/kubernetes.io/serviceaccount"
 
-// Pod is how a pod reaches the API of its cluster.
+// Pod holds what a pod needs to reach its cluster's API.
 type Pod struct {
 	URL    string // of the API server
-	Folder string // has token, ca.crt and namespace, which may change
+	Folder string // contains token, ca.crt and namespace, which may change
 }
 
 // Here returns the pod that this process runs in.
@@ -39,7 +39,7 @@ func Here() (Pod, error) {
 	return Pod{"https://" + net.JoinHostPort(host, port), accountFolder}, nil
 }
 
-// file reads a file of the service account. Each use reads it anew: the kubelet replaces the token long before it expires.
+// file reads a service account file. It is never cached: the kubelet replaces the token long before it expires.
 func (p Pod) file(name string) (string, error) {
 	text, err := os.ReadFile(filepath.Join(p.Folder, name))
 	if text = bytes.TrimSpace(text); err == nil && len(text) == 0 {
@@ -53,11 +53,11 @@ func (p Pod) file(name string) (string, error) {
 
 const (
 	dialTime  = 5 * time.Second
-	pingAfter = 10 * time.Second // without a byte from the server
+	pingAfter = 10 * time.Second // idle time before a ping
 	pingTime  = 5 * time.Second
 )
 
-// client trusts the cluster's CA alone. Pings find a connection that died silently.
+// client trusts only the cluster's CA. Pings detect a connection that died silently.
 func (p Pod) client() (*http.Client, error) {
 	ca, err := p.file("ca.crt")
 	if err != nil {
@@ -74,11 +74,11 @@ func (p Pod) client() (*http.Client, error) {
 			IdleConnTimeout: time.Second, // a canceled request may give its connection back after CloseIdleConnections
 			HTTP2:           &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pingTime},
 		},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("the API server redirects") }, // the token is for this one
+		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("the API server redirects") }, // protects the token
 	}, nil
 }
 
-// refused explains an answer that is no list of ConfigMaps.
+// refused returns the error for a failure status.
 func (m ConfigMap) refused(status int, said string) error {
 	said = strings.Join(strings.Fields(said), " ")
 	said = said[:min(len(said), 300)]
