@@ -16,7 +16,7 @@ const (
 	Index   = "index"   // index of its log entry
 	By      = "by"      // the member that proposed it
 	Subject = "subject" // usually a member
-	Text    = "text"    // for people
+	Text    = "text"    // human-readable
 	Actor   = "actor"   // the person or token behind a request
 )
 
