@@ -19,10 +19,10 @@ const (
 	maxLIBAge      = 30 * time.Second // without instant finality, the LIB advances only once per window
 	finalizerGrace = 15 * time.Second // a restarted node votes again within this time
 	maxHeadLead    = time.Second      // a block's time can be half a second ahead of the clock
-	minFreePercent = 5                // of the state database, as for a member
+	minFreePercent = 5                // free space in the state database, as for a member
 )
 
-// The codes of the alerts that a manager does not have.
+// Alert codes that only this package raises.
 const (
 	alertNodeSilent       = "node_silent"
 	alertNodeStuck        = "node_stuck"
@@ -60,7 +60,7 @@ func warning(code, hint string) status.AlertType {
 func (w *Watcher) alerts(v *node.View, now time.Time) []wire.Alert {
 	list := w.evaluate(v, now)
 	for i, a := range list {
-		if a.Hint != "" { // it is advice: no command can be known for a node that somebody else runs
+		if a.Hint != "" { // hints here are advice: we cannot know the commands for an unmanaged node
 			list[i].Text, list[i].Hint = a.Text+"; "+a.Hint, ""
 		}
 	}
@@ -147,7 +147,7 @@ func checkHost(alerts *status.Alerts, v *node.View, now time.Time) {
 	}
 }
 
-// losses returns a producer's damaged windows since its last whole one.
+// losses returns a producer's windows with missed slots since its last complete one.
 func (w *Watcher) losses(producer string) (series slotloss.Series) {
 	for _, x := range slices.Backward(w.counted.windows) {
 		if x.Producer == producer {

@@ -67,7 +67,7 @@ const lookBack = 22 * chain.WindowSlots
 // endpoint is a part of the node's API that may be switched off.
 type endpoint struct {
 	name, plugin string
-	provides     string // for Status.Unknown
+	provides     string // description for Status.Unknown
 	probe        func(context.Context, *node.Client) error
 }
 

@@ -17,8 +17,8 @@ type blocks struct {
 	list []node.BlockInfo
 }
 
-// add takes the next block, or one that replaces an earlier one and all after it. A gap of more than a round,
-// as after the genesis, means that the chain had stopped, and does not count as missed slots.
+// add appends a block, first dropping any with the same or a higher number. A gap of more than a round, as after
+// genesis, means that the chain had stopped, and does not count as missed slots.
 func (b *blocks) add(next node.BlockInfo) {
 	byNumber := func(x node.BlockInfo, num uint32) int { return int(x.Num) - int(num) }
 	i, _ := slices.BinarySearchFunc(b.list, next.Num, byNumber)
@@ -27,7 +27,7 @@ func (b *blocks) add(next node.BlockInfo) {
 		b.list = nil
 	}
 	b.list = append(b.list, next)
-	if len(b.list) > 3*lookBack { // two rounds are kept: the slowest finality takes less
+	if len(b.list) > 3*lookBack { // keep two rounds, more than the slowest finality needs
 		b.list = slices.Delete(b.list, 0, len(b.list)-2*lookBack)
 	}
 }
@@ -88,7 +88,7 @@ const settleSlots = 4
 // maxWindows is how many finished windows are kept.
 const maxWindows = 12
 
-// account is the result of our finished windows since the watch began.
+// account tallies our finished windows since the watch began.
 type account struct {
 	next    chain.Slot // first slot of the window to count next
 	total   wire.Total
@@ -96,12 +96,12 @@ type account struct {
 	gaps    []wire.Uncounted // newest first
 
 	// counters are the totals for the metrics, which cannot decrease. A missed slot is added at once, a signed one when
-	// its window is final. open has the missed slots added so far for each window that is not.
+	// its window is final. open holds the missed slots added so far for each non-final window.
 	counters wire.Total
 	open     map[chain.Slot]int
 }
 
-// count adds the windows that have ended and after which there is a block.
+// count adds the windows that have ended and are followed by a block.
 func (a *account) count(b *blocks, v *node.View, ours []string, now chain.Slot) {
 	schedule := v.Schedule.Names()
 	if len(b.list) == 0 || len(schedule) == 0 || !v.Running {
