@@ -20,7 +20,7 @@ const (
 	overhead = 512                    // bytes of an entry besides the response
 )
 
-// blockPaths are the reads of one block, with the field that names it.
+// blockPaths maps each endpoint that reads one block to the field that identifies the block.
 var blockPaths = map[string]string{
 	"/v1/chain/get_block":        "block_num_or_id",
 	"/v1/chain/get_block_header": "block_num_or_id",
@@ -136,8 +136,8 @@ func (c *cache) drop(at *list.Element) {
 	c.size -= e.size()
 }
 
-// fromCache serves a cacheable read, given its canonical body. Of concurrent equal requests, one reaches the node. A
-// response that is too large to share goes to the client that asked first, and the others get false.
+// fromCache serves a cacheable read, given its canonical body. Concurrent identical requests share one call to the
+// node. A response that is too large to share goes to the client that asked first, and the others get false.
 func (s *Server) fromCache(ctx context.Context, q query, canonical string, ttl time.Duration) (response, bool) {
 	key := q.path + canonical
 	if e := s.cache.get(key, time.Now()); e != nil {

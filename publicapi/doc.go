@@ -1,7 +1,6 @@
 // Package publicapi is a reverse proxy for the harmless part of nodeos' HTTP API: chain reads and transactions.
 //
-// Only allow-listed paths pass (paths.go). The local node answers them while the gate is open (gate.go); otherwise a
-// member that can stand in for it does (relay.go). Of a client's request, only the path and the body reach the node.
-// The package knows neither the cluster nor the configuration: manager connects them. Read server.go first, then
-// response.go.
+// Only allow-listed paths pass (paths.go). The local node answers them while the gate is open (gate.go); otherwise
+// another member does (relay.go). Only a request's path and body reach the node. The package knows neither the cluster
+// nor the configuration: manager connects them. Read server.go first, then response.go.
 package publicapi

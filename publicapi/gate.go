@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Condition is what is known of the local node.
+// Condition is the known state of the local node.
 type Condition struct {
-	Down  string // why it does not serve the public; "": it does
+	Down  string // why it does not serve the public; empty if it does
 	Final uint32 // number of its last irreversible block
 
 	Head uint32    // Deprecated: it is ignored, since only Down closes the gate.

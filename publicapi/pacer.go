@@ -16,7 +16,7 @@ const requestsPerPoll = 16
 // until the runtime has polled again. An admitted request holds nothing, so a slow client or node delays no other.
 type pacer struct {
 	next http.Handler
-	r, w *os.File // a pipe, to hear from the poller
+	r, w *os.File // a pipe, used to detect a poll
 
 	mu       sync.Mutex
 	admitted uint

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// reads are the paths that always pass and change nothing, so that a request may be repeated.
+// reads are always allowed. They change nothing, so they may be retried.
 var reads = []string{
 	"/v1/chain/compute_transaction",
 	"/v1/chain/get_abi",
@@ -42,7 +42,7 @@ var reads = []string{
 	supportedPath,
 }
 
-// writes always pass, too. The same transaction sent again is an error of nodeos, so that a request is not repeated.
+// writes are always allowed too. They are not retried, because nodeos rejects a duplicate transaction.
 var writes = []string{
 	"/v1/chain/push_transaction",
 	"/v1/chain/push_transactions",
@@ -67,7 +67,7 @@ var (
 	ErrPrivate = errors.New("stays private")
 )
 
-// CheckPath reports whether a path may be added to those that pass: ErrPath, ErrPrivate.
+// CheckPath returns ErrPath or ErrPrivate if a path may not be added to the allow list.
 func CheckPath(path string) error {
 	parts := pathPattern.FindStringSubmatch(path)
 	switch {
@@ -81,10 +81,10 @@ func CheckPath(path string) error {
 	return nil
 }
 
-// paths are those that pass; the value is whether a request may be repeated.
+// paths is the allow list; the value is whether a request may be retried.
 type paths map[string]bool
 
-// allow returns the fixed paths and further ones. It leaves out what CheckPath refuses.
+// allow returns the built-in paths plus those in more that CheckPath accepts.
 func allow(more []string) paths {
 	all := make(paths, len(reads)+len(writes)+len(more))
 	for _, path := range more {
@@ -101,16 +101,16 @@ func allow(more []string) paths {
 	return all
 }
 
-// searchesHistory reports whether the answer for a path depends on how far back the node's blocks go. Of a path that an
-// operator has added, that must be assumed.
+// searchesHistory reports whether the answer for a path depends on how far back the node's blocks go. This is assumed
+// for paths added by the operator.
 func searchesHistory(path string) bool {
 	return blockPaths[path] != "" || path == headerStatePath ||
 		!slices.Contains(reads, path) && !slices.Contains(writes, path)
 }
 
-// canonical returns the path of a request, if it may pass. There is one spelling of each, as in nodeos: nothing is
-// cleaned, folded or decoded, because two programs that do so differ somewhere. The query string, which nodeos would
-// take for a part of the path, is dropped.
+// canonical returns a request's path, if it is allowed. As in nodeos, it must match exactly: nothing is cleaned,
+// case-folded or decoded, because two programs never normalize quite alike. The query string, which nodeos would treat
+// as part of the path, is dropped.
 func (p paths) canonical(u *url.URL) (path string, ok bool) {
 	if u.RawPath != "" || u.Opaque != "" {
 		return "", false

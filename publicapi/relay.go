@@ -22,8 +22,8 @@ const (
 	dialTimeout     = time.Second
 	nodeIdleTimeout = 30 * time.Second
 	avoidFor        = 10 * time.Second // how long a member that failed is tried last
-	maxQueueTime    = 2 * time.Second  // a longer wait for the node fails the health check beside a signing key
-	// waitingAfter is when a request gives up its permit, if it only waits for its client or for finality by then.
+	maxQueueTime    = 2 * time.Second  // on a member with a signing key, a longer wait fails the health check
+	// waitingAfter is when a request releases its permit if it is only waiting for its client or for finality.
 	waitingAfter = time.Second
 )
 
@@ -35,7 +35,7 @@ type relay struct {
 	transport *http.Transport
 	permits   chan struct{} // semaphore for requests to the local node
 	queuedAt  atomic.Int64  // Unix ns when the request that last got a permit began to wait
-	active    atomic.Int64  // requests that the node has, or whose answers are being read
+	active    atomic.Int64  // requests in progress at the node, including unread responses
 
 	mu       sync.Mutex
 	failedAt map[string]time.Time // by member address
@@ -62,7 +62,7 @@ func (r *relay) send(ctx context.Context, q query) (response, error) {
 		return response{}, errClosed
 	case q.forwarded:
 		return r.askNode(ctx, q)
-	case open && s.signs() && s.cfg.Producing(): // the public must not cost the node its blocks
+	case open && s.signs() && s.cfg.Producing(): // public traffic must not cost the node blocks
 		responsive, _ := r.split(s.cfg.Substitutes(q.path, true))
 		if resp, done, err := r.sendToMembers(ctx, q, responsive); done {
 			return resp, err
@@ -82,7 +82,7 @@ func (r *relay) send(ctx context.Context, q query) (response, error) {
 	return response{}, failure
 }
 
-// sendWhileClosed prefers other members, but a node that runs is better than none.
+// sendWhileClosed prefers other members, but falls back to the local node.
 func (r *relay) sendWhileClosed(ctx context.Context, q query) (response, error) {
 	responsive, failed := r.split(r.server.cfg.Substitutes(q.path, false))
 	if resp, done, err := r.sendToMembers(ctx, q, responsive); done {

@@ -13,7 +13,8 @@ import (
 
 const (
 	jsonType = "application/json"
-	// smallResponse is the size up to which a response is buffered, so that another member can take over if it breaks off.
+	// smallResponse is the size up to which a response is buffered, so that another member can take over if it is cut
+	// short.
 	smallResponse = 256 << 10
 	// writeGrace lets a client read a response that was made at the deadline, such as a timeout.
 	writeGrace = time.Second
@@ -58,7 +59,7 @@ func (q query) cause(ctx context.Context, err error) error {
 type response struct {
 	status      int
 	contentType string
-	declined    bool // no node has received the request, so another member may
+	declined    bool // no node received the request, so another member may try
 	body        []byte
 
 	// A large response, or one of unknown length, has a stream instead of a body.
@@ -130,7 +131,7 @@ func (r response) write(w http.ResponseWriter, deadline time.Time) {
 	if client := (clientWriter{w, deadline}); r.stream == nil {
 		_, _ = client.Write(r.body)
 	} else if _, err := io.Copy(client, r.stream); err != nil {
-		panic(http.ErrAbortHandler) // the client must not mistake a part for the whole
+		panic(http.ErrAbortHandler) // the client must notice the truncation
 	}
 }
 

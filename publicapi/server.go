@@ -34,8 +34,8 @@ const (
 	idleTimeout   = 75 * time.Second
 )
 
-// HealthPath returns 200 while the local node serves the public, and 503 with the reason if it is closed. Beside a
-// signing key, overload fails it too.
+// HealthPath returns 200 while the local node serves the public, and 503 with the reason if it is closed. On a member
+// with a signing key, overload fails it too.
 const HealthPath = "/v1/health"
 
 // Settings may change while the server runs.
@@ -90,8 +90,8 @@ type Config struct {
 	Settings func() Settings                     // called about once a second
 	Log      *slog.Logger
 
-	// Substitutes returns the members that may answer a request for a path, the best first. producing is set if the node
-	// is open, and only to be spared. nil: Members.
+	// Substitutes returns the members that may answer a request for a path, the best first. producing is set if the
+	// node is open but should be spared. It defaults to Members.
 	Substitutes func(path string, producing bool) []offer.Substitute
 	// Members returns the host:port of the public APIs that may answer any request; nil: there are none.
 	Members func() []string
@@ -169,7 +169,7 @@ func (s *Server) configure(set Settings) {
 	s.rules.Store(&rules{set, allow(set.Paths), set.corsHeaders()})
 }
 
-// Serve serves a listener until ctx ends, and closes it. Requests in progress then get a short time. Call it once.
+// Serve serves a listener until ctx ends, and closes it. Requests in progress get a short grace period. Call it once.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	paced, err := newPacer(s)
 	if err != nil {
@@ -305,11 +305,11 @@ func (s *Server) health(set *rules) response {
 	return response{status: status, contentType: "text/plain; charset=utf-8", body: []byte(cmp.Or(problem, "ok") + "\n")}
 }
 
-// signs reports whether the member has a signing key. Its node must then be left time for blocks.
+// signs reports whether the member has a signing key, so that its node needs time for producing blocks.
 func (s *Server) signs() bool { return s.cfg.Producing != nil }
 
-// overload returns why a load balancer should spare a node that may have to produce, or "". A relay never asks for
-// that: load reaches all relays together, and all would leave together.
+// overload returns why a load balancer should spare a node that may have to produce, or "". A relay never reports
+// overload: all relays share the load, so all would drop out together.
 func (s *Server) overload(set *rules) string {
 	if !s.signs() {
 		return ""
@@ -325,7 +325,7 @@ func (s *Server) overload(set *rules) string {
 
 // Metrics are counted since the start.
 type Metrics struct {
-	Closed      string // why the local node does not serve the public; "": it does
+	Closed      string // why the local node does not serve the public; empty if it does
 	Connections int64
 	Requests    map[string]uint64 // by outcome
 	Seconds     meter.Distribution

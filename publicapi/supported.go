@@ -11,7 +11,7 @@ import (
 // supportedPath lists a node's endpoints.
 const supportedPath = "/v1/node/get_supported_apis"
 
-// supported reduces a node's response to supportedPath to the paths that pass. An error of the node stays as it is.
+// supported filters a node's response to supportedPath down to the allowed paths. Errors pass through unchanged.
 func (s *Server) supported(resp response, open paths) response {
 	if resp.status != http.StatusOK {
 		return resp
