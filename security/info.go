@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Info describes a certificate, for people and metrics.
+// Info describes a certificate, for display and metrics.
 type Info struct {
 	Member    string
-	Hosts     []string // that it is valid for
+	Hosts     []string // the hosts it is valid for
 	Serial    string
 	NotBefore time.Time
 	NotAfter  time.Time
 	Issuer    string // fingerprint of the CA that signed it; "" if that one is not trusted
-	CAs       []Root // trusted
+	CAs       []Root // the trusted CAs
 }
 
 // Root is a trusted CA.
