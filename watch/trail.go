@@ -8,17 +8,17 @@ import (
 	"strings"
 )
 
-// maxLinks is how many symbolic links in one path the kernel follows.
+// maxLinks is the kernel's limit on symlinks in one path.
 const maxLinks = 40
 
-// trails are the names on which any of the paths depends, sorted.
+// trails returns the sorted union of the paths' trails.
 func trails(paths []string) []string {
 	var all []string
 	for _, path := range paths {
 		if !filepath.IsAbs(path) {
 			here, err := os.Getwd()
 			if err != nil {
-				continue // the slow look still sees it
+				continue // polling still covers it
 			}
 			path = here + "/" + path // not cleaned: the kernel follows a link before the ".." after it
 		}
@@ -28,13 +28,13 @@ func trails(paths []string) []string {
 	return slices.Compact(all)
 }
 
-// trail are the names that decide which file a path leads to and what is in it, each in its real folder: every link on the
-// way, and the file itself, or the first name that is missing.
+// trail returns the directory entries on which a path's content depends, with their folders resolved: every symlink on
+// the way, and the file itself or the first missing entry.
 func trail(path string) []string {
 	var names []string
 	at, rest, links := "/", parts(path), 0
 	for len(rest) > 0 {
-		name := filepath.Join(at, rest[0]) // at has no links: ".." is the folder above it
+		name := filepath.Join(at, rest[0]) // safe for "..", because at contains no symlinks
 		rest = rest[1:]
 		info, err := os.Lstat(name)
 		switch {
@@ -59,7 +59,7 @@ func trail(path string) []string {
 	return names
 }
 
-// parts are the names in a path.
+// parts splits a path into its components.
 func parts(path string) []string {
 	return slices.DeleteFunc(strings.Split(path, "/"), func(s string) bool { return s == "" || s == "." })
 }

@@ -1,5 +1,6 @@
-// Package watch notices changes of files, however they are made: written in place, replaced by a rename as editors do it, by
-// a link that turns (a ConfigMap of Kubernetes), removed and come back, on a file system without notifications.
+// Package watch detects changes to files: written in place, replaced by a rename (as editors do) or a retargeted
+// symlink (as in a Kubernetes ConfigMap), or removed and recreated. It also works on file systems without
+// notifications.
 //
 // It owns no file, keeps none open, and does not interpret a change: the receiver reads the file. It is a leaf. Read
 // this file first, then trail.go.
@@ -23,15 +24,14 @@ import (
 )
 
 const (
-	settle    = 20 * time.Millisecond // several events make one change, several files change one after the other
-	lookEvery = 5 * time.Second       // without notifications: network file systems, some mounts
+	settle    = 20 * time.Millisecond // coalesces bursts of events, for one file or several
+	lookEvery = 5 * time.Second       // polling, for network file systems and mounts without notifications
 )
 
-// Files reports changed files, by the paths that it was given. The first message comes at once and names all of them:
-// what happened before the watch began is not known to it. Each later one names those whose bytes are others than at the
-// message before, or that are there now and were not, or the other way round; bytes that are written again are no change.
-// Until the message is received, further changes are added to the message. A file may be seen half written: then wait for
-// the next message, or read it again a moment later.
+// Files reports changed files, by the paths that it was given. The first message comes at once and names all of them,
+// because earlier changes are unknown. Each later one names the files that have changed, appeared or disappeared;
+// rewriting the same content is not a change. Changes accumulate until the message is received. A file may be seen half
+// written: then wait for the next message, or read it again a moment later.
 //
 // The channel is closed when ctx has ended and the watch has stopped.
 func Files(ctx context.Context, log *slog.Logger, paths ...string) <-chan []string {
@@ -50,15 +50,15 @@ func start(ctx context.Context, log *slog.Logger, notifier *fsnotify.Watcher, ev
 	return w.out
 }
 
-// watcher is for one goroutine.
+// watcher is used by a single goroutine.
 type watcher struct {
 	log      *slog.Logger
 	notifier *fsnotify.Watcher // nil: there are no notifications
 	every    time.Duration
 	paths    []string
-	sums     map[string]string // by path: what was there when it was last looked at
-	names    []string          // on which the paths depend now (trail.go)
-	deaf     string            // why a folder is not watched; "" if all are
+	sums     map[string]string // last fingerprint of each path
+	names    []string          // entries on which the paths currently depend (trail.go)
+	deaf     string            // last error from watching a folder; "" if none
 	out      chan []string
 }
 
@@ -92,7 +92,7 @@ func (w *watcher) run(ctx context.Context) {
 				settled = time.After(settle)
 			}
 			continue
-		case err := <-failures: // an event may be lost: look
+		case err := <-failures: // an event may have been lost, so rescan
 			w.log.Debug("watching files", "err", err)
 			settled = time.After(settle)
 			continue
@@ -109,7 +109,7 @@ func (w *watcher) run(ctx context.Context) {
 	}
 }
 
-// changed looks at all files and returns those that changed.
+// changed checks all files and returns those that changed.
 func (w *watcher) changed() []string {
 	var list []string
 	for _, path := range w.paths {
@@ -121,9 +121,9 @@ func (w *watcher) changed() []string {
 	return list
 }
 
-// sum differs between two states of a file.
+// sum fingerprints a file.
 func sum(path string) string {
-	info, err := os.Stat(path) // first: to open a pipe would wait for a writer
+	info, err := os.Stat(path) // stat first: opening a pipe would block
 	if err == nil && !info.Mode().IsRegular() {
 		return "not a file"
 	}
@@ -138,7 +138,7 @@ func sum(path string) string {
 	return string(hash[:])
 }
 
-// reason is an error of the file system without its path.
+// reason strips the path from a file system error.
 func reason(err error) error {
 	var no syscall.Errno
 	if errors.As(err, &no) {
@@ -147,12 +147,12 @@ func reason(err error) error {
 	return err
 }
 
-// arm watches every name on which the paths depend now, and no other folder.
+// arm watches exactly the folders on which the paths currently depend.
 func (w *watcher) arm() {
 	if w.notifier == nil {
 		return
 	}
-	for range maxLinks { // a link that turned while its folder was not watched yet
+	for range maxLinks { // repeat if a symlink was retargeted before its folder was watched
 		names := trails(w.paths)
 		if slices.Equal(names, w.names) && w.listen() {
 			return
@@ -162,7 +162,7 @@ func (w *watcher) arm() {
 	}
 }
 
-// listen watches the folders of the names; false when one of them is gone meanwhile.
+// listen watches the folders that contain w.names. It returns false if one has disappeared.
 func (w *watcher) listen() bool {
 	var folders []string
 	deaf, all := "", true
@@ -172,7 +172,7 @@ func (w *watcher) listen() bool {
 			continue
 		}
 		folders = append(folders, dir)
-		switch err := w.notifier.Add(dir); { // also where it is watched: it may be another folder of that name
+		switch err := w.notifier.Add(dir); { // even if already watched: the folder may have been replaced
 		case errors.Is(err, os.ErrNotExist):
 			all = false
 		case err != nil:
@@ -191,8 +191,8 @@ func (w *watcher) listen() bool {
 	return all
 }
 
-// concerns reports whether an event is about one of the names, or about a folder of theirs as a whole.
+// concerns reports whether an event is about one of w.names, or its parent folder.
 func (w *watcher) concerns(event string) bool {
-	event = filepath.Clean(event) // in the root folder it begins with two slashes
+	event = filepath.Clean(event) // events in the root folder begin with two slashes
 	return slices.ContainsFunc(w.names, func(name string) bool { return name == event || filepath.Dir(name) == event })
 }
