@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	settle    = 20 * time.Millisecond // coalesces bursts of events, for one file or several
-	lookEvery = 5 * time.Second       // polling, for network file systems and mounts without notifications
+	settle       = 20 * time.Millisecond // coalesces bursts of events, for one file or several
+	pollInterval = 5 * time.Second       // polling, for network file systems and mounts without notifications
 )
 
 // Files reports changed files, by the paths that it was given. The first message comes at once and names all of them,
@@ -40,7 +40,7 @@ func Files(ctx context.Context, log *slog.Logger, paths ...string) <-chan []stri
 		log.Warn("changes of files are noticed a few seconds late", "err", err)
 		notifier = nil
 	}
-	return start(ctx, log, notifier, lookEvery, paths)
+	return start(ctx, log, notifier, pollInterval, paths)
 }
 
 // start is Files with its notifier, which may be nil.
@@ -58,7 +58,7 @@ type watcher struct {
 	paths    []string
 	sums     map[string]string // last fingerprint of each path
 	names    []string          // entries on which the paths currently depend (trail.go)
-	deaf     string            // last error from watching a folder; "" if none
+	failure  string            // last error from watching a folder; "" if none
 	out      chan []string
 }
 
@@ -70,8 +70,8 @@ func (w *watcher) run(ctx context.Context) {
 		defer func() { _ = w.notifier.Close() }()
 		events, failures = w.notifier.Events, w.notifier.Errors
 	}
-	look := time.NewTimer(clock.NextTick(w.every))
-	defer look.Stop()
+	poll := time.NewTimer(clock.NextTick(w.every))
+	defer poll.Stop()
 	var settled <-chan time.Time
 	w.arm()
 	w.changed()
@@ -97,8 +97,8 @@ func (w *watcher) run(ctx context.Context) {
 			settled = time.After(settle)
 			continue
 		case <-settled:
-		case <-look.C:
-			look.Reset(clock.NextTick(w.every))
+		case <-poll.C:
+			poll.Reset(clock.NextTick(w.every))
 		}
 		w.arm()
 		for _, path := range w.changed() {
@@ -113,7 +113,7 @@ func (w *watcher) run(ctx context.Context) {
 func (w *watcher) changed() []string {
 	var list []string
 	for _, path := range w.paths {
-		if now := sum(path); w.sums[path] != now {
+		if now := fingerprint(path); w.sums[path] != now {
 			w.sums[path] = now
 			list = append(list, path)
 		}
@@ -121,8 +121,8 @@ func (w *watcher) changed() []string {
 	return list
 }
 
-// sum fingerprints a file.
-func sum(path string) string {
+// fingerprint fingerprints a file.
+func fingerprint(path string) string {
 	info, err := os.Stat(path) // stat first: opening a pipe would block
 	if err == nil && !info.Mode().IsRegular() {
 		return "not a file"
@@ -165,7 +165,7 @@ func (w *watcher) arm() {
 // listen watches the folders that contain w.names. It returns false if one has disappeared.
 func (w *watcher) listen() bool {
 	var folders []string
-	deaf, all := "", true
+	failure, all := "", true
 	for _, name := range w.names {
 		dir := filepath.Dir(name)
 		if slices.Contains(folders, dir) {
@@ -176,7 +176,7 @@ func (w *watcher) listen() bool {
 		case errors.Is(err, os.ErrNotExist):
 			all = false
 		case err != nil:
-			deaf = dir + ": " + err.Error()
+			failure = dir + ": " + err.Error()
 		}
 	}
 	for _, dir := range w.notifier.WatchList() {
@@ -184,10 +184,10 @@ func (w *watcher) listen() bool {
 			_ = w.notifier.Remove(dir) // it may be gone
 		}
 	}
-	if deaf != "" && deaf != w.deaf {
-		w.log.Warn("changes of files are noticed a few seconds late", "err", deaf)
+	if failure != "" && failure != w.failure {
+		w.log.Warn("changes of files are noticed a few seconds late", "err", failure)
 	}
-	w.deaf = deaf
+	w.failure = failure
 	return all
 }
 

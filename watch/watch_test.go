@@ -228,7 +228,7 @@ func lookedAt(t *testing.T, paths []string, f func(t *testing.T, changes <-chan 
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
-		changes := start(ctx, slog.New(slog.DiscardHandler), nil, lookEvery, paths)
+		changes := start(ctx, slog.New(slog.DiscardHandler), nil, pollInterval, paths)
 		if got := <-changes; !slices.Equal(got, paths) {
 			t.Errorf("the first message: %q", got)
 		}
@@ -255,7 +255,7 @@ func TestWhereTheSystemTellsNothing(t *testing.T) {
 			put(t, other, "one") // the same bytes
 			do(t, change())
 			since := time.Now()
-			if got := <-changes; !slices.Equal(got, []string{file}) || time.Since(since) > lookEvery+time.Second {
+			if got := <-changes; !slices.Equal(got, []string{file}) || time.Since(since) > pollInterval+time.Second {
 				t.Errorf("%q after %v", got, time.Since(since))
 			}
 		}
@@ -273,7 +273,7 @@ func TestSlowReader(t *testing.T) {
 	lookedAt(t, []string{a, b}, func(t *testing.T, changes <-chan []string) {
 		for i := range 5 {
 			put(t, []string{a, b}[i%2], fmt.Sprint(i))
-			<-time.After(2 * lookEvery) // of virtual time: it has looked
+			<-time.After(2 * pollInterval) // of virtual time: it has looked
 		}
 		if got := <-changes; !slices.Equal(got, []string{a, b}) {
 			t.Errorf("%q", got)
