@@ -45,8 +45,8 @@ type Request struct {
 
 // Reasons not to follow a redirect.
 var (
-	errDowngrade = errors.New("it leads from https to http")
-	errCircle    = errors.New("it leads on and on")
+	errDowngrade        = errors.New("it leads from https to http")
+	errTooManyRedirects = errors.New("it leads on and on")
 )
 
 // New creates a client. Close it to close its connections.
@@ -58,7 +58,7 @@ func New(cfg Config) *Client {
 	c.http = &http.Client{Transport: Pinged(cfg.Transport, cfg.Stall), CheckRedirect: func(req *http.Request, via []*http.Request) error {
 		last := via[len(via)-1].URL
 		if len(via) > 10 {
-			return errCircle
+			return errTooManyRedirects
 		}
 		if last.Scheme == "https" && req.URL.Scheme != "https" {
 			return errDowngrade
@@ -158,7 +158,7 @@ func (b *body) Close() error {
 
 // There checks that the server has a file by requesting its first byte.
 func (c *Client) There(ctx context.Context, r Request) error {
-	return c.again(ctx, func() (int64, error) {
+	return c.retry(ctx, func() (int64, error) {
 		resp, err := c.get(ctx, r, http.Header{"Range": {"bytes=0-0"}})
 		if err != nil {
 			return 0, err
@@ -182,7 +182,7 @@ func (c *Client) lost(ctx context.Context, name string, err error) error {
 	switch {
 	case errors.As(err, &untrusted):
 		return NewProblem(ErrSource, "install the certificate of its CA on this machine, and look at the clock", "the certificate of %s is not trusted", name).Because(err)
-	case errors.Is(err, errDowngrade), errors.Is(err, errCircle):
+	case errors.Is(err, errDowngrade), errors.Is(err, errTooManyRedirects):
 		return NewProblem(ErrSource, "somebody may be in between: name the final https address", "%s is refused", name).Because(err)
 	case name == urlmask.Hidden: // what was taken for the host and port may be part of a credential
 		return NewProblem(ErrConnection,
@@ -206,13 +206,13 @@ func withoutAddresses(err error) string {
 	return err.Error()
 }
 
-// again retries after a lost connection, with growing delays. try returns its progress, in any unit; getting further
+// retry retries after a lost connection, with growing delays. try returns its progress, in any unit; getting further
 // than any earlier attempt resets the count.
-func (c *Client) again(ctx context.Context, try func() (reached int64, err error)) error {
+func (c *Client) retry(ctx context.Context, try func() (reached int64, err error)) error {
 	var best int64
 	for failed := 0; ; {
 		reached, err := try()
-		if err == nil || ctx.Err() != nil || !broke(err) {
+		if err == nil || ctx.Err() != nil || !retryable(err) {
 			return err
 		}
 		if reached > best {
@@ -227,8 +227,8 @@ func (c *Client) again(ctx context.Context, try func() (reached int64, err error
 	}
 }
 
-// broke reports whether only the connection failed, so that another attempt may succeed.
-func broke(err error) bool { return errors.Is(err, ErrConnection) || errors.Is(err, ErrStalled) }
+// retryable reports whether only the connection failed, so that another attempt may succeed.
+func retryable(err error) bool { return errors.Is(err, ErrConnection) || errors.Is(err, ErrStalled) }
 
 // Pause waits, or returns the context's error.
 func Pause(ctx context.Context, d time.Duration) error {
@@ -244,7 +244,7 @@ func Pause(ctx context.Context, d time.Duration) error {
 
 // Small downloads a small document.
 func (c *Client) Small(ctx context.Context, r Request) (text []byte, err error) {
-	err = c.again(ctx, func() (int64, error) {
+	err = c.retry(ctx, func() (int64, error) {
 		resp, err := c.get(ctx, r, nil)
 		if err != nil {
 			return 0, err

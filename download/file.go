@@ -25,8 +25,8 @@ const (
 )
 
 const (
-	chunk    = 256 << 10 // size of a write, in bytes
-	roomLook = 64 << 20  // bytes between free space checks: others write to the disk, too
+	chunk           = 256 << 10 // size of a write, in bytes
+	spaceCheckBytes = 64 << 20  // bytes between free space checks: others write to the disk, too
 )
 
 // File is one file to download.
@@ -81,7 +81,7 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 	f := &fetch{Client: c, File: file, source: Shown(file.URL.String())}
 	if f.SHA256 == "" {
 		f.discard()
-	} else if n, have := f.before(); have > 0 && have == n.Size { // the earlier attempt was interrupted after the download
+	} else if n, have := f.earlierAttempt(); have > 0 && have == n.Size { // the earlier attempt was interrupted after the download
 		if size, err := f.verify(ctx); err == nil || ctx.Err() != nil {
 			return f.part(), size, err
 		}
@@ -90,13 +90,13 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 		if f.URL.Scheme == "file" {
 			err = f.copy(ctx)
 		} else {
-			err = f.again(ctx, func() (int64, error) {
+			err = f.retry(ctx, func() (int64, error) {
 				err := f.try(ctx)
 				return f.size(), err
 			})
 		}
 		if err != nil {
-			if ctx.Err() == nil && !broke(err) && !f.waits(err) {
+			if ctx.Err() == nil && !retryable(err) && !f.mayKeepPart(err) {
 				f.discard()
 			}
 			return "", 0, err
@@ -113,13 +113,13 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 	}
 }
 
-// waits reports whether a partial download may be kept until the rest fits, because it leaves others enough space.
-func (f *fetch) waits(err error) bool {
+// mayKeepPart reports whether a partial download may be kept until the rest fits, because it leaves others enough space.
+func (f *fetch) mayKeepPart(err error) bool {
 	return errors.Is(err, ErrNoSpace) && !full(err) && f.Room(0, 0) == nil
 }
 
-// before reads the state of an earlier attempt at the same file; anything else is deleted.
-func (f *fetch) before() (n note, have int64) {
+// earlierAttempt reads the state of an earlier attempt at the same file; anything else is deleted.
+func (f *fetch) earlierAttempt() (n note, have int64) {
 	text, err := os.ReadFile(f.note())
 	if err == nil {
 		err = json.Unmarshal(text, &n)
@@ -168,7 +168,7 @@ func Reclaim(file *os.File) error {
 
 // try requests the file, or the rest of it, once.
 func (f *fetch) try(ctx context.Context) error {
-	n, have := f.before()
+	n, have := f.earlierAttempt()
 	header := http.Header{}
 	if v := n.validator(); have > 0 && v != "" {
 		header.Set("Range", "bytes="+strconv.FormatInt(have, 10)+"-")
@@ -183,11 +183,11 @@ func (f *fetch) try(ctx context.Context) error {
 	defer resp.Body.Close()
 	switch resp.StatusCode {
 	case http.StatusRequestedRangeNotSatisfiable:
-		return f.confused("is shorter than what was fetched of it")
+		return f.inconsistent("is shorter than what was fetched of it")
 	case http.StatusPartialContent:
 		from, whole, ok := rangeOf(resp.Header.Get("Content-Range"))
 		if !ok || from != have || n.Size > 0 && whole >= 0 && whole != n.Size {
-			return f.confused("the server answers with another part than the one asked for")
+			return f.inconsistent("the server answers with another part than the one asked for")
 		}
 		f.resumed = true
 	default:
@@ -200,8 +200,8 @@ func (f *fetch) try(ctx context.Context) error {
 	return f.write(resp.Body, n, have)
 }
 
-// confused discards the partial download because the server's responses are inconsistent; the next attempt starts over.
-func (f *fetch) confused(how string) error {
+// inconsistent discards the partial download because the server's responses are inconsistent; the next attempt starts over.
+func (f *fetch) inconsistent(how string) error {
 	f.discard()
 	return NewProblem(ErrConnection, "try again", "%s: %s", f.source, how)
 }
@@ -223,7 +223,7 @@ func (f *fetch) copy(ctx context.Context) error {
 	if err != nil {
 		return unreadable(err)
 	}
-	err = f.write(until{ctx, from}, note{Source: f.source, SHA256: f.SHA256, Size: info.Size()}, 0)
+	err = f.write(contextReader{ctx, from}, note{Source: f.source, SHA256: f.SHA256, Size: info.Size()}, 0)
 	if p := (*Problem)(nil); err != nil && ctx.Err() == nil && !errors.As(err, &p) {
 		return unreadable(err)
 	}
@@ -274,8 +274,8 @@ func (f *fetch) write(body io.Reader, n note, have int64) error {
 			case f.Most > 0 && at > f.Most:
 				return tooLong(at)
 			case n.Size > 0 && at > n.Size:
-				return f.confused("the server sends more than it said")
-			case at/roomLook != was/roomLook:
+				return f.inconsistent("the server sends more than it said")
+			case at/spaceCheckBytes != was/spaceCheckBytes:
 				if err := f.Room(max(n.Size-was, 0), n.Size); err != nil {
 					return err
 				}
@@ -328,7 +328,7 @@ func Sum(ctx context.Context, file *os.File, report func(done, size int64, text 
 	hash := sha256.New()
 	buffer := make([]byte, chunk)
 	for {
-		n, err := until{ctx, file}.Read(buffer)
+		n, err := contextReader{ctx, file}.Read(buffer)
 		size += int64(n)
 		_, _ = hash.Write(buffer[:n])
 		report(size, info.Size(), "checking")
@@ -343,14 +343,14 @@ func Sum(ctx context.Context, file *os.File, report func(done, size int64, text 
 	}
 }
 
-// until is a reader that stops when a context ends.
-type until struct {
+// contextReader is a reader that stops when a context ends.
+type contextReader struct {
 	ctx context.Context
 	io.Reader
 }
 
 // Read implements io.Reader.
-func (u until) Read(p []byte) (int, error) {
+func (u contextReader) Read(p []byte) (int, error) {
 	if err := u.ctx.Err(); err != nil {
 		return 0, err
 	}

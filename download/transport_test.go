@@ -167,7 +167,7 @@ func TestLies(t *testing.T) {
 			left := int64(100 << 20)
 			f.Report = func(done, _ int64, _ string) { left = 100<<20 - done }
 			f.Room = func(missing, _ int64) error {
-				if left < max(missing, roomLook) {
+				if left < max(missing, spaceCheckBytes) {
 					return NewProblem(ErrNoSpace, "free some", "too little")
 				}
 				return nil
