@@ -26,28 +26,28 @@ func (m ConfigMap) String() string {
 }
 
 const (
-	answerTime = 10 * time.Second
-	watchTime  = time.Minute // the server then ends the watch; the next one resumes with a fresh token
-	firstAgain = 200 * time.Millisecond
-	lastAgain  = 10 * time.Second
-	sizeLimit  = 8 << 20 // a ConfigMap has at most 1 MiB, in JSON a few times as much
+	responseTimeout = 10 * time.Second
+	watchTime       = time.Minute // the server then ends the watch; the next one resumes with a fresh token
+	firstRetry      = 200 * time.Millisecond
+	maxRetry        = 10 * time.Second
+	sizeLimit       = 8 << 20 // a ConfigMap has at most 1 MiB, in JSON a few times as much
 )
 
-// Follow calls tell with the key's value, initially and whenever it may have changed, and with an error for each failed
+// Follow calls report with the key's value, initially and whenever it may have changed, and with an error for each failed
 // read, until ctx ends. An empty namespace means the pod's own. A deleted ConfigMap is an error until it is recreated.
-func (p Pod) Follow(ctx context.Context, m ConfigMap, tell func(text []byte, err error)) {
-	delays := backoff.Backoff{First: firstAgain, Max: lastAgain}
+func (p Pod) Follow(ctx context.Context, m ConfigMap, report func(text []byte, err error)) {
+	delays := backoff.Backoff{First: firstRetry, Max: maxRetry}
 	for {
 		begun := time.Now()
-		listed, err := p.follow(ctx, m, tell)
+		listed, err := p.follow(ctx, m, report)
 		if ctx.Err() != nil {
 			return
 		}
-		lost := new(awayError)
+		lost := new(connectionError)
 		if err != nil && (!listed || !errors.As(err, &lost)) { // report a lost connection only if reconnecting fails
-			tell(nil, err)
+			report(nil, err)
 		}
-		if time.Since(begun) > lastAgain { // it worked for a while
+		if time.Since(begun) > maxRetry { // it worked for a while
 			delays.Reset()
 		}
 		select {
@@ -63,7 +63,7 @@ var errGone = errors.New("the version is too old")
 
 // follow lists and then watches until something fails. listed reports whether the list succeeded. A nil error means
 // that the ConfigMap must be listed again.
-func (p Pod) follow(ctx context.Context, m ConfigMap, tell func([]byte, error)) (listed bool, err error) {
+func (p Pod) follow(ctx context.Context, m ConfigMap, report func([]byte, error)) (listed bool, err error) {
 	c, err := p.client()
 	if err != nil {
 		return false, err
@@ -74,10 +74,10 @@ func (p Pod) follow(ctx context.Context, m ConfigMap, tell func([]byte, error)) 
 			return false, err
 		}
 	}
-	version, err := p.list(ctx, c, m, tell)
+	version, err := p.list(ctx, c, m, report)
 	listed = err == nil
 	for err == nil {
-		version, err = p.watch(ctx, c, m, version, tell)
+		version, err = p.watch(ctx, c, m, version, report)
 	}
 	if errors.Is(err, errGone) {
 		err = nil
@@ -98,18 +98,18 @@ type object struct {
 	Message    string            `json:"message"`
 }
 
-// tell passes the key's value to the callback.
-func (m ConfigMap) tell(o object, tell func([]byte, error)) {
+// report passes the key's value to the callback.
+func (m ConfigMap) report(o object, report func([]byte, error)) {
 	text, ok := o.BinaryData[m.Key]
 	if s, plain := o.Data[m.Key]; plain {
 		text, ok = []byte(s), true
 	}
 	if !ok {
 		have := slices.Sorted(maps.Keys(o.Data))
-		tell(nil, &Error{"there is no " + m.String(), fmt.Sprintf("it has %q", have)})
+		report(nil, &Error{"there is no " + m.String(), fmt.Sprintf("it has %q", have)})
 		return
 	}
-	tell(text, nil)
+	report(text, nil)
 }
 
 func (m ConfigMap) missing() error {
@@ -118,33 +118,33 @@ func (m ConfigMap) missing() error {
 
 // list reads the ConfigMap and returns the version to watch from. A get by name would return no version for a missing
 // ConfigMap.
-func (p Pod) list(ctx context.Context, c *http.Client, m ConfigMap, tell func([]byte, error)) (version string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+func (p Pod) list(ctx context.Context, c *http.Client, m ConfigMap, report func([]byte, error)) (version string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
-	body, err := p.ask(ctx, c, m, nil)
+	body, err := p.request(ctx, c, m, nil)
 	if err != nil {
 		return "", err
 	}
 	defer body.Close()
 	var all object
 	if err := json.NewDecoder(io.LimitReader(body, sizeLimit)).Decode(&all); err != nil {
-		return "", away(err)
+		return "", unreachable(err)
 	}
 	if len(all.Items) == 0 {
-		tell(nil, m.missing())
+		report(nil, m.missing())
 	}
 	for _, o := range all.Items {
-		m.tell(o, tell)
+		m.report(o, report)
 	}
 	return all.Metadata.ResourceVersion, nil
 }
 
 // watch reports the changes after a version, and returns the last version when the server ends the watch.
-func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version string, tell func([]byte, error)) (last string, err error) {
+func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version string, report func([]byte, error)) (last string, err error) {
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, watchTime+answerTime) // for a server without pings
+	ctx, cancel := context.WithTimeout(ctx, watchTime+responseTimeout) // for a server without pings
 	defer cancel()
-	body, err := p.ask(ctx, c, m, url.Values{
+	body, err := p.request(ctx, c, m, url.Values{
 		"watch": {"true"}, "allowWatchBookmarks": {"true"}, "resourceVersion": {version}, "timeoutSeconds": {strconv.Itoa(int(watchTime / time.Second))},
 	})
 	if err != nil {
@@ -162,13 +162,13 @@ func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version str
 		case errors.Is(err, io.EOF) && time.Since(begun) > time.Second:
 			return version, nil
 		case err != nil:
-			return "", away(err)
+			return "", unreachable(err)
 		}
 		switch e.Type {
 		case "ADDED", "MODIFIED":
-			m.tell(e.Object, tell)
+			m.report(e.Object, report)
 		case "DELETED":
-			tell(nil, m.missing())
+			report(nil, m.missing())
 		case "BOOKMARK": // only advances the version
 		case "ERROR":
 			if e.Object.Code == http.StatusGone {
@@ -180,8 +180,8 @@ func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version str
 	}
 }
 
-// ask sends a list or watch request for the ConfigMap.
-func (p Pod) ask(ctx context.Context, c *http.Client, m ConfigMap, query url.Values) (io.ReadCloser, error) {
+// request sends a list or watch request for the ConfigMap.
+func (p Pod) request(ctx context.Context, c *http.Client, m ConfigMap, query url.Values) (io.ReadCloser, error) {
 	token, err := p.file("token")
 	if err != nil {
 		return nil, err
@@ -192,13 +192,13 @@ func (p Pod) ask(ctx context.Context, c *http.Client, m ConfigMap, query url.Val
 	query.Set("fieldSelector", "metadata.name="+m.Name)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.URL+"/api/v1/namespaces/"+url.PathEscape(m.Namespace)+"/configmaps?"+query.Encode(), nil)
 	if err != nil {
-		return nil, away(err)
+		return nil, unreachable(err)
 	}
 	req.Header.Set("Authorization", "Bearer "+token)
 	req.Header.Set("Accept", "application/json")
 	resp, err := c.Do(req)
 	if err != nil {
-		return nil, away(err)
+		return nil, unreachable(err)
 	}
 	if resp.StatusCode == http.StatusOK {
 		return resp.Body, nil
@@ -215,15 +215,15 @@ func (p Pod) ask(ctx context.Context, c *http.Client, m ConfigMap, query url.Val
 	return nil, m.refused(resp.StatusCode, status.Message)
 }
 
-// awayError reports a failed connection.
-type awayError struct{ cause error }
+// connectionError reports a failed connection.
+type connectionError struct{ cause error }
 
-func (e *awayError) Error() string { return "the API server does not answer: " + e.cause.Error() }
+func (e *connectionError) Error() string { return "the API server does not answer: " + e.cause.Error() }
 
-func away(err error) error {
+func unreachable(err error) error {
 	var failed *url.Error
 	if errors.As(err, &failed) {
 		err = failed.Err // without the long URL
 	}
-	return &awayError{err}
+	return &connectionError{err}
 }
