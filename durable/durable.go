@@ -82,13 +82,13 @@ func MkdirAll(dir string) error {
 
 // makeAll creates a folder and its parents, accessible only to the owner.
 func makeAll(dir string) error {
-	if err := ours(dir); err != nil {
+	if err := checkOwnership(dir); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	return ours(dir) // another user may have created it first, as in /tmp
+	return checkOwnership(dir) // another user may have created it first, as in /tmp
 }
 
 // Sync makes the creations, renames and removals in a folder durable.
