@@ -26,7 +26,7 @@ func (s *Server) watch(ctx context.Context) {
 	defer tick.Stop()
 	for {
 		select {
-		case <-s.look():
+		case <-s.refreshGate():
 		case <-tick.C:
 			s.configure(s.cfg.Settings())
 		case <-ctx.Done():
@@ -36,8 +36,8 @@ func (s *Server) watch(ctx context.Context) {
 	}
 }
 
-// look applies the node's condition, and returns a channel that is closed when that may have changed.
-func (s *Server) look() <-chan struct{} {
+// refreshGate applies the node's condition, and returns a channel that is closed when that may have changed.
+func (s *Server) refreshGate() <-chan struct{} {
 	c, changed := s.cfg.Watch()
 	s.final.Store(c.Final)
 	s.setClosed(c.Down)

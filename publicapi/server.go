@@ -196,7 +196,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	defer watching.Wait()
 	open, stop := context.WithCancel(context.WithoutCancel(ctx)) // the gate stays open for the last requests
 	defer stop()
-	s.look()
+	s.refreshGate()
 	watching.Go(func() {
 		defer panics.Recover(ctx)
 		s.watch(open)
