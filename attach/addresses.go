@@ -154,8 +154,8 @@ func isLoopback(host string) bool {
 // configuredPorts returns the ports that the old node listens on, besides its http-server-address.
 func (p *Plan) configuredPorts() (all []int) {
 	n := &p.Node
-	chooseAddresses := slices.Concat(n.All("http-category-address"), n.All("p2p-listen-endpoint"), n.All("state-history-endpoint"))
-	for _, address := range chooseAddresses {
+	addresses := slices.Concat(n.All("http-category-address"), n.All("p2p-listen-endpoint"), n.All("state-history-endpoint"))
+	for _, address := range addresses {
 		_, port, _ := splitListener(address[strings.IndexByte(address, ',')+1:])
 		if number, err := strconv.Atoi(port); err == nil {
 			all = append(all, number)

@@ -72,7 +72,7 @@ func isNumber(text string) bool {
 // ending, so that the options of other builds are covered too.
 func namesExternalResource(key string) bool {
 	endings := []string{"-dir", "-path", "-address", "-endpoint", "-peer"}
-	return slices.ContainsFunc(endings, func(oldNodeStop string) bool { return strings.HasSuffix(key, oldNodeStop) })
+	return slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(key, ending) })
 }
 
 // isolate changes a setting so that the trial shares nothing with the live node and contacts no peer. Options are kept

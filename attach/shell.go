@@ -138,7 +138,7 @@ func needsRoot(line, dir string) bool {
 		return depth < maxDepth && slices.ContainsFunc(pathWord.FindAllString(text, -1), func(word string) bool {
 			path := nodedirs.Under(dir, word)
 			script, ok := readScript(path)
-			return ok && isRoots(path) && search(script, depth+1)
+			return ok && rootControls(path) && search(script, depth+1)
 		})
 	}
 	return search(line, 0)
@@ -165,7 +165,7 @@ func (r *Record) foreignFile(c shellCommand) string {
 			used = append(used, filesRun(words, dir, rootTool.MatchString(command))...)
 		}
 		for _, file := range used {
-			if path := nodedirs.Under(dir, file); !isRoots(path) {
+			if path := nodedirs.Under(dir, file); !rootControls(path) {
 				return path
 			}
 		}
@@ -216,8 +216,8 @@ func isInterpreter(word string) bool {
 	return word == "." || slices.Contains(wrappers, name) || slices.Contains([]string{"source", "python", "perl", "node"}, name)
 }
 
-// isRoots reports whether only root can change or redirect a path.
-func isRoots(path string) bool {
+// rootControls reports whether only root can change or redirect a path.
+func rootControls(path string) bool {
 	return durable.Walk(path, func(_ string, info fs.FileInfo) error {
 		if !onlyRootWrites(info) {
 			return durable.ErrForeign

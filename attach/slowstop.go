@@ -92,12 +92,12 @@ func (m *move) pollWhile(ctx context.Context, limit time.Duration, what string,
 func (m *move) awaitExit(ctx context.Context, what string, check func(context.Context) (string, error)) error {
 	return m.pollWhile(ctx, exitTimeout, what, check, func() bool {
 		nodes, _ := m.host.Using(m.r.Data)
-		return m.System.model == nil && slices.ContainsFunc(nodes, func(n running.Node) bool { return works(ctx, n.PID) })
+		return m.System.model == nil && slices.ContainsFunc(nodes, func(n running.Node) bool { return isBusy(ctx, n.PID) })
 	})
 }
 
-// works samples a process briefly, and reports whether it is processing data.
-func works(ctx context.Context, pid int) bool {
+// isBusy samples a process briefly, and reports whether it is processing data.
+func isBusy(ctx context.Context, pid int) bool {
 	const moment = 5 * time.Second
 	group, err := syscall.Getpgid(pid)
 	before := hang.Workload{pid: hang.WorkloadOf(group)[pid]}
