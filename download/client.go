@@ -206,7 +206,7 @@ func withoutAddresses(err error) string {
 	return err.Error()
 }
 
-// retry retries after a lost connection, with growing delays. try returns its progress, in any unit; getting further
+// retry repeats after a lost connection, with growing delays. try returns its progress, in any unit; getting further
 // than any earlier attempt resets the count.
 func (c *Client) retry(ctx context.Context, try func() (reached int64, err error)) error {
 	var best int64

@@ -81,7 +81,7 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 	f := &fetch{Client: c, File: file, source: Shown(file.URL.String())}
 	if f.SHA256 == "" {
 		f.discard()
-	} else if n, have := f.earlierAttempt(); have > 0 && have == n.Size { // the earlier attempt was interrupted after the download
+	} else if n, have := f.earlierAttempt(); have > 0 && have == n.Size { // interrupted after the download
 		if size, err := f.verify(ctx); err == nil || ctx.Err() != nil {
 			return f.part(), size, err
 		}
@@ -113,7 +113,7 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 	}
 }
 
-// mayKeepPart reports whether a partial download may be kept until the rest fits, because it leaves others enough space.
+// mayKeepPart reports whether a partial download may stay until the rest fits, because others still have enough space.
 func (f *fetch) mayKeepPart(err error) bool {
 	return errors.Is(err, ErrNoSpace) && !full(err) && f.Room(0, 0) == nil
 }
@@ -200,7 +200,7 @@ func (f *fetch) try(ctx context.Context) error {
 	return f.write(resp.Body, n, have)
 }
 
-// inconsistent discards the partial download because the server's responses are inconsistent; the next attempt starts over.
+// inconsistent discards the partial download after contradictory responses; the next attempt starts over.
 func (f *fetch) inconsistent(how string) error {
 	f.discard()
 	return NewProblem(ErrConnection, "try again", "%s: %s", f.source, how)
