@@ -20,9 +20,9 @@ var ErrForeign = errors.New("root does not write into another user's folder")
 // maxLinks is the kernel's limit on symlinks in one path.
 const maxLinks = 40
 
-// checkOwnership, when running as root, refuses a folder if another user owns or may change any part of its path. Sticky folders
-// such as /tmp are allowed. Only root can then change the path before it is used. A missing folder is judged by its
-// nearest existing ancestor.
+// checkOwnership, when running as root, refuses a folder if another user owns or may change any part of its path.
+// Sticky folders such as /tmp are allowed. Only root can then change the path before it is used. A missing folder is
+// judged by its nearest existing ancestor.
 func checkOwnership(dir string) error {
 	if os.Geteuid() != 0 {
 		return nil
