@@ -25,7 +25,7 @@ import (
 
 const (
 	settle       = 20 * time.Millisecond // coalesces bursts of events, for one file or several
-	pollInterval = 5 * time.Second       // polling, for network file systems and mounts without notifications
+	pollInterval = 5 * time.Second       // for network file systems and mounts without notifications
 )
 
 // Files reports changed files, by the paths that it was given. The first message comes at once and names all of them,
@@ -121,7 +121,7 @@ func (w *watcher) changed() []string {
 	return list
 }
 
-// fingerprint fingerprints a file.
+// fingerprint returns a hash of a file's content, or why it cannot be read.
 func fingerprint(path string) string {
 	info, err := os.Stat(path) // stat first: opening a pipe would block
 	if err == nil && !info.Mode().IsRegular() {
