@@ -73,7 +73,7 @@ func (s *Snapshot) checkHistories(alerts *Alerts) {
 	}
 	d := alerts.Add(wire.AlertHistoriesDiffer, "members %s and %s disagree about the past",
 		min(id, other), max(id, other)).
-		Detail(", as happens when hosts are put back from images; the history that has a majority wins")
+		Detail(", as happens when hosts are restored from VM snapshots; the history that has a majority wins")
 	if !s.Leaderless() || s.signsElsewhere() {
 		d.Severity(wire.Warning).Detail(", once %s can reach the raft port of %s", id, other)
 		return

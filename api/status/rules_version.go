@@ -27,7 +27,7 @@ var featuresByVersion = map[uint32][]string{
 		"failover in one or two slots on hosts that stall",
 	},
 	10: {
-		"skipping a periodic firing that is in doubt", "a separate proof for each job that follows another",
+		"skipping a periodic run that is in doubt", "a separate proof for each job that follows another",
 		"backup restore --snapshot", "keeping production away from a change that has failed",
 		"a plan's default retry", "remembering the verifications of expired backups",
 	},
