@@ -130,5 +130,5 @@ func owner(n *running.Node, c *container, start, stop string) (Owner, error) {
 			break
 		}
 	}
-	return Owner{}, &Problem{fmt.Sprintf("nodeos, pid %d, was started by no unit and no container", n.PID), hint}
+	return Owner{}, &Problem{fmt.Sprintf("nodeos, pid %d, was not started by a unit or a container", n.PID), hint}
 }

@@ -189,7 +189,7 @@ func (p *Plan) chooseKind(o Options) error {
 	signs := len(p.evidence.accounts)+len(o.Producers) > 0 || p.evidence.logsBlocks || o.KeyFile != ""
 	hasKey := len(s.Public) > 0 || s.Keosd != ""
 	if signs && o.NoProducer {
-		return &Problem{"this nodeos is a producer's", "leave out --no-producer, or remove its producer-name and restart it"}
+		return &Problem{"this nodeos belongs to a producer", "leave out --no-producer, or remove its producer-name and restart it"}
 	}
 	if p.NoProducer = !signs && (o.NoProducer || o.Cluster != "" || !hasKey); p.NoProducer && hasKey {
 		note(&s.dropped, "its block-signing key, which a relay must not have: delete it from the old config.ini too")
