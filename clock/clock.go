@@ -119,4 +119,4 @@ func open(path string) (*page, error) {
 	return (*page)(unsafe.Pointer(&b[0])), nil
 }
 
-var errFile = errors.New("not a clock's file")
+var errFile = errors.New("not a clock file")
