@@ -50,7 +50,7 @@ func parseCron(expr string) (crontab, error) {
 	var c crontab
 	texts := strings.Fields(cmp.Or(nicknames[expr], expr))
 	if len(texts) != len(cronFields) {
-		return c, fmt.Errorf("cron %q has not five fields: minute, hour, day of the month, month, day of the week", expr)
+		return c, fmt.Errorf("cron %q must have five fields: minute, hour, day of the month, month, day of the week", expr)
 	}
 	for i, text := range texts {
 		if set, ok := cronFields[i].parse(strings.ToLower(text)); ok {
