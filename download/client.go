@@ -46,7 +46,7 @@ type Request struct {
 // Reasons not to follow a redirect.
 var (
 	errDowngrade        = errors.New("it leads from https to http")
-	errTooManyRedirects = errors.New("it leads on and on")
+	errTooManyRedirects = errors.New("there are too many redirects")
 )
 
 // New creates a client. Close it to close its connections.
@@ -93,7 +93,7 @@ func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.URL.String(), nil)
 	if err != nil {
 		end()
-		return nil, NewProblem(ErrSource, "look at the URL", "%s is no URL", name)
+		return nil, NewProblem(ErrSource, "check the URL", "%s is not a URL", name)
 	}
 	for k, v := range header {
 		req.Header[k] = v
@@ -121,9 +121,9 @@ func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.
 	case s == http.StatusUnauthorized, s == http.StatusForbidden:
 		err = NewProblem(ErrSource, "check the password or token; the server may also limit requests", "%s answers %d", name, s)
 	case s == http.StatusTooManyRequests, s >= http.StatusInternalServerError:
-		err = NewProblem(ErrConnection, "try again later: a repeat goes on where it was", "%s answers %d", name, s)
+		err = NewProblem(ErrConnection, "try again later: the download will resume", "%s answers %d", name, s)
 	default:
-		err = NewProblem(ErrSource, "look what it says in a browser", "%s answers %d", name, s)
+		err = NewProblem(ErrSource, "open the URL in a browser to see why", "%s answers %d", name, s)
 	}
 	_ = resp.Body.Close()
 	return nil, err
@@ -170,7 +170,7 @@ func (c *Client) There(ctx context.Context, r Request) error {
 // lost returns the Problem for a request without a response, or a truncated body.
 func (c *Client) lost(ctx context.Context, name string, err error) error {
 	if cause := context.Cause(ctx); errors.Is(cause, ErrStalled) {
-		return NewProblem(ErrStalled, "look at the network and the server; a repeat goes on where it was", "%s: not a byte for %s", name, c.Stall)
+		return NewProblem(ErrStalled, "check the network and the server, then try again: the download will resume", "%s: no data for %s", name, c.Stall)
 	} else if cause != nil {
 		return cause
 	}
@@ -181,15 +181,15 @@ func (c *Client) lost(ctx context.Context, name string, err error) error {
 	var untrusted *tls.CertificateVerificationError
 	switch {
 	case errors.As(err, &untrusted):
-		return NewProblem(ErrSource, "install the certificate of its CA on this machine, and look at the clock", "the certificate of %s is not trusted", name).Because(err)
+		return NewProblem(ErrSource, "install the certificate of its CA on this machine, and check the clock", "the certificate of %s is not trusted", name).Because(err)
 	case errors.Is(err, errDowngrade), errors.Is(err, errTooManyRedirects):
-		return NewProblem(ErrSource, "somebody may be in between: name the final https address", "%s is refused", name).Because(err)
+		return NewProblem(ErrSource, "the connection may have been intercepted: use the final https URL", "%s is refused", name).Because(err)
 	case name == urlmask.Hidden: // what was taken for the host and port may be part of a credential
 		return NewProblem(ErrConnection,
 			"check the network, the host's name and the proxy, and percent-encode / ? and # in credentials",
 			"the download failed: %s", withoutAddresses(err))
 	}
-	return NewProblem(ErrConnection, "look at the network, the name and the proxy; a repeat goes on where it was", "%s", name).Because(err)
+	return NewProblem(ErrConnection, "check the network, the host's name and the proxy, then try again: the download will resume", "%s", name).Because(err)
 }
 
 // withoutAddresses describes a network error without its hosts and ports.
@@ -252,7 +252,7 @@ func (c *Client) Small(ctx context.Context, r Request) (text []byte, err error) 
 		defer resp.Body.Close()
 		text, err = io.ReadAll(io.LimitReader(resp.Body, maxSmall+1))
 		if err == nil && len(text) > maxSmall {
-			err = NewProblem(ErrSource, "look at the URL", "%s has more than %d bytes", Shown(r.URL.String()), maxSmall)
+			err = NewProblem(ErrSource, "check the URL", "%s has more than %d bytes", Shown(r.URL.String()), maxSmall)
 		}
 		return int64(len(text)), err
 	})

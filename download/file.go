@@ -183,11 +183,11 @@ func (f *fetch) try(ctx context.Context) error {
 	defer resp.Body.Close()
 	switch resp.StatusCode {
 	case http.StatusRequestedRangeNotSatisfiable:
-		return f.inconsistent("is shorter than what was fetched of it")
+		return f.inconsistent("the file is shorter than the part already downloaded")
 	case http.StatusPartialContent:
 		from, whole, ok := rangeOf(resp.Header.Get("Content-Range"))
 		if !ok || from != have || n.Size > 0 && whole >= 0 && whole != n.Size {
-			return f.inconsistent("the server answers with another part than the one asked for")
+			return f.inconsistent("the server sent a different range than was requested")
 		}
 		f.resumed = true
 	default:
@@ -233,7 +233,7 @@ func (f *fetch) copy(ctx context.Context) error {
 // write appends a body to the existing bytes.
 func (f *fetch) write(body io.Reader, n note, have int64) error {
 	tooLong := func(size int64) error {
-		return NewProblem(ErrSource, "is it the right file?", "%s has %d MiB, more than the %d MiB it may have", f.source, size>>20, f.Most>>20)
+		return NewProblem(ErrSource, "is it the right file?", "%s has %d MiB, more than the %d MiB allowed", f.source, size>>20, f.Most>>20)
 	}
 	if f.Most > 0 && n.Size > f.Most {
 		return tooLong(n.Size)
@@ -274,7 +274,7 @@ func (f *fetch) write(body io.Reader, n note, have int64) error {
 			case f.Most > 0 && at > f.Most:
 				return tooLong(at)
 			case n.Size > 0 && at > n.Size:
-				return f.inconsistent("the server sends more than it said")
+				return f.inconsistent("the server sent more data than it announced")
 			case at/spaceCheckBytes != was/spaceCheckBytes:
 				if err := f.Room(max(n.Size-was, 0), n.Size); err != nil {
 					return err
@@ -290,7 +290,7 @@ func (f *fetch) write(body io.Reader, n note, have int64) error {
 		}
 		switch {
 		case errors.Is(err, io.EOF) && n.Size > 0 && at < n.Size:
-			return NewProblem(ErrConnection, "try again: a repeat goes on where it was", "%s ended too early", f.source)
+			return NewProblem(ErrConnection, "try again: the download will resume", "%s ended too early", f.source)
 		case errors.Is(err, io.EOF):
 			if err := to.Sync(); err != nil {
 				return Broken(f.part(), err)
