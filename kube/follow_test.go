@@ -97,7 +97,7 @@ func TestFollow(t *testing.T) {
 	s.Refuse(http.StatusUnauthorized)
 	f.until("refuses the service account's token")
 	s.Refuse(http.StatusNotFound)
-	f.until("knows no ConfigMaps")
+	f.until("does not serve ConfigMaps")
 	put("six")
 	s.Refuse(0)
 	f.until("six")
@@ -110,7 +110,7 @@ func TestFollow(t *testing.T) {
 // TestOutsideOfACluster: it says so.
 func TestOutsideOfACluster(t *testing.T) {
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
-	if _, err := kube.Here(); err == nil || !strings.Contains(err.Error(), "no pod of Kubernetes") {
+	if _, err := kube.Here(); err == nil || !strings.Contains(err.Error(), "not running in a Kubernetes pod") {
 		t.Error(err)
 	}
 	t.Setenv("KUBERNETES_SERVICE_HOST", "fd00::1")

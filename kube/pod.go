@@ -34,7 +34,7 @@ type Pod struct {
 func Here() (Pod, error) {
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
 	if host == "" || port == "" {
-		return Pod{}, &Error{"this manager runs in no pod of Kubernetes: KUBERNETES_SERVICE_HOST is not set", ""}
+		return Pod{}, &Error{"this manager is not running in a Kubernetes pod: KUBERNETES_SERVICE_HOST is not set", ""}
 	}
 	return Pod{"https://" + net.JoinHostPort(host, port), accountFolder}, nil
 }
@@ -89,7 +89,7 @@ func (m ConfigMap) refused(status int, said string) error {
 		return &Error{"the API server forbids it (403): " + said, fmt.Sprintf(
 			"the service account needs a Role in namespace %s with the rule {apiGroups: [\"\"], resources: [configmaps], resourceNames: [%s], verbs: [list, watch]}, and a RoleBinding", m.Namespace, m.Name)}
 	case http.StatusNotFound:
-		return &Error{"the API server knows no ConfigMaps (404): " + said, "does KUBERNETES_SERVICE_HOST lead to the API server?"}
+		return &Error{"the API server does not serve ConfigMaps (404): " + said, "does KUBERNETES_SERVICE_HOST lead to the API server?"}
 	}
 	return &Error{fmt.Sprintf("the API server answers with %d: %s", status, said), ""}
 }
