@@ -26,7 +26,7 @@ type refusal struct {
 var (
 	unknownPath = &refusal{http.StatusNotFound, "unknown_path", "Unknown Endpoint"} // nodeos' text
 	wrongMethod = &refusal{http.StatusMethodNotAllowed, "method", "use GET or POST"}
-	tooLarge    = &refusal{http.StatusRequestEntityTooLarge, "too_large", "the request is larger than this server takes"}
+	tooLarge    = &refusal{http.StatusRequestEntityTooLarge, "too_large", "the request is larger than this server accepts"}
 	badBody     = &refusal{http.StatusBadRequest, "bad_body", "the request's body could not be read"}
 	busy        = &refusal{http.StatusServiceUnavailable, "busy", "too many large requests are under way, try again"}
 	closed      = &refusal{http.StatusServiceUnavailable, "closed", "no node is synced and ready, try again"}
@@ -37,7 +37,7 @@ var (
 	tooManyConnections = &refusal{http.StatusServiceUnavailable, "connections", "too many connections, try again"}
 )
 
-const maybeAccepted = "; a transaction may have been accepted all the same"
+const maybeAccepted = "; a transaction may have been accepted anyway"
 
 var outcomes = []string{
 	byNode, byMember, byCache, tooManyConnections.outcome, unknownPath.outcome, wrongMethod.outcome, tooLarge.outcome,
