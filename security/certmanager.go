@@ -240,7 +240,7 @@ func (k *CertManager) accept(key []byte, issued Issued) (Issued, error) {
 	before := k.loaded.Load()
 	pair, err := tls.X509KeyPair(issued.Cert, key)
 	if err != nil {
-		return issued, fmt.Errorf("security: what was issued: %w", err)
+		return issued, fmt.Errorf("security: the issued certificate: %w", err)
 	}
 	m := &credentials{pair: pair, cas: before.cas, pool: before.pool}
 	if err := m.check(k.cfg.Member, k.cfg.Now()); err != nil {
@@ -251,7 +251,7 @@ func (k *CertManager) accept(key []byte, issued Issued) (Issued, error) {
 	if len(issued.CA) > 0 {
 		cas, err := ParseCertificates(issued.CA)
 		if err != nil {
-			return issued, fmt.Errorf("security: the CAs that came with it: %w", err)
+			return issued, fmt.Errorf("security: the issued CA bundle: %w", err)
 		}
 		for _, c := range cas {
 			if !slices.Contains(known, Fingerprint(c)) {

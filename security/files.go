@@ -130,7 +130,7 @@ func (m *credentials) same(o *credentials) bool {
 // check verifies that the certificate is this member's, is from the cluster's CA, and is valid now.
 func (m *credentials) check(member string, now time.Time) error {
 	if cn := m.leaf().Subject.CommonName; cn != member {
-		return fmt.Errorf("security: the certificate is of member %q, not of %q", cn, member)
+		return fmt.Errorf("security: the certificate belongs to member %q, not %q", cn, member)
 	}
 	return verify([]*x509.Certificate{m.leaf()}, m.pool, x509.ExtKeyUsageClientAuth, now)
 }
@@ -145,11 +145,11 @@ const (
 // only members, and verifying a stranger's certificates could exhaust our CPU.
 func verify(chain []*x509.Certificate, pool *x509.CertPool, usage x509.ExtKeyUsage, now time.Time) error {
 	if len(chain) > maxChain {
-		return fmt.Errorf("security: a chain of %d certificates, at most %d are looked at", len(chain), maxChain)
+		return fmt.Errorf("security: the chain has %d certificates, at most %d are allowed", len(chain), maxChain)
 	}
 	leaf := chain[0]
 	if _, ok := p256(leaf.PublicKey); !ok || len(leaf.Raw) > maxCertificate {
-		return fmt.Errorf("security: no member's certificate: %d bytes, %s; theirs have at most %d and an ECDSA key on P-256", len(leaf.Raw), leaf.PublicKeyAlgorithm, maxCertificate)
+		return fmt.Errorf("security: not a member's certificate (%d bytes, %s): one has at most %d bytes and an ECDSA key on P-256", len(leaf.Raw), leaf.PublicKeyAlgorithm, maxCertificate)
 	}
 	_, err := leaf.Verify(x509.VerifyOptions{Roots: pool, KeyUsages: []x509.ExtKeyUsage{usage}, CurrentTime: now})
 	return err
@@ -166,11 +166,11 @@ type Issued struct {
 func (i Issued) Check(key []byte, member string, cas []string, now time.Time) error {
 	pair, err := tls.X509KeyPair(i.Cert, key)
 	if err != nil {
-		return fmt.Errorf("security: what was issued: %w", err)
+		return fmt.Errorf("security: the issued certificate: %w", err)
 	}
 	m := &credentials{pair: pair}
 	m.text[0] = i.CA
-	if err := m.parseCAs("what was issued"); err != nil {
+	if err := m.parseCAs("the issued CA bundle"); err != nil {
 		return err
 	}
 	if len(cas) > 0 {

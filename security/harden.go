@@ -11,10 +11,10 @@ import (
 // program can be attached to again.
 func NoCoreDumps() error {
 	if err := unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{}); err != nil {
-		return fmt.Errorf("security: no limit of core dumps: %w", err)
+		return fmt.Errorf("security: cannot disable core dumps: %w", err)
 	}
 	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
-		return fmt.Errorf("security: the memory stays readable: %w", err)
+		return fmt.Errorf("security: cannot protect the process's memory: %w", err)
 	}
 	return nil
 }

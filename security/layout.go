@@ -32,7 +32,7 @@ func (f Files) found(cluster string, now time.Time) (*CA, error) {
 	if _, err := os.Stat(f.CA); err == nil {
 		ca, _, err := f.ca()
 		if errors.Is(err, ErrNoCA) {
-			return nil, fmt.Errorf("%w: %s is there without it", ErrNoCA, f.CA)
+			return nil, fmt.Errorf("%w: %s exists without it", ErrNoCA, f.CA)
 		}
 		return ca, err
 	}

@@ -25,7 +25,7 @@ const (
 // Reasons lists all reasons.
 var Reasons = []string{ReasonNone, ReasonForeign, ReasonExpired, ReasonPredecessor, ReasonOther}
 
-var errNoCertificate = errors.New("security: the peer shows no certificate")
+var errNoCertificate = errors.New("security: the peer presented no certificate")
 
 // admit verifies a client, and reports refusals.
 func (k *CertManager) admit(s tls.ConnectionState, needed bool, refused func(reason string)) error {

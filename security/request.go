@@ -94,7 +94,7 @@ func parseRequest(text []byte) (request, error) {
 		r.hosts = append(r.hosts, ip.String())
 	}
 	if len(r.hosts) > maxHosts {
-		return request{}, fmt.Errorf("%w: it asks for %d hosts, at most %d are given", ErrRequest, len(r.hosts), maxHosts)
+		return request{}, fmt.Errorf("%w: it asks for %d hosts, at most %d are allowed", ErrRequest, len(r.hosts), maxHosts)
 	}
 	for _, h := range r.hosts {
 		if err := CheckHost(h); err != nil {
