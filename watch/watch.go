@@ -37,7 +37,7 @@ const (
 func Files(ctx context.Context, log *slog.Logger, paths ...string) <-chan []string {
 	notifier, err := fsnotify.NewWatcher()
 	if err != nil {
-		log.Warn("changes of files are noticed a few seconds late", "err", err)
+		log.Warn("file changes will be noticed a few seconds late", "err", err)
 		notifier = nil
 	}
 	return start(ctx, log, notifier, pollInterval, paths)
@@ -185,7 +185,7 @@ func (w *watcher) listen() bool {
 		}
 	}
 	if failure != "" && failure != w.failure {
-		w.log.Warn("changes of files are noticed a few seconds late", "err", failure)
+		w.log.Warn("file changes will be noticed a few seconds late", "err", failure)
 	}
 	w.failure = failure
 	return all
