@@ -13,20 +13,22 @@ import (
 	"roundtable/fsm"
 )
 
-// Config configures a member of the group. Optional fields have the defaults named there.
+// Config configures a member of the group. The field comments give the defaults.
 type Config struct {
-	ID          string // of this member, never reused for another one
-	Dir         string // raft's folder: log, snapshots, canary. May be empty only with Stores
-	Incarnation string // of this process. Once the member's record with it is applied here, a member without a log has recovered it (membership_lost_log.go)
+	ID  string // this member's id, never reused for another member
+	Dir string // raft's folder: log, snapshots, canary. May be empty only with Stores
+	// Incarnation identifies this process. A member that lost its log has caught up once it applies its own record with
+	// this incarnation (membership_lost_log.go).
+	Incarnation string
 	API         string // URL of this manager's API, spread by gossip
-	Name        string // of the cluster; members of a cluster with another name are ignored. May be empty
+	Name        string // the cluster's name; members with another name are ignored. May be empty
 
 	RaftBind, RaftAdvertise     string   // host:port; an empty advertise address is the bound one
 	GossipBind, GossipAdvertise string   // host:port, UDP and TCP
 	Join                        []string // gossip addresses of other members
 
-	// Found is the permission to found the group if there is no raft state (group_founding.go). Founded revokes it for good and is
-	// called once a group exists; nil: nothing to do.
+	// Found permits founding the group if there is no raft state (group_founding.go). Founded is called once a group
+	// exists, to revoke that permission for good; it may be nil.
 	Found   bool
 	Founded func() error
 
@@ -48,15 +50,18 @@ type Config struct {
 
 	Network Network // nil: real TCP and UDP
 	Stores  Stores  // zero: files in Dir
-	Hold    func()  // called before each write of log, term, vote and canary, which waits for it: simulates a hanging disk; may be nil
+	// Hold simulates a hanging disk: each write of the log, term, vote or canary first calls it. It may be nil.
+	Hold func()
 
-	// Alerts returns the alerts that only this member can raise, for the others. It must not block, and may be nil.
+	// Alerts returns the alerts that only this member can raise, to share with the others. It must not block, and may
+	// be nil.
 	Alerts func() []health.Alert
-	Canary func() error // one write and sync in Dir; nil: a small file there, none without Dir
+	// Canary does one write and sync in Dir. The default writes a small file there, if Dir is set.
+	Canary func() error
 	Now    func() time.Time
 	Log    *slog.Logger
 
-	names *dnsCache // of the members' hosts; nil: with the real network they are in Dir
+	names *dnsCache // cached addresses of the members' hosts; nil: stored in Dir, if the network is real
 }
 
 // Isolated returns the configuration for a member whose raft folder cannot be used. It leaves that folder alone,
@@ -83,7 +88,6 @@ const (
 	minTimeout     = 100 * time.Millisecond
 )
 
-// withDefaults sets the defaults and refuses invalid values.
 func (c Config) withDefaults() (Config, error) {
 	setDefault(&c.Heartbeat, defaultTimeout)
 	setDefault(&c.Election, max(c.Heartbeat, defaultTimeout))

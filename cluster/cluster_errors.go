@@ -44,7 +44,7 @@ func (e *NoLeaderError) Error() string {
 // Is matches ErrNoLeader.
 func (e *NoLeaderError) Is(target error) bool { return target == ErrNoLeader }
 
-// ConfigError is an invalid configuration, with a hint how to fix it.
+// ConfigError is an invalid configuration, with a hint on how to fix it.
 type ConfigError struct {
 	Message string
 	Hint    string

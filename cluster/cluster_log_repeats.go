@@ -19,14 +19,14 @@ type logLimiter struct {
 
 type repeated struct {
 	logged time.Time
-	count  int // since then
+	count  int // messages since it was last logged
 }
 
-// connectionAddresses differ for each connection: the client's port is in them.
+// connectionAddresses matches addresses that differ for each connection, because they include the client's port.
 var connectionAddresses = regexp.MustCompile(` from=\S+|\S+->\S+`)
 
-// due counts a message. If it must be logged, due returns how many of its kind came since the last logged one, this one
-// included; otherwise 0.
+// due counts a message. If it should be logged, due returns the number of messages of its kind since the last logged
+// one, including this one; otherwise 0.
 func (r *logLimiter) due(text string) int {
 	kind := connectionAddresses.ReplaceAllString(text, "")
 	r.mu.Lock()

@@ -74,8 +74,7 @@ func (c *Cluster) Raft() RaftStatus {
 	for _, p := range c.servers() {
 		id := string(p.ID)
 		n := nodes[id]
-		// An isolated member needs long to detect that the others are dead, but sees at once that it hears nothing from
-		// them.
+		// An isolated member takes a long time to declare the others dead, but notices their silence at once.
 		alive := n.Alive && now.Sub(n.Seen) < freshFor
 		peer := RaftPeer{ID: id, Address: string(p.Address), Suffrage: strings.ToLower(p.Suffrage.String()), Alive: alive, AppliedIndex: n.Applied}
 		if id == c.cfg.ID {
@@ -117,7 +116,6 @@ func (c *Cluster) Metrics() Metrics {
 	}
 }
 
-// voters returns the ids of raft's voters.
 func (c *Cluster) voters() []string {
 	var list []string
 	for _, s := range c.servers() {
@@ -128,7 +126,8 @@ func (c *Cluster) voters() []string {
 	return list
 }
 
-// Stalled reports whether this member's disk does not respond. A stall ends with its write, not with guardDisk's next look.
+// Stalled reports whether this member's disk is unresponsive. A stall ends when its write does, without waiting for
+// guardDisk.
 func (c *Cluster) Stalled() bool {
 	return c.disk.stalled.Load() && c.disk.pendingFor() > c.cfg.StallAfter
 }

@@ -18,10 +18,11 @@ import (
 	"roundtable/logkey"
 )
 
-// Raft assumes that disks never forget. If hosts are put back from images, they can commit a second history, and raft
-// would splice it onto the first. So each request of a leader is compared with this member's log before raft sees it
-// (divergence_check.go). A leader of another history is a rival: it gets no acknowledgement and no vote, so only a
-// history that has a majority goes on [S14]. The other members then rebuild their state (divergence_resolve.go).
+// Raft assumes that disks never forget. If hosts are restored from VM snapshots, they can commit a second history, and
+// raft would splice it onto the first. So each request from a leader is compared with this member's log before raft
+// sees it (divergence_check.go). A leader with another history is a rival: it gets no acknowledgement and no vote, so
+// only a history that has a majority continues [S14]. The other members then rebuild their state
+// (divergence_resolve.go).
 
 var errOtherHistory = errors.New("this member has a different history: were hosts put back from images?")
 
@@ -44,7 +45,7 @@ type rival struct {
 	sender
 	address     string
 	reason      string
-	incarnation string // in our state at that time; a new one shows that it has joined our history
+	incarnation string // as recorded at the time; a new one shows that it has joined our history
 	heard       time.Time
 }
 
@@ -52,8 +53,8 @@ type rival struct {
 type rivals struct {
 	log   *slog.Logger
 	state func() *fsm.State
-	found chan struct{} // capacity 1: there is a new one
-	// conceding is set while this member gives its history up, and so must not help it to commit.
+	found chan struct{} // capacity 1: signals a new rival
+	// conceding is set while this member abandons its history, and so must not help commit to it.
 	conceding atomic.Bool
 
 	mu   sync.Mutex
@@ -87,8 +88,8 @@ func (r *rivals) has(id string) bool {
 	return slices.ContainsFunc(r.list(), func(v rival) bool { return v.id == id })
 }
 
-// refuses reports whether a member's request must be refused. leading is set if it asks as a leader. A later leadership
-// of a rival is compared afresh.
+// refuses reports whether a member's request must be refused. leading is set if the request comes from a leader. A
+// rival's later leadership is compared afresh.
 func (r *rivals) refuses(id string, leading *sender) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -105,14 +106,14 @@ func (r *rivals) refuses(id string, leading *sender) bool {
 	return known || r.conceding.Load()
 }
 
-// screen keeps other histories from raft. It belongs to the goroutine that feeds raft's main loop.
+// screen filters out requests from other histories. It belongs to the goroutine that feeds raft's main loop.
 type screen struct {
 	*transport
-	last      sender   // of the last request that was compared
-	committed position // when that sender was first compared: a leader never contradicts its own entries
+	last      sender   // sender of the last request that was compared
+	committed position // as of that sender's first request: a leader never contradicts its own entries
 }
 
-// refuse answers a request of another history, and reports whether it did.
+// refuse rejects a request from another history, and reports whether it did.
 func (s *screen) refuse(rpc *raft.RPC) bool {
 	var err error
 	switch req := rpc.Command.(type) {
@@ -156,9 +157,9 @@ func (s *screen) compare(from sender, address []byte, conflict func() string) er
 	return nil
 }
 
-// drain waits until raft has finished the previous request, by handing it one of term 0, which it refuses.
+// drain waits until raft has finished the previous request, by sending it a request with term 0, which it rejects.
 func (s *screen) drain() {
-	if s.last.term == 0 { // there was none, and raft may still be in term 0
+	if s.last.term == 0 { // no previous request, and raft may still be in term 0
 		return
 	}
 	outdated := raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: s.self}, RespChan: make(chan raft.RPCResponse, 1)}

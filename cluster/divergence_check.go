@@ -12,8 +12,8 @@ import (
 	"roundtable/fsm"
 )
 
-// historyCheck compares what a leader sends with this member's log. It finds only what raft rules out as long as no disk
-// goes back in time. Whatever it cannot read or compare counts as agreement. Safe for concurrent use.
+// historyCheck compares what a leader sends with this member's log. It only detects conflicts that raft rules out
+// unless a disk is rolled back. Anything that it cannot read or compare counts as a match. Safe for concurrent use.
 type historyCheck struct {
 	stores           Stores
 	node             atomic.Pointer[raft.Raft] // nil until raft is created
@@ -46,8 +46,8 @@ func (h *historyCheck) commitIndex() uint64 {
 	return h.committedAtStart
 }
 
-// committed returns the newest entry that this member knows to be committed. Up to its snapshot, the log proves nothing:
-// raft leaves uncommitted entries there when it installs one.
+// committed returns the newest entry that this member knows to be committed. Entries up to the snapshot's index prove
+// nothing: raft leaves uncommitted ones there when it installs a snapshot.
 func (h *historyCheck) committed() (p position) {
 	snapshots, err := h.stores.Snapshots.List()
 	if err != nil {
@@ -62,7 +62,7 @@ func (h *historyCheck) committed() (p position) {
 	return p
 }
 
-// excludes reports whether no log can have both positions. Terms never fall along a log.
+// excludes reports whether no log can contain both positions. Terms never decrease along a log.
 func (p position) excludes(other position) bool {
 	return other.Index <= p.Index && other.Term > p.Term || other.Index >= p.Index && other.Term < p.Term
 }
@@ -99,8 +99,8 @@ func lacksEntry(committed position) string {
 	return fmt.Sprintf("the other log lacks the committed entry %d of term %d", committed.Index, committed.Term)
 }
 
-// snapshotConflict is conflict for a raft snapshot, which has no entries to compare. But hosts that are put back start
-// again, and the state's history has a line for each start.
+// snapshotConflict is like conflict, for a raft snapshot. That has no entries to compare, but restored hosts restart,
+// and the state's history records each start.
 func (h *historyCheck) snapshotConflict(data []byte, at, committed position) string {
 	if committed.excludes(at) {
 		return lacksEntry(committed)
@@ -117,7 +117,7 @@ func (h *historyCheck) snapshotConflict(data []byte, at, committed position) str
 	return ""
 }
 
-// historyBegins returns the index from which a state has all lines of its history.
+// historyBegins returns the index from which a state's history is complete.
 func historyBegins(s *fsm.State) uint64 {
 	if lines, _ := s.Recent(); len(lines) > 0 {
 		return lines[0].Index + 1

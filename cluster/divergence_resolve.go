@@ -19,8 +19,8 @@ import (
 // log aside, and the member joins again.
 var ErrDiverged = errors.New("the cluster continues a different history")
 
-// divergedKey is set in the stable store from the moment a member concedes until its log is empty. Its value is what the
-// copy's name adds to that of the raft folder.
+// divergedKey is set in the stable store from the moment a member concedes until its log is empty. Its value is the
+// name suffix for the copy of the raft folder.
 var divergedKey = []byte("roundtable/diverged")
 
 // concedeTime bounds one attempt to concede.
@@ -35,7 +35,7 @@ func (c *Cluster) resolveDivergence() {
 		case <-c.rivals.found:
 		}
 		for _, r := range c.rivals.list() {
-			poke(c.rivals.found) // look again, as long as there are any
+			poke(c.rivals.found) // keep checking while there are rivals
 			if !c.hasWon(r) {
 				continue
 			}
@@ -50,8 +50,8 @@ func (c *Cluster) resolveDivergence() {
 	}
 }
 
-// hasWon reports whether a rival commits entries without this member. Both histories can have a majority if an image is
-// older than a change of members. Then the longer one wins.
+// hasWon reports whether a rival commits entries without this member. Both histories can have a majority if a VM
+// snapshot predates a membership change. Then the longer one wins.
 func (c *Cluster) hasWon(r rival) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, concedeTime)
 	defer cancel()
@@ -59,8 +59,8 @@ func (c *Cluster) hasWon(r rival) bool {
 	return err == nil && (index > c.check.commitIndex() || c.Barrier(ctx) != nil && c.ctx.Err() == nil)
 }
 
-// concede records the loss of this member's history in the rival's log, and marks ours to be set aside. Meanwhile it
-// helps no log to commit, so two histories cannot both concede.
+// concede records the loss of this member's history in the rival's log, and marks ours to be set aside. Meanwhile this
+// member acknowledges no entries, so two histories cannot both concede.
 func (c *Cluster) concede(r rival) (err error) {
 	c.rivals.conceding.Store(true)
 	defer func() { c.rivals.conceding.Store(err == nil) }()
@@ -91,7 +91,7 @@ func (c *Cluster) concede(r rival) (err error) {
 	return c.stores.Stable.Set(divergedKey, []byte(".diverged-"+c.cfg.Now().UTC().Format(copyTimeFormat)))
 }
 
-// proposeTo has a rival commit a command, once for this process.
+// proposeTo has a rival commit a command, at most once per process.
 func (c *Cluster) proposeTo(ctx context.Context, r rival, cmd fsm.Command) error {
 	key := fmt.Sprintf("diverged-%x-%s", c.check.process, cmd.Kind())
 	body, err := fsm.Encode(fsm.Entry{At: c.cfg.Now().UnixMilli(), By: c.cfg.ID, Key: key, Command: cmd})
@@ -110,8 +110,8 @@ func (c *Cluster) disagreesWith() string {
 	return list[0].id
 }
 
-// setAsideLostHistory copies the raft folder and empties the log, if the last process has conceded. The member keeps its
-// group and the others' addresses, and fills like one that lost its log. It can be interrupted at any point.
+// setAsideLostHistory copies the raft folder and empties the log, if the previous process conceded. The member keeps
+// its group and the others' addresses, and catches up like one that lost its log. It can be interrupted at any point.
 func (c *Cluster) setAsideLostHistory() error {
 	suffix, err := storedText(c.stores.Stable, divergedKey)
 	if err != nil || suffix == "" {

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// What a leader adds to its entries and requests, so that a follower can compare histories. Both go into fields that
+// A leader stamps its entries and requests, so that a follower can compare histories. The stamps go into fields that
 // raft carries but does not interpret, so older programs ignore them and no entry version is needed.
 
 // A stamp is a number from a leader, with the process that wrote it. The zero stamp means unknown.
@@ -17,7 +17,7 @@ import (
 // its commit index at a restart. In a request's Leader field, which Addr has replaced, it is the hash of the entry that
 // precedes the request's entries.
 type stamp struct {
-	process uint64 // drawn at random
+	process uint64 // a random id
 	number  uint64
 }
 
@@ -40,7 +40,7 @@ func requestStamp(req *raft.AppendEntriesRequest) stamp {
 	return decodeStamp(req.Leader) //nolint:staticcheck // see stamp
 }
 
-// entryHash covers an entry's stamp too, so equal commands of two leaders differ.
+// entryHash includes the entry's stamp, so identical commands from two leaders hash differently.
 func entryHash(l *raft.Log) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write(l.Extensions) // a hash never fails

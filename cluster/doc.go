@@ -9,7 +9,7 @@
 //
 //   - cluster: opening and closing, configuration, metrics and logging. Begin here.
 //   - propose: the path of a command, and other requests between members.
-//   - raft: what hashicorp/raft runs on, and whether its disk and log advance.
+//   - raft: the transport and stores under hashicorp/raft, and checks that its disk and log advance.
 //   - election: who leads, and how that changes.
 //   - membership: who votes.
 //   - group: founding a group, and replacing it by a recovery.

@@ -12,16 +12,16 @@ import (
 	"roundtable/logkey"
 )
 
-// Raft's own election begins one to three heartbeat timeouts after the leader's last message, is repeated if two members
-// stand at once, and never begins while a leader whose disk hangs sends heartbeats. The holder cannot wait that long for an
-// extension. So it asks the voters, and as soon as a majority agrees it calls one candidate, which stands as in a leadership
-// transfer [L15]. Raft is safe whenever a voter stands, and its timers remain the fallback.
+// Raft's own election begins one to three heartbeat timeouts after the leader's last message, is repeated if two
+// members stand at once, and never begins while a leader with a hung disk keeps sending heartbeats. The holder cannot
+// wait that long for an extension. So it polls the voters, and once a majority agrees it nominates one candidate, which
+// stands as in a leadership transfer [L15]. Raft is safe whenever a voter stands, and its timers remain the fallback.
 
-// askAgain is the pause before a question is repeated: the members notice a silence at slightly different times.
+// askAgain is the pause between polls: the members notice a silent leader at slightly different times.
 const askAgain = 20 * time.Millisecond
 
-// watchLeader moves to replace the leader while this member holds the lease. It is the only caller of pollVoters, so a holder
-// never calls two candidates at once.
+// watchLeader tries to replace a failed leader while this member holds the lease. It is the only caller of pollVoters,
+// so a holder never nominates two candidates at once.
 func (c *Cluster) watchLeader() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -55,8 +55,8 @@ func (c *Cluster) watchLeader() {
 	}
 }
 
-// pollVoters asks the voters until a candidate stands, the motion is no longer true, or answerTime has passed. It acts only
-// against a leader: a term without one has an election under way, and a second candidate would undo it.
+// pollVoters polls the voters until a candidate stands, the motion no longer holds, or answerTime has passed. It only
+// acts in a term that has a leader: otherwise an election is under way, and a second candidate would disrupt it.
 func (c *Cluster) pollVoters(m motion) {
 	leader := c.leadership.newest.Load()
 	if leader == nil || leader.term != m.Term {
@@ -109,7 +109,7 @@ func (c *Cluster) pollVoters(m motion) {
 	}
 }
 
-// awaitElection gives a candidate an election timeout to end a term. If it then cannot win, the holder stands.
+// awaitElection gives a candidate one election timeout to start a new term. If it cannot win, the holder stands.
 func (c *Cluster) awaitElection(term uint64, candidate motionReply, voters int) {
 	ctx, cancel := context.WithTimeout(c.ctx, c.cfg.Election)
 	defer cancel()
@@ -135,15 +135,15 @@ func (c *Cluster) electorate(leader string) (asked []string, voters int) {
 	return asked, voters
 }
 
-// supportsMotions reports whether a member may get the requests of [L15]; an older program closes the stream at them. A record
-// describes one process: the next one may be an older program.
+// supportsMotions reports whether a member understands the requests of [L15]; an older program would close the stream.
+// The member's record only describes one process: the next may be an older program.
 func (c *Cluster) supportsMotions(s *fsm.State, id string) bool {
 	n, heard := c.gossip.node(id)
 	m, recorded := s.Members[id]
 	return !s.FixedLease() && heard && recorded && n.Incarnation == m.Incarnation
 }
 
-// sendMotion puts a motion to a member. The request outlives its poll, since cancelling it would close the stream.
+// sendMotion sends a motion to a member. The request outlives its poll, since canceling it would close the stream.
 func (c *Cluster) sendMotion(id string, m motion) (s motionReply, answered bool) {
 	if id == c.cfg.ID {
 		return c.handleMotion(id, m), true
@@ -157,7 +157,7 @@ func (c *Cluster) sendMotion(id string, m motion) (s motionReply, answered bool)
 	return s, err == nil
 }
 
-// handleMotion answers a holder's motion, and stands if it is called.
+// handleMotion answers a holder's motion, and stands for election if nominated.
 func (c *Cluster) handleMotion(holder string, m motion) motionReply {
 	s := c.evaluateMotion(m)
 	if s.Stood = s.called(m) && c.becomeCandidate(m.Term); s.Stood {
@@ -170,7 +170,7 @@ func (c *Cluster) handleMotion(holder string, m motion) motionReply {
 	return s
 }
 
-// evaluateMotion returns this member's reply, after a look at its own disk if the motion needs one.
+// evaluateMotion returns this member's reply, probing its own disk first if the motion requires it.
 func (c *Cluster) evaluateMotion(m motion) motionReply {
 	if m.HungAt > 0 {
 		c.disk.probe()
@@ -187,7 +187,7 @@ func (c *Cluster) voterState() voterState {
 		hangs: c.disk.pendingFor() >= c.disk.limit, proven: c.disk.proven(),
 	}
 	e.unheard = e.state != raft.Leader && time.Since(c.raft.LastContact()) >= c.cfg.LeaderLease
-	stats := c.raft.Stats() // raft tells the last entry's term nowhere else
+	stats := c.raft.Stats() // the only way to get the last entry's term
 	for _, key := range []string{"last_log_term", "last_snapshot_term"} {
 		term, _ := strconv.ParseUint(stats[key], 10, 64)
 		e.log.Term = max(e.log.Term, term)
@@ -195,9 +195,10 @@ func (c *Cluster) voterState() voterState {
 	return e
 }
 
-// becomeCandidate makes this member a candidate in the term after the given one, with the message of a leadership transfer: it skips the
-// pre-vote, and the others vote although they know a leader. Only a follower acts on that message. So a member that already
-// asks for pre-votes first gets an empty request of its own term, which makes it a follower of nobody.
+// becomeCandidate makes this member a candidate in the term after the given one, using raft's leadership transfer
+// message. That skips the pre-vote, and the others vote even if they know a leader. Only a follower acts on the
+// message, so a member that is already in pre-vote first gets an empty append request in its own term, which makes it a
+// leaderless follower.
 func (c *Cluster) becomeCandidate(term uint64) bool {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 	if c.raft.State() == raft.Candidate && !c.tellRaft(&raft.AppendEntriesRequest{RPCHeader: header, Term: term}) {

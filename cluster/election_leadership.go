@@ -20,7 +20,7 @@ import (
 // leaderState is the leadership as last reported by raft.
 type leaderState struct {
 	leading bool
-	term    uint64 // of our leadership; 0 while not leading
+	term    uint64 // the term in which we lead; 0 while not leading
 	leader  string // id, "" if none is known
 	address string
 }
@@ -33,14 +33,13 @@ type leadership struct {
 	mu          sync.Mutex // serializes set
 	logged      string     // last logged leader; with mu held
 	now         notify.Value[leaderState]
-	elections   atomic.Uint64 // this member's leaderships
+	elections   atomic.Uint64 // times this member has become the leader
 	steppedDown atomic.Bool   // after a fatal error: never leads again, whatever raft reports
 	terms       terms
 	newest      atomic.Pointer[leaderTerm] // the last leader that was known; nil: none yet
-	lost        atomic.Pointer[time.Time]  // when the last leader ceased to be known; nil: never
+	lost        atomic.Pointer[time.Time]  // when we last lost the leader; nil: never
 }
 
-// leaderTerm is a leader and its term.
 type leaderTerm struct {
 	id   string
 	term uint64
@@ -111,7 +110,7 @@ func (l *leadership) set(s leaderState) {
 	l.now.Store(s)
 }
 
-// ledFor is how long a member still counts as led without a leader: longer than a transfer takes.
+// ledFor is how long a lost leader still counts as recent. It is longer than a transfer takes.
 const ledFor = time.Second
 
 // hadLeaderRecently reports whether a leader is known, or was within ledFor.
@@ -138,7 +137,7 @@ func (l *leadership) logLeader(leader string) {
 // answerGrace is how long a request to a leader may continue after another one took over.
 const answerGrace = 500 * time.Millisecond
 
-// watch calls lost when another member, or none, has led for answerGrace since s was read. The returned function ends it.
+// watch calls lost once s.leader has not been the leader for answerGrace. The returned function stops watching.
 func (l *leadership) watch(s leaderState, lost func()) (stop func()) {
 	done := make(chan struct{})
 	go func() {
@@ -275,20 +274,20 @@ func (c *Cluster) IsLeader() bool {
 	return c.raft.State() == raft.Leader && !c.leadership.steppedDown.Load()
 }
 
-// TransferLeadership transfers raft's leadership to another member; to "" chooses one that is up to date. Success means
-// that the new leader has committed an entry, since raft returns nil on any loss of leadership. On a follower the request
-// is forwarded to the leader. A transfer that meets another one waits for it.
+// TransferLeadership transfers raft's leadership to another member; if to is "", to any that is up to date. Success
+// means that the new leader has committed an entry, since raft returns nil on any loss of leadership. On a follower the
+// request is forwarded to the leader. If another transfer is in progress, it waits for that one.
 func (c *Cluster) TransferLeadership(ctx context.Context, to string) error {
 	ctx, cancel := c.withDefaultDeadline(ctx)
 	defer cancel()
 	before := ""
 	_, err := c.deliver(ctx, true, func(s leaderState) (uint64, error) {
 		if to == "" && before != "" && s.leader != before {
-			return 0, nil // it has moved meanwhile
+			return 0, nil // the leadership has already moved
 		}
 		switch before = s.leader; {
 		case to == before && s.leading:
-			return 0, c.barrier(ctx) // if it leads, it is done
+			return 0, c.barrier(ctx) // already the leader: just confirm it
 		case to == before:
 			return c.askLeader(ctx, s, request{Op: opBarrier})
 		case s.leading:

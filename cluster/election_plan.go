@@ -9,19 +9,19 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The decisions of an election that the holder starts [L15]. election.go acts on them.
+// This file has the decision logic for elections that the holder starts [L15]. election.go acts on it.
 
 // motion proposes to replace the leader of a term, because it is silent or its disk hangs.
 type motion struct {
 	Term uint64 `json:"term"`
-	// HungAt is the leader's last index when it said that its disk hangs; 0: it did not.
+	// HungAt is the leader's last index when it reported a hung disk; 0: no such report.
 	HungAt uint64 `json:"hung_at,omitempty"`
-	// Stand asks the receiver to stand if it agrees and its log reaches this position: then a majority would vote for it.
-	// nil: it is only asked for its reply.
+	// Stand nominates the receiver: it should stand if it agrees and its log reaches this position, since a majority
+	// would then vote for it. nil only asks for a reply.
 	Stand *position `json:"stand,omitempty"`
 }
 
-// calling returns the motion that calls a member whose log reaches a position.
+// calling returns the motion as a nomination that requires the given log position.
 func (m motion) calling(log position) motion {
 	m.Stand = &log
 	return m
@@ -34,15 +34,15 @@ type motionReply struct {
 	Log    position `json:"log"`
 }
 
-// voterState is what a member knows of itself when it judges a motion.
+// voterState is a member's own state, used to judge a motion.
 type voterState struct {
 	term    uint64
 	state   raft.RaftState
 	log     position
 	votes   bool // it is a voter and is not filling
-	hangs   bool // its own disk
-	proven  bool // its own disk has just written
-	unheard bool // it follows nobody that it has heard within the leader's lease
+	hangs   bool // its own disk hangs
+	proven  bool // its own disk has just completed a write
+	unheard bool // it has not heard from a leader within the leader lease
 }
 
 // supports reports whether a motion is true as far as this member can tell. An entry beyond HungAt shows that the leader's
@@ -51,8 +51,8 @@ func (e voterState) supports(m motion) bool {
 	return e.term == m.Term && (e.unheard || m.HungAt > 0 && e.log.Index <= m.HungAt)
 }
 
-// judge returns this member's reply. A vote must be stored, so a member whose disk hangs has none to give. If the
-// leader's disk hangs, all of them may, so each member must prove its own.
+// judge returns this member's reply. A vote must be written to disk, so a member with a hung disk cannot vote. If the
+// leader's disk hangs, all disks may, so each member must prove that its own works.
 func (e voterState) judge(m motion) motionReply {
 	if !e.supports(m) || !e.votes || e.hangs || m.HungAt > 0 && !e.proven || e.state == raft.Leader {
 		return motionReply{}
@@ -60,14 +60,14 @@ func (e voterState) judge(m motion) motionReply {
 	return motionReply{Agrees: true, Log: e.log}
 }
 
-// called reports whether a motion makes the member with this reply a candidate.
+// called reports whether the motion nominates the member that gave this reply.
 func (s motionReply) called(m motion) bool {
 	return s.Agrees && m.Stand != nil && s.Log.compare(*m.Stand) >= 0
 }
 
-// outruns reports whether the holder should stand after the candidate that it called in a term. A leader that comes back at
-// that moment may give one more entry to the holder alone. Of three voters, two then refuse the candidate, and the candidate
-// votes for the holder. Of more, the candidate may still win.
+// outruns reports whether the holder should stand because it is ahead of its nominee. A leader that recovers at just
+// that moment may replicate one more entry to the holder alone. With three voters, two then reject the nominee, who
+// would vote for the holder. With more voters, the nominee may still win.
 func (e voterState) outruns(candidate motionReply, term uint64, voters int) bool {
 	return voters == 3 && e.votes && !e.hangs && e.state == raft.Follower && e.term == term+1 &&
 		candidate.Stood && e.log.Term == term && e.log.compare(candidate.Log) > 0
@@ -78,8 +78,8 @@ func (p position) compare(o position) int {
 	return cmp.Or(cmp.Compare(p.Term, o.Term), cmp.Compare(p.Index, o.Index))
 }
 
-// chooseCandidate returns a member for which a majority of the voters would vote, "" if there is none. It prefers any other
-// to the holder, which would have to pass the leadership on [L14].
+// chooseCandidate returns a member that a majority of the voters would vote for, or "". The holder is the last choice,
+// because it would have to pass the leadership on [L14].
 func chooseCandidate(stances map[string]motionReply, voters int, holder string) string {
 	chosen := ""
 	for _, id := range slices.Sorted(maps.Keys(stances)) {
@@ -96,8 +96,8 @@ func chooseCandidate(stances map[string]motionReply, voters int, holder string) 
 	return chosen
 }
 
-// decisive reports whether the first request may already call its receiver, which saves a round trip: nobody else is asked,
-// and it forms a majority with the holder.
+// decisive reports whether the first request can already be a nomination, which saves a round trip: only one member is
+// polled, and it forms a majority with the holder.
 func decisive(holder motionReply, asked, voters int) bool {
 	return holder.Agrees && asked == 1 && voters/2 < 2
 }
@@ -105,5 +105,5 @@ func decisive(holder motionReply, asked, voters int) bool {
 // hungAfter is the age at which a pending write counts as hanging.
 func hungAfter(leaderLease time.Duration) time.Duration { return leaderLease / 2 }
 
-// leastPatience is the time that a leader always gets for an extension: 360 ms by default.
+// leastPatience is the minimum time that a leader gets to commit an extension: 360 ms by default.
 func leastPatience(leaderLease time.Duration) time.Duration { return leaderLease * 3 / 2 }

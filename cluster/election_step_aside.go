@@ -8,9 +8,9 @@ import (
 	"roundtable/logkey"
 )
 
-// A follower that catches up may reach an old state in which the current leader was removed or had no vote. It then rejects
-// that leader, and never gets the entry that admitted it. It cannot take a removed member's word for that entry, so another
-// voter has to lead.
+// A follower that is catching up may reach an old state in which the current leader was removed or had no vote. It then
+// rejects that leader, and never gets the entry that admitted it. It cannot trust a removed member to supply that
+// entry, so another voter has to lead.
 
 // stepAsideEvery limits how often followers can make one member give up the leadership.
 const stepAsideEvery = 10 * time.Minute

@@ -14,12 +14,12 @@ const electionWindow = time.Minute
 type terms struct {
 	mu     sync.Mutex
 	newest uint64
-	turns  []termChange // of the last minute, oldest first
+	turns  []termChange // within the last minute, oldest first
 }
 
 type termChange struct {
 	at time.Time
-	n  uint64 // terms since the last look
+	n  uint64 // new terms since the previous observation
 }
 
 // observe records the current term. The first call cannot tell when its term started.

@@ -11,15 +11,15 @@ import (
 	"roundtable/clock"
 )
 
-// Raft accepts no entry while it transfers the leadership, so a transfer that hangs stops production. It can hang in two
-// places: when it hands its request to a replication that is stuck, and in the final message to the target. So a transfer
-// starts only for a target that answers and has caught up, and that message has a time limit.
+// Raft accepts no entry while it transfers the leadership, so a transfer that hangs stops production. It can hang in
+// two places: waiting for stuck replication, and in the final message to the target. So a transfer starts only if the
+// target responds and has caught up, and the final message has a timeout.
 
 // catchUpPoll is the interval at which a transfer checks whether its target has caught up.
 const catchUpPoll = 5 * time.Millisecond
 
-// transferHere transfers the leadership to a member, or for "" to the voter that is ready first. Raft returns nil on any loss
-// of leadership.
+// transferHere runs on the leader and transfers the leadership to a member; if to is "", to the first voter that is
+// ready. Raft returns nil on any loss of leadership.
 func (c *Cluster) transferHere(ctx context.Context, to string) error {
 	targets := c.otherVoters()
 	if to != "" {
@@ -50,7 +50,7 @@ func (c *Cluster) transferTo(ctx context.Context, s raft.Server) error {
 	return c.wait(ctx, func() raft.Future { return c.raft.LeadershipTransferToServer(s.ID, s.Address) })
 }
 
-// firstReady returns the first of some voters that is ready to lead, within answerTime.
+// firstReady returns whichever voter is first ready to lead, within answerTime.
 func (c *Cluster) firstReady(ctx context.Context, voters []raft.Server) (raft.Server, error) {
 	if len(voters) == 0 {
 		return raft.Server{}, errors.New("no other member has a vote")
@@ -103,7 +103,7 @@ type position struct {
 	Index uint64 `json:"index"`
 }
 
-// noteStored records that a follower has accepted a request: its newest entry, and the leader's term then.
+// noteStored records the last index and the term of a request that a follower has accepted.
 func (t *transport) noteStored(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -120,8 +120,8 @@ func (t *transport) hasStored(id raft.ServerID, term, index uint64) bool {
 	return t.stored[id].Term == term && t.stored[id].Index >= index
 }
 
-// TimeoutNow implements raft.Transport. Raft gives a transfer up after an election timeout, but refuses entries until this
-// call returns.
+// TimeoutNow implements raft.Transport. Raft abandons a transfer after an election timeout, but refuses entries until
+// this call returns.
 //
 // After a restart of the target every pooled stream is stale, so there is one attempt for each, and one on a new stream.
 // If the message arrives twice, the target at worst stands twice.

@@ -15,8 +15,8 @@ import (
 	"roundtable/logkey"
 )
 
-// A group is founded once, by a member with an explicit permission (Config.Found). An empty raft folder is no permission:
-// a member that lost its disk has one too, and a second group beside the first would grant a second lease.
+// A group is founded once, by a member with explicit permission (Config.Found). An empty raft folder is not enough: a
+// member that lost its disk has one too, and a second group would grant a second lease.
 //
 //	raft state  permission  Join   what the member does
 //	yes         any         any    continues; a remaining permission is revoked
@@ -26,9 +26,9 @@ import (
 //	no          yes         some   founds once the managers of all these addresses have been heard and no known manager is in a
 //	                               group; if one is, it waits to be added to that group
 //
-// So a founder that lost its disk, and was set up again with its permission, founds no second group: not while any of the
-// others still has its log, and not while any of them is silent. If several members have a permission by mistake, the one
-// with the lowest id founds.
+// So a founder that lost its disk and was set up again with its permission does not found a second group while any
+// other member still has its log, or is silent. If several members have permission by mistake, the one with the lowest
+// id founds the group.
 
 // storedState is what the stores contain about a group.
 type storedState struct {
@@ -67,7 +67,7 @@ func (h storedState) mayStart(found bool, join []string) error {
 	}
 }
 
-// foundingInterrupted reports whether this member's founding of the group was interrupted. Then it is continued.
+// foundingInterrupted reports whether this member was interrupted while founding the group, and must resume.
 func (h storedState) foundingInterrupted(id string) bool {
 	_, recoveries, ok := lineage(h.group)
 	return h.empty && ok && recoveries == 0 && strings.HasSuffix(h.group, "/"+id)
@@ -153,8 +153,8 @@ func (c *Cluster) revokeFounding() error {
 	return nil
 }
 
-// foundOrJoin founds the group once all managers to wait for have been heard and none is in a group. If one is, it gives
-// up the permission and joins.
+// foundOrJoin founds the group once all expected managers have responded and none is in a group. If one is, it gives up
+// the permission and joins.
 func (c *Cluster) foundOrJoin() {
 	said := ""
 	timer := time.NewTimer(0)
@@ -212,7 +212,7 @@ func (c *Cluster) foundWhileRunning() error {
 	return c.mayVote()
 }
 
-// founding is the decision of a member with a permission and addresses to join.
+// founding is the decision of a member that has both permission to found and join addresses.
 type founding int
 
 const (

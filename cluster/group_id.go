@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A raft group's id is drawn at its founding: "HEX/FOUNDER". A recovery (group_recover.go) draws a new one, so that the rest of
-// the old group and the new group refuse each other: "HEX.N.HEX/SURVIVOR", the N-th recovery of the group whose founding
-// drew the second HEX. The founder's id at the end distinguishes an interrupted founding, which must be continued, from a
-// member that was added and has no entry yet.
+// A raft group gets a random id when it is founded: "HEX/FOUNDER". A recovery (group_recover.go) generates a new one,
+// so that the old and the new group refuse each other: "HEX.N.HEX/SURVIVOR" is the N-th recovery of the group that was
+// founded with the second HEX. The founder's id at the end distinguishes an interrupted founding, which must be
+// resumed, from a member that was added and has no entry yet.
 
 // groupKey is the id's key in the stable store.
 var groupKey = []byte("roundtable/group")
@@ -22,10 +22,10 @@ var groupKey = []byte("roundtable/group")
 // recoveringKey is set in the stable store during a recovery.
 var recoveringKey = []byte("roundtable/recovering")
 
-// foundedGroup draws the id of a new group.
+// foundedGroup generates the id of a new group.
 func foundedGroup(founder string) string { return drawnHex() + "/" + founder }
 
-// recoveredGroup draws the id of a group that a survivor continues.
+// recoveredGroup generates the id of a group that a survivor continues.
 func recoveredGroup(old, survivor string) string {
 	origin, n, _ := lineage(old)
 	return fmt.Sprintf("%s.%d.%s/%s", drawnHex(), n+1, origin, survivor)
@@ -37,8 +37,8 @@ func drawnHex() string {
 	return hex.EncodeToString(id[:])
 }
 
-// lineage returns the founding that a group descends from, and its number of recoveries. ok is false if group is not a
-// group's id.
+// lineage returns the original id that a group descends from, and its number of recoveries. ok is false for a malformed
+// id.
 func lineage(group string) (origin string, recoveries int, ok bool) {
 	id, _, ok := strings.Cut(group, "/")
 	parts := strings.Split(id, ".")
@@ -49,8 +49,8 @@ func lineage(group string) (origin string, recoveries int, ok bool) {
 	return parts[2], n, ok && err == nil && n > 0 && parts[2] != ""
 }
 
-// supersedes reports whether a group replaces ours: it descends from the same founding with more recoveries. With equally
-// many, two survivors were recovered by mistake; one of them must go, and it does not matter which.
+// supersedes reports whether a group replaces ours: it has the same origin and more recoveries. A tie means that two
+// survivors were recovered by mistake; one of them must go, and it does not matter which.
 func supersedes(theirs, ours string) bool {
 	origin, n, ok := lineage(theirs)
 	ourOrigin, m, ourOK := lineage(ours)
@@ -63,7 +63,7 @@ func supersedes(theirs, ours string) bool {
 // ErrSuperseded means that a recovery continued the cluster without this member.
 var ErrSuperseded = errors.New("the cluster was recovered without this member")
 
-// storedText reads a text from the stable store; "" if there is none.
+// storedText reads a string from the stable store; "" if there is none.
 func storedText(s raft.StableStore, key []byte) (string, error) {
 	b, err := s.Get(key)
 	if err != nil && err.Error() != "not found" { // the stores share no sentinel error; raft compares the text, too

@@ -24,8 +24,8 @@ var quiet = slog.New(slog.DiscardHandler)
 // its majority for good. Not safe for concurrent use.
 //
 // Raft has no safe way to do this: all entries in the log count as committed, whether they were or not, and the
-// configuration is reduced to this member. Two things keep signatures safe: the state's part (fsm.State.Recovered), and
-// that the lost members' nodes are off, which only the operator can know.
+// configuration is reduced to this member. Two things prevent double signing: the fence in fsm.State.Recovered, and the
+// lost members' nodes being off, which only the operator can know.
 type Recovery struct {
 	dir, id string
 	stores  Stores
@@ -40,13 +40,13 @@ type Found struct {
 	Group      string
 	State      *fsm.State    // after all entries of the log
 	Servers    []raft.Server // raft's newest configuration
-	Snapshot   Snapshot      // the raft snapshot below the state, certainly committed; zero: none
+	Snapshot   Snapshot      // the snapshot that State is built on, known to be committed; zero: none
 	LastIndex  uint64
 	LastTerm   uint64
 	Newest     int64      // Unix ms, the latest timestamp of an entry; 0: none
 	Unsure     []LogEntry // entries after the snapshot: each may or may not have been committed
 	Unfinished bool       // an earlier recovery of this folder was not finished
-	Filling    bool       // the member had lost its log before and not recovered all of it: committed entries may be missing
+	Filling    bool       // it was still refilling a lost log: committed entries may be missing
 }
 
 // LogEntry is a raft log entry for display.
@@ -182,8 +182,8 @@ const (
 	stepFinish   = "finish"   // allow managers to start
 )
 
-// Run makes this member, with its raft address, the only one. saved is the copy of the original folder; it is set as soon
-// as the copy exists.
+// Run makes this member the only one in the group, at the given raft address. saved is the copy of the original folder;
+// it is set as soon as the copy exists.
 func (r *Recovery) Run(how fsm.Recovery, address string, now time.Time) (saved string, err error) {
 	if err := r.step(stepCopy); err != nil {
 		return "", err
@@ -243,7 +243,7 @@ func (m recoveredMachine) Snapshot() (raft.FSMSnapshot, error) {
 	return stateSnapshot{m.view.Load().Recovered(m.how)}, nil
 }
 
-// copyTimeFormat is how the name of a copy of the raft folder gives its time.
+// copyTimeFormat formats the timestamp in the names of raft folder copies.
 const copyTimeFormat = "20060102T150405.000Z"
 
 // copyFolder copies a folder's files durably. The copy gets its final name once it is complete.

@@ -21,15 +21,15 @@ type claim struct {
 const (
 	claimEvery = time.Second      // shortest interval between checks of one member's claim
 	claimAlarm = 10 * time.Minute // shortest interval between alarms about it
-	// claimConfirmedFor is how long a member that was in our group during this process's life must stay away from it and
-	// prove to be in the other one: a copy of its home may run somewhere while the member itself is just being restarted.
+	// claimConfirmedFor is how long a claim must keep being confirmed if this process has seen the member in our group:
+	// a copy of its home may be running somewhere while the member itself is just restarting.
 	claimConfirmedFor = 30 * time.Second
 )
 
 // claimState is the result of checking one member's claims.
 type claimState struct {
 	checkedAt, warnedAt, alarmedAt time.Time
-	confirmedSince                 time.Time // since when every check has confirmed it; zero: the last one did not
+	confirmedSince                 time.Time // start of the current streak of confirmations; zero: none
 }
 
 // stopIfSuperseded ends this process when a recovery has replaced our group: a majority that was declared dead and comes
@@ -103,7 +103,7 @@ func (c *Cluster) checkClaim(cl claim, found *claimState) bool {
 
 // verify checks a claim. It returns nil if one of our members proved over its own authenticated stream that it is in a
 // group that superseded ours, and it is not in ours at the same time. Otherwise a copy of a member's home was recovered
-// somewhere, or the sender is no member.
+// somewhere, or the sender is not a member.
 func (c *Cluster) verify(ctx context.Context, cl claim) (group string, err error) {
 	if !c.isMember(cl.id) || c.banned(cl.id) {
 		return "", errors.New("not a member")

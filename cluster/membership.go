@@ -17,12 +17,11 @@ import (
 const (
 	membershipEvery = 500 * time.Millisecond
 	stableFor       = 1500 * time.Millisecond // how long a nonvoter must be alive before it gets a vote
-	caughtUp        = 128                     // maximum number of missing entries at that time
+	caughtUp        = 128                     // how many entries it may lag at that point
 	// fewestVoters is the number of voters that the automatic clean-up always keeps.
 	fewestVoters = 3
 )
 
-// change is one change of raft's configuration.
 type change struct {
 	do      changeKind
 	id      string
@@ -36,7 +35,7 @@ const (
 	addNonvoter changeKind = "add as nonvoter"
 	promote     changeKind = "promote to voter"
 	demote      changeKind = "demote to nonvoter"
-	resign      changeKind = "give the leadership away" // a leader that will lose its vote: the next leader removes it
+	resign      changeKind = "give the leadership away" // before losing its vote, which the next leader revokes
 	readdress   changeKind = "change the address"
 	remove      changeKind = "remove"
 )
@@ -44,11 +43,11 @@ const (
 // membershipInput is the input of planMembership.
 type membershipInput struct {
 	self     string
-	address  string // this member's
+	address  string // this member's raft address
 	group    string
 	servers  []raft.Server
 	nodes    map[string]Node      // known to gossip, without this member
-	since    map[string]time.Time // since when each has been alive or not, as seen by this leader
+	since    map[string]time.Time // when this leader saw each one's liveness last change
 	removed  map[string]bool      // removed by an operator
 	nonvoter map[string]bool      // an operator removed their votes
 	applied  uint64
@@ -130,8 +129,8 @@ func (in membershipInput) planServer(s raft.Server, servers []raft.Server) (chan
 	return change{}, false
 }
 
-// live reports whether a member was heard very recently, and its log advances. Gossip's own detector needs ten seconds to
-// notice a loss, in which one vote too many could be removed.
+// live reports whether a member was heard from very recently, and its log advances. Gossip's own detector needs ten
+// seconds to notice a loss, long enough to remove one voter too many.
 func (in membershipInput) live(id string) bool {
 	n := in.nodes[id]
 	return id == in.self || n.Alive && in.now.Sub(n.Seen) < freshFor && !n.stuck && !n.Stalled
@@ -211,7 +210,7 @@ type proof struct {
 	tried time.Time
 }
 
-// proofs are the results of one leadership. Not safe for concurrent use.
+// proofs caches the results for one leadership. Not safe for concurrent use.
 type proofs struct{ of map[string]proof }
 
 // proveAgain is the pause after a failed attempt.

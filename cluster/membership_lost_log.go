@@ -11,17 +11,17 @@ import (
 	"roundtable/logkey"
 )
 
-// A voter that lost its raft folder has forgotten the entries that it acknowledged and the votes that it gave; raft
-// assumes that neither can happen. If it voted at once, it could form a majority with members that lack a committed entry,
-// and that entry, perhaps with the lease in it, would be lost. So a member that starts without a raft state is "filling"
+// A voter that lost its raft folder has forgotten the entries that it acknowledged and the votes that it cast; raft
+// assumes that neither can happen. If it voted at once, it could form a majority with members that lack a committed
+// entry, and that entry, perhaps a lease, would be lost. So a member that starts without a raft state is "filling"
 // until it has recovered all of it:
 //
 //  1. It accepts entries only from a leader that has committed an entry without this member. That leader's majority overlaps
 //     every majority that included this member. So no later leader was elected with its forgotten vote, and whatever was
 //     committed with its forgotten acknowledgements is in that leader's log. A leader that was cut off or frozen meanwhile
 //     cannot prove this.
-//  2. It gives no vote and is no candidate until its own record with this process's incarnation is applied here. Such a
-//     leader appended that entry after the loss, so everything committed before the loss precedes it in the log.
+//  2. It neither votes nor stands for election until its own record with this process's incarnation is applied here.
+//     Such a leader appended that entry after the loss, so everything committed before the loss precedes it in the log.
 //
 // docs/design/cluster.md has the proof. A new member is filling too, which costs it a few
 // milliseconds.
@@ -113,7 +113,7 @@ func (c *Cluster) requireProvenLeader(leader string) error {
 	return nil
 }
 
-// Consumer implements raft.Transport. Here a filling member refuses requests for votes, and every member those of
+// Consumer implements raft.Transport. It filters out vote requests while this member is filling, and all requests from
 // another history.
 func (t *transport) Consumer() <-chan raft.RPC {
 	in := t.NetworkTransport.Consumer()

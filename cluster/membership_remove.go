@@ -12,9 +12,10 @@ import (
 	"roundtable/fsm"
 )
 
-// Remove removes a member from the group for an operator: first its record, then its entry in raft's configuration. Gossip
-// does not bring it back. Refused if the remaining live voters would be no quorum, or by the state (it holds the lease).
-// On a follower the request is forwarded to the leader. A leader that removes itself transfers the leadership first.
+// Remove removes a member from the group for an operator: first its record, then its entry in raft's configuration.
+// Gossip does not bring it back. It fails if the remaining live voters would not form a quorum, or if the state
+// refuses, as it does for the holder. On a follower the request is forwarded to the leader. A leader that removes
+// itself transfers the leadership first.
 func (c *Cluster) Remove(ctx context.Context, id string) error {
 	ctx, cancel := c.withDefaultDeadline(ctx)
 	defer cancel()

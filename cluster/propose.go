@@ -36,14 +36,14 @@ func (c *Cluster) Propose(ctx context.Context, cmd fsm.Command, key string) (uin
 // attempt is one try to have a leader append an entry.
 type attempt func(context.Context, leaderState, fsm.Entry) (uint64, error)
 
-// propose makes attempts as deliver does, and waits until the entry is applied here.
+// propose retries through deliver, and waits until the entry is applied here.
 func (c *Cluster) propose(ctx context.Context, cmd fsm.Command, key string, harmless bool, try attempt) (uint64, error) {
 	ctx, cancel := c.withDefaultDeadline(ctx)
 	defer cancel()
 	c.count.proposals.Add(1)
 	state := c.machine.view.Load()
 	cmd = state.Compatible(redact.Fields(cmd))
-	if err := state.Understood(cmd); err != nil { // an older leader would not know what it refuses
+	if err := state.Understood(cmd); err != nil { // an older leader could not even decode it
 		return 0, err
 	}
 	entry := fsm.Entry{At: c.cfg.Now().UnixMilli(), By: c.cfg.ID, Key: key, Actor: Actor(ctx), Command: cmd}
@@ -55,7 +55,7 @@ func (c *Cluster) propose(ctx context.Context, cmd fsm.Command, key string, harm
 	case err != nil:
 		return 0, err
 	}
-	if c.isAnswered(cmd) { // this member's disk is not needed
+	if c.isAnswered(cmd) { // no need to wait for this member's disk
 		return index, err
 	}
 	if werr := c.WaitIndex(ctx, index); werr != nil && err == nil {
@@ -171,7 +171,7 @@ func (c *Cluster) appendEntry(ctx context.Context, e fsm.Entry) (uint64, error) 
 			return 0, err
 		}
 	}
-	if _, ok := e.Command.(fsm.FenceHistory); ok { // its time bounds the fence, and nobody has judged its proposer's clock
+	if _, ok := e.Command.(fsm.FenceHistory); ok { // its time bounds the fence, and its proposer's clock is unverified
 		e.At = c.cfg.Now().UnixMilli()
 	}
 	data, err := fsm.Encode(e)

@@ -24,7 +24,7 @@ func (c *Cluster) leaseToAnswer(from string, req request) *fsm.Lease {
 	return &l
 }
 
-// noteAnswer keeps the lease from a member's answer, unless that member has another history [S14].
+// noteAnswer stores the lease from a member's answer, unless that member has another history [S14].
 func (c *Cluster) noteAnswer(from string, l *fsm.Lease) {
 	if l == nil || c.rivals.has(from) {
 		return

@@ -45,12 +45,12 @@ func (l *leadership) awaitOther(ctx context.Context, leader string) bool {
 	}
 }
 
-// watchDisk moves to replace a leader whose disk hangs, from due on and until ctx ends. It takes the leader's own word: no
-// entry arrives either if the command was lost on its way to a healthy leader. It asks early, to have the answer when it is due.
+// watchDisk tries to replace a leader whose disk hangs, from due until ctx ends. It asks the leader itself, because a
+// command that was lost on its way to a healthy leader looks the same. It asks early, to have the answer by due.
 func (c *Cluster) watchDisk(ctx context.Context, leader string, due time.Time) {
 	for wait := time.Until(due) - hungAfter(c.cfg.LeaderLease); clock.Sleep(ctx, wait) == nil; wait = askAgain {
 		if !c.disk.proven() {
-			poke(c.disk.wanted) // if it hangs too, that is known by the time of the motion
+			poke(c.disk.wanted) // check our own disk in time for the motion
 		}
 		m := motion{Term: c.raft.CurrentTerm()}
 		if m.HungAt = c.askHung(leader); m.HungAt == 0 {
@@ -80,7 +80,7 @@ func (c *Cluster) askHung(leader string) uint64 {
 	return resp.Index
 }
 
-// hungAt returns this member's last index if a write of raft's hangs, otherwise 0.
+// hungAt returns this member's last index if a raft write is hanging, otherwise 0.
 func (c *Cluster) hungAt() uint64 {
 	index := c.raft.LastIndex()
 	if c.disk.watch.pendingFor() < c.disk.limit {

@@ -35,12 +35,12 @@ type op string
 
 const (
 	opPropose  op = "propose"  // append Entry
-	opBarrier  op = "barrier"  // commit an entry of raft's
-	opTransfer op = "transfer" // transfer the leadership to Member, "" for the best
+	opBarrier  op = "barrier"  // commit a raft barrier
+	opTransfer op = "transfer" // transfer the leadership to Member; "": any ready voter
 	opRemove   op = "remove"   // remove Member from the group
 	opSigned   op = "signed"   // blocks that this member signed in Slot
-	opMotion   op = "motion"   // reply to Motion; only if the member understands it (election.go)
-	opHung     op = "hung"     // the leader's last index if its disk hangs; only if it understands it
+	opMotion   op = "motion"   // reply to Motion; only sent to members that support it (election.go)
+	opHung     op = "hung"     // the leader's last index if its disk hangs; same restriction
 	opPing     op = "ping"     // no operation; a member that does not lead answers with an error, as always
 )
 
@@ -49,8 +49,8 @@ type request struct {
 	Op      op              `json:"op"`
 	Entry   json.RawMessage `json:"entry,omitempty"`
 	Member  string          `json:"member,omitempty"`
-	Actor   string          `json:"actor,omitempty"` // of a removal; an entry has its own
-	Slot    chain.Slot      `json:"slot,omitempty"`  // asked for
+	Actor   string          `json:"actor,omitempty"` // for opRemove; an entry has its own
+	Slot    chain.Slot      `json:"slot,omitempty"`  // for opSigned
 	Motion  *motion         `json:"motion,omitempty"`
 	LimitMs int64           `json:"limit_ms"` // how long the sender waits
 }
@@ -216,7 +216,7 @@ func (c *Cluster) serve(ctx context.Context, from string, req request) (uint64, 
 	return 0, fmt.Errorf("unknown request %q", req.Op)
 }
 
-// mayPropose refuses what a member may not change; nil is what no command does.
+// mayPropose refuses changes that a member may not make. cmd is nil for requests other than commands.
 func (c *Cluster) mayPropose(from string, cmd fsm.Command) error {
 	state, _ := c.View()
 	return state.MayPropose(from, cmd)
@@ -275,8 +275,8 @@ func (c *Cluster) Reaches(ctx context.Context, member string) bool {
 	return ok && c.isResponsive(ctx, s)
 }
 
-// isResponsive reports whether a member answers before ctx ends; any answer counts, including that it does not lead. If the open
-// stream breaks, a new one is tried: it may have led to the member's former process.
+// isResponsive reports whether a member answers before ctx ends; even "not the leader" counts. If the open stream
+// breaks, a new one is tried, since the old one may have led to the member's previous process.
 func (c *Cluster) isResponsive(ctx context.Context, s raft.Server) bool {
 	reused := c.streamTo(string(s.ID)) != nil
 	_, err := c.call(ctx, string(s.ID), request{Op: opPing})

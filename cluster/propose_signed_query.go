@@ -10,11 +10,11 @@ import (
 // Gossip reports of signed blocks are not authenticated. Where it matters, the member is asked over an authenticated
 // stream.
 
-// Signs sets the function that answers other members' questions about signed blocks. Without it the answer is empty.
+// Signs sets the function that answers other members' queries about signed blocks. Without it the answer is empty.
 func (c *Cluster) Signs(blocks func(chain.Slot) []chain.Block) { c.forwarding.signs.Store(&blocks) }
 
-// Signed asks a member which blocks it reported as signed for a slot; it knows its newest 64. An error means that it was
-// not reached, or that its program is too old to answer.
+// Signed asks a member which blocks it reported as signed for a slot; it remembers its last 64. An error means that it
+// was not reached, or that its program is too old to answer.
 func (c *Cluster) Signed(ctx context.Context, member string, slot chain.Slot) ([]chain.Block, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()

@@ -28,7 +28,7 @@ type diskMonitor struct {
 	now     func() time.Time
 	began   atomic.Int64 // Unix ns when the current canary write started
 	stalled atomic.Bool
-	resumed atomic.Int64  // Unix ns when this process last ran again after a freeze
+	resumed atomic.Int64  // Unix ns when this process last resumed after a freeze
 	failed  atomic.Uint64 // canary writes that ended with an error
 
 	limit   time.Duration // a write that takes this long hangs
@@ -36,11 +36,11 @@ type diskMonitor struct {
 	written notify.Value[canaryWrites]
 }
 
-// canaryWrites is when the newest quick write of the canary ended, and the newest one that hung or failed.
+// canaryWrites holds the end times of the last fast canary write, and of the last one that hung or failed.
 type canaryWrites struct{ quick, bad time.Time }
 
-// prove reports whether the disk works: it has just been quick, and is not merely back from a stall, which the other disks
-// may have shared. limit is the time from which a write hangs.
+// prove reports whether the disk works: it has just completed a fast write, and has not only just recovered from a
+// stall, which the other disks may have shared. A write that takes limit or longer counts as hanging.
 func (w canaryWrites) prove(now time.Time, limit time.Duration) bool {
 	return now.Sub(w.quick) < limit && now.Sub(w.bad) >= 2*limit
 }
@@ -50,7 +50,7 @@ func (d *diskMonitor) proven() bool {
 	return d.canary == nil || d.written.Load().prove(time.Now(), d.limit)
 }
 
-// probe has the canary written unless the disk is proven, and waits for that until the write counts as hanging.
+// probe triggers a canary write unless the disk is proven, and waits until it completes or counts as hanging.
 func (d *diskMonitor) probe() {
 	_, changed := d.written.Watch()
 	if d.proven() {
@@ -74,8 +74,8 @@ func (d *diskMonitor) pendingFor() time.Duration {
 	return min(busy, d.now().Sub(time.Unix(0, d.resumed.Load())))
 }
 
-// noteFreeze restarts the timing of pending writes if this process was frozen for late: the disk may have finished them
-// long ago.
+// noteFreeze restarts the timing of pending writes if a late timer shows that this process was frozen: the disk may
+// have finished them long ago.
 func (d *diskMonitor) noteFreeze(late time.Duration) {
 	if late > tick {
 		d.resumed.Store(d.now().UnixNano())
@@ -114,7 +114,7 @@ func (d *diskMonitor) writeCanary(ctx context.Context) {
 }
 
 // guardDisk detects stalls and transfers the leadership of a stalled leader. If raft's main loop hangs too, the process
-// must exit: its heartbeats keep the others from electing. A leader that the majority needs stays.
+// must exit, because its heartbeats prevent an election. A leader stays if there is no majority without it.
 func (c *Cluster) guardDisk(ctx context.Context) {
 	every := clock.TickPeriod(tick, c.cfg.StallAfter/2)
 	timer := time.NewTimer(every)
@@ -162,7 +162,7 @@ func (c *Cluster) replaceable(ctx context.Context) bool {
 			needed--
 		}
 	}
-	for i := 0; needed > 0 && needed <= len(unheard)-i; i++ { // only their gossip may be blocked
+	for i := 0; needed > 0 && needed <= len(unheard)-i; i++ { // perhaps only their gossip is blocked
 		pingCtx, cancel := context.WithTimeout(ctx, c.cfg.StallAfter/2)
 		if c.isResponsive(pingCtx, unheard[i]) {
 			needed--
@@ -192,7 +192,7 @@ func (c *Cluster) stepDown(ctx context.Context, busy time.Duration) {
 		return // the disk responds again
 	}
 	if c.transport.rivalTerm.Load() > c.raft.CurrentTerm() && busy < deposedPatience {
-		return // another member leads already, so this one holds nobody up
+		return // another member already leads, so this one blocks nothing
 	}
 	if !hangs {
 		c.log.Warn("leadership not transferred, trying again", "err", err)

@@ -2,10 +2,11 @@ package cluster
 
 import "github.com/hashicorp/raft"
 
-// SetHeartbeatHandler implements raft.Transport. Raft handles heartbeats beside its main loop, so that a slow disk does not
-// delay them. But one that changes the term or the role must not take that path: the main loop of a deposed leader would not
-// notice, and append its next entry under the new term. Two members would then have different entries with one index and
-// term, which raft never repairs (hashicorp/raft, issue 695). Such a heartbeat goes to the main loop.
+// SetHeartbeatHandler implements raft.Transport. Raft handles heartbeats outside its main loop, so that a slow disk
+// does not delay them. But one that changes the term or the role must not take that path: the main loop of a deposed
+// leader would not notice, and would append its next entry under the new term. Two members would then have different
+// entries with the same index and term, which raft never repairs (hashicorp/raft, issue 695). Such a heartbeat goes to
+// the main loop.
 func (t *transport) SetHeartbeatHandler(beside func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		req, ok := rpc.Command.(*raft.AppendEntriesRequest)
@@ -28,7 +29,7 @@ func (t *transport) SetHeartbeatHandler(beside func(raft.RPC)) {
 	})
 }
 
-// changesNothing reports whether a heartbeat of a term leaves a member's term and role as they are.
+// changesNothing reports whether a heartbeat with this term leaves the member's term and role unchanged.
 func changesNothing(term uint64, node *raft.Raft) bool {
 	own := node.CurrentTerm()
 	return term < own || term == own && node.State() == raft.Follower

@@ -25,9 +25,9 @@ const rpcTimeout = 2 * time.Second
 // request without entries, as the leader itself would send it. For a committed entry of the leader's own term such a
 // request stays valid forever, and raft tolerates its loss, delay and repetition.
 //
-// 3. Raft sends heartbeats every tenth to fifth of the timeout, which costs most of an idle manager's CPU. Here the
-// interval is up to a third of the timeout, on beats that all followers share: one wake-up sends them all. The first
-// heartbeat of a leadership, and a late one (to a distant follower), are sent at once.
+//  3. Raft sends heartbeats every tenth to fifth of the timeout, which costs most of an idle manager's CPU. Here the
+//     interval is up to a third of the timeout, on ticks that all followers share: one wake-up sends them all. The first
+//     heartbeat of a leadership, and a late one (to a distant follower), are sent at once.
 //
 // 4. A follower recognizes its snapshot's last index only while no entry follows it. If the response to the first entries after
 // a snapshot is lost, it rejects the repeat, and raft sends the same snapshot forever. Here a rejected request is sent again
@@ -35,10 +35,10 @@ const rpcTimeout = 2 * time.Second
 type transport struct {
 	*raft.NetworkTransport
 	self raft.RPCHeader
-	pace time.Duration             // between two heartbeats to one follower; a part of a slot
+	pace time.Duration             // heartbeat interval; a fraction of a slot
 	node atomic.Pointer[raft.Raft] // nil until raft is created
 	stop <-chan struct{}
-	// rpcs is what raft's main loop consumes: the network's requests, and this member's own call to stand (election.go).
+	// rpcs feeds raft's main loop with the network's requests, and with this member's own nomination (election.go).
 	rpcs chan raft.RPC
 	// election is raft's election timeout.
 	election time.Duration
@@ -48,14 +48,14 @@ type transport struct {
 	rejectedBy atomic.Pointer[raft.ServerID]
 	// rivalTerm is the term of the last heartbeat that went to raft's main loop, which may hang (raft_heartbeat.go).
 	rivalTerm atomic.Uint64
-	// check and rivals keep other histories from raft (divergence.go).
+	// check and rivals shield raft from other histories (divergence.go).
 	check  *historyCheck
 	rivals *rivals
 
 	mu       sync.Mutex
 	commits  map[raft.ServerID]*raft.AppendEntriesRequest // the newest unsent one
 	sending  map[raft.ServerID]bool
-	beats    map[raft.ServerID]time.Time // of the last heartbeat
+	beats    map[raft.ServerID]time.Time // time of the last heartbeat
 	stored   map[raft.ServerID]position
 	inflight sync.WaitGroup
 }
@@ -103,7 +103,7 @@ func (t *transport) replicate(id raft.ServerID, target raft.ServerAddress, req *
 	return err
 }
 
-// paceHeartbeat waits until the next heartbeat to a follower is due: at the first beat after the last one.
+// paceHeartbeat waits until the next heartbeat to a follower is due: the first tick after its last one.
 func (t *transport) paceHeartbeat(id raft.ServerID) {
 	t.mu.Lock()
 	now, last := time.Now(), t.beats[id]

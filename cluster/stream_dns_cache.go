@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	// lookupPatience is how long a name is looked up if its last address is known. A dial of raft has one second for both.
+	// lookupPatience is the lookup timeout for a name with a cached address. Raft has one second to resolve and dial.
 	lookupPatience = 400 * time.Millisecond
 	ownPatience    = 5 * time.Second // the same for this machine's own name, at the start
 )
 
-// dnsCache remembers the last address of each member's host name, across restarts, so that members find each other while names
-// cannot be resolved. What is remembered comes from gossip: who is behind an address is proven by TLS. nil remembers nothing.
+// dnsCache stores the last address of each member's host name, across restarts, so that members find each other while
+// DNS is down. The addresses come from gossip; TLS verifies who is behind them. A nil cache stores nothing.
 type dnsCache struct {
 	file   string // "": memory only
 	lookup func(ctx context.Context, host string) (net.IP, error)
@@ -53,7 +53,7 @@ func lookupIP(ctx context.Context, host string) (net.IP, error) {
 	return all[max(0, slices.IndexFunc(all, func(ip net.IP) bool { return ip.To4() != nil }))], nil
 }
 
-// learn records the address of a host, if that is a name.
+// learn records a host's address, unless the host is already an IP address.
 func (n *dnsCache) learn(host string, ip net.IP) {
 	if n == nil || host == "" || ip == nil || net.ParseIP(host) != nil {
 		return
@@ -88,7 +88,7 @@ func (n *dnsCache) reachable(ctx context.Context, address string) string {
 	return address
 }
 
-// save writes what has changed to the disk.
+// save writes the cache to disk if it has changed.
 func (n *dnsCache) save(log *slog.Logger) {
 	if n == nil || n.file == "" {
 		return

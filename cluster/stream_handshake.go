@@ -14,8 +14,8 @@ import (
 // byte. 0 accepts the stream; any other byte is the length of the reason that follows, and the stream ends. A stream that
 // only asks for the group is answered with 0 and the group's id, and ends.
 //
-// The group's id is drawn at the founding and adopted by each added member. It separates clusters that reach each other by
-// mistake: a manager that lost its disk and founded a new group must never replicate to the old one.
+// The group's id is generated at the founding and adopted by each added member. It separates clusters that reach each
+// other by mistake: a manager that lost its disk and founded a new group must never replicate to the old one.
 const (
 	kindRaft    = 'R'
 	kindForward = 'F'

@@ -12,9 +12,9 @@ import (
 	"roundtable/fsm"
 )
 
-// A new stream takes three round trips, for which an election or a leadership transfer has no time, and a pooled stream to a
-// member that was restarted would lose the request for its vote. So the streams that the next leader and the holder will
-// need are opened in advance [L15]. They are used only when something has changed, and once in warmEvery.
+// A new stream takes three round trips, which is too slow for an election or a leadership transfer. And a vote request
+// would be lost on a pooled stream to a member that has restarted. So the streams that the next leader and the holder
+// will need are opened in advance [L15]. They are probed only after a change, and once per warmEvery.
 
 const (
 	// poolSize is the number of raft's streams to one member: for heartbeats, entries and commits.
@@ -26,7 +26,7 @@ const (
 // link is what the streams to a member depend on. If any of it changes, they may be gone.
 type link struct {
 	incarnation string
-	mayStand    bool         // this member is a voter and does not lead: it needs raft's streams, and does not use them
+	mayStand    bool         // this member is a voter but not the leader: raft's streams are needed, but idle
 	stream      *forwardPeer // its reader notices a broken connection, which raft's pool does not; nil: none
 }
 
@@ -41,7 +41,7 @@ func (w streamCheck) due(l link, now time.Time) bool {
 	return l.stream == nil || l != w.link || now.Sub(w.at) >= warmEvery
 }
 
-// needsStreams reports whether one of two members may soon lead the other in a hurry.
+// needsStreams reports whether either member may suddenly have to lead the other.
 func needsStreams(a, b raft.Server, holder string) bool {
 	urgent := func(s raft.Server) bool { return s.Suffrage == raft.Voter || string(s.ID) == holder }
 	return a.ID != b.ID && urgent(a) && urgent(b)
@@ -134,8 +134,8 @@ func (t *transport) fillPool(s raft.Server) bool {
 	return !failed.Load()
 }
 
-// answerProbe answers a request of term 0, which no leader has, and reports whether it did. Raft must not see it: without a
-// term of its own it would take the sender for its leader.
+// answerProbe answers a request with term 0, which no leader has, and reports whether it did. Raft must not see it:
+// while still in term 0 itself, it would mistake the sender for its leader.
 func (t *transport) answerProbe(rpc raft.RPC) bool {
 	req, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	if !ok || req.Term != 0 {
