@@ -22,8 +22,8 @@ func pipe(h *Hub, a, b string, addrA, addrB address) (net.Conn, net.Conn) {
 // Read implements net.Conn.
 func (c *conn) Read(b []byte) (int, error) { return c.in.read(b) }
 
-// Write implements net.Conn. It never blocks, since callers hold locks meanwhile: the network has unlimited buffers, and
-// what a frozen process writes is sent when it thaws.
+// Write implements net.Conn. It never blocks, since callers may hold locks: the network has unlimited buffers, and a
+// frozen process's writes are sent when it thaws.
 func (c *conn) Write(b []byte) (int, error) { return c.out.write(b) }
 
 // Close implements net.Conn: written data still arrives, incoming data is discarded.
