@@ -1,4 +1,4 @@
 package control
 
-// IsDefaultChain reports whether id is that of the chain which nodeos begins without data or a genesis.
+// IsDefaultChain reports whether id is the chain that nodeos creates without data or a genesis.
 func IsDefaultChain(id string) bool { return id == defaultChain }

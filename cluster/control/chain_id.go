@@ -11,10 +11,10 @@ import (
 	"roundtable/fsm"
 )
 
-// The cluster is bound to the chain of the first node that reports one, and a node on another chain is unfit. A binding that
-// cannot be meant is corrected automatically; an operator can change any other.
+// The cluster is bound to the chain of the first node that reports one, and a node on another chain is unfit. An
+// obviously wrong binding is corrected automatically; an operator can change any other.
 
-// defaultChain is the id of the chain that nodeos begins when it has neither data nor a genesis.
+// defaultChain is the id of the chain that nodeos creates when it has neither data nor a genesis.
 const defaultChain = "8a34ec7df1b8cd06ff4a8abbaa7cc50300823350cadc59ab296cb00d104d2b8f"
 
 // chainController binds the cluster to the chain of this member's node. It runs on every member with a node, since a report
@@ -26,7 +26,7 @@ func (*chainController) Name() string { return "chain" }
 // Reconcile proposes planBinding's command.
 func (c *chainController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	own := c.node.View().ChainID
-	if own == s.Cluster.ChainID || s.Members[c.id].Incarnation != c.incarnation { // or it still replays its log
+	if own == s.Cluster.ChainID || s.Members[c.id].Incarnation != c.incarnation { // or it is replaying its log
 		return 0, nil
 	}
 	if change := planBinding(s, c.cluster.Peers(), own, c.Holds(s.Lease)); change != nil {
@@ -35,15 +35,15 @@ func (c *chainController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	return 0, nil
 }
 
-// planBinding returns the command that binds the cluster to the chain of a member's node; nil for none. Another id replaces
-// the bound one only before the first lease or if that is nodeos' default chain, and only if all nodes agree: a member that
-// is away may be the one with the right data.
+// planBinding returns the command that binds the cluster to the chain of a member's node; nil for none. An existing
+// binding is replaced only before the first lease or if it is nodeos' default chain, and only if all nodes agree: an
+// absent member may be the one with the right data.
 func planBinding(s *fsm.State, peers map[string]health.Peer, own string, holder bool) fsm.Command {
 	bound := s.Cluster.ChainID
 	switch {
 	case own == "" || own == bound:
 		return nil
-	case bound == "" && holder: // the leader has no node that could tell
+	case bound == "" && holder: // the leader may have no node to ask
 		want := s.Cluster.Version1()
 		want.ChainID = own
 		return fsm.SetCluster{Cluster: want}
@@ -67,7 +67,7 @@ func onChain(p health.Peer, id string) bool {
 	return p.Alive && p.Report.Chain != "" && strings.HasPrefix(id, p.Report.Chain)
 }
 
-// otherChain is the reason why a node that reports these digits of a chain id is unfit.
+// otherChain explains why a node that reports this chain id prefix is unfit.
 func otherChain(s *fsm.State, reported string) string {
 	bound := s.Cluster.ChainID
 	note := func(id string) string {

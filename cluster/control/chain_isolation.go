@@ -12,8 +12,8 @@ import (
 // emptyAfter is how many slots of a window must have passed for it to count as empty.
 const emptyAfter = 8
 
-// planIsolation judges the last round of a node's chain. The node is isolated if it has no block from more than a third
-// of the producers, which is where finality ends, or from any other producer. before is the previous result.
+// planIsolation examines the last round of a node's chain. The node is isolated if more than a third of the producers
+// are missing from it, which stops finality, or if all other producers are. before is the previous result.
 func planIsolation(
 	s *fsm.State, n NodeView, blocks func(first, last chain.Slot) (int, bool), now chain.Slot, before health.Isolation,
 ) health.Isolation {
@@ -21,7 +21,7 @@ func planIsolation(
 	if len(n.Schedule) == 0 || n.Head.Num == 0 || now < round+emptyAfter {
 		return before
 	}
-	newChain := chain.Slot(n.Head.Num) < round && before.Absent == 0 // its last round began before it existed
+	newChain := chain.Slot(n.Head.Num) < round && before.Absent == 0 // the chain is younger than one round
 	var found health.Isolation
 	others := 0
 	for back := chain.Slot(0); back < round; back += chain.WindowSlots {
@@ -45,8 +45,8 @@ func planIsolation(
 	return found
 }
 
-// rejoinSlots is how long an isolation is still reported after its end, so that our orphaned blocks are counted as missed
-// before they stop being unconfirmed.
+// rejoinSlots is how long an isolation is still reported after it ends, so that our orphaned blocks go straight from
+// unconfirmed to missed.
 const rejoinSlots = 3 * countEvery
 
 // judgeIsolation updates the isolation in this member's reports.

@@ -14,9 +14,9 @@ const (
 	keptSchedules = 8
 )
 
-// recentBlocks has the newest blocks of the local node's chain with their producers, and the node's schedules. From them it
-// derives the producer of a past slot, whatever the current schedule, and the blocks of ours that this cluster cannot have
-// signed. Safe for concurrent use.
+// recentBlocks holds the newest blocks of the local node's chain with their producers, and the node's schedules. It
+// uses them to find the producer of a past slot, even after a schedule change, and any of our blocks that this cluster
+// cannot have signed. Safe for concurrent use.
 type recentBlocks struct {
 	mu        sync.Mutex
 	blocks    map[chain.Slot]seenBlock
@@ -61,8 +61,8 @@ func (k *recentBlocks) noteSchedule(n NodeView) {
 	k.schedules = append(k.schedules, seenSchedule{n.Head.Slot, slices.Clone(n.Schedule)})
 }
 
-// owner returns the producer of a slot; false if unknown. A block in the slot's window decides. For a window without a
-// block the schedule of its time decides, and near a change of schedules the neighbouring blocks do.
+// owner returns the producer of a slot; false if unknown. It uses a block in the slot's window if there is one.
+// Otherwise it uses the schedule at that time, checked against the neighboring blocks in case the schedule changed.
 func (k *recentBlocks) owner(slot chain.Slot) (string, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -16,7 +16,7 @@ import (
 // no holder.
 type roundController struct {
 	*Manager
-	older time.Time // since when the node's schedule is older than the state's; zero: it is not
+	older time.Time // when the node's schedule fell behind the state's; zero: it is current
 }
 
 func (*roundController) Name() string { return "round" }
@@ -32,7 +32,7 @@ const olderFor = 30 * time.Second
 func (c *roundController) current(s *fsm.State, node NodeView) NodeView {
 	switch now := c.now(); {
 	case !node.Healthy && node.Head.Slot+keptSlots < chain.SlotAt(now.UnixMilli()):
-		node.Schedule, c.older = nil, time.Time{} // a node that is syncing, or has long been down, has a schedule of the past
+		node.Schedule, c.older = nil, time.Time{} // a syncing or long-stopped node has an outdated schedule
 	case len(node.Schedule) == 0 || node.ScheduleVer >= s.Round.Version:
 		c.older = time.Time{}
 	case c.older.IsZero():
@@ -102,8 +102,8 @@ func Standing(name string, schedule []string, now chain.Slot) fsm.ProducerRound 
 // lateWindows is how many past windows are still counted: as many as the state stores.
 const lateWindows = 32
 
-// planWindow returns the result of our oldest finished window that the state lacks. Each slot is judged by the schedule of
-// its time. Slots that the node's memory does not reach, or whose producer is unknown, are not counted: after an outage
+// planWindow returns the result of our oldest finished window that the state lacks. Each slot is judged by the schedule
+// of its time. Slots that the node no longer remembers, or whose producer is unknown, are not counted: after an outage,
 // those are the windows more than a round before its end.
 func planWindow(s *fsm.State, now chain.Slot, owner func(chain.Slot) (string, bool), signed func(first, last chain.Slot) (int, bool)) (fsm.Window, bool) {
 	if now < settleSlots+chain.WindowSlots {
@@ -127,13 +127,13 @@ func planWindow(s *fsm.State, now chain.Slot, owner func(chain.Slot) (string, bo
 	return fsm.Window{}, false
 }
 
-// oldestCountable returns the first slot of the oldest window that is still stored by itself.
+// oldestCountable returns the first slot of the oldest window that is still stored individually.
 func oldestCountable(now chain.Slot) chain.Slot {
 	return (now - min(now, settleSlots+lateWindows*chain.WindowSlots)).WindowFirst()
 }
 
-// planGap returns the windows of ours that counting is about to skip: those that are too old, and those before the window
-// at next (0: none is ready) that the node does not remember.
+// planGap returns our windows that counting is about to skip: those that are too old, and those before next that the
+// node does not remember. next is 0 if no window is ready.
 func planGap(s *fsm.State, now, next chain.Slot, owner func(chain.Slot) (string, bool),
 	signed func(first, last chain.Slot) (int, bool),
 ) (fsm.NoteGap, bool) {
@@ -151,7 +151,7 @@ func planGap(s *fsm.State, now, next chain.Slot, owner func(chain.Slot) (string,
 		return fsm.NoteGap{}, false
 	}
 	if n := len(s.Round.Windows); s.Round.Skipped != 0 && (n == 0 || s.Round.Windows[n-1].First < s.Round.Skipped) {
-		first = s.Round.Skipped + 1 // the last gap goes on
+		first = s.Round.Skipped + 1 // extend the last gap
 	}
 	return fsm.NoteGap{Gap: fsm.Gap{First: first, Last: end - 1}}, true
 }
@@ -167,8 +167,8 @@ func uncountable(s *fsm.State, first chain.Slot, owner func(chain.Slot) (string,
 	return !known
 }
 
-// countOurSlots counts the slots of ours in a window, except those before the first lease that the state remembers, which were
-// not for this cluster to sign.
+// countOurSlots counts our slots in a window. Slots before the first lease that the state remembers were not this
+// cluster's to sign, and are skipped.
 func countOurSlots(s *fsm.State, first chain.Slot, owner func(chain.Slot) (string, bool), signed func(first, last chain.Slot) (int, bool)) (fsm.Window, bool) {
 	w := fsm.Window{First: first}
 	marks := []byte(strings.Repeat(".", chain.WindowSlots))
@@ -194,20 +194,20 @@ func countOurSlots(s *fsm.State, first chain.Slot, owner func(chain.Slot) (strin
 		return fsm.Window{}, false
 	}
 	whole := w
-	whole.Slots = string(marks) // the state makes the totals by hour of them
+	whole.Slots = string(marks) // the state builds its hourly totals from these
 	if s.EntryVersion() < fsm.Needs(fsm.PutWindow{Window: whole}) {
 		return w, true
 	}
 	return whole, true
 }
 
-// Owner returns the producer of a slot: that of a block in its window or, before there is one, by the node's schedule; false if unknown. It
-// knows a new schedule earlier than the state.
+// Owner returns the producer of a slot, from a block in its window or else from the node's schedule; false if unknown.
+// It learns of a new schedule before the state does.
 func (m *Manager) Owner(slot chain.Slot) (producer string, known bool) { return m.sights.owner(slot) }
 
-// Marks returns one character for each slot of a window of ours, as the local node's chain has it: s signed, m missed, . not known or
-// still to come. A slot is missed once the clock is settleSlots beyond it and the node has a later block: a node
-// that is cut off lacks the signed blocks too. Slots before the first lease are not marked.
+// Marks returns one character per slot of one of our windows, according to the local node's chain: s signed, m missed,
+// . unknown or still to come. A slot is missed once the clock is settleSlots past it and the node has a later block,
+// since a node that is cut off lacks the signed blocks too. Slots before the first lease are not marked.
 func (m *Manager) Marks(first chain.Slot) string {
 	marks := []byte(strings.Repeat(".", chain.WindowSlots))
 	if m.node == nil {

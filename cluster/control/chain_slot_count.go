@@ -14,7 +14,7 @@ import (
 const (
 	// countEvery is the interval of the controller's runs, in slots.
 	countEvery = 2
-	// turnTime is how long each member leaves an entry to the one before it, so that usually only one proposes it.
+	// turnTime staggers the members' proposals, so that usually only one of them proposes an entry.
 	turnTime = time.Second
 )
 
@@ -23,14 +23,14 @@ const (
 // be dead or on a fork that loses.
 type countController struct {
 	*Manager
-	slot      chain.Slot          // of the last run that had nothing to propose
-	waiting   time.Time           // since when there is something to propose; zero: there is nothing
-	corrected map[chain.Slot]bool // windows that this process has corrected, for a state that cannot mark them as final
+	slot      chain.Slot          // slot of the last run that had nothing to propose
+	waiting   time.Time           // when an entry became ready to propose; zero: there is none
+	corrected map[chain.Slot]bool // windows corrected by this process, if the state cannot mark them final
 }
 
 func (*countController) Name() string { return "count" }
 
-// Reconcile updates the own count and proposes at most one entry.
+// Reconcile updates the local count and proposes at most one entry.
 func (c *countController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now := c.slotNow()
 	again := c.untilSlot(now + countEvery - now%countEvery)
@@ -113,8 +113,8 @@ func (k *recentBlocks) has(b chain.Block) bool {
 	return k.blocks[b.Slot].block == b
 }
 
-// ownerOf returns a function for the producer of a slot. Old slots are counted only after the chain has stood still, so
-// the node's schedule applies to them; searching for their neighboring blocks would take too long.
+// ownerOf returns a function that finds the producer of a slot. Old slots are counted only after the chain has halted,
+// so the node's schedule still applies to them; searching for their neighboring blocks would take too long.
 func (c *countController) ownerOf(node NodeView, now chain.Slot) func(chain.Slot) (string, bool) {
 	return func(slot chain.Slot) (string, bool) {
 		if slot+keptSlots < now {
@@ -154,9 +154,10 @@ func (c *countController) noteCorrected(s *fsm.State, first chain.Slot) {
 	c.corrected[first] = true
 }
 
-// planRecount returns the entry for the oldest stored window that is irreversible here and not final in the state; nil for
-// none. Only the holder overrules a final count: a chain with a single producer can have two irreversible forks, and the
-// holder's is the one that goes on. While a member is too old for final counts, each member corrects a window at most once.
+// planRecount returns the entry for the oldest stored window that is irreversible here and not final in the state; nil
+// for none. Only the holder overrules a final count: a chain with a single producer can have two irreversible forks,
+// and the holder's is the one that continues. While any member is too old for final counts, each member corrects a
+// window at most once.
 func planRecount(s *fsm.State, c localChain, holds bool, corrected map[chain.Slot]bool) fsm.Command {
 	canSettle := s.EntryVersion() >= fsm.Needs(fsm.SettleWindow{})
 	for _, w := range s.Round.Windows {
@@ -175,8 +176,8 @@ func planRecount(s *fsm.State, c localChain, holds bool, corrected map[chain.Slo
 	return nil
 }
 
-// planOrphaned returns a new count of a window that has lost blocks in a switch of forks. Without instant finality, the
-// final count would show that only after our next window.
+// planOrphaned recounts a window that has lost blocks in a fork switch. Without instant finality, the final count would
+// show that only after our next window.
 func planOrphaned(s *fsm.State, c localChain) (fsm.Window, bool) {
 	for _, w := range s.Round.Windows {
 		if s.Round.IsFinal(w.First) || c.head <= w.First.WindowLast() {

@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// tallySlots is how far back a member counts for itself, and the longest range of one fsm.FillGap: a day.
+	// tallySlots is how far back a member counts locally, and the longest range of one fsm.FillGap: a day.
 	tallySlots = 24 * 60 * 60 * 1000 / chain.SlotMillis
-	// tallyAfter is how many slots after its end a member counts a window that the state lacks. The holder comes first.
+	// tallyAfter is how many slots a member waits before it counts a finished window that the state lacks. The holder
+	// goes first.
 	tallyAfter = settleSlots + 2
 	// tallyStep bounds the windows that are counted at once, since a manager has one processor and must also sign.
 	tallyStep = 32
@@ -20,7 +21,7 @@ const (
 	tallyKept = 15 * time.Minute
 )
 
-// OwnCount is a member's own count of the windows of ours that the state lacked, as it does while there is no quorum.
+// OwnCount is a member's local count of our windows that the state lacked, for example while there was no quorum.
 type OwnCount struct {
 	Windows []fsm.Window // oldest first; the state may have some of them by now
 	// No window is missing from slot From up to, but not including, slot Next.
@@ -36,7 +37,7 @@ type tally struct {
 	published OwnCount // immutable
 
 	count  OwnCount
-	final  chain.Slot // the windows before this slot were counted when irreversible
+	final  chain.Slot // windows before this slot have their final count
 	needed time.Time  // when the state last lacked one of the windows
 }
 
@@ -49,13 +50,14 @@ func (t *tally) read() OwnCount {
 // localChain is what the local node knows of its chain.
 type localChain struct {
 	head   chain.Slot
-	final  chain.Slot // of the last irreversible block; 0: unknown
+	final  chain.Slot // slot of the last irreversible block; 0: unknown
 	owner  func(chain.Slot) (string, bool)
 	signed func(first, last chain.Slot) (int, bool)
 }
 
-// update counts the windows that the state lacks, and counts them again when they are irreversible. A window is counted
-// only once the chain has passed it: a node that is cut off cannot tell a missed slot from a block that it did not get.
+// update counts the windows that the state lacks, and recounts them when they are irreversible. A window is counted
+// only once the chain has passed it: a node that is cut off cannot tell a missed slot from a block that it never
+// received.
 func (t *tally) update(s *fsm.State, c localChain, at time.Time) {
 	now := chain.SlotAt(at.UnixMilli())
 	if t.count.Next == 0 {
@@ -115,7 +117,7 @@ func (t *tally) recount(c localChain) {
 	}
 }
 
-// prune forgets the windows when the state has had all of them for a while, and those that exceed a day's worth.
+// prune drops all windows once the state has had them for a while, and otherwise keeps a day's worth.
 func (t *tally) prune(s *fsm.State, now time.Time) {
 	list := t.count.Windows
 	if slices.ContainsFunc(list, func(w fsm.Window) bool { return s.Round.Lacks(w.First) }) {
@@ -129,7 +131,7 @@ func (t *tally) prune(s *fsm.State, now time.Time) {
 	}
 }
 
-// planFill returns this member's count of the oldest gap that it covers, as far as that is irreversible.
+// planFill returns this member's count of the oldest gap that it covers, once that range is irreversible.
 func (t *tally) planFill(s *fsm.State) (fsm.FillGap, bool) {
 	for _, g := range s.Round.Gaps {
 		g.First = max(g.First, t.count.From)

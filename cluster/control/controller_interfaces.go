@@ -49,12 +49,12 @@ type Node interface {
 // NodeView is a snapshot of the local node's state. It is immutable.
 type NodeView struct {
 	State       string // "starting", "running", "stopping", "stopped", "failed"
-	Run         uint64 // counts the starts: each start begins paused
+	Run         uint64 // number of starts; nodeos always starts paused
 	Healthy     bool   // running, answering, head moving
 	Reason      string // why not healthy
 	Head        chain.Block
 	LIB         uint32
-	Paused      bool // by an order, or by nodeos itself for missing votes; only if PausedKnown
+	Paused      bool // on request, or by nodeos itself for missing votes; valid if PausedKnown
 	PausedKnown bool
 	Peers       int      // connected p2p peers
 	Configured  []string // p2p-peer-address entries
@@ -63,11 +63,11 @@ type NodeView struct {
 	ScheduleVer uint32
 	Version     string
 	Finalizers  []string  // public BLS keys
-	Savanna     bool      // finality by the finalizers' votes
+	Savanna     bool      // the chain has instant finality
 	Votes       Votes     // zero without Savanna
 	FinalAt     time.Time // when a block last became final here; zero: never
 	Refused     Refusal   // the newest one
-	// Unseen is the newest slot whose block may be on the node's chain without a call of Manager.Saw; 0: none.
+	// Unseen is the newest slot whose block may be on the node's chain but was not passed to Manager.Saw; 0: none.
 	Unseen    chain.Slot
 	Connected []string // connected peers, configured or not; nil: unknown
 	Behind    uint32   // blocks that its p2p peers have and it does not
@@ -79,12 +79,12 @@ type NodeView struct {
 	// FinalSlot is the slot of block LIB; 0: unknown.
 	FinalSlot chain.Slot
 
-	ForkedAt  time.Time // when nodeos last logged that it and a peer are on different forks; zero: not in this run
+	ForkedAt  time.Time // when nodeos last logged that a peer is on another fork; zero: not in this run
 	Admission []byte    // see health.Report
 
-	Started time.Time // of its process, which may be older than this manager
-	// WorkedAt is when it last advanced with a start, a stop, a chain snapshot or catching up. Work says how far it is,
-	// once that has taken a while.
+	Started time.Time // process start, which may predate this manager
+	// WorkedAt is when it last made progress with a start, a stop, a chain snapshot or catching up. Work describes the
+	// progress, once that has taken a while.
 	WorkedAt time.Time
 	Work     string
 }
@@ -92,7 +92,7 @@ type NodeView struct {
 // Votes shows how our finalizer and the others vote, according to the node's chain.
 type Votes struct {
 	Key, Next   string     // active public BLS key of our finalizer, and a pending one; "" for none
-	Own, Others chain.Slot // newest block that it, and any other, voted for; 0: none seen
+	Own, Others chain.Slot // newest block voted for by ours, and by any other; 0: none seen
 	HasOthers   bool       // there are other finalizers
 }
 
@@ -103,7 +103,7 @@ type Refusal struct {
 	Others bool      // votes of other finalizers are missing
 }
 
-// Gate is the controllers' interface to the signing gate. No method blocks for longer than a check.
+// Gate is the controllers' interface to the signing gate. No method blocks for longer than one request check.
 type Gate interface {
 	// Permit sets the applied lease if it belongs to this incarnation and is not released; epoch 0 permits nothing.
 	Permit(epoch uint64, first, last chain.Slot)

@@ -21,7 +21,8 @@ func (t *heartbeats) beat(c Controller) {
 	t.at[c] = time.Now()
 }
 
-// end removes a controller that waits for long, or has stopped, such as a leader's at the end of its leadership.
+// end removes a controller that is in a long wait or has stopped, as the leader's controllers do when the leadership
+// ends.
 func (t *heartbeats) end(c Controller) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -14,23 +14,24 @@ import (
 // Controller reconciles one concern.
 type Controller interface {
 	Name() string
-	// Reconcile brings the world closer to the state. again is the time until the next run if nothing changes; 0 is the
-	// default. An error is logged and retried at the next run. So is a refusal by the state: it means that the decision
-	// was based on an outdated state.
+	// Reconcile moves the actual state toward the desired one. again is the time until the next run if nothing changes;
+	// 0 is the default. An error is logged and retried at the next run. So is a refusal by the state, which means that
+	// the decision was based on an outdated state.
 	Reconcile(ctx context.Context, s *fsm.State) (again time.Duration, err error)
 }
 
 // Waiting times of controllers.
 const (
-	resync    = time.Second            // when nothing changed
-	RetryWait = 100 * time.Millisecond // after an error or a refusal, so that a failing controller does not spin while the state changes
+	resync = time.Second // when nothing changed
+	// RetryWait follows an error or a refusal, so that a failing controller does not spin while the state changes.
+	RetryWait = 100 * time.Millisecond
 	// refusedOften is how many refusals in a row are normal while the state changes; the next one is logged.
 	refusedOften = 3
 	// proposeTime bounds a controller's proposal: a hanging one must not delay the next decision.
 	proposeTime = 2 * time.Second
 )
 
-// Loop runs a controller until ctx ends: at every change of the state, at every wake and on a timer.
+// Loop runs a controller until ctx ends: on every state change, whenever a wake channel fires, and on a timer.
 //
 // A refused entry also changes the state's index, which would wake its proposer at once. So the controller pauses after
 // each refusal, longer each time, up to a resync, and cannot flood the log.
@@ -45,7 +46,7 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 		state, changed := cl.View()
 		channels := [mostWakes + 1]<-chan struct{}{changed}
 		for i, w := range wakes {
-			channels[i+1] = w() // taken before reading the world, so that no change is missed
+			channels[i+1] = w() // fetched before Reconcile, so that no change is missed
 		}
 		again, err := c.Reconcile(ctx, m.withAnswer(state))
 		if ctx.Err() != nil {
@@ -71,7 +72,7 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 			}
 			again = min(again, resync)
 		}
-		if again > resync { // a long wait is no hang
+		if again > resync { // a long wait must not look like a hang
 			m.heartbeats.end(c)
 		}
 		timer.Reset(again)
@@ -79,7 +80,7 @@ func (m *Manager) Loop(ctx context.Context, c Controller, wakes ...func() <-chan
 	}
 }
 
-// mostWakes is the maximum number of a controller's wakes.
+// mostWakes is the maximum number of wake channels per controller.
 const mostWakes = 2
 
 // wait returns when ctx ends, the timer fires or a channel is closed; nil channels are ignored.

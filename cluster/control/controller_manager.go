@@ -18,7 +18,7 @@ import (
 
 // Config configures a Manager.
 type Config struct {
-	Record  fsm.Member  // this member's record, with ID and the incarnation drawn at process start [S2]
+	Record  fsm.Member  // this member's record, with its ID and this process's random incarnation [S2]
 	First   fsm.Cluster // initial configuration for a cluster that has none; empty Name: never written
 	Cluster Cluster
 	Node    Node // nil for a witness
@@ -30,9 +30,9 @@ type Config struct {
 	ConfigOK func() bool
 	// Problems returns health.Report.Problems; nil: none. It must not block.
 	Problems func() health.Problems
-	// Stability returns health.Report.Stability; nil: the node never has to prove itself. It must not block.
+	// Stability returns health.Report.Stability; nil: the node is never on trial. It must not block.
 	Stability func() health.Stability
-	// Told returns what its reports say of notifications; nil: there are none. It must not block.
+	// Told returns the notification fields of its reports; nil: no notifications. It must not block.
 	Told func() (tells bool, told []byte)
 	// Heartbeat returns health.Report.Heartbeat; nil: there is none. It must not block.
 	Heartbeat func() health.Heartbeat
@@ -55,14 +55,15 @@ type Config struct {
 	OnFatal   func(error) // called when this manager and its node must stop; nil: the error is only logged
 	Now       func() time.Time
 	Log       *slog.Logger
-	// Hold lets tests stop a process at an exact moment of a handoff. It is called at each step of this member ("transfer"
-	// is the moment between the closed gate and its entry), and the member waits while it returns true. nil: never waits.
+	// Hold lets tests stop a process at an exact moment of a handoff. It is called at each of this member's steps
+	// ("transfer" is between closing the gate and proposing the entry), and the member waits while it returns true.
+	// nil: never waits.
 	Hold func(step string) bool
 	// Jumped reports whether this machine's wall clock has jumped since the process started: then nothing is granted or
 	// extended any more. nil: never.
 	Jumped func() bool
-	// Last has the settings from the configuration at the last start, nil if unknown. Keep saves the current ones for the
-	// next start (member.go); nil: nothing is saved.
+	// Last has the configured settings of the previous start, nil if unknown. Keep saves the current ones for the next
+	// start (member.go); nil: nothing is saved.
 	Last *Settings
 	Keep func(Settings) error
 	// MinSlots is the shortest lease that this manager's raft timing allows; 0: any.
@@ -99,12 +100,12 @@ type Manager struct {
 	minSlots        uint64
 	last            *Settings
 	keepSettings    func(Settings) error
-	configured      atomic.Pointer[Settings] // since the start; nil: unchanged
+	configured      atomic.Pointer[Settings] // changed since the start; nil: unchanged
 	heartbeats      heartbeats
 
 	clocks     clocks
 	busy       atomic.Bool   // an operation has stopped the node or is starting it
-	resumes    atomic.Uint64 // resumes sent to the node; each one cancels its order to stop at a block
+	resumes    atomic.Uint64 // resumes sent to the node; each cancels a scheduled pause
 	handing    atomic.Uint64 // epoch whose gate a handoff closed and whose transfer is in progress
 	stopping   atomic.Bool   // the manager is stopping and must not get the lease
 	doubled    atomic.Uint64 // blocks of ours that this cluster did not sign, or signed differently
@@ -120,12 +121,12 @@ type Manager struct {
 	best       bestChain
 	finalizer  Finalizer
 	ballots    voteTracker
-	withheld   atomic.Pointer[string] // why nodeos does not produce although it may; nil: it produces, or may not
+	withheld   atomic.Pointer[string] // why nodeos withholds production; nil: it does not
 	refusal    atomic.Pointer[string] // the newest such reason; nil: there was none
 	reported   reportedBlocks
 	sights     recentBlocks
 	tally      tally
-	proof      atomic.Pointer[seenBlock] // the newest block of ours in a slot that this cluster signed differently; nil: none
+	proof      atomic.Pointer[seenBlock] // our newest block that differs from the one signed here
 	started    chain.Slot
 	incidents  incidents
 }
@@ -197,7 +198,7 @@ func (m *Manager) SetNodeBusy(busy bool) {
 	}
 }
 
-// Resumes counts the controllers' resumes of the node; each one cancels its order to stop at a block.
+// Resumes counts how often the controllers have resumed the node. Each resume cancels a scheduled pause at a block.
 func (m *Manager) Resumes() uint64 { return m.resumes.Load() }
 
 // Doubled counts the blocks of ours that this member saw and that this cluster did not sign, or signed differently.
@@ -298,10 +299,10 @@ func (m *Manager) Lead(ctx context.Context, since time.Time) {
 	start(&plannedLeader{Manager: m, since: since})
 }
 
-// StepAside gives production away before this manager stops: by a handoff to the best standby or, if there is none or the
-// handoff fails, by a release, so that the others need not wait for the range to end. While the cluster is in maintenance
-// it always releases, and production waits for this member's return or an operator. It returns when this member no longer
-// holds the lease, or with ctx's error. After that the node may be stopped.
+// StepAside gives up production before this manager stops. It hands off to the best standby. If there is none or the
+// handoff fails, it releases the lease, so that the others need not wait for the range to end. While the cluster is in
+// maintenance it always releases, and production waits for this member's return or an operator. It returns when this
+// member no longer holds the lease, or with ctx's error. After that the node may be stopped.
 func (m *Manager) StepAside(ctx context.Context) error {
 	asked := false
 	m.stopping.Store(true)
@@ -315,7 +316,7 @@ func (m *Manager) StepAside(ctx context.Context) error {
 		}
 		running, parent := underWay(s)
 		switch {
-		case running: // possibly the one we need
+		case running: // a handoff is running, possibly the one we need
 		case asked:
 			return m.giveUp(ctx, l, "the manager is stopping")
 		case s.Cluster.Maintenance:
@@ -323,7 +324,7 @@ func (m *Manager) StepAside(ctx context.Context) error {
 		default:
 			asked = true
 			if _, err := m.startHandoff(ctx, "", "now", parent, ""); errors.Is(err, fsm.ErrBusy) || errors.Is(err, fsm.ErrEnded) {
-				asked = false // another handoff came first, or the parent operation ended: the next change will show
+				asked = false // another handoff came first, or the parent ended: retry at the next change
 			} else if err != nil {
 				m.log.Warn("handoff before the stop failed", "err", err)
 				return m.giveUp(ctx, l, "the manager is stopping and there is no fit standby")

@@ -12,10 +12,10 @@
 //   - history: incidents and their log lines.
 //   - controller: the loop and the interfaces that all of them share.
 //
-// Each concern is a controller (controller_loop.go). Controllers are level-triggered: each one reads the whole state, compares it with
-// the world, acts idempotently, and runs again on every change and on a timer. So it recovers from a missed wake-up, a
-// restart or a new leader. Pure plan* functions make the decisions. Applying an entry has no effect other than a new
-// state.
+// Each concern is a controller (controller_loop.go). Controllers are level-triggered: each one reads the whole state,
+// compares it with what it observes, acts idempotently, and runs again on every change and on a timer. So it recovers
+// from a missed wake-up, a restart or a new leader. Pure plan* functions make the decisions. Applying an entry has no
+// side effects.
 //
 // The package does not import raft, the node or the gate: controller_interfaces.go has its interfaces to them. Restarts, upgrades and
 // backups are in package operations.

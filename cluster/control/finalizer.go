@@ -28,9 +28,9 @@ var (
 	ErrUnregistered = errors.New("the finalizer key is not registered on the chain: register it with regfinkey")
 )
 
-// Only the active finalizer key votes, and only while its member's node runs. When that member is away, the holder
-// activates the key of a living member, preferably its own. While the active key votes nothing is sent, so production can
-// move as often as needed. A member that stops on purpose does not leave this to the holder alone (finalizer_planned_stop.go).
+// Only the active finalizer key votes, and only while its member's node runs. When that member is down, the holder
+// activates the key of a live member, preferably its own. While the active key votes nothing is sent, so production can
+// move as often as needed. A member that stops on purpose also moves the key itself (finalizer_planned_stop.go).
 const (
 	awayPatience = 10 * time.Second // for a member that disappeared without notice: about the time of a restart
 	illPatience  = time.Minute      // for a member that looks healthy although its votes do not count
@@ -45,14 +45,14 @@ type finalizerInput struct {
 	silent  time.Duration // how long our finalizer has not voted while others did; 0: it votes
 	member  string        // owner of the active key; "" if unknown
 	peer    health.Peer   // that member's last report
-	removed bool          // that member is no longer one
+	removed bool          // that member has been removed
 }
 
 // planFinalizer returns why another key should become the active one; "" if none should.
 func planFinalizer(in finalizerInput) string {
 	v, r := in.node.Votes, in.peer.Report
 	whose := "member " + in.member + ", whose key is active, "
-	// The key of a manager that leaves may go on voting: a reload keeps its node, and detach gives it to a plain nodeos.
+	// A departing manager's key may keep voting: a reload keeps its node, and detach hands the key to a plain nodeos.
 	stops := r.Finality.Stopping && in.peer.Alive || (r.Leaving || r.Finality.Stopping) && in.silent > 0
 	switch {
 	case !in.holds || !in.node.Healthy || in.node.State != "running":
@@ -71,9 +71,9 @@ func planFinalizer(in finalizerInput) string {
 	return ""
 }
 
-// replacementKeys returns the keys that could vote instead of a member's, best first: those of every other member whose node
-// follows the chain and is going to stay, unless the chain is known to refuse them or its safety.dat may be outdated.
-// If there are none, the error says why.
+// replacementKeys returns the keys that could replace a member's, best first. They belong to other members whose nodes
+// are synced and not stopping. Unregistered keys are left out, as are members whose safety.dat may be outdated. If
+// there are none, the error says why.
 func (m *Manager) replacementKeys(s *fsm.State, from string, head chain.Slot) ([]string, error) {
 	peers := m.cluster.Peers()
 	unregistered := m.unregistered(peers)
@@ -96,13 +96,13 @@ func (m *Manager) replacementKeys(s *fsm.State, from string, head chain.Slot) ([
 	return keys, nil
 }
 
-// Why there is no key to activate.
+// Reasons why there is no key to activate.
 var (
 	errNoSuccessor     = errors.New("no other member has a running node and a registered finalizer key")
 	errUnsafeSuccessor = errors.New("cannot vote safely until a newer block is final")
 )
 
-// activate sends actfinkey for the first of the keys that the chain knows, and returns that key.
+// activate sends actfinkey for the first key that is registered on the chain, and returns that key.
 func (m *Manager) activate(ctx context.Context, keys []string, reason string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTime)
 	defer cancel()
@@ -159,7 +159,7 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 		holds: c.maySign(s.Lease, c.gate.View()) && c.slotNow() <= s.Lease.Last && !nearFork(s, n),
 		node:  n, silent: c.timeSinceVote(now), member: c.owner, peer: c.cluster.Peers()[c.owner], removed: c.owner != "" && !member,
 	})
-	if reason == "" && !n.ownLate(c.slotNow()) { // the next outage starts afresh
+	if reason == "" && !n.ownLate(c.slotNow()) { // reset for the next outage
 		c.sent, c.tries, c.next, c.failed = "", 0, time.Time{}, nil
 		c.ballots.setActivationError("")
 	}
@@ -193,7 +193,7 @@ func (c *finalizerController) Reconcile(ctx context.Context, s *fsm.State) (time
 	return again, nil
 }
 
-// follow notes the active key and its owner.
+// follow tracks the active key and its owner.
 func (c *finalizerController) follow(s *fsm.State, n NodeView) {
 	active := n.Votes.Key
 	_, member := s.Members[c.owner]

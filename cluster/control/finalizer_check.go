@@ -21,15 +21,15 @@ type FinalizerChecker interface {
 	// Check returns those of the keys that are not registered for the account, and what else would make Activate fail.
 	// An error means that it could not tell.
 	Check(ctx context.Context, keys []string) (unregistered []string, problem string, err error)
-	// Rehearse returns what Activate would.
+	// Rehearse is a dry run of Activate.
 	Rehearse(ctx context.Context, key string) error
 }
 
 const (
 	checkEvery   = time.Hour        // while all is well
 	recheckEvery = 15 * time.Second // while something is wrong, so that a repair is soon noticed
-	checkRetry   = 3 * time.Second  // after a check without a result
-	checkOverdue = 30 * time.Second // from then on the result is unknown
+	checkRetry   = 3 * time.Second  // after an inconclusive check
+	checkOverdue = 30 * time.Second // after this delay the result counts as unknown
 	currentHead  = 6                // slots: a node with an older head may not have the chain's present state
 )
 
@@ -40,10 +40,10 @@ type finalizerSetup struct {
 	problem      string
 	unregistered health.KeySet
 	doubted      bool // the chain has refused a transaction since the last check
-	repairs      int  // counts the checks that found less wrong than the one before
+	repairs      int  // number of checks that found an improvement
 }
 
-// requestCheck asks for a check, since the chain refused actfinkey. key is the one that it does not know, if that was the reason.
+// requestCheck asks for a check after the chain refused actfinkey. key is the unregistered key, if that was the reason.
 func (f *finalizerSetup) requestCheck(key string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -53,7 +53,7 @@ func (f *finalizerSetup) requestCheck(key string) {
 	}
 }
 
-// takeDoubt reports whether doubt was called since the last call.
+// takeDoubt reports whether requestCheck was called since the last call.
 func (f *finalizerSetup) takeDoubt() (doubted bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -71,7 +71,7 @@ func (f *finalizerSetup) repaired() int {
 func (f *finalizerSetup) checked(problem string, unregistered health.KeySet) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	// A key that controls the account works, so the check passes with a remark.
+	// A key that controls the account does work, so the check passes with a warning.
 	works := problem == "" || problem == authority.FinalizerKeyControlsAccount
 	if works && (f.result == health.CheckFailed || len(unregistered) < len(f.unregistered)) {
 		f.repairs++
@@ -82,7 +82,7 @@ func (f *finalizerSetup) checked(problem string, unregistered health.KeySet) {
 	}
 }
 
-// unchecked records that a check is overdue. A failure stands until a check has seen its end.
+// unchecked records that a check is overdue. An earlier failure stands until a check passes.
 func (f *finalizerSetup) unchecked(why error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -91,7 +91,7 @@ func (f *finalizerSetup) unchecked(why error) {
 	}
 }
 
-// read returns the part of a report that is about the setup.
+// read returns the setup's part of a report.
 func (f *finalizerSetup) read() health.Finality {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -117,21 +117,21 @@ func (m *Manager) unregistered(peers map[string]health.Peer) health.KeySet {
 type finalizerCheckController struct {
 	*Manager
 	checker FinalizerChecker
-	keys    []string  // those of the last attempt
-	due     time.Time // when a new result is wanted
+	keys    []string  // the keys of the last attempt
+	due     time.Time // when the next check is due
 	retry   time.Time // earliest time of the next attempt
-	logged  *string   // the problem in the log's last line about a check; nil: there is none
+	logged  *string   // the last problem logged; nil: nothing logged yet
 }
 
 func (*finalizerCheckController) Name() string { return "finalizer check" }
 
-// Why a check cannot begin.
+// Reasons why a check cannot begin.
 var (
 	errNotFollowing = errors.New("its node does not follow the chain")
 	errNoRecord     = errors.New("the cluster does not have its finalizer keys yet")
 )
 
-// Reconcile makes a check if one is due.
+// Reconcile runs a check if one is due.
 func (c *finalizerCheckController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now, n := c.now(), c.node.View()
 	var keys []string

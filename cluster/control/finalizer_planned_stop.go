@@ -21,15 +21,15 @@ const (
 	// PassKeyTime bounds PassKey. A new key normally takes about three seconds to become active.
 	PassKeyTime = 10 * time.Second
 
-	passLook    = 200 * time.Millisecond // between two looks at the policy
-	passResend  = 4 * time.Second        // after an accepted transaction without effect
-	passRetry   = time.Second            // after a refused one
-	passRefused = 3                      // refusals after which this member sends no more
-	// passStands is how long finality must have stood still for waiting to be pointless: more than one missed window.
+	passLook    = 200 * time.Millisecond // interval for polling the policy
+	passResend  = 4 * time.Second        // delay after an accepted transaction had no effect
+	passRetry   = time.Second            // delay after a refused transaction
+	passRefused = 3                      // refusals before this member gives up
+	// passStands is how long finality must have stalled before waiting is pointless: more than one missed window.
 	passStands = 8 * time.Second
 )
 
-// Why a key is not passed on.
+// Reasons why a key cannot be passed on.
 var (
 	errNoSender = errors.New("no [finalizer] section permits actfinkey")
 	errStands   = errors.New("finality has stalled, so no other key can become active")
@@ -80,11 +80,11 @@ func nearFork(s *fsm.State, n NodeView) bool {
 type keyPass struct {
 	*Manager
 	from string
-	keys []string // of that member
+	keys []string // that member's keys
 
 	needed  bool      // one of them was seen in a policy
 	sent    string    // the key of the last accepted transaction
-	next    time.Time // earliest time of the next one
+	next    time.Time // earliest time of the next transaction
 	refused int
 	err     error // the last refusal
 }
@@ -139,7 +139,7 @@ func (p *keyPass) proposed(ctx context.Context) bool {
 	return ok && slices.ContainsFunc(p.keys, func(key string) bool { return errors.Is(checker.Rehearse(ctx, key), ErrActive) })
 }
 
-// votes returns the newest votes that can be had.
+// votes reads the current votes, falling back to the cached view.
 func (p *keyPass) votes(ctx context.Context) Votes {
 	if reader, ok := p.node.(capability.VoteReader[Votes]); ok {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -151,11 +151,11 @@ func (p *keyPass) votes(ctx context.Context) Votes {
 	return p.node.View().Votes
 }
 
-// send activates a successor's key when that is due. An error means that nobody is going to.
+// send activates a successor's key when that is due. An error means that no member will do so.
 func (p *keyPass) send(ctx context.Context, n NodeView) error {
 	s, _ := p.cluster.View()
 	keys, err := p.replacementKeys(s, p.from, n.Head.Slot)
-	if errors.Is(err, errUnsafeSuccessor) && p.finalizer != nil { // that may end in time
+	if errors.Is(err, errUnsafeSuccessor) && p.finalizer != nil { // this may clear up in time
 		p.err = err
 		return nil
 	}
@@ -163,7 +163,7 @@ func (p *keyPass) send(ctx context.Context, n NodeView) error {
 		return err
 	}
 	if p.finalizer == nil || p.refused >= passRefused {
-		// The holder sends it when this member's report says that its node stops.
+		// The holder sends the transaction once this member reports that its node is stopping.
 		holder := p.cluster.Peers()[s.Lease.Holder]
 		able := s.Lease.Open() && s.Lease.Holder != p.id && holder.Alive && holder.Report.Finality.Check == health.CheckPassed
 		if able && p.from == p.id {

@@ -14,10 +14,10 @@ import (
 	"roundtable/notify"
 )
 
-// voteTracker tracks over time what a single look at the finalizers' votes cannot show. Safe for concurrent use.
+// voteTracker tracks the finalizers' votes over time. Safe for concurrent use.
 type voteTracker struct {
 	mu      sync.Mutex
-	late    time.Time // since when our finalizer has not voted; zero: it votes
+	late    time.Time // when our finalizer stopped voting; zero: it is voting
 	key     string    // the active key at that time
 	trouble string    // why the last attempt to activate another key failed
 
@@ -28,12 +28,12 @@ type voteTracker struct {
 	timeline notify.Value[health.Timeline]
 }
 
-// finalityTimeout is how long finality may stop without an alarm. Before instant finality, a block becomes final with each
-// producer's window (6 s), and a few producers may be away.
+// finalityTimeout is how long finality may stall without an alarm. Before instant finality, it advances with each
+// producer's window (6 s), and a few producers may be down.
 const finalityTimeout = 30 * time.Second
 
-// youngChain is how many blocks a chain may have before its first one becomes final. Before instant finality that takes two
-// thirds of 21 producers about 325 blocks.
+// youngChain is how many blocks a chain may have before its first one becomes final. Before instant finality, that
+// takes about 325 blocks with two thirds of 21 producers.
 const youngChain = 500
 
 // finality returns the local node's view of the chain's finality and of our finalizer's votes.

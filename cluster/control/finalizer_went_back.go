@@ -14,31 +14,31 @@ import (
 	"roundtable/logkey"
 )
 
-// A host that is put back from an image has an old safety.dat, so its node may contradict the votes that it has
-// forgotten (fact 38). Those votes were for blocks from before its return. Once a later block is final on its chain,
-// the node can only vote for descendants of that block, and they no longer matter (fact 68).
+// A host that is restored from a VM snapshot has an old safety.dat, so its node may contradict votes that it has
+// forgotten (fact 38). Those votes were for blocks from before the restore. Once a later block is final on its chain,
+// the node can only vote for descendants of that block, and the old votes no longer matter (fact 68).
 //
-// Not every image can be noticed, so every host that starts waits for such a block before the vote may move to it.
-// That normally takes no longer than catching up. A member that is known to have gone back also warns, and waits longer.
+// Not every restore can be detected, so after every host start, the vote may move there only once such a block is
+// final. That normally takes no longer than catching up. A member that detects a restore also warns, and waits longer.
 
 const (
 	// wentBackMargin allows for a clock that is still behind after the restore, and for blocks that arrived early.
 	wentBackMargin = 30 * slotsPerSecond
-	// voteMargin is how long before its start a block may be that a node still votes for, plus some seconds (fact 68).
+	// voteMargin is how far before its own start a node may still vote for a block, plus a few seconds (fact 68).
 	voteMargin     = 35 * slotsPerSecond
 	slotsPerSecond = chain.Slot(1000 / chain.SlotMillis)
 )
 
-// finalSinceStart reports whether the node has a final block from after its host's return from a possible restore. Both
-// the manager and the node start then, so a restart of only one of them does not count.
+// finalSinceStart reports whether the node has a final block that is newer than any possible restore of its host. A
+// restore starts both the manager and the node, so a restart of only one of them does not count.
 func (m *Manager) finalSinceStart(n NodeView) bool {
-	unsupported := n.Started.IsZero() || n.FinalSlot == 0 && n.LIB > 1 // by another implementation of Node
+	unsupported := n.Started.IsZero() || n.FinalSlot == 0 && n.LIB > 1 // other Node implementations may not set these
 	return unsupported || n.FinalSlot > min(m.started, chain.SlotAt(n.Started.UnixMilli()))
 }
 
-// WatchTimeline looks for evidence that this member went back in time, and keeps such evidence for the others, until ctx
-// ends. saved is what save last wrote, if anything; save must be durable. recordedVote returns the last vote of a key according to
-// the safety.dat that the node started with, or 0.
+// WatchTimeline looks for evidence that this member's host was restored, and collects such evidence about the others,
+// until ctx ends. saved is what save last wrote, if anything; save must be durable. recordedVote returns a key's last
+// vote according to the safety.dat that the node started with, or 0.
 func (m *Manager) WatchTimeline(ctx context.Context, saved []byte, save func([]byte) error,
 	recordedVote func(key string) chain.Slot,
 ) {
@@ -54,11 +54,11 @@ type timelineController struct {
 	save         func([]byte) error
 	recordedVote func(key string) chain.Slot
 
-	saved     timeline.Run // the only one that the others may hear of
+	saved     timeline.Run // the last saved run; only that may be reported
 	nextSave  chain.Slot
 	failing   bool       // the last save failed
 	safeAfter chain.Slot // while record.WentBack: a later block must be final
-	alarm     string     // not in the history yet
+	alarm     string     // pending alarm text
 }
 
 func (*timelineController) Name() string { return "timeline" }
@@ -75,7 +75,7 @@ func (c *timelineController) Reconcile(ctx context.Context, s *fsm.State) (time.
 			c.record.Hear(id, timeline.Run{First: p.Report.Timeline.First, Last: p.Report.Timeline.Last})
 		}
 	}
-	// The keys are unknown until the node starts, and by then an old run must not have been reported as the present one.
+	// The keys are unknown until the node starts. Until then, an old run must not be reported as the current one.
 	hasKey := len(n.Finalizers) > 0 || len(c.record.Runs) > 0
 	due := now >= c.nextSave && (hasKey || len(c.record.Heard) > 0)
 	if due && hasKey {
@@ -98,7 +98,7 @@ func (c *timelineController) Reconcile(ctx context.Context, s *fsm.State) (time.
 	return c.untilSlot(now + 1), err
 }
 
-// load reads a saved record. A damaged one is no evidence, and is replaced.
+// load reads a saved record. A damaged one proves nothing, and is replaced.
 func (c *timelineController) load(saved []byte) {
 	if err := json.Unmarshal(saved, &c.record); err != nil && saved != nil {
 		c.log.Warn("the record of this member's runs is damaged; starting a new one", logkey.Err, err)
@@ -127,7 +127,7 @@ func (c *timelineController) judge(n NodeView, peers map[string]health.Peer, now
 		c.safeAfter, c.alarm = now+wentBackMargin, "went back in time, and so did its safety.dat: "+evidence
 		return true
 	case !c.record.WentBack:
-	case c.safeAfter == 0: // an earlier process found out, perhaps with a wrong clock
+	case c.safeAfter == 0: // an earlier process detected it, perhaps with a wrong clock
 		c.safeAfter = now + wentBackMargin
 	case n.FinalSlot > c.safeAfter || c.node == nil:
 		c.log.Info("this member can vote safely again", "final_block", n.LIB)
@@ -137,7 +137,7 @@ func (c *timelineController) judge(n NodeView, peers map[string]health.Peer, now
 	return false
 }
 
-// evidence returns what shows that this member was active in a gap of its record, or "".
+// evidence describes any proof that this member was active during a gap in its record, or returns "".
 func (c *timelineController) evidence(n NodeView, peers map[string]health.Peer) string {
 	stamp := func(slot chain.Slot) string { return time.UnixMilli(slot.UnixMilli()).UTC().Format(time.RFC3339) }
 	for id, p := range peers {
@@ -154,7 +154,7 @@ func (c *timelineController) evidence(n NodeView, peers map[string]health.Peer) 
 	return ""
 }
 
-// timelineReport names another member each second, since a report has no room for all.
+// timelineReport covers a different member each second, since a report has no room for all.
 func (c *timelineController) timelineReport(s *fsm.State, now chain.Slot) health.Timeline {
 	t := health.Timeline{First: c.saved.First, Last: c.saved.Last}
 	restarted := slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return c.record.Heard[id].Before == 0 })

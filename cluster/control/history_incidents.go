@@ -15,25 +15,26 @@ import (
 )
 
 const (
-	// joinWithin is how long after an incident the next one of the same kind is joined to its line: the history is short.
+	// joinWithin is the interval within which incidents of the same kind are merged into one line, since the history is
+	// short.
 	joinWithin = 10 * time.Minute
-	// missedAfter is how long a member must be silent to be noted as lost. A restart takes less.
+	// missedAfter is how long a member must be silent to be recorded as lost. A restart takes less.
 	missedAfter = 10 * time.Second
-	// withheldFor is how long nodeos must refuse to produce to be noted.
+	// withheldFor is how long nodeos must refuse to produce before that is recorded.
 	withheldFor = time.Second
-	// unledSlots is how many slots must have passed without a signer when a leadership begins, to be an outage: an ordinary
+	// unledSlots is how many slots without a signer must precede a new leadership to count as an outage: an ordinary
 	// election ends before the lease does.
 	unledSlots = 2
-	// unledTime is how long no leader must have been known.
+	// unledTime is the minimum time without a known leader for an outage.
 	unledTime = 2 * time.Second
 )
 
-// incidents remembers what this process knows of outages until it is in the history. Safe for concurrent use.
+// incidents holds the outages that this process has seen until they are in the history. Safe for concurrent use.
 type incidents struct {
 	mu      sync.Mutex
 	leader  string
 	last    time.Time // when a leader was last known here
-	before  time.Time // the same before the present leadership; zero: not since this process started
+	before  time.Time // likewise, before the current leadership; zero: never in this process
 	began   time.Time // when the present leadership was first known here
 	pending []fsm.NoteIncident
 }
@@ -51,26 +52,26 @@ func (k *incidents) observeLeader(leader string, now time.Time) {
 	k.leader, k.last = leader, now
 }
 
-// noteLeaderless notes an outage if nobody could sign because there was no leader: l is the lease before, since the slot in which
-// the leadership began, and next the first slot that may be signed again. The range of the last lease and the new one are
-// in the log, so this is known even if all managers were killed.
+// noteLeaderless records an outage if nobody could sign because there was no leader. l is the previous lease, since is
+// the slot in which the leadership began, and next is the first slot that may be signed again. Both leases' ranges are
+// in the log, so this works even if all managers were killed.
 func (k *incidents) noteLeaderless(l fsm.Lease, since, next chain.Slot) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	first := l.Last + 1
-	if l.Fenced() { // by a recovery, behind the last real range
+	if l.Fenced() { // a recovery's fence, which follows the last real range
 		first = l.First
 	}
 	if l.Epoch == 0 || since < first+unledSlots || next < first+unledSlots {
 		return
 	}
 	if k.leader != "" && k.began.Before(timeOf(l.Last)) && timeOf(next).Sub(k.last) < unledTime {
-		return // there was one leader all the time, and the log stalled
+		return // there was a leader throughout, but the log stalled
 	}
 	from := first.UnixMilli()
 	if !k.before.IsZero() {
 		if time.UnixMilli(since.UnixMilli()).Sub(k.before) < unledTime {
-			return // there was a leader, and nobody fit
+			return // there was a leader, but no fit member
 		}
 		from = max(from, k.before.UnixMilli())
 	}
@@ -93,10 +94,10 @@ func (k *incidents) done() {
 	k.pending = slices.Delete(k.pending, 0, 1)
 }
 
-// incidentController notes what only this member knows: outages that it ended, and that its nodeos refuses to produce.
+// incidentController records what only this member knows: outages that it ended, and its nodeos refusing to produce.
 type incidentController struct {
 	*Manager
-	refuses time.Time // since when nodeos refuses; zero: it does not
+	refuses time.Time // when nodeos began to refuse; zero: it is not refusing
 }
 
 func (*incidentController) Name() string { return "incidents" }
@@ -123,7 +124,7 @@ func (c *incidentController) Reconcile(ctx context.Context, s *fsm.State) (time.
 		}
 		return 0, err
 	}
-	latest := "" // the first one may be a guess, until a slot of ours is due
+	latest := "" // the first reason may be a guess, until one of our slots is due
 	if r := c.refusal.Load(); r != nil {
 		latest = *r
 	}
@@ -133,7 +134,7 @@ func (c *incidentController) Reconcile(ctx context.Context, s *fsm.State) (time.
 	return 0, nil
 }
 
-// planOutage returns the line of an outage, joined to that of one shortly before.
+// planOutage returns the history line for an outage, merged with a recent one if there is any.
 func planOutage(last fsm.Event, n fsm.NoteIncident) fsm.NoteIncident {
 	const why = ": there was no raft leader, which needs a majority"
 	n.Text = "nobody could sign " + chain.Span(n.Since, n.Until) + why
@@ -150,9 +151,9 @@ func isRecurrence(last fsm.Event, since int64) bool {
 	return last.Until != 0 && since-last.Until < joinWithin.Milliseconds()
 }
 
-// planWithheld returns the line that the history lacks: one when nodeos begins to refuse, which is replaced by one with the
-// end. last is the newest line, why nodeos' reason ("": it does not refuse), latest the newest reason that this process
-// knows, and since when that began.
+// planWithheld returns the next history line about withheld production. One is added when nodeos begins to refuse, and
+// replaced when that ends. last is the newest such line, why is nodeos' current reason ("" if it is not refusing),
+// latest is the last reason seen by this process, and since is when the refusal began.
 func planWithheld(last fsm.Event, id, why, latest string, since, now time.Time) (fsm.NoteIncident, bool) {
 	n := fsm.NoteIncident{Name: fsm.ProductionWithheld, Subject: id, Since: since.UnixMilli()}
 	open := last.Index != 0 && last.Until == 0
@@ -175,7 +176,7 @@ func planWithheld(last fsm.Event, id, why, latest string, since, now time.Time) 
 	return n, false
 }
 
-// presenceLeader notes members that are not heard any more, and those that are back; it runs only while this member leads.
+// presenceLeader records members that go silent or return; it runs only while this member leads.
 type presenceLeader struct {
 	*Manager
 	since time.Time
@@ -198,7 +199,8 @@ func (c *presenceLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Dura
 	return 0, errs
 }
 
-// expectedSince returns when this leader could first have heard a member: when it began to lead, or when the member joined.
+// expectedSince returns when this leader could first have heard from a member: when it began to lead, or when the
+// member joined.
 func expectedSince(s *fsm.State, id string, led time.Time) time.Time {
 	for _, e := range slices.Backward(s.History) {
 		if e.Kind == "member.joined" && e.Subject == id && e.At > led.UnixMilli() {
@@ -208,8 +210,8 @@ func expectedSince(s *fsm.State, id string, led time.Time) time.Time {
 	return led
 }
 
-// planPresence returns the line that the history lacks about a member. led is the result of expectedSince. A member that
-// comes and goes keeps the line of its first loss and one of its newest state.
+// planPresence returns the next history line about a member's presence. led is the result of expectedSince. A flapping
+// member keeps two lines: its first loss and its latest state.
 func planPresence(last fsm.Event, id string, p health.Peer, led, now time.Time) (fsm.NoteIncident, bool) {
 	lost, here := last.Kind == fsm.MemberLost, p.Alive && now.Sub(p.Seen) <= Fresh
 	seen := p.Seen

@@ -11,12 +11,12 @@ import (
 	"roundtable/internal/feature/slotloss"
 )
 
-// Only the process that held the lease knows whether it signed a slot, and only its node was in the race with the
-// neighbors. So each holder logs a missed round with what it knows, and nothing of that is replicated.
+// Only the process that held the lease knows whether it signed a slot, and only its node raced with the neighboring
+// producers. So each holder logs what it knows about a missed round, and none of that is replicated.
 
 const roundMissed = "round.missed"
 
-// fate is what became of a slot of ours that is not on the chain. The values are keys of the log.
+// fate is what became of one of our slots that has no block on the chain. The values are log keys.
 type fate string
 
 const (
@@ -31,7 +31,7 @@ func (m *Manager) heldMissedSlot(s *fsm.State, e fsm.Event) bool {
 	return e.Kind == roundMissed && slices.ContainsFunc(m.missedSlots(s, e.Details().First), held)
 }
 
-// explainMissed returns the keys of the log that explain the missed slots of a window.
+// explainMissed returns log attributes that explain a window's missed slots.
 func (m *Manager) explainMissed(s *fsm.State, first chain.Slot) []slog.Attr {
 	places := map[fate][]string{}
 	var holders []string
@@ -99,8 +99,8 @@ func leaseOf(s *fsm.State, slot chain.Slot) fsm.Lease {
 	return fsm.Lease{}
 }
 
-// describeNeighbor returns the keys about the window with that slot; none if it is ours. nearest picks its block that
-// is closest to our window.
+// describeNeighbor returns log attributes for the window containing slot; none if it is ours. nearest picks the block
+// closest to our window.
 func (m *Manager) describeNeighbor(
 	s *fsm.State, key string, slot chain.Slot, nearest func(slotloss.Received) slotloss.Arrival,
 ) []slog.Attr {

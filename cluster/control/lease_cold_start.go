@@ -8,13 +8,14 @@ import (
 	"roundtable/fsm"
 )
 
-// On a chain without other producers, only the members' nodes have the newest blocks, and those blocks are final. After a
-// stop of all members, the node that is ready first may be one that stopped early. If it produced, the chain would split
-// for good. The state has our last final block (lease_final_block.go). This file is about the few blocks that no entry could record,
-// because they were signed after the last extension, or before the first lease [L17].
+// On a chain without other producers, only the members' nodes have the newest blocks, and those blocks are final. After
+// all members have stopped, the first node to be ready may be one that stopped early. If it produced, the chain would
+// split for good. The state has our last final block (lease_final_block.go). This file covers the few blocks that no
+// entry could record, because they were signed after the last extension, or before the first lease [L17].
 
-// unrecordedBlocks returns why no node with this head may produce yet, or "". A lease that was never released may have
-// been used to its end. Only its holder's node can tell, or that of a member which outlived the lease.
+// unrecordedBlocks returns why a node with this head must not produce yet, or "". A lease that was never released may
+// have been used up to its last slot. Only two kinds of node can tell: the holder's, or that of a member that outlived
+// the lease.
 func unrecordedBlocks(s *fsm.State, peers map[string]health.Peer, head chain.Slot) string {
 	l := s.Lease
 	if !l.Open() || head >= l.Last || !chain.Gapless(s.Round.Schedule, s.Cluster.Ours) {

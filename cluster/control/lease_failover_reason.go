@@ -92,13 +92,13 @@ func lostHolder(in leaseInput) string {
 		return "its node is " + health.NodeStateText(r.Node) + detail(r.Reason)
 	case !r.Fit:
 		return "its node is not fit" + detail(r.Reason)
-	case p.Seen.Before(timeOf(l.Last)): // a grant comes so soon that the last report of a dead holder is still fresh
+	case p.Seen.Before(timeOf(l.Last)): // a grant can come while a dead holder's last report is still fresh
 		return notHeard(p.Seen.UnixMilli(), r.Leaving)
 	}
 	return "it is reachable, but did not extend its lease beyond " + chain.Clock(l.Last.UnixMilli())
 }
 
-// notHeard describes a silence since a time in Unix ms.
+// notHeard describes a member that has been silent since a time in Unix ms.
 func notHeard(since int64, leaving bool) string {
 	text := "not heard since " + chain.Clock(since)
 	if leaving {

@@ -35,8 +35,8 @@ func finalSlot(s *fsm.State) chain.Slot {
 // lacksFinal reports whether a member's node lacks our last final block, according to a report.
 func lacksFinal(s *fsm.State, r health.Report) bool { return r.Forked || r.Head.Slot < finalSlot(s) }
 
-// behindRecord returns how a member's node falls short of the blocks in the state, or "". While a member signs, reports
-// trail the state by a moment, so only a node that is to get a vacant lease must have the very last block.
+// behindRecord describes how a member's node lags the blocks recorded in the state, or returns "". While a member is
+// signing, reports trail the state slightly, so the very last block is required only for a vacant lease.
 func behindRecord(s *fsm.State, id string, r health.Report, now chain.Slot) string {
 	var problem string
 	switch {
@@ -81,8 +81,8 @@ func (c *bestChain) index(num uint32) int {
 	return int(num - c.blocks[0].block.Num)
 }
 
-// newest returns the newest block that matches among head and its ancestors. It finds none until head was added, since
-// the blocks before it may still be those of another fork.
+// newest returns the newest matching block among head and its ancestors. It finds none until head has been added, since
+// the earlier blocks may still belong to another fork.
 func (c *bestChain) newest(head chain.Block, match func(seenBlock) bool) (chain.Block, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -106,7 +106,8 @@ func (m *Manager) newFinal(s *fsm.State) chain.Block {
 	return b
 }
 
-// forkNoticeTime is how long nodeos' line about a forked peer counts. It is repeated at each attempt to connect.
+// forkNoticeTime is how long nodeos' log line about a forked peer stays valid. nodeos repeats it on each connection
+// attempt.
 const forkNoticeTime = 2 * time.Minute
 
 // forked reports whether the local node is known to be on a fork without our last final block.
@@ -116,7 +117,7 @@ func (m *Manager) forked(s *fsm.State, n NodeView) bool {
 	case n.Head.Num == 0:
 		return false
 	case n.Head.Num < final.Num:
-		noRoom := n.Head.Slot+chain.Slot(final.Num-n.Head.Num) > final.Slot // for the blocks in between
+		noRoom := n.Head.Slot+chain.Slot(final.Num-n.Head.Num) > final.Slot // too few slots for the blocks in between
 		// A peer can forge nodeos' line, so it only explains why a node is far behind.
 		return noRoom || n.Head.Slot+chain.WindowSlots < final.Slot && m.now().Sub(n.ForkedAt) < forkNoticeTime
 	}
@@ -143,7 +144,7 @@ type forkController struct{ *Manager }
 
 func (*forkController) Name() string { return "fork" }
 
-// Reconcile asks until the node has confirmed the block. A node without so old a block is not known to be forked.
+// Reconcile asks until the node has confirmed the block. A node that no longer has that block does not count as forked.
 func (c *forkController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	n := c.node.View()
 	check := forkCheck{run: n.Run, final: s.Final}

@@ -14,16 +14,17 @@ import (
 // leader that holds the lease passes the leadership on [L14].
 
 const (
-	apartAfter = time.Second            // as both leader and holder
-	apartRoom  = 400 * time.Millisecond // until the time of the lease's last slot
-	// A transfer that fails may stop the log for a moment, so the pause before the next one doubles, this many times. The first
-	// failures are normal: members that have just joined have no vote yet.
+	apartAfter = time.Second            // minimum time as both leader and holder
+	apartRoom  = 400 * time.Millisecond // minimum time left until the lease's last slot
+	// A failed transfer may stall the log briefly, so the pause before a retry doubles, up to this many times. The
+	// first failures are normal: members that have just joined have no vote yet.
 	apartDoublings = 4
 	apartLongest   = apartAfter << apartDoublings
 )
 
-// planLeaderPlacement decides whether a leader that holds the lease passes the leadership on. to is "" if any voter will do, which
-// chooses the nearest. It stays unless the other voters are a majority: its death would stop the cluster anyway.
+// planLeaderPlacement decides whether a leader that holds the lease passes the leadership on. to is "" if any voter
+// will do; then the nearest is chosen. The leader stays unless the other voters form a majority, since its death would
+// stop the cluster anyway.
 func planLeaderPlacement(s *fsm.State, peers map[string]health.Peer, self string, now time.Time) (to string, ok bool) {
 	if handoff, _ := underWay(s); handoff || s.FixedLease() {
 		return "", false
@@ -38,7 +39,7 @@ func planLeaderPlacement(s *fsm.State, peers map[string]health.Peer, self string
 	return able[0], true
 }
 
-// otherVoters returns the voters besides one member that pass a test, and the number of all voters.
+// otherVoters returns the voters other than self that pass a test, and the total number of voters.
 func otherVoters(s *fsm.State, self string, passes func(id string) bool) (others []string, voters int) {
 	for _, id := range s.MemberIDs() {
 		if !s.Members[id].Nonvoter {
@@ -72,7 +73,7 @@ type apartLeader struct {
 
 func (*apartLeader) Name() string { return "apart" }
 
-// Reconcile transfers the leadership while the lease has room for that, as it has right after an extension.
+// Reconcile transfers the leadership while enough of the lease remains, as it does right after an extension.
 func (c *apartLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now := c.now()
 	switch {

@@ -16,10 +16,10 @@ const (
 	deafTenure       = 20 * time.Second
 )
 
-// deafLeader passes the leadership on while this member is deaf; it runs only while this member leads.
+// deafLeader passes the leadership on if this member receives no gossip; it runs only while this member leads.
 type deafLeader struct {
 	*Manager
-	since time.Time // it began to lead, or last tried to stop
+	since time.Time // when it began to lead, or last tried to step down
 }
 
 func (*deafLeader) Name() string { return "deaf" }

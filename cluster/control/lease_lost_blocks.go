@@ -13,10 +13,11 @@ import (
 	"roundtable/internal/feature/slotloss"
 )
 
-// A holder can look healthy, and even sign, while its blocks reach the chain late or never. So the outcome moves the
+// A holder can look healthy, and even sign, while its blocks reach the chain late or never. So lost blocks move the
 // lease, whatever the cause [L18]. This needs other producers: without them, the holder's blocks are the chain.
 
-// deliveryTime is how long after its slot's time, and after it was signed, a block must be on the other nodes.
+// deliveryTime is how long a block may take to reach the other nodes, from its slot's time or its signing, whichever is
+// later.
 const deliveryTime = time.Second
 
 // sharesChain reports whether the schedule is known to have producers other than ours.
@@ -24,7 +25,8 @@ func sharesChain(s *fsm.State) bool {
 	return len(s.Round.Schedule) > 0 && !chain.Gapless(s.Round.Schedule, s.Cluster.Ours)
 }
 
-// lostSlots counts the missed slots of a window that a lease is to blame for. Its first ones belong to the failover.
+// lostSlots counts a window's missed slots that a lease is to blame for. Its first slots are attributed to the
+// failover.
 func lostSlots(w fsm.Window, l fsm.Lease) (n int) {
 	for slot := max(w.First, l.First+grantSlots); slot <= l.Last && int(slot-w.First) < len(w.Slots); slot++ {
 		if w.Slots[slot-w.First] == 'm' {
@@ -46,7 +48,7 @@ func withoutForks(w fsm.Window, punctual bool) fsm.Window {
 	return w
 }
 
-// damagedWindows returns our windows since the last whole round, newest first.
+// damagedWindows returns our windows since the last round without a miss, newest first.
 func damagedWindows(s *fsm.State) (list []fsm.Window) {
 	whole := map[string]bool{} // by producer
 	for _, w := range slices.Backward(s.Round.Windows) {
@@ -57,7 +59,7 @@ func damagedWindows(s *fsm.State) (list []fsm.Window) {
 	return list
 }
 
-// recentLosses returns the most slots that each member has lost in one of the damaged windows.
+// recentLosses returns each member's worst loss of slots in a single damaged window.
 func recentLosses(s *fsm.State) map[string]int {
 	lost := map[string]int{}
 	for _, w := range damagedWindows(s) {
@@ -68,8 +70,8 @@ func recentLosses(s *fsm.State) map[string]int {
 	return lost
 }
 
-// faultIsShared reports whether more leases have lost slots than there are members. Until then, the others' losses may
-// come from separate faults that have passed.
+// faultIsShared reports whether more leases have lost slots than there are members. With fewer, the others' losses may
+// come from separate, temporary faults.
 func faultIsShared(s *fsm.State) bool {
 	damaged, losers := damagedWindows(s), map[uint64]bool{} // by epoch
 	for _, l := range append(slices.Clip(s.Past), s.Lease) {
@@ -81,13 +83,13 @@ func faultIsShared(s *fsm.State) bool {
 }
 
 // planGiveWay returns why the holder should release the lease between two windows, or "". It adds up the holder's own
-// losses since the last whole window; for punctual, see delivery. Under a shared fault it moves only to a member whose
-// worst loss is smaller than the holder's, so the lease soon stays where it is.
+// losses since the last window without a miss; for punctual, see delivery. If the fault is shared, the lease moves only
+// to a member whose worst loss is smaller than the holder's, so it soon stops moving.
 func planGiveWay(s *fsm.State, successors []string, now chain.Slot, punctual []chain.Slot) string {
 	if handoff, _ := underWay(s); handoff || ourSlotWithin(s, now, awakeAhead) || now < s.Lease.First+settleSlots {
 		return ""
 	}
-	tenure := s.Lease // it gets the lease back if the leader sees no fit successor at that moment
+	tenure := s.Lease // include earlier leases that came straight back for lack of a fit successor
 	for i := len(s.Past) - 1; i >= 0 && s.Past[i].Incarnation == tenure.Incarnation && s.Past[i].Last+1 == tenure.First; i-- {
 		tenure.First = s.Past[i].First
 	}
@@ -121,7 +123,7 @@ func mayStayOnOwnFork(s *fsm.State, successors []string, head, now chain.Slot) b
 	return !slices.ContainsFunc(successors, func(id string) bool { return lost[id] == 0 })
 }
 
-// delivery follows the holder's blocks to the other members' nodes.
+// delivery tracks whether the holder's blocks reach the other members' nodes.
 type delivery struct {
 	followers []string    // the members whose nodes were following the chain when the window began
 	sent      []sentBlock // in the present window, oldest first
@@ -164,8 +166,8 @@ func (d *delivery) notePunctual(s *fsm.State, peers map[string]health.Peer) {
 	}
 }
 
-// planUndelivered returns why the holder should release the lease within its window, or "". One node that lacks a block
-// may be at fault itself, so it takes two, or one and the missing votes of the chain's finalizers.
+// planUndelivered returns why the holder should release the lease within its window, or "". A single node that lacks a
+// block may itself be at fault, so this requires two such nodes, or one plus missing finalizer votes.
 func (d *delivery) planUndelivered(s *fsm.State, peers map[string]health.Peer, n NodeView, successors []string) string {
 	best := OthersHead(s, peers, s.Lease.Holder)
 	i := slices.IndexFunc(d.sent, func(b sentBlock) bool { return b.Slot > best })
@@ -175,7 +177,7 @@ func (d *delivery) planUndelivered(s *fsm.State, peers map[string]health.Peer, n
 	b := d.sent[i]
 	lacking := slices.DeleteFunc(slices.Clone(d.followers), func(id string) bool {
 		p := peers[id]
-		outdated := p.Seen.Before(b.due) || p.Report.At < b.due.UnixMilli() // the latter if it was read late
+		outdated := p.Seen.Before(b.due) || p.Report.At < b.due.UnixMilli() // it may have been read late
 		onRivalFork := p.Report.Head.Num >= b.Num                           // then it may well have our block
 		return !p.Alive || !p.Report.Fit || outdated || onRivalFork
 	})
@@ -203,8 +205,8 @@ func releasesInWindows(s *fsm.State) (n int) {
 	return n
 }
 
-// withoutUndelivered returns the reports without the blocks of the present window that only a holder which gave way has.
-// The others would count as behind otherwise, and it would get the lease back.
+// withoutUndelivered returns the reports, ignoring blocks of the current window that only the previous holder has, if
+// it released the lease. Otherwise the others would count as behind, and it would get the lease back.
 func withoutUndelivered(s *fsm.State, peers map[string]health.Peer) map[string]health.Peer {
 	l := s.Lease
 	if l.Open() && len(s.Past) > 0 {

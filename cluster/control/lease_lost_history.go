@@ -9,8 +9,8 @@ import (
 	"roundtable/fsm"
 )
 
-// A log that was put back from an image lacks the leases that were granted since. No grant may overlap them, not even
-// that of a takeover: an operator can vouch for an outside node, but not for a member of ours that signs [S15].
+// A log that was restored from a VM snapshot lacks the leases that were granted since. No grant may overlap them, not
+// even a takeover: an operator can vouch for an outside node, but not for one of our members that is signing [S15].
 
 // awaitsLostLease returns why a lease that the log lacks may still be running, or "".
 func awaitsLostLease(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
@@ -39,8 +39,9 @@ func unloggedSlot(s *fsm.State, r health.Report) chain.Slot {
 	return last
 }
 
-// unheardSigner returns a silent member that may sign, if no running manager outlived the last lease. The log may then
-// be an old one. Whatever it lacks was committed before the last of these managers started, and so ends by until.
+// unheardSigner returns a silent member that may be signing, if no running manager outlived the last lease. The log may
+// then be an old copy. Any lease that it lacks was committed before the last of these managers started, so it ends by
+// the slot until.
 func unheardSigner(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (id string, until chain.Slot) {
 	for _, other := range s.MemberIDs() {
 		switch m, r := s.Members[other], peers[other].Report; {

@@ -53,8 +53,8 @@ func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
 	return &health.Foreign{Producer: b.producer, Since: since, Slot: b.block.Slot, Num: b.block.Num, Until: until, Proved: proved}
 }
 
-// foreignUnknownReason returns why this member cannot tell yet whether the account produces elsewhere; "" if it can, or if the lease was
-// held recently.
+// foreignUnknownReason returns why this member cannot tell yet whether the account produces elsewhere; "" if it can, or
+// if the lease was held recently.
 func (m *Manager) foreignUnknownReason(s *fsm.State, n NodeView) string {
 	l, now := s.Lease, m.slotNow()
 	if l.Epoch > 0 && !l.Fenced() && now <= l.Last+idleSlots {
@@ -107,7 +107,7 @@ func Elsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot) strin
 		"(or wait until %s, a whole round without such a block)", f.Producer, stamp(f.Since), f.Num, stamp(f.Slot), stamp(f.Until))
 }
 
-// SignedElsewhere returns the block that Elsewhere tells of, if there is one.
+// SignedElsewhere returns the block that Elsewhere describes, if any.
 func SignedElsewhere(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (health.Foreign, bool) {
 	return foreignBlock(s, peers, now)
 }
@@ -129,9 +129,9 @@ func foreignBlock(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (n
 	return newest, ok
 }
 
-// grantedAfter reports whether the first lease after a foreign block was granted on the understanding that its signer had
-// stopped: an operator said so, or a whole round had passed. Such a block says nothing against that lease, however late a
-// member reads it.
+// grantedAfter reports whether the first lease after a foreign block was granted on the assumption that its signer had
+// stopped: an operator said so, or a whole round had passed. Such a block is no evidence against that lease, however
+// late a member sees it.
 func grantedAfter(s *fsm.State, slot chain.Slot) bool {
 	next := s.Lease
 	if i := slices.IndexFunc(s.Past, func(l fsm.Lease) bool { return l.First > slot }); i >= 0 {

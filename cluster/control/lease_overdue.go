@@ -24,8 +24,8 @@ func newLeaseSlots(s *fsm.State) uint64 {
 	return min(grantSlots, s.Cluster.Slots)
 }
 
-// holderTime returns the earliest of the leader's time, the median and the holder's time. So offsets can delay a grant but
-// never advance it: they are wrong for a while after a round trip has changed.
+// holderTime returns the earliest of the leader's time, the median and the holder's time. So clock offsets can only
+// delay a grant. This matters because they are wrong for a while after the round-trip time changes.
 func holderTime(in leaseInput) time.Time {
 	behind := max(0, in.ahead, in.ahead-in.offsets[in.state.Lease.Holder])
 	return in.at.Add(-min(behind, maxOffset))
@@ -37,7 +37,8 @@ func overdue(in leaseInput, changed time.Time) bool {
 	return holderTime(in).Sub(timeOf(in.state.Lease.Last)) >= grantFrom && in.at.Sub(changed) >= grantFrom
 }
 
-// leaderLogIsSlow reports whether the leader's own log is what holds an extension up. A grant would only lengthen that queue.
+// leaderLogIsSlow reports whether an extension is stuck in the leader's own log. A grant would only lengthen that
+// queue.
 func leaderLogIsSlow(in leaseInput, e *fsm.Extend) bool {
 	l := in.state.Lease
 	return e != nil && e.Epoch == l.Epoch && e.Last > l.Last && e.Last <= l.Last+fsm.MaxLease && in.now <= e.Last+patientSlots

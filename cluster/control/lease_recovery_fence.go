@@ -10,9 +10,10 @@ import (
 	"roundtable/internal/feature/fence"
 )
 
-// The fence between a recovered cluster and the group that it replaced (docs/design/cluster.md, "Recovery"). A group that
-// was switched off and starts without one of its members cannot know whether that member was recovered meanwhile. So it
-// resumes freely only for resumeSlots. After that, the two sides take turns (package fence), or an operator decides.
+// This file fences a recovered cluster from the group that it replaced (docs/design/cluster.md, "Recovery"). A group
+// that was switched off and starts without one of its members cannot know whether that member was recovered meanwhile.
+// So it may resume freely only within resumeSlots. After that, the two sides take turns (package fence), or an operator
+// decides.
 
 // resumeSlots is how long after its last lease a restarted group may resume without one of its members: 45 seconds. Both
 // sides of the fence rely on it, so it is not configurable.
@@ -23,8 +24,8 @@ func RecoveredFrom(s *fsm.State) chain.Slot {
 	return s.Lease.Last + resumeSlots + roundOf(s.Round.Schedule) + settleSlots
 }
 
-// Fence returns a message if the fence, or blocks that only an absent node may have, keep the cluster from granting the
-// lease: why, and what to do. Otherwise it returns "".
+// Fence explains why the lease cannot be granted, and what to do, if the cause is the fence or blocks that only an
+// absent node may have. Otherwise it returns "".
 func Fence(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	if wait := survivorWaits(s, now); wait != "" {
 		return wait
@@ -46,7 +47,7 @@ func survivorWaits(s *fsm.State, now chain.Slot) string {
 		chain.Clock(RecoveredFrom(s).UnixMilli()))
 }
 
-// maybeSuperseded is the old group's side of the fence, as far as it needs an operator.
+// maybeSuperseded is the part of the old group's side of the fence that needs an operator.
 func maybeSuperseded(s *fsm.State, peers map[string]health.Peer, now chain.Slot) string {
 	_, missing := possibleSurvivors(s, peers, now)
 	if len(missing) == 0 {
@@ -56,8 +57,8 @@ func maybeSuperseded(s *fsm.State, peers map[string]health.Peer, now chain.Slot)
 		"start %[1]s, or make sure that nobody ran it there, then: roundtable takeover", strings.Join(missing, ", "))
 }
 
-// possibleSurvivors returns the members that may have continued alone, long enough ago to sign by now. A recovery needs a
-// moment in which all other members are off, so one manager that has been running all the time rules it out.
+// possibleSurvivors returns the members that may have been recovered long enough ago to be signing by now. A recovery
+// needs a moment in which all other members are off, so one manager that has been running all the time rules it out.
 //
 // A recovery is unlikely if the managers were back within resumeSlots, or if the member never signs. Taking turns is
 // then enough, provided that the member's program does so too.
@@ -84,7 +85,7 @@ func possibleSurvivors(s *fsm.State, peers map[string]health.Peer, now chain.Slo
 	return unlikely, likely
 }
 
-// turnsSince is the entry version of the first program whose survivor waits for its turn.
+// turnsSince is the entry version from which a survivor waits for its turn.
 const turnsSince = 7
 
 // awaitsTurn returns why this member's node must not get the first lease after a recovery, or after a restart that may

@@ -17,11 +17,11 @@ import (
 const silentSlots = 3
 
 const (
-	// lateBlock is how long after its slot's time a block may be signed, if another member can take over [L16]. Up to a
-	// slot it costs nothing.
+	// lateBlock is how long after its slot's time a block may be signed, if another member can take over [L16]. A delay
+	// of up to one slot costs nothing.
 	lateBlock = slotTime + 100*time.Millisecond
-	// reliefAfter is how long a member that released the lease is no reason for another one to release it early. Without
-	// it, a fault that all members share would move the lease in every slot.
+	// reliefAfter is how long a member that released the lease does not count as a successor for an early release.
+	// Without it, a fault that all members share would move the lease in every slot.
 	reliefAfter = 10 * time.Second
 )
 
@@ -34,8 +34,8 @@ type releaseInput struct {
 	now       chain.Slot
 	owner     func(chain.Slot) (string, bool) // producer of a slot; false if unknown
 	resumed   chain.Slot                      // slot in which the node was first seen producing in this epoch; 0: not yet
-	clock     time.Duration                   // this clock's lasting offset from the median; 0: none
-	cutOff    string                          // why the node has been cut off from the chain while another member is fit; "" if it has not
+	clock     time.Duration                   // persistent clock offset from the median; 0: none
+	cutOff    string                          // why the node is cut off, if another member is fit; else ""
 	handingOn bool                            // a handoff closed the gate and its transfer is in progress
 	withheld  string                          // why nodeos stays paused although it may produce; "" if it does not
 	final     string                          // member whose node sees newer final blocks than this one; "" if there is none
@@ -43,8 +43,8 @@ type releaseInput struct {
 	logLag    time.Duration // see logLag
 	long      bool          // see longLease
 	outcome   string        // why it should give way because its blocks are lost [L18]; "" if they are not
-	relief    bool          // another member can take over, and has not just given up itself
-	excused   chain.Slot    // newest slot that passed without a lease, or while this process was held up
+	relief    bool          // a successor is available that has not just released the lease
+	excused   chain.Slot    // newest slot that passed without a lease, or during a process stall
 }
 
 // planRelease returns why the holder should release the lease, or "".
@@ -65,7 +65,8 @@ func planRelease(in releaseInput) string {
 		return "its raft log does not advance" // right after a block, which leaves the successor the most time
 	case in.cutOff != "":
 		return in.cutOff
-	case in.node.State != "running" || !in.node.Healthy && ourSlotWithin(in.state, in.now, awakeAhead): // else it has cutOffTime
+	// An unhealthy node is given cutOffTime unless one of our slots is near.
+	case in.node.State != "running" || !in.node.Healthy && ourSlotWithin(in.state, in.now, awakeAhead):
 		return "node not healthy: " + in.node.Reason
 	case in.withheld != "": // another member would only do better if it is not cut off
 		if in.final != "" {
@@ -115,7 +116,7 @@ func refusalSince(in releaseInput) string {
 	return ": nodeos says: " + r.Reason
 }
 
-// countUnsignedSlots counts our past slots since the last signature under this lease, as far as nodeos could have signed them.
+// countUnsignedSlots counts our slots since the last signature under this lease that nodeos could have signed.
 func countUnsignedSlots(in releaseInput) int {
 	if in.resumed == 0 {
 		return 0
@@ -137,7 +138,7 @@ type releaseController struct {
 	resumed  chain.Slot
 	covered  chain.Slot // the lease's end at the previous run, or the next slot if that is earlier
 	excused  chain.Slot
-	apart    time.Time // since when the node is cut off from the chain; zero: it is not
+	apart    time.Time // when the node was cut off from the chain; zero: it is not
 	delivery delivery
 	logLag   logLag
 }
@@ -224,7 +225,7 @@ func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.D
 	return 0, c.release(ctx, l, reason)
 }
 
-// Release releases the lease. An epoch that has already ended is no error.
+// Release releases the lease. It is not an error if the epoch has already ended.
 func (m *Manager) Release(ctx context.Context, l fsm.Lease, reason string) error {
 	if err := m.release(ctx, l, reason); !Refused(err) {
 		return err

@@ -11,10 +11,10 @@ import (
 // The reserve is one slot [L12]. Until every member supports the leader's answers, the holder must also outlast its own
 // disk, so it learns its reserve: the second longest delay of the last day. One stall may be an accident.
 
-// stallTime is the delay from which a lease without a reserve loses slots.
+// stallTime is the shortest delay that costs slots if the lease has no reserve.
 const stallTime = 700 * time.Millisecond
 
-// delay is the time from when an extension was due until it was known here to be committed.
+// delay is the time from when an extension was due until this member knew that it was committed.
 type delay struct {
 	began  time.Time
 	length time.Duration
@@ -27,7 +27,8 @@ type delaySummary struct {
 	stalls          int // delays of stallTime or more
 }
 
-// rank keeps a delay if it is one of the two longest. One that begins with the longest is that one, measured again.
+// rank keeps a delay if it is one of the two longest. One with the same start as the longest is a new measurement of
+// it.
 func (s *delaySummary) rank(d delay) {
 	switch again := d.began.Equal(s.longest.began); {
 	case again && d.length > s.longest.length:
@@ -43,7 +44,7 @@ func (s *delaySummary) rank(d delay) {
 // delays remembers this member's delays of the last day, by the hour.
 type delays struct {
 	hours     [24]delaySummary
-	lastStall time.Time // when it began
+	lastStall time.Time // start of the last stall
 }
 
 // add records a delay, unless it is an outage that no lease would outlast.
@@ -80,7 +81,7 @@ func (d *delays) lastDay(now time.Time) (day delaySummary) {
 // reserveLimit is the reserve at which the lease is as long as the fixed one.
 func reserveLimit(s *fsm.State) time.Duration { return time.Duration(s.Cluster.Slots) * slotTime }
 
-// outageSlots is the length from which a delay is no longer a stall, but a failure.
+// outageSlots is the length beyond which a delay counts as a failure rather than a stall.
 func outageSlots(s *fsm.State) chain.Slot { return chain.Slot(2 * s.Cluster.Slots) }
 
 // noSpareMargin is added to the limit while every working voter is needed. A stall of any of them then stops the log,
@@ -94,13 +95,13 @@ func lacksSpareVoter(s *fsm.State, peers map[string]health.Peer, now time.Time) 
 	return voters > 1 && len(others) <= voters/2
 }
 
-// planReserve returns how much earlier than one slot ahead the holder asks for a slot, and why [L12]. A short lease only
-// serves a successor, so a holder without one takes the limit.
+// planReserve returns how much earlier than one slot ahead the holder asks for a slot, and why [L12]. A short lease
+// only helps a successor, so a holder without one uses the maximum.
 func planReserve(s *fsm.State, day delaySummary, hasSuccessor, answered bool) (time.Duration, health.ReserveCause) {
 	switch {
 	case !hasSuccessor:
 		return reserveLimit(s), health.ReserveAlone
-	case answered: // each slot that an operator adds to the setting is one more
+	case answered: // each slot configured above the default adds one to the reserve
 		return slotTime + max(0, reserveLimit(s)-fsm.DefaultSlots*slotTime), health.ReserveConstant
 	}
 	return min(day.second.length, reserveLimit(s)), day.second.cause

@@ -8,14 +8,14 @@ import (
 	"roundtable/fsm"
 )
 
-// The commands that end a wait for an operator.
+// The commands with which an operator can end a wait.
 const (
 	takeOverCommand = "roundtable takeover"
 	handoffCommand  = "roundtable handoff --when now --wait " // followed by the member
 )
 
-// ExplainVacancy returns what keeps the leader from granting the lease, as far as the reports here show; "" if nothing
-// does. command is how an operator can end the wait, if there is a way.
+// ExplainVacancy returns what keeps the leader from granting the lease, judging by the reports; "" if nothing does.
+// command is how an operator can end the wait, if there is a way.
 func ExplainVacancy(s *fsm.State, peers map[string]health.Peer, at time.Time) (reason, command string, cause LeaseCause) {
 	in := leaseInput{state: s, peers: peers, now: slotAt(at), at: at, patient: true}
 	if alive := slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return !peers[id].Alive }); len(alive) == 2 {
@@ -29,7 +29,7 @@ func ExplainVacancy(s *fsm.State, peers map[string]health.Peer, at time.Time) (r
 		d.command = takeOverCommand
 	case d.cause == LeaseNoCandidate:
 		for _, c := range Rank(s, peers, at, true) {
-			// A handoff to a node that is behind would give up final blocks, which no hint may do in passing.
+			// A handoff to a node that is behind would discard final blocks, so a hint must not suggest it.
 			if c.Fit && behindRecord(s, c.ID, peers[c.ID].Report, in.now) == "" {
 				return d.reason, handoffCommand + c.ID, d.cause
 			}

@@ -9,18 +9,19 @@ import (
 	"roundtable/fsm"
 )
 
-// An operator can give production to a node outside of the cluster: until TakeOver the state accepts no lease with a slot that the other node may
-// sign (fsm/yield.go).
+// An operator can yield production to a node outside the cluster. Until TakeOver, the state accepts no lease with a
+// slot that the other node may sign (fsm/yield.go).
 
-// Yield gives production away and returns the entry's index. The holder goes on until the end of the present window of ours and then releases the
-// lease; the caller waits for that.
+// Yield gives production away and returns the entry's index. The holder finishes our current window and then releases
+// the lease; the caller waits for that.
 func (m *Manager) Yield(ctx context.Context, reason, key string) (uint64, error) {
 	s, _ := m.cluster.View()
 	return m.cluster.Propose(ctx, fsm.Yield{From: planYield(s, m.slotNow()), Reason: reason}, key)
 }
 
-// planYield returns the first slot that the other node may sign: after the present window of ours, or one that begins too soon for another node to
-// sign it; the next one if nobody signs here. The state moves it beyond what was granted already.
+// planYield returns the first slot that the other node may sign. That is after our current window, or after one that
+// begins too soon for the other node; if nobody signs here, it is the next slot. The state moves it past any slots
+// already granted.
 func planYield(s *fsm.State, now chain.Slot) chain.Slot {
 	switch {
 	case !s.Lease.Open():
@@ -31,7 +32,7 @@ func planYield(s *fsm.State, now chain.Slot) chain.Slot {
 	return max(planAwait(s, "safe", now), now+1)
 }
 
-// givenAway reports whether the cluster has no slot of ours left to sign before the other node's first one.
+// givenAway reports whether the cluster has no slot left to sign before the other node's first one.
 func givenAway(s *fsm.State, now chain.Slot) bool {
 	if s.Yielded == nil {
 		return false
@@ -40,7 +41,8 @@ func givenAway(s *fsm.State, now chain.Slot) bool {
 	return now >= s.Yielded.From || next >= s.Yielded.From
 }
 
-// Away returns a message if production is with a node outside of this cluster, or is about to be: since when, and what to do. "" if it is not.
+// Away returns a message if production is, or is about to be, with a node outside this cluster: since when, and what to
+// do. Otherwise it returns "".
 func Away(s *fsm.State) string {
 	if s.Yielded == nil {
 		return ""
@@ -51,8 +53,8 @@ func Away(s *fsm.State) string {
 	return fmt.Sprintf("production is with a node outside of this cluster since %s; to take it back, stop that node first, then: roundtable takeover", chain.UTC(s.Yielded.From.UnixMilli()))
 }
 
-// Neglected returns the first slot of our newest window if it is over and the node outside of this cluster, which has production, signed nothing
-// in it.
+// Neglected returns the first slot of our last finished window if production is yielded and the outside node signed
+// nothing in it.
 func Neglected(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (first chain.Slot, ok bool) {
 	schedule := s.Round.Schedule
 	if s.Yielded == nil || len(schedule) == 0 || now < settleSlots+chain.WindowSlots {
@@ -68,10 +70,10 @@ func Neglected(s *fsm.State, peers map[string]health.Peer, now chain.Slot) (firs
 		}
 		first -= chain.WindowSlots
 	}
-	// A member whose node is behind has not seen the window. Where every slot is ours, no block at all is the sign.
+	// A member whose node is behind has not seen the window. But if every slot is ours, a halted chain is the symptom.
 	if BestHead(s, peers) < first && !chain.Gapless(schedule, s.Cluster.Ours) {
 		return 0, false
 	}
-	newest, _ := foreignBlock(s, peers, now) // in slot 0 if there is none
+	newest, _ := foreignBlock(s, peers, now) // slot 0 if there is none
 	return first, newest.Slot < first
 }

@@ -30,9 +30,8 @@ type Settings struct {
 // Configure sets the configured settings. Those that differ from before take effect. Safe for concurrent use.
 func (m *Manager) Configure(s Settings) { m.configured.Store(&s) }
 
-// planSettings merges the configured settings with those in the state, which an operator may have changed. last are the
-// configured settings that took effect last, nil if unknown: an unchanged configuration must not undo an operator's
-// change.
+// planSettings merges the configured settings with those in the state, which an operator may have changed. last holds
+// the previously applied configuration, nil if unknown: an unchanged configuration must not undo an operator's change.
 func planSettings(last *Settings, now, state Settings) Settings {
 	if last == nil {
 		return now
@@ -60,17 +59,17 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 		s, _ = c.cluster.View()
 	}
 	want := c.record
-	want.EntryVersion = min(want.EntryVersion, s.VersionInUse()) // the way back stays open until an operator finalizes
+	want.EntryVersion = min(want.EntryVersion, s.VersionInUse()) // allow a downgrade until an operator finalizes
 	if c.node != nil {
 		n := c.node.View()
-		// A node that is down keeps its last version, by which a backup is chosen for it.
+		// A node that is down keeps its last version, which is used to choose a backup for it.
 		want.Node, want.Finalizers = cmp.Or(n.Version, s.Members[c.id].Node), n.Finalizers
 	}
 	if want.EntryVersion < fsm.Needs(fsm.PutMember{Member: fsm.Member{Producers: want.Producers}}) {
 		want.Producers = nil
 	}
 	if len(want.Finalizers) == 0 {
-		want.Finalizers = nil // as the log returns an empty list; the difference would be proposed forever
+		want.Finalizers = nil // the state stores an empty list as nil; a mismatch would be proposed forever
 	}
 	have, known := s.Members[c.id]
 	want.Joined, want.Maintenance, want.Until, want.Paused, want.Nonvoter = have.Joined, have.Maintenance, have.Until, have.Paused, have.Nonvoter
@@ -88,10 +87,10 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	if reflect.DeepEqual(have, want) {
 		return 0, nil
 	}
-	want.Until, want.Paused = 0, false // the state keeps its own
+	want.Until, want.Paused = 0, false // the state keeps its own values
 	err := Propose(ctx, c.cluster, fsm.PutMember{Member: want}, "")
-	// A paused node still votes, so one with another member's finalizer key must stop. A program that is too old for the
-	// log stops at once, too. So does a reader among older members, which would take it for a producer.
+	// A paused node still votes, so one with another member's finalizer key must stop. A program that is too old for
+	// the log stops at once, too. So does a reader among older members, which would mistake it for a producer.
 	var refused *fsm.Refusal
 	switch {
 	case !errors.As(err, &refused) || c.onFatal == nil:
@@ -104,8 +103,8 @@ func (c *memberController) Reconcile(ctx context.Context, s *fsm.State) (time.Du
 	return 0, err
 }
 
-// set proposes the configured settings that have changed, and saves them for the next start once they have taken effect.
-// Saved earlier, a change would be lost together with a failed entry.
+// set proposes the configured settings that have changed, and saves them for the next start once they have taken
+// effect. If they were saved earlier, a failed proposal would lose the change.
 func (c *memberController) set(ctx context.Context, start, state Settings) (proposed bool, err error) {
 	now := start
 	if s := c.configured.Load(); s != nil {
@@ -128,7 +127,7 @@ func (c *memberController) set(ctx context.Context, start, state Settings) (prop
 	if c.keepSettings == nil || c.kept != nil && *c.kept == now {
 		return proposed, nil
 	}
-	c.kept = &now // a failed save can only cost an operator's change at the next start
+	c.kept = &now // at worst, a failed save undoes an operator's change at the next start
 	if err := c.keepSettings(now); err != nil {
 		c.log.Warn("saving this member's settings failed", "err", err)
 	}

@@ -22,7 +22,7 @@ const (
 type clocks struct {
 	mu      sync.Mutex
 	members map[string]*memberClock
-	wrong   time.Time // since when the clock is off; zero: it is right
+	wrong   time.Time // when the clock became wrong; zero: it is right
 }
 
 type memberClock struct {
@@ -92,7 +92,7 @@ func (k *clocks) ahead() (ahead, apart time.Duration) {
 	return -offsets[len(offsets)/2], 0
 }
 
-// judge returns the results of ahead, and whether this clock has been off long enough to give up a role.
+// judge returns ahead's results, and whether this clock has been off long enough to give up a role.
 func (k *clocks) judge(now time.Time) (ahead, apart time.Duration, wrong bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -147,7 +147,7 @@ func planClock(s *fsm.State, now time.Time, ahead time.Duration, wrong, jumped b
 	case ahead.Abs() > maxOffset && (!s.Lease.Open() || right > s.Lease.Last): // it cannot grant the lease, so another leader has to
 		return "the clock is off and no member holds the lease"
 	case right+chain.Slot(s.Cluster.Slots)+aheadSlots > chain.SlotAt(now.UnixMilli())+fsm.MaxLease:
-		return "the clock is so far behind that it shortens the holder's lease" // Admit
+		return "the clock is so far behind that it shortens the holder's lease" // see Admit
 	}
 	return ""
 }

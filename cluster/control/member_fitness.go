@@ -23,9 +23,11 @@ type Candidate struct {
 }
 
 const (
-	maxHeadLag = 2                                   // slots behind the best head among live members
-	maxLost    = 360                                 // slots behind our last signed block after a loss of all nodes: more than the slowest finality needs (325 blocks with 21 producers)
-	maxOffset  = chain.SlotMillis * time.Millisecond // of a clock against the median
+	maxHeadLag = 2 // most slots behind the best head among live members
+	// maxLost is how many slots a node may be behind our last signed block after all nodes were lost. It exceeds the
+	// slowest finality (325 blocks with 21 producers).
+	maxLost   = 360
+	maxOffset = chain.SlotMillis * time.Millisecond // largest clock offset from the median
 	// Fresh is the maximum age of a candidate's newest report: two reports may be lost. Gossip takes longer to detect a
 	// dead member, and a dead holder that still counts as alive would get its own lease again.
 	Fresh = 2*reportEvery + 200*time.Millisecond
@@ -34,10 +36,10 @@ const (
 // Rank rates every member as a holder, best first: the holder, then by priority, head and id. planned is for a handoff
 // that an operator requested: it allows members that are nofailover or in maintenance.
 //
-// Members that gave up the lease recently come last, the latest at the very end: a member whose signing key does not
-// answer looks fit to the others and would get its lease back again and again. Before them come members whose node may
-// soon stop for lack of room, or whose node a backup or restore is about to stop: that would have to wait as long as they
-// hold the lease. While the holder has a change on trial, members without that change come before all that have it.
+// Members that gave up the lease recently come last, the latest at the very end: a member whose signer does not answer
+// looks fit to the others and would get the lease back again and again. Before them come members whose node may soon
+// run out of space, or be stopped by a backup or restore, which would have to wait while they hold the lease. While the
+// holder has a change on trial, members without that change come before those with it.
 func Rank(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool) []Candidate {
 	return rankBy(s, peers, now, planned, Unfit, "")
 }
@@ -45,7 +47,7 @@ func Rank(s *fsm.State, peers map[string]health.Peer, now time.Time, planned boo
 // unfitReason returns why a member cannot get the lease, or "".
 type unfitReason func(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string
 
-// rankBy is Rank with another judge. The leader comes last among members of one priority [L14]; "" for none.
+// rankBy is Rank with a custom fitness check. The leader, if given, comes last among members of equal priority [L14].
 func rankBy(s *fsm.State, peers map[string]health.Peer, now time.Time, planned bool, unfit unfitReason, leader string) []Candidate {
 	best, lost := BestHead(s, peers), recentLosses(s)
 	risky := trial.SharesHoldersRisk(s, peers)
@@ -79,7 +81,7 @@ func successors(s *fsm.State, peers map[string]health.Peer, now time.Time) []str
 	if s.Cluster.Maintenance {
 		return nil
 	}
-	best := OthersHead(s, peers, s.Lease.Holder) // when blocks fill, the holder's head is always ahead
+	best := OthersHead(s, peers, s.Lease.Holder) // when blocks are full, the holder's head is always ahead
 	return slices.DeleteFunc(s.MemberIDs(), func(id string) bool {
 		return id == s.Lease.Holder || unhealthyReason(s, id, peers[id], best, now, false) != ""
 	})
@@ -138,13 +140,13 @@ func Unfit(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Tim
 	return unhealthyReason(s, id, p, best, now, planned)
 }
 
-// unfitByNow is Unfit without the blocks that are ahead of the clock. When blocks fill, the holder signs several between two
-// reports, so a member that follows it closely may seem to be behind.
+// unfitByNow is like Unfit, but ignores blocks that are ahead of the clock. When blocks are full, the holder signs
+// several between two reports, so a member that follows it closely may seem to be behind.
 func unfitByNow(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time, planned bool) string {
 	return Unfit(s, id, p, min(best, slotAt(now)), now, planned)
 }
 
-// NodeUnfit returns why a member's node is not synced and well, or "". For a member that may sign, it is Unfit for a
+// NodeUnfit returns why a member's node is not synced and healthy, or "". For a member that may sign, it is Unfit for a
 // planned handoff.
 func NodeUnfit(s *fsm.State, id string, p health.Peer, best chain.Slot, now time.Time) string {
 	if !s.Members[id].Reader {
@@ -229,7 +231,7 @@ func notReadyReason(s *fsm.State, id string, p health.Peer, best chain.Slot, now
 	return ""
 }
 
-// lastSignedSlot returns a slot up to which we have signed, at least as new as our last finished window and the last handoff.
+// lastSignedSlot returns a lower bound for our last signed slot, from our finished windows and the last handoff.
 func lastSignedSlot(s *fsm.State) chain.Slot {
 	last := s.LastBlock.Slot
 	for _, w := range s.Round.Windows {

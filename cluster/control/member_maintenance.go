@@ -8,15 +8,15 @@ import (
 	"roundtable/fsm"
 )
 
-// maintenanceLeader ends maintenances whose time is over; it runs only while this member leads. The state accepts each end
-// once, and none of a maintenance that was prolonged.
+// maintenanceLeader ends maintenance when it expires; it runs only while this member leads. The state accepts each end
+// only once, and refuses it if the maintenance was prolonged.
 type maintenanceLeader struct {
 	*Manager
 }
 
 func (*maintenanceLeader) Name() string { return "maintenance" }
 
-// Reconcile proposes the ends that are due.
+// Reconcile ends any maintenance that has expired.
 func (c *maintenanceLeader) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now := c.now().UnixMilli()
 	var errs error

@@ -12,8 +12,8 @@ import (
 	"roundtable/logkey"
 )
 
-// suspectSlots is how long a block of ours may lie outside all lease ranges known here before it raises an alarm: a
-// lagging member sees the block before the grant.
+// suspectSlots is how long one of our blocks may be outside all known lease ranges before it raises an alarm: a lagging
+// member sees the block before the grant.
 const suspectSlots = 8
 
 // watchController compares every block of ours on the chain, read from the local node's API, with the leases, with what
@@ -39,7 +39,7 @@ type seenBlock struct {
 	epoch    uint64 // newest applied epoch when the block came
 }
 
-// comparedBlocks is how many blocks are checked again, since the others report a little later what they signed.
+// comparedBlocks is how many recent blocks are rechecked, since the others' reports of what they signed arrive later.
 const comparedBlocks = 16
 
 func (*watchController) Name() string { return "watch" }
@@ -116,9 +116,10 @@ func (c *watchController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	return 0, nil
 }
 
-// provesSecondSigner reports whether a block that no epoch could sign proves a second signer during the current lease: it
-// lies between two leases, and the later one was granted without knowing of it. A block after the last lease, or from before
-// this process, proves none: no lease is granted while such blocks appear (lease_outside_producer.go).
+// provesSecondSigner reports whether a block that no epoch could sign proves a second signer during the current lease:
+// it falls between two leases, and the later one was granted without knowing about it. A block after the last lease, or
+// from before this process started, proves nothing: no lease is granted while such blocks appear
+// (lease_outside_producer.go).
 func (c *watchController) provesSecondSigner(s *fsm.State, b seenBlock) bool {
 	return b.block.Slot >= c.started && b.block.Slot <= s.Lease.Last && b.epoch == s.Lease.Epoch &&
 		!grantedAfter(s, b.block.Slot)
@@ -144,8 +145,8 @@ func signable(s *fsm.State, b chain.Block) bool {
 	return ok || !known
 }
 
-// fullID is the length of a block id that is itself signed (Savanna). A shorter one was read from nodeos' stderr, where a
-// peer's text can forge a line [S5]; it must not close a gate.
+// fullID is the length of a block id that is itself signed (Savanna). A shorter one was read from nodeos' stderr, where
+// a peer can forge a line [S5], so it must not close a gate.
 const fullID = 64
 
 // signedBlock is a block that another member signed.

@@ -7,10 +7,11 @@ import (
 	"roundtable/fsm"
 )
 
-// nodeos pauses itself when no finalizer vote has come for a while (6 s by default). It does so for two reasons. Missing
-// votes of all other finalizers are a good reason: this node may be cut off, and its blocks would be lost. Missing votes
-// of only our own finalizer just mean that the member with the active key is away. This file prevents or ends the second
-// pause, never the first. The same "resume" ends both, so it is sent only while others are known to vote.
+// nodeos pauses itself when it has seen no finalizer vote for a while (6 s by default). There are two cases. If the
+// votes of all other finalizers are missing, the pause is justified: this node may be cut off, and its blocks would be
+// lost. If only our own finalizer's votes are missing, the member with the active key is simply down. This file
+// prevents or ends the second kind of pause, never the first. The same "resume" ends both, so it is sent only while
+// others are known to vote.
 
 const (
 	// staleVotes is the maximum age of the others' newest vote: votes are read every 2 s and are then a second old.
@@ -18,8 +19,8 @@ const (
 	// lateVotes is how far our finalizer's newest vote may lag behind the others'. The lag must be noticed well within
 	// nodeos' 6 s.
 	lateVotes = 3 // slots
-	// awakeEvery is the interval of resumes near and in our windows while our finalizer does not vote. Each one restarts
-	// nodeos' 6 s.
+	// awakeEvery is the interval between resumes in and near our windows while our finalizer is not voting. Each one
+	// resets nodeos' 6 s timer.
 	awakeEvery = 3 * time.Second
 	// awakeAhead is how long before a window of ours the resumes begin.
 	awakeAhead = 4 // slots
@@ -32,7 +33,7 @@ type voteTimeoutInput struct {
 	resumed time.Time // when we last sent a resume, by our clock
 	at      time.Time
 	near    bool // a slot of ours is near, or the schedule is unknown
-	limited bool // nodeos has an order to stop at a block, which a resume would cancel
+	limited bool // nodeos is scheduled to pause at a block; a resume would cancel that
 }
 
 // planVoteTimeout decides whether to resume a node that may produce. withheld is the reason to leave it paused, or "".
@@ -43,7 +44,7 @@ func planVoteTimeout(in voteTimeoutInput) (resume bool, withheld string) {
 	case !n.PausedKnown || !n.Paused:
 		return !in.limited && in.near && n.ownLate(in.now) && n.othersVote(in.now) && in.at.Sub(in.resumed) >= awakeEvery, ""
 	case !n.Savanna || !n.Votes.HasOthers || n.othersVote(in.now):
-		return true, "" // paused by an operator, or for missing votes of ours only
+		return true, "" // paused by an operator, or only our own votes are missing
 	case refused && !n.Refused.Others: // only our vote is missing, or an operator paused it
 		return true, ""
 	case refused:
@@ -52,8 +53,8 @@ func planVoteTimeout(in voteTimeoutInput) (resume bool, withheld string) {
 	return false, unexplained
 }
 
-// unexplained stands for nodeos' reason until it gives one, at the next slot of ours. It says only what is seen: when
-// finality needs our own missing vote, the chain shows nobody's votes, although the others do vote.
+// unexplained is the placeholder reason until nodeos gives one, at our next slot. It states only what is observed: if
+// finality needs our own missing vote, the chain shows no votes at all, although the others do vote.
 const unexplained = "it is paused, and its chain shows no recent votes"
 
 // othersVote reports whether the chain has recent votes of finalizers that are not ours.
@@ -76,7 +77,7 @@ func ourSlotWithin(s *fsm.State, now, within chain.Slot) bool {
 	return false
 }
 
-// Withheld returns why the local nodeos has rightly paused itself although it may produce; "" if it has not.
+// Withheld returns the reason for a justified pause by the local nodeos while it may produce; "" if there is none.
 func (m *Manager) Withheld() string {
 	if r := m.withheld.Load(); r != nil {
 		return *r
@@ -84,7 +85,7 @@ func (m *Manager) Withheld() string {
 	return ""
 }
 
-// refusedSlot returns the reason that nodeos gave for leaving out a slot of ours, while it stays paused; otherwise "".
+// refusedSlot returns nodeos' reason for skipping one of our slots, while it stays paused; otherwise "".
 func (m *Manager) refusedSlot() string {
 	if why := m.Withheld(); why != unexplained {
 		return why
@@ -95,7 +96,7 @@ func (m *Manager) refusedSlot() string {
 // setWithheld records why nodeos does not produce although it may; nil: it produces, or may not.
 func (m *Manager) setWithheld(why *string) {
 	if why != nil && *why != unexplained {
-		m.refusal.Store(why) // it may be replaced before incidentController looks
+		m.refusal.Store(why) // withheld may change before incidentController reads it
 	}
 	m.withheld.Store(why)
 }
