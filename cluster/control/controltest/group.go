@@ -1,5 +1,5 @@
-// Package controltest is a cluster for tests of controllers: the real state machine behind one log that all members have
-// applied.
+// Package controltest provides a fake cluster for controller tests: the real state machine behind one log that all
+// members have applied.
 package controltest
 
 import (
