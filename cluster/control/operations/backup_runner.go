@@ -18,7 +18,7 @@ import (
 type BackupRunner interface {
 	// Repositories returns the names of the configured repositories, the default one first. It never blocks.
 	Repositories() []string
-	// Prepare stores ahead whatever it can while the node runs.
+	// Prepare uploads whatever it can in advance, while the node runs.
 	Prepare(ctx context.Context, t BackupTask, say func(percent int, text string)) error
 	// Copy stops the node, checks that it ended cleanly, copies its data (or has a volume driver take a snapshot) and
 	// starts the node. It returns once nodeos' HTTP answers. The node is started again even after an error or the end of
@@ -28,7 +28,7 @@ type BackupRunner interface {
 	Snapshot(ctx context.Context, t BackupTask, say func(percent int, text string)) error
 	// Store stores what Copy or Snapshot left, reads all of it back and commits it.
 	Store(ctx context.Context, t BackupTask, say func(percent int, text string)) (fsm.Stored, error)
-	// Fetch downloads a backup to a place beside the node's data and verifies all of it. The node stays untouched.
+	// Fetch downloads a backup next to the node's data and verifies all of it. The node stays untouched. It may return
 	// ErrDamaged.
 	Fetch(ctx context.Context, t BackupTask, say func(percent int, text string)) error
 	// Replace stops the node, moves its data aside, installs the fetched data and starts the node. It returns once nodeos'
@@ -37,22 +37,22 @@ type BackupRunner interface {
 	// Settle finishes a Replace. If back is true, the node failed its check: the previous data is restored and the node
 	// started with it.
 	Settle(ctx context.Context, t BackupTask, back bool) error
-	// Check reads all of a backup; with t.Trial it also starts a node on it in a scratch folder. what is a summary for the
-	// operator. ErrDamaged.
+	// Check reads all of a backup; with t.Trial it also starts a node on it in a scratch folder. what is a summary for
+	// the operator. It may return ErrDamaged.
 	Check(ctx context.Context, t BackupTask, say func(percent int, text string)) (what string, err error)
 	// Sweep deletes the backups for which fate returns FateDrop, and unreferenced data. dropped is called for each deleted
 	// backup.
 	Sweep(ctx context.Context, t BackupTask, fate func(id string) Fate, dropped func(ctx context.Context, id string) error, say func(percent int, text string)) (what string, err error)
 	// Scan calls found for each backup in the repository: for the newest of each kind, then for the others, newest first.
 	Scan(ctx context.Context, t BackupTask, found func(context.Context, fsm.Backup) error, say func(percent int, text string)) (what string, err error)
-	// Prove looks into backups of one repository that Scan found, before the catalogue takes them, and replaces each by what its
-	// manifest says. It returns why each cannot be used: ErrUnproved, or nil.
+	// Prove inspects backups that Scan found in one repository, before they are catalogued, and updates each from its
+	// manifest. For each it returns ErrUnproved if it is unusable, or nil.
 	Prove(ctx context.Context, list []fsm.Backup, say func(percent int, text string)) (refused []error, err error)
 	// Forget deletes leftovers of ended operations on this member; needed reports whether a running operation uses a
 	// backup.
 	Forget(ctx context.Context, needed func(backup string) bool) error
-	// Expired returns the ids of a repository's done backups that its retention, as configured here, does not keep. It is
-	// pure.
+	// Expired returns the ids of a repository's completed backups that this member's retention policy does not keep. It
+	// is pure.
 	Expired(repository string, list []fsm.Backup, at time.Time) []string
 	// Dirty returns nodeos' message if the node cannot start because its database is dirty, and whether the configuration
 	// wants an automatic restore. It never blocks.
@@ -65,12 +65,16 @@ type BackupTask struct {
 	Operation uint64
 	Kind      string     // of the operation
 	Record    fsm.Backup // the catalogue's record of the backup, if any
-	Bases     []string   // done backups of the repository that new ones may reference: those that are not suspect, the most likely first. For a sweep, all done ones
-	Known     bool       // the repository had done backups, so it cannot be empty
-	Drops     []string   // for a sweep: the repository's failed and expired backups. A repository does not list incomplete ones
-	Dropped   []string   // for a sweep: backups removed from the catalogue. Others may have referenced their data and no longer do
-	Cluster   string     // name of the cluster
-	ChainID   string     // of the cluster; "" if not known yet
+	// Bases are the completed, non-suspect backups that a new one may reference, best first. For a sweep, they are all
+	// completed ones.
+	Bases []string
+	Known bool // it had completed backups, so it cannot be empty
+	// Drops are the failed and expired backups, for a sweep. A repository does not list incomplete ones.
+	Drops []string
+	// Dropped are the backups removed from the catalogue, for a sweep. Their data may have become unreferenced since.
+	Dropped []string
+	Cluster string // name of the cluster
+	ChainID string // the cluster's chain; "" if not known yet
 
 	Measured func(bytes int64) // for a sweep: receives the size of what remains in the repository; may be nil
 }
@@ -88,7 +92,7 @@ const (
 // ErrOver is the cause of a context that ends because its step is over or must pause.
 var ErrOver = errors.New("the step is over")
 
-// ErrUnproved means that a backup is not what it is said to be.
+// ErrUnproved means that a backup does not match its description.
 var ErrUnproved = errors.New("it cannot be used")
 
 // ErrDamaged means that a backup is damaged.

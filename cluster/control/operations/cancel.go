@@ -48,14 +48,14 @@ func (m *Coordinator) Cancel(ctx context.Context, id uint64, _ string) (uint64, 
 				return 0, &fsm.Refusal{Rule: ErrLate.Rule, Message: fmt.Sprintf("%s: %s %d is at %q", ErrLate.Message, o.Kind, id, step), Hint: ErrLate.Hint}
 			}
 			if errors.Is(err, fsm.ErrEnded) && ctx.Err() == nil {
-				continue // it ended meanwhile: look again
+				continue // it has just ended: check again
 			}
 			return index, err
 		case step != fsm.StepValidate && step != fsm.StepAwait:
 			return 0, &fsm.Refusal{Rule: ErrLate.Rule, Message: fmt.Sprintf("%s: %s %d is at %q", ErrLate.Message, o.Kind, id, step), Hint: ErrLate.Hint}
 		}
-		// The step makes this atomic: if the holder moves on to the next step meanwhile, the state refuses the entry, and
-		// we look again.
+		// Naming the step makes this atomic: if the holder moves on meanwhile, the state refuses the entry, and we
+		// check again.
 		index, err := m.cluster.Propose(ctx, fsm.FinishOperation{ID: id, Step: step, Outcome: fsm.Canceled, Reason: "by an operator"}, "")
 		if !errors.Is(err, fsm.ErrStep) || ctx.Err() != nil {
 			return index, err
@@ -76,10 +76,10 @@ func (m *Coordinator) cancellation(s *fsm.State, o fsm.Operation) fsm.CancelOper
 	return c
 }
 
-// cancelIsDue reports whether a canceled operation has used up its grace.
+// cancelIsDue reports whether a canceled operation's grace period is over.
 func (p *planView) cancelIsDue() bool { return p.op.EndBy != 0 && p.millis() > p.op.EndBy }
 
-// canceledText says what an operation leaves if it ends now.
+// canceledText describes the state that an operation leaves behind if it ends now.
 func canceledText(s *fsm.State, o fsm.Operation) string {
 	text, step := "by an operator", o.Current()
 	list := func(prefix string, ids []string) {

@@ -8,7 +8,7 @@ import (
 	"roundtable/logkey"
 )
 
-// cleanupRun is a running cleanup of ended operations' leftovers on this member.
+// cleanupRun is a running cleanup of what ended operations left on this member.
 type cleanupRun struct {
 	cancel context.CancelFunc
 	done   chan struct{}

@@ -25,7 +25,7 @@ type Lease interface {
 	// SetNodeBusy records whether an operation has stopped the node or is starting it. Meanwhile this member cannot get
 	// the lease.
 	SetNodeBusy(busy bool)
-	// Resumes counts the resumes of the node; each one cancels its order to stop at a block.
+	// Resumes counts how often the node was resumed. Each resume cancels a scheduled pause at a block.
 	Resumes() uint64
 	// Clock reports whether this member's clock is too far off to start or expire anything, and how far two clocks differ
 	// if there is no third one to compare with.

@@ -23,13 +23,13 @@ import (
 type dirtyController struct {
 	*Coordinator
 	next  time.Time // earliest time of the next attempt
-	tries int       // since the node was last running
+	tries int       // attempts since the node was last running
 	alarm string    // the last alarm
 }
 
 const (
 	dirtyEvery = 2 * time.Second
-	dirtyAgain = 20 * time.Second // after a first request, accepted or not; it doubles with each further one
+	dirtyAgain = 20 * time.Second // initial backoff after a request, accepted or not
 	dirtyMost  = 5 * time.Minute
 )
 
@@ -39,7 +39,7 @@ func (*dirtyController) Name() string { return "dirty" }
 func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	reason, restore := c.backups.Dirty()
 	if !restore {
-		if c.node.View().State == "running" { // not at each attempt to start
+		if c.node.View().State == "running" { // do not reset on every start attempt
 			c.alarm, c.tries = "", 0
 		}
 		return dirtyEvery, nil
@@ -92,13 +92,13 @@ type backupChooser interface {
 	BackupPreference() func(older, newest fsm.Backup) bool
 }
 
-// nodeLogs is what a restore should keep.
+// nodeLogs describes the history that a restore should keep.
 type nodeLogs struct {
 	nodehistory.History
 	prefers func(older, newest fsm.Backup) bool // see backupChooser; may be nil
 }
 
-// noBackup is the only reason of planDirty that waiting does not resolve.
+// noBackup is the only reason from planDirty that waiting cannot resolve.
 const noBackup = "there is no backup of this chain to restore from"
 
 // raiseOnce raises one alarm with the reason and a hint if the node is not restored.
@@ -115,11 +115,11 @@ func (c *dirtyController) raiseOnce(ctx context.Context, reason, why, hint strin
 	return nil
 }
 
-// planDirty returns the backup for an automatic restore of a member's node, or the reason to wait. Candidates are done
-// backups of the cluster's chain in the member's repositories that cost its node no history. Those whose restore has
-// failed on this member come last, and so do those beyond newest, the newest block that a node has reported, and those
-// that its nodeos may be unable to read.
-// There is no restore while the member holds the lease or another operation works on its node.
+// planDirty returns the backup for an automatic restore of a member's node, or the reason to wait. Candidates are
+// completed backups of the cluster's chain, in the member's repositories, that cost its node no history. A backup comes
+// last if restoring it has failed on this member, if it is beyond newest (the highest reported block), or if the
+// member's nodeos may be unable to read it. There is no restore while the member holds the lease or another operation
+// works on its node.
 func planDirty(s *fsm.State, member string, repositories []string, newest uint32, history nodeLogs) (fsm.Backup, string) {
 	if l := s.Lease; l.Open() && l.Holder == member && l.Incarnation == s.Members[member].Incarnation {
 		return fsm.Backup{}, "it holds the lease"
@@ -156,7 +156,7 @@ func planDirty(s *fsm.State, member string, repositories []string, newest uint32
 		best, ok = BestBackup(s, wanted, avoid)
 	}
 	switch {
-	case !ok && history.Kept(): // status names the snapshots that would fit
+	case !ok && history.Kept(): // the status lists the snapshots that would fit
 		return best, "no backup fits its history"
 	case !ok:
 		return best, noBackup
@@ -174,8 +174,8 @@ func newestBlock(s *fsm.State, peers map[string]health.Peer) (num uint32) {
 	return num
 }
 
-// BestBackup returns the done backup to begin a node with, of those that are wanted. Suspect ones come last, then those that
-// avoid names, then those that were found in a repository; of the others the one with the highest head is best.
+// BestBackup returns the best completed backup to start a node from, among the wanted ones. Suspect ones come last,
+// then those to avoid, then those found by a scan. Otherwise the highest head wins.
 func BestBackup(s *fsm.State, wanted, avoid func(fsm.Backup) bool) (best fsm.Backup, ok bool) {
 	for id, b := range s.Backups {
 		if b.State != fsm.BackupDone || !wanted(b) {

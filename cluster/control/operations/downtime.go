@@ -13,10 +13,11 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// A cluster with one node has nobody to cover for it. An operator may accept that for an operation, which is then planned
-// as if there were no holder. The same consent lets a relay stop that offers more than any other (serving.go).
+// In a cluster with one node, nothing can cover for that node. An operator may accept the downtime for an operation,
+// which is then planned as if there were no holder. The same consent allows stopping a relay that offers more than any
+// other (serving.go).
 
-// snapshotConsentHint says how to get local chain snapshots of a member without cover, and what they cost.
+// snapshotConsentHint explains how to enable local chain snapshots on an irreplaceable member, and what they cost.
 func snapshotConsentHint(m fsm.Member) string {
 	cost := "missed slots"
 	if m.Relay {
@@ -30,8 +31,8 @@ func (m *Coordinator) isIrreplaceable(s *fsm.State) bool {
 	return s.OnlyNode() == m.id || serving.Unique(s, m.cluster.Peers(), m.id) != ""
 }
 
-// askForDowntime returns the refusal that states the cost of stopping some members, unless the request has accepted it.
-// Without members, it is about all of them.
+// askForDowntime returns a refusal that states the cost of stopping the members, unless the request has accepted it. No
+// members means all of them.
 func (m *Coordinator) askForDowntime(ctx context.Context, s *fsm.State, members ...string) error {
 	if downtime.Accepted(ctx) {
 		return nil
@@ -52,12 +53,12 @@ func (m *Coordinator) askForDowntime(ctx context.Context, s *fsm.State, members 
 		"to accept that, add --yes "+inAPI("accept_downtime"))
 }
 
-// inAPI completes a hint with the way to give a consent through the API.
+// inAPI completes a hint with how to give consent through the API.
 func inAPI(name string) string {
 	return fmt.Sprintf("(API: %s in the JSON body, or ?%[1]s=true on a /v1 route)", name)
 }
 
-// mayAskForDowntime reports whether there is a member whose standstill only an operator's consent can allow.
+// mayAskForDowntime reports whether some member can be stopped only with an operator's consent.
 func (m *Coordinator) mayAskForDowntime(s *fsm.State) bool {
 	return s.OnlyNode() != "" || m.planView(s, fsm.Operation{}).firstUnique(s.MemberIDs()) != ""
 }
@@ -70,7 +71,7 @@ func (m *Coordinator) admit(ctx context.Context, check func(*fsm.State) error) e
 	})
 }
 
-// admitRoll refuses a rolling operation that cannot run, and marks one that may interrupt a node without cover.
+// admitRoll refuses a rolling operation that cannot run, and marks one that may interrupt an irreplaceable node.
 func (m *Coordinator) admitRoll(ctx context.Context, roll *fsm.Roll, refusal *fsm.Refusal) error {
 	return m.admit(ctx, func(s *fsm.State) error {
 		roll.Downtime = false
@@ -89,7 +90,7 @@ func (m *Coordinator) admitRoll(ctx context.Context, roll *fsm.Roll, refusal *fs
 	})
 }
 
-// needsDowntime reports whether a backup can be made only by interrupting a node without cover.
+// needsDowntime reports whether a backup requires interrupting an irreplaceable node.
 func (m *Coordinator) needsDowntime(s *fsm.State, t fsm.Task) bool {
 	accepted := t
 	accepted.Downtime = true
@@ -98,7 +99,7 @@ func (m *Coordinator) needsDowntime(s *fsm.State, t fsm.Task) bool {
 }
 
 // giveUpLease releases the only node's lease for a stop, early in a gap between our windows. The member stays unfit
-// until its caller clears that, or it would get the lease back at once.
+// until the caller clears the busy flag, or it would get the lease back at once.
 func (c *stepRunner) giveUpLease(ctx context.Context, j *stepRun) {
 	s, _ := c.cluster.View()
 	o, _ := s.Operation(j.op)

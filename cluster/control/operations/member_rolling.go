@@ -17,7 +17,7 @@ import (
 // rollingMember does this member's steps of rolling operations.
 type rollingMember struct {
 	*stepRunner
-	armed uint64 // the operation that set a block for the node to stop at; 0: none
+	armed uint64 // the operation that scheduled a pause at a block; 0: none
 }
 
 func newRollingMember(m *Coordinator) *rollingMember {
@@ -102,7 +102,7 @@ func (c *rollingMember) target(j *stepRun) (tag, config string, stop bool) {
 		config = j.roll.Configs[c.id]
 	case j.step == fsm.StepUndo:
 		tag, config = want.Tag, want.Config
-	default: // a plain restart also fixes what an operation left wrong while this member was away
+	default: // a plain restart also applies changes that this member missed while it was down
 		if !runsWrong(want, fsm.Runs{Tag: view.Runs, Config: view.Config}) {
 			o, _ := s.Operation(j.op)
 			started := c.node.View().Started
@@ -190,7 +190,7 @@ func (c *rollingMember) restart(ctx context.Context, j *stepRun, tag, config str
 // configured is the tag of the version that config.toml names (versions.Genesis).
 const configured = "genesis"
 
-// versionName is a version of the node in messages: its first tag reads like a replay of the chain.
+// versionName names a version in messages, where the tag "genesis" would suggest a replay of the chain.
 func versionName(tag string) string {
 	if tag == configured {
 		return "the configured version"
@@ -264,11 +264,11 @@ const (
 func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 	u := *j.roll.Upgrade
 	if view := c.updater.View(); view.Runs == u.Tag && view.Tag == u.Tag && c.node.View().State == "running" {
-		// The node is not restarted, so it still has the order to stop and would accept no block after the fork.
+		// The node is not restarted, so its pause is still scheduled, and it would accept no block after the fork.
 		if err := c.updater.Disarm(ctx); err != nil {
 			return "", err
 		}
-		for c.node.View().Head.Num < u.AtBlock { // being through implies having the block, from which the others learn that it exists
+		for c.node.View().Head.Num < u.AtBlock { // the others take a finished part as proof that the block exists
 			j.say(0, fmt.Sprintf("waits for block %d", u.AtBlock))
 			if !control.Sleep(ctx, forkAgain) {
 				return "", ctx.Err()
@@ -294,11 +294,11 @@ func (c *rollingMember) fork(ctx context.Context, j *stepRun) (string, error) {
 	return "runs " + versionName(c.updater.View().Runs), nil
 }
 
-// armAgain is how often the order to stop is checked; it must be much shorter than the time between blocks.
+// armAgain is how often the scheduled pause is checked; it must be much shorter than the time between blocks.
 const armAgain = 50 * time.Millisecond
 
-// awaitForkBlock returns when the node has reached the block of the hard fork. A restart or a resume cancels the order to stop
-// there, so it is sent again.
+// awaitForkBlock returns when the node has reached the block of the hard fork. A restart or a resume cancels the pause
+// scheduled there, so it is set again.
 func (c *rollingMember) awaitForkBlock(ctx context.Context, j *stepRun) error {
 	at := j.roll.Upgrade.AtBlock
 	told, failed := struct{ run, resumes uint64 }{}, ""
@@ -342,7 +342,7 @@ func (c *rollingMember) allNodesHave(num uint32) bool {
 	return true
 }
 
-// disarm cancels the order to stop at a block once the hard fork is off.
+// disarm cancels the scheduled pause once the hard fork has been called off.
 func (c *rollingMember) disarm(ctx context.Context, s *fsm.State) error {
 	if c.armed == 0 || c.updater == nil {
 		return nil

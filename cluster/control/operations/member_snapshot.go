@@ -18,19 +18,20 @@ import (
 // UpgradeSnapshot requests the chain snapshot that is kept when a node changes its version.
 type UpgradeSnapshot struct {
 	From, To string // tags of the versions
-	Existing bool   // nodeos cannot make one now: keep the newest that fits the block log
+	Existing bool   // nodeos cannot make one now: keep the newest that matches the block log
 	Rebuild  bool   // the new version will build its state from the snapshot, next to the old state
 }
 
-// needsSnapshot starts the result of a member's staging if its switch will take a chain snapshot, for which the planner
-// allows time. It stands for fsm.CauseNeedsSnapshot while a member is older than entry version 6, so its wording is fixed.
+// needsSnapshot prefixes a member's staging result if its switch will take a chain snapshot, so that the planner allows
+// time for it. It stands for fsm.CauseNeedsSnapshot while a member is older than entry version 6, so its wording is
+// fixed.
 const needsSnapshot = "needs a chain snapshot"
 
 // errLimit is the cause of a context that ended because a member took longer than the operation's limit.
 var errLimit = errors.New("the member's time limit has passed")
 
-// stage installs the version. A hard fork takes its snapshots now: a snapshot is finished only when its block is
-// irreversible, and the chain stands still at the fork.
+// stage installs the version. A hard fork takes its snapshots now, because a snapshot is finished only when its block
+// is irreversible, and the chain halts at the fork.
 func (c *rollingMember) stage(ctx context.Context, j *stepRun) (string, error) {
 	u := *j.roll.Upgrade
 	what, err := c.updater.Stage(ctx, u, j.say)
@@ -67,7 +68,7 @@ func (c *rollingMember) snapshotReason(ctx context.Context, j *stepRun, tag stri
 	return reason
 }
 
-// snapshot makes the chain snapshot for which snapshotReason gave a reason.
+// snapshot takes the chain snapshot that snapshotReason calls for.
 func (c *rollingMember) snapshot(ctx context.Context, j *stepRun, tag string) (string, error) {
 	s, ok := c.updater.(capability.Snapshotter)
 	if !ok {
@@ -161,7 +162,7 @@ func snapshotDelay(s *fsm.State, o fsm.Operation, id string) string {
 const refreshBlocks = 1200
 
 // refreshAt returns the block at which a member renews its snapshot while it waits for a hard fork, 0 for never.
-// Production stands still while the nodes replay the blocks after their snapshots, so those should be few.
+// Production stops while the nodes replay the blocks after their snapshots, so there should be few of them.
 func refreshAt(r *fsm.Roll, id string, head uint32) uint32 {
 	ahead := uint32(armBlocks + refreshBlocks*(slices.Index(r.Members, id)+1))
 	if !r.Upgrade.HardFork || r.Upgrade.AtBlock < head+ahead+refreshBlocks {

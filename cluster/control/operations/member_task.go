@@ -48,7 +48,7 @@ func taskUrgency(step string) int {
 	return 0
 }
 
-// The causes that end a run from outside.
+// Causes for interrupting a run.
 var (
 	errCanceled = errors.New("canceled by an operator")
 	errTooSlow  = errors.New("the step exceeded its time limit")
@@ -160,7 +160,7 @@ func (c *taskMember) backupTask(ctx context.Context, j *stepRun) (BackupTask, *f
 		switch {
 		case b.State == fsm.BackupDone:
 			t.Known = true
-			if !b.Suspect || j.kind == fsm.KindSweep { // a sweep references nothing but has to keep suspect ones
+			if !b.Suspect || j.kind == fsm.KindSweep { // a sweep must keep suspect backups too
 				t.Bases = append(t.Bases, id)
 			}
 		case b.State == fsm.BackupDamaged:
@@ -169,7 +169,7 @@ func (c *taskMember) backupTask(ctx context.Context, j *stepRun) (BackupTask, *f
 			t.Drops = append(t.Drops, id)
 		}
 	}
-	// The engine examines only the first few.
+	// The backup engine examines only the first few.
 	basechoice.Sort(t.Bases, func(id string) basechoice.Candidate {
 		b := s.Backups[id]
 		return basechoice.Candidate{SameKind: b.Copies == t.Copies, Own: b.Member == c.id, Created: b.Created}
@@ -243,7 +243,7 @@ func (j *stepRun) withCause(ctx context.Context, err error) error {
 	return err
 }
 
-// copyData copies the node's data while the node is stopped, and checks the node afterwards in any case.
+// copyData copies the node's data while the node is stopped, and checks the node afterwards even if the copy failed.
 func (c *taskMember) copyData(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
 	limited, cancel := c.stoppedContext(ctx, j)
 	defer cancel()
@@ -265,7 +265,7 @@ func (c *taskMember) copyData(ctx context.Context, j *stepRun, t BackupTask) (st
 // restoredGiven is the result of a restore with fsm.Task.Given.
 const restoredGiven = "restored from the snapshot"
 
-// settleTime bounds the restoration of the previous data, in addition to the node's start.
+// settleTime bounds restoring the previous data, not counting the node's start.
 const settleTime = 5 * time.Minute
 
 // replace installs a backup's data in the node and checks the node. If the check fails, the previous data is restored.
@@ -368,16 +368,17 @@ func (c *taskMember) sweep(ctx context.Context, j *stepRun, t BackupTask, s *fsm
 	return what, err
 }
 
-// CatalogueReserve is how many backups a scan leaves room for in the catalogue: what it adds is pinned, and new ones must still fit. With less room
-// than that the catalogue is nearly full.
+// CatalogueReserve is the room that a scan leaves in the catalogue: the backups that it adds are pinned, and new ones
+// must still fit. With less room, the catalogue counts as nearly full.
 const CatalogueReserve = 64
 
-// scan adds the repository's backups to the catalogue if the state accepts them, the newest ones as far as there is room. New ones are pinned.
+// scan adds the repository's unknown backups to the catalogue, newest first, while there is room and the state accepts
+// them. They are added as pinned.
 func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string, error) {
 	s, _ := c.cluster.View()
 	taken, pinned, refusals := 0, 0, []string{}
 	var news []fsm.Backup
-	var newer []int // how many of the new ones came before each known one
+	var newer []int // for each known backup, how many unknown ones came before it
 	what, err := c.backups.Scan(ctx, t, func(_ context.Context, b fsm.Backup) error {
 		b.Repository = t.Repository
 		switch condemned, known := s.Condemned(b.Repository, b.ID); {
@@ -420,7 +421,8 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 		seen += len(batch)
 	}
 	left := len(news) - seen
-	switch passedOver := slices.ContainsFunc(newer, func(n int) bool { return n > seen }); { // the catalogue has one that is older than one that is left out
+	// passedOver means that a skipped backup is newer than one in the catalogue.
+	switch passedOver := slices.ContainsFunc(newer, func(n int) bool { return n > seen }); {
 	case err != nil:
 		return what, err
 	case left > 0 && (passedOver || taken == 0):
@@ -443,8 +445,8 @@ func (c *taskMember) scan(ctx context.Context, j *stepRun, t BackupTask) (string
 	}
 }
 
-// inspectFound looks into found backups, unless what one says of itself cannot be true; then its manifest must say the same, and that is what list has
-// afterwards. It returns why each cannot be used, nil if it can.
+// inspectFound checks that found backups are plausible and match their manifests, and updates list from the manifests.
+// For each it returns why it is unusable, or nil.
 func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.Backup, say func(percent int, text string)) ([]error, error) {
 	newest := newestBlock(s, c.cluster.Peers())
 	possible := func(b fsm.Backup) error {
@@ -463,7 +465,8 @@ func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.
 	var look []fsm.Backup
 	var at []int // index in list
 	for i, b := range list {
-		if refused[i] = possible(b); refused[i] == nil && b.Of.ChainID == s.Cluster.ChainID { // the state refuses another chain's
+		// The state refuses backups of other chains.
+		if refused[i] = possible(b); refused[i] == nil && b.Of.ChainID == s.Cluster.ChainID {
 			look, at = append(look, b), append(at, i)
 		}
 	}
@@ -483,7 +486,6 @@ func (c *taskMember) inspectFound(ctx context.Context, s *fsm.State, list []fsm.
 	return refused, nil
 }
 
-// addToCatalogue adds a backup to the catalogue.
 func (c *taskMember) addToCatalogue(ctx context.Context, j *stepRun, b fsm.Backup) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()

@@ -36,7 +36,7 @@ func (p *planView) noneIsFit() bool {
 }
 
 // nothingToProtect reports whether an operator's request needs no holder, because no member can sign: none is fit, or
-// none gets the lease. An operation from before the outage waits as usual: the outage may pass, and must not cost a
+// none gets the lease. An operation started before the outage waits as usual: the outage may pass, and must not cost a
 // rebuild or the last good node.
 func (p *planView) nothingToProtect() bool {
 	l := p.state.Lease
@@ -47,10 +47,10 @@ func (p *planView) nothingToProtect() bool {
 	return p.longWithoutLease() || (!l.Open() || p.slot() > l.Last+1) && p.noneIsFit()
 }
 
-// firstUp returns the member whose node is started first in an outage; "" if there is no outage. It does not hold the
-// open lease. Its node is down, unless an operator has asked: nothing automatic interrupts a start or a rebuild. Once
-// the node answers, it gets the lease as the only usable member, and its own blocks prove it healthy. The others follow
-// as usual.
+// firstUp returns the member whose node is restarted first in an outage; "" if there is no outage. It is never the
+// holder of an open lease. Unless an operator has asked, its node must be down: nothing automatic interrupts a start or
+// a rebuild. Once the node answers, it gets the lease as the only usable member, and its own blocks prove it healthy.
+// The others follow as usual.
 func (p *planView) firstUp(ids []string) string {
 	asked := p.nothingToProtect() && p.noneIsFit()
 	if !asked && !p.outage() {

@@ -10,8 +10,8 @@ import (
 	"roundtable/fsm"
 )
 
-// NextDue returns when a time-based plan is due next after a moment. A plan with an interval keeps its rhythm, and a new
-// one starts an interval after that moment; cron expressions are in UTC. The jitter is added later (FiresAt). It is pure.
+// NextDue returns a time-based plan's next due time after the given time. An interval plan keeps its phase, and a new
+// one is first due one interval later; cron expressions are in UTC. The jitter is added later (FiresAt). It is pure.
 func NextDue(p fsm.Plan, after time.Time) (time.Time, error) {
 	switch {
 	case p.Every > 0 && p.Due == 0:
@@ -28,8 +28,8 @@ func NextDue(p fsm.Plan, after time.Time) (time.Time, error) {
 	return next, nil
 }
 
-// Closest returns the shortest time between two due times of a cron expression, at most a day. It checks as many due times
-// as fit into a day at an interval of least, up to a year ahead.
+// Closest returns the shortest gap between two due times of a cron expression, capped at a day. It checks 24h/least due
+// times, up to a year ahead.
 func Closest(cron string, after time.Time, least time.Duration) (time.Duration, error) {
 	closest := 24 * time.Hour
 	due, err := NextDue(fsm.Plan{Cron: cron}, after)
@@ -70,7 +70,7 @@ type planStatus struct {
 	block  uint32
 }
 
-// planStanding returns the state of a plan. head is for plans by blocks; 0 if unknown.
+// planStanding returns the state of a plan. head is for plans scheduled by blocks; 0 if unknown.
 func planStanding(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 	if p.Blocks != 0 {
 		fires := uint64(p.DueBlock) + uint64(due.Jitter(p.ID, int64(p.DueBlock), p.Jitter/chain.SlotMillis))
@@ -104,7 +104,7 @@ func planStanding(p fsm.Plan, now time.Time, head uint32) (planStatus, error) {
 	return d, nil
 }
 
-// late reports whether a plan is too late by a number of units, each of unit ms.
+// late reports whether a plan is too late. The delay is by * unit ms.
 func late(d planStatus, p fsm.Plan, by, unit int64) bool {
 	if p.Late > 0 {
 		return by > p.Late/unit

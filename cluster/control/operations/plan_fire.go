@@ -17,9 +17,9 @@ import (
 type fireInput struct {
 	planView
 	plan fsm.Plan
-	id   string // for a backup that the plan would start
+	id   string // id for the backup that the plan would start
 
-	limit time.Duration // of a step, if the plan has none
+	limit time.Duration // time limit per step, if the plan has none
 	retry *fsm.Task     // the failed task that is retried; nil for a new run
 }
 
@@ -27,7 +27,7 @@ type fireInput struct {
 // the state accepts only once, however many members propose it.
 //
 //   - While the plan's last operation runs, the plan waits. If the next due time comes first, this one is skipped.
-//   - A plan that is too late is skipped, or caught up on once.
+//   - A plan that is too late is skipped, or run once to catch up.
 //   - Near a window of ours, or while no member is fit, the plan waits until it is too late.
 //   - A failed operation is retried after a growing pause, if possible by another member.
 func planFire(in fireInput) (*fsm.FirePlan, string) {
@@ -73,7 +73,7 @@ func ExplainPlan(s *fsm.State, peers map[string]health.Peer, now time.Time, plan
 	return reason
 }
 
-// startWithRoom is start, but a backup also waits for room in the catalogue.
+// startWithRoom is like start, but a backup also waits for room in the catalogue.
 func (in fireInput) startWithRoom() (*fsm.StartOperation, string) {
 	start, reason := in.start()
 	if reason == "" && in.plan.Name == fsm.KindBackup && in.state.BackupRoom() <= 0 {
@@ -117,9 +117,9 @@ func (in fireInput) start() (*fsm.StartOperation, string) {
 	return start, reason
 }
 
-// backupToVerify returns the backup for a run of a verify plan, or "". The kinds take turns by the plan's count of
-// runs, which neither expired backups, failures nor other plans disturb. A retry stays with its run's turn. A kind
-// that rests passes its turn on.
+// backupToVerify returns the backup for a run of a verify plan, or "". The backup kinds alternate by the plan's run
+// count, which is unaffected by expired backups, failures or other plans. A retry keeps its run's kind. A kind that is
+// not due for verification yet is skipped.
 func (in fireInput) backupToVerify() string {
 	turn := in.plan.Count
 	if in.retry != nil {
@@ -139,8 +139,7 @@ func (in fireInput) backupToVerify() string {
 	return ""
 }
 
-// toVerify returns the backup of a kind to verify next: the newest one without such a verification, or else the one
-// whose last verification is the oldest.
+// toVerify returns the next backup of a kind to verify: the newest unverified one, or else the least recently verified.
 func toVerify(s *fsm.State, t fsm.Task, kind string) string {
 	best := fsm.Backup{}
 	verified := func(b fsm.Backup) int64 {

@@ -31,7 +31,7 @@ type refusedPlan struct {
 
 const (
 	fireAgain = time.Second      // how often a waiting plan is checked
-	putFirst  = 10 * time.Second // after a first refusal
+	putFirst  = 10 * time.Second // initial backoff after a refusal
 	putMost   = 5 * time.Minute
 )
 

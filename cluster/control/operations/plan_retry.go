@@ -16,7 +16,7 @@ const (
 	// defaultRetryWindow is how long after a failure the default retry may start. Much later, it would stop a node at
 	// a time of day that nobody has chosen.
 	defaultRetryWindow = time.Hour
-	// avoidTime is how long a plan prefers other members to one that has failed.
+	// avoidTime is how long a plan avoids a member that has failed.
 	avoidTime = 7 * 24 * time.Hour
 )
 
@@ -49,8 +49,8 @@ func (in fireInput) planRetry(last fsm.Operation) (*fsm.FirePlan, string) {
 	return &fsm.FirePlan{ID: p.ID, Due: p.Due, DueBlock: p.DueBlock, Try: p.Try, Again: true, Start: start}, ""
 }
 
-// defaultRetryBlocker returns why a retry that nobody has asked for must wait, or "". It never repeats the work on the
-// same member, and waits while the run has left a node unhealthy. It cannot tell why a silent member has gone.
+// defaultRetryBlocker returns why a default retry must wait, or "". Such a retry never runs on the same member, and
+// waits while the failed run has left a node unhealthy. A silent member does not block it, since the cause is unknown.
 func (in fireInput) defaultRetryBlocker(last fsm.Operation, next fsm.Task) string {
 	failed := last.Task.Member
 	if id, _, _ := in.choose(in.plan.Name, next); id == failed {

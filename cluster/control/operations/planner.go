@@ -42,7 +42,7 @@ type planView struct {
 	planInput
 	step   fsm.Step
 	best   chain.Slot
-	holder string // of the open lease; "" if there is none, or if the operation need not spare it
+	holder string // of the open lease; "" if there is none, or the operation may stop it
 
 	interrupts      bool // the operation may stop the only node
 	snapshotConsent bool // the operator accepts downtime for the local chain snapshot that is being planned

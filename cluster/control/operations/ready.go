@@ -11,9 +11,9 @@ import (
 	"roundtable/fsm"
 )
 
-// notReady waits for the problem that prevents stopping the next node. If the cause is a finished member that has become
-// unfit, that member is rolled back after the deadline. A node that needs a restore gets no time, since that restore
-// waits for this operation.
+// notReady waits out the problem that prevents stopping the next node. If the cause is a finished member that has
+// become unfit, that member is rolled back after the deadline. A node that needs a restore fails at once, since that
+// restore waits for this operation.
 func (p *rollPlan) notReady(reason, culprit string) decision {
 	d := p.waitUntil(p.planBy(), reason)
 	if slices.Contains(p.roll.Done, culprit) && p.alive(culprit) && p.peers[culprit].Report.Problems&health.NodeDamaged != 0 {
@@ -35,7 +35,8 @@ func (p *rollPlan) stopBlocker(target string, done []string) (reason, culprit st
 		if _, ok := p.state.Members[id]; !ok || id == target || isHeldReader(p.peers[id]) {
 			continue
 		}
-		if reason := p.unhealthyReason(id); reason != "" && !p.state.Unconfirmed(id) { // which gets no lease, however well it is
+		// An unconfirmed member never gets the lease, however healthy it is.
+		if reason := p.unhealthyReason(id); reason != "" && !p.state.Unconfirmed(id) {
 			how := "done"
 			if slices.Contains(p.roll.Undone, id) {
 				how = "rolled back"
@@ -95,13 +96,14 @@ func (p *planView) unfitReason(id string) string {
 	return control.Unfit(p.state, id, p.peers[id], p.best, p.at, true)
 }
 
-// unhealthyReason returns why a member's node is not synced and well, or "". It differs from fit only for a reader.
+// unhealthyReason returns why a member's node is not synced and healthy, or "". It differs from unfitReason only for a
+// reader.
 func (p *planView) unhealthyReason(id string) string {
 	return control.NodeUnfit(p.state, id, p.peers[id], p.best, p.at)
 }
 
-// isHeldReader reports whether a member is a reader that keeps its node stopped. Such a node could pass no health check,
-// and after the stop block that lasts.
+// isHeldReader reports whether a member is a reader that keeps its node stopped. Such a node cannot pass a health
+// check, and after the reader's stop block it never will.
 func isHeldReader(p health.Peer) bool {
 	return p.Alive && p.Report.Reader != nil && p.Report.Reader.Held != ""
 }
@@ -109,8 +111,8 @@ func isHeldReader(p health.Peer) bool {
 // alive reports whether a member's manager is alive, whatever its node's state.
 func (p *planView) alive(id string) bool { return p.absenceReason(id) == "" }
 
-// absenceReason returns why a member's manager does not count as alive; "" if it does. Reports from before this leader's time do
-// not count: a member that died together with the previous leader looks alive for another second.
+// absenceReason returns why a member's manager does not count as alive; "" if it does. Reports from before this
+// leadership do not count: a member that died together with the previous leader looks alive for another second.
 func (p *planView) absenceReason(id string) string {
 	peer := p.peers[id]
 	switch {
@@ -124,8 +126,8 @@ func (p *planView) absenceReason(id string) string {
 	return ""
 }
 
-// lostSince reports whether a member has let its lease run out since a moment. A failover takes less time than the last
-// report of a dead holder stays fresh.
+// lostSince reports whether a member has let its lease run out since it was last seen. A failover completes while a
+// dead holder's last report is still fresh.
 func (p *planView) lostSince(id string, seen time.Time) bool {
 	if len(p.state.Past) == 0 {
 		return false
@@ -141,8 +143,8 @@ func (p *rollPlan) thereNow(id string) bool {
 	return p.alive(id) && p.peers[id].Seen.UnixMilli() > max(p.step.Since, last.Ended)
 }
 
-// weakestFirst sorts members by their rank; the best candidate for production comes last. Only the others' way
-// to the chain comes after it, since the change may give them their own.
+// weakestFirst sorts members by rank, with the best candidate for production last. A member that is the others' only
+// link to the chain comes even later, since the change may give them links of their own.
 func (p *planView) weakestFirst(ids []string) []string {
 	var list []string
 	for _, c := range slices.Backward(control.Rank(p.state, p.peers, p.at, false)) {

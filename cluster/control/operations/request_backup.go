@@ -22,24 +22,24 @@ type BackupRequest struct {
 	Copies     string        // fsm.CopiesData or fsm.CopiesSnapshot
 	Member     string        // whose node to back up; "": the most suitable standby
 	Repository string        // "": the first one of BackupRunner.Repositories, or the only one in the cluster
-	Keep       time.Duration // lifetime; 0: only the retention expires it
+	Keep       time.Duration // lifetime; 0: left to the retention policy
 	Limit      time.Duration // for each step; 0: as configured
 	Queue      time.Duration // how long it may wait for another operation; 0: it is refused instead
 }
 
-// RestoreRequest requests to replace the data of a member's node by a backup.
+// RestoreRequest asks to replace the data of a member's node with a backup.
 type RestoreRequest struct {
 	Backup string
 	Member string
 	Limit  time.Duration
 	Queue  time.Duration
-	// ReplaceHistory replaces the node's logs even if the backup fits them, as a node on a wrong fork needs.
+	// ReplaceHistory replaces the node's logs even if the backup matches them. A node on a wrong fork needs this.
 	ReplaceHistory bool
 	// AcceptHistoryLoss allows a backup that does not fit the history of the node. ReplaceHistory implies it.
 	AcceptHistoryLoss bool
 }
 
-// VerifyRequest requests to check a backup.
+// VerifyRequest asks to check a backup.
 type VerifyRequest struct {
 	Backup string
 	Member string // member that reads it; "": the standby least needed for production
@@ -48,7 +48,7 @@ type VerifyRequest struct {
 	Queue  time.Duration
 }
 
-// SweepRequest requests to delete failed, expired and unreferenced data from a repository.
+// SweepRequest asks to delete failed, expired and unreferenced data from a repository.
 type SweepRequest struct {
 	Repository string
 	Member     string
@@ -57,7 +57,7 @@ type SweepRequest struct {
 	Queue      time.Duration
 }
 
-// ScanRequest requests to add a repository's unknown backups to the catalogue.
+// ScanRequest asks to add a repository's unknown backups to the catalogue.
 type ScanRequest struct {
 	Repository string
 	Member     string
@@ -128,9 +128,9 @@ func (m *Coordinator) startTask(ctx context.Context, kind string, t fsm.Task, li
 	return m.cluster.Propose(ctx, m.strictIf(limit, m.newTask(kind, t, queue)), key)
 }
 
-// checkTask refuses a backup operation that cannot start, and marks one that may interrupt a node without cover.
+// checkTask refuses a backup operation that cannot start, and marks one that may interrupt an irreplaceable node.
 func (m *Coordinator) checkTask(ctx context.Context, s *fsm.State, kind string, t *fsm.Task, mayQueue bool) error {
-	t.Downtime = kind == fsm.KindRestore && s.Cluster.NoProducer // whoever restores a node knows that it stops
+	t.Downtime = kind == fsm.KindRestore && s.Cluster.NoProducer // a restore implies consent to the stop
 	onlyProducer := t.Given && s.OnlyNode() == t.Member && m.lease.Holds(s.Lease)
 	if onlyProducer || kind == fsm.KindBackup && m.needsDowntime(s, *t) {
 		if err := m.askForDowntime(ctx, s, t.Member); err != nil {
@@ -244,7 +244,7 @@ func (m *Coordinator) backupID() string {
 }
 
 // cannotTask returns why no member can start a backup operation now, or "". Without a leader it returns "": the reports
-// are unreliable, and the error of the proposal names the members it asked. The state refuses unknown members.
+// are unreliable, and the proposal's error is more useful. Unknown members are left for the state to refuse.
 func (m *Coordinator) cannotTask(s *fsm.State, kind string, t fsm.Task) string {
 	if leader, _ := m.cluster.Leader(); leader == "" {
 		return ""

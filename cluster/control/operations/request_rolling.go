@@ -151,9 +151,9 @@ func (m *Coordinator) Rollout(ctx context.Context, limit, queue time.Duration, k
 // editTime is how long a member may take to notice and report an edited file.
 const editTime = 3 * time.Second
 
-// overlayRead returns the state once the members have reported on an overlay that was set a moment ago, or after
-// resolveTime. A rollout that started earlier would leave out those that are still reading it. If no change is
-// pending, it also waits for the report of a file that was saved just now.
+// overlayRead returns the state once the members have reported on a newly set overlay, or after resolveTime. A rollout
+// that started earlier would leave out those that are still reading it. If no change is pending, it also waits in case
+// a file has just been saved.
 func (m *Coordinator) overlayRead(ctx context.Context) *fsm.State {
 	ctx, cancel := context.WithTimeout(ctx, resolveTime)
 	defer cancel()
@@ -185,8 +185,8 @@ func (m *Coordinator) startRolling(
 	return m.cluster.Propose(ctx, m.strictIf(limit, c), key)
 }
 
-// mayRoll is cannotRoll with the cases that this member cannot judge left out. Without a leader the reports are
-// unreliable, and the error of the proposal names the members it asked. The state refuses unknown members.
+// mayRoll is like cannotRoll, but skips the cases that this member cannot judge. Without a leader the reports are
+// unreliable, and the proposal's error is more useful. Unknown members are left for the state to refuse.
 func (m *Coordinator) mayRoll(s *fsm.State, roll *fsm.Roll) string {
 	members := roll.Members
 	if leader, _ := m.cluster.Leader(); leader == "" {
@@ -232,7 +232,7 @@ func (p *planView) cannotRoll(members []string) string {
 		return "the reader of " + members[i] + " keeps its node stopped"
 	}
 	if id := p.firstUnique(members); id != "" && !p.acceptsLoss(id) {
-		return p.endsService(id) + "; to accept that, run: roundtable rollout --yes" // admitRoll asks a request itself
+		return p.endsService(id) + "; to accept that, run: roundtable rollout --yes" // for requests, see admitRoll
 	}
 	if !slices.ContainsFunc(members, func(id string) bool { return p.state.Members[id].Relay && !p.peers[id].Serves() }) {
 		for _, id := range members { // otherwise the broken node goes first, and may then cover for the others

@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// SnapshotRestores returns the way to restore this member's node from a file or URL.
+// SnapshotRestores returns the interface for restoring this member's node from a file or URL.
 func (m *Coordinator) SnapshotRestores() capability.SnapshotRestores { return m.given }
 
 // Start implements capability.SnapshotRestores.
@@ -27,7 +27,7 @@ func (c *givenRestores) Start(ctx context.Context, r capability.SnapshotRestore,
 	return c.cluster.Propose(ctx, c.strictIf(r.Limit, c.newTask(fsm.KindRestore, t, r.Queue)), key)
 }
 
-// task returns the part of a request that the cluster may know.
+// task returns the part of a request that may be replicated.
 func (c *givenRestores) task(r capability.SnapshotRestore) fsm.Task {
 	return fsm.Task{
 		Given: true, Member: c.id, Backup: c.backupID(), Limit: c.taskTime(fsm.KindRestore, r.Limit).Milliseconds(),
@@ -35,7 +35,7 @@ func (c *givenRestores) task(r capability.SnapshotRestore) fsm.Task {
 	}
 }
 
-// keepSource stores the other part on this member, or refuses the request.
+// keepSource stores the snapshot's source on this member, or refuses the request.
 func (c *givenRestores) keepSource(t fsm.Task, r capability.SnapshotRestore) error {
 	var err error
 	switch o := c.Local(); {
@@ -53,7 +53,7 @@ func (c *givenRestores) keepSource(t fsm.Task, r capability.SnapshotRestore) err
 	return nil
 }
 
-// uses reports whether a restore that is not in the state needs the files with an id.
+// uses reports whether a restore that is not in the state needs the files with this id.
 func (c *givenRestores) uses(id string) bool {
 	_, proposing := c.proposing.Load(id)
 	o := c.Local()

@@ -17,9 +17,9 @@ import (
 	"roundtable/logkey"
 )
 
-// Without a majority nothing can be committed, so a member restores a given snapshot by itself. Such a local restore has
-// the steps of a committed one, and is recorded as an operation in the member's home, from which the next process goes on.
-// Its id is the time of its start in Unix ms, which no index of the log reaches.
+// Without a majority nothing can be committed, so a member restores a given snapshot by itself. Such a local restore
+// has the same steps as a committed one. It is saved as an operation in the member's home, so that the next process can
+// resume it. Its id is its start time in Unix ms, which no log index reaches.
 
 // givenRestores implements capability.SnapshotRestores.
 type givenRestores struct {
@@ -31,7 +31,7 @@ type givenRestores struct {
 
 	mu     sync.Mutex
 	local  fsm.Operation           // the last local restore; see editPart
-	cancel context.CancelCauseFunc // of its run; nil before the first
+	cancel context.CancelCauseFunc // cancels its run; nil before the first
 }
 
 func newGivenRestores(m *Coordinator) *givenRestores {
@@ -135,7 +135,7 @@ func (c *givenRestores) run(ctx context.Context) {
 		if o := c.Local(); o.Outcome == fsm.Running {
 			err := c.restore(ctx)
 			if ctx.Err() != nil {
-				return // the next process goes on
+				return // the next process resumes it
 			}
 			c.finish(err)
 		}
@@ -185,8 +185,8 @@ func (c *givenRestores) restore(ctx context.Context) error {
 	return c.replace(ctx, limited, t)
 }
 
-// limited returns a context that ends at the restore's deadline, or when an operator cancels it. Meanwhile, the node's
-// work on its start counts as progress.
+// limited returns a context that ends at the restore's deadline, or when an operator cancels it. The node's startup
+// work counts as progress.
 func (c *givenRestores) limited(ctx context.Context) (_ context.Context, end func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	c.mu.Lock()

@@ -14,9 +14,10 @@ import (
 	"roundtable/internal/lib/backoff"
 )
 
-// retentionController expires backups that have reached their end or that a repository's retention does not keep. It runs
-// on every member with repositories, and one member acts for each repository (keeper): the leader may be a witness or lack
-// that repository. Even if two members act at once, the state keeps the newest done backup of each sort.
+// retentionController expires backups that are past their expiry time or that a repository's retention policy does not
+// keep. It runs on every member with repositories, since the leader may be a witness or lack that repository. One
+// member acts for each repository (retentionMember). Even if two act at once, the state keeps the newest completed
+// backup of each kind.
 type retentionController struct {
 	*Coordinator
 }
@@ -62,8 +63,8 @@ func retentionMember(s *fsm.State, peers map[string]health.Peer, leader, reposit
 	return ""
 }
 
-// planRetention returns the backups of a repository to expire; expired is the repository's retention. It skips the newest
-// of each sort and those that are pinned or in use, which the state would refuse.
+// planRetention returns the backups of a repository to expire; expired is its retention policy. It skips the newest of
+// each kind and those that are pinned or in use, which the state would refuse.
 func planRetention(s *fsm.State, repository string, expired func(string, []fsm.Backup, time.Time) []string, now time.Time) []fsm.ExpireBackup {
 	var done []fsm.Backup
 	for _, id := range slices.Sorted(maps.Keys(s.Backups)) {

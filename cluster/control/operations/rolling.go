@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// Time limits of the steps that no member's own limit bounds.
+// Time limits for the steps that have no per-member limit.
 const (
 	planTime     = fsm.PlanTime * time.Millisecond
 	stageTime    = time.Hour        // a slow download
@@ -26,10 +26,10 @@ const (
 	handOverTries = 3
 	claimTime     = 5 * time.Second  // a member that got production this recently keeps it
 	hearTime      = 10 * time.Second // a new leader fails nothing before all members had time to report
-	// armBlocks is how long before a hard fork the nodes get the order to stop at its block. From then on no other
+	// armBlocks is how many blocks before a hard fork the nodes are told to pause at its block. From then on no other
 	// operation starts.
 	armBlocks = 600
-	// lateBlocks is how long before the hard fork it is too late for that order.
+	// lateBlocks is how close to the hard fork it becomes too late for that.
 	lateBlocks = 20
 )
 
@@ -42,9 +42,9 @@ type rollPlan struct {
 // planRolling decides the next step of a rolling operation. It depends only on its input, so every leader decides the
 // same:
 //
-//   - A members' step lasts until all its parts have ended or its deadline has passed.
-//   - Then the next member follows as soon as ready allows its node to stop. Standbys come first, the weakest candidate
-//     before the others. Before the holder's turn, production is handed over.
+//   - A step that members do lasts until all its parts have ended or its deadline has passed.
+//   - The next member follows as soon as its node may stop (ready.go). Standbys come first, starting with the weakest
+//     candidate. Before the holder's turn, production is handed over.
 //   - The last good node waits until another one has proved itself with the change (rolling_stability.go), if
 //     possible as the holder (rolling_trial.go).
 //   - A failure or a later crash is rolled back if there is anything to roll back, and ends the operation.
@@ -213,7 +213,7 @@ func (p *rollPlan) planRunningStep() decision {
 			at = append(at, part.Member)
 		}
 	}
-	// The member got the lease while the order to stop was on its way: it waits until production has moved on.
+	// The member got the lease just as its step began, so it waits until production has moved on.
 	if len(at) == 1 && at[0] == p.holder && opstep.Of(p.step.Name).RollsOne() {
 		if failed, _ := p.failedHandoffTargets(); len(failed) < handOverTries {
 			if to := p.successor(failed, nil); to != "" {
@@ -262,7 +262,8 @@ func (p *rollPlan) next() decision {
 	if p.holder == "" && !p.needsNoHolder() {
 		return p.waitUntil(p.planBy(), "nobody holds the lease")
 	}
-	if i := slices.IndexFunc(left, func(id string) bool { return !p.alive(id) }); i >= 0 { // it would fail there later, so stop no other node for this operation
+	// The operation would fail at that member later, so do not stop any other node.
+	if i := slices.IndexFunc(left, func(id string) bool { return !p.alive(id) }); i >= 0 {
 		return p.waitUntil(p.planBy(), left[i]+" "+p.absenceReason(left[i]))
 	}
 	standbys := p.weakestFirst(slices.DeleteFunc(slices.Clone(left), func(id string) bool { return id == p.holder }))

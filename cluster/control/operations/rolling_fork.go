@@ -23,7 +23,7 @@ func (p *planView) bestNum() uint32 {
 	return best
 }
 
-// planFork starts the hard fork once all nodes have the order to stop there.
+// planFork starts the hard fork once all nodes are set to pause at its block.
 func (p *rollPlan) planFork(fault string) decision {
 	at, head := p.roll.Upgrade.AtBlock, p.bestNum()
 	switch {

@@ -85,7 +85,7 @@ func (p *rollPlan) moveProduction(preferred []string) decision {
 	case reason != "":
 		return p.waitUntil(p.planBy(), reason)
 	case to == "" && p.millis() < p.step.Since+control.Fresh.Milliseconds() && p.bestStandby() != "":
-		return p.wait("no standby can take over: none has reported yet") // usual, so it is not shown as a problem
+		return p.wait("no standby can take over: none has reported yet") // normal, so not shown as a problem
 	case to == "":
 		return p.waitUntil(p.planBy(), "no standby can take over: "+
 			cmp.Or(control.Reasons(control.Rank(p.state, p.peers, p.at, false)), "none has reported yet"))
@@ -134,8 +134,8 @@ func (p *rollPlan) endOnLast() decision {
 // handBackTime is how long a finished operation waits for the preferred member, within the time for planning a step.
 const handBackTime = 20 * time.Second
 
-// handBack ends a finished operation. If that has taken production from a member of a higher priority, it first gives
-// it back. One attempt is enough, since nothing is wrong where production is.
+// handBack ends a finished operation. If the operation took production from a higher-priority member, it first gives it
+// back. One attempt is enough, since production is fine where it is.
 func (p *rollPlan) handBack() decision {
 	to := p.displacedHolder()
 	if to == "" || p.state.Members[to].Priority <= p.state.Members[p.holder].Priority || !mayFailOver(p.state.Members[to]) {

@@ -12,8 +12,8 @@ import (
 // linksTime is how long a member gets to report the p2p peers of its restarted node.
 const linksTime = 10 * time.Second
 
-// peersBlocker returns why the p2p peers of a finished member allow no further stop, or "". Its health proves nothing
-// about them, because it also gets blocks from the other members. blamed is set if its new configuration is the cause.
+// peersBlocker returns why a finished member's p2p peers prevent the next stop, or "". Its health proves nothing about
+// them, because it also gets blocks from the other members. blamed is set if its new configuration is the cause.
 func (p *rollPlan) peersBlocker(id string) (reason string, blamed bool) {
 	switch r := p.peers[id].Report.Reach; {
 	case r == nil || p.roll.Fault != "":
@@ -26,13 +26,14 @@ func (p *rollPlan) peersBlocker(id string) (reason string, blamed bool) {
 	return "", false
 }
 
-// noBlockTime is the age of a head from which a node's health check takes the chain for halted.
+// noBlockTime is the head age at which a node's health check considers the chain halted.
 const noBlockTime = 20 * time.Second
 
 var errBlocksEnded = errors.New("no member has had a block since its node stopped: check the new p2p-peer-address")
 
-// blocksEndedWith reports whether the last block came while a rollout restarted this node. That looks like a halted
-// chain, but more likely the node was the last way to it, and the peers that are left get their blocks only from us.
+// blocksEndedWith reports whether the last block arrived while a rollout was restarting this node. That looks like a
+// halted chain, but more likely the node was our last link to it, and its remaining peers get their blocks only from
+// us.
 func blocksEndedWith(o fsm.Operation, n control.NodeView, now time.Time) bool {
 	head := time.UnixMilli(n.Head.Slot.UnixMilli())
 	duringRestart := head.UnixMilli() > o.Current().Since && head.Before(n.Started.Add(time.Second))

@@ -24,7 +24,8 @@ func (p *rollPlan) firstSnapshot() decision {
 }
 
 // relieveHolder moves production so that the holder can take a chain snapshot, and fails the upgrade if that is not
-// possible by the deadline. The upgrade locks nothing yet, so the handoff is not its child but an operation of its own.
+// possible by the deadline. The upgrade is not disruptive yet, so the handoff is a separate operation rather than its
+// child.
 func (p *rollPlan) relieveHolder(deadline int64) decision {
 	var tried []string
 	for _, o := range p.state.Operations {

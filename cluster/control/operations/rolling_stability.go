@@ -11,15 +11,15 @@ import (
 	"roundtable/meter"
 )
 
-// A change proves itself before it takes the last good node. The rule goes by the members' reports and not by the
-// operation's own members, so it also holds for a change that arrives in several operations.
+// A change must prove itself before it is applied to the last good node. The rule uses the members' reports rather than
+// the operation's member list, so it also holds for a change that is spread over several operations.
 
 const (
 	// haltedSlots is the age of the best head at which the chain counts as halted: 20 s, as in a node's health check.
 	haltedSlots chain.Slot = 40
 	// longestProof bounds the wait for nodes that are restarted again and again, and so never finish their proof.
 	longestProof = time.Hour
-	// revertGap is the time that an upgrade leaves wrongVersionController to start a restart.
+	// revertGap is how long an upgrade waits for wrongVersionController to start a restart.
 	revertGap = 5 * wrongTime
 )
 
@@ -37,8 +37,9 @@ func (p *rollPlan) crashOf(id string) string {
 	return ""
 }
 
-// refusedElsewhere returns why a rollout stops for the failure of an earlier one, or "". Its overlay was discarded since
-// it began or, if it is automatic, the file of a member outside it was refused: its own may have the same mistake.
+// refusedElsewhere returns why a rollout stops because an earlier one failed, or "". Either its overlay has been
+// discarded since it began, or it is automatic and another member's file was refused: its own files may have the same
+// mistake.
 func (p *rollPlan) refusedElsewhere() string {
 	if p.op.Kind != fsm.KindRollout {
 		return ""
@@ -52,8 +53,8 @@ func (p *rollPlan) refusedElsewhere() string {
 	return ""
 }
 
-// awaitedRevert returns a standby that should leave a refused configuration before a staged upgrade goes on; "" if there
-// is none. Once the upgrade stops nodes, no restart can begin until it has ended.
+// awaitedRevert returns a standby that should revert a refused configuration before a staged upgrade continues; "" if
+// there is none. Once the upgrade stops nodes, no restart can begin until it has ended.
 func (p *rollPlan) awaitedRevert() string {
 	idleSince := max(p.lastReport(), p.since.UnixMilli())
 	for _, o := range p.state.Operations {
@@ -84,7 +85,8 @@ func revertFailed(s *fsm.State, id string) bool {
 	return false
 }
 
-// noteCrash puts a reported crash into the log, where it outlasts its member. Before entry version 9 the report has to do.
+// noteCrash records a reported crash in the log, so that it is known even if the member dies. Before entry version 9,
+// only the report has it.
 func (p *rollPlan) noteCrash() (d decision, ok bool) {
 	for _, id := range p.roll.Done {
 		if p.op.Kind == fsm.KindRestart { // it has nothing to roll back, so a verdict is enough
@@ -128,8 +130,8 @@ func (p *planView) changes(id string) bool {
 	return p.peers[id].Report.Stability.Replaced
 }
 
-// forgottenHost returns a reason if a restart would take the target off the program to which it has just brought another
-// member. That happens if the operator goes back to the old package on all hosts but one.
+// forgottenHost returns a reason if a restart would move the target off the program that it has just started on another
+// member. That happens if the operator reinstalls the old package on all hosts but one.
 func (p *rollPlan) forgottenHost(target string) string {
 	own := p.peers[target].Report.Stability
 	for _, id := range p.roll.Done {
@@ -144,7 +146,7 @@ func (p *rollPlan) forgottenHost(target string) string {
 
 func (p *rollPlan) halted() bool { return p.best+haltedSlots <= p.slot() }
 
-// awaitsFix reports whether the change may be the cure for a halted chain. A halt during the trial counts only after a
+// awaitsFix reports whether the change may be the fix for a halted chain. A halt during the trial counts only after a
 // round and a minute, since it is more likely that a few producers have missed their turn.
 func (p *rollPlan) awaitsFix() bool {
 	duringTrial := len(p.roll.Done) > 0 && p.step.Name == fsm.StepHandOver
@@ -152,8 +154,8 @@ func (p *rollPlan) awaitsFix() bool {
 	return p.halted() && (!duringTrial || p.best.UnixMilli() < p.op.Started || p.best+patience <= p.slot())
 }
 
-// worthSparing reports whether the operation would change a good node. Nothing is gained by waiting if the target is no
-// good itself, or if the chain has halted.
+// worthSparing reports whether the operation would change a good node. Waiting gains nothing if the target is itself
+// broken, or if the chain has halted.
 func (p *rollPlan) worthSparing(target string) bool {
 	own := p.peers[target].Report // a running node counts as good, since a moment of overload must not end the wait
 	good := own.Node == "running" && !p.down(target) && !own.Stability.Failing()
@@ -206,14 +208,15 @@ func (p *rollPlan) awaitProof(target string) (d decision, waits bool) {
 	return p.waitForProof(reason), true
 }
 
-// waitForProof is waitUntil for a reason that the progress display shows.
+// waitForProof is like waitUntil, and shows the reason in the progress display.
 func (p *rollPlan) waitForProof(reason string) decision {
 	d := p.waitUntil(p.planBy(), reason)
 	d.proof = d.wait == reason
 	return d
 }
 
-// ProofWait says that a running operation waits for a node to prove itself; "" if it does not. Any member can tell.
+// ProofWait describes a running operation's wait for a node to prove itself; "" if there is none. It works on any
+// member.
 func ProofWait(s *fsm.State, o fsm.Operation, peers map[string]health.Peer, now time.Time) string {
 	if !o.Rolling() || o.Outcome != fsm.Running {
 		return ""

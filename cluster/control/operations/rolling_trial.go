@@ -16,7 +16,7 @@ import (
 const (
 	// trialRounds is how many rounds of the schedule a signed window may take, including the handoff.
 	trialRounds = 4
-	// explainTime is how long a member gets to report what has cost it the lease.
+	// explainTime is how long a member gets to report why it lost the lease.
 	explainTime = 5 * time.Second
 )
 
@@ -40,7 +40,7 @@ func (p *rollPlan) needsWindow(target string) bool {
 }
 
 // signedBefore is false if the target's own node missed the last two windows before the trial. The change may then be
-// the cure, or at least cannot be blamed.
+// the fix, or at least cannot be blamed.
 func (p *rollPlan) signedBefore(target string) bool {
 	before := slices.DeleteFunc(slices.Clone(p.state.Round.Windows), func(w fsm.Window) bool {
 		return p.step.Name == fsm.StepHandOver && w.First.UnixMilli() >= p.step.Since
@@ -100,7 +100,7 @@ func (p *rollPlan) isOnTrial(id string) bool {
 }
 
 // judgeTrial fails the operation if a changed node has failed as the holder. A single failover that leaves the node
-// well is more likely the fault of its host or the network, and only starts the trial again.
+// healthy is more likely the fault of its host or the network, and only restarts the trial.
 func (p *rollPlan) judgeTrial() (d decision, ok bool) {
 	if v := p.roll.Verdict; v != nil {
 		return p.undo(v.Reason), true
@@ -144,7 +144,8 @@ func (p *rollPlan) unchangedSuffers(spared string) bool {
 	return !p.signedBefore(spared) || haltedByOthers || lacksVotes
 }
 
-// windowFault returns a changed member that has kept the lease although its blocks are missing, and describes that.
+// windowFault returns a changed member that has kept the lease although its blocks are missing, and describes the
+// fault.
 func (p *rollPlan) windowFault() (id, fault string) {
 	for _, w := range trial.Windows(p.state, p.step.Since) {
 		if holder := trial.HolderOf(p.state, w); !trial.Signed(w) && p.isOnTrial(holder) {
@@ -163,7 +164,7 @@ func (p *rollPlan) blame(id, fault string) decision {
 	if ok {
 		return d
 	}
-	p.roll.Verdict = &d.verdict.Verdict // below entry version 10, each look has to find it again
+	p.roll.Verdict = &d.verdict.Verdict // below entry version 10, each run must derive it again
 	return p.undo(p.roll.Verdict.Reason)
 }
 

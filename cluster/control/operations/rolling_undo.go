@@ -12,14 +12,14 @@ import (
 // undo rolls members back: first the failed ones, then, if requested, the finished ones, the holder last. fault is the
 // reason if no rollback has started yet.
 func (p *rollPlan) undo(fault string) decision {
-	if p.op.Kind == fsm.KindRestart { // only the operator can put a replaced program back
+	if p.op.Kind == fsm.KindRestart { // only the operator can restore a replaced program
 		if p.roll.Verdict != nil || p.crashFault() != "" {
 			fault += "; to go back, install the previous package on every host, and repeat the rolling restart"
 		}
 		return p.finish(fsm.Failed, fault)
 	}
 	first, gone := p.failing(), []string(nil)
-	if p.millis() > p.since.Add(hearTime).UnixMilli() { // the state corrects a member that is gone when it returns
+	if p.millis() > p.since.Add(hearTime).UnixMilli() { // an absent member is rolled back when it returns
 		gone = slices.DeleteFunc(slices.Clone(first), p.alive)
 		first = slices.DeleteFunc(slices.Clone(first), func(id string) bool { return slices.Contains(gone, id) })
 	}
@@ -94,7 +94,7 @@ func (p *rollPlan) failing() []string {
 // planAfterRollback continues after a rollback, or ends the operation if that failed.
 func (p *rollPlan) planAfterRollback(fault string) decision {
 	switch {
-	case fault == "" && p.op.Kind == fsm.KindRollout: // the state sends other crashed members back when it ends
+	case fault == "" && p.op.Kind == fsm.KindRollout: // the state reverts other crashed members at the end
 		return p.finish(fsm.Failed, p.summary())
 	case fault == "":
 		return p.undo("")

@@ -27,8 +27,8 @@ const (
 	// each further one.
 	rolloutAgain = 10 * time.Second
 	rolloutMost  = 10 * time.Minute
-	// manyRollouts automatic rollouts to a member within an hour suggest a generator that writes the current time into the
-	// configuration. From then on there is one per rolloutRest.
+	// manyRollouts automatic rollouts to one member within an hour suggest a generator that writes a timestamp into the
+	// configuration. After that, only one is allowed per rolloutRest.
 	manyRollouts = 4
 	rolloutRest  = 10 * time.Minute
 )
@@ -37,12 +37,12 @@ const (
 type rolloutController struct {
 	*Coordinator
 	offers map[string]string
-	since  time.Time // since when they are unchanged
+	since  time.Time // when the offers last changed
 }
 
 func (*rolloutController) Name() string { return "rollout" }
 
-// Reconcile starts the rollout of planRollout, once the crashes that would rule it out are in the log.
+// Reconcile starts the rollout that planRollout returns, after logging any crashes that would rule it out.
 func (c *rolloutController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	now, peers := c.now(), c.cluster.Peers()
 	view := newPlanView(planInput{state: s, peers: peers, at: now})
@@ -143,14 +143,15 @@ func failedOffer(s *fsm.State) string {
 }
 
 // failedTrial reports whether a rollout's configuration has failed in production. A cluster that cannot store a verdict
-// assumes one after any failure in that step, since another try may cost slots.
+// assumes one after any failure in the handover step, since another try may cost slots.
 func failedTrial(s *fsm.State, o fsm.Operation) bool {
 	atHandOver := o.Outcome == fsm.Failed && len(o.Steps) > 0 && o.Steps[len(o.Steps)-1].Name == fsm.StepHandOver
 	return o.Roll.Verdict != nil && o.Outcome != fsm.Running || atHandOver && s.Understood(fsm.FailTrial{}) != nil
 }
 
-// stillCounts reports whether the outcome of a rollout applies to what a member offers now. An operator who sets an
-// overlay asks for another try. A discarded overlay does not, although it brings earlier configurations back.
+// stillCounts reports whether the outcome of a rollout applies to what a member offers now. Setting a new overlay
+// resets it, as a request to try again. Discarding an overlay does not, although that brings earlier configurations
+// back.
 func stillCounts(s *fsm.State, o fsm.Operation, member string) bool {
 	return o.ID >= s.Cluster.Overlaid || s.Homes[member].Runs.Overlaid == s.Cluster.Overlaid && discardedBy(s) != 0
 }
@@ -214,7 +215,8 @@ func (m *Coordinator) limit(asked time.Duration) time.Duration {
 	return defaultLimit
 }
 
-// runsWrong reports whether a member runs the wrong version or configuration because an operation ended while it was away.
+// runsWrong reports whether a member runs the wrong version or configuration because an operation ended while it was
+// down.
 func runsWrong(want fsm.Home, runs fsm.Runs) bool {
 	return want.Tag != "" && runs.Tag != want.Tag || mustRevert(want, runs.Config)
 }
@@ -228,7 +230,7 @@ func mustRevert(want fsm.Home, config string) bool {
 // It runs only while this member leads.
 type wrongVersionController struct {
 	*Coordinator
-	since map[string]time.Time // since when a member runs the wrong one
+	since map[string]time.Time // when each member was first seen running the wrong one
 	next  map[string]time.Time // earliest time of the next attempt
 	tries map[string]int
 }

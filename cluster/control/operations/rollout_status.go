@@ -26,14 +26,15 @@ const readTime = 10 * time.Second
 // RolloutStatus says whether the nodes run the configurations that they should, and if not, why.
 type RolloutStatus struct {
 	State     string
-	Reason    string // unless it is applied or running
+	Reason    string // empty if applied or running
 	Operation uint64 // the rollout that is running or has failed
 
 	// Discarded is the rollout whose failure restored the previous overlay, until an operator sets another one; 0: none.
 	Discarded uint64
 }
 
-// StatusOfRollout judges by the members' own reports. A member that has not reported on the overlay does not have it.
+// StatusOfRollout derives the status from the members' reports. A member that has not reported on the overlay counts as
+// lacking it.
 func StatusOfRollout(s *fsm.State, peers map[string]health.Peer, now time.Time) RolloutStatus {
 	p := newPlanView(planInput{state: s, peers: peers, at: now})
 	status := p.rolloutStatus()
@@ -53,7 +54,7 @@ func (p *planView) rolloutStatus() RolloutStatus {
 	if offers := withoutUnique(p.state, p.peers, planRollout(p.state, p.peers, p.at)); len(offers) > 0 {
 		members := slices.Sorted(maps.Keys(offers))
 		switch reason := p.cannotRoll(members); {
-		case reason != "" && p.holder == "" && !p.longWithoutLease(): // in seconds, it is either a failover or an outage
+		case reason != "" && p.holder == "" && !p.longWithoutLease(): // soon either a failover or an outage
 			return RolloutStatus{State: RolloutDue, Reason: reason}
 		case reason != "":
 			return RolloutStatus{State: RolloutBlocked, Reason: reason}
@@ -81,7 +82,7 @@ func (p *planView) rolloutStatus() RolloutStatus {
 // rolloutOrder ranks the members' states; the last one that occurs is the cluster's.
 var rolloutOrder = []string{RolloutApplied, RolloutBlocked, RolloutFailed, RolloutDue}
 
-// memberRollout returns the status of a member for which planRollout has nothing.
+// memberRollout returns the status of a member that planRollout has left out.
 func (p *planView) memberRollout(id string) RolloutStatus {
 	s, runs := p.state, p.state.Homes[id].Runs
 	blocked := func(format string, args ...any) RolloutStatus {
@@ -138,7 +139,7 @@ func (p *planView) readingOverlay() []string {
 	})
 }
 
-// overlayEvent returns the line of the history for the last change of the overlay, if it is of one of the kinds.
+// overlayEvent returns the history line for the last overlay change, if it has one of these kinds.
 func overlayEvent(s *fsm.State, kinds ...string) (fsm.Event, bool) {
 	for _, e := range slices.Backward(s.History) {
 		if e.Index == s.Cluster.Overlaid && slices.Contains(kinds, e.Kind) {
@@ -150,7 +151,7 @@ func overlayEvent(s *fsm.State, kinds ...string) (fsm.Event, bool) {
 
 // discardedBy returns the rollout whose failure was the last change of the overlay; 0 if an operator changed it last.
 func discardedBy(s *fsm.State) uint64 {
-	_, inHistory := overlayEvent(s, "cluster.overlay") // before entry version 9, nothing else tells
+	_, inHistory := overlayEvent(s, "cluster.overlay") // the only record before entry version 9
 	for _, o := range slices.Backward(s.Remembered()) {
 		if o.Kind == fsm.KindRollout && o.ID < s.Cluster.Overlaid && o.Roll.Overlaid != 0 && o.Outcome != fsm.Running &&
 			(inHistory || o.Roll.Discarded == s.Cluster.Overlaid) {
@@ -160,7 +161,7 @@ func discardedBy(s *fsm.State) uint64 {
 	return 0
 }
 
-// lastConfigAlarm returns what a member last said about its configuration, as the end of a sentence.
+// lastConfigAlarm returns a member's last configuration alarm, formatted as a message suffix.
 func lastConfigAlarm(s *fsm.State, id string) string {
 	for _, e := range slices.Backward(s.History) {
 		if e.Kind == "alarm.config" && e.Subject == id {

@@ -72,8 +72,8 @@ func (p *planView) acceptsLoss(id string) bool {
 	return p.snapshotConsent
 }
 
-// costOfPlan says what a plan's backups would interrupt, if only relays without cover can make them; otherwise "". It
-// ignores who is in service now, since the plan runs later.
+// costOfPlan describes what a plan's backups would interrupt, if only irreplaceable relays can make them; otherwise "".
+// It ignores who is in service now, since the plan runs later.
 func (p *planView) costOfPlan(t fsm.Task) (cost string) {
 	for _, id := range p.state.MemberIDs() {
 		if t.Member != "" && t.Member != id || !p.state.Members[id].HasNode() || p.lacksRepository(id, t.Repository) {
@@ -87,7 +87,7 @@ func (p *planView) costOfPlan(t fsm.Task) (cost string) {
 	return cost
 }
 
-// firstUnique returns the first of some members that serves, and that no other member could cover for; or "".
+// firstUnique returns the first of the members that is serving and irreplaceable, or "".
 func (p *planView) firstUnique(members []string) string {
 	for _, id := range members {
 		if p.peers[id].Serves() && p.unique(id) != "" {
@@ -97,7 +97,7 @@ func (p *planView) firstUnique(members []string) string {
 	return ""
 }
 
-// withoutUnique takes the relays that need an operator's consent out of an automatic rollout, so that they do not hold
+// withoutUnique removes the relays that need an operator's consent from an automatic rollout, so that they do not hold
 // up the others. If only such relays are left, they stay, and the rollout's refusal says why.
 func withoutUnique(s *fsm.State, peers map[string]health.Peer, offers map[string]string) map[string]string {
 	covered := maps.Clone(offers)
@@ -112,7 +112,7 @@ func withoutUnique(s *fsm.State, peers map[string]health.Peer, offers map[string
 // not refused. A longer outage has another cause, which the operation's result then names.
 const reopenTime = 10 * time.Second
 
-// closedRelay finds the relays that the operation has worked on and that do not serve yet, and returns the latest work.
+// closedRelay returns the operation's most recent part on a relay that is not serving again yet.
 func (p *planView) closedRelay() (last fsm.Part, found bool) {
 	for _, step := range p.op.Steps {
 		for _, part := range step.Parts {

@@ -14,8 +14,8 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// Nodes stand still one at a time, whether for a stop, a backup or a local chain snapshot. This file has the decisions;
-// standstill_member.go carries them out.
+// Only one node at a time may be halted, whether for a stop, a backup or a local chain snapshot. This file has the
+// decisions; standstill_member.go carries them out.
 
 // takingTurns delays a decision that would halt a second node, or move production while one is halted.
 func takingTurns(in planInput, d decision) decision {
@@ -38,7 +38,7 @@ func takingTurns(in planInput, d decision) decision {
 			return p.waitBecause("%s %d must finish first", o.Kind, o.ID)
 		}
 	}
-	advances := p.op.Roll != nil && p.op.Roll.Fault == "" && d.turn.Fault == "" // so a handoff is for the holder's stop
+	advances := p.op.Roll != nil && p.op.Roll.Fault == "" && d.turn.Fault == "" // so a handoff precedes a stop
 	if reason := p.indispensable(id); reason != "" && (d.turn.Step != fsm.StepHandOver || advances) {
 		return p.waitUntil(min(p.op.Deadline, max(p.step.Since, p.lastReport())+silenceLimit.Milliseconds()), reason)
 	}
@@ -51,10 +51,11 @@ func takingTurns(in planInput, d decision) decision {
 	return d
 }
 
-// indispensable returns a reason if a member's node is the last that serves, or the others' way to the chain; or "".
+// indispensable returns a reason if a member's node is the last one serving, or the others' only link to the chain; or
+// "".
 func (p *planView) indispensable(id string) string { return cmp.Or(p.cutsOff(id), p.endsService(id)) }
 
-// cutsOff returns a reason if a member's node is the others' way to the chain; or "".
+// cutsOff returns a reason if a member's node is the others' only link to the chain; or "".
 func (p *planView) cutsOff(id string) string {
 	c := hostloss.Cluster{State: p.state, Peers: p.peers, Candidates: control.Rank(p.state, p.peers, p.at, false)}
 	if risk := hostloss.Warning(c.Without(id), hostloss.Chain); risk != "" {
@@ -102,14 +103,14 @@ func (p *planView) afterSnapshots() int64 {
 	return ended + fsm.PlanTime
 }
 
-// starting reports whether a member's node is starting, or catching up afterwards. A rebuild is not planned, but
-// whatever is planned waits for it.
+// starting reports whether a member's node is starting, or catching up afterwards. Planned work waits for an unplanned
+// rebuild.
 func (p *planView) starting(id string) bool {
 	r := p.peers[id].Report
 	return p.alive(id) && (r.Node == "starting" || r.Working)
 }
 
-// standbys returns the members besides one and the holder that a failover could choose now, best first.
+// standbys returns the members that a failover could choose now, best first, except the holder and besides.
 func (p *planView) standbys(besides string) (ids []string) {
 	for _, c := range control.Rank(p.state, p.peers, p.at, false) {
 		if c.Fit && c.ID != besides && c.ID != p.holder {
@@ -136,15 +137,15 @@ func (p *planView) expectsStandby(id string, expected func(id string) bool) bool
 const (
 	// snapshotStartDelay lets the nodes settle after a start.
 	snapshotStartDelay = time.Minute
-	// briefSnapshot is the duration below which a snapshot is not worth a new finalizer key, or a member's fitness.
+	// briefSnapshot is the duration below which a snapshot needs no finalizer key switch, and leaves the member fit.
 	briefSnapshot = time.Second
 	// turnGap is the head start that each member has over the next one when a turn has ended.
 	turnGap = 2 * time.Second
-	// clockTurn is the length of turns that go by the clock, because the log cannot have them.
+	// clockTurn is the length of clock-based turns, used when the log cannot record turns.
 	clockTurn = 20 * time.Second
-	// currentSlots is the greatest age of a head that follows a live chain.
+	// currentSlots is the maximum head age of a node that follows a live chain.
 	currentSlots = 10
-	// syncingSlots is the age of a head, ten minutes, beyond which a node that catches up is of no use to anybody.
+	// syncingSlots is the head age, ten minutes, beyond which a syncing node is of no use to the cluster.
 	syncingSlots = 1200
 	daySlots     = 172_800
 )
@@ -153,9 +154,9 @@ const (
 type snapshotPlan struct {
 	now     bool
 	alone   bool   // it needs no turn, since the node is far behind
-	sole    bool   // the only node stands still, as the operator has accepted
+	sole    bool   // the only node halts, with the operator's consent
 	handoff string // the member that must take over first
-	blocked string // why it waits, unless that is only for its turn
+	blocked string // why it waits, unless it is just waiting its turn
 }
 
 // snapshotDue reports whether a member wants a new local chain snapshot.
@@ -164,8 +165,8 @@ func snapshotDue(own capability.Snapshots, now time.Time) bool {
 	return own.Every > 0 && settled && !own.Pending && own.Problem == "" && now.Sub(own.Newest) >= own.Every
 }
 
-// acceptsStandstill reports whether a member takes local chain snapshots without cover. An interval says nothing about
-// missed slots, so it is enough only for a relay.
+// acceptsStandstill reports whether a member takes local chain snapshots even if no other can cover for it. Setting an
+// interval is not consent to missed slots, so it suffices only for a relay.
 func acceptsStandstill(m fsm.Member, own capability.Snapshots) bool {
 	return own.AcceptDowntime || own.Chosen && m.Relay
 }
@@ -212,7 +213,7 @@ func (p *planView) planSnapshot(id string, own capability.Snapshots) snapshotPla
 // outage everybody is, unless the node needs so long that a crash would cost more than a snapshot.
 func (p *planView) syncsForLong(id string) bool {
 	r := p.peers[id].Report
-	_, writesSnapshot := p.state.Halted(id) // such a node also works, and falls behind
+	_, writesSnapshot := p.state.Halted(id) // such a node also reports Working, and falls behind
 	if r.Node != "running" || !r.Working || id == p.holder || writesSnapshot {
 		return false
 	}
@@ -233,7 +234,7 @@ func logsTurns(s *fsm.State, id string) bool {
 	return s.Understood(fsm.SetStandstill{}) == nil && !s.Unconfirmed(id)
 }
 
-// isNext reports whether the members before this one have had their chance. Turns go round, so that no member starves
+// isNext reports whether the members before this one have had their chance. Turns rotate, so that no member starves
 // when snapshots take longer than their interval.
 func (p *planView) isNext(id string, every time.Duration) bool {
 	ids := p.state.MemberIDs()

@@ -22,7 +22,7 @@ const (
 	renewTurn = 4 * time.Second
 	// backFor is how long a node must have followed the chain again before its turn ends.
 	backFor = 2 * time.Second
-	// takeBackAttempts outlast a hiccup, or the gap that an absent producer leaves.
+	// takeBackAttempts is enough to outlast a hiccup, or the gap that an absent producer leaves.
 	takeBackAttempts = 5
 )
 
@@ -78,10 +78,10 @@ func (m *Coordinator) takeSnapshot(ctx context.Context, local capability.LocalSn
 	return m.inTurn(ctx, false, func(t *turn) error { return t.snapshot(ctx, local, plan) })
 }
 
-// SnapshotReason returns why this member's local chain snapshot is put off, or "".
+// SnapshotReason returns why this member's local chain snapshot is delayed, or "".
 func (m *Coordinator) SnapshotReason() string { return m.snapshotWait.Load() }
 
-// turn is this member's turn to stand still.
+// turn is this member's turn to halt its node.
 type turn struct {
 	*Coordinator
 	proposing chan struct{} // a lock that orders its entries; waiting for a mutex would stop the simulation's clock
@@ -101,7 +101,7 @@ func (m *Coordinator) inTurn(ctx context.Context, halted bool, work func(*turn) 
 	renewing.Go(func() {
 		for control.Sleep(working, renewTurn) {
 			t.proposing <- struct{}{}
-			_ = t.propose(ctx, fsm.SetStandstill{Halted: t.halted}) // a node that writes cannot be called back
+			_ = t.propose(ctx, fsm.SetStandstill{Halted: t.halted}) // a snapshot in progress cannot be aborted
 			<-t.proposing
 		}
 	})
@@ -109,7 +109,7 @@ func (m *Coordinator) inTurn(ctx context.Context, halted bool, work func(*turn) 
 	done()
 	renewing.Wait()
 	if ctx.Err() == nil {
-		_ = t.propose(ctx, fsm.SetStandstill{End: true}) // otherwise it runs out
+		_ = t.propose(ctx, fsm.SetStandstill{End: true}) // if this fails, the turn expires
 	}
 	return err
 }
@@ -128,10 +128,10 @@ func (t *turn) setHalted(ctx context.Context, halted bool) error {
 	return t.propose(ctx, fsm.SetStandstill{Halted: halted})
 }
 
-// snapshot writes a local chain snapshot. If the plan names a deputy, that produces meanwhile.
+// snapshot writes a local chain snapshot. If the plan names a deputy, the deputy produces meanwhile.
 func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, plan snapshotPlan) error {
 	deputy := plan.handoff
-	long := local.LocalSnapshots().Takes >= briefSnapshot && !plan.sole // an only node has nobody to give way to
+	long := local.LocalSnapshots().Takes >= briefSnapshot && !plan.sole // a lone node has no other to defer to
 	if long {
 		// The key moves first, so that production does not move in vain.
 		if err := t.passKey(ctx, true); err != nil {
@@ -159,8 +159,8 @@ func (t *turn) snapshot(ctx context.Context, local capability.LocalSnapshotter, 
 	return err
 }
 
-// takeBack returns production to this member, where an operator may have put it, unless it has moved on since an
-// epoch, or a backup needs this member as a standby.
+// takeBack returns production to this member, which an operator may have chosen. It does not if the lease has moved
+// since epoch, or a backup needs this member as a standby.
 func (t *turn) takeBack(ctx context.Context, epoch uint64) error {
 	if err := t.setHalted(ctx, false); err != nil {
 		return err
@@ -204,14 +204,14 @@ func (t *turn) handOver(ctx context.Context, to string) error {
 	return err
 }
 
-// whileNodeWorks returns a context that ends when the node has not advanced for so long.
+// whileNodeWorks returns a context that ends when the node has made no progress for the duration limit.
 func (m *Coordinator) whileNodeWorks(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	idle := func() time.Duration { return m.now().Sub(m.node.View().WorkedAt) }
 	return hang.WithTimeout(ctx, limit, context.DeadlineExceeded, idle)
 }
 
-// awaitCaughtUp returns when the node has been level with the others for a while after a chain snapshot, or when there
-// is no reason to expect that.
+// awaitCaughtUp returns when the node has kept up with the others for a while after a chain snapshot, or is not going
+// to.
 func (m *Coordinator) awaitCaughtUp(ctx context.Context, steady time.Duration) {
 	ctx, cancel := m.whileNodeWorks(ctx, m.limit(0))
 	defer cancel()

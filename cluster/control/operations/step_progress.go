@@ -9,11 +9,11 @@ import (
 	"roundtable/internal/lib/hang"
 )
 
-// A configured limit is for a step that makes no progress: a main-net node needs up to an hour for what takes seconds
-// elsewhere. The member moves the step's deadline for as long as its work or its node advances. A limit in a request
-// stays as it is.
+// A configured limit bounds the time without progress, because a mainnet node needs up to an hour for what takes
+// seconds elsewhere. The member extends the step's deadline as long as its work or its node advances. A limit given in
+// a request is never extended.
 
-// extendable reports whether all members understand a deadline that moves.
+// extendable reports whether all members support extending a deadline.
 func extendable(s *fsm.State) bool { return s.Understood(fsm.ReportOperation{Deadline: 1}) == nil }
 
 // strictIf marks an operation whose request has a limit.
@@ -23,7 +23,7 @@ func (m *Coordinator) strictIf(limit time.Duration, c fsm.StartOperation) fsm.St
 	return c
 }
 
-// withLimit returns a context that ends with a cause once the run has made no progress for so long.
+// withLimit returns a context that ends with cause once the run has made no progress for the duration limit.
 func (j *stepRun) withLimit(ctx context.Context, limit time.Duration, cause error) (context.Context, context.CancelFunc) {
 	return hang.WithTimeout(ctx, limit, cause, func() time.Duration {
 		j.mu.Lock()

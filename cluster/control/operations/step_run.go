@@ -27,10 +27,11 @@ type stepRun struct {
 	canceled    bool      // by the controller; only for Reconcile
 	extends     bool      // progress extends its limits
 	mostPercent int       // only for observe
-	workedAt    time.Time // the same
+	workedAt    time.Time // only for observe
 
 	resultCause fsm.Cause // reported with a successful end; only for the work's goroutine
-	mayDamage   bool      // damaged data at its end is blamed on the step; only for the work's goroutine
+	// mayDamage blames the step if the data is damaged afterwards. Only for the work's goroutine.
+	mayDamage bool
 
 	mu   sync.Mutex
 	now  progress
@@ -51,7 +52,7 @@ type progress struct {
 	stored  *fsm.Stored // content of the backup, at the end of its last step
 	damaged bool        // the fault is that the backup is damaged
 
-	deadline  int64 // a later one for the step; 0: none
+	deadline  int64 // an extended deadline for the step; 0: none
 	remaining int64 // bytes in the repository, at the end of a sweep
 }
 
@@ -75,11 +76,11 @@ func (j *stepRun) say(percent int, text string) {
 	}
 }
 
-// reportFirstHalf reports the first half of a run's progress, later the second half: the health check.
+// reportFirstHalf maps progress to 0-50%. The second half is the health check.
 func (j *stepRun) reportFirstHalf(percent int, text string)  { j.say(percent/2, text) }
 func (j *stepRun) reportSecondHalf(percent int, text string) { j.say(50+percent/2, text) }
 
-// cancelable returns a context that interrupt cancels while the run's own continues.
+// cancelable returns a child context that interrupt can cancel without ending the run.
 func (j *stepRun) cancelable(ctx context.Context) context.Context {
 	ctx, stop := context.WithCancelCause(ctx)
 	j.mu.Lock()

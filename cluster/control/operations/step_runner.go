@@ -34,7 +34,7 @@ type stepRunner struct {
 // reportEvery is the interval of progress reports.
 const reportEvery = 2 * time.Second
 
-// reportNumbers is the interval of reports in which only the numbers of a node's progress have changed.
+// reportNumbers is the report interval when only the numbers in a node's progress text have changed.
 const reportNumbers = 30 * time.Second
 
 // reportPercent is the smallest progress that is reported while the text stays the same.
@@ -82,7 +82,7 @@ func (c *stepRunner) givenUp() bool {
 // at reports whether the run belongs to an operation's current step.
 func (j *stepRun) at(o fsm.Operation) bool { return j.op == o.ID && j.number == o.Number() }
 
-// part returns this member's next part among the operations that match is: the most urgent one, then the oldest.
+// part returns this member's next part among the matching operations: the most urgent one, then the oldest.
 func (m *Coordinator) part(s *fsm.State, is func(fsm.Operation) bool, urgency func(step string) int) (fsm.Operation, fsm.Part, bool) {
 	var found fsm.Operation
 	var part fsm.Part
@@ -101,8 +101,7 @@ func (m *Coordinator) part(s *fsm.State, is func(fsm.Operation) bool, urgency fu
 	return found, part, found.ID != 0
 }
 
-// start starts a run. Its context ends a little before the deadline, so that it can report a better reason than the
-// deadline.
+// start starts a run. Its context ends shortly before the deadline, so that the run can report a specific reason.
 func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Part, work func(context.Context, *stepRun) (string, error)) {
 	left := time.UnixMilli(o.Deadline).Sub(c.now())
 	ctx, over := context.WithCancelCause(ctx)
@@ -128,7 +127,7 @@ func (c *stepRunner) start(ctx context.Context, o fsm.Operation, part fsm.Part, 
 	}()
 }
 
-// report reports the run's end or, now and then, its progress.
+// report reports the run's end or, periodically, its progress.
 func (c *stepRunner) report(ctx context.Context) (time.Duration, error) {
 	j, now := c.run, c.now()
 	p := c.observe(j)
@@ -147,7 +146,7 @@ func (c *stepRunner) report(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	c.reported, c.reportedAt = p, now
-	if err != nil && p.ended { // either the step is over, which will show soon, or the state refuses the result
+	if err != nil && p.ended { // either the step is already over, or the state refuses the result
 		j.refused(err)
 	}
 	return 0, err
@@ -164,7 +163,6 @@ func (j *stepRun) refused(err error) {
 	}
 }
 
-// reportProgress reports the progress of a step.
 func (c *stepRunner) reportProgress(ctx context.Context, op uint64, number int, p progress) error {
 	return control.Propose(ctx, c.cluster, fsm.ReportOperation{
 		ID: op, Number: number, Member: c.id, Incarnation: c.incarnation, Percent: p.percent, Text: p.text, Ended: p.ended, Fault: p.fault,
@@ -173,7 +171,7 @@ func (c *stepRunner) reportProgress(ctx context.Context, op uint64, number int, 
 	}, "")
 }
 
-// pauseAt waits as long as Config.Hold wants.
+// pauseAt blocks while Config.Hold returns true.
 func (c *stepRunner) pauseAt(ctx context.Context, moment string) {
 	for c.hold(moment) && control.Sleep(ctx, control.HoldWait) {
 	}

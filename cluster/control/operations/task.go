@@ -27,8 +27,8 @@ type taskPlan struct {
 }
 
 // planTask decides the next step of a backup operation. It depends only on its input, so every leader decides the same.
-// One member is chosen and does all steps. The step that stops its node waits until that costs nothing (stoppable). A
-// failed operation ends; a plan may retry it.
+// One member is chosen and does all steps. The step that stops its node waits until that costs nothing
+// (backupStopBlocker). A failed operation ends; a plan may retry it.
 //
 // Reports may be outdated or wrong. Whatever they say, the state and the member itself (member_task.go) refuse to stop a
 // node that holds the lease.
@@ -65,8 +65,8 @@ func planTask(in planInput) decision {
 	return p.turn(next, p.task.Member)
 }
 
-// awaitMembers is waitUntil before a step. It ends early if the step's member is unavailable, or the standby that would have
-// to cover for it. since is when the wait began.
+// awaitMembers is like waitUntil, but gives up early if the step's member is unavailable, or the standby that would
+// have to cover for it. since is when the wait began.
 func (p *taskPlan) awaitMembers(deadline, since int64, reason string) decision {
 	own := p.task.Member
 	if own == "" {
@@ -130,8 +130,8 @@ func (p *taskPlan) begin() decision {
 	return d
 }
 
-// halfway reports whether half of the time to begin has passed. From then on a backup that an operator requested
-// matters more than a standby that may never become fit.
+// halfway reports whether half of the time allowed for starting has passed. From then on a backup that an operator
+// requested matters more than a standby that may never become fit.
 func (p *taskPlan) halfway() bool {
 	return p.millis() > max(p.step.Since+taskPlanTime.Milliseconds()/2, p.afterSnapshots()-fsm.PlanTime/2)
 }
@@ -147,7 +147,7 @@ func (p *planView) startBlocker(kind string, t fsm.Task, id string) string {
 	}
 	switch {
 	case p.state.Standstill.Active(p.millis()):
-		return "" // it starts, so that no further turn begins, and waits for this one
+		return "" // start now to block further turns, then wait for this one
 	case t.Copies == fsm.CopiesData:
 		return p.withoutStandby(id)
 	case t.Plan != "":
@@ -159,12 +159,12 @@ func (p *planView) startBlocker(kind string, t fsm.Task, id string) string {
 func (p *planView) slot() chain.Slot { return chain.SlotAt(p.millis()) }
 
 // choose returns the member for a task: the requested one or, among those able to do it, the weakest candidate for
-// production, so that the best standby stays ready to take over. Members that failed at this task come last; before them
-// come the holder, the one that votes, those busy with another backup operation, and those whose repositories are
-// unknown. why explains the choice. reason says why the task cannot start now, or is ""; if no member is able, it lists
-// the reason for each.
+// production, so that the best standby stays ready to take over. Members that failed at this task come last; before
+// them come the holder, the active finalizer, those busy with another backup operation, and those whose repositories
+// are unknown. why explains the choice. reason says why the task cannot start now, or is ""; if no member is able, it
+// lists the reason for each.
 func (p *planView) choose(kind string, t fsm.Task) (id, why, reason string) {
-	if p.op.Task == nil { // a request or a plan, which is no operation yet
+	if p.op.Task == nil { // a request or a plan, not yet an operation
 		in := p.planInput
 		in.op.Task = &t
 		p = new(newPlanView(in))

@@ -18,7 +18,7 @@ func (p *planView) bestStandby() string {
 }
 
 // handOverFirst moves production away from a member before it restores a given snapshot. It returns false if there is
-// nothing to do for that.
+// nothing to do.
 func (p *taskPlan) handOverFirst() (decision, bool) {
 	id := p.task.Member
 	if handoff, ok := p.state.HandoffOf(id); ok && !p.late() {

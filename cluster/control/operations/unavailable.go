@@ -10,20 +10,20 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// An operation advances or ends. A step's deadline is for work that is slow, and may be hours away. A member that cannot
-// do the work at all is given up much sooner, in the same way at every step of every operation.
+// An operation must either advance or end. A step's deadline allows for slow work, and may be hours away. The leader
+// gives up much sooner on a member that cannot work at all, by the same rules for every step of every operation.
 
 const (
 	// silenceLimit is how long a member may be silent. A restarted manager is back by then.
 	silenceLimit = time.Minute
 	// forkSilence replaces it once others have passed a hard fork, because production waits.
 	forkSilence = 15 * time.Second
-	// holderLimit is how long work may wait for production to leave its member.
+	// holderLimit is how long work may wait for production to move off its member.
 	holderLimit = 30 * time.Second
 )
 
-// unavailable returns why an operation stops waiting for a member, or "". standbySince is when it began to need that member
-// as a standby, in Unix ms; 0 if it does not.
+// unavailable returns why an operation stops waiting for a member, or "". standbySince is when the operation began to
+// need that member as a standby, in Unix ms; 0 if it does not.
 func (p *planView) unavailable(id string, standbySince int64) string {
 	if p.awaitsRepair(id) {
 		return "has a node that cannot load its data"

@@ -36,7 +36,7 @@ type NodeUpdater interface {
 	Prove(ctx context.Context, best func() chain.Slot, peers func() bool, say func(percent int, text string)) error
 	// Snapshot makes nodeos write a chain snapshot.
 	Snapshot(ctx context.Context) (what string, err error)
-	// Arm orders nodeos to stop at a block (pause_at_block). Disarm cancels that with a resume; the node stays paused
+	// Arm tells nodeos to pause at a block (pause_at_block). Disarm cancels that with a resume; the node stays paused
 	// without a lease.
 	Arm(ctx context.Context, block uint32) error
 	Disarm(ctx context.Context) error
@@ -46,8 +46,8 @@ type NodeUpdater interface {
 
 // UpdaterView is a snapshot of the local node's version and configuration. It is immutable.
 type UpdaterView struct {
-	Tag      string        // of the version that `current` points to; "" if there are no versions
-	Runs     string        // of the version last started; "" if none could be started, for example because `current` is a dangling link
+	Tag      string        // the version that `current` points to; "" if there are no versions
+	Runs     string        // the version last started; "" if none could be, as when `current` is a dangling link
 	Config   string        // hash of the configuration last started
 	Offers   string        // hash of a different configuration on disk, including one that failed; "" for none
 	Overlaid uint64        // Cluster.Overlaid of the overlay included in Offers
