@@ -1,5 +1,6 @@
-// Package recheck keeps a request from being refused for a passing difference between the members' reports. Each member
-// reports at its own moment, so after a gap in the chain a sound node seems many slots behind until its next report.
+// Package recheck keeps a request from being refused for a transient difference between the members' reports. Members
+// report at different moments, so after a gap in the chain a healthy node seems many slots behind until its next
+// report.
 package recheck
 
 import (
@@ -12,7 +13,7 @@ import (
 const interval = 100 * time.Millisecond
 
 // For repeats a check until it passes, and returns its last error once patience or ctx has run out. The check must
-// read the reports anew, and change nothing in the cluster.
+// reread the reports, and change nothing in the cluster.
 func For(ctx context.Context, patience time.Duration, check func() error) error {
 	for deadline := time.Now().Add(patience); ; {
 		err := check()
