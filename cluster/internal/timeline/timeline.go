@@ -1,7 +1,7 @@
-// Package timeline lets a member notice that its host was put back from an image.
+// Package timeline lets a member notice that its host was restored from a VM snapshot.
 //
-// A member records when it runs, and tells the others only what it has saved. So if another member has heard from it at
-// a time that falls into a gap of the record, the record is an old copy. A restart, a power loss or a full disk leaves
+// A member records when it is running, and reports only times that it has saved. So if another member heard from it at
+// a time that falls into a gap in the record, the record is an old copy. A restart, a power loss or a full disk leaves
 // no such evidence, and a new home has no gaps. The package does no I/O and reads no clock.
 package timeline
 
@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// Step is how often a running member extends its record. A younger image may go unnoticed.
+	// Step is how often a running member extends its record. Restoring a more recent snapshot may go unnoticed.
 	Step = chain.Slot(5 * time.Second / time.Millisecond / chain.SlotMillis)
-	// longestPause is the longest pause within a run. A process that resumes from an image of memory sees a longer one.
+	// longestPause is the longest pause within a run. A process resumed from a memory snapshot sees a longer one.
 	longestPause = 3 * Step
 	keptRuns     = 32
 )
 
-// Run is a time in which a member ran without a break.
+// Run is a period in which a member ran continuously.
 type Run struct {
 	First chain.Slot `json:"first"`
 	Last  chain.Slot `json:"last"`
@@ -27,15 +27,15 @@ type Run struct {
 
 // Heard is what another member has said about its runs.
 type Heard struct {
-	Run    Run        `json:"run"`              // its newest
+	Run    Run        `json:"run"`              // its newest run
 	Before chain.Slot `json:"before,omitempty"` // the end of the previous one
 }
 
-// Record is a member's memory of its own runs and those of the others. The zero value is that of a new home.
+// Record holds a member's own runs and those of the others. A new home starts with the zero value.
 type Record struct {
 	Runs  []Run            `json:"runs,omitempty"` // oldest first
 	Heard map[string]Heard `json:"heard,omitempty"`
-	// WentBack is set from the discovery that the member went back in time until that can do no more harm.
+	// WentBack is set when a rollback of this host is detected, until it can do no more harm.
 	WentBack bool `json:"went_back,omitempty"`
 
 	running bool // the newest run is this process's
