@@ -22,17 +22,17 @@ type Token struct {
 	ID      string `json:"id"`
 	Name    string `json:"name"` // appears in the history as the actor "token:NAME"
 	Role    string `json:"role"`
-	Hash    string `json:"hash"`              // of the whole text, 64 lowercase hex digits
-	Created int64  `json:"created"`           // Unix ms; the entry's
+	Hash    string `json:"hash"`              // SHA-256 of the whole text, in lowercase hex
+	Created int64  `json:"created"`           // Unix ms, from the entry
 	Expires int64  `json:"expires,omitempty"` // Unix ms, checked by the member that receives the token; 0: never
-	Actor   string `json:"actor,omitempty"`   // actor that created it; the entry's
+	Actor   string `json:"actor,omitempty"`   // its creator, from the entry
 }
 
 // Invite lets one new member join once and get its certificate.
 type Invite struct {
 	ID      string `json:"id"`
 	Member  string `json:"member"` // id of the new member
-	Hash    string `json:"hash"`   // of its secret, 64 lowercase hex digits
+	Hash    string `json:"hash"`   // SHA-256 of its secret, in lowercase hex
 	Created int64  `json:"created"`
 	Expires int64  `json:"expires"`
 	Used    int64  `json:"used,omitempty"` // 0: not yet
@@ -51,7 +51,7 @@ type RemoveToken struct {
 }
 
 // PutInvite invites a new member. It admits nobody yet: a ban stays until the invite is used. At the limit the oldest
-// invites are removed, unused ones first: a used one dates the member's admission (Admitted).
+// invites are removed, unused ones first, because used ones record admission times (see Admitted).
 type PutInvite struct {
 	Invite Invite `json:"invite"`
 }
@@ -171,7 +171,7 @@ func (c UseInvite) apply(s *State, e Entry) error {
 	return nil
 }
 
-// dropInvites returns the invites for which goes is false; nil if none is left.
+// dropInvites removes the matching invites. It returns nil if none is left.
 func dropInvites(old map[string]Invite, goes func(Invite) bool) map[string]Invite {
 	for _, id := range slices.Sorted(maps.Keys(old)) {
 		if goes(old[id]) {
@@ -181,7 +181,6 @@ func dropInvites(old map[string]Invite, goes func(Invite) bool) map[string]Invit
 	return old
 }
 
-// unusedInviteOf matches a member's unused invites.
 func unusedInviteOf(member string) func(Invite) bool {
 	return func(n Invite) bool { return n.Member == member && n.Used == 0 }
 }
@@ -206,7 +205,6 @@ func isValidName(text string) bool {
 	return text != "" && len(text) <= maxNamed && strings.Trim(text, " ") == text && !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f })
 }
 
-// isSHA256 reports whether text has the form of a SHA-256.
 func isSHA256(text string) bool {
 	return len(text) == 64 && strings.Trim(text, "0123456789abcdef") == ""
 }

@@ -13,19 +13,19 @@ const (
 	maxDropped = 512 // removed backups that are remembered
 )
 
-// Backup is one backup in the catalogue: its content, place and state. Version 4.
+// Backup is one entry of the catalogue. Version 4.
 type Backup struct {
 	ID         string      `json:"id"`
 	Copies     string      `json:"copies"`     // CopiesSnapshot or CopiesData
 	Repository string      `json:"repository"` // its name in the members' configuration
 	State      BackupState `json:"state"`
-	Of         Stored      `json:"of,omitzero"`         // once done
+	Of         Stored      `json:"of,omitzero"`         // set once it is done
 	Member     string      `json:"member,omitempty"`    // whose node was backed up
-	Operation  uint64      `json:"operation,omitempty"` // that made it; 0: found in the repository
+	Operation  uint64      `json:"operation,omitempty"` // creating operation; 0: found in the repository
 	Plan       string      `json:"plan,omitempty"`
 	Created    int64       `json:"created"`            // Unix ms
 	Ended      int64       `json:"ended,omitempty"`    // Unix ms
-	Expires    int64       `json:"expires,omitempty"`  // Unix ms; 0: only the retention expires it
+	Expires    int64       `json:"expires,omitempty"`  // Unix ms; 0: left to the retention policy
 	Pinned     bool        `json:"pinned,omitempty"`   // never expires
 	Verified   int64       `json:"verified,omitempty"` // Unix ms of the last successful verification
 	Trial      bool        `json:"trial,omitempty"`    // the last verification also started a node on it
@@ -63,7 +63,6 @@ type Stored struct {
 	Manifest string `json:"manifest"` // hash of the manifest object
 }
 
-// check refuses impossible values.
 func (c Stored) check(chain string) error {
 	switch {
 	case !isSHA256(c.ChainID):
@@ -81,19 +80,19 @@ func (c Stored) check(chain string) error {
 	return nil
 }
 
-// Dropped is a backup that was in the catalogue and was removed from its repository. A process that was frozen meanwhile
-// may still write parts of it: the next sweep deletes them, and no scan takes them for a backup. Version 4.
+// Dropped is a backup that has been removed from the catalogue and its repository. A process that was frozen at the
+// time may still write parts of it. The next sweep deletes those, and scans ignore them. Version 4.
 type Dropped struct {
 	ID         string `json:"id"`
 	Repository string `json:"repository"`
 }
 
-// Condemned reports whether a sweep deletes what a repository holds of a backup: the backup failed, expired or was
-// dropped. known reports whether the catalogue has or had it in any repository; an unknown one may belong to another
-// cluster.
+// Condemned reports whether a sweep should delete a backup's objects from a repository: the backup failed, expired or
+// was dropped. known reports whether the catalogue has or had it in any repository; an unknown one may belong to
+// another cluster.
 //
-// A sweep must ask the state in which its step began, or an earlier one: a backup that references this one's packs may
-// have started since.
+// A sweep must use the state from the start of its step, or an earlier one: a backup that references this one's packs
+// may have started since.
 func (s *State) Condemned(repository, id string) (condemned, known bool) {
 	if b, ok := s.Backups[id]; ok {
 		return b.Repository == repository && b.failedOrExpired(), true
@@ -104,12 +103,11 @@ func (s *State) Condemned(repository, id string) (condemned, known bool) {
 
 func (b Backup) failedOrExpired() bool { return b.State == BackupFailed || b.State == BackupExpired }
 
-// wasDropped reports whether a backup is among the dropped ones.
 func (s *State) wasDropped(id string) bool {
 	return slices.ContainsFunc(s.Dropped, func(d Dropped) bool { return d.ID == id })
 }
 
-// Newest reports whether this is the newest done backup of its sort in its repository. The retention never expires that
+// Newest reports whether b is the newest completed backup of its kind in its repository. Retention never expires that
 // one.
 func (s *State) Newest(b Backup) bool {
 	for id, other := range s.Backups { // any order: only existence matters
@@ -121,7 +119,7 @@ func (s *State) Newest(b Backup) bool {
 	return true
 }
 
-// oldestRemovableBackup returns the backup that failed or expired the longest time ago.
+// oldestRemovableBackup returns the oldest backup that has failed or expired.
 func (s *State) oldestRemovableBackup() (string, bool) {
 	ids := slices.Collect(maps.Keys(s.Backups))
 	ids = slices.DeleteFunc(ids, func(id string) bool { return !s.Backups[id].failedOrExpired() })
@@ -133,7 +131,7 @@ func (s *State) oldestRemovableBackup() (string, bool) {
 	}), true
 }
 
-// BackupRoom returns how many more backups fit into the catalogue, failed and expired ones being replaced.
+// BackupRoom returns how many more backups fit into the catalogue. Failed and expired ones count as free space.
 func (s *State) BackupRoom() int {
 	room := MaxBackups
 	for _, b := range s.Backups {
@@ -152,7 +150,6 @@ func (s *State) makeRoom(e Entry) {
 	}
 }
 
-// dropBackup removes a backup from the catalogue.
 func (s *State) dropBackup(e Entry, id string) {
 	b := s.Backups[id]
 	s.Backups = without(s.Backups, id)

@@ -1,11 +1,11 @@
 package fsm
 
 // PutBackup adds a backup that a running operation found in its repository: a scan adds it as done, a sweep adds an
-// unknown one as expired. So nothing is ever deleted that the state does not list as failed or expired. A backup that is
-// or was in the catalogue stays unchanged. Version 4.
+// unknown one as expired. So a backup is only deleted once the state lists it as failed or expired. A backup that is or
+// was in the catalogue stays unchanged. Version 4.
 type PutBackup struct {
 	Operation   uint64 `json:"operation"`   // the running scan or sweep
-	Incarnation string `json:"incarnation"` // current one of the member that does the operation
+	Incarnation string `json:"incarnation"` // current incarnation of the member that runs it
 	Backup      Backup `json:"backup"`      // its state and expiry are ignored; from a sweep only the id is used
 }
 
@@ -13,16 +13,18 @@ type PutBackup struct {
 type SetBackup struct {
 	ID      string `json:"id"`
 	Pinned  *bool  `json:"pinned,omitempty"`
-	Expires *int64 `json:"expires,omitempty"` // Unix ms; 0: only the retention expires it
+	Expires *int64 `json:"expires,omitempty"` // Unix ms; 0: left to the retention policy
 }
 
 // ExpireBackup marks a backup for deletion by the next sweep. Refused for a pinned backup and for one that is being
 // restored or verified. Version 4.
 type ExpireBackup struct {
-	ID        string `json:"id"`
-	Why       string `json:"why,omitempty"`
-	Retention bool   `json:"retention,omitempty"` // proposed by the retention: refused for the newest done backup and for one whose expiry has changed
-	Expires   int64  `json:"expires,omitempty"`   // with Retention: the backup's expiry when that was decided
+	ID  string `json:"id"`
+	Why string `json:"why,omitempty"`
+	// Retention marks an expiry by the retention policy. It is refused for the newest completed backup, and if the
+	// backup's expiry time has changed.
+	Retention bool  `json:"retention,omitempty"`
+	Expires   int64 `json:"expires,omitempty"` // with Retention: the expiry time that the decision was based on
 }
 
 // DropBackup removes a failed or expired backup from the catalogue after its removal from the repository. Version 4.
@@ -77,7 +79,8 @@ func (c PutBackup) apply(s *State, e Entry) error {
 		}
 		now := max(e.At, 1)
 		found = Backup{ // pinned: its retention settings are lost, and the retention would delete all but a few within seconds
-			ID: b.ID, Copies: b.Copies, Repository: b.Repository, State: BackupDone, Of: b.Of, Member: b.Member, Pinned: true, Created: min(b.Created, now), Ended: min(max(b.Ended, b.Created), now), // a clock that was ahead would make it the newest one for a long time
+			// A time in the future would make it the newest backup for a long time.
+			ID: b.ID, Copies: b.Copies, Repository: b.Repository, State: BackupDone, Of: b.Of, Member: b.Member, Pinned: true, Created: min(b.Created, now), Ended: min(max(b.Ended, b.Created), now),
 		}
 	}
 	s.makeRoom(e)

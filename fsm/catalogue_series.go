@@ -4,7 +4,7 @@ import "slices"
 
 const (
 	seriesSince = 10
-	costSince   = 11 // BackupSeries.TestRestored and Retained
+	costSince   = 11 // introduced BackupSeries.TestRestored and Retained
 )
 
 // BackupSeries is what the state remembers about the backups of one kind in one repository. The retention often
@@ -12,11 +12,11 @@ const (
 type BackupSeries struct {
 	Repository string `json:"repository"`
 	Copies     string `json:"copies"`
-	Since      int64  `json:"since"`              // Unix ms from which no verification has been forgotten
+	Since      int64  `json:"since"`              // Unix ms; verifications are tracked from this time on
 	Verified   int64  `json:"verified,omitempty"` // Unix ms of the last verification of a backup that has expired
 
 	TestRestored int64 `json:"test_restored,omitempty"` // like Verified, if it started a node. Version 11
-	// Retained is what the last sweep left in the repository beyond what the catalogue's backups added, in bytes. Most
+	// Retained is the repository's size after the last sweep, minus what the catalogued backups added, in bytes. Most
 	// of it is packs of removed backups that newer ones share. Version 11.
 	Retained int64 `json:"retained,omitempty"`
 }

@@ -11,8 +11,8 @@ import (
 type Cluster struct {
 	Name      string   `json:"name"`
 	ChainID   string   `json:"chain_id,omitempty"` // 64 hex digits; taken from the first node, required of all others
-	Producers []string `json:"producers"`          // ours
-	Slots     uint64   `json:"slots"`              // L: how far beyond the current slot the holder extends at most; 1..MaxLease-2
+	Producers []string `json:"producers"`          // our producer accounts
+	Slots     uint64   `json:"slots"`              // L: the most slots that the holder extends ahead; 1..MaxLease-2
 	// Maintenance stops all automatic moves of the lease. Planned handoffs are allowed, and the holder keeps extending.
 	Maintenance bool `json:"maintenance,omitempty"`
 
@@ -23,7 +23,7 @@ type Cluster struct {
 	Proven   *string `json:"proven,omitempty"`    // the previous overlay, until a rollout has brought Overlay to all members
 	TakeOver bool    `json:"take_over,omitempty"` // after a rollout the member restarted last takes over production
 
-	MaintenanceUntil int64 `json:"maintenance_until,omitempty"` // Unix ms: when it ends automatically; 0: when it is switched off. Version 5
+	MaintenanceUntil int64 `json:"maintenance_until,omitempty"` // Unix ms: automatic end; 0: none. Version 5
 
 	// FixedLease keeps the lease Slots ahead at all times: see State.FixedLease. The first SetCluster sets it; afterwards
 	// only PatchCluster changes it. Version 6.
@@ -39,14 +39,15 @@ func (c Cluster) Version1() Cluster {
 	return c
 }
 
-// reserveSince is the entry version of the first program that extends the lease slot by slot.
+// reserveSince is the entry version that introduced extending the lease slot by slot.
 const reserveSince = 6
 
-// FixedLease reports whether the holder keeps the lease Cluster.Slots ahead instead of extending it slot by slot [L11]:
-// the switch is on, or some member runs an older program, which as the leader would grant in a race with each extension.
+// FixedLease reports whether the holder keeps the lease Cluster.Slots ahead instead of extending it slot by slot [L11].
+// Either the setting is on, or some member runs an older program, whose grants as leader would race with each
+// extension.
 func (s *State) FixedLease() bool { return s.Cluster.FixedLease || s.EntryVersion() < reserveSince }
 
-// FixedLeaseMembers returns the sorted ids of the members whose program is too old for any lease but the fixed one.
+// FixedLeaseMembers returns the sorted ids of the members whose program only supports the fixed lease.
 func (s *State) FixedLeaseMembers() []string {
 	return slices.DeleteFunc(s.MemberIDs(), func(id string) bool { return s.Members[id].EntryVersion >= reserveSince })
 }
@@ -64,8 +65,8 @@ const MaxSlots = MaxLease - 2
 // Ours reports whether the producer is one of the cluster's.
 func (c Cluster) Ours(producer string) bool { return slices.Contains(c.Producers, producer) }
 
-// SetCluster replaces the configuration except for the fields of PatchCluster, which a proposer with an older state would
-// undo. It cannot change a known chain id.
+// SetCluster replaces the configuration, except for the fields that only PatchCluster may change: a proposer with a
+// stale state would revert them. It cannot change a known chain id.
 type SetCluster struct {
 	Cluster Cluster `json:"cluster"`
 }
@@ -79,10 +80,10 @@ type PatchCluster struct {
 	Maintenance *bool     `json:"maintenance,omitempty"`
 	Overlay     *string   `json:"overlay,omitempty"`           // version 3
 	TakeOver    *bool     `json:"take_over,omitempty"`         // version 3
-	Until       int64     `json:"maintenance_until,omitempty"` // Unix ms: when a maintenance that is switched on ends automatically; 0: it lasts. Version 5
-	// ChainID binds the cluster to another chain, and discards what the state knows of the former one. Version 6.
+	Until       int64     `json:"maintenance_until,omitempty"` // Unix ms: end of maintenance; 0: indefinite. Version 5
+	// ChainID binds the cluster to another chain, and discards the state of the previous chain. Version 6.
 	ChainID *string `json:"chain_id,omitempty"`
-	// FixedLease takes version 6 whatever its value: leave it nil if it is false and stays so.
+	// FixedLease requires version 6 whatever its value, so leave it nil to keep it false.
 	FixedLease *bool `json:"fixed_lease,omitempty"`
 }
 
@@ -154,8 +155,8 @@ func (c PatchCluster) apply(s *State, e Entry) error {
 	return s.setCluster(e, n)
 }
 
-// changeChain binds the cluster to a chain. The former chain's schedule, windows and block numbers mean nothing there. The
-// lease stays, because slots are times: those that were granted are never granted again.
+// changeChain binds the cluster to a chain, where the previous chain's schedule, windows and block numbers are
+// meaningless. The lease stays, because slots are points in time and must never be granted twice.
 func (s *State) changeChain(e Entry, id string) error {
 	if !isSHA256(id) {
 		return ErrConfig.with("a chain ID must have 64 lowercase hex digits")
@@ -177,7 +178,7 @@ func (c SetCluster) apply(s *State, e Entry) error {
 	if old.Name != "" {
 		n.FixedLease = old.FixedLease
 	}
-	if n.MaintenanceUntil = 0; n.Maintenance { // a proposer that learned the chain id does not prolong it
+	if n.MaintenanceUntil = 0; n.Maintenance { // recording the chain id must not prolong maintenance
 		n.MaintenanceUntil = old.MaintenanceUntil
 	}
 	return s.setCluster(e, n)
@@ -238,7 +239,7 @@ func (c NoteLeader) apply(s *State, e Entry) error {
 	return nil
 }
 
-// RaiseAlarm adds an alarm to the history: a doubled slot, an unknown block of ours.
+// RaiseAlarm adds an alarm to the history, such as a double-signed slot or an unknown block of ours.
 type RaiseAlarm struct {
 	Name    string `json:"name"` // such as "doubled"
 	Subject string `json:"subject"`

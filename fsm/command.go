@@ -12,9 +12,9 @@ import (
 // that can encode it (docs/design/cluster.md).
 const EntryVersion = 11
 
-// MinEntryVersion is the lowest entry version that a member's program must understand: the leader refuses the record of an
-// older one. Entries of a higher version may be proposed only once State.EntryVersion shows that all members understand
-// them.
+// MinEntryVersion is the lowest entry version that a member's program must understand: the leader refuses to register
+// an older program. Entries of a higher version may be proposed only once State.EntryVersion shows that all members
+// understand them.
 const MinEntryVersion = 4
 
 // Bounds of a proposed entry, which keep the state small.
@@ -30,7 +30,7 @@ type Command interface {
 	apply(s *State, e Entry) error
 }
 
-// Entry is a command in the log, with what its proposer stamped on it.
+// Entry is a command in the log, with its proposer's metadata.
 type Entry struct {
 	Index   uint64 // position in the log; set when applied, not encoded
 	At      int64  // Unix ms, the proposer's clock
@@ -217,8 +217,7 @@ func Decode(b []byte) (Entry, error) {
 }
 
 // Apply returns the state after the entry and never changes s. A refused command changes only the applied index, the
-// memory of its idempotency key and the level of the log. A repeated key has no second effect and returns the first
-// result.
+// stored idempotency keys and the log's level. A repeated key has no second effect and returns the first result.
 func (s *State) Apply(e Entry) (*State, Result) {
 	next := *s
 	next.Index = e.Index

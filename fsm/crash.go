@@ -7,9 +7,9 @@ import "slices"
 // crashSince is the entry version that introduced the rules for crashes.
 const crashSince = 9
 
-// NoteCrash records that the node of a finished member has crashed with the change that an upgrade or a rollout brought.
-// A running operation can then only fail, whatever becomes of that member. One that has ended keeps its outcome, but the
-// configuration of a rollout is refused all the same. Version 9.
+// NoteCrash records that a member's node has crashed after an upgrade or a rollout finished changing it. A running
+// operation can then only fail, whatever happens to that member. An ended one keeps its outcome, but a rollout's
+// configuration is still refused. Version 9.
 type NoteCrash struct {
 	ID     uint64 `json:"id"`
 	Member string `json:"member"`
@@ -42,8 +42,8 @@ func (c NoteCrash) apply(s *State, e Entry) error {
 	return nil
 }
 
-// refuseAfterEnd sends a member back whose node crashed with the configuration of an ended rollout. If that rollout
-// was not done, its other members follow, and an overlay that no rollout has proven is discarded.
+// refuseAfterEnd rolls back a member whose node crashed with the configuration of an ended rollout. If that rollout did
+// not succeed, its other members are rolled back too, and an unproven overlay is discarded.
 func (s *State) refuseAfterEnd(e Entry, o Operation, crashed string) {
 	for _, id := range o.Roll.Done {
 		h, exists := s.Homes[id]
@@ -57,7 +57,6 @@ func (s *State) refuseAfterEnd(e Entry, o Operation, crashed string) {
 	}
 }
 
-// replaceOperation stores a changed copy of an operation in Operations.
 func (s *State) replaceOperation(o Operation) {
 	s.Operations = slices.Clone(s.Operations)
 	s.Operations[indexOf(s.Operations, o.ID)] = o
@@ -66,7 +65,7 @@ func (s *State) replaceOperation(o Operation) {
 // Crashed reports whether a node crashed with the change of a rolling operation, during its health check or later.
 func (o Operation) Crashed() bool { return len(o.Roll.Crashed) > 0 || o.ChangeFailedBy(CauseCrashed) }
 
-// ChangeFailedBy reports whether a member's restart or switch gave that cause.
+// ChangeFailedBy reports whether any member reported that cause in its restart or switch step.
 func (o Operation) ChangeFailedBy(cause Cause) bool {
 	return slices.ContainsFunc(o.Steps, func(step Step) bool {
 		return (step.Name == StepRestart || step.Name == StepSwitch) &&
@@ -74,8 +73,8 @@ func (o Operation) ChangeFailedBy(cause Cause) bool {
 	})
 }
 
-// LastUpgrade returns the last ended upgrade that left a member on a version, and the version that the member ran before
-// that one; "" if that is unknown. ok is false if no upgrade brought that version.
+// LastUpgrade returns the last ended upgrade that left a member on a version, and the member's previous version ("" if
+// unknown). ok is false if no upgrade installed that version.
 func (s *State) LastUpgrade(member, tag string) (last Operation, previous string, ok bool) {
 	for _, o := range s.Remembered() {
 		if o.Kind != KindUpgrade || o.Outcome == Running || o.Roll.Upgrade.Tag != tag || !slices.Contains(o.Roll.Done, member) {
@@ -89,7 +88,7 @@ func (s *State) LastUpgrade(member, tag string) (last Operation, previous string
 	return last, previous, ok
 }
 
-// LeavesCrashedVersion reports whether an upgrade has taken a member back from a version that crashed. If the member
+// LeavesCrashedVersion reports whether an upgrade has reverted a member from a version that crashed. If the member
 // fails, it is not rolled back to that version: its node is most likely just too damaged to start.
 func (s *State) LeavesCrashedVersion(r Roll, member string) bool {
 	before := r.Before[member]

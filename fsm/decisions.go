@@ -5,23 +5,23 @@ import (
 	"slices"
 )
 
-// State.Operations is a record for people, and any 64 operations push an older one out of it. Some operations decide what
-// the cluster may do later: a canceled rollout, a version that crashed, a restore that counts toward a budget. Those move
-// to State.Decisions, and stay there until newer operations on the same subject have replaced them.
+// State.Operations is a record for people, and keeps only the last 64 ended operations. But some operations affect what
+// the cluster may do later: a canceled rollout, a version that crashed, a restore that counts toward a budget. Those
+// move to State.Decisions, and stay there until newer operations on the same subject have replaced them.
 //
 // These rules are part of entry version 9: replicas would differ if they changed without a new version.
 const decisionsSince = 9
 
-// A subject is something that later rules ask about. Its newest operations are kept.
+// A subject is something that later rules look up. Its newest operations are kept.
 type subject struct {
 	what, of string
 	keep     int
 }
 
-// longestBackoff is the number of failures after which no delay grows any more.
+// longestBackoff is the number of failures after which all backoff delays stop growing.
 const longestBackoff = 8
 
-// subjectsOf returns what an ended operation decides. Members, repositories and plans that are gone have no subjects.
+// subjectsOf returns the subjects that an ended operation affects. Removed members, repositories and plans have none.
 func (s *State) subjectsOf(o Operation) (list []subject) {
 	add := func(applies bool, what, of string, keep int) {
 		if applies {
@@ -72,8 +72,8 @@ func (s *State) usesRepository(name string) bool {
 	return false
 }
 
-// keepDecisions follows a change of Operations, whose earlier content is before. It keeps the operations that have left
-// the list and still decide something.
+// keepDecisions is called after Operations has changed; before is the old list. It keeps the evicted operations that
+// later rules still need.
 func (s *State) keepDecisions(before []Operation) {
 	left := slices.DeleteFunc(slices.Clone(before), func(o Operation) bool { return indexOf(s.Operations, o.ID) >= 0 })
 	if len(left) == 0 || !s.useVersion(decisionsSince) {

@@ -20,7 +20,7 @@ const (
 
 // The causes of an alarm that lasts until it is fixed.
 const (
-	CauseConfigInvalid       Cause = "config_invalid" // config.toml was refused
+	CauseConfigInvalid       Cause = "config_invalid" // config.toml was rejected
 	CauseBackupFileMissing   Cause = "backup_file_missing"
 	CauseConfigMapUnreadable Cause = "config_map_unreadable"
 	CauseNodeNotStarted      Cause = "node_not_started"
@@ -34,22 +34,22 @@ const (
 	CauseRejected      Cause = "rejected"       // nodeos refused to start with the configuration
 	CauseCrashed       Cause = "crashed"        // the node crashed with the version or configuration
 	CauseDamaged       Cause = "damaged"        // the step left a node that cannot load its data
-	CauseGivenUp       Cause = "given_up"       // the leader ended the part, so the fault says nothing about the node
+	CauseGivenUp       Cause = "given_up"       // the leader gave up, so the node may not be at fault
 )
 
 // Details is the typed content of an Event. Each field names the kinds that set it.
 type Details struct {
 	Cause    Cause `json:"cause,omitempty"`    // lease.granted, alarm.*
-	Critical bool  `json:"critical,omitempty"` // alarm.*: only other critical alarms can push it out of the history
+	Critical bool  `json:"critical,omitempty"` // alarm.*: only other critical alarms can evict it from the history
 
 	Epoch uint64 `json:"epoch,omitempty"` // lease.granted, lease.released
 	// Lost is the holder that a failover replaced. For cluster.recovered it lists the removed members: "b, c".
 	Lost string `json:"lost,omitempty"`
-	// Reason is the explanation alone, for people: lease.granted (of a failover: why the holder was lost),
+	// Reason is the bare human-readable explanation: lease.granted (for a failover, why the holder was lost),
 	// lease.released, and production.withheld while it lasts.
 	Reason string `json:"reason,omitempty"`
 
-	// round.missed, round.corrected, round.filled: of the Due slots of ours from First to Last, Missed have no block.
+	// round.missed, round.corrected, round.filled: Due slots from First to Last were ours, and Missed have no block.
 	First  chain.Slot `json:"first,omitempty"`
 	Last   chain.Slot `json:"last,omitempty"`
 	Due    int        `json:"due,omitempty"`
@@ -70,8 +70,8 @@ func (d Details) clipped() Details {
 // minVersion returns the entry version of a command that carries d.
 func (d Details) minVersion() uint32 { return sinceIf(detailsVersion, d != Details{}) }
 
-// Compatible returns c without its details and causes if some member cannot read them. Its texts say the same, so a
-// failover or an alarm never has to wait for an upgrade.
+// Compatible returns c without its details and causes if some member cannot read them. Its texts carry the same
+// information, so a failover or an alarm never has to wait for an upgrade.
 func (s *State) Compatible(c Command) Command {
 	if max(s.Level, s.EntryVersion()) >= detailsVersion && len(s.Members) > 0 {
 		return c
@@ -102,7 +102,7 @@ func (s *State) Compatible(c Command) Command {
 // Has reports whether the member's last report, of any version, gave that cause.
 func (p Part) Has(cause Cause) bool { return cmp.Or(p.Cause, parseLegacyPart(p.Text)) == cause }
 
-// Summary returns the reason of an operation in short: without hints and without a node's output.
+// Summary returns an operation's reason without hints or node output.
 func (o Operation) Summary() string {
 	for _, step := range o.Steps {
 		for _, p := range step.Parts {

@@ -6,12 +6,13 @@ import (
 	"roundtable/chain"
 )
 
-// FenceHistory tells the cluster of a second history that its log lacks, because hosts went back in time. As after a
-// recovery, nobody signs until that history's lease has run out [S15], and jobs may have fired in it [J6]. Version 9.
+// FenceHistory records a divergent history that the log lacks, because hosts were restored to an earlier state. As
+// after a recovery, nobody signs until that history's lease has run out [S15], and jobs may have fired in it [J6].
+// Version 9.
 type FenceHistory struct {
 	LeaseEnd chain.Slot `json:"lease_end"` // the last slot that the proposer knows to be leased in the lost history
-	Lines    []int64    `json:"lines"`     // the times of its recent history lines, which show where the two parted
-	// Ended is the time of the last entry that the proposer has of it, in Unix ms; 0: unknown.
+	Lines    []int64    `json:"lines"`     // times of its recent history lines, to find where the two diverged
+	// Ended is the time of the proposer's last entry from that history, in Unix ms; 0: unknown.
 	Ended int64 `json:"ended,omitempty"`
 }
 
@@ -37,9 +38,10 @@ func (c FenceHistory) apply(s *State, e Entry) error {
 	return nil
 }
 
-// lostSpan returns when the lost history may have fired jobs, and whether an outage has marked them for that time.
+// lostSpan returns the period in which the lost history may have fired jobs, and whether an outage already covers it.
 func (c FenceHistory) lostSpan(s *State, now int64) (lost Unrecorded, marked bool) {
-	// unnoticed is how long that history can have gone on without the proposer and left no outage in ours, in ms.
+	// unnoticed is how long that history may have continued without the proposer before ours would show an outage, in
+	// ms.
 	const unnoticed = 90_000
 	lost.Until = now
 	firstOwn := now // the time of our first line after the common ones
@@ -54,8 +56,8 @@ func (c FenceHistory) lostSpan(s *State, now int64) (lost Unrecorded, marked boo
 		return lost, false
 	}
 	lost.Until = min(now, c.Ended+unnoticed)
-	// An outage begins at one of our entries. Both histories have that entry if the other one still went on afterwards,
-	// and ours had no line of its own yet, such as the start of a host that was put back.
+	// An outage begins at one of our entries. That entry is common to both histories if the other one continued past
+	// it, and ours had no line of its own yet, such as the start of a restored host.
 	if outage := s.Unrecorded; outage.Until != 0 && outage.Since < min(firstOwn, c.Ended) {
 		lost.Since, marked = max(lost.Since, outage.Since), c.Ended <= outage.Until
 	}

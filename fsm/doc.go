@@ -5,6 +5,6 @@
 // entry sets its time and ids.
 //
 // Read lease.go first: it holds the rules that guarantee that no slot is ever signed twice (docs/design/lease.md). Then
-// read state.go (what is stored), command.go (how an entry is encoded and applied) and operation.go (the frame of every
-// long operation).
+// read state.go (what is stored), command.go (how an entry is encoded and applied) and operation.go (the framework for
+// long operations).
 package fsm

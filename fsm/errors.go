@@ -6,7 +6,7 @@ import (
 )
 
 // Refusal is the rejection of a command. It is a deterministic result of applying an entry, and changes only the
-// applied index (and the memory of the idempotency key).
+// applied index (and the stored idempotency keys).
 //
 // The rule is the same on every member. The message and hint may be worded differently by members of different
 // versions, also in their raft snapshots, so nothing may depend on them.
@@ -24,12 +24,12 @@ func (r *Refusal) Is(target error) bool {
 	return errors.As(target, &t) && t.Rule == r.Rule
 }
 
-// with returns the refusal with a message that has the values.
+// with returns a copy with details appended to the message.
 func (r *Refusal) with(format string, args ...any) *Refusal {
 	return &Refusal{Rule: r.Rule, Message: clip(r.Message + ": " + fmt.Sprintf(format, args...)), Hint: r.Hint}
 }
 
-// withHint returns the refusal with a hint for one of its causes.
+// withHint returns a copy with a more specific hint.
 func (r *Refusal) withHint(hint string) *Refusal {
 	return &Refusal{Rule: r.Rule, Message: r.Message, Hint: hint}
 }

@@ -4,15 +4,15 @@ import "fmt"
 
 // Event is one line of the history.
 type Event struct {
-	Index   uint64 `json:"index"` // of the entry that caused it
+	Index   uint64 `json:"index"` // log index of the entry that caused it
 	At      int64  `json:"at"`    // Unix ms, the proposer's clock
 	Kind    string `json:"kind"`  // such as "lease.granted"
 	By      string `json:"by"`    // the member that proposed it
 	Subject string `json:"subject"`
 	Text    string `json:"text,omitempty"`  // for people; programs use Details
 	Actor   string `json:"actor,omitempty"` // who requested it; absent for the cluster's own actions
-	Since   int64  `json:"since,omitempty"` // Unix ms: when what the line reports began, and
-	Until   int64  `json:"until,omitempty"` // ended, where it took a while. Version 5
+	Since   int64  `json:"since,omitempty"` // Unix ms: when the reported event began
+	Until   int64  `json:"until,omitempty"` // when it ended, if it had a duration. Version 5
 	Times   int    `json:"times,omitempty"` // how often it happened, if more than once. Version 5
 
 	// Data is written once the log has an entry of version 6. Read it through Details, which covers older lines too.
@@ -32,8 +32,8 @@ func (s *State) addHistory(e Entry, kind, subject, format string, args ...any) {
 	s.record(e, Event{Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// record adds a line to the history. Below level 6 an older program may share the log, so the result must equal
-// its own: no details, and no line beyond the recent ones.
+// record adds a line to the history. Below level 6 an older program may share the log, so the result must match that
+// program's: no details, and only recent lines.
 func (s *State) record(e Entry, line Event) {
 	line.Index, line.At, line.By, line.Actor = e.Index, e.At, clip(e.By), clip(e.Actor)
 	line.Kind, line.Subject, line.Text = clip(line.Kind), clip(line.Subject), clip(line.Text)

@@ -3,14 +3,14 @@ package fsm
 import "slices"
 
 // A rollout can fail for many reasons that have nothing to do with its configuration. Refusing that configuration stops
-// all automatic rollouts and discards the overlay, so it takes evidence (Roll.OnEvidence).
+// all automatic rollouts and discards the overlay, so it requires evidence (Roll.OnEvidence).
 
 // evidenceSince is the entry version that introduced this rule.
 const evidenceSince = 8
 
-// judgeConfig records whether a rollout's configuration is refused on a member that did not get through, and returns
-// that. Either nodeos rejects it or crashes with it, and does not do so with the previous one, or it has twice failed
-// where that one works.
+// judgeConfig records and returns whether a rollout's configuration is refused on a member where the rollout failed. It
+// is refused if nodeos rejects it or crashes with it but not with the previous one, or if it has failed twice where the
+// previous one works.
 func (s *State) judgeConfig(o Operation, member string) (refused bool) {
 	config := o.Roll.Configs[member]
 	failedBefore := slices.ContainsFunc(s.Remembered(), func(earlier Operation) bool {

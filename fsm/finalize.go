@@ -3,12 +3,12 @@ package fsm
 // finalizeSince is the entry version that introduced FinalizeUpgrade.
 const finalizeSince = 6
 
-// FinalizeUpgrade ends an upgrade of Roundtable: the cluster uses Version from now on. The entry itself has that version,
-// so no older program can read the log any more. It is never refused, since a refused entry is in the log as well:
-// State.Understood checks it before it is appended.
+// FinalizeUpgrade ends an upgrade of Roundtable: the cluster uses Version from now on. The entry itself has that
+// version, so no older program can read the log any more. Applying it never fails, because a refused entry would still
+// be in the log. Instead, State.Understood checks it before it is appended.
 type FinalizeUpgrade struct {
 	Version uint32 `json:"version"`
-	// Members has the incarnation of each member whose program was seen to understand Version, by id.
+	// Members maps each member's id to the incarnation that was seen to support Version.
 	Members map[string]string `json:"members"`
 }
 
@@ -18,7 +18,7 @@ func (c FinalizeUpgrade) minVersion() uint32 { return c.Version }
 
 func (c FinalizeUpgrade) apply(s *State, e Entry) error {
 	for id, m := range s.Members {
-		if c.Members[id] == m.Incarnation && m.EntryVersion < c.Version { // a later process raises its own record
+		if c.Members[id] == m.Incarnation && m.EntryVersion < c.Version { // a newer process updates its own record
 			m.EntryVersion = c.Version
 			s.Members = withMember(s.Members, m)
 		}
@@ -27,7 +27,7 @@ func (c FinalizeUpgrade) apply(s *State, e Entry) error {
 	return nil
 }
 
-// checkIncarnations returns nil if the command names the present process of every member.
+// checkIncarnations returns nil if the command names the current incarnation of every member.
 func (c FinalizeUpgrade) checkIncarnations(s *State) error {
 	if c.Version < finalizeSince || c.Version > EntryVersion {
 		return ErrNotYet.with("this program cannot finalize entry version %d", c.Version)
@@ -41,7 +41,7 @@ func (c FinalizeUpgrade) checkIncarnations(s *State) error {
 }
 
 // VersionInUse returns the highest entry version that the cluster may write. Any program that understands it can be a
-// member. It rises only by FinalizeUpgrade, because members put no higher version into their records.
+// member. Only FinalizeUpgrade raises it, because members never register with a higher version.
 func (s *State) VersionInUse() uint32 { return max(s.EntryVersion(), s.Level, MinEntryVersion) }
 
 // useVersion reports whether the state may have the fields of an entry version. If so, it raises the log's level to it.

@@ -4,14 +4,14 @@ import (
 	"slices"
 )
 
-// Home is the version and configuration that a member's node should run, and those that the member reports. Version 3.
+// Home holds the desired and the reported version and configuration of a member's node. Version 3.
 type Home struct {
 	Tag     string `json:"tag,omitempty"`     // version to run; "": the current one
 	Config  string `json:"config,omitempty"`  // hash of the configuration to run; "": the current one
 	Runs    Runs   `json:"runs,omitzero"`     // reported by the member
 	Refused string `json:"refused,omitempty"` // hash of a configuration that failed on this member
 
-	Restored int64 `json:"restored,omitempty"` // Unix ms of the last operation that was to replace the node's data by a backup; version 4
+	Restored int64 `json:"restored,omitempty"` // Unix ms of the last attempt to restore it from a backup; version 4
 
 	Trial Trial `json:"trial,omitzero"` // version 10
 }
@@ -63,7 +63,7 @@ func (s *State) setDesired(kind string, id uint64, step Step, r *Roll) {
 		h := s.Homes[p.Member]
 		before := h
 		if known := r.Before[p.Member].Runs.Tag; before.Runs.Tag == "" && known != "" && s.useVersion(trialSince) {
-			before.Runs.Tag = known // a manager that has just been restarted reports none until its node starts
+			before.Runs.Tag = known // a restarted manager reports no version until its node starts
 		}
 		r.Before = withKey(r.Before, p.Member, before)
 		switch kind {
@@ -78,7 +78,7 @@ func (s *State) setDesired(kind string, id uint64, step Step, r *Roll) {
 	}
 }
 
-// revertDesired restores what a member should run to the state before the operation.
+// revertDesired resets a member's desired version and configuration to their values before the operation.
 func (s *State) revertDesired(member, kind string, id uint64, r Roll) {
 	h, before := s.Homes[member], r.Before[member]
 	if h.Trial.Operation == id {
@@ -101,9 +101,9 @@ func (s *State) revertDesired(member, kind string, id uint64, r Roll) {
 	s.Homes = withKey(s.Homes, member, h)
 }
 
-// endHomes cleans up after an operation that ends: members that were started but did not finish run their previous version
-// and configuration again, and an overlay that failed on a node is reverted. After a hard fork that one member has passed,
-// all stay on the new version. Finished members go back too if they crashed later, and for a rollout if any of them did.
+// endHomes cleans up after an operation: unfinished members return to their previous version and configuration, and an
+// overlay that failed on a node is reverted. Once one member has passed a hard fork, all stay on the new version. A
+// finished member is reverted too if it crashed later; in a rollout, one crash reverts them all.
 func (s *State) endHomes(e Entry, o Operation) {
 	r, failed := o.Roll, false
 	if o.Kind == KindRestart {
@@ -143,8 +143,8 @@ func (s *State) discardOverlay(e Entry, o Operation) {
 	}
 }
 
-// forgetMember removes a deleted member from what nodes should run and from the running operations. Its unfinished part fails if
-// the step stops a node or belongs to a backup operation; otherwise the part is dropped.
+// forgetMember removes a deleted member from Homes and from the running operations. Its unfinished part fails if the
+// step stops a node or belongs to a backup operation; otherwise the part is dropped.
 func (s *State) forgetMember(e Entry, id string) {
 	s.Homes = without(s.Homes, id)
 	s.forgetJobHost(id)

@@ -2,23 +2,23 @@ package fsm
 
 import "slices"
 
-// The incidents that no other entry tells. The history has a line of that kind for each.
+// The incidents that no other entry records. Each is also a kind of history line.
 const (
-	MemberLost         = "member.lost"         // not heard any more
-	MemberBack         = "member.back"         // and heard again
+	MemberLost         = "member.lost"         // a member became unreachable
+	MemberBack         = "member.back"         // it is reachable again
 	QuorumLost         = "quorum.lost"         // nobody could sign, because the managers had no leader
 	ProductionWithheld = "production.withheld" // a holder's nodeos refused to produce
 )
 
-// NoteIncident adds an incident to the history, once: repeating it, or telling what another member has told, is refused.
-// Joins replaces the newest line about the same by this one, so that repeats do not fill the history. Version 5.
+// NoteIncident adds an incident to the history. A duplicate is refused, whichever member reports it. With Joins, it
+// replaces the newest related line, so that recurring incidents do not fill the history. Version 5.
 type NoteIncident struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject,omitempty"` // the member; "" for the quorum
 	Text    string `json:"text"`
 	Since   int64  `json:"since"`           // Unix ms
-	Until   int64  `json:"until,omitempty"` // 0: it goes on
-	Times   int    `json:"times,omitempty"` // how often, of joined ones
+	Until   int64  `json:"until,omitempty"` // 0: ongoing
+	Times   int    `json:"times,omitempty"` // number of merged incidents
 	Joins   uint64 `json:"joins,omitempty"` // index of the line that this one replaces
 
 	Details Details `json:"details,omitzero"` // version 6
@@ -33,7 +33,7 @@ func (c NoteIncident) clipped() Command {
 	return c
 }
 
-// relatedKinds returns the kinds of lines that tell of the same as an incident; nil for an unknown one.
+// relatedKinds returns the kinds of lines that describe the same condition; nil for an unknown incident.
 func relatedKinds(name string) []string {
 	switch name {
 	case MemberLost, MemberBack:
@@ -44,7 +44,7 @@ func relatedKinds(name string) []string {
 	return nil
 }
 
-// Incident returns the newest line of the history about the same as an incident; zero if there is none.
+// Incident returns the newest history line related to an incident; zero if there is none.
 func (s *State) Incident(name, subject string) Event {
 	kinds := relatedKinds(name)
 	for i := len(s.History) - 1; i >= 0; i-- {

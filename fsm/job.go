@@ -13,7 +13,7 @@ type Job struct {
 	Actor    string  `json:"actor,omitempty"`
 	Disabled bool    `json:"disabled,omitempty"`
 
-	File  *JobFile          `json:"file,omitempty"`  // the version that Spec comes from; nil: it was added through the API
+	File  *JobFile          `json:"file,omitempty"`  // the file that Spec comes from; nil: added through the API
 	Files map[string]string `json:"files,omitempty"` // by member: the digest of its own file
 
 	Due   int64     `json:"due,omitempty"`   // Unix ms, or a block if Spec.ByBlock; 0: no due time is stored
@@ -26,9 +26,9 @@ type Job struct {
 	Displaced []Displaced `json:"displaced,omitempty"`
 
 	Lost      LostLog `json:"lost,omitzero"`        // version 7
-	LostSince int64   `json:"lost_since,omitempty"` // Unix ms: where that part begins; 0: unknown. Version 8
-	// Unproven is set if the job goes on although no blocks have shown that it did not run in that part. Its success
-	// then marks its followers [J6]. Version 10.
+	LostSince int64   `json:"lost_since,omitempty"` // Unix ms: start of the lost period; 0: unknown. Version 8
+	// Unproven is set if the job continues without proof from blocks that it did not run in the lost period. Its
+	// success then marks its followers [J6]. Version 10.
 	Unproven bool `json:"unproven,omitempty"`
 
 	Firing *Firing `json:"firing,omitempty"` // the one in progress
@@ -41,10 +41,10 @@ type Job struct {
 	Succeeded int64       `json:"succeeded,omitempty"` // Unix ms: the last firing that was done or not needed
 	Failures  int         `json:"failures,omitempty"`  // failed firings since then, or since the last "later"
 	Announced bool        `json:"announced,omitempty"` // the history says that it is failing
-	Alarmed   int64       `json:"alarmed,omitempty"`   // Unix ms: when the history last said so
+	Alarmed   int64       `json:"alarmed,omitempty"`   // Unix ms: when the history last reported that
 
 	Items []Item `json:"items,omitempty"` // oldest first
-	Swept int64  `json:"swept,omitempty"` // Unix ms: the end of the last removal of an item
+	Swept int64  `json:"swept,omitempty"` // Unix ms: when the last item removal ended
 }
 
 // JobFile identifies one version of a file in jobs.d.
@@ -56,8 +56,8 @@ type JobFile struct {
 // JobCounts counts a job's ended firings by outcome. Removals of items are not counted.
 type JobCounts struct {
 	Done    uint64 `json:"done,omitempty"`
-	Failed  uint64 `json:"failed,omitempty"`  // or ended with an unknown outcome
-	Skipped uint64 `json:"skipped,omitempty"` // or canceled, or not needed
+	Failed  uint64 `json:"failed,omitempty"`  // includes unknown outcomes
+	Skipped uint64 `json:"skipped,omitempty"` // includes canceled and unneeded ones
 	Dropped uint64 `json:"dropped,omitempty"` // events that found the queue full, and so never fired
 }
 
@@ -195,7 +195,7 @@ func (c PutJob) check(s *State, e Entry) error {
 	return nil
 }
 
-// setDue sets the next due time. A due time that has fired already is refused, or dropped if it was the only one.
+// setDue sets the next due time. One that has already fired is refused, or cleared for a one-time schedule.
 func (j *Job) setDue(when JobSchedule, due int64) error {
 	switch {
 	case when.AtBlock != 0:
@@ -217,7 +217,7 @@ func (s *State) roomForJob(spec JobSpec) error {
 	jobs := withKey(s.Jobs, spec.ID, Job{Spec: spec})
 	size, rate := 0, int64(0)
 	for id, j := range jobs {
-		followed := followedJobs(jobs, id) // a follower fires as often as the first job of its line
+		followed := followedJobs(jobs, id) // a follower fires as often as the job that starts its chain
 		size, rate = size+encodedSize(j.Spec), rate+jobs[followed[len(followed)-1]].Spec.hourlyFirings()
 	}
 	switch {

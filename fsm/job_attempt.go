@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// Runner is who does an attempt: a member's process, or a remote worker.
+// Runner identifies the member's process or remote worker that runs an attempt.
 type Runner struct {
 	Member      string `json:"member,omitempty"`
-	Incarnation string `json:"incarnation,omitempty"` // of the member, or what identifies the worker's claim
+	Incarnation string `json:"incarnation,omitempty"` // the member's incarnation, or the id of the worker's claim
 	Worker      string `json:"worker,omitempty"`
 }
 
@@ -22,7 +22,7 @@ type Attempt struct {
 	On      Runner `json:"on"`
 	Started int64  `json:"started"`
 
-	Order    uint32 `json:"order,omitempty"`    // of the last report
+	Order    uint32 `json:"order,omitempty"`    // sequence number of the last report
 	Progress uint64 `json:"progress,omitempty"` // the runner's own measure, such as bytes
 	Advanced int64  `json:"advanced"`           // Unix ms: the last report that showed progress, or the start
 }
@@ -38,7 +38,7 @@ const (
 
 	// The endings of actions in version 7.
 	EndUnneeded Ending = "unneeded" // the job's program found nothing to do
-	EndInDoubt  Ending = "in_doubt" // the chain cannot show that the firing is no repeat
+	EndInDoubt  Ending = "in_doubt" // the chain cannot rule out that the firing is a repeat
 )
 
 // StartAttempt hands a waiting piece to a runner. Attempts must match the firing's.
@@ -46,7 +46,7 @@ type StartAttempt struct {
 	ID       string `json:"id"`
 	Firing   uint64 `json:"firing"`
 	Attempts int    `json:"attempts"`
-	Piece    uint32 `json:"piece,omitempty"` // its First
+	Piece    uint32 `json:"piece,omitempty"` // identified by Piece.First
 	On       Runner `json:"on"`
 }
 
@@ -63,18 +63,19 @@ type ReportAttempt struct {
 	Text     string `json:"text,omitempty"`
 	End      Ending `json:"end,omitempty"`
 
-	Block uint32 `json:"block,omitempty"` // with EndFinal of an action: the irreversible block that has its transaction
+	Block uint32 `json:"block,omitempty"` // with an action's EndFinal: the irreversible block with its transaction
 	// BlockTime is that block's time in Unix ms. JobSchedule.After counts from it, not from when it became irreversible.
 	BlockTime int64 `json:"block_time,omitempty"`
-	// Works is set with EndLater if the chain or the program gave that answer, which clears earlier failures. Version 7.
+	// Works is set with EndLater if the chain or the program itself answered "later". That clears earlier failures.
+	// Version 7.
 	Works bool `json:"works,omitempty"`
 }
 
-// AbandonAttempt fails an attempt that is silent, overdue or without progress. It loses against a newer report.
+// AbandonAttempt fails an attempt that is silent, overdue or stalled. It is refused if a newer report has arrived.
 type AbandonAttempt struct {
 	ID      string `json:"id"`
 	Attempt uint64 `json:"attempt"`
-	Order   uint32 `json:"order"` // of the last report
+	Order   uint32 `json:"order"` // sequence number of the last report
 	Reason  string `json:"reason"`
 }
 
@@ -118,7 +119,7 @@ func (j Job) piece(attempt uint64) *Piece {
 	return nil
 }
 
-// attempt returns a job and its piece for changing, or refuses an attempt that is not running [J3].
+// attempt returns mutable copies of a job and its piece, or refuses an attempt that is not running [J3].
 func (s *State) attempt(id string, attempt uint64) (Job, *Piece, error) {
 	j, err := s.job(id)
 	if err != nil {
@@ -266,7 +267,7 @@ func (c AbandonAttempt) apply(s *State, e Entry) error {
 	return nil
 }
 
-// endAttempt ends p's attempt, and the firing if nothing of it is left.
+// endAttempt ends p's attempt, and the firing too if no work is left.
 func (s *State) endAttempt(j *Job, p *Piece, e Entry, last ReportAttempt) {
 	f := j.Firing
 	interrupted := p.Attempt.ID <= f.Marked

@@ -5,11 +5,11 @@ import "slices"
 // Displaced is a firing that never ran, or several in a row: the queue was full, or the job waited past its due time.
 type Displaced struct {
 	At    int64  `json:"at"`              // Unix ms: when the first was due
-	Block uint32 `json:"block,omitempty"` // as Trigger.Block, of the first
+	Block uint32 `json:"block,omitempty"` // Trigger.Block of the first
 	Count uint64 `json:"n"`
 }
 
-// displace lists firings that will never run. A full list merges its two oldest lines, so that its sum stays true.
+// displace records firings that will never run. A full list merges its two oldest items, so the total stays correct.
 func (s *State) displace(j *Job, now int64, first Trigger, count uint64) {
 	if count == 0 || !s.useVersion(8) {
 		return

@@ -25,7 +25,7 @@ func (j Job) InDoubt() bool { return j.Firing != nil && j.Firing.Doubt != "" }
 func (j Job) Unsettled() bool { return j.InDoubt() || j.Firing != nil && j.Firing.Tx != nil }
 
 // DoubtExpires reports whether the job's firing is in doubt, but may be skipped once it is late: it has no transaction,
-// and the schedule brings another one.
+// and the schedule will fire again.
 func (j Job) DoubtExpires() bool {
 	return j.InDoubt() && j.Firing.Tx == nil && j.Firing.Trigger.Kind == TriggerSchedule &&
 		j.Spec.When.Periodic() && !j.Spec.CatchUp
@@ -65,9 +65,8 @@ func (s *State) markInDoubt(j *Job, e Entry, reason string) {
 	s.addHistory(e, "job.in_doubt", j.Spec.ID, "firing %d: %s", j.NextFiring(), reason)
 }
 
-// doubtJobs marks whatever the lost members may have fired. Commands and workers are marked too: they run
-// again, but an action that follows them must not. Attempts may be running, and an earlier mark that is still open is
-// widened.
+// doubtJobs marks whatever the lost members may have fired. Command and worker jobs are marked too: they run again, but
+// an action that follows them must not. Attempts may be running. An earlier, unresolved mark is widened.
 //
 // A cluster that is held at version 6 cannot store the marks, so there the actions concerned are disabled instead.
 func (s *State) doubtJobs(e Entry, lost Unrecorded) {
@@ -131,8 +130,8 @@ func (c BoundLostLog) apply(s *State, _ Entry) error {
 	return nil
 }
 
-// SettleFiring is the operator's word on a firing whose outcome is unknown. One that is not done goes on, and may sign
-// its action again. Version 7.
+// SettleFiring is the operator's decision on a firing whose outcome is unknown. Unless Done is set, the firing
+// continues and may sign its action again. Version 7.
 type SettleFiring struct {
 	ID     string `json:"id"`
 	Firing uint64 `json:"firing"`

@@ -10,17 +10,17 @@ const (
 	TriggerSchedule TriggerKind = "schedule"
 	TriggerEvent    TriggerKind = "event"
 	TriggerManual   TriggerKind = "manual"
-	TriggerRedo     TriggerKind = "redo"   // blocks behind the cursor, once more
+	TriggerRedo     TriggerKind = "redo"   // reprocess blocks behind the cursor
 	TriggerRemoval  TriggerKind = "remove" // an expired item; such a firing has no number and no result
 )
 
 // Trigger is the reason for one firing.
 type Trigger struct {
 	Kind    TriggerKind `json:"kind"`
-	Index   uint64      `json:"index,omitempty"`   // of the entry that queued it
+	Index   uint64      `json:"index,omitempty"`   // log index of the entry that queued it
 	At      int64       `json:"at"`                // Unix ms: when it was due or queued
 	Block   uint32      `json:"block,omitempty"`   // the due block, or the block of the followed job's result
-	Subject string      `json:"subject,omitempty"` // of the event, or the name of the item or the followed job
+	Subject string      `json:"subject,omitempty"` // the event's subject, or the name of the item or followed job
 	First   uint32      `json:"first,omitempty"`   // the blocks to work through
 	Last    uint32      `json:"last,omitempty"`
 	// MayRepeat is set if it may have fired in a part of the log that was lost [J6]. Version 7.
@@ -31,16 +31,16 @@ type Trigger struct {
 type Firing struct {
 	Trigger Trigger `json:"trigger"`
 	Started int64   `json:"started"`
-	// Pieces are the lowest unfinished parts of the range, in order. Without a range there is one, without blocks.
+	// Pieces are the lowest unfinished parts of the range, in order. A job without a range has one empty piece.
 	Pieces   []Piece      `json:"pieces"`
 	Attempts int          `json:"attempts,omitempty"` // started so far
 	Text     string       `json:"text,omitempty"`     // the last message or error
-	Failed   bool         `json:"failed,omitempty"`   // a piece has no retry left: it ends when its attempts have
+	Failed   bool         `json:"failed,omitempty"`   // a piece is out of retries; ends after the running attempts
 	Tx       *Transaction `json:"tx,omitempty"`       // signed, and neither irreversible nor expired yet
 
 	// Version 7.
 	Doubt   string `json:"doubt,omitempty"`   // why its action may have taken effect; nothing is signed while it is set
-	Settled bool   `json:"settled,omitempty"` // the operator has said that it has not
+	Settled bool   `json:"settled,omitempty"` // the operator has confirmed that it did not take effect
 
 	// Marked is the index at which the action was last marked while it was under way [J6]. Version 9.
 	Marked uint64 `json:"marked,omitempty"`
@@ -56,7 +56,7 @@ type Piece struct {
 	Attempt  *Attempt `json:"attempt,omitempty"`  // the running one
 	Failures int      `json:"failures,omitempty"` // failed or lost attempts
 	Laters   int      `json:"laters,omitempty"`   // attempts in a row that ended with "later"
-	Ended    int64    `json:"ended,omitempty"`    // Unix ms: the end of its last attempt, or of the one before it
+	Ended    int64    `json:"ended,omitempty"`    // Unix ms: when its last attempt, or the previous piece's, ended
 	FailedOn string   `json:"failed_on,omitempty"`
 }
 
@@ -76,7 +76,7 @@ func (f *Firing) Running() int {
 	return n
 }
 
-// Item returns the name of the item that the firing removes; "" if it is no removal.
+// Item returns the name of the item that the firing removes; "" for other firings.
 func (f *Firing) Item() string {
 	if f.Trigger.Kind != TriggerRemoval {
 		return ""
@@ -108,7 +108,7 @@ type JobResult struct {
 	Attempts int         `json:"tries,omitempty"`
 	Ended    int64       `json:"at"`
 	Took     int64       `json:"ms,omitempty"`
-	Block    uint32      `json:"block,omitempty"` // that has the transaction, or the last one of the range
+	Block    uint32      `json:"block,omitempty"` // the transaction's block, or the last block of the range
 	Text     string      `json:"text,omitempty"`  // a message, an error, or the id of the transaction
 }
 
@@ -136,7 +136,7 @@ type FireJob struct {
 	Skip string  `json:"skip,omitempty"` // why nothing is started
 	On   *Runner `json:"on,omitempty"`   // starts the first attempt at once
 
-	// Displaced is how many due times, from Due on, get no firing because the job had to wait. Version 8.
+	// Displaced counts the due times, starting at Due, that were skipped because the job had to wait. Version 8.
 	Displaced uint64 `json:"displaced,omitempty"`
 }
 
@@ -144,7 +144,7 @@ type FireJob struct {
 type CancelFiring struct {
 	ID      string     `json:"id"`
 	Firing  uint64     `json:"firing"`
-	Item    string     `json:"item,omitempty"` // of a removal, which has no number of its own
+	Item    string     `json:"item,omitempty"` // identifies a removal, which has no firing number
 	Outcome JobOutcome `json:"outcome"`        // anything but done; unknown if and only if a transaction is unresolved
 	Reason  string     `json:"reason"`
 	// InDoubt skips a firing for which Job.DoubtExpires holds. An operator's answer takes precedence. Version 10.
@@ -279,7 +279,7 @@ func (c FireJob) consumeTrigger(j *Job, e Entry) (Trigger, error) {
 		return t, nil
 	case when.After != 0 && (j.Succeeded == 0 || e.At >= j.Succeeded+when.After),
 		when == JobSchedule{} && j.Spec.HasRange():
-		if j.Lost.Until != 0 { // whatever becomes of this firing, the next one is no repeat
+		if j.Lost.Until != 0 { // whatever its outcome, the next firing is not a repeat
 			j.Fired = e.At
 		}
 		return Trigger{Kind: TriggerSchedule, At: e.At}, nil
@@ -318,7 +318,7 @@ func (j *Job) cutPieces(lib uint32) {
 	f.addPieces(r, f.Trigger.First-1)
 }
 
-// addPieces appends the pieces that follow a block, as many as may run at a time.
+// addPieces appends the pieces that follow a block, up to the parallelism limit.
 func (f *Firing) addPieces(r RangeSpec, after uint32) {
 	for len(f.Pieces) < r.Parallel && after < f.Trigger.Last {
 		last := after + min(r.Piece, f.Trigger.Last-after)
@@ -370,7 +370,7 @@ func (c CancelFiring) apply(s *State, e Entry) error {
 	return nil
 }
 
-// endFiring completes r from the firing and records it. An action that may have taken effect does not fail, but waits.
+// endFiring fills in r from the firing and records it. An action that may have taken effect waits instead of failing.
 func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	f := j.Firing
 	// "Failed" would invite the operator to run it again.
@@ -412,7 +412,7 @@ func (s *State) endFiring(j *Job, e Entry, r JobResult) {
 	s.recordJobHealth(j, e, r.Text)
 }
 
-// recordJobHealth tells the history that a job has started failing or has recovered. Single results do not enter it.
+// recordJobHealth adds a history line when a job starts failing or recovers. Individual results get no line.
 func (s *State) recordJobHealth(j *Job, e Entry, reason string) {
 	switch {
 	case j.Failures == 0 && j.Announced:

@@ -2,7 +2,7 @@ package fsm
 
 import "slices"
 
-// Item is something that a job has produced. Its place identifies it within the job.
+// Item is something that a job has produced. Its location identifies it within the job.
 type Item struct {
 	Place  string `json:"place"`            // a path in the job's folder on Member, or else any text, such as a URL
 	Member string `json:"member,omitempty"` // "": it is not a file on a member
@@ -10,11 +10,11 @@ type Item struct {
 	First  uint32 `json:"first,omitempty"` // the blocks that it covers
 	Last   uint32 `json:"last,omitempty"`
 
-	Created int64 `json:"created,omitempty"` // Unix ms; the entry's
+	Created int64 `json:"created,omitempty"` // Unix ms, from the entry
 	Expires int64 `json:"expires,omitempty"` // 0 in a report: after the job's Keep; 0 in the state: never
 
 	Failures int    `json:"failures,omitempty"` // failed removals
-	Tried    int64  `json:"tried,omitempty"`    // Unix ms: the last one
+	Tried    int64  `json:"tried,omitempty"`    // Unix ms: the last failed removal
 	Problem  string `json:"problem,omitempty"`
 }
 
@@ -29,7 +29,7 @@ func (i Item) Name() string {
 // Expired reports whether the item should be gone at a time in Unix ms.
 func (i Item) Expired(at int64) bool { return i.Expires != 0 && i.Expires <= at }
 
-// liveKeepSince is the entry version from which a change of a job's Keep reaches its items.
+// liveKeepSince is the entry version from which changing a job's Keep affects existing items.
 const liveKeepSince = 11
 
 // expiryAfter returns when the item expires under a job's Keep.

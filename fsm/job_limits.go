@@ -4,34 +4,34 @@ package fsm
 const (
 	MaxJobs          = 64
 	MaxJobID         = 40
-	MaxJobSpec       = 4 << 10  // one definition
-	maxJobSpecs      = 48 << 10 // all of them
-	MaxHourlyFirings = 36_000   // of all schedules together
+	MaxJobSpec       = 4 << 10  // per definition
+	maxJobSpecs      = 48 << 10 // all definitions together
+	MaxHourlyFirings = 36_000   // all schedules together
 	MaxJobState      = 1 << 10
 	MaxJobRetries    = 16
-	MaxJobActions    = 8       // of one transaction
-	MaxParallel      = 8       // pieces of one range at a time
+	MaxJobActions    = 8       // per transaction
+	MaxParallel      = 8       // concurrent pieces per range
 	MaxAttempts      = 32      // running in the whole cluster
 	MaxTransaction   = 2 << 10 // packed bytes
 	MaxTransactions  = 16      // unresolved in the whole cluster
-	MaxItems         = 1024    // of all jobs together
+	MaxItems         = 1024    // all jobs together
 	MaxItemsSize     = 160 << 10
 	maxItemSize      = 512
 	MaxWorkers       = 32
-	MaxAbilities     = 8 // of one worker
+	MaxAbilities     = 8 // per worker
 
-	maxSigners    = 4 // of one transaction
+	maxSigners    = 4 // per transaction
 	maxJobQueue   = 4
 	maxJobResults = 8
 	maxDisplaced  = 24
-	maxJobText    = 300 // of the newest result and of a firing in progress
-	maxOlderText  = 66  // of older results: a transaction's id fits
+	maxJobText    = 300 // for the newest result and a firing in progress
+	maxOlderText  = 66  // for older results; fits a transaction id
 	maxJobDigest  = 16
 	maxRunner     = 64
-	maxFileFaults = 8 // of one member
+	maxFileFaults = 8 // per member
 
-	// announceEvery is the least time between two lines job.failing of one job, in ms. Without it, a job that fails
-	// every other second would flush the history.
+	// announceEvery is the minimum time between a job's job.failing lines, in ms. Without it, a job that fails every
+	// other second would flush the history.
 	announceEvery = 10 * 60 * 1000
 )
 
@@ -61,7 +61,7 @@ var (
 	ErrItemLimit   = &Refusal{"job.items", "the list of items is full", "keep items for a shorter time"}
 )
 
-// jobText cuts text until its JSON form, in which a byte may take six, has at most size bytes.
+// jobText truncates text until its JSON encoding has at most size bytes. Escaping can turn one byte into six.
 func jobText(text string, size int) string {
 	text = cut(text, size)
 	for over := encodedSize(text) - size; over > 0; over = encodedSize(text) - size {

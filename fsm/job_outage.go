@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// outageSince is the entry version from which the log records up to when it is known to be complete.
+// outageSince is the entry version that introduced State.Continuity.
 const outageSince = 9
 
-// Continuity is a leader's last confirmation that the log lacks nothing for which the jobs are not marked [J7].
+// Continuity is a leader's last confirmation that the jobs are marked for every gap in the log [J7].
 type Continuity struct {
 	At     int64             `json:"at"`     // Unix ms; 0: there was none yet
 	Voters map[string]string `json:"voters"` // by member: the incarnation that had this log
@@ -18,7 +18,8 @@ type Continuity struct {
 type ConfirmLog struct {
 	Previous int64             `json:"previous,omitempty"` // the Continuity.At that it replaces
 	Voters   map[string]string `json:"voters"`
-	// Outage is set if the cluster was down since. Its hosts may have come back from images, so the jobs are marked.
+	// Outage is set if the cluster has been down since then. Its hosts may have been restored from VM snapshots, so the
+	// jobs are marked.
 	Outage bool `json:"outage,omitempty"`
 }
 
@@ -33,7 +34,7 @@ func (c ConfirmLog) apply(s *State, e Entry) error {
 	}
 	if c.Outage {
 		s.doubtJobs(e, Unrecorded{Since: min(s.completeUntil(), e.At), Until: e.At})
-		if e.At < s.Continuity.At-settleAfter { // a clock was ahead, and no job should wait for that time to come
+		if e.At < s.Continuity.At-settleAfter { // a clock was ahead; jobs must not wait until that time
 			s.endDoubtAt(e.At)
 		}
 	}
@@ -41,8 +42,8 @@ func (c ConfirmLog) apply(s *State, e Entry) error {
 	return nil
 }
 
-// completeUntil returns the time of the last confirmation, or of a later firing or payment, since those wait for one.
-// Other entries prove nothing, since they may follow an outage that is not marked yet.
+// completeUntil returns the time of the last confirmation, or of a later firing or executed action, since those wait
+// for a confirmation. Other entries prove nothing: they may follow an outage that is not marked yet.
 func (s *State) completeUntil() int64 {
 	at := s.Continuity.At
 	for _, j := range s.Jobs {
@@ -121,7 +122,7 @@ func (s *State) markOverdueActions(e Entry) {
 	}
 }
 
-// earliestDue returns the time before which a trigger cannot have fired; 0 if only the chain can tell.
+// earliestDue returns the earliest time at which a trigger could have fired; 0 if that depends on the chain.
 func (j Job) earliestDue(t Trigger) int64 {
 	switch when := j.Spec.When; {
 	case t.Kind != TriggerSchedule:

@@ -4,23 +4,24 @@ import (
 	"slices"
 )
 
-// proofSince is the entry version from which a marked action gets an attempt, to look for a proof that it is no repeat.
-// Before it, the action is in doubt at once.
+// proofSince is the entry version from which a marked action gets an attempt to prove that it is not a repeat. In
+// earlier versions it is in doubt at once.
 const proofSince = 8
 
-// unprovenSince is the entry version from which only blocks spare a job's followers their own proof.
+// unprovenSince is the entry version from which a job's followers need their own proof, unless blocks have cleared the
+// job.
 const unprovenSince = 10
 
-// foundingSince is the entry version from which an earlier cluster may have signed until this one was founded.
+// foundingSince is the entry version from which an earlier cluster is assumed to have run until this one's founding.
 const foundingSince = 11
 
-// Unrecorded is a time of which the log has no record, in Unix ms. A Since of 0 means that its beginning is unknown.
+// Unrecorded is a period that the log has no record of, in Unix ms. Since is 0 if its start is unknown.
 type Unrecorded struct {
 	Since int64 `json:"since,omitempty"`
 	Until int64 `json:"until"`
 }
 
-// followedBy returns next, joined with u if the members have had no time to offer their job files between the two.
+// followedBy returns next, merged with u if the members had no time to offer their job files in between.
 func (u Unrecorded) followedBy(next Unrecorded) Unrecorded {
 	if next.Since > u.Until+settleAfter {
 		return next
@@ -28,7 +29,7 @@ func (u Unrecorded) followedBy(next Unrecorded) Unrecorded {
 	return u.joined(next)
 }
 
-// joined returns the shortest time that covers both. u may be empty.
+// joined returns the shortest period that covers both. u may be empty.
 func (u Unrecorded) joined(other Unrecorded) Unrecorded {
 	if u.Until == 0 {
 		return other
@@ -64,9 +65,10 @@ func (s *State) lastRecorded() int64 {
 	return s.Unrecorded.Since
 }
 
-// earliestOpenLoss returns since when a job may have fired without a record, if the log has a new gap from since.
+// earliestOpenLoss returns the earliest time at which a job may have fired unrecorded, given a new gap that starts at
+// since.
 func earliestOpenLoss(jobs map[string]Job, id string, since int64) int64 {
-	inherited := false // a job of the line has a marked firing, but no span of its own
+	inherited := false // a job in the chain has a marked firing, but no span of its own
 	for _, name := range followedJobs(jobs, id) {
 		j := jobs[name]
 		open := inherited || j.MayHaveFired() || j.dueInLostLog()
@@ -94,8 +96,8 @@ func (s *State) lostSince(j Job) int64 {
 	return since
 }
 
-// markOldFile marks a new job whose file is older than the log's record: an earlier cluster, or the members that a
-// recovery has lost, may have fired it [J6]. Other schedules than these two are never due when they begin.
+// markOldFile marks a new job whose file predates the log's record: an earlier cluster, or members lost in a recovery,
+// may have fired it [J6]. Only After and AtBlock schedules can be due immediately.
 func (s *State) markOldFile(j *Job, e Entry) {
 	when := j.Spec.When
 	if when.After == 0 && when.AtBlock == 0 {
@@ -118,7 +120,7 @@ func (s *State) markOldFile(j *Job, e Entry) {
 	}
 }
 
-// SpanOfDoubt returns the time in which the job's present firing may have taken effect, unknown to the log.
+// SpanOfDoubt returns the period in which the job's current firing may have taken effect unrecorded.
 func (s *State) SpanOfDoubt(j Job) Unrecorded {
 	// clockMargin is how much earlier than its due time a firing's block may be stamped, in ms.
 	const clockMargin = 2000
@@ -162,7 +164,7 @@ func (s *State) afterLastTransaction(j Job) int64 {
 	return 0
 }
 
-// ClearFiring is an attempt's word that the chain shows its firing to be no repeat, so that it may sign. Version 8.
+// ClearFiring is an attempt's report that the chain shows its firing is not a repeat, so it may sign. Version 8.
 type ClearFiring struct {
 	ID      string `json:"id"`
 	Attempt uint64 `json:"attempt"`
@@ -196,7 +198,7 @@ func (s *State) clearMark(j *Job, e Entry, unproven bool) {
 	}
 	scheduled := j.Firing.Trigger.Kind == TriggerSchedule
 	if j.NeedsProof() && scheduled && j.Spec.When.After != 0 && s.useVersion(proofSince) {
-		j.Fired = max(e.At, j.Lost.Until+1) // nor does the next one
+		j.Fired = max(e.At, j.Lost.Until+1) // the next firing is not a repeat either
 	}
 	j.Firing.Trigger.MayRepeat = false
 }

@@ -8,12 +8,12 @@ import (
 
 // Worker is a remote worker that has asked for work.
 type Worker struct {
-	Can    []string `json:"can"`              // its abilities, which JobSpec.Needs names
-	Actor  string   `json:"actor,omitempty"`  // its token; the entry's
-	Via    string   `json:"via"`              // the member that it asked
+	Can    []string `json:"can"`              // its abilities, matched against JobSpec.Needs
+	Actor  string   `json:"actor,omitempty"`  // its token, from the entry
+	Via    string   `json:"via"`              // the member that it contacted
 	Seen   int64    `json:"seen"`             // Unix ms; renewed about once a minute
 	Served uint64   `json:"served,omitempty"` // index of its last attempt: the lowest is next in turn
-	// Ended is the report that ended its last attempt. With it, a report whose answer was lost can be sent again.
+	// Ended is the report that ended its last attempt. It lets the worker resend a report whose response was lost.
 	Ended LastReport `json:"ended,omitzero"`
 }
 
@@ -51,14 +51,14 @@ type PutWorker struct {
 	Can  []string `json:"can"`
 }
 
-// JobHost is what a member says about running jobs.
+// JobHost is a member's report on its ability to run jobs.
 type JobHost struct {
-	Faults []FileFault `json:"faults,omitempty"` // its refused job files
-	// Unconfined is why its kernel cannot keep commands from the manager's keys; "": it can.
+	Faults []FileFault `json:"faults,omitempty"` // its rejected job files
+	// Unconfined is the reason why its kernel cannot isolate commands from the manager's keys; "" if it can.
 	Unconfined string `json:"unconfined,omitempty"`
 }
 
-// FileFault is the reason why a file in jobs.d was refused.
+// FileFault is the reason why a file in jobs.d was rejected.
 type FileFault struct {
 	File    string `json:"file"`
 	Problem string `json:"problem"`
@@ -123,7 +123,6 @@ func (c PutJobHost) apply(s *State, e Entry) error {
 	return nil
 }
 
-// forgetJobHost drops what a removed member said about jobs.
 func (s *State) forgetJobHost(member string) {
 	s.JobHosts = without(s.JobHosts, member)
 	for _, j := range s.Jobs {

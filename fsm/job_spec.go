@@ -26,16 +26,16 @@ type JobSpec struct {
 	When JobSchedule `json:"when,omitzero"`
 
 	Jitter  int64 `json:"jitter,omitempty"`   // largest random delay of a scheduled firing
-	Late    int64 `json:"late,omitempty"`     // after which a firing counts as missed; 0: at the next due time
+	Late    int64 `json:"late,omitempty"`     // delay at which a firing is missed; 0: the next due time
 	CatchUp bool  `json:"catch_up,omitempty"` // run a missed firing once, later; otherwise skip it
 
 	Member string `json:"member,omitempty"` // the only member that may run it; "": fit standbys in turn
 	Holder bool   `json:"holder,omitempty"` // the holder may run it if no standby can
 
-	Timeout int64  `json:"timeout"`           // of one attempt
+	Timeout int64  `json:"timeout"`           // per attempt
 	Stall   int64  `json:"stall,omitempty"`   // an attempt without progress is ended after this time; 0: never
 	Retries int    `json:"retries,omitempty"` // further attempts after a failed one
-	Backoff int64  `json:"backoff"`           // the unit of the pauses between attempts
+	Backoff int64  `json:"backoff"`           // base delay between attempts
 	Space   uint64 `json:"space,omitempty"`   // free bytes that an attempt needs
 
 	HasProgram bool       `json:"program,omitempty"` // its file names a program, so only members with that file run it
@@ -50,17 +50,17 @@ type JobSpec struct {
 	Removes bool  `json:"removes,omitempty"` // the job itself removes expired items that are not files on a member
 }
 
-// JobSchedule says when a job fires. At most one way is set. With none, a range fires whenever it has blocks left, and
-// any other job only on request.
+// JobSchedule says when a job fires. At most one kind of schedule is set. With none, a range job fires whenever it has
+// blocks left, and any other job only on request.
 type JobSchedule struct {
 	Every   int64  `json:"every,omitempty"`
 	Cron    string `json:"cron,omitempty"`
-	Zone    string `json:"zone,omitempty"`  // of Cron; "": UTC
+	Zone    string `json:"zone,omitempty"`  // time zone for Cron; "": UTC
 	After   int64  `json:"after,omitempty"` // counted from the last success
 	Blocks  uint32 `json:"blocks,omitempty"`
 	AtBlock uint32 `json:"at_block,omitempty"`
 	On      string `json:"on,omitempty"`      // a kind of Event
-	Follows string `json:"follows,omitempty"` // the job after whose successes it fires. Version 7
+	Follows string `json:"follows,omitempty"` // fires after each success of this job. Version 7
 }
 
 // Periodic reports whether each firing has a next due time or block.
@@ -71,13 +71,13 @@ func (w JobSchedule) ByBlock() bool { return w.Blocks != 0 || w.AtBlock != 0 }
 
 // ActionSpec is an action of an action job.
 type ActionSpec struct {
-	Account    string   `json:"account"` // of the contract
+	Account    string   `json:"account"` // the contract's account
 	Name       string   `json:"name"`
 	Actor      string   `json:"actor"`
 	Permission string   `json:"permission"`
 	KeyFile    string   `json:"key_file"`
 	Data       string   `json:"data,omitempty"`    // JSON; "" if a program supplies it
-	NotYet     []string `json:"not_yet,omitempty"` // parts of refusals that mean "later"
+	NotYet     []string `json:"not_yet,omitempty"` // error substrings that mean "retry later"
 
 	Cosigners []Signer `json:"cosigners,omitempty"` // further permissions that authorize it. Version 7
 }
@@ -136,7 +136,8 @@ func JobName(text string) bool {
 	return text != "" && len(text) <= MaxJobID && text[0] != '-' && strings.Trim(text, alphabet) == ""
 }
 
-// Check refuses a definition that the state cannot hold or run. A job file's reader checks more, and names the key.
+// Check refuses a definition that the state cannot hold or run. The job file parser checks more, and names the
+// offending key.
 func (j JobSpec) Check() error {
 	const tenYears = 3650 * 24 * 3_600_000
 	durations := []int64{j.When.Every, j.When.After, j.Jitter, j.Late, j.Timeout, j.Stall, j.Backoff, j.Keep}

@@ -8,10 +8,10 @@ type Transaction struct {
 	ID        string `json:"id"`
 	Packed    []byte `json:"packed"`
 	Signature string `json:"signature"`
-	Expires   int64  `json:"expires"` // Unix ms: no later block can have it
-	LIB       uint32 `json:"lib"`     // the block it refers to: only later blocks can have it
+	Expires   int64  `json:"expires"` // Unix ms: no later block can include it
+	LIB       uint32 `json:"lib"`     // its reference block: only later blocks can include it
 
-	Cosignatures []string `json:"cosignatures,omitempty"` // by further keys. Version 7
+	Cosignatures []string `json:"cosignatures,omitempty"` // signatures of further keys. Version 7
 }
 
 // CommitTransaction stores an attempt's transaction. It is refused while the firing has one.
@@ -27,7 +27,7 @@ type ExpireTransaction struct {
 	ID      string `json:"id"`
 	Attempt uint64 `json:"attempt"`
 	Tx      string `json:"tx"`
-	// Searched is the time of an irreversible block (Unix ms). The proposer saw that no block up to it has Tx.
+	// Searched is the time of an irreversible block (Unix ms). The proposer has searched up to it without finding Tx.
 	Searched int64 `json:"searched"`
 }
 

@@ -40,8 +40,8 @@ type Grant struct {
 	Incarnation string     `json:"incarnation"`
 	First       chain.Slot `json:"first"`
 	Last        chain.Slot `json:"last"`
-	Reason      string     `json:"reason,omitempty"` // why this member, for the history
-	Details     Details    `json:"details,omitzero"` // of a failover or a takeover: Cause, Lost and Reason. Version 6
+	Reason      string     `json:"reason,omitempty"` // why this member was chosen, for the history
+	Details     Details    `json:"details,omitzero"` // for a failover or takeover: Cause, Lost, Reason. Version 6
 	// Rollback gives up State.Final, because an operator chose a node that lacks that block. Version 7.
 	Rollback bool `json:"rollback,omitempty"`
 }
@@ -77,7 +77,7 @@ type Transfer struct {
 	To            string      `json:"to"`
 	ToIncarnation string      `json:"to_incarnation"`
 	Last          chain.Slot  `json:"last"`
-	Operation     uint64      `json:"operation,omitempty"` // the handoff that this belongs to; the same commit moves it to its next step
+	Operation     uint64      `json:"operation,omitempty"` // its handoff, which the same commit moves to the next step
 	Deadline      int64       `json:"deadline,omitempty"`  // of the operation's next step, Unix ms
 }
 

@@ -7,8 +7,8 @@ import (
 	"roundtable/chain"
 )
 
-// This file reads the texts that programs before entry version 6 stored in place of typed fields. It is the only code
-// that parses them. Its patterns repeat those programs' wording and must not follow a change of today's.
+// This file parses the texts that programs before entry version 6 stored in place of typed fields. No other code parses
+// them. The patterns match those programs' wording, and must not be updated when current messages change.
 
 // parseLegacyEvent returns the details of a line that has none stored.
 func parseLegacyEvent(e Event) (d Details) {
@@ -18,7 +18,7 @@ func parseLegacyEvent(e Event) (d Details) {
 		if d.Reason = reason; e.Kind == "lease.granted" {
 			d = parseLegacyGrant(reason)
 		}
-		_, _ = fmt.Sscanf(head, "epoch %d,", &d.Epoch) // 0, which no lease has, if the text is another
+		_, _ = fmt.Sscanf(head, "epoch %d,", &d.Epoch) // stays 0 (no lease) if the text does not match
 	case "round.missed", "round.corrected":
 		_, err := fmt.Sscanf(e.Text, "%d of %d slots in the window from slot %d", &d.Missed, &d.Due, &d.First)
 		if err != nil {

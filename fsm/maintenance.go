@@ -2,8 +2,8 @@ package fsm
 
 import "roundtable/chain"
 
-// EndMaintenance ends a maintenance whose time has come, of a member or of the cluster. Until must be the one in the
-// state: an operator may have prolonged it meanwhile, and several members may believe that they lead. Version 5.
+// EndMaintenance ends a member's or the cluster's maintenance when it expires. Until must match the state: an operator
+// may have prolonged it meanwhile, and several members may believe that they lead. Version 5.
 type EndMaintenance struct {
 	Member string `json:"member,omitempty"`
 	Until  int64  `json:"until"`
@@ -46,7 +46,7 @@ func mayLastUntil(e Entry, on *bool, until int64) error {
 	return nil
 }
 
-// untilText is the end of a maintenance in a line of the history; "" where it has none.
+// untilText formats the end of maintenance for the history; "" if it is indefinite.
 func untilText(until int64) string {
 	if until == 0 {
 		return ""

@@ -5,25 +5,26 @@ import "fmt"
 // Member is the record of a manager in the cluster's state. It is independent of raft's configuration: the clean-up of
 // dead servers may remove a member from raft, and its record stays.
 type Member struct {
-	ID           string   `json:"id"`
-	Incarnation  string   `json:"incarnation"`                 // 32 hex digits: 128 random bits drawn at process start, never stored by the process [S2]
-	Raft         string   `json:"raft"`                        // host:port of its raft transport
-	API          string   `json:"api"`                         // URL of its API
-	P2P          string   `json:"p2p,omitempty"`               // host:port of its node's p2p endpoint, to distinguish members from outside peers [L7]
-	Priority     int      `json:"priority,omitempty"`          // higher is preferred as holder
-	NoFailover   bool     `json:"nofailover,omitempty"`        // never chosen automatically; a planned handoff may name it
-	Witness      bool     `json:"witness,omitempty"`           // only votes; decide by HasNode and MaySign
-	Maintenance  bool     `json:"maintenance,omitempty"`       // no candidate while set
-	Until        int64    `json:"maintenance_until,omitempty"` // Unix ms: when that ends automatically; 0: when it is switched off. Version 5
-	Paused       bool     `json:"paused,omitempty"`            // an operator moved production away: no candidate until it is resumed. Version 5
-	EntryVersion uint32   `json:"entry_version"`               // the highest it understands, capped at State.VersionInUse
-	Version      string   `json:"version,omitempty"`           // of the roundtable binary
-	Node         string   `json:"node,omitempty"`              // version of its nodeos
-	Fence        string   `json:"fence,omitempty"`             // "gate" or "pause": how its node is fenced
-	Finalizers   []string `json:"finalizer_keys,omitempty"`    // public BLS keys of its node; no two members share one
-	Joined       int64    `json:"joined"`                      // Unix ms of its first join
-	Started      int64    `json:"started"`                     // Unix ms of this incarnation
-	Nonvoter     bool     `json:"nonvoter,omitempty"`          // an operator removed its vote; version 2
+	ID          string `json:"id"`
+	Incarnation string `json:"incarnation"`                 // 32 hex digits: 128 random bits drawn at process start, never stored by the process [S2]
+	Raft        string `json:"raft"`                        // host:port of its raft transport
+	API         string `json:"api"`                         // URL of its API
+	P2P         string `json:"p2p,omitempty"`               // host:port of its node's p2p endpoint, to distinguish members from outside peers [L7]
+	Priority    int    `json:"priority,omitempty"`          // higher is preferred as holder
+	NoFailover  bool   `json:"nofailover,omitempty"`        // never chosen automatically; a planned handoff may name it
+	Witness     bool   `json:"witness,omitempty"`           // only votes; prefer HasNode and MaySign
+	Maintenance bool   `json:"maintenance,omitempty"`       // not a candidate while set
+	Until       int64  `json:"maintenance_until,omitempty"` // Unix ms: automatic end; 0: none. Version 5
+	// Paused means that an operator moved production away. It is not a candidate until it is resumed. Version 5.
+	Paused       bool     `json:"paused,omitempty"`
+	EntryVersion uint32   `json:"entry_version"`            // highest supported, capped at State.VersionInUse
+	Version      string   `json:"version,omitempty"`        // of the roundtable binary
+	Node         string   `json:"node,omitempty"`           // version of its nodeos
+	Fence        string   `json:"fence,omitempty"`          // "gate" or "pause": how its node is fenced
+	Finalizers   []string `json:"finalizer_keys,omitempty"` // public BLS keys of its node; no two members share one
+	Joined       int64    `json:"joined"`                   // Unix ms of its first join
+	Started      int64    `json:"started"`                  // Unix ms: start of this incarnation
+	Nonvoter     bool     `json:"nonvoter,omitempty"`       // an operator removed its vote; version 2
 
 	Reader   bool   `json:"reader,omitempty"`   // has a node and never signs; version 6
 	Firehose string `json:"firehose,omitempty"` // host:port of a reader's gRPC service; version 6
@@ -39,7 +40,7 @@ func (m Member) HasNode() bool { return !m.Witness }
 // MaySign reports whether the member's role allows it to hold the lease.
 func (m Member) MaySign() bool { return !m.Witness && !m.Reader && !m.Relay }
 
-// neverSigns is the refusal of the lease for a member that may not sign.
+// neverSigns returns the error for offering the lease to a member that may not sign.
 func (m Member) neverSigns() error {
 	if m.Relay {
 		return errNoProducer()
@@ -58,9 +59,9 @@ func errNoProducer() error {
 func (m Member) TakesTransactions() bool { return m.HasNode() && !m.Reader }
 
 // PutMember adds a member or renews its record at each process start: addresses, versions and the new incarnation. The
-// operator's settings (maintenance, paused, nonvoter) are kept. Refused: a finalizer key of another member, a removed member until
-// it is invited again, and a program older than the entries in the log (no program of version 1 applies this, since it
-// cannot read such a log).
+// operator's settings (maintenance, paused, nonvoter) are kept. It refuses another member's finalizer key, a removed
+// member that has not been invited again, and a program older than the log's entries. (Version 1 programs never apply
+// that last rule, since they cannot read such a log.)
 type PutMember struct {
 	Member Member `json:"member"`
 }
@@ -72,7 +73,7 @@ type SetMember struct {
 	NoFailover  *bool  `json:"nofailover,omitempty"`
 	Maintenance *bool  `json:"maintenance,omitempty"`
 	Nonvoter    *bool  `json:"nonvoter,omitempty"`          // version 2; refused for the last member with a vote
-	Until       int64  `json:"maintenance_until,omitempty"` // Unix ms: when a maintenance that is switched on ends automatically; 0: it lasts. Version 5
+	Until       int64  `json:"maintenance_until,omitempty"` // Unix ms: when maintenance ends; 0: indefinite. Version 5
 	Paused      *bool  `json:"paused,omitempty"`            // version 5
 }
 
@@ -202,7 +203,6 @@ func (c SetMember) apply(s *State, e Entry) error {
 	return nil
 }
 
-// hasOtherVoter reports whether any other member has a vote.
 func (s *State) hasOtherVoter(but string) bool {
 	for id, m := range s.Members {
 		if id != but && !m.Nonvoter {
@@ -223,7 +223,8 @@ func (c RemoveMember) apply(s *State, e Entry) error {
 	if known && !s.hasOtherVoter(c.ID) {
 		return ErrLastVoter.with("%q", c.ID)
 	}
-	if o, ok := s.HandoffOf(c.ID); ok && c.Ban { // version 1 did not check this and reads entries without a ban: its result must stay
+	// Version 1 lacked this check and can read entries without a ban, so their result must not change.
+	if o, ok := s.HandoffOf(c.ID); ok && c.Ban {
 		return ErrBusy.with("%s %d from %q to %q involves this member", o.Kind, o.ID, o.Handoff.From, o.Handoff.To)
 	}
 	if o, ok := s.Working(c.ID); ok {

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Operation is long work that must survive any crash: a handoff, a rolling operation (rolling.go) or a backup operation
-// (task.go). Its current step names the member that does it and a deadline. That member proposes the outcome; the leader
+// Operation is long-running work that must survive any crash: a handoff, a rolling operation (rolling.go) or a backup
+// operation (task.go). Its current step has an assignee and a deadline. The assignee proposes the outcome; the leader
 // expires a late step. So an unfinished operation never blocks the next one.
 type Operation struct {
 	ID       uint64   `json:"id"` // index of the entry that started it
@@ -16,13 +16,13 @@ type Operation struct {
 	Handoff  *Handoff `json:"handoff,omitempty"`
 	Roll     *Roll    `json:"roll,omitempty"`   // of a rolling operation; version 3
 	Task     *Task    `json:"task,omitempty"`   // of a backup operation (task.go); version 4
-	Parent   uint64   `json:"parent,omitempty"` // of a handoff: the operation that stops a node and needs it; version 3
+	Parent   uint64   `json:"parent,omitempty"` // the operation that needs this handoff to stop a node; version 3
 	By       string   `json:"by"`               // member that received the request
 	Actor    string   `json:"actor,omitempty"`  // who requested it
 	Started  int64    `json:"started"`          // Unix ms
-	Steps    []Step   `json:"steps"`            // finished and current ones in order; the last is the current one while running
+	Steps    []Step   `json:"steps"`            // in order; while it runs, the last is the current one
 	Outcome  Outcome  `json:"outcome"`
-	Reason   string   `json:"reason,omitempty"` // of a failure, cancellation or expiry
+	Reason   string   `json:"reason,omitempty"` // why it failed, was canceled or expired
 	Ended    int64    `json:"ended,omitempty"`
 	Deadline int64    `json:"deadline"`         // of the current step, Unix ms
 	Vacant   bool     `json:"vacant,omitempty"` // as in StartOperation; version 6
@@ -47,7 +47,7 @@ type Step struct {
 	Name     string `json:"name"`
 	Assignee string `json:"assignee"`        // member id; "" is the leader
 	Since    int64  `json:"since"`           // Unix ms
-	Parts    []Part `json:"parts,omitempty"` // of a rolling operation's step, by member; none: the leader does the step
+	Parts    []Part `json:"parts,omitempty"` // one per member, in a rolling operation; none: the leader does it
 }
 
 // The kinds of operations, and the steps of a handoff in their order (docs/design/lease.md, "Handoff").
@@ -55,7 +55,7 @@ const (
 	KindHandoff = "handoff"
 
 	StepValidate = "validate"     // leader: is the target fit?
-	StepAwait    = "await window" // holder: the gap after our window, or the instant after a block
+	StepAwait    = "await window" // holder: waits for the gap after our window, or for a block
 	StepStop     = "stop"         // holder: gate closed, nodeos paused; ends with the transfer entry
 	StepStart    = "start"        // target: resumes once its head has the last block
 	StepVerify   = "verify"       // leader: a block of the target is on the chain
@@ -73,7 +73,7 @@ type Handoff struct {
 	To    string `json:"to"`
 	When  string `json:"when"`  // "safe" or "now"
 	From  string `json:"from"`  // holder at the start
-	Epoch uint64 `json:"epoch"` // lease epoch at the start: a different one before the transfer means that something else moved production
+	Epoch uint64 `json:"epoch"` // lease epoch at the start; if it changes early, something else has moved production
 }
 
 // Current returns the current step; zero when the operation has ended.
@@ -126,7 +126,7 @@ type StartOperation struct {
 	Name     string   `json:"name"` // the operation's kind
 	Handoff  *Handoff `json:"handoff,omitempty"`
 	Roll     *Roll    `json:"roll,omitempty"`   // version 3
-	Parent   uint64   `json:"parent,omitempty"` // of a handoff: the operation that stops a node and needs it; version 3
+	Parent   uint64   `json:"parent,omitempty"` // the operation that needs this handoff to stop a node; version 3
 	Task     *Task    `json:"task,omitempty"`   // version 4
 	Queue    bool     `json:"queue,omitempty"`  // wait for the blocking operation until Deadline instead of being refused; version 3
 	Deadline int64    `json:"deadline"`         // of the first step, Unix ms
@@ -153,14 +153,14 @@ type FinishOperation struct {
 	Step    string  `json:"step,omitempty"`
 	Outcome Outcome `json:"outcome"`
 	Reason  string  `json:"reason,omitempty"`
-	Number  int     `json:"number,omitempty"` // of the current step, of a rolling operation; version 3
+	Number  int     `json:"number,omitempty"` // current step number, for a rolling operation; version 3
 }
 
 // ExpireOperation ends an operation whose current step's deadline has passed by the proposer's clock.
 type ExpireOperation struct {
 	ID     uint64 `json:"id"`
 	Step   string `json:"step"`
-	Number int    `json:"number,omitempty"` // of the current step, of a rolling operation; version 3
+	Number int    `json:"number,omitempty"` // current step number, for a rolling operation; version 3
 }
 
 func (StartOperation) Kind() string { return "operation.start" }
@@ -185,7 +185,7 @@ func (c ExpireOperation) minVersion() uint32 { return sinceIf(3, c.Number != 0) 
 
 func (c StartOperation) apply(s *State, e Entry) error { return c.start(s, e, "") }
 
-// start starts the operation, for a plan if one is named.
+// start starts the operation. plan names the plan that fired it, if any.
 func (c StartOperation) start(s *State, e Entry, plan string) error {
 	o := Operation{ID: e.Index, Kind: c.Name, Parent: c.Parent, By: e.By, Actor: clip(e.Actor), Started: e.At, Outcome: Running, Deadline: c.Deadline}
 	o.Strict = c.Strict
@@ -345,7 +345,6 @@ func mayLast(e Entry, deadline int64) error {
 	return nil
 }
 
-// moveOperation ends step from and starts step to.
 func (s *State) moveOperation(e Entry, id uint64, from, to, assignee string, deadline int64) error {
 	if err := mayLast(e, deadline); err != nil {
 		return err
@@ -380,7 +379,7 @@ func (s *State) endOperation(e Entry, id uint64, step string, outcome Outcome, r
 	return nil
 }
 
-// changeOperation replaces a running operation by a changed copy. step "" accepts any step.
+// changeOperation replaces a running operation with a changed copy. An empty step matches any step.
 func (s *State) changeOperation(id uint64, step string, change func(*Operation)) error {
 	for i, o := range s.Operations {
 		if o.ID != id {

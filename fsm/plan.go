@@ -1,6 +1,6 @@
 package fsm
 
-// maxPlans bounds the plans.
+// Limits for plans.
 const (
 	maxPlans  = 64
 	maxJitter = 24 * MaxStep // ms
@@ -9,19 +9,21 @@ const (
 // Plan is a recurring backup operation, due at a time or at a block. One entry fires it and sets the next due time, so
 // that it fires once even if several members believe they lead. Version 4.
 type Plan struct {
-	ID       string `json:"id"`
-	Name     string `json:"kind"`               // of the operation: backup, verify or sweep
-	Task     Task   `json:"task"`               // without a backup id, which each firing sets
-	Every    int64  `json:"every,omitempty"`    // interval in ms
-	Cron     string `json:"cron,omitempty"`     // five fields, UTC
-	Blocks   uint32 `json:"blocks,omitempty"`   // interval in blocks; exactly one of the three is set
-	Jitter   int64  `json:"jitter,omitempty"`   // ms: largest random delay of each firing
-	Blackout int64  `json:"blackout,omitempty"` // ms before and after each window of ours in which it does not fire, if the schedule leaves such a gap
-	CatchUp  bool   `json:"catch_up,omitempty"` // run a missed firing once, later; otherwise skip it
-	Late     int64  `json:"late,omitempty"`     // ms after which a firing counts as missed; 0: at the next due time
-	Tries    int    `json:"tries,omitempty"`    // maximum retries of a failed operation; 0: see State.PlanRetries
-	NoRetry  bool   `json:"no_retry,omitempty"` // Tries is 0 by request. Version 10
-	Disabled bool   `json:"disabled,omitempty"`
+	ID     string `json:"id"`
+	Name   string `json:"kind"`             // kind of operation: backup, verify or sweep
+	Task   Task   `json:"task"`             // without a backup id, which each firing sets
+	Every  int64  `json:"every,omitempty"`  // interval in ms
+	Cron   string `json:"cron,omitempty"`   // five fields, UTC
+	Blocks uint32 `json:"blocks,omitempty"` // interval in blocks; exactly one of the three is set
+	Jitter int64  `json:"jitter,omitempty"` // ms: largest random delay of each firing
+	// Blackout is the time before and after each of our windows in which the plan does not fire, in ms. It applies only
+	// if the schedule leaves a gap.
+	Blackout int64 `json:"blackout,omitempty"`
+	CatchUp  bool  `json:"catch_up,omitempty"` // run a missed firing once, later; otherwise skip it
+	Late     int64 `json:"late,omitempty"`     // ms after which a firing counts as missed; 0: at the next due time
+	Tries    int   `json:"tries,omitempty"`    // maximum retries of a failed operation; 0: see State.PlanRetries
+	NoRetry  bool  `json:"no_retry,omitempty"` // Tries was explicitly set to 0. Version 10
+	Disabled bool  `json:"disabled,omitempty"`
 
 	// The state sets the following fields.
 
@@ -39,8 +41,8 @@ type Plan struct {
 
 const defaultRetrySince = 10
 
-// PlanRetries returns how often a failed run of a plan may be retried. A plan that names neither a number nor a member
-// gets one retry, which is meant for another member.
+// PlanRetries returns how often a failed run of a plan may be retried. A plan that specifies neither retries nor a
+// member gets one retry, intended for another member.
 func (s *State) PlanRetries(p Plan) int {
 	if p.Tries == 0 && !p.NoRetry && p.Task.Member == "" && s.VersionInUse() >= defaultRetrySince {
 		return 1
@@ -72,13 +74,13 @@ type FirePlan struct {
 	ID        string          `json:"id"`
 	Due       int64           `json:"due,omitempty"`
 	DueBlock  uint32          `json:"due_block,omitempty"`
-	Try       int             `json:"try,omitempty"` // the plan's; 0 except for a retry
+	Try       int             `json:"try,omitempty"` // must equal Plan.Try; 0 except for a retry
 	Again     bool            `json:"again,omitempty"`
 	Now       bool            `json:"now,omitempty"`
 	Next      int64           `json:"next,omitempty"` // next due time
 	NextBlock uint32          `json:"next_block,omitempty"`
 	Skip      string          `json:"skip,omitempty"`  // why nothing is started
-	Start     *StartOperation `json:"start,omitempty"` // of the plan's kind
+	Start     *StartOperation `json:"start,omitempty"` // an operation of the plan's kind
 }
 
 func (PutPlan) Kind() string { return "plan.put" }
@@ -94,7 +96,6 @@ func (c FirePlan) clipped() Command {
 	return c
 }
 
-// check refuses an invalid plan.
 func (p Plan) check(s *State) error {
 	ways := 0
 	for _, is := range []bool{p.Every != 0, p.Cron != "", p.Blocks != 0} {
@@ -278,7 +279,7 @@ func (p Plan) start(c StartOperation, s *State, e Entry) error {
 	return c.start(s, e, p.ID)
 }
 
-// sameTask reports whether two tasks without avoided members request the same.
+// sameTask reports whether two tasks are the same request, and neither avoids any member.
 func sameTask(a, b Task) bool {
 	return a.Member == b.Member && a.Repository == b.Repository && a.Copies == b.Copies && a.Backup == b.Backup && a.Trial == b.Trial &&
 		a.Downtime == b.Downtime &&

@@ -10,16 +10,16 @@ import (
 // maxHandoffs bounds the planned handoffs.
 const maxHandoffs = 16
 
-// PlannedHandoff is a handoff that is to begin at a time. It blocks nothing before that, and fires once. Version 5.
+// PlannedHandoff is a handoff scheduled for a given time. It blocks nothing before that, and fires once. Version 5.
 type PlannedHandoff struct {
-	To    string `json:"to,omitempty"` // "": the best standby then
-	When  string `json:"when"`         // as of a Handoff
+	To    string `json:"to,omitempty"` // "": the best standby at that time
+	When  string `json:"when"`         // as in Handoff
 	At    int64  `json:"at"`           // Unix ms
-	By    string `json:"by,omitempty"` // the entry's
+	By    string `json:"by,omitempty"` // from the entry
 	Actor string `json:"actor,omitempty"`
 }
 
-// PlanHandoff adds a planned handoff, with HandoffID of this entry's index as its id. Like other plans it is removed by
+// PlanHandoff adds a planned handoff, whose id is HandoffID of this entry's index. Like other plans it is removed by
 // RemovePlan. Version 5.
 type PlanHandoff struct {
 	Handoff PlannedHandoff `json:"handoff"`

@@ -19,11 +19,12 @@ type Recovery struct {
 	Beyond chain.Slot
 }
 
-// Recovered returns the state from which the survivor continues. The lost members are removed but not banned, so that they
-// can join again empty, but for those that nobody on a host has confirmed; the survivor may vote. The lease is fenced: a new released epoch without a holder, whose range
-// covers all that the lost members may have signed. So no older lease can be extended or transferred, and the next grant
-// starts beyond it. Actions that they may have sent are marked [J6]. No entry can do this, since entries need
-// a quorum. A repetition changes only the ranges, if Beyond is further.
+// Recovered returns the state from which the survivor continues. The survivor may vote. The lost members are removed
+// but not banned, so that they can rejoin with an empty log; only unconfirmed members are banned. The lease is fenced
+// by a new released epoch without a holder, whose range covers every slot that the lost members may have signed. So no
+// older lease can be extended or transferred, and the next grant starts beyond it. Actions that they may have sent are
+// marked [J6]. A log entry cannot do this, since it would need a quorum. Repeating it only extends the ranges, if
+// Beyond is later.
 func (s *State) Recovered(r Recovery) *State {
 	next := *s
 	members, lost := map[string]Member{}, maps.Clone(s.Lost)

@@ -8,8 +8,8 @@ import (
 	"roundtable/chain"
 )
 
-// The history has all of its newest maxHistory lines. Before them it retains those that an operator needs after an
-// incident. Each class has its own limit, so a flood of one class evicts nothing of another.
+// The history keeps all of its newest maxHistory lines. Of the older ones, it retains those that an operator needs
+// after an incident. Each class has its own limit, so a flood in one class cannot evict another.
 //
 // These rules are part of entry version 6: replicas would differ if they changed without a new version.
 const (
@@ -19,7 +19,7 @@ const (
 	maxOutages   = 16 // lost members, lost quorums, withheld production, recoveries
 	maxMissed    = 32 // ranges with missed slots that belong to no retained failover or outage
 
-	// A failover or an outage keeps the lines that complete it: the member's loss and return, and the missed slots.
+	// A failover or an outage keeps its related lines: the member's loss and return, and the missed slots.
 	maxPresenceLines = 3 // lost, lost again, back
 	maxMissedLines   = 4
 
@@ -28,13 +28,13 @@ const (
 
 // Times around a failover, in ms.
 const (
-	missedBefore = 15_000  // slots that were missed from this long before it
-	missedAfter  = 2_000   // until this long after it are its cost
+	missedBefore = 15_000  // slots missed from this long before it
+	missedAfter  = 2_000   // to this long after it are attributed to it
 	lostWithin   = 600_000 // the holder is noted as lost within this time, if at all
 )
 
-// Recent returns the end of the history, from which no line was dropped. complete is false if lines may have been
-// dropped before it, even lines of the same entry as its first one.
+// Recent returns the newest part of the history, which has no gaps. complete is false if earlier lines may have been
+// dropped, even ones from the same entry as the first line.
 func (s *State) Recent() (lines []Event, complete bool) {
 	return s.History[max(0, len(s.History)-maxHistory):], len(s.History) < maxHistory
 }
@@ -73,7 +73,7 @@ func classOf(e Event) retentionClass {
 	return classWarning
 }
 
-// appendRetaining appends to a copy of the history, and decides about the line that is no longer a recent one.
+// appendRetaining appends to a copy of the history, and keeps or drops the line that leaves the recent part.
 func appendRetaining(history []Event, line Event) []Event {
 	n := len(history) + 1 - maxHistory // lines before the recent ones
 	switch {
@@ -145,8 +145,8 @@ func (r *retention) dropRecounted() {
 	})
 }
 
-// keepAlarms keeps up to limit alarms. It drops the oldest one that a newer one repeats, or else the oldest of the most
-// frequent kind. So a flood evicts only its own kind, and no alarm reappears because its successor was dropped.
+// keepAlarms keeps up to limit alarms. It drops the oldest alarm that has a newer duplicate, or else the oldest of the
+// most frequent kind. So a flood evicts only its own kind, and no alarm reappears because its successor was dropped.
 func (r *retention) keepAlarms(lines []int, limit int) {
 	type identity struct {
 		kind, subject string

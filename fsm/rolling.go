@@ -20,7 +20,7 @@ const (
 const (
 	StepQueued   = "queued"         // leader: waits for another operation
 	StepStage    = "stage"          // members: version is installed and verified
-	StepTrigger  = "await trigger"  // members: a block, a protocol feature or a table row; one member that sees it is enough
+	StepTrigger  = "await trigger"  // members: a block, protocol feature or table row; any one may see it
 	StepSnapshot = "chain snapshot" // member: before the first node is stopped
 	StepRestart  = "restart"        // member: stop, start, health check
 	StepSwitch   = "switch"         // member: the same with another version
@@ -48,7 +48,7 @@ const (
 // Roll is the request and progress of a rolling operation. Version 3.
 type Roll struct {
 	Members  []string          `json:"members,omitempty"` // members to handle; none in a request: all that have a node
-	Limit    int64             `json:"limit"`             // ms that a member may take, from the stop to the health check
+	Limit    int64             `json:"limit"`             // ms per member, from the stop to the health check
 	Upgrade  *Upgrade          `json:"upgrade,omitempty"`
 	Configs  map[string]string `json:"configs,omitempty"`   // of a rollout: configuration hash for each member
 	TakeOver bool              `json:"take_over,omitempty"` // the member restarted last becomes the producer
@@ -59,21 +59,24 @@ type Roll struct {
 
 	// The state sets the following fields.
 
-	Before    map[string]Home   `json:"before,omitempty"`    // what each member was meant to run, and ran: recorded at the start, and again before its own step
-	Done      []string          `json:"done,omitempty"`      // finished members in order, without those whose rollback has started
-	Undone    []string          `json:"undone,omitempty"`    // members that were rolled back
-	Fault     string            `json:"fault,omitempty"`     // why no further member is started; from then on the operation only rolls back
-	Cancel    bool              `json:"cancel,omitempty"`    // an operator asked to stop after the current member
-	Overlaid  uint64            `json:"overlaid,omitempty"`  // of a rollout: Cluster.Overlaid at its start, if the rollout brings that overlay to its members
+	// Before holds each member's desired and actual state. It is recorded at the start, and again before that member's
+	// step.
+	Before map[string]Home `json:"before,omitempty"`
+	Done   []string        `json:"done,omitempty"`   // finished members in order, without those whose rollback has started
+	Undone []string        `json:"undone,omitempty"` // members that were rolled back
+	Fault  string          `json:"fault,omitempty"`  // why it failed; once set, the operation only rolls back
+	Cancel bool            `json:"cancel,omitempty"` // an operator asked to stop after the current member
+	// Overlaid is Cluster.Overlaid at the start of a rollout, if the rollout applies that overlay.
+	Overlaid  uint64            `json:"overlaid,omitempty"`
 	Crashed   map[string]string `json:"crashed,omitempty"`   // finished members whose nodes crashed later, and how. Version 9
-	Discarded uint64            `json:"discarded,omitempty"` // index of the entry at which its failure restored the previous overlay. Version 9
-	Verdict   *Verdict          `json:"verdict,omitempty"`   // against its change. Version 10
+	Discarded uint64            `json:"discarded,omitempty"` // index at which its failure undid the overlay. Version 9
+	Verdict   *Verdict          `json:"verdict,omitempty"`   // why its change failed the trial. Version 10
 }
 
 // Upgrade selects the version, the time and the handling of failures.
 type Upgrade struct {
 	Tag      string    `json:"tag"`
-	SHA256   string    `json:"sha256,omitempty"`    // of the asset to download
+	SHA256   string    `json:"sha256,omitempty"`    // checksum of the asset to download
 	AtBlock  uint32    `json:"at_block,omitempty"`  // head block that starts it, or the block of the hard fork
 	Feature  string    `json:"feature,omitempty"`   // digest or name of a protocol feature whose activation starts it
 	Row      *TableRow `json:"row,omitempty"`       // a row of a contract's table that starts it
@@ -82,7 +85,7 @@ type Upgrade struct {
 	Snapshot bool      `json:"snapshot,omitempty"`  // take a chain snapshot before the first node stops
 }
 
-// TableRow is a condition on a table row: the field of the first row at the key has the value.
+// TableRow is a trigger condition: in the first row at Key, Field equals Value.
 type TableRow struct {
 	Code  string `json:"code"`
 	Scope string `json:"scope"`
@@ -95,13 +98,13 @@ type TableRow struct {
 // Part is one member's part of a step.
 type Part struct {
 	Member      string `json:"member"`
-	Incarnation string `json:"incarnation"`       // of its process when the step began; a different one has restarted its node since
+	Incarnation string `json:"incarnation"`       // at the start of the step; a newer process has restarted the node
 	Percent     int    `json:"percent,omitempty"` // 0 to 100
 	Text        string `json:"text,omitempty"`    // progress or result
 	Ended       int64  `json:"ended,omitempty"`   // Unix ms; 0: running
 	Fault       string `json:"fault,omitempty"`   // why it failed
 	Summary     string `json:"summary,omitempty"` // Fault without its hint and the node's output, if it has them. Version 6
-	Cause       Cause  `json:"cause,omitempty"`   // of Text; read it through Has. Version 6
+	Cause       Cause  `json:"cause,omitempty"`   // typed form of Text; read it through Has. Version 6
 }
 
 // Rolling reports whether it is a rolling operation.
@@ -159,7 +162,6 @@ func (s Step) Part(member string) (Part, bool) {
 	return Part{}, false
 }
 
-// stepStopsNodes reports whether a step stops nodes.
 func stepStopsNodes(step string) bool { return opstep.Of(step).Stops }
 
 // hasFailed reports whether the step failed: a part has failed, or the deadline passed before all ended.
@@ -195,7 +197,7 @@ func (s *State) HardFork() (Operation, bool) {
 	return Operation{}, false
 }
 
-// Left returns the members that a rolling operation has yet to handle and that still exist and have a node.
+// Left returns the members that a rolling operation has yet to handle, except removed ones and witnesses.
 func (s *State) Left(o Operation) []string {
 	var left []string
 	for _, id := range o.Roll.Members {

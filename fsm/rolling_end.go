@@ -22,7 +22,7 @@ type ReportOperation struct {
 	Summary string  `json:"summary,omitempty"` // as in Part; version 6
 	Cause   Cause   `json:"cause,omitempty"`   // as in Part; version 6
 
-	Deadline  int64 `json:"deadline,omitempty"`  // a later one for the step, since the work advances; version 7
+	Deadline  int64 `json:"deadline,omitempty"`  // extends the step's deadline, as work progresses; version 7
 	Remaining int64 `json:"remaining,omitempty"` // with the end of StepSweep: bytes in the repository; version 11
 }
 
@@ -102,8 +102,8 @@ func (c ReportOperation) apply(s *State, e Entry) error {
 	return nil
 }
 
-// report records a part of the current step. When the step is over, the leader gets a little time to start the next one.
-// Whatever the member's clock says, that is never less than before nor much more.
+// report records a part of the current step. When the step is over, the leader gets a little time to start the next
+// one. Even if the member's clock is wrong, the deadline never moves earlier, or much later.
 func (o *Operation) report(part Part, at int64) {
 	step := o.Current()
 	was := step.Over()
@@ -198,7 +198,7 @@ func (c CancelOperation) apply(s *State, e Entry) error {
 	})
 }
 
-// cancelBy cancels an operation at any step. Only one that has a node to bring back gets the time until EndBy.
+// cancelBy cancels an operation at any step. It waits until EndBy only if a node has to be brought back up.
 func (s *State) cancelBy(o Operation, c CancelOperation, e Entry) error {
 	step := o.Current()
 	switch {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// startRolling completes the operation from the state, and refuses what cannot be done.
+// startRolling validates the request and fills in the operation from the state.
 func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 	r := *c.Roll
 	r.Before, r.Done, r.Undone, r.Fault, r.Cancel, r.Overlaid = nil, nil, nil, "", false, 0
@@ -73,7 +73,6 @@ func (s *State) startRolling(c StartOperation, e Entry, o *Operation) error {
 	return nil
 }
 
-// check refuses an invalid upgrade.
 func (u Upgrade) check() error {
 	if !isVersionTag(u.Tag) {
 		return ErrAsked.with("%q is not a valid version", clip(u.Tag))
@@ -139,7 +138,7 @@ func (s *State) WaitsFor(o Operation) (Operation, bool) {
 
 // blocker returns the operation that a new or queued rolling operation has to wait for. An upgrade waits for another
 // upgrade; a restart or rollout waits for any operation that may stop nodes or moves production; both wait for earlier
-// queued ones of their sort. A backup operation blocks them only while it has a node stopped.
+// queued ones of their kind. A backup operation blocks them only while it has a node stopped.
 func (s *State) blocker(o Operation) (Operation, bool) {
 	for _, other := range s.RunningOperations() {
 		if other.Task != nil && !other.Disruptive() {

@@ -6,9 +6,9 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// turns lists the steps that may follow each step, by the operation's kind. It has no endless cycle: each member's node is
-// stopped at most once for its own step and once for its rollback, and such a step lies between any two handovers. So
-// every operation ends.
+// turns lists the steps that may follow each step, by the operation's kind. Every operation terminates: each member's
+// node is stopped at most once for its own step and once for its rollback, and there is such a step between any two
+// handovers.
 var turns = func() map[string]map[string][]string {
 	restart := map[string][]string{
 		StepQueued:   {StepValidate},
@@ -61,7 +61,7 @@ type TurnOperation struct {
 	Members  []string `json:"members,omitempty"` // members that do the step; none: the leader
 	Deadline int64    `json:"deadline"`          // Unix ms
 	Fault    string   `json:"fault,omitempty"`   // reason for the rollback; with StepUndo, and with StepHandOver before it
-	Why      string   `json:"why,omitempty"`     // of the first step that a member does in a backup operation: why this member was chosen. Version 4
+	Why      string   `json:"why,omitempty"`     // for a backup operation: why this member was chosen. Version 4
 }
 
 func (TurnOperation) Kind() string { return "operation.turn" }
@@ -277,12 +277,10 @@ func (o Operation) touchedMembers() []string {
 	return list
 }
 
-// listWithout returns a copy of the list without id.
 func listWithout(list []string, id string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(other string) bool { return other == id })
 }
 
-// desiredAndRunning returns what the members should run and do run.
 func (s *State) desiredAndRunning(members []string) map[string]Home {
 	now := make(map[string]Home, len(members))
 	for _, id := range members {

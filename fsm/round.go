@@ -25,16 +25,16 @@ const (
 // Round is the production round. The holder commits it at each transition, or the leader while there is no holder. It is
 // derived from the on-chain schedule and slot arithmetic; log lines only confirm it.
 type Round struct {
-	Version   uint32                   `json:"version"`         // of the on-chain schedule
+	Version   uint32                   `json:"version"`         // version of the on-chain schedule
 	Schedule  []string                 `json:"schedule"`        // producers in the chain's order; empty: unknown
-	Producers map[string]ProducerRound `json:"producers"`       // per producer of ours
+	Producers map[string]ProducerRound `json:"producers"`       // our producers only
 	Window    uint64                   `json:"window"`          // window number (slot/12) that this was committed for
 	Windows   []Window                 `json:"windows"`         // finished windows of ours, oldest first, bounded
-	Hours     []Hour                   `json:"hours,omitempty"` // their totals by hour, oldest first, bounded. Version 5
+	Hours     []Hour                   `json:"hours,omitempty"` // hourly totals, oldest first, bounded. Version 5
 
 	// Version 6:
 	Final   []chain.Slot `json:"final,omitempty"`   // first slots of the Windows that were counted when irreversible
-	Gaps    []Gap        `json:"gaps,omitempty"`    // what Hours leaves out, oldest first, bounded
+	Gaps    []Gap        `json:"gaps,omitempty"`    // ranges missing from Hours, oldest first, bounded
 	Skipped chain.Slot   `json:"skipped,omitempty"` // end of the newest gap, even if that has been filled
 }
 
@@ -51,10 +51,10 @@ type Window struct {
 	Due      int        `json:"due"`    // slots; fewer than 12 if the cluster did not see the whole window
 	Signed   int        `json:"signed"` // blocks of the window in the chain
 	Missed   int        `json:"missed"`
-	Slots    string     `json:"slots,omitempty"` // one character for each of the 12: s signed, m missed, . not ours or not known. Version 5
+	Slots    string     `json:"slots,omitempty"` // per slot: s signed, m missed, . not ours or unknown. Version 5
 }
 
-// Hour sums the slots of the windows of ours that began in an hour.
+// Hour sums the slots of our windows that began in one hour.
 type Hour struct {
 	At     int64 `json:"at"` // Unix ms
 	Due    int   `json:"due"`
@@ -82,8 +82,8 @@ func (PutWindow) Kind() string { return "round.window" }
 
 func (c PutWindow) minVersion() uint32 { return sinceIf(5, c.Window.Slots != "") }
 
-// lateWindows is how far back (a minute) a round is refused as delayed. An older one is accepted: then the previous
-// proposer's clock was ahead, and the round must not stand still until that time comes.
+// lateWindows is how far back (a minute) a round is refused as delayed. An even older one is accepted: it means that
+// the previous proposer's clock was ahead, and the round must not freeze until that time.
 const lateWindows = 10
 
 func (c PutRound) apply(s *State, e Entry) error {
@@ -129,7 +129,7 @@ func (s *State) putWindow(e Entry, w Window) error {
 	for i, o := range s.Round.Windows {
 		if o.First == w.First {
 			if o.Slots != "" && w.Slots == "" {
-				w.Slots = strings.Repeat(".", chain.WindowSlots) // the hour has counted it
+				w.Slots = strings.Repeat(".", chain.WindowSlots) // already included in the hourly total
 			}
 			next := make([]Window, len(s.Round.Windows))
 			copy(next, s.Round.Windows)
@@ -150,7 +150,6 @@ func (s *State) putWindow(e Entry, w Window) error {
 	return nil
 }
 
-// slotsMatchCounts reports whether Slots says the same as the window's counts.
 func (w Window) slotsMatchCounts() bool {
 	signed, missed := strings.Count(w.Slots, "s"), strings.Count(w.Slots, "m")
 	return len(w.Slots) == chain.WindowSlots && signed == w.Signed && missed == w.Missed && signed+missed+strings.Count(w.Slots, ".") == chain.WindowSlots
@@ -159,8 +158,8 @@ func (w Window) slotsMatchCounts() bool {
 // hour is in ms.
 const hour = 3_600_000
 
-// addWindowToHour adds a window to its hour, in place of an earlier count of it. Only windows with slots are in the hours: the others
-// are from before version 5. None is added twice, since the state refuses a window that is older than those it remembers.
+// addWindowToHour adds a window to its hourly total, replacing any earlier count. Windows without Slots predate version
+// 5 and are left out. None is added twice, since the state refuses a window older than those it stores.
 func (s *State) addWindowToHour(w, before Window) {
 	if w.Slots == "" {
 		return

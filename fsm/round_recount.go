@@ -23,14 +23,14 @@ func (g Gap) isValid() bool {
 	return g.First < g.Last && g.First == g.First.WindowFirst() && g.Last == g.Last.WindowLast()
 }
 
-// SettleWindow stores the result of a window as an irreversible chain has it. It replaces the first count, which may
-// have been taken on a fork that lost. Version 6.
+// SettleWindow stores a window's result from the irreversible chain. It replaces the first count, which may have been
+// taken on a fork that lost. Version 6.
 type SettleWindow struct {
 	Window Window `json:"window"`
 }
 
-// NoteGap records that windows of ours have passed without being counted, so that no total is taken for complete.
-// Version 6.
+// NoteGap records that some of our windows passed uncounted, so that the totals are not mistaken for complete. Version
+// 6.
 type NoteGap struct {
 	Gap Gap `json:"gap"`
 }
@@ -146,9 +146,9 @@ func (r Round) next() chain.Slot {
 	return next
 }
 
-// NextToCount returns the first slot of the next window of ours that the state expects a count of, from a slot on;
-// false if it expects none. That window is in the past if counting has stopped. Windows before the first lease or the
-// current schedule are not expected.
+// NextToCount returns the first slot of our next window, at or after from, that still needs counting; false if there is
+// none. That window is in the past if counting has stopped. Windows before the first lease or the current schedule are
+// ignored.
 func (s *State) NextToCount(from chain.Slot) (chain.Slot, bool) {
 	if s.Lease.Epoch == 0 || len(s.Round.Schedule) == 0 {
 		return 0, false
@@ -157,7 +157,7 @@ func (s *State) NextToCount(from chain.Slot) (chain.Slot, bool) {
 	if len(s.Past) > 0 {
 		first = s.Past[0].First
 	}
-	if s.Round.next() != 0 { // a window was counted, so there was a lease before those that are remembered
+	if s.Round.next() != 0 { // a counted window implies a lease, even if Past has dropped it
 		first = s.Round.next()
 	}
 	for _, e := range slices.Backward(s.History) {

@@ -9,11 +9,11 @@ type Standstill struct {
 	Member string `json:"member"`
 	Since  int64  `json:"since"`            // Unix ms
 	Until  int64  `json:"until"`            // when it runs out, or when it ended
-	Halted bool   `json:"halted,omitempty"` // the node stands still for so long that it must not get the lease
+	Halted bool   `json:"halted,omitempty"` // the node is halted too long to be given the lease
 	Ended  bool   `json:"ended,omitempty"`
 }
 
-// Active reports whether the turn is in force at a time. One from a clock that was far ahead is not.
+// Active reports whether the turn is in force at the given time. A turn stamped far in the future is not.
 func (t Standstill) Active(at int64) bool {
 	return !t.Ended && at < t.Until && t.Until-at <= 2*standstillTime
 }
@@ -51,14 +51,14 @@ func (c SetStandstill) apply(s *State, e Entry) error {
 	return nil
 }
 
-// StandsStill reports whether the log lets a member's node be stopped or halted at a time.
+// StandsStill reports whether the state allows a member's node to be stopped or halted at the given time.
 func (s *State) StandsStill(member string, at int64) bool {
 	_, stopped := s.Working(member)
 	_, halted := s.Halted(member)
 	return stopped || halted || s.Standstill.Member == member && s.Standstill.Active(at)
 }
 
-// MayStandStill returns the reason why a member's turn cannot begin at a time, or nil.
+// MayStandStill returns the reason why a member's turn cannot begin, or nil.
 func (s *State) MayStandStill(member string, at int64) error {
 	if m, ok := s.Members[member]; !ok || !m.HasNode() {
 		return ErrMember.with("%q", member)
@@ -74,15 +74,15 @@ func (s *State) MayStandStill(member string, at int64) error {
 	return nil
 }
 
-// waitsForHandoff reports whether a backup cannot stop its member's node, because that member has become the holder. It
-// must not keep the holder from its turn, which is what moves production away.
+// waitsForHandoff reports whether a backup cannot stop its member's node, because that member has become the holder.
+// Such a backup must not block the holder's turn, since that turn moves production away.
 func (s *State) waitsForHandoff(o Operation) bool {
 	return o.Kind == KindBackup && o.Current().Name == StepPrepare && s.Lease.Open() && s.Lease.Holder == o.Task.Member &&
 		!s.MayInterrupt(o)
 }
 
-// needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. A planner that has
-// seen no turn can therefore rely on that.
+// needsNodes reports whether an operation stops or halts a node, or may do so with its next entry. So once a planner
+// has seen no active turn, none can begin.
 func (o Operation) needsNodes() bool {
 	if o.Task != nil && !o.onNode() {
 		return false

@@ -15,7 +15,7 @@ const (
 	maxPast       = 128 // earlier leases
 	maxOperations = 64  // ended ones
 	maxWindows    = 32  // finished windows
-	maxHours      = 720 // with slots of ours: 30 days
+	maxHours      = 720 // hours in which we had slots: 30 days
 	maxRequests   = 256 // idempotency keys
 	maxMembers    = 64
 	maxTokens     = 64
@@ -57,7 +57,7 @@ type State struct {
 	Dropped []Dropped         `json:"dropped,omitempty"` // removed backups, oldest first, bounded
 	Plans   map[string]Plan   `json:"plans,omitempty"`   // by id, bounded
 
-	// Entry version 5. Others of its fields are in Cluster, Member, Round and Event.
+	// Entry version 5, which also added fields to Cluster, Member, Round and Event.
 
 	Handoffs map[string]PlannedHandoff `json:"handoffs,omitempty"` // planned ones, by id, bounded
 	Yielded  *Yielded                  `json:"yielded,omitempty"`  // absent: production is ours
@@ -78,7 +78,7 @@ type State struct {
 	// Entry version 9.
 	LostLeaseEnd chain.Slot `json:"lost_lease_end,omitempty"` // the last slot that a lost history may have leased [S15]
 	Continuity   Continuity `json:"continuity,omitzero"`
-	// Decisions are the operations that have left Operations and still decide something, oldest first (decisions.go).
+	// Decisions are operations evicted from Operations that later rules still need, oldest first (decisions.go).
 	Decisions []Operation `json:"decisions,omitempty"`
 
 	// Entry version 10.

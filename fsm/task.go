@@ -12,11 +12,11 @@ const (
 // The steps of backup operations. StepQueued and StepValidate come first; a chain snapshot has StepSnapshot. The leader
 // does StepValidate, the member all others.
 const (
-	StepPrepare = "prepare" // node runs: store append-only files ahead to shorten its downtime
+	StepPrepare = "prepare" // while the node runs: store append-only files to shorten its downtime
 	StepCopy    = "copy"    // node is stopped, copied, started and checked
 	StepStore   = "store"   // the rest is stored, read back and committed
-	StepFetch   = "fetch"   // the complete backup is put beside the node's data, which stays untouched
-	StepReplace = "replace" // node is stopped, its data moved aside, started with the backup's and checked
+	StepFetch   = "fetch"   // the backup is downloaded next to the node's data, which stays untouched
+	StepReplace = "replace" // node is stopped, its data swapped for the backup's, started and checked
 	StepCheck   = "check"
 	StepSweep   = "sweep"
 	StepScan    = "scan"
@@ -39,24 +39,25 @@ const autoRestore = 3_600_000
 
 // Task is the request of a backup operation. Version 4.
 type Task struct {
-	Member     string   `json:"member,omitempty"` // member that does it. In a request only a restore sets it; otherwise the leader chooses
+	Member     string   `json:"member,omitempty"` // who runs it; the leader chooses, except for a restore
 	Repository string   `json:"repository,omitempty"`
-	Copies     string   `json:"copies,omitempty"`  // of a backup: what is copied
+	Copies     string   `json:"copies,omitempty"`  // for a backup: what is copied
 	Backup     string   `json:"backup,omitempty"`  // id of the backup to make, restore or verify; a new one needs an id that was never used
-	Trial      bool     `json:"trial,omitempty"`   // of a verification: restore into a scratch folder and start a node on it
-	Unknown    bool     `json:"unknown,omitempty"` // of a sweep: also delete backups that the catalogue does not know
-	Auto       bool     `json:"auto,omitempty"`    // of a restore: requested automatically by the member, since its node's database is dirty
-	Plan       string   `json:"plan,omitempty"`    // that started it
+	Trial      bool     `json:"trial,omitempty"`   // for a verification: restore into a scratch folder and start a node
+	Unknown    bool     `json:"unknown,omitempty"` // for a sweep: also delete backups that are not in the catalogue
+	Auto       bool     `json:"auto,omitempty"`    // for a restore: requested by the member for a dirty database
+	Plan       string   `json:"plan,omitempty"`    // the plan that started it
 	Avoid      []string `json:"avoid,omitempty"`   // members to choose last: they failed before
-	Keep       int64    `json:"keep,omitempty"`    // of a backup: lifetime in ms after its end; 0: only the retention expires it
+	Keep       int64    `json:"keep,omitempty"`    // for a backup: lifetime in ms from its end; 0: left to retention
 	Limit      int64    `json:"limit"`             // ms that a step may take
 	// Prompt exempts an automatic restore from the hourly limit, unless the member has had several that day. Version 8.
 	Prompt bool `json:"prompt,omitempty"`
 	// Downtime lets it stop the only node of its cluster, even if that holds the lease. Version 8.
 	Downtime bool `json:"downtime,omitempty"`
-	// ReplaceHistory makes a restore replace the node's logs even if the backup is a snapshot that fits them. Version 9.
+	// ReplaceHistory makes a restore replace the node's logs even if the backup is a snapshot that matches them.
+	// Version 9.
 	ReplaceHistory bool `json:"replace_history,omitempty"`
-	// KeepHistory makes a restore fail if the backup lies outside the node's logs by the time that it is fetched. Version 9.
+	// KeepHistory makes a restore fail if the node's logs no longer cover the backup once it is fetched. Version 9.
 	KeepHistory bool `json:"keep_history,omitempty"`
 	// Given makes a restore use a chain snapshot whose file or URL only Member knows, under the id in Backup. It has no
 	// repository. Version 10.

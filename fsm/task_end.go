@@ -1,7 +1,7 @@
 package fsm
 
-// reportTask records the result of a part for its backup. This is the only place where a new backup becomes done: its own
-// operation is at StepStore, and the member's current process reports that it was stored, read back and committed.
+// reportTask applies a member's report to the catalogue. This is the only place where a new backup becomes done: its
+// own operation is at StepStore, and the member's current process reports that it was stored, read back and committed.
 func (s *State) reportTask(o Operation, c ReportOperation, e Entry) error {
 	t, step := o.Task, o.Current()
 	good := c.Ended && c.Fault == ""

@@ -2,7 +2,7 @@ package fsm
 
 import "slices"
 
-// startTask completes the operation from the state, and refuses what cannot be done.
+// startTask validates the request and fills in the operation from the state.
 func (s *State) startTask(c StartOperation, e Entry, o *Operation) error {
 	t := *c.Task
 	t.Cancel, t.Why = false, ""

@@ -54,8 +54,8 @@ func (s *State) turnTask(o Operation, c TurnOperation, e Entry) error {
 	return nil
 }
 
-// begin repeats the checks, by the leader's clock, before the first step: the operation may have waited long. A backup
-// enters the catalogue before any of it is in a repository, so that no sweep takes it for an orphan.
+// begin repeats the checks by the leader's clock before the first step, since the operation may have been queued for a
+// long time. A backup enters the catalogue before anything is stored, so that no sweep mistakes it for an orphan.
 func (s *State) begin(o Operation, t Task, e Entry) error {
 	switch o.Kind {
 	case KindBackup:
@@ -88,8 +88,8 @@ func (s *State) mayWork(o Operation, step, id string) error {
 		return ErrMember.with("%q", id)
 	case o.Task.Member != "" && o.Task.Member != id:
 		return ErrStep.with("this operation must run on %q", o.Task.Member)
-	// The lease of a process that is gone cannot be used, and the node to restore may be the only one. Copied data may be
-	// stored by a member that is now the holder; that step waits until it no longer holds (package operations).
+	// A dead process's lease does not count, and the node to restore may be the only one. A member that has become the
+	// holder may store copied data; that step waits until it has lost the lease (package operations).
 	case (o.onNode() || o.Task.Trial) && step != StepStore && s.Lease.Open() && s.Lease.Holder == id && (o.Kind != KindRestore || s.Lease.Incarnation == m.Incarnation) &&
 		!s.MayInterrupt(o):
 		return ErrHolds.with("%q", id)

@@ -5,20 +5,20 @@ import "slices"
 // trialSince is the entry version that introduced Home.Trial.
 const trialSince = 10
 
-// Trial is the change that a member's node has yet to prove. It begins when the member finishes its step, and a
-// rollback brings the previous one back. Version 10.
+// Trial is a change that has yet to prove itself on a member's node. It begins when the member finishes its step. A
+// rollback restores the previous trial. Version 10.
 type Trial struct {
-	Operation uint64 `json:"operation"` // that brought the change; 0: nothing is on trial
+	Operation uint64 `json:"operation"` // the one that made the change; 0: nothing is on trial
 	Since     int64  `json:"since"`     // Unix ms at which the member's step began
 
 	// Tag and Config are what the node ran afterwards. A crash with anything else does not count against the change.
 	Tag    string `json:"tag,omitempty"`
 	Config string `json:"config,omitempty"`
 
-	Failed bool `json:"failed,omitempty"` // on this node or another, so this one produces only as a last choice
+	Failed bool `json:"failed,omitempty"` // here or on another node; this one now produces only as a last choice
 }
 
-// EndTrial records that a member's node has nothing more to prove. Version 10.
+// EndTrial records that a member's trial is over. Version 10.
 type EndTrial struct {
 	Member    string `json:"member"`
 	Operation uint64 `json:"operation"`
@@ -41,8 +41,8 @@ type Verdict struct {
 	Reason string `json:"reason"`
 }
 
-// FailTrial records a verdict in the running operation that waited for the proof. It counts against every trial except
-// those of the members that are left, because the change may have come in several operations. Version 10.
+// FailTrial records a verdict in the running operation that waited for the trial. It fails the trials of all members
+// but those still to be handled, because the change may have been spread over several operations. Version 10.
 type FailTrial struct {
 	ID      uint64  `json:"id"`
 	Verdict Verdict `json:"verdict"`
@@ -119,7 +119,7 @@ func (s *State) TrialOf(member string) Trial {
 	return Trial{}
 }
 
-// beginTrial follows a member's report on its step.
+// beginTrial is called after a member reports on its step.
 func (s *State) beginTrial(id uint64, member string) {
 	o, _ := s.Operation(id)
 	if t, ok := s.trialFrom(o, member); ok && s.useVersion(trialSince) {
@@ -127,7 +127,7 @@ func (s *State) beginTrial(id uint64, member string) {
 	}
 }
 
-// judgeTrials follows the end of a rolling operation, or a crash with its change.
+// judgeTrials is called when a rolling operation ends, or a node crashes with its change.
 func (s *State) judgeTrials(o Operation) {
 	changed := slices.ContainsFunc(o.Roll.Done, func(id string) bool { return o.ChangedAt(id) != 0 })
 	handedOver := slices.ContainsFunc(o.Steps, func(step Step) bool { return step.Name == StepHandOver })

@@ -2,16 +2,16 @@ package fsm
 
 import "strings"
 
-// ByToken reports whether a token made the invite, not somebody on a member's host.
+// ByToken reports whether the invite was created with an API token rather than on a member's host.
 func (n Invite) ByToken() bool { return strings.HasPrefix(n.Actor, "token:") }
 
-// ErrUnconfirmed refuses a vote to a member that was invited with a token, and what could bring it one. It is no result of an entry: whoever passes
-// one on checks it.
+// ErrUnconfirmed refuses a vote, or anything that could lead to one, to a member that was invited with a token. Apply
+// never returns it: the check happens before an entry is appended.
 var ErrUnconfirmed = &Refusal{"member.unconfirmed", "the member was invited with a token and has not been confirmed from a member's host",
 	"run as root on a voting member's host: roundtable members promote ID"}
 
-// InvitedByToken reports whether the newest invite that a member used was made with a token. Only somebody on a host may give it a vote, so that
-// a stolen token is not enough for one.
+// InvitedByToken reports whether the newest invite that a member used was created with a token. Such a member can only
+// be promoted from a member's host, so that a stolen token cannot gain a vote.
 func (s *State) InvitedByToken(member string) bool {
 	var newest Invite
 	for _, n := range s.Invites {
@@ -22,15 +22,15 @@ func (s *State) InvitedByToken(member string) bool {
 	return newest.ByToken()
 }
 
-// Unconfirmed reports whether a member has no vote, and only somebody on a host may give it one. Such a member is not trusted, and gets no lease
-// either; one that lost its vote while it holds the lease may go on.
+// Unconfirmed reports whether a member is a nonvoter that can only be promoted from a member's host. It is not trusted
+// and gets no lease, though a holder that loses its vote may continue.
 func (s *State) Unconfirmed(member string) bool {
 	holds := s.Lease.Open() && s.Lease.Holder == member
 	return s.Members[member].Nonvoter && !holds && s.InvitedByToken(member)
 }
 
-// MayPropose refuses what an unconfirmed member must not change: it may speak for itself only. Otherwise it could give itself a vote, or release
-// another member's lease. The leader asks before it appends what a member has forwarded.
+// MayPropose limits an unconfirmed member to changes about itself. Otherwise it could give itself a vote, or release
+// another member's lease. The leader calls it before appending a forwarded command.
 func (s *State) MayPropose(from string, c Command) error {
 	if !s.Unconfirmed(from) {
 		return nil

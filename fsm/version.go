@@ -3,7 +3,7 @@ package fsm
 // Needs returns the lowest entry version that can encode a command.
 func Needs(c Command) uint32 { return Entry{Command: c}.minVersion() }
 
-// EntryVersion returns the highest entry version in every member's record: no newer kind may be proposed.
+// EntryVersion returns the highest entry version that all members' records allow. Nothing newer may be proposed.
 func (s *State) EntryVersion() uint32 {
 	lowest := uint32(EntryVersion)
 	for _, m := range s.Members {
@@ -12,18 +12,18 @@ func (s *State) EntryVersion() uint32 {
 	return lowest
 }
 
-// ErrNotYet refuses a command that not every member understands. It is no result of an entry: the entry would end the
+// ErrNotYet refuses a command that not every member understands. Apply never returns it: the entry would stop the
 // members that cannot read it, so it is never appended.
 var ErrNotYet = &Refusal{"cluster.entry_version", "not all members support this change yet",
 	"upgrade Roundtable on every member, then run: roundtable cluster-version finalize"}
 
 // Understood returns nil if every member can read a command, or else the reason to refuse it before it is appended.
 func (s *State) Understood(c Command) error {
-	if finalize, ok := c.(FinalizeUpgrade); ok { // the records do not tell: they keep the former version until then
+	if finalize, ok := c.(FinalizeUpgrade); ok { // member records keep the old version until this is applied
 		return finalize.checkIncarnations(s)
 	}
 	needs := Needs(c)
-	if needs <= max(MinEntryVersion, s.Level) { // older members cannot read the log as it is
+	if needs <= max(MinEntryVersion, s.Level) { // older programs already cannot read the log
 		return nil
 	}
 	for _, id := range s.MemberIDs() {
