@@ -112,10 +112,10 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Canary == nil && c.Dir != "" {
 		c.Canary = fileCanary(filepath.Join(c.Dir, "canary"))
 	}
-	if sing := c.Canary; sing != nil && c.Hold != nil {
+	if write := c.Canary; write != nil && c.Hold != nil {
 		c.Canary = func() error {
 			c.Hold()
-			return sing()
+			return write()
 		}
 	}
 	switch {
