@@ -172,9 +172,9 @@ func (c UseInvite) apply(s *State, e Entry) error {
 }
 
 // dropInvites removes the matching invites. It returns nil if none is left.
-func dropInvites(old map[string]Invite, goes func(Invite) bool) map[string]Invite {
+func dropInvites(old map[string]Invite, matches func(Invite) bool) map[string]Invite {
 	for _, id := range slices.Sorted(maps.Keys(old)) {
-		if goes(old[id]) {
+		if matches(old[id]) {
 			old = without(old, id)
 		}
 	}
