@@ -14,8 +14,8 @@ type cleanupRun struct {
 	done   chan struct{}
 }
 
-// keepEvery is the interval of the cleanup, which also runs after each step and operation.
-const keepEvery = time.Minute
+// cleanupEvery is the interval of the cleanup, which also runs after each step and operation.
+const cleanupEvery = time.Minute
 
 // cleanUpIfDue starts the cleanup if it is due, and returns the time until the next one. It is called only when this member has no
 // step to do.
@@ -23,22 +23,22 @@ func (c *taskMember) cleanUpIfDue(ctx context.Context) time.Duration {
 	if c.backups == nil {
 		return 0
 	}
-	if c.keeping != nil {
+	if c.cleanup != nil {
 		select {
-		case <-c.keeping.done:
-			c.keeping = nil
+		case <-c.cleanup.done:
+			c.cleanup = nil
 		default:
 			return 0
 		}
 	}
 	released := slices.ContainsFunc(c.spared, func(id string) bool { return !c.needed(id) })
-	if wait := keepEvery - c.now().Sub(c.kept); wait > 0 && !released {
+	if wait := cleanupEvery - c.now().Sub(c.kept); wait > 0 && !released {
 		return wait
 	}
 	c.kept, c.spared = c.now(), c.inUse()
 	ctx, cancel := context.WithCancel(ctx)
 	k := &cleanupRun{cancel: cancel, done: make(chan struct{})}
-	c.keeping = k
+	c.cleanup = k
 	go func() {
 		defer c.beat()
 		defer close(k.done)
@@ -69,16 +69,16 @@ func (c *taskMember) inUse() (backups []string) {
 	return backups
 }
 
-// endKeeping cancels the cleanup to make room for a step, and reports whether it has ended. If not, its end wakes the
+// stopCleanup cancels the cleanup to make room for a step, and reports whether it has ended. If not, its end wakes the
 // controller.
-func (c *taskMember) endKeeping() bool {
-	if c.keeping == nil {
+func (c *taskMember) stopCleanup() bool {
+	if c.cleanup == nil {
 		return true
 	}
-	c.keeping.cancel()
+	c.cleanup.cancel()
 	select {
-	case <-c.keeping.done:
-		c.keeping = nil
+	case <-c.cleanup.done:
+		c.cleanup = nil
 		return true
 	default:
 		return false

@@ -74,7 +74,7 @@ func (c *dirtyController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 	err := control.Propose(ctx, c.cluster, c.newTask(fsm.KindRestore, t, 0), "")
 	switch {
 	case errors.Is(err, fsm.ErrBusy):
-		c.next = c.now().Add(putFirst)
+		c.next = c.now().Add(refusedFirst)
 		return dirtyEvery, nil
 	case control.Refused(err):
 		c.log.Warn("the node's database is dirty and cannot be restored now", logkey.Reason, reason, logkey.Err, err)

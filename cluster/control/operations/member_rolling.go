@@ -31,7 +31,7 @@ func (*rollingMember) Name() string { return "rolling member" }
 // Reconcile starts, reports and ends runs.
 func (c *rollingMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	o, part, ok := c.mine(s)
-	if c.obsolete(o, ok) && !c.givenUp() {
+	if c.obsolete(o, ok) && !c.cancelRun() {
 		return 0, nil
 	}
 	switch {

@@ -25,7 +25,7 @@ import (
 // on soon; otherwise the leader fails them (unavailable.go).
 type taskMember struct {
 	*stepRunner
-	keeping *cleanupRun // the running cleanup; nil: none; only for Reconcile
+	cleanup *cleanupRun // the running cleanup; nil: none; only for Reconcile
 	kept    time.Time   // start of the last cleanup
 	spared  []string    // the backups that were in use then
 }
@@ -57,11 +57,11 @@ var (
 // Reconcile starts, reports and ends runs.
 func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	o, part, ok := c.mine(s)
-	if c.obsolete(o, ok) && !c.givenUp() {
+	if c.obsolete(o, ok) && !c.cancelRun() {
 		return 0, nil
 	}
 	waits := ok && opstep.Of(o.Current().Name).PausesOnHolder && c.lease.Holds(s.Lease) && !s.MayInterrupt(o)
-	if c.run != nil && waits && !c.run.progress().ended && !c.givenUp() {
+	if c.run != nil && waits && !c.run.progress().ended && !c.cancelRun() {
 		return 0, nil
 	}
 	switch {
@@ -78,7 +78,7 @@ func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 		return 0, nil
 	case c.hold(o.Current().Name):
 		return control.HoldWait, nil
-	case !c.endKeeping():
+	case !c.stopCleanup():
 		return 0, nil
 	}
 	c.kept = time.Time{} // run the cleanup soon after this step
@@ -89,8 +89,8 @@ func (c *taskMember) Reconcile(ctx context.Context, s *fsm.State) (time.Duration
 // end waits for this member's work after its context has ended.
 func (c *taskMember) end() {
 	c.stepRunner.end()
-	if c.keeping != nil {
-		<-c.keeping.done
+	if c.cleanup != nil {
+		<-c.cleanup.done
 	}
 }
 

@@ -30,9 +30,9 @@ type refusedPlan struct {
 }
 
 const (
-	fireAgain = time.Second      // how often a waiting plan is checked
-	putFirst  = 10 * time.Second // initial backoff after a refusal
-	putMost   = 5 * time.Minute
+	fireAgain    = time.Second      // how often a waiting plan is checked
+	refusedFirst = 10 * time.Second // initial backoff after a refusal
+	refusedMost  = 5 * time.Minute
 )
 
 func (*planLeader) Name() string { return "plans" }
@@ -96,7 +96,7 @@ func (c *planLeader) fire(ctx context.Context, f fsm.FirePlan, now time.Time) er
 		c.put = map[string]refusedPlan{}
 	}
 	tries := c.put[f.ID].tries
-	again := now.Add(backoff.Delay(putFirst, putMost, tries))
+	again := now.Add(backoff.Delay(refusedFirst, refusedMost, tries))
 	c.put[f.ID] = refusedPlan{at: again, tries: tries + 1, reason: err.Error()}
 	c.log.Debug("a plan does not fire", "plan", f.ID, logkey.Err, err)
 	return nil

@@ -136,9 +136,9 @@ func (p *planView) lostSince(id string, seen time.Time) bool {
 	return l.Holder == id && !l.Released && l.Incarnation == p.state.Members[id].Incarnation && seen.UnixMilli() < l.Last.UnixMilli()
 }
 
-// thereNow reports whether a member has been heard from since the last handoff attempt. There is no hurry, so production
-// never goes to a member that may have died since its last report.
-func (p *rollPlan) thereNow(id string) bool {
+// heardRecently reports whether a member has been heard from since the last handoff attempt. There is no hurry, so
+// production never goes to a member that may have died since its last report.
+func (p *rollPlan) heardRecently(id string) bool {
 	_, last := p.failedHandoffTargets()
 	return p.alive(id) && p.peers[id].Seen.UnixMilli() > max(p.step.Since, last.Ended)
 }

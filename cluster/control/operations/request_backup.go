@@ -219,7 +219,7 @@ func (m *Coordinator) repositories() []string {
 // Default time limits for a step of a backup operation.
 const (
 	defaultTask = 2 * time.Hour
-	lookTime    = time.Hour // for steps that list a repository
+	listTime    = time.Hour // for steps that list a repository
 )
 
 // taskTime returns the time limit of a step.
@@ -228,7 +228,7 @@ func (m *Coordinator) taskTime(kind string, asked time.Duration) time.Duration {
 	case asked > 0:
 		return asked
 	case kind == fsm.KindSweep || kind == fsm.KindScan:
-		return lookTime
+		return listTime
 	case m.stepLimit() > 0:
 		return m.stepLimit()
 	}

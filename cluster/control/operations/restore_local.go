@@ -145,7 +145,7 @@ func (c *givenRestores) run(ctx context.Context) {
 			if err := c.backups.Forget(ctx, needed); err != nil && ctx.Err() == nil {
 				c.log.Warn("removing leftovers of ended backup operations failed", logkey.Err, err)
 			}
-			again = time.After(keepEvery)
+			again = time.After(cleanupEvery)
 		}
 		select {
 		case <-c.wake:

@@ -50,7 +50,7 @@ func (p *rollPlan) failedHandoffTargets() (failed []string, last fsm.Operation) 
 func (p *rollPlan) successor(tried, preferred []string) string {
 	best, rank := "", 0
 	for _, c := range control.Rank(p.state, p.peers, p.at, false) {
-		if !c.Fit || c.ID == p.holder || !p.thereNow(c.ID) {
+		if !c.Fit || c.ID == p.holder || !p.heardRecently(c.ID) {
 			continue
 		}
 		r := 1

@@ -66,8 +66,8 @@ func (c *stepRunner) obsolete(o fsm.Operation, mine bool) bool {
 	return c.run != nil && (!mine || !c.run.at(o) || c.run.canceled)
 }
 
-// givenUp cancels the run and reports whether it has ended. If not, its end wakes the controller.
-func (c *stepRunner) givenUp() bool {
+// cancelRun cancels the run and reports whether it has ended. If not, its end wakes the controller.
+func (c *stepRunner) cancelRun() bool {
 	c.run.canceled = true
 	c.run.cancel()
 	select {
