@@ -53,9 +53,9 @@ func (c *roundController) Reconcile(ctx context.Context, s *fsm.State) (time.Dur
 		return again, nil
 	}
 	node := c.node.View()
-	c.sights.noteSchedule(node)
-	w, counted := planWindow(s, now, c.sights.owner, c.node.Signed)
-	if gap, ok := planGap(s, now, w.First, c.sights.owner, c.node.Signed); ok {
+	c.seenBlocks.noteSchedule(node)
+	w, counted := planWindow(s, now, c.seenBlocks.owner, c.node.Signed)
+	if gap, ok := planGap(s, now, w.First, c.seenBlocks.owner, c.node.Signed); ok {
 		return again, Propose(ctx, c.cluster, gap, "") // first, since the next entries would hide it
 	}
 	var errs error
@@ -203,7 +203,9 @@ func countOurSlots(s *fsm.State, first chain.Slot, owner func(chain.Slot) (strin
 
 // Owner returns the producer of a slot, from a block in its window or else from the node's schedule; false if unknown.
 // It learns of a new schedule before the state does.
-func (m *Manager) Owner(slot chain.Slot) (producer string, known bool) { return m.sights.owner(slot) }
+func (m *Manager) Owner(slot chain.Slot) (producer string, known bool) {
+	return m.seenBlocks.owner(slot)
+}
 
 // Marks returns one character per slot of one of our windows, according to the local node's chain: s signed, m missed,
 // . unknown or still to come. A slot is missed once the clock is settleSlots past it and the node has a later block,

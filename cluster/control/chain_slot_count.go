@@ -94,13 +94,13 @@ func (c *countController) finalSlot(ctx context.Context, node NodeView) chain.Sl
 	if node.LIB == 0 {
 		return 0
 	}
-	if node.LIB == node.Head.Num && c.sights.has(node.Head) {
+	if node.LIB == node.Head.Num && c.seenBlocks.has(node.Head) {
 		return node.Head.Slot
 	}
 	ctx, cancel := context.WithTimeout(ctx, chain.SlotMillis*time.Millisecond)
 	defer cancel()
 	b, ok, err := c.node.Block(ctx, node.LIB)
-	if err != nil || !ok || !c.sights.has(b) {
+	if err != nil || !ok || !c.seenBlocks.has(b) {
 		return 0
 	}
 	return b.Slot
@@ -120,7 +120,7 @@ func (c *countController) ownerOf(node NodeView, now chain.Slot) func(chain.Slot
 		if slot+keptSlots < now {
 			return node.Schedule[slot.Owner(len(node.Schedule))], true
 		}
-		return c.sights.owner(slot)
+		return c.seenBlocks.owner(slot)
 	}
 }
 

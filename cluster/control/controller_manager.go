@@ -124,7 +124,7 @@ type Manager struct {
 	withheld   atomic.Pointer[string] // why nodeos withholds production; nil: it does not
 	refusal    atomic.Pointer[string] // the newest such reason; nil: there was none
 	reported   reportedBlocks
-	sights     recentBlocks
+	seenBlocks recentBlocks
 	tally      tally
 	proof      atomic.Pointer[seenBlock] // our newest block that differs from the one signed here
 	started    chain.Slot
@@ -175,7 +175,7 @@ func (m *Manager) slotNow() chain.Slot { return chain.SlotAt(m.now().UnixMilli()
 
 // Saw receives each block of the local node's chain from the node's API. It never blocks and is safe for concurrent use.
 func (m *Manager) Saw(b chain.Block, producer string) {
-	m.sights.saw(seenBlock{block: b, producer: producer})
+	m.seenBlocks.saw(seenBlock{block: b, producer: producer})
 	m.best.add(seenBlock{block: b, producer: producer})
 	m.watch.saw(b, producer)
 }
@@ -183,7 +183,7 @@ func (m *Manager) Saw(b chain.Block, producer string) {
 // Mismatch receives a block of the local node's chain that differs from the one that the local gate signed for its slot;
 // problem describes the evidence. It never blocks and is safe for concurrent use.
 func (m *Manager) Mismatch(b chain.Block, producer, problem string) {
-	m.sights.saw(seenBlock{block: b, producer: producer})
+	m.seenBlocks.saw(seenBlock{block: b, producer: producer})
 	m.best.add(seenBlock{block: b, producer: producer})
 	m.watch.add(seenBlock{block: b, producer: producer, problem: problem})
 }

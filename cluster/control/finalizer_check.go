@@ -35,30 +35,30 @@ const (
 
 // finalizerSetup is what this member knows about its [finalizer] section. Safe for concurrent use.
 type finalizerSetup struct {
-	mu           sync.Mutex
-	result       string // health.CheckPassed and so on; "": none yet
-	problem      string
-	unregistered health.KeySet
-	doubted      bool // the chain has refused a transaction since the last check
-	repairs      int  // number of checks that found an improvement
+	mu             sync.Mutex
+	result         string // health.CheckPassed and so on; "": none yet
+	problem        string
+	unregistered   health.KeySet
+	checkRequested bool // the chain has refused a transaction since the last check
+	repairs        int  // number of checks that found an improvement
 }
 
 // requestCheck asks for a check after the chain refused actfinkey. key is the unregistered key, if that was the reason.
 func (f *finalizerSetup) requestCheck(key string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.doubted = true
+	f.checkRequested = true
 	if key != "" {
 		f.unregistered = f.unregistered.With(key)
 	}
 }
 
-// takeDoubt reports whether requestCheck was called since the last call.
-func (f *finalizerSetup) takeDoubt() (doubted bool) {
+// takeCheckRequest reports whether requestCheck was called since the last call.
+func (f *finalizerSetup) takeCheckRequest() (checkRequested bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	doubted, f.doubted = f.doubted, false
-	return doubted
+	checkRequested, f.checkRequested = f.checkRequested, false
+	return checkRequested
 }
 
 func (f *finalizerSetup) repaired() int {
@@ -138,7 +138,7 @@ func (c *finalizerCheckController) Reconcile(ctx context.Context, s *fsm.State) 
 	for _, id := range s.MemberIDs() {
 		keys = append(keys, s.Members[id].Finalizers...)
 	}
-	if changed := c.ballots.setup.takeDoubt() || !slices.Equal(keys, c.keys); c.due.IsZero() || changed && now.Before(c.due) {
+	if changed := c.ballots.setup.takeCheckRequest() || !slices.Equal(keys, c.keys); c.due.IsZero() || changed && now.Before(c.due) {
 		c.due = now
 	}
 	c.keys = keys

@@ -21,19 +21,19 @@ const (
 	// PassKeyTime bounds PassKey. A new key normally takes about three seconds to become active.
 	PassKeyTime = 10 * time.Second
 
-	passLook    = 200 * time.Millisecond // interval for polling the policy
+	passPoll    = 200 * time.Millisecond // interval for polling the policy
 	passResend  = 4 * time.Second        // delay after an accepted transaction had no effect
 	passRetry   = time.Second            // delay after a refused transaction
 	passRefused = 3                      // refusals before this member gives up
-	// passStands is how long finality must have stalled before waiting is pointless: more than one missed window.
-	passStands = 8 * time.Second
+	// passStalled is how long finality must have stalled before waiting is pointless: more than one missed window.
+	passStalled = 8 * time.Second
 )
 
 // Reasons why a key cannot be passed on.
 var (
-	errNoSender = errors.New("no [finalizer] section permits actfinkey")
-	errStands   = errors.New("finality has stalled, so no other key can become active")
-	errTooSlow  = errors.New("no other key became active in time")
+	errNoSender        = errors.New("no [finalizer] section permits actfinkey")
+	errFinalityStalled = errors.New("finality has stalled, so no other key can become active")
+	errTooSlow         = errors.New("no other key became active in time")
 )
 
 // PassKey moves the active finalizer key away from a member whose node is about to stop, normally this one. It returns
@@ -101,7 +101,7 @@ func (p *keyPass) run(ctx context.Context) error {
 		Sleep(ctx, heardTime) // the others may be stopping, too
 	}
 	var final uint32 // a block in which the policy no longer has the member's key
-	for ; ctx.Err() == nil; Sleep(ctx, passLook) {
+	for ; ctx.Err() == nil; Sleep(ctx, passPoll) {
 		v, n := p.votes(ctx), p.node.View()
 		switch {
 		case p.uses(v):
@@ -112,8 +112,8 @@ func (p *keyPass) run(ctx context.Context) error {
 		switch {
 		case final != 0 && n.LIB >= final:
 			return nil
-		case n.State != "running" || p.now().Sub(n.FinalAt) >= passStands:
-			return errStands
+		case n.State != "running" || p.now().Sub(n.FinalAt) >= passStalled:
+			return errFinalityStalled
 		case p.uses(v) && (v.Next == "" || slices.Contains(p.keys, v.Next)):
 			if err := p.send(ctx, n); err != nil {
 				return err

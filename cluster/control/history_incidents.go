@@ -22,11 +22,11 @@ const (
 	missedAfter = 10 * time.Second
 	// withheldFor is how long nodeos must refuse to produce before that is recorded.
 	withheldFor = time.Second
-	// unledSlots is how many slots without a signer must precede a new leadership to count as an outage: an ordinary
-	// election ends before the lease does.
-	unledSlots = 2
-	// unledTime is the minimum time without a known leader for an outage.
-	unledTime = 2 * time.Second
+	// leaderlessSlots is how many slots without a signer must precede a new leadership to count as an outage: an
+	// ordinary election ends before the lease does.
+	leaderlessSlots = 2
+	// leaderlessTime is the minimum time without a known leader for an outage.
+	leaderlessTime = 2 * time.Second
 )
 
 // incidents holds the outages that this process has seen until they are in the history. Safe for concurrent use.
@@ -46,7 +46,7 @@ func (k *incidents) observeLeader(leader string, now time.Time) {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if leader != k.leader || now.Sub(k.last) > unledTime {
+	if leader != k.leader || now.Sub(k.last) > leaderlessTime {
 		k.before, k.began = k.last, now
 	}
 	k.leader, k.last = leader, now
@@ -62,15 +62,15 @@ func (k *incidents) noteLeaderless(l fsm.Lease, since, next chain.Slot) {
 	if l.Fenced() { // a recovery's fence, which follows the last real range
 		first = l.First
 	}
-	if l.Epoch == 0 || since < first+unledSlots || next < first+unledSlots {
+	if l.Epoch == 0 || since < first+leaderlessSlots || next < first+leaderlessSlots {
 		return
 	}
-	if k.leader != "" && k.began.Before(timeOf(l.Last)) && timeOf(next).Sub(k.last) < unledTime {
+	if k.leader != "" && k.began.Before(timeOf(l.Last)) && timeOf(next).Sub(k.last) < leaderlessTime {
 		return // there was a leader throughout, but the log stalled
 	}
 	from := first.UnixMilli()
 	if !k.before.IsZero() {
-		if time.UnixMilli(since.UnixMilli()).Sub(k.before) < unledTime {
+		if time.UnixMilli(since.UnixMilli()).Sub(k.before) < leaderlessTime {
 			return // there was a leader, but no fit member
 		}
 		from = max(from, k.before.UnixMilli())

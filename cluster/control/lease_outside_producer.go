@@ -38,7 +38,7 @@ func roundOf(schedule []string) chain.Slot {
 
 // foreignReport returns this member's report of blocks of ours that were signed elsewhere; nil if there are none.
 func (m *Manager) foreignReport(s *fsm.State, n NodeView) *health.Foreign {
-	b, since, ok := m.sights.foreign(s)
+	b, since, ok := m.seenBlocks.foreign(s)
 	proved := false
 	if p := m.proof.Load(); p != nil && p.block.Slot >= s.Lease.First && p.block.Slot > b.block.Slot {
 		b, since, ok, proved = *p, p.block.Slot, true, true
@@ -80,7 +80,7 @@ func (m *Manager) foreignUnknownReason(s *fsm.State, n NodeView) string {
 // account produces elsewhere, and a node without a block log cannot look the others up.
 func (m *Manager) firstOwnSlot(s *fsm.State, from, to chain.Slot) chain.Slot {
 	for slot := from; slot < to; slot = slot.WindowLast() + 1 {
-		if name, known := m.sights.owner(slot); !known || s.Cluster.Ours(name) {
+		if name, known := m.seenBlocks.owner(slot); !known || s.Cluster.Ours(name) {
 			return slot
 		}
 	}

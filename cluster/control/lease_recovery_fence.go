@@ -99,7 +99,7 @@ func (m *Manager) awaitsTurn(s *fsm.State, n NodeView, now chain.Slot) string {
 		}
 		side, why = fence.OldGroup, strings.Join(append(likely, unlikely...), ", ")+" may have been recovered"
 	}
-	if _, _, seen := m.sights.foreign(s); !seen && fence.MayBegin(side, m.fenceView(s, n), s.Lease.Last+resumeSlots, now) {
+	if _, _, seen := m.seenBlocks.foreign(s); !seen && fence.MayBegin(side, m.fenceView(s, n), s.Lease.Last+resumeSlots, now) {
 		return ""
 	}
 	return why + ", so it waits for up to two empty windows of ours; if you have ruled that out: roundtable takeover"
@@ -111,7 +111,7 @@ func (m *Manager) fenceView(s *fsm.State, n NodeView) fence.Chain {
 	return fence.Chain{
 		Round: roundOf(n.Schedule),
 		Ours: func(slot chain.Slot) bool {
-			name, _ := m.sights.owner(slot) // "" if it is unknown
+			name, _ := m.seenBlocks.owner(slot) // "" if it is unknown
 			return s.Cluster.Ours(name)
 		},
 		Empty: func(first chain.Slot) bool {
@@ -129,7 +129,7 @@ func (m *Manager) oldGroupResumed(in leaseInput) bool {
 	if !s.Lease.Fenced() || s.Yielded != nil {
 		return false
 	}
-	_, _, seenHere := m.sights.foreign(s) // a report has only the last round
+	_, _, seenHere := m.seenBlocks.foreign(s) // a report has only the last round
 	_, reported := foreignBlock(s, in.peers, in.now)
 	return seenHere || reported
 }

@@ -183,10 +183,10 @@ func (*releaseController) Name() string { return "release" }
 func (c *releaseController) Reconcile(ctx context.Context, s *fsm.State) (time.Duration, error) {
 	l, node, at := s.Lease, c.node.View(), c.now()
 	now := slotAt(at)
-	c.sights.noteSchedule(node)
+	c.seenBlocks.noteSchedule(node)
 	in := releaseInput{
 		state: s, gate: c.gate.View(), node: node, now: now, at: at,
-		ours: c.Holds(l), owner: c.sights.owner,
+		ours: c.Holds(l), owner: c.seenBlocks.owner,
 		handingOn: c.handing.Load() == l.Epoch,
 	}
 	if ahead, _, wrong := c.clocks.judge(c.now()); wrong {
