@@ -20,7 +20,8 @@ func awaitsLostLease(s *fsm.State, peers map[string]health.Peer, now chain.Slot)
 	for _, id := range s.MemberIDs() {
 		// A later report may be on its way, and an impossible one must not stop production forever.
 		if last := unloggedSlot(s, peers[id].Report); last != 0 && now <= last+fsm.MaxLease && last <= now+2*fsm.MaxLease {
-			return fmt.Sprintf("member %s signs under a lease that this log lacks: were hosts put back from images?", id)
+			return fmt.Sprintf("member %s signs under a lease that this log lacks: "+
+				"were hosts restored from VM snapshots?", id)
 		}
 	}
 	return ""
