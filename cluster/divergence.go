@@ -24,7 +24,7 @@ import (
 // only a history that has a majority continues [S14]. The other members then rebuild their state
 // (divergence_resolve.go).
 
-var errOtherHistory = errors.New("this member has a different history: were hosts put back from images?")
+var errOtherHistory = errors.New("this member has a different history: were hosts restored from VM snapshots?")
 
 // rivalFor is how long a rival is remembered after its last request. Forgetting is safe: the next one is compared again.
 const rivalFor = 10 * time.Second

@@ -75,8 +75,8 @@ func (c *Cluster) concede(r rival) (err error) {
 	for _, line := range lines {
 		fence.Lines = append(fence.Lines, line.At)
 	}
-	text := fmt.Sprintf("had a history that the others lack (%s), as happens when hosts are put back from images. "+
-		"It keeps a copy in %s.diverged-* and joins again; changes made in that history are undone",
+	text := fmt.Sprintf("had a history that the others lack (%s), as happens when hosts are restored from "+
+		"VM snapshots. It keeps a copy in %s.diverged-* and joins again; changes made in that history are undone",
 		r.reason, filepath.Base(c.cfg.Dir))
 	switch err := c.proposeTo(ctx, r, fence); {
 	case errors.Is(err, errNotAppended), errors.Is(err, ErrUnknownOutcome):
