@@ -62,7 +62,7 @@ type Roll struct {
 	// Before holds each member's desired and actual state. It is recorded at the start, and again before that member's
 	// step.
 	Before map[string]Home `json:"before,omitempty"`
-	Done   []string        `json:"done,omitempty"`   // finished members in order, without those whose rollback has started
+	Done   []string        `json:"done,omitempty"`   // finished members in order, until their rollback starts
 	Undone []string        `json:"undone,omitempty"` // members that were rolled back
 	Fault  string          `json:"fault,omitempty"`  // why it failed; once set, the operation only rolls back
 	Cancel bool            `json:"cancel,omitempty"` // an operator asked to stop after the current member
