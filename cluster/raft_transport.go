@@ -26,8 +26,8 @@ const rpcTimeout = 2 * time.Second
 // request stays valid forever, and raft tolerates its loss, delay and repetition.
 //
 //  3. Raft sends heartbeats every tenth to fifth of the timeout, which costs most of an idle manager's CPU. Here the
-//     interval is up to a third of the timeout, on ticks that all followers share: one wake-up sends them all. The first
-//     heartbeat of a leadership, and a late one (to a distant follower), are sent at once.
+//     interval is up to a third of the timeout, on ticks that all followers share: one wake-up sends them all. The
+//     first heartbeat of a leadership, and a late one (to a distant follower), are sent at once.
 //
 // 4. A follower recognizes its snapshot's last index only while no entry follows it. If the response to the first entries after
 // a snapshot is lost, it rejects the repeat, and raft sends the same snapshot forever. Here a rejected request is sent again
