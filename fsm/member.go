@@ -9,7 +9,7 @@ type Member struct {
 	Incarnation string `json:"incarnation"`                 // 32 random hex digits per process, never saved by it [S2]
 	Raft        string `json:"raft"`                        // host:port of its raft transport
 	API         string `json:"api"`                         // URL of its API
-	P2P         string `json:"p2p,omitempty"`               // its node's host:port; tells members from outside peers [L7]
+	P2P         string `json:"p2p,omitempty"`               // node's host:port; tells members from outside peers [L7]
 	Priority    int    `json:"priority,omitempty"`          // higher is preferred as holder
 	NoFailover  bool   `json:"nofailover,omitempty"`        // never chosen automatically; a planned handoff may name it
 	Witness     bool   `json:"witness,omitempty"`           // only votes; prefer HasNode and MaySign
