@@ -2,7 +2,7 @@ package node
 
 import "encoding/json"
 
-// EOSIO 2 answers with less than Leap and Spring do.
+// EOSIO 2's responses have fewer fields than Leap's and Spring's.
 
 // UnmarshalJSON reads a connection; EOSIO 2 lists only open ones and calls the peer's head head_num.
 func (c *Connection) UnmarshalJSON(b []byte) error {

@@ -21,7 +21,7 @@ func (c *Client) Registration(ctx context.Context, name string) (p Producer, fou
 	}
 	err = c.read(ctx, "/v1/chain/get_table_rows", struct {
 		JSON    bool   `json:"json"`
-		KeyType string `json:"key_type"` // without it a name of digits is read as a number
+		KeyType string `json:"key_type"` // otherwise an all-digit name is read as a number
 		TableQuery
 	}{true, "name", TableQuery{Code: "eosio", Scope: "eosio", Table: "producers", Lower: name, Upper: name, Limit: 1}}, &answer)
 	if errors.Is(err, ErrNoTable) {
@@ -42,7 +42,7 @@ func (c *Client) Registration(ctx context.Context, name string) (p Producer, fou
 			return Producer{}, false, fmt.Errorf("nodeos: the registration of %s: %w", name, err)
 		}
 	}
-	if len(p.Keys) == 0 { // an older row has the key alone
+	if len(p.Keys) == 0 { // older rows have only a key
 		p = Producer{Threshold: 1, Keys: []string{row.Key}}
 	}
 	p.Name = name

@@ -31,7 +31,7 @@ func (t *Time) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Info holds the used fields of get_info.
+// Info holds the get_info fields that we use.
 type Info struct {
 	ServerVersion string `json:"server_version"`        // first 8 digits of the commit
 	Version       string `json:"server_version_string"` // v1.2.2
@@ -44,7 +44,7 @@ type Info struct {
 	LIBID         string `json:"last_irreversible_block_id"`
 	LIBTime       Time   `json:"last_irreversible_block_time"`
 	Earliest      uint32 `json:"earliest_available_block_num"`
-	ForkHeadNum   uint32 `json:"fork_db_head_block_num"` // the newest block that it has, applied or not
+	ForkHeadNum   uint32 `json:"fork_db_head_block_num"` // the newest known block, applied or not
 	ForkHeadID    string `json:"fork_db_head_block_id"`
 }
 
@@ -53,7 +53,7 @@ func (i Info) Head() chain.Block {
 	return chain.Block{Slot: chain.SlotAt(i.HeadTime.UnixMilli()), Num: i.HeadNum, ID: i.HeadID}
 }
 
-// BlockHeader holds the used fields of get_block_header.
+// BlockHeader holds the get_block_header fields that we use.
 type BlockHeader struct {
 	Time     Time   `json:"timestamp"`
 	Producer string `json:"producer"`
@@ -95,7 +95,7 @@ type Producer struct {
 	Name      string
 	Threshold uint32
 	Keys      []string // public keys; usually one
-	Weights   []uint32 // of Keys; nil: each counts 1
+	Weights   []uint32 // parallel to Keys; nil = 1 each
 }
 
 // UnmarshalJSON reads {"producer_name", "authority": [0, {"threshold", "keys": [{"key", "weight"}]}]}, and the
@@ -285,7 +285,7 @@ func (c *Client) Info(ctx context.Context) (i Info, err error) {
 // BlockInfo requests a block of the current best chain by number; ErrUnknownBlock if there is none.
 func (c *Client) BlockInfo(ctx context.Context, num uint32) (b BlockInfo, err error) {
 	err = c.read(ctx, "/v1/chain/get_block_info", map[string]uint32{"block_num": num}, &b)
-	if errors.Is(err, ErrUnknownEndpoint) { // EOSIO 2.0 only has the whole block, with the same fields
+	if errors.Is(err, ErrUnknownEndpoint) { // EOSIO 2.0 has only get_block, which includes the same fields
 		err = c.read(ctx, "/v1/chain/get_block", map[string]uint32{"block_num_or_id": num}, &b)
 	}
 	return b, err

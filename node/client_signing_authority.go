@@ -6,7 +6,7 @@ import (
 	"roundtable/node/k1"
 )
 
-// Among returns the producer's keys that are among the given ones, which must have the form EOS..., as the result has.
+// Among returns the producer's keys that are also in keys. Both keys and the result use the EOS... format.
 func (p Producer) Among(keys []string) (found []string) {
 	for _, text := range p.Keys {
 		if key, ok := legacyForm(text, keys); ok && slices.Contains(keys, key) {
@@ -33,7 +33,7 @@ func (p Producer) SignableWith(keys []string) bool {
 	return len(p.Keys) == 0 || weight >= max(p.Threshold, 1)
 }
 
-// legacyForm converts a K1 key to the form EOS.... It spares the parsing, which is expensive, for one of the known keys.
+// legacyForm converts a K1 key to the EOS... format. It skips the expensive parsing for known keys.
 func legacyForm(text string, known []string) (string, bool) {
 	if slices.Contains(known, text) {
 		return text, true

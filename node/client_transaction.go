@@ -42,7 +42,7 @@ func (c *Client) SendTransaction(ctx context.Context, t Transaction) (block uint
 }
 
 // ComputeTransaction executes a transaction on the node and discards its effects. A refusal is an *APIError, as from
-// SendTransaction. nodeos checks the permission's link and bills CPU and NET, but does not insist on the signatures.
+// SendTransaction. nodeos checks the permission's link and bills CPU and NET, but does not require the signatures.
 func (c *Client) ComputeTransaction(ctx context.Context, t Transaction) error {
 	const path = "/v1/chain/compute_transaction"
 	in := struct {
@@ -68,7 +68,7 @@ type exception struct {
 	Name    string `json:"name"`
 	Message string `json:"message"`
 	Stack   []struct {
-		Format string                     `json:"format"` // with ${name} for each of Data
+		Format string                     `json:"format"` // has ${name} placeholders for Data
 		Data   map[string]json.RawMessage `json:"data"`
 	} `json:"stack"`
 }
@@ -89,7 +89,7 @@ func (e *exception) detail() string {
 	return e.Message
 }
 
-// Authority is who may act for a permission: any of its keys and accounts whose weights reach the threshold together.
+// Authority lists the keys and accounts that may act for a permission if their combined weight reaches the threshold.
 type Authority struct {
 	Threshold int `json:"threshold"`
 	Keys      []struct {
@@ -123,7 +123,7 @@ func (c *Client) Permissions(ctx context.Context, account string) (map[string]Au
 func checkAcceptsTransactions(ini []Setting, args []string) error {
 	const key = "api-accept-transactions"
 	value, _ := nodeargs.Lookup(nodeargs.Merge(ini, nodeargs.Parse(args)), key)
-	if on, ok := nodeargs.Bool(value); on || !ok { // nodeos itself refuses another value
+	if on, ok := nodeargs.Bool(value); on || !ok { // nodeos itself rejects invalid values
 		return nil
 	}
 	return &ConfigError{

@@ -30,7 +30,7 @@ type Settings struct {
 	Args     []string
 
 	HTTP      string // http-server-address, host:port on a loopback address; required
-	P2P       string // host:port of a p2p-listen-endpoint; other endpoints of the template stay. "" keeps them all
+	P2P       string // host:port of one p2p-listen-endpoint; the template's others are kept. "" keeps all
 	AgentName string // "" keeps the template's
 	Peers     []string
 	Producers []string // replaces the template's; none: an observer
@@ -48,7 +48,7 @@ type Settings struct {
 
 	Extra []Setting // further settings, which replace the template's values for the same keys
 
-	// RelaysVotes turns on vote-threads unless the operator has set them. Without them, a node that does not produce drops
+	// RelaysVotes turns on vote-threads unless the operator has set it. Otherwise a non-producing node drops
 	// finalizers' votes, and the producers behind it pause.
 	RelaysVotes bool
 }
@@ -62,7 +62,7 @@ type Built struct {
 	Replaced []string // the key of each note
 }
 
-// replace records that a setting of the template is not used as it is.
+// replace records that a template setting was overridden.
 func (b *Built) replace(key, how string) {
 	b.Notes, b.Replaced = append(b.Notes, key+": "+how), append(b.Replaced, key)
 }
@@ -143,7 +143,7 @@ func Build(s Settings) (Built, error) {
 			switch {
 			case p.bls():
 				b.BLSKeys = append(b.BLSKeys, strings.TrimRight(p.public, "="))
-			case s.Fence == FenceGate: // check has found it to be the key for peers
+			case s.Fence == FenceGate: // check verified that this is the peer key
 				t = p.forPeers()
 			default:
 				b.K1Keys = append(b.K1Keys, p.public)
@@ -314,7 +314,8 @@ func (s Settings) check(template []Setting) error {
 	return nil
 }
 
-// mayProduce reports whether nodeos takes one of these options with a producer-name (Spring's source, chain_plugin.cpp and producer_plugin.cpp).
+// mayProduce reports whether nodeos accepts the setting together with a producer-name (Spring's source,
+// chain_plugin.cpp and producer_plugin.cpp).
 func mayProduce(t Setting) bool {
 	switch t.Key {
 	case "read-only-threads":

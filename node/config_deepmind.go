@@ -11,12 +11,12 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
-// DeepMind are the settings of a reader's node: it prints what it executes, never signs and takes no transactions.
+// DeepMind configures a reader's node, which prints what it executes, never signs and accepts no transactions.
 type DeepMind struct {
-	File string // where it prints; reopened at each SIGHUP
+	File string // output path; reopened on each SIGHUP
 	// TiersUp is the result of [TiersUp] for the program. A build without that option refuses to start with it.
 	TiersUp bool
-	// NoConsole leaves what contracts print out of the blocks.
+	// NoConsole omits contracts' console output from the blocks.
 	NoConsole bool
 }
 
@@ -49,7 +49,7 @@ func (d DeepMind) settings() (all []Setting) {
 	return all
 }
 
-// check refuses what would let a reader's node sign, or print other blocks than another reader's.
+// check refuses settings that would let a reader's node sign, or make its output differ from other readers'.
 func (d DeepMind) check(template []Setting, args []string) error {
 	const remove = "remove the line, or set manager.reader = false"
 	for _, t := range template {
@@ -85,8 +85,8 @@ func sameValue(have, want string) bool {
 	return strings.EqualFold(have, want)
 }
 
-// WithoutDeepMind removes the options that deep mind determines from lines of a config.ini. It is for lines that are
-// meant for all members, whatever their role. Invalid lines are returned unchanged.
+// WithoutDeepMind removes the options that deep mind controls from config.ini lines shared by all members, whatever
+// their role. Invalid lines are returned unchanged.
 func WithoutDeepMind(lines string) string {
 	all, err := ParseINI(lines)
 	if err != nil {
@@ -108,8 +108,8 @@ func isDeepMindOption(s Setting) bool {
 	return false
 }
 
-// TiersUp reports whether a program compiles contracts with EOS VM OC unless it is told not to. Builds for other
-// processors have no OC, and before Leap 5 the option is a switch that is off by default.
+// TiersUp reports whether a program compiles contracts with EOS VM OC by default. Builds for other architectures have
+// no OC, and before Leap 5 the option is a switch that is off by default.
 func TiersUp(ctx context.Context, p Program) (bool, error) {
 	help, err := ask(ctx, p.Path, "--help", p.Env)
 	return bytes.Contains(help, []byte("--"+tierUpOption+" arg")), err

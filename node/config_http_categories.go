@@ -12,10 +12,10 @@ import (
 // byCategory is the http-server-address of a node whose API is split over several addresses.
 const byCategory = "http-category-address"
 
-// split returns the values of http-category-address: the template's, and all categories at the manager's own address. Errors are what nodeos would
-// refuse at startup, and private categories that others could reach.
+// split returns the values of http-category-address: the template's, plus every category at the manager's own address.
+// It rejects anything nodeos would refuse at startup, and private categories reachable from other hosts.
 func split(theirs []string, ours string, plugins []string) ([]string, error) {
-	hosts := map[string]string{} // by port: nodeos takes one only
+	hosts := map[string]string{} // by port: nodeos allows one host each
 	host, port, _ := net.SplitHostPort(ours)
 	hosts[port] = host
 	refuse := func(value, text, hint string) error {
@@ -57,7 +57,7 @@ func split(theirs []string, ours string, plugins []string) ([]string, error) {
 	return union(theirs, nil), nil
 }
 
-// onLoopback reports whether only this host reaches an address.
+// onLoopback reports whether host is a loopback address.
 func onLoopback(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()

@@ -33,7 +33,7 @@ type logger struct {
 // gateLogger writes `Starting block #N` and is the only logger on stdout.
 const gateLogger = "producer_plugin"
 
-// spring lists nodeos' named loggers: one that is missing from logging.json keeps its own appenders.
+// spring lists nodeos' named loggers. Any logger missing from logging.json would keep its own appenders.
 var spring = []string{
 	"default", "net_plugin_impl", "http_plugin", "vote", "state_history", "trace_api", "transaction_success_tracing",
 	"transaction_failure_tracing", "transaction_trace_success", "transaction_trace_failure", "transient_trx_success_tracing",
@@ -52,7 +52,7 @@ func BuildLogging(addition []byte) ([]byte, error) {
 	return c.encode()
 }
 
-// BuildRelayLogging is [BuildLogging] for a node that signs nothing, so that no gate needs its debug lines.
+// BuildRelayLogging is [BuildLogging] without the gate's debug lines, for a node that never signs.
 func BuildRelayLogging(addition []byte) ([]byte, error) {
 	c, err := newLogging(addition, "info")
 	if err != nil {
@@ -61,10 +61,10 @@ func BuildRelayLogging(addition []byte) ([]byte, error) {
 	return c.encode()
 }
 
-// newLogging merges an operator's logging.json with the manager's. level is that of producer_plugin.
+// newLogging merges an operator's logging.json with the manager's. level applies to producer_plugin.
 //
-// A manager compares the file of a node that it adopts with its own, byte for byte. So even an option that only spells
-// out a default, such as "flush", would keep nodes from signing after a reload to or from another release.
+// A manager compares an adopted node's file with its own, byte for byte. So even spelling out a default, such as
+// "flush", would keep nodes from signing after a reload to or from another release.
 func newLogging(addition []byte, level string) (*loggingConfig, error) {
 	out := loggingConfig{
 		Includes: []string{},

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// IsLeap5 reports whether a program says that it is Leap 5.0, which needs [BuildLeapLogging] under the gate. It is false for
-// a program that does not tell its version. The gate takes the version from the log itself, except for an adopted node,
-// which has logged it long ago.
+// IsLeap5 reports whether a program identifies as Leap 5.0, which needs [BuildLeapLogging] under the gate. It is false
+// if the version cannot be read. The gate normally reads the version from the log, but an adopted node logged it long
+// ago.
 func IsLeap5(ctx context.Context, p Program) bool {
 	out, err := ask(ctx, p.Path, "--full-version", p.Env)
 	return err == nil && namesLeap5(out)

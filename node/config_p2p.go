@@ -10,9 +10,10 @@ import (
 	"roundtable/node/options"
 )
 
-// listen returns the values of p2p-listen-endpoint and p2p-server-address: the template's, with one endpoint at our address while its suffix stays
-// (`0.0.0.0:9876:600KB/s`) unless ours has one. That is the endpoint with our port, otherwise the first one; never one for transactions only, because the other
-// members' nodes get their blocks there. If there is no such endpoint, ours is added. ours = "" changes nothing.
+// listen returns the values of p2p-listen-endpoint and p2p-server-address. They are the template's, except that one
+// endpoint gets our address: the one with our port, or else the first. It keeps its suffix (`0.0.0.0:9876:600KB/s`)
+// unless ours has one. Transaction-only endpoints are skipped, because other members' nodes need blocks. If none
+// qualifies, ours is appended. An empty ours changes nothing.
 func listen(endpoints, addresses []string, ours string) (all, public []string, note string, err error) {
 	if n := max(1, len(sorted(endpoints))); len(addresses) > n {
 		return nil, nil, "", &ConfigError{Key: "p2p-server-address", Text: fmt.Sprintf("%d addresses for %d p2p-listen-endpoint", len(addresses), n), Hint: "nodeos takes one for each endpoint at most"}
@@ -50,8 +51,9 @@ func listen(endpoints, addresses []string, ours string) (all, public []string, n
 	return all, announced(endpoints, all, addresses), note, nil
 }
 
-// announced returns the public addresses in the order in which nodeos pairs them with the changed endpoints. It sorts the endpoints as text first
-// (Spring's source, net_plugin.cpp), so another host in one of them would give the others' peers a wrong address.
+// announced reorders the public addresses to match the changed endpoints. nodeos sorts the endpoints as text before
+// pairing them with addresses (Spring's source, net_plugin.cpp), so changing one host could otherwise advertise wrong
+// addresses for the others.
 func announced(before, after, addresses []string) (public []string) {
 	said := map[string]string{}
 	for i, e := range sorted(before) {
@@ -73,7 +75,7 @@ func announced(before, after, addresses []string) (public []string) {
 	return public
 }
 
-// ownAddress is what nodeos tells its peers of an endpoint without a public address.
+// ownAddress returns what nodeos advertises for an endpoint without a public address.
 func ownAddress(endpoint string) string {
 	host, port, rest := options.SplitEndpoint(endpoint)
 	if host == "" || host == "0.0.0.0" || host == "[::]" {

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Setup describes a start of nodeos whose config.ini need not have been written yet. Its methods change nothing.
+// Setup describes a nodeos start, possibly before its config.ini is written. Its methods have no side effects.
 type Setup struct {
 	Program Program
 	DataDir string

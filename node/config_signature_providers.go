@@ -10,7 +10,7 @@ import (
 // provider is a signature-provider: PUBLIC_KEY=KIND:DATA.
 type provider struct{ public, kind, data string }
 
-// parseProvider splits it as nodeos does: a public key may end with the padding of its base64.
+// parseProvider splits value as nodeos does: the public key may end with base64 padding.
 func parseProvider(value string) (p provider, ok bool) {
 	end := strings.IndexByte(value, '=')
 	if end <= 0 {
@@ -26,13 +26,14 @@ func parseProvider(value string) (p provider, ok bool) {
 
 func (p provider) bls() bool { return strings.HasPrefix(p.public, "PUB_BLS_") }
 
-// forPeers is the option with which nodeos signs with the key among peers, but never a block (Spring's source, net_plugin.cpp).
+// forPeers converts p to the option that lets nodeos sign peer messages with the key, but never blocks (Spring's
+// source, net_plugin.cpp).
 func (p provider) forPeers() Setting {
 	return Setting{Key: "peer-private-key", Value: `["` + p.public + `","` + p.data + `"]`}
 }
 
-// checkProvider refuses a signature-provider that bypasses the gate. gossips: the node tells other producers its address, which it signs with a
-// key that nodeos' manual puts here.
+// checkProvider refuses a signature-provider that bypasses the gate. gossips means that the node advertises its address
+// to other producers; nodeos' manual configures that signing key as a signature-provider.
 func (s Settings) checkProvider(value string, gossips bool) error {
 	p, ok := parseProvider(value)
 	switch {
@@ -52,7 +53,7 @@ func (s Settings) checkProvider(value string, gossips bool) error {
 		Hint: "put a producer's key into [signer]'s key file instead"}
 }
 
-// checkPeerKey refuses a key for peers that signs blocks, too, or that nodeos cannot read: it would print it.
+// checkPeerKey refuses a peer key that also signs blocks, or an invalid one, which nodeos would log.
 func (s Settings) checkPeerKey(p provider) error {
 	public, err := k1.ParsePublic(p.public)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"roundtable/internal/lib/fsutil"
 )
 
-// maxLogHeader bounds a block log without blocks: the largest part of its header is a genesis.
+// maxLogHeader bounds the size of an empty block log, whose header is mostly the genesis.
 const maxLogHeader = 4 << 10
 
 // maxBlock is far more than the size of any chain's blocks.
@@ -54,8 +54,8 @@ func unindexed(path string) bool {
 }
 
 // Supersedes reports whether another block log, or a stride of one, can be deleted without losing blocks: this layout
-// has the same blocks, or the log has at most one, or it is pruned, which declares its blocks expendable. If only its
-// newest blocks are missing here, soon is true: the node is about to get them from its peers.
+// has the same blocks, or the log has at most one, or it is pruned and therefore expendable. soon is true if only its
+// newest blocks are missing here, since the node will get them from its peers.
 func (l Layout) Supersedes(log string) (now, soon bool) {
 	if unindexed(log) {
 		return false, false
@@ -71,7 +71,7 @@ func (l Layout) Supersedes(log string) (now, soon bool) {
 	if c.Last < head.last {
 		return false, true
 	}
-	if c.Pruned { // it will not keep them
+	if c.Pruned { // a pruned log will drop them
 		return false, false
 	}
 	// A block names its predecessor, so logs that agree on one block agree on all before it.
@@ -87,7 +87,7 @@ func (l Layout) Supersedes(log string) (now, soon bool) {
 // logFiles lists blocks.log and the retained strides.
 func (l Layout) logFiles() []string {
 	all := []string{l.log()}
-	strides, _ := l.strides() // a stride that is not listed proves nothing
+	strides, _ := l.strides() // an unlisted stride is simply not used as evidence
 	for _, s := range strides {
 		all = append(all, filepath.Join(l.Retained, s.name+".log"))
 	}
@@ -125,7 +125,7 @@ func readBlock(path string, num uint32) []byte {
 	if begin <= 0 || end <= begin || end-begin <= 8 || end-begin > maxBlock {
 		return nil
 	}
-	block := make([]byte, end-begin-8) // without its position
+	block := make([]byte, end-begin-8) // excluding the trailing position
 	if _, err := log.ReadAt(block, begin); err != nil {
 		return nil
 	}

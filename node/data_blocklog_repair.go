@@ -15,11 +15,11 @@ import (
 // pruned log ends with its number of blocks, which each append overwrites (fact 72). nodeos syncs neither file, so after a power loss both may
 // also end with zeros.
 
-// tailBlocks is how many blocks back from the ends the common block may be.
+// tailBlocks limits how far back to search for a block common to both files.
 const tailBlocks = 1000
 
-// cleanTailBlocks replaces it after a clean stop. A full disk interrupts one append, and nodeos then stops in good order
-// (fact 16). Any larger difference is not nodeos' doing.
+// cleanTailBlocks is that limit after a clean stop. A full disk interrupts one append, and nodeos then stops cleanly
+// (fact 16). Any larger difference was not caused by nodeos.
 const cleanTailBlocks = 2
 
 // JoinBlockLog aligns the ends of blocks.log and blocks.index: it adds positions missing from the index and cuts off an incomplete block,
@@ -57,8 +57,8 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 	return change, nil
 }
 
-// logIsUnwritten reports whether an interrupted start has left an empty blocks.log (fact 81). One beside an index with
-// entries has lost its blocks, which must not go unnoticed.
+// logIsUnwritten reports whether an interrupted start left an empty blocks.log (fact 81). If the index has entries, the
+// log has lost blocks instead, which must not go unnoticed.
 func (l Layout) logIsUnwritten() bool {
 	log, err := os.Lstat(l.log())
 	if err != nil || !log.Mode().IsRegular() || log.Size() > 0 {
@@ -92,10 +92,10 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 	end := size - head.countSize()
 	missing, found := blocksAfter(log, last, end, reach+lost)
 	if int64(len(missing)) == reach+lost {
-		return "", nil // the log is whole, and its index is of an earlier time or another log
+		return "", nil // the log is intact; the index is outdated or belongs to another log
 	}
 	whole := found
-	// The index no longer says where the last whole block ends, so search for that. A position ends with zeros.
+	// The index no longer marks the end of the last complete block, so search for it. Positions end in zero bytes.
 	for at := min(size, logData+7); !found && lost > 0 && at > max(last, logData-maxBlock); at-- {
 		end = at
 		missing, found = blocksAfter(log, last, end, reach+lost)
@@ -124,7 +124,7 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 		if err != nil {
 			return "", err
 		}
-		if logData < begin && begin < size { // a block of zeros costs nothing to cut off
+		if logData < begin && begin < size { // cutting off a zeroed block loses nothing
 			reach++
 		}
 		if at, err := position(log, begin); begin > size || err != nil || at != before {
@@ -141,8 +141,8 @@ func joinEnds(log, index *os.File, head logHead, reach int64) (change string, er
 	return "", nil
 }
 
-// blocksAfter walks back from end, for a limited number of blocks, to the one at last. It returns the positions of the
-// blocks that it has passed, and whether it has arrived.
+// blocksAfter walks back from end to the block at offset last, for at most limit blocks. It returns the positions of
+// the blocks after last, and whether it was reached.
 func blocksAfter(log *os.File, last, end, limit int64) (positions []int64, found bool) {
 	for range limit {
 		at, err := position(log, end)
@@ -158,7 +158,7 @@ func blocksAfter(log *os.File, last, end, limit int64) (positions []int64, found
 	return positions, found
 }
 
-// cutLog keeps the first entries of the index, whose blocks reach up to end.
+// cutLog truncates the index to entries and the log to end.
 func cutLog(log, index *os.File, head logHead, entries, end int64) error {
 	if head.pruned {
 		count, err := unprunedBlocks(log, index, entries)
@@ -172,8 +172,8 @@ func cutLog(log, index *os.File, head logHead, entries, end int64) error {
 	return errors.Join(log.Truncate(end+head.countSize()), log.Sync(), index.Truncate(8*entries), index.Sync())
 }
 
-// unprunedBlocks counts the blocks from an entry of the index back to the hole in a pruned log. A block is whole if
-// the position that ends its predecessor is still there.
+// unprunedBlocks counts the blocks from an index entry back to the hole in a pruned log. A block is intact if its
+// predecessor's trailing position is still there.
 func unprunedBlocks(log, index *os.File, entries int64) (uint32, error) {
 	for n := entries; n > 1; n-- {
 		begin, err1 := position(index, 8*n)
@@ -186,7 +186,7 @@ func unprunedBlocks(log, index *os.File, entries int64) (uint32, error) {
 	return uint32(entries), nil
 }
 
-// dataEnd returns where the zeros before end begin.
+// dataEnd returns the offset after the last nonzero byte before end.
 func dataEnd(f *os.File, end int64) (int64, error) {
 	buffer := make([]byte, 64<<10)
 	for end > 0 {
@@ -208,5 +208,5 @@ func position(f *os.File, end int64) (int64, error) {
 	if _, err := f.ReadAt(b[:], end-8); err != nil {
 		return 0, err
 	}
-	return int64(binary.LittleEndian.Uint64(b[:])), nil // a value beyond a file's length fits no condition
+	return int64(binary.LittleEndian.Uint64(b[:])), nil // callers reject out-of-range values
 }

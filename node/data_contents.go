@@ -114,7 +114,8 @@ func numOf(id string) uint32 {
 	return uint32(num)
 }
 
-// leftover reports an unfinished snapshot, in progress or abandoned by a nodeos that died: nodeos never deletes those (fact 22).
+// leftover reports whether name is an unfinished snapshot, in progress or abandoned in a crash. nodeos never deletes
+// those (fact 22).
 func leftover(name string) bool {
 	return strings.HasPrefix(name, ".pending-snapshot-") || strings.HasPrefix(name, ".incomplete-snapshot-")
 }

@@ -29,7 +29,7 @@ type Space struct {
 // Tight reports whether nodeos would stop for lack of space.
 func (s Space) Tight() bool { return s.Free < s.Least }
 
-// String formats the space for people.
+// String formats the space for display.
 func (s Space) String() string {
 	free, least := int64(min(s.Free, math.MaxInt64)), int64(min(s.Least, math.MaxInt64))
 	return fmt.Sprintf("%s has %s free, and nodeos wants %s", s.Dir, meter.FormatSize(free), meter.FormatSize(least))
@@ -48,7 +48,7 @@ func (s *Supervisor) monitored() []string {
 	return nodedirs.Of(s.cfg.ConfigDir, s.cfg.DataDir, s.settings("")).Monitored()
 }
 
-// spacesOf returns the file systems of those folders that exist, each once.
+// spacesOf returns the distinct file systems of dirs, skipping missing folders.
 func (s *Supervisor) spacesOf(dirs ...string) (all []Space) {
 	percent, absolute, ends := uint64(90), uint64(0), true
 	for _, set := range s.settings("resource-monitor-") {
@@ -82,7 +82,7 @@ func (s *Supervisor) spacesOf(dirs ...string) (all []Space) {
 	return all
 }
 
-// Reserved is how much nodeos wants free on the disk of a folder, in bytes: 0 if it has no data there.
+// Reserved returns the free bytes that nodeos requires on dir's disk, or 0 if it has no data there.
 func (s *Supervisor) Reserved(dir string) uint64 {
 	var watched []string
 	for _, own := range s.monitored() {
@@ -112,7 +112,7 @@ func (s *Supervisor) StateGuard() uint64 {
 	return mb << 20
 }
 
-// Settings returns those of the node's last start: all of them, and those from its arguments.
+// Settings returns all settings of the node's last start, and separately the command-line ones.
 func (s *Supervisor) Settings() (all, args []Setting) {
 	s.mu.Lock()
 	line := nodeargs.Parse(s.lastArgs)
@@ -122,7 +122,7 @@ func (s *Supervisor) Settings() (all, args []Setting) {
 	return nodeargs.Merge(file, line), nodeargs.Merge(nil, line)
 }
 
-// settings are those in config.ini and the arguments whose keys begin so; later ones take precedence.
+// settings returns the config.ini and command-line settings whose keys have the prefix; later ones take precedence.
 func (s *Supervisor) settings(prefix string) []Setting {
 	all, _ := s.Settings()
 	return slices.DeleteFunc(all, func(set Setting) bool { return !strings.HasPrefix(set.Key, prefix) })
@@ -138,21 +138,21 @@ func (s *Supervisor) full() string {
 	return ""
 }
 
-// forFullDisk reports whether a full disk caused the exit, be it nodeos or the manager that could not write.
+// forFullDisk reports whether a full disk caused the exit, whether nodeos or the manager failed to write.
 func (e Exit) forFullDisk() bool {
 	noSpace := func(line string) bool { return strings.Contains(strings.ToLower(line), unix.ENOSPC.Error()) }
 	return e.Cause == CauseDiskFull || e.Cause == CauseSIGBUS || noSpace(e.Detail) || slices.ContainsFunc(e.Lines, noSpace)
 }
 
-// holdLook is how often the reason for holding a node back is checked.
+// holdLook is the interval for rechecking why a node is held back.
 const holdLook = 2 * time.Second
 
-// waiting is what keeps a node down that will start automatically.
+// waiting describes a condition that delays a node's automatic start.
 type waiting struct {
 	cause  Cause         // for the hint
-	log    string        // message of the log
-	suffix string        // of the status
-	why    func() string // the reason now; "" if the node may start
+	log    string        // log message
+	suffix string        // appended to Status.Reason
+	why    func() string // the current reason; "" if the node may start
 	gone   func(context.Context)
 }
 
@@ -161,8 +161,8 @@ func forRoom(why func() string) waiting {
 	return waiting{CauseDiskFull, "node is not started before there is room", "; it restarts when there is room", why, nil}
 }
 
-// hold keeps the node down while there is a reason, or until another order. It does not use up the crash budget, and the node restarts
-// automatically afterwards.
+// hold keeps the node down until the condition clears or a new order arrives. It does not use up the crash budget, and
+// the node restarts automatically afterwards.
 func (s *Supervisor) hold(ctx context.Context, exit Exit, w waiting) {
 	s.mu.Lock()
 	seq := s.status.served // an order given meanwhile takes effect at once
@@ -183,7 +183,7 @@ func (s *Supervisor) hold(ctx context.Context, exit Exit, w waiting) {
 	}
 }
 
-// idleUntil waits for an order other than seq, or until gone returns; without one for a while.
+// idleUntil waits for an order other than seq, or until gone returns. If gone is nil, it waits at most holdLook.
 func (s *Supervisor) idleUntil(ctx context.Context, seq uint64, gone func(context.Context)) {
 	if gone == nil {
 		s.idle(ctx, seq, holdLook)

@@ -25,14 +25,15 @@ const (
 	blockIDSize   = 32
 )
 
-// ErrSafetyFile means that a safety.dat is damaged, or being written.
+// ErrSafetyFile means that safety.dat is damaged or still being written.
 var ErrSafetyFile = errors.New("the record of votes cannot be read")
 
-// SafetyFile is the file in which nodeos records the votes of its BLS keys, also of those that it no longer has.
+// SafetyFile is where nodeos records the votes of its current and former BLS keys.
 func (l Layout) SafetyFile() string { return filepath.Join(l.Finalizers, "safety.dat") }
 
-// LastVotes returns the slot of the last vote of each of these BLS keys that has voted according to the safety file; none if there is no file.
-// For a file of a newer nodeos it is the slot in which the file was last written. With sync, what it returns survives a power loss.
+// LastVotes returns the slot of each given BLS key's last vote in the safety file, omitting keys that never voted; nil
+// if there is no file. For a newer file format it returns the slot of the file's last write. With sync, the result
+// survives a power loss.
 func (l Layout) LastVotes(keys []string, sync bool) (map[string]chain.Slot, error) {
 	f, err := os.Open(l.SafetyFile())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -71,7 +72,7 @@ func lastVotes(data []byte, keys []string, written chain.Slot) (map[string]chain
 	for _, key := range keys {
 		point, ok := blsPoint(key)
 		if !ok {
-			continue // nodeos does not start with it
+			continue // nodeos refuses to start with such a key
 		}
 		_, record, found := bytes.Cut(data[safetyHead:], append([]byte{blsKeySize}, point...))
 		switch {

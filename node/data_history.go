@@ -9,8 +9,7 @@ import (
 	"roundtable/internal/antelope/nodehistory"
 )
 
-// HistoryOf returns the history that a node keeps. A block log that cannot be inspected counts as one of unknown
-// blocks.
+// HistoryOf returns the history that a node keeps. If the block log cannot be inspected, its blocks count as unknown.
 func HistoryOf(n nodehistory.Node) nodehistory.History {
 	l := layoutOf(n.Dirs)
 	c, err := l.Holds()
@@ -20,14 +19,14 @@ func HistoryOf(n nodehistory.Node) nodehistory.History {
 	})
 }
 
-// The positions of fields in a block's header, with which each block in the log begins (fact 71).
+// Field offsets in the block header, which starts each block in the log (fact 71).
 const (
 	headerPrevious  = 4 + 8 + 2
 	headerProducers = headerPrevious + 3*32 + 4 // an optional schedule; the extensions follow
 )
 
-// BlockID returns the id that the block log has for a block, or for the one before its first. It returns "" if the log
-// does not tell.
+// BlockID returns the id of a block in the block log, or of the one just before the log's first. It returns "" if the
+// id is unknown.
 func (l Layout) BlockID(num uint32) string {
 	for _, log := range l.logFiles() {
 		if next := readBlock(log, num+1); follows(next, num) {
@@ -44,12 +43,12 @@ func (l Layout) BlockID(num uint32) string {
 	return ""
 }
 
-// follows reports whether bytes begin with the header of the block after num.
+// follows reports whether block starts with the header of block num+1.
 func follows(block []byte, num uint32) bool {
 	return len(block) > headerProducers+1 && binary.BigEndian.Uint32(block[headerPrevious:]) == num
 }
 
-// headerSize returns the length of a block's header; 0 if it is cut off, or has a schedule in the format of old chains.
+// headerSize returns the length of a block's header, or 0 if it is truncated or has a legacy schedule.
 func headerSize(block []byte) int {
 	at := headerProducers + 1
 	count, n := binary.Uvarint(block[at:])

@@ -21,7 +21,7 @@ func (l Layout) user() (pid int, used bool) {
 }
 
 // ReservationName is a file in the data directory. While a process holds a POSIX lock on it, a supervisor does not
-// start its node. attach uses this until the old node's stop command is over.
+// start its node. attach holds it until the old node's stop command finishes.
 const ReservationName = "roundtable.reserved"
 
 // reserved returns why the node must wait for a reservation of its data, nil if there is none.
@@ -40,7 +40,7 @@ func (l Layout) reserved() *HeldError {
 	return &HeldError{Cause: CauseInUse, Text: text, Why: why, Gone: func(ctx context.Context) { awaitUnlocked(ctx, file) }}
 }
 
-// inUse returns why the node must wait for another nodeos on its data, nil if there is none.
+// inUse returns why the node must wait for another nodeos using its data, or nil.
 func (l Layout) inUse() *HeldError {
 	pid, used := l.user()
 	if !used {
@@ -48,7 +48,7 @@ func (l Layout) inUse() *HeldError {
 	}
 	var ended atomic.Bool
 	return &HeldError{Cause: CauseInUse, Text: usedBy(pid), Why: func() string {
-		if ended.Load() { // the next start looks for others
+		if ended.Load() { // the next start checks for other users
 			return ""
 		}
 		return usedBy(pid)
@@ -67,7 +67,8 @@ func usedBy(pid int) string {
 	return fmt.Sprintf("its data is in use by nodeos, pid %d", pid)
 }
 
-// lockLook is how often the lock of a process is checked that cannot be seen. To wait in the lock's queue would take it from the next nodeos.
+// lockLook is the interval for polling an invisible process's lock. A blocking wait would steal the lock from the next
+// nodeos.
 const lockLook = 50 * time.Millisecond
 
 // awaitUnlocked waits until no process has a file locked.
@@ -83,10 +84,10 @@ func awaitUnlocked(ctx context.Context, file string) {
 	}
 }
 
-// awaitEnd waits for the end of a process, which need not be a child. An error means that this is not possible, or ctx's end.
+// awaitEnd waits for any process to exit, child or not. It fails if it cannot wait or ctx ends.
 func awaitEnd(ctx context.Context, pid int) error {
 	fd, err := unix.PidfdOpen(pid, unix.PIDFD_NONBLOCK)
-	if err != nil { // it has just ended, or its pid is one of another container
+	if err != nil { // it just exited, or belongs to another container
 		return err
 	}
 	f := os.NewFile(uintptr(fd), "pidfd")

@@ -63,7 +63,7 @@ func AcquireLock(dir string) (*Lock, error) {
 		}
 		return nil, fmt.Errorf("node: lock %s: %w", path, err)
 	}
-	// Only a child read under the lock is reliable.
+	// The child's record is reliable only when read under the lock.
 	if note, err := l.read(); err == nil {
 		l.note.Child = note.Child
 	}
@@ -93,9 +93,9 @@ func (l *Lock) Orphan() int {
 	return l.note.Child.PID
 }
 
-// Reap makes sure that an earlier manager's child is dead: it sends SIGTERM, then SIGKILL after stopTimeout without activity, and waits. A
-// nodeos whose manager is gone writes its state and then dies of SIGPIPE, clean (fact 13). clean is false if it had to be killed. After an
-// error, which means that the process could not be waited for, nothing may be started.
+// Reap makes sure that an earlier manager's child is dead: it sends SIGTERM, then SIGKILL after stopTimeout without
+// activity, and waits. A nodeos whose manager is gone writes a clean state and then dies of SIGPIPE (fact 13). clean is
+// false if it had to be killed. An error means that waiting failed, and nothing may be started.
 func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Logger) (clean bool, err error) {
 	l.mu.Lock()
 	child := l.note.Child
@@ -132,7 +132,7 @@ func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Lo
 	return clean, l.SetChild(0)
 }
 
-// waitWorking waits for the end of a signalled process for as long as it shows activity.
+// waitWorking waits for a signalled process to exit, as long as it shows activity.
 func waitWorking(ctx context.Context, fd, pid int, still time.Duration) (gone bool, err error) {
 	wait := hang.NewDetector(hang.Limits{Still: still, Whole: stopLimit}, pid, time.Now())
 	for !gone && err == nil && wait.Check(time.Time{}) == "" {

@@ -20,8 +20,8 @@ func IsStateFile(name string) bool {
 	}, name)
 }
 
-// closedByLeap reports whether Leap wrote a state and cleared its dirty flag. The file begins with the name of its
-// format in eight bytes, CHAINB01 in Spring, followed by the flag.
+// closedByLeap reports whether Leap wrote a state and cleared its dirty flag. The file begins with an eight-byte format
+// name (CHAINB01 in Spring), followed by the flag.
 func closedByLeap(memory string) bool {
 	f, err := os.Open(memory)
 	if err != nil {
@@ -35,8 +35,8 @@ func closedByLeap(memory string) bool {
 
 const hardReplayFlag = "--" + hardReplayOption
 
-// spareStrangers returns the arguments for a start. Before a replay nodeos empties its state directory, whatever is in
-// it. If that is more than the state, the state is removed here instead, which makes a plain start replay the blocks.
+// spareStrangers adjusts the start arguments to protect unrelated files in the state directory, which nodeos empties
+// before a replay. If there are any, it deletes just the state files instead, so that a plain start replays the blocks.
 func (l Layout) spareStrangers(args []string) ([]string, error) {
 	line := nodeargs.Parse(args)
 	if !line.Has(replayOption, hardReplayOption) {

@@ -6,11 +6,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unwrittenStateSize is the most disk space that a state's file takes before nodeos writes its header.
+// unwrittenStateSize is the most disk space that the state file occupies before nodeos writes its header.
 const unwrittenStateSize = 64 << 10
 
-// dropUnwrittenState deletes a state's file that a killed nodeos has created but not begun (fact 81). nodeos would
-// take it for the state of another build, which no repair deletes. Call it only while no nodeos uses the file.
+// dropUnwrittenState deletes a state file that a killed nodeos created but never initialized (fact 81). nodeos would
+// mistake it for another build's state, which no repair deletes. Call it only while no nodeos uses the file.
 func (l Layout) dropUnwrittenState() (dropped bool, err error) {
 	if !l.stateIsUnwritten() {
 		return false, nil

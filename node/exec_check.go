@@ -19,9 +19,9 @@ import (
 
 // The errors of CheckProgram.
 var (
-	// ErrGateUnsupported means that the trial showed a log which the gate cannot follow.
+	// ErrGateUnsupported means that the gate could not follow the trial's log.
 	ErrGateUnsupported = errors.New("the signing gate cannot read the log of this nodeos")
-	// ErrGateUnchecked means that the trial gave no answer.
+	// ErrGateUnchecked means that the trial was inconclusive.
 	ErrGateUnchecked = errors.New("cannot tell whether this nodeos works with the signing gate")
 	// ErrCannotRun comes with ErrGateUnchecked if the program does not even print its version.
 	ErrCannotRun = errors.New("the program does not run")
@@ -38,7 +38,7 @@ const (
 	checkTimeout  = time.Minute // a check takes about two seconds on an idle machine
 	checkStopTime = 10 * time.Second
 	checkPoll     = 20 * time.Millisecond
-	checkBlocks   = 12 // how many blocks the standby has to show its lines
+	checkBlocks   = 12 // the standby must log its lines within this many blocks
 )
 
 // CheckGate is CheckProgram for a path, without the warnings.
@@ -56,8 +56,8 @@ func CheckGateOf(ctx context.Context, p Program) error {
 // in temporary folders, signs some blocks, refuses one, and stops the producer. The nodes listen only on loopback, and
 // no process or file is left. The program's arguments and sidecars are meant for the real chain and are left out.
 //
-// The error wraps ErrGateUnsupported or ErrGateUnchecked. A program that gets its blocks signed has no error, and a
-// warning for whatever else it lacks.
+// The error wraps ErrGateUnsupported or ErrGateUnchecked. If the program gets its blocks signed, any other shortcomings
+// are only warnings.
 func CheckProgram(ctx context.Context, p Program) (warnings []string, err error) {
 	limited, cancel := context.WithTimeoutCause(ctx, checkTimeout,
 		fmt.Errorf("it did not finish within %s; try again when the machine is less busy", checkTimeout))
@@ -129,7 +129,7 @@ func (c *programCheck) await(ctx context.Context, met func(gate.Status) bool) er
 	return context.Cause(ctx)
 }
 
-// refusal describes the gate's problem. It first gives nodeos time for a request, which shows whether a filter is the
+// refusal describes the gate's problem. It first waits for a signing request, which reveals whether a log filter is the
 // cause.
 func (c *programCheck) refusal(ctx context.Context) error {
 	problem := c.producer.gate.LogProblem()
@@ -140,7 +140,7 @@ func (c *programCheck) refusal(ctx context.Context) error {
 
 // exercise takes the nodes through a signature, a received block, a refusal and a stop.
 func (c *programCheck) exercise(ctx context.Context) error {
-	// A wrapper of the stand-in may set a schedule of its own. The announcements are then all there is to see.
+	// A wrapper around the stand-in may set its own schedule. Only the announcements can be checked then.
 	produces := c.producer.gate.Brief().Block.Producer == gateCheckProducer
 	if produces {
 		if err := c.await(ctx, c.standbyIsDone); err != nil {
@@ -183,7 +183,7 @@ func (c *programCheck) require(seen bool, line, purpose string) {
 	}
 }
 
-// checkLines looks for the lines that a signature does not prove.
+// checkLines checks for the log lines that a successful signature does not exercise.
 func (c *programCheck) checkLines() {
 	if c.producer.stderr() == "" {
 		c.warn("it writes nothing to stderr, where the manager expects its log; remove any redirection")
@@ -205,7 +205,7 @@ func (c *programCheck) checkLines() {
 	c.require(c.standbyFollows(), logline.Starting, "from a paused node too")
 }
 
-// checkForkLines searches Leap's executable for the lines that only a fork would bring out [S13].
+// checkForkLines searches Leap's executable for the lines that are logged only on a fork [S13].
 func (c *programCheck) checkForkLines(pid int) {
 	for _, line := range []string{logline.ForkSwitch, logline.NotApplied} {
 		if has, err := programHas(pid, line); err != nil {

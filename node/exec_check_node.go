@@ -35,7 +35,7 @@ const (
 	checkNiceness     = 10 // a node on this host may be signing
 )
 
-// checkChain is the chain of CheckProgram: one producer, with a key made for the purpose.
+// checkChain is CheckProgram's test chain: one producer with a throwaway key.
 type checkChain struct {
 	program Program
 	leap5   bool
@@ -45,8 +45,8 @@ type checkChain struct {
 
 // checkNode is a nodeos on that chain, with a gate and a folder of its own.
 type checkNode struct {
-	dir       string // has the configuration and the gate's socket
-	trialDir  string // has the data
+	dir       string // holds the configuration and the gate's socket
+	trialDir  string // holds the data
 	gate      *gate.Gate
 	child     *child.Process
 	process   *unwrapped
@@ -56,7 +56,7 @@ type checkNode struct {
 	stdout []string
 }
 
-// gateCheckDir creates a private folder with a path that suits the gate's socket, which $TMPDIR may not.
+// gateCheckDir creates a private folder for the gate's socket, avoiding $TMPDIR if its path is unsuitable.
 func gateCheckDir() (string, error) {
 	const pattern, randomDigits = "roundtable-gate-", "0123456789"
 	parent := os.TempDir()
@@ -172,7 +172,7 @@ func (n *checkNode) spawn(c checkChain) error {
 		return fmt.Errorf("%w; check the path and that this user may run it", err)
 	}
 	n.process = &unwrapped{nodeProcess: n.child}
-	_ = unix.Setpriority(unix.PRIO_PGRP, n.child.PID(), checkNiceness) // fails only if ours is lower still
+	_ = unix.Setpriority(unix.PRIO_PGRP, n.child.PID(), checkNiceness) // fails only if our priority is even lower
 	return nil
 }
 
@@ -187,11 +187,11 @@ func (n *checkNode) close() {
 }
 
 func (n *checkNode) stderr() string {
-	text, _ := os.ReadFile(filepath.Join(n.dir, "stderr")) // what cannot be read counts as not logged
+	text, _ := os.ReadFile(filepath.Join(n.dir, "stderr")) // unreadable output counts as not logged
 	return strings.TrimSpace(string(text))
 }
 
-// reported reports whether the node's log has an event of a kind.
+// reported reports whether the node logged an event of this kind.
 func (n *checkNode) reported(kind EventKind) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -201,7 +201,7 @@ func (n *checkNode) reported(kind EventKind) bool {
 	})
 }
 
-// toldGate reports whether stdout has a message that begins with a text.
+// toldGate reports whether a message on stdout starts with prefix.
 func (n *checkNode) toldGate(prefix string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -211,7 +211,7 @@ func (n *checkNode) toldGate(prefix string) bool {
 	})
 }
 
-// exit describes how the node has ended.
+// exit describes how the node exited.
 func (n *checkNode) exit() string {
 	if why := lastWords(strings.Split(n.stderr(), "\n")); why != "" {
 		return exitOf(n.child) + ": " + redact.Output(why) + trialdir.Note(n.trialDir)
@@ -239,7 +239,7 @@ func (n *checkNode) stop(ctx context.Context) string {
 	return ""
 }
 
-// programHas reports whether a text is in the executable of a process.
+// programHas reports whether a process's executable contains text.
 func programHas(pid int, text string) (bool, error) {
 	f, err := os.Open(proc.Default.Path(pid, "exe"))
 	if err != nil {

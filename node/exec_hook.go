@@ -46,7 +46,7 @@ func RunHook(ctx context.Context, path string, args, env []string) ([]string, er
 	return RunHookInput(ctx, path, args, env, nil)
 }
 
-// RunHookInput is RunHook with something to read on stdin.
+// RunHookInput is like RunHook, but supplies input on stdin.
 func RunHookInput(ctx context.Context, path string, args, env []string, input []byte) ([]string, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
@@ -91,7 +91,8 @@ func RunHookInput(ctx context.Context, path string, args, env []string, input []
 	return lines, e
 }
 
-// inputFile returns a file in memory to read from; nil for no input. Unlike a pipe it needs nobody who writes while the hook reads.
+// inputFile returns an in-memory file holding input, or nil without input. Unlike a pipe, it needs no concurrent
+// writer.
 func inputFile(input []byte) (*os.File, error) {
 	if len(input) == 0 {
 		return nil, nil //nolint:nilnil // a nil file can be closed, and stands for no input

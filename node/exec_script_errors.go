@@ -22,8 +22,8 @@ func firstLine(path string) []byte {
 	return line
 }
 
-// checkLineEnds refuses a script with Windows line ends. It would fail with a message about another file, or run with
-// a carriage return at the end of every command.
+// checkLineEnds refuses a script with Windows line endings. It would fail with a misleading error about another file,
+// or run with a carriage return after every command.
 func checkLineEnds(path string) error {
 	if line := firstLine(path); bytes.HasPrefix(line, []byte("#!")) && bytes.HasSuffix(line, []byte("\r")) {
 		return fmt.Errorf("%s has Windows line ends (CRLF); convert it with dos2unix", path)
@@ -31,7 +31,7 @@ func checkLineEnds(path string) error {
 	return nil
 }
 
-// explainStart adds the cause to the kernel's error about a script that it cannot start.
+// explainStart adds the cause to the kernel's error when a script cannot be started.
 func explainStart(path string, err error) error {
 	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOEXEC) {
 		return err

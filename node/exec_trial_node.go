@@ -17,13 +17,15 @@ import (
 
 // TrialConfig configures Trial.
 type TrialConfig struct {
-	Program  Program   // without its sidecars and without arguments that lead out of the scratch folder: trialArgs
+	Program  Program   // used without sidecars; trialArgs drops arguments that reach outside Dir
 	Dir      string    // scratch folder: the chain's files are in Dir/data, config.ini is written to Dir/config
 	Snapshot string    // start from this chain snapshot; Dir/data/state must not exist then (fact 20). "" = from the existing data
 	StateMB  int       // chain-state-db-size-mb: at least what the chain needs; 0 = nodeos' default. An argument takes precedence
 	Settings []Setting // additional settings; they cannot add producers, keys or peers
 
-	Silence     time.Duration // silence before the node is up after which it counts as hanging (fact 21); 0 = 60 s, 30 min with a snapshot or a replay
+	// Silence is how long a starting node may log nothing before it counts as hung (fact 21). 0 means 60 s, or 30 min
+	// with a snapshot or a replay.
+	Silence     time.Duration
 	StopTimeout time.Duration // time between SIGTERM and SIGKILL; 0 = 60 s
 	Log         *slog.Logger  // nodeos' output and the trial's progress; nil = discard
 }
@@ -33,7 +35,7 @@ var ErrTrial = errors.New("nodeos does not run on it")
 
 const (
 	trialStop  = time.Minute
-	trialPorts = 3 // attempts with another port: a process may take it before nodeos does
+	trialPorts = 3 // attempts, since another process may take the port before nodeos does
 )
 
 // Trial verifies that a chain can be started from the data in a scratch folder: it starts nodeos without producers, keys or peers, waits
@@ -141,7 +143,7 @@ func withoutMapMode(args []string) []string {
 	return nodeargs.Parse(args).Without(func(o nodeargs.Option) bool { return o.Is("database-map-mode") }).Args()
 }
 
-// notForTrial reports an option that a trial must not have; nodeos accepts abbreviations, so prefixes count, too.
+// notForTrial reports whether an option is forbidden in a trial. nodeos accepts abbreviations, so prefixes count too.
 func notForTrial(name string) bool {
 	for _, begin := range []string{"p2p-", "http-", "state-history-", "trace-", "deep-mind", "blocks-", "block-log-", "peer-", "prometheus-"} {
 		if strings.HasPrefix(name, begin) || strings.HasPrefix(begin, name) {

@@ -18,7 +18,7 @@ import (
 const (
 	workerLine     = 1 << 20          // maximum length of a line on stdout
 	workerPatience = 10 * time.Second // time between SIGTERM and SIGKILL
-	workerWords    = 10 * time.Second // wait for the last lines of a dead worker
+	workerWords    = 10 * time.Second // how long to wait for a dead worker's last lines
 )
 
 // WorkerConfig configures RunWorker.
@@ -35,7 +35,7 @@ type WorkerConfig struct {
 	// bytes. A slow Line blocks the worker's writes. nil = discard.
 	Line func([]byte)
 
-	// Said receives each line of stderr in the same way, cut if it is long; nil = only the error has the last ones.
+	// Said likewise receives each line of stderr, truncated if long. If nil, only the error carries the last lines.
 	Said func([]byte)
 
 	Nice     bool          // nice 19 and the idle I/O class: it only gets spare resources
@@ -142,7 +142,7 @@ func lowPriority(pgid int) {
 		proc.IOPrioClassIdle<<proc.IOPrioClassShift)
 }
 
-// lastLines adds a line, masked and cut, and keeps the last ones.
+// lastLines appends a masked, truncated line and keeps only the most recent ones.
 func lastLines(lines []string, b []byte) []string {
 	text := redact.Output(string(trimEnd(b)))
 	if lines = append(lines, text[:min(len(text), hookLine)]); len(lines) > hookLines {

@@ -35,10 +35,10 @@ const (
 	EventForked           EventKind = "forked"            // this node or a peer reports that the chains have split (fact 33)
 	EventSafetyFileNew    EventKind = "safety_file_new"   // no finalizers/safety.dat: expected once in a key's lifetime, unsafe later (fact 38)
 	EventReplayProgress   EventKind = "replay_progress"   // Message, "500 of 796"
-	EventLoadProgress     EventKind = "load_progress"     // Reason = how many percent of a chain snapshot are loaded (fact 73)
+	EventLoadProgress     EventKind = "load_progress"     // Reason = percentage of a chain snapshot loaded (fact 73)
 	EventMalformedSigner  EventKind = "malformed_signer"  // a signature-provider was refused (masked)
 	EventDuplicateProduce EventKind = "duplicate_produce" // another node produced the byte-identical block
-	EventStopBlock        EventKind = "stop_block"        // Message: the block of terminate-at-block is reached, nodeos ends itself with exit code 0
+	EventStopBlock        EventKind = "stop_block"        // Message; reached terminate-at-block, exits with code 0
 )
 
 // Event is an event from nodeos' log. Log text is not authenticated: a p2p peer can forge a line on stderr with a newline in its handshake
@@ -70,8 +70,8 @@ func ParseEvent(line string) (Event, bool) {
 	return new(times).event(&l)
 }
 
-// event returns the event in a parsed line, if any. Nearly every line has none, or is about a block: the first words decide, and a search
-// through a whole message is left to the few lines that need one.
+// event returns the event in a parsed line, if any. Most lines have none or concern a block, so it matches prefixes
+// first and searches the whole message only where necessary.
 func (t *times) event(l *LogLine) (Event, bool) {
 	e := Event{Time: l.Time, Level: l.Level, Message: l.Message}
 	m := l.Message
@@ -121,7 +121,7 @@ func (t *times) event(l *LogLine) (Event, bool) {
 		default:
 			return e, false
 		}
-	case strings.HasPrefix(m, "start listening for http requests"): // up to Leap 4, like the next one: without the address
+	case strings.HasPrefix(m, "start listening for http requests"): // Leap 4 and older: no address, as in the next case
 		e.Kind = EventHTTPUp
 	case strings.HasPrefix(m, "starting listener, max clients is"):
 		e.Kind = EventP2PUp
@@ -218,7 +218,7 @@ func (t *times) block(m string, e *Event) bool {
 	return true
 }
 
-// number is the one after name in a list such as `trxs: 0, lib: 54`, 0 without one.
+// number returns the value after name in a list such as `trxs: 0, lib: 54`, or 0.
 func number(list, name string) int {
 	i := strings.Index(list, name)
 	if i < 0 {

@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// message is what is known of the message that nodeos is writing, which decides about the lines that may still belong to it (fact 3).
+// message tracks the message that nodeos is writing, to decide which following lines belong to it (fact 3).
 type message struct {
 	level  slog.Level // in the manager's log
 	begun  bool
 	loose  bool // unformatted lines may follow: exceptions, and appbase's own output
-	wanted bool // the manager's log has this level
-	lost   bool // a line was dropped, and so are the next ones
+	wanted bool // this level is enabled in the manager's log
+	lost   bool // a line was dropped, so drop the rest too
 }
 
 // ownLines start a new message although they have no log format.
@@ -20,7 +20,7 @@ var ownLines = []string{
 	"Dynamic exception type:", "std::exception::what:", "Invalid ", "DMLOG ",
 }
 
-// unformatted is the message that begins with a line without nodeos' log format; known is false if nothing is known about that line.
+// unformatted starts a message from a line without nodeos' log format; known is false if the line is unrecognized.
 func unformatted(text string) (m message, known bool) {
 	m = message{begun: true, level: slog.LevelInfo}
 	if strings.HasPrefix(text, "DMLOG ") {
@@ -45,8 +45,8 @@ func (m *message) takes(text string) bool {
 	return m.loose && !startsWithAny(text, ownLines[:5])
 }
 
-// noisyLines are logged as debug; docs/reference/log.md lists them. The lines about blocks are as frequent, but producers
-// explain lost slots with those.
+// noisyLines are logged as debug; docs/reference/log.md lists them. Block lines are just as frequent, but operators
+// need them to explain lost slots.
 var noisyLines = []string{
 	"Support for builtin protocol feature ", "Saved default specification for builtin",
 	"Not producing block because production is explicitly paused", "Starting block #", "Produce block timer for ",

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	messageFor = time.Second            // a line that comes later than this after another one continues no message
-	joinFor    = 200 * time.Millisecond // how long a message waits for more lines, before the next pulse
+	messageFor = time.Second            // a longer gap between lines ends a message
+	joinFor    = 200 * time.Millisecond // minimum wait for more lines, rounded up to joinPulse
 	joinPulse  = 500 * time.Millisecond
 	missEvery  = 10 * time.Second // how often dropped lines are reported
 )
@@ -93,5 +93,5 @@ func (p *Pipeline) emit(open map[string]record, stream string) {
 	if stream != "stderr" {
 		r.AddAttrs(slog.String("stream", stream))
 	}
-	_ = p.cfg.Log.Handler().Handle(context.Background(), r) // like slog.Logger, which would stamp it with the present time
+	_ = p.cfg.Log.Handler().Handle(context.Background(), r) // slog.Logger would overwrite the timestamp
 }

@@ -19,7 +19,7 @@ type LogLine struct {
 
 const (
 	timeLayout  = "2006-01-02T15:04:05.000"
-	threadWidth = 9 // of a thread's name, in bytes
+	threadWidth = 9 // thread name column, in bytes
 )
 
 // ParseLogLine parses a line without its newline. It knows the format of Spring, Leap and EOSIO 2.x
@@ -35,7 +35,7 @@ func ParseLogLine(s string) (LogLine, bool) {
 	return l, true
 }
 
-// line is ParseLogLine for one line of many. Without the format l is not to be used.
+// line is ParseLogLine with timestamp caching. If it returns false, l must not be used.
 func (t *times) line(s string, l *LogLine) bool {
 	if len(s) > 3 && s[0] == '<' && s[1] >= '0' && s[1] <= '9' && s[2] == '>' {
 		s = s[3:]
@@ -48,7 +48,7 @@ func (t *times) line(s string, l *LogLine) bool {
 	return ok
 }
 
-// Where the parts of a line's head begin (fact 2).
+// Column offsets in a line's head (fact 2).
 const (
 	atTime    = 6
 	atThread  = atTime + len(timeLayout) + 1
@@ -56,10 +56,11 @@ const (
 	atFunc    = atFile + 30
 	atClosing = atFunc + 21
 	atMessage = atClosing + 2
-	spaces    = "                              " // as wide as a file and its line
+	spaces    = "                              " // width of the file:line column
 )
 
-// columns parses a line whose head has its parts in their places, which is nearly every one. words takes the others, and would find the same in these.
+// columns is the fast path for lines whose head has fixed columns, as nearly all do. words handles the rest, and would
+// parse these identically.
 func (t *times) columns(s string, l *LogLine) bool {
 	if len(s) < atMessage || s[atTime-1] != ' ' || s[atThread-1] != ' ' || s[atFile-1] != ' ' || s[atClosing-1:atMessage] != " ] " ||
 		s[atThread] == ' ' || s[atFunc] <= ' ' {
@@ -93,7 +94,7 @@ func (t *times) columns(s string, l *LogLine) bool {
 	return l.Func != "" && l.Thread != ""
 }
 
-// levelNamed returns the level that nodeos calls so.
+// levelNamed converts a nodeos level name.
 func levelNamed(name string) (slog.Level, bool) {
 	switch name {
 	case "debug":
@@ -108,7 +109,7 @@ func levelNamed(name string) (slog.Level, bool) {
 	return 0, false
 }
 
-// words parses a line by its words: older versions, and names that are longer than their column.
+// words parses a line word by word, for older versions and for names that overflow their column.
 func (t *times) words(s string) (l LogLine, ok bool) {
 	name, rest := word(s)
 	if l.Level, ok = levelNamed(name); !ok {
@@ -139,7 +140,8 @@ func (t *times) words(s string) (l LogLine, ok bool) {
 	return l, l.Func != ""
 }
 
-// closing is the position of the bracket between the function and the message: the first one that stands alone, since `operator[]` has one, too.
+// closing returns the index of the bracket between the function and the message. It must stand alone, since
+// `operator[]` has one too.
 func closing(s string) int {
 	for from := 0; ; {
 		i := strings.IndexByte(s[from:], ']')
@@ -163,7 +165,7 @@ func word(s string) (first, rest string) {
 	return s, ""
 }
 
-// pad cuts off the spaces at the beginning of s.
+// pad strips leading spaces.
 func pad(s string) string {
 	for s != "" && s[0] == ' ' {
 		s = s[1:]
@@ -186,9 +188,10 @@ func digits(s string) (int, bool) {
 	return n, true
 }
 
-// times parses nodeos' times, which are UTC without a zone: 2026-11-21T00:33:01.270. Every line has one or two, mostly of the same minute.
+// times parses nodeos' timestamps, which are UTC without a zone: 2026-11-21T00:33:01.270. It caches the minute, which
+// consecutive lines usually share.
 type times struct {
-	minute string // the last one, "2026-11-21T00:33:"
+	minute string // the last minute parsed, "2026-11-21T00:33:"
 	start  int64  // of that minute, in Unix milliseconds
 }
 

@@ -13,12 +13,12 @@ import (
 
 const (
 	readBuffer   = 32 << 10 // bytes read from nodeos at once
-	lineKept     = 16 << 10 // bytes kept of a line; the rest is counted and discarded
-	ringKept     = 2 << 10  // bytes of a line among the last ones
-	ownedAtOnce  = 4 << 10  // bytes for the texts of events
+	lineKept     = 16 << 10 // bytes kept per line; the rest is counted and discarded
+	ringKept     = 2 << 10  // bytes kept per line in the recent-lines buffer
+	ownedAtOnce  = 4 << 10  // allocation size for event strings
 	recordKept   = 32 << 10 // bytes of a multi-line message
 	recordQueue  = 512      // lines waiting for slog
-	troubleQueue = 2048     // more of them, warnings and errors only: what floods the log does not displace what explains it
+	troubleQueue = 2048     // extra room for warnings and errors, so that a flood cannot displace them
 	sideQueue    = 128      // lines of all sidecars waiting for slog, separate so that a flood does not displace nodeos' lines
 )
 
@@ -27,15 +27,15 @@ type PipelineConfig struct {
 	Log     *slog.Logger // receives the messages; nil = discard
 	Lines   int          // last lines to keep; 0 = 200
 	OnEvent func(Event)  // called from the reading goroutine; must not block, or nodeos stops (fact 12), nor call Line or Read
-	Brief   bool         // EventProduced and EventReceived come without Message, which would be most of what is allocated
-	Sidecar *slog.Logger // receives the lines of sidecars, each with its part; nil = Log
+	Brief   bool         // omit Message from EventProduced and EventReceived; it dominates allocations
+	Sidecar *slog.Logger // receives sidecar lines, tagged with logkey.Part; nil = Log
 }
 
 // Pipeline consumes all output of nodeos. It never stops reading: if consumers are slow, lines are dropped and counted, because a nodeos
 // whose stderr is not read stops producing while get_info keeps answering (fact 12). It is safe for concurrent use.
 //
-// The reading goroutine does what is cheap (log_stream.go): it parses, counts, and reports events. Only lines that the manager's log wants go on
-// to a goroutine that may block there (log_multiline.go).
+// The reading goroutine does the cheap work (log_stream.go): parsing, counting and reporting events. Only lines enabled
+// in the manager's log are passed to a second goroutine, which may block on it (log_multiline.go).
 type Pipeline struct {
 	cfg   PipelineConfig
 	queue chan record
@@ -131,13 +131,13 @@ func (p *Pipeline) send(r record) bool {
 	}
 }
 
-// piece is what is kept of one read: its lines, masked and cut, with a newline between them.
+// piece holds the lines of one read: masked, truncated and newline-separated.
 type piece struct {
 	text  []byte
 	lines int
 }
 
-// keep adds lines to the last ones, in the memory of those that no longer are.
+// keep adds lines to the recent-lines buffer, reusing the memory of evicted ones.
 func (p *Pipeline) keep(text string, lines int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -149,7 +149,7 @@ func (p *Pipeline) keep(text string, lines int) {
 		old++
 	}
 	var free []byte
-	if old > 0 && cap(p.last[0].text) < 2*len(text)+ringKept { // not the memory of a flood for one line
+	if old > 0 && cap(p.last[0].text) < 2*len(text)+ringKept { // do not pin a large buffer for one line
 		free = p.last[0].text[:0]
 	}
 	p.last = append(slices.Delete(p.last, 0, old), piece{append(free, text...), lines})
@@ -202,7 +202,7 @@ func (p *Pipeline) Stats() LogStats {
 	return s
 }
 
-// logLevels are nodeos' own; continuations and appbase's own output have none.
+// logLevels are nodeos' levels, plus "none" for continuation lines and appbase's output.
 var logLevels = [...]string{"debug", "info", "warn", "error", "none"}
 
 func levelIndex(l slog.Level) int {

@@ -24,14 +24,14 @@ type stream struct {
 	message  message
 	producer string    // of the last block
 	at       time.Time // of the last lines
-	parsed   LogLine   // the line at hand
+	parsed   LogLine   // the current line
 	counted  tally
-	other    []byte                     // for consume
-	owned    strings.Builder            // texts of events
-	wants    [len(logLevels)]levelState // of the manager's log, by level
+	other    []byte                     // scratch buffer for consume
+	owned    strings.Builder            // backs event strings
+	wants    [len(logLevels)]levelState // by level, for the manager's log
 }
 
-// tally counts the lines of one read: the counters that all threads see change once for all of them.
+// tally counts the lines of one read, so that the shared counters are updated only once.
 type tally struct {
 	lines                      [len(logLevels)]uint64
 	unknown, truncated, events uint64
@@ -100,11 +100,11 @@ func (p *Pipeline) Line(name string, b []byte) {
 	s.end(s.line(view(b[:min(len(b), lineKept+1)]), true), 1)
 }
 
-// view is b as a string, without a copy: most lines are only looked at. It ends with the next read. What outlives that is copied: by own, log
-// and keep.
+// view returns b as a string without copying, since most lines are only inspected. It is valid until the next read;
+// own, log and keep copy what must outlive that.
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// consume takes whole lines.
+// consume processes complete lines.
 func (s *stream) consume(b []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -114,7 +114,7 @@ func (s *stream) consume(b []byte) {
 	}
 	text := strings.TrimSuffix(view(b), "\n")
 	suspect := redact.MayHoldKey(text)
-	other, differs := s.other[:0], false // the text as it is kept, if that differs
+	other, differs := s.other[:0], false // the masked or truncated text, if different
 	lines := 0
 	for from := 0; from <= len(text); lines++ {
 		end := strings.IndexByte(text[from:], '\n')
@@ -161,7 +161,8 @@ func (s *stream) end(text string, lines int) {
 	p.keep(text, lines)
 }
 
-// line consumes a line and returns what is kept of it. It may contain newlines, if it was not read as a line. suspect is whether it may have secrets.
+// line consumes a line and returns the part to keep. Text from Pipeline.Line may contain newlines. suspect means that
+// it may contain secrets.
 func (s *stream) line(text string, suspect bool) (kept string) {
 	for len(text) > 0 && (text[len(text)-1] == '\n' || text[len(text)-1] == '\r') {
 		text = text[:len(text)-1]
@@ -184,7 +185,7 @@ func (s *stream) line(text string, suspect bool) (kept string) {
 	return text[:min(len(text), ringKept)]
 }
 
-// own copies the text of an event, many of them into one piece of memory.
+// own copies an event's text into a shared chunk to save allocations.
 func (s *stream) own(text string) string {
 	if s.owned.Cap()-s.owned.Len() < len(text) {
 		s.owned = strings.Builder{}
@@ -195,7 +196,7 @@ func (s *stream) own(text string) string {
 	return all[len(all)-len(text):]
 }
 
-// keepEvent gives an event strings that last.
+// keepEvent copies an event's strings out of the read buffer.
 func (s *stream) keepEvent(e *Event) {
 	if s.pipeline.cfg.Brief && (e.Kind == EventProduced || e.Kind == EventReceived) {
 		if e.Producer != s.producer {
@@ -232,7 +233,7 @@ func (s *stream) notice(parsed bool, text string) {
 	}
 }
 
-// log queues a line for the manager's log, if that wants the message it belongs to.
+// log queues a line for the manager's log if its message's level is enabled.
 func (s *stream) log(parsed bool, text string) {
 	more := !parsed && s.message.takes(text)
 	if !more {
@@ -264,7 +265,7 @@ func (s *stream) log(parsed bool, text string) {
 	}
 }
 
-// wanted asks the manager's log once in each read.
+// wanted reports whether a level is enabled, checking once per read.
 func (s *stream) wanted(level slog.Level) bool {
 	w := &s.wants[levelIndex(level)]
 	if *w == levelUnknown {

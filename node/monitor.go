@@ -35,15 +35,14 @@ type MonitorConfig struct {
 	// It is called from one goroutine; a slow one delays the next poll.
 	OnBlock func(BlockInfo)
 
-	// ExpectHead is called before each get_info, and the function that it returns with the head in the answer. nil = nobody
-	// needs that.
+	// ExpectHead is called before each get_info, and the function it returns receives the reported head. It may be nil.
 	ExpectHead func() func(chain.Block)
 
-	// Waits counts the finished signature requests that the gate has held back, and nodeos' main thread with them. One such
-	// wait is shorter than Slow, but several in a row are not. nil = there are none.
+	// Waits counts the finished signature requests that the gate delayed, blocking nodeos' main thread. One such wait
+	// is shorter than Slow, but several in a row can exceed it. nil = none.
 	Waits func() uint64
 
-	// CaughtUp reports whether the node is known to have caught up since its start. Late blocks then do not make it count
+	// CaughtUp reports whether the node is known to have caught up since its start. If so, late blocks do not mark it
 	// as syncing. nil = only the clock decides.
 	CaughtUp func() bool
 
@@ -59,7 +58,7 @@ type Monitor struct {
 	kick chan struct{} // wakes runFast
 
 	view   notify.Value[*View]
-	turned notify.Value[struct{}] // stored after a view that changed in more than its head
+	turned notify.Value[struct{}] // signals view changes other than a new head
 
 	mu      sync.Mutex // serialises publishing
 	process State
@@ -135,7 +134,7 @@ func (m *Monitor) Event(e Event) {
 	}
 }
 
-// look triggers a request for the head.
+// look triggers a head poll.
 func (m *Monitor) look() {
 	select {
 	case m.kick <- struct{}{}:
@@ -334,8 +333,8 @@ func (m *Monitor) runSlow(ctx context.Context) {
 	}
 }
 
-// ask sends a request that needs the main thread. fine is false after an error; stuck means that it timed out, so that further requests are
-// pointless. A timeout while the gate held the main thread back says nothing about the node.
+// ask sends a request that needs the main thread. fine is false after an error; stuck means that it timed out, so that
+// further requests are pointless. A timeout while the gate blocked the main thread says nothing about the node.
 func (m *Monitor) ask(ctx context.Context, call func(context.Context) error) (fine, stuck bool) {
 	asking, cancel := context.WithTimeout(ctx, max(m.cfg.Slow, time.Second))
 	defer cancel()

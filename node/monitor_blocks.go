@@ -50,7 +50,7 @@ func (f *follower) follow(ctx context.Context, head Info) error {
 		}
 		b, err := f.get(ctx, f.tip+1)
 		if errors.Is(err, ErrUnknownBlock) && f.tip < head.LIBNum && len(f.seen) > 0 {
-			// An irreversible block does not come back: the node has no block log, or has pruned it.
+			// The block is irreversible, so it will never appear: the block log is disabled or pruned.
 			next := min(max(head.Earliest, f.tip+2), head.HeadNum)
 			f.skipped += uint64(next - 1 - f.tip)
 			f.tip = next - 1

@@ -7,17 +7,17 @@ import (
 	"roundtable/chain"
 )
 
-// maxProbes limits the requests of one call of newestBlock.
+// maxProbes limits the requests per newestBlock call.
 const maxProbes = chain.WindowSlots
 
-// holdsBlocksBack reports whether get_info is that of a node with read-mode = irreversible, which has newer blocks than
-// the one that it calls its head. Before Savanna, that one is about three minutes old.
+// holdsBlocksBack reports whether the node uses read-mode = irreversible, and so has blocks newer than its reported
+// head. Before Savanna, that head is about three minutes old.
 func (i Info) holdsBlocksBack() bool { return i.HeadNum == i.LIBNum && i.ForkHeadNum > i.HeadNum }
 
-// newestBlock returns the newest block that such a node has received. known is the previous result. get_info names a
-// block but not its time, and Spring renews that answer only when finality advances, so the blocks are asked for.
+// newestBlock returns the newest block that such a node has received. known is the previous result. It must query the
+// blocks: get_info omits the newest block's time, and Spring refreshes get_info only when finality advances.
 func (m *Monitor) newestBlock(ctx context.Context, info Info, known chain.Block) chain.Block {
-	if known.Num < info.ForkHeadNum { // this is right if no slot was missed
+	if known.Num < info.ForkHeadNum { // the estimate assumes no missed slots
 		slot := info.Head().Slot + chain.Slot(info.ForkHeadNum-info.HeadNum)
 		known = chain.Block{Num: info.ForkHeadNum, ID: info.ForkHeadID, Slot: slot}
 		b, err := m.cfg.Client.BlockInfo(ctx, known.Num)

@@ -22,8 +22,8 @@ type View struct {
 	LIBAt        time.Time // when this LIB was first seen, by the manager's clock; zero without one
 	ChainID      string
 	Version      string // v1.2.2
-	Earliest     uint32 // the oldest block that it has
-	// Irreversible means that it applies only final blocks. Head is then the newest block that it has received.
+	Earliest     uint32 // the oldest available block
+	// Irreversible means that the node applies only final blocks. Head is then the newest block received.
 	Irreversible bool
 
 	PausedKnown bool
@@ -44,10 +44,10 @@ type View struct {
 	Votes         Votes    // zero without Savanna
 	DB            DBSize   // zero without db_size_api_plugin
 
-	// Voters has the public BLS keys in the active and the pending finalizer policy, each with the newest block that it
-	// voted for, or 0. It is empty without Savanna, and nil unless the running node has answered the last request for it.
+	// Voters maps each public BLS key in the active and pending finalizer policies to the newest block it voted for, or
+	// 0. It is empty without Savanna, and nil unless the node is running and answered the last poll.
 	Voters map[string]chain.Slot
-	// LIBSlot is the slot of block LIB; 0: unknown.
+	// LIBSlot is the slot of block LIB, or 0 if unknown.
 	LIBSlot chain.Slot
 
 	LastProduced       chain.Block // from the log: 16-digit id, not authenticated
@@ -82,7 +82,7 @@ func (v *View) Lag(now time.Time) time.Duration {
 // without a block, which may belong to another producer by now.
 func (v *View) outdated(now time.Time) bool {
 	names, lag := v.Schedule.Names(), v.Lag(now)
-	if len(names) == 0 || lag > oldBlock { // the node is syncing, or the schedule was requested for a younger head
+	if len(names) == 0 || lag > oldBlock { // the node is syncing, or the schedule belongs to a newer head
 		return false
 	}
 	return names[v.Head.Slot.Owner(len(names))] != v.HeadProducer || lag > 2*chain.SlotMillis*time.Millisecond

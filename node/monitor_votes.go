@@ -17,12 +17,12 @@ type Votes struct {
 	Next      string     // its key in a pending policy, if different; "": none
 	Own       chain.Slot // newest block it voted for; 0: none since the node started
 	Others    chain.Slot // newest block that another finalizer voted for
-	HasOthers bool       // there are others
+	HasOthers bool       // the policy has other finalizers
 }
 
-// votesOf reads the votes of a chain on which these producers are ours. It follows one of them: account or, if that is "",
-// the first that is a finalizer. The others count neither as our finalizer nor as other ones, since their votes do not show
-// that the node hears the rest of the chain.
+// votesOf summarizes the votes. It tracks one of our producers: account or, if that is "", the first that is a
+// finalizer. Our remaining producers count as neither Own nor Others, since their votes do not prove that the node is
+// connected to the rest of the chain.
 func votesOf(f Finalizers, ours []string, account string) Votes {
 	for _, name := range ours {
 		if account == "" && cmp.Or(f.Active.keyOf(name), f.Pending.keyOf(name)) != "" {
@@ -89,14 +89,14 @@ func (p *FinalizerPolicy) hasOthers(ours []string) bool {
 	return false
 }
 
-// VotePause is whose missing votes made nodeos pause itself (production-pause-vote-timeout-ms).
+// VotePause identifies whose missing votes made nodeos pause itself (production-pause-vote-timeout-ms).
 type VotePause int
 
 // The kinds of pause for missing votes.
 const (
 	NoVotePause  VotePause = iota
-	OwnVotes               // only our own finalizer's: the chain itself is not in trouble
-	OthersVotes            // those of all others: this node may be isolated, and its blocks would be lost
+	OwnVotes               // only our finalizer's: the chain itself is fine
+	OthersVotes            // everyone else's: this node may be isolated, and its blocks would be lost
 	OwnAndOthers           // both
 )
 
@@ -133,7 +133,7 @@ func (m *Monitor) pollVotes(ctx context.Context) (stuck bool) {
 	return stuck
 }
 
-// ReadVotes asks the node for the votes; those in the View may be some seconds old.
+// ReadVotes fetches fresh votes; those in the View may be seconds old.
 func (m *Monitor) ReadVotes(ctx context.Context) (Votes, error) {
 	f, err := m.cfg.Client.FinalizerInfo(ctx)
 	return votesOf(f, m.cfg.Producers, m.cfg.Finalizer), err

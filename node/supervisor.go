@@ -57,7 +57,8 @@ type Config struct {
 	Client   *Client                                    // polled with get_info until HTTP is up
 	Ready    func(ctx context.Context) error            // replaces Client
 	Prepare  func(ctx context.Context, p Program) error // called before each start of p, for example to write config.ini; an error counts as an exit, unless it is a *HeldError
-	Ended    func()                                     // called after each end of a process, before another one starts; nil = nothing
+	// Ended is called after each process exits, before the next one starts. It may be nil.
+	Ended func()
 
 	// Stdout is called before each start and returns the write end of nodeos' stdout (the gate's packet pipe); the supervisor closes its copy
 	// after the start. nil = a pipe into Pipeline.
@@ -65,22 +66,23 @@ type Config struct {
 
 	// Keeper starts nodeos, so that it can outlive this process; nil = nodeos is our own child.
 	Keeper *keeper.Link
-	// Adopt is called instead of Prepare for the node that an earlier manager left running; nil = nothing.
+	// Adopt is called instead of Prepare for a node that an earlier manager left running. It may be nil.
 	Adopt func(ctx context.Context, k Kept)
-	// AdoptStdout takes over the reading end of an adopted node's stdout; nil = Pipeline does.
+	// AdoptStdout takes over the read end of an adopted node's stdout. If nil, Pipeline reads it.
 	AdoptStdout func(fd int)
 
 	StartDown     bool          // wait for Start instead of starting at once
 	StartTimeout  time.Duration // as in Tuning, until Tune is called
-	StartLimit    time.Duration // the same
+	StartLimit    time.Duration // likewise
 	ReplayTimeout time.Duration // replaces a shorter StartTimeout with --snapshot, --replay-blockchain or --hard-replay-blockchain; 0 = 30 min
 	StopTimeout   time.Duration // as in Tuning, until Tune is called
-	StopLimit     time.Duration // the same
-	Budget        Budget        // the same
+	StopLimit     time.Duration // likewise
+	Budget        Budget        // likewise
 	TermEvery     time.Duration // interval for repeating SIGTERM; 0 = 5 s
 	Patience      time.Duration // time between SIGTERM and SIGKILL for a sidecar; 0 = 5 s
 
-	// StopDelay is how long a node that is to stop goes on, in StateStopping, so that its clients turn away first; nil = not at all.
+	// StopDelay is how long a node keeps running in StateStopping, so that its clients can move away first; nil = no
+	// delay.
 	StopDelay func() time.Duration
 
 	Recover Recover // "" = RecoverReplay
@@ -111,12 +113,12 @@ type Supervisor struct {
 	status   Status
 	child    nodeProcess
 	exits    []time.Time // unexpected exits within the budget's window
-	rebuilds int         // consecutive ones after which the node did not stay up for that window
+	rebuilds int         // consecutive rebuilds that did not last for that window
 	tuning   Tuning
 
 	lastArgs []string // arguments of the last program
 
-	// Of the current or last start; only for Run's goroutine.
+	// State of the current or last start; only Run's goroutine uses it.
 	program  Program
 	sidecars *sidecars
 	kept     *keeper.Process // the node of an earlier manager, until it is adopted
@@ -125,7 +127,7 @@ type Supervisor struct {
 
 // order is the latest request.
 type order struct {
-	seq     uint64   // of the order
+	seq     uint64   // sequence number
 	restart uint64   // counts Restarts
 	up      bool     //
 	args    []string // for the next start only
@@ -359,7 +361,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 			p = plan{}
 			continue
 		}
-		if exit.held != nil { // and then as planned
+		if exit.held != nil { // retry with the same plan
 			s.hold(ctx, exit, waiting{cause: exit.Cause, log: "node is held back", why: exit.held.Why, gone: exit.held.Gone})
 			continue
 		}
@@ -386,7 +388,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	return nil
 }
 
-// reapOrphan waits for the end of a node whose keeper is gone.
+// reapOrphan stops a node whose keeper is gone.
 func (s *Supervisor) reapOrphan(ctx context.Context) error {
 	if s.kept != nil {
 		return nil

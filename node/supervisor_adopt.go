@@ -16,13 +16,13 @@ import (
 
 // Kept describes the node that an earlier manager left running.
 type Kept struct {
-	Program Program // what a start would run now or, if that is unknown, what is running
-	Moved   bool    // it uses other folders than a start would
+	Program Program // what a new start would run or, if unknown, what is running
+	Moved   bool    // its folders differ from those of a new start
 	// StartedWith reports whether it runs Program with this config.ini and logging.json.
 	StartedWith func(config, logging []byte) bool
 }
 
-// adopt takes over the node of an earlier manager as it is, whatever a start would use now [L10].
+// adopt takes over an earlier manager's node as is, even if a new start would differ [L10].
 func (s *Supervisor) adopt(ctx context.Context, kept *keeper.Process, o order) running {
 	r := running{nodeProcess: kept, args: kept.Node.Args[1:]}
 	s.set(func(st *Status) {
@@ -50,17 +50,17 @@ func (s *Supervisor) adopt(ctx context.Context, kept *keeper.Process, o order) r
 	return r
 }
 
-// pauseKept pauses a node that may have been producing [L1]. One that is starting is paused already, and one that is
-// busy is paused by the controllers later.
+// pauseKept pauses a node that may have been producing [L1]. A starting node is already paused, and the controllers
+// pause a busy one later.
 func (s *Supervisor) pauseKept(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	if s.cfg.Client != nil && s.cfg.Client.Pause(ctx) == nil {
-		s.cfg.Pipeline.httpUps.Add(1) // its line about that went to the earlier manager
+		s.cfg.Pipeline.httpUps.Add(1) // the earlier manager consumed its "start listening" line
 	}
 }
 
-// keep introduces a running node to the caller, or returns why it must be stopped.
+// keep passes a running node to Config.Adopt, or returns why it must be stopped.
 func (s *Supervisor) keep(ctx context.Context, n keeper.Node, o order) error {
 	switch {
 	case n.Stopping:
@@ -86,8 +86,8 @@ func (s *Supervisor) keep(ctx context.Context, n keeper.Node, o order) error {
 	return nil
 }
 
-// setupDigest identifies a start with these files, apart from the arguments for a single start. If a release computes
-// it differently, a reload to that release leads to a rollout.
+// setupDigest fingerprints a start with these files, excluding one-off arguments. If a release computes it differently,
+// a reload to that release triggers a rollout.
 func (s *Supervisor) setupDigest(config, logging []byte) string {
 	env := slices.Sorted(slices.Values(environment(s.program.Env)))
 	all := fmt.Appendf(nil, "%q %q %q %q %q %q", s.program.Tag, s.program.Path, s.args(plan{}), env, config, logging)

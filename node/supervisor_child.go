@@ -45,7 +45,7 @@ func (s *Supervisor) startNode(cmd *exec.Cmd, setup string, stdout, stderr *os.F
 	})
 }
 
-// startExplained calls start, and names the usual reasons why a program cannot be run.
+// startExplained calls start and explains the common reasons why a program cannot run.
 func startExplained[P any](cmd *exec.Cmd, start func() (P, error)) (p P, err error) {
 	if err := checkLineEnds(cmd.Path); err != nil {
 		return p, err

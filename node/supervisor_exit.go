@@ -26,7 +26,7 @@ const (
 	CauseManagement     Cause = "management"      // code 5: --print-build-info and the like
 	CauseConfig         Cause = "config_error"    // code 254, with a message about an option
 	CausePortInUse      Cause = "port_in_use"     // code 254
-	CauseNoAddress      Cause = "no_address"      // code 254: the host lacks an address that nodeos is to listen on
+	CauseNoAddress      Cause = "no_address"      // code 254: the host lacks a configured listen address
 	CauseBadSigner      Cause = "bad_signer"      // code 254: a signature-provider does not parse or match
 	CauseCorruptState   Cause = "corrupt_state"   // code 254: state/shared_memory.bin or state/chain_head.dat
 	CauseOtherBuild     Cause = "other_build"     // code 254: the state was written by a build with another format
@@ -46,14 +46,14 @@ const (
 	CauseStartTimeout   Cause = "start_timeout"   // no output for too long before HTTP came up (fact 21); killed
 	CauseStopTimeout    Cause = "stop_timeout"    // SIGTERM had no effect in time; killed
 	CauseCannotStart    Cause = "cannot_start"    // no process was created
-	CauseVotesLost      Cause = "votes_lost"      // the same, because the record of the node's votes is not the one that it had
-	CauseNoChain        Cause = "no_chain"        // the same, because nodeos would begin its default chain
-	CauseNoConfig       Cause = "no_config"       // the same, because the node's first configuration is not there yet
-	CauseSignerAway     Cause = "signer_away"     // the same, because the keys of an external signer are not known yet
-	CauseNotMounted     Cause = "not_mounted"     // the same, because a file system with the node's data is missing
+	CauseVotesLost      Cause = "votes_lost"      // likewise: the node's vote record is missing or was replaced
+	CauseNoChain        Cause = "no_chain"        // likewise: nodeos would start its default chain
+	CauseNoConfig       Cause = "no_config"       // likewise: the node has no configuration yet
+	CauseSignerAway     Cause = "signer_away"     // likewise: an external signer's keys are not known yet
+	CauseNotMounted     Cause = "not_mounted"     // likewise: a file system with the node's data is missing
 	CauseUnknown        Cause = "unknown"
 
-	causeOversized Cause = "state_too_large" // code 254: the state's file was enlarged beyond the host's memory (fact 80)
+	causeOversized Cause = "state_too_large" // code 254: the state file outgrew the host's memory (fact 80)
 )
 
 // Exit describes the end of a nodeos process.
@@ -68,9 +68,9 @@ type Exit struct {
 	Suspect bool           `json:"suspect"` // the state on disk is or may be dirty
 	Asked   bool           `json:"asked"`   // requested by Stop, Restart or shutdown
 
-	up      bool          // it had been up
-	upFor   time.Duration // for how long
-	rebuilt time.Duration // how long it spent on a snapshot or a replay; 0 after a plain start
+	up      bool          // the node had come up
+	upFor   time.Duration // uptime
+	rebuilt time.Duration // time spent on a snapshot or a replay; 0 after a plain start
 	held    *HeldError    // why no process was created
 }
 
@@ -79,8 +79,8 @@ type Exit struct {
 type HeldError struct {
 	Cause Cause
 	Text  string        // the reason
-	Why   func() string // the reason now; "" if the node may start
-	// Gone returns when the reason may be gone, or at ctx's end. nil: Why is asked every 2 s.
+	Why   func() string // the current reason; "" if the node may start
+	// Gone blocks until the reason may have cleared or ctx ends. If nil, Why is polled every 2 s.
 	Gone func(ctx context.Context)
 }
 
@@ -111,8 +111,8 @@ func (e Exit) AtStart() bool {
 // CauseInUse. A configuration error is code 254 and never dirty.
 func (e Exit) Dirty() bool { return e.Cause == CauseDirty && e.Code == 2 }
 
-// Damaged reports that nodeos cannot load its data, and that other data may cure it. It is the condition of all three
-// repairs: the rebuild from a chain snapshot, the replay and the automatic restore.
+// Damaged reports that nodeos cannot load its data, and that replacing the data may help. All three repairs require it:
+// the rebuild from a chain snapshot, the replay and the automatic restore.
 func (e Exit) Damaged() bool {
 	switch e.Cause {
 	case CauseDirty, CauseCorruptState, CauseCorruptBlocks, CauseOtherBuild, CauseReplayRequired, CauseReplayRefused,
@@ -122,8 +122,8 @@ func (e Exit) Damaged() bool {
 	return e.Cause == CauseStartTimeout && e.Suspect // fact 21
 }
 
-// relapsed reports damage that showed after a rebuild had brought the node up. The next rebuild waits for its turn in
-// the crash budget, since it may not help either.
+// relapsed reports damage that appeared after a rebuild had brought the node up. The next rebuild is subject to the
+// crash budget, since it may not help either.
 func (e Exit) relapsed() bool { return e.Cause == CauseTornHistory && e.up && e.rebuilt > 0 }
 
 // StateMayBeSound reports that the fault lies with the program, the host or the block log. A replay would delete the
@@ -132,8 +132,8 @@ func (e Exit) StateMayBeSound() bool {
 	return e.Cause == CauseOtherBuild || e.Cause == CauseCorruptBlocks || e.Cause == causeOversized
 }
 
-// External reports that the host or somebody on it ended the node or kept it from starting. Such an exit says nothing
-// about the node's version or configuration.
+// External reports that the host or one of its users stopped the node or kept it from starting. Such an exit says
+// nothing about the node's version or configuration.
 func (e Exit) External() bool {
 	switch e.Cause {
 	case CauseKilled, CauseTerminated, CauseClean, CauseInUse, CauseNoAddress, CauseSignerAway:
@@ -235,14 +235,14 @@ var exitMarks = []struct {
 	{254, "Specified genesis file", CauseGenesis},
 }
 
-// aboutAnOption matches the errors of nodeos' option parser, and its exceptions for a wrong value.
+// aboutAnOption matches nodeos' option parser errors and invalid-value exceptions.
 var aboutAnOption = regexp.MustCompile(
 	`Unknown option|program_options|option '|unable to find plugin|name_type_exception|plugin_config_exception`)
 
-// opensForkDB matches the context of an exception in which Leap reads fork_db.dat.
+// opensForkDB matches the exception context that Leap logs when reading fork_db.dat fails.
 var opensForkDB = regexp.MustCompile(`^ +\{"fork_db_dat":`)
 
-// Together, these show a state that would fit if it were built again with the configured size.
+// Together, these indicate a state that would fit in memory if rebuilt with the configured size.
 var (
 	keepsLargerFile = regexp.MustCompile(`^CHAINBASE: .* will not be shrunk`)
 	cannotMapState  = regexp.MustCompile(`interprocess_exception.*Cannot allocate memory|Failed to (map|mlock) database`)
@@ -286,7 +286,7 @@ func classify(code int, sig syscall.Signal, lines []string) (cause Cause, detail
 		}
 		for i := len(lines) - 1; i >= 0; i-- {
 			if strings.Contains(lines[i], m.text) && !strings.HasPrefix(lines[i], "  ") { // indented lines are an exception's context
-				if m.cause == CauseTornHistory && (Exit{Lines: lines}).forFullDisk() { // the state history is whole
+				if m.cause == CauseTornHistory && (Exit{Lines: lines}).forFullDisk() { // the state history is intact
 					return CauseDiskFull, reason(lines, i), false
 				}
 				if m.cause == CauseNoMemory && slices.ContainsFunc(lines, keepsLargerFile.MatchString) &&

@@ -38,7 +38,7 @@ type Proof struct {
 	why         string // why the count restarted, "" if it did not
 }
 
-// proofStuck is how long the head of a node that is behind may stand still before its peers are suspect.
+// proofStuck is how long a lagging node's head may stall before its peers are suspected.
 const proofStuck = 20 * time.Second
 
 // See evaluates the node's current view and the best head of the other members (no slot: none is known). It returns whether the node has
@@ -67,7 +67,7 @@ func (p *Proof) See(v *View, best chain.Block, now time.Time) (proved bool, prog
 		return false, "p2p peers not known yet"
 	case v.Peers < p.Peers:
 		return false, fmt.Sprintf("%d of %d p2p peers", v.Peers, p.Peers)
-	case stands && silent >= proofBlocks*chain.SlotMillis*time.Millisecond: // the restart may be what cures the chain
+	case stands && silent >= proofBlocks*chain.SlotMillis*time.Millisecond: // a restart may revive the chain
 		return true, fmt.Sprintf("back at #%d, where the chain has halted", v.Head.Num)
 	case silent >= proofSilent:
 		return false, fmt.Sprintf("no block for %s: the chain has stopped at #%d, or this node receives no blocks", silent.Truncate(time.Second), v.Head.Num)
@@ -86,7 +86,7 @@ func (p *Proof) head(b chain.Block, at time.Time, near bool) {
 	late := at.Sub(time.UnixMilli(b.Slot.UnixMilli()))
 	drift := at.Sub(p.since) - time.Duration(b.Slot-p.base.Slot)*chain.SlotMillis*time.Millisecond
 	switch {
-	case last.Slot == 0: // the head the node started with did not arrive
+	case last.Slot == 0: // the initial head is not a newly received block
 		p.start(b, at, "")
 	case !near:
 		p.start(b, at, "it is catching up")
@@ -126,7 +126,7 @@ func Prove(ctx context.Context, cfg ProveConfig) error {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	again := time.NewTicker(time.Second) // for changes by time alone, or of the best head
+	again := time.NewTicker(time.Second) // time and the best head change without a new view
 	defer again.Stop()
 	for last := ""; ; {
 		v, changed := cfg.Monitor.View()

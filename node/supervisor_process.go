@@ -16,7 +16,7 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// process identifies a process beyond its lifetime: pids are reused.
+// process identifies a process uniquely, even if its pid is reused.
 type process struct {
 	PID   int    `json:"pid"`
 	Start uint64 `json:"start"` // clock ticks since boot, field 22 of /proc/pid/stat

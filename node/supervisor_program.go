@@ -18,10 +18,10 @@ type Program struct {
 	Args     []string  // after --config-dir, --data-dir, -e, --pause-on-startup; must pass CheckArgs
 	Env      []string  // nil = this process's; JOURNAL_STREAM (fact 4) and ROUNDTABLE_* are removed
 	Sidecars []Sidecar // started and stopped with nodeos
-	Home     string    // the manager's; trials run in or beside it if the temporary folder is mounted noexec
+	Home     string    // the manager's home; trials run in or next to it if the temporary folder is noexec
 
 	// Launch, if set, replaces Args for this start. It is called after Config.Prepare, when the layout is final and no
-	// other process uses the data. An error counts as one of Prepare.
+	// other process uses the data. Its error is treated like Prepare's.
 	Launch func(l Layout, args []string) ([]string, error)
 }
 
@@ -50,8 +50,8 @@ func (s *Supervisor) choose(ctx context.Context) error {
 	return CheckArgs(p.Args)
 }
 
-// Replaced returns the path of the running node's program if another file has taken its place, as after an upgrade of
-// its package, and "" otherwise.
+// Replaced returns the path of the running node's program if that file has been replaced, as by a package upgrade, and
+// "" otherwise.
 func (s *Supervisor) Replaced() string {
 	st := s.Status()
 	exe, err := proc.Default.Link(st.PID, "exe")
@@ -61,7 +61,7 @@ func (s *Supervisor) Replaced() string {
 	if path, deleted := strings.CutSuffix(exe, " (deleted)"); deleted {
 		return path
 	}
-	// A link may point elsewhere now, or the old file may have been renamed. A wrapper passes the name that it ran.
+	// A symlink may have been retargeted, or the old file renamed. Under a wrapper, args[0] is the name it ran.
 	args, _ := proc.Default.Args(st.PID)
 	running, err := os.Stat(proc.Default.Path(st.PID, "exe"))
 	if err != nil || len(args) == 0 {

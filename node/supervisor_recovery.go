@@ -11,7 +11,7 @@ import (
 	"roundtable/meter"
 )
 
-// What the supervisor does after an exit that nobody asked for.
+// This file handles unexpected exits.
 
 // outside handles exits that neither a replay nor another configuration can fix: a full disk, and data that Rescue replaces. It reports
 // whether the node may start again.
@@ -100,8 +100,8 @@ const (
 	replayFlag       = "--" + replayOption
 )
 
-// pause counts an exit in the crash budget and waits for the next start. The node has failed if failure gives a reason, or
-// if the budget is used up. It is started again even then, because most causes pass.
+// pause counts an exit in the crash budget and waits for the next start. The node is marked failed if failure is set or
+// the budget is used up. It is restarted even then, because most causes are temporary.
 func (s *Supervisor) pause(ctx context.Context, exit Exit, failure string) {
 	s.mu.Lock()
 	budget := s.tuning.Budget
@@ -131,7 +131,7 @@ func (s *Supervisor) pause(ctx context.Context, exit Exit, failure string) {
 	s.idle(ctx, seq, wait)
 }
 
-// countRebuild keeps count of the rebuilds that did not last. The caller holds s.mu.
+// countRebuild counts consecutive short-lived rebuilds. The caller holds s.mu.
 func (s *Supervisor) countRebuild(exit Exit) {
 	switch {
 	case exit.upFor >= s.tuning.Budget.Window:

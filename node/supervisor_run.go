@@ -29,12 +29,12 @@ type running struct {
 	unwanted bool          // it was adopted only to be stopped
 }
 
-// rebuilds reports whether it was started to make its state anew.
+// rebuilds reports whether this run rebuilds the state.
 func (r running) rebuilds() bool {
 	return nodeargs.Parse(r.args).Has("snapshot", replayOption, hardReplayOption)
 }
 
-// launch adopts the node that the keeper has kept, or else starts one.
+// launch adopts the keeper's running node, or else starts one.
 func (s *Supervisor) launch(ctx context.Context, o order, p plan) (running, error) {
 	if kept := s.kept; kept != nil {
 		s.kept = nil
@@ -415,10 +415,10 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 	}
 }
 
-// spinning is the multiple of StartTimeout for which a start may use CPU time without other progress.
+// spinning limits how long a start may use CPU without other progress, in multiples of StartTimeout.
 const spinning = 5
 
-// lookEvery is the interval at which a process with that limit is checked.
+// lookEvery returns the polling interval for a given inactivity limit.
 func lookEvery(still time.Duration) time.Duration {
 	return min(time.Second, max(still/4, 10*time.Millisecond))
 }
@@ -459,8 +459,8 @@ func CheckArgs(args []string) error {
 	return nil
 }
 
-// checkArgs judges each word on its own, even one that nodeos would take for a value. The result then does not depend
-// on which options of this build take values.
+// checkArgs checks each word separately, even one that nodeos would treat as a value, so that the result does not
+// depend on which options take values in this build.
 func checkArgs(args []string) error {
 	for _, word := range args {
 		o := nodeargs.Parse([]string{word})[0]

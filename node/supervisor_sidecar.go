@@ -30,8 +30,8 @@ type SidecarStatus struct {
 	Reason   string `json:"reason,omitempty"` // how it last ended
 }
 
-// sidecars are the processes beside one run of the node. They start once the node is up and stop before it gets SIGTERM. One that
-// exits is restarted with the delays of the budget. A failing sidecar never stops the node.
+// sidecars are the processes that accompany one run of the node. They start once the node is up and stop before it gets
+// SIGTERM. One that exits is restarted with the budget's delays. A failing sidecar never stops the node.
 type sidecars struct {
 	stop  context.CancelFunc
 	ended chan struct{} // closed when all have ended, or survived SIGKILL for too long

@@ -8,8 +8,8 @@ import (
 
 // ReloadIfSafe is Reload, unless the signal might kill the node. It reports whether it sent the signal.
 //
-// nodeos handles SIGHUP only from the end of its start, after any replay, until its main loop is gone. Outside of that
-// time the signal ends it with a dirty database.
+// nodeos handles SIGHUP only between the end of startup, including any replay, and the end of its main loop. At other
+// times the signal kills it, leaving a dirty database.
 func (s *Supervisor) ReloadIfSafe() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock() // a stop changes the state before it sends SIGTERM
@@ -26,8 +26,8 @@ func catches(pid int, sig syscall.Signal) bool {
 	return err == nil && caught
 }
 
-// Cycle stops a node that has a process and starts it again, without waiting. Unlike Restart it never starts a node
-// that was told to stop, so it needs no agreement with whoever works on the node's data.
+// Cycle restarts a running or starting node without waiting. Unlike Restart it never starts a node that was told to
+// stop, so it needs no coordination with operations on the node's data.
 func (s *Supervisor) Cycle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

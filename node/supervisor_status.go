@@ -34,7 +34,7 @@ type Status struct {
 	Hint      string    `json:"hint,omitempty"`
 	Next      time.Time `json:"next"` // when it is started again
 
-	Wrapper string `json:"-"` // how the program at Path hides a running nodeos; "" if it does not
+	Wrapper string `json:"-"` // how a wrapper at Path hides the running nodeos; "" if none does
 
 	Crashes   int   `json:"-"` // see isCrash
 	LastCrash *Exit `json:"-"`
@@ -46,8 +46,8 @@ type Status struct {
 	over    bool   // Run has returned
 }
 
-// isCrash reports whether a node died. A start that nodeos refuses, as on a dirty state, is no crash. Neither is a stop on
-// request, for a full disk or at a block.
+// isCrash reports whether a node crashed. Refused starts (as on a dirty state) do not count, nor do stops on request,
+// for a full disk or at a stop block.
 func isCrash(e Exit) bool {
 	died := e.up || e.Signal != 0 || e.Cause == CauseUnknown && !e.AtStart() || e.Suspect && !e.Damaged()
 	return died && !e.Asked && e.Cause != CauseStopBlock && !e.forFullDisk()

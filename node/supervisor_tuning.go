@@ -2,7 +2,7 @@ package node
 
 import "time"
 
-// Tuning are the settings of a Supervisor that may change while it runs.
+// Tuning holds the Supervisor settings that may change while it runs.
 type Tuning struct {
 	StartTimeout time.Duration // limit for a start without output or activity; 0 = 60 s (fact 21)
 	StartLimit   time.Duration // limit for a start with activity but without output; 0 = 6 h

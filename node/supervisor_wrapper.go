@@ -6,8 +6,8 @@ import (
 	"roundtable/internal/antelope/nodeproc"
 )
 
-// unwrapped is a child whose signals reach nodeos even below a wrapper. The keeper does the same, but may be of an
-// earlier release.
+// unwrapped is a child whose signals reach nodeos even under a wrapper. The keeper does the same, but may be from an
+// older release.
 type unwrapped struct {
 	nodeProcess
 	bypass nodeproc.Bypass
@@ -28,7 +28,8 @@ func (u *unwrapped) Kill() {
 	u.nodeProcess.Kill()
 }
 
-// wrapperProblem says how a child hides a nodeos that is up; "" if it is nodeos. found is the result of nodeproc.Find.
+// wrapperProblem describes how a wrapper hides a running nodeos, or returns "" if the child is nodeos itself. found is
+// the result of nodeproc.Find.
 func wrapperProblem(child, found int) string {
 	switch found {
 	case child:
@@ -48,7 +49,7 @@ func (s *Supervisor) locate(c nodeProcess) int {
 	return pid
 }
 
-// notePID publishes the node's process, also for a manager that has to stop it after the keeper has died.
+// notePID publishes the node's pid, and records it so that a later manager can stop the node if the keeper dies.
 func (s *Supervisor) notePID(pid int) {
 	if err := s.lock.SetChild(pid); err != nil {
 		s.log.Warn("lock file", "err", err)
