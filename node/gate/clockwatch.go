@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// clockWatch notices each time that the wall clock is set, by however little. It is a timer that never expires and that the
-// kernel cancels at such a step; slewing does not cancel it.
+// clockWatch detects every step of the wall clock, however small. It is a timer that never expires and that the kernel
+// cancels when the clock is set; slewing does not cancel it.
 type clockWatch struct {
 	fd int // -1 if the kernel has no such timer
 }
@@ -25,7 +25,7 @@ func watchClock() clockWatch {
 	return clockWatch{fd}
 }
 
-// wasSet reports whether the clock was set since the last call. It is also true if that cannot be told.
+// wasSet reports whether the clock was set since the last call. When in doubt, it returns true.
 func (w clockWatch) wasSet() bool {
 	var expirations [8]byte
 	_, err := unix.Read(w.fd, expirations[:])

@@ -6,22 +6,22 @@ const maxText = 64 << 10
 // pipeBuf is the size of a full packet: only a longer text continues in the next one.
 const pipeBuf = 4096
 
-// trust says what a text on nodeos' stdout may do to the announcement.
+// trust says how a text on nodeos' stdout may affect the announcement.
 type trust int
 
 const (
-	untrusted trust = iota // nothing
-	doubtful               // arm or void it, but not name a slot: the text may be the rest of the one before
-	trusted                // anything: nodeos began a message with it
+	untrusted trust = iota // no effect
+	doubtful               // may arm or void it, but not name a slot: it may continue the previous text
+	trusted                // any effect: the text starts a nodeos message
 )
 
 // framer splits the packets of nodeos' stdout into log texts and decides which are trusted [S5].
 //
-// An O_DIRECT pipe keeps writes apart, and cuts a long one into packets that are all full but the last. nodeos ends a
-// text in one of two ways (fact 75):
+// An O_DIRECT pipe preserves write boundaries, and splits a long write into packets that are all full except the last.
+// nodeos ends a text in one of two ways (fact 75):
 //
-//   - Two writes: the newline is a packet of its own. Nothing within a text can pass for that end.
-//   - One write: the newline ends the text's last packet. If that packet is full, the text may also go on.
+//   - Two writes: the newline is a separate packet. Nothing within a text can imitate that.
+//   - One write: the newline ends the text's last packet. If that packet is full, the text may also continue.
 //
 // The first log line in two writes rules out one write for the rest of the run. Anything that violates the grammar,
 // such as the mixed writes of two processes, voids the current announcement, which costs one slot at most.
@@ -34,13 +34,13 @@ type framer struct {
 	whole bool  // the last text ended without a lone newline
 	text  []byte
 
-	// exceptions is set where the default logger shares the stream, as under Leap 5. The text of an exception ends with a
-	// newline, and strangers can cause one. Such a text is still not trusted, but it voids nothing.
+	// exceptions is set if the default logger shares the stream, as under Leap 5. An exception's text ends with a
+	// newline, and outsiders can trigger one. Such a text is still not trusted, but it voids nothing.
 	exceptions bool
 }
 
-// midText returns a framer for a stream that others have read before. Its first packets may be the rest of a long
-// text, which a peer can choose. So they count as such, up to the first end of a text [S5].
+// midText returns a framer that joins a stream midway. The first packets may be the tail of a long text that a peer
+// controls, so they are treated as such until a text ends [S5].
 func midText(leap5 bool) framer {
 	return framer{open: true, full: true, exceptions: leap5, twoWrites: leap5}
 }
@@ -88,7 +88,7 @@ func (f *framer) loneNewline() (done, odd bool) {
 	done, odd = f.open, !f.open && !f.full
 	if f.open && f.trust != untrusted {
 		f.twoWrites = f.twoWrites || hasHead(cutPrefix(string(f.text)))
-		if f.whole { // in two writes, the text before it had not ended
+		if f.whole { // under two-write framing, the previous text had not ended
 			f.trust, odd = untrusted, true
 		}
 	}

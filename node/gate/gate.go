@@ -157,11 +157,11 @@ func (g *Gate) learn() error {
 	return nil
 }
 
-// holds reports whether the signer has the key. A signer may get keys while the gate runs. Like all use of keys, it is for the request whose
-// turn it is.
+// holds reports whether the signer has the key. A signer may gain keys while the gate runs. Like all access to g.keys,
+// it requires g.turn.
 func (g *Gate) holds(key k1.PublicKey) bool {
 	if g.keys[key] == "" {
-		_ = g.learn() // an invalid key is none
+		_ = g.learn() // invalid keys count as missing
 	}
 	return g.keys[key] != ""
 }

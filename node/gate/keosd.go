@@ -30,8 +30,8 @@ const (
 // ErrKeosd is wrapped by every error about reaching a keosd.
 var ErrKeosd = errors.New("keosd")
 
-// ErrSignerUnavailable is wrapped by an error that is certain to repeat until somebody acts: a locked wallet, a missing key,
-// a keosd that is not running. A timeout is not one of them.
+// ErrSignerUnavailable is wrapped by errors that persist until an operator acts: a locked wallet, a missing key, a
+// keosd that is not running. Timeouts are not included.
 var ErrSignerUnavailable = errors.New("the signer is unavailable")
 
 // unavailableError marks an error as ErrSignerUnavailable and keeps its text.
@@ -61,8 +61,8 @@ func NewKeosdSigner(ctx context.Context, address string, timeout time.Duration) 
 	return s, nil
 }
 
-// OpenKeosd prepares requests to the keosd at address: http://host:port, https://host:port or unix:///path.sock. It asks nothing yet, so the
-// signer has no keys before the first Refresh. timeout limits each request; 0 means 500 ms.
+// OpenKeosd creates a signer for the keosd at address: http://host:port, https://host:port or unix:///path.sock. It
+// sends nothing yet, so the signer has no keys before the first Refresh. timeout limits each request; 0 means 500 ms.
 func OpenKeosd(address string, timeout time.Duration) (*KeosdSigner, error) {
 	if timeout <= 0 {
 		timeout = 500 * time.Millisecond
@@ -93,8 +93,9 @@ func OpenKeosd(address string, timeout time.Duration) (*KeosdSigner, error) {
 	return s, nil
 }
 
-// Refresh asks which K1 keys the unlocked wallets hold. It also keeps them unlocked: a keosd that nobody has asked anything for its
-// unlock-timeout locks them at the next request, which would be the first signature after a failover. After an error the keys stay as they were.
+// Refresh asks which K1 keys the unlocked wallets hold. It also keeps them unlocked: after idling for its
+// unlock-timeout, keosd locks them at the next request, which would be the first signature after a failover. An error
+// leaves the keys unchanged.
 func (s *KeosdSigner) Refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
@@ -195,7 +196,7 @@ var keosdRemedies = map[string]string{
 	"wallet_missing_pub_key_exception": "unlock the wallet that has the key, or import the key: cleos wallet import",
 }
 
-// refused describes an error response. Of its text it takes only a known exception's name: the rest may be anything.
+// refused describes an error response. It quotes only a known exception name, since the rest is untrusted.
 func (s *KeosdSigner) refused(status int, answer []byte) error {
 	var e struct {
 		Error struct{ Name string }

@@ -11,12 +11,12 @@ import (
 	"roundtable/node/internal/logline"
 )
 
-// leapLog derives the slot of a block from the log of Leap 5, which announces a block without it [S13]. Leap takes the slot
-// after the later of its clock and its head block's time. The announcement bounds the clock, and the default logger reports
-// the head. docs/design/nodeos.md has the argument. The gate's lock protects a leapLog.
+// leapLog derives a block's slot from Leap 5's log, whose announcements omit it [S13]. Leap picks the slot after its
+// clock or its head block's time, whichever is later. The announcement bounds the clock, and the default logger reports
+// the head. docs/design/nodeos.md has the reasoning. The gate's lock protects a leapLog.
 type leapLog struct {
 	active bool        // the default logger has written the version of Leap 5 to stdout
-	head   chain.Block // a block of nodeos' present branch; zero if none is known
+	head   chain.Block // a block on nodeos' current branch; zero if unknown
 	breaks uint64      // how often the head was forgotten
 
 	clockSet func() bool // whether the wall clock was set since the last call
@@ -28,7 +28,7 @@ type clockStep int
 
 const (
 	stepPast    clockStep = iota // none
-	stepUnread                   // all that are in the pipe, and the one after them
+	stepUnread                   // all in the pipe, plus the next one
 	stepWriting                  // the next one: nodeos may have read its clock for it already
 )
 
@@ -106,7 +106,7 @@ func (l *leapLog) start(message, written string) (logLine, bool) {
 	return line, true
 }
 
-// stepped reports whether the clock may have been set while nodeos made the announcement at hand.
+// stepped reports whether the clock may have been set while nodeos made the current announcement.
 func (l *leapLog) stepped() bool {
 	if l.clockSet() {
 		l.step = stepUnread
@@ -148,9 +148,9 @@ func parseMillis(s string) (int64, bool) {
 	return t.UnixMilli(), err == nil && len(s) == len(timeLayout) && t.UnixMilli() >= chain.EpochMillis
 }
 
-// ExpectHead must be called before nodeos is asked for its head block, and the function that it returns with the answer.
-// Leap 5 does not log the head that it starts with, so the gate cannot sign the first block of a run without this. An answer
-// is ignored if nodeos has restarted or switched forks since the question.
+// ExpectHead must be called before requesting nodeos' head block; pass the response to the returned function. Leap 5
+// does not log its initial head, so the gate cannot sign a run's first block without this. The response is ignored if
+// nodeos has restarted or switched forks since the request.
 func (g *Gate) ExpectHead() func(head chain.Block) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

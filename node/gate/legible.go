@@ -10,36 +10,36 @@ import (
 )
 
 const (
-	// maxSilence is for how many slots nodeos may apply new blocks without starting one. Paused or not, it starts a block
-	// after those that it applies (fact 57). Blocks are not counted, because a window of full ones arrives at once.
+	// maxSilence is how many slots nodeos may spend applying new blocks without starting one. Paused or not, it starts
+	// a block after applying others (fact 57). The unit is slots, because a window of full blocks arrives at once.
 	maxSilence = 8
-	// newBlockAge is the age in slots up to which a block counts as new. A node that is catching up starts no blocks.
+	// newBlockAge is the maximum age in slots of a new block. A node that is catching up starts no blocks.
 	newBlockAge = 4
-	// maxBlindRequests is how many requests in a row may come without an announcement. One is lost to a garbled line at times.
+	// maxBlindRequests limits consecutive requests without an announcement. A garbled line occasionally causes one.
 	maxBlindRequests = 3
-	// failureLasts is for how many slots a failed attempt to sign counts. Only another attempt could refute it, and an
-	// unfit member gets no lease for one.
+	// failureLasts is how many slots a failed signing attempt counts for. It must expire, because an unfit member never
+	// gets the lease to try again.
 	failureLasts = 120
-	// maxQuoted limits a log line in a reason, which travels in the member's report.
+	// maxQuoted limits a quoted log line, which is sent in the member's report.
 	maxQuoted = 80
 )
 
-// legibility is the evidence of one run of nodeos that the gate cannot follow its log. Each piece lasts until the log shows
-// the opposite, or nodeos restarts. timer and blind also expire, unless a detour explains them: that lasts as
+// legibility collects evidence that the gate cannot follow the log of one nodeos run. Each item lasts until the log
+// disproves it or nodeos restarts. timer and blind also expire, unless a detour explains them, since a detour lasts as
 // long as the process.
 type legibility struct {
 	start  string // what is wrong with the newest `Starting block` line
 	timer  string // the same for `Produce block timer`
-	blind  int    // requests in a row that no announcement belonged to
-	detour string // why the last of them could not be matched with the log, if its stdout shows that
+	blind  int    // consecutive requests without a matching announcement
+	detour string // what was wrong with the last such request's stdout, if anything
 
-	failedAt chain.Slot // when timer or blind was last set, by the clock
+	failedAt chain.Slot // clock slot when timer or blind was last set
 
-	// When, by the clock, nodeos applied the first and the last new block that no `Starting block` line followed.
+	// The clock slots at which nodeos applied the first and last new block with no `Starting block` line since.
 	silentFrom, silentTo chain.Slot
 }
 
-// read takes note of a trusted line.
+// read updates the evidence from a trusted line.
 func (l *legibility) read(line logLine, now chain.Slot) {
 	switch {
 	case line.kind == lineStart:
@@ -92,8 +92,8 @@ func (g *Gate) Applied(slot chain.Slot) {
 	r.log.silentTo = max(now, r.log.silentFrom)
 }
 
-// LogProblem returns why the gate cannot take slots from the log of the running nodeos, and so cannot sign for it. It returns
-// "" if nothing has shown that.
+// LogProblem returns why the gate cannot read slots from the running nodeos' log, and so cannot sign for it. It returns
+// "" if no problem is known.
 func (g *Gate) LogProblem() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -190,7 +190,7 @@ type announced struct {
 	num      uint32
 	slot     chain.Slot
 	producer string
-	derived  bool // as in logLine, like the next two
+	derived  bool // this and the next two fields are copied from logLine
 	oneWrite bool
 	doubt    string
 
@@ -215,7 +215,7 @@ func (a *announced) next(l logLine) *announced {
 		}
 	case lineReturned:
 		// nodeos starts the next block before it logs that this one returned (maybe_produce_block's scoped exit reschedules).
-		// After a refusal Leap starts the same number again, so the line is then about the attempt before this one.
+		// After a refusal Leap restarts the same block number, so the line then refers to the previous attempt.
 		if retry := a.derived && a.phase == phaseStarted; a.num == l.num && !retry {
 			a.void()
 		}

@@ -7,7 +7,7 @@ import (
 	"roundtable/meter"
 )
 
-// counters are updated during the work and read without the gate's lock.
+// counters holds the gate's metrics, which are read without its lock.
 type counters struct {
 	signatures, mismatches, oddities, dropped atomic.Uint64
 	refused                                   meter.Tally
@@ -18,7 +18,7 @@ type counters struct {
 	lastReason  string
 }
 
-// standing is whether the gate may sign.
+// standing records whether the gate may sign.
 type standing struct {
 	open   bool
 	sealed string
@@ -49,8 +49,8 @@ type Metrics struct {
 	Mismatches  uint64             // blocks that did not match the record in Produced or Confirm
 	Oddities    uint64             // packets on stdout that violate the line format
 	Dropped     uint64             // lines dropped because OnLine was too slow
-	SignSeconds meter.Distribution // from a request to its answer, without a wait for an extension
-	WaitSeconds meter.Distribution // of the requests that waited for an extension, whatever the answer
+	SignSeconds meter.Distribution // request latency, excluding waits for an extension
+	WaitSeconds meter.Distribution // time spent waiting for an extension, whatever the outcome
 }
 
 // Metrics returns the counters without taking a lock, so that an exporter cannot delay a signature.

@@ -16,9 +16,9 @@ const (
 	lineQueue   = 4096    // texts waiting for OnLine
 	drainAtOnce = 64      // packets the reader takes before it releases the lock
 	drainMost   = 8192    // packets a request takes before it gives up because nodeos floods its log
-	// lookPause is the time between two looks at the pipe. It can hold nodeos once, at the start of a burst of lines.
+	// lookPause delays reading so that packets accumulate. It can block nodeos once, at the start of a burst.
 	lookPause = 5 * time.Millisecond
-	// burstMemory is how long the reader does not pause after a burst. It covers the burst of the next block.
+	// burstMemory is how long the reader skips that pause after a burst: long enough to cover the next block's burst.
 	burstMemory = time.Second
 )
 
@@ -63,13 +63,13 @@ func (g *Gate) Open() (child *os.File, err error) {
 	return os.NewFile(uintptr(fds[1]), "nodeos-stdout"), nil
 }
 
-// Adopt is Open for a nodeos that already runs. It takes over the non-blocking reading end of its stdout, which nobody
-// else may read from now on. leap5 says whether it is Leap 5.
+// Adopt is Open for a nodeos that is already running. It takes exclusive ownership of the non-blocking read end of its
+// stdout. leap5 says whether it is Leap 5.
 func (g *Gate) Adopt(fd int, leap5 bool) {
 	g.begin(&run{fd: fd, adopted: true, frame: midText(leap5), leap: leapLog{active: leap5, step: stepUnread}})
 }
 
-// begin completes a run and makes it the current one.
+// begin initializes a run and makes it the current one.
 func (g *Gate) begin(r *run) {
 	r.block, r.lines, r.watch = &announced{}, make(chan []byte, lineQueue), watchClock()
 	r.delivered, r.pipe = make(chan struct{}), pipeName(r.fd)
@@ -120,8 +120,8 @@ func (g *Gate) read(r *run) {
 	r.watch.close()
 }
 
-// awaitData returns when a pipe has data or no writer, or at once after an error. It uses a copy of the descriptor, so
-// that the runtime's poller watches the pipe only meanwhile: it would wake this process for every packet.
+// awaitData returns when a pipe has data or no writer, or at once after an error. It uses a temporary duplicate of the
+// descriptor: if the runtime's poller watched the pipe permanently, every packet would wake this process.
 func awaitData(fd int) {
 	dup, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
@@ -137,7 +137,7 @@ func awaitData(fd int) {
 	}
 }
 
-// look reads the available packets in parts, so that the lock is free in between.
+// look reads one batch of packets, so that the lock is released between batches.
 func (g *Gate) look(r *run) (empty, ended bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -210,8 +210,8 @@ func (g *Gate) packet(r *run, p []byte) {
 	}
 }
 
-// doubtfulLine handles a line that may be forged. A start must still end the announcement before it, or its timer line
-// would arm that one.
+// doubtfulLine handles a line that may be forged. A start line must still void the previous announcement, or the
+// following timer line would arm it.
 func (r *run) doubtfulLine(text string) {
 	l := parseLine(text, r.main)
 	if l.kind == lineStart {
@@ -230,7 +230,7 @@ func (g *Gate) line(r *run, text string) {
 		l = parseLine(text, r.main)
 	}
 	l.oneWrite = r.frame.whole
-	if r.leap.active { // its stream has strangers' text with raw newlines
+	if r.leap.active { // its stream contains untrusted text with raw newlines
 		r.frame.exceptions, r.frame.twoWrites = true, true
 	}
 	if l.thread != "" {

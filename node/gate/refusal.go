@@ -38,7 +38,7 @@ var reasons = []string{
 // Refusal is a request that was not signed.
 type Refusal struct {
 	Reason string     `json:"reason"`
-	Detail string     `json:"detail,omitempty"` // for people
+	Detail string     `json:"detail,omitempty"` // human-readable
 	Slot   chain.Slot `json:"slot,omitempty"`   // the announced block's, if known
 	Num    uint32     `json:"num,omitempty"`
 	Digest string     `json:"digest,omitempty"` // 64 hex digits
@@ -54,11 +54,11 @@ const (
 	// second. From the floodStart-th refusal in a slot on, each answer waits for floodPause.
 	floodStart = 4
 	floodPause = 200 * time.Millisecond
-	// causeLasts is how long refusals for lack of a lease count as the consequence of an earlier refusal of another kind.
+	// causeLasts is how long lease refusals are attributed to an earlier refusal of another kind.
 	causeLasts = time.Minute
 )
 
-// refusals is the gate's memory of recent refusals. The gate's lock protects it.
+// refusals tracks recent refusals. The gate's lock protects it.
 type refusals struct {
 	last  Refusal
 	slot  chain.Slot // by the clock
@@ -79,8 +79,8 @@ func (r Refusal) forLease() bool {
 	return r.Reason == ReasonNoLease || r.Reason == ReasonClosed || r.Reason == ReasonOutOfRange
 }
 
-// LastRefusal returns the last refusal of a block; it is zero if there was none. A refusal that made the holder release the
-// lease is not displaced by those that follow from the release.
+// LastRefusal returns the last refusal of a block, or the zero value. If a refusal made the holder release the lease,
+// the resulting lease refusals do not replace it.
 func (g *Gate) LastRefusal() Refusal {
 	g.mu.Lock()
 	defer g.mu.Unlock()

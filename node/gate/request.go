@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	maxHead = 4 << 10 // nodeos sends some 150 bytes
+	maxHead = 4 << 10 // nodeos sends about 150 bytes
 	maxBody = 1 << 10 // nodeos sends 124 bytes: a digest of 64 digits and a key
 )
 

@@ -14,9 +14,10 @@ import (
 	"roundtable/node/k1"
 )
 
-// Signer has or reaches keys. The gate calls it only for recorded slots, verifies each signature, and never calls it concurrently.
+// Signer signs with local or remote keys. The gate calls it only for recorded slots, verifies each signature, and never
+// calls it concurrently.
 type Signer interface {
-	// Keys are the public keys it can sign with, EOS... or PUB_K1_.... There may be more later.
+	// Keys returns the public keys it can sign with, EOS... or PUB_K1_.... The list may grow.
 	Keys() []string
 	// Sign signs a digest with one of Keys and returns SIG_K1_.... It returns when ctx ends.
 	Sign(ctx context.Context, digest [32]byte, key string) (string, error)
@@ -96,7 +97,7 @@ func checkKeyFile(path string, info fs.FileInfo) error {
 // Keys are the public keys, EOS..., in the order of the file.
 func (s *FileSigner) Keys() []string { return append([]string(nil), s.names...) }
 
-// Sign takes some 0.1 ms and does not need ctx.
+// Sign takes about 0.1 ms and ignores ctx.
 func (s *FileSigner) Sign(_ context.Context, digest [32]byte, key string) (string, error) {
 	k := s.keys[key]
 	if k == nil {

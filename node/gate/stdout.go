@@ -10,16 +10,16 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// stdout is where the process that asks for a signature writes its log. The zero value means that this is unknown.
+// stdout describes where a requesting process writes its log. The zero value means unknown.
 type stdout struct {
 	target  string // as /proc names it
-	packets bool   // its writes stay apart, which ends if a wrapper opens the pipe again
+	packets bool   // O_DIRECT is set; it is lost if a wrapper reopens the pipe
 }
 
-// stdoutOf inspects a requester. That takes the same user, and a program without file capabilities.
+// stdoutOf inspects a requester, which must run as the same user and without file capabilities.
 func stdoutOf(pid int) stdout {
 	self, _ := os.Readlink("/proc/self")
-	if pid == os.Getpid() || self != strconv.Itoa(os.Getpid()) { // not a child, or /proc is of another PID namespace
+	if pid == os.Getpid() || self != strconv.Itoa(os.Getpid()) { // our own process, or /proc of another PID namespace
 		return stdout{}
 	}
 	target, _ := proc.Default.Link(pid, "fd/1")
@@ -36,8 +36,8 @@ func pipeName(fd int) string {
 	return fmt.Sprintf("pipe:[%d]", st.Ino)
 }
 
-// detour returns why a request may have overtaken the lines before it, or "" [S8]. Where the requester cannot be
-// inspected, it accepts an announcement in two writes, which a filter usually joins, though not always.
+// detour returns why a request may have overtaken its log lines, or "" [S8]. If the requester cannot be inspected, it
+// accepts an announcement made in two writes, since a filter usually (but not always) merges those.
 func (r *run) detour(from stdout) string {
 	switch {
 	case from.target != "" && from.target != r.pipe:

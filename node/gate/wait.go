@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// recheckEvery is how often a waiting request looks at what raises no event: its connection and nodeos' log.
+// recheckEvery is how often a waiting request polls its connection and nodeos' log, which raise no events.
 const recheckEvery = 50 * time.Millisecond
 
-// await holds a request back while all that it lacks is an extension of the open lease, for Patience at most: after a
-// refusal nodeos sleeps until the next slot, while a late signature costs nothing until then [L4]. await records nothing
-// and decides nothing, so the request is merely one that came later [S12].
+// await delays a request for up to Patience while it only lacks an extension of the open lease. After a refusal nodeos
+// sleeps until the next slot, whereas a late signature costs nothing until then [L4]. await records and decides
+// nothing, so the request is equivalent to one that arrived later [S12].
 func (g *Gate) await(ctx context.Context, q *request) {
 	changed := g.Events()
 	if g.cfg.Patience <= 0 || !g.wants(q) {
