@@ -2,7 +2,7 @@
 // and node.CheckProgram looks for them.
 package logline
 
-// How the messages begin.
+// Message prefixes.
 const (
 	Starting     = "Starting block "
 	Timer        = "Produce block timer for "
