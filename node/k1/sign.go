@@ -43,7 +43,7 @@ func (k *PrivateKey) Sign(digest [32]byte) Signature {
 	}
 }
 
-// recoveryID says what R alone does not about the point nonce * G.
+// recoveryID holds the bits needed to recover the point nonce * G from R.
 type recoveryID byte
 
 const (
@@ -51,7 +51,7 @@ const (
 	reducedX            // x is R plus the order of the group
 )
 
-// commitTo returns R, the x of nonce * G modulo the order of the group, and the id that leads back to that point.
+// commitTo returns R, the x of nonce * G modulo the group order, and that point's recovery id.
 func commitTo(nonce *secp256k1.ModNScalar) (r secp256k1.ModNScalar, id recoveryID) {
 	var point secp256k1.JacobianPoint
 	secp256k1.ScalarBaseMultNonConst(nonce, &point)
@@ -74,8 +74,8 @@ func (k *PrivateKey) solve(nonce, r, z *secp256k1.ModNScalar) (s secp256k1.ModNS
 	return s
 }
 
-// compact encodes a signature with the lower of S and -S. The latter belongs to the negated nonce, whose point has the
-// same x and a y of the other parity.
+// compact encodes a signature with the lower of S and -S. Using -S corresponds to negating the nonce, which keeps x and
+// flips the parity of y.
 func compact(r, s secp256k1.ModNScalar, id recoveryID) (sig Signature) {
 	if s.IsOverHalfOrder() {
 		s.Negate()
