@@ -12,11 +12,11 @@ import (
 // Subcommand is the hidden command of this program that runs a reader for a manager.
 const Subcommand = "reader-worker"
 
-// Job configures the child process. It is a protocol between two processes of one program, and changes with it.
+// Job configures the child process. It is an internal protocol and may change between releases.
 type Job = child.Job
 
-// RunChild is the child process. It reads a Job from each line of stdin, and writes a wire.Reader on each line of
-// stdout and its log on stderr, all as JSON. It stops in order when stdin or ctx ends.
+// RunChild is the child process. It reads one Job per line from stdin, writes one wire.Reader per line to stdout, and
+// logs to stderr, all as JSON. It shuts down cleanly when stdin or ctx ends.
 func RunChild(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) error {
 	if os.Getenv("GOGC") == "" {
 		pacing, stop := context.WithCancel(ctx)

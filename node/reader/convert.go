@@ -16,9 +16,8 @@ type (
 	ConvertError = convert.Error
 )
 
-// Convert decodes deep mind, which may be compressed, to the end of the input, or until the stop block is irreversible
-// or ctx ends. The blocks before an error are written too. A Read that is blocked then stays behind until the caller
-// closes r or exits.
+// Convert decodes deep mind, which may be compressed, until the input ends, the stop block is irreversible or ctx ends.
+// Blocks before an error are still written. A blocked Read may outlive the call, until the caller closes r or exits.
 func Convert(ctx context.Context, r io.Reader, o ConvertOptions) (ConvertSummary, error) {
 	return convert.Run(ctx, r, o)
 }

@@ -4,6 +4,6 @@
 // In a cluster the reader is a child process of a manager, which starts it with [Subcommand], and rotates the file that
 // nodeos writes with [Rotate]. Without a cluster, [Convert] reads a recording or a pipe.
 //
-// The work is done below internal: follow reads the rotated file, deepmind and unpack decode its lines, archive keeps
-// the blocks and firehose serves them. Start with child, which connects these.
+// The internal packages do the work: follow reads the rotated file, deepmind and unpack decode its lines, archive
+// stores the blocks and firehose serves them. Start with child, which connects them.
 package reader

@@ -13,6 +13,6 @@ type BlockSummary = inspect.Summary
 // Summaries yields a summary of each block in a bundle or a one-block file, and ends after an error.
 func Summaries(r io.Reader) iter.Seq2[BlockSummary, error] { return inspect.Summaries(r) }
 
-// Print writes the blocks of a bundle or a one-block file as protobuf JSON, one a line: all of them, or those with the
-// given numbers.
+// Print writes the blocks of a bundle or a one-block file as protobuf JSON, one per line: all of them, or those with
+// the given numbers.
 func Print(w io.Writer, r io.Reader, numbers ...uint32) error { return inspect.Print(w, r, numbers) }
