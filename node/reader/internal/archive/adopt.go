@@ -11,12 +11,12 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// adopt takes in missing blocks that are in bundles of the store.
+// adopt imports missing blocks from the store's bundles.
 func (a *Archive) adopt(ctx context.Context, found ranges) error {
 	if len(found) == 0 {
 		return nil
 	}
-	// Where we have undecided blocks, only reading a bundle tells which of them are lost.
+	// Where we have undecided blocks, we must read the bundle to learn which of them lost.
 	var undecided ranges
 	a.mu.Lock()
 	for number := range a.chain.entries {
@@ -44,12 +44,12 @@ func (a *Archive) adopt(ctx context.Context, found ranges) error {
 	return a.Sync()
 }
 
-// maxRefused is how many bundles of a gap are read in vain before the rest is taken as it is.
+// maxRefused is how many bad bundles of a gap are skipped before the rest is accepted unchecked.
 const maxRefused = 4
 
-// adoptRange reads only the bundles at both ends of a range. One that cannot be read stays missing if it is in a gap,
-// which another source may fill. Otherwise it is taken like those between the ends, so that a client gets an error for
-// its blocks, and not a stream that begins after them.
+// adoptRange reads only the bundles at both ends of a range. An unreadable bundle in a gap stays missing, since another
+// source may fill it. Elsewhere it is accepted like the unread ones in between, so that clients get an error for its
+// blocks instead of a stream that skips them.
 func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 	patience := 0
 	a.mu.Lock()
@@ -60,7 +60,7 @@ func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 
 	var top *contents
 	for r.First <= r.Last {
-		// From the top, where the blocks link to ours, then from the bottom, until a bundle is whole.
+		// Find a complete bundle from the top, where the blocks link to ours, and then one from the bottom.
 		number := r.Last
 		if top != nil {
 			number = r.First
@@ -100,7 +100,7 @@ func (a *Archive) adoptRange(ctx context.Context, r Range) error {
 	return nil
 }
 
-// adoptBundles takes in whole bundles. The ids at their ends are zero if they could not be read.
+// adoptBundles imports complete bundles. parent and last are zero if they could not be read.
 func (a *Archive) adoptBundles(r Range, parent, last block.ID) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -110,7 +110,7 @@ func (a *Archive) adoptBundles(r Range, parent, last block.ID) error {
 	}
 	for e := range c.all() {
 		if r.contains(e.Number()) && !e.is(final) {
-			e.marks |= inForked // it has just come from a replay, and must not be taken for a lost one
+			e.marks |= inForked // it just came from a replay; do not upload it as a forked block
 		}
 	}
 	c.addBundles(r, parent, last)
@@ -122,7 +122,7 @@ func (a *Archive) adoptBundles(r Range, parent, last block.ID) error {
 	return nil
 }
 
-// adoptBlocks copies the wanted blocks of a bundle to the journal, where they complete a hundred of ours.
+// adoptBlocks copies the wanted blocks of a bundle to the journal, to complete one of our bundles.
 func (a *Archive) adoptBlocks(bundle []byte, number uint32, wanted Range) error {
 	var last block.ID
 	for b, err := range dbin.Bundle(bytes.NewReader(bundle), number) {
@@ -151,8 +151,8 @@ func (a *Archive) adoptBlock(b *block.Block) error {
 	return a.write(b, filled|confirmed)
 }
 
-// adoptOneBlocks follows the parents of the final block after a gap through the store's one-block files, such as
-// those that a reader leaves when it finishes in the middle of a hundred.
+// adoptOneBlocks fills a gap backwards from the final block after it, using the store's one-block files. A reader
+// leaves such files when it finishes in the middle of a bundle.
 func (a *Archive) adoptOneBlocks(ctx context.Context, gap Range) error {
 	files := NewPrefetcher(a.remote.get)
 	defer files.Close()

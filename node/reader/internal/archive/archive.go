@@ -1,12 +1,12 @@
 // Package archive keeps the reader's blocks: on the local disk until they are final and bundled, then in a store.
 //
-// A block passes through three places. The journal (journal.go) takes it at once, without compression or fsync, and
-// chain.go and finality.go decide whether it is final, lost or after a gap. Each complete hundred becomes a bundle in
-// the spool (spool.go), which is uploaded when the store can be reached (upload.go). One-block files and forked blocks
-// go from the journal straight to the store. search.go closes gaps with what the store already has, and source.go
-// serves clients from all three places, with the bundles that they read on a shelf (shelf.go).
+// A block passes through three places. It is first appended to the journal (journal.go), without compression or fsync;
+// chain.go and finality.go decide whether it is final, on a lost fork or after a gap. Every 100 final blocks become a
+// bundle in the spool (spool.go), which is uploaded when the store is reachable (upload.go). One-block files and forked
+// blocks go from the journal straight to the store. search.go fills gaps from the store. source.go serves clients from
+// all three places, caching bundles on a shelf (shelf.go).
 //
-// The store is not believed: identity.go checks its chain, audit.go its completeness, and conflict.go its files.
+// The store is not trusted: identity.go checks its chain, audit.go its completeness, and conflict.go its files.
 package archive
 
 import (
@@ -37,8 +37,8 @@ type Archive struct {
 	span   notify.Value[block.Span]
 
 	packer, uploader task
-	progress         notify.Value[struct{}] // stored whenever one of them has got something done, or has failed
-	survey           survey                 // the uploader's
+	progress         notify.Value[struct{}] // signals that either task made progress or failed
+	survey           survey                 // owned by the uploader
 
 	syncing sync.Mutex // taken before mu
 	synced  uint64     // the segments before this one are durable
@@ -49,13 +49,13 @@ type Archive struct {
 	spool     spool
 	cache     cache
 	conflicts map[string]conflict // by object
-	unsaved   bool                // the checkpoint lacks one of them
+	unsaved   bool                // a conflict is not in the checkpoint yet
 	listed    ranges              // the bundles that we have uploaded, or seen in an audit
 	audited   bool                // the whole store has been listed
 	uploads   uint64
 	finishing bool
-	appended  int   // blocks since Throttle last looked
-	warned    bool  // about blocks before the first
+	appended  int   // blocks since Throttle's last check
+	warned    bool  // already warned about blocks before the first
 	failed    error // ErrClosed, or why the journal cannot be trusted
 }
 
@@ -124,8 +124,8 @@ func (a *Archive) Close() error {
 // block changes nothing. After a write error, such as a full disk, the same block can be appended again.
 func (a *Archive) Append(b *block.Block) error { return a.put(b, 0) }
 
-// Fill adds a final block from another reader to a gap. It counts once it links to a final block of ours, at either
-// end of the gap. Outside a gap it is only compared. An ErrContradiction leaves the archive usable.
+// Fill adds a final block from another reader to a gap. It is accepted once it links to one of our final blocks at
+// either end of the gap. Outside a gap it is only compared. An ErrContradiction leaves the archive usable.
 func (a *Archive) Fill(b *block.Block) error { return a.put(b, filled|confirmed) }
 
 func (a *Archive) put(b *block.Block, m marks) error {

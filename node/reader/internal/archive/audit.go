@@ -10,11 +10,11 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// auditPause follows each page of an audit. The 4,500 pages of a main net then take about half an hour.
+// auditPause follows each page of an audit, so a mainnet's 4,500 pages take about half an hour.
 const auditPause = 200 * time.Millisecond
 
-// Audit slowly lists the whole store, and later whatever a survey has taken to be there, until ctx ends. What is
-// missing becomes a gap, and what is empty a conflict.
+// Audit runs until ctx ends. It slowly lists the whole store, and later any bundles that a survey only assumed to
+// exist. Missing bundles become gaps, and empty ones conflicts.
 func (a *Archive) Audit(ctx context.Context) {
 	for ctx.Err() == nil {
 		_, progressed := a.progress.Watch()
@@ -29,7 +29,7 @@ func (a *Archive) Audit(ctx context.Context) {
 	}
 }
 
-// unchecked returns the blocks of the bundles that we count on, but have neither uploaded nor seen in an audit.
+// unchecked returns the blocks of bundles that we assume to exist, but have neither uploaded nor audited.
 func (a *Archive) unchecked() ranges {
 	return a.chain.bundled.without(a.spool.blocks()).without(a.listed)
 }

@@ -15,7 +15,8 @@ type cache struct {
 
 func (c *cache) add(e *entry, b *block.Block) {
 	e.cached = b
-	_, _ = share(&e.shared, len(b.Payload), func() (*block.Block, error) { return b, nil }) // for after it has left
+	// stays shared after eviction
+	_, _ = share(&e.shared, len(b.Payload), func() (*block.Block, error) { return b, nil })
 	c.entries = append(c.entries, e)
 	c.bytes += cap(b.Payload)
 	for len(c.entries) > cacheBlocks || len(c.entries) > 1 && c.bytes > cacheBytes {

@@ -8,7 +8,7 @@ import (
 	"roundtable/node/reader/internal/block"
 )
 
-// marks say what is known about a block in the journal. They are stored in checkpoints.
+// marks are the flags of a block in the journal. They are stored in checkpoints.
 type marks uint8
 
 const (
@@ -48,10 +48,10 @@ type chain struct {
 	bundled ranges              // the final blocks in the spool or in the store
 	edges   map[uint32]block.ID // ids of final blocks at and next to the ends of bundled ranges
 
-	firstKnown bool // the store has said what it has before our own blocks
+	firstKnown bool // the store has been searched for blocks before ours
 
-	stray block.ID // the last ignored block that is known to be off the final chain
-	split uint32   // where its branch has left that chain, at the latest
+	stray block.ID // the last ignored block known to be on a lost fork
+	split uint32   // upper bound on where that fork diverged
 	due   bool     // something may have become ready to be bundled or uploaded
 }
 
@@ -93,7 +93,7 @@ func (c *chain) isFinal(id block.ID) bool {
 	return ok && ours == id
 }
 
-// agrees returns an error if the final chain has another block in the place of one of these.
+// agrees returns an error if the final chain has a different block at one of these ids' heights.
 func (c *chain) agrees(ids ...block.ID) error {
 	for _, id := range ids {
 		if ours, ok := c.finalID(id.Number()); ok && ours != id {
@@ -118,7 +118,7 @@ func (c *chain) head() block.Header {
 	return c.branch[len(c.branch)-1].Header
 }
 
-// root returns the number of the branch's first block, present or future.
+// root returns the number of the branch's first block, or the next number if it is empty.
 func (c *chain) root() uint32 {
 	if len(c.branch) == 0 {
 		return c.tip.Number() + 1
@@ -126,7 +126,7 @@ func (c *chain) root() uint32 {
 	return c.branch[0].Number()
 }
 
-// horizon returns the highest number that our own node has called irreversible, whether we have that block or not.
+// horizon returns the highest number that our node has reported irreversible, even if we lack that block.
 func (c *chain) horizon() uint32 { return max(c.tip.Number(), min(c.head().LIB, c.head().Number())) }
 
 func (c *chain) stopIsFinal() bool { return c.stop != 0 && c.horizon() >= c.stop }
@@ -191,7 +191,8 @@ func (c *chain) admit(h block.Header) (bool, error) {
 	return true, nil
 }
 
-// ignore looks at a repeated block. One of a lost fork is harmless, unless it claims that this fork is final.
+// ignore checks a block at an already final height. A lost fork's block is harmless, unless its LIB makes that fork
+// final.
 func (c *chain) ignore(h block.Header) error {
 	switch {
 	case h.Parent == c.stray:
@@ -209,8 +210,8 @@ func (c *chain) ignore(h block.Header) error {
 	return nil
 }
 
-// pathTo returns a block's ancestors that are above the tip and not on the branch, youngest first, and the parent of
-// the oldest.
+// pathTo returns a block's ancestors that are above the tip and not on the branch, newest first, and the parent of the
+// oldest.
 func (c *chain) pathTo(h block.Header) (path []*entry, bottom block.ID) {
 	for bottom = h.Parent; bottom.Number() > c.tip.Number(); {
 		e := c.find(bottom)
@@ -222,7 +223,7 @@ func (c *chain) pathTo(h block.Header) (path []*entry, bottom block.ID) {
 	return path, bottom
 }
 
-// add takes in a block that has been admitted and written.
+// add links in a block that has been admitted and written.
 func (c *chain) add(e *entry) error {
 	number := e.Number()
 	c.entries[number] = append(c.entries[number], e)
@@ -256,7 +257,7 @@ func (c *chain) cutBranch(keep int) {
 	c.branch = slices.Delete(c.branch, keep, len(c.branch))
 }
 
-// reattach extends the branch downwards, over blocks that have arrived in the gap below it.
+// reattach extends the branch downwards over blocks that have arrived in the gap below it.
 func (c *chain) reattach() {
 	head := c.branch[len(c.branch)-1]
 	c.cutBranch(0)

@@ -21,8 +21,8 @@ const (
 	checkpointVersion = 1
 )
 
-// checkpoint is the chain's state at a position up to which the journal is durable. What follows that position is
-// replayed at the next start, up to the first record that has not survived.
+// checkpoint is the chain's state at a durable journal position. The next start replays the journal from there up to
+// the first damaged record.
 type checkpoint struct {
 	Version int        `json:"version"`
 	End     position   `json:"end"`
@@ -31,9 +31,9 @@ type checkpoint struct {
 	Edges   []savedID  `json:"edges"`
 	Entries [][3]int64 `json:"entries"` // segment, offset, marks
 
-	// Explored is Archive.origin if that store has said where the blocks begin.
+	// Explored is Archive.origin once that store has been searched for the first block.
 	Explored string `json:"explored,omitempty"`
-	// Conflicts are those of that store, by object.
+	// Conflicts holds that store's conflicts, by object.
 	Conflicts map[string]savedConflict `json:"conflicts,omitempty"`
 }
 
@@ -54,7 +54,7 @@ func (id *savedID) UnmarshalText(text []byte) error {
 	return err
 }
 
-// Sync makes all appended blocks survive a power loss, and frees the disk of those that are bundled.
+// Sync makes all appended blocks survive a power loss, and frees the journal space of bundled blocks.
 func (a *Archive) Sync() error {
 	a.syncing.Lock()
 	defer a.syncing.Unlock()
@@ -69,7 +69,7 @@ func (a *Archive) Sync() error {
 	a.mu.Unlock()
 
 	if err := a.journal.sync(a.synced); err != nil {
-		// The kernel may have dropped the data, and a second fsync would succeed all the same.
+		// The kernel may have dropped the data, and a second fsync would still succeed.
 		err = fmt.Errorf("%w: %w", ErrReopen, err)
 		a.mu.Lock()
 		a.failed = err
@@ -112,7 +112,7 @@ func (a *Archive) snapshot() checkpoint {
 	return saved
 }
 
-// origin names the settings that decide where the archive's blocks begin.
+// origin identifies the settings that determine where the archive's blocks begin.
 func (a *Archive) origin() string {
 	return fmt.Sprintf("%s from block %d", store.Mask(a.config.Store), a.config.Start)
 }
@@ -129,7 +129,7 @@ func (a *Archive) recover() error {
 	a.synced = saved.End.Segment
 	at := saved.End
 	if info, err := os.Stat(a.journal.path(at.Segment)); at.Offset > 0 && (err != nil || info.Size() < at.Offset) {
-		at = position{Segment: at.Segment + 1} // the checkpoint names places in it, which must not be reused
+		at = position{Segment: at.Segment + 1} // the checkpoint refers to its offsets, so do not reuse it
 	}
 	segments, err := a.journal.segments()
 	if err != nil {
@@ -138,8 +138,8 @@ func (a *Archive) recover() error {
 	for {
 		e, _, err := a.journal.read(at, true)
 		if errors.Is(err, errBadRecord) {
-			// After a checkpoint, the rest was never synced and its source will repeat it. Blocks from beyond the hole
-			// would make the forks within it look old. Without a checkpoint, a hole may be a pruned segment.
+			// After a checkpoint, the rest was never synced and its source will resend it. Keeping blocks beyond the
+			// hole would make the forks inside it look old. Without a checkpoint, a hole may be a pruned segment.
 			next, _ := slices.BinarySearch(segments, at.Segment+1)
 			if saved.Version != 0 || next == len(segments) {
 				return a.journal.cut(at)
@@ -150,7 +150,7 @@ func (a *Archive) recover() error {
 		if err != nil {
 			return err
 		}
-		// A contradiction was reported when the block arrived, and will be again at the next one.
+		// A contradiction was reported when the block arrived, and the next block will report it again.
 		if wanted, _ := a.admit(e.Header, e.marks); wanted && a.fitsStop(e) {
 			_ = a.chain.add(e)
 		}
@@ -158,7 +158,7 @@ func (a *Archive) recover() error {
 	}
 }
 
-// fitsStop reports whether an entry is still of use: the stop block may have been raised since it was written.
+// fitsStop reports whether an entry is still usable: the stop block may have been raised since it was written.
 func (a *Archive) fitsStop(e *entry) bool { return !e.is(headerOnly) || a.chain.afterStop(e.Number()) }
 
 func (a *Archive) readCheckpoint() (saved checkpoint, err error) {
@@ -184,7 +184,7 @@ func (a *Archive) readCheckpoint() (saved checkpoint, err error) {
 func (a *Archive) restore(saved checkpoint) error {
 	c := &a.chain
 	c.bundled, c.firstKnown = saved.Bundled, saved.Explored == a.origin()
-	for name, s := range saved.Conflicts { // until they are read again
+	for name, s := range saved.Conflicts { // kept until the files are rechecked
 		a.conflicts[name] = conflict{err: errors.New(s.Error), lacks: s.Lacks}
 	}
 	if t := saved.Tip; t != nil {

@@ -11,11 +11,11 @@ import (
 )
 
 var (
-	// ErrContradiction means that a block cannot be on the chain whose final blocks the archive has.
+	// ErrContradiction means that a block is incompatible with the archive's final blocks.
 	ErrContradiction = errors.New("the block contradicts a final block")
 	// ErrOtherChain means that the store has another chain's mark or blocks. Nothing more is uploaded to it.
 	ErrOtherChain = storemark.ErrOtherChain
-	// ErrReopen means that an fsync has failed. Only a new Open finds out which blocks have reached the disk.
+	// ErrReopen means that an fsync failed. Only reopening the archive shows which blocks reached the disk.
 	ErrReopen = errors.New("the reader must start again to check its blocks")
 	// ErrClosed is returned after Close.
 	ErrClosed = errors.New("the archive is closed")
@@ -26,17 +26,17 @@ type Config struct {
 	Dir       string   // the archive's own folder, created if necessary; it may be a dot folder inside a folder store
 	Store     string   // a URL of backup/store
 	Env       []string // the store's credentials, as from store.ReadEnv
-	EnvFile   string   // the source of Env, whose changes are followed
-	Suffix    string   // ends the names of one-block files, after dbin.Suffix; "" is "default"
-	Start     uint32   // the first block to keep; 0: whichever comes first
-	Stop      uint32   // the last block to keep; 0: none
+	EnvFile   string   // the source of Env; reread when it changes
+	Suffix    string   // suffix of one-block file names (see dbin.Suffix); "" = "default"
+	Start     uint32   // the first block to keep; 0 = the earliest available
+	Stop      uint32   // the last block to keep; 0 = no limit
 	OneBlocks bool     // upload each block as a one-block file too
 	// PruneOneBlocks deletes the one-block files with our suffix some time after their bundle has reached the store.
 	PruneOneBlocks bool
 
 	// ChainID returns the chain's id, or "" while it is unknown. Without one, the store is judged only by its blocks.
 	ChainID func() string
-	// Patience is how long Finish and Throttle wait for a store or a disk that keeps failing; 0: until their context
+	// Patience is how long Finish and Throttle wait for a failing store or disk. With 0 they wait until their context
 	// ends.
 	Patience time.Duration
 	Log      *slog.Logger // nil: none
@@ -46,7 +46,7 @@ type Config struct {
 	segmentSize int64
 }
 
-// Range is the blocks from First to Last, both included.
+// Range is the blocks from First to Last, inclusive.
 type Range struct{ First, Last uint32 }
 
 // Status describes an Archive. A block number of 0 means none.
@@ -56,7 +56,7 @@ type Status struct {
 	Bundled            uint32 // the last block of the highest bundle, uploaded or not
 	Uploaded           uint32 // the last block of the highest bundle that is known to be in the store
 
-	// What is due in the store and has not arrived: bundles, one-block files and forked blocks.
+	// Pending uploads: bundles, one-block files and forked blocks.
 	SpooledFiles int
 	SpooledBytes int64
 	Lag          time.Duration // how long the oldest of them has waited
@@ -67,7 +67,7 @@ type Status struct {
 	StoreError    error    // of the last attempt; nil after a success. See store.Hint.
 	DiskError     error    // of the last attempt to write a bundle; nil after a success
 	Gaps          []Range  // missing blocks, in ascending order
-	Unchecked     []Range  // blocks whose bundles are taken to be in the store, but have not been listed yet
+	Unchecked     []Range  // blocks whose bundles are assumed to be in the store, but not yet listed
 	Conflicts     []string // files in the store that are damaged or differ from ours, each with the reason
 	FirstConflict string   // the name of one of them
 	StopFinal     bool     // the stop block is irreversible; there may still be gaps

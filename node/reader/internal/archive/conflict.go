@@ -16,17 +16,17 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// maxRecheck is the longest time for which a file counts as damaged without being read again.
+// maxRecheck is the longest interval between rereads of a damaged file.
 const maxRecheck = 5 * time.Minute
 
-// ErrEmpty is the damage of a file whose listed size is 0.
+// ErrEmpty reports a file whose listed size is 0.
 var ErrEmpty = fmt.Errorf("%w: it is empty", dbin.ErrDamaged)
 
-// conflict is why a file in the store was not accepted. It lasts until the file is intact or gone.
+// conflict records why a file in the store was rejected. It lasts until the file is intact or gone.
 type conflict struct {
 	err         error
 	first, seen time.Time
-	// lacks is a one-block file whose block the bundle must have. It is for blocks whose ids the chain has forgotten.
+	// lacks names a one-block file whose block the bundle must contain, for ids that the chain no longer holds.
 	lacks string
 }
 
@@ -36,12 +36,12 @@ type savedConflict struct {
 	Lacks string `json:"lacks,omitempty"`
 }
 
-// stands reports whether a file was found damaged so recently that it is not worth another download.
+// stands reports whether a file was found damaged too recently to be worth downloading again.
 func (c conflict) stands() bool {
 	return dbin.IsBad(c.err) && time.Since(c.seen) < min(max(c.seen.Sub(c.first)/4, searchInterval), maxRecheck)
 }
 
-// bundleName returns the object that has a block's bundle.
+// bundleName returns the object name of a block's bundle.
 func bundleName(number uint32) string { return dbin.Bundles + dbin.BundleName(number) }
 
 func parseBundleName(name string) (base uint32, ok bool) {
@@ -58,7 +58,7 @@ func (a *Archive) conflicting() (blocks ranges) {
 	return blocks
 }
 
-// refuse records that a file in the store cannot be read, or else is of another chain, and returns that as an error.
+// refuse records a conflict for a file that is unreadable or belongs to another chain, and returns it.
 func (a *Archive) refuse(name string, cause error) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -122,7 +122,7 @@ func errLacks(file string) error {
 	return fmt.Errorf("%w: it lacks the block of %s", dbin.ErrDamaged, file)
 }
 
-// hasBlockOf reports whether the block of a one-block file is among these.
+// hasBlockOf reports whether headers include the block of a one-block file.
 func hasBlockOf(headers []block.Header, file string) bool {
 	return slices.ContainsFunc(headers, func(h block.Header) bool {
 		return strings.HasPrefix(path.Base(file), dbin.OneBlockPrefix(h.ID))
@@ -158,7 +158,7 @@ func (a *Archive) judgeBlockFile(name string, data []byte, err error) (found *bl
 	return found, err
 }
 
-// recheck reads files with a conflict again, the one that has waited longest first, until one is still bad.
+// recheck rereads conflicting files, least recently checked first, until one is still bad.
 func (a *Archive) recheck(ctx context.Context) error {
 	for {
 		var oldest string
@@ -186,7 +186,7 @@ func (a *Archive) recheck(ctx context.Context) error {
 	}
 }
 
-// saveConflicts makes new conflicts outlast a restart.
+// saveConflicts persists new conflicts.
 func (a *Archive) saveConflicts() error {
 	a.mu.Lock()
 	unsaved := a.unsaved

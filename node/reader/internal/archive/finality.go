@@ -38,8 +38,8 @@ func (c *chain) settle(e *entry) error {
 	return nil
 }
 
-// trimBranch takes off the blocks that have become final. It gives up a branch that began after a gap and turned out
-// to be a lost fork, and one that has made the stop block final.
+// trimBranch removes the blocks that have become final. It drops the whole branch if it began after a gap and turned
+// out to be a lost fork, or if it has made the stop block final.
 func (c *chain) trimBranch() {
 	for len(c.branch) > 0 && c.branch[0].is(final) {
 		c.branch[0], c.branch = nil, c.branch[1:]
@@ -67,7 +67,7 @@ func (c *chain) provenBy(e *entry) *entry {
 		return nil
 	}
 	if parent := c.find(e.Parent); parent != nil && !parent.is(filled) && c.covered(parent.Header) == upTo {
-		return nil // that walk has been made, and it is long while finality stands still
+		return nil // already walked for the parent; the walk is long while finality stalls
 	}
 	for e != nil && e.Number() > upTo {
 		e = c.find(e.Parent)

@@ -17,8 +17,8 @@ import (
 // errTimeline means that a block's time rules out our chain.
 var errTimeline = fmt.Errorf("%w: it is of another chain", dbin.ErrLink)
 
-// fitsTimeline fails if a block cannot be on our chain, because fewer slots than blocks lie between it and our last
-// final one. That tells chains apart even where their blocks do not touch.
+// fitsTimeline fails if a block cannot be on our chain, because there are fewer slots than blocks between it and our
+// last final block. This distinguishes chains even if their block ranges do not touch.
 func (c *chain) fitsTimeline(h block.Header) error {
 	const slot, tolerance = 500 * time.Millisecond, time.Minute
 	low, high := h, c.tip
@@ -33,8 +33,8 @@ func (c *chain) fitsTimeline(h block.Header) error {
 		h.Number(), h.Time.UTC().Format(time.RFC3339), c.tip.Number(), c.tip.Time.UTC().Format(time.RFC3339))
 }
 
-// compare judges the store by the highest bundle that overlaps or touches our final blocks. Without such a bundle and
-// without our mark, it judges by the time of the store's newest one.
+// compare checks the store's chain against the highest bundle that overlaps or touches our final blocks. If there is no
+// such bundle and the store lacks our mark, it checks the newest bundle's timestamp.
 func (a *Archive) compare(ctx context.Context, have ranges) error {
 	for _, r := range slices.Backward(have) {
 		if found, err := a.compareHighest(ctx, Range{r.First - 1, r.Last + 1}); found || err != nil {
@@ -66,7 +66,7 @@ func (a *Archive) compareHighest(ctx context.Context, r Range) (found bool, err 
 	return true, err
 }
 
-// claim marks the store as our chain's if it is empty, or if all of its bundles form one run with our blocks.
+// claim marks the store with our chain id if it is empty, or if all its bundles are contiguous with our blocks.
 func (a *Archive) claim(ctx context.Context) error {
 	id := a.remote.chainID()
 	if id == "" || a.remote.marked.Load() {

@@ -10,8 +10,8 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// recent is how many blocks below the tip stay in the journal although they are bundled, so that clients near the head
-// never depend on the store.
+// recent is how many blocks below the tip stay in the journal even when bundled, so that clients near the head never
+// depend on the store.
 const recent = 2 * dbin.BundleSize
 
 // all yields the entries in no particular order.
@@ -31,7 +31,7 @@ func inJournalOrder(a, b *entry) int {
 	return cmp.Or(cmp.Compare(a.at.Segment, b.at.Segment), cmp.Compare(a.at.Offset, b.at.Offset))
 }
 
-// complete returns the blocks of the bundles that can be made.
+// complete returns the blocks that are ready to be bundled.
 func (c *chain) complete() (ready ranges) {
 	for _, r := range c.have.without(c.bundled) {
 		if r = r.wholeBundles(); r.First <= r.Last {
@@ -41,10 +41,10 @@ func (c *chain) complete() (ready ranges) {
 	return ready
 }
 
-// lost reports whether another block is final in an entry's place.
+// lost reports whether a different block is final at the entry's height.
 func (c *chain) lost(e *entry) bool { return !e.is(final) && c.have.contains(e.Number()) }
 
-// owed returns the files that a block still needs in the store, as the marks inOneBlock and inForked.
+// owed returns the uploads that a block still needs, as the marks inOneBlock and inForked.
 func (c *chain) owed(e *entry, oneBlocks, finishing bool) (files marks) {
 	if e.is(headerOnly) || e.is(filled) && !e.is(final|onBranch) {
 		return 0
@@ -82,8 +82,8 @@ func (c *chain) remove(e *entry) {
 	}
 }
 
-// addBundles records that final blocks are in the spool or in the store. edges are the ids of the block before them
-// and of their last, or zero if they are unknown.
+// addBundles records that final blocks are in the spool or in the store. edges are the ids of the block before r and of
+// its last block, or zero if unknown.
 func (c *chain) addBundles(r Range, edges ...block.ID) {
 	c.have.add(r)
 	c.bundled.add(r)
@@ -94,7 +94,7 @@ func (c *chain) addBundles(r Range, edges ...block.ID) {
 	}
 }
 
-// dropBundles records that bundles no longer exist. What the journal lacks of them is missing from now on.
+// dropBundles records that bundles no longer exist. Their blocks become a gap unless the journal has them.
 func (c *chain) dropBundles(gone ranges) {
 	c.bundled = c.bundled.without(gone)
 	c.recount()
@@ -115,7 +115,7 @@ func (c *chain) discard(e *entry) {
 	c.recount()
 }
 
-// recount derives have.
+// recount recomputes c.have.
 func (c *chain) recount() {
 	c.have = slices.Clone(c.bundled)
 	for _, number := range slices.Sorted(maps.Keys(c.entries)) {

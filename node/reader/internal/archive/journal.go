@@ -36,7 +36,7 @@ type recordHeader struct {
 	LIB        uint32
 	Time       int64 // Unix nanoseconds
 	Added      int64 // likewise
-	Marks      marks // as at its arrival
+	Marks      marks // at the time of arrival
 	Size       uint32
 	Checksum   uint32 // of the payload
 }
@@ -116,7 +116,7 @@ func (j *journal) close() {
 	}
 }
 
-// read returns the record at a position, with its payload if that is wanted.
+// read returns the record at a position, optionally with its payload.
 func (j *journal) read(at position, withPayload bool) (e *entry, payload []byte, err error) {
 	defer func() {
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) || errors.Is(err, errBadRecord) {
@@ -150,7 +150,7 @@ func (j *journal) read(at position, withPayload bool) (e *entry, payload []byte,
 	return &entry{Header: header, at: at, size: h.Size, marks: h.Marks, added: time.Unix(0, h.Added)}, payload, nil
 }
 
-// sync makes the segments from a number on durable.
+// sync flushes all segments numbered from or higher.
 func (j *journal) sync(from uint64) error {
 	segments, err := j.segments()
 	if err != nil {
@@ -171,7 +171,7 @@ func (j *journal) sync(from uint64) error {
 	return durable.Sync(j.dir)
 }
 
-// cut ends the journal at a position, and removes what follows.
+// cut truncates the journal at a position.
 func (j *journal) cut(at position) error {
 	j.end = at
 	if err := j.prune(func(segment uint64) bool { return segment > at.Segment }); err != nil {

@@ -16,20 +16,20 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// A store can only list the names that begin with a prefix, and gives a page of them for each request.
+// A store can only list names by prefix, one page per request.
 const (
 	pageSize   = 1000
-	pageDigits = 5  // a prefix of this length fits the names of one page of bundles
-	nameDigits = 10 // of a bundle's base
+	pageDigits = 5  // a prefix this long matches at most one page of bundles
+	nameDigits = 10 // digits in a bundle's name
 
 	// endPages is how many pages a survey reads at each end of a range.
 	endPages = 5
 )
 
-// Listing is a store's bundles.
+// Listing describes a store's bundles.
 type Listing struct {
 	Found []Range  // their blocks
-	Empty []uint32 // the bases of those without a byte
+	Empty []uint32 // the bases of empty bundles
 
 	large map[uint32]int64 // sizes above minTransfer, by base; a store can have millions of smaller bundles
 }
@@ -39,15 +39,15 @@ func (l Listing) File(number uint32) backup.Object {
 	return backup.Object{Name: bundleName(number), Size: max(l.large[dbin.Base(number)], minTransfer)}
 }
 
-// ListBundles returns a store's bundles that have a block of a range. It takes a request for each thousand.
+// ListBundles returns a store's bundles that overlap a range. It makes one request per thousand bundles.
 func ListBundles(ctx context.Context, s backup.Store, r Range) (Listing, error) {
 	l := lister{store: s, wanted: r.touchedBundles(), large: map[uint32]int64{}}
 	err := l.listAll(ctx)
 	return Listing{Found: l.found, Empty: l.empty, large: l.large}, err
 }
 
-// surveyBundles is ListBundles with a bounded number of requests. Of a large range it lists both ends, and takes the
-// bundles between them to be there. Each range of the result begins and ends with a bundle that was seen.
+// surveyBundles is ListBundles with a bounded number of requests. For a large range it lists both ends and assumes that
+// the bundles in between exist. Each returned range begins and ends with a listed bundle.
 func surveyBundles(ctx context.Context, s backup.Store, r Range) (ranges, error) {
 	low := lister{store: s, wanted: r.touchedBundles()}
 	if all, err := low.scan(ctx, slices.All, endPages*pageSize); all || err != nil {
@@ -73,11 +73,11 @@ type lister struct {
 	wanted Range
 	pause  time.Duration // after each page
 	found  ranges
-	empty  []uint32         // the bases of those without a byte
+	empty  []uint32         // the bases of empty bundles
 	large  map[uint32]int64 // as in Listing; nil if the sizes are not needed
 }
 
-// listAll lists the whole range. It splits no prefix, because a folder is read whole for each one.
+// listAll lists the whole range. It never splits a prefix, because a folder store reads the entire folder for each.
 func (l *lister) listAll(ctx context.Context) error {
 	for _, prefix := range prefixes(l.wanted) {
 		if _, err := l.list(ctx, prefix, math.MaxInt); err != nil {
@@ -90,8 +90,8 @@ func (l *lister) listAll(ctx context.Context) error {
 // order is slices.All or slices.Backward.
 type order func([]string) iter.Seq2[int, string]
 
-// scan reports whether it has listed the whole range. It stops early once it has found enough bundles. For that it
-// splits a prefix that has more than a page of names into ten longer ones.
+// scan reports whether it listed the whole range. It stops early once it has found enough bundles. To allow that, it
+// splits any prefix with more than a page of names into ten longer ones.
 func (l *lister) scan(ctx context.Context, in order, enough int) (all bool, err error) {
 	var visit func([]string) (bool, error)
 	visit = func(list []string) (bool, error) {
@@ -120,7 +120,8 @@ func (l *lister) scan(ctx context.Context, in order, enough int) (all bool, err 
 	return visit(prefixes(l.wanted))
 }
 
-// list adds the bundles with a prefix to those found, unless it has limit names or more and can be split.
+// list adds the bundles with a prefix to l.found. It gives up if there are limit names or more and the prefix can be
+// split.
 func (l *lister) list(ctx context.Context, prefix string, limit int) (complete bool, err error) {
 	var bases []uint32
 	count := 0
@@ -154,7 +155,7 @@ func (l *lister) list(ctx context.Context, prefix string, limit int) (complete b
 	return true, nil
 }
 
-// prefixes returns at most two beginnings of names that together cover the bundles of a range.
+// prefixes returns at most two name prefixes that together cover the bundles of a range.
 func prefixes(r Range) []string {
 	first, last, digits := r.First/dbin.BundleSize, r.Last/dbin.BundleSize, 8
 	for last-first > 1 {
@@ -173,7 +174,7 @@ func longer(prefix string) (list []string) {
 	return list
 }
 
-// blocksNamed returns the blocks whose bundles have a prefix. It is empty above the highest block number.
+// blocksNamed returns the blocks whose bundle names have the prefix. It is empty above the highest block number.
 func blocksNamed(prefix string) Range {
 	pad := func(digit string) uint64 {
 		n, _ := strconv.ParseUint(prefix+strings.Repeat(digit, nameDigits-len(prefix)), 10, 64) // only digits

@@ -35,7 +35,7 @@ func (a *Archive) oneBlock(
 	return nil, failure
 }
 
-// ancestor is oneBlock for a caller that follows the parents down to the block first. The list must be sorted.
+// ancestor is oneBlock with prefetching, for a caller that follows parent links down to first. The list must be sorted.
 func (a *Archive) ancestor(
 	ctx context.Context, files *Prefetcher, listed []backup.Object, id block.ID, first uint32,
 ) (*block.Block, error) {
@@ -52,8 +52,8 @@ func (a *Archive) ancestor(
 	})
 }
 
-// Join makes the bundle of a block from one-block files, and reports whether the store has that bundle now. Where two
-// ranges meet inside a hundred, each leaves its part of it at Finish, and whichever comes last can join them.
+// Join builds a block's bundle from one-block files, and reports whether the store now has that bundle. When two ranges
+// meet inside a bundle, each uploads its part at Finish, and the later one can join them.
 func (a *Archive) Join(ctx context.Context, number uint32) (bool, error) {
 	r := bundleOf(number)
 	found, err := a.remote.survey(ctx, Range{r.First, r.Last + 1})
@@ -99,7 +99,7 @@ func (a *Archive) Join(ctx context.Context, number uint32) (bool, error) {
 	return err == nil, err
 }
 
-// encodeBlocks returns a block file.
+// encodeBlocks encodes blocks as a dbin file.
 func encodeBlocks(blocks ...*block.Block) ([]byte, error) {
 	var file bytes.Buffer
 	w := dbin.NewWriter(&file)
@@ -122,7 +122,7 @@ func (a *Archive) putBundle(ctx context.Context, blocks []*block.Block) error {
 		return err
 	}
 	err = storemark.Create(ctx, s, bundleName(blocks[0].Number()), data)
-	if errors.Is(err, backup.ErrExists) { // the neighbor has joined it at the same moment
+	if errors.Is(err, backup.ErrExists) { // the neighboring range joined it concurrently
 		_, err = a.inspect(ctx, blocks[0].Number())
 	}
 	return err

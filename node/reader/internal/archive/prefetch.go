@@ -8,15 +8,15 @@ import (
 	"roundtable/backup"
 )
 
-// Transfers of files that are needed one after the other overlap within these limits. That fills a line of 1 Gbit/s
-// with a round trip of 100 ms.
+// These limits bound the overlapping transfers of sequential files. They saturate a 1 Gbit/s link with a 100 ms round
+// trip.
 const (
 	parallelTransfers = 16
 	transferBytes     = 128 << 20
 	minTransfer       = transferBytes / parallelTransfers
 )
 
-// transferWeight is the part of transferBytes that a file takes.
+// transferWeight is a file's share of transferBytes.
 func transferWeight(size int64) int64 { return min(max(size, minTransfer), transferBytes) }
 
 // Prefetcher downloads the files that its caller will ask for next. It is not safe for concurrent use.
@@ -39,9 +39,9 @@ func NewPrefetcher(get func(ctx context.Context, name string) ([]byte, error)) *
 	return &Prefetcher{get: get}
 }
 
-// Get returns a file, and starts on the upcoming ones. It abandons the downloads that are no longer among those.
+// Get returns a file and starts downloading the upcoming ones. It cancels all other downloads.
 func (p *Prefetcher) Get(ctx context.Context, file backup.Object, upcoming iter.Seq[backup.Object]) ([]byte, error) {
-	if err := ctx.Err(); err != nil { // a download that has finished would hide it
+	if err := ctx.Err(); err != nil { // a finished download would hide the error
 		return nil, err
 	}
 	wanted, ahead := p.take(ctx, file.Name), map[string]*prefetch{}
@@ -58,7 +58,7 @@ func (p *Prefetcher) Get(ctx context.Context, file backup.Object, upcoming iter.
 	return wanted.data, wanted.err
 }
 
-// take removes a download from the started ones, or starts it.
+// take removes and returns a started download, or starts a new one.
 func (p *Prefetcher) take(ctx context.Context, name string) *prefetch {
 	if f := p.started[name]; f != nil {
 		delete(p.started, name)

@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// keptOneBlocks is how many one-block files stay although they are bundled. Firehose's relayer and server read the
-	// last few hundred when they start.
+	// keptOneBlocks is how many one-block files are kept after bundling. Firehose's relayer and server read the last
+	// few hundred when they start.
 	keptOneBlocks = 1000
-	pruneBatch    = 50 // bundles after each new one, so that a backlog does not hold up the uploads
+	pruneBatch    = 50 // bundles pruned per new bundle, so that a backlog does not delay uploads
 )
 
-// pruneOneBlocks deletes our one-block files whose blocks it has just read back from a bundle or from the forked
-// blocks. The files of other writers stay.
+// pruneOneBlocks deletes our one-block files after reading their blocks back from a bundle or from the forked blocks.
+// It leaves other writers' files alone.
 func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 	if !a.config.PruneOneBlocks {
 		return nil
@@ -62,16 +62,16 @@ func (a *Archive) pruneOneBlocks(ctx context.Context) error {
 	return nil
 }
 
-// filesByNumber are the one-block files of one hundred. A number has several after a fork.
+// filesByNumber holds the one-block files for one bundle. A fork leaves several per number.
 type filesByNumber map[uint32][]string
 
-// prunable returns all our one-block files of at most pruneBatch hundreds, by the base of their bundle.
+// prunable returns all our one-block files for at most pruneBatch bundles, by bundle base.
 func (a *Archive) prunable(ctx context.Context, s backup.Store, wanted ranges) (map[uint32]filesByNumber, error) {
 	files, err := a.ownOneBlocks(ctx, s, dbin.OneBlocks, wanted)
 	if err != nil || len(files) < pruneBatch {
 		return files, err
 	}
-	for base := range files { // a listing has no order, so one that was cut short may lack files of any hundred
+	for base := range files { // listings are unordered, so a truncated one may miss files of any bundle
 		whole, err := a.ownOneBlocks(ctx, s, oneBlockPrefix(base), wanted)
 		if err != nil {
 			return nil, err
@@ -81,7 +81,7 @@ func (a *Archive) prunable(ctx context.Context, s backup.Store, wanted ranges) (
 	return files, nil
 }
 
-// ownOneBlocks lists the one-block files with our suffix, until it meets more than pruneBatch hundreds.
+// ownOneBlocks lists the one-block files with our suffix, stopping after pruneBatch bundles.
 func (a *Archive) ownOneBlocks(
 	ctx context.Context, s backup.Store, prefix string, wanted ranges,
 ) (map[uint32]filesByNumber, error) {
@@ -106,7 +106,7 @@ func (a *Archive) ownOneBlocks(
 	return files, nil
 }
 
-// spareFiles returns the one-block files of a hundred, once it has seen another copy of each in the store.
+// spareFiles returns a bundle's one-block files, after verifying that the store has another copy of each.
 func (a *Archive) spareFiles(ctx context.Context, s backup.Store, base uint32, files filesByNumber) ([]string, error) {
 	bundle, err := a.inspect(ctx, base)
 	if err != nil {
@@ -127,8 +127,8 @@ func (a *Archive) spareFiles(ctx context.Context, s backup.Store, base uint32, f
 	return spare, nil
 }
 
-// keepFork makes sure that the forked blocks have a one-block file that its bundle lacks. With replaced, the bundle
-// has another block of ours in its place. If it does not, and we never stored this one as lost, the bundle is wrong.
+// keepFork ensures that a one-block file missing from its bundle is saved as a forked block. replaced means that the
+// bundle has another of our blocks at that height. If not, and we never stored this one as forked, the bundle is wrong.
 func (a *Archive) keepFork(ctx context.Context, s backup.Store, name string, replaced bool) error {
 	_, err := a.readBlockFile(ctx, dbin.ForkedBlocks+path.Base(name))
 	switch missing := errors.Is(err, backup.ErrNotFound); {

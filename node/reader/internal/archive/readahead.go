@@ -7,11 +7,11 @@ const (
 	maxAheadBytes   = 96 << 20 // on the shelf
 )
 
-// readAhead is how far a client's bundles are downloaded before it needs them.
+// readAhead tracks the bundles prefetched for one client.
 type readAhead struct {
 	last uint32 // the last block that the client may need
 
-	// The shelf's lock guards these, because other clients can take the room.
+	// The shelf's lock guards these, because other clients can reclaim the memory.
 	window  int        // in bundles
 	ordered []*shelved // in ascending order
 }
@@ -26,13 +26,13 @@ func (s *shelf) window(r *readAhead) int {
 func (s *shelf) resize(r *readAhead, b *shelved, waited bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if waited { // only a client that is faster than the store gets more
+	if waited { // grow only for a client that outpaces the store
 		r.window = 2*r.window + 1
 	}
 	r.window = min(r.window, maxAheadBundles, max(maxAheadBytes/(b.size+1), 1))
 }
 
-// order holds a bundle that a client will need soon. It reports false if the client has used up its share of the room.
+// order prefetches and holds a bundle for a client. It reports false if the client has used up its share of memory.
 func (s *shelf) order(r *readAhead, base uint32) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,8 +54,8 @@ func (s *shelf) order(r *readAhead, base uint32) bool {
 	return true
 }
 
-// revoke takes the last ordered bundle from the client that is left with the most, if that is at least floor bytes. Its
-// window shrinks too, or a slow client would order the bundle again and again. The caller holds s.mu.
+// revoke drops the last prefetched bundle of the client that would still hold the most, if that remainder is at least
+// floor bytes. Its window shrinks too, or a slow client would keep refetching the bundle. The caller holds s.mu.
 func (s *shelf) revoke(floor int) bool {
 	var largest *readAhead
 	for r := range s.streams {
@@ -74,7 +74,7 @@ func (s *shelf) revoke(floor int) bool {
 	return true
 }
 
-// sizeOf adds up bundles, with an estimate for those on their way. The caller holds s.mu.
+// sizeOf sums the bundles' sizes, estimating those still downloading. The caller holds s.mu.
 func (s *shelf) sizeOf(bundles []*shelved) (size int) {
 	for _, b := range bundles {
 		if b.loaded {
@@ -86,7 +86,7 @@ func (s *shelf) sizeOf(bundles []*shelved) (size int) {
 	return size
 }
 
-// release gives back a client's ordered bundles up to that of a block.
+// release drops a client's prefetched bundles, up to the one containing number.
 func (s *shelf) release(r *readAhead, number uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

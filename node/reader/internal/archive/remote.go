@@ -21,7 +21,7 @@ const (
 	// MaxBundle is the size of the largest compressed bundle that is read from a store.
 	MaxBundle = 4 << 30
 
-	storePatience = 5 * time.Second // the uploader retries for itself, and reports the error meanwhile
+	storePatience = 5 * time.Second // the uploader does its own retries, and reports the error meanwhile
 )
 
 // remote reads from the store, which it opens at first use: finding credentials may need the network.
@@ -35,7 +35,7 @@ type remote struct {
 
 	envFile  string
 	env      []string    // the last usable content of envFile; guarded by opening
-	outdated atomic.Bool // the store must be opened again, for other credentials
+	outdated atomic.Bool // the store must be reopened with new credentials
 
 	mu     sync.Mutex
 	opened backup.Store
@@ -97,7 +97,7 @@ func (r *remote) store(ctx context.Context) (backup.Store, error) {
 	return r.opened, nil
 }
 
-// rereadCredentials follows a rotation. A file that is unusable or empty, as in the middle of an edit, changes nothing.
+// rereadCredentials picks up rotated credentials. It ignores an unusable or empty file, as during an edit.
 func (r *remote) rereadCredentials() {
 	if r.envFile == "" {
 		return
@@ -108,14 +108,14 @@ func (r *remote) rereadCredentials() {
 	}
 }
 
-// noteError opens the store again after a refusal, since the credentials may be in a file that envFile only names.
+// noteError schedules a reopen after an access error, since envFile may refer to another file with new credentials.
 func (r *remote) noteError(err error) {
 	if r.envFile != "" && (errors.Is(err, store.Credentials) || errors.Is(err, store.Permission)) {
 		r.outdated.Store(true)
 	}
 }
 
-// readMark reads the mark again, which may have been written since.
+// readMark rereads the mark, which may have been written in the meantime.
 func (r *remote) readMark(ctx context.Context) error {
 	if err := r.opening.acquire(ctx); err != nil {
 		return err
@@ -153,7 +153,7 @@ func (r *remote) bundle(ctx context.Context, number uint32) ([]byte, error) {
 	return data, err
 }
 
-// survey returns the store's bundles that have a block of a range, as surveyBundles does.
+// survey returns the store's bundles that overlap a range, as surveyBundles does.
 func (r *remote) survey(ctx context.Context, blocks Range) (ranges, error) {
 	s, err := r.store(ctx)
 	if err != nil {
@@ -162,7 +162,7 @@ func (r *remote) survey(ctx context.Context, blocks Range) (ranges, error) {
 	return surveyBundles(ctx, s, blocks)
 }
 
-// isEmpty reports whether the store has nothing in the folder of bundles.
+// isEmpty reports whether the store's bundle folder is empty.
 func (r *remote) isEmpty(ctx context.Context) (bool, error) {
 	s, err := r.store(ctx)
 	if err != nil {
@@ -190,7 +190,7 @@ func (r *remote) list(ctx context.Context, prefix string) (objects []backup.Obje
 	return objects, nil
 }
 
-// oneBlockFiles returns the one-block files of the hundred that a block belongs to.
+// oneBlockFiles returns the one-block files in the range of a block's bundle.
 func (r *remote) oneBlockFiles(ctx context.Context, number uint32) ([]backup.Object, error) {
 	return r.list(ctx, oneBlockPrefix(number))
 }

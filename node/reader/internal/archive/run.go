@@ -17,7 +17,7 @@ const (
 	firstRetry = time.Second
 	lastRetry  = 30 * time.Second
 
-	// Throttle lets this many blocks and this many bundles wait.
+	// Throttle blocks when the backlog exceeds these limits.
 	maxWaitingBlocks  = 1000
 	maxWaitingBundles = 16
 )
@@ -104,7 +104,7 @@ func (a *Archive) record(t task, err error) {
 	a.progress.Store(struct{}{})
 }
 
-// hopeless returns a task's error if it is not worth waiting for.
+// hopeless returns a task's error if it is permanent or has outlasted Patience.
 func (a *Archive) hopeless(t task) error {
 	f := t.failure.Load()
 	expired := a.config.Patience > 0 && time.Since(f.since) >= a.config.Patience
@@ -114,8 +114,8 @@ func (a *Archive) hopeless(t task) error {
 	return nil
 }
 
-// Finish bundles what can be bundled, uploads the other blocks as one-block files, and returns when everything is in
-// the store. It works whether Run is running or not. After an error nothing is lost: the next Open continues.
+// Finish bundles what it can, uploads the remaining blocks as one-block files, and returns when everything is in the
+// store. It works with or without Run. An error loses nothing: the next Open resumes.
 func (a *Archive) Finish(ctx context.Context) error {
 	if err := a.Sync(); err != nil {
 		return err
@@ -189,7 +189,7 @@ func (a *Archive) Throttle(ctx context.Context) error {
 func (a *Archive) farBehind() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.appended < maxWaitingBlocks/10 { // counting takes time
+	if a.appended < maxWaitingBlocks/10 { // counting is expensive
 		return false
 	}
 	blocks := a.chain.complete().size()

@@ -14,32 +14,32 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// searchInterval is how often the store is asked for the blocks of a gap that stays open.
+// searchInterval is how often the store is searched for the blocks of an open gap.
 const searchInterval = 15 * time.Second
 
 // survey is what the uploader knows about the store.
 type survey struct {
-	doubt atomic.Uint32 // a block whose bundle was missed in the store; 0: none
+	doubt atomic.Uint32 // a block whose bundle was not found in the store, or 0
 
-	checked  bool      // the bundles that we count on were looked for
-	empty    bool      // the store had no bundle then
+	checked  bool      // the expected bundles have been checked
+	empty    bool      // the store had no bundles at that check
 	compared bool      // nothing suggests that the store holds another chain
-	explored bool      // the bundles before our first block have been taken in since then
-	accepts  bool      // the last uploads of bundles succeeded
+	explored bool      // the bundles before our first block have been imported since that check
+	accepts  bool      // the last bundle uploads succeeded
 	probed   uint32    // our first block when a bundle was last found just before it
 	searched ranges    // the gaps of the last search
 	next     time.Time // when to search them again
 	pruned   uint32    // the last uploaded block when one-block files were last deleted
 }
 
-// contents are the blocks of a bundle. first and last are zero if it could not be read.
+// contents holds a bundle's headers. first and last are zero if it could not be read.
 type contents struct {
 	all         []block.Header
 	first, last block.Header
 }
 
-// search compares the store with the archive, and takes from it what the archive lacks. It reports whether uploads
-// may begin: a store that has bundles gets nothing before we have a final block to compare them with.
+// search compares the store with the archive and imports missing blocks. It reports whether uploads may begin: nothing
+// is uploaded to a non-empty store until we have a final block to compare it with.
 func (a *Archive) search(ctx context.Context) (ready bool, err error) {
 	v := &a.survey
 	due := !time.Now().Before(v.next)
@@ -115,8 +115,8 @@ func (a *Archive) probe(ctx context.Context) error {
 	return err
 }
 
-// check gives up the bundles that we took to be in the store and are not. In a large store it looks only at the oldest,
-// the newest, and those around one that was missed.
+// check drops the expected bundles that are not in the store. In a large store it checks only the oldest, the newest,
+// and those around one that was found missing.
 func (a *Archive) check(ctx context.Context) (err error) {
 	v := &a.survey
 	if v.empty, err = a.remote.isEmpty(ctx); err != nil {
@@ -162,7 +162,7 @@ func (a *Archive) inspect(ctx context.Context, number uint32) (contents, error) 
 	return e, err
 }
 
-// download is inspect, and returns the file too.
+// download is like inspect, but also returns the file.
 func (a *Archive) download(ctx context.Context, number uint32) ([]byte, contents, error) {
 	a.mu.Lock()
 	known, expected := a.conflicts[bundleName(number)]
@@ -188,7 +188,7 @@ func (a *Archive) download(ctx context.Context, number uint32) ([]byte, contents
 	return data, contents{headers, headers[0], headers[len(headers)-1]}, nil
 }
 
-// searchGap closes as much of a gap as the store can.
+// searchGap fills as much of a gap as possible from the store.
 func (a *Archive) searchGap(ctx context.Context, gap Range) error {
 	if err := a.learnEdges(ctx, gap); err != nil {
 		return err

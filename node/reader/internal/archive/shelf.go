@@ -12,25 +12,25 @@ import (
 )
 
 const (
-	shelfBytes = 256 << 20 // of memory for all bundles
-	aheadBytes = 160 << 20 // downloads ahead stop here, and leave the rest to the bundles that clients wait for
+	shelfBytes = 256 << 20 // memory for all bundles
+	aheadBytes = 160 << 20 // limit for read-ahead; the rest is for bundles that clients are waiting for
 
-	// Bundles that nobody holds stay within these limits, for the next request or the next client.
+	// Unused bundles stay cached within these limits.
 	idleBytes   = 64 << 20
 	idleBundles = 512
 
-	// A bundle that did not fit into memory stays for further requests for single blocks.
+	// A bundle that overflowed to disk is kept briefly for further single-block requests.
 	lingerTime    = 5 * time.Second
 	lingerBundles = 8
 
-	// A compressed bundle is in memory until it has been unpacked. downloadBytes limits the bundles that clients wait
-	// for, and again those that are downloaded ahead.
+	// A compressed bundle stays in memory until it is unpacked. downloadBytes applies separately to on-demand downloads
+	// and to read-ahead.
 	downloadBytes = 128 << 20
 	minDownload   = 4 << 20 // for the decompressor
 )
 
-// shelf keeps the bundles that clients read in memory, checked and unpacked. Only if those in use exceed its capacity
-// does the excess go to files in dir, so that no client ever waits for a slower one.
+// shelf is an in-memory cache of verified, unpacked bundles for clients. If the bundles in use exceed its capacity, the
+// excess spills to files in dir, so that no client ever waits for a slower one.
 type shelf struct {
 	dir           string
 	capacity      int
@@ -39,20 +39,20 @@ type shelf struct {
 	wanted, ahead *weighted.Weighted
 	decoders      sync.Pool
 
-	open    context.Context // until close
+	open    context.Context // canceled by close
 	cancel  context.CancelFunc
 	loading sync.WaitGroup
 
 	mu       sync.Mutex
-	bundles  map[uint32]*shelved // by base, including those on their way
+	bundles  map[uint32]*shelved // by base, including those still downloading
 	idle     list.List           // of *shelved that nobody has borrowed, oldest first
 	idleSize int
 	reserved int   // memory of all bundles
-	underway int   // downloads
-	lastSize int   // of the bundle that was unpacked last
-	expected int64 // a download's size is not known beforehand, so it counts as much as the largest recent one
+	underway int   // downloads in progress
+	lastSize int   // size of the most recently unpacked bundle
+	expected int64 // estimated download size: the largest recent one
 
-	streams   map[*readAhead]bool // those that have ordered bundles
+	streams   map[*readAhead]bool // clients with prefetched bundles
 	lingering map[*shelved]bool
 }
 
@@ -82,7 +82,7 @@ func newShelf(dir string, fetch loader) *shelf {
 	return s
 }
 
-// borrow returns a bundle, which must be given back, and whether it had to wait for it.
+// borrow returns a bundle and whether it had to wait. The caller must call giveBack.
 func (s *shelf) borrow(ctx context.Context, base uint32) (_ *shelved, waited bool, err error) {
 	b, err := s.claim(ctx, base)
 	if err != nil {
@@ -151,7 +151,8 @@ func (s *shelf) hold(base uint32) *shelved {
 	return b
 }
 
-// reserve takes memory for a block, from idle and then ordered bundles if necessary. It reports false if there is none.
+// reserve reserves memory for a block, evicting idle and then prefetched bundles if necessary. It reports false if that
+// fails.
 func (s *shelf) reserve(size int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -204,7 +205,8 @@ func (s *shelf) drop(b *shelved) {
 		return
 	}
 	b.place, s.idleSize = s.idle.PushBack(b), s.idleSize+b.size
-	// Before the kernel writes its file out. One that can never fit stays, or each of its blocks would cost a download.
+	// Discard an overflow file before the kernel flushes it. Keep a bundle that can never fit in memory, or each of its
+	// blocks would cost a download.
 	if b.reserved < b.size && b.size <= s.capacity {
 		s.discard(b)
 	}
@@ -214,7 +216,7 @@ func (s *shelf) drop(b *shelved) {
 	}
 }
 
-// take removes a bundle from the idle ones, if it is among them.
+// take removes a bundle from the idle list, if it is there.
 func (s *shelf) take(b *shelved) {
 	if b.place != nil {
 		s.idle.Remove(b.place)

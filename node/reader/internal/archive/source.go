@@ -158,7 +158,7 @@ func (a *Archive) readBundle(ctx context.Context, from uint32, ahead *readAhead,
 	return nil
 }
 
-// downloadAhead starts the downloads of the bundles after that of a block, as far as there is room.
+// downloadAhead prefetches the bundles after a block's bundle, as memory allows.
 func (a *Archive) downloadAhead(number uint32, ahead *readAhead) {
 	for range a.shelf.window(ahead) {
 		if number = bundleOf(number).Last + 1; number > ahead.last {
@@ -170,7 +170,7 @@ func (a *Archive) downloadAhead(number uint32, ahead *readAhead) {
 	}
 }
 
-// loadBundle is the shelf's loader. It takes a bundle from the spool, or else from the store, and judges that.
+// loadBundle is the shelf's loader. It reads a bundle from the spool, or else downloads it and checks it for conflicts.
 func (a *Archive) loadBundle(ctx context.Context, into *unpacked, d *dbin.Decoder, base uint32) (int, error) {
 	a.mu.Lock()
 	err := a.spool.tooLarge(base)

@@ -17,7 +17,7 @@ import (
 	"roundtable/node/reader/internal/dbin"
 )
 
-// packBatch is the number of bundles after which the journal is trimmed, at the latest.
+// packBatch is the maximum number of bundles written between journal trims.
 const packBatch = 10
 
 // spool is the folder of bundles that have not been uploaded.
@@ -40,7 +40,7 @@ func (s *spool) search(number uint32) (int, bool) {
 	})
 }
 
-// tooLarge returns an error if a bundle is in the spool, and stays there because of its size.
+// tooLarge returns an error if a bundle is stuck in the spool because of its size.
 func (s *spool) tooLarge(base uint32) error {
 	if i, ok := s.search(base); ok && s.bundles[i].size > MaxBundle {
 		return fmt.Errorf("%s has %d MiB, and the reader uploads and serves bundles of at most %d MiB: "+
@@ -113,7 +113,7 @@ func (s *spool) write(base uint32, fill func(io.Writer) error) (_ spooled, err e
 	return spooled{base, info.Size(), time.Now()}, durable.Sync(s.dir)
 }
 
-// pack turns every complete hundred in the journal into a bundle in the spool.
+// pack turns every complete run of 100 blocks in the journal into a bundle in the spool.
 func (a *Archive) pack(ctx context.Context) error {
 	for {
 		count := 0
@@ -155,7 +155,7 @@ func (a *Archive) nextBundle() (entries []*entry) {
 func (a *Archive) packBundle(entries []*entry) error {
 	first, last := entries[0], entries[len(entries)-1]
 	a.mu.Lock()
-	_, exists := a.spool.search(first.Number()) // from just before a crash
+	_, exists := a.spool.search(first.Number()) // written just before a crash
 	if exists {
 		a.chain.addBundles(bundleOf(first.Number()), first.Parent, last.ID)
 	}

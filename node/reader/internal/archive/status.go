@@ -14,7 +14,7 @@ import (
 // maxListedConflicts bounds the status and the log.
 const maxListedConflicts = 20
 
-// Status returns the present state.
+// Status returns the current state.
 func (a *Archive) Status() Status {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -49,7 +49,7 @@ func (a *Archive) Status() Status {
 			s.SpooledBytes += int64(c.finalEntry(number).size)
 		}
 	}
-	// Those bundles wait only while they cannot be written: their blocks may have been reversible for a long time.
+	// Unwritten bundles count as lag only while writing fails: their blocks may have been reversible for a long time.
 	if f := a.packer.failure.Load(); f.err != nil {
 		s.Lag = max(s.Lag, now.Sub(f.since))
 	}

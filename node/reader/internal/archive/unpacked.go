@@ -10,7 +10,7 @@ import (
 	"roundtable/node/reader/internal/block"
 )
 
-// unpacked is a bundle whose blocks can be read in any order. Each is compressed on its own with S2, which costs little
+// unpacked is a bundle whose blocks can be read in any order. Each is compressed separately with S2, which costs little
 // more than a copy.
 type unpacked struct {
 	dir     string
@@ -19,7 +19,7 @@ type unpacked struct {
 	blocks   []*unpackedBlock // at least one, once it is filled
 	size     int              // of all blocks, compressed
 	reserved int
-	overflow *os.File // without a name, for the blocks that got no memory; usually nil
+	overflow *os.File // unlinked file for blocks that did not fit in memory; usually nil
 }
 
 type unpackedBlock struct {

@@ -22,13 +22,13 @@ import (
 )
 
 const (
-	// One-block files are small, so that latency limits their rate. A folder store also shares its fsyncs among them.
+	// One-block files are small, so latency limits their upload rate. A folder store also batches their fsyncs.
 	parallelUploads = 32
-	uploadBytes     = 32 << 20 // of all these together, before compression
-	uploadBatch     = 500      // between two looks at the spool
+	uploadBytes     = 32 << 20 // total in flight, before compression
+	uploadBatch     = 500      // blocks uploaded between checks of the spool
 )
 
-// exchange brings the store and the archive up to date with each other.
+// exchange syncs the archive and the store in both directions.
 func (a *Archive) exchange(ctx context.Context) error {
 	for {
 		if ready, err := a.search(ctx); err != nil || !ready {
@@ -49,23 +49,24 @@ func (a *Archive) exchange(ctx context.Context) error {
 	}
 }
 
-// uploadBundles empties the spool. The uploads begin in ascending order, so that consumers of the store see a hole only
-// while its bundle is on its way. They release their room in that order too, so that few can pass a slow one.
+// uploadBundles empties the spool. Uploads start in ascending order, so consumers of the store see a hole only while
+// that bundle is in flight. They release the semaphore in the same order, so few can overtake a slow one.
 func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 	a.mu.Lock()
 	waiting := slices.DeleteFunc(slices.Clone(a.spool.bundles), func(b spooled) bool {
-		return a.conflicts[bundleName(b.base)].stands() || a.spool.tooLarge(b.base) != nil // the others need not wait
+		// do not block the other bundles
+		return a.conflicts[bundleName(b.base)].stands() || a.spool.tooLarge(b.base) != nil
 	})
 	a.mu.Unlock()
 	if len(waiting) == 0 {
 		return 0, nil
 	}
-	if !a.survey.accepts { // a bundle that keeps failing must not be left behind
+	if !a.survey.accepts { // retry a failing bundle alone, so that it is not left behind
 		waiting = waiting[:1]
 	}
 	group, failed := errgroup.WithContext(ctx)
 	room := weighted.NewWeighted(transferBytes)
-	// A bundle is written only when none before it has turned out to be another chain's in the store.
+	// Write a bundle only after all earlier ones are known not to collide with another chain's.
 	last := make(chan struct{})
 	close(last)
 	lastDone := last
@@ -80,7 +81,7 @@ func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 		awaitTurn := sync.OnceValue(func() error { return closeAfter(failed, previous, cleared) })
 		group.Go(func() error {
 			if err := a.uploadBundle(ctx, b.base, awaitTurn); err != nil {
-				return err // with its room, so that no later bundle starts
+				return err // keeps the semaphore, so no later bundle starts
 			}
 			if err := awaitTurn(); err != nil { // in case it had nothing to write
 				return err
@@ -109,7 +110,7 @@ func closeAfter(ctx context.Context, previous <-chan struct{}, next chan<- struc
 	}
 }
 
-// orderedStore reads at once, and begins to write when it is its turn.
+// orderedStore reads immediately, but waits for its turn to write.
 type orderedStore struct {
 	backup.Store
 	awaitTurn func() error
@@ -143,7 +144,7 @@ func (a *Archive) uploadBundle(ctx context.Context, base uint32, awaitTurn func(
 			return nil // it is a conflict now, and ours stays in the spool
 		case err != nil:
 			return err
-		case theirs.last.ID != ours[len(ours)-1].ID: // which depends on all blocks before it
+		case theirs.last.ID != ours[len(ours)-1].ID: // this id covers all earlier blocks
 			return a.refuse(bundleName(base), fmt.Errorf("block %d is %s here, not %s",
 				theirs.last.Number(), ours[len(ours)-1].ID, theirs.last.ID))
 		}
@@ -162,7 +163,7 @@ func (a *Archive) uploadBundle(ctx context.Context, base uint32, awaitTurn func(
 	return nil
 }
 
-// setAside takes a damaged bundle out of the spool. It is made again from the journal, or becomes a gap.
+// setAside removes a damaged bundle from the spool. It is rebuilt from the journal, or becomes a gap.
 func (a *Archive) setAside(base uint32, cause error) error {
 	path := a.spool.path(base)
 	a.log.Error("a bundle on the reader's disk is damaged and must be made again", "file", path, logkey.Err, cause)
@@ -177,13 +178,13 @@ func (a *Archive) setAside(base uint32, cause error) error {
 	return nil
 }
 
-// upload is a block and the files that it needs in the store.
+// upload is a block with its pending uploads.
 type upload struct {
 	*entry
 	files marks
 }
 
-// owing returns the blocks that are due as one-block files or forked blocks, in no particular order.
+// owing returns the blocks waiting to be uploaded as one-block files or forked blocks, unordered.
 func (a *Archive) owing() (due []upload) {
 	for e := range a.chain.all() {
 		if files := a.chain.owed(e, a.config.OneBlocks, a.finishing); files != 0 {
@@ -228,7 +229,7 @@ func (a *Archive) uploadBlocks(ctx context.Context) (count int, err error) {
 	if err := cmp.Or(group.Wait(), err); err != nil {
 		return 0, err
 	}
-	if len(due) >= uploadBatch { // after an outage, and not only at the next bundle
+	if len(due) >= uploadBatch { // after an outage, do not wait for the next bundle to sync
 		err = a.Sync()
 	}
 	return len(due), err
@@ -250,8 +251,8 @@ func (a *Archive) uploadBlock(ctx context.Context, s backup.Store, u upload, dat
 	return nil
 }
 
-// putBlockFile returns once a folder of the store has an intact file of a block. If a damaged file has its name, it
-// takes another suffix: blocks are looked up by the beginning of their names.
+// putBlockFile ensures that a store folder has an intact file of a block. If a damaged file has the same name, it uses
+// another suffix, which works because blocks are looked up by prefix.
 func (a *Archive) putBlockFile(ctx context.Context, s backup.Store, folder string, h block.Header, data []byte) error {
 	for suffix := dbin.Suffix(a.config.Suffix); ; suffix += "_again" {
 		name := folder + dbin.OneBlockName(h, suffix)
