@@ -24,10 +24,10 @@ import (
 type Options struct {
 	Store string   // a URL of backup/store, or a folder
 	Env   []string // its credentials
-	// From and To select the bundles that have these blocks and those between. Where one is 0, the store's own first
-	// or last bundle is the limit; otherwise the bundles up to the limit must exist.
+	// From and To select the bundles covering these blocks, all of which must exist. 0 means the store's first or last
+	// bundle.
 	From, To uint32
-	ListOnly bool                  // look only for missing and empty bundles, and read none
+	ListOnly bool                  // only list missing and empty bundles, without reading any
 	Progress func(done, total int) // called after the listing and after each bundle; may be nil
 }
 
@@ -37,12 +37,12 @@ const (
 	Damaged    = "damaged"     // the bundle cannot be decoded
 	Short      = "short"       // it lacks blocks
 	BrokenLink = "broken_link" // a block's parent is not the block before it
-	Unreadable = "unreadable"  // the store has it and cannot deliver it
+	Unreadable = "unreadable"  // the store lists it but cannot deliver it
 
 	UnknownFormat = "unknown_format" // it may be intact, but this program cannot read it
 )
 
-// Problem is something wrong with a range of blocks.
+// Problem describes a problem with a range of blocks.
 type Problem struct {
 	Kind   string `json:"kind"` // missing, damaged, short, broken_link, unreadable or unknown_format
 	First  uint32 `json:"first"`
@@ -85,7 +85,7 @@ func Check(ctx context.Context, o Options) (Report, error) {
 }
 
 func checkStore(ctx context.Context, s backup.Store, o Options) (Report, error) {
-	// The bundle before the range tells whether its first one may begin late.
+	// Include the preceding bundle, to know whether the range's first one may start mid-bundle.
 	from := max(dbin.Base(o.From), 1) - 1
 	listed, err := archive.ListBundles(ctx, s, archive.Range{First: from, Last: cmp.Or(o.To, dbin.MaxNumber)})
 	if err != nil {
@@ -163,7 +163,7 @@ func (c *checker) readAll(ctx context.Context, found []archive.Range) error {
 	return nil
 }
 
-// bundlesAfter yields the bundles after that of a block, up to the block end.
+// bundlesAfter yields the bundles after the one containing number, up to block end.
 func (c *checker) bundlesAfter(number, end uint32) iter.Seq[backup.Object] {
 	return func(yield func(backup.Object) bool) {
 		for base := dbin.Base(number) + dbin.BundleSize; base <= end; base += dbin.BundleSize {
@@ -174,7 +174,7 @@ func (c *checker) bundlesAfter(number, end uint32) iter.Seq[backup.Object] {
 	}
 }
 
-// read examines a bundle of a run that reaches to the block end. Only the store's lowest may begin late.
+// read checks one bundle in a run that ends at block end. Only the store's lowest bundle may start mid-bundle.
 func (c *checker) read(ctx context.Context, number, end uint32, lowest bool) error {
 	first, last := dbin.Bounds(number)
 	data, err := c.files.Get(ctx, c.listed.File(number), c.bundlesAfter(number, end))

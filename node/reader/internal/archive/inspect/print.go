@@ -24,7 +24,7 @@ type Summary struct {
 	Parent       string    `json:"parent"`
 	LIB          uint32    `json:"lib"`
 	Time         time.Time `json:"time"`
-	Producer     string    `json:"producer"`     // as in the file: escape it for a terminal
+	Producer     string    `json:"producer"`     // unsanitized: escape it for a terminal
 	Transactions int       `json:"transactions"` // without onblock
 }
 
@@ -96,7 +96,7 @@ func eachBytesField(data []byte, visit func(protowire.Number, []byte)) error {
 	return nil
 }
 
-// Print writes a file's blocks as protobuf JSON, one a line: those with the given numbers, or all if there are none.
+// Print writes a file's blocks as protobuf JSON, one per line: those with the given numbers, or all if none are given.
 func Print(w io.Writer, r io.Reader, numbers []uint32) error {
 	var line []byte
 	var first, last uint32
