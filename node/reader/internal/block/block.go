@@ -18,7 +18,7 @@ const (
 	First = 2
 )
 
-// ErrTooLarge means that no file can hold a block.
+// ErrTooLarge means that a block exceeds the file format's size limit.
 var ErrTooLarge = errors.New("the block is too large for a block file")
 
 // ID is a block's id. Its first four bytes are the block's number.

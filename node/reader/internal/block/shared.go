@@ -5,11 +5,10 @@ import (
 	"weak"
 )
 
-// Large is the size from which it pays to share a block's bytes among clients.
+// Large is the minimum block size that is worth sharing among clients.
 const Large = 256 << 10
 
-// Shared gives one copy of a value to all who need it at the same time, and keeps none for later. The zero Shared is
-// ready for use.
+// Shared gives concurrent users a single copy of a value, without retaining it. The zero Shared is ready for use.
 type Shared[T any] struct {
 	mu    sync.Mutex
 	value weak.Pointer[T]

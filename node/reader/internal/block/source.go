@@ -16,28 +16,28 @@ var (
 // Span is the part of the chain that a Source has. All fields are zero until it has a block.
 type Span struct {
 	First uint32 // the lowest block
-	Final Header // the last irreversible block; zero while none of the Source's blocks is
+	Final Header // the last irreversible block; zero if the Source has none
 	Head  Header
 
-	// Earliest is not 0 if the blocks from there up to First may still turn up.
+	// Earliest, if nonzero, means that the blocks from there to First may still arrive.
 	Earliest uint32
 	// Searching means that they may be in a store that has not answered yet. Otherwise they are a gap.
 	Searching bool
 }
 
-// Pending reports whether a request for the blocks from a number on could begin before First once more is known.
+// Pending reports whether a request starting at from might later be served from before First.
 func (s Span) Pending(from uint32) bool { return s.Earliest != 0 && from < s.First }
 
-// Source is a chain of blocks that grows and forks. It is safe for concurrent use. An error other than ErrNotFound and
-// ErrGap leaves open whether the block exists.
+// Source is a chain of blocks that grows and forks. It is safe for concurrent use. Errors other than ErrNotFound and
+// ErrGap do not say whether the block exists.
 type Source interface {
-	// Span returns the present span, and a channel that is closed at the next change or when a gap is filled.
+	// Span returns the current span, and a channel that is closed at the next change or when a gap is filled.
 	Span() (Span, <-chan struct{})
 	// ByNumber returns a block of the head's branch. The branch can change between two calls: compare Parent.
 	ByNumber(ctx context.Context, number uint32) (*Block, error)
-	// ByID returns a block of any branch, also of a lost one.
+	// ByID returns a block of any branch, including lost forks.
 	ByID(ctx context.Context, id ID) (*Block, error)
-	// Final yields the irreversible blocks in order, from a number to the one that was Span's Final at the call. It
-	// reads each bundle once, and ends after an error.
+	// Final yields the irreversible blocks in order, from a number up to Span's Final at the time of the call. It reads
+	// each bundle once, and ends after an error.
 	Final(ctx context.Context, from uint32) iter.Seq2[*Block, error]
 }
