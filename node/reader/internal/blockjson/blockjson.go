@@ -35,7 +35,7 @@ type value struct {
 
 type encoder struct {
 	out    []byte
-	values []value // a stack, with the values of each message that is being written
+	values []value // a stack of the values of the open messages
 }
 
 func (e *encoder) message(m message, data []byte, depth int) error {

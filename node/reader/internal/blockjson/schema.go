@@ -9,7 +9,7 @@ import (
 	"roundtable/node/reader/internal/pb/antelope"
 )
 
-// message has a message's fields, indexed by number.
+// message holds a message's fields, indexed by number.
 type message []*field
 
 // field returns nil for an unknown number.
@@ -20,7 +20,7 @@ func (m message) field(number protowire.Number) *field {
 	return m[number]
 }
 
-// field has what the encoder needs of a descriptor, whose methods are too slow to call for every value.
+// field caches data from a descriptor, whose methods are too slow to call for every value.
 type field struct {
 	number   protowire.Number
 	key      string // with quotes and colon
