@@ -13,7 +13,7 @@ import (
 	"roundtable/security"
 )
 
-// admit is authorize, and notes which tokens are in use.
+// admit authorizes a client and records the use of its token.
 func (c *child) admit(client firehose.Credentials) error {
 	if err := authorize(c.job.Load(), client, time.Now()); err != nil {
 		return err

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// memberServerName is what readers ask each other for in a handshake. They then get the member's certificate, which
-	// they can verify, even where clients get another one.
+	// memberServerName is the TLS server name that readers use with each other. It selects the member's certificate,
+	// which they can verify, even if clients get a different one.
 	memberServerName = "member.roundtable.invalid"
 	// reloadEvery limits how often handshakes cause the files to be read.
 	reloadEvery = time.Second
@@ -29,7 +29,7 @@ type certificates struct {
 	member  *security.CertManager // nil in a cluster without TLS
 	public  *tls.Certificate      // nil unless the job has a certificate for clients
 	loaded  time.Time             // zero until all files have been usable
-	problem string                // the last one that was logged
+	problem string                // the last logged error
 }
 
 // load returns the current certificates. If the files have become unusable, as in the middle of a renewal, the last

@@ -7,15 +7,15 @@ import (
 	"roundtable/security"
 )
 
-// Job is one line of JSON on the child's stdin. The manager sends it again when the fields of the last group change.
-// All others are read only from the first line.
+// Job is one line of JSON on the child's stdin. The manager resends it when the last group of fields changes; the other
+// fields are read only from the first line.
 type Job struct {
 	Dir      string // the reader's own folder, HOME/reader
 	Member   string
 	LogLevel slog.Level
 
 	Store          string // a URL of package store
-	EnvFile        string // with the store's credentials; may be empty
+	EnvFile        string // holds the store's credentials; may be empty
 	StartBlock     uint32
 	StopBlock      uint32 // 0: none
 	OneBlocks      bool   // upload one-block files too
@@ -26,7 +26,8 @@ type Job struct {
 	MaxStreams int  // 0: the server's default
 	Open       bool // clients need no credentials
 
-	// Identity is the member's certificate, by which readers know each other. It is zero in a cluster without TLS.
+	// Identity is the member's certificate, which readers use to authenticate each other. It is zero without cluster
+	// TLS.
 	Identity security.Files
 	// TLS is whether clients must use TLS. They see Cert if it is set, and otherwise the member's certificate.
 	TLS       bool
@@ -34,8 +35,8 @@ type Job struct {
 
 	ChainID     string               // empty until the cluster knows it
 	Tokens      map[string]fsm.Token // by id
-	TokensKnown bool                 // Tokens is complete; until then a client with an unknown one is told to retry
+	TokensKnown bool                 // Tokens is complete; until then unknown tokens are told to retry
 	Admitted    map[string]int64     // fsm.State.Admitted, by member
-	Removed     []string             // members whose certificates no longer count
+	Removed     []string             // members whose certificates are no longer accepted
 	Peers       map[string]string    // the gRPC addresses of the other readers, by member
 }

@@ -134,7 +134,7 @@ func (l *mixedListener) Close() error {
 	return l.Listener.Close()
 }
 
-// peekedConn returns the bytes that were peeked at before the rest.
+// peekedConn replays the peeked bytes before the rest.
 type peekedConn struct {
 	net.Conn
 	reader *bufio.Reader

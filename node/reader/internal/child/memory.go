@@ -8,8 +8,8 @@ import (
 	"roundtable/clock"
 )
 
-// The heap may grow by this many bytes or this share between two collections, whichever is more. Go's default of 100%
-// would double the memory of a chain's ABIs, and collect all the time while a small heap serves history.
+// The heap may grow by this many bytes or this percentage between collections, whichever is more. Go's default of 100%
+// would double the memory for a chain's ABIs, and collect constantly while a small heap serves history.
 const (
 	minHeapGrowth = 32 << 20
 	minGCPercent  = 30
@@ -17,7 +17,7 @@ const (
 
 // PaceCollections adapts the garbage collector to the size of the heap until ctx ends.
 func PaceCollections(ctx context.Context) {
-	const smallestHeap = 4 << 20 // Go's own minimum, which it also multiplies
+	const smallestHeap = 4 << 20 // Go's minimum heap, which also scales with GOGC
 	live, percent := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}, 0
 	for ok := true; ok; ok = clock.Sleep(ctx, reportEvery/5) == nil {
 		metrics.Read(live)

@@ -17,7 +17,7 @@ import (
 	"roundtable/node/reader/internal/firehose"
 )
 
-// The pause between two attempts to fill gaps grows while they fail.
+// Backoff between failed attempts to fill gaps.
 const (
 	firstFillPause = 500 * time.Millisecond
 	lastFillPause  = 10 * time.Second
@@ -40,7 +40,7 @@ func (c *child) fillGaps(ctx context.Context) {
 	}
 }
 
-// fillFromAll asks each reader for what is still missing. If a gap remains, it returns the last problem with each.
+// fillFromAll asks each reader for the missing blocks. If a gap remains, it returns each reader's last error.
 func (c *child) fillFromAll(ctx context.Context) (problems []string) {
 	peers := c.job.Load().Peers
 	for _, peer := range slices.Sorted(maps.Keys(peers)) {
@@ -73,7 +73,7 @@ func (c *child) fill(ctx context.Context, peer, address string, gap archive.Rang
 		if err := c.archive.Fill(b); err != nil {
 			return err
 		}
-		// Stopping the node, which bounds the spool otherwise, would not stop these blocks.
+		// The spool is normally bounded by stopping the node, which would not stop these blocks.
 		if err := c.archive.Throttle(ctx); err != nil {
 			return err
 		}

@@ -25,15 +25,15 @@ import (
 )
 
 const (
-	retryEvery  = 2 * time.Second        // of what only an operator or another process can repair
-	reportEvery = 250 * time.Millisecond // the status
+	retryEvery  = 2 * time.Second        // for errors that only an operator or another process can fix
+	reportEvery = 250 * time.Millisecond // status report interval
 
-	// Clients get this long to take their last blocks. After an ordinary stop they can resume later.
+	// How long clients get to receive their last blocks. After an ordinary stop they can resume later.
 	drainAtStop      = 2 * time.Second
 	drainAtStopBlock = time.Minute
 )
 
-// child is the process. Its parts are set before opened, and not changed afterwards.
+// child is the reader process. Its components are assigned before opened is set, and never change afterwards.
 type child struct {
 	job             atomic.Pointer[Job]
 	log             *slog.Logger
@@ -47,12 +47,12 @@ type child struct {
 	certificates *certificates
 	tokens       tokenuse.Log
 
-	mu  sync.Mutex                // for changing own
-	own notify.Value[wire.Reader] // the part of the status with state, errors and address
+	mu  sync.Mutex                // serializes updates of own
+	own notify.Value[wire.Reader] // the status fields for state, errors and address
 }
 
-// Run reads a Job from each line of stdin, and writes a wire.Reader on each line of stdout and its log on stderr. It
-// stops in order when stdin or ctx ends.
+// Run reads one Job per line from stdin, writes one wire.Reader per line to stdout, and logs to stderr. It shuts down
+// cleanly when stdin or ctx ends.
 func Run(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) error {
 	return new(child).run(ctx, stdin, stdout, stderr)
 }
@@ -90,7 +90,7 @@ func (c *child) run(ctx context.Context, stdin io.Reader, stdout, stderr io.Writ
 	return c.archive.Close()
 }
 
-// spawn runs the functions concurrently. The returned one stops them and waits for them, and may be called again.
+// spawn runs the functions concurrently. stop cancels and waits for them, and may be called repeatedly.
 func spawn(ctx context.Context, functions ...func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -103,7 +103,7 @@ func spawn(ctx context.Context, functions ...func(context.Context)) (stop func()
 	}
 }
 
-// receiveJobs takes over the manager's updates until stdin ends.
+// receiveJobs applies the manager's updates until stdin ends.
 func (c *child) receiveJobs(jobs *json.Decoder) {
 	for {
 		var update Job

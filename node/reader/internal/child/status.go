@@ -17,7 +17,7 @@ import (
 	"roundtable/node/reader/internal/firehose"
 )
 
-// report writes the status until ctx ends, and once more then. A change of state is reported at once.
+// report writes the status periodically, on every state change, and one last time when ctx ends.
 func (c *child) report(ctx context.Context, stdout io.Writer) {
 	out := json.NewEncoder(stdout)
 	for {
@@ -35,7 +35,7 @@ func (c *child) report(ctx context.Context, stdout io.Writer) {
 	}
 }
 
-// status completes the child's own part of the status.
+// status adds the components' status to the child's own.
 func (c *child) status(s wire.Reader) wire.Reader {
 	job := c.job.Load()
 	s.Store, s.StartBlock, s.StopBlock, s.TLS = store.Mask(job.Store), job.StartBlock, job.StopBlock, job.TLS
@@ -47,7 +47,7 @@ func (c *child) status(s wire.Reader) wire.Reader {
 	reading := c.follower.Status()
 	s.BacklogBytes = reading.Backlog
 	s.Counters.Lines, s.Counters.Bytes, s.Counters.Blocks = reading.Lines, reading.Bytes, reading.Blocks
-	if s.State == wire.ReaderRunning { // later, the lines no longer matter
+	if s.State == wire.ReaderRunning { // in later states the input no longer matters
 		if s.NeedsNodeRestart = reading.NeedsRestart; reading.Failure != nil {
 			s.State, s.Error, s.Hint = wire.ReaderFailed, reading.Failure.Text, reading.Failure.Hint
 		}
