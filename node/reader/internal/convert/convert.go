@@ -16,7 +16,7 @@ const (
 	progressEvery = 200 * time.Millisecond
 	// readAhead is how many blocks the decoder may be ahead of the outputs, which work in parallel with it.
 	readAhead = 8
-	// throttleEvery is the number of blocks after which reading waits for a store that is behind.
+	// throttleEvery is the interval, in blocks, at which reading waits for a lagging store.
 	throttleEvery = 100
 )
 
@@ -34,8 +34,8 @@ type Options struct {
 	Suffix    string
 	OneBlocks bool
 
-	// Grace is how long reading goes on after the context has ended. Ctrl-C also reaches the nodeos at the other end
-	// of a pipe, which never repeats the blocks that it prints while it stops.
+	// Grace is how long reading continues after the context ends. Ctrl-C also reaches a nodeos at the other end of a
+	// pipe, which never repeats the blocks that it prints while stopping.
 	Grace time.Duration
 	// Progress, if set, is called several times a second, on the caller's goroutine.
 	Progress func(Summary)
@@ -43,7 +43,7 @@ type Options struct {
 
 // Summary describes a conversion so far. A block number of 0 means none.
 type Summary struct {
-	Lines, Bytes int64  // of the input, unpacked
+	Lines, Bytes int64  // of the decompressed input
 	Blocks       int64  // between Start and Stop, including repeated ones and those of lost forks
 	First, Last  uint32 // the lowest and the highest of them
 	Final        uint32 // the last irreversible one
@@ -79,8 +79,8 @@ type conversion struct {
 	chain   finality // without a store
 }
 
-// Run converts to the end of the input, or until the stop block is irreversible or ctx ends. The blocks before an
-// error are written too. A Read that is blocked then stays behind until the caller closes r or exits.
+// Run converts until the input ends, the stop block is irreversible or ctx ends. Blocks before an error are still
+// written. A blocked Read may outlive the call, until the caller closes r or exits.
 func Run(ctx context.Context, r io.Reader, o Options) (Summary, error) {
 	c := &conversion{Options: o, text: textOutput{json: o.JSON, fire: o.Fire}}
 	if o.Store != "" {
@@ -238,8 +238,8 @@ func (c *conversion) checkResult() error {
 	return nil
 }
 
-// checkBundles fails unless the whole bundles of a range are stored, and completes those that it shares with the ranges
-// next to it.
+// checkBundles fails unless all complete bundles of the range are stored, and joins those shared with neighboring
+// ranges.
 func (c *conversion) checkBundles(ctx context.Context) error {
 	if last := max(dbin.Base(c.Stop+1), 1) - 1; c.Stop != 0 && c.summary.Final < last && last >= c.Start {
 		return errorf("run this again, and let nodeos run until the stop block is irreversible",

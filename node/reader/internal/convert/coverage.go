@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// span is the blocks from first to last, both included.
+// span is the blocks from first to last, inclusive.
 type span struct{ first, last uint32 }
 
 func (s span) String() string {
@@ -16,7 +16,7 @@ func (s span) String() string {
 	return fmt.Sprintf("blocks %d to %d", s.first, s.last)
 }
 
-// within reports whether some of the span is between start and stop. A stop of 0 is no limit.
+// within reports whether the span overlaps start..stop. A stop of 0 means no limit.
 func (s span) within(start, stop uint32) bool {
 	return s.last >= start && (stop == 0 || s.first <= stop)
 }
@@ -33,7 +33,7 @@ func listSpans(spans []span) string {
 	return strings.Join(parts, ", ")
 }
 
-// coverage tracks which block numbers the input has had.
+// coverage tracks the block numbers seen in the input.
 type coverage struct {
 	all  span   // from the lowest to the highest
 	gaps []span // ascending

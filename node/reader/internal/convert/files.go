@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	storePatience = 2 * time.Minute  // with a store that keeps failing
-	lastUploads   = 30 * time.Second // after an interrupt
+	storePatience = 2 * time.Minute  // how long to retry a failing store
+	lastUploads   = 30 * time.Second // upload time allowed after an interrupt
 	probePatience = 5 * time.Second
 
-	// stateFolder is the archive's, inside a work folder that may have other files.
+	// stateFolder holds the archive, inside a work folder that may contain other files.
 	stateFolder = "reader-state"
 )
 
@@ -29,7 +29,7 @@ const (
 type fileOutput struct {
 	archive *archive.Archive
 	dir     string
-	earlier span // the final blocks of earlier runs with dir
+	earlier span // the final blocks that earlier runs left in dir
 	close   func()
 }
 
@@ -53,7 +53,7 @@ func openFiles(ctx context.Context, o Options) (*fileOutput, error) {
 func start(a *archive.Archive) func() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var uploads sync.WaitGroup
-	uploads.Go(func() { _ = a.Run(ctx) }) // its errors show in Status, and come from Finish
+	uploads.Go(func() { _ = a.Run(ctx) }) // Status and Finish report its errors
 	return sync.OnceFunc(func() {
 		cancel()
 		uploads.Wait()
@@ -61,7 +61,7 @@ func start(a *archive.Archive) func() {
 	})
 }
 
-// probe finds a mistyped store before any input is consumed. The archive would wait for it.
+// probe detects a mistyped store URL before any input is consumed; the archive would just keep retrying.
 func probe(ctx context.Context, o Options) error {
 	bucket, err := store.Open(ctx, o.Store, store.Options{Env: o.Env, Patience: probePatience})
 	if err != nil {
@@ -85,7 +85,7 @@ func (f *fileOutput) append(b *block.Block) error {
 	return err
 }
 
-// throttle waits while too much has not been uploaded.
+// throttle waits while the upload backlog is too large.
 func (f *fileOutput) throttle(ctx context.Context) error {
 	if err := f.archive.Throttle(ctx); err != nil && ctx.Err() == nil {
 		return f.uploadError(err)
@@ -93,7 +93,7 @@ func (f *fileOutput) throttle(ctx context.Context) error {
 	return nil
 }
 
-// finish uploads everything. After ctx has ended it goes on for a limited time.
+// finish uploads everything, continuing for a limited time after ctx ends.
 func (f *fileOutput) finish(ctx context.Context) error {
 	limited, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
@@ -129,7 +129,7 @@ func (f *fileOutput) gaps() []span {
 	return gaps
 }
 
-// discard deletes the state of a run that is complete, so that the next one can have any range.
+// discard deletes a completed run's state, so that the next run can use any range.
 func (f *fileOutput) discard() error {
 	f.close()
 	err := os.RemoveAll(filepath.Join(f.dir, stateFolder))

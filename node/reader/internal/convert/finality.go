@@ -6,13 +6,13 @@ import (
 	"roundtable/node/reader/internal/block"
 )
 
-// finality notices an input that changes to another chain. Where files are written, the archive does that.
+// finality detects an input that switches to another chain. When writing files, the archive does this instead.
 type finality struct {
-	branch []block.ID // the last block and its ancestors, from its last irreversible one if the input had that
+	branch []block.ID // the last block and its ancestors, back to its LIB if seen
 	final  block.ID   // the highest irreversible block so far
 }
 
-// add returns an error if the block makes another one irreversible in the place of final.
+// add returns an error if the block finalizes a different block at the height of f.final.
 func (f *finality) add(h block.Header) error {
 	if i, ok := f.index(h.Parent.Number()); ok && f.branch[i] == h.Parent {
 		f.branch = append(f.branch[:i+1], h.ID)

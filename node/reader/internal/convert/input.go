@@ -20,7 +20,7 @@ const (
 	linePrefix = "DMLOG "
 )
 
-// item is a block, or without one the end of the input.
+// item carries a block, or marks the end of the input if block is nil.
 type item struct {
 	block        *block.Block
 	lines, bytes int64 // read so far
@@ -98,13 +98,13 @@ func (in *input) decode(r io.Reader) item {
 	}
 }
 
-// tornLine is the incomplete last line of a killed nodeos, to which the next one has appended its first.
+// tornLine is a killed nodeos' incomplete last line, joined to the next process's first line.
 type tornLine struct {
 	number    int64 // 0: none since the last block
 	restarted bool  // a version line has followed; without one, the input is just damaged
 }
 
-// mend returns the line without any torn one before it. No field of deep mind can contain the prefix.
+// mend strips a torn line from the start of line. No deep-mind field can contain the prefix.
 func (t *tornLine) mend(line []byte, number int64) []byte {
 	if isDeepMind(line) {
 		if i := bytes.Index(line[1:], []byte(linePrefix)); i >= 0 {
