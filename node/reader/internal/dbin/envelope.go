@@ -23,7 +23,7 @@ const (
 	legacyAntelope                      = 1
 )
 
-// appendEnvelope appends a block's sf.bstream.v1.Block without its last bytes, which are the payload.
+// appendEnvelope appends a block's sf.bstream.v1.Block up to its trailing payload bytes.
 func appendEnvelope(dst []byte, b *block.Block) []byte {
 	dst = appendVarint(dst, field.Envelope_Number, uint64(b.Number()))
 	dst = hex.AppendEncode(appendLength(dst, field.Envelope_Id, 2*len(b.ID)), b.ID[:])
@@ -55,7 +55,7 @@ func appendLength(dst []byte, n protowire.Number, length int) []byte {
 	return protowire.AppendVarint(protowire.AppendTag(dst, n, protowire.BytesType), uint64(length))
 }
 
-// message has the last value of each field that an envelope uses.
+// message holds the last value of each field that an envelope uses.
 type message [field.Envelope_Payload + 1]struct {
 	varint uint64
 	bytes  []byte
@@ -84,7 +84,7 @@ func (m *message) parse(data []byte) error {
 	return nil
 }
 
-// parseEnvelope decodes an sf.bstream.v1.Block. The payload is a part of data.
+// parseEnvelope decodes an sf.bstream.v1.Block. The payload aliases data.
 func parseEnvelope(data []byte) (*block.Block, error) {
 	var m, stamp, payload message
 	if err := m.parse(data); err != nil {

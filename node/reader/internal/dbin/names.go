@@ -63,12 +63,12 @@ func ParseOneBlockName(name string) (number uint32, suffix string, ok bool) {
 	return uint32(n), parts[len(parts)-1], ok && err == nil && len(parts) == 5
 }
 
-// OneBlockPrefix returns how the names of a block's one-block files begin, whoever wrote them.
+// OneBlockPrefix returns the name prefix of a block's one-block files, for any writer.
 func OneBlockPrefix(id block.ID) string { return fmt.Sprintf("%010d-%s-", id.Number(), shortID(id)) }
 
 func shortID(id block.ID) string { return id.String()[2*len(id)-16:] }
 
-// Suffix makes a name fit to end a one-block file's name: the ecosystem's merger panics on a dash there.
+// Suffix sanitizes a name for use as a one-block file's suffix: the ecosystem's merger panics on a dash there.
 func Suffix(name string) string {
 	return strings.Map(func(r rune) rune {
 		if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' {

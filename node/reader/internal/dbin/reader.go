@@ -14,7 +14,7 @@ import (
 	"roundtable/node/reader/internal/block"
 )
 
-// What can be wrong with a file's content. Other errors are those of the underlying reader.
+// Errors about a file's content. All others come from the underlying reader.
 var (
 	ErrDamaged = errors.New("damaged block file")
 	ErrShort   = errors.New("incomplete bundle")
@@ -32,7 +32,7 @@ const (
 	legacyContent = "EOS01"
 )
 
-// Decoder reads one file after another, and keeps its buffers in between. The zero Decoder is ready for use.
+// Decoder reads files sequentially, reusing its buffers. The zero Decoder is ready for use.
 type Decoder struct {
 	Reuse bool // a payload is valid only until the next block
 
@@ -69,7 +69,7 @@ func (d *Decoder) Blocks(r io.Reader) iter.Seq2[*block.Block, error] {
 }
 
 // Bundle is Blocks for the bundle that a block belongs to. It checks that the blocks form a chain up to the bundle's
-// last. They may begin late, as in the first bundle of a store that starts in the middle of a chain.
+// last. They may start mid-bundle, as in a store that starts in the middle of a chain.
 func (d *Decoder) Bundle(r io.Reader, number uint32) iter.Seq2[*block.Block, error] {
 	first, last := Bounds(number)
 	return func(yield func(*block.Block, error) bool) {
@@ -112,7 +112,7 @@ func IsBad(err error) bool {
 	return errors.Is(err, ErrDamaged) || errors.Is(err, ErrShort) || errors.Is(err, ErrLink) || errors.Is(err, ErrFormat)
 }
 
-// watchedReader tells a failing disk from a damaged file.
+// watchedReader distinguishes a failing disk from a damaged file.
 type watchedReader struct {
 	io.Reader
 	err error
@@ -143,7 +143,7 @@ func (d *Decoder) readFile(source io.Reader, yield func(*block.Block) bool) erro
 		if err := d.zstd.Reset(r); err != nil {
 			return err
 		}
-		defer func() { _ = d.zstd.Reset(nil) }() // lets go of the file
+		defer func() { _ = d.zstd.Reset(nil) }() // releases the file
 		r = d.zstd
 	}
 	if err := readHeader(r); err != nil {
