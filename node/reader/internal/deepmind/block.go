@@ -20,7 +20,7 @@ type openBlock struct {
 	pending      operations // of the transaction whose trace comes next
 	limits       protobuf.Writer
 	implicit     transactionOps
-	traces       protobuf.Writer // the fields of each trace, without those that come from the block's header
+	traces       protobuf.Writer // each trace's fields, except those from the block's header
 	traceEnds    []traceEnd
 	actions      uint64
 	inputActions uint64
@@ -176,7 +176,7 @@ func (d *Decoder) accept(w *words, header block.Header) *block.Block {
 	return &block.Block{Header: header, Payload: payload}
 }
 
-// assemble returns the encoded block in memory of its own.
+// assemble returns the encoded block in a new buffer.
 func (b *openBlock) assemble(header block.Header) []byte {
 	b.shared.Reset()
 	b.shared.Uint(field.TransactionTrace_BlockNum, uint64(b.number))

@@ -13,8 +13,8 @@ const (
 
 	// The other limits apply to an ABI's weight: its size plus the memory that it takes when parsed.
 	cacheWeight = 64 << 20
-	// blockWeight and transactionWeight limit how much a block can have parsed, whatever the cache holds. Each
-	// transaction brings an allowance of its own, so that a hostile one cannot take the JSON from those after it.
+	// blockWeight and transactionWeight limit the ABIs that a block may parse, regardless of the cache. Each
+	// transaction adds its own allowance, so that a hostile one cannot deprive later ones of their JSON.
 	blockWeight       = 32 << 20
 	transactionWeight = 512 << 10
 )
@@ -25,14 +25,14 @@ type contract struct {
 	weight int                   // 0 until it has been parsed
 	broken bool
 
-	// asNodeos is the same ABI as nodeos reads it, for data that Firehose's dialect cannot decode. It is made when it
-	// is first needed, and has no such twin itself.
+	// asNodeos is the same ABI parsed as nodeos does, for data that Firehose's dialect cannot decode. It is created on
+	// demand, with plain set and no asNodeos of its own.
 	asNodeos *contract
 	plain    bool
 
 	parsed *abi.ABI      // nil unless it is in the cache
 	entry  *list.Element // likewise
-	round  uint64        // the last in which it was paid for
+	round  uint64        // the last round in which it was charged
 }
 
 // newContract returns nil for an empty ABI.
@@ -50,12 +50,12 @@ func (k *contract) nodeos() *contract {
 	return k.asNodeos
 }
 
-// cache keeps the parsed ABIs that were used last.
+// cache is an LRU cache of parsed ABIs.
 //
-// Without a limit, a few bytes of actions could make it parse large ABIs over and over. But what the limit refuses must
-// not depend on what the cache holds, which differs between readers. So each block pays for every ABI that it uses,
-// parsed already or not, and once paid for, an ABI stays until the end of the round. A round ends with the block, or
-// when its ABIs would not fit into the cache.
+// Without a limit, a few bytes of actions could make it parse large ABIs over and over. But the limit must not depend
+// on the cache's contents, which differ between readers. So each block is charged for every ABI that it uses, cached or
+// not, and a charged ABI stays cached until the end of the round. A round ends with the block, or when its ABIs would
+// overflow the cache.
 type cache struct {
 	recent list.List // of *contract, newest first
 	weight int
@@ -71,7 +71,7 @@ func (c *cache) startBlock() {
 
 func (c *cache) startRound() { c.round, c.paid = c.round+1, 0 }
 
-// get returns the parsed ABI, or nil if it is missing, broken, or more than the block can afford.
+// get returns the parsed ABI, or nil if it is missing, broken, or over the block's budget.
 func (c *cache) get(k *contract) *abi.ABI {
 	if k == nil {
 		return nil
@@ -81,7 +81,7 @@ func (c *cache) get(k *contract) *abi.ABI {
 	}
 	parsed := k.parsed
 	if k.weight == 0 {
-		parsed = k.parse() // once for each ABI in the input, which is paid for by its size
+		parsed = k.parse() // once per ABI, so the input size bounds this cost
 	}
 	if k.broken || int64(k.weight) > min(c.credit, blockWeight) {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"unique"
 )
 
-// Catalog has the ABIs that saved states refer to. They are kept apart, each as a length and its bytes, so that each is
+// Catalog holds the ABIs that saved states refer to. They are stored separately, length-prefixed, so that each is
 // written only once. The zero Catalog is empty.
 type Catalog struct {
 	abis    []unique.Handle[string]
@@ -19,7 +19,7 @@ type Catalog struct {
 	size, usedSize int
 }
 
-// ReadCatalog reads what Save has appended to its abis.
+// ReadCatalog reads the data that Save wrote to its abis writer.
 func ReadCatalog(r io.Reader) (*Catalog, error) {
 	c, in := new(Catalog), bufio.NewReader(r)
 	for buffer := make([]byte, maxABI); ; {

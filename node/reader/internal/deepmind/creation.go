@@ -23,11 +23,11 @@ var errCreations = errors.New("the CREATION_OP lines do not match the actions: l
 // creation is an action of the transaction itself, or one that another action has created.
 type creation struct {
 	kind    creationKind
-	creator uint32 // its creator's place in the order of execution; for a root, its own
+	creator uint32 // the creator's index in execution order; for a root, its own
 
 	// Set by creationTree.
 	executed uint32
-	children span // of the list of creations
+	children span // indexes into the list of creations
 }
 
 // readCreation reads: kind action.
@@ -48,8 +48,8 @@ func readCreation(w *words) (c creation) {
 	return c
 }
 
-// creationTree works out which action created which, by going through the order in which nodeos executes them. It
-// uses stacks instead of recursion, because the input decides the depth.
+// creationTree determines which action created which, by simulating nodeos' execution order. It uses stacks instead of
+// recursion, because the input controls the depth.
 type creationTree struct {
 	nodes    []creation
 	next     int    // the first node whose creator has not been executed
@@ -78,8 +78,8 @@ func (t *creationTree) write(out *protobuf.Writer, creations []creation) error {
 	return nil
 }
 
-// executeNext executes the action on top of the stack and all its notifications. What these create is executed next:
-// first the context-free actions, then the others.
+// executeNext executes the action on top of the stack and all its notifications. The actions they create run next,
+// context-free ones first.
 func (t *creationTree) executeNext() {
 	top, first := len(t.waiting)-1, t.next
 	t.notified, t.waiting = append(t.notified[:0], t.waiting[top]), t.waiting[:top]

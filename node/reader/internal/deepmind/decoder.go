@@ -13,7 +13,7 @@ const prefix = "DMLOG "
 var errNoVersion = errors.New("no DEEP_MIND_VERSION line came before: the input must begin with a start of nodeos, " +
 	"which prints the version and the ABIs")
 
-// Decoder collects the lines of one block after another. It is not safe for concurrent use.
+// Decoder assembles deep-mind lines into blocks. It is not safe for concurrent use.
 type Decoder struct {
 	versioned bool     // a supported version line was seen
 	head      uint32   // the block that nodeos builds on; 0 if unknown

@@ -6,7 +6,7 @@ import (
 	"roundtable/node/reader/internal/unpack"
 )
 
-// contracts has the accounts that have an ABI.
+// contracts maps accounts to their ABIs.
 type contracts map[unpack.Name]*contract
 
 func (all contracts) set(account unpack.Name, c *contract) {
@@ -17,11 +17,11 @@ func (all contracts) set(account unpack.Name, c *contract) {
 	}
 }
 
-// history has the ABIs in force, and can take back the changes of reversible blocks.
+// history holds the current ABIs, and can undo the changes of reversible blocks.
 type history struct {
 	current contracts
 	changes []change // oldest first
-	settled uint32   // the last block with a change that can no longer be taken back
+	settled uint32   // the last block with an irreversible change
 	cache   cache
 }
 
@@ -45,7 +45,7 @@ func (h *history) apply(block uint32, data []byte) {
 	h.current.set(account, newContract(raw))
 }
 
-// undoTo takes back all changes but the first count.
+// undoTo undoes all but the first count changes.
 func (h *history) undoTo(count int) {
 	for _, c := range slices.Backward(h.changes[count:]) {
 		h.cache.drop(h.current[c.account])
@@ -54,7 +54,7 @@ func (h *history) undoTo(count int) {
 	h.changes = slices.Delete(h.changes, count, len(h.changes))
 }
 
-// undoFrom takes back the changes of a block and of all later ones.
+// undoFrom undoes the changes of a block and all later ones.
 func (h *history) undoFrom(block uint32) { h.undoTo(h.countUpTo(block - 1)) }
 
 // settle forgets the ABIs that were replaced in irreversible blocks.
@@ -79,8 +79,8 @@ func (h *history) countUpTo(block uint32) int {
 	return count
 }
 
-// restart takes the ABIs from a start of nodeos. That node may have reversible blocks, so the changes that lead up to
-// its head are kept, unless there is a gap between that head and the last block seen.
+// restart loads the ABIs that nodeos dumps at startup. That node may have reversible blocks, so the changes leading up
+// to its head are kept, unless there is a gap between that head and the last block seen.
 func (h *history) restart(d *dump, last uint32) {
 	if d.head > last || d.head < h.settled {
 		h.changes, h.settled = nil, 0

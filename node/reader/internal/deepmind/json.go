@@ -8,9 +8,9 @@ import (
 	"roundtable/node/reader/internal/unpack"
 )
 
-// Limits on the JSON of a block, in bytes. A failed conversion counts with the work that it took. Each value brings an
-// allowance that is enough for ordinary data, so that a hostile transaction cannot take the JSON from those after it.
-// The allowance comes from the data and not from the lines, whose length differs between nodes.
+// Limits on the JSON of a block, in bytes. A failed conversion is charged for its work. Each value adds an allowance
+// that covers ordinary data, so that a hostile transaction cannot deprive later ones of their JSON. The allowance is
+// based on the data, not on the lines, whose length differs between nodes.
 const (
 	blockJSON    = 4 << 20
 	valueJSON    = 512
@@ -45,12 +45,12 @@ var tokenTransfer = func() abi.Type {
 	return t
 }()
 
-// abis converts the data of contracts to JSON by the ABIs in force. Anyone can publish an ABI, so nothing here is an
-// error: data that cannot be converted within the limits has no JSON.
+// abis converts contract data to JSON using the current ABIs. Anyone can publish an ABI, so nothing here is an error:
+// data that cannot be converted within the limits has no JSON.
 type abis struct {
 	history
 	credit, spent int64
-	name          [maxNameLength]byte // of the action at hand
+	name          [maxNameLength]byte // scratch for the current action's name
 	actionJSON    unpack.ActionJSON   // appendAction, bound once because binding allocates
 }
 
@@ -59,7 +59,7 @@ func (a *abis) startBlock() {
 	a.credit, a.spent = blockJSON, 0
 }
 
-// startTransaction returns the argument of undoTo that takes back the transaction's changes.
+// startTransaction returns a mark for undoing the transaction's changes with undoTo.
 func (a *abis) startTransaction() (mark int) {
 	a.cache.credit += transactionWeight
 	return len(a.changes)
@@ -86,7 +86,7 @@ func (a *abis) writeJSON(out *protobuf.Writer, f protobuf.Field, account unpack.
 	}
 }
 
-// appendData appends the JSON that Firehose gives for data or, where that has none, the JSON that nodeos gives.
+// appendData appends Firehose's JSON for data, falling back to nodeos' JSON if there is none.
 func (a *abis) appendData(dst []byte, account unpack.Name, find lookup, name, data []byte) []byte {
 	for k := a.current[account]; ; k = k.nodeos() {
 		parsed := a.cache.get(k)

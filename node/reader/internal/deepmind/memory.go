@@ -8,7 +8,7 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// hasMemory reports whether this process can get that many more bytes. Go cannot recover from a failed allocation.
+// hasMemory reports whether this process can allocate size more bytes. Go cannot recover from a failed allocation.
 func hasMemory(size int) bool {
 	if free, err := proc.FreeMemory(os.DirFS("/")); err == nil && free.Available+free.Swap < int64(size) {
 		return false

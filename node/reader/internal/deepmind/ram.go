@@ -41,8 +41,8 @@ func (w *words) enum(what string, values enum) int64 {
 // ramOps are the RAM operations of one transaction.
 type ramOps struct {
 	protobuf.Writer
-	removals []span // the operations that take a deferred transaction off the queue, without those that a failure drops
-	undone   int    // in the buffer before this position, only what removals lists is written
+	removals []span // operations that dequeue a deferred transaction, except those dropped by a failure
+	undone   int    // before this offset, only removals are written
 }
 
 // read reads: action key namespace change tag payer usage delta.

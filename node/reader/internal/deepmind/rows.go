@@ -74,7 +74,7 @@ func (o *rowOps) writeData(w *words, f protobuf.Field, text []byte) span {
 	return span{from, len(o.Buf)}
 }
 
-// write writes the operations from an index on as fields of a trace, with the JSON that the present ABIs give.
+// write writes the operations from index first as trace fields, using the current ABIs for their JSON.
 func (o *rowOps) write(out *protobuf.Writer, first int, abis *abis) {
 	for i := first; i < len(o.list); i++ {
 		row := &o.list[i]

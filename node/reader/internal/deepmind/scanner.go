@@ -18,11 +18,11 @@ const (
 	minBuffer = 256 << 10
 	// keptBuffer is the largest buffer that outlives the line or block that needed it.
 	keptBuffer = 8 << 20
-	// spareMemory must be free beside a larger buffer: Go extends its heap in steps of this size.
+	// spareMemory must be free in addition to a larger buffer: Go extends its heap in steps of this size.
 	spareMemory = 64 << 20
 )
 
-// ErrNoMemory means that a line may be sound, but is too long for the memory that is free now.
+// ErrNoMemory means that a line may be valid, but is too long for the available memory.
 var ErrNoMemory = errors.New("the line does not fit into the free memory")
 
 var (
@@ -31,14 +31,14 @@ var (
 		maxOtherLine>>20)
 )
 
-// Scanner splits a stream into lines. Unlike bufio.Scanner, it can go on after io.EOF.
+// Scanner splits a stream into lines. Unlike bufio.Scanner, it can continue after io.EOF.
 type Scanner struct {
 	r         io.Reader
 	maxLine   int
 	hasMemory func(size int) bool
 	buf       []byte // buf[start:] is read but not consumed
 	start     int
-	searched  int   // that many bytes from start have no newline
+	searched  int   // bytes after start known to have no newline
 	err       error // from a read that also returned data
 	offset    int64
 	line      int64
@@ -93,7 +93,7 @@ func (s *Scanner) fill() error {
 	}
 	const attempts = 100 // as in bufio
 	for range attempts {
-		// Short reads keep the data in the processor's cache, and little of it behind a huge line.
+		// Short reads keep the data in the CPU cache, and limit what is buffered after a huge line.
 		n, err := s.r.Read(s.buf[len(s.buf):min(cap(s.buf), len(s.buf)+minBuffer)])
 		s.buf = s.buf[:len(s.buf)+n]
 		if n > 0 {
@@ -113,7 +113,7 @@ func (s *Scanner) makeRoom() error {
 	switch {
 	case len(rest) == cap(s.buf), cap(s.buf) > keptBuffer && len(rest) < cap(s.buf)/4:
 		size := min(max(2*len(rest), minBuffer), s.maxLine+1)
-		if size > keptBuffer && !s.hasMemory(size+max(size/2, spareMemory)) { // the bytes of its hex need room too
+		if size > keptBuffer && !s.hasMemory(size+max(size/2, spareMemory)) { // also leave room for the decoded hex
 			return fmt.Errorf("%w: it has no newline within %d MiB, which is the limit here",
 				ErrNoMemory, len(rest)>>20)
 		}

@@ -18,8 +18,8 @@ const (
 // versions are the version lines without their minor number. Early builds of Leap 3 had another name, or none.
 var versions = []string{"spring 1 ", "leap 13 ", "mandel 13 ", "13 "}
 
-// genesis has the operations that create the system accounts. They go to the first trace of block 2. They are kept as
-// lines until that block is irreversible, because it can be started more than once.
+// genesis holds the operations that create the system accounts. They belong to the first trace of block 2. They are
+// kept as lines until that block is irreversible, because it can be started more than once.
 type genesis struct {
 	recording bool
 	lines     []byte

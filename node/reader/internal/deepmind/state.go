@@ -16,7 +16,7 @@ import (
 )
 
 // A saved state is stateMagic, the fields in nodeos' binary format, and a CRC-32 of both. An ABI is written as a
-// number: 0 for none, n for the nth of a Catalog. In the first format, its bytes followed the first use of that number.
+// number: 0 for none, n for the nth of a Catalog. In format 1, its bytes followed the first use of that number.
 const (
 	stateMagic    = "deep-mind state 2\n"
 	oldStateMagic = "deep-mind state 1\n"
@@ -24,9 +24,9 @@ const (
 
 var errStateDamaged = errors.New("the decoder's saved state is damaged")
 
-// Save writes the state that Load needs to go on with the next line, and appends to abis those that the catalog lacks.
-// It fails in the middle of a block or of a list of ABIs; right after Decode has returned a block, it is in neither.
-// After an error, the catalog no longer matches what was written.
+// Save writes the state that Load needs to resume at the next line, and appends any ABIs missing from the catalog to
+// abis. It fails inside a block or an ABI dump, so call it right after Decode returns a block. After an error, the
+// catalog no longer matches what was written.
 func (d *Decoder) Save(w, abis io.Writer, catalog *Catalog) error {
 	switch {
 	case d.err != nil:
@@ -133,7 +133,7 @@ func Load(r io.Reader, catalog *Catalog) (*Decoder, error) {
 type stateReader struct {
 	unpack.Reader
 	abis   []unique.Handle[string]
-	inline bool // the state is of the first format, and has no catalog
+	inline bool // format 1, which has no catalog
 }
 
 func (s *stateReader) contract() *contract {

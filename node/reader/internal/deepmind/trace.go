@@ -19,7 +19,7 @@ const (
 
 var errNestedFailure = errors.New("a failed deferred transaction contains another")
 
-// trace is nodeos' transaction_trace. Its slices are parts of the binary data.
+// trace is nodeos' transaction_trace. Its slices alias the binary data.
 type trace struct {
 	id         []byte
 	hasReceipt bool
@@ -60,10 +60,10 @@ type actionReceipt struct {
 	codeSequence, abiSequence        uint32
 }
 
-// read reads a trace. If it is that of an onerror handler, the trace of the deferred transaction goes to failed.
+// read reads a trace. For an onerror handler, it reads the deferred transaction's trace into failed.
 func (t *trace) read(r *unpack.Reader, failed *trace) {
 	t.id = r.Digest()
-	skipBlock(r) // the accepted block has the last word on these
+	skipBlock(r) // the accepted block supplies these
 	t.receipt = unpack.ReceiptHeader{}
 	if t.hasReceipt = r.Bool(); t.hasReceipt {
 		t.receipt = r.ReceiptHeader()
@@ -76,7 +76,7 @@ func (t *trace) read(r *unpack.Reader, failed *trace) {
 		t.actions[i].read(r)
 	}
 	if r.Bool() {
-		r.Take(pairSize) // the payer's change of RAM, which the RAM operations have as well
+		r.Take(pairSize) // the payer's RAM delta, which the RAM operations also contain
 	}
 	switch t.onerror = r.Bool(); {
 	case t.onerror && failed == nil:
@@ -129,8 +129,8 @@ func (a *actionTrace) read(r *unpack.Reader) {
 
 // sort finds the order of execution. Actions that never finished come last.
 //
-// Firehose orders those among themselves by Go's unstable sort, so this must be the same one. It is deterministic, and
-// a test notices if a new version of Go changes it.
+// Firehose orders the unfinished ones with Go's unstable sort, so we must use the same sort. It is deterministic, and a
+// test fails if a new Go version changes it.
 func (t *trace) sort() {
 	t.executed = t.executed[:0]
 	for i := range t.actions {

@@ -48,8 +48,8 @@ func (d *Decoder) applyTransaction(w *words) {
 	ops.reset()
 }
 
-// addFailed adds the deferred transaction that an onerror handler's trace embeds to the block, as an entry of its own.
-// Its only operations are the removals.
+// addFailed adds the deferred transaction embedded in an onerror handler's trace to the block, as a separate entry. Its
+// only operations are the removals.
 func (d *Decoder) addFailed() {
 	b, t := &d.open, &d.open.failed
 	if !t.hasReceipt {
@@ -62,8 +62,8 @@ func (d *Decoder) addFailed() {
 	b.traceEnds = append(b.traceEnds, traceEnd{offset: len(b.traces.Buf)})
 }
 
-// writeTrace writes the fields of a trace. It applies each change of an ABI when it reaches the action that made it, so
-// that actions and deferred transactions get the ABIs that were in force then.
+// writeTrace writes the fields of a trace. It applies each ABI change at the action that made it, so that actions and
+// deferred transactions get the ABIs in force at that point.
 func (d *Decoder) writeTrace(t *trace, deferred *transactionOps) {
 	b, out := &d.open, &d.open.traces
 	out.Hex(field.TransactionTrace_Id, t.id)

@@ -134,7 +134,7 @@ func (w *words) digest(what string) (text []byte, value block.ID) {
 	return text, value
 }
 
-// unhex appends the bytes that word spells in hex.
+// unhex appends the hex-decoded word to dst.
 func (w *words) unhex(dst []byte, what string, word []byte) []byte {
 	dst, err := unpack.AppendUnhex(dst, word)
 	if bad, ok := errors.AsType[hex.InvalidByteError](err); ok {
