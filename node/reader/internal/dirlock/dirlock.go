@@ -1,4 +1,4 @@
-// Package dirlock keeps two readers out of one folder.
+// Package dirlock prevents two readers from using the same folder.
 package dirlock
 
 import (
