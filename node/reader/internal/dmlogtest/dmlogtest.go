@@ -1,4 +1,4 @@
-// Package dmlogtest makes up the deep mind of a chain without forks, for tests that must restart nodeos at any block or
+// Package dmlogtest generates deep mind for a chain without forks, for tests that must restart nodeos at any block or
 // need blocks of a certain size. Tests of the decoder itself use recordings.
 package dmlogtest
 
@@ -53,7 +53,7 @@ func (c *Chain) header(number uint32) []byte {
 	})
 }
 
-// Run returns the output of a nodeos that starts before one block and stops after another.
+// Run returns the output of one nodeos run covering the blocks from first to last.
 func (c *Chain) Run(first, last uint32) []byte {
 	return append(Start(first-1), c.Blocks(first, last)...)
 }
@@ -121,7 +121,7 @@ func (c *Chain) trace(number uint32, sequence uint64) []byte {
 		p.Blob(data)
 		p.Raw(make([]byte, 1+8+1)) // not context-free, no time or console
 		p.Raw(place)
-		p.Raw(make([]byte, 4+4)) // the optional ends of the action and the transaction
+		p.Raw(make([]byte, 4+4)) // the trailing optional fields of the action and the transaction
 	})
 }
 
