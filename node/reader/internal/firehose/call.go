@@ -15,7 +15,7 @@ import (
 	"roundtable/logkey"
 )
 
-// writeChunk is how much a client must take within Limits.SendTimeout.
+// writeChunk is how much a client must read within Limits.SendTimeout.
 const writeChunk = 128 << 10
 
 // quota counts the running calls of one kind. Server.mu guards it.
@@ -36,7 +36,7 @@ type call struct {
 	ended bool // the ResponseWriter must no longer be used
 }
 
-// callKey finds the call in a handler's context.
+// callKey is the context key of the call.
 type callKey struct{}
 
 func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
@@ -73,7 +73,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	c.route.handler.ServeHTTP(c, r)
 }
 
-// causeReader reports why a call was ended in place of the read error that this caused.
+// causeReader replaces a read error with the cause of the call's cancellation.
 type causeReader struct {
 	io.ReadCloser
 	ctx context.Context
@@ -192,7 +192,7 @@ func (c *call) Flush() {
 	_ = http.NewResponseController(c.ResponseWriter).Flush()
 }
 
-// drop resets the stream of a client that takes nothing. A status could not reach it.
+// drop resets the stream of a client that has stopped reading, since a status could not reach it.
 func (c *call) drop() {
 	c.control(func(rc *http.ResponseController) error {
 		c.server.refused.Add(ReasonSlow, 1)

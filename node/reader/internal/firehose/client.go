@@ -17,7 +17,7 @@ import (
 	pbfirehose "roundtable/node/reader/internal/pb/firehose"
 )
 
-// maxResponse is more than any block that deep-mind lines of 200 MiB are likely to give.
+// maxResponse exceeds any block likely to result from 200 MiB of deep-mind lines.
 const maxResponse = 1 << 30
 
 // ClientConfig describes a Client.
@@ -80,7 +80,7 @@ func (c caller) Do(r *http.Request) (*http.Response, error) {
 	return c.transport.RoundTrip(r)
 }
 
-// Close closes the connection. One that a call still uses is closed a minute after that call.
+// Close closes the connection. If a call is still using it, it closes a minute after that call ends.
 func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
 // Request selects the blocks of a stream, as sf.firehose.v2.Request does.
@@ -128,8 +128,8 @@ func (c *Client) Stream(ctx context.Context, req Request) iter.Seq2[Event, error
 	}
 }
 
-// Final yields the final blocks from one number to another, both included, each the child of the one before. It ends
-// with an error unless it has yielded them all.
+// Final yields the final blocks in an inclusive range, verifying their parent links. It ends with an error unless it
+// has yielded them all.
 func (c *Client) Final(ctx context.Context, from, to uint32) iter.Seq2[*block.Block, error] {
 	return func(yield func(*block.Block, error) bool) {
 		ctx, cancel := context.WithCancelCause(ctx)
@@ -188,7 +188,7 @@ func (c *Client) ByID(ctx context.Context, id block.ID) (*block.Block, error) {
 	return b, nil
 }
 
-// AskAll asks several readers at once for a block, as Config.AskPeers must.
+// AskAll asks several readers concurrently for a block, with the semantics of Config.AskPeers.
 func AskAll(ctx context.Context, readers []*Client, id block.ID) (*block.Block, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

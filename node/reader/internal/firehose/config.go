@@ -29,10 +29,10 @@ type Config struct {
 	// Authorize admits a client by returning nil; the client sees the text of an error. It is called for every request
 	// except health checks, and again during a stream, so it must be fast. Nil admits everybody.
 	Authorize func(Credentials) error
-	// AskPeers looks at other readers for a lost block that Source does not have. It returns block.ErrNotFound only if
-	// all of them answered so. It may be nil.
+	// AskPeers asks other readers for a forked-out block that Source lacks. It returns block.ErrNotFound only if all of
+	// them do. It may be nil.
 	AskPeers func(context.Context, block.ID) (*block.Block, error)
-	// Restarted means that relayers may have got the Source's blocks from an earlier process.
+	// Restarted means that relayers may have received the Source's blocks from an earlier process.
 	Restarted bool
 	Limits    Limits
 	Log       *slog.Logger
@@ -49,9 +49,9 @@ var ErrNotReady = errors.New("this reader cannot check credentials now")
 
 // Limits bound what clients can use. A zero field has its default.
 type Limits struct {
-	Streams     int           // streams of blocks, those of relayers included; DefaultStreams
+	Streams     int           // block streams, including relayers; DefaultStreams
 	Connections int           // twice Streams, and at least 256
-	SendTimeout time.Duration // a client that takes no data for this long is dropped; 1 minute
+	SendTimeout time.Duration // a client that reads nothing for this long is dropped; 1 minute
 	GapTimeout  time.Duration // how long a stream waits for a missing block; 10 seconds
 }
 
@@ -85,7 +85,7 @@ const (
 	ReasonStreams     = "streams"
 	ReasonCalls       = "calls"
 	ReasonConnections = "connections"
-	ReasonSlow        = "slow" // took no data for Limits.SendTimeout
+	ReasonSlow        = "slow" // read nothing for Limits.SendTimeout
 )
 
 var reasons = []string{ReasonCredentials, ReasonRevoked, ReasonStreams, ReasonCalls, ReasonConnections, ReasonSlow}
@@ -93,13 +93,13 @@ var reasons = []string{ReasonCredentials, ReasonRevoked, ReasonStreams, ReasonCa
 // Status is what a Server is doing, and its counters since it started.
 type Status struct {
 	Connections int
-	Streams     int // those of relayers included
+	Streams     int // including relayers
 	MaxStreams  int
 	Relayers    int
 	Draining    bool
 
 	Opened  uint64            // streams
-	Blocks  uint64            // sent by streams and by Fetch, undone ones included
+	Blocks  uint64            // sent by streams and by Fetch, including undos
 	Undos   uint64            // responses with STEP_UNDO
 	Bytes   uint64            // sent, after compression
 	Refused map[string]uint64 // by reason; every reason is present

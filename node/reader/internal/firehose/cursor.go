@@ -15,10 +15,10 @@ import (
 
 // position is what a client has received and not undone: the chain from block number start to tip.
 type position struct {
-	start uint32   // 0 if it is not known, or no longer matters because that block is final
+	start uint32   // 0 if unknown, or irrelevant because that block is final
 	tip   block.ID // zero while the client has no block
-	// final is the newest irreversible block that tip is or descends from; zero if none is known. It identifies the
-	// chain, and no reader may undo it, not even one that is on a losing fork.
+	// final is the newest irreversible block at or below tip; zero if unknown. It identifies the chain, and no reader
+	// may undo it, not even one on a losing fork.
 	final block.ID
 }
 
@@ -32,7 +32,7 @@ func (p position) next() uint32 {
 	return p.tip.Number() + 1
 }
 
-// advance adds a block of the branch that has the given final block.
+// advance moves the tip to b. final is the newest irreversible block of b's branch.
 func (p *position) advance(b, final block.ID) {
 	p.tip = b
 	if b.Number() < final.Number() {
@@ -60,14 +60,15 @@ type cursor struct {
 	finalTime time.Time // zero if the cursor does not have it
 }
 
-// Firehose's cursor is a line of text in one of three forms, sealed with a key and a nonce that everybody knows:
+// Firehose's cursor is a line of text in one of three forms, sealed with a well-known key and nonce:
 //
 //	c1:STEP:BLOCK:FINAL       the head is BLOCK
 //	c2:STEP:BLOCK:HEAD        BLOCK is final
 //	c3:STEP:BLOCK:HEAD:FINAL
 //
-// A block is written as NUMBER:ID. Firehose only passes the head on, so ours has what the format lacks: after an undo
-// it is the parent of BLOCK, and while the client's first block is reversible, its id ends with a dot and that number.
+// A block is written as NUMBER:ID. Firehose only passes HEAD through, so we use it for what the format lacks. After an
+// undo it is BLOCK's parent. While the client's first block is reversible, its id ends with a dot and that block's
+// number.
 //
 // The constants are those of streamingfast/bstream and streamingfast/opaque.
 const (
@@ -87,7 +88,7 @@ var (
 	}
 )
 
-// cursorAfter returns the cursor of a response that has led to this position.
+// cursorAfter returns the cursor for the response that led to this position.
 func (p position) cursorAfter(step Step, b block.Header) string {
 	code, head, suffix := stepNew, b.ID, ""
 	switch {

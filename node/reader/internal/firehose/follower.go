@@ -40,7 +40,7 @@ var (
 	errStopped = errors.New("the stop block has been sent")
 )
 
-// missingError ends a stream unless the block that it lacks arrives within Limits.GapTimeout.
+// missingError ends a stream unless the missing block arrives within Limits.GapTimeout.
 type missingError struct{ error }
 
 // follower moves one client's position towards the head of the Source, or towards its final block.
@@ -53,7 +53,7 @@ type follower struct {
 	flush     func() error                   // called before any wait
 
 	unverified bool      // at.final is from a cursor, and is not yet known to be final here
-	finalTime  time.Time // of at.final, if that cursor had it
+	finalTime  time.Time // timestamp of at.final, if the cursor had one
 	undone     bool      // the client has undone at.tip already
 	notSeen    block.ID  // a tip above the head that the Source did not have
 }

@@ -11,7 +11,7 @@ import (
 	pbfirehose "roundtable/node/reader/internal/pb/firehose"
 )
 
-// fieldBlock has the payload in the responses of Stream and Fetch.
+// fieldBlock is the payload's field number in Stream and Fetch responses.
 const fieldBlock = 1
 
 func metadata(h block.Header) *pbfirehose.BlockMetadata {

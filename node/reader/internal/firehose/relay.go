@@ -14,16 +14,16 @@ import (
 	"roundtable/node/reader/internal/pb/field"
 )
 
-// relayerMemory is how long a relayer can be away and still get the blocks that it has missed.
+// relayerMemory is how long a relayer can be disconnected and still get the blocks it missed.
 const relayerMemory = 10 * time.Minute
 
-// relayers remembers where relayers have left off. One that connects again asks only for new blocks, and passes nothing
-// on after a hole unless it finds the missing blocks in one-block files. It ignores blocks that it has.
+// relayers remembers where relayers left off. A reconnecting relayer asks only for new blocks, and stalls at a gap
+// unless it finds the missing blocks in one-block files. It ignores duplicates.
 type relayers struct {
 	open atomic.Int64
 
 	mu   sync.Mutex
-	left map[uint32]time.Time // when one last left off at a final block
+	left map[uint32]time.Time // last disconnect time, by final block
 }
 
 // leave records that a relayer was sent the blocks up to a final one.
@@ -53,7 +53,7 @@ func (r *relayers) forget() {
 }
 
 // relay implements sf.bstream.v1.BlockStream/Blocks. Relayers resolve forks themselves: they get no undo, but need
-// every block of a new branch, also those below their first.
+// every block of a new branch, even below their starting block.
 func (s *Server) relay(ctx context.Context, req *bstream.BlockRequest, out *connect.ServerStream[bstream.Block]) error {
 	s.relayers.open.Add(1)
 	defer s.relayers.open.Add(-1)

@@ -21,8 +21,8 @@ const (
 	compressMin = 1 << 10
 )
 
-// sender writes the responses that have a block. connect would copy the payload for each client, and flush after each
-// message; it still writes the headers and the status.
+// sender writes the responses that contain a block, because connect would copy the payload for each client and flush
+// after each message. connect still writes the headers and the status.
 type sender struct {
 	call     *call
 	buffer   *bufio.Writer
@@ -44,8 +44,8 @@ func startResponse[Res any](ctx context.Context, out *connect.ServerStream[Res])
 	return s, nil
 }
 
-// send writes a message that consists of rest, and of a block as an Any in the given field. The client may not get it
-// before the next flush.
+// send writes rest, with the block added as an Any in the given field. The message may stay buffered until the next
+// flush.
 func (s *sender) send(rest proto.Message, field protowire.Number, b *block.Block) (err error) {
 	defer runtime.KeepAlive(b) // so that other clients find this copy
 	if s.head, err = appendHead(s.head[:0], rest, field, len(b.Payload)); err != nil {
@@ -74,7 +74,7 @@ func (s *sender) send(rest proto.Message, field protowire.Number, b *block.Block
 	return s.writeFrame(1, nil, message.Bytes())
 }
 
-// appendHead appends a message without its last bytes, which are the payload.
+// appendHead appends a message up to its trailing payload bytes.
 func appendHead(dst []byte, rest proto.Message, field protowire.Number, payload int) ([]byte, error) {
 	const fieldTypeURL, fieldValue, twoTags = 1, 2, 2
 	dst, err := proto.MarshalOptions{}.MarshalAppend(dst, rest)
@@ -111,8 +111,8 @@ func (s *sender) flush() error {
 	return err
 }
 
-// packedMessages has the large compressed messages that are being sent, by their encoding and their head, which names
-// the block.
+// packedMessages shares the large compressed messages in flight, keyed by encoding and head (which identifies the
+// block).
 type packedMessages struct {
 	mu       sync.Mutex
 	messages map[string]weak.Pointer[block.Shared[bytes.Buffer]]

@@ -122,7 +122,7 @@ func (s *Server) Serve(l net.Listener) error {
 	return nil
 }
 
-// withHTTP2 makes a TLS configuration offer HTTP/2, also where it is chosen for each client.
+// withHTTP2 makes a TLS configuration offer HTTP/2, including per-client configurations.
 func withHTTP2(c *tls.Config) *tls.Config {
 	c = c.Clone()
 	c.NextProtos = []string{"h2", "http/1.1"}
@@ -173,9 +173,9 @@ func (s *Server) runningCalls() []*call {
 	return slices.Collect(maps.Keys(s.calls))
 }
 
-// Drain stops the server in order, after the Source's last block. It refuses new streams, and lets the running ones
-// send all that the Source has for them; they then end with Unavailable. When ctx ends first, it cuts them short and
-// returns an error. Either way the server is closed, and no longer uses the Source.
+// Drain stops the server gracefully, after the Source's last block. It refuses new streams, and lets running ones send
+// their remaining blocks; they then end with Unavailable. If ctx ends first, it cuts them short and returns an error.
+// Either way the server is closed, and no longer uses the Source.
 func (s *Server) Drain(ctx context.Context) error {
 	s.mu.Lock()
 	s.startDrain()
@@ -206,7 +206,7 @@ func (s *Server) Drain(ctx context.Context) error {
 // Close closes all connections at once, and returns when the server no longer uses the Source.
 func (s *Server) Close() {
 	s.endCalls()
-	_ = s.http.Close() // only the listener can fail, and it is of no further use
+	_ = s.http.Close() // only closing the listener can fail, which is harmless
 	s.running.Wait()
 }
 
@@ -227,7 +227,7 @@ func (s *Server) count(step Step) {
 	}
 }
 
-// Status returns the present state and the counters.
+// Status returns the current state and the counters.
 func (s *Server) Status() Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -61,7 +61,7 @@ func (s *Server) startAt(ctx context.Context, start int64, stop uint32) (positio
 		return position{}, errorf(connect.CodeInvalidArgument,
 			"start_block_num is %d, but block numbers end at %d", start, uint32(noStop))
 	}
-	if start <= int64(stop) { // otherwise it is wrong on any chain, and need not wait for a block
+	if start <= int64(stop) { // otherwise fail without waiting for a block
 		span, err := s.await(ctx, hasBlocks)
 		if err != nil {
 			return position{}, err
@@ -105,7 +105,7 @@ func (s *Server) await(ctx context.Context, ready func(block.Span) bool) (block.
 	}
 }
 
-// firstFrom returns the first block that the Source has from a number on. It waits while an earlier one may turn up.
+// firstFrom returns the Source's first block at or after start. It waits while an earlier one may still arrive.
 func (s *Server) firstFrom(ctx context.Context, start uint32) (uint32, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, s.limits.GapTimeout, errIdle)
 	defer cancel()

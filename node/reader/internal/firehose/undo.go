@@ -12,7 +12,7 @@ import (
 	"roundtable/node/reader/internal/block"
 )
 
-// blockInterval is the least time between two blocks of an Antelope chain.
+// blockInterval is the minimum time between two blocks of an Antelope chain.
 const blockInterval = 500 * time.Millisecond
 
 // verifyChain refuses a cursor of another chain, and holds the stream while this reader is behind the cursor's final
@@ -44,7 +44,7 @@ func (f *follower) verifyChain(ctx context.Context, span block.Span) error {
 	return nil
 }
 
-// tooFarAhead reports whether this chain has not had the time to get from one of our blocks to the cursor's final one.
+// tooFarAhead reports whether too little time has passed for this chain to reach the cursor's final block from ours.
 func (f *follower) tooFarAhead(ours block.Header) bool {
 	needed := time.Duration(f.at.final.Number()-ours.Number()) * blockInterval
 	if !f.finalTime.IsZero() {
@@ -79,7 +79,7 @@ func (f *follower) onBranch(ctx context.Context, span block.Span, id block.ID) (
 	return err == nil && child.Parent == id, err
 }
 
-// undo takes back the client's blocks that are not on the head's branch.
+// undo undoes the client's blocks that are not on the head's branch.
 func (f *follower) undo(ctx context.Context, span block.Span) error {
 	if f.finalOnly {
 		return errorf(connect.CodeInvalidArgument, "the cursor's block %d was lost in a fork, and a final-only stream "+
@@ -144,7 +144,7 @@ func (f *follower) lostBlocks(ctx context.Context, span block.Span) ([]block.ID,
 	return lost, nil
 }
 
-// findLost returns a block that must be undone, or an error that tells the client how to go on without it.
+// findLost returns a block that must be undone, or an error that tells the client how to continue without it.
 func (f *follower) findLost(ctx context.Context, span block.Span, id block.ID) (*block.Block, error) {
 	b, err := f.findAnywhere(ctx, id)
 	switch {
