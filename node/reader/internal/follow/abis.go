@@ -12,22 +12,22 @@ import (
 	"roundtable/node/reader/internal/deepmind"
 )
 
-// abiFile has the ABIs of the checkpoint, which refers to the part of it that is durable. New ABIs are appended. Once
-// many have been replaced, the others are written to a second file, and the two change roles.
+// abiFile stores the checkpoint's ABIs; the checkpoint refers to its durable prefix. New ABIs are appended. Once many
+// are obsolete, the live ones are written to a second file, and the two swap roles.
 type abiFile struct {
 	abiExtent
 	folder  Folder
 	catalog *deepmind.Catalog
 }
 
-// abiExtent is the beginning of one of the two files.
+// abiExtent identifies a prefix of one of the two files.
 type abiExtent struct {
 	Second bool
 	Size   int64
 	Sum    uint32
 }
 
-// Write counts bytes as a part of the extent.
+// Write adds p to the extent's size and checksum.
 func (e *abiExtent) Write(p []byte) (int, error) {
 	e.Size, e.Sum = e.Size+int64(len(p)), crc32.Update(e.Sum, crc32.IEEETable, p)
 	return len(p), nil

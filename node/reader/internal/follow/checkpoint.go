@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	// The file checkpointName has only a position, in the format of earlier releases: one of them can take over at the
-	// next start of nodeos. They also kept the decoder's state in it, with all ABIs.
+	// checkpointName holds only a position, in the format of earlier releases, so that a downgraded reader can resume
+	// at the next start of nodeos. Those releases also stored the decoder's state and all ABIs in it.
 	checkpointName  = "checkpoint"
 	checkpointMagic = 0x52544301 // "RTC" and the format's version
-	// The file stateName has the position again, an abiExtent and the decoder's state. It is written first, and is
-	// missing if lines were lost before the position.
+	// stateName holds the position again, an abiExtent and the decoder's state. It is written first, and is missing if
+	// lines were lost before the position.
 	stateName  = "state"
 	stateMagic = 0x52544302
 )

@@ -13,14 +13,14 @@ import (
 
 const failureName = "failure.json"
 
-// Failure is why reading has stopped. It is also kept in a file, so that a restarted reader does not look healthy until
-// it has reached the same line again.
+// Failure describes why reading stopped. It is persisted, so that a restarted reader does not look healthy while
+// working its way back to the same line.
 type Failure struct {
 	Text string   `json:"text"`
 	Hint string   `json:"hint"`
-	At   position `json:"at"` // reading is repaired once it gets beyond this
+	At   position `json:"at"` // the failure clears once reading passes this
 
-	// file must be removed or replaced before another attempt makes sense. It is empty if the cause may pass.
+	// file must be removed or replaced before a retry can succeed. It is empty if the cause may be temporary.
 	file string
 }
 
@@ -58,7 +58,7 @@ func badCheckpoint(path string, cause error) *Failure {
 	}
 }
 
-// refused describes a block that the sink did not take. Its last line begins at the position.
+// refused describes a block that the sink rejected. Its last line begins at the position.
 func refused(path string, at position, number uint32, cause error) *Failure {
 	failure := &Failure{
 		Text: fmt.Sprintf("%s, line %d: cannot keep block %d: %v", path, at.Line+1, number, cause),
@@ -89,7 +89,7 @@ func (f Folder) loadFailure() *Failure {
 	return nil
 }
 
-// saveFailure ignores errors, since the failure may be a full disk. The next process then finds it by itself.
+// saveFailure ignores errors, since the failure may be a full disk. The next process then rediscovers it.
 func (f Folder) saveFailure(failure *Failure) {
 	if failure == nil {
 		_ = os.Remove(f.path(failureName))

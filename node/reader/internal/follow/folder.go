@@ -90,7 +90,7 @@ func (f Folder) rotate() error {
 	if err != nil {
 		return err
 	}
-	// The link and the checkpoint count because an operator may have removed the newest piece.
+	// Also check the link and the checkpoint, because an operator may have removed the newest piece.
 	next := slices.Max(append(numbers, f.linked(), f.checkpointed().Piece)) + 1
 	file, err := os.OpenFile(f.piece(next), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 
 const (
 	defaultCheckpointBytes = 64 << 20
-	// idleCheckpoint is how long the lines must stand still for an early checkpoint. The manager measures the backlog
+	// idleCheckpoint is how long the input must be idle before an early checkpoint. The manager measures the backlog
 	// from the checkpoint, and would otherwise never see it empty.
 	idleCheckpoint = 5 * time.Second
 
@@ -26,7 +26,7 @@ const (
 	lastRetry  = time.Minute
 )
 
-// Sink takes the blocks. After a crash it gets those since the last checkpoint again.
+// Sink receives the blocks. After a crash, those since the last checkpoint are delivered again.
 type Sink interface {
 	Append(*block.Block) error
 	// Sync returns when all appended blocks would survive a power loss.
@@ -37,10 +37,10 @@ type Sink interface {
 type Config struct {
 	Folder          Folder
 	Sink            Sink
-	CheckpointBytes int64 // of lines between two checkpoints; 0: 64 MiB
+	CheckpointBytes int64 // input bytes between checkpoints; 0 = 64 MiB
 	Log             *slog.Logger
-	// Stop is the last block that the sink keeps; 0 for no limit. The lines after it stay, up to CheckpointBytes of
-	// them, so that a Follower with a later Stop can go on without a replay.
+	// Stop is the last block that the sink keeps; 0 for no limit. Up to CheckpointBytes of later lines are kept, so
+	// that a Follower with a higher Stop can continue without a replay.
 	Stop uint32
 }
 

@@ -12,8 +12,8 @@ import (
 
 var errShort = errors.New("the piece ends before the position")
 
-// locate returns the first piece with at least a number, 0 if there is none. It is complete if nodeos has written to a
-// later one.
+// locate returns the first piece numbered from or higher, or 0. The piece is complete if nodeos has written to a later
+// one.
 func (f Folder) locate(from uint64) (number uint64, complete bool, err error) {
 	numbers, err := f.pieces()
 	i, _ := slices.BinarySearch(numbers, from)
@@ -34,7 +34,7 @@ type pieceReader struct {
 	file   *os.File
 	offset int64
 	zeros  bool
-	err    error // of the disk
+	err    error // I/O error
 }
 
 func (f Folder) open(at position) (*pieceReader, error) {
@@ -77,8 +77,8 @@ const (
 	withoutStart
 )
 
-// opening finds out whether nodeos started with a piece. Some operations come before the version line, but no block.
-// Those of the genesis state belong to block 2, so their first one counts as a start even without that line.
+// opening determines whether a piece begins with a start of nodeos. Some operations may precede the version line, but
+// no block does. The genesis operations belong to block 2, so the first of them also counts as a start.
 func (f Folder) opening(number uint64) (opening, error) {
 	piece, err := f.open(position{Piece: number})
 	if err != nil {

@@ -45,9 +45,9 @@ func (s *session) run(ctx context.Context) (err error) {
 				return err
 			}
 		}
-		return s.cfg.Sink.Sync() // for the blocks after the checkpoint, if there can be no new one
+		return s.cfg.Sink.Sync() // covers later blocks if no checkpoint was possible
 	}
-	// The operator may remove the lines of the blocks before the failure.
+	// Sync, because the operator may delete the lines of the blocks before the failure.
 	return errors.Join(err, s.cfg.Sink.Sync())
 }
 
@@ -96,7 +96,7 @@ func (s *session) examinePiece(ctx context.Context, complete bool) error {
 	return nil
 }
 
-// skipPiece gives up the rest of the piece. Later lines are useless too, because the lost ones may have changed an ABI.
+// skipPiece skips the rest of the piece. Later lines are useless too, because the lost ones may have changed an ABI.
 func (s *session) skipPiece(reason string) error {
 	s.cfg.Log.Warn("skipping deep mind until nodeos starts again",
 		"file", s.cfg.Folder.piece(s.at.Piece), "line", s.at.Line+1, logkey.Reason, reason)
@@ -130,7 +130,7 @@ func (s *session) readPiece(ctx context.Context) error {
 			s.at, s.torn = position{Piece: s.at.Piece + 1}, len(lines.Rest()) > 0
 			s.midBlock = s.midBlock || s.torn
 			return nil
-		default: // a piece that turns out complete is read once more, for the lines that came in between
+		default: // reread a newly complete piece for lines written meanwhile
 			if _, complete, err = s.cfg.Folder.locate(s.at.Piece); err == nil && !complete {
 				err = s.idle(ctx)
 			}

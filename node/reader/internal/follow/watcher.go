@@ -17,7 +17,7 @@ const (
 
 // watcher waits for writes in a folder. Package watch is too slow for this: it waits until a file has settled.
 type watcher struct {
-	inotify *fsnotify.Watcher // nil if the system has none left
+	inotify *fsnotify.Watcher // nil if inotify is unavailable
 	log     *slog.Logger
 }
 
