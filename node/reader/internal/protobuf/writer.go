@@ -112,7 +112,8 @@ func (w *Writer) Begin(f Field) (start int) {
 	return len(w.Buf)
 }
 
-// End writes the length of what was appended since Begin. Begin left one byte for it; a longer length moves the rest.
+// End writes the length of what was appended since Begin, shifting the data if the length needs more than the one
+// reserved byte.
 func (w *Writer) End(start int) {
 	size := len(w.Buf) - start
 	if extra := protowire.SizeVarint(uint64(size)) - 1; extra > 0 {
@@ -122,7 +123,7 @@ func (w *Writer) End(start int) {
 	binary.PutUvarint(w.Buf[start-1:], uint64(size))
 }
 
-// EndString is End for a string or bytes field, which it takes back if nothing was appended.
+// EndString is End for a string or bytes field, which it removes if nothing was appended.
 func (w *Writer) EndString(start int) {
 	if len(w.Buf) > start {
 		w.End(start)
