@@ -28,7 +28,7 @@ func Message(t testing.TB, payload []byte) *antelope.Block {
 	return b
 }
 
-// Reference parses blocks in protobuf's JSON: one array, or one block a line.
+// Reference parses blocks in protobuf's JSON: one array, or one block per line.
 func Reference(t testing.TB, text []byte) []*antelope.Block {
 	t.Helper()
 	var items []json.RawMessage
