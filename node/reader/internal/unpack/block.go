@@ -16,14 +16,14 @@ const (
 	extensionFeatures = 0
 	extensionSchedule = 1
 
-	// What a receipt contains: a deferred transaction has only its id there.
+	// Receipt kinds. A deferred transaction's receipt has only its id.
 	receiptOfID     = 0
 	receiptOfPacked = 1
 
 	minReceiptSize = 7
 )
 
-// identity writes the fields that name a block.
+// identity writes the fields that identify a block.
 func identity(w *protobuf.Writer, id block.ID) {
 	w.Hex(field.Block_Id, id[:])
 	w.Uint(field.Block_Number, uint64(id.Number()))

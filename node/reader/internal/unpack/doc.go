@@ -6,5 +6,5 @@
 // trusted: time and memory are in proportion to its size. After an error, the Writer holds an unfinished message that
 // the caller must discard.
 //
-// What differs between two nodes that execute the same block is left out, so that they write the same bytes.
+// Anything that differs between two nodes executing the same block is omitted, so that they write the same bytes.
 package unpack

@@ -32,7 +32,7 @@ func unhexWord(digits uint64) (value uint32, bad uint64) {
 	const ones = 0x0101010101010101
 	v := digits&(0x0f*ones) + (digits>>6&ones)*9
 	v &= 0x0f * ones
-	// Only the right digits come back when their values are encoded again.
+	// Validate by re-encoding: only valid digits survive the round trip.
 	letters := (v + 6*ones) >> 4 & ones
 	bad = (v + '0'*ones + letters*('a'-'0'-10)) ^ digits
 	v = (v<<4 | v>>8) & 0x00ff00ff00ff00ff

@@ -8,7 +8,7 @@ import (
 	"math"
 )
 
-// maxJSONDepth limits the values that are skipped; known ones are as deep as their schema.
+// maxJSONDepth limits the nesting of skipped values; the schema bounds known ones.
 const maxJSONDepth = 32
 
 // scanner reads JSON without allocating. After its first error it has no text left and returns zeros.
@@ -66,7 +66,7 @@ func (s *scanner) expect(c byte) {
 	}
 }
 
-// more reports whether an object or array, of which count entries have been read, has another before its end.
+// more reports whether an object or array has another entry after the count already read.
 func (s *scanner) more(count int, end byte) bool {
 	if s.accept(end) {
 		return false

@@ -5,7 +5,7 @@ import (
 	"roundtable/node/reader/internal/protobuf"
 )
 
-// The sizes of K1 and R1, with the byte that names the scheme. WebAuthn has more.
+// Sizes for K1 and R1, including the scheme byte. WebAuthn's are larger.
 const (
 	minKeySize       = 34
 	minSignatureSize = 66

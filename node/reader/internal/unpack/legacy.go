@@ -30,7 +30,7 @@ func LegacyBlock(w *protobuf.Writer, state []byte) (block.Header, error) {
 		w.End(start)
 	}
 	end = len(w.Buf)
-	signatures(w, field.Block_ProducerSignature, &r) // the additional ones, which the block has as an extension
+	signatures(w, field.Block_ProducerSignature, &r) // additional signatures, repeated in a block extension
 	w.Buf = w.Buf[:end]
 
 	if !r.Bool() {

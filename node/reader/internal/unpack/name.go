@@ -10,7 +10,7 @@ const nameSize = 8
 // Name is the name of an account, action, table or permission.
 type Name uint64
 
-// ParseName returns the name that text spells, and whether it is one.
+// ParseName parses a name and reports whether it is valid.
 func ParseName(text []byte) (Name, bool) {
 	v, ok := abi.ParseName(string(text))
 	return Name(v), ok

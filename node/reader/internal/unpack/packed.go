@@ -17,7 +17,8 @@ const (
 	compressionNone = 0
 	compressionZlib = 1
 
-	// maxInflated limits a compressed transaction. Spring refuses more than 1 MiB; the rest is room for forks of it.
+	// maxInflated limits a transaction's decompressed size. Spring allows 1 MiB; the rest is headroom for forks of
+	// Spring.
 	maxInflated = 16 << 20
 )
 
@@ -33,7 +34,7 @@ func packedTransaction(w *protobuf.Writer, r *Reader) {
 	w.End(start)
 
 	// The id is the digest of the transaction as nodeos would pack it. The sender's bytes may differ: they can have
-	// padded integers, and anything after their end. The end of the buffer serves as scratch space.
+	// padded integers and trailing data. The end of the buffer serves as scratch space.
 	end := len(w.Buf)
 	var err error
 	switch compression {
@@ -95,7 +96,7 @@ func repackZlib(dst, compressed []byte) ([]byte, error) {
 	z := inflaters.Get().(*inflater)
 	defer inflaters.Put(z)
 	inflateErr := z.inflate(compressed)
-	// nodeos has accepted the block, so a whole transaction counts even if Go's zlib dislikes what follows it.
+	// nodeos accepted the block, so a complete transaction is valid even if Go's zlib rejects the data after it.
 	dst, err := repack(dst, z.out.Bytes())
 	if err != nil && inflateErr != nil {
 		return dst, inflateErr

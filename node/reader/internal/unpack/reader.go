@@ -18,7 +18,7 @@ var (
 )
 
 // Reader consumes data in nodeos' binary format. After its first error it has no data left and returns zeros, so one
-// check at the end is enough. The slices that it returns are parts of the data.
+// check at the end is enough. Returned slices alias the data.
 type Reader struct {
 	data []byte
 	err  error
@@ -103,7 +103,7 @@ func (r *Reader) Uint64() uint64 {
 	return 0
 }
 
-// Int64 reads eight bytes with a sign.
+// Int64 reads a signed 64-bit integer.
 func (r *Reader) Int64() int64 { return int64(r.Uint64()) }
 
 // Bool reads a bool, or the flag that says whether an optional value follows.

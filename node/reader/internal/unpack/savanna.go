@@ -8,7 +8,7 @@ import (
 	"roundtable/node/reader/internal/protobuf"
 )
 
-// Savanna has the values of an ACCEPTED_BLOCK_V2 line, which Spring prints from the first transition block on.
+// Savanna holds the values of an ACCEPTED_BLOCK_V2 line, which Spring prints from the first transition block on.
 type Savanna struct {
 	ID  block.ID
 	LIB uint32

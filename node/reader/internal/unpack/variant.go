@@ -41,7 +41,7 @@ type member struct {
 	value variant
 }
 
-// variant reads and checks a value with all that it contains.
+// variant reads and validates a value recursively.
 func (r *Reader) variant(depth int) variant {
 	if depth > maxVariantDepth {
 		r.Fail(fmt.Errorf("a value is nested more than %d deep", maxVariantDepth))
@@ -72,7 +72,7 @@ func (r *Reader) variant(depth int) variant {
 	return variant{kind, r.since(rest)}
 }
 
-// members returns the entries of an object, sorted by key. Of those with the same key, the last counts.
+// members returns the entries of an object, sorted by key. For duplicate keys, the last one wins.
 func (v variant) members() []member {
 	var all []member
 	r := NewReader(v.content)
