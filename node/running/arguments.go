@@ -12,8 +12,8 @@ func FullName(key string, names []string) string {
 	return nodeargs.FullNameIn(key, slices.Values(names))
 }
 
-// Arguments reads the command line of a nodeos that has accepted it. Short and abbreviated options get their full
-// names; an option with several values (`-p alpha beta`) is repeated.
+// Arguments parses a running nodeos' command line. Short and abbreviated options get their full names; an option with
+// several values (`-p alpha beta`) is repeated.
 func Arguments(args []string) []options.Setting { return nodeargs.Parse(args).Settings() }
 
 // Composes reports whether the values of an option on the command line are added to those in config.ini.

@@ -10,14 +10,14 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
-// Has reports whether a plugin is loaded, such as producer_api_plugin. One that another plugin needs is loaded without being named.
+// Has reports whether a plugin such as producer_api_plugin is loaded, explicitly or as a dependency.
 func (n *Node) Has(plugin string) bool { return nodeargs.HasPlugin(n.Settings, plugin) }
 
 // Default address of nodeos' HTTP API.
 const defaultHTTP = "127.0.0.1:8888"
 
-// HTTP is the address of the node's chain API as this machine reaches it: "127.0.0.1:8888", or "unix:///path/of.sock";
-// "" if it has none that can be known from here.
+// HTTP returns the address at which this machine reaches the node's chain API: "127.0.0.1:8888",
+// "unix:///path/of.sock", or "" if unknown.
 func (n *Node) HTTP() string { return n.address("chain_ro") }
 
 // Endpoint returns the address of a category of the node's API, such as chain_ro or producer_rw; "" if this machine
@@ -94,7 +94,7 @@ func (n *Node) address(category string) string {
 	return ""
 }
 
-// file is where this process finds a file that is named relative to the data directory.
+// file returns the host path of a file named relative to the data directory.
 func (n *Node) file(name string) string {
 	if !filepath.IsAbs(name) {
 		name = filepath.Join(n.data, name)
@@ -102,7 +102,7 @@ func (n *Node) file(name string) string {
 	return n.OnHost(name)
 }
 
-// reached turns an address to listen on into one to connect to.
+// reached converts a listen address to a dialable one.
 func reached(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if ip := net.ParseIP(host); err != nil || host != "" && (ip == nil || !ip.IsUnspecified()) {

@@ -7,8 +7,8 @@ import (
 	"roundtable/internal/antelope/nodedirs"
 )
 
-// mapping leads from the paths of a process with mounts of its own to those of this host; nil where they are the same.
-type mapping []struct{ inner, outer string } // "" as outer: nowhere
+// mapping translates paths in a process's mount namespace to host paths; nil if they are the same.
+type mapping []struct{ inner, outer string } // outer is "" if there is no host path
 
 // mounts compares the mounts of a process with ours.
 func (p Proc) mounts(pid int) mapping {
@@ -16,7 +16,7 @@ func (p Proc) mounts(pid int) mapping {
 		return nil
 	}
 	host := p.ownMounts()
-	theirs, _ := nodedirs.ReadMounts(p.path(pid, "mountinfo")) // without them, no path leads to this host
+	theirs, _ := nodedirs.ReadMounts(p.path(pid, "mountinfo")) // if unreadable, no path maps to the host
 	all := mapping{}
 	for _, m := range theirs {
 		outer := ""
@@ -46,7 +46,7 @@ func (p Proc) Mount(path string) (point string, volatile bool) {
 	return m.Point, m.InMemory()
 }
 
-// within returns the path below a folder.
+// within returns path relative to dir, and whether it is inside dir.
 func within(path, dir string) (rest string, inside bool) {
 	if path == dir || dir == "/" {
 		return strings.TrimPrefix(path, dir), true
@@ -54,7 +54,7 @@ func within(path, dir string) (rest string, inside bool) {
 	return strings.CutPrefix(path, dir+"/")
 }
 
-// onHost is where this host has the file of a process; "" if it has none that outlives a container.
+// onHost returns the host path of a process's file, or "" if the file does not outlive its container.
 func (m mapping) onHost(path string) string {
 	if m == nil {
 		return path

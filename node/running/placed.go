@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// Placed is what started a process, according to its control group. All empty: a script or a shell.
+// Placed identifies what started a process, from its control group. It is empty for a script or a shell.
 type Placed struct {
-	Unit      string // systemd's, such as nodeos.service
-	UserUnit  string // of a user's own systemd
-	Container string // its id
+	Unit      string // systemd unit, such as nodeos.service
+	UserUnit  string // unit of a systemd user instance
+	Container string // container id
 	Engine    string // docker, podman, kubernetes
 }
 
@@ -21,7 +21,7 @@ var (
 	engines     = map[string]string{"docker": "docker", "libpod": "podman", "cri-containerd": "kubernetes", "crio": "kubernetes"}
 )
 
-// placed reads the innermost unit or container of a process. One that this process is in as well did not start nodeos.
+// placed returns a process's innermost unit or container, unless we share it, in which case it did not start nodeos.
 func (p Proc) placed(pid int) Placed {
 	group := p.group(p.path(pid, "cgroup"))
 	at := placedAt(group)
@@ -31,7 +31,7 @@ func (p Proc) placed(pid int) Placed {
 	return at
 }
 
-// group is the path of a process' control group: the unified hierarchy's, or systemd's own.
+// group returns a process's control group path, from the unified hierarchy or systemd's own.
 func (p Proc) group(file string) (path string) {
 	b, _ := os.ReadFile(file)
 	for line := range strings.Lines(string(b)) {

@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// Process identifies a process whatever its name, also after its pid has been reused.
+// Process identifies a process regardless of its name, even after its pid is reused.
 type Process struct {
 	PID   int    `json:"pid"`
 	Start uint64 `json:"start,omitempty"` // clock ticks since boot; 0: unknown
@@ -39,7 +39,7 @@ func (p Proc) Alive(process Process) (bool, error) {
 	return !s.Exited(), nil
 }
 
-// Parent returns the pid of a process' parent, or 0 if it is unknown.
+// Parent returns the pid of a process's parent, or 0 if it is unknown.
 func (p Proc) Parent(pid int) int {
 	s, _ := p.fs().Stat(pid)
 	return s.Parent

@@ -1,5 +1,6 @@
-// Package running finds the nodeos processes of this machine that somebody else started, and reads from /proc how: program, arguments,
-// user, systemd unit or container, and the config.ini and data directory as nodeos itself finds them. It changes nothing.
+// Package running finds nodeos processes that someone else started on this machine, and reads their setup from /proc:
+// program, arguments, user, systemd unit or container, and the config.ini and data directory as nodeos resolves them.
+// It changes nothing.
 package running
 
 import (
@@ -24,12 +25,12 @@ import (
 	"roundtable/textfile"
 )
 
-// Node is a nodeos that runs. Its paths are valid on this host, also those of a node in a container.
+// Node is a running nodeos. Its paths are host paths, even for a node in a container.
 type Node struct {
 	PID     int
-	Program string   // as it was called; in a container: the path there
+	Program string   // as invoked; for a container, the path inside it
 	Args    []string // may contain private keys: never show them
-	Env     []string // the same
+	Env     []string // likewise
 	Dir     string   // working directory
 	UID     int
 	GID     int
@@ -37,21 +38,21 @@ type Node struct {
 	Placed
 
 	ConfigFile string // "" if it is in a container's image
-	DataDir    string // "" if it is in a container's own layer, which ends with it
+	DataDir    string // "" if it is in a container's ephemeral layer
 	Settings   []options.Setting
 	Managed    bool // a roundtable manager runs it
-	Isolated   bool // it has a network of its own, as in most containers
+	Isolated   bool // it has its own network namespace, as in most containers
 	Edited     bool // config.ini was changed after the start
 
 	mounted mapping
-	root    string // leads to the process' own view of the files; "" if that is ours
+	root    string // path to the process's root; "" if the same as ours
 	config  string // its config directory, as it sees it
 	data    string // its data directory, as it sees it
 	start   uint64 // clock ticks since boot
 	boot    string
 }
 
-// OnHost is where this host has a file of the process; "" if it is in a container's own layer.
+// OnHost returns the host path of a process's file, or "" if it is in a container's own layer.
 func (n *Node) OnHost(path string) string { return n.mounted.onHost(path) }
 
 // Dirs returns the config directory and the data directory as the process sees them, as arguments for OnHost and Readable.
@@ -68,17 +69,18 @@ func (n *Node) Readable(path string) string {
 // Proc is the directory of the process file system.
 type Proc string
 
-// Find returns the nodeos processes of this machine, by pid. Those of other users are only visible to root; hidden counts the ones that are not.
+// Find returns this machine's nodeos processes, sorted by pid. Only root can inspect other users' processes; hidden
+// counts those skipped.
 func Find() (all []Node, hidden int, err error) { return Proc(proc.Default).Find() }
 
-// At reads one process. For a process that nodeos has forked, it reads that nodeos.
+// At reads one process. Given a process forked by nodeos, it reads the parent nodeos.
 func At(pid int) (Node, error) { return Proc(proc.Default).At(pid) }
 
-// usualName is what nodeos and its stand-in are called, also with a version.
+// usualName matches the names of nodeos and its stand-in, with an optional version.
 var usualName = regexp.MustCompile(`^(sim)?nodeos([-_.]?v?\d[\w.-]*)?$`)
 
-// named reports whether a process is a node by its name. A copy such as nodeos-wax must also name one of its folders,
-// which tells it from tools such as nodeos_exporter.
+// named reports whether a process's name identifies it as a node. A copy such as nodeos-wax must also have a directory
+// argument, to distinguish it from tools such as nodeos_exporter.
 func (p Proc) named(pid int) bool {
 	args := p.args(pid)
 	if len(args) == 0 { // a kernel thread, or it has ended
@@ -102,7 +104,7 @@ func (p Proc) isNode(pid int) bool {
 	return found && p.unforked(pid) == pid && !p.compiler(pid)
 }
 
-// Find is the function Find.
+// Find is the package-level [Find] for this /proc.
 func (p Proc) Find() (all []Node, hidden int, err error) {
 	pids, err := p.pids()
 	if err != nil {
@@ -117,19 +119,19 @@ func (p Proc) Find() (all []Node, hidden int, err error) {
 			all = append(all, n)
 		case errors.Is(err, fs.ErrPermission):
 			hidden++
-		case p.exists(pid): // it has not ended meanwhile
+		case p.exists(pid): // ignore a process that just exited
 			return nil, 0, err
 		}
 	}
 	return all, hidden, nil
 }
 
-// deleted ends the path of a program whose file was replaced.
+// deleted is the suffix that /proc adds to a replaced executable's path.
 const deleted = " (deleted)"
 
 const asRoot = "run this as root"
 
-// At is the function At.
+// At is the package-level [At] for this /proc.
 func (p Proc) At(pid int) (Node, error) {
 	pid = p.unforked(pid)
 	n := Node{PID: pid}
@@ -165,7 +167,7 @@ func (p Proc) fs() proc.FS { return proc.FS(p) }
 
 func (p Proc) path(pid int, name string) string { return p.fs().Path(pid, name) }
 
-// link reads a link of a process, of this one for 0; "" where it may not.
+// link reads a process's /proc link, or our own for pid 0. It returns "" on failure.
 func (p Proc) link(pid int, name string) string {
 	who := "self"
 	if pid != 0 {
@@ -181,7 +183,8 @@ func (p Proc) args(pid int) []string {
 	return args
 }
 
-// program is the path by which the process was called, if that still leads to a program; else the file that it runs.
+// program returns the path that the process was invoked by, if that is still an executable, or else its actual
+// executable.
 func (p Proc) program(n *Node, called string) string {
 	exe, _ := os.Readlink(p.path(n.PID, "exe"))
 	exe = strings.TrimSuffix(exe, deleted)
@@ -206,7 +209,7 @@ func (p Proc) program(n *Node, called string) string {
 	return cmp.Or(exe, called)
 }
 
-// env is a variable of the process; "" if it is not set.
+// env returns an environment variable of the process, or "".
 func (n *Node) env(key string) string {
 	for _, e := range n.Env {
 		if value, ok := strings.CutPrefix(e, key+"="); ok {
@@ -216,7 +219,7 @@ func (n *Node) env(key string) string {
 	return ""
 }
 
-// home is where nodeos keeps what no option places.
+// home returns the home directory, which determines nodeos' default paths.
 func (n *Node) home(p Proc) string {
 	if home := n.env("HOME"); home != "" {
 		return home
@@ -244,7 +247,7 @@ func (p Proc) configured(n *Node) error {
 	text, err := textfile.Read(readable)
 	if errors.Is(err, fs.ErrPermission) {
 		return hint.With(fmt.Errorf("running: %s: %w", config, fs.ErrPermission), asRoot)
-	} else if err != nil && !errors.Is(err, fs.ErrNotExist) { // removed since
+	} else if err != nil && !errors.Is(err, fs.ErrNotExist) { // it may have been removed
 		return fmt.Errorf("running: config.ini of process %d: %w", n.PID, err)
 	}
 	if info, err := os.Stat(readable); err == nil && !n.Started.IsZero() {
@@ -259,7 +262,7 @@ func (p Proc) configured(n *Node) error {
 	return nil
 }
 
-// Get returns the value that counts for an option, "" if it is not set.
+// Get returns an option's effective value, or "" if it is not set.
 func (n *Node) Get(key string) string {
 	value, _ := nodeargs.Lookup(n.Settings, key)
 	return value

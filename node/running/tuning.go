@@ -14,7 +14,7 @@ import (
 
 // Tuning is what a process inherited from whatever started it. A field that cannot be read has its zero value.
 type Tuning struct {
-	CPUs         string // those that its main thread may run on, such as 0-3,8
+	CPUs         string // its main thread's CPU affinity, such as 0-3,8
 	OtherCPUs    string // the same for most of its other threads
 	Nice         int
 	Scheduler    string            // batch, idle, fifo or rr; "" for the default
@@ -26,7 +26,7 @@ type Tuning struct {
 	Capabilities uint64            // effective
 	Limits       map[string]string // soft limits by their names in /proc, such as "stack size"
 	Quotas       map[string]string // limits of its control group by file, such as memory.max
-	Log          string            // where its standard error goes: a path, or such as socket:[123]
+	Log          string            // target of its stderr: a path, or e.g. socket:[123]
 }
 
 var schedulers = map[int]string{
@@ -76,7 +76,7 @@ func limits(table string) map[string]string {
 	return all
 }
 
-// numaPolicy reads only the first mapping: for each one, the kernel walks all of its pages.
+// numaPolicy reads only the first mapping, because the kernel walks all pages of each mapping read.
 func (p Proc) numaPolicy(pid int) string {
 	f, err := os.Open(p.path(pid, "numa_maps"))
 	if err != nil {
@@ -102,7 +102,7 @@ func ioPriority(pid int) string {
 	return class + "/" + strconv.Itoa(int(value&(1<<proc.IOPrioClassShift-1)))
 }
 
-// quotas reads the limits of a process' own control group, in the unified hierarchy.
+// quotas reads the limits of a process's own control group, in the unified hierarchy.
 func (p Proc) quotas(pid int) map[string]string {
 	dir := filepath.Join(filepath.Dir(string(p)), "sys/fs/cgroup", p.group(p.path(pid, "cgroup")))
 	all := map[string]string{}
@@ -116,10 +116,10 @@ func (p Proc) quotas(pid int) map[string]string {
 	return all
 }
 
-// LogTail returns up to the last limit bytes of a process' standard error; nil unless that is a regular file.
+// LogTail returns up to the last limit bytes of a process's standard error; nil unless that is a regular file.
 func (p Proc) LogTail(pid int, limit int64) []byte {
 	file := p.path(pid, "fd/2")
-	info, err := os.Stat(file) // before it is opened: reading from a pipe would take its data away
+	info, err := os.Stat(file) // check first: reading a pipe would consume its data
 	if err != nil || !info.Mode().IsRegular() {
 		return nil
 	}

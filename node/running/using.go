@@ -11,8 +11,8 @@ import (
 	"roundtable/node"
 )
 
-// Using returns the nodes that use a data directory, whatever their names: processes that write the chain's files
-// in it, and nodes that were started with it. Those of a manager are included and marked as Managed.
+// Using returns the nodes that use a data directory, whatever their names: processes that write chain files in it, and
+// nodes that were started with it. A manager's nodes are included and marked as Managed.
 //
 // A process that cannot be inspected has only its PID and DataDir set. The PID is not positive if the process has
 // locked the state from another PID namespace. A result with an error may be incomplete.
@@ -90,11 +90,11 @@ func (p Proc) managed(pid int, dataDir string) bool {
 		alive, _ := p.Alive(noted) // the file outlives its processes, and their pids are reused
 		return alive
 	}
-	// The manager notes its child only after it has started it.
+	// The manager records its child only after starting it.
 	return is(note.Child, pid) || is(note.Manager, pid) || is(note.Manager, p.Parent(pid))
 }
 
-// sameFolder reports whether two paths lead to one folder, also through links and bind mounts.
+// sameFolder reports whether two paths refer to the same folder, including through links and bind mounts.
 func sameFolder(a, b string) bool {
 	if a == "" || b == "" {
 		return false
