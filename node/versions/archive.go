@@ -153,7 +153,7 @@ func (m *limitedReaderAt) ReadAt(p []byte, at int64) (int, error) {
 // checkZip64 refuses a .zip whose zip64 record claims too many entries: archive/zip allocates room for as many as could
 // be in a file of its size.
 func checkZip64(f io.ReaderAt, size int64) error {
-	// archive/zip looks for the end record in the last 65 KiB; its locator is in front of that
+	// archive/zip looks for the end record in the last 65 KiB; the zip64 locator precedes it.
 	tail := make([]byte, min(size, 66<<10))
 	if _, err := f.ReadAt(tail, size-int64(len(tail))); err != nil {
 		return damaged(err)

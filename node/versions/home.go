@@ -54,14 +54,14 @@ type Config struct {
 
 	Transport *http.Transport                  // nil: a copy of http.DefaultTransport
 	Free      func(dir string) (uint64, error) // bytes available to this user on a folder's file system; nil: statfs
-	// bytes that must stay free on a folder's disk, if more than 64 MiB; nil: none
+	// Reserved returns the bytes that must stay free on a folder's disk, if over 64 MiB. It may be nil.
 	Reserved func(dir string) uint64
 	Stall    time.Duration // a download without data for this long is abandoned; 0: 30 s
 	OS, Arch string        // values for {os} and {arch}; "": this machine's
 	Release  string        // base URL of the API for github.com/OWNER/REPO; "": https://api.github.com
 }
 
-// Home is the versions part of a manager's home. It is safe for concurrent use, also by several processes: every change
+// Home is the versions part of a manager's home. It is safe for concurrent use, even across processes: every change
 // takes a lock.
 type Home struct {
 	cfg    Config
@@ -104,14 +104,14 @@ func (h *Home) link() string              { return filepath.Join(h.dir, currentN
 func (h *Home) downloads(t string) string { return filepath.Join(h.dir, downloadsName, t) }
 func (h *Home) staging(tag string) string { return h.folder(stagingPrefix + tag) }
 
-// Ensure creates what is missing: versions/genesis with its run.toml, and `current`, which then leads to genesis. It
-// may be repeated, and interrupted at any point. It removes what a killed process left unfinished, except downloads,
-// which resume.
+// Ensure creates what is missing: versions/genesis with its run.toml, and `current`, pointing to genesis. It may be
+// repeated, and interrupted at any point. It removes what a killed process left unfinished, except downloads, which
+// resume.
 //
-// It repairs only a missing link. A link that leads nowhere, or to a broken version, was set by a switch or an
+// It repairs only a missing link. A link that is dangling or points to a broken version was set by a switch or an
 // operator: replacing it with genesis would run an older nodeos on newer data. In that case Ensure succeeds, Current
 // reports the problem, and Switch fixes it: the caller knows from the cluster's state which version to run. If
-// something other than a link is in its place, an operator has to remove it: Switch cannot replace it.
+// `current` is not a link, an operator has to remove it: Switch cannot replace it.
 func (h *Home) Ensure() error {
 	if err := durable.MkdirAll(h.versions()); err != nil {
 		return homeError(h.dir, err)
@@ -336,7 +336,7 @@ func (h *Home) Remove(tag string) error {
 }
 
 // Switch makes a version the current one. It checks the version as Load does and changes nothing if that fails.
-// `current` always leads to either the old or the new version, and after a successful return the change is on disk.
+// `current` always points to either the old or the new version, and after a successful return the change is on disk.
 func (h *Home) Switch(tag string) error {
 	if _, err := h.Load(tag); err != nil {
 		return err

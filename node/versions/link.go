@@ -11,7 +11,7 @@ import (
 	"roundtable/durable"
 )
 
-// Link makes a folder elsewhere the version of a tag: versions/<tag> leads to it. It replaces neither the current
+// Link installs an external folder as a version by symlinking versions/<tag> to it. It replaces neither the current
 // version nor a real folder. It may be repeated, and interrupted at any point.
 func (h *Home) Link(tag, folder string) error {
 	if err := CheckTag(tag); err != nil {

@@ -30,5 +30,5 @@ func (h *Home) checkSpace(what string, need int64) error {
 	return nil
 }
 
-// formatSize formats a size for people.
+// formatSize formats a size for display.
 func formatSize(n uint64) string { return meter.FormatSize(int64(min(n, math.MaxInt64))) }

@@ -39,7 +39,7 @@ type Request struct {
 	// Binary is nodeos in the asset: a path, or a name in any folder. "": nodeos. It is ignored if the asset has a
 	// run.toml.
 	Binary string
-	// the checksum file: a URL, or a name next to the asset, where {asset} is the asset's name; "": the usual ones
+	// Checksums is a URL or a file name next to the asset; {asset} is the asset's name. "" tries the usual names.
 	Checksums string
 	TokenFile string // contains the bearer token for Source's host; "": none
 	// ConnectionRetries is the number of retries without progress after a lost connection.

@@ -58,8 +58,8 @@ func fill(pattern, tag, system, arch string) string {
 	return strings.NewReplacer("{tag}", tag, "{version}", strings.TrimPrefix(tag, "v"), "{os}", system, "{arch}", arch).Replace(pattern)
 }
 
-// withEitherVersion repeats a lookup that has found nothing, with a {version} that lacks the fork's name: WAX's
-// packages for the tag ce-v1.3.1wax01 are named after 1.3.1wax01. A mirror may use either.
+// withEitherVersion retries a failed lookup with the fork's name stripped from {version}: WAX's packages for the tag
+// ce-v1.3.1wax01 are named after 1.3.1wax01. A mirror may use either.
 func withEitherVersion[T any](req Request, lookup func(Request) (T, error)) (T, error) {
 	result, err := lookup(req)
 	notFound := errors.Is(err, ErrMissing) || errors.Is(err, ErrSource) || errors.Is(err, ErrNoChecksum)
@@ -73,7 +73,7 @@ func withEitherVersion[T any](req Request, lookup func(Request) (T, error)) (T, 
 	}
 	result, second := lookup(req)
 	if errors.Is(second, ErrMissing) && !errors.Is(err, ErrMissing) {
-		return result, err // it says more
+		return result, err // the first error is more informative
 	}
 	return result, second
 }
