@@ -47,7 +47,7 @@ func TestEveryOptionThatIsReadMayBeAbbreviated(t *testing.T) {
 	sparesTheState := func(args []string) bool {
 		l := DefaultLayout(t.TempDir())
 		files.Write(t, filepath.Join(l.State, "notes"), "the only copy")
-		left, err := l.spareStrangers(args)
+		left, err := l.protectForeignFiles(args)
 		return err != nil || len(left) < len(args)
 	}
 	for _, c := range []struct {

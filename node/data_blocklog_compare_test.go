@@ -34,14 +34,15 @@ func TestJoinNeverCutsMuch(t *testing.T) {
 func TestReplaySparesOtherFiles(t *testing.T) {
 	l := DefaultLayout(t.TempDir())
 	put(t, l, "state/shared_memory.bin", nil)
-	if args, err := l.spareStrangers([]string{replayFlag}); err != nil || !slices.Equal(args, []string{replayFlag}) {
+	if args, err := l.protectForeignFiles([]string{replayFlag}); err != nil ||
+		!slices.Equal(args, []string{replayFlag}) {
 		t.Errorf("the state alone: %q, %v", args, err)
 	}
 	put(t, l, "state/traces/trace_1-2.log", nil)
-	if _, err := l.spareStrangers([]string{hardReplayFlag}); err == nil {
+	if _, err := l.protectForeignFiles([]string{hardReplayFlag}); err == nil {
 		t.Error("a hard replay may delete the traces")
 	}
-	args, err := l.spareStrangers([]string{"-e", replayFlag})
+	args, err := l.protectForeignFiles([]string{"-e", replayFlag})
 	left, _ := filepath.Glob(filepath.Join(l.State, "*"))
 	if err != nil || !slices.Equal(args, []string{"-e"}) || len(left) != 1 || filepath.Base(left[0]) != "traces" {
 		t.Errorf("%q, %v; left: %q", args, err, left)

@@ -144,8 +144,8 @@ func (e Exit) forFullDisk() bool {
 	return e.Cause == CauseDiskFull || e.Cause == CauseSIGBUS || noSpace(e.Detail) || slices.ContainsFunc(e.Lines, noSpace)
 }
 
-// holdLook is the interval for rechecking why a node is held back.
-const holdLook = 2 * time.Second
+// holdPoll is the interval for rechecking why a node is held back.
+const holdPoll = 2 * time.Second
 
 // waiting describes a condition that delays a node's automatic start.
 type waiting struct {
@@ -175,7 +175,7 @@ func (s *Supervisor) hold(ctx context.Context, exit Exit, w waiting) {
 		if text != said {
 			said = text
 			s.set(func(st *Status) {
-				st.State, st.served, st.Hint, st.Next = StateBackoff, seq, w.cause.hint(), s.cfg.Now().Add(holdLook)
+				st.State, st.served, st.Hint, st.Next = StateBackoff, seq, w.cause.hint(), s.cfg.Now().Add(holdPoll)
 				st.Reason = text + w.suffix
 			})
 		}
@@ -183,10 +183,10 @@ func (s *Supervisor) hold(ctx context.Context, exit Exit, w waiting) {
 	}
 }
 
-// idleUntil waits for an order other than seq, or until gone returns. If gone is nil, it waits at most holdLook.
+// idleUntil waits for an order other than seq, or until gone returns. If gone is nil, it waits at most holdPoll.
 func (s *Supervisor) idleUntil(ctx context.Context, seq uint64, gone func(context.Context)) {
 	if gone == nil {
-		s.idle(ctx, seq, holdLook)
+		s.idle(ctx, seq, holdPoll)
 		return
 	}
 	watch, cancel := context.WithCancel(ctx)

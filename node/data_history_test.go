@@ -49,11 +49,11 @@ func TestBlockID(t *testing.T) {
 func TestATornHistoryRightAfterARebuildWaitsItsTurn(t *testing.T) {
 	s := &Supervisor{cfg: Config{Rescue: func(Exit) (bool, string) { return true, "" }}}
 	exit := Exit{Cause: CauseTornHistory, up: true}
-	if !s.outside(t.Context(), exit) {
+	if !s.waitOrRescue(t.Context(), exit) {
 		t.Error("got no rescue of a torn history, want one")
 	}
 	exit.rebuilt = time.Minute
-	if next, _ := s.recovery(plan{}, exit); s.outside(t.Context(), exit) || next.replay {
+	if next, _ := s.recovery(plan{}, exit); s.waitOrRescue(t.Context(), exit) || next.replay {
 		t.Error("got another rebuild at once, want a pause first")
 	}
 }

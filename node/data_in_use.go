@@ -67,17 +67,17 @@ func usedBy(pid int) string {
 	return fmt.Sprintf("its data is in use by nodeos, pid %d", pid)
 }
 
-// lockLook is the interval for polling an invisible process's lock. A blocking wait would steal the lock from the next
+// lockPoll is the interval for polling an invisible process's lock. A blocking wait would steal the lock from the next
 // nodeos.
-const lockLook = 50 * time.Millisecond
+const lockPoll = 50 * time.Millisecond
 
 // awaitUnlocked waits until no process has a file locked.
 func awaitUnlocked(ctx context.Context, file string) {
-	look := time.NewTicker(lockLook)
-	defer look.Stop()
+	ticker := time.NewTicker(lockPoll)
+	defer ticker.Stop()
 	for held := true; held; _, held = locker(file) {
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return
 		}

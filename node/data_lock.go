@@ -136,7 +136,7 @@ func (l *Lock) Reap(ctx context.Context, stopTimeout time.Duration, log *slog.Lo
 func waitWorking(ctx context.Context, fd, pid int, still time.Duration) (gone bool, err error) {
 	wait := hang.NewDetector(hang.Limits{Still: still, Whole: stopLimit}, pid, time.Now())
 	for !gone && err == nil && wait.Check(time.Time{}) == "" {
-		gone, err = waitPidfd(ctx, fd, lookEvery(still))
+		gone, err = waitPidfd(ctx, fd, pollInterval(still))
 	}
 	return gone, err
 }

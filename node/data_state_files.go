@@ -35,9 +35,10 @@ func closedByLeap(memory string) bool {
 
 const hardReplayFlag = "--" + hardReplayOption
 
-// spareStrangers adjusts the start arguments to protect unrelated files in the state directory, which nodeos empties
-// before a replay. If there are any, it deletes just the state files instead, so that a plain start replays the blocks.
-func (l Layout) spareStrangers(args []string) ([]string, error) {
+// protectForeignFiles adjusts the start arguments to protect unrelated files in the state directory, which nodeos
+// empties before a replay. If there are any, it deletes just the state files instead, so that a plain start replays the
+// blocks.
+func (l Layout) protectForeignFiles(args []string) ([]string, error) {
 	line := nodeargs.Parse(args)
 	if !line.Has(replayOption, hardReplayOption) {
 		return args, nil

@@ -18,7 +18,7 @@ import (
 const (
 	workerLine     = 1 << 20          // maximum length of a line on stdout
 	workerPatience = 10 * time.Second // time between SIGTERM and SIGKILL
-	workerWords    = 10 * time.Second // how long to wait for a dead worker's last lines
+	workerDrain    = 10 * time.Second // how long to wait for a dead worker's last lines
 )
 
 // WorkerConfig configures RunWorker.
@@ -114,7 +114,7 @@ func RunWorker(ctx context.Context, cfg WorkerConfig) error {
 			<-c.Done()
 		}
 	}
-	all := finish(workerWords)
+	all := finish(workerDrain)
 	code, signal := c.Exit()
 	e := &WorkerError{Path: cfg.Path, Text: exitOf(c), Code: code, Signal: signal, Lines: said}
 	switch {

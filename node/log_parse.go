@@ -158,15 +158,15 @@ func closing(s string) int {
 
 // word cuts the first space-delimited word off s.
 func word(s string) (first, rest string) {
-	s = pad(s)
+	s = skipSpaces(s)
 	if i := strings.IndexByte(s, ' '); i >= 0 {
-		return s[:i], pad(s[i:])
+		return s[:i], skipSpaces(s[i:])
 	}
 	return s, ""
 }
 
-// pad strips leading spaces.
-func pad(s string) string {
+// skipSpaces strips leading spaces.
+func skipSpaces(s string) string {
 	for s != "" && s[0] == ' ' {
 		s = s[1:]
 	}

@@ -120,10 +120,10 @@ func (m *Monitor) Event(e Event) {
 	switch e.Kind {
 	case EventProduced:
 		m.update(func(v *View) { v.LastProduced, v.LastProducedAt = e.Block, e.Time })
-		m.look()
+		m.kickFast()
 	case EventReceived:
 		m.update(func(v *View) { v.LastReceived, v.LastReceivedAt = e.Block, e.Time })
-		m.look()
+		m.kickFast()
 	case EventNotProducing:
 		m.update(func(v *View) { v.LastNotProducing, v.LastNotProducingAt = e.Reason, m.cfg.Now() })
 		if pauseOf(e.Reason) != NoVotePause { // less than a slot remains to resume the node
@@ -134,8 +134,8 @@ func (m *Monitor) Event(e Event) {
 	}
 }
 
-// look triggers a head poll.
-func (m *Monitor) look() {
+// kickFast triggers a head poll.
+func (m *Monitor) kickFast() {
 	select {
 	case m.kick <- struct{}{}:
 	default:
@@ -158,7 +158,7 @@ func (m *Monitor) update(change func(*View)) {
 		return
 	}
 	m.view.Store(&next)
-	if !equalViews(next.still(), old.still()) {
+	if !equalViews(next.withoutBlockFields(), old.withoutBlockFields()) {
 		m.turned.Store(struct{}{})
 	}
 }

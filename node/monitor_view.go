@@ -59,8 +59,8 @@ type View struct {
 	Skipped            uint64    // blocks that OnBlock did not receive after a gap longer than MaxGap
 }
 
-// still returns the view without the fields that every block changes.
-func (v *View) still() *View {
+// withoutBlockFields returns the view without the fields that every block changes.
+func (v *View) withoutBlockFields() *View {
 	s := *v
 	s.Head, s.HeadProducer, s.HeadAt, s.LIB, s.LIBID = chain.Block{}, "", time.Time{}, 0, ""
 	s.LastProduced, s.LastProducedAt, s.LastReceived, s.LastReceivedAt = chain.Block{}, time.Time{}, chain.Block{}, time.Time{}

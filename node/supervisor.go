@@ -372,7 +372,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 			continue
 		}
 		once := len(p.args) > 0 && !p.replay && !exit.up
-		if !once && s.outside(ctx, exit) {
+		if !once && s.waitOrRescue(ctx, exit) {
 			p = plan{}
 			continue
 		}

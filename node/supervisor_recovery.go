@@ -13,9 +13,9 @@ import (
 
 // This file handles unexpected exits.
 
-// outside handles exits that neither a replay nor another configuration can fix: a full disk, and data that Rescue replaces. It reports
-// whether the node may start again.
-func (s *Supervisor) outside(ctx context.Context, exit Exit) bool {
+// waitOrRescue handles exits that neither a replay nor another configuration can fix: a full disk, and data that Rescue
+// replaces. It reports whether the node may start again.
+func (s *Supervisor) waitOrRescue(ctx context.Context, exit Exit) bool {
 	if exit.forFullDisk() {
 		if s.full() != "" {
 			s.hold(ctx, exit, forRoom(s.full))

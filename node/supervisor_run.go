@@ -203,7 +203,7 @@ func (s *Supervisor) spawn(ctx context.Context, p plan) (c nodeProcess, drained 
 			return nil, nil, err
 		}
 	}
-	args, err := layout.spareStrangers(s.args(p))
+	args, err := layout.protectForeignFiles(s.args(p))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -300,7 +300,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 	// Detects a hanging start and, after SIGTERM, a hanging stop.
 	limits := hang.Limits{Still: still, Busy: spinning * t.StartTimeout, Silent: t.StartLimit}
 	wait := hang.NewDetector(limits, c.PID(), time.Now())
-	tick := time.NewTicker(lookEvery(still))
+	tick := time.NewTicker(pollInterval(still))
 	defer tick.Stop()
 	again := time.NewTicker(s.cfg.TermEvery)
 	again.Stop()
@@ -316,7 +316,7 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 		_ = c.Signal(syscall.SIGTERM)
 		again.Reset(s.cfg.TermEvery)
 		wait = hang.NewDetector(hang.Limits{Still: t.StopTimeout, Whole: t.StopLimit}, c.PID(), time.Now())
-		tick.Reset(lookEvery(t.StopTimeout))
+		tick.Reset(pollInterval(t.StopTimeout))
 	}
 	leave := func() {
 		delayed = nil
@@ -418,8 +418,8 @@ func (s *Supervisor) supervise(ctx context.Context, c running, o order, ups uint
 // spinning limits how long a start may use CPU without other progress, in multiples of StartTimeout.
 const spinning = 5
 
-// lookEvery returns the polling interval for a given inactivity limit.
-func lookEvery(still time.Duration) time.Duration {
+// pollInterval returns the polling interval for a given inactivity limit.
+func pollInterval(still time.Duration) time.Duration {
 	return min(time.Second, max(still/4, 10*time.Millisecond))
 }
 
