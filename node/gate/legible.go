@@ -17,9 +17,9 @@ const (
 	newBlockAge = 4
 	// maxBlindRequests limits consecutive requests without an announcement. A garbled line occasionally causes one.
 	maxBlindRequests = 3
-	// failureLasts is how many slots a failed signing attempt counts for. It must expire, because an unfit member never
+	// failureSlots is how many slots a failed signing attempt counts for. It must expire, because an unfit member never
 	// gets the lease to try again.
-	failureLasts = 120
+	failureSlots = 120
 	// maxQuoted limits a quoted log line, which is sent in the member's report.
 	maxQuoted = 80
 )
@@ -64,7 +64,7 @@ func quote(message string) string {
 
 // problem returns why no block of this run can be signed, or "".
 func (l *legibility) problem(now chain.Slot) string {
-	failedLately := now < l.failedAt+failureLasts
+	failedLately := now < l.failedAt+failureSlots
 	switch {
 	case l.detour != "" && (l.blind >= maxBlindRequests || l.blind > 0 && l.start != ""):
 		return l.detour

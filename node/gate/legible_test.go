@@ -45,7 +45,7 @@ func TestLogProblem(t *testing.T) {
 		{"windows of full blocks, read after their lines", func(g *Gate, n *fakeNode) {
 			for range 2 {
 				n.say(startLine(27, g.clock()+chain.WindowSlots, "eosio"))
-				g.look(g.run)
+				g.drainBatch(g.run)
 				for i := range chain.Slot(chain.WindowSlots) {
 					g.Applied(g.clock() + i)
 				}
@@ -66,12 +66,12 @@ func TestLogProblem(t *testing.T) {
 				n.say(startLine(27, slot, "eosio"))
 				n.ask("a")
 			}
-			now = now.Add(failureLasts * chain.SlotMillis * time.Millisecond)
+			now = now.Add(failureSlots * chain.SlotMillis * time.Millisecond)
 		}, ""},
 		{"another timer line, a while ago", func(g *Gate, n *fakeNode) {
 			n.say(line("operator()", "Produce block timer for #27"), startLine(27, slot, "eosio"))
-			g.look(g.run)
-			now = now.Add(failureLasts * chain.SlotMillis * time.Millisecond)
+			g.drainBatch(g.run)
+			now = now.Add(failureSlots * chain.SlotMillis * time.Millisecond)
 		}, ""},
 		{"requests that piled up while the manager stalled", func(g *Gate, n *fakeNode) {
 			g.Permit(Permit{Epoch: 1, First: 1, Last: slot})
@@ -89,7 +89,7 @@ func TestLogProblem(t *testing.T) {
 			now = time.UnixMilli(chain.Slot(slot).UnixMilli())
 			g := newGate(t, func(c *Config) { c.Now = func() time.Time { return now } })
 			c.run(g, openNode(t, g))
-			g.look(g.run)
+			g.drainBatch(g.run)
 			if got := g.LogProblem(); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
@@ -112,7 +112,7 @@ func TestLastRefusalNamesTheCause(t *testing.T) {
 		{time.Second, ReasonSignerError, ReasonSignerError},
 		{2 * time.Second, ReasonClosed, ReasonSignerError},
 		{3 * time.Second, ReasonBadRequest, ReasonSignerError},
-		{2 * causeLasts, ReasonOutOfRange, ReasonOutOfRange},
+		{2 * causeWindow, ReasonOutOfRange, ReasonOutOfRange},
 	} {
 		if m.note(Refusal{Reason: step.reason, At: began.Add(step.after)}); m.last.Reason != step.want {
 			t.Errorf("after %s: %s, want %s", step.reason, m.last.Reason, step.want)

@@ -16,8 +16,8 @@ const (
 	lineQueue   = 4096    // texts waiting for OnLine
 	drainAtOnce = 64      // packets the reader takes before it releases the lock
 	drainMost   = 8192    // packets a request takes before it gives up because nodeos floods its log
-	// lookPause delays reading so that packets accumulate. It can block nodeos once, at the start of a burst.
-	lookPause = 5 * time.Millisecond
+	// readPause delays reading so that packets accumulate. It can block nodeos once, at the start of a burst.
+	readPause = 5 * time.Millisecond
 	// burstMemory is how long the reader skips that pause after a burst: long enough to cover the next block's burst.
 	burstMemory = time.Second
 )
@@ -108,10 +108,10 @@ func (g *Gate) read(r *run) {
 	for ended := false; !ended; {
 		g.awaitData(r.fd)
 		if time.Since(burst) > burstMemory { // a burst would fill the pipe again during each pause
-			<-time.After(lookPause)
+			<-time.After(readPause)
 		}
 		for empty := false; !empty; {
-			if empty, ended = g.look(r); !empty {
+			if empty, ended = g.drainBatch(r); !empty {
 				burst = time.Now()
 			}
 		}
@@ -137,8 +137,8 @@ func awaitData(fd int) {
 	}
 }
 
-// look reads one batch of packets, so that the lock is released between batches.
-func (g *Gate) look(r *run) (empty, ended bool) {
+// drainBatch reads one batch of packets, so that the lock is released between batches.
+func (g *Gate) drainBatch(r *run) (empty, ended bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	empty = g.drain(r, drainAtOnce)

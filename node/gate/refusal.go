@@ -54,8 +54,8 @@ const (
 	// second. From the floodStart-th refusal in a slot on, each answer waits for floodPause.
 	floodStart = 4
 	floodPause = 200 * time.Millisecond
-	// causeLasts is how long lease refusals are attributed to an earlier refusal of another kind.
-	causeLasts = time.Minute
+	// causeWindow is how long lease refusals are attributed to an earlier refusal of another kind.
+	causeWindow = time.Minute
 )
 
 // refusals tracks recent refusals. The gate's lock protects it.
@@ -70,7 +70,7 @@ func (m *refusals) note(r Refusal) {
 		m.slot, m.count = slot, 0
 	}
 	m.count++
-	if r.Reason != ReasonBadRequest && (!r.forLease() || m.last.forLease() || r.At.Sub(m.last.At) > causeLasts) {
+	if r.Reason != ReasonBadRequest && (!r.forLease() || m.last.forLease() || r.At.Sub(m.last.At) > causeWindow) {
 		m.last = r
 	}
 }

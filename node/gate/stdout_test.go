@@ -61,7 +61,7 @@ func TestTheRequesterMustWriteToThePipe(t *testing.T) {
 		n := openNode(t, g)
 		n.oneWrite = c.oneWrite
 		n.announce(7, base+1)
-		g.look(g.run) // before the script's programs could pass for nodeos
+		g.drainBatch(g.run) // before the script's programs could pass for nodeos
 		var answer strings.Builder
 		cmd := exec.Command("sh", "-c", c.script, os.Args[0])
 		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), requesterEnv+"="+g.cfg.Socket), n.out, &answer
