@@ -69,12 +69,12 @@ func (a *Archive) audit(ctx context.Context) error {
 		a.listed.add(r)
 	}
 	a.audited = true
-	a.giveUp(expected.without(a.listed))
+	a.markMissing(expected.without(a.listed))
 	return nil
 }
 
-// giveUp turns the bundles that have disappeared from the store into a gap. The caller holds a.mu.
-func (a *Archive) giveUp(gone ranges) {
+// markMissing turns the bundles that have disappeared from the store into a gap. The caller holds a.mu.
+func (a *Archive) markMissing(gone ranges) {
 	a.listed = a.listed.without(gone)
 	if gone = gone.within(a.chain.bundled).without(a.spool.blocks()); len(gone) > 0 {
 		a.log.Warn("bundles have disappeared from the store", "first", gone[0].First, "last", gone.last())

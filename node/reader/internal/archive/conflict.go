@@ -36,8 +36,8 @@ type savedConflict struct {
 	Lacks string `json:"lacks,omitempty"`
 }
 
-// stands reports whether a file was found damaged too recently to be worth downloading again.
-func (c conflict) stands() bool {
+// isFresh reports whether a file was found damaged too recently to be worth downloading again.
+func (c conflict) isFresh() bool {
 	return dbin.IsBad(c.err) && time.Since(c.seen) < min(max(c.seen.Sub(c.first)/4, searchInterval), maxRecheck)
 }
 
@@ -164,7 +164,7 @@ func (a *Archive) recheck(ctx context.Context) error {
 		var oldest string
 		a.mu.Lock()
 		for name, c := range a.conflicts {
-			if !c.stands() && (oldest == "" || c.seen.Before(a.conflicts[oldest].seen)) {
+			if !c.isFresh() && (oldest == "" || c.seen.Before(a.conflicts[oldest].seen)) {
 				oldest = name
 			}
 		}

@@ -44,8 +44,8 @@ func (c *chain) complete() (ready ranges) {
 // lost reports whether a different block is final at the entry's height.
 func (c *chain) lost(e *entry) bool { return !e.is(final) && c.have.contains(e.Number()) }
 
-// owed returns the uploads that a block still needs, as the marks inOneBlock and inForked.
-func (c *chain) owed(e *entry, oneBlocks, finishing bool) (files marks) {
+// dueFiles returns the uploads that a block still needs, as the marks inOneBlock and inForked.
+func (c *chain) dueFiles(e *entry, oneBlocks, finishing bool) (files marks) {
 	if e.is(headerOnly) || e.is(filled) && !e.is(final|onBranch) {
 		return 0
 	}
@@ -63,7 +63,7 @@ func (c *chain) release(oneBlocks bool) {
 	for number, siblings := range c.entries {
 		if c.afterStop(number) && c.have.contains(c.stop) || c.have.contains(number) && number+recent <= c.tip.Number() {
 			for _, e := range slices.Clone(siblings) {
-				if c.owed(e, oneBlocks, false) == 0 && (e.is(headerOnly) || c.lost(e) || c.bundled.contains(number)) {
+				if c.dueFiles(e, oneBlocks, false) == 0 && (e.is(headerOnly) || c.lost(e) || c.bundled.contains(number)) {
 					c.remove(e)
 				}
 			}

@@ -104,8 +104,8 @@ func (a *Archive) record(t task, err error) {
 	a.progress.Store(struct{}{})
 }
 
-// hopeless returns a task's error if it is permanent or has outlasted Patience.
-func (a *Archive) hopeless(t task) error {
+// fatalError returns a task's error if it is permanent or has outlasted Patience.
+func (a *Archive) fatalError(t task) error {
 	f := t.failure.Load()
 	expired := a.config.Patience > 0 && time.Since(f.since) >= a.config.Patience
 	if expired || errors.Is(f.err, ErrOtherChain) || errors.Is(f.err, ErrReopen) || errors.Is(f.err, ErrClosed) {
@@ -121,11 +121,11 @@ func (a *Archive) Finish(ctx context.Context) error {
 		return err
 	}
 	for _, finishing := range []bool{false, true} { // the first round may close gaps, and so complete more bundles
-		if err := a.insist(ctx, a.packer, a.pack); err != nil {
+		if err := a.retryTask(ctx, a.packer, a.pack); err != nil {
 			return err
 		}
 		a.setFinishing(finishing)
-		err := a.insist(ctx, a.uploader, func(ctx context.Context) error {
+		err := a.retryTask(ctx, a.uploader, func(ctx context.Context) error {
 			a.survey.next = time.Time{}
 			return a.exchange(ctx)
 		})
@@ -153,11 +153,11 @@ func (a *Archive) setFinishing(finishing bool) {
 	a.finishing = finishing
 }
 
-// insist repeats a task's work until it succeeds.
-func (a *Archive) insist(ctx context.Context, t task, work func(context.Context) error) error {
+// retryTask repeats a task's work until it succeeds.
+func (a *Archive) retryTask(ctx context.Context, t task, work func(context.Context) error) error {
 	retry := backoff.Backoff{First: firstRetry, Max: lastRetry}
 	for a.attempt(ctx, t, work) != nil {
-		if err := a.hopeless(t); err != nil {
+		if err := a.fatalError(t); err != nil {
 			return err
 		}
 		if clock.Sleep(ctx, retry.Next()) != nil {
@@ -175,7 +175,7 @@ func (a *Archive) Throttle(ctx context.Context) error {
 		if !a.farBehind() {
 			return nil
 		}
-		if err := errors.Join(a.hopeless(a.packer), a.hopeless(a.uploader)); err != nil {
+		if err := errors.Join(a.fatalError(a.packer), a.fatalError(a.uploader)); err != nil {
 			return err
 		}
 		select {
@@ -194,7 +194,7 @@ func (a *Archive) farBehind() bool {
 	}
 	blocks := a.chain.complete().size()
 	if a.config.OneBlocks && a.chain.tip.Number() != 0 { // until then uploads may wait for a comparison with the store
-		blocks = max(blocks, len(a.owing()))
+		blocks = max(blocks, len(a.pendingUploads()))
 	}
 	if blocks > maxWaitingBlocks || len(a.spool.bundles)-len(a.conflicts) > maxWaitingBundles {
 		return true

@@ -152,7 +152,7 @@ func (a *Archive) check(ctx context.Context) (err error) {
 		base, isBundle := parseBundleName(name)
 		return isBundle && gone.contains(bundleOf(base).Last)
 	})
-	a.giveUp(gone)
+	a.markMissing(gone)
 	return nil
 }
 
@@ -168,7 +168,7 @@ func (a *Archive) download(ctx context.Context, number uint32) ([]byte, contents
 	known, expected := a.conflicts[bundleName(number)]
 	expected = expected || a.chain.bundled.contains(bundleOf(number).Last)
 	a.mu.Unlock()
-	if known.stands() {
+	if known.isFresh() {
 		return nil, contents{}, known.err
 	}
 	var headers []block.Header

@@ -53,7 +53,7 @@ func (a *Archive) Status() Status {
 	if f := a.packer.failure.Load(); f.err != nil {
 		s.Lag = max(s.Lag, now.Sub(f.since))
 	}
-	for _, u := range a.owing() {
+	for _, u := range a.pendingUploads() {
 		count(bits.OnesCount8(uint8(u.files)), int64(u.size), u.added)
 	}
 	for i, name := range slices.Sorted(maps.Keys(a.conflicts)) {

@@ -55,7 +55,7 @@ func (a *Archive) uploadBundles(ctx context.Context) (count int, err error) {
 	a.mu.Lock()
 	waiting := slices.DeleteFunc(slices.Clone(a.spool.bundles), func(b spooled) bool {
 		// do not block the other bundles
-		return a.conflicts[bundleName(b.base)].stands() || a.spool.tooLarge(b.base) != nil
+		return a.conflicts[bundleName(b.base)].isFresh() || a.spool.tooLarge(b.base) != nil
 	})
 	a.mu.Unlock()
 	if len(waiting) == 0 {
@@ -184,10 +184,10 @@ type upload struct {
 	files marks
 }
 
-// owing returns the blocks waiting to be uploaded as one-block files or forked blocks, unordered.
-func (a *Archive) owing() (due []upload) {
+// pendingUploads returns the blocks waiting to be uploaded as one-block files or forked blocks, unordered.
+func (a *Archive) pendingUploads() (due []upload) {
 	for e := range a.chain.all() {
-		if files := a.chain.owed(e, a.config.OneBlocks, a.finishing); files != 0 {
+		if files := a.chain.dueFiles(e, a.config.OneBlocks, a.finishing); files != 0 {
 			due = append(due, upload{e, files})
 		}
 	}
@@ -197,7 +197,7 @@ func (a *Archive) owing() (due []upload) {
 // uploadBlocks uploads a batch of one-block files and forked blocks.
 func (a *Archive) uploadBlocks(ctx context.Context) (count int, err error) {
 	a.mu.Lock()
-	due := a.owing()
+	due := a.pendingUploads()
 	a.mu.Unlock()
 	if len(due) == 0 {
 		return 0, nil
