@@ -88,7 +88,7 @@ func (n *Node) address(category string) string {
 		if strings.HasPrefix(address, "unix://") {
 			return address
 		} else if !n.Isolated {
-			return reached(address)
+			return dialable(address)
 		}
 	}
 	return ""
@@ -102,8 +102,8 @@ func (n *Node) file(name string) string {
 	return n.OnHost(name)
 }
 
-// reached converts a listen address to a dialable one.
-func reached(address string) string {
+// dialable replaces the wildcard host of a listen address with loopback.
+func dialable(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if ip := net.ParseIP(host); err != nil || host != "" && (ip == nil || !ip.IsUnspecified()) {
 		return address
