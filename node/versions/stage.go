@@ -293,11 +293,11 @@ func (h *Home) unpack(ctx context.Context, archive string, size int64, staging s
 	}
 	defer f.Close()
 	bare := cmp.Or(req.Binary, "nodeos")
-	look := newTree(ctx, h.limits, size, nil, h.step, func(n int64) { report(n, 0, "looking through it") })
-	if err := asProblem(walk(f, size, bare, look.visit), archive); err != nil {
+	dryRun := newTree(ctx, h.limits, size, nil, h.step, func(n int64) { report(n, 0, "looking through it") })
+	if err := asProblem(walk(f, size, bare, dryRun.visit), archive); err != nil {
 		return err
 	}
-	if err := h.checkSpace("unpacking "+req.Tag, look.total); err != nil {
+	if err := h.checkSpace("unpacking "+req.Tag, dryRun.total); err != nil {
 		return err
 	}
 	if err := os.Mkdir(staging, 0o755); err != nil {
@@ -309,7 +309,7 @@ func (h *Home) unpack(ctx context.Context, archive string, size int64, staging s
 		return homeError(staging, err)
 	}
 	defer func() { _ = root.Close() }()
-	t := newTree(ctx, h.limits, size, root, h.step, func(n int64) { report(n, look.total, "unpacking") })
+	t := newTree(ctx, h.limits, size, root, h.step, func(n int64) { report(n, dryRun.total, "unpacking") })
 	if err := asProblem(walk(f, size, bare, t.visit), staging); err != nil {
 		return err
 	}
