@@ -63,7 +63,8 @@ func (c *chain) release(oneBlocks bool) {
 	for number, siblings := range c.entries {
 		if c.afterStop(number) && c.have.contains(c.stop) || c.have.contains(number) && number+recent <= c.tip.Number() {
 			for _, e := range slices.Clone(siblings) {
-				if c.dueFiles(e, oneBlocks, false) == 0 && (e.is(headerOnly) || c.lost(e) || c.bundled.contains(number)) {
+				if c.dueFiles(e, oneBlocks, false) == 0 &&
+					(e.is(headerOnly) || c.lost(e) || c.bundled.contains(number)) {
 					c.remove(e)
 				}
 			}
