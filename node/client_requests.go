@@ -25,7 +25,7 @@ func (t *Time) UnmarshalJSON(b []byte) error {
 	}
 	milli, ok := new(times).parse(s)
 	if !ok {
-		return fmt.Errorf("node: %q is no timestamp of nodeos", s)
+		return fmt.Errorf("node: %q is not a nodeos timestamp", s)
 	}
 	t.Time = time.UnixMilli(milli).UTC()
 	return nil
@@ -375,7 +375,7 @@ func (c *Client) CreateSnapshot(ctx context.Context) (s Snapshot, err error) {
 		return Snapshot{}, err
 	}
 	if m := snapshotRE.FindStringSubmatch(filepath.Base(s.Path)); !filepath.IsAbs(s.Path) || m == nil || m[1] != s.HeadID || s.HeadNum != numOf(s.HeadID) {
-		return Snapshot{}, fmt.Errorf("node: /v1/producer/create_snapshot: the answer is of block %d, %.64q, %.200q", s.HeadNum, s.HeadID, s.Path)
+		return Snapshot{}, fmt.Errorf("node: /v1/producer/create_snapshot: inconsistent response: block %d, %.64q, %.200q", s.HeadNum, s.HeadID, s.Path)
 	}
 	return s, nil
 }

@@ -271,24 +271,24 @@ func (s Settings) check(template []Setting) error {
 			}
 		case "producer-name":
 			if len(s.Producers) == 0 {
-				return &ConfigError{Key: "producer-name", Text: t.Value + " is in the template, but the manager knows no producer", Hint: "name the producers in node.producers"}
+				return &ConfigError{Key: "producer-name", Text: t.Value + " is in the template, but the manager has no producer configured", Hint: "name the producers in node.producers"}
 			}
 		case "deep-mind":
 			on, ok := nodeargs.Bool(t.Value)
 			deepMind = deepMind || on || !ok
 		case "unix-socket-path":
 			if categories {
-				return &ConfigError{Key: t.Key, Text: "nodeos does not take it beside http-category-address", Hint: "write http-category-address = CATEGORY,./" + strings.TrimPrefix(t.Value, "./") + " for each category"}
+				return &ConfigError{Key: t.Key, Text: "nodeos does not accept it together with http-category-address", Hint: "write http-category-address = CATEGORY,./" + strings.TrimPrefix(t.Value, "./") + " for each category"}
 			}
 		case "read-only-threads", "transaction-retry-max-storage-size-gb", "read-mode", "validation-mode":
 			if len(s.Producers) > 0 && !mayProduce(t) {
-				return &ConfigError{Key: t.Key, Text: t.Value + " is not for a producer: nodeos does not start with it", Hint: "remove the line, or use it in a cluster without a producer"}
+				return &ConfigError{Key: t.Key, Text: t.Value + " is not allowed on a producer: nodeos would not start", Hint: "remove the line, or use it in a cluster without a producer"}
 			}
 		case "snapshot", "genesis-json", "genesis-timestamp":
-			return &ConfigError{Key: t.Key, Text: "nodeos does not take it in a config.ini",
-				Hint: "remove the line; [bootstrap] in config.toml names what a node begins with"}
+			return &ConfigError{Key: t.Key, Text: "nodeos does not accept it in a config.ini",
+				Hint: "remove the line; [bootstrap] in config.toml sets a node's initial data"}
 		case "replay-blockchain", "hard-replay-blockchain", "truncate-at-block", "delete-all-blocks", "delete-state-history":
-			return &ConfigError{Key: t.Key, Text: "it is meant for one start, and nodeos does not take it in a config.ini",
+			return &ConfigError{Key: t.Key, Text: "it is meant for one start, and nodeos does not accept it in a config.ini",
 				Hint: "remove the line"}
 		case "logconf":
 			return &ConfigError{Key: t.Key, Text: "the manager owns logging.json: the gate reads nodeos' slot lines from it", Hint: "give additions in the logging template"}
@@ -332,7 +332,7 @@ func mayProduce(t Setting) bool {
 func checkHTTP(key, addr string) error {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
-		return &ConfigError{Key: key, Text: fmt.Sprintf("%q is no host:port", addr), Hint: "e.g. 127.0.0.1:8888"}
+		return &ConfigError{Key: key, Text: fmt.Sprintf("%q is not host:port", addr), Hint: "e.g. 127.0.0.1:8888"}
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return &ConfigError{Key: key, Text: fmt.Sprintf("%q has no valid port", addr), Hint: "1 to 65535"}
@@ -349,9 +349,9 @@ func checkSocket(path string) error {
 	case !filepath.IsAbs(path):
 		return &ConfigError{Key: "socket", Text: fmt.Sprintf("%q is not absolute", path)}
 	case len(path) > MaxSocketPath:
-		return &ConfigError{Key: "socket", Text: fmt.Sprintf("%s has %d bytes, a unix socket's path at most %d", path, len(path), MaxSocketPath), Hint: "use a shorter manager.home"}
+		return &ConfigError{Key: "socket", Text: fmt.Sprintf("%s has %d bytes, but a unix socket's path allows at most %d", path, len(path), MaxSocketPath), Hint: "use a shorter manager.home"}
 	case strings.ContainsAny(path, "#=? \t\n\r"):
-		return &ConfigError{Key: "socket", Text: fmt.Sprintf("%q holds a character that a config.ini or a URL cannot", path)}
+		return &ConfigError{Key: "socket", Text: fmt.Sprintf("%q contains a character that is not allowed in a config.ini or a URL", path)}
 	}
 	return nil
 }

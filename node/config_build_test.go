@@ -86,9 +86,9 @@ func TestBuildRefuses(t *testing.T) {
 		text   string
 	}{
 		"k1 key in the template": {func(s *Settings) { s.Template += "signature-provider=" + devPub + "=KEY:" + devPriv }, "signature-provider", "[signer]"},
-		"another keosd":          {func(s *Settings) { s.Template += "signature-provider=" + devPub + "=KEOSD:http://127.0.0.1:6666" }, "signature-provider", "past the gate"},
+		"another keosd":          {func(s *Settings) { s.Template += "signature-provider=" + devPub + "=KEOSD:http://127.0.0.1:6666" }, "signature-provider", "bypass the gate"},
 		"key and no public key":  {func(s *Settings) { s.Template += "signature-provider=KEY:" + devPriv }, "signature-provider", "malformed"},
-		"key as public key":      {func(s *Settings) { s.Template += "signature-provider=" + devPriv + "=KEY:" + devPriv }, "signature-provider", "past the gate"},
+		"key as public key":      {func(s *Settings) { s.Template += "signature-provider=" + devPriv + "=KEY:" + devPriv }, "signature-provider", "bypass the gate"},
 		"template line":          {func(s *Settings) { s.Template += devPriv + "\n" }, "template", "line 11"},
 		"key in args":            {func(s *Settings) { s.Args = []string{"--signature-provider", devPub + "=KEY:" + devPriv} }, "node.args", "--signature-provider"},
 		"abbreviated args":       {func(s *Settings) { s.Args = []string{"--signature-prov=" + devPub + "=KEY:" + devPriv} }, "node.args", "--signature-prov"},
@@ -114,9 +114,9 @@ func TestBuildRefuses(t *testing.T) {
 		"producer key as peer's": {func(s *Settings) { s.Template += gossip + "signature-provider = " + devPub + "=KEY:" + devPriv }, "signature-provider", "make another key"},
 		"peer key by keosd": {func(s *Settings) {
 			s.Template += gossip + "signature-provider = " + peerPub + "=KEOSD:http://127.0.0.1:6666"
-		}, "signature-provider", "past the gate"},
+		}, "signature-provider", "bypass the gate"},
 		"peer key of another":  {func(s *Settings) { s.Template += gossip + "signature-provider = " + peerPub + "=KEY:" + devPriv }, "signature-provider", "does not belong"},
-		"no peer key":          {func(s *Settings) { s.Template += gossip + "signature-provider = " + devPriv + "=KEY:" + devPriv }, "signature-provider", "no public key"},
+		"no peer key":          {func(s *Settings) { s.Template += gossip + "signature-provider = " + devPriv + "=KEY:" + devPriv }, "signature-provider", "not a public key"},
 		"path with a blank":    {func(s *Settings) { s.Template += "blocks-dir = /mnt/my disk\n" }, "blocks-dir", "double quotes"},
 		"too many addresses":   {func(s *Settings) { s.Template += "p2p-server-address = a:1\np2p-server-address = b:1\n" }, "p2p-server-address", "2 addresses for 1"},
 		"long socket":          {func(s *Settings) { s.Socket = "/" + strings.Repeat("x", 107) }, "socket", "107"},
@@ -128,8 +128,8 @@ func TestBuildRefuses(t *testing.T) {
 		"endless signer":       {func(s *Settings) { s.SignerMillis = -1 }, "keosd-provider-timeout", "hang"},
 		"unknown producer":     {func(s *Settings) { s.Producers = nil; s.Template += "producer-name = x\n" }, "producer-name", "node.producers"},
 		"bls by keosd":         {func(s *Settings) { s.Template += "signature-provider = PUB_BLS_x=KEOSD:unix:///x\n" }, "signature-provider", "BLS"},
-		"an API node's option": {func(s *Settings) { s.Template += "read-only-threads = 4\n" }, "read-only-threads", "not for a producer"},
-		"irreversible mode":    {func(s *Settings) { s.Template += "read-mode = irreversible\n" }, "read-mode", "not for a producer"},
+		"an API node's option": {func(s *Settings) { s.Template += "read-only-threads = 4\n" }, "read-only-threads", "not allowed on a producer"},
+		"irreversible mode":    {func(s *Settings) { s.Template += "read-mode = irreversible\n" }, "read-mode", "not allowed on a producer"},
 		"newline in a name":    {func(s *Settings) { s.AgentName = "a\nsignature-provider = x" }, "settings", "agent-name"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -344,7 +344,7 @@ func TestBuildLogging(t *testing.T) {
 	}
 	for bad, want := range map[string]string{
 		"{\n": "line 2, column 1: it ends too early", `{"includes": ["x"]}`: "includes",
-		"{\n \"loggers\": [}": "line 2, column 14: invalid character '}'", "{\"appenders\":\n  {}}": "line 2, column 3: appenders is of the wrong kind (object)",
+		"{\n \"loggers\": [}": "line 2, column 14: invalid character '}'", "{\"appenders\":\n  {}}": "line 2, column 3: appenders has the wrong type (object)",
 		`{"appenders": [{"name": "o", "type": "console", "args": {"stream": 0}}]}`:                              "std_error or std_out",
 		`{"appenders": [{"name": "o", "type": "dmlog"}], "loggers": [{"name": "default", "appenders": ["o"]}]}`: "could write to stdout",
 		`{"appenders": [{"name": "stdout", "type": "gelf"}]}`:                                                   "taken",

@@ -124,7 +124,7 @@ func (d DeepMind) Logging(addition []byte) ([]byte, error) {
 	const name = "deep-mind"
 	if slices.ContainsFunc(c.Loggers, func(l logger) bool { return l.Name == name }) ||
 		slices.ContainsFunc(c.Appenders, func(a appender) bool { return a.Name == name }) {
-		return nil, &ConfigError{Key: "logging.json", Text: fmt.Sprintf("%q is the reader's own", name),
+		return nil, &ConfigError{Key: "logging.json", Text: fmt.Sprintf("%q is reserved for the reader", name),
 			Hint: "remove the logger and the appender of that name"}
 	}
 	c.Appenders = append(c.Appenders,

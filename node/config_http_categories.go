@@ -28,7 +28,7 @@ func split(theirs []string, ours string, plugins []string) ([]string, error) {
 			return nil, refuse(value, "names no category of nodeos' API", "such as chain_ro,0.0.0.0:8889")
 		}
 		if plugin := "eosio::" + nodeargs.Categories[i].Plugin; !slices.Contains(plugins, plugin) {
-			return nil, refuse(value, "is nothing without its plugin", "add: plugin = "+plugin)
+			return nil, refuse(value, "requires its plugin", "add: plugin = "+plugin)
 		}
 		if strings.HasPrefix(address, "/") || strings.HasPrefix(address, "./") || strings.HasPrefix(address, "../") {
 			continue // a unix socket
@@ -40,7 +40,7 @@ func split(theirs []string, ours string, plugins []string) ([]string, error) {
 		if other, taken := hosts[port]; taken && other != host {
 			hint := "use one spelling of the host for each port"
 			if address := net.JoinHostPort(other, port); address == ours {
-				hint = "that is the manager's own way to the node: use another port, or change node.http"
+				hint = "the manager itself uses that port for the node: use another port, or change node.http"
 			}
 			return nil, refuse(value, "has the port of "+net.JoinHostPort(other, port), hint)
 		}

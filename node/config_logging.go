@@ -97,7 +97,7 @@ func (c *loggingConfig) encode() ([]byte, error) {
 // add merges an operator's logging.json.
 func (c *loggingConfig) add(text []byte, gate *logger) error {
 	refuse := func(format string, a ...any) error {
-		return &ConfigError{Key: "logging.json", Text: fmt.Sprintf(format, a...), Hint: "nodeos' own logging.json shows what it takes"}
+		return &ConfigError{Key: "logging.json", Text: fmt.Sprintf(format, a...), Hint: "see nodeos' own logging.json for the format"}
 	}
 	var in loggingConfig
 	if err := json.NewDecoder(bytes.NewReader(withoutLastCommas(text))).Decode(&in); err != nil {
@@ -130,7 +130,7 @@ func (c *loggingConfig) add(text []byte, gate *logger) error {
 		for _, name := range l.Appenders {
 			target, ok := alias[name]
 			if kind := refusedAppenders[name]; kind != "" {
-				return refuse("logger %q: appender %q of type %q could write to stdout, which is producer_plugin's alone", l.Name, name, kind)
+				return refuse("logger %q: appender %q of type %q could write to stdout, which is reserved for producer_plugin", l.Name, name, kind)
 			}
 			if !ok {
 				return refuse("logger %q: unknown appender %q", l.Name, name)
@@ -187,7 +187,7 @@ func jsonProblem(text []byte, err error) string {
 	case errors.As(err, &syntax):
 		at, what = syntax.Offset, syntax.Error()
 	case errors.As(err, &kind):
-		at, what = kind.Offset, fmt.Sprintf("%s is of the wrong kind (%s)", kind.Field, kind.Value)
+		at, what = kind.Offset, fmt.Sprintf("%s has the wrong type (%s)", kind.Field, kind.Value)
 	}
 	before := text[:min(max(at-1, 0), int64(len(text)))]
 	return fmt.Sprintf("line %d, column %d: %s", bytes.Count(before, []byte("\n"))+1, len(before)-bytes.LastIndexByte(before, '\n'), what)

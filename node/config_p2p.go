@@ -16,7 +16,7 @@ import (
 // qualifies, ours is appended. An empty ours changes nothing.
 func listen(endpoints, addresses []string, ours string) (all, public []string, note string, err error) {
 	if n := max(1, len(sorted(endpoints))); len(addresses) > n {
-		return nil, nil, "", &ConfigError{Key: "p2p-server-address", Text: fmt.Sprintf("%d addresses for %d p2p-listen-endpoint", len(addresses), n), Hint: "nodeos takes one for each endpoint at most"}
+		return nil, nil, "", &ConfigError{Key: "p2p-server-address", Text: fmt.Sprintf("%d addresses for %d p2p-listen-endpoint", len(addresses), n), Hint: "nodeos accepts at most one per endpoint"}
 	}
 	all = slices.Clone(endpoints)
 	if ours == "" {

@@ -38,10 +38,10 @@ func (s Settings) checkProvider(value string, gossips bool) error {
 	p, ok := parseProvider(value)
 	switch {
 	case !ok:
-		return &ConfigError{Key: "signature-provider", Text: "malformed", Hint: "want PUBLIC_KEY=KEY:... ; nodeos would print it whole into its log"}
+		return &ConfigError{Key: "signature-provider", Text: "malformed", Hint: "want PUBLIC_KEY=KEY:... ; nodeos would write all of it to its log"}
 	case p.bls():
 		if p.kind != "KEY" {
-			return &ConfigError{Key: "signature-provider", Text: Mask(p.public) + " must be KEY: nodeos takes BLS keys only so"}
+			return &ConfigError{Key: "signature-provider", Text: Mask(p.public) + " must be KEY: nodeos supports no other provider for BLS keys"}
 		}
 		return nil
 	case s.Fence == FencePause:
@@ -49,7 +49,7 @@ func (s Settings) checkProvider(value string, gossips bool) error {
 	case gossips && p.kind == "KEY":
 		return s.checkPeerKey(p)
 	}
-	return &ConfigError{Key: "signature-provider", Text: fmt.Sprintf("%s=%s:*** signs blocks past the gate", Mask(p.public), Mask(p.kind)),
+	return &ConfigError{Key: "signature-provider", Text: fmt.Sprintf("%s=%s:*** would bypass the gate to sign blocks", Mask(p.public), Mask(p.kind)),
 		Hint: "put a producer's key into [signer]'s key file instead"}
 }
 
@@ -57,10 +57,10 @@ func (s Settings) checkProvider(value string, gossips bool) error {
 func (s Settings) checkPeerKey(p provider) error {
 	public, err := k1.ParsePublic(p.public)
 	if err != nil {
-		return &ConfigError{Key: "signature-provider", Text: Mask(p.public) + " is no public key", Hint: "want EOS... or PUB_K1_..."}
+		return &ConfigError{Key: "signature-provider", Text: Mask(p.public) + " is not a public key", Hint: "want EOS... or PUB_K1_..."}
 	}
 	if private, err := k1.ParsePrivate(p.data); err != nil || private.Public() != public {
-		return &ConfigError{Key: "signature-provider", Text: "the private key of " + p.public + " does not belong to it", Hint: "nodeos would print it whole into its log"}
+		return &ConfigError{Key: "signature-provider", Text: "the private key of " + p.public + " does not belong to it", Hint: "nodeos would write all of it to its log"}
 	}
 	for _, key := range s.Keys {
 		if signs, err := k1.ParsePublic(key); err == nil && signs == public {

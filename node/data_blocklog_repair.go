@@ -42,17 +42,17 @@ func (l Layout) JoinBlockLog() (change string, err error) {
 	}
 	log, err := os.OpenFile(l.log(), os.O_RDWR, 0)
 	if err != nil {
-		return "", fmt.Errorf("node: joining the block log: %w", err)
+		return "", fmt.Errorf("node: repairing the block log: %w", err)
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
 	index, err := os.OpenFile(l.index(), os.O_RDWR, 0)
 	if err != nil {
-		return "", fmt.Errorf("node: joining the block log: %w", err)
+		return "", fmt.Errorf("node: repairing the block log: %w", err)
 	}
 	defer func() { err = errors.Join(err, index.Close()) }()
 	change, err = joinEnds(log, index, head, reach)
 	if err != nil {
-		return "", fmt.Errorf("node: joining the block log: %w", err)
+		return "", fmt.Errorf("node: repairing the block log: %w", err)
 	}
 	return change, nil
 }

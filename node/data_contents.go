@@ -101,7 +101,7 @@ func (l Layout) Holds() (Contents, error) {
 	safety, err := list(l.Finalizers)
 	c.Safety = len(safety) > 0
 	if err = errors.Join(append(errs, err)...); err != nil {
-		return Contents{}, fmt.Errorf("node: looking at the data directory: %w", err)
+		return Contents{}, fmt.Errorf("node: inspecting the data directory: %w", err)
 	}
 	return c, nil
 }

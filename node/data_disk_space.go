@@ -209,6 +209,6 @@ func (s *Supervisor) backOffFullDisk(ctx context.Context, exit Exit) {
 		if !time.Now().Before(until) {
 			return ""
 		}
-		return "nodeos ended itself because the disk is full"
+		return "nodeos shut down because the disk is full"
 	}))
 }

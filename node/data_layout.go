@@ -50,7 +50,7 @@ func (l Layout) Place(name string) (string, error) {
 	folder, rest, _ := strings.Cut(name, "/")
 	dir := map[string]string{"blocks": l.Blocks, "retained": l.Retained, "state": l.State, "snapshots": l.Snapshots}[folder]
 	if dir == "" || rest == "" || path.Clean(name) != name || !filepath.IsLocal(rest) {
-		return "", fmt.Errorf("node: %q is no file of a chain's data", name)
+		return "", fmt.Errorf("node: %q is not a chain data file", name)
 	}
 	return filepath.Join(dir, filepath.FromSlash(rest)), nil
 }

@@ -26,7 +26,7 @@ func firstLine(path string) []byte {
 // or run with a carriage return after every command.
 func checkLineEnds(path string) error {
 	if line := firstLine(path); bytes.HasPrefix(line, []byte("#!")) && bytes.HasSuffix(line, []byte("\r")) {
-		return fmt.Errorf("%s has Windows line ends (CRLF); convert it with dos2unix", path)
+		return fmt.Errorf("%s has Windows line endings (CRLF); convert it with dos2unix", path)
 	}
 	return nil
 }

@@ -10,8 +10,8 @@ import (
 
 func TestAScriptThatCannotStartNamesTheCause(t *testing.T) {
 	for text, want := range map[string]string{
-		"#!/bin/sh\r\ntrue\r\n":         "Windows line ends",
-		"#!/usr/bin/env sh\r\ntrue\r\n": "Windows line ends",
+		"#!/bin/sh\r\ntrue\r\n":         "Windows line endings",
+		"#!/usr/bin/env sh\r\ntrue\r\n": "Windows line endings",
 		"\xef\xbb\xbf#!/bin/sh\ntrue\n": "byte order mark",
 		"#!/no/such/shell -e\ntrue\n":   `interpreter "/no/such/shell"`,
 		"true\n":                        "must begin with a line such as #!/bin/sh",

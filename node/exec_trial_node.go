@@ -181,7 +181,7 @@ func (cfg TrialConfig) configure(dir, addr string) error {
 	}
 	for _, set := range cfg.Settings {
 		if notForTrial(set.Key) || set.Key == "chain-state-db-size-mb" {
-			return &ConfigError{Key: set.Key, Text: "is not for a trial"}
+			return &ConfigError{Key: set.Key, Text: "is not allowed in a trial"}
 		}
 		all = append(all, set)
 	}

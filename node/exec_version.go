@@ -29,7 +29,7 @@ func ParseVersion(s string) (Version, error) {
 	s = strings.TrimSpace(s)
 	m := versionRE.FindStringSubmatch(s)
 	if m == nil {
-		return Version{}, fmt.Errorf("node: %q is no version of nodeos", s[:min(len(s), 80)])
+		return Version{}, fmt.Errorf("node: %q is not a nodeos version", s[:min(len(s), 80)])
 	}
 	v := Version{Build: m[4]}
 	v.Major, _ = strconv.Atoi(m[1])

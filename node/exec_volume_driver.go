@@ -51,7 +51,7 @@ func (v Volume) Take(ctx context.Context, id, dir string) (mountpoint string, er
 	}
 	mountpoint = lines[len(lines)-1]
 	if info, err := os.Stat(mountpoint); err != nil || !info.IsDir() || !filepath.IsAbs(mountpoint) {
-		return "", fmt.Errorf("node: %w: %s take printed %.200q, which is no folder here", ErrVolume, v.Path, mountpoint)
+		return "", fmt.Errorf("node: %w: %s take printed %.200q, which is not a folder on this host", ErrVolume, v.Path, mountpoint)
 	}
 	return mountpoint, nil
 }
@@ -65,7 +65,7 @@ func (v Volume) Release(ctx context.Context, id string) error {
 // run calls the driver and returns the non-blank lines of stdout.
 func (v Volume) run(ctx context.Context, args ...string) (lines []string, err error) {
 	if !volumeID.MatchString(args[1]) {
-		return nil, fmt.Errorf("node: %w: %.200q is no id", ErrVolume, args[1])
+		return nil, fmt.Errorf("node: %w: %.200q is not a valid id", ErrVolume, args[1])
 	}
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc

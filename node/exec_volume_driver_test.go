@@ -74,8 +74,8 @@ func TestVolumeOfABadDriver(t *testing.T) {
 	dir := t.TempDir()
 	for name, c := range map[string]struct{ script, want string }{
 		"prints nothing":  {"exit 0", "printed no folder"},
-		"prints no path":  {"echo done", "which is no folder"},
-		"is relative":     {"echo .", "which is no folder"},
+		"prints no path":  {"echo done", "which is not a folder"},
+		"is relative":     {"echo .", "which is not a folder"},
 		"fails":           {"echo out; echo no such pool >&2; exit 3", "exit code 3; output: no such pool"},
 		"does not end":    {"exec sleep 100", "deadline exceeded"},
 		"is no program":   {"", "no such file"},

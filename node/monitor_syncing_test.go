@@ -51,7 +51,7 @@ func TestMonitorSeesASync(t *testing.T) {
 		c.Producers = []string{"bp"}
 	})
 	v := b.until("syncing", func(v *View) bool { return v.Syncing && v.ScheduleKnown })
-	if v.Healthy || !strings.HasPrefix(v.Reason, "it is syncing: its newest block is of 2000-01-01 ") {
+	if v.Healthy || !strings.HasPrefix(v.Reason, "it is syncing: its newest block is from 2000-01-01 ") {
 		t.Errorf("%+v", *v)
 	}
 	mu.Lock()

@@ -135,9 +135,9 @@ func (v *View) judge(process State) {
 	case v.Stuck:
 		v.Reason = "the main thread does not answer"
 	case v.Stalled:
-		v.Reason = fmt.Sprintf("unpaused, but the head stands at #%d", v.Head.Num)
+		v.Reason = fmt.Sprintf("unpaused, but the head is stuck at #%d", v.Head.Num)
 	case v.Syncing:
-		v.Reason = "it is syncing: its newest block is of " + time.UnixMilli(v.Head.Slot.UnixMilli()).UTC().Format("2006-01-02 15:04 MST")
+		v.Reason = "it is syncing: its newest block is from " + time.UnixMilli(v.Head.Slot.UnixMilli()).UTC().Format("2006-01-02 15:04 MST")
 	default:
 		v.Healthy = true
 	}

@@ -22,7 +22,7 @@ var (
 	ErrExited    = errors.New("nodeos ended")      // it exited before HTTP answered; the supervisor may keep trying
 	ErrFailed    = errors.New("nodeos stays down") // the crash budget is used up
 	ErrClosed    = errors.New("supervisor has ended")
-	ErrOvertaken = errors.New("another order overtook this one") // a Stop arrived during a Start, or a Start during a Stop
+	ErrOvertaken = errors.New("a later request superseded this one") // a Stop arrived during a Start, or a Start during a Stop
 	ErrInUse     = errors.New("data directory is in use by another nodeos")
 )
 
@@ -380,7 +380,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		switch p = next; {
 		case next.replay:
 		case once:
-			s.giveUp(ctx, exit, cmp.Or(text, "it was to be started once with arguments of its own and did not come up"))
+			s.giveUp(ctx, exit, cmp.Or(text, "it did not come up when started with one-off arguments"))
 		default:
 			s.pause(ctx, exit, text)
 		}

@@ -160,7 +160,7 @@ var hints = map[Cause]string{
 	CauseNoAddress:      "this host does not have that address: bring its interface or VPN up, or change node.p2p",
 	CauseBadSigner:      "a signature-provider line of the config template is malformed",
 	CauseCorruptState:   "the state is damaged: restore a chain snapshot (roundtable backup restore --snapshot), or start with --replay-blockchain",
-	CauseOtherBuild:     "this build of nodeos cannot read the state that another one wrote: it has to start from a chain snapshot, which \"roundtable upgrade TAG --snapshot\" makes first; or go back to the former version",
+	CauseOtherBuild:     "this build of nodeos cannot read the state that another build wrote: it has to start from a chain snapshot, which \"roundtable upgrade TAG --snapshot\" makes first; or go back to the previous version",
 	CauseCorruptBlocks:  "blocks.log or blocks.index is damaged: repair it with spring-util block-log, or restore a backup",
 	CauseTornHistory:    "the state history does not continue at the state's block: rebuild the state from a chain snapshot within it",
 	CauseReplayRequired: "start with --replay-blockchain, or restore a chain snapshot (roundtable backup restore --snapshot)",

@@ -75,14 +75,14 @@ func (s *Supervisor) recovery(p plan, exit Exit) (next plan, failure string) {
 	case p.replay:
 		return plan{}, damage + " after a replay"
 	case exit.StateMayBeSound():
-		return plan{}, "a replay would delete a state that may be sound"
+		return plan{}, "a replay would delete a state that may be intact"
 	}
 	c, err := s.Layout().Holds()
 	switch {
 	case err != nil:
 		return plan{}, err.Error()
 	case !c.Replayable() && (c.Log || !namesGenesis(s.program.Args)):
-		return plan{}, damage + ", and the blocks for a replay are not all there"
+		return plan{}, damage + ", and some blocks needed for a replay are missing"
 	case !HistoryOf(nodehistory.Load(s.cfg.ConfigDir, s.cfg.DataDir, "", s.program.Args)).AllowsReplay():
 		return plan{}, damage + ", and a replay from block 1 would not continue its history"
 	}

@@ -160,7 +160,7 @@ func TestKilledBeforeItWasUp(t *testing.T) {
 
 	// A plain start reports dirty. There is no replay: without blocks it would begin another chain.
 	slow = false
-	if err := r.Start(t.Context()); !errors.Is(err, ErrFailed) || !strings.Contains(err.Error(), "not all there") {
+	if err := r.Start(t.Context()); !errors.Is(err, ErrFailed) || !strings.Contains(err.Error(), "needed for a replay are missing") {
 		t.Error(err)
 	}
 	if st := r.Status(); st.Starts != 2 || !st.LastExit.Dirty() {

@@ -487,7 +487,7 @@ type deletesBlocks struct{}
 
 func (deletesBlocks) Unwrap() error { return ErrOwned }
 func (deletesBlocks) Error() string {
-	return "it would delete the chain at every start; to begin anew, use roundtable backup restore --snapshot"
+	return "it would delete the chain at every start; to start over, use roundtable backup restore --snapshot"
 }
 
 var errSticky = errors.New("nodeos may read several short options in it; write --name=value")

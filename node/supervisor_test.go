@@ -211,7 +211,7 @@ func TestSupervisorStartsOnceWithArguments(t *testing.T) {
 	r.until("starting", func(s Status) bool { return s.PID != 0 })
 	poll.True(t, 10*time.Second, "the node has started", func() bool { return r.starts()[0] != "" })
 	r.Kill() // not the StartTimeout
-	if err := <-started; !errors.Is(err, ErrFailed) || !strings.Contains(err.Error(), "once with arguments") {
+	if err := <-started; !errors.Is(err, ErrFailed) || !strings.Contains(err.Error(), "one-off arguments") {
 		t.Error(err)
 	}
 	if st := r.Status(); st.State != StateFailed || st.LastExit.Cause != CauseKilled || !strings.Contains(r.starts()[0], "--snapshot /s.bin") {
