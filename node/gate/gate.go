@@ -228,7 +228,7 @@ func (g *Gate) Produced(num uint32, id string, slot chain.Slot) error {
 	case r == nil:
 		err = fmt.Errorf("%w: slot %d was never signed here", ErrMismatch, slot)
 	case r.Num != num:
-		err = fmt.Errorf("%w: slot %d is block %d, signed was block %d", ErrMismatch, slot, num, r.Num)
+		err = fmt.Errorf("%w: slot %d is block %d, but block %d was signed", ErrMismatch, slot, num, r.Num)
 	case !r.Given:
 		err = fmt.Errorf("%w: slot %d got no signature here", ErrMismatch, slot)
 	case r.ID != "" && !chain.SameID(r.ID, id):

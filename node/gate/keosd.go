@@ -173,7 +173,7 @@ func (s *KeosdSigner) unreached(err error) error {
 		err = failed.Err // without the method and the URL
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%w: %s: no answer within %s; look at its load and its log: %w", ErrKeosd, s.where, s.timeout, err)
+		return fmt.Errorf("%w: %s: no answer within %s; check its load and its log: %w", ErrKeosd, s.where, s.timeout, err)
 	}
 	remedy := "start it, or correct signer.url"
 	switch {
@@ -209,5 +209,5 @@ func (s *KeosdSigner) refused(status int, answer []byte) error {
 		return fmt.Errorf("%w: %s: status 400; it accepts only its http-server-address as the host, so put that IP address "+
 			"into signer.url, or give keosd an http-alias", ErrKeosd, s.where)
 	}
-	return fmt.Errorf("%w: %s: status %d; look at its log, and whether it is a keosd with the wallet API", ErrKeosd, s.where, status)
+	return fmt.Errorf("%w: %s: status %d; check its log, and that it is a keosd with the wallet API", ErrKeosd, s.where, status)
 }

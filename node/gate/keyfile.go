@@ -54,7 +54,7 @@ func ParseKeys(text []byte) ([]*k1.PrivateKey, error) {
 			keys = append(keys, key)
 		}
 		if n := len(public); here != nil && n > 0 && public[n-1].line == number && public[n-1].key != here.Public() {
-			return nil, fmt.Errorf("line %d: the public key is not that of the private key beside it, which is %s", number, here.Public())
+			return nil, fmt.Errorf("line %d: the public key does not match the private key beside it, whose public key is %s", number, here.Public())
 		}
 	}
 	if len(keys) == 0 {

@@ -101,7 +101,7 @@ func (l *leapLog) start(message, written string) (logLine, bool) {
 	case stepped || to < from:
 		line.doubt = "the clock may have been set while nodeos started it"
 	case chain.SlotAt(to) >= line.slot:
-		line.doubt = fmt.Sprintf("nodeos started it just as slot %d came", line.slot)
+		line.doubt = fmt.Sprintf("nodeos started it just as slot %d began", line.slot)
 	}
 	return line, true
 }

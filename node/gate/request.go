@@ -108,10 +108,10 @@ func readBody(body []byte) (digest [32]byte, key k1.PublicKey, err error) {
 		return digest, key, fmt.Errorf("%w: its body is not [digest, key]", errRequest)
 	}
 	if len(parts[0]) != hex.EncodedLen(len(digest)) {
-		return digest, key, fmt.Errorf("%w: its digest has not 64 hex digits", errRequest)
+		return digest, key, fmt.Errorf("%w: its digest does not have 64 hex digits", errRequest)
 	}
 	if _, err := hex.Decode(digest[:], []byte(parts[0])); err != nil {
-		return digest, key, fmt.Errorf("%w: its digest has not 64 hex digits", errRequest)
+		return digest, key, fmt.Errorf("%w: its digest does not have 64 hex digits", errRequest)
 	}
 	if key, err = k1.ParsePublic(parts[1]); err != nil {
 		return digest, key, fmt.Errorf("%w: %w", errRequest, err)

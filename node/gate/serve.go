@@ -26,7 +26,7 @@ const (
 )
 
 // ErrSocketInUse is returned by Listen if a live process is listening on the socket, probably another manager.
-var ErrSocketInUse = errors.New("the gate's socket is in use by a living process")
+var ErrSocketInUse = errors.New("the gate's socket is in use by a running process")
 
 // Listen binds the socket with mode 0600 and replaces one left by a dead process. Serve calls it if necessary; call it earlier to detect
 // problems before the node starts.
@@ -42,7 +42,7 @@ func (g *Gate) Listen() error {
 	case err != nil:
 		return fmt.Errorf("gate socket: %w", err)
 	case info.Mode().Type() != fs.ModeSocket:
-		return fmt.Errorf("gate socket: %s exists and is no socket; move it away", path)
+		return fmt.Errorf("gate socket: %s exists and is not a socket; move it away", path)
 	default:
 		c, err := net.DialTimeout("unix", path, time.Second) //nolint:noctx // bounded, at the start only
 		if err == nil {

@@ -81,7 +81,7 @@ func TestKeyFileForms(t *testing.T) {
 		"an old config's line": {"private-key = [\"" + devPublic + "\",\"" + devPrivate + "\"]", ""},
 		"with a mark":          {"\xef\xbb\xbf" + devPrivate, ""},
 		"from Notepad":         {"\xff\xfe" + strings.Join(strings.Split(devPrivate, ""), "\x00") + "\x00\r\x00\n\x00", ""},
-		"another's public key": {second + "=KEY:" + devPrivate, "line 1: the public key is not that of the private key beside it, which is " + devPublic},
+		"another's public key": {second + "=KEY:" + devPrivate, "line 1: the public key does not match the private key beside it, whose public key is " + devPublic},
 		"another's below":      {"Private key: " + devPrivate + "\nPublic key: " + second, "line 2: no private key in the file belongs"},
 		"two on a line":        {devPrivate + " " + secondWIF, "line 1: two private keys"},
 		"a finalizer key":      {"PUB_BLS_x=KEY:PVT_BLS_y", "config template"},
