@@ -147,7 +147,7 @@ func (a *Archive) judgeBlockFile(name string, data []byte, err error) (found *bl
 			}
 		}
 		if found == nil {
-			return nil, a.refuse(name, fmt.Errorf("%w: it lacks the block of its name", dbin.ErrDamaged))
+			return nil, a.refuse(name, fmt.Errorf("%w: it lacks the block that its name refers to", dbin.ErrDamaged))
 		}
 	}
 	if err == nil || errors.Is(err, backup.ErrNotFound) {

@@ -15,7 +15,7 @@ import (
 )
 
 // errTimeline means that a block's time rules out our chain.
-var errTimeline = fmt.Errorf("%w: it is of another chain", dbin.ErrLink)
+var errTimeline = fmt.Errorf("%w: it belongs to another chain", dbin.ErrLink)
 
 // fitsTimeline fails if a block cannot be on our chain, because there are fewer slots than blocks between it and our
 // last final block. This distinguishes chains even if their block ranges do not touch.

@@ -166,7 +166,7 @@ func (a *Archive) uploadBundle(ctx context.Context, base uint32, awaitTurn func(
 // setAside removes a damaged bundle from the spool. It is rebuilt from the journal, or becomes a gap.
 func (a *Archive) setAside(base uint32, cause error) error {
 	path := a.spool.path(base)
-	a.log.Error("a bundle on the reader's disk is damaged and must be made again", "file", path, logkey.Err, cause)
+	a.log.Error("a bundle on the reader's disk is damaged and must be rebuilt", "file", path, logkey.Err, cause)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err := os.Rename(path, path+".damaged"); err != nil && !errors.Is(err, fs.ErrNotExist) {
