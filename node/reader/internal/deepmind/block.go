@@ -109,7 +109,7 @@ func (d *Decoder) expectOpen(w *words) {
 	case d.open.number == 0:
 		w.failf("block %d was not started: lines were lost", number)
 	case number != d.open.number:
-		w.failf("the line is of block %d, but block %d is open: lines were lost", number, d.open.number)
+		w.failf("the line belongs to block %d, but block %d is open: lines were lost", number, d.open.number)
 	}
 }
 
