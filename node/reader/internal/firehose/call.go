@@ -196,7 +196,7 @@ func (c *call) Flush() {
 func (c *call) drop() {
 	c.control(func(rc *http.ResponseController) error {
 		c.server.refused.Add(ReasonSlow, 1)
-		c.server.log.Info("dropped a client that takes no data", "address", c.address)
+		c.server.log.Info("dropped a client that stopped reading", "address", c.address)
 		return rc.SetWriteDeadline(time.Unix(1, 0))
 	})
 }

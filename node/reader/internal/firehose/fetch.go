@@ -53,7 +53,7 @@ func (s *Server) lookUp(ctx context.Context, req *pbfirehose.SingleBlockRequest)
 			return nil, errorf(connect.CodeInvalidArgument, "hash is not a block id: %w", err)
 		}
 		if number := ref.BlockHashAndNumber.GetNum(); number != uint64(id.Number()) {
-			return nil, errorf(connect.CodeNotFound, "that hash belongs to a block %d, not %d: correct num",
+			return nil, errorf(connect.CodeNotFound, "that hash belongs to block %d, not %d: correct num",
 				id.Number(), number)
 		}
 		// Readers use this request among themselves, so forwarding it would loop.
