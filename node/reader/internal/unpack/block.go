@@ -111,7 +111,7 @@ func receipt(w *protobuf.Writer, r *Reader, index int) {
 	case receiptOfPacked:
 		packedTransaction(w, r)
 	default:
-		r.Fail(fmt.Errorf("receipt %d is of the unknown kind %d", index, kind))
+		r.Fail(fmt.Errorf("receipt %d has the unknown kind %d", index, kind))
 	}
 	w.Uint(field.TransactionReceipt_Index, uint64(index))
 	w.End(start)

@@ -101,13 +101,13 @@ func TestBadPackedTransactions(t *testing.T) {
 	const size = 17 << 20
 	bomb := join(make([]byte, 13), list(), list(join(name("a"), name("b"), list(), blob(make([]byte, size)))), list())
 	for want, receipt := range map[string][]byte{
-		"unknown compression 2":    packedReceipt(2, transaction),
-		"zlib: invalid header":     packedReceipt(1, transaction),
-		"unexpected EOF":           packedReceipt(1, deflate(transaction)[:20]),
-		"more than 16 MiB":         packedReceipt(1, deflate(bomb)),
-		"ends too early":           packedReceipt(0, transaction[:len(transaction)-1]),
-		"not of the type K1":       packedReceipt(0, transaction, join(u8(3), sigK1[1:])),
-		"is of the unknown kind 2": join(u8(0), u32(1), varuint(1), u8(2)),
+		"unknown compression 2":  packedReceipt(2, transaction),
+		"zlib: invalid header":   packedReceipt(1, transaction),
+		"unexpected EOF":         packedReceipt(1, deflate(transaction)[:20]),
+		"more than 16 MiB":       packedReceipt(1, deflate(bomb)),
+		"ends too early":         packedReceipt(0, transaction[:len(transaction)-1]),
+		"not of the type K1":     packedReceipt(0, transaction, join(u8(3), sigK1[1:])),
+		"has the unknown kind 2": join(u8(0), u32(1), varuint(1), u8(2)),
 	} {
 		wantError(t, savannaBlock, blockWith(receipt), want)
 		// A pooled inflater must survive each of them.

@@ -64,7 +64,7 @@ func (r *Reader) variant(depth int) variant {
 			r.variant(depth + 1)
 		}
 	default:
-		r.Fail(fmt.Errorf("a value is of the unknown type %d", kind))
+		r.Fail(fmt.Errorf("a value has the unknown type %d", kind))
 	}
 	if r.err != nil {
 		return variant{}
