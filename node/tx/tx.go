@@ -28,7 +28,7 @@ type Action struct {
 func Sign(info node.Info, lifetime time.Duration, key *k1.PrivateKey, actions ...Action) (node.Transaction, error) {
 	chainID, err := hex.DecodeString(info.ChainID)
 	if err != nil || len(chainID) != sha256.Size {
-		return node.Transaction{}, errors.New("tx: the node's chain id is none")
+		return node.Transaction{}, errors.New("tx: the node's chain id is invalid")
 	}
 	t, packed, err := build(info, lifetime, actions)
 	if err == nil {
