@@ -59,7 +59,7 @@ func damaged(err error) error {
 	if errors.Is(err, inflate.ErrMemory) {
 		return problem(ErrUnsafe, "nothing was unpacked; ask for an asset that was made with the usual settings of xz or zstd", "the archive").Because(err)
 	}
-	return problem(ErrArchive, archiveHint+"; an asset with the right checksum was made wrong", "the archive is damaged, or of a kind that is not known").Because(err)
+	return problem(ErrArchive, archiveHint+"; if its checksum is right, the asset was built incorrectly", "the archive is damaged, or has an unknown format").Because(err)
 }
 
 func walkTar(r io.Reader, visit func(entry) error) error {
@@ -201,7 +201,7 @@ func walkDeb(r *bufio.Reader, visit func(entry) error) error {
 		}
 		size, err := strconv.ParseInt(strings.TrimSpace(string(head[48:58])), 10, 64)
 		if err != nil || size < 0 || string(head[58:]) != "`\n" {
-			return damaged(errors.New("a .deb whose members cannot be told apart"))
+			return damaged(errors.New("a .deb with a malformed member header"))
 		}
 		name := strings.TrimRight(strings.TrimSpace(string(head[:16])), "/")
 		if strings.HasPrefix(name, "data.tar") {

@@ -231,7 +231,7 @@ func TestBadArchives(t *testing.T) {
 		"cut off zip":            {zipOf(t, zipEntry{"nodeos", 0, nodeos("v1.2.2")})[:60], "", ErrArchive, []string{"damaged"}},
 		"a gz that is no tar":    {gz(t, nodeos("v1.2.2")), "", ErrArchive, []string{"damaged"}},
 		"a deb without data":     {deb("", nil)[:100], "", ErrArchive, []string{"data.tar"}},
-		"a deb that is none":     {[]byte(arMagic + strings.Repeat("x", 80)), "", ErrArchive, []string{"told apart"}},
+		"a deb that is none":     {[]byte(arMagic + strings.Repeat("x", 80)), "", ErrArchive, []string{"malformed member header"}},
 		"no nodeos":              {tarOf(t, exe("bin/cleos", nil)), "", ErrNoBinary, []string{"no nodeos", "bin/cleos"}},
 		"no such path":           {whole, "bin/nodeos", ErrNoBinary, []string{"no bin/nodeos", "nodeos"}},
 		"two":                    {tarOf(t, exe("a/nodeos", nil), exe("b/nodeos", nil)), "", ErrNoBinary, []string{"a/nodeos, b/nodeos", "by its path"}},

@@ -12,7 +12,7 @@ func CheckSource(source string) error {
 // CheckAsset refuses an invalid pattern for asset names.
 func CheckAsset(pattern string) error {
 	if _, err := path.Match(pattern, ""); err != nil {
-		return problem(ErrSource, "a pattern is such as antelope-spring_*_{arch}.deb", "%q is no pattern of asset names", pattern)
+		return problem(ErrSource, "a pattern looks like antelope-spring_*_{arch}.deb", "%q is not a valid asset name pattern", pattern)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func (h *Home) client(req Request) (*download.Client, error) {
 		if p.how != HowFile {
 			cfg.Origin = download.Origin(p.url)
 			if ip := net.ParseIP(p.url.Hostname()); p.url.Scheme != "https" && p.url.Hostname() != "localhost" && (ip == nil || !ip.IsLoopback()) {
-				return nil, problem(ErrSource, "write https://, or take the token away", "the token is not sent to %s, where everybody could read it", cfg.Origin)
+				return nil, problem(ErrSource, "use https://, or remove the token", "the token is not sent to %s, where everybody could read it", cfg.Origin)
 			}
 		}
 	}
@@ -42,11 +42,11 @@ func readToken(name string) (string, error) {
 		b, err = textfile.Decode(b)
 	}
 	if err != nil {
-		return "", problem(ErrSource, "the file holds the token alone, and the user that runs roundtable can read it", "the token").Because(err)
+		return "", problem(ErrSource, "the file must contain only the token, and be readable by the user that runs roundtable", "the token").Because(err)
 	}
 	token := strings.TrimSpace(string(b))
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", problem(ErrSource, "the file holds the token alone, on one line", "%s holds no token", name)
+		return "", problem(ErrSource, "the file must contain only the token, on one line", "%s holds no token", name)
 	}
 	return token, nil
 }

@@ -32,7 +32,7 @@ func (t *tree) binary(want string) (string, error) {
 		if err == nil && t.seen[name] == entryFile {
 			return name, nil
 		}
-		return "", problem(ErrNoBinary, "name the binary as it is there; it has: "+t.sampleFiles(),
+		return "", problem(ErrNoBinary, "use the binary's name in the archive, which contains: "+t.sampleFiles(),
 			"there is no %s in the archive", want)
 	}
 	var all, executable []string
@@ -49,7 +49,7 @@ func (t *tree) binary(want string) (string, error) {
 	}
 	switch len(all) {
 	case 0:
-		return "", problem(ErrNoBinary, "name the binary as it is there; it has: "+t.sampleFiles(),
+		return "", problem(ErrNoBinary, "use the binary's name in the archive, which contains: "+t.sampleFiles(),
 			"there is no %s in the archive", want)
 	case 1:
 		return all[0], nil

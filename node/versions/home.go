@@ -75,10 +75,10 @@ type Home struct {
 func Open(cfg Config) (*Home, error) {
 	dir, err := filepath.Abs(cfg.Dir)
 	if err != nil {
-		return nil, problem(ErrHome, "name the home by a full path", "home %s", cfg.Dir).Because(err)
+		return nil, problem(ErrHome, "use an absolute path for the home", "home %s", cfg.Dir).Because(err)
 	}
 	if cfg.Version == nil {
-		return nil, problem(ErrHome, "this is a mistake in the program", "no way to ask a binary for its version")
+		return nil, problem(ErrHome, "this is a bug in Roundtable", "no way to ask a binary for its version")
 	}
 	if cfg.Transport == nil {
 		if t, ok := http.DefaultTransport.(*http.Transport); ok {
@@ -215,14 +215,14 @@ func (h *Home) current() (string, error) {
 	}
 	tag := filepath.Base(full)
 	if !sameFolder(filepath.Dir(full), h.versions()) || CheckTag(tag) != nil {
-		return "", problem(ErrCurrent, h.relinkHint(), "%s leads to %s: that is none of the versions in %s", h.link(), target,
+		return "", problem(ErrCurrent, h.relinkHint(), "%s points to %s, which is not a version in %s", h.link(), target,
 			h.versions())
 	}
 	return tag, nil
 }
 
 func (h *Home) danglingError(tag string) error {
-	return problem(ErrCurrent, h.relinkHint(), "%s leads to %s, which is not there", h.link(), h.folder(tag))
+	return problem(ErrCurrent, h.relinkHint(), "%s points to %s, which does not exist", h.link(), h.folder(tag))
 }
 
 // sameFolder compares folders with all links in their paths resolved.
@@ -310,10 +310,10 @@ func (h *Home) Remove(tag string) error {
 	case tag == current:
 		return problem(ErrInUse, "upgrade to another version first", "%s is the current version", tag)
 	case tag == Genesis:
-		return problem(ErrInUse, "it needs no room", "%s stays: a home whose link is lost begins with it", tag)
+		return problem(ErrInUse, "it takes up no space", "%s cannot be removed: a home falls back to it if its link is lost", tag)
 	}
 	if _, err := os.Lstat(h.folder(tag)); errors.Is(err, fs.ErrNotExist) {
-		return problem(ErrUnknown, "see which there are: ls "+hint.Quote(h.versions()), "there is no version %s", tag)
+		return problem(ErrUnknown, "list the installed versions: ls "+hint.Quote(h.versions()), "there is no version %s", tag)
 	}
 	gone := h.folder(removedPrefix + tag)
 	if err := os.RemoveAll(gone); err != nil {

@@ -81,15 +81,15 @@ func TestBrokenLink(t *testing.T) {
 		message string
 		stays   bool
 	}{
-		"dangling":       {link("versions/v9.9.9"), "which is not there", false},
-		"out of it":      {link("../elsewhere"), "none of the versions", false},
-		"too deep":       {link("versions/genesis/x"), "none of the versions", false},
-		"the folder":     {link("versions"), "none of the versions", false},
-		"up":             {link("versions/.."), "none of the versions", false},
-		"absolute":       {link("/bin"), "none of the versions", false},
+		"dangling":       {link("versions/v9.9.9"), "which does not exist", false},
+		"out of it":      {link("../elsewhere"), "not a version in", false},
+		"too deep":       {link("versions/genesis/x"), "not a version in", false},
+		"the folder":     {link("versions"), "not a version in", false},
+		"up":             {link("versions/.."), "not a version in", false},
+		"absolute":       {link("/bin"), "not a version in", false},
 		"a file":         {func(h *Home) error { return os.WriteFile(h.link(), nil, 0o600) }, "not a symbolic link", false},
 		"a folder":       {func(h *Home) error { return os.Mkdir(h.link(), 0o700) }, "not a symbolic link", true},
-		"a file's inner": {link("versions/genesis/run.toml/"), "none of the versions", false},
+		"a file's inner": {link("versions/genesis/run.toml/"), "not a version in", false},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -204,7 +204,7 @@ func TestRemoveAndList(t *testing.T) {
 		t.Errorf("%q", tags)
 	}
 	wantKind(t, h.Remove("v1.2.2"), ErrInUse, "is the current version")
-	wantKind(t, h.Remove(Genesis), ErrInUse, "stays")
+	wantKind(t, h.Remove(Genesis), ErrInUse, "cannot be removed")
 	wantKind(t, h.Remove("x"), ErrUnknown)
 	wantKind(t, h.Remove(".."), ErrTag)
 	for _, tag := range []string{"a", "b"} {
@@ -270,8 +270,8 @@ func TestSameVersion(t *testing.T) {
 // TestOtherVersionHint: if the program does not match the tag, the hint names the right tag.
 func TestOtherVersionHint(t *testing.T) {
 	for _, tc := range []struct{ said, tag, want string }{
-		{"v1.2.1", "v1.2.2", "look at the source"},
-		{"unknown", "v1.2.2", "look at the source"},
+		{"v1.2.1", "v1.2.2", "check the source"},
+		{"unknown", "v1.2.2", "check the source"},
 		{"v5.0.3wax02", "v5.0.3", "call the version v5.0.3wax02;"},
 		{"v1.2.2", "v1.2.2-mine", "can be v1.2.2+NAME"},
 	} {

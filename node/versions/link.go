@@ -34,9 +34,9 @@ func (h *Home) Link(tag, folder string) error {
 	case err == nil && there == folder:
 		return nil
 	case tag == Genesis, errors.Is(err, unix.EINVAL):
-		return problem(ErrInUse, "remove the one or the other", "version %s is in %s, so %s is not used", tag, h.folder(tag), folder)
+		return problem(ErrInUse, "remove one of the two", "version %s is in %s, so %s is not used", tag, h.folder(tag), folder)
 	case err == nil && tag == current:
-		return problem(ErrInUse, "give the other one another tag", "version %s is the current one and leads to %s, not to %s", tag, there, folder)
+		return problem(ErrInUse, "use a different tag for the new folder", "version %s is the current one and points to %s, not to %s", tag, there, folder)
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return homeError(h.folder(tag), err)
 	}

@@ -8,11 +8,11 @@ import (
 
 // Kinds of problems. Every error of this package is a *Problem of one of these kinds, except a context's error.
 var (
-	ErrTag        = errors.New("no tag of a version")
+	ErrTag        = errors.New("invalid version tag")
 	ErrUnknown    = errors.New("no such version")
 	ErrInUse      = errors.New("the version is in use")
 	ErrCurrent    = errors.New("the link to the current version is broken")
-	ErrRunFile    = errors.New("run.toml is not right")
+	ErrRunFile    = errors.New("run.toml is invalid")
 	ErrHome       = download.ErrFolder
 	ErrSource     = download.ErrSource
 	ErrMissing    = download.ErrMissing // source, release or asset
@@ -23,9 +23,9 @@ var (
 	ErrNoSpace    = download.ErrNoSpace
 	ErrArchive    = errors.New("the archive cannot be read")
 	ErrUnsafe     = errors.New("the archive is not safe")
-	ErrNoBinary   = errors.New("the binary is not in it")
+	ErrNoBinary   = errors.New("the archive lacks the binary")
 	ErrBinary     = errors.New("the binary cannot be run")
-	ErrLies       = errors.New("the version is another one")
+	ErrLies       = errors.New("the binary reports a different version")
 )
 
 // Problem is an error with a hint for the operator.

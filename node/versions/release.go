@@ -41,7 +41,7 @@ func (h *Home) release(
 	text, err := fetchSmall(ctx, c, download.Request{URL: &api,
 		Accept: "application/vnd.github+json, application/json;q=0.9, */*;q=0.8"})
 	if errors.Is(err, ErrMissing) {
-		return Asset{}, nil, problem(ErrMissing, "look at the releases of "+p.repo+": the tag must be written as there; a private repository wants a token",
+		return Asset{}, nil, problem(ErrMissing, "check the releases of "+p.repo+": the tag must match exactly; a private repository needs a token",
 			"%s has no release %s", p.repo, req.Tag).Because(err)
 	}
 	if err != nil {
@@ -51,7 +51,7 @@ func (h *Home) release(
 		Assets []releaseAsset `json:"assets"`
 	}
 	if err := json.Unmarshal(text, &r); err != nil {
-		return Asset{}, nil, problem(ErrSource, sourceHint, "%s does not answer as a release's API does",
+		return Asset{}, nil, problem(ErrSource, sourceHint, "%s does not respond like a release API",
 			urlmask.Mask(api.String())).Because(err)
 	}
 	var usable []releaseAsset
@@ -104,11 +104,11 @@ func choose(assets []releaseAsset, pattern string) (releaseAsset, error) {
 	list := strings.Join(names[:min(len(names), 20)], ", ")
 	switch {
 	case len(assets) == 0:
-		return chosen, problem(ErrMissing, "look at the release: its files may still be uploaded", "the release has no assets")
+		return chosen, problem(ErrMissing, "check the release: its files may still be uploading", "the release has no assets")
 	case len(fit) == 0:
-		return chosen, problem(ErrMissing, "name one by a pattern; it has: "+list, "no asset of the release matches %q", pattern)
+		return chosen, problem(ErrMissing, "select one with a pattern; it has: "+list, "no asset of the release matches %q", pattern)
 	case len(fit) > 1:
-		return chosen, problem(ErrSource, "name one of them by a narrower pattern", "%d assets of the release fit: %s", len(fit), strings.Join(fit[:min(len(fit), 20)], ", "))
+		return chosen, problem(ErrSource, "select one of them with a narrower pattern", "%d assets of the release match: %s", len(fit), strings.Join(fit[:min(len(fit), 20)], ", "))
 	}
 	return chosen, nil
 }

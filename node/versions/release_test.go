@@ -82,16 +82,16 @@ func TestRelease(t *testing.T) {
 			g.asset("sums-1.2.2.txt", []byte(sum+"  "+name+"\n"), "")
 		}},
 		{name: "asked for", sha256: sum, by: "request", make: func(g *github) { g.asset(name, body, "") }},
-		{name: "asked for, and the release says another", sha256: strings.Repeat("1", 64), kind: ErrChecksum, part: "says the release", make: func(g *github) { g.asset(name, body, "sha256:"+sum) }},
-		{name: "a digest that is wrong", kind: ErrChecksum, part: "says the release", make: func(g *github) { g.asset(name, body, "sha256:"+strings.Repeat("1", 64)) }},
-		{name: "no checksum", kind: ErrNoChecksum, part: "nothing beside", make: func(g *github) { g.asset(name, body, "md5:1") }},
+		{name: "asked for, and the release says another", sha256: strings.Repeat("1", 64), kind: ErrChecksum, part: "according to the release", make: func(g *github) { g.asset(name, body, "sha256:"+sum) }},
+		{name: "a digest that is wrong", kind: ErrChecksum, part: "according to the release", make: func(g *github) { g.asset(name, body, "sha256:"+strings.Repeat("1", 64)) }},
+		{name: "no checksum", kind: ErrNoChecksum, part: "no checksum file", make: func(g *github) { g.asset(name, body, "md5:1") }},
 		{name: "nothing fits", pattern: "*.zip", kind: ErrMissing, part: name, make: func(g *github) { g.asset(name, body, "") }},
 		{name: "two fit", pattern: "*.deb", kind: ErrSource, part: "narrower", make: func(g *github) { g.asset(name, body, ""); g.asset("x.deb", body, "") }},
 		{name: "two and no pattern", kind: ErrSource, part: "narrower", make: func(g *github) { g.asset(name, body, ""); g.asset("x.deb", body, "") }},
-		{name: "a pattern that is none", pattern: "[", kind: ErrSource, part: "no pattern", make: func(g *github) { g.asset(name, body, "") }},
+		{name: "a pattern that is none", pattern: "[", kind: ErrSource, part: "not a valid asset name pattern", make: func(g *github) { g.asset(name, body, "") }},
 		{name: "no release", kind: ErrMissing, part: "eos/spring has no release v1.2.2", make: func(*github) {}},
 		{name: "no assets", kind: ErrMissing, part: "no assets", make: func(g *github) { g.add(apiPath, []byte("{}")) }},
-		{name: "no API", kind: ErrSource, part: "as a release's API does", make: func(g *github) { g.add(apiPath, []byte("<html>")) }},
+		{name: "no API", kind: ErrSource, part: "like a release API", make: func(g *github) { g.add(apiPath, []byte("<html>")) }},
 		{name: "the asset is gone", sha256: sum, kind: ErrMissing, part: "404", make: func(g *github) {
 			g.asset(name, body, "")
 			delete(g.files, "/dl/"+name)

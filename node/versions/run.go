@@ -97,10 +97,10 @@ func parseRun(name string, text []byte) (runFile, error) {
 		return r, problem(ErrRunFile, hint, "%s: %s: %s", name, key, fmt.Sprintf(format, args...))
 	}
 	if r.Name != "" && CheckTag(r.Name) != nil {
-		return bad("name", "leave it out, or write the folder's name", "%.80q is no tag", r.Name)
+		return bad("name", "leave it out, or write the folder's name", "%.80q is not a valid tag", r.Name)
 	}
 	if hint := checkArgs(r.Node.Args); hint != "" {
-		return bad("node.args", hint, "cannot be given to a process")
+		return bad("node.args", hint, "cannot be passed to a process")
 	}
 	for _, p := range []string{r.Node.Binary, r.Node.Config} {
 		if strings.ContainsRune(p, 0) {
@@ -117,17 +117,17 @@ func parseRun(name string, text []byte) (runFile, error) {
 		case !nameRE.MatchString(s.Name):
 			return bad(key, "a name is up to 32 letters, digits and . _ -", "%.40q is not a name", s.Name)
 		case names[s.Name]:
-			return bad(key, "each sidecar has its own name", "the name %s is there twice", s.Name)
+			return bad(key, "each sidecar has its own name", "the name %s is used twice", s.Name)
 		case s.Binary == "" || strings.ContainsRune(s.Binary, 0):
 			return bad("sidecar "+s.Name, pathHint, "has no binary")
 		}
 		names[s.Name] = true
 		if hint := checkArgs(s.Args); hint != "" {
-			return bad("sidecar "+s.Name+": args", hint, "cannot be given to a process")
+			return bad("sidecar "+s.Name+": args", hint, "cannot be passed to a process")
 		}
 		for k, v := range s.Env {
 			if !envRE.MatchString(k) || strings.ContainsRune(v, 0) {
-				return bad("sidecar "+s.Name+": env", "a variable's name has letters, digits and _ only", "%.40q is no variable", k)
+				return bad("sidecar "+s.Name+": env", "a variable's name has letters, digits and _ only", "%.40q is not a valid variable", k)
 			}
 		}
 	}
@@ -141,7 +141,7 @@ func checkArgs(args []string) string {
 	}
 	for _, a := range args {
 		if strings.ContainsRune(a, 0) {
-			return "an argument has no zero bytes"
+			return "an argument must not contain zero bytes"
 		}
 	}
 	return ""
@@ -153,7 +153,7 @@ func load(dir, tag string) (Version, error) {
 	info, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return v, problem(ErrUnknown, "see which there are: ls "+hint.Quote(filepath.Dir(dir)),
+		return v, problem(ErrUnknown, "list the installed versions: ls "+hint.Quote(filepath.Dir(dir)),
 			"there is no version %s: no folder %s", tag, dir)
 	case err != nil:
 		return v, problem(ErrHome, "the folder must belong to the user that runs roundtable", "version %s", tag).Because(err)

@@ -52,24 +52,24 @@ func (h *Home) locate(source, tag string) (location, error) {
 		return location{}, problem(ErrSource, sourceHint, "the source %s", why)
 	}
 	if strings.ContainsAny(filled, "{}") {
-		return bad("has a placeholder that is not known")
+		return bad("has an unknown placeholder")
 	}
 	if !strings.Contains(filled, "://") {
 		if !strings.HasPrefix(filled, "github.com/") {
-			return bad("is of no kind that is known")
+			return bad("is of an unknown kind")
 		}
 		filled = "https://" + filled
 	}
 	u, err := url.Parse(filled)
 	if err != nil {
-		return bad("is no URL") // the error's text may contain a password
+		return bad("is not a URL") // the error's text may contain a password
 	}
 	parts := strings.Split(strings.Trim(strings.TrimSuffix(u.Path, ".git"), "/"), "/")
 	n := len(parts)
 	switch u.Scheme {
 	case "file":
 		if u.Host != "" && u.Host != "localhost" || !filepath.IsAbs(u.Path) || strings.HasSuffix(u.Path, "/") {
-			return bad("is no full path of a file")
+			return bad("is not the absolute path of a file")
 		}
 		return location{how: HowFile, url: &url.URL{Scheme: "file", Path: filepath.Clean(u.Path)}}, nil
 	case "http", "https":
@@ -91,7 +91,7 @@ func (h *Home) locate(source, tag string) (location, error) {
 		}
 		return location{how: HowURL, url: u}, nil
 	}
-	return bad("is of no kind that is known")
+	return bad("is of an unknown kind")
 }
 
 // resolve finds a request's asset and its expected checksum.
@@ -118,7 +118,7 @@ func (h *Home) resolve(ctx context.Context, c *download.Client, req Request) (As
 	case err != nil:
 		return a, err
 	case want != "" && a.SHA256 != "" && want != a.SHA256:
-		return a, problem(ErrChecksum, "one of the two is about another file: look at the release", "%s has SHA-256 %s says the release, and %s was asked for", a.Source, a.SHA256, want)
+		return a, problem(ErrChecksum, "one of the two belongs to another file: check the release", "%s has SHA-256 %s according to the release, but %s was requested", a.Source, a.SHA256, want)
 	case want != "":
 		a.SHA256, a.By = want, "request"
 	case a.SHA256 == "":
@@ -170,7 +170,7 @@ func (h *Home) publishedChecksum(
 	}
 	hint := "name the asset's SHA-256 (sha256sum FILE), or the file that has it"
 	if len(tried) == 0 {
-		return "", "", problem(ErrNoChecksum, hint, "nothing beside %s says which SHA-256 it must have", a.Source)
+		return "", "", problem(ErrNoChecksum, hint, "no checksum file was found next to %s", a.Source)
 	}
 	return "", "", problem(ErrNoChecksum, hint, "no SHA-256 of %s in %s", a.Source, strings.Join(tried, ", "))
 }

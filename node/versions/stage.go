@@ -80,7 +80,7 @@ func (h *Home) check(req Request) error {
 		return err
 	}
 	if req.Tag == Genesis {
-		return problem(ErrUnknown, "the manager makes it at its start: roundtable reload", "%s is not there, and is not fetched", Genesis)
+		return problem(ErrUnknown, "the manager creates it when it starts: roundtable reload", "%s is missing, and cannot be downloaded", Genesis)
 	}
 	if req.Source == "" {
 		return problem(ErrMissing, "on that host, put it into "+h.folder(req.Tag)+" with a run.toml, "+
@@ -158,7 +158,7 @@ func (h *Home) checkInstalled(ctx context.Context, req Request) (Staged, error) 
 	if want != "" && s.SHA256 != "" && want != s.SHA256 {
 		return s, problem(ErrChecksum,
 			"if the new one is right, remove the version and stage it again: rm -r "+hint.Quote(v.Dir),
-			"version %s is there, from an asset with SHA-256 %s, and %s was asked for", req.Tag, s.SHA256, want)
+			"version %s was installed from an asset with SHA-256 %s, but %s was requested", req.Tag, s.SHA256, want)
 	}
 	s.How, s.Unchecked = HowFolder, want != "" && s.SHA256 == ""
 	if v.Binary != "" {
@@ -293,7 +293,7 @@ func (h *Home) unpack(ctx context.Context, archive string, size int64, staging s
 	}
 	defer f.Close()
 	bare := cmp.Or(req.Binary, "nodeos")
-	dryRun := newTree(ctx, h.limits, size, nil, h.step, func(n int64) { report(n, 0, "looking through it") })
+	dryRun := newTree(ctx, h.limits, size, nil, h.step, func(n int64) { report(n, 0, "checking the archive") })
 	if err := asProblem(walk(f, size, bare, dryRun.visit), archive); err != nil {
 		return err
 	}

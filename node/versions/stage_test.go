@@ -54,7 +54,7 @@ func TestFolderOfAnotherAsset(t *testing.T) {
 	}
 	req.SHA256 = sumOf([]byte("another"))
 	_, err := h.Stage(t.Context(), req, nil)
-	wantKind(t, err, ErrChecksum, "is there, from an asset with", "rm -r "+h.folder("v1.2.2"))
+	wantKind(t, err, ErrChecksum, "was installed from an asset with", "rm -r "+h.folder("v1.2.2"))
 	if err := h.Remove("v1.2.2"); err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ var (
 // characters, starting with a letter or digit.
 func CheckTag(tag string) error {
 	if len(tag) > maxTag || !tagRE.MatchString(tag) {
-		return problem(ErrTag, "a tag looks like v1.2.2: at most 64 letters, digits and . _ + - with a letter or digit first", "%.80q is no tag of a version", tag)
+		return problem(ErrTag, "a tag looks like v1.2.2: at most 64 letters, digits and . _ + - with a letter or digit first", "%.80q is not a valid tag", tag)
 	}
 	return nil
 }
@@ -47,7 +47,7 @@ func sameVersion(reported, tag string) bool {
 // mismatchHint returns the hint for a binary that reports a version other than its tag.
 func mismatchHint(reported, tag string) string {
 	if reported = strings.TrimSpace(reported); numbersRE.FindString(normalizeVersion(reported)) != numbersRE.FindString(normalizeVersion(tag)) || CheckTag(reported) != nil {
-		return "the asset is not the one of that tag: look at the source"
+		return "the asset does not match that tag: check the source"
 	}
 	return "if it is the one that you want, call the version " + reported + "; a build of your own can be " + reported + "+NAME"
 }

@@ -89,7 +89,7 @@ func cleanName(name string) (string, error) {
 	for part := range strings.SplitSeq(name, "/") {
 		switch {
 		case part == "..":
-			return "", refuse("%.200q in the archive leads out of it", name)
+			return "", refuse("%.200q in the archive points outside it", name)
 		case len(part) > maxPart:
 			return "", refuse("a name of %d bytes in the archive", len(part))
 		case part != "" && part != ".":
@@ -107,7 +107,7 @@ func cleanName(name string) (string, error) {
 // then passes through.
 func linkTarget(at, target string) (string, error) {
 	if target == "" || len(target) > maxName || target[0] == '/' || strings.ContainsAny(target, "\\\x00") {
-		return "", refuse("the link %.200q in the archive leads to %.200q", at, target)
+		return "", refuse("the link %.200q in the archive points to %.200q", at, target)
 	}
 	to, down := path.Dir(at), false
 	for part := range strings.SplitSeq(target, "/") {
@@ -115,7 +115,7 @@ func linkTarget(at, target string) (string, error) {
 		case "", ".":
 		case "..":
 			if down || to == "." {
-				return "", refuse("the link %.200q in the archive leads out of it: %.200q", at, target)
+				return "", refuse("the link %.200q in the archive points outside it: %.200q", at, target)
 			}
 			to = path.Dir(to)
 		default:
@@ -142,7 +142,7 @@ func (t *tree) visit(e entry) error {
 	}
 	if name == "." {
 		if !e.mode.IsDir() {
-			return refuse("the archive's root is a file in it")
+			return refuse("the archive's root entry is not a folder")
 		}
 		return nil
 	}
@@ -178,7 +178,7 @@ func (t *tree) makeParents(name string) error {
 	}
 	switch t.seen[dir] {
 	case entryFile, entrySymlink:
-		return refuse("%.200q in the archive is below something that is no folder", name)
+		return refuse("%.200q in the archive is below something that is not a folder", name)
 	case entryAbsent:
 		t.seen[dir] = entryImplied
 		return t.mkdir(dir)
@@ -219,7 +219,7 @@ func (t *tree) hardlink(name, target string) error {
 		return err
 	}
 	if t.seen[to] != entryFile {
-		return refuse("%.200q in the archive is a hard link to %.200q, which is no file before it", name, target)
+		return refuse("%.200q in the archive is a hard link to %.200q, which is not an earlier file", name, target)
 	}
 	t.seen[name] = entryFile
 	t.files = append(t.files, name)
@@ -268,7 +268,7 @@ func (t *tree) file(name string, e entry) (err error) {
 		n, err := e.body.Read(buffer)
 		t.total += int64(n)
 		if t.total > t.limits.unpacked || t.total > t.limits.slack && t.total/t.limits.ratio > t.packed {
-			return refuse("the archive of %s unpacks to more than %s: a bomb", meter.FormatSize(t.packed), meter.FormatSize(t.total))
+			return refuse("the archive of %s unpacks to more than %s: it looks like a decompression bomb", meter.FormatSize(t.packed), meter.FormatSize(t.total))
 		}
 		if n > 0 {
 			t.report(t.total)
@@ -292,7 +292,7 @@ func (t *tree) finish() error {
 	}
 	for _, l := range t.links {
 		if _, err := t.root.Stat(l); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return refuse("the link %.200q in the archive leads out of it: %v", l, err)
+			return refuse("the link %.200q in the archive points outside it: %v", l, err)
 		}
 	}
 	for name, is := range t.seen {
