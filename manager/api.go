@@ -84,10 +84,10 @@ func (m *manager) apiConfig() api.Config {
 	return conf
 }
 
-// requireRules refuses a configuration that package api would accept with one of its rules off.
+// requireRules refuses a configuration that package api would accept, but with a safety rule disabled.
 func requireRules(c api.Config) error {
 	return capability.Require("api.Config", map[string]bool{
-		"Cluster.Barrier": capability.Has[control.Cluster](c.Cluster), // no change is judged by an outdated state
+		"Cluster.Barrier": capability.Has[control.Cluster](c.Cluster), // changes are never checked against stale state
 		"Overlay":         c.Overlay != nil,                           // no private key enters the log
 		"BeforeRemove":    c.BeforeRemove != nil || c.Local == nil,    // the active finalizer key moves away first
 	})

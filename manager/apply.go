@@ -10,7 +10,7 @@ import (
 // config is the configuration in force. Code that uses a live key must call it each time; the other keys are as in m.cfg.
 func (m *manager) config() *config.Config { return m.reload.Current() }
 
-// apply passes changed live keys to the parts that do not call config: reloader.onLive.
+// apply implements reloader.onLive: it passes changed live keys to the parts that do not call config.
 func (m *manager) apply(old, now *config.Config) {
 	if m.opts.Level != nil {
 		m.opts.Level.Set(now.Level())
@@ -25,7 +25,7 @@ func (m *manager) apply(old, now *config.Config) {
 	}
 }
 
-// offer makes the updater check the node's configuration: reloader.onNode.
+// offer implements reloader.onNode: it makes the updater check the node's configuration.
 func (m *manager) offer(now *config.Config) {
 	if m.local != nil {
 		m.local.update.Configure(now)

@@ -18,8 +18,8 @@ func (a authority) Sign(request []byte, member string) (security.Issued, error) 
 	return a.keeper.Sign(request, member)
 }
 
-// Gossip returns the gossip keys and addresses for a new member. Hosts are written as their members advertise them, because gossip only knows
-// the addresses they resolved to once.
+// Gossip returns the gossip keys and addresses for a new member. It uses the advertised host names, because gossip only
+// knows the IP addresses that they once resolved to.
 func (a authority) Gossip() (keys string, addresses []string) {
 	addresses = []string{a.cfg.GossipAddr()}
 	state, _ := a.cluster.View()
@@ -37,7 +37,7 @@ func (a authority) Gossip() (keys string, addresses []string) {
 	return keys, addresses
 }
 
-// alarmWait limits the proposal of an alarm.
+// alarmWait is the timeout for proposing an alarm.
 const alarmWait = 10 * time.Second
 
 // maxAlarms limits the queue of alarms.

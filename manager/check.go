@@ -25,9 +25,9 @@ import (
 	"roundtable/node"
 )
 
-// The functions in this file make a manager's own checks from outside of it, and change nothing.
+// The functions in this file run a manager's checks from another process. They are read-only.
 
-// Runs reports whether a manager runs in a home.
+// Runs reports whether a manager is running in a home.
 func Runs(ctx context.Context, c *config.Config) bool {
 	if conn, err := new(net.Dialer).DialContext(ctx, "unix", c.APISocket()); err == nil {
 		conn.Close()
@@ -41,7 +41,8 @@ func Runs(ctx context.Context, c *config.Config) bool {
 	return fsutil.TryLock(f, fsutil.Exclusive) != nil
 }
 
-// CheckRaftFolder returns why a manager could neither continue, found nor join a cluster. None may run in the home.
+// CheckRaftFolder returns an error if a manager could not resume, found or join a cluster. No manager may be running in
+// the home.
 func CheckRaftFolder(c *config.Config) error {
 	founds, err := mayFound(c.Manager.Home)
 	if err != nil {
@@ -52,7 +53,7 @@ func CheckRaftFolder(c *config.Config) error {
 		if dir, err = os.MkdirTemp("", "roundtable-raft-"); err != nil {
 			return err
 		}
-		defer func() { _ = os.RemoveAll(dir) }() // only an empty log is in it
+		defer func() { _ = os.RemoveAll(dir) }() // it holds only an empty log
 	}
 	return cluster.MayStart(dir, founds, c.Manager.Join)
 }
@@ -81,8 +82,8 @@ func (v *Verdict) note(err error) {
 	}
 }
 
-// CheckJobs checks the job files of a home, and the jobs in added, which have no file. Without an API, actions stay
-// unchecked. The API sees no signature.
+// CheckJobs checks a home's job files, and the jobs in added, which have no file. If api is nil, actions are not
+// checked. No signature is sent to the API.
 func CheckJobs(ctx context.Context, c *config.Config, api *node.Client, blockKeys []string, added []fsm.JobSpec) []Verdict {
 	files, refused := spec.Read(c.Jobs.Dir)
 	var all []Verdict
@@ -131,7 +132,7 @@ func actionsText(job fsm.JobSpec) string {
 	return strings.Join(texts, ", ")
 }
 
-// JobPaths returns the files and folders that the job files of a home ask to read and to change.
+// JobPaths returns the paths that a home's job files need to read and write.
 func JobPaths(c *config.Config) (reads, writes []string) {
 	files, _ := spec.Read(c.Jobs.Dir) // CheckJobs reports the refused ones
 	for _, job := range runnableHere(c, files) {
@@ -167,7 +168,7 @@ func (v *Verdict) checkCommand(c *config.Config, job spec.Job, all []fsm.JobSpec
 	}
 }
 
-// CheckLastResort checks the outside APIs and the key of a [last_resort] that is on.
+// CheckLastResort checks the outside APIs and the key of an enabled [last_resort].
 func CheckLastResort(ctx context.Context, c *config.Config, blockKeys []string, now func() time.Time) Verdict {
 	v := Verdict{Passed: "its APIs answer, and the key of " + c.LastResort.Permission + " may send only unregprod"}
 	apis, key := lastresort.New(lastresort.Config{

@@ -20,7 +20,7 @@ import (
 // the one that starts it, and nodeos starts its pools before its API answers.
 func (m *manager) followCPU(ctx context.Context) {
 	var pinned config.CPUs
-	var run time.Time // the start of the node that pinned refers to
+	var run time.Time // start time of the process that pinned applies to
 	for clock.Sleep(ctx, clock.NextTick(time.Second)) == nil {
 		status, want := m.local.Supervisor.Status(), m.config().Node.CPU
 		if !status.StartedAt.Equal(run) {
@@ -39,7 +39,7 @@ func (m *manager) followCPU(ctx context.Context) {
 	}
 }
 
-// pinMainThread sets the CPUs of a process' first thread. Without a list, that gets the CPUs of this process.
+// pinMainThread sets the CPU affinity of a process' main thread. An empty list copies this process' affinity.
 func pinMainThread(pid int, cpus config.CPUs) (err error) {
 	set := new(unix.CPUSet)
 	if cpus == "" {

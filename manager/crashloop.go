@@ -17,10 +17,10 @@ const (
 	loopCrashes = 3
 	loopPeriod  = 15 * time.Minute
 	loopEnds    = 5 * time.Minute // after the last crash
-	newVersion  = 24 * time.Hour  // for so long after an upgrade, its version is the likely cause
+	newVersion  = 24 * time.Hour  // an upgrade this recent is the likely cause
 )
 
-// crashLoopFeature reports a manager or a node that keeps crashing. Each is back too soon for any other alert.
+// crashLoopFeature reports a manager or node that keeps crashing. They restart too fast to trigger other alerts.
 func (m *manager) crashLoopFeature() feature {
 	var ofManager, ofNode notify.Value[[]time.Time]
 	run := func(ctx context.Context) {
@@ -34,7 +34,7 @@ func (m *manager) crashLoopFeature() feature {
 			for ; seen < st.Crashes; seen++ {
 				ofNode.Store(append(recentCrashes(ofNode.Load(), time.Now()), time.Now()))
 			}
-			if st.Tag != tag && tag != "" { // those were the crashes of another version
+			if st.Tag != tag && tag != "" { // those crashes were on another version
 				ofNode.Store(nil)
 			}
 			tag = st.Tag
@@ -60,12 +60,12 @@ func (m *manager) crashLoopFeature() feature {
 	}}
 }
 
-// blameRecentUpgrade adds the way back to the alert about a node that keeps crashing, if its version is new.
+// blameRecentUpgrade adds a rollback hint to a node's crash-loop alert if it was upgraded recently.
 func blameRecentUpgrade(s *status.Snapshot, d *status.Draft) {
 	tag := s.State.Homes[s.Self].Runs.Tag
 	o, previous, _ := s.State.LastUpgrade(s.Self, tag)
 	_, beforeThat, _ := s.State.LastUpgrade(s.Self, previous)
-	if previous == "" || beforeThat == tag || o.Roll.Upgrade.HardFork { // that was the way back, or there is none
+	if previous == "" || beforeThat == tag || o.Roll.Upgrade.HardFork { // already rolled back, or cannot be
 		return
 	}
 	if o.Crashed() || s.Now.Sub(time.UnixMilli(o.Ended)) < newVersion {

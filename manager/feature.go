@@ -18,8 +18,8 @@ type feature struct {
 	// Essential makes a panic end the process. Any other feature is stopped instead, and raises an alert.
 	Essential bool
 
-	// Open is called when the manager's start reaches Stage, and an error fails the start. If it returns a loop, that
-	// runs until the stop is back at the same place, and then has CloseTime to return. It must not return earlier.
+	// Open is called when startup reaches Stage; an error aborts startup. If it returns a loop, the loop runs until
+	// shutdown unwinds to the same stage, and then has CloseTime to return. It must not return earlier.
 	Open      func(context.Context) (loop func(context.Context) error, err error)
 	Stage     stage
 	CloseTime time.Duration
@@ -44,15 +44,15 @@ type feature struct {
 	guard *guard
 }
 
-// stage is a point in the manager's start.
+// stage is a point in the manager's startup.
 type stage int
 
 const (
 	beforeNode   stage = iota // the home is locked
 	afterNode                 // the node is being started or adopted; the cluster is not open yet
 	afterCluster              // the node, the cluster and the operations are open; no controller runs yet
-	afterAPI                  // the API serves
-	afterLease                // the start is complete, so the stop closes the feature before it gives up the lease
+	afterAPI                  // the API is serving
+	afterLease                // startup is complete; on shutdown, the feature closes before the lease is released
 )
 
 // listFeatures is called before the node opens, so use m's parts only inside a feature's functions.
@@ -101,7 +101,7 @@ func (m *manager) dutyFeatures() []feature {
 	return []feature{m.lastResort(), m.outsideView(), m.timelineFeature()}
 }
 
-// openFeatures returns the step of the start that opens the features of a stage.
+// openFeatures returns the startup step that opens a stage's features.
 func (m *manager) openFeatures(s stage) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for _, f := range m.features {

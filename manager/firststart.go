@@ -9,7 +9,7 @@ import (
 	"roundtable/logkey"
 )
 
-// firstStartFeature records when a member of init --start is ready for the first time. From then on, init leaves its
+// firstStartFeature records when a member created by init --start first becomes ready. From then on, init leaves its
 // home alone.
 func (m *manager) firstStartFeature() feature {
 	run := func(ctx context.Context) error {

@@ -90,7 +90,7 @@ func (g *guard) extension(e api.Extension) api.Extension {
 var errPanicked = errors.New("the feature has panicked")
 
 // handler catches the panics of goroutines that a request starts. The server catches those of the handler itself, which
-// fail only the request. A stopped feature's routes stay, so that an operator can still read and change its state.
+// fail only the request. A stopped feature keeps its routes, so that an operator can still read and change its state.
 func (g *guard) handler(handle api.Handler) api.Handler {
 	return func(r *api.Request) (api.Response, error) {
 		var panicked atomic.Bool

@@ -19,7 +19,7 @@ var (
 			"notify test.", "outcome")
 )
 
-// heartbeatFeature calls an outside monitor while the cluster is well.
+// heartbeatFeature pings an external monitor while the cluster is healthy.
 func (m *manager) heartbeatFeature() feature {
 	heartbeat := announce.NewHeartbeat(m.config, m.log.With(logkey.Part, "notify"))
 	run := func(ctx context.Context) error {

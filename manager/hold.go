@@ -21,7 +21,7 @@ const EnvStall = "ROUNDTABLE_SANDBOX_STALL"
 
 const stallLook = 10 * time.Millisecond
 
-// stallFile returns a cluster.Config.Hold that follows such a file; nil without one.
+// stallFile returns a cluster.Config.Hold controlled by the EnvStall file, or nil if file is empty.
 func stallFile(file string) func() {
 	if file == "" {
 		return nil
@@ -41,7 +41,7 @@ func stallFile(file string) func() {
 	}
 }
 
-// holdFile returns a control.Config.Hold that follows such a file; nil without one.
+// holdFile returns a control.Config.Hold controlled by the EnvHold file, or nil if file is empty.
 func holdFile(file string) func(step string) bool {
 	if file == "" {
 		return nil

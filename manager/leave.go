@@ -13,7 +13,7 @@ import (
 	"roundtable/logkey"
 )
 
-// handOffAtStop adds the steps of a stop that give production away.
+// handOffAtStop adds the shutdown steps that hand production over.
 func (m *manager) handOffAtStop(context.Context) error {
 	m.stack.push("finalizer key", control.PassKeyTime, m.passKey)
 	m.stack.push("lease", closeLease, m.stepAside) // the API is still up and shows the progress
@@ -24,8 +24,8 @@ func (m *manager) handOffAtStop(context.Context) error {
 	return nil
 }
 
-// stepAside gives production away. If there is no leader, or its answer is lost, the lease runs out at worst, and the
-// stop is still an orderly one.
+// stepAside hands production over. If there is no leader, or its answer is lost, the lease expires at worst, so the
+// shutdown still counts as clean.
 func (m *manager) stepAside(ctx context.Context) error {
 	err := m.control.StepAside(ctx)
 	switch {
@@ -38,7 +38,7 @@ func (m *manager) stepAside(ctx context.Context) error {
 	return err
 }
 
-// delayStop adds the first steps of a stop, during which everything still runs.
+// delayStop adds the first shutdown steps, during which everything is still running.
 func (m *manager) delayStop(context.Context) error {
 	m.mayDelay.Store(true)
 	limit := func() time.Duration { return closeLease + m.config().Manager.StopDelay.D() + time.Second }
@@ -51,8 +51,8 @@ func (m *manager) delayStop(context.Context) error {
 	return nil
 }
 
-// handOffForReload moves production between two windows, since a reload is in no hurry. If that fails, the later steps
-// of the stop give the lease up at once.
+// handOffForReload moves production between two windows, since a reload is not urgent. If that fails, later shutdown
+// steps release the lease at once.
 func (m *manager) handOffForReload(ctx context.Context) error {
 	s, _ := m.cluster.View()
 	if !m.opts.Keeper.KeepsNode() || !m.control.Holds(s.Lease) || s.Cluster.Maintenance {
@@ -69,7 +69,7 @@ func (m *manager) handOffForReload(ctx context.Context) error {
 	return nil
 }
 
-// warnOfLostMajority says what a stop will cost. A signal cannot be refused.
+// warnOfLostMajority warns if stopping costs the majority. A signal cannot be refused.
 func (m *manager) warnOfLostMajority(context.Context) error {
 	if risk := m.status.Snapshot().StopRisk(m.cfg.Manager.ID); risk != "" {
 		m.log.Warn("this stop takes the majority away", logkey.Reason, risk)
@@ -77,8 +77,8 @@ func (m *manager) warnOfLostMajority(context.Context) error {
 	return nil
 }
 
-// stopDelay is how long the node goes on before it stops, while this member says that it is not ready. Where production is not certain to be
-// elsewhere, nothing is delayed: slots may be waiting for the node's next start.
+// stopDelay returns how long the node keeps running after this member reports "not ready". It is 0 unless production
+// has certainly moved elsewhere, because slots may depend on the node's restart.
 func (m *manager) stopDelay() time.Duration {
 	if !m.mayDelay.Load() || m.service.drained.Load() || !m.announcesNodeStop() {
 		return 0
@@ -89,7 +89,8 @@ func (m *manager) stopDelay() time.Duration {
 	return m.config().Manager.StopDelay.D()
 }
 
-// leave tells load balancers that this manager stops, and gives them manager.stop_delay. Production is handed over at once.
+// leave tells load balancers that this manager is stopping, and waits manager.stop_delay. Production is handed over at
+// once.
 func (m *manager) leave(ctx context.Context) error {
 	delay := m.config().Manager.StopDelay.D()
 	if delay <= 0 || m.local == nil || !m.sendClientsAway(ctx) {
@@ -97,7 +98,7 @@ func (m *manager) leave(ctx context.Context) error {
 		return nil
 	}
 	told := time.Now()
-	if !m.record().Relay { // whose readiness follows its service, which it may take up again
+	if !m.record().Relay { // a relay's readiness follows its service, which may resume
 		m.server.Drain()
 	}
 	bounded, cancel := context.WithTimeout(ctx, closeLease)
@@ -106,14 +107,14 @@ func (m *manager) leave(ctx context.Context) error {
 	delay = m.stopDelay()
 	m.mayDelay.Store(false)
 	_ = clock.Sleep(ctx, delay-time.Since(told))
-	m.service.mustLeave.Store(true) // it is too late to return
+	m.service.mustLeave.Store(true) // too late to resume service
 	return err
 }
 
-// passKeyBeforeLease and passKey are two steps of a stop: one before the lease is given up, and one after. In one of
-// them the node keeps voting until the active finalizer key has moved to another member. The handoff is more urgent, so
-// that is normally the second. But if no member is going to produce afterwards, the new key may need our blocks, and
-// waiting for it would cost slots.
+// passKeyBeforeLease and passKey are the shutdown steps before and after the lease is released. One of them keeps the
+// node voting until the active finalizer key has moved to another member. Normally that is passKey, because the handoff
+// is more urgent. But if no member will produce afterwards, the new key may need our blocks, and waiting for it would
+// cost slots.
 func (m *manager) passKeyBeforeLease(ctx context.Context) error {
 	s, _ := m.cluster.View()
 	standby := func(c control.Candidate) bool { return c.Fit && c.ID != s.Lease.Holder }

@@ -13,11 +13,12 @@ import (
 // Live reports a running manager's condition to the supervisor of its process. It is safe for concurrent use.
 type Live struct{ m *manager }
 
-// Stuck is the longest time between two rounds of a controller; each round takes a few seconds at most.
+// Stuck is the longest allowed time between a controller's passes. A pass takes a few seconds at most.
 const Stuck = 20 * time.Second
 
-// Check returns nil if the program works: the disk and raft's main loop respond, and every controller is running. It ignores a missing leader
-// or an unhealthy node, which a new process would not fix. It blocks for as long as raft's main loop does; call it from one goroutine at a time.
+// Check returns nil if the manager is alive: the disk and raft's main loop respond, and every controller is running. It
+// ignores a missing leader or an unhealthy node, which a new process would not fix. It blocks for as long as raft's
+// main loop does; call it from one goroutine at a time.
 func (l Live) Check(ctx context.Context) error {
 	if name, silent := l.m.control.Slowest(); silent > Stuck {
 		return fmt.Errorf("manager: the controller %q has hung for %s", name, silent.Round(time.Second))
@@ -25,7 +26,8 @@ func (l Live) Check(ctx context.Context) error {
 	return l.m.cluster.Alive(ctx)
 }
 
-// StopBound is the limit for an orderly stop with the configuration in effect, not counting the time that the node works for it.
+// StopBound is the time limit for a clean shutdown under the current configuration, excluding time in which the node
+// makes progress.
 func (l Live) StopBound() time.Duration { return StopBound(stopTime(l.m.config())) }
 
 // Line describes in one line what this manager is doing. It never blocks.
@@ -77,7 +79,7 @@ func stopTime(c *config.Config) time.Duration {
 	return c.Manager.StopDelay.D() + c.Node.StopTimeout.D()
 }
 
-// StopBound is the limit for an orderly stop with this configuration, not counting the time that the node works for it; a longer one
+// StopBound is the time limit for a clean shutdown, excluding time in which the node makes progress. Exceeding it
 // indicates a fault.
 func StopBound(stopNode time.Duration) time.Duration {
 	const smallerParts = 10 * time.Second

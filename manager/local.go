@@ -26,8 +26,8 @@ type local struct {
 	backup *nodebackup.Runner
 }
 
-// openLocal opens the node and its components without starting anything. raise adds an alarm to the history without blocking.
-// reader is nil unless this member is one.
+// openLocal opens the node and its components without starting anything. raise adds an alarm to the history without
+// blocking. reader is nil except on a reader.
 func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now func() time.Time, raise func(fsm.RaiseAlarm),
 	reader *reading.Reading, link *keeper.Link, log *slog.Logger) (l *local, err error) {
 	l = new(local)
@@ -61,7 +61,7 @@ func openLocal(ctx context.Context, c *config.Config, shifted *clock.Clock, now 
 		Program: l.backup.Program, Prepare: l.update.Prepare, Rescue: l.backup.Rescue, Recover: l.backup.Recover(),
 		Peers: l.update.Peers, Finalizers: l.update.Finalizers, Ended: l.update.NoteVotes, Unrecorded: l.update.Unrecorded,
 		Keeper: link, Adopt: l.update.Adopt,
-		// A crash is no request to replace the node's data: a new source in [bootstrap] waits for a reload.
+		// A crash must not trigger replacing the node's data: a new source in [bootstrap] waits for a reload.
 		Down: !keeper.NodeSurvivedCrash(link) && l.backup.WantsBootstrap(),
 	}
 	if reader != nil {

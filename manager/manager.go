@@ -130,7 +130,7 @@ type manager struct {
 	stopSaving  func() // saves the last lines of recent
 	stack       *stack
 	clock       *clock.Clock // nil except in a sandbox
-	incarnation string       // this process's
+	incarnation string       // identifies this process
 	founds      bool         // the home is permitted to found the cluster
 	fatal       chan error
 	local       *local           // nil for a witness
@@ -143,15 +143,15 @@ type manager struct {
 	control     *control.Manager
 	operations  *operations.Coordinator
 	features    []feature
-	listener    net.Listener // the API's
+	listener    net.Listener // for the API
 	server      *api.Server
 	status      *status.Evaluator // shared by the API, the notifications and the heartbeat
 	hasStatus   atomic.Bool       // status is set; gossip starts before that
 	hasCluster  atomic.Bool       // cluster is set; a relay serves before that
-	isolatedBy  error             // why the raft folder is not used; nil: it is
-	keptNode    bool              // the last manager has left its node running
+	isolatedBy  error             // why the raft folder is unusable, or nil
+	keptNode    bool              // the previous manager left its node running
 	service     service
-	// beforeStandstill hands the node's duty to other members: its vote, or its clients.
+	// beforeStandstill moves the node's vote or clients to other members.
 	beforeStandstill func(context.Context)
 	passKeyOnce      sync.Once
 	mayDelay         atomic.Bool // the cluster is open, and the node does not stop with this manager
@@ -167,8 +167,8 @@ func (m *manager) fail(err error) {
 	}
 }
 
-// giveUp is fail for the cluster's reasons. A new process would meet each of them again, except for a stalled disk
-// and a lost history.
+// giveUp is fail for cluster errors. These would recur in a new process, except for a stalled disk or a diverged
+// history.
 func (m *manager) giveUp(err error) {
 	if !errors.Is(err, cluster.ErrStalled) && !errors.Is(err, cluster.ErrDiverged) {
 		m.opts.Keeper.GiveUp()
@@ -206,7 +206,7 @@ func (m *manager) open(ctx context.Context) error {
 	return nil
 }
 
-// checkConfig refuses what is valid in config.toml but cannot run.
+// checkConfig rejects settings that pass validation but cannot work.
 func (m *manager) checkConfig(context.Context) error {
 	c := m.cfg
 	if err := c.OpenVolume(); err != nil {
@@ -285,7 +285,7 @@ func (m *manager) openControl(context.Context) (err error) {
 	if c.MaySign() {
 		check = m.local.Gate.CheckClocks // also seals the gate
 	}
-	check() // later looks compare with the first
+	check() // sets the baseline for later checks
 	conf := control.Config{
 		Record: m.record(), OnFatal: m.onRecordRefused, MinSlots: uint64(c.Raft.MinSlots()),
 		First: fsm.Cluster{
@@ -314,7 +314,7 @@ func (m *manager) openControl(context.Context) (err error) {
 	return nil
 }
 
-// hold returns the hook with which tests stop a sandbox at an exact moment; nil outside a sandbox.
+// hold returns the hook that lets tests pause a sandbox at an exact step; nil outside a sandbox.
 func (m *manager) hold() func(step string) bool {
 	if !m.cfg.Sandbox {
 		return nil
@@ -453,7 +453,7 @@ func drawIncarnation() string {
 
 var errNoAdvertise = errors.New("manager: the raft address must name a host that the other members can reach")
 
-// checkAdvertised refuses an address to advertise that means "every interface".
+// checkAdvertised rejects a wildcard as the advertised address.
 func checkAdvertised(addr string) error {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {

@@ -70,7 +70,7 @@ func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
 	}
 }
 
-// firstSnapshotTime is how long a node may take to make its first chain snapshot before the lack of one is a warning.
+// firstSnapshotTime is how long a node may take to write its first chain snapshot before the alert becomes a warning.
 const firstSnapshotTime = 30 * time.Minute
 
 // checkRecovery reports a node that a crash would leave down.

@@ -9,7 +9,8 @@ import (
 
 const alertLinesDropped = "lines_dropped"
 
-// droppedLinesAlert names the entries of this member's lists that an overlay replaces. No other member has its template.
+// droppedLinesAlert reports list entries in this member's template that an overlay replaces. Other members cannot see
+// the template.
 func droppedLinesAlert(c api.Config) api.Extension {
 	check := func(s *status.Snapshot, alerts *status.Alerts) {
 		if c.Dropped == nil {

@@ -27,7 +27,7 @@ func mayFound(home string) (bool, error) {
 	return err == nil, err
 }
 
-// hasFounded durably revokes the permission.
+// hasFounded durably revokes the permission to found.
 func hasFounded(home string) error {
 	if err := os.Remove(filepath.Join(home, foundFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -38,7 +38,7 @@ func (m *manager) publicFeature() feature {
 	}
 	server := sync.OnceValue(m.newPublic)
 	m.service.public = server
-	opens := afterNode // and so closes last, which keeps a reload short
+	opens := afterNode // closes last, which keeps a reload short
 	if m.cfg.MaySign() {
 		opens = afterLease
 	}
@@ -108,8 +108,8 @@ func producesSoon(s *fsm.State, member string, now chain.Slot) bool {
 // publicRetry is the interval between attempts to bind a port that is in use.
 const publicRetry = 200 * time.Millisecond
 
-// listenPublic opens the port, and returns the loop that serves it. While another process has the port, such as the
-// nodeos whose data this manager is to take over, the loop waits: production does not depend on it.
+// listenPublic opens the port and returns the loop that serves it. If another process holds the port, such as the
+// nodeos being taken over, the loop waits for it: production does not depend on the port.
 func (m *manager) listenPublic(ctx context.Context, s *publicapi.Server) (func(context.Context) error, error) {
 	listener, err := listen(ctx, "public_api.listen", m.cfg.PublicAPI.Listen)
 	if err != nil && !errors.Is(err, syscall.EADDRINUSE) {
@@ -125,7 +125,7 @@ func (m *manager) listenPublic(ctx context.Context, s *publicapi.Server) (func(c
 			m.service.portTaken.Store(false)
 		}
 		switch {
-		case ctx.Err() != nil && listener == nil: // the manager stops
+		case ctx.Err() != nil && listener == nil: // shutting down
 			return nil
 		case err != nil:
 			return err
@@ -137,7 +137,7 @@ func (m *manager) listenPublic(ctx context.Context, s *publicapi.Server) (func(c
 	}, nil
 }
 
-// listenWhenFree listens on a port as soon as no other process does.
+// listenWhenFree listens on a port as soon as it is free.
 func listenWhenFree(ctx context.Context, key, addr string) (net.Listener, error) {
 	for {
 		listener, err := listen(ctx, key, addr)
@@ -158,8 +158,8 @@ func (m *manager) publicMetrics(s *publicapi.Server) *api.PublicAPI {
 	}
 }
 
-// substitutes returns the members that may answer a request for this one. A node that is merely spared for its blocks
-// is still there for the rest, so another one need only answer that path alike.
+// substitutes returns the members that may answer a request for this one. A node that is only being spared while it
+// produces still serves other requests, so a substitute only has to match it on this path.
 func (m *manager) substitutes(path string, producing bool) []offer.Substitute {
 	others := m.otherMembers(m.service.verdict.Load().chain)
 	if len(others) == 0 {
@@ -177,7 +177,7 @@ func (m *manager) substitutes(path string, producing bool) []offer.Substitute {
 	return publicAddresses(own.Offer, others, m.config().PublicAPI.Members, state)
 }
 
-// publicAddresses locates the public APIs of some members. The holder comes last: its node has blocks to produce.
+// publicAddresses returns the members' public API addresses. The holder comes last, because it is producing.
 func publicAddresses(
 	own *offer.Offer, members map[string]health.Peer, configured map[string]string, state *fsm.State,
 ) (list []offer.Substitute) {

@@ -15,7 +15,7 @@ import (
 const (
 	refusalsPeriod = 5 * time.Minute
 	refusalsEvery  = 5 * time.Second
-	// manyRefusals in that period raise the alert. A node that crashes takes a few requests with it.
+	// manyRefusals within refusalsPeriod raise the alert. A node crash alone fails a few requests.
 	manyRefusals = 10
 )
 
@@ -26,7 +26,7 @@ var overloadOutcomes = []struct{ outcome, text string }{
 	{"busy", "were large, and came with too many other large ones"},
 }
 
-// refusalLog has the public API's counts of requests by outcome over the last refusalsPeriod, the oldest first.
+// refusalLog holds samples of the public API's request counts by outcome for the last refusalsPeriod, oldest first.
 type refusalLog struct {
 	samples notify.Value[[]map[string]uint64]
 }

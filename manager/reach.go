@@ -20,14 +20,14 @@ import (
 	"roundtable/security"
 )
 
-// reachEvery is the interval at which a member looks at its ways to the other members and to the chain.
+// reachEvery is how often a member checks its connectivity to the other members and the chain.
 const reachEvery = 3 * time.Second
 
-// reachFeature reports what the cluster could still rely on this member for if another host died.
+// reachFeature reports what this member could still provide if another host died.
 func (m *manager) reachFeature() feature {
 	type look struct {
 		health.Reach
-		started time.Time // of the node's process
+		started time.Time // start time of the node's process
 	}
 	var latest atomic.Pointer[look]
 	run := func(ctx context.Context) {
@@ -52,7 +52,7 @@ func (m *manager) reachFeature() feature {
 		r := last.Reach
 		r.Settings = m.shared.Load()
 		if r.Links != nil && !m.local.Supervisor.Status().StartedAt.Equal(last.started) {
-			r.Links = nil // a restart can fit between two looks
+			r.Links = nil // the node restarted since the last sample
 		}
 		return &r
 	}
@@ -94,7 +94,7 @@ func announcedAddress(endpoint string) string {
 
 func addressTag(address string) uint32 { return crc32.ChecksumIEEE([]byte(address)) }
 
-// links returns nil unless the process that started at this time runs and answers.
+// links returns nil unless the process with this start time is running and responding.
 func (m *manager) links(ctx context.Context, watch *linkWatch, started time.Time) *health.Links {
 	ctx, cancel := context.WithTimeout(ctx, reachEvery)
 	defer cancel()
@@ -129,7 +129,7 @@ func (m *manager) links(ctx context.Context, watch *linkWatch, started time.Time
 	})
 }
 
-// dialMembers connects the node to those of the other members that node.peers lacks, such as members that joined later.
+// dialMembers connects the node to members missing from node.peers, such as those that joined later.
 func (m *manager) dialMembers(ctx context.Context, links *health.Links) {
 	if links == nil || m.cfg.Sandbox { // a sandbox routes its connections through proxies
 		return

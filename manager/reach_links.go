@@ -14,21 +14,22 @@ import (
 	"roundtable/node/options"
 )
 
-// nodeos does not say where a peer gets its blocks. So a member reports who has dialed whom, and what has become of the
-// addresses that its operator chose. Package hostloss draws the conclusions.
+// nodeos does not say where a peer gets its blocks. So a member reports who dialed whom, and whether its configured
+// peers answer. Package hostloss draws the conclusions.
 
 const (
 	reportedPeers   = 2  // outside peers in a report
 	reportedAddress = 64 // bytes of an address in a report
-	// manyPeers is more than a relay has producers, or a producer has relays. So some of them lead to the chain.
+	// manyPeers exceeds any relay's number of producers and any producer's number of relays, so some of that many peers
+	// lead to the chain.
 	manyPeers = 5
-	// fullTime is how long a node counts as full after a place has come free: whoever was refused dials again by then.
+	// fullTime is how long a node still counts as full after a connection frees up. Refused peers redial by then.
 	fullTime = reconnectTime
 )
 
-// linkInput is one look at the node's connections.
+// linkInput is one sample of the node's connections.
 type linkInput struct {
-	now, started time.Time // started: of the node's process
+	now, started time.Time // started: the node's start time
 	connections  []node.Connection
 	settings     []nodeargs.Setting
 	own          string // this member's p2p address
@@ -44,11 +45,11 @@ const (
 	byOutsider
 )
 
-// linkWatch turns looks at the node's connections into reports. The zero value is ready for use.
+// linkWatch turns connection samples into reports. The zero value is ready for use.
 type linkWatch struct {
 	started   time.Time
-	answers   map[string]answer // at the last look
-	replaced  map[string]answer // at the last look before the addresses were changed; nil once that is settled
+	answers   map[string]answer // from the latest sample
+	replaced  map[string]answer // from before the addresses changed; nil once the change is settled
 	hasDialed bool              // an outside peer has answered at a configured address
 	fullAt    time.Time
 }
@@ -82,8 +83,8 @@ func (w *linkWatch) look(in linkInput) *health.Links {
 	return links
 }
 
-// misdialed returns one of the new addresses if a working peer was given up, and none of them answers; otherwise "".
-// A node with many working peers can spare one.
+// misdialed returns one of the new addresses if they replaced a working peer and none of them answers; otherwise "". A
+// node with many working peers can spare one.
 func misdialed(before, now map[string]answer) (address string) {
 	working := slices.DeleteFunc(slices.Collect(maps.Values(now)), func(who answer) bool { return who != byOutsider })
 	if len(working) >= manyPeers {
@@ -139,8 +140,8 @@ func (in linkInput) answerAt(address string) answer {
 	return byNobody
 }
 
-// clients returns the number of incoming connections, and the operator's limit; 0: none. A relay that an older manager
-// has started with nodeos' default needs no warning, since its restart lifts that limit.
+// clients returns the number of incoming connections and the configured limit, or 0 for none. nodeos' default limit, on
+// a relay started by an older manager, needs no warning: a restart lifts it.
 func (in linkInput) clients() (count, limit int) {
 	for _, c := range in.connections {
 		if c.Peer == "" && c.Open { // with or without a handshake, as nodeos counts them
@@ -168,8 +169,8 @@ func fulfills(c, dial node.Connection) bool {
 	return port == announcedPort && (host == announcedHost || sameIP)
 }
 
-// memberAddress has the ways to recognize another member's node. Names alone do not suffice: an operator may dial a
-// node by another name, and a node that dials us gives the name of its host.
+// memberAddress identifies another member's node. Names alone are not enough: an operator may dial a node by an alias,
+// and an incoming node announces its host name.
 type memberAddress struct {
 	id, ip, p2p string
 	announced   uint32
@@ -187,7 +188,7 @@ func (a memberAddress) onHost(c node.Connection) bool {
 	return ip != nil && !ip.IsLoopback() && ip.Equal(net.ParseIP(a.ip))
 }
 
-// sortLinks tells the members' nodes from outside peers, and prefers those that the node has dialed.
+// sortLinks separates members' nodes from outside peers, preferring peers that the node has dialed.
 func sortLinks(connections []node.Connection, others []memberAddress) *health.Links {
 	members, hosts, outside := map[string]bool{}, map[string]bool{}, map[uint32]bool{}
 	dials := slices.DeleteFunc(slices.Clone(connections), func(c node.Connection) bool { return c.Peer == "" })

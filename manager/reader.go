@@ -51,7 +51,7 @@ func (m *manager) readerFeature() feature {
 	}
 }
 
-// readerStatus is the feature with which every member reports on all readers.
+// readerStatus is the feature that lets every member report on all readers.
 func (m *manager) readerStatus() feature {
 	return feature{Name: "reader status", Extension: func(c api.Config) api.Extension {
 		var status func() wire.Reader

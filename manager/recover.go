@@ -17,8 +17,8 @@ import (
 	"roundtable/fsm"
 )
 
-// Recovery locks a home against managers in order to continue alone with the data in its raft folder (docs/design/cluster.md). It is not safe
-// for concurrent use.
+// Recovery locks a home so that its member can continue alone from its raft folder (docs/design/cluster.md). It is not
+// safe for concurrent use.
 type Recovery struct {
 	*cluster.Recovery
 	cfg    *config.Config
@@ -91,9 +91,9 @@ type Answer struct {
 // answerTime is the timeout per address.
 const answerTime = 2 * time.Second
 
-// Answering tries every known address of the lost members: raft, API and the node's p2p, also those in raft's configuration. A member that
-// answers is not lost. Silence proves nothing. Without a producer only raft counts: a relay may go on serving, as long
-// as it takes no part in the old group.
+// Answering probes every known address of the lost members: raft, API and p2p, including those in raft's configuration.
+// A member that answers is not lost, but silence proves nothing. In a cluster without a producer only raft counts: a
+// relay may keep serving if it stays out of the old group.
 func (r *Recovery) Answering(ctx context.Context, lost []string) []Answer {
 	f := r.Found()
 	var asked []Answer

@@ -25,18 +25,18 @@ import (
 //
 // It is level-triggered: it compares the file with the configuration in force, regardless of earlier events.
 type reloader struct {
-	started *config.Config                // as at startup: keys of the class manager do not change during the process
+	started *config.Config                // as at startup; manager-class keys stay fixed for the life of the process
 	now     atomic.Pointer[config.Config] // the configuration in force
 	waiting atomic.Pointer[[]string]      // keys waiting for the next start
 	ok      atomic.Bool                   // health.Report.ConfigOK
 	invalid atomic.Bool                   // the file was refused
 	lacking atomic.Bool                   // a file for backup operations is missing
 	onLive  func(old, now *config.Config) // called by run's goroutine
-	onNode  func(now *config.Config)      // the same
+	onNode  func(now *config.Config)      // likewise
 	raise   func(fsm.RaiseAlarm)
 	log     *slog.Logger
-	refused string // the last reported problem; "": none
-	missing string // the last reported missing resource for backup operations; "": none
+	refused string // the last reported problem, or ""
+	missing string // the last reported missing backup resource, or ""
 }
 
 func newConfigReloader(c *config.Config, onLive func(old, now *config.Config), onNode func(now *config.Config),
@@ -103,7 +103,7 @@ func (r *reloader) reload() error {
 	if err != nil {
 		return err
 	}
-	if id := r.started.Manager.ID; file.Manager.ID != id { // none of another member's keys may take effect
+	if id := r.started.Manager.ID; file.Manager.ID != id { // never apply another member's configuration
 		return &config.Problem{
 			File: file.File(), Key: "manager.id", Value: file.Manager.ID, Message: "this member is " + id,
 			Hint: "put its own config.toml back",
@@ -136,7 +136,8 @@ func (r *reloader) reload() error {
 	return nil
 }
 
-// miss warns, once per problem, about resources missing for backup operations. It does not stop the manager's start, because nothing else needs them.
+// miss warns once about each resource that backups need but lack. This does not prevent startup, because nothing else
+// needs them.
 func (r *reloader) miss() {
 	err := r.now.Load().Missing()
 	r.ok.Store(err == nil)

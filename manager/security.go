@@ -19,7 +19,7 @@ import (
 	"roundtable/textfile"
 )
 
-// openSecurity reads the certificates and the gossip key; nothing on a plain loopback cluster.
+// openSecurity reads the certificates and the gossip key, except on a plain loopback cluster.
 func (m *manager) openSecurity() error {
 	c := m.cfg
 	if c.Plain() {
@@ -42,7 +42,7 @@ func (m *manager) openSecurity() error {
 	return nil
 }
 
-// Files are the locations of a member's certificates in a configuration.
+// Files returns the configured paths of a member's certificates.
 func Files(c *config.Config) security.Files {
 	return security.Files{CA: c.TLS.CA, CAKey: c.TLS.CAKey, Cert: c.TLS.Cert, Key: c.TLS.Key, GossipKey: c.TLS.GossipKey}
 }
@@ -53,8 +53,8 @@ func (m *manager) certificate() (ends time.Time, problem string) {
 	return s.NotAfter, s.Problem
 }
 
-// secure creates both sides of the API: a listener that verifies client certificates if presented, and a client that verifies the other
-// members by their ids.
+// secure wraps the API's listener in TLS, verifying client certificates if presented. Its counterpart, client, verifies
+// other members by their ids.
 func (m *manager) secure(listener net.Listener, refused func(reason string)) net.Listener {
 	if m.keeper == nil {
 		return listener

@@ -25,28 +25,28 @@ import (
 
 const (
 	serviceEvery = 250 * time.Millisecond
-	// yieldTime is how long the public stays away from a node with a signing key, after its main thread was too busy.
+	// yieldTime is how long public requests are kept off a signing node after its main thread was too busy.
 	yieldTime = 2 * time.Second
 	// adoptTime limits the wait for the supervisor to take over a running node.
 	adoptTime = time.Second
-	// syncMarkFile has a syncMark.
+	// syncMarkFile stores a syncMark.
 	syncMarkFile = "synced.json"
 )
 
-// service is the duty of a member with clients: a relay, or any member with a public API. Package serving has the rule.
+// service is the serving state of a relay, or of any member with a public API. The rules are in package serving.
 type service struct {
 	public    func() *publicapi.Server // nil without a public API
-	listening atomic.Bool              // the public API has its port
-	portTaken atomic.Bool              // another process has it
+	listening atomic.Bool              // the public API has bound its port
+	portTaken atomic.Bool              // another process holds the port
 	offer     atomic.Pointer[offer.Offer]
 	verdict   notify.Value[verdict]
 	returned  atomic.Bool // see followReturn
 	drained   atomic.Bool // clients were sent to other members for a standstill
-	leaving   atomic.Bool // the same for a stop of the manager
-	mustLeave atomic.Bool // leaving holds even if no member covers for this one
+	leaving   atomic.Bool // likewise, for the manager's shutdown
+	mustLeave atomic.Bool // keep leaving even if no member covers for this one
 }
 
-// verdict is the rule's result, with what only the manager knows.
+// verdict extends serving.Verdict with facts that only the manager knows.
 type verdict struct {
 	serving.Verdict
 	yields bool   // the node is kept free for production
@@ -66,7 +66,7 @@ func (m *manager) hasClients() bool { return m.record().Relay || m.hasPublicAPI(
 func (m *manager) serviceFeature() feature {
 	f := feature{Name: "service", Essential: true, Report: m.reportService}
 	m.service.verdict.Store(verdict{Verdict: serving.Verdict{Problem: "its manager is starting"}})
-	m.service.offer.Store(&offer.Offer{}) // nil would pass for an older program, which may have clients
+	m.service.offer.Store(&offer.Offer{}) // nil would look like an older version, which may have clients
 	if m.hasClients() {
 		f.Stage, f.CloseTime, f.Open = afterNode, time.Second, m.openService
 	}
@@ -109,8 +109,7 @@ func (m *manager) serviceProblem() string {
 	return m.service.public().Closed()
 }
 
-// openService has a verdict before the public API listens, so that a reload does not close the port for a node that
-// serves.
+// openService computes a verdict before the public API listens, so that a reload does not close a serving node's port.
 func (m *manager) openService(ctx context.Context) (func(context.Context) error, error) {
 	for began := time.Now(); m.keptNode && m.local.Supervisor.Status().PID == 0 && time.Since(began) < adoptTime; {
 		if err := clock.Sleep(ctx, time.Millisecond); err != nil {
@@ -120,7 +119,7 @@ func (m *manager) openService(ctx context.Context) (func(context.Context) error,
 	w := &serviceWatcher{manager: m, markFile: filepath.Join(m.cfg.Manager.Home, syncMarkFile)}
 	text, err := os.ReadFile(w.markFile)
 	if err == nil && json.Unmarshal(text, &w.saved) == nil && w.saved.At.Before(m.opts.Now()) {
-		w.judge.Sync.Mark = w.saved.Mark // without one, the node proves itself again
+		w.judge.Sync.Mark = w.saved.Mark // otherwise the node must prove again that it is synced
 	}
 	w.chain = w.saved.Chain
 	w.look()
@@ -135,7 +134,7 @@ type serviceWatcher struct {
 	stalls   stallWatch
 	markFile string
 	saved    syncMark
-	chain    string // the cluster's; "": unknown
+	chain    string // the cluster's chain id, or ""
 }
 
 func (w *serviceWatcher) run(ctx context.Context) error {
@@ -209,7 +208,7 @@ func (w *serviceWatcher) input(st node.Status, view *node.View) serving.Input {
 	if reach := w.peers()[w.cfg.Manager.ID].Report.Reach; reach != nil && reach.Links != nil {
 		in.Node.OutsidePeer = len(reach.Links.Outside)+len(reach.Links.Hosts) > 0
 	}
-	// A node that served under the last manager does so until the new one sees otherwise.
+	// A node that served under the previous manager keeps serving until this one finds a problem.
 	adopted := view.HeadAt.IsZero() && st.PID != 0 && w.judge.Sync.Proven(st.StartedAt)
 	switch {
 	case st.State != node.StateRunning && (st.State != node.StateStarting || !adopted):
@@ -242,7 +241,7 @@ func (m *manager) peers() map[string]health.Peer {
 	return m.cluster.Peers()
 }
 
-// otherMembers returns the other members that the clients of a chain could be sent to: no witness and no reader.
+// otherMembers returns the other members that could take a chain's clients, which excludes witnesses and readers.
 func (m *manager) otherMembers(chainID string) map[string]health.Peer {
 	others := maps.Clone(m.peers())
 	if len(others) == 0 {

@@ -14,7 +14,7 @@ import (
 // offerEvery is how often the files behind an offer are read again while the node's process stays the same.
 const offerEvery = time.Minute
 
-// offerReader finds out what this member offers. It also works while the node is down, which is when others stand in.
+// offerReader works out what this member offers, even while the node is down and others must stand in.
 type offerReader struct {
 	state   node.State
 	readAt  time.Time

@@ -15,16 +15,16 @@ const reconnectTime = 35 * time.Second
 
 // returnWatch works out whether the peers of a relay have come back. The zero value is ready for use.
 type returnWatch struct {
-	served   time.Duration // since the wait began; peers may be unable to dial a node that does not serve
+	served   time.Duration // serving time since the wait began; otherwise peers may be unable to connect
 	lastTick time.Time     // zero while the node does not serve
 	returned bool
-	// lastSeen has the peers to expect. It is nil while they are unknown, as they are to a new manager: a producer that
-	// depends on the node may not have dialed it yet.
+	// lastSeen holds the expected peers. It is nil while they are unknown, as in a new manager: a producer that depends
+	// on the node may not have dialed it yet.
 	lastSeen map[string]time.Time
 }
 
-// interrupt notes that the node does not serve. A wait that has begun is paused. It starts over only if the node has
-// halted, so that one that keeps falling behind does not hold up the others forever.
+// interrupt records that the node is not serving, which pauses the wait. The wait restarts only if the node has halted,
+// so that a node that keeps falling behind cannot block the others forever.
 func (w *returnWatch) interrupt(halted bool) {
 	w.lastTick = time.Time{}
 	if halted || w.returned {
@@ -32,7 +32,7 @@ func (w *returnWatch) interrupt(halted bool) {
 	}
 }
 
-// tick notes that the node serves.
+// tick records that the node is serving.
 func (w *returnWatch) tick(now time.Time) {
 	if !w.lastTick.IsZero() {
 		w.served += now.Sub(w.lastTick)

@@ -6,15 +6,15 @@ import (
 	"roundtable/node"
 )
 
-// stallWatch tells a node that hangs from one that is slow. The monitor's requests time out on both.
+// stallWatch distinguishes a hung node from a slow one. The monitor's requests time out on both.
 type stallWatch struct {
-	stuckAt    time.Time // the last look at which the main thread had not answered
-	workedAt   time.Time // the last sign of its main thread
-	answeredAt time.Time // the last sign of any of its threads
-	answers    uint64    // to public requests, at the last look
+	stuckAt    time.Time // when the main thread was last seen unresponsive
+	workedAt   time.Time // last sign of life from the main thread
+	answeredAt time.Time // last sign of life from any thread
+	answers    uint64    // public requests answered, at the last sample
 }
 
-// look returns for how long the main thread, and the whole node, have shown no sign of life. answers counts the public
+// look returns how long the main thread and the whole node have shown no sign of life. answers counts the public
 // requests that the node has answered.
 func (s *stallWatch) look(view *node.View, answers uint64, now time.Time) (stuck, mute time.Duration) {
 	if view.Stuck {

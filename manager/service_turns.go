@@ -12,8 +12,8 @@ func (m *manager) turnsClientsAway() bool {
 	return m.service.leaving.Load() || m.service.drained.Load()
 }
 
-// drain reports "not ready" before a standstill, and returns when load balancers have had time to notice, and the node
-// has answered its last request. A node that nobody covers for serves until it stops.
+// drain reports "not ready" before a standstill, then waits until load balancers have had time to notice and the node
+// has answered its last request. A node that no member covers for serves until it stops.
 func (m *manager) drain(ctx context.Context) {
 	if v := m.service.verdict.Load(); v.Problem != "" || !v.Covered {
 		return
@@ -28,8 +28,8 @@ func (m *manager) drain(ctx context.Context) {
 	}
 }
 
-// returnToService takes the clients back when the standstill is over, or when the member that they were sent to no
-// longer serves. An operation that cannot end, for lack of a majority, must not keep the last node out of service.
+// returnToService resumes serving when the standstill is over, or when the covering member stops serving. An operation
+// that is stuck without a majority must not keep the last node out of service.
 func (m *manager) returnToService(covered bool) {
 	if !covered && !m.service.mustLeave.Load() {
 		m.service.leaving.Store(false)
@@ -42,14 +42,14 @@ func (m *manager) returnToService(covered bool) {
 	}
 }
 
-// announcesNodeStop reports whether load balancers are told ahead that the node will stop. That is of no use if they
-// have nowhere else to go, but an operator who has set manager.stop_delay may have nodes outside the cluster.
+// announcesNodeStop reports whether load balancers are warned before the node stops. That is pointless if they have no
+// alternative, but an operator who set manager.stop_delay may have nodes outside the cluster.
 func (m *manager) announcesNodeStop() bool {
 	return m.service.verdict.Load().Covered || m.config().StopDelayIsSet() || !m.hasClients()
 }
 
-// sendClientsAway begins the manager's stop, unless this member has to serve to the end. It reports whether it did.
-// It does not wait for another relay's peers: a supervisor that loses patience would kill the node.
+// sendClientsAway begins the shutdown, unless this member must serve to the end, and reports whether it did. It does
+// not wait for another relay's peers: the supervisor could time out and kill the node.
 func (m *manager) sendClientsAway(ctx context.Context) bool {
 	insists := !m.hasClients() || m.config().StopDelayIsSet() && !m.opts.Keeper.KeepsNode()
 	v := m.service.verdict.Load()

@@ -13,11 +13,12 @@ import (
 	"roundtable/durable"
 )
 
-// settingsFile holds this member's settings in the configuration at the last start, so that the next start can distinguish a changed
-// configuration from an operator's change in the cluster's state.
+// settingsFile holds this member's settings as configured at the last start, so that the next start can tell a
+// configuration change from an operator's change to the cluster's state.
 const settingsFile = "configured.json"
 
-// lastSettings reads them; nil if there are none. An unreadable file counts as none: the configuration then takes precedence.
+// lastSettings reads settingsFile. It returns nil if the file is missing or unreadable; the configuration then takes
+// precedence.
 func lastSettings(home string, log *slog.Logger) *control.Settings {
 	b, err := os.ReadFile(filepath.Join(home, settingsFile))
 	var s control.Settings

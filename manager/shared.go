@@ -57,8 +57,8 @@ const (
 	lastProbeInterval  = 10 * time.Minute
 )
 
-// credentialProbe tells a host's own credentials from stale ones, by trying them while another member has different
-// ones. A cluster with equal credentials makes no request.
+// credentialProbe distinguishes per-host credentials from stale ones by trying them whenever another member's differ.
+// If all members have the same credentials, it sends no requests.
 type credentialProbe struct {
 	isRefused func(context.Context) (bool, error) // an error leaves the last verdict in place
 

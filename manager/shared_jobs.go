@@ -65,7 +65,7 @@ func summarizeJobs(summary *sharedconf.Summary, dir string, s *fsm.State) {
 	summary.Set(sharedconf.JobKeys, sharedconf.Hash(keys...))
 }
 
-// scriptsOf returns the paths in the jobs folder that a job's command names and does not write to.
+// scriptsOf returns the paths in the jobs folder that a job's command names but does not write to.
 func scriptsOf(job spec.Job, dir string) []string {
 	if job.Command == nil {
 		return nil
@@ -96,9 +96,8 @@ func (m *manager) chainRefusesJobKeys(ctx context.Context) (refused bool, unknow
 	return false, unknown
 }
 
-// SharedJobFiles returns the paths of what another member needs for the jobs of a home: the content of the jobs folder,
-// and keys that are kept elsewhere. It leaves out hidden files, what jobs write, and whatever only a job that is tied
-// to this member names.
+// SharedJobFiles returns the files that another member needs to run a home's jobs: the jobs folder's contents, and keys
+// stored elsewhere. It omits hidden files, job output, and files used only by jobs pinned to this member.
 func SharedJobFiles(c *config.Config) (paths []string, err error) {
 	dir := c.Jobs.Dir
 	jobs, refused := spec.Read(dir)

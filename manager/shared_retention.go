@@ -17,7 +17,7 @@ type agreedRetention struct {
 	m *manager
 }
 
-// Expired judges by the configuration that it has applied: this member's own report may still show an earlier one.
+// Expired compares the rules it actually applied, because this member's own report may still show older ones.
 func (r agreedRetention) Expired(repository string, list []fsm.Backup, at time.Time) []string {
 	c := r.m.config()
 	expired := r.Runner.Expired(repository, list, at)
@@ -34,11 +34,12 @@ func (r agreedRetention) Expired(repository string, list []fsm.Backup, at time.T
 	return expired
 }
 
-// firstVersionWithSummary is the entry version of the first program that reports its settings.
+// firstVersionWithSummary is the first entry version whose members report their settings.
 const firstVersionWithSummary = 10
 
-// rulesAgree reports whether the other members accept some keep rules. A member that is down counts with its last
-// report. If there is none, another member must confirm the rules, so that a dead host does not fill the store.
+// rulesAgree reports whether the other members agree with our keep rules. For a member that is down, its last report
+// counts. If it has none, another member's confirmation is needed instead, so that a dead host cannot cause the store
+// to fill up.
 func rulesAgree(repository string, own sharedconf.Digest, others []health.Peer) bool {
 	unheard, confirmed := false, false
 	for _, p := range others {

@@ -36,7 +36,7 @@ func (s *stack) pushBound(name string, bound func() time.Duration, f func(contex
 	s.parts = append(s.parts, part{name, bound, f})
 }
 
-// close closes all parts. When ctx ends, each remaining part gets a short time.
+// close closes all parts. Once ctx has ended, each remaining part gets only a short timeout.
 func (s *stack) close(ctx context.Context) error {
 	var all error
 	for {

@@ -35,7 +35,7 @@ func (m *manager) saveLog() (stop func()) {
 	}
 }
 
-// Saved is what a manager that is not running has left in its home for a bug report, without secrets.
+// Saved is the bug-report data that a stopped manager left in its home, with secrets redacted.
 type Saved struct{ log *support.Log }
 
 // ReadSaved reads the home of a configuration, which need not be valid.
@@ -59,5 +59,5 @@ func (s Saved) Logs(after int64, last int, since time.Time, level, source string
 // HideSecrets makes this process hide a member's secrets in the output of the programs and servers that it calls.
 func HideSecrets(c *config.Config) { support.HideSecrets(func() *config.Config { return c }) }
 
-// RedactJSON hides whatever has the form of a secret in a JSON document.
+// RedactJSON hides anything that looks like a secret in a JSON document.
 func RedactJSON(document []byte) string { return support.RedactJSON(string(document)) }

@@ -12,10 +12,10 @@ import (
 	"roundtable/logkey"
 )
 
-// timelineName is the file in the home that has the member's timeline.Record.
+// timelineName is the file in the home that stores the timeline.Record.
 const timelineName = "timeline.json"
 
-// timelineFeature notices that this member's host was put back from an image, together with its safety.dat.
+// timelineFeature detects that this host, including its safety.dat, was restored from a VM snapshot.
 func (m *manager) timelineFeature() feature {
 	path := filepath.Join(m.cfg.Manager.Home, timelineName)
 	save := func(record []byte) error { return durable.Write(path, record) }

@@ -16,16 +16,16 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// tokensFile holds the hashed first tokens from init until the founder has added them to the cluster's state.
+// tokensFile holds the hashes of init's initial tokens until the founder has added them to the cluster's state.
 const tokensFile = "tokens.json"
 
 // seedEvery is the interval between attempts to add them.
 const seedEvery = time.Second
 
-// actorInit is the creator of the first tokens in the history.
+// actorInit is the actor that the history shows for the initial tokens.
 const actorInit = "init"
 
-// KeepTokens stores the first tokens in a founder's home, without their texts.
+// KeepTokens stores the initial tokens in a founder's home, without their secrets.
 func KeepTokens(home string, tokens []fsm.Token) error {
 	b, err := json.MarshalIndent(tokens, "", "  ")
 	if err != nil {
@@ -34,7 +34,7 @@ func KeepTokens(home string, tokens []fsm.Token) error {
 	return durable.Write(filepath.Join(home, tokensFile), append(b, '\n'))
 }
 
-// firstTokens reads them; none if there is no file.
+// firstTokens reads tokensFile, if it exists.
 func firstTokens(home string) ([]fsm.Token, error) {
 	b, err := os.ReadFile(filepath.Join(home, tokensFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -50,7 +50,8 @@ func firstTokens(home string) ([]fsm.Token, error) {
 	return list, nil
 }
 
-// seedTokens adds the first tokens to the state and removes their file. Adding a token twice changes nothing, so it may be interrupted at any point.
+// seedTokens adds the initial tokens to the state and removes their file. Adding a token is idempotent, so it may be
+// interrupted at any point.
 func (m *manager) seedTokens() {
 	home := m.cfg.Manager.Home
 	list, err := firstTokens(home)
@@ -80,7 +81,7 @@ func (m *manager) seedTokens() {
 	})
 }
 
-// propose adds the tokens to the state and retries as long as necessary; false if ctx ends or a token is refused.
+// propose adds the tokens to the state, retrying as needed. It returns false if ctx ends or a token is refused.
 func (m *manager) propose(ctx context.Context, list []fsm.Token) bool {
 	retry := time.NewTicker(seedEvery)
 	defer retry.Stop()

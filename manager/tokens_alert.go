@@ -14,10 +14,10 @@ const (
 	alertTokenExpires = "token_expires"
 
 	tokenNotice  = 14 * 24 * time.Hour
-	sessionToken = 24 * time.Hour // a token with no longer a life is meant to expire
+	sessionToken = 24 * time.Hour // tokens with at most this lifetime are meant to expire
 )
 
-// expiringTokensAlert warns of the tokens that this member's clients use, before they stop working.
+// expiringTokensAlert warns before tokens used by this member's clients expire.
 func (m *manager) expiringTokensAlert(api.Config) api.Extension {
 	check := func(s *status.Snapshot, alerts *status.Alerts) {
 		ids := m.usedTokens.Recent(s.Now)

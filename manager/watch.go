@@ -15,7 +15,7 @@ import (
 	"roundtable/manager/watchdog"
 )
 
-// watched is what the watchdog sees of the cluster, once that is open.
+// watched is the watchdog's view of the open cluster.
 type watched struct{ *manager }
 
 func (w watched) View() (*fsm.State, <-chan struct{}) { return w.cluster.View() }
@@ -50,7 +50,7 @@ func withDisks(l api.Local, disks []watchdog.Space) api.Local {
 	return l
 }
 
-// withKept adds the history that the node keeps, and the data that it has set aside, to what the watchdog sees.
+// withKept adds the node's retained history and set-aside data to the watchdog's report.
 func (m *manager) withKept(w health.Watch) health.Watch {
 	k := m.local.backup.Kept()
 	w.Kept = health.Kept{Folders: k.Folders, Dir: shortPath(k.Dir), What: k.What, MiB: (k.Bytes + 1<<20 - 1) >> 20}
@@ -70,7 +70,7 @@ func shortPath(path string) string {
 // maxKeptDir bounds a path in a report, in bytes.
 const maxKeptDir = 120
 
-// newWatchdog creates the local node's watchdog, which runs once the cluster and the operations are there.
+// newWatchdog creates the local node's watchdog, which runs once the cluster and the operations are open.
 func (m *manager) newWatchdog() *watchdog.Watchdog {
 	return watchdog.New(watchdog.Config{
 		ID: m.cfg.Manager.ID, Acts: func() bool { return m.config().Node.Watchdog }, Node: watchdog.Local(m.local.Node), Cluster: watched{m},
