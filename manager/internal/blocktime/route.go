@@ -58,7 +58,7 @@ func newService(self string, local Node, now func() time.Time) *service {
 	return &service{self: self, node: local, now: now, turns: semaphore.NewWeighted(maxLookups)}
 }
 
-// question asks for a number or, if that is 0, for a time.
+// question is a lookup by block number or, if num is 0, by time.
 type question struct {
 	num      uint32
 	at       time.Time

@@ -26,7 +26,7 @@ var (
 // ErrTooEarly matches the error for a slot before a node's earliest block.
 var ErrTooEarly = errors.New("the slot is before the earliest block")
 
-// tooEarlyError means that a node's blocks begin after what was asked for.
+// tooEarlyError means that the requested block predates the node's earliest block.
 type tooEarlyError struct{ earliest node.BlockInfo }
 
 func (tooEarlyError) Unwrap() error { return ErrTooEarly }
@@ -62,7 +62,7 @@ func Search(ctx context.Context, blocks Blocks, info node.Info, slot chain.Slot)
 
 func slotOf(b node.BlockInfo) chain.Slot { return b.Block().Slot }
 
-// lowerBound returns the block that has the slot if none was missed since, or else an earlier one.
+// lowerBound returns the slot's block if no slot was missed since, and otherwise an earlier block.
 func lowerBound(ctx context.Context, blocks Blocks, info node.Info, slot chain.Slot) (node.BlockInfo, error) {
 	if num := int64(info.HeadNum) - int64(info.Head().Slot-slot); num > int64(info.Earliest) {
 		return fetch(ctx, blocks, uint32(num))
@@ -74,7 +74,7 @@ func lowerBound(ctx context.Context, blocks Blocks, info node.Info, slot chain.S
 	return first, err
 }
 
-// earliest returns the node's first block. One that prunes its log may have just dropped the one that info names.
+// earliest returns the node's first block. A pruning node may have just dropped the block that info names.
 func earliest(ctx context.Context, blocks Blocks, info node.Info) (node.BlockInfo, error) {
 	num := max(info.Earliest, 1)
 	b, err := fetch(ctx, blocks, num)
@@ -107,7 +107,7 @@ func narrow(ctx context.Context, blocks Blocks, low, high node.BlockInfo, slot c
 		case numbers == 1:
 			return Found{Block: low, Next: &high}, nil
 		}
-		// The candidates and the step count from low.
+		// first, last and step are offsets from low.
 		first, last := max(1, ahead-(slots-numbers)), min(ahead, numbers-1)
 		step := (first + last) / 2
 		if candidates := last - first + 1; before == 0 || candidates <= before/2 {
