@@ -28,7 +28,7 @@ import (
 
 // Config is what jobs need from their manager.
 type Config struct {
-	Settings    func() *config.Config // the current ones
+	Settings    func() *config.Config // returns the current settings
 	Incarnation string
 	Cluster     schedule.Cluster
 	Clock       func() (off bool, apart time.Duration) // as control.Manager.Clock
@@ -135,7 +135,7 @@ func (j *Jobs) Run(ctx context.Context) {
 	j.runner.Run(ctx)
 }
 
-// Lead fires jobs and assigns their attempts while this member leads.
+// Lead schedules runs and assigns their attempts while this member leads.
 func (j *Jobs) Lead(ctx context.Context, since time.Time) {
 	c := j.cfg
 	schedule.Lead(ctx, schedule.Config{

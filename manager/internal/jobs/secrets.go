@@ -21,7 +21,7 @@ import (
 	"roundtable/textfile"
 )
 
-// hostSecrets are the places of credentials that no setting names, including those of the host's other instances.
+// hostSecrets are credential locations that no setting names, including those of the host's other instances.
 var hostSecrets = []string{
 	instance.Default.EnvironmentFile(), "/run/credentials", "/run/secrets", "/var/run/secrets",
 	instance.HomesDir, instance.EnvironmentDir,
@@ -32,8 +32,8 @@ var credentialFiles = strings.Fields(`AWS_CONFIG_FILE AWS_CONTAINER_AUTHORIZATIO
 	AWS_WEB_IDENTITY_TOKEN_FILE AZURE_CLIENT_CERTIFICATE_PATH AZURE_FEDERATED_TOKEN_FILE
 	GOOGLE_APPLICATION_CREDENTIALS`)
 
-// SecretFiles lists the files with secrets that a configuration names. Commands are kept from them, and their contents
-// are hidden.
+// SecretFiles lists the secret files that a configuration names. Commands cannot access them, and their contents are
+// redacted.
 func SecretFiles(c *config.Config) []string {
 	files := append(credentials(os.Environ()), secrets.Tagged(c, "file")...)
 	for _, r := range stores(c) {
@@ -49,7 +49,7 @@ func stores(c *config.Config) []config.Repository {
 	return append(slices.Collect(maps.Values(c.Backup.Repositories)), readerStore)
 }
 
-// guard lists what commands are kept from.
+// guard lists the paths to protect from commands.
 func guard(c *config.Config, jobsDir string, jobs []fsm.JobSpec) command.Guard {
 	g := command.Guard{Jobs: jobsDir, Shared: nodeFiles(c)}
 	paths := slices.Concat(hostSecrets, SecretFiles(c),
@@ -80,7 +80,7 @@ func guard(c *config.Config, jobsDir string, jobs []fsm.JobSpec) command.Guard {
 	return g
 }
 
-// nodeFiles returns the node's program, and its folders wherever its options and links put them.
+// nodeFiles returns the node's program and folders, following its options and symlinks.
 func nodeFiles(c *config.Config) []string {
 	if !c.HasNode() {
 		return []string{c.Node.DataDir}
