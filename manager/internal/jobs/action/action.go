@@ -1,11 +1,11 @@
-// Package action runs the attempts of action jobs, so that each firing takes effect exactly once on the chain.
+// Package action executes action jobs so that each run takes effect exactly once on the chain.
 //
-// Three rules make it so. Signed bytes leave the process only after the log has them. While the log has a transaction,
-// every attempt sends those bytes and no others. The log drops them only after irreversible blocks were searched,
-// without a hole, up to one that is later than their expiry.
+// Three rules ensure this. Signed bytes leave the process only after they are committed to the log. While the log holds
+// a transaction, every attempt sends exactly those bytes. The log drops them only after irreversible blocks have been
+// searched, without gaps, past their expiry.
 //
 // A node without a block log forgets a block when it becomes irreversible, so its blocks are read ahead (recent.go). A
-// firing that may repeat one of a lost log signs nothing until the chain or the operator has cleared it (proof.go).
+// run that might duplicate one from a lost log signs nothing until the chain or the operator clears it (proof.go).
 package action
 
 import (
@@ -22,11 +22,11 @@ import (
 const (
 	// lifetime is how long a transaction is valid. It outlasts a failover and a few producers that miss their turn.
 	lifetime = 30 * time.Second
-	// pollEvery is the pause between two looks at the node or the log: a block's time.
+	// pollEvery is the interval for polling the node or the log: one block time.
 	pollEvery = 500 * time.Millisecond
-	// resendEvery is far more than a block's time, because nodeos shuts out an account whose transactions keep failing.
+	// resendEvery is well above the block time, because nodeos blocks accounts whose transactions keep failing.
 	resendEvery = 3 * time.Second
-	// nodePatience is how long a node may be unable to help before the attempt makes way for another member.
+	// nodePatience is how long a node may be unusable before the attempt yields to another member.
 	nodePatience = 15 * time.Second
 )
 
@@ -89,7 +89,7 @@ type later struct{ error }
 
 func (later) Is(target error) bool { return target == ErrLater }
 
-// ending is an answer of the chain or of the job's program that ends an attempt without a failure.
+// ending is an answer from the chain or the job's program that ends an attempt without failing it.
 type ending struct {
 	end  fsm.Ending
 	text string
@@ -97,13 +97,13 @@ type ending struct {
 
 func (e ending) Error() string { return e.text }
 
-// ErrRefusedNow matches the result of a check whose dry run was refused for a reason that may pass.
+// ErrRefusedNow matches the result of a check whose dry run was refused for a possibly temporary reason.
 var ErrRefusedNow = errors.New("a firing would fail now")
 
 // ErrUnchecked means that the node did not answer, so that a job is neither accepted nor refused.
 var ErrUnchecked = errors.New("cannot check the action against the chain")
 
-// Problem is a fault of a job's definition, of its key or of its account.
+// Problem is an error in a job's definition, key or account.
 type Problem struct{ Text, Hint string }
 
 func (p *Problem) Error() string {

@@ -28,7 +28,7 @@ type run struct {
 	steps   uint64
 }
 
-// inclusion is the irreversible block that has a transaction.
+// inclusion is the irreversible block that contains a transaction.
 type inclusion struct {
 	block uint32
 	time  int64 // Unix ms
@@ -50,8 +50,8 @@ func (s *Sender) Execute(ctx context.Context, a runner.Attempt) runner.Result {
 	return runner.Failed(err)
 }
 
-// deliver returns the irreversible block that has the firing's transaction. It commits at most one transaction, so
-// that one which keeps expiring uses up retries and moves to other members.
+// deliver returns the irreversible block that contains the run's transaction. It commits at most one transaction, so
+// one that keeps expiring uses up retries and moves to other members.
 func (r *run) deliver(ctx context.Context) (inclusion, error) {
 	job, err := r.job()
 	if err != nil {
@@ -86,7 +86,7 @@ func (r *run) deliver(ctx context.Context) (inclusion, error) {
 	return in, classify(job.Spec, err)
 }
 
-// job returns the job as this member's state has it, as long as the attempt is running.
+// job returns the job from the local state, or errReplaced if the attempt has ended.
 func (r *run) job() (fsm.Job, error) {
 	state, _ := r.cfg.Cluster.View()
 	job := state.Jobs[r.attempt.Work.Job]
@@ -96,7 +96,7 @@ func (r *run) job() (fsm.Job, error) {
 	return job, nil
 }
 
-// signAndCommit returns a new transaction once the log has it.
+// signAndCommit signs a new transaction and commits it to the log.
 func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
 	job := r.attempt.Job
 	keys, err := r.keys(ctx, job.Spec)
@@ -124,7 +124,7 @@ func (r *run) signAndCommit(ctx context.Context) (fsm.Transaction, error) {
 				return t, nil
 			}
 		}
-		// Another job has signed the same action at the same block. A later block gives other bytes.
+		// Another job signed the same action at the same block. A later block yields different bytes.
 		if !errors.Is(err, fsm.ErrJobStale) && !errors.Is(err, node.ErrDuplicateTransaction) {
 			return fsm.Transaction{}, classify(job.Spec, err)
 		}
@@ -147,7 +147,7 @@ func sign(info node.Info, keys []*k1.PrivateKey, actions []tx.Action) (signed no
 	return signed, nil
 }
 
-// lastBlock returns the block that has the job's last transaction; 0 if the record has none.
+// lastBlock returns the block of the job's last transaction, or 0 if none is recorded.
 func lastBlock(job fsm.Job) uint32 {
 	for _, result := range slices.Backward(job.Results) {
 		if result.Outcome == fsm.JobDone {
@@ -157,8 +157,8 @@ func lastBlock(job fsm.Job) uint32 {
 	return 0
 }
 
-// caughtUp waits until a block is irreversible on this node. A node that is behind the job's last success could give
-// that firing's bytes again, and would try the action on a state without its effect.
+// caughtUp waits until a block is irreversible on this node. A node that is behind the job's last success could
+// reproduce that run's bytes, and would test the action against outdated state.
 func (r *run) caughtUp(ctx context.Context, block uint32) (node.Info, error) {
 	for began := time.Now(); ; {
 		info, err := r.cfg.Node.Info(ctx)
@@ -181,7 +181,7 @@ func (s *Sender) dryRun(ctx context.Context, info node.Info, actions []tx.Action
 	return asRefusal(s.cfg.Node.ComputeTransaction(ctx, unsigned))
 }
 
-// commit proposes a signed transaction until this member's state has one, and returns that.
+// commit proposes a signed transaction until the local state holds one, and returns that one.
 func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (fsm.Transaction, error) {
 	packed, err := hex.DecodeString(signed.Packed)
 	if err != nil {
@@ -205,8 +205,8 @@ func (r *run) commit(ctx context.Context, signed node.Transaction, lib uint32) (
 	return *committed, nil
 }
 
-// propose repeats a command until the firing in this member's state is as wanted, and returns its transaction. Only
-// the state counts, because a proposal's outcome may be unknown. repeated is the refusal of a second copy.
+// propose retries a command until the run in the local state satisfies wanted, and returns its transaction. Only the
+// state counts, because a proposal's outcome may be unknown. repeated is the error that a duplicate gets.
 func (r *run) propose(
 	ctx context.Context, cmd fsm.Command, repeated error, wanted func(*fsm.Firing) bool,
 ) (*fsm.Transaction, error) {
@@ -228,7 +228,7 @@ func (r *run) propose(
 	}
 }
 
-// hold waits at a step while a test asks for it.
+// hold pauses at a step while a test requests it.
 func (r *run) hold(ctx context.Context, step string) error {
 	const look = 20 * time.Millisecond
 	for r.cfg.Hold != nil && r.cfg.Hold(step) {
@@ -259,7 +259,7 @@ func (e refusedError) Error() string {
 
 func (e refusedError) Unwrap() error { return e.APIError }
 
-// asRefusal tells the chain's refusals from failures to reach it.
+// asRefusal distinguishes the chain's refusals from failures to reach it.
 func asRefusal(err error) error {
 	answer, ok := errors.AsType[*node.APIError](err)
 	if ok && answer.Name != "" && !errors.Is(err, node.ErrUnknownEndpoint) {
@@ -268,7 +268,7 @@ func asRefusal(err error) error {
 	return err
 }
 
-// classify turns a refusal that the job lists under not_yet into "later". It compares with the chain's own words.
+// classify turns a refusal listed under not_yet into "later", by matching the chain's error text.
 func classify(spec fsm.JobSpec, err error) error {
 	var refused refusedError
 	if !errors.As(err, &refused) {

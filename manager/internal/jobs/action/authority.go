@@ -16,9 +16,9 @@ import (
 
 const ownKeyHint = "create a permission with a key of its own, and link it to the action"
 
-// Authorize reads spec.KeyFile and returns the key that alone satisfies the permission, if that is linked to the
-// action. It refuses a file with a key of owner or active, of the chain's schedule, or of blockKeys. The error is a
-// *Problem or matches ErrUnchecked.
+// Authorize reads spec.KeyFile and returns the key that satisfies the permission on its own. The permission must be
+// linked to the action. It refuses a file that contains an owner or active key, or a key from the chain's schedule or
+// blockKeys. The error is a *Problem or matches ErrUnchecked.
 func Authorize(ctx context.Context, api Caller, spec fsm.ActionSpec, blockKeys []string) (*k1.PrivateKey, error) {
 	if err := checkNames(spec); err != nil {
 		return nil, err
@@ -69,13 +69,13 @@ func scheduledKeys(s node.Schedules) (keys []string) {
 	return keys
 }
 
-// hasKey reports whether keys has the private key of a public key in either form.
+// hasKey reports whether keys includes the private key for a public key in either format.
 func hasKey(keys []*k1.PrivateKey, public string) bool {
 	parsed, err := k1.ParsePublic(public)
 	return err == nil && slices.ContainsFunc(keys, func(key *k1.PrivateKey) bool { return key.Public() == parsed })
 }
 
-// authorizingKey returns the one of keys that may send the action as the actor.
+// authorizingKey returns the key that may send the action as the actor.
 func authorizingKey(actor authority.Account, spec fsm.ActionSpec, keys []*k1.PrivateKey) (*k1.PrivateKey, error) {
 	level := spec.Actor + "@" + spec.Permission
 	for _, key := range keys {

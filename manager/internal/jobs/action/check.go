@@ -12,8 +12,8 @@ import (
 	"roundtable/node/k1"
 )
 
-// Check tells whether this member could send a job's transaction: it checks keys, permissions, links and data as an
-// attempt does, and has the node try it. The error is a *Problem, or matches ErrUnchecked or ErrRefusedNow.
+// Check verifies that this member could send a job's transaction: it checks keys, permissions, links and data as an
+// attempt does, then does a dry run. The error is a *Problem, or matches ErrUnchecked or ErrRefusedNow.
 func (s *Sender) Check(ctx context.Context, job fsm.JobSpec) error {
 	if _, err := s.keys(ctx, job); err != nil {
 		return err
@@ -37,7 +37,7 @@ func (s *Sender) Check(ctx context.Context, job fsm.JobSpec) error {
 	case !isRefusal:
 		return unchecked(err)
 	case refused.Name == "irrelevant_auth_exception" && len(actions) == 1 && len(job.Action.Cosigners) == 0:
-		return unlinked(job.Action) // an older nodeos does not list links, but every one checks them
+		return unlinked(job.Action) // older nodeos versions do not list links, but all enforce them
 	case refused.Name == "irrelevant_auth_exception":
 		return &Problem{refused.Error(), "link each permission to its action with: cleos set action permission"}
 	case refused.Name == "missing_auth_exception":
@@ -50,7 +50,7 @@ func (s *Sender) Check(ctx context.Context, job fsm.JobSpec) error {
 
 func unchecked(err error) error { return fmt.Errorf("%w: %w", ErrUnchecked, err) }
 
-// keys returns the keys that sign a job's transaction, each once, if they may sign their actions.
+// keys returns the distinct keys that sign a job's transaction, after authorizing each.
 func (s *Sender) keys(ctx context.Context, job fsm.JobSpec) (keys []*k1.PrivateKey, err error) {
 	var blockKeys []string
 	if s.cfg.BlockKeys != nil {

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// maxData is for the data of a transaction's only action. It leaves room for the header, names and lengths.
+	// maxData limits the data of a single-action transaction, leaving room for the header, names and lengths.
 	maxData = fsm.MaxTransaction - 64
-	// The room that each further action and each further permission takes.
+	// The size of each additional action and permission.
 	actionSize, permissionSize = 19, 16
 )
 
@@ -46,7 +46,7 @@ func (s *Sender) draft(ctx context.Context, job fsm.JobSpec) (draft, error) {
 	return d, nil
 }
 
-// actions returns the actions of an attempt with their data, for which it runs the job's program if there is one.
+// actions returns an attempt's actions with their data, running the job's program if it has one.
 func (r *run) actions(ctx context.Context, job fsm.JobSpec) (draft, []tx.Action, error) {
 	d, err := r.draft(ctx, job)
 	if err != nil {
@@ -65,12 +65,12 @@ func (r *run) actions(ctx context.Context, job fsm.JobSpec) (draft, []tx.Action,
 	return d, actions, err
 }
 
-// fill takes the data of the open actions from a program's output: one JSON value for each, or a list of them all. The
-// error is an ending if the program has asked for one instead.
+// fill parses the open actions' data from a program's output: one JSON value each, or one list. The error is an ending
+// if the program requested one instead.
 func (d draft) fill(output []byte) error {
 	values, err := jsonValues(output)
 	if err == nil && len(values) == 1 {
-		// An action that has a field named skip or later keeps it.
+		// If the action has a field named skip or later, this is its data.
 		if answer, ok := requestedEnding(values[0]); ok && (len(d.open) > 1 || !d.fits(d.open[0], values[0])) {
 			return answer
 		}
@@ -109,7 +109,7 @@ func jsonValues(text []byte) (values []json.RawMessage, err error) {
 	}
 }
 
-// requestedEnding reads a program's "nothing to do" or "later".
+// requestedEnding parses a program's "skip" or "later" answer.
 func requestedEnding(value []byte) (ending, bool) {
 	var answer struct {
 		Skip    bool   `json:"skip"`
@@ -155,7 +155,7 @@ func (d draft) encode() ([]tx.Action, error) {
 	return actions, nil
 }
 
-// dataType returns the type of the action's data in the contract's present ABI.
+// dataType returns the type of the action's data in the contract's current ABI.
 func (s *Sender) dataType(ctx context.Context, spec fsm.ActionSpec) (none abi.Type, err error) {
 	const hint = "check account and name under [action]"
 	var answer struct {

@@ -23,10 +23,10 @@ import (
 // maxProofBlocks is the longest span that is searched for an action: an hour.
 const maxProofBlocks = 7200
 
-// Span is where on the chain a firing may have taken effect. It is wider than necessary where the node lacks blocks.
+// Span is the block range in which a run may have taken effect. It is wider than necessary where the node lacks blocks.
 type Span struct {
 	fsm.Unrecorded
-	First, Last uint32 // no block is in it if First is above Last
+	First, Last uint32 // empty if First > Last
 }
 
 // SpanOfDoubt adds the blocks to fsm.State.SpanOfDoubt.
@@ -50,7 +50,7 @@ func (s *Sender) span(ctx context.Context, job fsm.Job, info node.Info) (Span, e
 	}
 	if t := job.Firing.Trigger; t.Kind == fsm.TriggerSchedule && t.Block > span.First {
 		span.First = t.Block
-		if due, err := s.cfg.Node.BlockInfo(ctx, t.Block); err == nil { // or else the wider time stands
+		if due, err := s.cfg.Node.BlockInfo(ctx, t.Block); err == nil { // otherwise keep the earlier time
 			span.Since = due.Time.UnixMilli()
 		}
 	}
@@ -76,10 +76,10 @@ func (s *Sender) blockAt(ctx context.Context, info node.Info, at int64) (low, hi
 	return found.Block.Num, found.Block.Num, err
 }
 
-// searchSpan looks for the proof that a firing has not taken effect: irreversible blocks of its whole span, none of
-// which has an action like the job's [J6]. It returns why there is no such proof, or "" if there is one.
+// searchSpan tries to prove that a run has not taken effect: its whole span is irreversible, and no block contains a
+// matching action [J6]. It returns why the proof failed, or "".
 func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubt string, err error) {
-	var final, seen uint32         // the last block that was read as an irreversible one, and at all
+	var final, seen uint32         // the last block read while irreversible, and the last read at all
 	last := uint32(math.MaxUint32) // of the span; its bound gets looser as the node drops blocks
 	for {
 		info, err := r.cfg.Node.Info(ctx)
@@ -126,7 +126,7 @@ func (r *run) searchSpan(ctx context.Context, job fsm.Job) (doubt string, err er
 	}
 }
 
-// lastPossibleBlock returns the highest number that a block up to a time can have on any fork.
+// lastPossibleBlock returns the highest block number that any fork can have reached by a given time.
 func lastPossibleBlock(info node.Info, at int64) uint32 {
 	if info.LIBTime.IsZero() {
 		return math.MaxUint32
@@ -134,8 +134,8 @@ func lastPossibleBlock(info node.Info, at int64) uint32 {
 	return info.LIBNum + uint32(max(at-info.LIBTime.UnixMilli(), 0)/chain.SlotMillis)
 }
 
-// mayHaveAction reports whether a raw block has a transaction that the log does not know, with this contract, action
-// and signer. That shows nothing about whose it is. The data is not compared, since the job's file may have changed.
+// mayHaveAction reports whether a raw block contains a transaction, unknown to the log, with this contract, action and
+// signer. That does not show who sent it. The data is not compared, since the job's file may have changed.
 func (r *run) mayHaveAction(b block, a fsm.ActionSpec) bool {
 	const maxTransaction = 4 * fsm.MaxTransaction // a job's action is at the beginning
 	action, signer := packNames(a.Account, a.Name), packNames(a.Actor, a.Permission)
@@ -166,8 +166,8 @@ var (
 	lackOfFunds = regexp.MustCompile(`(?i)overdrawn|insufficient|balance|funds`)
 )
 
-// refusesRepeats reports whether a contract, which accepts these actions once, refuses them twice in a row, as it does
-// a claim of rewards. A payment never counts: it is refused only for as long as the funds are short.
+// refusesRepeats reports whether a contract that accepts these actions once refuses them twice in a row, as with a
+// reward claim. Payments never count: they are refused only while funds are short.
 func (r *run) refusesRepeats(ctx context.Context, info node.Info, d draft, actions []tx.Action) (bool, error) {
 	if slices.ContainsFunc(d.specs, func(a fsm.ActionSpec) bool { return amount.MatchString(a.Data) }) {
 		return false, nil
@@ -179,7 +179,8 @@ func (r *run) refusesRepeats(ctx context.Context, info node.Info, d draft, actio
 	return false, err
 }
 
-// prove lets a marked firing sign if the chain shows that it repeats nothing. Otherwise the error is its ending.
+// prove clears a run marked MayRepeat for signing if the chain shows that it is no duplicate. Otherwise it returns the
+// attempt's ending.
 func (r *run) prove(ctx context.Context, job fsm.Job) error {
 	doubt, err := r.searchSpan(ctx, job)
 	if err == nil && doubt != "" {
@@ -210,8 +211,8 @@ func leadsToAction(state *fsm.State, id string) bool {
 	return false
 }
 
-// askContract returns nil if the action would succeed now, and its contract would refuse a repeat. A firing that has
-// nothing to send yet ends as usual, and troubles nobody.
+// askContract returns nil if the action would succeed now and its contract would refuse a duplicate. A run with nothing
+// to send yet ends normally, without an alert.
 func (r *run) askContract(ctx context.Context, job fsm.Job, doubt string) error {
 	d, actions, err := r.actions(ctx, job.Spec)
 	if err != nil {

@@ -14,19 +14,19 @@ import (
 )
 
 const (
-	// followEvery is the pause between two looks at a node without a block log. Under Savanna, a block is reversible for
+	// followEvery is the polling interval for a node without a block log. Under Savanna, a block is reversible for
 	// about a second.
 	followEvery = 100 * time.Millisecond
 	// shortLog is the length in blocks below which a block log may drop a transaction before another member looks for it.
 	shortLog = 2400
 	// spareBlocks is how many irreversible blocks are kept for a transaction that is signed, but not in the log yet.
 	spareBlocks = 60
-	// maxReversible bounds the blocks that are kept while finality stands still.
+	// maxReversible limits the blocks kept while finality is stalled.
 	maxReversible = 1200
 )
 
-// recent keeps the blocks of a node that has no block log, or a short one. It reads them by id while they are
-// reversible, and counts one as irreversible once the ids link it to the node's last irreversible block.
+// recent caches the blocks of a node with a short or no block log. It reads them by id while they are reversible, and
+// counts one as irreversible once the ids link it to the node's last irreversible block.
 type recent struct {
 	node Node
 
@@ -45,8 +45,8 @@ func forgetful(info node.Info) bool {
 	return info.Earliest > 2 && info.Earliest+shortLog > info.LIBNum
 }
 
-// read fetches the blocks that it lacks from the head backwards, and notes which ones have become irreversible. A block
-// that cannot be fetched leaves a hole, which the search reports.
+// read fetches missing blocks from the head backwards, and records which have become irreversible. A block that cannot
+// be fetched leaves a gap, which the search reports.
 func (r *recent) read(ctx context.Context, info node.Info) {
 	if !forgetful(info) {
 		return
@@ -118,8 +118,8 @@ func (r *recent) clear() {
 	r.reversible, r.irreversible = nil, nil
 }
 
-// Follow keeps the blocks of a node without a block log while any member sends an action, until ctx ends. So this
-// member can finish the search of one that dies.
+// Follow caches the blocks of a node without a block log while any member is sending an action, so that this member can
+// finish the search if the sender dies. It runs until ctx ends.
 func (s *Sender) Follow(ctx context.Context) {
 	for ctx.Err() == nil {
 		state, changed := s.cfg.Cluster.View()

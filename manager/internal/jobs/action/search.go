@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// headerSize covers the fields of fixed size at the start of a packed transaction: expiry and reference block.
+	// headerSize covers the fixed-size fields at the start of a packed transaction: expiry and reference block.
 	headerSize = 10
 	// searchBatch is how many blocks are read in a row, so that a long search still reports progress and resends.
 	searchBatch = 128
@@ -33,17 +33,17 @@ type search struct {
 	recent *recent
 	tx     fsm.Transaction
 
-	searched uint32 // the last block that was read or left out
+	searched uint32 // the last block read or skipped
 	time     int64  // of the last block that was read, in Unix ms
-	found    bool   // that block has the transaction
-	lacks    uint32 // the first block that the node no longer has; after it, the search can only prove a success
+	found    bool   // that block contains the transaction
+	lacks    uint32 // the first block missing on the node; from there on, the search can only prove success
 }
 
-// expired reports whether none of the blocks that were read has the transaction, and no later one can.
+// expired reports whether the transaction is in none of the blocks read, and cannot be in a later one.
 func (s *search) expired() bool { return !s.found && s.time > s.tx.Expires }
 
-// upTo continues the search as far as the last irreversible block. It leaves out the blocks that the node has dropped;
-// any other block that cannot be read stops it.
+// upTo continues the search up to the last irreversible block. It skips blocks that the node has dropped, and stops at
+// any other unreadable block.
 func (s *search) upTo(ctx context.Context, seen node.Info) error {
 	if len(s.tx.Packed) < headerSize {
 		return errors.New("the committed transaction is cut off")
@@ -84,7 +84,7 @@ type receipt struct {
 	Trx    json.RawMessage `json:"trx"`
 }
 
-// read searches one block. It prefers get_raw_block, for which nodeos decodes no action with its ABI.
+// read searches one block. It prefers get_raw_block, which spares nodeos the ABI decoding.
 func (s *search) read(ctx context.Context, num uint32) error {
 	b, err := s.fetch(ctx, rawBlockPath, num)
 	found, certain := false, false
@@ -134,8 +134,8 @@ func getBlock[T uint32 | string](ctx context.Context, api Caller, path string, w
 	return b, nil
 }
 
-// inRawBlock looks for the transaction in a block without ids. Whoever relays a transaction can compress it or encode
-// its lengths differently without changing its id. So other bytes with the same header leave the result uncertain.
+// inRawBlock looks for the transaction in a block without ids. A relay can compress a transaction or re-encode its
+// lengths without changing its id, so different bytes with the same header make the result uncertain.
 func (s *search) inRawBlock(b block) (found, certain bool) {
 	packed := hex.EncodeToString(s.tx.Packed)
 	certain = true

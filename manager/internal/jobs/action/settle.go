@@ -82,8 +82,8 @@ func (r *run) advance(ctx context.Context, d *delivery) error {
 	return d.upTo(ctx, info)
 }
 
-// send submits the committed bytes. No answer settles anything: an accepted transaction may be lost in a fork, and a
-// refused one may have reached another node before.
+// send submits the committed bytes. The response is never conclusive: an accepted transaction may be lost in a fork,
+// and a refused one may already have reached another node.
 func (r *run) send(ctx context.Context, d *delivery) {
 	_, err := r.cfg.Node.SendTransaction(ctx, node.Transaction{
 		Signatures:  append([]string{d.tx.Signature}, d.tx.Cosignatures...),
@@ -100,7 +100,7 @@ func (r *run) send(ctx context.Context, d *delivery) {
 	}
 }
 
-// expire has the log drop a transaction that the search has ruled out. It returns an *expiredError once it has.
+// expire drops from the log a transaction that the search has ruled out, then returns an *expiredError.
 func (r *run) expire(ctx context.Context, d *delivery) error {
 	r.log("it has expired: no block from %d to %d has it", d.tx.LIB+1, d.searched)
 	cmd := fsm.ExpireTransaction{ID: r.attempt.Work.Job, Attempt: r.attempt.Work.Attempt, Tx: d.tx.ID, Searched: d.time}
