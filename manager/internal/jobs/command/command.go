@@ -1,9 +1,9 @@
-// Package command runs the programs of jobs: without a shell, at the lowest priority, within limits, and kept from the
+// Package command runs job programs without a shell, at the lowest priority, within limits, and isolated from the
 // manager's keys and sockets.
 //
-// The manager starts a launcher (launcher.go), which is this program again. The launcher forks a child that confines
-// itself (confine.go) and then becomes the job's program. The launcher stays outside the confinement, adopts every
-// orphan, and kills them all when the program ends or the manager dies or freezes.
+// The manager re-executes itself as a launcher (launcher.go). The launcher forks a child that confines itself
+// (confine.go) and then execs the job's program. The launcher stays outside the confinement, adopts every orphan, and
+// kills them all when the program ends or the manager dies or freezes.
 package command
 
 import (
@@ -24,9 +24,9 @@ import (
 // Config configures an Executor.
 type Config struct {
 	Lookup func(id string) (spec.Job, bool) // this member's job files
-	Guard  func() Guard                     // is asked before each attempt
-	Temp   string                           // has the attempts' temporary folders; emptied before the first one
-	// Check refuses a program that is not safe to run; nil: none is refused.
+	Guard  func() Guard                     // called before each attempt
+	Temp   string                           // holds the attempts' temp folders; emptied before first use
+	// Check refuses a program that is unsafe to run. It may be nil.
 	Check func(program string) error
 }
 
@@ -42,7 +42,7 @@ func New(cfg Config) *Executor { return &Executor{cfg: cfg} }
 // ErrChanged means that this member's file is not the version in force, so that the attempt must be repeated.
 var ErrChanged = errors.New("the job's file has changed on this member")
 
-// Execute runs a job's program, or its program for removals, and passes on its reports.
+// Execute runs a job's program, or its remove program, and forwards its reports.
 func (e *Executor) Execute(ctx context.Context, a runner.Attempt) runner.Result {
 	reports := &reports{attempt: a}
 	stdout := reports.line
@@ -68,13 +68,13 @@ func (e *Executor) Data(ctx context.Context, a runner.Attempt) ([]byte, error) {
 	return data, err
 }
 
-// run runs the attempt's program to its end. It stops the program if stdout returns an error for a line.
+// run runs the attempt's program to completion. It stops the program if stdout returns an error for a line.
 func (e *Executor) run(ctx context.Context, a runner.Attempt, stdout func(line []byte, cut bool) error) error {
 	job, ok := e.cfg.Lookup(a.Job.Spec.ID)
 	if !ok || job.Command == nil || a.Job.File == nil || job.Digest != a.Job.File.Digest {
 		return ErrChanged
 	}
-	e.clean.Do(func() { removeTree(e.cfg.Temp) }) // what a killed manager left
+	e.clean.Do(func() { removeTree(e.cfg.Temp) }) // leftovers of a killed manager
 	temp := filepath.Join(e.cfg.Temp, strconv.FormatUint(a.Work.Attempt, 10))
 	if err := os.MkdirAll(temp, 0o700); err != nil {
 		return fmt.Errorf("cannot create the command's temporary folder: %w", err)
@@ -95,7 +95,7 @@ func (e *Executor) run(ctx context.Context, a runner.Attempt, stdout func(line [
 	return launch(ctx, p, append(request, '\n'), newOutput(a.Log, job.Command.Output, stdout), a.Until)
 }
 
-// removeTree deletes a folder, also if a command has left read-only folders in it.
+// removeTree deletes a folder, even if a command left read-only folders in it.
 func removeTree(dir string) {
 	if os.RemoveAll(dir) == nil {
 		return

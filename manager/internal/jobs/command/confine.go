@@ -17,7 +17,7 @@ import (
 	"roundtable/node"
 )
 
-// Unconfined returns why this host cannot keep commands from the manager's keys, or "" if it can.
+// Unconfined returns why this host cannot isolate commands from the manager's keys, or "" if it can.
 var Unconfined = sync.OnceValue(func() string {
 	var reasons []string
 	if _, err := landlockVersion(); err != nil {
@@ -29,12 +29,12 @@ var Unconfined = sync.OnceValue(func() string {
 	return strings.Join(reasons, "; ")
 })
 
-// start runs the program in a confined child, and returns its pid, which is also its group. The calling goroutine must
-// stay on its thread, with which the child dies. A guard that the host lacks is left out, as Unconfined says; one that
-// it has must work.
+// start runs the program in a confined child and returns its pid, which is also its process group. The calling
+// goroutine must stay on its thread, because the child dies with that thread. Protections that the host lacks are
+// skipped (see Unconfined); the others must work.
 //
 // The child waits until this process has set its limits and completed its rules, which need its pid. Then it confines
-// itself and becomes the program.
+// itself and execs the program.
 func start(p plan) (pid int, err error) {
 	if err := os.Chdir(p.Dir); err != nil {
 		return 0, fmt.Errorf("cannot enter the job's folder: %w", err)
@@ -67,15 +67,15 @@ func start(p plan) (pid int, err error) {
 	}
 	var failed failedCall
 	if binary.Read(os.NewFile(uintptr(failures[0]), "failures"), binary.NativeEndian, &failed) != nil {
-		return pid, nil // the pipe closes when the child becomes the program
+		return pid, nil // the pipe closes on exec
 	}
 	return pid, fmt.Errorf("cannot %s: %w", calls[failed.Index].purpose, syscall.Errno(failed.Errno))
 }
 
-// limit prepares a waiting child: its group, priority and memory, and its own folder in /proc.
+// limit sets a waiting child's group, priority and memory limit, and grants it its /proc folder.
 //
-// The limit is on writable private memory. One on the address space would break Go and Java programs, which reserve far
-// more than they use.
+// The limit applies to writable private memory. Limiting the address space would break Go and Java programs, which
+// reserve far more than they use.
 func limit(pid int, memory uint64, files ruleset) error {
 	const nice, idle = 19, proc.IOPrioClassIdle << proc.IOPrioClassShift
 	_ = node.Expendable(pid)                                                               // some containers forbid it
@@ -97,7 +97,7 @@ func limit(pid int, memory uint64, files ruleset) error {
 	return nil
 }
 
-// childCalls returns what the child does, from waiting for a byte in the pipe release to running the program.
+// childCalls returns the child's system calls, from waiting on the release pipe to exec.
 func childCalls(p plan, files ruleset, release [2]int, pins *runtime.Pinner) ([]call, error) {
 	program, programErr := syscall.BytePtrFromString(p.Program)
 	args, argsErr := syscall.SlicePtrFromStrings(p.Args)
@@ -121,8 +121,8 @@ func childCalls(p plan, files ruleset, release [2]int, pins *runtime.Pinner) ([]
 		add("confine the command with seccomp", unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER,
 			pinned(pins, socketFilter()))
 	}
-	// A manager that runs as root has capabilities. Without new privileges, exec does not bring them back. Other
-	// managers must not try: the systemd unit forbids capset.
+	// A manager running as root has capabilities. With no_new_privs, exec does not restore them. Other managers must
+	// not try: the systemd unit forbids capset.
 	header, held := &unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, [2]unix.CapUserData{}
 	if unix.Capget(header, &held[0]) != nil || held[0].Permitted|held[1].Permitted != 0 {
 		add("drop the command's capabilities", unix.SYS_CAPSET, pinned(pins, header), pinned(pins, new([2]unix.CapUserData)))
@@ -131,7 +131,7 @@ func childCalls(p plan, files ruleset, release [2]int, pins *runtime.Pinner) ([]
 	return calls, nil
 }
 
-// pinned returns the address of a value, which stays there, with all that it points to, until it is unpinned.
+// pinned pins a value, including everything it points to, and returns its address.
 func pinned[T any](pins *runtime.Pinner, value *T) uintptr {
 	pins.Pin(value)
 	return uintptr(unsafe.Pointer(value))

@@ -11,7 +11,7 @@ import (
 type call struct {
 	purpose string // completes "cannot ..."
 	trap    uintptr
-	args    [5]uintptr // what they point to must be pinned
+	args    [5]uintptr // pointer arguments must be pinned
 }
 
 // failedCall is what a child writes to its parent before it exits.
@@ -20,8 +20,8 @@ type failedCall struct{ Index, Errno uint32 }
 // allSignals is a signal mask in the kernel's form.
 var allSignals = ^uint64(0)
 
-// fork starts a child that makes the calls in order. The last one must replace it by a program. If one fails, the child
-// writes a failedCall to the descriptor failures, and exits. The calling goroutine must be locked to its thread.
+// fork starts a child that makes the calls in order. The last one must be an exec. If one fails, the child writes a
+// failedCall to the failures descriptor and exits. The calling goroutine must be locked to its thread.
 //
 // Package os/exec cannot confine a child between fork and exec, and starting this program again to do so would cost
 // more than all the rest of a launch. The child has one thread and no working Go runtime. So it runs with all signals

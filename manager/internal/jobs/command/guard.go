@@ -16,15 +16,15 @@ import (
 	"roundtable/node/gate"
 )
 
-// Guard says what commands are kept from. All paths are absolute, and need not exist.
+// Guard lists the paths to protect from commands. They are absolute, and need not exist.
 type Guard struct {
 	Secrets []string // files and folders that no command may read or change
-	Shared  []string // folders that a job may ask to read but not to change, also if they lie in a secret one
+	Shared  []string // folders that a job may ask to read but not write, even inside a secret folder
 	Jobs    string   // the folder of the job files; shared, except for its key files
 }
 
-// systemFiles is what every command may read. Of /etc that is only what programs commonly need, since a producer's host
-// tends to have keys there of which the manager knows nothing.
+// systemFiles are readable by every command. From /etc they include only what programs commonly need, since a
+// producer's host often has keys there that the manager does not know about.
 var systemFiles = strings.Fields(`/usr /bin /sbin /lib /lib32 /lib64 /nix/store
 	/etc/alternatives /etc/ca-certificates /etc/ca-certificates.conf /etc/crypto-policies /etc/fonts /etc/gai.conf
 	/etc/gitconfig /etc/gnutls /etc/group /etc/host.conf /etc/hostname /etc/hosts /etc/java* /etc/ld-musl* /etc/ld.so.*
@@ -34,8 +34,8 @@ var systemFiles = strings.Fields(`/usr /bin /sbin /lib /lib32 /lib64 /nix/store
 	/etc/ssl/openssl.cnf /etc/terminfo /etc/timezone /etc/wgetrc /run/systemd/resolve
 	/dev/random /dev/urandom /sys/devices/system/cpu /sys/fs/cgroup /sys/kernel/mm/transparent_hugepage`)
 
-// procFiles is what every command may read in /proc, besides the folder of its first process. The rest is secret:
-// the arguments of nodeos may have keys.
+// procFiles are readable by every command, as is its first process' /proc folder. The rest of /proc is secret: nodeos'
+// arguments may contain keys.
 var procFiles = strings.Fields(`/proc/cpuinfo /proc/filesystems /proc/loadavg /proc/meminfo /proc/stat /proc/uptime
 	/proc/version /proc/sys/kernel /proc/sys/net/core /proc/sys/vm`)
 
@@ -75,7 +75,7 @@ func (g Guard) rules(p plan, c spec.Command, temp string) ([]rule, error) {
 	return r.rules, err
 }
 
-// ruleList collects rules. Its paths have no links.
+// ruleList collects rules. Its paths contain no symlinks.
 type ruleList struct {
 	secrets, shared []string
 	jobs            string
@@ -113,7 +113,7 @@ func (r *ruleList) addRequested(p plan, c spec.Command) error {
 	return nil
 }
 
-// secret reports whether a path lies in a secret, and not in a shared folder below that.
+// secret reports whether a path is inside a secret folder, and not in a shared subfolder.
 func (r *ruleList) secret(path string) bool {
 	return slices.ContainsFunc(r.secrets, func(secret string) bool {
 		return nodedirs.Within(path, secret) && !slices.ContainsFunc(r.shared, func(shared string) bool {
@@ -122,8 +122,8 @@ func (r *ruleList) secret(path string) bool {
 	})
 }
 
-// read grants reading a path without the secrets in it. Landlock has no exceptions, so a folder with a secret below it
-// is granted entry by entry. So is the jobs folder, which may get a new key while the command runs.
+// read grants read access to a path, minus any secrets in it. Landlock has no deny rules, so a folder that contains a
+// secret is granted entry by entry. So is the jobs folder, which may gain a key while the command runs.
 func (r *ruleList) read(path string) {
 	if r.secret(path) {
 		return
@@ -150,8 +150,8 @@ func (r *ruleList) read(path string) {
 	}
 }
 
-// keyFiles returns the key files of the jobs folder, whether or not a job names them. It looks into the folders below
-// only as far as the requested paths would grant them.
+// keyFiles returns the key files in the jobs folder, whether or not a job names them. It searches only subfolders that
+// overlap the requested paths.
 func keyFiles(jobs string, requested []string) (found []string) {
 	for i, path := range requested {
 		requested[i] = nodedirs.Resolve(path)
@@ -171,8 +171,8 @@ func keyFiles(jobs string, requested []string) (found []string) {
 	return found
 }
 
-// isKeyFile reports whether the key reader accepts a file, or one of its lines is a private key of any kind. A program
-// or a configuration that contains a key of its own is no key file.
+// isKeyFile reports whether a file parses as a key file, or has a line that is a private key of any kind. A program or
+// configuration with an embedded key does not count.
 func isKeyFile(path string) bool {
 	text, _ := secrets.ReadFile(path)
 	if _, err := gate.ParseKeys([]byte(text)); err == nil {

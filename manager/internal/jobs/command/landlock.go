@@ -14,7 +14,7 @@ type access uint64
 const (
 	accessList access = unix.LANDLOCK_ACCESS_FS_READ_DIR
 	accessRead        = accessList | unix.LANDLOCK_ACCESS_FS_READ_FILE | unix.LANDLOCK_ACCESS_FS_EXECUTE
-	// accessWrite is everything but making and controlling devices.
+	// accessWrite is everything except creating and controlling devices.
 	accessWrite = accessRead | unix.LANDLOCK_ACCESS_FS_WRITE_FILE | unix.LANDLOCK_ACCESS_FS_TRUNCATE |
 		unix.LANDLOCK_ACCESS_FS_REMOVE_DIR | unix.LANDLOCK_ACCESS_FS_REMOVE_FILE | unix.LANDLOCK_ACCESS_FS_MAKE_DIR |
 		unix.LANDLOCK_ACCESS_FS_MAKE_REG | unix.LANDLOCK_ACCESS_FS_MAKE_FIFO | unix.LANDLOCK_ACCESS_FS_MAKE_SYM |
@@ -24,7 +24,7 @@ const (
 		unix.LANDLOCK_ACCESS_FS_WRITE_FILE | unix.LANDLOCK_ACCESS_FS_TRUNCATE
 )
 
-// rule grants access to a file, or to a folder with all that is in it.
+// rule grants access to a file, or to a folder recursively.
 type rule struct {
 	Path   string `json:"path"`
 	Access access `json:"access"`
@@ -63,8 +63,8 @@ func handled(version int) unix.LandlockRulesetAttr {
 	return attr
 }
 
-// ruleset forbids a process that enforces it all access to files that its rules do not grant. The zero value is for a
-// kernel without Landlock.
+// ruleset denies the enforcing process all file access that its rules do not grant. The zero value is for a kernel
+// without Landlock.
 type ruleset struct {
 	fd      uintptr
 	handled access
@@ -98,7 +98,7 @@ func (s ruleset) close() {
 	}
 }
 
-// add adds a rule for a path without links. If one has become a link since it was checked, it grants nothing.
+// add adds a rule for a symlink-free path. If the path has become a symlink since it was checked, nothing is granted.
 func (s ruleset) add(r rule) error {
 	if !s.enforced() {
 		return nil

@@ -22,8 +22,8 @@ import (
 
 const (
 	keepAlive = 500 * time.Millisecond
-	// pipeWait is how long output is still read after the launcher has ended. Only a process that outlived a killed
-	// launcher makes it matter.
+	// pipeWait is how long output is still read after the launcher exits. It matters only if a process outlives a
+	// killed launcher.
 	pipeWait = 5 * time.Second
 )
 
@@ -31,7 +31,7 @@ const (
 type notice struct {
 	Group   int    `json:"group,omitempty"`
 	Ended   bool   `json:"ended,omitempty"`
-	Problem string `json:"problem,omitempty"` // "": it exited with status 0
+	Problem string `json:"problem,omitempty"` // empty for exit status 0
 }
 
 // launch runs a plan through a launcher, and returns when all its processes are gone.
@@ -40,8 +40,8 @@ func launch(ctx context.Context, p plan, request []byte, out *output, until func
 	cmd.Args[0], cmd.Env, cmd.Dir = "roundtable", []string{"GOMAXPROCS=1"}, "/"
 	cmd.Stdin, cmd.WaitDelay = bytes.NewReader(request), pipeWait
 	cmd.Stdout, cmd.Stderr = recoveringWriter{ctx, &out.stdout}, recoveringWriter{ctx, &out.stderr}
-	// Not a new session: the kernel may give each session an equal share of the CPU, whatever its priority.
-	// No death signal: the launcher must outlive the manager to kill the command.
+	// No new session: the kernel may give each session an equal CPU share, regardless of priority. No death signal: the
+	// launcher must outlive the manager to kill the command.
 	var launcher *child.Process
 	orders, notices, err := startWithPipes(cmd, func() (err error) {
 		launcher, err = child.Start(cmd, child.Options{})
@@ -96,7 +96,7 @@ func (r recoveringWriter) Write(p []byte) (n int, err error) {
 	return r.w.Write(p)
 }
 
-// startWithPipes gives cmd a pipe from this process as ordersFD and one to it as noticesFD, and calls start.
+// startWithPipes attaches an input pipe (ordersFD) and an output pipe (noticesFD) to cmd, and calls start.
 func startWithPipes(cmd *exec.Cmd, start func() error) (orders, notices *os.File, err error) {
 	theirOrders, orders, err := os.Pipe()
 	if err != nil {
@@ -115,7 +115,7 @@ func startWithPipes(cmd *exec.Cmd, start func() error) (orders, notices *os.File
 	return orders, notices, nil
 }
 
-// await waits for the launcher's end, and returns its last notice.
+// await waits for the launcher to exit, and returns its last notice.
 func await(cmd *exec.Cmd, launcher *child.Process, notices io.Reader) notice {
 	var n notice
 	for decoder := json.NewDecoder(notices); !n.Ended; {

@@ -90,7 +90,7 @@ var (
 	errStopped = errors.New("the command was stopped")
 )
 
-// readDeadlines passes on the times until which the program may run, and closes the channel when the manager is dead.
+// readDeadlines forwards the program's deadlines, and closes the channel when the manager dies.
 func readDeadlines(orders io.Reader, deadlines chan<- time.Duration) {
 	defer close(deadlines)
 	for {

@@ -14,14 +14,14 @@ import (
 
 const (
 	maxLine   = 64 << 10 // bytes of a line; the rest is dropped
-	lastLines = 3        // of stderr, in the reason of a failure
-	lastBytes = 240      // of these lines together: the state keeps 300 bytes of a reason
+	lastLines = 3        // stderr lines quoted in a failure reason
+	lastBytes = 240      // their total size; the state keeps 300 bytes of a reason
 
-	// Beyond floodSize, output is read at floodRate bytes a second, so that it cannot take the manager's CPU.
+	// Beyond floodSize, output is read at floodRate bytes per second, so that it cannot hog the manager's CPU.
 	floodSize, floodRate = 16 << 20, 1 << 20
 )
 
-// output takes what a command prints: it splits it into lines, logs them, and keeps those that explain a failure.
+// output splits a command's output into lines, logs them, and keeps those that explain a failure.
 type output struct {
 	stdout, stderr lineWriter
 	failed         chan struct{} // closed when err is set
@@ -30,9 +30,9 @@ type output struct {
 	log    io.Writer
 	limit  uint64 // 0: none
 	size   uint64
-	last   []string // of stderr
-	crash  string   // why a Go program has crashed, which it prints before its stacks
-	denial string   // the last line that may be about the confinement
+	last   []string // latest stderr lines
+	crash  string   // a Go program's crash message, which precedes its stack traces
+	denial string   // the last line that may be caused by the confinement
 	err    error    // why the command must be stopped
 }
 
@@ -62,13 +62,13 @@ func (o *output) remember(line []byte, _ bool) error {
 	return nil
 }
 
-// denied matches how programs say that they could not open a file. Python, Node, Perl and Ruby take a module that they
-// may not read for one that does not exist.
+// denied matches errors about files that could not be opened. Python, Node, Perl and Ruby report an unreadable module
+// as missing.
 var denied = regexp.MustCompile(`ermission denied|Read-only file system|ModuleNotFoundError|` +
 	`Cannot find (module|package)|Can't locate .* in @INC|cannot load such file|` +
 	`unable to open database file|cannot open shared object file`)
 
-// finish takes the last lines if they lack a newline. It returns what was wrong with the output.
+// finish flushes unterminated last lines, and returns any output error.
 func (o *output) finish() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -80,7 +80,7 @@ func (o *output) finish() error {
 	return o.err
 }
 
-// explain adds to the problem of a finished command what it has said about it.
+// explain appends the relevant output of a finished command to its problem.
 func (o *output) explain(problem string) string {
 	o.mu.Lock()
 	defer o.mu.Unlock()

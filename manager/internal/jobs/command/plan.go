@@ -74,10 +74,10 @@ func (e *Executor) plan(c spec.Command, args []string, dir, temp string) (plan, 
 // interpreters matches the programs whose first operand is a script.
 var interpreters = regexp.MustCompile(`^((ba|da|k|z)?sh|python|perl|ruby|php|lua)[\d.]*$`)
 
-// plainFlag matches their flags that neither take a value nor replace the script.
+// plainFlag matches interpreter flags that neither take a value nor replace the script.
 var plainFlag = regexp.MustCompile(`^-[uxwBO]+$`)
 
-// checkScript returns why an interpreter could not open the script that it is given.
+// checkScript returns an error if an interpreter could not open its script.
 func (p plan) checkScript() error {
 	i := slices.IndexFunc(p.Args[1:], func(arg string) bool { return !plainFlag.MatchString(arg) })
 	if i < 0 || !interpreters.MatchString(filepath.Base(p.Program)) || !filepath.IsAbs(p.Args[i+1]) {

@@ -13,16 +13,17 @@ import (
 	"roundtable/internal/feature/jobs/runner"
 )
 
-// reports reads the reports in a command's stdout. No line ends the program: it may be halfway through its work.
+// reports parses the reports in a command's stdout. No line ever stops the program, which may be halfway through its
+// work.
 type reports struct {
 	attempt runner.Attempt
 	lines   int
 	result  runner.Result // from the line that ended the attempt
-	refused error         // of the first report that was refused; it fails the attempt, and later ones are dropped
+	refused error         // the first refused report's error; it fails the attempt, and later reports are dropped
 	noted   bool
 }
 
-// line takes one line of stdout. One that is not a report is ordinary output, such as the answer of an API.
+// line handles one line of stdout. Anything but a report is ordinary output, such as an API response.
 func (r *reports) line(text []byte, cut bool) error {
 	r.lines++
 	if text = bytes.TrimSpace(text); !bytes.HasPrefix(text, []byte("{")) || r.refused != nil {
@@ -30,7 +31,7 @@ func (r *reports) line(text []byte, cut bool) error {
 	}
 	w, err := r.parse(text, cut)
 	if err != nil {
-		if !r.noted { // for the author of a mistyped report
+		if !r.noted { // helps to debug a mistyped report
 			r.noted = true
 			_, _ = io.WriteString(r.attempt.Log, fmt.Sprintf("[line %d of stdout is not a report: %v]\n", r.lines, err))
 		}
@@ -51,7 +52,7 @@ func (r *reports) line(text []byte, cut bool) error {
 	return nil
 }
 
-// parse returns the report in a line, or why it is none.
+// parse parses a line as a report.
 func (r *reports) parse(text []byte, cut bool) (w wire.WorkReport, err error) {
 	switch {
 	case cut:

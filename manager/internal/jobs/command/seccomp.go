@@ -9,11 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// auditArch names the system call conventions for which the filter is right.
+// auditArch identifies the system call ABI that the filter is written for.
 var auditArch = map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}[runtime.GOARCH]
 
 // x32SyscallBit is __X32_SYSCALL_BIT, which package unix lacks. On amd64 it selects a second table of system calls
-// under the same auditArch. No call of arm64 has so high a number.
+// under the same auditArch. No arm64 call number is that high.
 const x32SyscallBit = 1 << 30
 
 // seccompData is the kernel's struct seccomp_data, the input of a filter. Package unix lacks it.
@@ -30,15 +30,15 @@ func seccompAvailable() error {
 	if auditArch == 0 {
 		return fmt.Errorf("%s: there is no system call filter for %s", consequence, runtime.GOARCH)
 	}
-	// A kernel that takes filters complains about the missing one.
+	// A kernel that supports filters fails with EFAULT on the nil filter.
 	if err := unix.Prctl(unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, 0, 0, 0); !errors.Is(err, unix.EFAULT) {
 		return fmt.Errorf("%s: the kernel takes no seccomp filter", consequence)
 	}
 	return nil
 }
 
-// socketFilter forbids a process to create unix sockets, other than connected pairs. Landlock does not
-// govern connecting to one, and the manager's API, the gate and keosd trust every process of the manager's user.
+// socketFilter prevents a process from creating unix sockets, except socket pairs. Landlock does not restrict
+// connecting to them, and the manager's API, the gate and keosd trust every process of the manager's user.
 func socketFilter() *unix.SockFprog {
 	const (
 		load    = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS
@@ -53,7 +53,7 @@ func socketFilter() *unix.SockFprog {
 	// Jt and Jf are how many instructions to skip if the comparison is true or false.
 	filter := []unix.SockFilter{
 		{Code: load, K: arch},
-		{Code: equal, K: auditArch, Jf: 8}, // other conventions have other numbers
+		{Code: equal, K: auditArch, Jf: 8}, // other ABIs use different numbers
 		{Code: load, K: number},
 		{Code: atLeast, K: x32SyscallBit, Jt: 6},
 		{Code: equal, K: unix.SYS_IO_URING_SETUP, Jt: 5}, // a ring can create sockets, too

@@ -18,13 +18,13 @@ import (
 	"roundtable/manager/internal/secrets"
 )
 
-// maxReason is how many bytes of a result's text are kept. It is cut only after its secrets are hidden.
+// maxReason limits a result's text, in bytes. The text is truncated only after redaction.
 const maxReason = 400
 
 // joinedWords matches a list of names such as wax-producer-1, which may have ports.
 var joinedWords = regexp.MustCompile(`^([a-z]+\d*([_-]([a-z]+\d*|\d+))+(:\d{1,5})?([, ]+|$))+$`)
 
-// Secrets returns the secrets of a command, which the member hides in all texts. A name in its environment is hidden
+// Secrets returns a command's secrets, which the member redacts everywhere. Plain names in its environment are redacted
 // only in the command's own output: see Redacting.
 func Secrets(c spec.Command) []string {
 	values := secrets.Sift(strings.Join(slices.Concat(c.Run, c.Remove), " "), secretsInArguments(c))
@@ -62,8 +62,8 @@ func secretsInValue(value string) []string {
 	return append([]string{value}, secrets.InText(value)...)
 }
 
-// Redacting returns an executor that hides the secrets of a job's command, and those of the member, in all that inner
-// passes on: output, reports and the result. A job without a command is left as it is.
+// Redacting wraps inner to redact the command's and the member's secrets from its output, reports and result. Jobs
+// without a command are unaffected.
 func (e *Executor) Redacting(inner runner.Executor) runner.Executor {
 	return redacting{inner, e.cfg.Lookup}
 }
@@ -80,7 +80,7 @@ func (r redacting) Execute(ctx context.Context, a runner.Attempt) runner.Result 
 	}
 	own := new(redact.Redactor)
 	own.Learn(secretsInArguments(*job.Command))
-	for _, value := range job.Command.Env { // whatever the variables are called
+	for _, value := range job.Command.Env { // regardless of the variable's name
 		own.Learn(secretsInValue(value))
 	}
 	for _, path := range job.Command.Read {
@@ -111,12 +111,12 @@ func (w redactedLines) Write(lines []byte) (int, error) {
 	return len(lines), err
 }
 
-// placeholders stand for a command's environment in its state and in the places of its items. The program gets these
-// back, so a secret in them cannot just be dropped: the cluster stores ***NAME***, or ***NAME.2*** for a part of the
-// value, and the member of the next attempt puts its own value back in.
+// placeholders replace a command's environment values in its state and item places. The program needs those back, so a
+// secret cannot just be dropped: the cluster stores ***NAME***, or ***NAME.2*** for part of the value, and the member
+// that runs the next attempt substitutes its own value.
 type placeholders struct{ hide, show *strings.Replacer }
 
-// harmless matches a name or a number, and a URL with no more than a host and such names. They stay readable.
+// harmless matches a name, a number, or a URL made of only a host and such names. These stay readable.
 var harmless = regexp.MustCompile(`^([a-z1-5.]{1,12}|\d{1,10}|\w+://[\w.:-]*(/[a-z_-]{0,20})*)$`)
 
 func newPlaceholders(env map[string]string) placeholders {
@@ -138,7 +138,7 @@ func newPlaceholders(env map[string]string) placeholders {
 	}
 }
 
-// replace returns a report as the cluster may store it.
+// replace swaps a report's secrets for placeholders.
 func (p placeholders) replace(w wire.WorkReport) wire.WorkReport {
 	hide := func(text string) string { return redact.Keys(p.hide.Replace(text)) }
 	w.State, w.Items = []byte(redact.JSON(string(w.State), hide)), slices.Clone(w.Items)
@@ -148,7 +148,7 @@ func (p placeholders) replace(w wire.WorkReport) wire.WorkReport {
 	return w
 }
 
-// fill returns a request as the program must get it.
+// fill swaps a request's placeholders for their values.
 func (p placeholders) fill(w wire.Work) wire.Work {
 	w.State = []byte(redact.JSON(string(w.State), p.show.Replace))
 	if w.Remove != nil {

@@ -12,9 +12,9 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// tree is the launcher's view of a program and its descendants. The launcher adopts orphans, so none can leave it.
+// tree is the launcher's view of a program and its descendants. The launcher adopts orphans, so none can escape.
 type tree struct {
-	first  int // the program's process, and its group
+	first  int // the program's pid and process group
 	ended  bool
 	status unix.WaitStatus
 }
@@ -41,9 +41,9 @@ func (t *tree) signal(signal unix.Signal) {
 	}
 }
 
-// kill returns when all processes are gone.
+// kill kills all processes and waits for them.
 func (t *tree) kill() {
-	if !t.ended { // afterwards, the number may be another group's
+	if !t.ended { // afterwards, the id may have been reused
 		_ = unix.Kill(-t.first, unix.SIGKILL)
 	}
 	pause := backoff.Backoff{First: time.Millisecond, Max: time.Second}
@@ -59,13 +59,13 @@ func descendants() []int {
 	return all.Descendants(os.Getpid())
 }
 
-// checkUsage refuses processes that are too many, or that together use too much memory. The kernel limits each one.
+// checkUsage fails if there are too many processes, or their total memory is too high. The kernel only limits each one.
 func checkUsage(pids []int, memory uint64) error {
 	if len(pids) > maxProcesses {
 		return fmt.Errorf("the command was killed, because it had more than %d processes", maxProcesses)
 	}
 	used := sumMemory(pids, "status", "RssAnon", "RssShmem")
-	if used > memory { // that counts shared pages once for each process; the exact figure is slow to get
+	if used > memory { // RSS counts shared pages once per process; the exact figure is slow to get
 		used = sumMemory(pids, "smaps_rollup", "Pss_Anon", "Pss_Shmem")
 	}
 	if used > memory {
