@@ -17,7 +17,7 @@ import (
 	"roundtable/manager/internal/jobs/spec"
 )
 
-// add adds a job, or replaces one that was added this way.
+// add adds a job, or replaces one added through the API.
 func (s *server) add(r *api.Request) (api.Response, error) {
 	var body wire.JobRequest
 	if err := r.Decode(&body); err != nil {
@@ -30,7 +30,7 @@ func (s *server) add(r *api.Request) (api.Response, error) {
 	var warnings []string
 	index, err := r.Change(body, func(ctx context.Context, key string) (uint64, error) {
 		put := fsm.PutJob{Spec: job}
-		if err := s.state().Understood(put); err != nil { // before the operator is sent to repair a key
+		if err := s.state().Understood(put); err != nil { // check this before telling the operator to fix a key
 			return 0, err
 		}
 		if err := s.checkJob(ctx, job); errors.Is(err, action.ErrRefusedNow) {
@@ -128,7 +128,7 @@ func (s *server) firstDue(job fsm.JobSpec) (int64, error) {
 	return due, nil
 }
 
-// changed is the response to a change of a job.
+// changed builds the response to a job change.
 func (s *server) changed(index uint64, id, warning string) (api.Response, error) {
 	state := s.state()
 	j, err := findJob(state, id)
@@ -178,7 +178,7 @@ func (s *server) update(r *api.Request) (api.Response, error) {
 	return s.changed(index, r.PathValue("id"), "")
 }
 
-// settle ends the doubt about a firing.
+// settle resolves a run that is in doubt.
 func (s *server) settle(r *api.Request) (api.Response, error) {
 	var body wire.SettleRequest
 	if err := r.Decode(&body); err != nil {
@@ -222,7 +222,7 @@ func (s *server) redo(r *api.Request) (api.Response, error) {
 	return s.queue(r, body)
 }
 
-// queue requests a firing. It responds with the result if this member sees one within ?wait=, and otherwise with 202.
+// queue requests a run. It responds with the result if this member sees one within ?wait=, and otherwise with 202.
 func (s *server) queue(r *api.Request, blocks wire.RedoRequest) (api.Response, error) {
 	wait, err := r.Wait()
 	if err != nil {
@@ -259,7 +259,7 @@ func (s *server) queue(r *api.Request, blocks wire.RedoRequest) (api.Response, e
 	}
 }
 
-// pending reports whether a request for a firing is still queued or in progress.
+// pending reports whether a requested run is still queued or in progress.
 func pending(j fsm.Job, request uint64) bool {
 	return j.Firing != nil && j.Firing.Trigger.Index == request ||
 		slices.ContainsFunc(j.Queue, func(t fsm.Trigger) bool { return t.Index == request })

@@ -20,14 +20,14 @@ import (
 )
 
 const (
-	maxPolls      = 4 * fsm.MaxWorkers     // at one member; a worker that has reconnected may have left some behind
-	renewEvery    = time.Minute            // a waiting worker's record
-	lookEvery     = time.Second            // at the leader and the token, even if the state does not change
-	leaderTimeout = 2 * time.Second        // without a leader, after which a worker is sent to another member
-	electionWait  = 500 * time.Millisecond // for a leader, beyond a claim's own wait: transfers are routine
+	maxPolls      = 4 * fsm.MaxWorkers     // per member; a reconnected worker may leave stale polls
+	renewEvery    = time.Minute            // for a waiting worker's record
+	lookEvery     = time.Second            // rechecks the leader and token without a state change
+	leaderTimeout = 2 * time.Second        // time without a leader before a worker is sent elsewhere
+	electionWait  = 500 * time.Millisecond // extra wait for a leader; leader transfers are routine
 	racePause     = 20 * time.Millisecond  // after a refused proposal, so that a claim can never flood the log
-	// turnWait is how long a claim without ?wait= waits for work that is ready but for its turn. Workers that poll would
-	// otherwise be passed over in favor of those that are not even asking.
+	// turnWait is how long a claim without ?wait= waits for its turn when work is ready. Otherwise polling workers
+	// would be passed over in favor of workers that are not even asking.
 	turnWait = time.Second
 )
 
@@ -93,7 +93,7 @@ func parseClaim(r *api.Request) (claimant, error) {
 	return c, nil
 }
 
-// poll returns nil if there was no work in time, or if the server is stopping.
+// poll returns nil if no work arrived in time, or if the server is stopping.
 func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Work, error) {
 	ctx, began := r.Context(), time.Now()
 	led, renewed := began, time.Time{}
@@ -117,7 +117,7 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 			_ = clock.Sleep(ctx, electionWait/10) // the loop checks ctx
 			continue
 		case c.stale(state, s.now()) && (renewed.IsZero() || time.Since(renewed) >= renewEvery):
-			// At most once in a while: two processes with one name would otherwise overwrite each other without end.
+			// Rate-limited, or two processes with the same name would overwrite each other forever.
 			if _, err := s.control.Change(ctx, c.PutWorker, ""); err != nil {
 				return nil, err
 			}
@@ -150,7 +150,7 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 		case <-time.After(min(left, lookEvery)):
 		}
 	}
-	return nil, nil //nolint:nilnil // no work is no error
+	return nil, nil //nolint:nilnil // having no work is not an error
 }
 
 // start proposes an attempt and returns its work, or nil if the proposal lost a race.
@@ -172,7 +172,7 @@ func (s *server) start(ctx context.Context, c claimant, start fsm.StartAttempt) 
 	return nil, err
 }
 
-// registered reports whether the state has the worker as it describes itself.
+// registered reports whether the worker's record in the state matches its claim.
 func (c claimant) registered(state *fsm.State) bool {
 	w := state.Workers[c.Name]
 	return w.Actor == c.actor && slices.Equal(w.Can, c.Can)
@@ -182,7 +182,7 @@ func (c claimant) stale(state *fsm.State, now time.Time) bool {
 	return !c.registered(state) || now.Sub(time.UnixMilli(state.Workers[c.Name].Seen)).Abs() >= renewEvery
 }
 
-// repeated returns the work that an earlier request with the same key has claimed, unless it has been begun.
+// repeated returns the work claimed by an earlier request with the same key, unless it has started.
 func (c claimant) repeated(state *fsm.State) *wire.Work {
 	j, p, busy := state.WorkOf(c.Name)
 	if !busy || c.key == "" || p.Attempt.On.Incarnation != c.key || p.Attempt.Order != 0 || !c.registered(state) {

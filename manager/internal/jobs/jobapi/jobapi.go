@@ -22,7 +22,7 @@ type Config struct {
 	// Check checks an action's key, permission and data against the chain, like action.Sender.Check. It is nil on a
 	// member without a node.
 	Check func(context.Context, fsm.JobSpec) error
-	// SpanOfDoubt is action.Sender.SpanOfDoubt, or nil likewise.
+	// SpanOfDoubt is action.Sender.SpanOfDoubt, or nil without a node.
 	SpanOfDoubt func(context.Context, fsm.Job) (action.Span, error)
 }
 
@@ -53,7 +53,7 @@ func Routes(c api.Config, cfg Config) []api.Route {
 		{Method: get, Path: "/cluster/jobs", Role: wire.Read, Handle: s.list},
 		{Method: get, Path: job, Role: wire.Read, Handle: s.show},
 		{Method: get, Path: job + "/items", Role: wire.Read, Handle: s.items},
-		// A program may print anything, and the role read is handed to dashboards.
+		// A program may print anything, and dashboards get the read role.
 		{
 			Method: get, Path: job + "/logs", Role: wire.Operate, Peers: true,
 			Query: []string{"member", "firing", "attempt"}, Handle: s.logs,
@@ -101,13 +101,13 @@ func findJob(state *fsm.State, id string) (fsm.Job, error) {
 	return j, nil
 }
 
-// notFound is a 404 with the code and the words of the state's refusal of the same mistake.
+// notFound returns a 404 with the code and text of the equivalent fsm refusal.
 func notFound(like *fsm.Refusal, id string) *wire.Error {
 	message := fmt.Sprintf("%s: %.64q", like.Message, id)
 	return &wire.Error{Status: http.StatusNotFound, Code: like.Rule, Message: message, Hint: like.Hint}
 }
 
-// refuse returns a refusal that the state would give, without asking the log.
+// refuse builds an fsm refusal without proposing anything.
 func refuse(like *fsm.Refusal, format string, args ...any) error {
 	return &fsm.Refusal{Rule: like.Rule, Message: like.Message + ": " + fmt.Sprintf(format, args...), Hint: like.Hint}
 }
@@ -117,7 +117,7 @@ func badInput(hint, format string, args ...any) error {
 	return &wire.Error{Status: http.StatusBadRequest, Code: wire.CodeBadInput, Message: message, Hint: hint}
 }
 
-// checkName refuses a field that cannot name a job, a worker or an ability.
+// checkName rejects an invalid name for a job, worker or ability.
 func checkName(field, name string) error {
 	if fsm.JobName(name) {
 		return nil

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	logsTimeout = 3 * time.Second // for another member; less than a client waits for this one
+	logsTimeout = 3 * time.Second // per member; shorter than the client's timeout
 	maxLogJSON  = 768 << 10       // bytes; a member reads at most 1 MiB from another
 )
 
@@ -77,7 +77,7 @@ func (s *server) ownLog(job string, firing, attempt uint64) []wire.JobLog {
 	}
 	text := string(out.Text)
 	if encoded, _ := json.Marshal(text); len(encoded) > maxLogJSON { //nolint:errchkjson // a string always encodes
-		text = "[earlier output was dropped]\n" + text[max(len(text)-maxLogJSON/6, 0):] // a byte may take six
+		text = "[earlier output was dropped]\n" + text[max(len(text)-maxLogJSON/6, 0):] // an escaped byte may take six
 	}
 	return []wire.JobLog{{Member: s.self, Firing: out.Firing, Attempt: out.Attempt, Text: text}}
 }

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	reportInterval = time.Second     // the least time between two commits of reports that do not end their attempt
-	catchUpTimeout = 3 * time.Second // for this member to learn of an attempt that was claimed at another
+	reportInterval = time.Second     // minimum time between commits of an attempt's non-final reports
+	catchUpTimeout = 3 * time.Second // for this member to learn of an attempt claimed elsewhere
 )
 
 // report commits a worker's report. Attempt and order fence it, so it needs no idempotency key.
@@ -56,7 +56,7 @@ func parseReport(q wire.ReportRequest) (fsm.ReportAttempt, error) {
 
 // commit returns nil once c is in the log, through this request or an earlier one.
 func (s *server) commit(ctx context.Context, c fsm.ReportAttempt) error {
-	// An attempt's id is the index of its start. From there on, an attempt that is missing has ended for good.
+	// An attempt's id is the log index of its start. Past that index, a missing attempt has ended for good.
 	state, caughtUp := s.await(ctx, catchUpTimeout, func(state *fsm.State) bool { return state.Index >= c.Attempt })
 	if !caughtUp {
 		return s.lagging(c)
@@ -85,7 +85,7 @@ func (s *server) commit(ctx context.Context, c fsm.ReportAttempt) error {
 		return nil
 	}
 	if errors.Is(refusal, fsm.ErrGap) {
-		// If this is lost, the attempt ends in silence, and its cursor has not moved either way.
+		// If this is lost, the attempt times out instead. Its cursor does not move either way.
 		_, _ = s.control.Change(ctx, fsm.AbandonAttempt{
 			ID: c.ID, Attempt: c.Attempt, Order: c.Order - 1, Reason: refusal.Message,
 		}, "")
@@ -101,8 +101,8 @@ func (s *server) lagging(c fsm.ReportAttempt) error {
 	}
 }
 
-// judge reports whether c is in the log already, or refuses it. state must include the attempt's start but may be old,
-// so it refuses only what no later entry can make right.
+// judge reports whether c is already in the log, or refuses it. state must include the attempt's start but may be
+// stale, so judge refuses only what no later entry could make valid.
 func judge(state *fsm.State, c fsm.ReportAttempt, actor string) (repeated bool, err error) {
 	p, running := state.Jobs[c.ID].PieceOf(c.Attempt)
 	if !running {
@@ -131,7 +131,7 @@ func judge(state *fsm.State, c fsm.ReportAttempt, actor string) (repeated bool, 
 // pacer spaces out the reports of each attempt. The zero value is ready for use.
 type pacer struct {
 	mu   sync.Mutex
-	last map[uint64]time.Time // by attempt; only of the last reportInterval
+	last map[uint64]time.Time // by attempt; expires after reportInterval
 }
 
 // wait returns when reportInterval has passed since it last returned for the attempt.

@@ -14,7 +14,7 @@ import (
 	"roundtable/internal/feature/jobs/schedule"
 )
 
-// jobView returns what clients see of a job. Of a transaction it shows only the id: anybody could send its bytes.
+// jobView returns the clients' view of a job. It shows only a transaction's id, because anybody could send its bytes.
 func jobView(state *fsm.State, peers map[string]health.Peer, j fsm.Job, now time.Time) wire.Job {
 	v := wire.Job{
 		ID: j.Spec.ID, Kind: j.Spec.Kind, Status: jobStatus(j), Disabled: j.Disabled, Schedule: scheduleText(j.Spec),
