@@ -19,8 +19,8 @@ func checkRefusedFiles(state *fsm.State, alerts *status.Alerts) {
 	}
 }
 
-// checkVersions reports members with another version of the file. One without the file is no problem: that is how an
-// operator chooses where a job runs.
+// checkVersions reports members with a different version of the file. A missing file is fine: that is how an operator
+// chooses where a job runs.
 func (j job) checkVersions() {
 	var current, other []string
 	for _, member := range slices.Sorted(maps.Keys(j.Files)) {

@@ -22,7 +22,7 @@ func (j job) checkRemovals() {
 	var first fsm.Item
 	stuck, problem := 0, ""
 	for _, item := range j.Items {
-		// A long firing delays removals, and so does a slow job that has many of them to do.
+		// Removals are delayed by a long run, or when a slow job has many to do.
 		late := item.Expires != 0 && age(j.snapshot, item.Expires) > removalPatience && j.Firing.Running() == 0
 		if item.Failures >= removalTries || late && !j.snapshot.Leaderless() {
 			first, stuck = cmp.Or(first, item), stuck+1

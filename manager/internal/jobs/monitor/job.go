@@ -16,19 +16,20 @@ import (
 const (
 	// startPatience is how long due work may wait for a runner. It outlasts a failover and most restarts of a node.
 	startPatience = 5 * time.Minute
-	// laterPatience is how much longer than its period a job may answer "later". A daily claim that was last made by
-	// hand rightly does so for a day.
+	// laterPatience is how far beyond its period a job may answer "later". A daily claim that was last made by hand
+	// legitimately does so for a day.
 	laterPatience = time.Hour
-	// laterFirings is how many periodic firings in a row may be put off until the next one is due.
+	// laterFirings is how many consecutive periodic runs may be postponed until the next one is due.
 	laterFirings = 8
 	// finalityPatience is how long after its expiry a transaction may be unresolved. Without Savanna, a block takes
 	// three minutes to become irreversible.
 	finalityPatience = 10 * time.Minute
-	// failedSearches is how many attempts may fail to find an expired transaction: enough for every usual member.
+	// failedSearches is how many attempts may fail to find an expired transaction: enough for each member of a typical
+	// cluster.
 	failedSearches = 5
-	// A range is behind if it lacks the blocks of its period and of behindBy.
+	// A range is behind if it lags by more than its period plus behindBy.
 	behindBy = 10 * time.Minute
-	// droppedFor is how long a dropped firing raises an alert.
+	// droppedFor is how long the alert for a dropped run lasts.
 	droppedFor = time.Hour
 )
 
@@ -65,7 +66,7 @@ func (j job) checkFailures() {
 	}
 }
 
-// unresolved reports whether the job's transaction should long have been found or given up.
+// unresolved reports whether the job's transaction should have been found or given up long ago.
 func (j job) unresolved() bool {
 	if j.Firing == nil || j.Firing.Tx == nil {
 		return false
@@ -105,8 +106,8 @@ func (j job) checkTransaction() {
 		Since(tx.Expires).Severity(wire.Warning))
 }
 
-// checkProgress raises at most one alert, for the most direct cause. Where the state does not tell when the problem
-// began, the alert is raised at once, and its grace period does the waiting.
+// checkProgress raises at most one alert, for the most direct cause. If the state does not record when the problem
+// began, the alert is raised at once, and its grace period supplies the delay.
 func (j job) checkProgress() {
 	// Without a leader, this member's state may be out of date.
 	if j.snapshot.Leaderless() || j.unresolved() || j.InDoubt() {
@@ -137,7 +138,7 @@ func (j job) checkProgress() {
 	}
 }
 
-// skipped returns the latest results, oldest first, as long as they were skipped and match.
+// skipped returns the trailing streak of skipped results that match, oldest first.
 func (j job) skipped(match func(fsm.JobResult) bool) []fsm.JobResult {
 	i := len(j.Results)
 	for i > 0 && j.Results[i-1].Outcome == fsm.JobSkipped && match(j.Results[i-1]) {
@@ -178,7 +179,7 @@ func (j job) checkDropped() {
 	}
 }
 
-// period returns the usual time between two firings, or 0 if there is none.
+// period returns the usual time between runs, or 0 if there is none.
 func period(j fsm.Job) time.Duration {
 	when := j.Spec.When
 	switch {
@@ -197,7 +198,7 @@ func blocksTime(n uint32) time.Duration {
 // lagOf returns how many irreversible blocks of its range a job has not done yet.
 func lagOf(j fsm.Job, lib uint32) (blocks uint32, known bool) {
 	r := j.Spec.Range
-	if !j.Spec.HasRange() || lib == 0 || r.From == 0 && j.Cursor == 0 { // the first firing decides where it begins
+	if !j.Spec.HasRange() || lib == 0 || r.From == 0 && j.Cursor == 0 { // the first run decides where it begins
 		return 0, false
 	}
 	if r.To != 0 {

@@ -13,7 +13,7 @@ import (
 	"roundtable/meter"
 )
 
-// Delays are the bounds for the time from a run's due time to the start of its work.
+// Delays are the histogram buckets for the time from a run's due time to its start.
 var Delays = []time.Duration{
 	10 * time.Millisecond, 25 * time.Millisecond, 50 * time.Millisecond, 100 * time.Millisecond, 250 * time.Millisecond,
 	500 * time.Millisecond, time.Second, 2500 * time.Millisecond, 10 * time.Second, time.Minute, 5 * time.Minute,

@@ -1,5 +1,5 @@
-// Package monitor has the alerts and the metrics of jobs. The alerts follow from the replicated state and the members'
-// reports, so all members raise the same ones.
+// Package monitor provides the alerts and metrics for jobs. The alerts derive from the replicated state and the
+// members' reports, so all members raise the same ones.
 package monitor
 
 import (
@@ -35,12 +35,12 @@ func check(s *status.Snapshot, alerts *status.Alerts) {
 	checkItemRoom(s.State, alerts)
 }
 
-// age returns how long before the snapshot a time in Unix ms lies.
+// age returns the time from ms, in Unix milliseconds, to the snapshot.
 func age(s *status.Snapshot, ms int64) time.Duration { return s.Now.Sub(time.UnixMilli(ms)) }
 
 func ageText(s *status.Snapshot, ms int64) string { return meter.FormatDuration(age(s, ms)) }
 
-// because returns the detail for a reason, which may be unknown.
+// because formats an optional reason as an alert detail.
 func because(reason string) string {
 	if reason == "" {
 		return ""
