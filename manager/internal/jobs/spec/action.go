@@ -9,7 +9,7 @@ import (
 	"roundtable/internal/antelope/chainname"
 )
 
-// readActions reads the actions of a transaction. If the job has a command, that supplies the data which they lack.
+// readActions reads a transaction's actions. The job's command, if any, supplies their missing data.
 func readActions(root table, tables []table, s *fsm.JobSpec) {
 	var actions []fsm.ActionSpec
 	for _, t := range tables {

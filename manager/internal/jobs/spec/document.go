@@ -29,7 +29,7 @@ var (
 	privateKey = regexp.MustCompile(`PVT_[A-Z0-9]{2,3}_[\w-]{20,}|\b5[HJK][1-9A-HJ-NP-Za-km-z]{49}\b|PRIVATE KEY-----`)
 	// longWord also matches a key that was damaged by pasting.
 	longWord = regexp.MustCompile(`[A-Za-z0-9_]{41,}`)
-	// quoted matches where the TOML library quotes the file.
+	// quoted matches the excerpts of the file in the TOML library's errors.
 	quoted = regexp.MustCompile(`:? ?(strconv\.\w+: parsing )?".*"|:? ?U\+[0-9A-F]{4,}( '.')?`)
 )
 
@@ -47,7 +47,7 @@ func decode(id string, text []byte) (*document, *Error) {
 	if err != nil || !utf8.Valid(text) {
 		return nil, &Error{File: doc.file, Cause: "it is not UTF-8 text, or was cut off", Hint: "save it as UTF-8"}
 	}
-	// Line ends must not change a string of several lines.
+	// Normalize line endings, so that they cannot change a multi-line string.
 	doc.text = []byte(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)))
 	if err := textlimit.UnmarshalTOML(doc.text, &doc.values); err != nil {
 		return nil, doc.syntaxError(err)
@@ -81,8 +81,8 @@ func (d *document) fail(key string, repeat int, hint, cause string) {
 	}
 }
 
-// line returns the line of a key, or of the innermost table around it; 0 if there is neither. Of repeated sections, it
-// looks only into the one with the number repeat.
+// line returns the line number of a key or its innermost enclosing table, or 0. For repeated sections, it searches only
+// section number repeat.
 func (d *document) line(key string, repeat int) int {
 	var p unstable.Parser
 	p.Reset(d.text)

@@ -13,9 +13,9 @@ import (
 
 const (
 	lookEvery = time.Second
-	// A changed file counts once this many looks in a row have found the same, because half of a file may be valid.
+	// A changed file is accepted after this many identical scans in a row, because a half-written file may be valid.
 	looksToAccept = 2
-	// A bad or missing file takes longer. Until then its last good version stays in use.
+	// A bad or missing file needs more scans. Until then its last good version stays in use.
 	looksToRefuse = 5
 )
 
@@ -29,7 +29,7 @@ type Cluster interface {
 type Config struct {
 	Dir    string // the jobs folder
 	Member string
-	// Incarnation tells when the local state has caught up: it is then in the member's record.
+	// Incarnation appears in the member's record once the local state has caught up.
 	Incarnation string
 	Cluster     Cluster
 	// FirstDue returns fsm.PutJob.Due for a job whose schedule starts now.
@@ -49,12 +49,12 @@ type Files struct {
 
 	// The rest belongs to Run.
 	seen        map[string]*sighting // by file name
-	dates       map[string]time.Time // by job: its file's time while the job still had the version in force
+	dates       map[string]time.Time // by job: the file's mtime before the job was orphaned
 	folder      *Error
-	folderLooks int                    // in a row that found folder
+	folderLooks int                    // consecutive scans that failed with folder
 	logged      map[fsm.FileFault]bool // the current faults
-	waiting     bool                   // for older members, and the log says so
-	failures    int                    // rounds in a row in which a proposal failed
+	waiting     bool                   // waiting for older members; already logged
+	failures    int                    // consecutive rounds with a failed proposal
 }
 
 // version is a good file.
@@ -67,11 +67,11 @@ type version struct {
 type sighting struct {
 	reading
 	job     Job
-	problem *Error // of reading or parsing it
-	fault   *Error // the last problem that has lasted
-	refusal *Error // why the state does not take job
-	looks   int    // in a row that found this content
-	missing int    // looks in a row that did not find the file
+	problem *Error // read or parse error
+	fault   *Error // the last persistent problem
+	refusal *Error // why the state refuses job
+	looks   int    // consecutive scans with this content
+	missing int    // consecutive scans without the file
 }
 
 // NewFiles reads the folder once, so that Lookup works at once. It does not use the cluster yet.
@@ -113,7 +113,7 @@ func (f *Files) Lookup(id string) (Job, bool) {
 	return current.job, ok
 }
 
-// look reads the folder, and accepts each good file that has been the same for the given number of looks.
+// look scans the folder, and accepts each valid file that has been unchanged for accept scans.
 func (f *Files) look(accept int) {
 	found := readFolder(f.cfg.Dir)
 	if f.folder, f.folderLooks = found.err, f.folderLooks+1; found.err == nil {
@@ -153,7 +153,7 @@ func (f *Files) see(name string, r reading, accept int) {
 	case s.problem == nil && s.looks == accept:
 		s.fault = nil
 		modified := r.modified
-		if now := time.Now(); modified.After(now) { // or no later change on another member could replace it
+		if now := time.Now(); modified.After(now) { // otherwise no later change on another member could replace it
 			modified = now
 		}
 		f.mu.Lock()

@@ -20,10 +20,10 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// maxFiles bounds the work of one look at the folder.
+// maxFiles limits the work of one folder scan.
 const maxFiles = 4 * fsm.MaxJobs
 
-// reading is what one look found in one file.
+// reading is the result of reading one file.
 type reading struct {
 	text     []byte
 	modified time.Time
@@ -35,11 +35,11 @@ func (r reading) same(other reading) bool {
 		(r.err == nil) == (other.err == nil) && (r.err == nil || *r.err == *other.err)
 }
 
-// listing is what one look found in the folder.
+// listing is the result of one folder scan.
 type listing struct {
 	files map[string]reading // by file name
-	err   *Error             // of the folder itself
-	// unknown means that the folder could not be read, so that files says nothing about what is in it.
+	err   *Error             // error about the folder itself
+	// unknown means that the folder could not be read, so files is meaningless.
 	unknown bool
 }
 
@@ -89,8 +89,8 @@ func readFolder(dir string) listing {
 	return found
 }
 
-// isJobFile leaves out keys, scripts, hidden files and what editors and package managers put beside a file. It includes
-// near misses, which are refused so that they do not go unnoticed.
+// isJobFile excludes keys, scripts, hidden files, and leftovers of editors and package managers. It includes near
+// misses, which are refused so that they do not go unnoticed.
 func isJobFile(name string) bool {
 	lower := strings.ToLower(name)
 	return !strings.ContainsAny(name[:1], ".#~") &&
@@ -128,7 +128,7 @@ func readFile(path string) reading {
 	return reading{text: text, modified: info.ModTime()}
 }
 
-// checkWriters refuses what another user could change, and so run a program as the manager's user.
+// checkWriters refuses a path that another user could modify to run a program as the manager's user.
 func checkWriters(path, name string, info fs.FileInfo) *Error {
 	var cause, fix string
 	switch owner, ok := info.Sys().(*syscall.Stat_t); {
@@ -157,7 +157,7 @@ func privateGroup(uid, gid uint32) bool {
 	return err == nil && group.Name == owner.Username
 }
 
-// reason returns an error of the file system without its path.
+// reason returns a file system error without its path.
 func reason(err error) string {
 	var onPath *fs.PathError
 	if errors.As(err, &onPath) {

@@ -116,7 +116,7 @@ func readAttempts(root table, s *fsm.JobSpec) {
 	s.Space = root.size("space", 0, 0)
 }
 
-// shorten cuts a wrong value for a message. It hides keys first, because a cut key would not be recognized.
+// shorten truncates an invalid value for a message. It redacts first, because a truncated key would not be recognized.
 func shorten(text string) string { return fmt.Sprintf("%.40s", printable(text)) }
 
 func readCommand(t table) *Command {

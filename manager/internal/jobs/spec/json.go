@@ -13,9 +13,8 @@ import (
 // chainTime is how nodeos writes a time point: in UTC, without a zone.
 const chainTime = "2006-01-02T15:04:05.999999"
 
-// json returns a table, or a list if that is allowed, as compact JSON with sorted keys and its times in the given
-// layout; "" if it is missing. A text that holds such JSON is accepted too, because TOML has no null and no integer
-// above 2^63-1.
+// json returns a table, or a list if allowed, as compact JSON with sorted keys and times in the given layout; "" if it
+// is missing. It also accepts a string containing JSON, because TOML has no null and no integer above 2^63-1.
 func (t table) json(key, timeLayout string, allowList bool) string {
 	if !t.has(key) {
 		return ""
@@ -41,7 +40,7 @@ func (t table) json(key, timeLayout string, allowList bool) string {
 	return strings.TrimSpace(out.String())
 }
 
-// jsonValue checks a value that will be replicated, and replaces its times with texts. Integers stay int64.
+// jsonValue checks a value that will be replicated, and converts its times to strings. Integers stay int64.
 func (t table) jsonValue(path string, value any, timeLayout string) any {
 	switch v := value.(type) {
 	case map[string]any:

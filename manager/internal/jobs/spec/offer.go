@@ -14,17 +14,17 @@ import (
 	"roundtable/logkey"
 )
 
-// maxPause is the largest number of looks between two rounds of failing proposals.
+// maxPause limits the backoff after failed proposals, in scans.
 const maxPause = 10
 
 // round is one comparison of the folder with the state.
 type round struct {
 	*Files
 	faults []fsm.FileFault
-	err    error // of the first proposal that failed; nothing is proposed after it
+	err    error // the first proposal error; nothing is proposed after it
 }
 
-// offer proposes what the state lacks, and returns the number of looks until it should be called again.
+// offer proposes what the state lacks, and returns how many scans to wait before the next call.
 func (f *Files) offer(ctx context.Context) int {
 	r := round{Files: f}
 	if f.folderLooks >= looksToRefuse {
@@ -78,7 +78,7 @@ func (r *round) propose(ctx context.Context, cmd fsm.Command) {
 	}
 }
 
-// withdrawFiles takes back what the state lists for this member, if this member cannot run it.
+// withdrawFiles withdraws this member's listed files that it can no longer run.
 func (r *round) withdrawFiles(ctx context.Context) {
 	jobs := r.state().Jobs
 	for _, id := range slices.Sorted(maps.Keys(jobs)) {
@@ -90,8 +90,8 @@ func (r *round) withdrawFiles(ctx context.Context) {
 }
 
 // putJob offers a file that the state does not list, or that should replace the version in force. An older version is
-// offered once and then left alone, so members with different files do not take turns. It stays out even when the
-// newer one is gone.
+// offered only once, so members with different files do not flip-flop. It stays unused even if the newer one
+// disappears.
 func (r *round) putJob(ctx context.Context, v version) {
 	id, state := v.job.Spec.ID, r.state()
 	job := state.Jobs[id]
@@ -119,8 +119,8 @@ func (r *round) putJob(ctx context.Context, v version) {
 		}
 		return
 	}
-	if s := r.seen[id+extension]; s.looks >= looksToRefuse { // a short firing or a starting node is no fault
-		if s.refusal == nil || !errors.Is(problem, s.refusal.rule) { // its figures may change with every look
+	if s := r.seen[id+extension]; s.looks >= looksToRefuse { // a short run or a starting node is not a fault
+		if s.refusal == nil || !errors.Is(problem, s.refusal.rule) { // its numbers may change with every scan
 			s.refusal = problem
 		}
 		r.faults = append(r.faults, s.refusal.fault())
@@ -142,8 +142,8 @@ func (r *round) revives(job fsm.Job, v version) bool {
 	return older && (job.Orphaned() || job.HasFile(r.cfg.Member))
 }
 
-// touched reports whether a file has been modified since its job lost the version in force. It then counts as the
-// newest, even if a wrong clock has dated that version in the future.
+// touched reports whether a file was modified after its job was orphaned. It then counts as the newest, even if a wrong
+// clock dated the lost version in the future.
 func (r *round) touched(job fsm.Job, v version) bool {
 	before, seen := r.dates[v.job.Spec.ID]
 	if !seen || !job.Orphaned() {
@@ -153,7 +153,7 @@ func (r *round) touched(job fsm.Job, v version) bool {
 	return v.modified.After(before)
 }
 
-// prepare tries the command on the local state. A refused entry would still take a place in the log, every second.
+// prepare dry-runs the command on the local state. Otherwise a refused entry would be appended to the log every second.
 func (r *round) prepare(state *fsm.State, v version) (fsm.PutJob, *Error) {
 	spec := v.job.Spec
 	put := fsm.PutJob{Spec: spec, File: &fsm.JobFile{Digest: v.job.Digest, Modified: v.modified.UnixMilli()}}

@@ -26,7 +26,7 @@ const extension = ".toml"
 type Job struct {
 	Spec    fsm.JobSpec
 	Command *Command // nil unless Spec.HasProgram
-	// Digest identifies the meaning. Comments, layout, the order of keys and the folder's path do not change it.
+	// Digest identifies the content, ignoring comments, layout, key order and the folder's path.
 	Digest string
 }
 
@@ -36,11 +36,11 @@ type Command struct {
 	Remove []string // the same for removing an expired item; may be empty
 	Env    map[string]string
 	Read   []string // further absolute paths that it may read
-	Write  []string // and write
+	Write  []string // likewise for writing
 	Memory uint64   // bytes
-	Output uint64   // bytes of one attempt; 0: no limit
+	Output uint64   // bytes per attempt; 0: no limit
 
-	NoReports bool `json:",omitempty"` // its stdout is only output. The tag keeps the digests of older files
+	NoReports bool `json:",omitempty"` // stdout is not parsed; omitempty preserves older files' digests
 }
 
 // Parse reads the file of the job id. Its command's relative paths, and arguments such as "./feed.py", are resolved
@@ -113,7 +113,7 @@ func Path(dir, path string) string {
 	return filepath.Join(dir, path)
 }
 
-// digest must stay the same for an unchanged file: members with different programs compare it.
+// digest must stay the same for an unchanged file: members running different versions compare it.
 func (j Job) digest() string {
 	const formerOutputLimit = 16 << 20
 	if j.Command != nil {
