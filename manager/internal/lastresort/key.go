@@ -34,7 +34,7 @@ func (s *Switch) checkKey(ctx context.Context, usable []*watcher) {
 	}
 }
 
-// authorize reads the key and checks it against the chain, through the first API that can tell.
+// authorize reads the key and checks it against the chain, using the first API that can answer.
 func (s *Switch) authorize(ctx context.Context, usable []*watcher) (key *k1.PrivateKey, err error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
@@ -72,8 +72,8 @@ func (s *Switch) authorizeAt(ctx context.Context, api chainAPI) (*k1.PrivateKey,
 	return key, allowsOnlyUnregprod(producer, key.Public())
 }
 
-// allowsOnlyUnregprod refuses a key that has a part in any other action of the account. Witnesses have this key, and
-// they are often the least protected machines.
+// allowsOnlyUnregprod refuses a key that helps to authorize any other action of the account. Witnesses hold this key,
+// and they are often the least protected machines.
 func allowsOnlyUnregprod(a authority.Account, key k1.PublicKey) error {
 	const hint = "give the last resort a permission and a key of its own"
 	for _, p := range a.Permissions {

@@ -15,20 +15,20 @@ import (
 	"roundtable/logkey"
 )
 
-// The codes of the alerts. They do not depend on the log, since there may be no quorum.
+// Alert codes. These alerts do not depend on the log, since there may be no quorum.
 const (
 	alertSent    = "last_resort_sent"
 	alertUnready = "last_resort_unready"
 )
 
-// report is what a Switch shows of itself.
+// report is a Switch's published state.
 type report struct {
 	problem      string // why it could not act now; "" if it could
 	problemSince time.Time
 	missed       int // the highest count among the usable APIs; -1 if there is none
 
 	sent        int       // transactions that an API accepted
-	sentAt      time.Time // of the last one; zero once the producer is registered again
+	sentAt      time.Time // zero once the producer is registered again
 	transaction string
 }
 
