@@ -13,14 +13,14 @@ const (
 	alertUnusable  = "outside_unusable"
 )
 
-// lastingDisagreement is how many samples in a row the APIs must lack. One may have been orphaned.
+// lastingDisagreement is how many consecutive samples the APIs must lack. A single one may have been orphaned.
 const lastingDisagreement = 3
 
 // verdict sums up the polls so far.
 type verdict struct {
 	health.Outside
 	lacking int   // samples in a row that an API lacked and none had
-	problem error // of one API, if none is usable
+	problem error // one API's error, if none is usable
 }
 
 // next returns the verdict after one more poll.
