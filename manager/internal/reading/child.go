@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	firstPause   = 250 * time.Millisecond // before a restart; it doubles while the child keeps ending
+	firstPause   = 250 * time.Millisecond // before a restart; doubles while the child keeps exiting
 	longestPause = 30 * time.Second
 	steadyRun    = time.Minute     // a run that resets the pause
 	staleAfter   = 5 * time.Second // the child reports several times a second
@@ -36,18 +36,18 @@ var (
 // childState is what is known of the child process.
 type childState struct {
 	last     wire.Reader // the newest status, possibly of an earlier process
-	heard    time.Time   // when this process last reported; zero: not yet
-	ended    string      // why the last process ended unexpectedly, until the next one reports
+	heard    time.Time   // when this process last reported, if ever
+	ended    string      // why the last process exited unexpectedly; cleared by the next report
 	restarts uint64
 }
 
-// current reports whether last describes the present.
+// current reports whether last is up to date.
 func (c childState) current(now time.Time) bool {
 	return !c.heard.IsZero() && now.Sub(c.heard) < staleAfter
 }
 
-// supervise keeps a child running until ctx ends. There is no crash budget: the limit of the backlog bounds what a
-// child that keeps ending can cost.
+// supervise keeps a child running until ctx ends. There is no crash budget: the backlog limit bounds the cost of a
+// crash loop.
 func (r *Reading) supervise(ctx context.Context) {
 	pauses := backoff.Backoff{First: firstPause, Max: longestPause}
 	for {
@@ -97,7 +97,7 @@ func (r *Reading) runChild(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// sendJobs writes the job, and again whenever the cluster's part of it changes.
+// sendJobs sends the job, and resends it whenever its cluster-derived part changes.
 func (r *Reading) sendJobs(ctx context.Context, w io.Writer, job reader.Job) {
 	for {
 		a, changed := r.access.Watch()
@@ -125,7 +125,7 @@ func (r *Reading) watchChild(ctx context.Context, end func(error), job reader.Jo
 	})
 }
 
-// hear takes a status of the child.
+// hear handles a status line from the child.
 func (r *Reading) hear(line []byte) {
 	var s wire.Reader
 	if err := json.Unmarshal(line, &s); err != nil {
@@ -133,7 +133,7 @@ func (r *Reading) hear(line []byte) {
 		return
 	}
 	if s.State == wire.ReaderStarting {
-		return // it knows nothing yet, so what its predecessor said still decides about the node
+		return // it knows nothing yet, so its predecessor's status still governs the node
 	}
 	r.child.Store(childState{last: s, heard: time.Now(), restarts: r.child.Load().restarts})
 }

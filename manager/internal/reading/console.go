@@ -7,20 +7,20 @@ import (
 )
 
 const (
-	// consoleRefusal is in nodeos' log when it cannot print a transaction's trace, and so rejects its block.
+	// consoleRefusal appears in nodeos' log when it rejects a block because it cannot print a transaction's trace.
 	consoleRefusal = "MAX_SIZE_OF_BYTE_ARRAYS"
-	// stuckAfter is how long the reader must get no block before that is taken for the cause.
+	// stuckAfter is how long the reader must go without a block before consoleRefusal is blamed.
 	stuckAfter = 5 * time.Second
 )
 
-// consoleWatch notices a node that cannot pass a block because a contract has printed too much in it.
+// consoleWatch detects a node that is stuck at a block in which a contract printed too much.
 type consoleWatch struct {
 	head  uint32
 	since time.Time
 	stuck bool
 }
 
-// observe reports whether the node is stuck in that way. It stays so until the reader's head moves.
+// observe reports whether the node is stuck. The result holds until the reader's head moves.
 func (w *consoleWatch) observe(head uint32, now time.Time, log func() []string) bool {
 	if head != w.head || w.since.IsZero() {
 		*w = consoleWatch{head: head, since: now}

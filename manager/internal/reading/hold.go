@@ -23,13 +23,13 @@ var (
 // holdInput is the input of planHold.
 type holdInput struct {
 	now     hold
-	last    wire.Reader // the child's newest status, however old: its end says nothing about its failure or its spool
+	last    wire.Reader // the child's latest status, however old: exiting clears neither a failure nor the spool
 	backlog int64
 	limit   int64
 }
 
-// planHold decides whether the node may run. A hold for a size ends at half the limit, because each stop and start
-// of a large node takes minutes.
+// planHold decides whether the node may run. A size-based hold is released at half the limit, because each stop and
+// start of a large node takes minutes.
 func planHold(in holdInput) hold {
 	exceeds := func(size int64, h hold) bool { return size > in.limit || in.now == h && size > in.limit/2 }
 	switch {
@@ -48,10 +48,10 @@ func planHold(in holdInput) hold {
 }
 
 const (
-	// resyncAfter lets the child reach the lines of a start that has happened anyway, as after a power loss.
+	// resyncAfter gives the child time to reach the lines of a restart that already happened, as after a power loss.
 	resyncAfter = 5 * time.Second
 	resyncAgain = 10 * time.Minute
-	// caughtUp is the backlog of a child that has read all that matters for a decision.
+	// caughtUp is the backlog below which the child has read enough for a decision.
 	caughtUp = 1 << 20
 )
 

@@ -37,11 +37,11 @@ func accessOf(s *fsm.State, self string, current bool) access {
 	return a
 }
 
-// Follow passes the tokens and the other readers in the applied state on to the child until ctx ends. Without a quorum
-// the child still serves the clients whose tokens this member knows.
+// Follow forwards the applied state's tokens and other readers to the child until ctx ends. Without a quorum the child
+// still serves the clients whose tokens this member knows.
 func (r *Reading) Follow(ctx context.Context, view func() (*fsm.State, <-chan struct{})) {
 	every(ctx, tendEvery, func() {
-		_, current := r.cfg.State() // first: a state that is read later is at least as new
+		_, current := r.cfg.State() // read first, so that the state is at least as new
 		s, _ := view()
 		if a := accessOf(s, r.cfg.Settings().Manager.ID, current); !reflect.DeepEqual(a, r.access.Load()) {
 			r.access.Store(a)

@@ -20,13 +20,13 @@ const (
 	firstStatusWait = 5 * time.Second
 )
 
-// DeepMind returns the settings that make the node print for this reader.
+// DeepMind returns the node's deep-mind settings for this reader.
 func (r *Reading) DeepMind() *node.DeepMind {
 	return &node.DeepMind{File: reader.Link(r.dir), NoConsole: !r.cfg.Settings().Reader.Console}
 }
 
-// Admit is called before each start of the node. It returns a *node.HeldError if the node must stay stopped, which
-// costs none of its crash budget. Otherwise it gives the node a new piece, so that a torn line can only end one.
+// Admit is called before each start of the node. It returns a *node.HeldError, which uses no crash budget, if the node
+// must stay stopped. Otherwise it starts a new piece, so that a torn line can only be at a piece's end.
 func (r *Reading) Admit(ctx context.Context) error {
 	r.awaitFirstStatus(ctx)
 	r.mu.Lock()
@@ -44,7 +44,7 @@ func (r *Reading) Admit(ctx context.Context) error {
 	return nil
 }
 
-// Adopt replaces Admit for a node that already runs. The last manager may have rotated its file without telling it.
+// Adopt replaces Admit for a running node. The previous manager may have rotated the file without notifying nodeos.
 func (r *Reading) Adopt() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -76,7 +76,7 @@ func (r *Reading) awaitHoldChange(ctx context.Context) {
 	}
 }
 
-// tend stops a node that must be held, and rotates the file of one that runs.
+// tend stops the node if it must be held, and otherwise rotates its file.
 func (r *Reading) tend(n Node) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -90,7 +90,7 @@ func (r *Reading) tend(n Node) {
 		r.replaying.Store(false)
 	}
 	if state != node.StateRunning {
-		return // a replay cannot be rotated; the child frees the space behind itself
+		return // no rotation during a replay; the child frees the space that it has read
 	}
 	if piece >= min(pieceSize, int64(r.cfg.Settings().Reader.MaxBacklog)/4) {
 		err := reader.Rotate(r.dir)
@@ -102,8 +102,8 @@ func (r *Reading) tend(n Node) {
 	}
 }
 
-// measure updates the backlog and returns the size of the newest piece. After an error the last backlog stays. The
-// caller holds r.mu.
+// measure updates the backlog and returns the size of the newest piece. On error the backlog is unchanged. The caller
+// holds r.mu.
 func (r *Reading) measure() (piece int64) {
 	piece, backlog, err := reader.Measure(r.dir)
 	if r.complain(err); err == nil {
@@ -126,7 +126,7 @@ func (r *Reading) decideHold() hold {
 	in := holdInput{
 		now: r.hold.Load(), last: child.last, backlog: r.backlog.Load(), limit: int64(r.cfg.Settings().Reader.MaxBacklog),
 	}
-	if child.current(time.Now()) { // the backlog on disk includes what it has read since its last checkpoint
+	if child.current(time.Now()) { // the on-disk backlog includes what was read since the last checkpoint
 		in.backlog = child.last.BacklogBytes
 	}
 	next := planHold(in)

@@ -1,6 +1,6 @@
 // Package reading is the manager's side of a reader (docs/design/reader.md). It supervises the child process that does
-// the work, rotates the file that nodeos writes for it, keeps the node stopped while the child cannot follow, and has
-// the node replay the blocks of a gap.
+// the work, rotates the file that nodeos writes for it, keeps the node stopped while the child cannot follow, and makes
+// the node replay blocks to fill gaps.
 //
 // Nothing here blocks the manager: the child has its own goroutines, and the others read its last status.
 package reading
@@ -29,7 +29,7 @@ type Node interface {
 
 // Config is what a reader needs from its manager.
 type Config struct {
-	Settings func() *config.Config // the current ones
+	Settings func() *config.Config // returns the current settings
 	Identity security.Files        // zero in a cluster without TLS
 	// State returns the cluster's state once it is known to be current.
 	State func() (*fsm.State, bool)
@@ -51,11 +51,11 @@ type Reading struct {
 	hold           notify.Value[hold]
 	backlog        atomic.Int64 // as measured on disk
 	replaying      atomic.Bool
-	printedTooMuch atomic.Bool            // the node is stuck at a block in which a contract did
+	printedTooMuch atomic.Bool            // the node is stuck on a contract's oversized console output
 	noReplay       atomic.Pointer[string] // why the node cannot replay a gap
 
 	mu      sync.Mutex // serializes rotations and decisions about the hold
-	unheard bool       // nodeos has not been told of the last rotation
+	unheard bool       // nodeos has not been notified of the last rotation
 	trouble string     // the last problem with the folder that was logged
 }
 
@@ -101,7 +101,7 @@ func every(ctx context.Context, d time.Duration, do func()) {
 	}
 }
 
-// Status returns the child's last status with what only the manager knows. It never blocks.
+// Status returns the child's last status, extended with the manager's own information. It never blocks.
 func (r *Reading) Status() wire.Reader {
 	c, child := r.cfg.Settings(), r.child.Load()
 	s := child.last
@@ -132,7 +132,7 @@ func (r *Reading) Status() wire.Reader {
 }
 
 // Needs returns the blocks that the node may have to replay for the reader: the start of each gap, and the first block
-// that is not safe in the store. known is false until the child has reported.
+// not yet safely stored. known is false until the child has reported.
 func (r *Reading) Needs() (blocks []uint32, known bool) {
 	s := r.child.Load().last
 	if s.Head == 0 {

@@ -19,7 +19,7 @@ import (
 // relay copies the log of one child process to the manager's. It is not safe for concurrent use.
 type relay struct {
 	log *slog.Logger
-	// complaint is the first line that is no log record: a panic, or the error with which the program exits.
+	// complaint is the first line that is not a log record: a panic, or the program's fatal error.
 	complaint string
 }
 
@@ -55,7 +55,7 @@ func valueOf(raw json.RawMessage) slog.Value {
 	return slog.StringValue(string(raw))
 }
 
-// maxComplaint bounds the child's own words in a status, in bytes.
+// maxComplaint limits the child's output quoted in a status, in bytes.
 const maxComplaint = 400
 
 // explain turns the result of node.RunWorker into one line. The rest of the output is in the log already.

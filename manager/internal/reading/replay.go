@@ -18,7 +18,7 @@ import (
 	"roundtable/node"
 )
 
-// A replay interrupts the live stream, so it is the last way to fill a gap, and each gap gets only one.
+// A replay interrupts the live stream, so it is the last resort for a gap, and each gap gets only one.
 const (
 	// storeWait and peerWait are how long the gaps must stay unchanged first: the store or another reader may fill them.
 	storeWait = 10 * time.Second
@@ -27,7 +27,7 @@ const (
 	replayAgain = time.Minute
 )
 
-// replayedFile, in the reader's folder, lists the open gaps that have had their replay.
+// replayedFile, in the reader's folder, lists the open gaps that were already replayed.
 const replayedFile = "replayed.json"
 
 // replayInput is the input of replayPlanner.plan.
@@ -43,10 +43,10 @@ type replayInput struct {
 
 // replayPlanner decides when to replay.
 type replayPlanner struct {
-	gaps      []wire.BlockRange // at the last look
+	gaps      []wire.BlockRange // at the last check
 	since     time.Time         // when they last changed
 	notBefore time.Time
-	limit     int // at the last look
+	limit     int // at the last check
 	replayed  []wire.BlockRange
 }
 
@@ -75,7 +75,7 @@ func (p *replayPlanner) plan(in replayInput) []wire.BlockRange {
 	return gaps
 }
 
-// hadReplay reports whether a gap is what is left of one that was replayed.
+// hadReplay reports whether a gap is the remainder of a replayed one.
 func (p *replayPlanner) hadReplay(gap wire.BlockRange) bool {
 	return slices.ContainsFunc(p.replayed, func(r wire.BlockRange) bool { return r.From <= gap.From && gap.To <= r.To })
 }
@@ -87,7 +87,7 @@ func occupied(s *fsm.State, self string) bool {
 		slices.ContainsFunc(s.RunningOperations(), fsm.Operation.Disruptive)
 }
 
-// replayGaps has the node replay the gaps that nothing else fills, until ctx ends.
+// replayGaps makes the node replay gaps that nothing else fills, until ctx ends.
 func (r *Reading) replayGaps(ctx context.Context, n Node) {
 	p := replayPlanner{replayed: r.readReplayed()}
 	every(ctx, time.Second, func() {
