@@ -64,7 +64,7 @@ var (
 	holds = []string{wire.HeldForBacklog, wire.HeldForSpool, wire.HeldForFailure, wire.HeldForStopBlock}
 )
 
-// collector collects nothing on a member that is no reader.
+// collector collects nothing unless this member is a reader.
 type collector struct{ local func() wire.Reader }
 
 func (collector) Describe(ch chan<- *prometheus.Desc) { declared.Describe(ch) }

@@ -1,5 +1,5 @@
-// Package monitor has the routes, alerts and metrics of readers. The alerts follow from the members' reports, so all
-// members raise the same ones. The metrics are those of the member's own reader.
+// Package monitor provides the routes, alerts and metrics for readers. The alerts derive from the members' reports, so
+// all members raise the same ones. The metrics cover only the local reader.
 package monitor
 
 import (
@@ -15,7 +15,7 @@ import (
 	"roundtable/internal/lib/panics"
 )
 
-// memberTimeout is the wait for another member; less than a client waits for this one.
+// memberTimeout limits a request to another member. It is shorter than the client's timeout.
 const memberTimeout = 3 * time.Second
 
 // Extension returns what readers add to the API of every member. local returns the state of this member's reader

@@ -62,7 +62,7 @@ func (r reader) checkProcess() {
 		d = r.add(wire.AlertReaderDown, "reader %s has failed").Severity(wire.Warning)
 	case wire.ReaderStarting, wire.ReaderStopping, wire.ReaderStopped:
 		d = r.add(wire.AlertReaderDown, "reader %s is not running").Detail(": it is %s", r.State)
-	default: // also a state of a newer version
+	default: // includes states added by newer versions
 		d = r.add(wire.AlertReaderDown, "reader %s does not report its state")
 	}
 	// A process that crashes again and again is never down for a whole grace period.
