@@ -19,7 +19,7 @@ import (
 
 const (
 	maxFile = 64 << 10 // bytes read of a file
-	minWord = 12       // bytes of a word in a secret text that count as a secret by themselves
+	minWord = 12       // minimum length for a word in a secret text to be a secret itself
 )
 
 var secretName = regexp.MustCompile(`(?i)(KEY|KEY_ID|SECRET|TOKEN|PASS|PASSWD|PASSWORD|PWD|CONNECTION_STRING)$`)
@@ -31,8 +31,8 @@ func IsSecretName(name string) bool {
 	return secretName.MatchString(name) && name != "PWD" && name != "OLDPWD"
 }
 
-// InText returns what may be secret in a text of keys, URLs, NAME=value pairs or JSON: its lines, and those parts of
-// them that a program may print by themselves. The raft log refers to them by position, so the list must never change.
+// InText returns the candidate secrets in a text of keys, URLs, NAME=value pairs or JSON: its lines, and any parts that
+// a program may print separately. The raft log refers to them by position, so the list must never change.
 func InText(text string) (values []string) {
 	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\"',;&=", r) }
 	for line := range strings.Lines(strings.ReplaceAll(text, `\n`, "\n")) {
@@ -62,7 +62,7 @@ func InText(text string) (values []string) {
 
 // InFile returns the secrets in a file.
 func InFile(file string) []string {
-	text, _ := ReadFile(file) // what the manager cannot read, it cannot pass on
+	text, _ := ReadFile(file) // the manager cannot leak what it cannot read
 	return InContent(text)
 }
 
@@ -84,8 +84,7 @@ func InPrivateFiles(path string, find func(text string) []string) (values []stri
 	return values
 }
 
-// isPrivateData leaves out programs, and files that everybody may read: in a container, the whole image can be a
-// read-only mount.
+// isPrivateData excludes programs and world-readable files: in a container, the whole image can be a read-only mount.
 func isPrivateData(file string, info os.FileInfo) bool {
 	return info.Mode().Perm()&0o117 == 0 && fileaccess.CheckPrivate(file, info) == nil
 }
@@ -119,7 +118,7 @@ func InURL(address string, withPath bool) (values []string) {
 	return values
 }
 
-// ReadFile reads the start of a file. Neither a named pipe nor a file of the kernel, which has no size, blocks it.
+// ReadFile reads the start of a file. It never blocks on a named pipe or a zero-size kernel file.
 func ReadFile(file string) (string, error) {
 	f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {

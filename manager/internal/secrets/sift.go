@@ -11,24 +11,24 @@ import (
 )
 
 var (
-	// publicName matches the name of a variable, option or field whose value says who or where.
+	// publicName matches variable, option and field names whose value is an identity or location.
 	publicName = regexp.MustCompile(`(?i)(^|[_.-])(account|accountname|alias|bucket|chain|cluster|container|database|` +
 		`domain|email|endpoint|host|hostname|lang|member|name|network|node|peer|prefix|producer|profile|project|` +
 		`region|server|type|tz|user|username|zone)s?$|^project_id$|(chain|member)_id$`)
-	// credentialName has the names that IsSecretName lacks and cannot gain, since InText depends on it.
+	// credentialName matches more secret names. IsSecretName cannot be extended, since InText depends on it.
 	credentialName = regexp.MustCompile(`(?i)(^|[_.-])(auth|credentials?|(web)?hook(_url)?|passphrase|pin|secret_id)$`)
-	// lookalikeName has the names that only end like that of a secret. A key's ID may be a user's name.
+	// lookalikeName matches names that merely end like a secret's. A key ID may be a user name.
 	lookalikeName = regexp.MustCompile(`(?i)(bypass|key_id|(sort|primary|public)[_-]key)$`)
-	// oneName matches the value of such a variable. It has no room for a password.
+	// oneName matches a publicName variable's value, in a form that cannot contain a password.
 	oneName      = regexp.MustCompile(`^[\w.-]+(:\d+)?$`)
 	numberOrHost = regexp.MustCompile(`^(\d{1,10}|(([a-z0-9-]+\.)+[a-z]+|\d+(\.\d+){3})(:\d+)?)$`)
 	publicKey    = regexp.MustCompile(`^(EOS|PUB_)[\w-]{50,}$`)
-	// bareURL matches a URL without a login and a query. Its groups are the scheme and the path.
+	// bareURL matches a URL without login or query. Its groups are the scheme and the path.
 	bareURL = regexp.MustCompile(`^(\w+)://[\w.-]*(?::\d+)?(/[\w./-]*)?$`)
 )
 
-// Sift keeps the secrets among the parts that InText or InURL found in a text. A password, and the value of a name such
-// as API_KEY, is one whatever it looks like. Any other part is one unless its name or its form shows that it is public.
+// Sift filters the parts that InText or InURL found in a text. Passwords and the values of names such as API_KEY are
+// always secret. Other parts are secret unless their name or form shows that they are public.
 func Sift(text string, parts []string) []string {
 	var secret, public []string
 	for line := range strings.Lines(text) {
@@ -104,7 +104,7 @@ func InVariable(name, value string) []string {
 func InContent(text string) []string {
 	values := Sift(text, InText(text))
 	if words := strings.Fields(text); len(words) == 1 && !strings.Contains(text, "=") {
-		values = append(values, words[0]) // all that the file is for, whatever it looks like
+		values = append(values, words[0]) // a file's only word is secret, whatever it looks like
 	}
 	return values
 }
