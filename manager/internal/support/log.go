@@ -3,8 +3,8 @@
 // Logging only appends to a bounded buffer. Readers, including the one that saves the log to disk, fetch pages from it
 // and keep their own position, so a slow one loses lines and never delays the manager or nodeos.
 //
-// Configurations are listed by allow-lists. All other text is searched for the exact values of the member's secrets
-// (secrets.go), and then for anything with the form of one. Start with log.go.
+// Configurations are filtered through allow-lists. All other text is searched for the exact values of the member's
+// secrets (secrets.go), and then for anything that looks like one. Start with log.go.
 package support
 
 import (
@@ -27,12 +27,12 @@ import (
 const (
 	maxKept      = 1 << 20  // for each share
 	maxText      = 24 << 10 // of a message, and of its fields
-	maxPage      = 64 << 10 // with one more line and JSON's escapes, below what members accept from each other
+	maxPage      = 64 << 10 // stays below the members' response limit, even with one more line and JSON escapes
 	lineOverhead = 128
 )
 
-// share is a class of lines that has its own room, so that a flood from nodeos does not displace the manager's lines,
-// and the line for every block does not displace the rare ones of nodeos.
+// share is a class of lines with its own quota, so that a flood from nodeos does not displace the manager's lines, and
+// nodeos' per-block lines do not displace its rare ones.
 type share struct {
 	source string
 	blocks bool
@@ -147,7 +147,7 @@ func (l *Log) rawPage(q Query) wire.LogPage {
 		}
 	}
 	for s, id := range l.lost {
-		// Lines about blocks are discarded all the time, so only the page on which they begin tells of that.
+		// Block lines are discarded all the time, so only the page where they begin reports that gap.
 		noticed := !s.blocks || id <= page.Next && slices.Contains(wanted, "info")
 		page.Gap = page.Gap || fromSource(s.source) && q.After > 0 && id > q.After && noticed
 	}

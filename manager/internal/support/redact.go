@@ -20,7 +20,7 @@ func printable(text string) string {
 	}, text)
 }
 
-// RedactJSON hides whatever has the form of a secret in the strings of a JSON document, and makes them printable.
+// RedactJSON hides anything that looks like a secret in a JSON document's strings, and makes them printable.
 func RedactJSON(document string) string {
 	return redact.JSON(document, func(text string) string { return printable(redact.Forms(text)) })
 }
@@ -28,7 +28,7 @@ func RedactJSON(document string) string {
 // redact hides the member's secrets in a text, and makes it printable.
 func (l *Log) redact(text string) string { return printable(redact.Output(text)) }
 
-// plainOptions are the options of nodeos whose texts are no secret.
+// plainOptions are the nodeos options whose values are not secret.
 var plainOptions = strings.Fields(`access-control-allow-origin allowed-connection database-map-mode eos-vm-oc-enable
 	http-category-address http-server-address p2p-auto-bp-peer p2p-listen-endpoint p2p-peer-address p2p-server-address
 	peer-key plugin producer-name read-mode state-history-endpoint unix-socket-path validation-mode wasm-runtime`)

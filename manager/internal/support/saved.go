@@ -20,12 +20,12 @@ import (
 
 const (
 	saveEvery = time.Second
-	maxSaved  = 1 << 20 // bytes of a file, after which it replaces the previous one
+	maxSaved  = 1 << 20 // file size at which it is rotated
 )
 
 func savedFile(home string) string { return filepath.Join(home, "log", "recent.jsonl") }
 
-// blocksFile has nodeos' lines about blocks, which would displace all others from savedFile within an hour.
+// blocksFile stores nodeos' block lines, which would displace all others from savedFile within an hour.
 func blocksFile(home string) string { return filepath.Join(home, "log", "blocks.jsonl") }
 
 // Load reads the member's secrets, and puts the saved lines of earlier runs before those of this one. It returns the
@@ -47,7 +47,7 @@ func (l *Log) Load(home string) (saved int64, err error) {
 	}
 	slices.SortStableFunc(lines, func(a, b wire.LogLine) int { return cmp.Compare(a.ID, b.ID) })
 	earlier := NewLog(nil)
-	for _, line := range slices.Compact(lines) { // a write that failed in part was repeated
+	for _, line := range slices.Compact(lines) { // a partly failed write may have left duplicates
 		earlier.add(line)
 	}
 	saved = earlier.newest

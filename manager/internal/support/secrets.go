@@ -40,7 +40,7 @@ func secretsOf(c *config.Config) []string {
 	for _, file := range []string{c.Node.ConfigTemplate, keyFile, nodeConfigFile(c)} {
 		text, _ := secrets.ReadFile(file) // there may be none
 		for line := range strings.Lines(text) {
-			parsed, _ := nodeargs.ParseINI(line) // line by line, so that one mistake hides no other secret
+			parsed, _ := nodeargs.ParseINI(line) // line by line, so that one bad line does not expose other secrets
 			settings = append(settings, parsed...)
 		}
 	}
@@ -53,7 +53,7 @@ func secretsOf(c *config.Config) []string {
 	return slices.DeleteFunc(values, func(value string) bool { return slices.Contains(names, value) })
 }
 
-// publishedNames returns the names that a member shows to others. They are no secret, wherever else they occur.
+// publishedNames returns the names that a member shows to others. They are never secret, wherever else they occur.
 func publishedNames(c *config.Config) []string {
 	names := slices.Concat([]string{c.Manager.ID, c.Cluster.Name, c.Node.ConfigMapKey}, c.Cluster.Producers, c.Hosts(),
 		c.Backup.RepositoryNames())
