@@ -16,7 +16,7 @@ import (
 
 const (
 	admissionEvery = 5 * time.Second
-	// admissionFailures is how many reads in a row must fail before the last digest no longer counts.
+	// admissionFailures is how many consecutive reads must fail before the last digest is discarded.
 	admissionFailures = 6
 )
 
@@ -26,7 +26,7 @@ type admissionReading struct {
 	start  int // which start of the node it was read from
 }
 
-// current returns the digest, or nil once a restarted node is healthy, since that may have other rules.
+// current returns the digest, or nil once a restarted node is healthy, since its rules may have changed.
 func (r admissionReading) current(healthy bool, start int) []byte {
 	if healthy && start != r.start {
 		return nil

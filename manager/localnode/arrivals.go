@@ -7,11 +7,11 @@ import (
 	"roundtable/internal/feature/slotloss"
 )
 
-// Arrivals tells how late the recent blocks reached the node.
+// Arrivals reports how late recent blocks reached the node.
 func (n *Node) Arrivals() *slotloss.Arrivals { return &n.arrivals }
 
-// arrived records a block that nodeos' log names as received, or as the best head while it produces. Either may be a
-// block that it made itself: it applies those again when it returns to their fork.
+// arrived records a block that nodeos logged as received, or as the best head while producing. Either may be its own
+// block, which it reapplies when it returns to that fork.
 func (n *Node) arrived(b chain.Block, producer string, latency time.Duration) {
 	if n.Gate != nil {
 		if _, own := n.Gate.Record(b.Slot); own {

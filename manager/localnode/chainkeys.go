@@ -15,17 +15,19 @@ import (
 
 const (
 	askChainEvery = 3 * time.Second
-	// currentHead is the greatest age of a head whose state is taken for the chain's. It allows for a few missed windows.
+	// currentHead is the maximum head age at which the node's state counts as current. It allows for a few missed
+	// windows.
 	currentHead = 30 * time.Second
 )
 
-// chainKeys are the signing keys that the chain wants for this member's producers.
+// chainKeys are the signing keys that the chain expects for this member's producers.
 type chainKeys struct {
 	known        bool
 	authorities  []stagedKeys // the active ones first
 	unregistered []string     // the producers that the system contract has deactivated
-	// lingering has each key that was seen registered, and until when that may have consequences. Under Savanna nodeos shows
-	// a proposed schedule only when it becomes pending, up to a round later, and the registration may have changed by then.
+	// lingering maps each key seen registered to the time until which it may still be needed. Under Savanna nodeos
+	// shows a proposed schedule only when it becomes pending, up to a round later, and the registration may have
+	// changed by then.
 	lingering map[string]time.Time
 }
 
@@ -48,7 +50,7 @@ func (c *chainKeys) add(stage health.Stages, producers ...node.Producer) {
 	}
 }
 
-// keys lists the wanted keys, with repetitions.
+// keys lists the expected keys, including duplicates.
 func (c chainKeys) keys() (keys []string) {
 	for _, a := range c.authorities {
 		keys = append(keys, a.keys...)
@@ -65,12 +67,12 @@ func (c chainKeys) stages(key string) (stages health.Stages) {
 	return stages
 }
 
-// need reports whether a key must be kept, which it must while the chain's keys are unknown.
+// need reports whether a key must be kept. All are kept while the chain's keys are unknown.
 func (c chainKeys) need(key string, now time.Time) bool {
 	return !c.known || c.stages(key) != 0 || now.Before(c.lingering[key])
 }
 
-// askChain asks the node which keys the chain wants. The result is unknown unless the node is up to date and answers.
+// askChain asks the node which keys the chain expects. The result is unknown unless the node is up to date and answers.
 func (n *Node) askChain(ctx context.Context, before chainKeys) chainKeys {
 	unknown := chainKeys{lingering: before.lingering}
 	if v, _ := n.Monitor.View(); !v.Running || v.Syncing || v.Head.Slot == 0 || v.Lag(n.now()) > currentHead {
@@ -108,7 +110,7 @@ func (n *Node) readChainKeys(ctx context.Context, before chainKeys) (chainKeys, 
 	c := chainKeys{known: true, unregistered: unregistered, lingering: map[string]time.Time{}}
 	c.add(health.StageActive, n.ours(s.Active)...)
 	if v, _ := n.Monitor.View(); v.ScheduleKnown && v.Schedule.Version != s.Active.Version {
-		c.add(health.StageActive, n.ours(v.Schedule)...) // the member's fitness is judged by that one until it is refreshed
+		c.add(health.StageActive, n.ours(v.Schedule)...) // fitness uses this schedule until it is refreshed
 		n.Monitor.Poke()
 	}
 	c.add(health.StagePending, n.ours(s.Pending)...)

@@ -8,7 +8,7 @@ import (
 	"roundtable/internal/antelope/nodehistory"
 )
 
-// harmless matches values that are no secret, whatever the option.
+// harmless matches values that are never secret, whatever the option.
 var harmless = regexp.MustCompile(`^(-?[0-9]{1,12}|true|false)$`)
 
 // Command is the command line of the last start, without arguments for that start only; "" before the first one. Paths, numbers and switches

@@ -10,11 +10,11 @@ import (
 	"roundtable/internal/lib/fsutil"
 )
 
-// EnvDisk is an environment variable for sandboxes only: the path of a file with a line "disk SIZE FREE", in MiB. While it has one, the
-// manager takes the node's disk to be like that.
+// EnvDisk is an environment variable for sandboxes only: the path of a file. A line "disk SIZE FREE" in it, in MiB,
+// overrides the node's real disk space.
 const EnvDisk = "ROUNDTABLE_SANDBOX_DISK"
 
-// statfs returns a node.Config.Statfs that follows such a file; nil without one.
+// statfs returns a node.Config.Statfs controlled by that file, or nil if file is empty.
 func statfs(file string) func(string, *unix.Statfs_t) error {
 	if file == "" {
 		return nil

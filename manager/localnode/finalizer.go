@@ -70,7 +70,7 @@ func (f *finalizer) Activate(ctx context.Context, key string) error {
 	return f.explain(err)
 }
 
-// Rehearse lets the node execute that transaction without effect.
+// Rehearse dry-runs the activation on the node.
 func (f *finalizer) Rehearse(ctx context.Context, key string) error {
 	signed, err := f.sign(ctx, key)
 	if err != nil {
@@ -97,7 +97,7 @@ func (f *finalizer) sign(ctx context.Context, key string) (node.Transaction, err
 	return tx.Sign(info, actLifetime, f.key.Load(), action)
 }
 
-// systemAccount has the system contract.
+// systemAccount hosts the system contract.
 const systemAccount = "eosio"
 
 // setupError is a refusal that lasts until an operator acts. Its text is brief, because it is part of a report.
@@ -105,7 +105,7 @@ type setupError string
 
 func (e setupError) Error() string { return string(e) }
 
-// What an operator has to correct. %s is the permission.
+// Problems that an operator must fix. %s is the permission.
 const (
 	notLinked    = "%s is not linked to eosio::actfinkey"
 	wrongKey     = "finalizer.key_file does not have the key of %s"

@@ -90,8 +90,8 @@ func (f *finalizer) checkPermission(ctx context.Context) error {
 	return err
 }
 
-// checkLeastPrivilege verifies that the key has no part in owner or active, and cannot satisfy them through another
-// account either. It comes last, because such a key works and must not hide a problem that makes Activate fail.
+// checkLeastPrivilege verifies that the key is not listed in owner or active, and cannot satisfy them through another
+// account. It runs last, because such a key works and must not hide a problem that makes Activate fail.
 func (f *finalizer) checkLeastPrivilege(ctx context.Context) error {
 	account, err := authority.Get(ctx, f.client, f.cfg.Account)
 	if err != nil {

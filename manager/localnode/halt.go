@@ -7,23 +7,23 @@ import (
 	"roundtable/node"
 )
 
-// causeHalted is the cause of a start that a maintenance holds back.
+// causeHalted marks a start that is held back by maintenance.
 const causeHalted node.Cause = "in maintenance"
 
-// halt keeps the node stopped during a maintenance of its member.
+// halt keeps the node stopped while its member is in maintenance.
 type halt struct {
-	asked atomic.Uint64 // index of the entry that began the maintenance; 0: the node runs during a maintenance
+	asked atomic.Uint64 // log index that began the maintenance; 0: keep the node running
 	held  atomic.Bool   // no process may start
 	wake  chan struct{}
 
 	before func(context.Context)
 }
 
-// BeforeHalt sets what is done before the node is stopped for a maintenance. Call it before FollowMaintenance.
+// BeforeHalt sets a hook that runs before the node stops for maintenance. Call it before FollowMaintenance.
 func (n *Node) BeforeHalt(f func(context.Context)) { n.halt.before = f }
 
-// Halt stops the node for the maintenance that an entry of the log began, as soon as production does not need it. It does not wait. The node
-// starts again when the maintenance ends, or with the manager.
+// Halt stops the node for the maintenance that began at a log index, as soon as production does not need it. It does
+// not wait. The node starts again when the maintenance ends or the manager restarts.
 func (n *Node) Halt(index uint64) {
 	n.halt.asked.Store(index)
 	select {
@@ -32,16 +32,16 @@ func (n *Node) Halt(index uint64) {
 	}
 }
 
-// Duty is what the cluster's log says of this member.
+// Duty is this member's status according to the cluster's log.
 type Duty struct {
 	Maintenance bool
-	Needed      bool // it produces or is about to, or an operation works on its node
+	Needed      bool // it is producing or about to, or an operation is using its node
 }
 
 // FollowMaintenance stops and starts the node for Halt until ctx ends. view returns a channel that is closed at the next change.
 func (n *Node) FollowMaintenance(ctx context.Context, view func() (Duty, <-chan struct{})) error {
 	for prepared := false; ; {
-		asked := n.halt.asked.Load() // before the state, which has that entry then
+		asked := n.halt.asked.Load() // read first, so that the state includes that entry
 		duty, changed := view()
 		switch {
 		case asked == 0:

@@ -16,13 +16,13 @@ import (
 	"roundtable/node/k1"
 )
 
-// keyFile is a signer that follows signer.key_file. A key that is added to the file is taken at once. A key that is removed
-// is retained until the chain has shown that it is not needed, with a copy beside the file in case the manager restarts.
+// keyFile is a signer that follows signer.key_file. An added key is used at once. A removed key is retained until the
+// chain shows that it is not needed, with a copy beside the file in case the manager restarts.
 //
 // One goroutine calls reload; all other methods are safe for concurrent use.
 type keyFile struct {
 	path string
-	copy string // of the retained keys
+	copy string // path of the retained keys' copy
 	log  *slog.Logger
 	ring atomic.Pointer[keyRing]
 
@@ -55,7 +55,7 @@ func openKeyFile(path, member string, log *slog.Logger) (*keyFile, error) {
 	return f, nil
 }
 
-// anyKey takes the place of the chain's answer while that is unknown.
+// anyKey keeps every key, for use while the chain's keys are unknown.
 func anyKey(string) bool { return true }
 
 // next returns the ring with the keys of the file, and those of r that are still needed.
@@ -105,7 +105,7 @@ func (f *keyFile) reload(needed func(public string) bool) {
 	}
 }
 
-// saveCopy makes the copy match the retained keys; without any there is no copy.
+// saveCopy writes the retained keys to the copy, or deletes it if there are none.
 func (f *keyFile) saveCopy(r *keyRing) error {
 	if slices.Equal(r.retained, f.copied) {
 		return nil

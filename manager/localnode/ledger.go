@@ -26,7 +26,7 @@ type ledger struct {
 func openLedger(signer gate.Signer, member string) (*ledger, error) {
 	path := os.Getenv(EnvLedger)
 	if path == "" {
-		return nil, nil //nolint:nilnil // there is none to keep
+		return nil, nil //nolint:nilnil // no ledger was requested
 	}
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -7,13 +7,13 @@ import (
 	"roundtable/node"
 )
 
-// SettingsOf returns Node.Settings without opening the signer, for whose keys UnknownKey stands.
+// SettingsOf returns Node.Settings without opening the signer. UnknownKey replaces its keys.
 func SettingsOf(c *config.Config) node.Settings {
 	return (&Node{cfg: c, keys: []string{UnknownKey}}).Settings()
 }
 
-// CheckFinalizerAt is the part of control.FinalizerChecker's Check that only reads from the chain. The rest shows a
-// signed actfinkey to the API, which somebody else's API could then broadcast.
+// CheckFinalizerAt is the read-only part of control.FinalizerChecker's Check. The rest sends a signed actfinkey to the
+// API, which a third party could then broadcast.
 func CheckFinalizerAt(ctx context.Context, api *node.Client, c config.Finalizer,
 	keys []string) (unregistered []string, problem string, err error) {
 	f := &finalizer{client: api, cfg: c}

@@ -87,9 +87,9 @@ func waitsForData(st node.Status) bool {
 	return (st.State == node.StateFailed || st.State == node.StateStopped) && st.LastExit != nil && st.LastExit.Damaged()
 }
 
-// Outlast takes an error of StartNode or Ended. If the host caused it, as by a kill or a full disk, Outlast waits for the
-// node to come back, and returns nil. patience limits the time without a process, and so does not count a rebuild. It
-// gives up at the next crash, which may cost another rebuild each time.
+// Outlast takes an error from StartNode or Ended. If the host caused it, such as by a kill or a full disk, Outlast
+// waits for the node to come back and returns nil. patience limits only the time without a process, so a rebuild does
+// not count. It gives up at the next crash, since each may cost another rebuild.
 func (n *Node) Outlast(ctx context.Context, err error, patience time.Duration) error {
 	const interval = 100 * time.Millisecond
 	var first *exitError
@@ -106,7 +106,7 @@ func (n *Node) Outlast(ctx context.Context, err error, patience time.Duration) e
 		case st.State == node.StateStopped:
 			return err
 		case !waitsForRestart(st):
-		case st.LastExit.External(), st.LastExit.Damaged() && st.State == node.StateBackoff: // the rebuild waits for room
+		case st.LastExit.External(), st.LastExit.Damaged() && st.State == node.StateBackoff: // the rebuild needs space
 			patience -= interval
 		default:
 			return exited("the node did not start", st.LastExit, node.ErrExited)
@@ -138,8 +138,8 @@ func (n *Node) Problems() health.Problems {
 	return health.NodeOutdated.If(n.distrust.Load() != "") | health.NodeDamaged.If(waitsForData(n.Supervisor.Status()))
 }
 
-// flushLimit is how long the gate may take to pass on the last lines of a nodeos that has exited. It is only reached if
-// another process keeps nodeos' stdout open.
+// flushLimit is how long the gate may take to forward an exited nodeos' last lines. It is only reached if another
+// process keeps nodeos' stdout open.
 const flushLimit = 2 * time.Second
 
 // ended runs after each exit. It waits for that run's stdout, which would otherwise count as the next run's output.
@@ -210,5 +210,5 @@ func (e *exitError) Rejected() bool {
 // Damaged reports whether nodeos cannot load its data.
 func (e *exitError) Damaged() bool { return e.exit.Damaged() }
 
-// Unwrap returns the underlying errors.
+// Unwrap returns the underlying error.
 func (e *exitError) Unwrap() error { return e.err }

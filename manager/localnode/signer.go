@@ -13,11 +13,12 @@ import (
 	"roundtable/node/gate"
 )
 
-// signerGone is the number of unanswered requests after which a signer counts as away. One definite refusal is enough.
+// signerGone is the number of unanswered requests after which a signer counts as unavailable. One definite refusal is
+// enough.
 const signerGone = 3
 
-// remoteSigner follows a signer that is another process: it may be away or locked, and its keys may change. Its zero value is for a signer that
-// this process contains.
+// remoteSigner tracks an external signer, which may be down or locked, and whose keys may change. It is zero for an
+// in-process signer.
 type remoteSigner struct {
 	keosd *gate.KeosdSigner
 	state atomic.Pointer[signerState]
@@ -29,10 +30,10 @@ type remoteSigner struct {
 // signerState is what is known of a remote signer.
 type signerState struct {
 	answered bool
-	problem  string // why it cannot sign; "": it can
+	problem  string // why it cannot sign, or ""
 }
 
-// openSigner opens the signer that the configuration names. One that is another process need not be there yet.
+// openSigner opens the configured signer. An external signer need not be running yet.
 func (n *Node) openSigner(ctx context.Context) (gate.Signer, error) {
 	c := n.cfg.Signer
 	if c.Kind != "keosd" {
@@ -72,7 +73,7 @@ func (s watchedSigner) Sign(ctx context.Context, digest [32]byte, key string) (s
 func (n *Node) followSigner(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	if n.remote.keosd != nil { // on its own, so that a nodeos that hangs does not let the wallet lock
+	if n.remote.keosd != nil { // separate goroutine, so that a hung nodeos does not let the wallet lock
 		wg.Go(func() { everySecond(ctx, func() { n.askSigner(ctx) }) })
 	}
 	n.followKeys(ctx)
@@ -131,7 +132,7 @@ func (n *Node) noteSigner(err error) {
 	}
 }
 
-// SignerProblem is why a signer that is another process cannot sign; "" if it can.
+// SignerProblem returns why an external signer cannot sign, or "".
 func (n *Node) SignerProblem() string { return n.signerState().problem }
 
 func (n *Node) signerState() signerState {
@@ -141,7 +142,8 @@ func (n *Node) signerState() signerState {
 	return signerState{}
 }
 
-// RemoteKeys are the public keys of a signer that is another process, none before its first answer. remote is false for any other signer.
+// RemoteKeys returns an external signer's public keys, or none before its first answer. remote is false for an
+// in-process signer.
 func (n *Node) RemoteKeys() (keys []string, remote bool) {
 	if n.remote.keosd == nil {
 		return nil, false

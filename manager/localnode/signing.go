@@ -22,28 +22,29 @@ const (
 	refusalLasts = time.Hour
 )
 
-// signingKeys is what a member knows about its block signing keys. A key passes three places: the signer holds it, nodeos
-// is started with a signature-provider for it, and the chain wants it.
+// signingKeys tracks a member's block signing keys. A key must be in three places: the signer, nodeos'
+// signature-provider options, and the chain.
 type signingKeys struct {
-	file     *keyFile                       // nil if the signer is another process
+	file     *keyFile                       // nil for an external signer
 	provided atomic.Pointer[[]string]       // the keys that nodeos was last started with; nil before that
-	report   atomic.Pointer[health.Signing] // nil before the first look
+	report   atomic.Pointer[health.Signing] // nil before the first check
 
 	mu    sync.Mutex
-	added []string // keys that the signer has got since this process started, oldest first
+	added []string // keys added to the signer since this process started, oldest first
 }
 
 // Provide records the keys for which the nodeos that is about to start has a signature-provider.
 func (n *Node) Provide(keys []string) { n.signing.provided.Store(&keys) }
 
-// AddedKeys are the public keys that the signer has got since this process started, including any that it has lost again.
+// AddedKeys returns the public keys added to the signer since this process started, including any since removed.
 func (n *Node) AddedKeys() []string {
 	n.signing.mu.Lock()
 	defer n.signing.mu.Unlock()
 	return slices.Clone(n.signing.added)
 }
 
-// NeedsRestartToSign reports whether the active schedule wants a key that the signer has, but nodeos was not started with.
+// NeedsRestartToSign reports whether the active schedule requires a key that the signer has, but nodeos was not started
+// with.
 func (n *Node) NeedsRestartToSign() bool {
 	v, _ := n.Monitor.View()
 	keys := n.keySet()
@@ -67,7 +68,7 @@ func (n *Node) cannotSign(s node.Schedule) string {
 	if problem := n.Gate.LogProblem(); problem != "" {
 		return "the gate cannot read its nodeos' log: " + problem
 	}
-	if v, _ := n.Monitor.View(); v.Syncing { // its schedule is of the past
+	if v, _ := n.Monitor.View(); v.Syncing { // its schedule is outdated
 		return ""
 	}
 	keys := n.keySet()
@@ -109,7 +110,7 @@ func (s keySet) usable() []string {
 	return slices.DeleteFunc(slices.Clone(s.held), func(key string) bool { return !slices.Contains(s.provided, key) })
 }
 
-// cannotSign returns why the keys do not give a valid block of the producer, or "".
+// cannotSign returns why the keys cannot sign a valid block for the producer, or "".
 func (s keySet) cannotSign(p node.Producer) string {
 	switch {
 	case p.SignableWith(s.usable()):
@@ -141,8 +142,8 @@ func (s keySet) state(key string) health.KeyState {
 	return health.KeyLoaded
 }
 
-// describe compares the keys with those that the chain wants. If there are too many for a report, unused keys are left out,
-// but those in added, which an operator may be waiting for, only last.
+// describe compares the keys with those that the chain expects. If a report has no room for all, unused keys are
+// dropped; those in added go last, since an operator may be waiting for them.
 func (s keySet) describe(wants chainKeys, added []string) health.Signing {
 	r := health.Signing{Known: wants.known, Unregistered: wants.unregistered}
 	for _, w := range wants.authorities {
@@ -165,7 +166,7 @@ func (s keySet) describe(wants chainKeys, added []string) health.Signing {
 	return r
 }
 
-// followKeys follows the key file and the keys that the chain wants, until ctx ends.
+// followKeys follows the key file and the keys that the chain expects, until ctx ends.
 func (n *Node) followKeys(ctx context.Context) {
 	f := n.signing.file
 	var wants chainKeys
@@ -179,7 +180,7 @@ func (n *Node) followKeys(ctx context.Context) {
 		}
 		if f != nil {
 			f.reload(func(key string) bool {
-				ask() // a key is dropped only on an answer that is newer than the file
+				ask() // drop a key only on chain data that is newer than the file
 				return wants.need(key, n.now())
 			})
 		}

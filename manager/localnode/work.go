@@ -23,22 +23,22 @@ const (
 	minGain = 2 * time.Second
 )
 
-// work is the last sign that the node advances with something slow.
+// work is the latest sign of progress in a slow node operation.
 type work struct {
 	at   time.Time
 	text string
 }
 
-// workMeter compares each look at one state of the node with those before.
+// workMeter measures progress by comparing samples taken in one node state.
 type workMeter struct {
-	since   time.Time // of that state
+	since   time.Time // when that state began
 	load    hang.Workload
-	base    int64         // its bytes at the first look
-	written int64         // of a chain snapshot
-	lag     time.Duration // of its head, when it last gained on the clock or fell behind
+	base    int64         // load.Bytes at the first sample
+	written int64         // bytes of the chain snapshot
+	lag     time.Duration // head lag when it last shrank or grew
 }
 
-// followWork looks at the node once a second.
+// followWork samples the node's progress once a second.
 func (n *Node) followWork(ctx context.Context) {
 	var m workMeter
 	for clock.Sleep(ctx, clock.NextTick(time.Second)) == nil {
@@ -67,8 +67,8 @@ func (n *Node) followWork(ctx context.Context) {
 	}
 }
 
-// process looks at a start or a stop. CPU time counts, since the supervisor ends a node that only spins. The text
-// is nodeos' own progress, if it has logged any in this state.
+// process measures a start or a stop. CPU time counts as progress, since the supervisor ends a node that only spins.
+// The text is nodeos' own progress, if it has logged any in this state.
 func (m *workMeter) process(pid int, took time.Duration, logged work) (text string, advanced bool) {
 	before := m.load
 	m.load = hang.WorkloadOf(pid)
@@ -98,7 +98,7 @@ func rebuildProgress(e node.Event) string {
 	return ""
 }
 
-// snapshot looks at the chain snapshot that nodeos is writing, whoever asked for it.
+// snapshot measures the chain snapshot that nodeos is writing, whoever requested it.
 func (m *workMeter) snapshot(dir string) (text string, advanced bool) {
 	before := m.written
 	m.written = 0
@@ -111,7 +111,7 @@ func (m *workMeter) snapshot(dir string) (text string, advanced bool) {
 	return meter.FormatSize(m.written) + " of a chain snapshot written", m.written > before
 }
 
-// head looks at a node that is behind the clock.
+// head measures a node that is catching up.
 func (m *workMeter) head(lag time.Duration) (text string, advanced bool) {
 	if advanced = lag+minGain < m.lag; advanced || lag > m.lag {
 		m.lag = lag
@@ -119,5 +119,5 @@ func (m *workMeter) head(lag time.Duration) (text string, advanced bool) {
 	return fmt.Sprintf("catching up, %s behind", lag.Round(time.Second)), advanced
 }
 
-// Idle returns how long ago the node last advanced with a start, a stop, a chain snapshot or catching up.
+// Idle returns the time since the node last made progress in starting, stopping, writing a snapshot or catching up.
 func (n *Node) Idle() time.Duration { return n.now().Sub(n.work.Load().at) }
