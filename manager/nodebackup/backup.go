@@ -76,7 +76,7 @@ func (b *backups) prepare(ctx context.Context, t operations.BackupTask, report p
 		Dir: dir, Files: files, Meta: meta, Bases: t.Bases, Ahead: true, ReadBack: true,
 	}
 	err = b.repos.run(ctx, job, report, 0, 100, nil)
-	// nodeos began a new stride, or there is too little to store in advance.
+	// nodeos began a new stride, or there is too little to upload in advance.
 	if errors.Is(err, backup.ErrChanged) || errors.Is(err, backup.ErrSource) {
 		b.log.Info("not all could be stored ahead", logkey.Text, "some files could not be uploaded before the node's stop",
 			logkey.Reason, err)
@@ -93,7 +93,7 @@ func (b *backups) files(wanted func(node.DataFile) bool) (files []string, dir st
 		return nil, "", err
 	}
 	for _, f := range all {
-		// A state-dir may have other owners' files too.
+		// A state-dir may also contain unrelated files.
 		foreign := strings.HasPrefix(f.Name, "state/") && !node.IsStateFile(filepath.Base(f.Name)) &&
 			layout.State != node.DefaultLayout(layout.Data).State
 		if wanted(f) && !foreign {
@@ -104,7 +104,7 @@ func (b *backups) files(wanted func(node.DataFile) bool) (files []string, dir st
 	return files, dir, err
 }
 
-// meta describes the backup from the node's current state; the backup has this head or a later one.
+// meta describes the backup from the node's current state. The backup's head is this one or later.
 func (b *backups) meta(ctx context.Context, t operations.BackupTask) (backup.Meta, error) {
 	if err := b.node.Answers(ctx); err != nil {
 		return backup.Meta{}, err
@@ -178,7 +178,7 @@ func (b *backups) copyStopped(ctx context.Context, t operations.BackupTask, j *j
 		return fmt.Errorf("nothing was copied: %w", err)
 	}
 	view, _ := b.node.Monitor.View()
-	newer := view.Head.Num > j.Meta.Head && !view.Irreversible // the state of such a node is not at that block
+	newer := view.Head.Num > j.Meta.Head && !view.Irreversible // in irreversible mode the state lags the head
 	if view.ChainID == j.Meta.ChainID && newer && len(view.Head.ID) == len(j.Meta.HeadID) {
 		j.Meta.Head, j.Meta.HeadID, j.Meta.HeadTime = view.Head.Num, view.Head.ID, view.Head.Slot.UnixMilli()
 		j.Meta.LIB = min(max(j.Meta.LIB, view.LIB), j.Meta.Head)
@@ -208,7 +208,7 @@ func (b *backups) copyStopped(ctx context.Context, t operations.BackupTask, j *j
 	return b.save(j, "copied")
 }
 
-// write has the engine store the files of a folder. It may be repeated: files already stored are not read again.
+// write stores a folder's files in the repository. It may be repeated: files already stored are not read again.
 func (b *backups) write(
 	ctx context.Context, t operations.BackupTask, j *journal, dir string, report progressFunc, from, to int,
 ) error {
@@ -286,7 +286,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	ctx, cancel := b.whileNodeWorks(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotLate)
 	defer cancel()
 	s, err := b.node.Client.CreateSnapshot(ctx)
-	if errors.Is(err, node.ErrSnapshotExists) { // there is one of the head block: the chain is not advancing
+	if errors.Is(err, node.ErrSnapshotExists) { // the head block already has one: the chain is not advancing
 		s, err = b.snapshotOfHead(ctx, layout)
 	}
 	if err != nil {
@@ -294,7 +294,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 			err = hint.With(fmt.Errorf("%w in %s", errSnapshotLate, b.cfg().Backup.SnapshotTimeout),
 				"nodeos waits until the block is irreversible; check that the chain advances, or raise backup.snapshot_timeout")
 		}
-		// If nodeos still finishes it, it becomes a local one.
+		// If nodeos finishes it late, it becomes a local snapshot.
 		late := b.changeOrder(func(o *snapshotOrder) { o.Head, o.Existing, o.Scheduled = j.Meta.Head, existing, scheduled })
 		return errors.Join(fmt.Errorf("chain snapshot: %w", err), late)
 	}
@@ -312,7 +312,7 @@ func (b *backups) snapshot(ctx context.Context, t operations.BackupTask, report 
 	return nil
 }
 
-// haltedAfter is how long finality must have stood still for a new chain snapshot to be hopeless (fact 26).
+// haltedAfter is how long finality must be stalled before a new chain snapshot is considered impossible (fact 26).
 const haltedAfter = 30 * time.Second
 
 // snapshotOfHaltedChain returns the newest local snapshot if no new one could be finished.
@@ -324,7 +324,7 @@ func (b *backups) snapshotOfHaltedChain() (node.SnapshotFile, bool) {
 	return node.SnapshotFile{}, false
 }
 
-// reuseSnapshot makes a local snapshot the content of a backup.
+// reuseSnapshot uses a local snapshot for a backup.
 func (b *backups) reuseSnapshot(ctx context.Context, t operations.BackupTask, j *journal, f node.SnapshotFile) error {
 	block, err := b.node.Client.BlockInfo(ctx, f.Num)
 	if err != nil {
@@ -409,7 +409,7 @@ func (b *backups) store(ctx context.Context, t operations.BackupTask, report pro
 	if err != nil {
 		return fsm.Stored{}, err
 	}
-	job.Manifests[t.Backup] = j.Manifest // the catalogue gets the checksum of what was written, not of what is there now
+	job.Manifests[t.Backup] = j.Manifest // catalogue the checksum as written, not as it is now
 	var info backup.Info
 	if err := b.repos.run(ctx, job, report, 60, 95, func(l worker.Line) {
 		if l.Info != nil {
@@ -463,7 +463,7 @@ func (b *backups) dropSnapshot(j *journal) {
 }
 
 // start starts the node and returns once its HTTP API answers. If only the operation's ctx has ended, it still waits,
-// because the node is wanted. If the manager is shutting down, it only requests the start.
+// because the node must run. If the manager is shutting down, it only requests the start.
 func (b *backups) start(ctx context.Context) error {
 	if ctx.Err() == nil || errors.Is(context.Cause(ctx), context.Canceled) {
 		return b.node.StartNode(ctx)

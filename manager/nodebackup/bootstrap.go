@@ -23,8 +23,8 @@ import (
 	"roundtable/node"
 )
 
-// bootFolder is the folder in nodedata.StagingFolder for bootstrap data from an archive or a script; a backup's folder
-// also has its id as a suffix.
+// bootFolder is the subfolder of nodedata.StagingFolder for bootstrap data from an archive or a script. For a backup,
+// its id is appended.
 const bootFolder = "bootstrap"
 
 // The first and the longest delay between attempts to bootstrap.
@@ -33,7 +33,7 @@ const (
 	maxBootPause = 5 * time.Minute
 )
 
-// bootRecord is HOME/backup/bootstrap.json: the bootstrap sources that were applied and with which the node came up.
+// bootRecord is HOME/backup/bootstrap.json: the bootstrap sources that the node has successfully started from.
 type bootRecord struct {
 	Applied []string `json:"applied"`
 }
@@ -42,7 +42,7 @@ const bootRecordFile = "bootstrap.json"
 
 func (s *starter) bootPath() string { return s.paths.Journal(bootRecordFile) }
 
-// readJSON reads a file into v, which stays as it is if there is no such file.
+// readJSON reads a file into v. A missing file leaves v unchanged.
 func readJSON(path string, v any) error {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -92,7 +92,7 @@ func sourceLabel(b config.Bootstrap) string {
 	return ""
 }
 
-// bootLabel is the label under which a source is recorded; "" if the configuration does not tell.
+// bootLabel is the label under which a source is recorded; "" if the configuration does not determine it.
 func bootLabel(source startplan.Source, b config.Bootstrap) string {
 	switch source {
 	case startplan.Named:
@@ -115,7 +115,7 @@ func (s *starter) wantsBootstrap() bool {
 		return false
 	}
 	f := v.bootFacts()
-	if swap, unsettled := s.data.Unsettled(); unsettled { // the node has its source, and goes on with it
+	if swap, unsettled := s.data.Unsettled(); unsettled { // a source is already installed; continue with it
 		f.State, unreadable = startplan.Good, nil
 		f.Initial.New = f.Initial.New && (swap.Operation != 0 || swap.Backup != sourceLabel(v.bootstrap))
 	}
@@ -134,9 +134,9 @@ func (s *starter) wantsBootstrap() bool {
 	return false
 }
 
-// serveBootstraps performs the bootstrap that the node waits for, and later ones while the node is held back for lack
-// of a chain: [bootstrap] may be written meanwhile, or the repository may get its first chain snapshot. It also
-// starts over when the operator withdraws a snapshot that nodeos cannot load.
+// serveBootstraps performs the pending bootstrap, and later ones while the node is held for lack of a chain:
+// [bootstrap] may be added meanwhile, or the repository may get its first chain snapshot. It also starts over when the
+// operator withdraws a snapshot that nodeos cannot load.
 func (s *starter) serveBootstraps(ctx context.Context) {
 	// An earlier manager's node may still use the data that a bootstrap replaces.
 	if s.startBlocked() && errors.Is(s.node.Supervisor.Stop(ctx), node.ErrClosed) || ctx.Err() != nil {
@@ -160,13 +160,13 @@ func (s *starter) serveBootstraps(ctx context.Context) {
 		if b != tried || triedAt.IsZero() {
 			s.stopIfWithdrawn(ctx, b)
 		}
-		// Only the search for the latest snapshot can end without data, and is not repeated at once.
+		// Only bootstrap.latest can succeed without finding data, so only its retries are delayed.
 		due := !b.Latest || b != tried || s.now().Sub(triedAt) > maxBootPause
 		wanted = s.startBlocked() || heldForData(st) && due && s.wantsBootstrap()
 	}
 }
 
-// stopIfWithdrawn leaves the node to the next bootstrap if it keeps failing on a snapshot that b no longer names.
+// stopIfWithdrawn stops the node for a new bootstrap if it keeps failing on a snapshot that b no longer names.
 func (s *starter) stopIfWithdrawn(ctx context.Context, b config.Bootstrap) {
 	st := s.node.Supervisor.Status()
 	down := st.LastExit != nil && (st.State == node.StateBackoff || st.State == node.StateFailed)
@@ -178,19 +178,19 @@ func (s *starter) stopIfWithdrawn(ctx context.Context, b config.Bootstrap) {
 	if !unsettled || swap.Operation != 0 || swap.Rescue || swap.Up || swap.Backup == sourceLabel(b) {
 		return
 	}
-	// nodeos reports a truncated file like a wrong option.
+	// nodeos reports a truncated file the same way as a bad option.
 	truncated := errors.Is(snapshotfile.Verify(swap.Snapshot), snapshotfile.ErrIncomplete)
 	refused := truncated || st.LastExit.Cause == node.CauseBadSnapshot
-	// Any other failure, such as a lack of memory, may pass, so a node with nothing else keeps trying.
+	// Other failures, such as low memory, may be temporary, so a node with no alternative keeps trying.
 	hasAlternative := swap.Snapshot != "" && (swap.HadData || sourceLabel(b) != "")
 	if (refused || hasAlternative) && s.node.Supervisor.Stop(ctx) == nil {
 		s.blockStart("its initial data is not ready yet")
 	}
 }
 
-// bootstrap puts the first data in place and starts the node. It retries until that works, because the configuration
-// may be corrected or the network may recover. The node never starts with other data. It returns the settings of its
-// last attempt.
+// bootstrap installs the initial data and starts the node. It retries until that works, because the configuration may
+// be corrected or the network may recover. The node never starts with other data. It returns the settings of its last
+// attempt.
 func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 	reported, began := "", s.now()
 	pauses := backoff.Backoff{First: s.pause, Max: maxBootPause}
@@ -218,7 +218,7 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 			reported = text
 			s.alarm("bootstrap", fsm.CauseNodeNotStarted, "the node is not started: "+text)
 		}
-		for ; pause > 0 && s.cfg().Bootstrap == tried; pause -= s.pause { // a correction does not wait
+		for ; pause > 0 && s.cfg().Bootstrap == tried; pause -= s.pause { // a new config ends the pause
 			if clock.Sleep(ctx, min(pause, s.pause)) != nil {
 				return tried
 			}
@@ -226,14 +226,14 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 	}
 }
 
-// boot puts the chosen source in place, if it is one of [bootstrap].
+// boot installs the chosen source, if it comes from [bootstrap].
 func (s *starter) boot(ctx context.Context) error {
 	s.node.Changing.Lock()
 	defer s.node.Changing.Unlock()
 	if _, err := readBootRecord(s.bootPath()); err != nil {
 		return err
 	}
-	// The configuration names another source.
+	// The configuration now names a different source.
 	if swap, ok := s.data.Unsettled(); ok && swap.Operation == 0 && swap.Backup != sourceLabel(s.cfg().Bootstrap) {
 		end := s.data.PutBack
 		if swap.Up {
@@ -289,8 +289,8 @@ func (s *starter) bootFrom(ctx context.Context, v survey) error {
 	return nil
 }
 
-// betterThanFetched chooses again after a source was fetched only because it might be newer than the node's own
-// snapshots. It returns one of those if the source is older after all, or has failed.
+// betterThanFetched reconsiders a source that was fetched only because it might be newer than the node's own snapshots.
+// It returns one of those if the source is older after all, or failed.
 func (v survey) betterThanFetched(data initialData, failure error) (own startplan.Plan, better bool) {
 	f := v.bootFacts()
 	f.Initial.Made, f.Backup = time.Time{}, startplan.Backup{}

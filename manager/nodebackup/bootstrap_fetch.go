@@ -22,7 +22,7 @@ import (
 	"roundtable/node"
 )
 
-// initialData is a source of [bootstrap] that is ready to be put in place.
+// initialData is a [bootstrap] source that is ready to install.
 type initialData struct {
 	label             string
 	staging           string // the folder that it was fetched to, if any
@@ -75,8 +75,8 @@ func (s *starter) chain() (string, error) {
 	return state.Cluster.ChainID, nil
 }
 
-// bootBackup fetches a backup from the default repository. It waits for the cluster's state, which has the checksum of
-// its manifest; for a backup that is not in the catalogue, the repository is trusted.
+// bootBackup fetches a backup from the default repository. It waits for the cluster's state, which has the manifest's
+// checksum; for a backup that is not in the catalogue, the repository is trusted.
 func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (staging, file string, err error) {
 	chain, err := s.chain()
 	if err != nil {
@@ -100,8 +100,8 @@ func (s *starter) bootBackup(ctx context.Context, id string, snapshot bool) (sta
 	return staging, file, err
 }
 
-// hadBackup reports whether the catalogue has a finished backup of a repository, or had one until the next sweep: the
-// repository cannot be empty then.
+// hadBackup reports whether the catalogue lists a finished backup in a repository, including one awaiting the next
+// sweep. If so, the repository cannot be empty.
 func hadBackup(s *fsm.State, repository string) bool {
 	for _, b := range s.Backups {
 		if b.Repository == repository && (b.State == fsm.BackupDone || b.State == fsm.BackupDamaged || b.Of.Manifest != "") {
@@ -111,7 +111,7 @@ func hadBackup(s *fsm.State, repository string) bool {
 	return false
 }
 
-// repository returns the one that a node starts from: another cluster's, if there is one.
+// repository returns the repository to bootstrap from, preferring another cluster's.
 func (s *starter) repository() string {
 	b := s.cfg().Backup
 	for _, name := range b.RepositoryNames() {
@@ -123,7 +123,7 @@ func (s *starter) repository() string {
 }
 
 // latest finds the newest chain snapshot of the cluster's chain; "" if there is none. The catalogue decides. The
-// repository is listed only if the catalogue never had a backup of it, as in a new cluster.
+// repository is listed only if the catalogue has no backup from it, as in a new cluster.
 func (s *starter) latest(ctx context.Context) (string, error) {
 	l, _ := readLogs(s.paths) // a node without blocks may still have a history
 	chain, err := s.chain()
@@ -193,8 +193,7 @@ func (s *starter) script(ctx context.Context, script, staging string) (string, e
 	return dir, err
 }
 
-// chainRoot finds the folder with a chain in extracted data: the top folder, or one below it if each folder on the way
-// has a single subfolder.
+// chainRoot finds the chain data in an extracted tree, descending only through folders with a single subfolder.
 func chainRoot(staging string) (string, error) {
 	for dir := staging; ; {
 		c, err := node.Holds(dir)

@@ -11,15 +11,15 @@ import (
 	"roundtable/node"
 )
 
-// A source in [bootstrap] replaces only the state of a node that keeps a history. The node waits if it does not fit.
+// On a node that keeps a history, a [bootstrap] source replaces only the state. If it does not fit, the node waits.
 
-// bootMisfit refuses a source of the bootstrap.
+// bootMisfit returns the error for a bootstrap source that does not fit.
 func bootMisfit(l logs, label string) error {
 	return hint.With(&misfitError{"the " + label, l.History},
 		"name another source in [bootstrap], or none; to give the history up, move its folders away")
 }
 
-// checkBootBackup saves the download of a backup that the catalogue shows not to fit.
+// checkBootBackup avoids downloading a backup that, according to the catalogue, does not fit.
 func (s *starter) checkBootBackup(id string) error {
 	state, known := s.clusterState()
 	if !known {
@@ -32,8 +32,8 @@ func (s *starter) checkBootBackup(id string) error {
 	return nil
 }
 
-// install puts a source in place. A snapshot that fits replaces only the state of a node that keeps a history, or has
-// lost its state. Otherwise all data is replaced, because a sound node may be given a source to leave a wrong fork.
+// install installs a source. If the node keeps a history or has lost its state, a snapshot that fits replaces only the
+// state. Otherwise all data is replaced, because a healthy node may be given a source to get off a wrong fork.
 func (s *starter) install(source startplan.Source, data initialData) error {
 	v, _ := s.survey() // after an error, no snapshot fits
 	l, file := v.logs, describeSnapshot(data.snapshot)
@@ -56,8 +56,8 @@ func (s *starter) install(source startplan.Source, data initialData) error {
 	return s.data.Replace(0, data.label, data.staging, data.snapshot, data.genesis)
 }
 
-// takeBackBootstrap puts the former state back after nodeos has refused a snapshot with the logs, and leaves the
-// node to the next bootstrap. The caller holds s.mu.
+// takeBackBootstrap restores the previous state after nodeos has refused a snapshot with the existing logs. The node
+// then waits for the next bootstrap. The caller holds s.mu.
 func (s *starter) takeBackBootstrap(tx nodedata.Tx, swap nodedata.Swap, exit node.Exit) error {
 	s.log.Error("the node does not start from the snapshot and its logs", "from", swap.Backup, logkey.Reason, exit.String())
 	s.failedSnapshots.add(s.now(), []string{swap.Snapshot})
@@ -66,7 +66,7 @@ func (s *starter) takeBackBootstrap(tx nodedata.Tx, swap nodedata.Swap, exit nod
 	return tx.Revert()
 }
 
-// noteBootMisfit passes the result of an attempt to bootstrap on to the report of the history.
+// noteBootMisfit records a bootstrap attempt's result for the history report.
 func (s *starter) noteBootMisfit(err error) {
 	_, misfit := errors.AsType[*misfitError](err)
 	s.bootMisfit.Store(misfit)

@@ -71,7 +71,7 @@ func (b *backups) trial(ctx context.Context, t operations.BackupTask, report pro
 	return what, err
 }
 
-// runTrial is the part of a trial that takes space and memory.
+// runTrial is the part of a trial that uses disk space and memory.
 func (b *backups) runTrial(
 	ctx context.Context, t operations.BackupTask, info backup.Info, report progressFunc,
 ) (string, error) {
@@ -95,7 +95,7 @@ func (b *backups) runTrial(
 		return "", err
 	}
 	if snapshot != "" {
-		program.Args, _ = splitOneOffs(program.Args) // nodeos refuses a genesis beside it
+		program.Args, _ = splitOneOffs(program.Args) // nodeos refuses a genesis together with a snapshot
 	}
 	limit, size := b.cfg().Backup.TrialLimit.D(), nodedata.SizeOf(dir)
 	bounded, cancel := hang.WithTimeout(ctx, limit, context.DeadlineExceeded, func() time.Duration {
@@ -159,7 +159,7 @@ func (b *backups) sweep(
 			keep.Keep = append(keep.Keep, id)
 		case operations.FateDrop:
 			keep.Drop = append(keep.Drop, id)
-		case operations.FateUnknown: // it stays
+		case operations.FateUnknown: // left alone
 		}
 	}
 	job, err := b.repos.job(t.Repository, worker.DoSweep, "")

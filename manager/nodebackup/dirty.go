@@ -26,7 +26,7 @@ func (s *starter) recoverPolicy() node.Recover {
 
 // dirtyState is the last known state of a dirty database.
 type dirtyState struct {
-	reason  string    // nodeos' own text; "" if the database is not known to be dirty
+	reason  string    // nodeos' message; "" unless the database is known to be dirty
 	since   time.Time // time of the detection or of the last replay attempt
 	replays int       // attempts so far
 }
@@ -60,19 +60,19 @@ func (s *starter) dirtyReason() (reason string, restore bool) {
 		return "", false
 	}
 	c := s.cfg().Backup
-	if r := s.rejected(); r != nil && r.restored { // every further backup would meet the same block log
+	if r := s.rejected(); r != nil && r.restored { // any other backup would hit the same block log
 		return reason, false
 	}
 	return reason, c.AutoRestore != config.RestoreOff && len(c.Repositories) > 0
 }
 
-// awaitsRestore reports whether the node is stopped by stopForRestore.
+// awaitsRestore reports whether stopForRestore has stopped the node.
 func (s *starter) awaitsRestore() bool {
 	return s.restoreFirst.Load() && s.node.Supervisor.Status().State == node.StateStopped
 }
 
-// untilReplay is how long a node waits for a restore before it replays; negative: it does not wait. If the catalogue
-// has nothing to restore, it replays at once. During a restore it does not replay.
+// untilReplay returns how long the node waits for a restore before replaying, or a negative value if it is not waiting.
+// If the catalogue has nothing to restore, it replays at once. It never replays during a restore.
 func (s *starter) untilReplay() time.Duration {
 	if s.cfg().Backup.AutoRestore != config.RestoreFirst && !s.awaitsRestore() {
 		return -1
@@ -92,8 +92,8 @@ func (s *starter) untilReplay() time.Duration {
 	return max(0, backoff.Delay(restoreWait, longestReplayWait, d.replays)-s.now().Sub(d.since))
 }
 
-// restoreCheckInterval is the interval between checks whether a restore of this node is still running; no replay starts
-// before its end.
+// restoreCheckInterval is how often to check whether a restore of this node is still running. No replay starts until it
+// ends.
 const restoreCheckInterval = time.Minute
 
 // restoring reports whether a member's node is being restored.
@@ -136,8 +136,9 @@ func (s *starter) awaitCatalogue(state startplan.State) {
 	}
 }
 
-// stopForRestore keeps the node stopped for a restore that was chosen over a local source. If none comes, or it fails,
-// that source is used after all. Without one, it returns false: the node fails, and asks for the restore then.
+// stopForRestore keeps the node stopped for a restore that was chosen over a local source. If the restore fails or
+// never comes, the local source is used after all. Without a local source it returns false: the node fails, and then
+// requests the restore.
 func (s *starter) stopForRestore(f startplan.Facts) bool {
 	backup := f.Backup
 	f.Backup = startplan.Backup{}
@@ -150,11 +151,11 @@ func (s *starter) stopForRestore(f startplan.Facts) bool {
 	s.restoreFirst.Store(true)
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = s.node.Supervisor.Stop(ctx) // this does not wait, and the order stays in force
+	_ = s.node.Supervisor.Stop(ctx) // does not wait; the request stays in force
 	return true
 }
 
-// replay has nodeos replay its blocks if they are sufficient and no other operation uses the node.
+// replay makes nodeos replay its blocks if they are sufficient and no other operation is using the node.
 func (s *starter) replay() {
 	d := s.dirty.Load()
 	s.dirty.Store(&dirtyState{d.reason, s.now(), d.replays + 1}) // the next attempt follows later

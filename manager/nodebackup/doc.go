@@ -7,5 +7,5 @@
 //   - starter (starter.go) starts the node from the source that startplan.Choose picks, given a survey (survey.go).
 //   - nodedata.Mover is the only code that moves, replaces or deletes the node's data. The other two call it.
 //
-// The first two share the client of the repositories (repositories.go) and the checks of free space (space.go).
+// The first two share the repository client (repositories.go) and the free-space checks (space.go).
 package nodebackup

@@ -7,7 +7,7 @@ import (
 	"roundtable/internal/lib/backoff"
 )
 
-// A chain snapshot may have failed because of the host, so it gets another chance. One attempt can take most of an hour.
+// A failed chain snapshot is retried, since the host may have been at fault. One attempt can take most of an hour.
 const (
 	firstFileRetry   = time.Hour
 	longestFileRetry = 24 * time.Hour
@@ -46,7 +46,7 @@ func (f *failedFiles) any(now time.Time) bool {
 	return false
 }
 
-// modTime returns the zero time for a file that cannot be seen.
+// modTime returns the zero time if stat fails.
 func modTime(path string) time.Time {
 	info, err := os.Stat(path)
 	if err != nil {

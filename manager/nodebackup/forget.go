@@ -57,8 +57,8 @@ func (b *backups) forget(ctx context.Context, needed func(backup string) bool) e
 	return failed
 }
 
-// settleAbandoned ends an abandoned swap if that does not require stopping the node: the new data is kept if the node
-// is or was up with it; if the node is down, the former data returns. Otherwise it is left for the next call. A chain
+// settleAbandoned ends an abandoned swap if that does not require stopping the node. It keeps the new data if the node
+// has been up with it, and restores the former data if the node is down. Otherwise it waits for the next call. A chain
 // snapshot is settled only while the node runs: after a kill, the next start needs it again (launchArgs). The caller
 // holds Changing.
 func (b *backups) settleAbandoned(ctx context.Context, s nodedata.Swap) error {
@@ -67,7 +67,7 @@ func (b *backups) settleAbandoned(ctx context.Context, s nodedata.Swap) error {
 		s.State == nodedata.InPlace && st.State == node.StateRunning:
 		return b.data.Settle()
 	case !s.Up && (st.State == node.StateFailed || st.State == node.StateStopped):
-		err := b.settleOther(ctx, s) // the node is down: this only prevents a start meanwhile
+		err := b.settleOther(ctx, s) // the node is down; the stop only prevents a concurrent start
 		b.node.OrderStart()
 		return err
 	default:

@@ -13,7 +13,7 @@ import (
 // To reset a test net, an operator deletes the node's data and replaces its genesis. The node must not return to the
 // old chain's snapshots then.
 
-// genesisRecordFile in the journal has the SHA-256 of the genesis that the node last came up with.
+// genesisRecordFile stores the SHA-256 of the genesis that the node last started with.
 const genesisRecordFile = "genesis.sha256"
 
 // genesisSums returns the checksums of the configured and of the recorded genesis; "" if unknown.
@@ -30,7 +30,7 @@ func (v survey) genesisReplaced() bool {
 	return configured != "" && recorded != "" && configured != recorded
 }
 
-// noteGenesis records the genesis of a node that has come up. A replaced one counts only once nodeos was given it.
+// noteGenesis records the genesis of a node that has started. A new genesis counts only once it was passed to nodeos.
 func (s *starter) noteGenesis() {
 	v, _ := s.survey() // the logs do not matter
 	swap, _ := s.data.Unsettled()

@@ -19,8 +19,8 @@ import (
 	"roundtable/meter"
 )
 
-// unpacker gets the chain snapshot or archive that [bootstrap] names. The bootstrap calls it again and again, and a
-// download may take hours, so it remembers the last result.
+// unpacker fetches the chain snapshot or archive that [bootstrap] names. The bootstrap calls it repeatedly, and a
+// download may take hours, so it caches the last result.
 type unpacker struct {
 	paths nodedata.Paths
 	data  *nodedata.Mover
@@ -32,22 +32,22 @@ type unpacker struct {
 	last unpackResult
 }
 
-// unpackResult is what the attempts with one configuration have shown.
+// unpackResult is the outcome of the attempts with one configuration.
 type unpackResult struct {
 	from   config.Bootstrap
 	ready  string // path of the unpacked data
 	needed int64  // see transfer
 
-	defect   error // of the last complete download
+	defect   error // error in the last complete download
 	defects  int
 	defectAt time.Time
 }
 
-// defectPauses are the delays before a file with a defect is downloaded again, since its provider may have been
-// replacing it. After the last one it is given up.
+// defectPauses are the delays before a defective file is downloaded again, since its provider may have been replacing
+// it. After the last one, the download is abandoned.
 var defectPauses = []time.Duration{time.Minute, time.Hour}
 
-// downloadFolder, in nodedata.StagingFolder or in a restore's folder there, has the file from a URL.
+// downloadFolder holds a downloaded file, in nodedata.StagingFolder or in a restore's subfolder of it.
 const downloadFolder = "download"
 
 // redacted is the name of a file or URL without its secrets.
@@ -56,7 +56,7 @@ func redacted(name string) string { return source.Label(name) }
 // unpackFunc unpacks an open source, and returns the path of the result.
 type unpackFunc func(*transfer) (string, error)
 
-// unpackOnce returns what an earlier attempt has unpacked, or unpacks the source that a key of the configuration names.
+// unpackOnce unpacks the source that a configuration key names, unless an earlier attempt already did.
 func (u *unpacker) unpackOnce(
 	ctx context.Context, b config.Bootstrap, key, name, sha256 string, unpack unpackFunc,
 ) (string, error) {
@@ -80,7 +80,7 @@ func (u *unpacker) unpackOnce(
 	return u.last.ready, nil
 }
 
-// attempt gets a source once, and records the result.
+// attempt fetches a source once, and records the result.
 func (u *unpacker) attempt(ctx context.Context, name, sha256 string, unpack unpackFunc) error {
 	from, err := source.Parse(name, sha256)
 	if err != nil {
@@ -98,7 +98,7 @@ func (u *unpacker) attempt(ctx context.Context, name, sha256 string, unpack unpa
 	case err == nil:
 		u.last = unpackResult{from: u.last.from, ready: path}
 	case !downloaded, ctx.Err() != nil, errors.Is(err, errNoRoom), onDisk && sha256 != "":
-		return err // the next attempt costs little, or uses what this one has left
+		return err // a retry is cheap, or reuses this download
 	default:
 		u.last.defect, u.last.defectAt = err, u.now()
 		u.last.defects++
@@ -119,8 +119,8 @@ func (u *unpacker) progress(name string) func(done, size int64, text string) {
 	}
 }
 
-// chainSnapshot returns a chain snapshot as nodeos reads it: the file that bootstrap.snapshot names or, if that is on a
-// server, compressed or a .tar, its unpacked copy.
+// chainSnapshot returns a file that nodeos can load: bootstrap.snapshot itself, or an unpacked copy if that is remote,
+// compressed or a .tar.
 func (u *unpacker) chainSnapshot(ctx context.Context, b config.Bootstrap) (string, error) {
 	return u.unpackOnce(ctx, b, "bootstrap.snapshot", b.Snapshot, b.SnapshotSHA256(), func(t *transfer) (string, error) {
 		plain, err := t.openSnapshot()

@@ -23,10 +23,10 @@ import (
 	"roundtable/node"
 )
 
-// A restore of a given snapshot (fsm.Task.Given) differs from that of a backup in how it is fetched. Its errors and its
-// progress enter the raft log, so they never name the URL, not even in its masked form.
+// Restoring a given snapshot (fsm.Task.Given) differs from restoring a backup in how it is fetched. Its errors and
+// progress enter the raft log, so they never include the URL, even masked.
 
-// givenSource is the file or URL of a restore. It lies beside the restore's journal until that is removed.
+// givenSource is the file or URL of a restore. It is stored beside the restore's journal, and removed with it.
 type givenSource struct {
 	Name   string `json:"name"`
 	SHA256 string `json:"sha256,omitempty"`
@@ -36,7 +36,7 @@ func (b *backups) sourcePath(id string) string {
 	return b.paths.Journal(operationsFolder, id, "source")
 }
 
-// givenPath is the unpacked snapshot. It gets nodeos' kind of name only in keepGiven, once it has proved itself.
+// givenPath is the unpacked snapshot. keepGiven gives it a nodeos-style name only after it has loaded successfully.
 func (b *backups) givenPath(id string) string {
 	return b.paths.Data(nodedata.StagingFolder, id, "given.bin")
 }
@@ -78,7 +78,7 @@ func (g givenRestores) SaveLocal(o fsm.Operation) error {
 	return durable.Write(g.backups.paths.Journal(localRestoreFile), text)
 }
 
-// fetchGiven downloads or copies a given snapshot, and checks all that can be known before nodeos loads it.
+// fetchGiven downloads or copies a given snapshot, and checks what it can before nodeos loads it.
 func (b *backups) fetchGiven(
 	ctx context.Context, t operations.BackupTask, chain string, report progressFunc,
 ) (backup.Meta, error) {
@@ -103,7 +103,7 @@ func (b *backups) fetchGiven(
 		return backup.Meta{}, err
 	}
 	if f.Num == 0 {
-		f = describeSnapshot(source.Label(given.Name)) // its name may tell
+		f = describeSnapshot(source.Label(given.Name)) // try the file name
 	}
 	l, _ := readLogs(b.paths) // after an error, no snapshot fits
 	if t.KeepHistory && !l.fits(f) && !l.Survives(true, 0, f.Num) {
@@ -113,7 +113,7 @@ func (b *backups) fetchGiven(
 	return backup.Meta{Kind: fsm.CopiesSnapshot, ChainID: chain, Head: f.Num, HeadID: f.ID}, nil
 }
 
-// unpackGiven puts a source's chain snapshot at a path. Even a plain file is copied, since its owner may change it.
+// unpackGiven writes a source's chain snapshot to a path. Even a plain file is copied, since its owner may change it.
 func (b *backups) unpackGiven(ctx context.Context, given givenSource, to string, report progressFunc) error {
 	from, err := source.Parse(given.Name, given.SHA256)
 	if err != nil {
@@ -149,7 +149,7 @@ func transferProgress(report progressFunc) func(done, size int64, text string) {
 	}
 }
 
-// checkChain returns an error unless the started node is on a chain, which not every snapshot shows. "" allows any.
+// checkChain verifies the started node's chain id, which not every snapshot reveals. "" allows any chain.
 func (b *backups) checkChain(ctx context.Context, chain string) error {
 	for {
 		info, err := b.node.Client.Info(ctx)
@@ -164,7 +164,7 @@ func (b *backups) checkChain(ctx context.Context, chain string) error {
 	}
 }
 
-// keepGiven makes the snapshot of a successful restore a local one, from which the node recovers after a crash.
+// keepGiven keeps a successfully restored snapshot as a local one, for crash recovery.
 func (b *backups) keepGiven(ctx context.Context, j *journal) error {
 	if j.Meta.HeadID == "" {
 		return errors.New("its block is unknown")
@@ -181,7 +181,7 @@ func (b *backups) keepGiven(ctx context.Context, j *journal) error {
 	return err
 }
 
-// copyToLocal keeps a snapshot that is on another disk than the local ones, as the bootstrap keeps its own.
+// copyToLocal copies a snapshot from another disk to the bootstrap snapshot's path.
 func (b *backups) copyToLocal(ctx context.Context, path string) error {
 	if err := b.space.checkAvailable(b.paths.LocalFolder(), describeSnapshot(path).Size); err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// openSnapshot begins to read the source, unless its first bytes show that it holds no chain snapshot.
+// openSnapshot opens the source, unless its first bytes show that it is not a chain snapshot.
 func (t *transfer) openSnapshot() (snapshotfile.File, error) {
 	plain, err := snapshotfile.Decompress(t.in)
 	if err != nil || inflate.Format(plain.Head) != "" {
@@ -24,7 +24,8 @@ func (t *transfer) openSnapshot() (snapshotfile.File, error) {
 	}
 	err = snapshotfile.CheckFormat(plain.Head)
 	if err == nil && strings.HasSuffix(t.from.String(), ".br") && !bytes.HasPrefix(plain.Head, []byte(snapshotfile.Magic)) {
-		err = hint.New("it seems to be packed with brotli", "unpack it, and use the resulting file") // which has no magic
+		// Brotli has no magic number.
+		err = hint.New("it seems to be packed with brotli", "unpack it, and use the resulting file")
 	}
 	if err != nil {
 		plain.Close()
@@ -35,7 +36,7 @@ func (t *transfer) openSnapshot() (snapshotfile.File, error) {
 // isBare reports whether a source needs no unpacking.
 func isBare(plain snapshotfile.File) bool { return !plain.Packed && inflate.Format(plain.Head) == "" }
 
-// writeSnapshot unpacks the chain snapshot into a file in the folder of writeInto.
+// writeSnapshot unpacks the chain snapshot into a file in the folder passed to writeInto.
 func (t *transfer) writeSnapshot(ctx context.Context, plain snapshotfile.File, to *os.File) error {
 	err := plain.Unwrap(func(snapshot io.Reader) error {
 		if err := to.Truncate(0); err != nil { // a better entry of a .tar replaces an earlier one
@@ -49,7 +50,7 @@ func (t *transfer) writeSnapshot(ctx context.Context, plain snapshotfile.File, t
 	return checkComplete(to.Name())
 }
 
-// copySnapshot creates the file to from the source's chain snapshot. It must be on the disk of the download.
+// copySnapshot writes the source's chain snapshot to a new file, which must be on the same disk as the download.
 func (t *transfer) copySnapshot(ctx context.Context, to string) error {
 	plain, err := t.openSnapshot()
 	if err != nil {

@@ -16,16 +16,16 @@ const (
 	minFree         = 1 << 30   // bytes that stay free: nodeos and the raft log are on that disk too
 	spaceCheckBytes = 256 << 20 // bytes between two checks of the free space
 
-	unpacking = "unpacking" // in reports of progress
+	unpacking = "unpacking" // progress label
 )
 
-// transfer is one attempt to download, check and unpack a source, for [bootstrap] or for a restore. It stays within the
-// free space. When that runs short, it frees the part of a download that was already read.
+// transfer is one attempt to download, check and unpack a source, for [bootstrap] or for a restore. If disk space runs
+// short, it frees the part of the download that was already read.
 type transfer struct {
 	from    source.Source
 	options source.Options // without Room
 	space   diskSpace
-	needed  int64 // the least space that it needs, if this or an earlier attempt had too little
+	needed  int64 // minimum space required, once an attempt has run out
 
 	in   *source.File // nil until the source is open
 	dir  string       // see writeInto
@@ -84,7 +84,7 @@ func (t *transfer) take(bytes int64) error {
 		return err
 	}
 	if room < bytes {
-		t.needed = t.used + t.in.Size - at // unpacking does not shrink the rest
+		t.needed = t.used + t.in.Size - at // the rest unpacks to at least its size
 		return t.space.tooSmall(t.dir, t.needed, t.used-bytes+room)
 	}
 	t.left = min(room, spaceCheckBytes) - bytes

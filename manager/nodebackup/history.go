@@ -22,8 +22,8 @@ import (
 	"roundtable/node"
 )
 
-// Nothing automatic shortens the history that a node keeps (package nodehistory). Every path that rebuilds a state asks
-// startplan. If no snapshot fits, a node with a history waits, and its report says what it needs.
+// No automatic action shortens a node's history (package nodehistory). Every path that rebuilds a state asks startplan.
+// If no snapshot fits, a node with a history waits, and its report says what it needs.
 
 // logs are the node's logs as they are on disk.
 type logs struct {
@@ -32,7 +32,7 @@ type logs struct {
 	layout node.Layout
 }
 
-// readLogs looks at the node's logs. Even with an error it returns the history, which then fits no snapshot.
+// readLogs inspects the node's logs. Even on error it returns the history, which then fits no snapshot.
 func readLogs(paths nodedata.Paths) (logs, error) {
 	c, err := paths.Contents()
 	return logs{paths.History(), c, paths.Layout()}, err
@@ -58,7 +58,7 @@ func (l logs) fits(f node.SnapshotFile) bool {
 	return startplan.Fits(l.blockLog(), l.History, l.candidate(f))
 }
 
-// takes reports whether a backup can be restored without a loss of history.
+// takes reports whether a backup can be restored without losing history.
 func (l logs) takes(b fsm.Backup) bool {
 	return !l.Kept() || b.Copies == fsm.CopiesSnapshot && l.fits(node.SnapshotFile{Num: b.Of.Head, ID: b.Of.HeadID})
 }
@@ -73,7 +73,7 @@ func (e *misfitError) Error() string {
 	return fmt.Sprintf("%s does not continue the node's %s: %s", e.source, e.history.Kinds, e.history.Needs())
 }
 
-// describeSnapshot returns a chain snapshot with its block, if the file or its name tells.
+// describeSnapshot describes a chain snapshot, including its block if the content or the name reveals it.
 func describeSnapshot(path string) node.SnapshotFile {
 	f := node.SnapshotFile{Path: path}
 	if info, err := os.Stat(path); err == nil {
@@ -92,7 +92,7 @@ func describeSnapshot(path string) node.SnapshotFile {
 // snapshotName matches the name that nodeos gives a chain snapshot, with the id of its block.
 var snapshotName = regexp.MustCompile(`^snapshot-([0-9a-f]{64})\.bin$`)
 
-// givenSnapshots lists the files in a folder that an operator may have put there as chain snapshots, by any name.
+// givenSnapshots lists the files in a folder that may be operator-supplied chain snapshots, whatever their names.
 func givenSnapshots(dir string) (paths []string) {
 	entries, _ := os.ReadDir(dir) // it need not exist
 	for _, e := range entries {
@@ -103,9 +103,9 @@ func givenSnapshots(dir string) (paths []string) {
 	return paths
 }
 
-// rejection is a block log that nodeos has refused. It ends when somebody changes the log.
+// rejection records that nodeos refused a block log. It lapses when the log changes.
 type rejection struct {
-	log, index time.Time // when they were last modified
+	log, index time.Time // modification times
 	restored   bool      // a backup did not help either
 }
 
@@ -115,7 +115,7 @@ func rejectionOf(l node.Layout) rejection {
 	}
 }
 
-// rejected returns the rejection of the present block log, nil if there is none.
+// rejected returns the current block log's rejection, or nil.
 func (s *starter) rejected() *rejection {
 	r := s.rejection.Load()
 	if r == nil {
@@ -138,8 +138,8 @@ func (s *starter) noteRejection(exit node.Exit, swap nodedata.Swap) {
 	}
 }
 
-// forgetMendedLog gives the snapshots that failed with a block log another chance once it has been mended. The caller
-// holds s.mu.
+// forgetMendedLog allows failed snapshots to be retried once a rejected block log has been repaired. The caller holds
+// s.mu.
 func (s *starter) forgetMendedLog() {
 	if s.rejected() == nil && s.rejection.Swap(nil) != nil {
 		s.failedSnapshots = nil
@@ -154,8 +154,8 @@ func unlinkable(e node.Exit) bool {
 }
 
 const (
-	historyInterval = 10 * time.Second // between two looks at the logs of a node whose process does not change
-	retryTime       = 20 * time.Second // a waiting node is tried again and again; such a start has failed by then
+	historyInterval = 10 * time.Second // between checks of the logs while the process is unchanged
+	retryTime       = 20 * time.Second // a waiting node's repeated starts each fail within this time
 )
 
 // reportHistory keeps s.history and s.obstacle up to date until ctx ends.
@@ -180,8 +180,8 @@ func (s *starter) reportHistory(ctx context.Context) {
 	}
 }
 
-// unusedSnapshots says what is wrong with the files in the folder of a node that waits for a snapshot. folder is "" for
-// any other node.
+// unusedSnapshots explains why the snapshots in a waiting node's folder are unusable. folder is "" if the node is not
+// waiting.
 func (s *starter) unusedSnapshots(folder string) string {
 	if folder == "" {
 		return ""

@@ -22,8 +22,8 @@ type journal struct {
 	Backup     string `json:"backup"`
 	Repository string `json:"repository"`
 	Stage      stage  `json:"stage,omitempty"`
-	Hooked     bool   `json:"hooked,omitempty"` // the hook before the operation has run, so the one after it must run
-	Over       bool   `json:"over,omitempty"`   // the hook after the operation has run
+	Hooked     bool   `json:"hooked,omitempty"` // the pre-hook has run, so the post-hook must run
+	Over       bool   `json:"over,omitempty"`   // the post-hook has run
 
 	Meta   backup.Meta `json:"meta,omitzero"`
 	Volume string      `json:"volume,omitempty"` // token of a volume snapshot to release
@@ -34,23 +34,23 @@ type journal struct {
 	File   string      `json:"file,omitempty"`   // the chain snapshot nodeos created for it
 	Stored *fsm.Stored `json:"stored,omitempty"`
 
-	Writing  bool   `json:"writing,omitempty"`  // the engine may have written a manifest
-	Manifest string `json:"manifest,omitempty"` // its checksum, once it has
+	Writing  bool   `json:"writing,omitempty"`  // the worker may have written a manifest
+	Manifest string `json:"manifest,omitempty"` // the manifest's checksum, once written
 
-	Sizes map[string]int64 `json:"sizes,omitempty"` // of the Files in Image that keep growing: see backup.Source
+	Sizes map[string]int64 `json:"sizes,omitempty"` // of growing Files in Image; see backup.Source
 }
 
 // stage is a member's progress in an operation.
 type stage string
 
 const (
-	stageCopied    stage = "copied"  // the node's data is in the engine or in an image
+	stageCopied    stage = "copied"  // the node's data is in the repository or an image
 	stageSnapshot  stage = "shot"    // the chain snapshot exists
-	stageWritten   stage = "written" // the engine has stored everything
+	stageWritten   stage = "written" // everything is uploaded
 	stageCommitted stage = "committed"
 	stageFetched   stage = "fetched"  // the restored data is complete, next to the node's or in its place
 	stageKept      stage = "kept"     // the restored data is in place and is kept
-	stageReturned  stage = "returned" // the restore is rolled back, and the former data returns
+	stageReturned  stage = "returned" // the restore is being rolled back
 )
 
 const operationsFolder = "operations"

@@ -22,13 +22,13 @@ import (
 type mountRecord map[string]folderMount
 
 type folderMount struct {
-	Real  string `json:"real"`  // the folder without links
-	Mount string `json:"mount"` // where its file system was mounted
+	Real  string `json:"real"`  // the folder with symlinks resolved
+	Mount string `json:"mount"` // its mount point
 }
 
 func (s *starter) mountsPath() string { return s.paths.Journal("mounts.json") }
 
-// chainFolders returns the folders whose loss a start would make worse.
+// chainFolders returns the folders without which a start would do damage.
 func (s *starter) chainFolders() []string {
 	c := s.cfg().Node
 	dirs, _ := nodedirs.Load(c.ConfigDir, c.DataDir, c.Args) // nodeos does not start with an unreadable config.ini
@@ -37,7 +37,7 @@ func (s *starter) chainFolders() []string {
 	})
 }
 
-// missingMount names a file system that the node's data was on and that is gone, or returns "".
+// missingMount describes a file system that held the node's data and is no longer mounted, or returns "".
 func (s *starter) missingMount() string {
 	var record mountRecord
 	mounts, err := nodedirs.ReadMounts(nodedirs.OwnMountInfo)
@@ -47,7 +47,7 @@ func (s *starter) missingMount() string {
 	recordPath := nodedirs.Resolve(s.mountsPath())
 	for _, folder := range s.chainFolders() {
 		was, known := record[folder]
-		copied := nodedirs.Within(recordPath, was.Mount) // the record was on that file system, so the home has moved
+		copied := nodedirs.Within(recordPath, was.Mount) // the record is on that file system, so the home has moved
 		if known && !copied && was.fellBack(folder, mounts) {
 			return fmt.Sprintf("%s is not mounted; to go on without its data, delete %s", was.Mount, s.mountsPath())
 		}
@@ -55,7 +55,7 @@ func (s *starter) missingMount() string {
 	return ""
 }
 
-// fellBack reports whether a folder is empty, and on a file system that is mounted above its former one.
+// fellBack reports whether a folder is empty, and now belongs to a parent of its former mount point.
 func (was folderMount) fellBack(folder string, mounts nodedirs.Mounts) bool {
 	if _, err := os.Stat(folder); err == nil && nodedirs.Resolve(folder) != was.Real {
 		return false // a link was changed

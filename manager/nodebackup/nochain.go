@@ -24,7 +24,7 @@ const copyQuietTime = 3 * time.Second
 // mustWait reports whether a node cannot start until a restore, a bootstrap or an operator supplies its data.
 func (v survey) mustWait(plan startplan.Plan) bool {
 	switch plan.Source {
-	case startplan.Nothing: // nodeos can say what a log without an index lacks, or repair it
+	case startplan.Nothing: // nodeos can diagnose or repair a log without an index
 		return !v.logs.blocks.Unindexed
 	case startplan.Latest: // the repository may be empty
 		return !v.once.has(optSnapshot) && !v.once.has(optGenesis)
@@ -38,7 +38,8 @@ func heldForData(st node.Status) bool {
 	return st.State == node.StateBackoff && st.LastExit != nil && st.LastExit.Cause == node.CauseNoChain
 }
 
-// missingSource says what a node without a state has been waiting for since a time; "" if it can start.
+// missingSource returns what a node without a state is waiting for, or "" if it can start. since is when the wait
+// began.
 func (s *starter) missingSource(since time.Time) string {
 	v, err := s.survey()
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"roundtable/node"
 )
 
-// Some of nodeos' options are meant for one start, but node.args and run.toml apply to all. Each is passed on only
-// where it makes sense, and a replay only once.
+// Some nodeos options are meant for a single start, but node.args and run.toml apply to every start. These one-off
+// options are passed only where they make sense, and a replay only once.
 
 const (
 	optSnapshot   = "--snapshot"
@@ -27,7 +27,7 @@ const (
 	optNoHistory  = "--delete-state-history"
 )
 
-// The options for one start, by their names in package nodeargs.
+// The one-off options, by their names in package nodeargs.
 var (
 	oneOffSwitches = []string{
 		"replay-blockchain", "hard-replay-blockchain", "delete-state-history", "print-genesis-json", "print-build-info",
@@ -37,13 +37,13 @@ var (
 	}
 )
 
-// oneOff is such an option under its full name.
+// oneOff is a one-off option with its full name.
 type oneOff struct{ name, value string }
 
 type oneOffs []oneOff
 
-// splitOneOffs separates the options for one start from the other arguments. A switch with a value is left among the
-// others, for nodeos to refuse.
+// splitOneOffs separates the one-off options from the other arguments. A switch with a value stays with the others, so
+// that nodeos refuses it.
 func splitOneOffs(args []string) (plain []string, once oneOffs) {
 	matching, rest := nodeargs.Parse(args).Split(func(o nodeargs.Option) bool {
 		return o.Is(oneOffsWithValue...) || o.Is(oneOffSwitches...) && len(o.Values) == 0
@@ -81,17 +81,17 @@ func (all oneOffs) args() (args []string) {
 	return args
 }
 
-// replay is the part of the options that orders a replay.
+// replay returns the options that request a replay.
 func (all oneOffs) replay() oneOffs {
 	return slices.DeleteFunc(slices.Clone(all), func(o oneOff) bool {
 		return o.name != optReplay && o.name != optHardReplay && o.name != optTruncate
 	})
 }
 
-// situation is what decides whether an option for one start applies.
+// situation holds the facts that decide whether a one-off option applies.
 type situation struct {
 	data            node.Contents
-	replayed        bool // the replay that the options order was begun before
+	replayed        bool // the requested replay was already started once
 	snapshotMissing bool // the file is gone
 	genesisMissing  bool
 }
@@ -132,7 +132,7 @@ func (all oneOffs) obstacle(name string, s situation) string {
 	return ""
 }
 
-// rememberOneOffs remembers the options of the start that begins.
+// rememberOneOffs records the one-off options of the current start.
 func (s *starter) rememberOneOffs(all oneOffs) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -172,7 +172,7 @@ func (s *starter) applicable(all oneOffs, c node.Contents) (passed oneOffs, err 
 	return passed, nil
 }
 
-// forgetReplays lets the orders that the running node no longer has apply again when they come back.
+// forgetReplays forgets replay requests that the running node no longer has, so that they apply again if re-added.
 func (s *starter) forgetReplays() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -186,7 +186,7 @@ func (s *starter) forgetReplays() {
 	}
 }
 
-// replaysPath lists the replays that were ordered by arguments and begun.
+// replaysPath is the file that lists the requested replays that have started.
 func (s *starter) replaysPath() string { return s.paths.Journal("replays.json") }
 
 func (s *starter) readReplays() (done []string, err error) {

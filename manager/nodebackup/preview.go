@@ -21,10 +21,10 @@ import (
 type Origin struct {
 	Text    string   // such as "the chain snapshot FILE"
 	File    string   // the source, if it is a local file; *** if that is missing
-	Unseen  bool     // only the start will show whether the source has the data
+	Unseen  bool     // the source cannot be checked before the start
 	Genesis string   // the file, if the node begins a chain with it
-	Dirty   bool     // the state that is there was not closed cleanly
-	Args    []string // the node's arguments without the options for one start
+	Dirty   bool     // the existing state was not closed cleanly
+	Args    []string // the node's arguments without the one-off options
 	OneOffs []string // the names of those options
 }
 
@@ -41,7 +41,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 		return o, hint.With(err, "check the data folder and its permissions")
 	}
 	b := c.Bootstrap
-	v, _ := newSurvey(pathsOf(c), time.Now()) // it sees the folders of the last start, and s has those of the next
+	v, _ := newSurvey(pathsOf(c), time.Now()) // v has the last start's folders; s has the next start's
 	v.logs.blocks, v.logs.layout, v.once = data, s.Layout(), once
 	if _, err := readBootRecord(v.paths.Journal(bootRecordFile)); err != nil && (sourceLabel(b) != "" || data.Empty()) {
 		return o, err
@@ -85,9 +85,9 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	return o, err
 }
 
-// file sets a source that is a path or a URL, which the setting key names. check may be nil.
+// file sets the origin to the path or URL in the setting key. check may be nil.
 func (o *Origin) file(key, kind, name string, check func(*os.File) error) error {
-	if o.Unseen = source.IsURL(name) && key != "bootstrap.genesis"; o.Unseen { // which takes no URL
+	if o.Unseen = source.IsURL(name) && key != "bootstrap.genesis"; o.Unseen { // the genesis cannot be a URL
 		o.Text = kind + " " + urlmask.Mask(name)
 		return nil
 	}

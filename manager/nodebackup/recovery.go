@@ -16,11 +16,11 @@ import (
 	"roundtable/node"
 )
 
-// doctor and status ask beforehand what a node would start from after a crash.
+// doctor and status predict what a node would start from after a crash.
 
 const (
-	slowReplay     = 5 * time.Minute // doctor warns of a longer one
-	hopelessReplay = 24 * time.Hour  // for status, a longer one is no way back
+	slowReplay     = 5 * time.Minute // doctor warns of a longer replay
+	hopelessReplay = 24 * time.Hour  // status treats a longer replay as no recovery
 )
 
 // crashFacts describes the node as a crash would leave it. Only snapshots that are known to be complete count.
@@ -64,8 +64,8 @@ func (s *starter) forecast(st node.Status) {
 	}
 }
 
-// RecoveryObstacle says why the running node could not come back from a crash by itself. It is "" if the node could, or
-// does not run. It never blocks.
+// RecoveryObstacle returns why the running node could not recover from a crash by itself. It returns "" if it could, or
+// is not running. It never blocks.
 func (r *Runner) RecoveryObstacle() string { return r.starter.obstacle.Load() }
 
 // WouldRestore reports whether a node without a local source could be restored from a backup without losing history.
@@ -78,8 +78,8 @@ func pathsOf(c *config.Config) nodedata.Paths {
 	return nodedata.Paths{Config: func() *config.Config { return c }}
 }
 
-// PreviewRecovery says from what the node would rebuild its state after a crash. An error means that it could not do
-// so from this host's files, or only slowly. It writes nothing.
+// PreviewRecovery describes how the node would rebuild its state after a crash. An error means that it could not do so
+// from this host's files, or only slowly. It writes nothing.
 func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 	v, err := newSurvey(pathsOf(c), now)
 	if err != nil || v.logs.blocks.Empty() {
@@ -96,7 +96,7 @@ func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 		age := now.Sub(modTime(plan.Snapshot.Path))
 		text = fmt.Sprintf("after a crash the node loads %s, which is %s old, and %s",
 			plan.Snapshot.Path, age.Round(time.Second), describeCatchUp(plan, v.logs.blockLog()))
-		every := c.SnapshotInterval(time.Hour) // how long one takes is unknown here, so the longest interval applies
+		every := c.SnapshotInterval(time.Hour) // the write time is unknown here, so assume the longest interval
 		slow = every > 0 && age > 2*every || v.obstacle() != ""
 	case plan.Source == startplan.Replay:
 		text = fmt.Sprintf("there is no chain snapshot: after a crash the node replays all %d blocks", v.logs.blocks.Last)

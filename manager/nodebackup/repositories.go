@@ -79,12 +79,11 @@ func runWorker(ctx context.Context, j worker.Job, on func(worker.Line)) error {
 	return broken
 }
 
-// outage is how long a store may be unavailable before hours of transfer are abandoned, within the step's time limit.
-// It does not apply while a node is stopped.
+// outage is how long a store may be unavailable before a transfer, possibly hours long, is abandoned. The step's time
+// limit still applies. It is not used while a node is stopped.
 const outage = time.Hour
 
-// job builds a job for a repository from its configuration, with its secrets and what the cluster's catalogue knows of
-// the backups there.
+// job builds a job for a repository from its configuration, its secrets and the catalogue's manifest checksums.
 func (r *repositories) job(repository, do, id string) (worker.Job, error) {
 	b := r.cfg().Backup
 	conf, ok := b.Repositories[repository]
@@ -131,8 +130,8 @@ func (r *repositories) job(repository, do, id string) (worker.Job, error) {
 // the machine has.
 const workerTries = 3
 
-// run runs a job. report receives its progress, scaled to a range of percents. A worker that is killed, for example for
-// lack of memory, is restarted and resumes; but not once on has received a result, because it would receive it twice.
+// run runs a job. report receives its progress, scaled to the range from..to. A killed worker, for example one out of
+// memory, is restarted and resumes, unless on has already received a result, which it would then receive twice.
 func (r *repositories) run(
 	ctx context.Context, j worker.Job, report progressFunc, from, to int, on func(worker.Line),
 ) error {
@@ -178,7 +177,7 @@ func (r *repositories) run(
 	return nil
 }
 
-// The hint for an operator if a repository is missing: no new one is ever created in its place.
+// lostHint is the hint for a missing repository, which is never recreated automatically.
 const lostHint = "this repository existed before: is its disk mounted, and is the URL the same on all members? " +
 	"If it is lost for good, remove its backups with `roundtable backup rm`; " +
 	"the next backup then creates a new repository"
@@ -211,7 +210,7 @@ func progressText(task string, p backup.Progress) string {
 	return text
 }
 
-// ready checks that a backup could be stored, before anything is done to the node for it.
+// ready checks that a backup could be stored, before the node is touched.
 func (r *repositories) ready(ctx context.Context, t operations.BackupTask, report progressFunc) error {
 	j, err := r.job(t.Repository, worker.DoReady, t.Backup)
 	if err != nil {
@@ -238,8 +237,8 @@ func (r *repositories) info(ctx context.Context, repository, id string) (info ba
 	return info, err
 }
 
-// list returns all backups in a repository, and those whose manifest cannot be used; with names only the ids of all. If
-// no backups are known, a missing repository counts as empty.
+// list returns a repository's backups and its unusable manifests. If names is set, it returns only ids. If no backups
+// are known, a missing repository counts as empty.
 func (r *repositories) list(
 	ctx context.Context, repository string, known, names bool, report progressFunc,
 ) (all []backup.Info, unreadable []*worker.Failure, err error) {
@@ -251,7 +250,7 @@ func (r *repositories) list(
 	err = r.run(ctx, j, report, 0, 50, func(l worker.Line) {
 		switch {
 		case l.Info != nil:
-			l.Info.Bases = nil // of no use here, and there may be hundreds of each
+			l.Info.Bases = nil // not needed here, and each backup may have hundreds
 			all = append(all, *l.Info)
 		case l.Damaged != nil:
 			r.log.Warn("a manifest in a repository cannot be read", "repository", repository, "backup", l.Damaged.Backup,
@@ -284,7 +283,7 @@ func unreadableText(unreadable []*worker.Failure) (text string) {
 	return text
 }
 
-// damaged marks damage in a backup for the controllers.
+// damaged wraps an error about a damaged backup in operations.ErrDamaged.
 func damaged(err error) error {
 	if d := (*backup.Damage)(nil); err != nil && errors.As(err, &d) {
 		return fmt.Errorf("%w: %w", operations.ErrDamaged, err)

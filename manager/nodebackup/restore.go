@@ -145,9 +145,9 @@ func (b *backups) replace(ctx context.Context, t operations.BackupTask, report p
 	return b.startSwapped(ctx, t, j, report)
 }
 
-// planReplace reports whether a restore replaces only the state of the stopped node, so that its logs stay in place.
-// snapshot is "" for a data backup. It refuses to shorten a history, unless an operator has been warned of that. The
-// warning for a snapshot within the logs is that they may be on another fork.
+// planReplace reports whether a restore replaces only the stopped node's state, leaving its logs in place. snapshot is
+// "" for a data backup. It refuses to shorten a history unless the operator was warned. For a snapshot within the logs'
+// range, the warning is that they may be on another fork.
 func (b *backups) planReplace(t operations.BackupTask, snapshot string, of backup.Meta) (stateOnly bool, err error) {
 	l, err := readLogs(b.paths)
 	head := node.SnapshotFile{Num: of.Head, ID: cmp.Or(t.Record.Of.HeadID, of.HeadID)}
@@ -238,14 +238,14 @@ func (b *backups) startSwapped(ctx context.Context, t operations.BackupTask, j *
 	return nil
 }
 
-// mayDropLog reports whether a restore may go on without the logs, after the node has failed to start with them. A
-// history is given up only by an operator, and only for being on another fork than the backup.
+// mayDropLog reports whether a restore may continue without the logs, after the node failed to start with them. Only a
+// manual restore may drop a history, and only if it is on a different fork than the backup.
 func (b *backups) mayDropLog(t operations.BackupTask) bool {
 	last := b.node.Supervisor.Status().LastExit
 	return !b.paths.History().Kept() || !t.Auto && last != nil && unlinkable(*last)
 }
 
-// startWithoutLog turns a swap of the state into one of all data, and starts the node.
+// startWithoutLog turns a state-only swap into a full swap, and starts the node.
 func (b *backups) startWithoutLog(ctx context.Context, s nodedata.Swap) error {
 	if err := b.stop(ctx); err != nil {
 		return err
@@ -310,7 +310,7 @@ func (b *backups) rollBack(ctx context.Context, t operations.BackupTask, j *jour
 	return b.startOnFormer(ctx, t)
 }
 
-// startOnFormer puts the former data back, if an operation replaced it, and starts the node.
+// startOnFormer restores the former data, if this operation replaced it, and starts the node.
 func (b *backups) startOnFormer(ctx context.Context, t operations.BackupTask) error {
 	if s, ok := b.data.Unsettled(); ok && s.Operation == t.Operation {
 		if err := b.stop(ctx); err != nil {
@@ -323,8 +323,8 @@ func (b *backups) startOnFormer(ctx context.Context, t operations.BackupTask) er
 	return b.start(ctx)
 }
 
-// settleOther ends an abandoned swap: the new data is kept if the node was up with it, unless the node has cleared it
-// away to start over from its chain snapshot (launchArgs). The caller holds Changing.
+// settleOther ends an abandoned swap. It keeps the new data if the node was up with it, unless that data was cleared to
+// start over from the chain snapshot (launchArgs). The caller holds Changing.
 func (b *backups) settleOther(ctx context.Context, s nodedata.Swap) error {
 	if s.Up && (s.Snapshot == "" || b.node.Supervisor.Status().State == node.StateRunning) {
 		return b.data.Settle()

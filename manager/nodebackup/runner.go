@@ -27,7 +27,7 @@ type Updater interface {
 	Config() *config.Config
 	State() (*fsm.State, bool)                     // the cluster's state, if known
 	Program(context.Context) (node.Program, error) // what the supervisor starts
-	Chosen() (node.Program, error)                 // the same for a trial, without side effects
+	Chosen() (node.Program, error)                 // likewise, but without side effects; for trials
 }
 
 // Runner performs this member's part of backup operations (operations.BackupRunner), and decides how its node starts.
@@ -61,13 +61,13 @@ func realSystem(now func() time.Time) system {
 	}
 }
 
-// alarmFunc raises an alarm about this member. cause is "" for one that does not last.
+// alarmFunc raises an alarm about this member. cause is "" for a transient one.
 type alarmFunc func(name string, cause fsm.Cause, text string)
 
 // progressFunc receives the progress of a step.
 type progressFunc func(percent int, text string)
 
-// Open is OpenRunner for a caller that needs no details of alarms.
+// Open is OpenRunner with a simpler alarm callback.
 func Open(
 	n *localnode.Node, u Updater, alarm func(name, subject, text string), now func() time.Time, log *slog.Logger,
 ) (*Runner, error) {
@@ -120,8 +120,8 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 	return &Runner{backups: b, starter: s, data: data}, nil
 }
 
-// Run follows the node's process until ctx ends: it records the data the node came up with, tracks a dirty database,
-// performs the bootstrap, keeps local chain snapshots and removes expired folders aside.
+// Run follows the node's process until ctx ends: it records the data the node started with, tracks a dirty database,
+// performs the bootstrap, keeps local chain snapshots and prunes expired set-aside folders.
 func (r *Runner) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
@@ -177,13 +177,13 @@ func (r *Runner) Replace(ctx context.Context, t operations.BackupTask, say func(
 	return r.backups.replace(ctx, t, say)
 }
 
-// Settle ends a Replace: it keeps the new data, or puts the former data back and restarts the node. The fetched data
+// Settle ends a Replace: it keeps the new data, or restores the former data and restarts the node. The fetched data
 // remains available until the operation has ended (Forget), because Replace may be called again.
 func (r *Runner) Settle(ctx context.Context, t operations.BackupTask, back bool) error {
 	return r.backups.settle(ctx, t, back)
 }
 
-// RestoreStore keeps the sources and records of restores from a file or URL.
+// RestoreStore returns the store for the sources and records of restores from a file or URL.
 func (r *Runner) RestoreStore() capability.RestoreStore { return givenRestores{r.backups, r.starter} }
 
 // Check reads all of a backup. With t.Trial it also restores it into a scratch folder and starts a nodeos on it. The
@@ -194,7 +194,7 @@ func (r *Runner) Check(
 	return r.backups.check(ctx, t, say)
 }
 
-// Sweep removes condemned backups and unreferenced data.
+// Sweep removes dropped backups and unreferenced data.
 func (r *Runner) Sweep(
 	ctx context.Context, t operations.BackupTask, fate func(id string) operations.Fate,
 	dropped func(ctx context.Context, id string) error, say func(percent int, text string),
@@ -210,7 +210,7 @@ func (r *Runner) Scan(
 	return r.backups.scan(ctx, t, found, say)
 }
 
-// Prove checks backups that the catalogue does not know, and replaces each in list by the description in its manifest.
+// Prove checks backups that are not in the catalogue, and updates each entry of list from its manifest.
 func (r *Runner) Prove(ctx context.Context, list []fsm.Backup, say func(percent int, text string)) ([]error, error) {
 	return r.backups.repos.prove(ctx, list, say)
 }
@@ -226,7 +226,7 @@ func (r *Runner) LocalSnapshots() capability.Snapshots { return r.backups.local.
 // WriteSnapshot returns once nodeos has written a chain snapshot. Run keeps it when its block is irreversible.
 func (r *Runner) WriteSnapshot(ctx context.Context) error { return r.backups.writeSnapshot(ctx) }
 
-// KeepForUpgrade makes a chain snapshot before the node changes its version, and keeps it for the way back.
+// KeepForUpgrade makes a chain snapshot before the node changes version, and keeps it for a rollback.
 func (r *Runner) KeepForUpgrade(
 	ctx context.Context, order operations.UpgradeSnapshot,
 ) (f node.SnapshotFile, err error) {
@@ -253,14 +253,14 @@ func (r *Runner) Rescue(exit node.Exit) (again bool, wait string) { return r.sta
 // Restorable reports whether the node can start from a local chain snapshot.
 func (r *Runner) Restorable() bool { return r.starter.restorable() }
 
-// Rewind restarts the node so that it executes its blocks again, the block first among them, but not more than limit.
-// It returns the first block of the replay once the start is ordered. After an error the node has its former state.
+// Rewind restarts the node to replay at most limit blocks, including block first. Once the start is requested, it
+// returns the replay's first block. On error the node keeps its former state.
 func (r *Runner) Rewind(ctx context.Context, first, limit uint32) (from uint32, err error) {
 	return r.starter.rewind(ctx, first, limit)
 }
 
-// KeepSnapshotsFor makes retention keep the newest local chain snapshot before each of some blocks, or the oldest
-// snapshot while they are not known. Call it before Run.
+// KeepSnapshotsFor makes retention keep the newest local chain snapshot before each listed block, or the oldest
+// snapshot while the list is unknown. Call it before Run.
 func (r *Runner) KeepSnapshotsFor(blocks func() (list []uint32, known bool)) {
 	r.data.KeepSnapshotsFor(blocks)
 }
@@ -271,15 +271,15 @@ func (r *Runner) ReclaimSnapshots(dir string) (removed string, err error) {
 	return r.data.ReclaimSnapshots(dir)
 }
 
-// ReclaimAside removes the node's former data on a folder's disk before its time, except what may exist nowhere else.
+// ReclaimAside prunes set-aside data on a folder's disk early, except what may exist nowhere else.
 func (r *Runner) ReclaimAside(dir string) (removed string, err error) {
 	return r.data.ReclaimAside(dir)
 }
 
-// History returns the result of the last look at the history that the node keeps. It never blocks.
+// History returns the latest report on the node's history. It never blocks.
 func (r *Runner) History() nodehistory.Report { return *r.starter.history.Load() }
 
-// Kept describes the former data that only an operator removes.
+// Kept describes set-aside data that only an operator may remove.
 type Kept struct {
 	Folders int
 	Bytes   int64
@@ -287,5 +287,5 @@ type Kept struct {
 	What    string // the most valuable thing in it
 }
 
-// Kept returns the result of the last check of the folders aside. It never blocks.
+// Kept returns the result of the last check of the set-aside folders. It never blocks.
 func (r *Runner) Kept() Kept { return Kept(r.data.Kept()) }

@@ -24,24 +24,24 @@ import (
 	"roundtable/node"
 )
 
-// Local chain snapshots: this member's node creates one per config.SnapshotInterval, and the last node.snapshot_keep
-// stay in Paths.LocalFolder. A node that did not start at block 1 recovers from them after a power loss (rescue.go).
-// nodeos processes no block while it writes one, so package operations decides when.
+// Local chain snapshots: the node creates one per config.SnapshotInterval, and the last node.snapshot_keep stay in
+// Paths.LocalFolder. A node that did not start at block 1 recovers from them after a power loss (rescue.go). nodeos
+// processes no blocks while writing one, so package operations decides when.
 
 const (
 	snapshotCheckInterval = 2 * time.Second
-	snapshotRate          = 50 << 20 // bytes of state per second that nodeos is assumed to write at best
-	// snapshotReach is how many blocks may pass between a look at the head and nodeos' start on a snapshot.
+	snapshotRate          = 50 << 20 // assumed best write speed of nodeos, in bytes of state per second
+	// snapshotReach is how many blocks may pass between reading the head and nodeos starting the snapshot.
 	snapshotReach = 2 * chain.WindowSlots
 )
 
-// snapshotOrder is HOME/backup/snapshot.json: the last request to nodeos. nodeos finishes a snapshot even if nobody
-// waits for it any more, and this tells that file from the operator's own.
+// snapshotOrder is HOME/backup/snapshot.json: the last snapshot request. nodeos finishes a snapshot even if nobody is
+// still waiting, and this record distinguishes that file from the operator's own.
 type snapshotOrder struct {
-	Head      uint32                 `json:"head"`     // at the request; 0 once its file is kept
-	Existing  []string               `json:"existing"` // the snapshots in nodeos' folder then
+	Head      uint32                 `json:"head"`     // head at the request; 0 once the file is kept
+	Existing  []string               `json:"existing"` // snapshots already in nodeos' folder
 	Scheduled []node.SnapshotRequest `json:"scheduled"`
-	Took      time.Duration          `json:"took"` // to write the last one
+	Took      time.Duration          `json:"took"` // time to write the last snapshot
 }
 
 func (o snapshotOrder) made(f node.SnapshotFile) bool {
@@ -69,7 +69,7 @@ func (b *backups) changeOrder(change func(*snapshotOrder)) error {
 // tendSnapshots keeps the snapshots that nodeos finishes, and publishes their state, until ctx ends.
 func (b *backups) tendSnapshots(ctx context.Context) {
 	for ctx.Err() == nil {
-		_ = b.collectSnapshot(ctx) // the state has the error
+		_ = b.collectSnapshot(ctx) // the published state reports the error
 		if err := b.space.rememberSize(); err != nil {
 			b.log.Debug("cannot record the size of the node's state", logkey.Err, err)
 		}
@@ -77,7 +77,7 @@ func (b *backups) tendSnapshots(ctx context.Context) {
 	}
 }
 
-// collectSnapshot keeps the ordered snapshot if nodeos has finished it, and publishes the state of the snapshots.
+// collectSnapshot keeps the requested snapshot if nodeos has finished it, and publishes the snapshots' state.
 func (b *backups) collectSnapshot(ctx context.Context) error {
 	b.collecting.Lock()
 	defer b.collecting.Unlock()
@@ -107,7 +107,7 @@ func (b *backups) collectSnapshot(ctx context.Context) error {
 	return err
 }
 
-// newestTime returns when the first of some snapshots was written; zero if that is unknown.
+// newestTime returns when the first snapshot in list was written; zero if unknown.
 func newestTime(list []node.SnapshotFile) time.Time {
 	if len(list) > 0 {
 		if info, err := os.Stat(list[0].Path); err == nil {
@@ -117,7 +117,7 @@ func newestTime(list []node.SnapshotFile) time.Time {
 	return time.Time{}
 }
 
-// unfinished reports whether nodeos may still finish a snapshot. It never removes one that it failed to write.
+// unfinished reports whether nodeos may still finish a snapshot. nodeos never removes one that it failed to write.
 func (b *backups) unfinished(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && (awaitsFinality(path) || time.Since(info.ModTime()) < b.cfg().Backup.SnapshotTimeout.D())
@@ -142,8 +142,8 @@ func (b *backups) keepOrdered(ctx context.Context, order snapshotOrder, f node.S
 	return b.dropSuperseded()
 }
 
-// keepAsLocal makes a backup's snapshot a local one too, unless none are wanted. It is the same file, and takes the
-// place of a routine snapshot, so the node need not stand still again.
+// keepAsLocal also keeps a backup's snapshot as a local one, unless those are disabled. The same file counts as a
+// routine snapshot, which saves the node another standstill.
 func (b *backups) keepAsLocal(ctx context.Context, s node.Snapshot) error {
 	if b.cfg().Node.SnapshotEvery == 0 {
 		return nil
@@ -194,15 +194,15 @@ func (b *backups) orderSnapshot(ctx context.Context) error {
 	})
 }
 
-// whileNodeWorks returns a context that ends with a cause when the node has not advanced for so long.
+// whileNodeWorks returns a context that ends with cause once the node has made no progress for limit.
 func (b *backups) whileNodeWorks(
 	ctx context.Context, limit config.Duration, cause error,
 ) (context.Context, context.CancelFunc) {
 	return hang.WithTimeout(ctx, limit.D(), cause, b.node.Idle)
 }
 
-// awaitOrdered waits until an earlier order is no longer open, so that two snapshots are never taken for each other.
-// The caller holds Shooting.
+// awaitOrdered waits until any earlier request is finished, so that two snapshots are never confused. The caller holds
+// Shooting.
 func (b *backups) awaitOrdered(ctx context.Context) error {
 	ctx, cancel := b.whileNodeWorks(ctx, b.cfg().Backup.SnapshotTimeout, errSnapshotLate)
 	defer cancel()
@@ -232,13 +232,14 @@ func (b *backups) makeSnapshot(ctx context.Context) error {
 		return err
 	}
 	_, err := b.node.Client.CreateSnapshot(ctx)
-	if err != nil && !errors.Is(err, node.ErrSnapshotExists) { // which means that the chain is not advancing
+	if err != nil && !errors.Is(err, node.ErrSnapshotExists) { // exists: the chain is not advancing
 		return fmt.Errorf("chain snapshot: %w", cmp.Or(context.Cause(ctx), err))
 	}
 	return b.collectSnapshot(ctx)
 }
 
-// writeSnapshot implements Runner.WriteSnapshot. The wait for finality takes minutes on Leap, and halts nothing.
+// writeSnapshot implements Runner.WriteSnapshot. It does not wait for finality, which takes minutes on Leap but does
+// not halt the node.
 func (b *backups) writeSnapshot(ctx context.Context) error {
 	writing, stop := context.WithCancel(ctx)
 	defer stop()
@@ -260,8 +261,8 @@ func (b *backups) writeSnapshot(ctx context.Context) error {
 	return errors.Join(b.changeOrder(func(o *snapshotOrder) { o.Took = took }), b.collectSnapshot(ctx))
 }
 
-// isScheduled reports whether a snapshot is also one that the operator scheduled in nodeos, which makes one file for
-// both: it is not ours to delete.
+// isScheduled reports whether the operator also scheduled this snapshot in nodeos. Both requests then share one file,
+// which we must not delete.
 func isScheduled(list []node.SnapshotRequest, s node.Snapshot) bool {
 	return slices.ContainsFunc(list, func(r node.SnapshotRequest) bool { return r.Wants(s.HeadNum) })
 }

@@ -11,8 +11,8 @@ import (
 	"roundtable/manager/nodebackup/internal/nodedata"
 )
 
-// makeRoomForSnapshot ensures that a snapshot leaves the node enough free space, if necessary by removing older ones,
-// but never the newest. They stay if that would not be enough, unless the node itself is short of space.
+// makeRoomForSnapshot ensures that a snapshot leaves the node enough free space, removing older ones if necessary, but
+// never the newest. If that would not be enough, it removes none, unless the node itself is short of space.
 func (b *backups) makeRoomForSnapshot() error {
 	for n := len(b.paths.LocalSnapshots()); ; n-- {
 		err := b.space.checkSnapshot(b.lastSnapshotSize())
@@ -24,16 +24,16 @@ func (b *backups) makeRoomForSnapshot() error {
 	}
 }
 
-// roomProblem returns why the next local snapshot will find no room, or "". It looks ahead, so that the operator has a
-// whole interval to act. The caller holds collecting.
+// roomProblem returns why the next local snapshot will not fit, or "". It looks ahead, so that the operator has a whole
+// interval to act. The caller holds collecting.
 func (b *backups) roomProblem(state capability.Snapshots) string {
 	var err error
 	switch {
 	case state.Every == 0 || state.Pending || state.Up.IsZero():
 	case b.now().Sub(state.Newest) >= state.Every:
-		err = b.makeRoomForSnapshot() // now, so that production does not move in vain
+		err = b.makeRoomForSnapshot() // now, to avoid a pointless handoff
 	case b.local.Load().Problem == "" && len(nodedata.Subfolders(b.paths.Journal(operationsFolder))) > 0:
-		// An operation gives its space back.
+		// The running operation will release its space.
 	default:
 		err = b.space.checkSnapshot(b.lastSnapshotSize())
 		if short, ok := errors.AsType[*shortage](err); ok && short.missing() <= b.data.SurplusBytes() {
@@ -47,14 +47,14 @@ func (b *backups) roomProblem(state capability.Snapshots) string {
 	return message
 }
 
-// lastSnapshotSize returns the size of the newest local snapshot or, without one, of the largest that is known: the
-// operator's, the bootstrap's, or a backup's. It is 0 if there is none.
+// lastSnapshotSize returns the size of the newest local snapshot, or else of the largest known one: the operator's, the
+// bootstrap's, or a backup's. It is 0 if there is none.
 func (b *backups) lastSnapshotSize() int64 {
 	size := b.space.ownSnapshot()
 	if size > 0 {
 		return size
 	}
-	c, _ := b.paths.Contents() // what cannot be listed is not known
+	c, _ := b.paths.Contents() // unreadable files are ignored
 	for _, f := range c.Snapshots {
 		size = max(size, f.Size)
 	}

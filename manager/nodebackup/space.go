@@ -28,8 +28,8 @@ import (
 	"roundtable/node"
 )
 
-// diskSpace is the one account of disk space and memory: it checks that work fits without taking what nodeos needs.
-// space_sizes.go knows how large states and snapshots are, and space_needs.go what each kind of work needs.
+// diskSpace does all accounting of disk space and memory: it checks that work fits without taking what nodeos needs.
+// space_sizes.go estimates states and snapshots, and space_needs.go lists each kind of work's needs.
 type diskSpace struct {
 	node   *localnode.Node
 	paths  nodedata.Paths
@@ -44,19 +44,19 @@ type need struct {
 	bytes     int64
 }
 
-// work is all that one task takes at the same time. Needs on one disk add up, and those on a tmpfs are memory too.
+// work is a task's peak resource use. Needs on one disk add up, and those on a tmpfs also count as memory.
 type work struct {
 	needs         []need
-	memory        int64  // besides files
-	optional      bool   // it also leaves a margin
-	mayUseSwap    bool   // and may displace the node's state from the page cache
+	memory        int64  // in addition to files
+	optional      bool   // must also leave a margin
+	mayUseSwap    bool   // may also evict the node's state from the page cache
 	ignoresMemory bool   // there is no running node to protect
-	advice        string // the hint of a refusal, if there is a better one than to make room
+	advice        string // overrides the default hint of a refusal
 }
 
 const (
-	// marginPart is the part of a disk that optional work leaves above nodeos' threshold. With less, the watchdog
-	// moves production. It also protects the raft log on a disk that nodeos does not use.
+	// marginPart is the divisor of a disk's size for the margin that optional work leaves above nodeos' threshold. With
+	// less, the watchdog moves production. It also protects the raft log on a disk that nodeos does not use.
 	marginPart = 100
 	maxBytes   = 1 << 60 // so that sums of sizes do not overflow
 	guardEvery = 250 * time.Millisecond
@@ -64,9 +64,9 @@ const (
 
 var errNoRoom = errors.New("not enough disk space")
 
-// shortage is a refusal with its figures. It matches errNoRoom.
+// shortage describes a lack of disk space or memory. It matches errNoRoom.
 type shortage struct {
-	need       // the sum; without a folder for memory
+	need       // the total; dir is "" for memory
 	free, keep int64
 }
 
@@ -125,7 +125,7 @@ func sumByDisk(needs []need) (sums []need) {
 
 func (d diskSpace) checkDisk(w work, n need) error {
 	free, err := d.free(n.dir)
-	if errors.Is(err, fsutil.ErrUnknownSpace) { // it never will be known, and nodeos has no threshold there either
+	if errors.Is(err, fsutil.ErrUnknownSpace) { // never measurable, so nodeos has no threshold there either
 		return nil
 	} else if err != nil {
 		return err
@@ -174,13 +174,13 @@ func inMemory(dir string) bool {
 	return err == nil && disk.Type == unix.TMPFS_MAGIC
 }
 
-// guarded checks the work and runs it. It ends the run as soon as nothing is left to spare, because a size may have
-// been underestimated, and others write to the same disks.
+// guarded checks the work and runs it. It cancels the run as soon as spare room runs out, because sizes may be
+// underestimated, and others write to the same disks.
 func (d diskSpace) guarded(ctx context.Context, w work, run func(context.Context) error) error {
 	if err := d.check(w); err != nil {
 		return err
 	}
-	w.needs, w.memory = slices.Clone(w.needs), min(w.memory, 1) // from now on it shows in the measurements
+	w.needs, w.memory = slices.Clone(w.needs), min(w.memory, 1) // from now on, usage shows in the measurements
 	for i := range w.needs {
 		w.needs[i].bytes = 0
 	}
@@ -206,7 +206,7 @@ func (d diskSpace) guarded(ctx context.Context, w work, run func(context.Context
 // reserve is how much must stay free on a folder's disk: the threshold below which nodeos stops, and the part of its
 // state that it has yet to write there.
 func (d diskSpace) reserve(dir string) int64 {
-	if d.node.Supervisor == nil || d.unknownThreshold() { // nothing runs, as in tests of files alone
+	if d.node.Supervisor == nil || d.unknownThreshold() { // no node, as in file-only tests
 		return 0
 	}
 	keep := int64(min(d.node.Supervisor.Reserved(dir), maxBytes))

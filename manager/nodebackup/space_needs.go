@@ -13,11 +13,11 @@ import (
 	"roundtable/node"
 )
 
-// What each kind of work asks of the account in space.go.
+// The requirements of each kind of work, for the checks in space.go.
 
-// checkStateFrom returns an error if the state that a snapshot of that many bytes builds would not fit even in place of
-// the node's present one, which may be missing. with is what the work has yet to write besides. A node that is down
-// has nothing to lose, so for it an estimate is only logged. stateShortageFor says whether the present state can stay.
+// checkStateFrom returns an error if the state built from a snapshot of this size would not fit even after replacing
+// the current one, if any. with lists other pending writes. A node that is down has nothing to lose, so a mere estimate
+// is only logged. stateShortageFor says whether the current state can stay.
 func (d diskSpace) checkStateFrom(snapshot int64, with ...need) error {
 	s := d.state()
 	bytes, measured := s.builtFrom(snapshot, d.ownSnapshot())
@@ -33,7 +33,7 @@ func (d diskSpace) checkStateFrom(snapshot int64, with ...need) error {
 	return nil
 }
 
-// checkNewState checks the room for a state that takes the place of the present one.
+// checkNewState checks the room for a state that replaces the current one.
 func (d diskSpace) checkNewState(s stateSize, bytes int64, with []need) error {
 	w := work{needs: with, mayUseSwap: true, ignoresMemory: !s.running}
 	present, what := s.file, "the new state"
@@ -52,8 +52,7 @@ func (d diskSpace) checkNewState(s stateSize, bytes int64, with []need) error {
 	return d.check(w)
 }
 
-// checkRestore checks the room for a backup in the folder staging, which may have a part of it already, and for the
-// state that a snapshot builds.
+// checkRestore checks the room for the rest of a backup in staging, and for the state that a snapshot builds.
 func (d diskSpace) checkRestore(info backup.Info, staging string) error {
 	rest := need{"the backup", staging, max(info.Disk-nodedata.SizeOf(staging), 0)}
 	if info.Meta.Kind == fsm.CopiesSnapshot {
@@ -81,8 +80,8 @@ func (d diskSpace) checkPlacement(staging string) error {
 	return d.checkNewState(d.state(), copied("state", l.State), logs)
 }
 
-// checkSecondState returns an error if the present state is in the way of the one that a snapshot of that many bytes
-// builds. With 0, the new one is as large as the present one.
+// checkSecondState returns an error if the state built from a snapshot of this size would not fit beside the current
+// one. With 0, it assumes the current state's size.
 func (d diskSpace) checkSecondState(snapshot int64) error {
 	if !nodedata.Exists(d.stateFile()) {
 		return nil
@@ -94,8 +93,8 @@ func (d diskSpace) checkSecondState(snapshot int64) error {
 // stateShortage returns why there is no room for a second state next to the one moved aside; "" if there is room.
 func (d diskSpace) stateShortage() string { return d.stateShortageFor(0) }
 
-// stateShortageFor is stateShortage for the state that a snapshot of that many bytes builds. Callers delete a state
-// because of it, so a disk that cannot be measured is no shortage.
+// stateShortageFor is stateShortage for the state built from a snapshot of this size. Callers delete a state based on
+// it, so an unmeasurable disk does not count as a shortage.
 func (d diskSpace) stateShortageFor(snapshot int64) string {
 	short, ok := errors.AsType[*shortage](d.checkSecondState(snapshot))
 	if !ok {
@@ -113,8 +112,8 @@ func (d diskSpace) checkStop() error {
 	return d.check(work{needs: []need{{"stopping the node", d.paths.Layout().State, 0}}})
 }
 
-// checkImage checks the room for the copies of an image. Clones need no space at first but may need all of it in the
-// end, because the node writes to its state while the image exists.
+// checkImage checks the room for an image's copied files. Clones need no space at first but may eventually need their
+// full size, because the node writes to its state while the image exists.
 func (d diskSpace) checkImage(copied int64) error {
 	return d.check(work{needs: []need{{"a local copy", d.paths.Data(), copied}}, optional: true, mayUseSwap: true})
 }
@@ -125,8 +124,8 @@ func (d diskSpace) checkSnapshot(last int64) error {
 	return d.check(work{needs: []need{snapshot}, optional: true, mayUseSwap: true})
 }
 
-// trialWork is the trial of a backup in a folder. Loading a snapshot touches the whole state in every mode, whereas the
-// state in a data backup is only opened.
+// trialWork returns the needs of a backup's trial in a folder. Loading a snapshot touches the whole state in every
+// mode, whereas the state in a data backup is only opened.
 func (d diskSpace) trialWork(info backup.Info, dir string) work {
 	w := work{
 		needs: []need{{"the backup", dir, info.Disk}}, optional: true,
@@ -135,15 +134,15 @@ func (d diskSpace) trialWork(info backup.Info, dir string) work {
 	if info.Meta.Kind == fsm.CopiesSnapshot {
 		state, _ := d.state().builtFrom(info.Disk, d.ownSnapshot())
 		w.needs = append(w.needs, need{"the trial's state", dir, state})
-		if !inMemory(dir) { // where it is counted already
+		if !inMemory(dir) { // on a tmpfs it is already counted
 			w.memory = state
 		}
 	}
 	return w
 }
 
-// trialMode is the mode of a trial node in a folder. It follows a node that spares its disk with mapped_private, which
-// nodeos refuses on a tmpfs. It is never heap or locked, which take memory for all of chain-state-db-size-mb.
+// trialMode returns a trial node's map mode. It uses mapped_private if the real node does so to spare its disk, except
+// on a tmpfs, where nodeos refuses it. It never uses heap or locked, which allocate all of chain-state-db-size-mb.
 func (d diskSpace) trialMode(dir string) mapMode {
 	if d.state().mode == modePrivate && !inMemory(dir) {
 		return modePrivate

@@ -30,8 +30,8 @@ const (
 
 // stateSize is what is known about the size of the node's state, in bytes.
 type stateSize struct {
-	reported int64 // by nodeos, now or when it last ran; 0: never
-	file     int64 // what the state's file takes on its disk
+	reported int64 // last reported by nodeos; 0: never
+	file     int64 // disk usage of the state's file
 	mode     mapMode
 	running  bool
 }
@@ -54,20 +54,20 @@ func (s stateSize) cached() int64 {
 	return s.bytes() - s.unwritten()
 }
 
-// builtFrom returns the size of the state that a snapshot builds, and whether that rests on a measurement. own is the
+// builtFrom returns the size of the state that a snapshot builds, and whether it is based on a measurement. own is the
 // size of the node's newest snapshot, or 0.
 func (s stateSize) builtFrom(snapshot, own int64) (bytes int64, measured bool) {
-	behind := own > 0 && snapshot > withGrowth(own) // the node's state may be from the chain's past
+	behind := own > 0 && snapshot > withGrowth(own) // the node's state may be much older
 	if s.reported == 0 || behind || s.bytes() < times(snapshot, leastStateRatio) {
 		return max(s.bytes(), times(snapshot, usualStateRatio)), false
 	}
 	return s.bytes(), s.bytes() <= times(snapshot, mostStateRatio)
 }
 
-// nextSnapshot returns the size of a snapshot of this state. last is that of an earlier one, or 0.
+// nextSnapshot estimates the size of a snapshot of this state. last is the size of an earlier one, or 0.
 func (s stateSize) nextSnapshot(last int64) int64 {
 	if last == 0 {
-		return s.bytes() / 2 // this chain's ratio is unknown, so about twice the usual
+		return s.bytes() / 2 // this chain's ratio is unknown, so assume about twice the usual size
 	}
 	return withGrowth(max(last, times(s.bytes(), 1/usualStateRatio)))
 }
@@ -76,7 +76,7 @@ func times(bytes int64, factor float64) int64 { return int64(min(float64(bytes)*
 
 func withGrowth(bytes int64) int64 { return bytes + bytes/10 }
 
-// stateSizeFile in the journal has the size that nodeos last reported, for the time when it is down.
+// stateSizeFile stores the last size that nodeos reported, for use while it is down.
 const stateSizeFile = "state-size.json"
 
 // state returns what is known about the node's state now.
@@ -96,7 +96,7 @@ func (d diskSpace) stateFile() string {
 	return filepath.Join(d.paths.Layout().State, "shared_memory.bin")
 }
 
-// setting returns the value that the node has for one of nodeos' options, or "".
+// setting returns the node's value for a nodeos option, or "".
 func (d diskSpace) setting(key string) string {
 	c := d.paths.Config().Node
 	text, _ := textlimit.ReadFile(filepath.Join(c.ConfigDir, "config.ini")) // missing before the first start
@@ -120,7 +120,7 @@ func (d diskSpace) rememberedSize() (bytes int64) {
 	return bytes
 }
 
-// rememberSize stores the size that nodeos reports, whenever it has changed by a hundredth.
+// rememberSize stores the size that nodeos reports, whenever it has changed by more than 1%.
 func (d diskSpace) rememberSize() error {
 	now, before := d.reportedSize(), d.rememberedSize()
 	if now == 0 || max(now-before, before-now) <= before/100 {

@@ -30,10 +30,10 @@ type survey struct {
 	failed    failedFiles // chain snapshots that nodeos could not load
 	cluster   *fsm.State  // nil: unknown
 	leap5     bool        // the node's program is known to be Leap 5
-	waited    bool        // for a restore, in vain
+	waited    bool        // has already waited in vain for a restore
 }
 
-// newSurvey looks at a node's logs and configuration. After an error, no snapshot fits a history.
+// newSurvey inspects a node's logs and configuration. After an error, no snapshot fits a history.
 func newSurvey(paths nodedata.Paths, now time.Time) (survey, error) {
 	l, err := readLogs(paths)
 	applied, _ := readBootRecord(paths.Journal(bootRecordFile)) // the bootstrap reports the error, and applies nothing
@@ -41,7 +41,7 @@ func newSurvey(paths nodedata.Paths, now time.Time) (survey, error) {
 	return survey{paths: paths, now: now, logs: l, bootstrap: paths.Config().Bootstrap, applied: applied, once: once}, err
 }
 
-// facts describes the node as if its state were in that condition.
+// facts describes the node, assuming the given condition of its state.
 func (v survey) facts(state startplan.State) startplan.Facts {
 	f := startplan.Facts{State: state, Log: v.logs.blockLog(), History: v.logs.History}
 	if state == startplan.Good {
@@ -49,7 +49,7 @@ func (v survey) facts(state startplan.State) startplan.Facts {
 	}
 	for _, file := range v.snapshots() {
 		snapshot := v.logs.candidate(file)
-		if file.Path != v.paths.BootSnapshot() { // whose date is only that of its download
+		if file.Path != v.paths.BootSnapshot() { // its mtime is only the download time
 			snapshot.Made, snapshot.Own = modTime(file.Path), strings.HasPrefix(file.Path, v.paths.LocalFolder()+"/")
 		}
 		f.Snapshots = append(f.Snapshots, snapshot)
@@ -66,7 +66,7 @@ func (v survey) facts(state startplan.State) startplan.Facts {
 	return f
 }
 
-// state is what the files tell about the node's state. Only nodeos can tell that it is damaged.
+// state infers the state's condition from the files. Only nodeos can detect damage.
 func (v survey) state() startplan.State {
 	if v.logs.blocks.Memory {
 		return startplan.Good
@@ -108,21 +108,21 @@ func (v survey) snapshots() (all []node.SnapshotFile) {
 		if listed || err != nil || !filepath.IsAbs(path) || !info.Mode().IsRegular() || !snapshotfile.Readable(path) {
 			continue
 		}
-		// A stray file that does not name its block is tried only by a node that has asked for one.
+		// A stray file with an unknown block is tried only if it is configured or the node keeps a history.
 		if f := describeSnapshot(path); f.Num != 0 || v.logs.Kept() || slices.Contains(configured, path) {
 			all = append(all, f)
 		}
 	}
 	return slices.DeleteFunc(all, func(f node.SnapshotFile) bool {
-		// nodeos reports an incomplete file with no known message, so no other snapshot would be tried.
+		// nodeos has no recognizable error for an incomplete file, so no other snapshot would be tried.
 		unreadable := errors.Is(snapshotfile.Verify(f.Path), snapshotfile.ErrIncomplete) ||
 			v.leap5 && snapshotfile.NeedsSpring(f.Path)
 		return unreadable || v.failed.has(v.now, f.Path) || v.ofOtherChain(f.Path, slices.Contains(configured, f.Path))
 	})
 }
 
-// ofOtherChain compares a snapshot with the cluster's chain. While that is unknown, the chain of the local snapshots
-// stands in for it, but does not overrule the configuration.
+// ofOtherChain compares a snapshot with the cluster's chain. While that is unknown, the local snapshots' chain is used
+// instead, but never against a configured snapshot.
 func (v survey) ofOtherChain(path string, configured bool) bool {
 	if v.cluster != nil && v.cluster.Cluster.ChainID != "" {
 		return snapshotfile.OfOtherChain(path, v.cluster.Cluster.ChainID)
@@ -179,7 +179,7 @@ func (v survey) candidate(b fsm.Backup) startplan.Backup {
 	return c
 }
 
-// restoreHasFailed reports whether an automatic restore of the node has failed lately.
+// restoreHasFailed reports whether an automatic restore of the node failed recently.
 func (v survey) restoreHasFailed() bool {
 	return slices.ContainsFunc(v.cluster.Remembered(), func(o fsm.Operation) bool {
 		own := o.Kind == fsm.KindRestore && o.Task != nil && o.Task.Auto && o.Task.Member == v.paths.Config().Manager.ID

@@ -12,9 +12,8 @@ import (
 	"roundtable/node"
 )
 
-// An older nodeos may be unable to read the state and the snapshots of a newer one. So the snapshot from before an
-// upgrade is linked into a folder named after the version that wrote it, where the retention of local snapshots does
-// not reach.
+// An older nodeos may be unable to read a newer one's state and snapshots. So the pre-upgrade snapshot is linked into a
+// folder named after the version that wrote it, which is exempt from the retention of local snapshots.
 
 // keepForUpgrade implements Runner.KeepForUpgrade.
 func (b *backups) keepForUpgrade(
@@ -28,12 +27,12 @@ func (b *backups) keepForUpgrade(
 	if err != nil {
 		return f, err
 	}
-	if order.Rebuild && snapshotfile.Verify(f.Path) != nil { // only a verified one may replace the present state
+	if order.Rebuild && snapshotfile.Verify(f.Path) != nil { // only a verified snapshot allows deleting the state
 		if err := b.space.checkSecondState(0); errors.Is(err, errNoRoom) {
 			return f, fmt.Errorf("the new version needs a second state: %w", err)
 		}
 	}
-	if filepath.Dir(f.Path) != b.paths.LocalFolder() { // only those expire
+	if filepath.Dir(f.Path) != b.paths.LocalFolder() { // only local snapshots expire
 		return f, nil
 	}
 	if f.Path, err = b.data.LinkForUpgrade(f.Path, order.From, order.To, !order.Existing); err != nil {

@@ -94,7 +94,7 @@ func (b *backups) release(ctx context.Context, j *journal) {
 	}
 }
 
-// orphaned reports whether an image without a driver is found for the first time.
+// orphaned records an image without a driver, and reports whether it is new.
 func (b *backups) orphaned(image string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
