@@ -16,16 +16,16 @@ import (
 	"roundtable/node"
 )
 
-// Chain data is deleted file by file, and only if it is known to be expendable. Everything else stays in a folder aside
-// and is reported by Kept until an operator removes it.
+// Chain data is deleted file by file, and only if it is known to be expendable. Everything else stays in a set-aside
+// folder and is reported by Kept until an operator removes it.
 
 var (
 	blockFile   = regexp.MustCompile(`^(blocks(-\d+-\d+)?)\.(log|index)$`)
 	historyFile = regexp.MustCompile(`_history(-\d+-\d+)?\.(log|index)$`)
 )
 
-// expendable reports whether nothing is lost with a file, or soon will be. reproducible means that what nodeos wrote in
-// its folder came from a backup and from peers just now.
+// expendable reports whether a file can be deleted without loss, now or soon. reproducible means that the folder's data
+// just came from a backup and from peers.
 func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 	folder, name := filepath.Split(f.rel)
 	for _, top := range []string{discardedFolder + "/", "blocks/", "state/"} {
@@ -59,7 +59,7 @@ func (m *Mover) expendable(f file, reproducible bool) (now, soon bool) {
 
 // prune deletes the expendable files below a folder, and then the empty folders.
 func (m *Mover) prune(dir string, reproducible bool) (err error) {
-	// All are judged first, since a log is judged with its index. The log goes before its index for the same reason.
+	// Judge all files first, since judging a log needs its index. For the same reason, delete a log before its index.
 	unneeded := slices.DeleteFunc(filesIn(dir), func(f file) bool {
 		now, _ := m.expendable(f, reproducible)
 		return !now
@@ -82,14 +82,13 @@ func removeEmpty(dir string) {
 	_ = os.Remove(dir)
 }
 
-// reproducible reports whether the new data of a name came from a source that still has it, or from peers since then.
-// Before the node was up that is not certain: an operator may have copied data in to help a start that keeps failing.
+// reproducible reports whether a name's new data can be obtained again, from its source or from peers. That is
+// uncertain until the node has been up: an operator may have copied data in to help a failing start.
 func (s *Swap) reproducible(name string) bool {
 	return s.Up || slices.Contains(s.New, name) && (s.Operation != 0 || s.State == Moving)
 }
 
-// clearAway empties the place of a name's new data: it deletes what is expendable and sets the rest aside. The caller
-// holds m.mu.
+// clearAway clears a name's new data: it deletes what is expendable and sets the rest aside. The caller holds m.mu.
 func (m *Mover) clearAway(name string) error {
 	s := m.swap
 	dir, entries, aside := m.paths.Data(), []string{name}, m.paths.Data(AsideFolder)
@@ -116,7 +115,7 @@ func (m *Mover) clearAway(name string) error {
 	return nil
 }
 
-// setAside moves entries of a folder to a new folder aside.
+// setAside moves entries of a folder to a new set-aside folder.
 func (m *Mover) setAside(dir string, entries []string, to string) error {
 	if len(entries) == 0 {
 		return nil
@@ -133,7 +132,7 @@ func (m *Mover) setAside(dir string, entries []string, to string) error {
 	return nil
 }
 
-// asideName returns an unused name for a folder aside: the time and a suffix.
+// asideName returns an unused name for a set-aside folder: the time and a suffix.
 func (m *Mover) asideName(suffix string) string {
 	stamp, folders := m.now().UTC().Format(asideTime), m.asides()
 	for n, name := 2, stamp+"-"+suffix; ; n, name = n+1, fmt.Sprintf("%s.%d-%s", stamp, n, suffix) {
@@ -143,7 +142,7 @@ func (m *Mover) asideName(suffix string) string {
 	}
 }
 
-// asides are all folders that may hold data moved aside.
+// asides returns all folders that may hold set-aside data.
 func (m *Mover) asides() []string {
 	l, all := m.paths.Layout(), []string{m.paths.Data(AsideFolder)}
 	for _, dir := range []string{
@@ -157,16 +156,15 @@ func (m *Mover) asides() []string {
 	return all
 }
 
-// settledAside returns since when a folder aside has been there; false if it is not Roundtable's, or if a swap may
-// still put it back.
+// settledAside returns when a folder was set aside; false if it is not Roundtable's, or if a swap may still restore it.
 func (m *Mover) settledAside(name string) (at time.Time, ok bool) {
 	at, err := time.Parse(asideTime, name[:min(len(asideTime), len(name))])
 	s, unsettled := m.Unsettled()
 	return at, err == nil && (!unsettled || filepath.Base(s.Aside) != name)
 }
 
-// droppable is settledAside for folders whose expendable files may be deleted. While another swap is unsettled none
-// may: the blocks that supersede theirs could be discarded again.
+// droppable is settledAside for folders whose expendable files may be deleted. None may be while another swap is
+// unsettled: the blocks that supersede theirs could still be discarded.
 func (m *Mover) droppable(dir string) (at time.Time, ok bool) {
 	name := filepath.Base(dir)
 	at, ok = m.settledAside(name)
@@ -175,7 +173,7 @@ func (m *Mover) droppable(dir string) (at time.Time, ok bool) {
 	return at, ok && safe && !m.hasUnfitLog(dir)
 }
 
-// Kept describes the former data that only an operator removes.
+// Kept describes set-aside data that only an operator may remove.
 type Kept struct {
 	Folders int
 	Bytes   int64
@@ -183,13 +181,13 @@ type Kept struct {
 	What    string // the most valuable thing in any of them
 }
 
-// Kept returns the result of the last check of the folders aside. It never blocks.
+// Kept returns the result of the last check of the set-aside folders. It never blocks.
 func (m *Mover) Kept() Kept { return *m.kept.Load() }
 
 // keptInterval is how soon the removal of kept data is noticed.
 const keptInterval = 5 * time.Second
 
-// PruneExpired prunes the expired folders aside, updates Kept, and returns the time until the next one expires; 0 means
+// PruneExpired prunes expired set-aside folders, updates Kept, and returns the time until the next one expires; 0 means
 // never.
 func (m *Mover) PruneExpired(ctx context.Context) (next time.Duration) {
 	var kept Kept
@@ -215,7 +213,7 @@ func (m *Mover) PruneExpired(ctx context.Context) (next time.Duration) {
 	return next
 }
 
-// drop prunes a folder aside and logs the result.
+// drop prunes a set-aside folder and logs the result.
 func (m *Mover) drop(dir string) {
 	before := len(filesIn(dir))
 	if err := m.prune(dir, false); err != nil {
@@ -226,8 +224,8 @@ func (m *Mover) drop(dir string) {
 	}
 }
 
-// irreplaceable lists the files of a folder aside that will not be deleted. While it is young, blocks that the node is
-// about to get again do not count.
+// irreplaceable lists the files in a set-aside folder that will not be deleted. If the folder is young, it omits blocks
+// that the node is about to receive again.
 func (m *Mover) irreplaceable(dir string, young bool) []file {
 	if m.hasUnfitLog(dir) {
 		return filesIn(dir)
@@ -272,7 +270,7 @@ func (k *Kept) add(dir string, files []file) {
 	}
 }
 
-// wakePruner makes Run check the folders aside now.
+// wakePruner makes Run check the set-aside folders now.
 func (m *Mover) wakePruner() {
 	select {
 	case m.wake <- struct{}{}:
@@ -280,10 +278,10 @@ func (m *Mover) wakePruner() {
 	}
 }
 
-// pruneInterval is the interval between checks while nothing is aside.
+// pruneInterval is the interval between checks while nothing is set aside.
 const pruneInterval = time.Hour
 
-// Run prunes the folders aside and the snapshots from before upgrades, and keeps Kept up to date, until ctx ends.
+// Run prunes set-aside folders and pre-upgrade snapshots, and keeps Kept up to date, until ctx ends.
 func (m *Mover) Run(ctx context.Context) {
 	var snapshotsChecked time.Time
 	for {
@@ -312,7 +310,7 @@ func (m *Mover) Run(ctx context.Context) {
 	}
 }
 
-// Suffixes of the folders aside.
+// Suffixes of set-aside folders.
 const (
 	SuffixDirty  = "dirty"  // a state that no nodeos can load: removed once the node is up without it
 	SuffixState  = "state"  // a state that another version may load

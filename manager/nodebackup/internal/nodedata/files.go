@@ -24,7 +24,7 @@ func within(path, folder string) bool { return path != folder && nodedirs.Within
 // file is anything but a folder. Links are not followed.
 type file struct {
 	path string
-	rel  string      // below the folder that was searched
+	rel  string      // relative to the searched folder
 	info fs.FileInfo // nil if it cannot be read
 }
 
@@ -66,7 +66,7 @@ func Allocated(info fs.FileInfo) int64 {
 	return info.Size()
 }
 
-// Fingerprint returns a text that changes when files below the folders are added or written.
+// Fingerprint returns a string that changes when files below the folders are added or written.
 func Fingerprint(dirs ...string) string {
 	var b strings.Builder
 	for _, dir := range dirs {

@@ -29,8 +29,8 @@ func (p Paths) Data(elements ...string) string {
 	return filepath.Join(append([]string{p.Config().Node.DataDir}, elements...)...)
 }
 
-// BootSnapshot is where a chain snapshot for the bootstrap is unpacked to. Like the operator's own file it stays for a
-// rescue, until the node has made one itself.
+// BootSnapshot is the path of the bootstrap's unpacked chain snapshot. Like the operator's own file, it is kept for
+// rescues until the node has made its own snapshot.
 func (p Paths) BootSnapshot() string { return filepath.Join(p.LocalFolder(), "bootstrap.bin") }
 
 // Layout is the location of the node's files according to the configuration of its last start.
@@ -49,8 +49,8 @@ func (p Paths) history() string {
 // History is the history that the node keeps now.
 func (p Paths) History() nodehistory.History { return node.HistoryOf(p.historySettings()) }
 
-// WritesHistory reports whether an empty node would keep a history again. allBlocks means that it would get the blocks
-// from the genesis on.
+// WritesHistory reports whether an empty node would keep a history again. allBlocks means that it would get all blocks
+// since the genesis.
 func (p Paths) WritesHistory(allBlocks bool) bool {
 	n := p.historySettings()
 	_, limited := p.blockLimit()
@@ -91,11 +91,11 @@ func (p Paths) LocalSnapshots() []node.SnapshotFile {
 	return c.Snapshots
 }
 
-// UpgradeFolder holds the chain snapshots from before upgrades. It is below the local snapshots, and so belongs to
-// their chain.
+// UpgradeFolder holds the pre-upgrade chain snapshots. It is inside LocalFolder, and so belongs to the same chain.
 func (p Paths) UpgradeFolder() string { return filepath.Join(p.LocalFolder(), "before-upgrade") }
 
-// mayBeRunning reports whether the home's link names a version. If the link cannot be read, any version may be running.
+// mayBeRunning reports whether the home's "current" link points to a version. If the link is unreadable, any version
+// may be running.
 func (p Paths) mayBeRunning(tag string) bool {
 	target, err := os.Readlink(filepath.Join(p.Config().Manager.Home, "current"))
 	return err != nil || filepath.Base(target) == tag

@@ -35,13 +35,13 @@ func (m *Mover) ReclaimSnapshots(dir string) (removed string, err error) {
 	return removed, err
 }
 
-// How long a snapshot from before an upgrade is kept: normally, and on a tight disk.
+// How long a pre-upgrade snapshot is kept: normally, and when disk space is low.
 const (
 	upgradeRetention = 30 * 24 * time.Hour
 	upgradeGrace     = 24 * time.Hour
 )
 
-// ExpireUpgradeSnapshots removes the old snapshots from before upgrades. The last one needs a replacement.
+// ExpireUpgradeSnapshots removes old pre-upgrade snapshots. The latest is kept until it has a replacement.
 func (m *Mover) ExpireUpgradeSnapshots() {
 	folders := m.paths.UpgradeFolders()
 	if len(folders) == 0 {
@@ -57,8 +57,8 @@ func (m *Mover) ExpireUpgradeSnapshots() {
 	}
 }
 
-// hasReplacement reports whether there is a newer local snapshot that the nodeos which wrote those in dir can read:
-// one in the same format, or in an older one.
+// hasReplacement reports whether there is a newer local snapshot that dir's nodeos version can read, meaning one in the
+// same or an older format.
 func (m *Mover) hasReplacement(dir string) bool {
 	local := m.paths.LocalSnapshots()
 	if len(local) == 0 || !modified(local[0].Path).After(modified(dir)) {
@@ -70,8 +70,8 @@ func (m *Mover) hasReplacement(dir string) bool {
 	})
 }
 
-// removeUpgradeSnapshots removes those of the folders that are older than age, and returns their size. After a
-// rollback, the running version has a folder too. That one needs a replacement, since the node may read no other.
+// removeUpgradeSnapshots removes the folders older than age, and returns their size. After a rollback, the running
+// version has a folder too. It is kept until it has a replacement, since the node may be unable to read any other.
 func (m *Mover) removeUpgradeSnapshots(folders []string, age time.Duration) (size int64, err error) {
 	for _, dir := range folders {
 		if at := modified(dir); at.IsZero() || m.now().Sub(at) < age {
@@ -103,7 +103,7 @@ func modified(path string) time.Time {
 	return info.ModTime()
 }
 
-// ReclaimAside removes the node's former data on a folder's disk before its time, except what may exist nowhere else.
+// ReclaimAside prunes set-aside data on a folder's disk early, except what may exist nowhere else.
 func (m *Mover) ReclaimAside(dir string) (removed string, err error) {
 	for _, folder := range m.asides() {
 		if !node.SameDisk(dir, folder) {

@@ -11,8 +11,8 @@ import (
 	"roundtable/node"
 )
 
-// A node that is configured to delete its old blocks would soon have deleted a log that was set aside. Such a log
-// expires once the node is past its end. A longer one, as from before that setting, may be an only copy.
+// A node that is configured to delete old blocks would soon have deleted a set-aside log anyway, so such a log expires
+// once the node is past its end. A longer log, such as one from before that setting, may be the only copy.
 
 // blockLimit returns how many blocks the node keeps at most; false if it keeps or archives them all.
 func (p Paths) blockLimit() (int64, bool) {
@@ -33,7 +33,7 @@ func (p Paths) blockLimit() (int64, bool) {
 // indexEntry is the size of a block's entry in the index of a block log.
 const indexEntry = 8
 
-// isShortLog reports whether the block log in a folder aside, with its strides, is one that the node would not keep.
+// isShortLog reports whether a set-aside block log, including its strides, is within the node's block limit.
 func (m *Mover) isShortLog(dir string) bool {
 	limit, limited := m.paths.blockLimit()
 	entries, err := os.ReadDir(dir)
@@ -56,14 +56,14 @@ func (m *Mover) isShortLog(dir string) bool {
 	return blocks <= limit && (!c.Unindexed || c.Pruned)
 }
 
-// blocksIn inspects the block log and the strides in a folder aside.
+// blocksIn inspects the block log and the strides in a set-aside folder.
 func blocksIn(dir string) (node.Contents, error) {
 	layout := node.DefaultLayout(dir)
 	layout.Blocks, layout.Retained = dir, dir
 	return layout.Holds()
 }
 
-// hasPassed reports whether the node's block log has reached the end of the one in a folder aside.
+// hasPassed reports whether the node's block log has reached the end of a set-aside one.
 func (m *Mover) hasPassed(dir string) bool {
 	former, err := blocksIn(dir)
 	if err != nil {
@@ -73,8 +73,8 @@ func (m *Mover) hasPassed(dir string) bool {
 	return err == nil && current.Last >= former.Last
 }
 
-// hasUnfitLog reports whether a folder aside has a block log that nodeos could not use, and that may be an only copy.
-// Nothing in such a folder expires, since a damaged log cannot be compared with the node's.
+// hasUnfitLog reports whether a set-aside folder has a block log that nodeos could not use, and that may be the only
+// copy. Nothing in such a folder expires, since a damaged log cannot be compared with the node's.
 func (m *Mover) hasUnfitLog(dir string) bool {
 	return strings.HasSuffix(dir, SuffixBlocks) && slices.ContainsFunc(filesIn(dir), func(f file) bool {
 		return blockFile.MatchString(filepath.Base(f.path)) && !m.isShortLog(filepath.Dir(f.path))

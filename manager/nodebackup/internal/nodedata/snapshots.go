@@ -15,8 +15,8 @@ import (
 	"roundtable/node"
 )
 
-// KeepSnapshotsFor makes retention keep the newest local chain snapshot before each of some blocks, or the oldest
-// snapshot while they are not known. Call it before Run.
+// KeepSnapshotsFor makes retention keep the newest local chain snapshot before each listed block, or the oldest
+// snapshot while the list is unknown. Call it before Run.
 func (m *Mover) KeepSnapshotsFor(blocks func() (list []uint32, known bool)) { m.readerNeeds = blocks }
 
 // surplusSnapshots returns the local chain snapshots that may be deleted if the newest keep are retained.
@@ -49,7 +49,7 @@ func (m *Mover) SurplusBytes() (bytes int64) {
 	return bytes
 }
 
-// NewestBefore returns the snapshot from which the shortest replay reaches a block. list has the newest first.
+// NewestBefore returns the newest snapshot before a block. list must be sorted newest first.
 func NewestBefore(list []node.SnapshotFile, block uint32) (node.SnapshotFile, bool) {
 	for _, f := range list {
 		if f.Num != 0 && f.Num < block {
@@ -86,7 +86,7 @@ func (m *Mover) DeleteSnapshot(path string) error {
 	return os.Remove(path)
 }
 
-// isSnapshotName reports whether a file is named as nodeos names its chain snapshots.
+// isSnapshotName reports whether a file has a nodeos-style snapshot name.
 func isSnapshotName(name string) bool {
 	return strings.HasPrefix(name, "snapshot-") && strings.HasSuffix(name, ".bin")
 }
@@ -109,8 +109,8 @@ func (m *Mover) ExpireSnapshots(keep int) {
 	}
 }
 
-// KeepSnapshot links a chain snapshot into the folder of the local ones, and sets those of another chain aside. It
-// fails if the snapshot is on another file system.
+// KeepSnapshot links a chain snapshot into the local folder, and sets aside any snapshots of another chain. It fails if
+// the snapshot is on another file system.
 func (m *Mover) KeepSnapshot(path, chainID string) error {
 	dir := m.paths.LocalFolder()
 	if known, err := os.ReadFile(filepath.Join(dir, chainFile)); err != nil || string(known) != chainID {
@@ -140,13 +140,13 @@ func (m *Mover) KeepSnapshot(path, chainID string) error {
 	return errors.Join(m.sync(to), m.sync(dir), m.sync(filepath.Dir(dir)))
 }
 
-// LinkForUpgrade links a snapshot into the folder of the version from and returns its new path. Once the link is on
-// disk, it removes what is no longer needed: that version's earlier snapshots if this one is fresh, and the snapshots
-// of versions beyond upgrade.keep. Those of the version to always stay.
+// LinkForUpgrade links a snapshot into the old version's folder and returns its new path. Once the link is on disk, it
+// removes that version's earlier snapshots if this one is fresh, and the snapshots of versions beyond upgrade.keep. The
+// new version's snapshots always stay.
 func (m *Mover) LinkForUpgrade(path, from, to string, fresh bool) (string, error) {
 	dir := filepath.Join(m.paths.UpgradeFolder(), from)
 	link := filepath.Join(dir, filepath.Base(path))
-	for _, needed := range []string{to, from} { // neither may expire during the switch, if it exists
+	for _, needed := range []string{to, from} { // neither folder may expire during the switch
 		_ = os.Chtimes(filepath.Join(m.paths.UpgradeFolder(), needed), time.Time{}, time.Now().Add(-time.Second))
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -159,7 +159,7 @@ func (m *Mover) LinkForUpgrade(path, from, to string, fresh bool) (string, error
 		return "", err
 	}
 	var stale []string
-	files, _ := os.ReadDir(dir) // what cannot be listed stays
+	files, _ := os.ReadDir(dir) // unlisted files stay
 	for _, f := range files {
 		if fresh && isSnapshotName(f.Name()) && f.Name() != filepath.Base(link) {
 			stale = append(stale, filepath.Join(dir, f.Name()))

@@ -14,7 +14,7 @@ import (
 func (tx Tx) DeleteState() error {
 	dir := tx.m.paths.Layout().State
 	tx.m.log.Warn("deleting the node's state to make room for a new one", "folder", dir)
-	err := errors.Join(os.Remove(filepath.Join(dir, stateFile)), tx.m.sync(dir)) // the others are small
+	err := errors.Join(os.Remove(filepath.Join(dir, stateFile)), tx.m.sync(dir)) // the other files are small
 	tx.m.step("delete the state")
 	return err
 }
@@ -25,8 +25,8 @@ func (m *Mover) forkDB() string {
 	return filepath.Join(m.paths.Layout().Blocks, "reversible", "fork_db.dat")
 }
 
-// SetForkDBAside moves the fork database to the former state of the unsettled swap, with which it would return. It
-// reports whether it has moved one. The reversible blocks then come from peers.
+// SetForkDBAside moves the fork database next to the unsettled swap's former state, so that a rollback restores both.
+// It reports whether it moved one. The reversible blocks then come from peers.
 func (tx Tx) SetForkDBAside() bool {
 	m := tx.m
 	if !Exists(m.forkDB()) || len(m.swap.Only) != 1 {

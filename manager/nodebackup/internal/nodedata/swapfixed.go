@@ -16,15 +16,15 @@ import (
 	"roundtable/node"
 )
 
-// A folder of the node's data may be a separate mount (a faster disk, a tmpfs) or a link to one, which no rename can
-// replace. The contents of such a fixed folder are then moved in two steps that the journal distinguishes:
+// A data folder may be a separate mount (a faster disk, a tmpfs) or a link to one, which no rename can replace. The
+// contents of such a fixed folder are moved in two steps that the journal distinguishes:
 //
-//   - until its name is in Swap.Emptied, everything in the folder is former data, and so is everything in its folder
-//     aside.
+//   - until its name is in Swap.Emptied, everything in the folder is former data, and so is everything in its
+//     set-aside folder.
 //   - from then on everything in the folder is new data, and all former data is aside.
 //
-// The folder aside is inside the folder itself, and so on the same file system. New data may come from another file
-// system: it is then copied, and the original stays until the swap is settled.
+// The set-aside folder is inside the fixed folder, and so on the same file system. New data from another file system is
+// copied, and the original stays until the swap is settled.
 
 // innerAsideFolder is the subfolder for former data in a fixed folder. nodeos and backups ignore it.
 const innerAsideFolder = ".aside"
@@ -45,7 +45,7 @@ func (m *Mover) locate(s *Swap) {
 	names := s.names()
 	if len(s.Only) == 0 && l.Retained != l.Blocks {
 		s.fixAt(retained, nodedirs.Resolve(l.Retained))
-		s.Spared = append(s.Spared, s.Fixed[retained]) // it may be inside the folder of the blocks
+		s.Spared = append(s.Spared, s.Fixed[retained]) // it may be inside the blocks folder
 	}
 	for _, name := range names {
 		dir := map[string]string{"blocks": l.Blocks, "state": l.State, "state-history": m.paths.history()}[name]
@@ -64,8 +64,8 @@ func (m *Mover) locate(s *Swap) {
 // blocks.
 func (s *Swap) bringsData() bool { return s.Staging != "" && s.Snapshot == "" }
 
-// contents lists the entries of a folder that the swap replaces. Without new data that is only the state itself in the
-// state's folder.
+// contents lists the entries of a folder that the swap replaces. In the state's folder, without new data, that is only
+// the state itself.
 func (s *Swap) contents(name, dir string) ([]string, error) {
 	list, err := contentsOf(dir)
 	onlyState := name == "state" && (!s.bringsData() || s.Shared)
@@ -127,7 +127,7 @@ func (m *Mover) emptyFixed(name string) error {
 	return m.writeSwap(&next, "emptied "+name)
 }
 
-// fillFixed moves the new contents of a fixed folder in.
+// fillFixed moves a fixed folder's new contents into place.
 func (m *Mover) fillFixed(name string) error {
 	dir, staging := m.swap.Fixed[name], filepath.Join(m.swap.Staging, name)
 	list, err := contentsOf(staging)
@@ -147,7 +147,7 @@ func (m *Mover) fillFixed(name string) error {
 	return nil
 }
 
-// restoreFixed puts the former contents of a fixed folder back, as part of moveBack. It may be repeated.
+// restoreFixed restores a fixed folder's former contents, as part of moveBack. It is idempotent.
 func (m *Mover) restoreFixed(name string) error {
 	s := m.swap
 	dir, aside := s.Fixed[name], s.asideOf(name)

@@ -30,9 +30,9 @@ func (tx Tx) Settle() error { return tx.m.settle() }
 // Reload reads the journal from disk again.
 func (tx Tx) Reload() error { return tx.m.readSwap() }
 
-// Rescue moves data that nodeos cannot use aside, so that the next start rebuilds it from a chain snapshot or, if
-// snapshot is "", from the blocks. only lists the entries of the data folder to move; nil means all. source describes
-// the new data for people, and suffix ends the name of the folder aside. The node is stopped.
+// Rescue sets aside data that nodeos cannot use, so that the next start rebuilds it from a chain snapshot or, if
+// snapshot is "", from the blocks. only lists the data folder's entries to move; nil means all. source is a readable
+// description of the new data, and suffix ends the set-aside folder's name. The node must be stopped.
 func (tx Tx) Rescue(source, snapshot string, only []string, suffix string) error {
 	return tx.m.exchange(Swap{Rescue: true, Backup: source, Snapshot: snapshot, Only: only}, suffix)
 }
@@ -44,8 +44,8 @@ func (tx Tx) SwitchSnapshot(snapshot string, tried []string) error {
 	return tx.m.writeSwap(&next, "another snapshot")
 }
 
-// Revert puts the former data of the unsettled swap back. Unlike Mover.PutBack it does not log that.
+// Revert restores the unsettled swap's former data. Unlike Mover.PutBack, it does not log.
 func (tx Tx) Revert() error { return tx.m.revert() }
 
-// StartOver clears away what a failed start left in the place of the unsettled swap's new data.
+// StartOver clears what a failed start left of the unsettled swap's new data.
 func (tx Tx) StartOver() error { return tx.m.startOver() }
