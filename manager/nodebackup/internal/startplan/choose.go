@@ -1,5 +1,5 @@
-// Package startplan chooses what a node starts from. Every start, every repair and every forecast of one calls Choose,
-// which has no I/O and no clock.
+// Package startplan chooses what a node starts from. Every start, repair and recovery forecast calls Choose, which has
+// no I/O and no clock.
 package startplan
 
 import (
@@ -43,7 +43,7 @@ type Plan struct {
 }
 
 // Choose returns what a node starts from: a source that an operator has just named, else its own state, else the newest
-// source that costs it no history.
+// source that preserves its history.
 func Choose(f Facts) Plan {
 	initial := Plan{Source: f.Initial.Source}
 	empty := f.State == Missing && f.Log.Empty()
@@ -78,7 +78,7 @@ func (f Facts) fromThisHost() Plan {
 	}
 	keepsLog := func(s Snapshot) bool { return !s.Tried && Fits(f.Log, f.History, s) }
 	best := usable[0]
-	// A log that ends before the node's own snapshot was cut short or replaced, perhaps to leave that snapshot's fork.
+	// A log that ends before the node's own snapshot was truncated or replaced, perhaps to leave that snapshot's fork.
 	overtaken := best.Own && f.Log.Last != 0 && best.Block > f.Log.Last
 	switch i := slices.IndexFunc(usable, keepsLog); {
 	case (best.Tried || overtaken) && i >= 0: // the log is blamed only after all have failed
@@ -106,7 +106,7 @@ func (f Facts) prefersBackupTo(local Plan) bool {
 	case local.Source == Replay && b.Preferred:
 		return true
 	case f.State == Missing && !b.Snapshot && local.Source == LocalSnapshot && !local.DropLog && !f.Log.Empty():
-		return false // a reboot is no reason to replace a sound block log
+		return false // a reboot is no reason to replace a good block log
 	case !local.DropLog && f.State != BadLog && !f.Log.Survives(b):
 		return f.Log.worthGivingUp(b, local.Snapshot.Block)
 	}
@@ -121,8 +121,8 @@ func (l Log) Survives(b Backup) bool {
 	return l.Last == 0 || b.First != 0 && b.First <= l.First
 }
 
-// worthGivingUp reports whether a backup that costs the log is better than a source at a block that keeps it. Data
-// comes before speed, so it must save hours, unless the peers may be unable to continue the log anyway.
+// worthGivingUp reports whether a backup that discards the log beats a log-preserving source at block keeping. Data
+// matters more than speed, so it must save hours, unless peers may be unable to continue the log anyway.
 func (l Log) worthGivingUp(b Backup, keeping uint32) bool {
 	return b.Block >= l.Last+peerlogs.Blocks/2 || timeSaved(b, keeping) > logMargin
 }
@@ -151,7 +151,7 @@ func (f Facts) prefersInitialTo(other Plan, made time.Time) bool {
 // Fits reports whether nodeos can rebuild its state from a snapshot while all logs stay in place. It needs the
 // snapshot's block, or the one after it, in the block log.
 func Fits(log Log, history nodehistory.History, s Snapshot) bool {
-	if s.Block == 0 { // nodeos refuses one beyond the block log, but would leave a gap in a history that ends earlier
+	if s.Block == 0 { // nodeos refuses a snapshot past the block log, but would leave a gap in a shorter history
 		return history.Allows(log.Last)
 	}
 	continues := log.Last == 0 || log.First <= s.Block+1 && s.Block <= log.Last
@@ -164,7 +164,7 @@ const (
 	downloadRate = 50 << 20              // bytes per second
 	// restoreMargin is how much sooner a backup must be ready: it needs a majority and a repository.
 	restoreMargin = 5 * time.Minute
-	// logMargin replaces it for a backup that costs the node its block log.
+	// logMargin replaces restoreMargin for a backup that discards the block log.
 	logMargin = 3 * time.Hour
 )
 

@@ -47,8 +47,8 @@ type Snapshot struct {
 	Path      string
 	Block     uint32 // 0: unknown
 	Made      time.Time
-	Own       bool // the node has made it, or run from it
-	OtherFork bool // the block log has another block of that number
+	Own       bool // the node made it, or has run from it
+	OtherFork bool // the block log has a different block at that number
 	Tried     bool // nodeos failed to start from it with the block log, which may be the log's fault
 }
 
@@ -60,15 +60,15 @@ type Backup struct {
 	Size      int64
 	Made      time.Time
 	Snapshot  bool // otherwise it has blocks and state
-	Preferred bool // to any replay: backup.auto_restore is "first"
-	Late      bool // the node has waited for its restore in vain
+	Preferred bool // over any replay: backup.auto_restore is "first"
+	Late      bool // the node has already waited in vain for its restore
 }
 
 // Initial is the source that the configuration names for a node without data.
 type Initial struct {
 	Source Source // Nothing, or one from Named to Arguments
-	New    bool   // the node has never come up with it
-	// Made is when its content is thought to have been made. It is zero for a genesis, and for other sources that
-	// cannot be newer than the node's own snapshots.
+	New    bool   // the node has never started successfully from it
+	// Made is the estimated date of its content. It is zero for a genesis, and for other sources that cannot be newer
+	// than the node's own snapshots.
 	Made time.Time
 }
