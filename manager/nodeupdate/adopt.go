@@ -25,9 +25,9 @@ func (u *Updater) inheritedTag() string {
 	return ""
 }
 
-// Adopt is Prepare for a node that is already running, and writes none of nodeos' files. A start may differ from that
-// node although the adopted configuration is the same: config.toml, run.toml or Roundtable itself may have changed. The
-// difference is then offered for a rollout. distrust says why the node must not sign until then; "" if it may.
+// Adopt is Prepare for a node that is already running, and writes none of nodeos' files. Even with the same adopted
+// configuration, a fresh start may differ from that node: config.toml, run.toml or Roundtable itself may have changed.
+// The difference is then offered for a rollout. distrust says why the node must not sign until then; "" if it may.
 func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 	defer u.checkDisk()
 	settings, err := u.settingsFor(ctx, k.Program)
@@ -40,7 +40,7 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 	ini, err1 := os.ReadFile(filepath.Join(dir, "config.ini"))
 	logging, err2 := os.ReadFile(filepath.Join(dir, "logging.json"))
 	if leap, err := node.BuildLeapLogging([]byte(u.adopted.Logging)); err == nil && err2 == nil {
-		settings.Leap5 = bytes.Equal(logging, leap) // the program on disk may be another one by now
+		settings.Leap5 = bytes.Equal(logging, leap) // the program on disk may have been replaced
 	}
 	b, err := u.permitted().build(settings, u.starting)
 	if isRelay(settings) {
@@ -54,7 +54,7 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 	u.Node.Provide(providedKeys(ini, func(_, provider string) bool { return provider == "KEOSD:unix://"+settings.Socket }))
 	u.Node.IgnoreStdout(settings.Leap5)
 	u.show(func(v *operations.UpdaterView) { v.Runs = cmp.Or(u.starting.Tag, u.configs.Started) })
-	u.observeStart(program{}) // the file may be another one by now
+	u.observeStart(program{}) // the file may have been replaced
 	switch {
 	case k.Moved:
 		return "it runs in other folders"
@@ -71,12 +71,14 @@ func (u *Updater) Adopt(ctx context.Context, k node.Kept) (distrust string) {
 	return ""
 }
 
-// allEnabled hides that an older manager passed on a disabled default logger. The gate's loggers were always enabled.
+// allEnabled ignores a disabled default logger, which older managers passed through. The gate's loggers were always
+// enabled.
 func allEnabled(logging []byte) []byte {
 	return bytes.ReplaceAll(logging, []byte(`"enabled": false`), []byte(`"enabled": true`))
 }
 
-// gateOptions are the options on which the gate and the control of production rely. Keys are judged by the schedule.
+// gateOptions are the options that the gate and production control rely on. Keys are checked against the schedule
+// instead.
 var gateOptions = []string{"producer-name", "keosd-provider-timeout", "http-server-address", "http-category-address"}
 
 // valuesOf returns the values of an option in a config.ini; none if the file is invalid.
@@ -90,7 +92,7 @@ func valuesOf(ini []byte, option string) (values []string) {
 	return values
 }
 
-// providedKeys returns the public keys of those signature providers in a config.ini that match.
+// providedKeys returns the public keys of the matching signature providers in a config.ini.
 func providedKeys(ini []byte, match func(key, provider string) bool) (keys []string) {
 	for _, value := range valuesOf(ini, "signature-provider") {
 		if key, provider, _ := strings.Cut(value, "="); match(key, provider) {
@@ -103,7 +105,7 @@ func providedKeys(ini []byte, match func(key, provider string) bool) (keys []str
 // asAnOlderManagerStarted returns the files that a relay runs with, if they differ from b only in the defaults of an
 // older manager: a limit on incoming peers, and debug lines. Neither is worth a restart.
 func asAnOlderManagerStarted(k node.Kept, b built, loggers string) built {
-	debug, _ := node.BuildLogging([]byte(loggers)) // building b has checked them
+	debug, _ := node.BuildLogging([]byte(loggers)) // already validated when b was built
 	for _, text := range [][]byte{b.Text, bytes.Replace(b.Text, []byte(noClientLimit), nil, 1)} {
 		if k.StartedWith(text, debug) {
 			b.Text, b.logging = text, debug

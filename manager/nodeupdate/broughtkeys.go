@@ -16,27 +16,27 @@ import (
 	"roundtable/node"
 )
 
-// A finalizer key that the operator brought may be that of a node outside the cluster, and only the chain can tell. So the
-// node runs without such a key until the chain shows that nobody votes with it, and is then restarted.
+// An operator-supplied finalizer key may belong to a node outside the cluster, and only the chain can tell. So the node
+// runs without such a key until the chain shows that nobody votes with it, and is then restarted.
 
 const (
-	chainTimeout = 2 * time.Second  // for a question to the local node
-	keyPatience  = 30 * time.Second // how long a withheld key may get no closer to its use before that is reported
+	chainTimeout = 2 * time.Second  // for a request to the local node
+	keyPatience  = 30 * time.Second // how long a key's check may stall before that is reported
 
 	attachRecord = "attached.json" // attach.RecordName
 )
 
 // broughtKeys is the state of that check. Updater.mu guards it.
 type broughtKeys struct {
-	written  []string // keys in the config.ini that this home's node had last
+	written  []string // keys in the node's last config.ini
 	offered  []string // keys in the configuration on disk
 	watches  map[string]*finalizerkey.Watch
 	advanced time.Time // when the check last made progress
 	problem  string    // why the node runs without a key, if an operator must know
 }
 
-// inheritKeys accepts the keys that the node had before it came under this check: under an earlier release, or before
-// attach, which stops the nodeos that had them. Nothing is running yet.
+// inheritKeys accepts the keys that the node had before this check applied: under an earlier release, or before attach,
+// which stops the nodeos that had them. Nothing is running yet.
 func (u *Updater) inheritKeys() {
 	c := u.Config()
 	if u.configs.Started != "" || u.configs.Worked != "" {
@@ -52,7 +52,8 @@ func (u *Updater) inheritKeys() {
 	u.brought.watches, u.brought.advanced = map[string]*finalizerkey.Watch{}, u.opened
 }
 
-// standing says whether the node may have a key. A sandbox makes its keys with its chain. The caller holds u.mu.
+// standing says whether the node may use a key. A sandbox generates its keys together with its chain. The caller holds
+// u.mu.
 func (u *Updater) standing(key string) finalizerkey.Standing {
 	s := finalizerkey.StandingOf(u.Config().Manager.Home, key)
 	if u.Config().Sandbox || s != finalizerkey.Taken && slices.Contains(u.brought.written, key) {
@@ -80,7 +81,7 @@ func (u *Updater) permitted() configuration {
 	return conf
 }
 
-// noteKeys records the keys in a new config.ini. One that has left is checked again if it returns. The caller holds u.mu.
+// noteKeys records the keys in a new config.ini. A removed key is checked again if it returns. The caller holds u.mu.
 func (u *Updater) noteKeys(keys []string) {
 	for _, key := range u.brought.written {
 		if !slices.Contains(keys, key) && u.standing(key) == finalizerkey.Own {
@@ -108,7 +109,7 @@ func (u *Updater) sampleVotes(ctx context.Context) (finalizerkey.Sample, error) 
 	return finalizerkey.ReadSample(ctx, u.Node.Client, v, chain.SlotAt(u.Now().UnixMilli()))
 }
 
-// lacking returns those of the keys that the node's config.ini does not have. The caller holds u.mu.
+// lacking returns the keys that are missing from the node's config.ini. The caller holds u.mu.
 func (u *Updater) lacking(keys []string) []string {
 	return slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(u.brought.written, key) })
 }
@@ -126,7 +127,7 @@ func (u *Updater) followBroughtKeys(ctx context.Context, s *fsm.State) {
 	if idle {
 		return
 	}
-	sample, err := u.sampleVotes(ctx) // after an error it is not current, which leaves all keys unknown
+	sample, err := u.sampleVotes(ctx) // on error the sample is not current, so all keys stay unknown
 
 	u.mu.Lock()
 	if v, _ := u.Node.Monitor.View(); !v.Running || v.Syncing { // other alerts cover these
@@ -172,7 +173,7 @@ func (u *Updater) observeKey(key string, sample finalizerkey.Sample) {
 	}
 }
 
-// withheldProblem says why the node lacks a key of its configuration, unless that is about to end. The caller holds u.mu.
+// withheldProblem says why the node lacks a configured key, unless that is about to be resolved. The caller holds u.mu.
 func (u *Updater) withheldProblem() string {
 	for _, key := range u.lacking(finalizerkey.Keys(u.adopted.Template)) {
 		text := fmt.Sprintf("runs without the finalizer key %s...", finalizerkey.Short(key))
@@ -194,7 +195,7 @@ func (u *Updater) withheldProblem() string {
 	return ""
 }
 
-// restartForBroughtKeys completes the start of a node that ran without a key.
+// restartForBroughtKeys restarts a node whose withheld key has become usable.
 func (u *Updater) restartForBroughtKeys(ctx context.Context, s *fsm.State) {
 	if !u.Node.Changing.TryLock() {
 		return
@@ -209,8 +210,8 @@ func (u *Updater) restartForBroughtKeys(ctx context.Context, s *fsm.State) {
 	}
 }
 
-// planKeyRestart reports whether that restart is due now. A node that produces or may vote is offered for a rollout instead,
-// which moves those duties first, unless there is no member to take them.
+// planKeyRestart reports whether that restart is due now. A node that produces or may vote is offered for a rollout
+// instead, which moves those duties first, unless no member could take them over.
 func (u *Updater) planKeyRestart(s *fsm.State) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -231,9 +232,8 @@ func (u *Updater) planKeyRestart(s *fsm.State) bool {
 	return false
 }
 
-// AllowFinalizer is ResetFinalizer. If no record of votes is lost, it frees the keys that the node runs without, for an
-// operator who knows that no other node has them. It refuses a key that is seen voting, or whose votes this node
-// would miss.
+// AllowFinalizer extends ResetFinalizer. If no vote record is lost, it releases the withheld keys, for an operator who
+// knows that no other node has them. It refuses a key that is seen voting, or whose votes this node could not see.
 func (u *Updater) AllowFinalizer() ([]string, error) {
 	if keys, err := u.ResetFinalizer(); err != nil || len(keys) > 0 {
 		return keys, err

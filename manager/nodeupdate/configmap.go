@@ -18,17 +18,19 @@ import (
 	"roundtable/textfile"
 )
 
-// A template in a ConfigMap of Kubernetes is followed through the API. What the API server said last counts while it is away. A copy of the last
-// valid text is in the home for the next start, which never waits for Kubernetes; only a node that never had a configuration does.
+// A template in a Kubernetes ConfigMap is watched through the API. While the API server is unreachable, its last answer
+// stays in effect. The last valid text is copied to the home, so a start never waits for Kubernetes unless the node has
+// never had a configuration.
 
-// mapped is what the API server says of the ConfigMap in node.config_map.
+// mapped is the last known state of the ConfigMap in node.config_map.
 type mapped struct {
-	file    string // the copy in the home: another one for another ConfigMap
-	text    []byte // nil: not read since the start of this process
-	problem string // why it cannot be read now; "" if it can
+	file    string // the copy in the home; each ConfigMap has its own
+	text    []byte // nil until this process has read it
+	problem string // why it cannot be read now, or ""
 }
 
-// template returns the operator's lines of config.ini, and the key of config.toml that names their source. The caller holds u.mu.
+// template returns the operator's config.ini lines, and the config.toml key that names their source. The caller holds
+// u.mu.
 func (u *Updater) template() (text, key string, err error) {
 	file, key := u.Config().Template()
 	if file == "" {
@@ -47,7 +49,7 @@ func (u *Updater) template() (text, key string, err error) {
 	return string(b), key, nil
 }
 
-// unreadError means that there is no text yet.
+// unreadError means that the ConfigMap has not been read yet.
 type unreadError struct {
 	of      kube.ConfigMap
 	problem string
@@ -60,7 +62,7 @@ func (e *unreadError) Error() string {
 	return fmt.Sprintf("%s cannot be read: %s", e.of, e.problem)
 }
 
-// keepMapped updates the copy of the ConfigMap's text, which is valid. The caller holds u.mu, or nothing is running yet.
+// keepMapped saves a copy of the ConfigMap's validated text. The caller holds u.mu, or nothing is running yet.
 func (u *Updater) keepMapped() error {
 	file, _ := u.Config().Template()
 	if u.mapped.text == nil || u.mapped.file != file {
@@ -101,10 +103,10 @@ func (u *Updater) FollowMap(ctx context.Context) {
 	}
 }
 
-// firstAnswer is how long a first start waits for the API server before it says that it waits.
+// firstAnswer is how long a first start waits for the API server before it reports that it is waiting.
 const firstAnswer = 5 * time.Second
 
-// awaitMap returns when a node that never had a configuration can say whether it has one now.
+// awaitMap waits for the API server's first answer if the node has never had a configuration.
 func (u *Updater) awaitMap(ctx context.Context) {
 	u.mu.Lock()
 	first := u.configs.Adopted == ""
@@ -119,7 +121,8 @@ func (u *Updater) awaitMap(ctx context.Context) {
 	}
 }
 
-// tellMapped takes what the API server says, and has run look at it at once: unlike a file, a ConfigMap is never seen half written.
+// tellMapped records an update from the API server, and makes Run check it at once: unlike a file, a ConfigMap is never
+// seen half written.
 func (u *Updater) tellMapped(m kube.ConfigMap, file string, text []byte, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -148,7 +151,7 @@ func (u *Updater) tellMapped(m kube.ConfigMap, file string, text []byte, err err
 	}
 }
 
-// sayMapped notifies the operator that the ConfigMap cannot be read any more, or that it can. The caller holds u.mu.
+// sayMapped notifies the operator that the ConfigMap has become unreadable, or readable again. The caller holds u.mu.
 func (u *Updater) sayMapped(m kube.ConfigMap, err error) {
 	u.unreadable.Store(false)
 	if err == nil {
@@ -157,7 +160,8 @@ func (u *Updater) sayMapped(m kube.ConfigMap, err error) {
 	}
 	u.Log.Warn("ConfigMap cannot be read", "of", m, logkey.Reason, err)
 	var known *kube.Error
-	if _, _, none := u.template(); none == nil && errors.As(err, &known) && known.Hint != "" { // somebody has to do something; checkDisk reports a missing text
+	// Alarm only if an operator must act. checkDisk reports a missing text.
+	if _, _, none := u.template(); none == nil && errors.As(err, &known) && known.Hint != "" {
 		u.unreadable.Store(true)
 		u.alarm("config", fsm.CauseConfigMapUnreadable, "node.config_map: the last known text counts: "+err.Error())
 	}

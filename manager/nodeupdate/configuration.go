@@ -26,20 +26,20 @@ import (
 	"roundtable/textfile"
 )
 
-// configuration is the part of a node's setup that an operator may change and that takes effect at the node's start. It does not include the
-// settings of a nodeos version (run.toml). It may contain BLS keys and secrets in the environment: it is never shown, and its hash does not
-// reveal them.
+// configuration is the part of a node's setup that an operator may change and that takes effect at the node's start. It
+// excludes the settings of a nodeos version (run.toml). It may contain BLS keys and secret environment variables, so it
+// is never shown; its hash does not reveal them.
 type configuration struct {
 	Path     string            `json:"path,omitempty"`     // node.path: nodeos for versions without a binary
 	Template string            `json:"template,omitempty"` // text of node.config_template or node.config_map, then of finalizerkey.File
-	Overlay  string            `json:"overlay,omitempty"`  // the cluster's overlay over the template
+	Overlay  string            `json:"overlay,omitempty"`  // the cluster's overlay, applied over the template
 	Logging  string            `json:"logging,omitempty"`  // text of the operator's logging.json
 	Args     []string          `json:"args,omitempty"`     // node.args
 	Env      map[string]string `json:"env,omitempty"`      // node.env
 	Peers    []string          `json:"peers,omitempty"`    // node.peers
-	Keys     []string          `json:"keys,omitempty"`     // public keys of a signer that is another process: Updater.provided
+	Keys     []string          `json:"keys,omitempty"`     // an external signer's public keys; see Updater.provided
 
-	// Revision rises when the node needs a restart for something that is not in here, such as node.p2p: see Updater.Adopt.
+	// Revision is incremented to force a restart for a change outside this struct, such as node.p2p: see Updater.Adopt.
 	Revision int `json:"revision,omitempty"`
 
 	from string // names the template's source in messages; "" is node.config_template
@@ -53,7 +53,8 @@ func (c configuration) hash() string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// settled returns the settings in lines of config.ini, sorted by key; the values of a key keep their order. Invalid lines stay unchanged.
+// settled normalizes config.ini lines by sorting them by key; a key's values keep their order. Invalid input is
+// returned unchanged.
 func settled(lines string) string {
 	all, err := node.ParseINI(lines)
 	if err != nil {
@@ -103,8 +104,8 @@ func (u *Updater) read(overlay string, former configuration, v version) (here co
 	return here, b, u.checkStateSize(b, former, v)
 }
 
-// ownLines returns all lines of config.ini that this host supplies: the template and the finalizer key file. from is the
-// key of config.toml that names the template.
+// ownLines returns all config.ini lines that this host supplies: the template and the finalizer key file. from is the
+// config.toml key that names the template.
 func (u *Updater) ownLines() (lines, from string, err error) {
 	if lines, from, err = u.template(); err == nil && u.Config().MaySign() {
 		lines, err = finalizerkey.AddTo(lines, u.Config().Manager.Home)
@@ -115,7 +116,7 @@ func (u *Updater) ownLines() (lines, from string, err error) {
 // loggingFile is the optional file with an operator's loggers.
 func loggingFile(c *config.Config) string { return filepath.Join(c.Manager.Home, "logging.json") }
 
-// built are the files nodeos reads at startup.
+// built holds the files that nodeos reads at startup.
 type built struct {
 	node.Built
 	logging    []byte
@@ -162,8 +163,8 @@ func (c configuration) build(settings node.Settings, v version) (built, error) {
 
 func isRelay(s node.Settings) bool { return s.DeepMind == nil && len(s.Producers) == 0 }
 
-// withRoomForProducers lifts nodeos' limit of 25 incoming peers, unless the operator has set one. After a restart the
-// places go to whoever dials first, and strangers would take those of the producers behind a relay.
+// withRoomForProducers lifts nodeos' limit of 25 incoming peers, unless the operator has set one. After a restart,
+// connections are first come, first served, and strangers would crowd out the producers behind a relay.
 func withRoomForProducers(lines string, args []string) string {
 	file, _ := nodeargs.ParseINI(lines) // node.Lay has written them
 	if _, set := nodeargs.Lookup(nodeargs.Merge(file, nodeargs.Parse(args)), "max-clients"); set {
@@ -193,7 +194,8 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// configs is the folder of a member's stored configurations, by hash, with the one its node runs. It is not safe for concurrent use.
+// configs is the folder of a member's stored configurations, by hash, and records which one the node runs. It is not
+// safe for concurrent use.
 type configs struct {
 	dir string
 	kept
@@ -210,10 +212,11 @@ type kept struct {
 
 	// From the last known state of the cluster:
 
-	Overlay  string            `json:"overlay,omitempty"`  // the cluster's overlay
-	Overlaid uint64            `json:"overlaid,omitempty"` // index of its log entry
-	Unproven bool              `json:"unproven,omitempty"` // not yet rolled out to all members
-	Others   map[string]string `json:"others,omitempty"`   // public finalizer keys of the other members' nodes with their owners; replaced as a whole
+	Overlay  string `json:"overlay,omitempty"`  // the cluster's overlay
+	Overlaid uint64 `json:"overlaid,omitempty"` // index of its log entry
+	Unproven bool   `json:"unproven,omitempty"` // not yet rolled out to all members
+	// Others maps the other members' public finalizer keys to their owners. It is replaced as a whole.
+	Others map[string]string `json:"others,omitempty"`
 }
 
 func (k kept) same(o kept) bool {
@@ -246,7 +249,7 @@ func openConfigs(dir string) (*configs, error) {
 	return c, nil
 }
 
-// note changes kept, first on disk.
+// note updates kept, writing it to disk first.
 func (c *configs) note(change func(*kept)) error {
 	next := c.kept
 	if change(&next); next.same(c.kept) {

@@ -7,8 +7,8 @@ import (
 	"roundtable/node"
 )
 
-// Dropped returns the entries of lists, such as actor-blacklist, that this member's node does not get because an overlay
-// replaces their list. It never blocks.
+// Dropped returns the list entries, such as those of actor-blacklist, that the node loses because an overlay replaces
+// their list. It never blocks.
 func (u *Updater) Dropped(overlay string) []string {
 	l := u.layers.Load()
 	if l == nil {
@@ -20,7 +20,7 @@ func (u *Updater) Dropped(overlay string) []string {
 // ownLayers are the parts of the running node's config.ini below and above the cluster's overlay.
 type ownLayers struct{ template, version string }
 
-// droppedLines returns the entries of lists that are lost when layers are merged. Invalid layers are reported elsewhere.
+// droppedLines returns the list entries that are lost when layers are merged. Invalid layers are reported elsewhere.
 func droppedLines(texts ...string) (lines []string) {
 	var layers []node.Layer
 	for _, text := range texts {

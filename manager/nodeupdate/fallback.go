@@ -10,15 +10,16 @@ import (
 	"roundtable/node"
 )
 
-// startWithFallback starts a node that cannot start with the configuration on disk instead, because there may be no member that could roll it
-// out. It never does so for the lease holder, or during an operation on the node.
+// startWithFallback tries another configuration on a node that cannot start, because there may be no member that could
+// roll one out. It never does so for the lease holder, or during an operation on the node.
 func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 	if u.Node.Supervisor == nil {
 		return
 	}
 	st, me := u.Node.Supervisor.Status(), u.Config().Manager.ID
 	hash := cmp.Or(u.fallbackConfig(st), u.missedRollback(s, st), u.withoutNewOverlay(s, st))
-	// The lease of an earlier process does not count. The others wait for this node then, which may have the newest blocks.
+	// An earlier process' lease does not count: the others are then waiting for this node, which may have the newest
+	// blocks.
 	holds := s.Lease.Open() && s.Lease.Holder == me && s.Lease.Incarnation == s.Members[me].Incarnation
 	if _, busy := s.Working(me); hash == "" || busy || holds || !u.Node.Changing.TryLock() {
 		return
@@ -40,9 +41,9 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 	}
 }
 
-// fallbackConfig returns the configuration to try for a node that cannot start, "" for none: the one on disk, if it was written while the
-// node could not start, or if the node has never been up with the adopted one; or the adopted one, if another member's key prevented its
-// start. It never returns one that failed here before.
+// fallbackConfig returns the configuration to try for a node that cannot start, or "". That is the one on disk, if it
+// was written while the node could not start or the adopted one has never worked. It is the adopted one if another
+// member's key prevented the start. It is never one that has failed here before.
 func (u *Updater) fallbackConfig(st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -64,8 +65,8 @@ func (u *Updater) fallbackConfig(st node.Status) string {
 	return ""
 }
 
-// missedRollback returns the configuration to go back to if the node cannot start with one that a rollout left behind when
-// it gave this member up; otherwise "".
+// missedRollback returns the configuration to roll back to if a rollout gave up on this member and left it with one
+// that cannot start; otherwise "".
 func (u *Updater) missedRollback(s *fsm.State, st node.Status) string {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"roundtable/node"
 )
 
-// othersKeys are the public finalizer keys of the other members' nodes with their owners; nil if there are none.
+// othersKeys maps the other members' public finalizer keys to their owners; nil if there are none.
 func othersKeys(s *fsm.State, me string) map[string]string {
 	var keys map[string]string
 	for id, m := range s.Members {
@@ -58,8 +58,8 @@ func (u *Updater) Clash(s *fsm.State) bool {
 	return true
 }
 
-// stopForKey stops a node that must not vote with its key: another member has it, too, or the record of its votes is lost. Prepare then refuses to
-// start it, with the reason, until that has changed.
+// stopForKey stops a node that must not vote with its key, because another member also has it or its vote record is
+// lost. Prepare then refuses to start the node, giving the reason, until that is resolved.
 func (u *Updater) stopForKey(ctx context.Context) {
 	u.mu.Lock()
 	keys := u.Finalizers()

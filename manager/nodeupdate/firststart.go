@@ -29,8 +29,8 @@ func (u *Updater) awaitOverlay(ctx context.Context) {
 	}
 }
 
-// takeFirstOverlay puts the cluster's overlay into the configuration of a node that has never been up, unless a rollout
-// has dealt with that node. The caller holds u.mu, and knows that no process has the adopted configuration.
+// takeFirstOverlay applies the cluster's overlay to a node that has never been up, unless a rollout has already covered
+// it. The caller holds u.mu, and ensures that no process is using the adopted configuration.
 func (u *Updater) takeFirstOverlay() error {
 	s, known := u.State()
 	if !known || u.configs.Worked != "" || u.configs.Adopted == "" || u.adopted.Overlay == u.configs.Overlay ||
@@ -40,13 +40,13 @@ func (u *Updater) takeFirstOverlay() error {
 	conf := u.adopted
 	conf.Overlay = u.configs.Overlay
 	if _, err := conf.build(u.Settings, u.starting); err != nil {
-		return nil //nolint:nilerr // checkDisk reports it, and the node starts without
+		return nil //nolint:nilerr // checkDisk reports it; start without the overlay
 	}
 	return u.amend(conf)
 }
 
-// overlayWaitingNode is takeFirstOverlay for a node that waits for its start, as for the nodeos that attach stops. Without
-// it, a rollout would begin. The caller holds u.mu, which keeps the next start back.
+// overlayWaitingNode is takeFirstOverlay for a node that is waiting to start, such as for the nodeos that attach stops.
+// Otherwise a rollout would begin. The caller holds u.mu, which blocks the next start.
 func (u *Updater) overlayWaitingNode() {
 	if u.Node.Supervisor == nil {
 		return

@@ -8,12 +8,12 @@ import (
 	"roundtable/node"
 )
 
-// CheckOverlay refuses invalid lines for the cluster's overlay: those with which no node's config.ini could be built, and those without
-// effect because roundtable sets them itself. The error is a *fsm.Refusal and contains no key. The check needs no node, so a witness can do
-// it as well.
+// CheckOverlay refuses a cluster overlay from which no node's config.ini could be built, or that sets options which
+// roundtable overrides. The error is a *fsm.Refusal and contains no key. The check needs no node, so it also works on a
+// witness.
 func CheckOverlay(lines string) error { return checkOverlay(lines, false) }
 
-// OverlayCheck returns CheckOverlay for a cluster that does or does not send transactions, as it does with [finalizer].
+// OverlayCheck returns CheckOverlay for a cluster that may send transactions, as one with [finalizer] does.
 func OverlayCheck(sendsTransactions bool) func(lines string) error {
 	return func(lines string) error { return checkOverlay(lines, sendsTransactions) }
 }
@@ -22,7 +22,7 @@ func checkOverlay(lines string, sendsTransactions bool) error {
 	refuse := func(message, hint string) error {
 		return &fsm.Refusal{Rule: fsm.ErrConfig.Rule, Message: "the overlay: " + message, Hint: hint}
 	}
-	// Any member's settings, without individual ones.
+	// Placeholder settings for a generic member.
 	some := node.Settings{HTTP: "127.0.0.1:1", P2P: "127.0.0.1:1", AgentName: "-", Producers: []string{"-"}, Fence: node.FenceGate, Keys: []string{"-"}, Socket: "/gate.sock"}
 	some.SendsTransactions = sendsTransactions
 	b, err := configuration{Overlay: lines}.build(some, version{})

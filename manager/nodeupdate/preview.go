@@ -18,7 +18,7 @@ type Preview struct {
 	node.Setup
 	Template string   // the operator's lines with both overlays; may contain BLS keys
 	BLSKeys  []string // the public ones
-	Notes    []string // lines of the template that roundtable replaces
+	Notes    []string // template lines that roundtable replaces
 }
 
 // ErrNoPreview means that the template is in a ConfigMap that no manager has read yet.

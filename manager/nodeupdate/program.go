@@ -10,8 +10,8 @@ import (
 	"roundtable/node"
 )
 
-// program identifies a nodeos by the checksums of its files, so that a package which is installed again is no change.
-// An empty checksum is unknown.
+// program identifies a nodeos by the checksums of its files, so that reinstalling a package is not a change. An empty
+// checksum means unknown.
 type program struct {
 	File string `json:"file,omitempty"` // the file that was started, which may be a script
 	Exe  string `json:"exe,omitempty"`  // the executable of the running process
@@ -31,7 +31,7 @@ func (p program) completedBy(other program) program {
 // tag identifies the program in a report.
 func (p program) tag() uint32 { return crc32.ChecksumIEEE([]byte(p.String())) }
 
-// Identify returns a text that changes whenever a start would run another program than before, even below a wrapper.
+// Identify returns a string that changes whenever a start would run a different program, even behind a wrapper.
 func (u *Updater) Identify(p node.Program) string {
 	return p.Tag + " " + program{File: u.checksums.Of(p.Path), Exe: u.checksums.Of(u.stability.exePath())}.String()
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // checkProgram refuses a program for which the gate could not sign. One that does not start in the check may need the
-// node's own configuration. It passes with a warning, and the health check of the first standby decides.
+// node's own configuration, so it passes with a warning, and the first standby's health check decides.
 func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning string, err error) {
 	if !u.Config().MaySign() {
 		return "", nil
@@ -38,7 +38,7 @@ func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning str
 	return "", nil
 }
 
-// programVerdict is the result of CheckNextProgram. Each operation checks again, since a cure may be in any file.
+// programVerdict is the result of CheckNextProgram. Each operation checks again, since any file may have been fixed.
 type programVerdict struct {
 	operation uint64
 	files     program
@@ -46,8 +46,8 @@ type programVerdict struct {
 	err       error
 }
 
-// CheckNextProgram checks the program that a restart with a configuration would run, unless the node runs it already.
-// A node that is down has nothing to lose, and is not held up.
+// CheckNextProgram checks the program that a restart with a configuration would run, unless the node already runs it. A
+// node that is down has nothing to lose, so it is not checked.
 func (u *Updater) CheckNextProgram(ctx context.Context, operation uint64, config string) (warning string, err error) {
 	st := u.nodeStatus()
 	v, err1 := u.version("")

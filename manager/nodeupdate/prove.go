@@ -16,14 +16,14 @@ import (
 	"roundtable/node"
 )
 
-// lookPeers is the interval of checks while peers are missing.
+// lookPeers is the polling interval while peers are missing.
 const lookPeers = 250 * time.Millisecond
 
 // proveAttempts limits the health checks of a node whose host keeps failing, as with a disk that fills again.
 const proveAttempts = 3
 
-// Prove returns once the node has recovered; peers reports whether its p2p peers are as required. If the node crashes,
-// Prove fails, even if the node restarts. After a single kill or another fault of the host, the check starts over.
+// Prove returns once the node has recovered; peers reports whether it has the required p2p peers. If the node crashes,
+// Prove fails, even if the node restarts. After a single kill or another host fault, the check starts over.
 func (u *Updater) Prove(ctx context.Context, best func() chain.Slot, peers func() bool, say func(percent int, text string)) error {
 	began := u.Now()
 	for attempt := 1; ; attempt++ {
@@ -96,7 +96,8 @@ func (u *Updater) Snapshot(ctx context.Context) (string, error) {
 	return fmt.Sprintf("%s of block #%d", s.Path, s.HeadNum), nil
 }
 
-// Arm makes nodeos stop at a block, as soon as it answers: it neither accepts nor produces later ones. A restart cancels it.
+// Arm waits until nodeos answers, then makes it stop at a block: it neither accepts nor produces later ones. A restart
+// cancels this.
 func (u *Updater) Arm(ctx context.Context, block uint32) error {
 	if err := u.Node.Answers(ctx); err != nil {
 		return err

@@ -43,7 +43,7 @@ func (u *Updater) guardedKeys() []string {
 	})
 }
 
-// rescueGeneratedKey keeps the key that init made when a new template comes without it. The caller holds u.mu.
+// rescueGeneratedKey preserves the key that init generated if a new template omits it. The caller holds u.mu.
 func (u *Updater) rescueGeneratedKey() {
 	home := u.Config().Manager.Home
 	if generated, ok := finalizerkey.Generated(home); !ok || !slices.Contains(u.guardedKeys(), generated.Key) {
@@ -59,7 +59,7 @@ func (u *Updater) rescueGeneratedKey() {
 	}
 	if s, known := u.State(); known && s.EntryVersion() >= keyFileVersion {
 		err = finalizerkey.Rescue(home, line)
-	} else if file, ok := u.ownTemplate(); ok { // the member may go back to a release that reads only the template
+	} else if file, ok := u.ownTemplate(); ok { // an older release would read only the template
 		u.Log.Info("adding this host's finalizer key to the new nodeos.ini")
 		err = durable.Write(file, []byte(finalizerkey.Append(next, line)))
 	}
@@ -75,7 +75,7 @@ func (u *Updater) ownTemplate() (string, bool) {
 	return file, err == nil && info.Mode().IsRegular() && filepath.Dir(file) == filepath.Clean(u.Config().Manager.Home)
 }
 
-// checkRemovedKeys rejects a configuration that would take a registered key from the node. The caller holds u.mu.
+// checkRemovedKeys rejects a configuration that would remove a registered key from the node. The caller holds u.mu.
 func (u *Updater) checkRemovedKeys(next configuration) error {
 	u.removed.missing = slices.DeleteFunc(u.guardedKeys(), func(key string) bool {
 		return slices.Contains(finalizerkey.Keys(next.Template), key) || finalizerkey.IsGivenUp(next.Template, key)
@@ -122,14 +122,14 @@ func (r removedKeys) checkRetired(key string) error {
 	}
 }
 
-// removesKeys reports whether the configuration on disk depends on what the chain says of a key.
+// removesKeys reports whether the configuration on disk removes a key, so that its validity depends on the chain.
 func (u *Updater) removesKeys() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return len(u.removed.missing) > 0
 }
 
-// checkDiskAndChain is checkDisk with current answers about the keys that the configuration on disk lacks.
+// checkDiskAndChain is checkDisk after asking the chain about the keys that the configuration on disk lacks.
 func (u *Updater) checkDiskAndChain(ctx context.Context) {
 	u.mu.Lock()
 	var missing []string
@@ -145,7 +145,7 @@ func (u *Updater) checkDiskAndChain(ctx context.Context) {
 	u.checkDisk()
 }
 
-// askRegistered returns whether each key is registered and active, and leaves out those of which the chain cannot tell.
+// askRegistered returns whether each key is registered and active, omitting keys whose status is unknown.
 func (u *Updater) askRegistered(ctx context.Context, keys []string) (registered, active map[string]bool) {
 	if len(keys) == 0 {
 		return nil, nil

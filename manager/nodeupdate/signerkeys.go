@@ -12,10 +12,11 @@ import (
 	"roundtable/node"
 )
 
-// provided are the keys for which nodeos asks the gate, if the signer is another process: those of the former configuration and those that the
-// signer reports now. None is taken out, because a signer does not report the keys of a locked wallet, and a line too many does no harm. For a key
-// file they are the keys that were added since the manager started: the others are in roundtable's settings. Keys that an earlier
-// manager added stay while the file has them, or a new manager would see a change.
+// provided returns the keys for which nodeos asks the gate. For an external signer, these are the former
+// configuration's keys plus those that the signer reports now. None is removed, because a locked wallet's keys are not
+// reported, and an extra line does no harm. For a key file, they are the keys added since the manager started; the
+// others are in roundtable's settings. Keys added by an earlier manager stay while the file has them, or a new manager
+// would see a change.
 func (u *Updater) provided(former configuration) []string {
 	keys, remote := u.Node.RemoteKeys()
 	if remote {
@@ -37,7 +38,8 @@ func (c configuration) signs(settings []string) []string {
 	return slices.Concat(settings, added)
 }
 
-// newKeys reports whether the signer has got a key since the last call. The configuration on disk then differs from the node's, and is rolled out.
+// newKeys reports whether the signer has gained a key since the last call. The configuration on disk then differs from
+// the node's, and is rolled out.
 func (u *Updater) newKeys() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -46,9 +48,9 @@ func (u *Updater) newKeys() bool {
 	return !slices.Equal(before, u.provides)
 }
 
-// restartForKeys restarts a node that cannot sign until it is started with a key that the signer has got. A rollout would come
-// too late or never: it needs a member that produces meanwhile, and all of them may be in this state. Other changes of the
-// configuration still wait for their rollout.
+// restartForKeys restarts a node that cannot sign until it is started with the signer's new key. A rollout would come
+// too late or never: it needs a member that produces meanwhile, and all of them may be in this state. Other
+// configuration changes still wait for their rollout.
 func (u *Updater) restartForKeys(ctx context.Context, s *fsm.State) {
 	c := u.Config()
 	if !u.Node.NeedsRestartToSign() || c.Upgrade.Rollout != config.RolloutAuto || s.Cluster.Maintenance ||
@@ -73,7 +75,7 @@ func (u *Updater) restartForKeys(ctx context.Context, s *fsm.State) {
 	}
 }
 
-// awaitKeys settles the keys of the node that is about to start, and tells them to the local node. The caller holds u.mu.
+// awaitKeys determines the keys for the next start, and passes them to the local node. The caller holds u.mu.
 func (u *Updater) awaitKeys() error {
 	if err := u.adoptFirstKeys(); err != nil {
 		return err
@@ -82,7 +84,7 @@ func (u *Updater) awaitKeys() error {
 	return nil
 }
 
-// adoptFirstKeys holds the node back until a signer that is another process has told its keys for the first time, and puts them into the adopted
+// adoptFirstKeys holds the node back until an external signer first lists its keys, and adds them to the adopted
 // configuration. The caller holds u.mu.
 func (u *Updater) adoptFirstKeys() error {
 	if _, remote := u.Node.RemoteKeys(); !remote || len(u.adopted.Keys) > 0 {

@@ -12,8 +12,8 @@ import (
 	"roundtable/node"
 )
 
-// finalityWait is how long the last irreversible block may stay the same before a chain snapshot is given up on. nodeos
-// finishes a snapshot only when its block is irreversible.
+// finalityWait is how long finality may stall before a chain snapshot is abandoned. nodeos finishes a snapshot only
+// when its block is irreversible.
 const finalityWait = time.Minute
 
 var (
@@ -27,8 +27,8 @@ func (u *Updater) SnapshotReason(ctx context.Context, tag string) string {
 	return string(u.fitOf(ctx, tag))
 }
 
-// SnapshotBefore makes the chain snapshot from which a version can start, and keeps it for the way back. If nodeos cannot
-// make one, an earlier snapshot has to do. Only a node that is down may go without: the new version may be its cure.
+// SnapshotBefore makes a chain snapshot from which a version can start, and keeps it for a rollback. If nodeos cannot
+// make one, an earlier snapshot is used. Only a node that is down may go without, since the new version may fix it.
 func (u *Updater) SnapshotBefore(ctx context.Context, tag string) (what string, err error) {
 	if u.KeepSnapshot == nil {
 		return u.Snapshot(ctx)

@@ -26,13 +26,14 @@ import (
 const stabilityFile = "stability"
 
 const (
-	// crashMemory is how long a crash is reported, and how close two ends by the host must be to count as one.
+	// crashMemory is how long a crash is reported. Two host-caused exits within this time count as a crash.
 	crashMemory = time.Hour
-	// readyMemory is how long the end of a node's proof is reported. An operation that waited for it plans from then.
+	// readyMemory is how long the time at which a node became proven is reported. A waiting operation plans from that
+	// time.
 	readyMemory = 5 * time.Minute
 )
 
-// runRecord is what is known of the node's runs. A setup is a version with a configuration, and has a program.
+// runRecord records the node's runs. A setup is a version plus a configuration; its program is tracked separately.
 type runRecord struct {
 	Setup    string    `json:"setup"`              // of the last start
 	Proven   string    `json:"proven"`             // the last setup that ran for upgrade.min_ready without a crash
@@ -42,15 +43,16 @@ type runRecord struct {
 	ProvenProgram program `json:"proven_program,omitzero"` // of Proven
 	ExePath       string  `json:"exe_path,omitempty"`      // of the last node that was up
 
-	// Tried is the last setup that signed a window, or had no need to. Untried is set while the node has another.
+	// Tried is the last setup that signed a window, or did not need to. Untried is set while the node runs a different
+	// one.
 	Tried        string  `json:"tried,omitempty"`
 	TriedProgram program `json:"tried_program,omitzero"`
 	Untried      bool    `json:"untried,omitempty"`
 
 	// Of Setup:
 	Began        time.Time `json:"began,omitzero"`
-	NewProgramAt time.Time `json:"new_program_at,omitzero"` // when it began, if only its program was new
-	Ended        time.Time `json:"ended,omitzero"`          // the last exit that nobody asked for
+	NewProgramAt time.Time `json:"new_program_at,omitzero"` // Began, if only the program changed
+	Ended        time.Time `json:"ended,omitzero"`          // the last unrequested exit
 	Crashed      time.Time `json:"crashed,omitzero"`
 	Exit         string    `json:"exit,omitempty"`   // of that crash
 	Passed       bool      `json:"passed,omitempty"` // it was proven once
@@ -60,7 +62,7 @@ func (r *runRecord) proven() bool {
 	return r.Proven == r.Setup && !r.Program.differsFrom(r.ProvenProgram)
 }
 
-// start notes the setup of a node that starts or is adopted, and again when more is known of its program.
+// start records the setup of a node that starts or is adopted. It is called again when more is known about the program.
 func (r *runRecord) start(setup string, p program, now time.Time) {
 	switch {
 	case r.Setup == "":
@@ -87,7 +89,7 @@ func (r *runRecord) start(setup string, p program, now time.Time) {
 	}
 }
 
-// end notes an exit that nobody asked for. One kill says nothing about the setup, but a lack of memory repeats it.
+// end records an unrequested exit. A single kill says nothing about the setup, but out-of-memory kills repeat.
 func (r *runRecord) end(exit node.Exit) {
 	if !exit.External() || exit.At.Sub(r.Ended) < crashMemory {
 		exit.Detail = "" // reports are small
@@ -123,7 +125,7 @@ func (r *runRecord) report(readyAt, now time.Time) (s health.Stability) {
 type stability struct {
 	mu      sync.Mutex
 	record  runRecord
-	crashes int // node.Status.Crashes that it includes
+	crashes int // the node.Status.Crashes already counted
 	report  health.Stability
 
 	saved runRecord // only for watchStability
@@ -158,7 +160,7 @@ func (u *Updater) Stability() health.Stability {
 	return u.stability.report
 }
 
-// NewProgramAt returns when the node first started a replaced program; zero if its last change was of another kind.
+// NewProgramAt returns when the node first started a replaced program; zero if its last change was something else.
 func (u *Updater) NewProgramAt() time.Time { return u.observeRun().NewProgramAt }
 
 // observeStart notes the setup of a node that starts now, or is adopted.
@@ -198,7 +200,7 @@ func (u *Updater) observeRun() runRecord {
 		s.report = r.report(time.Time{}, u.Now())
 		return *r
 	}
-	if r.Program.File == "" && next.Exe == "" { // an older manager has started it, and nothing shows a replacement
+	if r.Program.File == "" && next.Exe == "" { // started by an older manager, with no sign of a replacement
 		running.File = next.File
 	}
 	r.start(r.Setup, running, u.Now())
@@ -218,8 +220,8 @@ func (u *Updater) observeRun() runRecord {
 	return *r
 }
 
-// judgeProduction notes whether the node has signed a window since its start. A failover takes that back until the node
-// has also run for long enough.
+// judgeProduction records whether the node has signed a window since its start. A failover revokes that, unless the
+// node has also run long enough.
 func (u *Updater) judgeProduction(r *runRecord, started time.Time, waived bool) {
 	s, known := u.State()
 	if !r.Untried && r.proven() || !known && !waived {
@@ -255,7 +257,7 @@ func (u *Updater) watchStability(ctx context.Context) {
 	}
 }
 
-// crashedSince reports whether the node has crashed with its present setup after a time.
+// crashedSince reports whether the node has crashed with its current setup since a time.
 func (u *Updater) crashedSince(at time.Time) bool { return u.observeRun().Crashed.After(at) }
 
 // blameCrash marks the error of a start or a health check if the node has crashed since it was last changed.

@@ -15,8 +15,8 @@ import (
 // resolveTime limits the lookup of a version's checksum, because an operator is waiting.
 const resolveTime = 20 * time.Second
 
-// Resolve returns the checksum that all members must use, from the source. An existing or configured folder for the tag takes precedence, as
-// in Stage, and needs no checksum.
+// Resolve looks up at the source the checksum that all members must use. An existing or configured folder for the tag
+// takes precedence, as in Stage, and needs no checksum.
 func (u *Updater) Resolve(ctx context.Context, up fsm.Upgrade) (string, error) {
 	req := u.request(up)
 	switch {
@@ -94,7 +94,8 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, say func(percent in
 	return note + stagedText(s), nil
 }
 
-// try runs both trials of a version at once, because the block of a hard fork may be near. It returns checkProgram's result.
+// try runs both trials of a version concurrently, because a hard fork's block may be near. It returns checkProgram's
+// result.
 func (u *Updater) try(ctx context.Context, v version) (note string, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -28,7 +28,8 @@ func (u *Updater) Program(ctx context.Context) (node.Program, error) {
 	if err != nil {
 		u.mu.Lock()
 		defer u.mu.Unlock()
-		u.show(func(view *operations.UpdaterView) { view.Runs = "" }) // whatever ran before: another version fixes it
+		// Forget what ran before: another version fixes this.
+		u.show(func(view *operations.UpdaterView) { view.Runs = "" })
 		return node.Program{}, err
 	}
 	u.mu.Lock()
@@ -40,7 +41,7 @@ func (u *Updater) Program(ctx context.Context) (node.Program, error) {
 	return u.plain(v), nil
 }
 
-// plain is a version with the adopted configuration. The caller holds u.mu.
+// plain returns a version's program with the adopted configuration. The caller holds u.mu.
 func (u *Updater) plain(v version) node.Program {
 	return node.Program{
 		Tag: v.Tag, Path: cmp.Or(v.Binary, u.adopted.Path), Args: slices.Concat(u.adopted.Args, v.Args),

@@ -14,7 +14,7 @@ import (
 	"roundtable/node"
 )
 
-// formatTime limits the trial of two programs, which takes some seconds.
+// formatTime limits the trial of two programs, which takes a few seconds.
 const formatTime = 2 * time.Minute
 
 // stateFit says whether two versions of nodeos can load each other's state. Its text is why a switch between them needs a
@@ -34,8 +34,8 @@ type formatTrial struct {
 	fit      stateFit
 }
 
-// fitOf returns how a version fits the node's state. The last trial is remembered, so that a switch acts on what its
-// staging found. After a restart of the manager the trial is repeated.
+// fitOf returns how a version fits the node's state. The last trial is cached, so that a switch acts on the result from
+// staging. After a manager restart the trial is repeated.
 func (u *Updater) fitOf(ctx context.Context, tag string) stateFit {
 	from := u.View().Runs
 	if t := u.tried.Load(); t != nil && t.from == from && t.to == tag {
@@ -52,7 +52,7 @@ func (u *Updater) fitOf(ctx context.Context, tag string) stateFit {
 	return fit
 }
 
-// tryFormats starts the old version, the new one and the old one again on a chain of their own. The error explains
+// tryFormats starts the old version, the new one and the old one again on a scratch chain. The error explains
 // fitUnknown.
 func (u *Updater) tryFormats(ctx context.Context, from, to string) (stateFit, error) {
 	old, err := u.version(from)

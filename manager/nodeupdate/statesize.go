@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/antelope/statesize"
 )
 
-// checkStateSize refuses a change to a state that cannot fit into memory. What the node already has is never refused.
+// checkStateSize refuses a new state size that cannot fit into memory. The node's current setting is never refused.
 func (u *Updater) checkStateSize(next built, former configuration, v version) error {
 	if present, err := former.build(u.Settings, v); err == nil && present.state == next.state {
 		return nil

@@ -27,18 +27,18 @@ import (
 	"roundtable/notify"
 )
 
-// Updater selects what the local nodeos runs and changes it at the controllers' request: operations.NodeUpdater. The node's supervisor calls
-// it before each start (Program, Prepare), also after a crash, so that the node always runs the version of `current` with the last adopted
-// configuration, whatever the outcome of an operation.
+// Updater implements operations.NodeUpdater: it selects what the local nodeos runs, and changes that at the
+// controllers' request. The supervisor calls it before each start (Program, Prepare), even after a crash, so the node
+// always runs the `current` version with the last adopted configuration, whatever an operation's outcome.
 type Updater struct {
 	conf     atomic.Pointer[config.Config] // see Config
-	wake     chan struct{}                 // wakes run
-	clashed  chan struct{}                 // makes run stop a node that must not vote with its key
+	wake     chan struct{}                 // wakes Run
+	clashed  chan struct{}                 // makes Run stop a node that must not vote with its key
 	versions *versions.Home
 	opened   time.Time
 
 	votes      *votes
-	unrecorded chan struct{} // makes run check whether nodeos should have a record of its votes
+	unrecorded chan struct{} // makes Run check whether nodeos should have a vote record
 	Options
 	step func(op string) // called after each disk change; tests kill the process there
 
@@ -67,23 +67,23 @@ type Updater struct {
 	adopted  configuration
 	onDisk   string   // hash of the configuration on disk; "" if it is invalid
 	pending  string   // hash of the one written while the node could not start
-	outdated bool     // the node of an earlier manager differs from what the adopted configuration would start now
+	outdated bool     // an adopted node differs from what would be started now
 	keyTaken bool     // the last start was refused because of another member's key
 	starting version  // chosen by Program for Prepare
 	overlaid uint64   // kept.Overlaid at the last check
-	provides []string // provided at the last look
+	provides []string // result of provided at the last check
 	problem  string   // the last report
 
-	votesLost string // why the node is held back: the last alarm
+	votesLost string // why the node is held back, as last alarmed
 
 	brought broughtKeys
 	removed removedKeys
 
 	pod      kube.Pod // reaches the API server
 	mapped   mapped
-	remapped chan struct{} // makes run look at the text of the ConfigMap
-	moved    chan struct{} // makes FollowMap look at config.toml
-	answered chan struct{} // closed when the API server has answered or failed to
+	remapped chan struct{} // makes Run check the ConfigMap's text
+	moved    chan struct{} // makes FollowMap recheck config.toml
+	answered chan struct{} // closed at the API server's first answer or failure
 }
 
 // version is the part of a nodeos version that a start needs.
@@ -107,19 +107,20 @@ type Options struct {
 
 	Successor bool // this manager follows a crash or a reload, so changed files wait for a rollout
 
-	// KeepSnapshot makes the chain snapshot before a change of versions. nil: it is left in nodeos' own folder.
+	// KeepSnapshot makes the chain snapshot before a version change. If nil, the snapshot stays in nodeos' own folder.
 	KeepSnapshot func(context.Context, operations.UpgradeSnapshot) (node.SnapshotFile, error)
 }
 
-// Open adopts the configuration on disk, except for a cluster overlay that has not been rolled out: after a power failure it would take
-// effect on all members at once. If the configuration failed here before, gives no valid config.ini, or has another member's finalizer key,
-// the last adopted one is used instead; if there is none, the error names the problem. A successor always keeps that one.
+// Open adopts the configuration on disk, except for a cluster overlay that has not been rolled out: after a power
+// failure it would take effect on all members at once. If the configuration failed here before, gives no valid
+// config.ini, or has another member's finalizer key, the last adopted one is used instead; if there is none, the error
+// names the problem. A successor always keeps the adopted one.
 func Open(c *config.Config, o Options) (*Updater, error) {
 	u := &Updater{wake: make(chan struct{}, 1), clashed: make(chan struct{}, 1), unrecorded: make(chan struct{}, 1), Options: o, step: func(string) {}}
 	u.conf.Store(c)
 	u.finalityWait, u.opened = finalityWait, time.Now()
 	u.remapped, u.moved, u.answered = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{})
-	u.pod, _ = kube.Here()            // config.toml was refused if it needs one and there is none
+	u.pod, _ = kube.Here()            // config.toml is refused if it needs a pod and there is none
 	u.finalizers.Store(new([]string)) // a nil slice, as in the state, not an empty one
 	u.peers.Store(&[]string{})
 	var err error
@@ -142,7 +143,7 @@ func Open(c *config.Config, o Options) (*Updater, error) {
 	return u, nil
 }
 
-// reserved is what the running node wants free on a folder's disk: a version that is fetched must not stop it.
+// reserved returns the free space that the running node needs on a folder's disk, so that a download cannot stop it.
 func (u *Updater) reserved(dir string) uint64 {
 	if u.Node.Supervisor == nil {
 		return 0
@@ -167,7 +168,7 @@ func (u *Updater) Configure(c *config.Config) {
 	}
 }
 
-// poke wakes run for a complete check.
+// poke wakes Run for a complete check.
 func (u *Updater) poke() {
 	select {
 	case u.wake <- struct{}{}:
@@ -198,7 +199,7 @@ func (u *Updater) open() error {
 	case lost != nil && errors.As(err, &unread):
 		u.adopted = here // begin completes it
 	case err != nil && lost != nil:
-		return err // a bad template must stop the manager's start, not only nodeos'
+		return err // a bad template must fail the manager's start, not just nodeos'
 	case err != nil:
 		u.report("", rejected+reason(err))
 	case lost == nil && here.hash() == u.configs.Refused && u.configs.Refused != u.configs.Adopted:
@@ -220,7 +221,7 @@ func (u *Updater) open() error {
 	return nil
 }
 
-// Prefixes of reports: for a new configuration that is invalid, and for the node's own.
+// Report prefixes: for an invalid new configuration, and for a problem with the node's own.
 const (
 	rejected   = "new configuration rejected, the node keeps the previous one: "
 	notStarted = "the node is not started: "
@@ -264,7 +265,7 @@ func (u *Updater) Finalizers() []string { return *u.finalizers.Load() }
 // Peers are the p2p-peer-address entries at the node's last start.
 func (u *Updater) Peers() []string { return *u.peers.Load() }
 
-// View never blocks.
+// View returns the updater's current view. It never blocks.
 func (u *Updater) View() operations.UpdaterView { return u.view.Load() }
 
 // Changed is closed at the next change of the view.
@@ -285,7 +286,8 @@ func (u *Updater) show(change func(*operations.UpdaterView)) {
 		next.Config = u.configs.Adopted
 	}
 	next.Offers, next.Overlaid = "", u.overlaid
-	if u.onDisk != u.configs.Adopted { // includes one that failed here: an operator may want to retry it, and sees that it is still on disk
+	// Offer even one that failed here: an operator may want to retry it, and sees that it is still on disk.
+	if u.onDisk != u.configs.Adopted {
 		next.Offers = u.onDisk
 	}
 	if next != old {
@@ -313,7 +315,7 @@ func (u *Updater) Become(ctx context.Context, tag, config string, say func(perce
 	return u.become(ctx, tag, config, say)
 }
 
-// hostPatience is how long a change of the node waits for a fault of the host to pass.
+// hostPatience is how long a node change waits for a host fault to clear.
 const hostPatience = time.Minute
 
 // become stops the node, switches and starts it. The disk always determines the next start: a process that ends midway comes back with either

@@ -21,14 +21,14 @@ import (
 	"roundtable/node"
 )
 
-// votes remembers for each BLS key of this member's node until when it has voted, and in which folder nodeos recorded that. It is in the
-// member's home, apart from nodeos' data: a node that has lost that record, or has an older one, may vote against itself, and nodeos starts with
-// it without an error (fact 38). Safe for concurrent use.
+// votes remembers each BLS key's last vote, and the folder in which nodeos recorded it. It is stored in the member's
+// home, apart from nodeos' data: a node whose record is lost or outdated may vote against itself, and nodeos starts
+// without complaint (fact 38). It is safe for concurrent use.
 type votes struct {
 	path string
 
 	mu   sync.Mutex
-	keys map[string]voted // never changed, only replaced
+	keys map[string]voted // copy-on-write
 
 	atStart map[string]voted // keys when the node was last started
 }
@@ -36,15 +36,15 @@ type votes struct {
 // voted is what is known of a key.
 type voted struct {
 	Slot   chain.Slot `json:"slot"`             // of its last known vote
-	Folder string     `json:"folder"`           // finalizers-dir then
-	Unread bool       `json:"unread,omitempty"` // nodeos did not find the record, although it was there
-	Allow  bool       `json:"allow,omitempty"`  // an operator allowed that
+	Folder string     `json:"folder"`           // finalizers-dir at the time
+	Unread bool       `json:"unread,omitempty"` // nodeos did not find the record, although it existed
+	Allow  bool       `json:"allow,omitempty"`  // an operator has accepted that
 }
 
 // votesName is the file's name in a home.
 const votesName = "votes.json"
 
-// openVotes reads the file. A home without one is new, or of a program that kept none: the record that nodeos has counts.
+// openVotes reads the file. A home without one is new or from an older release, so nodeos' record is trusted.
 func openVotes(home string) (*votes, error) {
 	v := &votes{path: filepath.Join(home, votesName)}
 	text, err := os.ReadFile(v.path)
@@ -70,10 +70,10 @@ func (v *votes) write(keys map[string]voted) error {
 	return nil
 }
 
-// minute is how far a key's last vote may advance before it is written down again.
+// minute is how far a key's last vote may advance before it is saved again.
 const minute = chain.Slot(time.Minute / time.Millisecond / chain.SlotMillis)
 
-// note writes down what nodeos has recorded: the first vote of a key at once, later ones after each step of slots.
+// note saves what nodeos has recorded: a key's first vote at once, and later ones every step slots.
 func (v *votes) note(l node.Layout, keys []string, step chain.Slot) error {
 	if len(keys) == 0 {
 		return nil
@@ -95,7 +95,7 @@ func (v *votes) note(l node.Layout, keys []string, step chain.Slot) error {
 	if !due(last) {
 		return nil
 	}
-	if last, err = l.LastVotes(keys, true); err != nil { // what is remembered must not be newer than what a power loss leaves
+	if last, err = l.LastVotes(keys, true); err != nil { // never remember more than would survive a power loss
 		return err
 	}
 	next := maps.Clone(v.keys)
@@ -120,7 +120,7 @@ func (v *votes) lost(l node.Layout, keys []string) (reason string, concerned []s
 	defer v.mu.Unlock()
 	last, err := l.LastVotes(keys, false)
 	if errors.Is(err, node.ErrSafetyFile) {
-		return "", nil // nodeos does not start with it
+		return "", nil // nodeos refuses to start with it anyway
 	}
 	for _, key := range keys {
 		old, known := v.keys[key]
@@ -161,8 +161,8 @@ func (v *votes) starting() {
 	v.atStart = v.keys
 }
 
-// unread notes that nodeos did not find the record of these keys, of which there was one when it started. A key that has first
-// voted since then does not count: nodeos' message may be handled late.
+// unread records that nodeos did not find these keys' record, although it existed at the start. A key that first voted
+// since then does not count: nodeos' message may be handled late.
 func (v *votes) unread(keys []string) (known bool, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -180,7 +180,7 @@ func (v *votes) unread(keys []string) (known bool, err error) {
 	return true, v.write(next)
 }
 
-// forget forgets the votes of these keys. If nodeos did not find the record of one, it need not find it from now on.
+// forget forgets these keys' votes. If nodeos did not find a key's record, that is accepted from now on.
 func (v *votes) forget(keys []string) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -202,20 +202,20 @@ func (u *Updater) recorded() node.Layout {
 	return node.LayoutOf(c.ConfigDir, c.DataDir, slices.Concat(u.adopted.Args, u.starting.Args))
 }
 
-// decide is what an operator can do about it.
+// decide is the advice for a lost vote record.
 const decide = "put the file back or give the node a new key; read \"Lost record of votes\" in the manual before you allow it there with: roundtable finalizer reset"
 
 // reasonSize bounds the reason in an alarm, so that the history does not cut off what follows it.
 const reasonSize = 220
 
-// checkVotes holds a node back that has lost the record of its votes. The caller holds u.mu.
+// checkVotes holds back a node that has lost its vote record. The caller holds u.mu.
 func (u *Updater) checkVotes(keys []string) error {
 	layout := u.recorded()
 	reason, _ := u.votes.lost(layout, keys)
 	if reason == "" {
 		u.votesLost = ""
 		defer u.votes.starting()
-		if err := u.votes.note(layout, keys, 1); !errors.Is(err, node.ErrSafetyFile) { // which nodeos refuses, too
+		if err := u.votes.note(layout, keys, 1); !errors.Is(err, node.ErrSafetyFile) { // nodeos refuses that, too
 			return err
 		}
 		return nil
@@ -238,7 +238,7 @@ func (u *Updater) VoteAtStart(key string) chain.Slot {
 	return u.votes.atStart[key].Slot
 }
 
-// NoteVotes remembers what nodeos has recorded of its votes. The supervisor calls it when the node has ended.
+// NoteVotes saves the votes that nodeos has recorded. The supervisor calls it when the node has exited.
 func (u *Updater) NoteVotes() { u.noteVotes(1) }
 
 func (u *Updater) noteVotes(step chain.Slot) {
@@ -250,7 +250,7 @@ func (u *Updater) noteVotes(step chain.Slot) {
 	}
 }
 
-// Unrecorded is called when nodeos says that it has no record of its votes, which is expected once for each key. It never blocks.
+// Unrecorded is called when nodeos reports having no vote record, which is expected once per key. It never blocks.
 func (u *Updater) Unrecorded() {
 	select {
 	case u.unrecorded <- struct{}{}:
@@ -258,7 +258,7 @@ func (u *Updater) Unrecorded() {
 	}
 }
 
-// stopUnrecorded stops a node that does not find the record of its votes although there is one.
+// stopUnrecorded stops a node that does not find its vote record although one exists.
 func (u *Updater) stopUnrecorded(ctx context.Context) {
 	known, err := u.votes.unread(u.Finalizers())
 	if err != nil {
@@ -269,8 +269,8 @@ func (u *Updater) stopUnrecorded(ctx context.Context) {
 	}
 }
 
-// ResetFinalizer lets the node start although the record of its votes is lost, for an operator who knows that its keys cannot vote against
-// themselves. It returns those keys, none if nothing was lost.
+// ResetFinalizer lets the node start although its vote record is lost, for an operator who knows that its keys cannot
+// vote against themselves. It returns those keys, or none if nothing was lost.
 func (u *Updater) ResetFinalizer() ([]string, error) {
 	u.mu.Lock()
 	b, err := u.adopted.build(u.Settings, u.starting)

@@ -20,7 +20,7 @@ import (
 
 const (
 	settleTime = time.Second // between a file's last change and reading it
-	lookEvery  = time.Second // interval for the cluster's state
+	lookEvery  = time.Second // interval for checking the cluster's state
 
 	recheckEvery = 10 * time.Second // interval for a configuration that was rejected
 )
@@ -48,7 +48,7 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	defer settled.Stop()
 	again := time.NewTicker(recheckEvery)
 	defer again.Stop()
-	current := false // View shows the current state, not an older one that a restarted member replays
+	current := false // whether View is current, rather than replaying the log after a restart
 	for {
 		select {
 		case <-ctx.Done():
@@ -81,7 +81,7 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 		case <-settled.C:
 			u.checkDiskAndChain(ctx)
 		case <-again.C:
-			if u.invalid.Load() || u.removesKeys() { // a full disk, a missing mount or a registration changes no file
+			if u.invalid.Load() || u.removesKeys() { // a disk, mount or registration may change while the files do not
 				u.checkDiskAndChain(ctx)
 			}
 		case <-u.remapped:
@@ -105,7 +105,7 @@ func (u *Updater) watch(ctx context.Context, files []string) (changed <-chan []s
 	}
 }
 
-// files are the files of a configuration.
+// files returns the files that make up a configuration.
 func (u *Updater) files() []string {
 	c := u.Config()
 	list := []string{loggingFile(c), filepath.Join(c.Manager.Home, finalizerkey.File)}
@@ -132,8 +132,8 @@ func (u *Updater) refresh() {
 	}
 }
 
-// follow records the state's data about this member, also for the next start of this process. It reports whether the configuration, or its
-// validity, may have changed.
+// follow stores what the cluster's state says about this member, also for the manager's next start. It reports whether
+// the configuration, or its validity, may have changed.
 func (u *Updater) follow(s *fsm.State) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -162,7 +162,7 @@ func (u *Updater) checkDisk() {
 	u.overlaid = u.configs.Overlaid
 	v, _ := u.version("") // a broken version is not the configuration's fault
 	here, b, err := u.read(u.configs.Overlay, u.adopted, v)
-	if u.configs.Adopted == "" { // begin takes it
+	if u.configs.Adopted == "" { // begin will adopt it
 		if u.report("", ""); err != nil {
 			u.reportNotStarted(err)
 		}
