@@ -1,6 +1,7 @@
-// Package watchdog acts when the local node receives no blocks although the chain goes on, and before nodeos stops for lack
-// of disk or state database.
+// Package watchdog acts when the local node receives no blocks although the chain is advancing, and before nodeos runs
+// out of disk or state database space.
 //
-// head.go and room.go decide, each from one look at node and cluster; watchdog.go looks, acts and tells. An action never
-// costs a slot: what disturbs a node waits until production does not need it, and production moves by a planned handoff.
+// head.go and room.go make the decisions, each from one sample of the node and cluster; watchdog.go samples, acts and
+// reports. An action never costs a slot: anything disruptive waits until production does not need the node, and
+// production moves by a planned handoff.
 package watchdog

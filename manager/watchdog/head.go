@@ -10,41 +10,41 @@ import (
 )
 
 const (
-	behindSlots  = 10               // that other members' heads are ahead: they receive blocks
+	behindSlots  = 10               // lag at which the node counts as behind
 	quietTime    = 5 * time.Second  // without a new block before the first action
-	longestPause = 10 * time.Minute // between two reconnects
-	restartAfter = time.Minute      // without a new block, although the peers were connected again
+	longestPause = 10 * time.Minute // between reconnects
+	restartAfter = time.Minute      // without a new block, despite reconnects
 	leastTries   = 3                // reconnects before a restart
-	stuckTime    = 10 * time.Minute // for a main thread that is busy, as with a large snapshot
-	restartAgain = 6 * time.Hour    // after a restart
-	gapTime      = 10 * time.Second // to our next slot, for whatever disturbs the holder's node
+	stuckTime    = 10 * time.Minute // replaces restartAfter for a busy main thread, as during a large snapshot
+	restartAgain = 6 * time.Hour    // minimum time between restarts
+	gapTime      = 10 * time.Second // minimum time to our next slot before disturbing the holder's node
 )
 
-// action is what is done to a node whose head stands still.
+// action is the response to a stalled head.
 type action int
 
 const (
 	nothing   action = iota
-	reconnect        // its p2p peers
+	reconnect        // reconnect the p2p peers
 	restart
 )
 
-// headLook is one look at a node's head.
+// headLook is one observation of a node's head.
 type headLook struct {
 	now    time.Time
-	since  time.Time  // when the node started or its newest block came, whichever was later; zero: it does not run
-	head   chain.Slot // of that block
+	since  time.Time  // the later of the node's start and its newest block's arrival; zero if not running
+	head   chain.Slot // slot of that block
 	others chain.Slot // newest head of another member
 	stuck  bool       // its main thread does not answer
 	free   bool       // production does not need the node now
 	holder bool
 	pruned bool // no other member has its next block any more
 	forked bool // it has finalized another fork
-	busy   bool // an operation or an operator works at this node
+	busy   bool // an operation or an operator is working on this node
 	shared bool // another operation is running in the cluster
 }
 
-// behind is how long the node has received nothing while other members have; 0: it does not lag.
+// behind returns how long the node has received no blocks while other members have; 0 if it is not lagging.
 func (l headLook) behind() time.Duration {
 	if stands := l.now.Sub(l.since); !l.since.IsZero() && l.others >= l.head+behindSlots && stands >= quietTime {
 		return stands
@@ -52,8 +52,8 @@ func (l headLook) behind() time.Duration {
 	return 0
 }
 
-// stranded reports whether the node has stopped at a block that was already old then. Peers that have pruned the next
-// block refuse it without a word, so that looks like a network fault.
+// stranded reports whether the node stalled at a block that was already old at the time. Peers that have pruned the
+// next block refuse it silently, which looks like a network fault.
 func (l headLook) stranded() bool {
 	const patience, old = 15 * time.Second, 30 * time.Second
 	if l.since.IsZero() || l.head == 0 || l.stuck || l.now.Sub(l.since) < patience {
@@ -76,14 +76,14 @@ func prunedByAll(peers map[string]health.Peer, self string, block uint32) (prune
 	return pruned
 }
 
-// headDog remembers what was done about a head that stands still.
+// headDog tracks the actions taken on a stalled head.
 type headDog struct {
 	tries     int // reconnects, each after a longer pause
 	last      time.Time
 	restarted time.Time
 }
 
-// plan returns what to do now. A node that gets a block after each reconnect, and then none, still waits longer each time.
+// plan returns what to do now. The backoff keeps growing even if each reconnect yields one block before the next stall.
 func (d *headDog) plan(l headLook) action {
 	stands := l.behind()
 	if stands == 0 {
@@ -99,7 +99,7 @@ func (d *headDog) plan(l headLook) action {
 	if l.stuck {
 		patience = stuckTime
 	}
-	// Where only a restore helps, a restart would never pass its health check, and would hold that restore up.
+	// If only a restore can help, a restart would never pass its health check, and would delay the restore.
 	mayHelp := l.stuck || d.tries >= leastTries && !l.forked && (!l.pruned || !l.stranded())
 	if stands >= patience && mayHelp && !l.holder && !l.shared && (d.restarted.IsZero() || l.now.Sub(d.restarted) >= restartAgain) {
 		d.restarted = l.now
@@ -112,11 +112,11 @@ func (d *headDog) plan(l headLook) action {
 	return reconnect
 }
 
-// halted is how long a chain may stand still before it is an alarm.
+// halted is how long the chain may be halted before an alert is raised.
 const halted = 30 * time.Minute
 
-// still is for how long no member's node has received a block; 0: not long. A chain that stands still is no fault of the
-// node, so nothing is done about it.
+// still returns how long the chain has been halted on all members, or 0 if not for long. A halted chain is not the
+// node's fault, so no action is taken.
 func (l headLook) still() time.Duration {
 	age := l.now.Sub(time.UnixMilli(l.head.UnixMilli()))
 	if l.since.IsZero() || l.head == 0 || l.others > l.head || l.now.Sub(l.since) < time.Minute || age < halted {

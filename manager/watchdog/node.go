@@ -15,8 +15,8 @@ type local struct {
 	*localnode.Node
 
 	// Only for describeState. Sizes are the configured ones, in MiB.
-	filledAt   time.Time // of the last exit for a full state database
-	filledSize uint64    // 0 once that is cured
+	filledAt   time.Time // time of the last exit caused by a full state database
+	filledSize uint64    // the size at that exit; 0 once resolved
 	lastSize   uint64
 }
 

@@ -8,27 +8,27 @@ import (
 	"roundtable/cluster/health"
 )
 
-// Space is a disk with data of the node, or its state database.
+// Space is a disk that holds node data, or the node's state database.
 type Space struct {
 	Dir        string // "": the state database
-	Left, Size uint64 // bytes; left until nodeos stops
+	Left, Size uint64 // bytes; Left is what remains until nodeos stops
 }
 
-// A forecast only warns. A space is tight, which makes the watchdog act, only by what is measured.
+// A forecast only warns. Only a measurement can make a space tight, which makes the watchdog act.
 const (
 	soonFull = 7 * 24 * time.Hour
-	// What is left, in parts of the size. nodeos warns at a twentieth, too.
+	// Thresholds for remaining space, as divisors of the size. nodeos also warns at a twentieth.
 	soonPart = 20
 	nowPart  = 100
 )
 
-// roomDog follows the spaces of a node.
+// roomDog tracks a node's spaces.
 type roomDog struct {
 	trends              map[string]*trend
-	loading, wasLoading bool // at this look and the one before: what is written then is no growth
+	loading, wasLoading bool // at this check and the previous one; such writes do not count as growth
 }
 
-// look returns the spaces that run out, the worst first.
+// look returns the spaces that are running out, worst first.
 func (d *roomDog) look(now time.Time, all []Space) []health.Room {
 	var list []health.Room
 	if d.trends == nil {

@@ -14,7 +14,7 @@ import (
 
 // stateDescriber is a Node that knows how its state database is set up.
 type stateDescriber interface {
-	// describeState returns all but the free space.
+	// describeState returns everything except the free space.
 	describeState() health.Room
 }
 
@@ -27,7 +27,7 @@ func (l *local) describeState() health.Room {
 		}
 	}
 	l.lastSize = setup.MiB
-	// After a start, the node may answer for a moment before it meets the next block.
+	// After a start, the node may answer briefly before it hits the next block.
 	if v := l.View(); v.Healthy && v.DB.Free > l.Guard() || setup.MiB != l.filledSize {
 		l.filledSize = 0
 	}
@@ -39,8 +39,8 @@ func (l *local) describeState() health.Room {
 	return room
 }
 
-// withStateSetup completes the entry of the state database. It adds one if the node has stopped for a full state, since
-// only a running node can be asked.
+// withStateSetup completes the state database's entry. It adds one if the node has stopped because of a full state,
+// since only a running node can be queried.
 func withStateSetup(rooms []health.Room, state health.Room) []health.Room {
 	isState := func(r health.Room) bool { return r.Dir == "" }
 	if state.Exhausted {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// trend estimates how fast room shrinks, from samples of the last hours.
+// trend estimates how fast free space shrinks, from the last hours' samples.
 type trend struct {
 	samples []sample
 	last    sample // the latest measurement, even if no sample was due
@@ -21,10 +21,10 @@ const (
 	sampleEvery  = 5 * time.Minute
 	sampled      = 6 * time.Hour
 	leastSamples = 25               // two hours, which is longer than a state takes to load
-	leastApart   = 30 * time.Minute // of two samples that are compared
+	leastApart   = 30 * time.Minute // minimum distance of two compared samples
 	mostApart    = time.Hour
 	quietSamples = 3 // a quarter of an hour
-	burst        = 4 // a rate of more than this many times the quietest is no steady growth
+	burst        = 4 // a rate above this multiple of the quietest is not steady growth
 )
 
 // add takes a sample if one is due.
@@ -37,7 +37,7 @@ func (t *trend) add(at time.Time, left uint64) {
 	t.samples = append(t.samples, t.last)
 }
 
-// skip leaves the time and the change since the latest measurement out of the trend, which goes on from here.
+// skip excludes the time and the change since the latest measurement from the trend.
 func (t *trend) skip(at time.Time, left uint64) {
 	for i, s := range t.samples {
 		t.samples[i] = sample{s.at.Add(at.Sub(t.last.at)), s.left + float64(left) - t.last.left}
@@ -45,8 +45,8 @@ func (t *trend) skip(at time.Time, left uint64) {
 	t.last = sample{at, float64(left)}
 }
 
-// quietest returns the smallest rate of change in any quarter of the last two hours, in bytes per second. A chain
-// grows all the time, whereas a load or a download begins and ends.
+// quietest returns the smallest rate of change in any 15 minutes of the last two hours, in bytes per second. A chain
+// grows continuously, whereas a load or a download is temporary.
 func (t *trend) quietest() float64 {
 	recent, least := t.samples[len(t.samples)-leastSamples:], math.Inf(1)
 	for i, b := range recent[quietSamples:] {
@@ -56,8 +56,8 @@ func (t *trend) quietest() float64 {
 	return least
 }
 
-// full returns when nothing will be left; 0: not soon, or not known yet. The median of the changes within an hour
-// ignores what grows once, such as a snapshot.
+// full returns the time until the space runs out; 0 if that is far off or unknown. Using the median of changes within
+// an hour ignores one-off growth, such as a snapshot.
 func (t *trend) full(left uint64) time.Duration {
 	if len(t.samples) < leastSamples {
 		return 0

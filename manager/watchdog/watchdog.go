@@ -23,30 +23,30 @@ import (
 // Config configures a Watchdog.
 type Config struct {
 	ID       string
-	Acts     func() bool // node.watchdog; off: it only reports
+	Acts     func() bool // node.watchdog; if false, only report
 	Node     Node
 	Cluster  Cluster
 	Handoff  func(ctx context.Context, to, when, key string) (uint64, error)
 	Restart  func(ctx context.Context, r operations.RestartRequest, key string) (uint64, error)
-	Reclaims []Reclaim // in this order
+	Reclaims []Reclaim // tried in this order
 	Now      func() time.Time
 	Log      *slog.Logger
 }
 
-// Reclaim removes something that Roundtable keeps on a folder's disk and can do without. It returns what it removed; "" if
+// Reclaim removes something expendable that Roundtable keeps on a folder's disk. It returns what it removed; "" if
 // there is nothing left.
 type Reclaim func(dir string) (removed string, err error)
 
 // Node is the local nodeos.
 type Node interface {
 	View() *node.View
-	Since() time.Time // when it began to run; zero: it does not
+	Since() time.Time // when it started running; zero if it is not
 	Connections(ctx context.Context) ([]node.Connection, error)
 	Connect(ctx context.Context, addr string) error
 	Disconnect(ctx context.Context, addr string) error
 	Spaces() []node.Space
-	Guard() uint64 // free bytes of the state database below which it stops
-	// Shooting reports whether it writes a chain snapshot: it does nothing else meanwhile.
+	Guard() uint64 // free state database bytes below which it stops
+	// Shooting reports whether the node is writing a chain snapshot, which blocks everything else.
 	Shooting() bool
 }
 
@@ -62,9 +62,9 @@ type Watchdog struct {
 	Config
 	head  headDog
 	rooms roomDog
-	owed  []string // peers that were disconnected and are not connected again yet
+	owed  []string // disconnected peers that still need reconnecting
 
-	moved time.Time // of the last attempt to hand production over
+	moved time.Time // the last handoff attempt
 	disks atomic.Pointer[[]Space]
 	seen  atomic.Pointer[health.Watch]
 	mu    sync.Mutex // for changes of seen
@@ -78,7 +78,7 @@ func New(c Config) *Watchdog {
 	return w
 }
 
-// Disks are the node's disks as they were seen last. It never blocks.
+// Disks returns the node's disks as last measured. It never blocks.
 func (w *Watchdog) Disks() []Space { return *w.disks.Load() }
 
 // Seen returns what the watchdog reports. It never blocks.
@@ -120,11 +120,11 @@ func (w *Watchdog) Run(ctx context.Context) error {
 	return nil
 }
 
-// duty is what production wants of the local node.
+// duty describes what production needs from the local node.
 type duty struct {
 	holder bool
 	free   bool // no slot of ours is near
-	never  bool // nor is there a gap in the schedule in which it will be free
+	never  bool // the schedule has no gap in which it will be free
 	alone  bool // nobody else could produce
 }
 
@@ -144,7 +144,8 @@ func (w *Watchdog) duty(s *fsm.State) duty {
 	return d
 }
 
-// gapped reports whether a schedule has two windows in a row that are not ours: one is shorter than gapTime.
+// gapped reports whether a schedule has two consecutive windows that are not ours. A single window is shorter than
+// gapTime.
 func gapped(schedule []string, ours func(string) bool) bool {
 	for i, p := range schedule {
 		if !ours(p) && !ours(schedule[(i+1)%len(schedule)]) {
@@ -154,7 +155,7 @@ func gapped(schedule []string, ours func(string) bool) bool {
 	return len(schedule) == 0 // not known yet
 }
 
-// watchHead looks after a head that stands still.
+// watchHead checks for a stalled head, and acts on it.
 func (w *Watchdog) watchHead(ctx context.Context) {
 	s, _ := w.Cluster.View()
 	l := w.lookAtHead(s)
@@ -200,7 +201,7 @@ func (w *Watchdog) lookAtHead(s *fsm.State) headLook {
 	return l
 }
 
-// reconnect connects the node's peers again. nodeos can do so only with those that it dialled.
+// reconnect reconnects the node's peers. nodeos can do so only for those that it dialed.
 func (w *Watchdog) reconnect(ctx context.Context, behind time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
@@ -226,7 +227,7 @@ func (w *Watchdog) reconnect(ctx context.Context, behind time.Duration) {
 	w.repay(ctx)
 }
 
-// repay connects what reconnect disconnected. nodeos forgets a peer that is disconnected, so each one must come back.
+// repay reconnects the disconnected peers. nodeos forgets a disconnected peer, so each must be added back.
 func (w *Watchdog) repay(ctx context.Context) {
 	w.owed = slices.DeleteFunc(w.owed, func(peer string) bool {
 		ctx, cancel := context.WithTimeout(ctx, callTime)
@@ -248,7 +249,7 @@ func (w *Watchdog) restart(ctx context.Context, behind time.Duration) {
 	}
 }
 
-// watchRoom looks after disks and state database.
+// watchRoom checks the disks and the state database.
 func (w *Watchdog) watchRoom(ctx context.Context) {
 	s, _ := w.Cluster.View()
 	w.rooms.loading = w.loading(s)
@@ -261,7 +262,7 @@ func (w *Watchdog) watchRoom(ctx context.Context) {
 		return
 	}
 	d := w.duty(s)
-	// Removing much keeps the disk busy, which a holder near its slots must not notice.
+	// Large deletions keep the disk busy, which must not affect a holder near its slots.
 	if !d.free && !d.never || (d.free || d.alone) && w.reclaim(rooms) {
 		return
 	}
@@ -270,8 +271,8 @@ func (w *Watchdog) watchRoom(ctx context.Context) {
 	}
 }
 
-// loading reports whether this member writes something large that will end: a state, the blocks that its node has
-// missed, a snapshot, a download or a trial.
+// loading reports whether this member is making a large one-off write: a state, missed blocks, a snapshot, a download
+// or a trial.
 func (w *Watchdog) loading(s *fsm.State) bool {
 	if w.Node.Since().IsZero() || w.Node.Shooting() || w.Cluster.Peers()[w.ID].Report.Working {
 		return true
@@ -291,7 +292,7 @@ func (w *Watchdog) spaces() (all []Space) {
 	w.disks.Store(&disks)
 	if db := w.Node.View().DB; db.Size > 0 {
 		guard := w.Node.Guard()
-		if guard >= db.Size { // it would not run
+		if guard >= db.Size { // nodeos would not run with that
 			guard = 0
 		}
 		all = append(all, Space{"", db.Free - min(db.Free, guard), db.Size})
@@ -299,7 +300,7 @@ func (w *Watchdog) spaces() (all []Space) {
 	return all
 }
 
-// reclaim removes one thing from the first tight disk that has any. It returns whether it did.
+// reclaim removes one thing from the first tight disk that has something expendable, and reports whether it did.
 func (w *Watchdog) reclaim(rooms []health.Room) bool {
 	for _, r := range rooms {
 		if r.Dir == "" || !r.Tight {
@@ -319,7 +320,7 @@ func (w *Watchdog) reclaim(rooms []health.Room) bool {
 	return false
 }
 
-// handOver gives production to a member that has room.
+// handOver hands production to a member with enough space.
 func (w *Watchdog) handOver(ctx context.Context) {
 	peers := w.Cluster.Peers()
 	for _, c := range w.Cluster.Candidates() {
