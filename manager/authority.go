@@ -57,8 +57,8 @@ func (m *manager) raiseAlarm(c fsm.RaiseAlarm) {
 	}
 }
 
-// ring adds queued alarms to the history, one at a time, until ctx ends.
-func (m *manager) ring(ctx context.Context) error {
+// recordAlarms adds queued alarms to the history, one at a time, until ctx ends.
+func (m *manager) recordAlarms(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():

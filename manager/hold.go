@@ -19,7 +19,7 @@ const EnvClock = "ROUNDTABLE_SANDBOX_CLOCK"
 // takes that long.
 const EnvStall = "ROUNDTABLE_SANDBOX_STALL"
 
-const stallLook = 10 * time.Millisecond
+const stallPoll = 10 * time.Millisecond
 
 // stallFile returns a cluster.Config.Hold controlled by the EnvStall file, or nil if file is empty.
 func stallFile(file string) func() {
@@ -36,7 +36,7 @@ func stallFile(file string) func() {
 				<-time.After(delay)
 				return
 			}
-			<-time.After(stallLook)
+			<-time.After(stallPoll)
 		}
 	}
 }

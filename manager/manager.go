@@ -411,7 +411,7 @@ func (m *manager) openCluster(ctx context.Context) error {
 	conf := cluster.Config{
 		ID: c.Manager.ID, Incarnation: m.incarnation, Dir: c.RaftDir(), API: c.APIURL(), Name: c.Cluster.Name,
 		RaftBind: c.Manager.Raft, RaftAdvertise: c.RaftAddr(), GossipBind: c.Manager.Gossip, GossipAdvertise: c.GossipAddr(), Join: c.Manager.Join,
-		Found: m.founds, Founded: func() error { return hasFounded(c.Manager.Home) },
+		Found: m.founds, Founded: func() error { return markFounded(c.Manager.Home) },
 		GossipKeys: m.gossipKeys, Heartbeat: c.Raft.Heartbeat.D(), Election: c.Raft.Election.D(),
 		SnapshotThreshold: uint64(c.Raft.SnapshotThreshold), TrailingLogs: uint64(c.Raft.TrailingLogs),
 		Admit: m.control.Admit, Alerts: m.sharedAlerts, OnFatal: m.giveUp, Now: m.opts.Now, Log: m.log,
@@ -438,7 +438,7 @@ func (m *manager) openCluster(ctx context.Context) error {
 		})
 		m.background("certificates", time.Second, m.keeper.Run)
 	}
-	m.background("alarms", time.Second, m.ring)
+	m.background("alarms", time.Second, m.recordAlarms)
 	wiring.SetCluster(m.control, m.cluster)
 	m.cluster.Signs(m.control.ReportedBlocks)
 	return nil

@@ -27,8 +27,8 @@ func mayFound(home string) (bool, error) {
 	return err == nil, err
 }
 
-// hasFounded durably revokes the permission to found.
-func hasFounded(home string) error {
+// markFounded durably revokes the permission to found.
+func markFounded(home string) error {
 	if err := os.Remove(filepath.Join(home, foundFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

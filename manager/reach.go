@@ -25,16 +25,16 @@ const reachEvery = 3 * time.Second
 
 // reachFeature reports what this member could still provide if another host died.
 func (m *manager) reachFeature() feature {
-	type look struct {
+	type sample struct {
 		health.Reach
 		started time.Time // start time of the node's process
 	}
-	var latest atomic.Pointer[look]
+	var latest atomic.Pointer[sample]
 	run := func(ctx context.Context) {
 		failures := map[string]int{}
 		var watch linkWatch
 		for ctx.Err() == nil {
-			r := &look{Reach: health.Reach{Unreached: m.unreached(ctx, failures), CAKey: m.hasCAKey()}}
+			r := &sample{Reach: health.Reach{Unreached: m.unreached(ctx, failures), CAKey: m.hasCAKey()}}
 			if m.local != nil {
 				r.started = m.local.Supervisor.Status().StartedAt
 				r.Node, r.Links = addressTag(announcedAddress(m.config().Node.P2P)), m.links(ctx, &watch, r.started)
@@ -123,7 +123,7 @@ func (m *manager) links(ctx context.Context, watch *linkWatch, started time.Time
 			others = append(others, a)
 		}
 	}
-	return watch.look(linkInput{
+	return watch.sample(linkInput{
 		now: time.Now(), started: started, connections: connections, settings: settings,
 		own: s.Members[m.cfg.Manager.ID].P2P, others: others,
 	})

@@ -54,7 +54,7 @@ type linkWatch struct {
 	fullAt    time.Time
 }
 
-func (w *linkWatch) look(in linkInput) *health.Links {
+func (w *linkWatch) sample(in linkInput) *health.Links {
 	answers := in.answers()
 	if !in.started.Equal(w.started) {
 		if maps.EqualFunc(answers, w.answers, func(_, _ answer) bool { return true }) {

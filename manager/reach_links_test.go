@@ -79,7 +79,7 @@ func TestWhoHasDialedWhom(t *testing.T) {
 		var got string
 		for start, process := range strings.Split(c.looks, "|") {
 			for peers := range strings.SplitSeq(process, ",") {
-				links := watch.look(peerLook(start, peers))
+				links := watch.sample(peerLook(start, peers))
 				got = fmt.Sprint(len(links.Outside))
 				if links.Incoming {
 					got += " incoming"
@@ -111,7 +111,7 @@ func TestAFullNode(t *testing.T) {
 		if c.limit != "" {
 			in.settings = append(in.settings, nodeargs.Setting{Key: "max-clients", Value: c.limit})
 		}
-		if got := watch.look(in).Full; got != c.want {
+		if got := watch.sample(in).Full; got != c.want {
 			t.Errorf("%+v: got %d as the limit that it has reached, want %d", c, got, c.want)
 		}
 	}

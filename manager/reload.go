@@ -64,7 +64,7 @@ const (
 
 // run follows the file until ctx ends. It ignores a configuration without a file.
 func (r *reloader) run(ctx context.Context) error {
-	r.miss()
+	r.reportMissing()
 	if r.started.File() == "" {
 		<-ctx.Done()
 		return nil
@@ -131,14 +131,14 @@ func (r *reloader) reload() error {
 		r.log.Info("configuration of the node changed", "keys", words(node))
 		r.onNode(next)
 	}
-	r.wait(pending)
-	r.miss()
+	r.reportPending(pending)
+	r.reportMissing()
 	return nil
 }
 
-// miss warns once about each resource that backups need but lack. This does not prevent startup, because nothing else
-// needs them.
-func (r *reloader) miss() {
+// reportMissing warns once about each resource that backups need but lack. This does not prevent startup, because
+// nothing else needs them.
+func (r *reloader) reportMissing() {
 	err := r.now.Load().Missing()
 	r.ok.Store(err == nil)
 	r.lacking.Store(err != nil)
@@ -157,8 +157,8 @@ func (r *reloader) miss() {
 	r.alarm("backup", fsm.CauseBackupFileMissing, health.BackupFilesMissing+": "+config.Words(err, 1))
 }
 
-// wait logs, once, the keys that wait for the next start.
-func (r *reloader) wait(keys []string) {
+// reportPending logs, once, the keys that wait for the next start.
+func (r *reloader) reportPending(keys []string) {
 	before := *r.waiting.Load()
 	if slices.Equal(before, keys) {
 		return

@@ -122,7 +122,7 @@ func (m *manager) openService(ctx context.Context) (func(context.Context) error,
 		w.judge.Sync.Mark = w.saved.Mark // otherwise the node must prove again that it is synced
 	}
 	w.chain = w.saved.Chain
-	w.look()
+	w.sample()
 	return w.run, nil
 }
 
@@ -145,12 +145,12 @@ func (w *serviceWatcher) run(ctx context.Context) error {
 		case <-w.local.Changed():
 		case <-time.After(clock.NextTick(serviceEvery)):
 		}
-		w.look()
+		w.sample()
 		w.saveMark()
 	}
 }
 
-func (w *serviceWatcher) look() {
+func (w *serviceWatcher) sample() {
 	st := w.local.Supervisor.Status()
 	view, _ := w.local.Monitor.View()
 	w.service.offer.Store(w.offers.read(w.config(), st, view, w.local.backup.History().History))
@@ -197,7 +197,7 @@ func (w *serviceWatcher) input(st node.Status, view *node.View) serving.Input {
 	if view.Stuck && w.service.public != nil {
 		answers = w.service.public().Metrics().Requests["node"]
 	}
-	in.Stuck, in.Mute = w.stalls.look(view, answers, in.Now)
+	in.Stuck, in.Mute = w.stalls.sample(view, answers, in.Now)
 	answered := view.Running || view.Stuck && view.HeadAt.After(st.StartedAt)
 	if answered { // otherwise the head is that of an earlier process
 		in.Node.Head = view.Head

@@ -14,9 +14,9 @@ type stallWatch struct {
 	answers    uint64    // public requests answered, at the last sample
 }
 
-// look returns how long the main thread and the whole node have shown no sign of life. answers counts the public
+// sample returns how long the main thread and the whole node have shown no sign of life. answers counts the public
 // requests that the node has answered.
-func (s *stallWatch) look(view *node.View, answers uint64, now time.Time) (stuck, mute time.Duration) {
+func (s *stallWatch) sample(view *node.View, answers uint64, now time.Time) (stuck, mute time.Duration) {
 	if view.Stuck {
 		s.stuckAt = now
 	}
