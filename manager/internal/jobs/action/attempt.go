@@ -230,9 +230,9 @@ func (r *run) propose(
 
 // hold pauses at a step while a test requests it.
 func (r *run) hold(ctx context.Context, step string) error {
-	const look = 20 * time.Millisecond
+	const pollInterval = 20 * time.Millisecond
 	for r.cfg.Hold != nil && r.cfg.Hold(step) {
-		if err := clock.Sleep(ctx, look); err != nil {
+		if err := clock.Sleep(ctx, pollInterval); err != nil {
 			return err
 		}
 	}
