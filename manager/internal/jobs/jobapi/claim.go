@@ -22,7 +22,7 @@ import (
 const (
 	maxPolls      = 4 * fsm.MaxWorkers     // per member; a reconnected worker may leave stale polls
 	renewEvery    = time.Minute            // for a waiting worker's record
-	lookEvery     = time.Second            // rechecks the leader and token without a state change
+	recheckEvery  = time.Second            // rechecks the leader and token without a state change
 	leaderTimeout = 2 * time.Second        // time without a leader before a worker is sent elsewhere
 	electionWait  = 500 * time.Millisecond // extra wait for a leader; leader transfers are routine
 	racePause     = 20 * time.Millisecond  // after a refused proposal, so that a claim can never flood the log
@@ -147,7 +147,7 @@ func (s *server) poll(r *api.Request, c claimant, wait time.Duration) (*wire.Wor
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-time.After(min(left, lookEvery)):
+		case <-time.After(min(left, recheckEvery)):
 		}
 	}
 	return nil, nil //nolint:nilnil // having no work is not an error
