@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	lookEvery = time.Second
+	scanEvery = time.Second
 	// A changed file is accepted after this many identical scans in a row, because a half-written file may be valid.
-	looksToAccept = 2
+	scansToAccept = 2
 	// A bad or missing file needs more scans. Until then its last good version stays in use.
-	looksToRefuse = 5
+	scansToRefuse = 5
 )
 
 // Cluster is the part of the raft group that Files needs.
@@ -51,7 +51,7 @@ type Files struct {
 	seen        map[string]*sighting // by file name
 	dates       map[string]time.Time // by job: the file's mtime before the job was orphaned
 	folder      *Error
-	folderLooks int                    // consecutive scans that failed with folder
+	folderScans int                    // consecutive scans that failed with folder
 	logged      map[fsm.FileFault]bool // the current faults
 	waiting     bool                   // waiting for older members; already logged
 	failures    int                    // consecutive rounds with a failed proposal
@@ -70,7 +70,7 @@ type sighting struct {
 	problem *Error // read or parse error
 	fault   *Error // the last persistent problem
 	refusal *Error // why the state refuses job
-	looks   int    // consecutive scans with this content
+	scans   int    // consecutive scans with this content
 	missing int    // consecutive scans without the file
 }
 
@@ -80,7 +80,7 @@ func NewFiles(cfg Config) *Files {
 		cfg: cfg, usable: map[string]version{}, offered: map[string]Job{}, seen: map[string]*sighting{},
 		dates: map[string]time.Time{},
 	}
-	f.look(1)
+	f.scan(1)
 	return f
 }
 
@@ -93,8 +93,8 @@ func (f *Files) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(clock.NextTick(lookEvery)):
-			f.look(looksToAccept)
+		case <-time.After(clock.NextTick(scanEvery)):
+			f.scan(scansToAccept)
 		}
 	}
 }
@@ -113,11 +113,11 @@ func (f *Files) Lookup(id string) (Job, bool) {
 	return current.job, ok
 }
 
-// look scans the folder, and accepts each valid file that has been unchanged for accept scans.
-func (f *Files) look(accept int) {
+// scan reads the folder, and accepts each valid file that has been unchanged for accept scans.
+func (f *Files) scan(accept int) {
 	found := readFolder(f.cfg.Dir)
-	if f.folder, f.folderLooks = found.err, f.folderLooks+1; found.err == nil {
-		f.folderLooks = 0
+	if f.folder, f.folderScans = found.err, f.folderScans+1; found.err == nil {
+		f.folderScans = 0
 	}
 	if found.unknown {
 		return
@@ -129,7 +129,7 @@ func (f *Files) look(accept int) {
 		if _, there := found.files[name]; there {
 			continue
 		}
-		if s.missing++; s.missing >= looksToRefuse {
+		if s.missing++; s.missing >= scansToRefuse {
 			delete(f.seen, name)
 			f.drop(jobID(name))
 		}
@@ -142,15 +142,15 @@ func (f *Files) see(name string, r reading, accept int) {
 		s = &sighting{}
 		f.seen[name] = s
 	}
-	if s.looks == 0 || !s.same(r) {
-		s.reading, s.problem, s.refusal, s.looks = r, r.err, nil, 0
+	if s.scans == 0 || !s.same(r) {
+		s.reading, s.problem, s.refusal, s.scans = r, r.err, nil, 0
 		if r.err == nil {
 			s.job, s.problem = parse(id, r.text, f.cfg.Dir)
 		}
 	}
-	s.looks, s.missing = s.looks+1, 0
+	s.scans, s.missing = s.scans+1, 0
 	switch {
-	case s.problem == nil && s.looks == accept:
+	case s.problem == nil && s.scans == accept:
 		s.fault = nil
 		modified := r.modified
 		if now := time.Now(); modified.After(now) { // otherwise no later change on another member could replace it
@@ -159,7 +159,7 @@ func (f *Files) see(name string, r reading, accept int) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.usable[id] = version{s.job, modified}
-	case s.problem != nil && s.looks == looksToRefuse:
+	case s.problem != nil && s.scans == scansToRefuse:
 		s.fault = s.problem
 		f.drop(id)
 	}

@@ -27,7 +27,7 @@ type round struct {
 // offer proposes what the state lacks, and returns how many scans to wait before the next call.
 func (f *Files) offer(ctx context.Context) int {
 	r := round{Files: f}
-	if f.folderLooks >= looksToRefuse {
+	if f.folderScans >= scansToRefuse {
 		r.faults = append(r.faults, f.folder.fault())
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.seen)) {
@@ -47,7 +47,7 @@ func (f *Files) offer(ctx context.Context) int {
 		f.failures = 0
 		return 1
 	}
-	if f.failures++; f.failures == looksToRefuse {
+	if f.failures++; f.failures == scansToRefuse {
 		f.cfg.Log.Warn("job files have not reached the cluster yet", logkey.Err, r.err)
 	}
 	return min(f.failures, maxPause)
@@ -119,7 +119,7 @@ func (r *round) putJob(ctx context.Context, v version) {
 		}
 		return
 	}
-	if s := r.seen[id+extension]; s.looks >= looksToRefuse { // a short run or a starting node is not a fault
+	if s := r.seen[id+extension]; s.scans >= scansToRefuse { // a short run or a starting node is not a fault
 		if s.refusal == nil || !errors.Is(problem, s.refusal.rule) { // its numbers may change with every scan
 			s.refusal = problem
 		}
