@@ -89,7 +89,7 @@ func (r *Reading) runChild(ctx context.Context) error {
 	wg.Go(func() { r.watchChild(ctx, end, job) })
 	log := relay{log: r.cfg.Log}
 	err = r.runWorker(ctx, node.WorkerConfig{
-		Path: proc.OwnProgram, Args: []string{reader.Subcommand}, Stdin: stdin, Line: r.hear, Said: log.line,
+		Path: proc.OwnProgram, Args: []string{reader.Subcommand}, Stdin: stdin, Line: r.handleStatus, Said: log.line,
 	})
 	end(log.explain(err))
 	_, _ = stdin.Close(), jobs.Close() // also ends a write that the child never read
@@ -125,8 +125,8 @@ func (r *Reading) watchChild(ctx context.Context, end func(error), job reader.Jo
 	})
 }
 
-// hear handles a status line from the child.
-func (r *Reading) hear(line []byte) {
+// handleStatus handles a status line from the child.
+func (r *Reading) handleStatus(line []byte) {
 	var s wire.Reader
 	if err := json.Unmarshal(line, &s); err != nil {
 		r.cfg.Log.Warn("cannot read the reader's status", logkey.Err, err)

@@ -40,7 +40,7 @@ func (r *Reading) Admit(ctx context.Context) error {
 	if err := reader.Rotate(r.dir); err != nil {
 		return fmt.Errorf("the deep-mind file: %w", err)
 	}
-	r.unheard = false
+	r.reloadPending = false
 	return nil
 }
 
@@ -48,7 +48,7 @@ func (r *Reading) Admit(ctx context.Context) error {
 func (r *Reading) Adopt() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.unheard = true
+	r.reloadPending = true
 }
 
 func (r *Reading) awaitFirstStatus(ctx context.Context) {
@@ -95,10 +95,10 @@ func (r *Reading) tend(n Node) {
 	if piece >= min(pieceSize, int64(r.cfg.Settings().Reader.MaxBacklog)/4) {
 		err := reader.Rotate(r.dir)
 		r.complain(err)
-		r.unheard = r.unheard || err == nil
+		r.reloadPending = r.reloadPending || err == nil
 	}
-	if r.unheard && n.ReloadIfSafe() {
-		r.unheard = false
+	if r.reloadPending && n.ReloadIfSafe() {
+		r.reloadPending = false
 	}
 }
 

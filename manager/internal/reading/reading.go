@@ -54,9 +54,9 @@ type Reading struct {
 	printedTooMuch atomic.Bool            // the node is stuck on a contract's oversized console output
 	noReplay       atomic.Pointer[string] // why the node cannot replay a gap
 
-	mu      sync.Mutex // serializes rotations and decisions about the hold
-	unheard bool       // nodeos has not been notified of the last rotation
-	trouble string     // the last problem with the folder that was logged
+	mu            sync.Mutex // serializes rotations and decisions about the hold
+	reloadPending bool       // nodeos has not been notified of the last rotation
+	trouble       string     // the last problem with the folder that was logged
 }
 
 // New returns a reader, without starting anything or touching a file.
