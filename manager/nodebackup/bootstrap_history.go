@@ -56,9 +56,9 @@ func (s *starter) install(source startplan.Source, data initialData) error {
 	return s.data.Replace(0, data.label, data.staging, data.snapshot, data.genesis)
 }
 
-// takeBackBootstrap restores the previous state after nodeos has refused a snapshot with the existing logs. The node
+// revertBootstrap restores the previous state after nodeos has refused a snapshot with the existing logs. The node
 // then waits for the next bootstrap. The caller holds s.mu.
-func (s *starter) takeBackBootstrap(tx nodedata.Tx, swap nodedata.Swap, exit node.Exit) error {
+func (s *starter) revertBootstrap(tx nodedata.Tx, swap nodedata.Swap, exit node.Exit) error {
 	s.log.Error("the node does not start from the snapshot and its logs", "from", swap.Backup, logkey.Reason, exit.String())
 	s.failedSnapshots.add(s.now(), []string{swap.Snapshot})
 	s.blocked = "nodeos has refused the " + swap.Backup

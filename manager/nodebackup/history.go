@@ -130,7 +130,7 @@ func (s *starter) rejected() *rejection {
 // noteRejection records that nodeos has refused the block log of a node with a history. The caller holds s.mu.
 func (s *starter) noteRejection(exit node.Exit, swap nodedata.Swap) {
 	known := s.rejected()
-	s.forgetMendedLog()
+	s.forgetRepairedLog()
 	if exit.Cause == node.CauseCorruptBlocks && s.paths.History().Kept() {
 		r := rejectionOf(s.paths.Layout())
 		r.restored = known != nil && known.restored || swap.Operation != 0 && !unlinkable(exit)
@@ -138,9 +138,9 @@ func (s *starter) noteRejection(exit node.Exit, swap nodedata.Swap) {
 	}
 }
 
-// forgetMendedLog allows failed snapshots to be retried once a rejected block log has been repaired. The caller holds
+// forgetRepairedLog allows failed snapshots to be retried once a rejected block log has been repaired. The caller holds
 // s.mu.
-func (s *starter) forgetMendedLog() {
+func (s *starter) forgetRepairedLog() {
 	if s.rejected() == nil && s.rejection.Swap(nil) != nil {
 		s.failedSnapshots = nil
 	}

@@ -55,11 +55,11 @@ type work struct {
 }
 
 const (
-	// marginPart is the divisor of a disk's size for the margin that optional work leaves above nodeos' threshold. With
-	// less, the watchdog moves production. It also protects the raft log on a disk that nodeos does not use.
-	marginPart = 100
-	maxBytes   = 1 << 60 // so that sums of sizes do not overflow
-	guardEvery = 250 * time.Millisecond
+	// marginDivisor sets the fraction of a disk that optional work leaves free above nodeos' threshold. With less, the
+	// watchdog moves production. It also protects the raft log on a disk that nodeos does not use.
+	marginDivisor = 100
+	maxBytes      = 1 << 60 // so that sums of sizes do not overflow
+	guardEvery    = 250 * time.Millisecond
 )
 
 var errNoRoom = errors.New("not enough disk space")
@@ -132,7 +132,7 @@ func (d diskSpace) checkDisk(w work, n need) error {
 	}
 	s := &shortage{need: n, free: int64(min(free, maxBytes)), keep: d.reserve(n.dir)}
 	if disk, err := fsutil.SpaceOf(n.dir); err == nil && w.optional {
-		s.keep += int64(disk.Total / marginPart)
+		s.keep += int64(disk.Total / marginDivisor)
 	}
 	if s.missing() <= 0 {
 		return nil

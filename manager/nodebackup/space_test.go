@@ -171,7 +171,7 @@ func TestABackupsSnapshotIsALocalOne(t *testing.T) {
 
 	r.runner.setFree(func(dir string) (uint64, error) {
 		disk, err := fsutil.SpaceOf(dir)
-		return uint64(space.reserve(dir)) + disk.Total/marginPart, err
+		return uint64(space.reserve(dir)) + disk.Total/marginDivisor, err
 	})
 	err := r.runner.Snapshot(t.Context(), task(4, fsm.KindBackup, fsm.CopiesSnapshot, "refused"), quiet)
 	if !errors.Is(err, errNoRoom) {

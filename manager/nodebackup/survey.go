@@ -187,13 +187,13 @@ func (v survey) restoreHasFailed() bool {
 	})
 }
 
-// unseenAge is the assumed age of a source that may have changed since its last use, such as a provider's "latest"
+// assumedAge is the assumed age of a source that may have changed since its last use, such as a provider's "latest"
 // URL. It is fetched again only if the node's own snapshots are overdue.
-const unseenAge = 48 * time.Hour
+const assumedAge = 48 * time.Hour
 
 // initial returns the first source in the configuration that applies.
 func (v survey) initial() startplan.Initial {
-	b, unseen := v.bootstrap, v.now.Add(-unseenAge)
+	b, unseen := v.bootstrap, v.now.Add(-assumedAge)
 	of := func(kind startplan.Source, made time.Time) startplan.Initial {
 		return startplan.Initial{Source: kind, Made: made, New: !slices.Contains(v.applied.Applied, bootLabel(kind, b))}
 	}
