@@ -86,7 +86,7 @@ func (u *Updater) FollowMap(ctx context.Context) {
 		var wg sync.WaitGroup
 		if m, ok := u.Config().TemplateMap(); ok {
 			wg.Go(func() {
-				u.pod.Follow(following, m, func(text []byte, err error) { u.tellMapped(m, file, text, err) })
+				u.pod.Follow(following, m, func(text []byte, err error) { u.updateMapped(m, file, text, err) })
 			})
 		}
 		for same := true; same; {
@@ -121,9 +121,9 @@ func (u *Updater) awaitMap(ctx context.Context) {
 	}
 }
 
-// tellMapped records an update from the API server, and makes Run check it at once: unlike a file, a ConfigMap is never
-// seen half written.
-func (u *Updater) tellMapped(m kube.ConfigMap, file string, text []byte, err error) {
+// updateMapped records an update from the API server, and makes Run check it at once: unlike a file, a ConfigMap is
+// never seen half written.
+func (u *Updater) updateMapped(m kube.ConfigMap, file string, text []byte, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.mapped.file != file {
@@ -141,7 +141,7 @@ func (u *Updater) tellMapped(m kube.ConfigMap, file string, text []byte, err err
 		u.mapped.text = append([]byte{}, text...) // never nil
 	}
 	if u.mapped.problem != before.problem {
-		u.sayMapped(m, err)
+		u.reportMapped(m, err)
 	}
 	if before.text == nil || err == nil && !bytes.Equal(before.text, text) {
 		select {
@@ -151,8 +151,9 @@ func (u *Updater) tellMapped(m kube.ConfigMap, file string, text []byte, err err
 	}
 }
 
-// sayMapped notifies the operator that the ConfigMap has become unreadable, or readable again. The caller holds u.mu.
-func (u *Updater) sayMapped(m kube.ConfigMap, err error) {
+// reportMapped notifies the operator that the ConfigMap has become unreadable, or readable again. The caller holds
+// u.mu.
+func (u *Updater) reportMapped(m kube.ConfigMap, err error) {
 	u.unreadable.Store(false)
 	if err == nil {
 		u.Log.Info("ConfigMap is read again", "of", m)

@@ -31,7 +31,7 @@ func (u *Updater) startWithFallback(ctx context.Context, s *fsm.State) {
 		err = u.Node.Supervisor.Stop(ctx) // ends the supervisor's attempts
 	}
 	if err == nil {
-		err = u.turn(v, conf)
+		err = u.switchTo(v, conf)
 	}
 	u.Node.OrderStart()
 	if err != nil {

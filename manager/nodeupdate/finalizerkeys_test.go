@@ -56,7 +56,7 @@ func TestAnothersFinalizerKey(t *testing.T) {
 	if v := h.View(); v.Config != first || h.configs.Others[blsKey] != "m2" {
 		t.Errorf("adopted at a start: %+v, %+v", v, h.configs.kept)
 	}
-	if err := h.turn(version{Tag: "genesis"}, noderig.Must[configuration](t)(h.configOf(own))); err != nil { // adopted before the other member had the key
+	if err := h.switchTo(version{Tag: "genesis"}, noderig.Must[configuration](t)(h.configOf(own))); err != nil { // adopted before the other member had the key
 		t.Fatal(err)
 	}
 	h = noderig.Must[*Updater](t)(r.openHome())

@@ -16,8 +16,8 @@ import (
 	"roundtable/node"
 )
 
-// lookPeers is the polling interval while peers are missing.
-const lookPeers = 250 * time.Millisecond
+// peersPollEvery is the polling interval while peers are missing.
+const peersPollEvery = 250 * time.Millisecond
 
 // proveAttempts limits the health checks of a node whose host keeps failing, as with a disk that fills again.
 const proveAttempts = 3
@@ -58,7 +58,7 @@ func (u *Updater) prove(ctx context.Context, best func() chain.Slot, peers func(
 	if err != nil {
 		return err
 	}
-	again := time.NewTicker(lookPeers)
+	again := time.NewTicker(peersPollEvery)
 	defer again.Stop()
 	for !peers() {
 		say(90, "it has no p2p peers yet")
@@ -116,7 +116,7 @@ func (u *Updater) Triggered(ctx context.Context, up fsm.Upgrade) (bool, string, 
 		if err != nil {
 			return false, "", err
 		}
-		return featured(all, up.Feature)
+		return featureActivated(all, up.Feature)
 	case up.Row != nil:
 		rows, err := u.Node.Client.TableRows(ctx, node.TableQuery{Code: up.Row.Code, Scope: up.Row.Scope, Table: up.Row.Table, Lower: up.Row.Key, Upper: up.Row.Key, Limit: 1})
 		if errors.Is(err, node.ErrNoTable) { // the contract's next version may add it
@@ -124,15 +124,15 @@ func (u *Updater) Triggered(ctx context.Context, up fsm.Upgrade) (bool, string, 
 		} else if err != nil {
 			return false, "", err
 		}
-		return says(rows.Rows, *up.Row)
+		return rowMatches(rows.Rows, *up.Row)
 	}
 	v, _ := u.Node.Monitor.View()
 	head := v.Head.Num
 	return up.AtBlock == 0 || head >= up.AtBlock, fmt.Sprintf("the head is block #%d", head), nil
 }
 
-// featured looks up a protocol feature by its digest or code name.
-func featured(all []node.Feature, want string) (bool, string, error) {
+// featureActivated looks up a protocol feature by its digest or code name.
+func featureActivated(all []node.Feature, want string) (bool, string, error) {
 	for _, f := range all {
 		if strings.EqualFold(f.Digest, want) || f.Name() != "" && strings.EqualFold(f.Name(), want) {
 			return true, fmt.Sprintf("%s was activated in block #%d", cmp.Or(f.Name(), f.Digest), f.Block), nil
@@ -141,8 +141,8 @@ func featured(all []node.Feature, want string) (bool, string, error) {
 	return false, "the protocol feature " + want + " is not activated", nil
 }
 
-// says checks whether the first row has the value: a string, or the JSON text of any other value.
-func says(rows []json.RawMessage, want fsm.TableRow) (bool, string, error) {
+// rowMatches checks whether the first row has the value: a string, or the JSON text of any other value.
+func rowMatches(rows []json.RawMessage, want fsm.TableRow) (bool, string, error) {
 	if len(rows) == 0 {
 		return false, "there is no such row in " + want.Table, nil
 	}

@@ -31,16 +31,16 @@ func TestRowSays(t *testing.T) {
 		{"text", "yes", true}, {"text", "ye", false}, {"text", `"yes"`, false}, {"number", "7", true}, {"number", "7.0", false}, {"big", "18446744073709551615", true},
 		{"flag", "true", true}, {"flag", "1", false}, {"nothing", "null", true}, {"list", "[1,2]", true},
 	} {
-		got, what, err := says([]json.RawMessage{json.RawMessage(row), json.RawMessage(`{"text":"second"}`)}, fsm.TableRow{Table: "t", Field: c.field, Value: c.value})
+		got, what, err := rowMatches([]json.RawMessage{json.RawMessage(row), json.RawMessage(`{"text":"second"}`)}, fsm.TableRow{Table: "t", Field: c.field, Value: c.value})
 		if err != nil || got != c.want || !strings.HasPrefix(what, c.field+" is ") {
 			t.Errorf("%+v: %v, %q, %v", c, got, what, err)
 		}
 	}
-	if got, what, err := says(nil, fsm.TableRow{Table: "t", Field: "f"}); got || err != nil || !strings.Contains(what, "no such row") {
+	if got, what, err := rowMatches(nil, fsm.TableRow{Table: "t", Field: "f"}); got || err != nil || !strings.Contains(what, "no such row") {
 		t.Errorf("no row: %v %q %v", got, what, err)
 	}
 	for _, row := range []string{row, `"00ff"`} { // a missing field; rows of a contract without an ABI
-		if got, _, err := says([]json.RawMessage{json.RawMessage(row)}, fsm.TableRow{Table: "t", Field: "f", Value: ""}); got || err == nil {
+		if got, _, err := rowMatches([]json.RawMessage{json.RawMessage(row)}, fsm.TableRow{Table: "t", Field: "f", Value: ""}); got || err == nil {
 			t.Errorf("%s: %v %v", row, got, err)
 		}
 	}

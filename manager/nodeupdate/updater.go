@@ -330,8 +330,8 @@ func (u *Updater) become(ctx context.Context, tag, config string, say func(perce
 		return errors.Join(fmt.Errorf("the node was not stopped: %w", err), u.Node.StartNode(ctx))
 	}
 	u.restartedAt.Store(u.Now())
-	err = u.turn(v, conf)
-	for until := u.Now().Add(hostPatience); errors.Is(err, syscall.ENOSPC) && u.Now().Before(until); err = u.turn(v, conf) {
+	err = u.switchTo(v, conf)
+	for until := u.Now().Add(hostPatience); errors.Is(err, syscall.ENOSPC) && u.Now().Before(until); err = u.switchTo(v, conf) {
 		if say(0, "waits for free space in its home"); clock.Sleep(ctx, time.Second) != nil {
 			break
 		}
@@ -369,8 +369,9 @@ func (u *Updater) next(tag, config string) (version, configuration, error) {
 	return v, conf, u.configs.checkKeys(b.BLSKeys)
 }
 
-// turn selects a version and a configuration for the next start, each of them atomically, and records the previous ones.
-func (u *Updater) turn(v version, conf configuration) error {
+// switchTo selects a version and a configuration for the next start, each of them atomically, and records the previous
+// ones.
+func (u *Updater) switchTo(v version, conf configuration) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	defer u.show(func(*operations.UpdaterView) {})

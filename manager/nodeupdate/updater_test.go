@@ -409,7 +409,7 @@ func TestACrashWhileSwitchingLeavesAHomeThatBoots(t *testing.T) {
 		if !strings.Contains(ini, "agent-name = two") || h.View().Offers != "" {
 			t.Errorf("killed at %d, %s: %+v, config.ini:\n%s", n, out, h.View(), ini)
 		}
-		if err := h.turn(noderig.Must[version](t)(h.version("v1.9.0")), h.adopted); err != nil || h.View().Tag != "v1.9.0" {
+		if err := h.switchTo(noderig.Must[version](t)(h.version("v1.9.0")), h.adopted); err != nil || h.View().Tag != "v1.9.0" {
 			t.Errorf("killed at %d, %s: again: %v, %+v", n, out, err, h.View())
 		}
 	}
@@ -444,5 +444,5 @@ func turnAndDie(home string) error {
 	if err != nil {
 		return err
 	}
-	return h.turn(v, before)
+	return h.switchTo(v, before)
 }

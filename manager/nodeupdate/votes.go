@@ -202,8 +202,8 @@ func (u *Updater) recorded() node.Layout {
 	return node.LayoutOf(c.ConfigDir, c.DataDir, slices.Concat(u.adopted.Args, u.starting.Args))
 }
 
-// decide is the advice for a lost vote record.
-const decide = "put the file back or give the node a new key; read \"Lost record of votes\" in the manual before you allow it there with: roundtable finalizer reset"
+// lostVotesHint is the advice for a lost vote record.
+const lostVotesHint = "put the file back or give the node a new key; read \"Lost record of votes\" in the manual before you allow it there with: roundtable finalizer reset"
 
 // reasonSize bounds the reason in an alarm, so that the history does not cut off what follows it.
 const reasonSize = 220
@@ -222,7 +222,8 @@ func (u *Updater) checkVotes(keys []string) error {
 	}
 	if u.votesLost != reason {
 		u.votesLost = reason
-		u.alarm("votes", fsm.CauseNodeNotStarted, fmt.Sprintf("%s%.*s: %s", notStarted, reasonSize, reason, decide))
+		u.alarm("votes", fsm.CauseNodeNotStarted,
+			fmt.Sprintf("%s%.*s: %s", notStarted, reasonSize, reason, lostVotesHint))
 	}
 	return &node.HeldError{Cause: node.CauseVotesLost, Text: reason, Why: func() string {
 		reason, _ := u.votes.lost(layout, keys)

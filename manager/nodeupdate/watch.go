@@ -20,7 +20,7 @@ import (
 
 const (
 	settleTime = time.Second // between a file's last change and reading it
-	lookEvery  = time.Second // interval for checking the cluster's state
+	stateEvery = time.Second // interval for checking the cluster's state
 
 	recheckEvery = 10 * time.Second // interval for a configuration that was rejected
 )
@@ -42,8 +42,8 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 	watched := u.files()
 	changed, stop := u.watch(ctx, watched)
 	defer func() { stop() }()
-	look := time.NewTimer(clock.NextTick(lookEvery))
-	defer look.Stop()
+	stateTimer := time.NewTimer(clock.NextTick(stateEvery))
+	defer stateTimer.Stop()
 	settled := time.NewTimer(settleTime)
 	defer settled.Stop()
 	again := time.NewTicker(recheckEvery)
@@ -62,8 +62,8 @@ func (u *Updater) Run(ctx context.Context, cluster stateView) error {
 				changed, stop = u.watch(ctx, watched)
 			}
 			settled.Reset(settleTime)
-		case <-look.C:
-			look.Reset(clock.NextTick(lookEvery))
+		case <-stateTimer.C:
+			stateTimer.Reset(clock.NextTick(stateEvery))
 			u.noteVotes(minute)
 			s, _ := cluster.View()
 			u.startWithFallback(ctx, s)

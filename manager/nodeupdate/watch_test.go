@@ -120,7 +120,7 @@ func TestTidy(t *testing.T) {
 	next.Upgrade.Keep = 1
 	h.Configure(&next)
 	for _, tag := range []string{"v1.0.1", "v1.0.2"} {
-		if err := h.turn(noderig.Must[version](t)(h.version(tag)), h.adopted); err != nil {
+		if err := h.switchTo(noderig.Must[version](t)(h.version(tag)), h.adopted); err != nil {
 			t.Fatal(err)
 		}
 	}
