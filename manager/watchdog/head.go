@@ -29,8 +29,8 @@ const (
 	restart
 )
 
-// headLook is one observation of a node's head.
-type headLook struct {
+// headSample is one observation of a node's head.
+type headSample struct {
 	now    time.Time
 	since  time.Time  // the later of the node's start and its newest block's arrival; zero if not running
 	head   chain.Slot // slot of that block
@@ -45,16 +45,16 @@ type headLook struct {
 }
 
 // behind returns how long the node has received no blocks while other members have; 0 if it is not lagging.
-func (l headLook) behind() time.Duration {
-	if stands := l.now.Sub(l.since); !l.since.IsZero() && l.others >= l.head+behindSlots && stands >= quietTime {
-		return stands
+func (l headSample) behind() time.Duration {
+	if stalled := l.now.Sub(l.since); !l.since.IsZero() && l.others >= l.head+behindSlots && stalled >= quietTime {
+		return stalled
 	}
 	return 0
 }
 
 // stranded reports whether the node stalled at a block that was already old at the time. Peers that have pruned the
 // next block refuse it silently, which looks like a network fault.
-func (l headLook) stranded() bool {
+func (l headSample) stranded() bool {
 	const patience, old = 15 * time.Second, 30 * time.Second
 	if l.since.IsZero() || l.head == 0 || l.stuck || l.now.Sub(l.since) < patience {
 		return false
@@ -84,9 +84,9 @@ type headDog struct {
 }
 
 // plan returns what to do now. The backoff keeps growing even if each reconnect yields one block before the next stall.
-func (d *headDog) plan(l headLook) action {
-	stands := l.behind()
-	if stands == 0 {
+func (d *headDog) plan(l headSample) action {
+	stalled := l.behind()
+	if stalled == 0 {
 		if l.now.Sub(d.last) > 2*longestPause {
 			d.tries = 0
 		}
@@ -101,7 +101,7 @@ func (d *headDog) plan(l headLook) action {
 	}
 	// If only a restore can help, a restart would never pass its health check, and would delay the restore.
 	mayHelp := l.stuck || d.tries >= leastTries && !l.forked && (!l.pruned || !l.stranded())
-	if stands >= patience && mayHelp && !l.holder && !l.shared && (d.restarted.IsZero() || l.now.Sub(d.restarted) >= restartAgain) {
+	if stalled >= patience && mayHelp && !l.holder && !l.shared && (d.restarted.IsZero() || l.now.Sub(d.restarted) >= restartAgain) {
 		d.restarted = l.now
 		return restart
 	}
@@ -115,9 +115,9 @@ func (d *headDog) plan(l headLook) action {
 // halted is how long the chain may be halted before an alert is raised.
 const halted = 30 * time.Minute
 
-// still returns how long the chain has been halted on all members, or 0 if not for long. A halted chain is not the
+// haltedFor returns how long the chain has been halted on all members, or 0 if not for long. A halted chain is not the
 // node's fault, so no action is taken.
-func (l headLook) still() time.Duration {
+func (l headSample) haltedFor() time.Duration {
 	age := l.now.Sub(time.UnixMilli(l.head.UnixMilli()))
 	if l.since.IsZero() || l.head == 0 || l.others > l.head || l.now.Sub(l.since) < time.Minute || age < halted {
 		return 0

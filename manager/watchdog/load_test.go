@@ -14,7 +14,7 @@ func TestLoadingAStateIsNoTrend(t *testing.T) {
 			alerted, tight := 0, 0
 			for minute := range uint64(360) {
 				left := size/10*9 - state*min(minute, load)/load
-				for _, r := range dog.look(time.Unix(int64(minute)*60, 0), []Space{{"/state", left, size}}) {
+				for _, r := range dog.check(time.Unix(int64(minute)*60, 0), []Space{{"/state", left, size}}) {
 					if alerted++; r.Tight {
 						tight++
 					}

@@ -18,8 +18,8 @@ type Space struct {
 const (
 	soonFull = 7 * 24 * time.Hour
 	// Thresholds for remaining space, as divisors of the size. nodeos also warns at a twentieth.
-	soonPart = 20
-	nowPart  = 100
+	soonDivisor  = 20
+	tightDivisor = 100
 )
 
 // roomDog tracks a node's spaces.
@@ -28,8 +28,8 @@ type roomDog struct {
 	loading, wasLoading bool // at this check and the previous one; such writes do not count as growth
 }
 
-// look returns the spaces that are running out, worst first.
-func (d *roomDog) look(now time.Time, all []Space) []health.Room {
+// check returns the spaces that are running out, worst first.
+func (d *roomDog) check(now time.Time, all []Space) []health.Room {
 	var list []health.Room
 	if d.trends == nil {
 		d.trends = map[string]*trend{}
@@ -46,8 +46,8 @@ func (d *roomDog) look(now time.Time, all []Space) []health.Room {
 			t.add(now, s.Left)
 		}
 		full := t.full(s.Left)
-		tight := s.Left < s.Size/nowPart
-		if !tight && s.Left >= s.Size/soonPart && (full == 0 || full >= soonFull) {
+		tight := s.Left < s.Size/tightDivisor
+		if !tight && s.Left >= s.Size/soonDivisor && (full == 0 || full >= soonFull) {
 			continue
 		}
 		list = append(list, health.Room{Dir: s.Dir, Left: s.Left >> 20, Size: s.Size >> 20, Full: int64(full.Seconds()), Tight: tight})

@@ -60,9 +60,9 @@ type Cluster interface {
 // Watchdog watches the local node. Run does the work.
 type Watchdog struct {
 	Config
-	head  headDog
-	rooms roomDog
-	owed  []string // disconnected peers that still need reconnecting
+	head         headDog
+	rooms        roomDog
+	pendingPeers []string // disconnected peers that still need reconnecting
 
 	moved time.Time // the last handoff attempt
 	disks atomic.Pointer[[]Space]
@@ -101,7 +101,7 @@ const (
 // Run watches until ctx ends.
 func (w *Watchdog) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
-	every := func(d time.Duration, look func(context.Context)) {
+	every := func(d time.Duration, check func(context.Context)) {
 		defer panics.Recover(ctx)
 		tick := time.NewTicker(d)
 		defer tick.Stop()
@@ -110,7 +110,7 @@ func (w *Watchdog) Run(ctx context.Context) error {
 			case <-ctx.Done():
 				return
 			case <-tick.C:
-				look(ctx)
+				check(ctx)
 			}
 		}
 	}
@@ -158,8 +158,8 @@ func gapped(schedule []string, ours func(string) bool) bool {
 // watchHead checks for a stalled head, and acts on it.
 func (w *Watchdog) watchHead(ctx context.Context) {
 	s, _ := w.Cluster.View()
-	l := w.lookAtHead(s)
-	behind, still := l.behind(), l.still()
+	l := w.sampleHead(s)
+	behind, still := l.behind(), l.haltedFor()
 	w.note(func(seen *health.Watch) {
 		seen.Behind, seen.Still, seen.Tried, seen.Restarted = int(behind.Seconds()), int(still.Seconds()), 0, false
 		if seen.Stranded, seen.First = l.stranded(), w.Node.View().Earliest; behind > 0 {
@@ -167,10 +167,10 @@ func (w *Watchdog) watchHead(ctx context.Context) {
 		}
 	})
 	if l.since.IsZero() {
-		w.owed = nil // its next start connects to all peers
+		w.pendingPeers = nil // its next start connects to all peers
 		return
 	}
-	w.repay(ctx)
+	w.reconnectPending(ctx)
 	if !w.Acts() {
 		return
 	}
@@ -183,9 +183,9 @@ func (w *Watchdog) watchHead(ctx context.Context) {
 	}
 }
 
-func (w *Watchdog) lookAtHead(s *fsm.State) headLook {
+func (w *Watchdog) sampleHead(s *fsm.State) headSample {
 	v, peers, d := w.Node.View(), w.Cluster.Peers(), w.duty(s)
-	l := headLook{now: w.Now(), since: w.Node.Since(), head: v.Head.Slot, others: control.OthersHead(s, peers, w.ID), stuck: v.Stuck, free: d.free, holder: d.holder}
+	l := headSample{now: w.Now(), since: w.Node.Since(), head: v.Head.Slot, others: control.OthersHead(s, peers, w.ID), stuck: v.Stuck, free: d.free, holder: d.holder}
 	if !l.since.IsZero() && v.HeadAt.After(l.since) {
 		l.since = v.HeadAt
 	}
@@ -223,13 +223,13 @@ func (w *Watchdog) reconnect(ctx context.Context, behind time.Duration) {
 	}
 	w.Log.Warn("the node receives no blocks although the chain goes on: connecting its peers again",
 		"for", behind.Round(time.Second), "peers", strings.Join(peers, " "), "try", w.head.tries)
-	w.owed = append(w.owed, peers...)
-	w.repay(ctx)
+	w.pendingPeers = append(w.pendingPeers, peers...)
+	w.reconnectPending(ctx)
 }
 
-// repay reconnects the disconnected peers. nodeos forgets a disconnected peer, so each must be added back.
-func (w *Watchdog) repay(ctx context.Context) {
-	w.owed = slices.DeleteFunc(w.owed, func(peer string) bool {
+// reconnectPending reconnects the disconnected peers. nodeos forgets a disconnected peer, so each must be added back.
+func (w *Watchdog) reconnectPending(ctx context.Context) {
+	w.pendingPeers = slices.DeleteFunc(w.pendingPeers, func(peer string) bool {
 		ctx, cancel := context.WithTimeout(ctx, callTime)
 		defer cancel()
 		err := w.Node.Connect(ctx, peer)
@@ -253,7 +253,7 @@ func (w *Watchdog) restart(ctx context.Context, behind time.Duration) {
 func (w *Watchdog) watchRoom(ctx context.Context) {
 	s, _ := w.Cluster.View()
 	w.rooms.loading = w.loading(s)
-	rooms := w.rooms.look(w.Now(), w.spaces())
+	rooms := w.rooms.check(w.Now(), w.spaces())
 	if n, ok := w.Node.(stateDescriber); ok {
 		rooms = withStateSetup(rooms, n.describeState())
 	}
