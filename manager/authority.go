@@ -53,7 +53,8 @@ func (m *manager) raiseAlarm(c fsm.RaiseAlarm) {
 	select {
 	case m.alarms <- c:
 	default:
-		m.log.Warn("an alarm is not in the history: too many wait", "alarm", c.Name, "subject", c.Subject, "text", c.Text)
+		m.log.Warn("cannot add an alarm to the history: the queue is full",
+			"alarm", c.Name, "subject", c.Subject, "text", c.Text)
 	}
 }
 
@@ -67,7 +68,8 @@ func (m *manager) recordAlarms(ctx context.Context) error {
 			bounded, cancel := context.WithTimeout(ctx, alarmWait)
 			key := "alarm-" + c.Name + "-" + c.Subject + "-" + m.opts.Now().UTC().Format(time.RFC3339)
 			if _, err := m.cluster.Propose(bounded, c, key); err != nil {
-				m.log.Warn("an alarm is not in the history", "alarm", c.Name, "subject", c.Subject, "text", c.Text, "err", err)
+				m.log.Warn("cannot add an alarm to the history",
+					"alarm", c.Name, "subject", c.Subject, "text", c.Text, "err", err)
 			}
 			cancel()
 		}

@@ -72,7 +72,7 @@ func (m *manager) handOffForReload(ctx context.Context) error {
 // warnOfLostMajority warns if stopping costs the majority. A signal cannot be refused.
 func (m *manager) warnOfLostMajority(context.Context) error {
 	if risk := m.status.Snapshot().StopRisk(m.cfg.Manager.ID); risk != "" {
-		m.log.Warn("this stop takes the majority away", logkey.Reason, risk)
+		m.log.Warn("stopping this member loses the majority", logkey.Reason, risk)
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ const (
 var overloadOutcomes = []struct{ outcome, text string }{
 	{"timeout", "waited longer than public_api.timeout"},
 	{"connections", "exceeded public_api.max_connections"},
-	{"busy", "were large, and came with too many other large ones"},
+	{"busy", "were large, and arrived while too many other large requests were running"},
 }
 
 // refusalLog holds samples of the public API's request counts by outcome for the last refusalsPeriod, oldest first.

@@ -30,7 +30,7 @@ type Recovery struct {
 func OpenRecovery(c *config.Config, now func() time.Time) (*Recovery, error) {
 	unlock, err := lockHome(c.Manager.Home)
 	if err != nil {
-		return nil, &cluster.ConfigError{Message: err.Error(), Hint: "stop the manager of this home first: a recovery is done while it does not run"}
+		return nil, &cluster.ConfigError{Message: err.Error(), Hint: "stop the manager of this home first: it must not run during a recovery"}
 	}
 	r, err := cluster.OpenRecovery(c.RaftDir(), c.Manager.ID)
 	if err != nil {
@@ -76,7 +76,7 @@ func (r *Recovery) Check(lost []string) error {
 		}
 	case ahead > maxAhead:
 		return &cluster.ConfigError{
-			Message: fmt.Sprintf("this machine's clock is at least %s late: the newest entry is of %s", ahead.Round(time.Second), time.UnixMilli(f.Newest).UTC().Format(time.RFC3339)),
+			Message: fmt.Sprintf("this machine's clock is at least %s behind: the newest entry is dated %s", ahead.Round(time.Second), time.UnixMilli(f.Newest).UTC().Format(time.RFC3339)),
 			Hint:    "set the clock: it determines which slots the lost members may have signed",
 		}
 	}

@@ -106,7 +106,7 @@ func (r *reloader) reload() error {
 	if id := r.started.Manager.ID; file.Manager.ID != id { // never apply another member's configuration
 		return &config.Problem{
 			File: file.File(), Key: "manager.id", Value: file.Manager.ID, Message: "this member is " + id,
-			Hint: "put its own config.toml back",
+			Hint: "restore this member's own config.toml",
 		}
 	}
 	if r.refused != "" {
@@ -165,7 +165,7 @@ func (r *reloader) reportPending(keys []string) {
 	}
 	r.waiting.Store(&keys)
 	if len(keys) == 0 {
-		r.log.Info("nothing of the configuration waits for this manager's next start any more")
+		r.log.Info("no configuration changes are waiting for this manager's next start")
 		return
 	}
 	r.log.Info("changed configuration waits for this manager's next start", "keys", words(keys))

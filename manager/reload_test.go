@@ -104,7 +104,7 @@ func TestReload(t *testing.T) {
 			"level=INFO msg=\"configuration changed\" keys=manager.nofailover\nlevel=INFO msg=\"changed configuration waits for this manager's next start\" keys=lease.slots\n"},
 		{"all back", nil, `live ["manager.nofailover"]; node ["--max-clients" "7"]`, "",
 			"level=INFO msg=\"configuration changed\" keys=manager.nofailover\nlevel=INFO msg=\"configuration of the node changed\" keys=node.args\n" +
-				"level=INFO msg=\"nothing of the configuration waits for this manager's next start any more\"\n"},
+				"level=INFO msg=\"no configuration changes are waiting for this manager's next start\"\n"},
 		{"live ones that may stand only with one that takes a start", []string{`"--max-clients", "7"`, `"--signature-provider=EOS1=KEY:5Ksecret"`, "[node]", "[node]\nfence = \"pause\"", "priority = 1", "priority = 5"}, "", "node.fence manager.priority node.args",
 			"level=INFO msg=\"changed configuration waits for this manager's next start\" keys=\"node.fence, manager.priority, node.args\"\n"},
 		{"an address for another one", []string{`stop_timeout = "1m"`, "stop_timeout = \"1m\"\np2p = \"127.0.0.1:9070\"", "[manager]", "[manager]\nraft = \"127.0.0.1:9876\"", "priority = 1", "priority = 5"},

@@ -27,7 +27,7 @@ func lastSettings(home string, log *slog.Logger) *control.Settings {
 	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			log.Warn("what was configured at the last start is unreadable: the configuration counts, whatever an operator changed since", "file", settingsFile, "err", err)
+			log.Warn("cannot read the settings of the last start: the configuration overrides any later changes by an operator", "file", settingsFile, "err", err)
 		}
 		return nil
 	}

@@ -69,7 +69,7 @@ func (m *manager) seedTokens() {
 			return
 		}
 		if err := errors.Join(os.Remove(filepath.Join(home, tokensFile)), durable.Sync(home)); err != nil {
-			m.log.Warn("the file of the first tokens stays", "err", err)
+			m.log.Warn("cannot remove tokens.json", "err", err)
 			return
 		}
 		m.log.Info("the first tokens are in the cluster's state", "tokens", len(list))
@@ -95,11 +95,11 @@ func (m *manager) propose(ctx context.Context, list []fsm.Token) bool {
 			continue
 		case errors.As(err, &refusal):
 			m.log.Error("the first tokens are refused; the manager's own socket needs none", "err", err, "hint",
-				"move "+tokensFile+" away and make others: roundtable token create --home "+hint.Quote(m.cfg.Manager.Home))
+				"move "+tokensFile+" away and create new ones: roundtable token create --home "+hint.Quote(m.cfg.Manager.Home))
 			return false
 		case err.Error() != last && ctx.Err() == nil:
 			last = err.Error()
-			m.log.Info("the first tokens wait for the cluster", "err", err)
+			m.log.Info("waiting for the cluster to store the first tokens", "err", err)
 		}
 		select {
 		case <-ctx.Done():
