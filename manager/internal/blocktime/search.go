@@ -20,7 +20,7 @@ type Blocks interface {
 
 var (
 	errAfterHead    = errors.New("the slot is after the head")
-	errInconsistent = errors.New("the node's blocks do not fit together, as after a switch to another fork")
+	errInconsistent = errors.New("the node's blocks are inconsistent, as after a switch to another fork")
 )
 
 // ErrTooEarly matches the error for a slot before a node's earliest block.
