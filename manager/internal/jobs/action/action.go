@@ -98,7 +98,7 @@ type ending struct {
 func (e ending) Error() string { return e.text }
 
 // ErrRefusedNow matches the result of a check whose dry run was refused for a possibly temporary reason.
-var ErrRefusedNow = errors.New("a firing would fail now")
+var ErrRefusedNow = errors.New("a run would fail now")
 
 // ErrUnchecked means that the node did not answer, so that a job is neither accepted nor refused.
 var ErrUnchecked = errors.New("cannot check the action against the chain")

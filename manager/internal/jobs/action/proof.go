@@ -196,7 +196,7 @@ func (r *run) prove(ctx context.Context, job fsm.Job) error {
 		}
 		cmd.Unproven = false
 	}
-	r.log("the chain shows that this firing repeats no action")
+	r.log("the chain shows that this run does not repeat an action")
 	_, err = r.propose(ctx, cmd, nil, func(f *fsm.Firing) bool { return !f.Trigger.MayRepeat })
 	return err
 }

@@ -102,7 +102,7 @@ func (r *run) send(ctx context.Context, d *delivery) {
 
 // expire drops from the log a transaction that the search has ruled out, then returns an *expiredError.
 func (r *run) expire(ctx context.Context, d *delivery) error {
-	r.log("it has expired: no block from %d to %d has it", d.tx.LIB+1, d.searched)
+	r.log("it has expired: it is not in blocks %d to %d", d.tx.LIB+1, d.searched)
 	cmd := fsm.ExpireTransaction{ID: r.attempt.Work.Job, Attempt: r.attempt.Work.Attempt, Tx: d.tx.ID, Searched: d.time}
 	gone := func(f *fsm.Firing) bool { return f.Tx == nil }
 	if _, err := r.propose(ctx, cmd, fsm.ErrJobStale, gone); err != nil {
