@@ -40,9 +40,9 @@ func (j job) reportMissingFile() {
 	id := j.Spec.ID
 	alert := j.add(wire.AlertJobFileMissing, "no member has the file of job %s", id)
 	if older := slices.Sorted(maps.Keys(j.Files)); len(older) > 0 {
-		alert.Detail(" that was last in force, so it cannot run: put that %s.toml back, "+
+		alert.Detail(" that was last in force, so it cannot run: restore that %s.toml, "+
 			"or touch the older one on %s to use it", id, strings.Join(older, " or "))
 		return
 	}
-	alert.Detail(", so it cannot run: put %s.toml back, or remove the job", id)
+	alert.Detail(", so it cannot run: restore %s.toml, or remove the job", id)
 }

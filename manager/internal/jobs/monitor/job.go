@@ -59,7 +59,7 @@ func (j job) checkFailures() {
 	}
 	d := j.add(wire.AlertJobFailing, "job %s is failing", j.Spec.ID).Detail("%s", because(reason)).SinceAbout(since)
 	if j.Failures > 1 {
-		d.Detail("; %d firings have failed", j.Failures)
+		d.Detail("; %d runs have failed", j.Failures)
 	}
 	if j.Succeeded != 0 {
 		d.Detail("; its last success was %s ago", ageText(j.snapshot, j.Succeeded))
@@ -83,7 +83,7 @@ func (j job) checkDoubt() {
 	if j.InDoubt() && j.Firing.Tx == nil {
 		d := j.add(wire.AlertJobInDoubt, "job %s may have sent its action already, and waits for you", j.Spec.ID)
 		if schedule.SkipsDoubt(j.snapshot.State, j.Job) {
-			d.Detail(" until that firing is late")
+			d.Detail(" until that run is late")
 		}
 		j.askToSettle(d.Detail(": %s", j.Firing.Doubt).SinceAbout(j.Firing.Started))
 	}
@@ -124,7 +124,7 @@ func (j job) checkProgress() {
 	case o.Stuck && s.Now.Sub(o.Since) > startPatience:
 		j.add(wire.AlertJobOverdue, "job %s cannot start", id).Detail(": %s", o.Waits).SinceAbout(o.Since.UnixMilli())
 	case len(missed) > 0 && !j.Spec.HasRange() && !j.attempting() && age(s, j.Succeeded) > startPatience:
-		j.add(wire.AlertJobOverdue, "job %s skipped its last firing", id).
+		j.add(wire.AlertJobOverdue, "job %s skipped its last run", id).
 			Detail("%s", because(missed[len(missed)-1].Text)).SinceAbout(missed[0].Ended)
 	case j.saysLater() && age(s, j.Firing.Started) > period(j.Job)+laterPatience:
 		j.add(wire.AlertJobStuck, "job %s keeps answering later", id).
@@ -171,11 +171,11 @@ func (j job) checkDropped() {
 	if j.Counts.Dropped == 0 {
 		cause = "it could not run them in time"
 	}
-	d := j.add(wire.AlertJobEventsDropped, "job %s has dropped firings", j.Spec.ID).
+	d := j.add(wire.AlertJobEventsDropped, "job %s has dropped runs", j.Spec.ID).
 		Detail(": %s; %d so far, the last %s ago", cause, max(listed, j.Counts.Dropped), ageText(j.snapshot, j.DroppedAt)).
 		SinceAbout(j.DroppedAt)
 	if j.Spec.Kind == fsm.JobAction && j.Lost.Until != 0 {
-		d.Detail("; any that was due during an outage may have been sent: look on the chain before you make up for it")
+		d.Detail("; any that was due during an outage may have been sent: check the chain before you repeat it")
 	}
 }
 

@@ -114,7 +114,7 @@ var ruleCases = []struct {
 }{
 	{"healthy", func(snapshot, jobState) {}, ""},
 	{"failing", func(_ snapshot, j jobState) { fail(j) },
-		"warning job_failing: job feed is failing: 100%s down; 2 firings have failed; its last success was 29 s ago"},
+		"warning job_failing: job feed is failing: 100%s down; 2 runs have failed; its last success was 29 s ago"},
 	{"failing, but disabled", func(_ snapshot, j jobState) { fail(j); j.Disabled = true }, ""},
 
 	{"no member for a minute", func(s snapshot, j jobState) { stopNodes(s); j.Due = ago(time.Minute) }, ""},
@@ -122,7 +122,7 @@ var ruleCases = []struct {
 		"warning job_overdue: job feed cannot start: no member can run it: m1: "},
 	{"cut off from the leader", func(s snapshot, j jobState) { stopNodes(s); j.Due, s.Leader = ago(day), "" }, ""},
 	{"no member, so it is skipped", func(s snapshot, j jobState) { stopNodes(s); skip(j, 7, 0, 8*time.Minute) },
-		"warning job_overdue: job feed skipped its last firing: why"},
+		"warning job_overdue: job feed skipped its last run: why"},
 	{"a skip just after a success", func(_ snapshot, j jobState) { skip(j, 1, 0, 2*time.Minute) }, ""},
 	{"no worker, ever", func(_ snapshot, j jobState) {
 		*j = fsm.Job{Spec: fsm.JobSpec{
@@ -163,14 +163,14 @@ var ruleCases = []struct {
 		"info job_file_missing: no member has the file of job feed"},
 	{"only an older file", func(_ snapshot, j jobState) { j.Files = map[string]string{"m3": "old"} },
 		"info job_file_missing: no member has the file of job feed that was last in force, so it cannot run: " +
-			"put that feed.toml back, or touch the older one on m3 to use it"},
+			"restore that feed.toml, or touch the older one on m3 to use it"},
 
 	{"dropped events", func(_ snapshot, j jobState) { j.Counts.Dropped, j.DroppedAt = 2, ago(time.Minute) },
-		"warning job_events_dropped: job feed has dropped firings"},
+		"warning job_events_dropped: job feed has dropped runs"},
 	{"dropped after an outage", func(_ snapshot, j jobState) {
 		j.Spec.Kind, j.Lost.Until, j.DroppedAt = fsm.JobAction, ago(time.Hour), ago(time.Minute)
 		j.Displaced = []fsm.Displaced{{At: j.Lost.Until, Count: 1}}
-	}, "warning job_events_dropped: job feed has dropped firings: it could not run them in time; 1 so far, " +
+	}, "warning job_events_dropped: job feed has dropped runs: it could not run them in time; 1 so far, " +
 		"the last 1 min ago; any that was due during an outage may have been sent"},
 	{"dropped long ago", func(_ snapshot, j jobState) { j.Counts.Dropped, j.DroppedAt = 2, ago(2*time.Hour) }, ""},
 
