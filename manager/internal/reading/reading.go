@@ -107,7 +107,7 @@ func (r *Reading) Status() wire.Reader {
 	s := child.last
 	switch {
 	case child.ended != "":
-		s.State, s.Error, s.Hint = wire.ReaderStopped, child.ended, "it is started again; see the manager's log"
+		s.State, s.Error, s.Hint = wire.ReaderStopped, child.ended, "it will be restarted; see the manager's log"
 		s.Listen, s.Streams = "", 0
 	case child.heard.IsZero():
 		s.State, s.Error, s.Hint = wire.ReaderStarting, "", ""
