@@ -92,7 +92,7 @@ func (r reader) checkSettings() {
 			Detail("; set console = false under [reader] in its config.toml, and run roundtable reload there")
 	case wire.AdviceOneBlocks:
 		r.add(wire.AlertReaderSetting, "reader %s serves a relayer without one-block files").
-			Detail(": a relayer that misses blocks for long stops for good").
+			Detail(": a relayer that misses blocks for too long stops permanently").
 			Detail("; set one_blocks = true and prune_one_blocks = true under [reader] in its config.toml")
 	}
 }

@@ -79,7 +79,7 @@ func TestRule(t *testing.T) {
 		"a relayer": {
 			&health.Reader{State: running, Head: 1000, Advice: wire.AdviceOneBlocks}, 0,
 			"warning reader_setting: reader r1 serves a relayer without one-block files: " +
-				"a relayer that misses blocks for long stops for good; " +
+				"a relayer that misses blocks for too long stops permanently; " +
 				"set one_blocks = true and prune_one_blocks = true under [reader] in its config.toml",
 		},
 		"port in use": {
