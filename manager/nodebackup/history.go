@@ -196,7 +196,7 @@ func (s *starter) unusedSnapshots(folder string) string {
 		case errors.Is(snapshotfile.Verify(path), snapshotfile.ErrIncomplete):
 			why = "is incomplete"
 		case f.Num != 0 && !l.fits(f):
-			why = fmt.Sprintf("is of block %d, which the logs do not continue", f.Num)
+			why = fmt.Sprintf("is at block %d, which the logs do not continue", f.Num)
 		default:
 			continue
 		}

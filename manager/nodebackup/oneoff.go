@@ -167,7 +167,7 @@ func (s *starter) applicable(all oneOffs, c node.Contents) (passed oneOffs, err 
 		passed = append(passed, o)
 	}
 	if replay := passed.replay(); len(replay) > 0 {
-		s.log.Warn("the node's arguments order a replay: it runs this once", "args", strings.Join(replay.args(), " "))
+		s.log.Warn("the node's arguments request a replay: it runs only once", "args", strings.Join(replay.args(), " "))
 	}
 	return passed, nil
 }

@@ -85,7 +85,7 @@ func PreviewRecovery(c *config.Config, now time.Time) (string, error) {
 	if err != nil || v.logs.blocks.Empty() {
 		return "the node has no data to recover yet", err
 	}
-	advice := "roundtable status says why none is made; see also node.snapshot_every"
+	advice := "roundtable status shows why no snapshot is made; see also node.snapshot_every"
 	if c.Node.SnapshotEvery == 0 {
 		advice = "local snapshots are turned off: remove node.snapshot_every from config.toml"
 	}
