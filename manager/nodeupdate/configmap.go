@@ -156,7 +156,7 @@ func (u *Updater) updateMapped(m kube.ConfigMap, file string, text []byte, err e
 func (u *Updater) reportMapped(m kube.ConfigMap, err error) {
 	u.unreadable.Store(false)
 	if err == nil {
-		u.Log.Info("ConfigMap is read again", "of", m)
+		u.Log.Info("ConfigMap is readable again", "of", m)
 		return
 	}
 	u.Log.Warn("ConfigMap cannot be read", "of", m, logkey.Reason, err)

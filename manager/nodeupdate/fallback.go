@@ -50,7 +50,7 @@ func (u *Updater) fallbackConfig(st node.Status) string {
 	if st.State == node.StateRunning {
 		u.pending, u.keyTaken = "", false
 		if err := u.configs.note(func(k *kept) { k.Worked = u.view.Load().Config }); err != nil {
-			u.Log.Warn("cannot save which configuration the node is up with", logkey.Err, err)
+			u.Log.Warn("cannot record which configuration the node started with", logkey.Err, err)
 		}
 		return ""
 	}

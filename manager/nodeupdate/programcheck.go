@@ -28,7 +28,7 @@ func (u *Updater) checkProgram(ctx context.Context, p node.Program) (warning str
 	case errors.Is(err, node.ErrGateUnsupported), errors.Is(err, node.ErrCannotRun):
 		return "", err
 	case err != nil:
-		u.Log.Warn("it is not known whether the gate can sign for the new version", "tag", p.Tag, logkey.Err, err)
+		u.Log.Warn("cannot tell whether the gate can sign for the new version", "tag", p.Tag, logkey.Err, err)
 		return "not checked against the gate (its trial failed)", nil
 	case len(warnings) > 0:
 		warning = strings.Join(warnings, "; ")

@@ -46,7 +46,7 @@ func (u *Updater) fitOf(ctx context.Context, tag string) stateFit {
 		return fitUnknown
 	}
 	if err != nil {
-		u.Log.Warn("it is not known whether the new version can read the node's state", "tag", tag, logkey.Err, err)
+		u.Log.Warn("cannot tell whether the new version can read the node's state", "tag", tag, logkey.Err, err)
 	}
 	u.tried.Store(&formatTrial{from, tag, fit})
 	return fit
@@ -82,7 +82,7 @@ func (u *Updater) tryFormats(ctx context.Context, from, to string) (stateFit, er
 		return fitsNot, nil
 	}
 	if _, err := node.Trial(ctx, trial); err != nil {
-		u.Log.Info("the present version does not start on a state that the new one wrote", "tag", to, logkey.Err, err)
+		u.Log.Info("the current version does not start on a state that the new one wrote", "tag", to, logkey.Err, err)
 		return fitsOneWay, nil
 	}
 	return fitsBothWays, nil

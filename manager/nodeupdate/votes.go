@@ -56,7 +56,7 @@ func openVotes(home string) (*votes, error) {
 	}
 	if err != nil {
 		return nil, hint.With(fmt.Errorf("%s: %w", v.path, err),
-			"if finalizers/safety.dat in nodeos' data is this node's own and newest, remove this file: it is written again")
+			"if finalizers/safety.dat in nodeos' data is this node's own and newest, remove this file: it is recreated")
 	}
 	return v, nil
 }
@@ -247,7 +247,7 @@ func (u *Updater) noteVotes(step chain.Slot) {
 	layout := u.recorded()
 	u.mu.Unlock()
 	if err := u.votes.note(layout, u.Finalizers(), step); err != nil && !errors.Is(err, node.ErrSafetyFile) { // it is being written
-		u.Log.Warn("cannot remember the node's votes", logkey.Err, err)
+		u.Log.Warn("cannot record the node's votes", logkey.Err, err)
 	}
 }
 
@@ -263,7 +263,7 @@ func (u *Updater) Unrecorded() {
 func (u *Updater) stopUnrecorded(ctx context.Context) {
 	known, err := u.votes.unread(u.Finalizers())
 	if err != nil {
-		u.Log.Error("cannot remember the node's votes", logkey.Err, err)
+		u.Log.Error("cannot record the node's votes", logkey.Err, err)
 	}
 	if known {
 		u.stopForKey(ctx)

@@ -142,7 +142,7 @@ func (u *Updater) follow(s *fsm.State) bool {
 		k.Overlay, k.Overlaid, k.Unproven, k.Refused, k.Others = s.Cluster.Overlay, s.Cluster.Overlaid, s.Cluster.Proven != nil, s.Homes[me].Refused, othersKeys(s, me)
 	})
 	if err != nil {
-		u.Log.Warn("cannot save what the cluster says of this node's configuration", logkey.Err, err)
+		u.Log.Warn("cannot save the cluster's record of this node's configuration", logkey.Err, err)
 		return false
 	}
 	if !before.same(u.configs.kept) {
