@@ -207,7 +207,7 @@ func (w *Watchdog) reconnect(ctx context.Context, behind time.Duration) {
 	defer cancel()
 	all, err := w.Node.Connections(ctx)
 	if err != nil {
-		w.Log.Debug("the node does not list its peers", logkey.Err, err)
+		w.Log.Debug("cannot list the node's peers", logkey.Err, err)
 		return
 	}
 	var peers []string
@@ -216,12 +216,12 @@ func (w *Watchdog) reconnect(ctx context.Context, behind time.Duration) {
 			continue
 		}
 		if err := w.Node.Disconnect(ctx, c.Peer); err != nil {
-			w.Log.Warn("a silent peer is still connected", "peer", c.Peer, logkey.Err, err)
+			w.Log.Warn("cannot disconnect a silent peer", "peer", c.Peer, logkey.Err, err)
 			continue
 		}
 		peers = append(peers, c.Peer)
 	}
-	w.Log.Warn("the node receives no blocks although the chain goes on: connecting its peers again",
+	w.Log.Warn("the node receives no blocks although the chain is advancing: reconnecting its peers",
 		"for", behind.Round(time.Second), "peers", strings.Join(peers, " "), "try", w.head.tries)
 	w.pendingPeers = append(w.pendingPeers, peers...)
 	w.reconnectPending(ctx)
@@ -234,7 +234,7 @@ func (w *Watchdog) reconnectPending(ctx context.Context) {
 		defer cancel()
 		err := w.Node.Connect(ctx, peer)
 		if err != nil {
-			w.Log.Warn("a peer is not connected again yet", "peer", peer, logkey.Err, err)
+			w.Log.Warn("cannot reconnect a peer yet", "peer", peer, logkey.Err, err)
 		}
 		return err == nil
 	})
@@ -243,9 +243,9 @@ func (w *Watchdog) reconnectPending(ctx context.Context) {
 func (w *Watchdog) restart(ctx context.Context, behind time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
-	w.Log.Warn("the node receives no blocks although the chain goes on: restarting it, once", "for", behind.Round(time.Second), "reconnects", w.head.tries)
+	w.Log.Warn("the node receives no blocks although the chain is advancing: restarting it once", "for", behind.Round(time.Second), "reconnects", w.head.tries)
 	if _, err := w.Restart(ctx, operations.RestartRequest{Member: w.ID}, ""); err != nil {
-		w.Log.Warn("the node is not restarted", logkey.Err, err)
+		w.Log.Warn("cannot restart the node", logkey.Err, err)
 	}
 }
 
@@ -312,7 +312,7 @@ func (w *Watchdog) reclaim(rooms []health.Room) bool {
 				w.Log.Warn("cannot delete expendable data to free disk space", "disk", r.Dir, logkey.Err, err)
 			}
 			if removed != "" {
-				w.Log.Warn("the disk is nearly full: removed what the node can do without", "disk", r.Dir, "left_mb", r.Left, "removed", removed)
+				w.Log.Warn("the disk is nearly full: removed expendable data", "disk", r.Dir, "left_mb", r.Left, "removed", removed)
 				return true
 			}
 		}
@@ -332,7 +332,7 @@ func (w *Watchdog) handOver(ctx context.Context) {
 		w.moved = w.Now()
 		w.Log.Warn("nodeos will stop for lack of room: handing production over", "to", c.ID)
 		if _, err := w.Handoff(ctx, c.ID, "safe", ""); err != nil {
-			w.Log.Warn("production is not handed over", logkey.Err, err)
+			w.Log.Warn("cannot hand production over", logkey.Err, err)
 		}
 		return
 	}
