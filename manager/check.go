@@ -74,7 +74,8 @@ func (v *Verdict) note(err error) {
 	case known:
 		v.Problem, v.Hint = problem.Text, problem.Hint
 	case errors.Is(err, action.ErrRefusedNow):
-		v.Warning, v.Hint = err.Error(), `correct its data, or list the refusal under not_yet if it only means "too early"`
+		v.Warning = err.Error()
+		v.Hint = `correct its data, or list the refusal under not_yet if it only means "too early"`
 	case errors.Is(err, action.ErrUnchecked):
 		v.Unchecked = err.Error()
 	case err != nil:
@@ -158,7 +159,7 @@ func (v *Verdict) checkCommand(c *config.Config, job spec.Job, all []fsm.JobSpec
 	for mode, paths := range map[uint32][]string{unix.R_OK: job.Command.Read, unix.W_OK: job.Command.Write} {
 		for _, path := range paths {
 			if err := unix.Access(path, mode); err != nil {
-				v.Warning, v.Hint = "it cannot use "+path+": "+err.Error(), "give the manager's user access to that path"
+				v.Warning, v.Hint = "it cannot use "+path+": "+err.Error(), "let the manager's user access that path"
 			}
 		}
 	}

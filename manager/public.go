@@ -117,7 +117,8 @@ func (m *manager) listenPublic(ctx context.Context, s *publicapi.Server) (func(c
 	}
 	if err != nil {
 		m.service.portTaken.Store(true)
-		m.log.Warn("the public API is waiting for its port, which another process holds", "addr", m.cfg.PublicAPI.Listen)
+		m.log.Warn("the public API is waiting for its port, which another process holds",
+			"addr", m.cfg.PublicAPI.Listen)
 	}
 	return func(ctx context.Context) error {
 		if listener == nil {
