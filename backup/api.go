@@ -130,7 +130,7 @@ type Info struct {
 	Size     int64    `json:"size"`   // bytes in all files, including holes
 	Data     int64    `json:"data"`   // Size without the holes
 	Disk     int64    `json:"disk"`   // upper bound of the bytes that a restore writes, in whole pages
-	Stored   int64    `json:"stored"` // bytes of its own objects in the repository
+	Stored   int64    `json:"stored"` // size of its own objects in the repository
 	Bases    []string `json:"bases,omitempty"`
 	Manifest string   `json:"manifest,omitempty"` // checksum of the manifest, in hex; empty for Source.Ahead
 }

@@ -13,7 +13,7 @@ import (
 	"roundtable/internal/feature/basechoice"
 )
 
-// base is an earlier backup that a new one may refer to. Only its method has is safe for concurrent use.
+// base is an earlier backup that a new one may refer to. Of its methods, only "has" is safe for concurrent use.
 type base struct {
 	entryReader
 	local    bool // it was made on this machine, so its inode numbers are comparable
@@ -53,7 +53,7 @@ func (b *base) has(e entry) bool {
 	return !e.hole() && int(e.pack) < len(b.unusable) && !b.unusable[e.pack]
 }
 
-// dropSparsePacks excludes the packs of which the base uses less than half, so that their segments are stored again. A
+// dropSparsePacks excludes packs that are less than half used by the base, so that their segments are stored again. A
 // pack is kept while any backup refers to one of its segments. With a state file that is modified all over, almost no
 // pack would otherwise be deleted, and a restore would have to read them all.
 func (b *base) dropSparsePacks(ctx context.Context) error {
@@ -130,8 +130,8 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 	return own, nil
 }
 
-// sameChain returns ErrChain if the repository holds another chain's backups. All its backups are of one chain, so it
-// checks only one.
+// sameChain returns ErrChain if the repository holds another chain's backups. All its backups belong to one chain, so
+// it checks only one.
 func (r *Repository) sameChain(ctx context.Context, chainID string) error {
 	for object, err := range r.store.List(ctx, manifestsAt) {
 		if err != nil {

@@ -80,7 +80,7 @@ func (c *check) result() error {
 	return c.damage
 }
 
-// run reads the backup. It returns a *Damage, or an error in reaching the store.
+// run reads the backup. It returns a *Damage, or a store error.
 func (c *check) run(ctx context.Context) error {
 	counts, err := c.count(ctx)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Readback verifies the checksums of the packs and tables that a pending or committed backup wrote itself. For those of
-// other backups, and those that Source.ReadBack has verified, it only checks that they exist and have the right size.
+// Readback verifies the checksums of the packs and tables that a pending or committed backup wrote itself. For objects
+// from other backups, or already verified by Source.ReadBack, it only checks that they exist and have the right size.
 // It returns a *Damage or ErrNoBackup.
 func (r *Repository) Readback(ctx context.Context, id string, report func(Progress)) error {
 	m, err := r.find(ctx, id, pendingAt, manifestsAt)
@@ -199,8 +199,8 @@ func (r *Repository) Info(ctx context.Context, id string) (Info, error) {
 }
 
 // List returns all committed backups, oldest first. If some manifests are damaged, it returns the other backups and an
-// error that joins a *Damage for each. It does not read a manifest that has a summary, so only Verify detects damage to
-// that.
+// error that joins a *Damage for each. Manifests that have a summary are not read, so only Verify detects damage to
+// them.
 func (r *Repository) List(ctx context.Context) ([]Info, error) {
 	manifests, summaries, err := r.committed(ctx)
 	if err != nil {

@@ -142,8 +142,8 @@ func (w *writer) sendRest(ctx context.Context, k *fileWork, all []match, from in
 	return err
 }
 
-// reusePrefix reuses a file's first segments from a base. It still reads the segments that the base cannot supply,
-// those at the edge of a hole, which may have moved, and those that were zeros and no longer are.
+// reusePrefix reuses a file's first segments from a base. It still reads segments that the base cannot supply, that
+// border a hole (which may have moved), or that are no longer zeros.
 func (w *writer) reusePrefix(ctx context.Context, k *fileWork, all []match, m match, kept int64) error {
 	return walkExtents(k.open, k.Shift, 0, kept, k.Size, func(p extentKind, at, count int64) error {
 		switch p {

@@ -33,8 +33,8 @@ type storedPack struct {
 	directory []entry
 }
 
-// readBackEarly verifies the packs that are passed to add, and records the sound ones in a journal. It leaves to
-// Readback each pack that fails for any reason, or that would have to wait, so it never holds up an upload. wait ends it.
+// readBackEarly verifies the packs that are passed to add, and records the intact ones in a journal. A pack that fails
+// for any reason, or would have to wait, is left to Readback, so uploads are never delayed. wait stops it.
 func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait func()) {
 	if !w.src.ReadBack || w.r.streamer == nil || w.r.cache == "" {
 		return func(storedPack) {}, func() {}
@@ -118,8 +118,8 @@ func (r *Repository) verifyStream(ctx context.Context, checkers chan *checker, p
 	return nil
 }
 
-// verifiedPacks is the journal of the packs that were read back during a backup's upload. A large state's would take
-// hundreds of megabytes, so only the positions of its records are in memory. The zero value is empty.
+// verifiedPacks is the journal of the packs that were read back during a backup's upload. For a large state it would
+// take hundreds of megabytes, so only the positions of its records are in memory. The zero value is empty.
 type verifiedPacks struct {
 	file    *os.File
 	records map[uint32]fileRange // by the pack's number

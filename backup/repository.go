@@ -30,7 +30,7 @@ type Repository struct {
 	cache     string
 	pass      int                 // how many entries a check holds in memory
 	reading   *semaphore.Weighted // limits the bytes of manifests being parsed
-	fetching  *semaphore.Weighted // and of those being downloaded
+	fetching  *semaphore.Weighted // the same for downloads
 	reserve   int64
 
 	manifests map[string]string // see Options

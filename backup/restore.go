@@ -141,7 +141,7 @@ func (r *Repository) restore(ctx context.Context, m *manifest, dir string, repor
 
 // prepareFolder creates the folder, or checks that the restore in an existing one can be resumed.
 func prepareFolder(dir string, want mark) (again bool, err error) {
-	if err := durable.MkdirAll(dir); err != nil { // which refuses root below another user's folder
+	if err := durable.MkdirAll(dir); err != nil { // fails for root inside another user's folder
 		return false, err
 	}
 	names, err := os.ReadDir(dir)
