@@ -49,8 +49,8 @@ func (b *Bucket) withUnused(code Code, hint string) string {
 // Close closes the connections.
 func (b *Bucket) Close() error { return b.driver.close() }
 
-// Put writes a complete object, which is durable once Put returns. It never replaces one: backup.ErrExists. If a
-// response was lost, it compares the stored object with the body.
+// Put writes a complete object, which is durable once Put returns. It returns backup.ErrExists instead of replacing
+// one. If a response was lost, it compares the stored object with the body.
 func (b *Bucket) Put(ctx context.Context, name string, body []byte) error {
 	if err := checkName(name); err != nil {
 		return err
@@ -76,7 +76,7 @@ func (b *Bucket) Put(ctx context.Context, name string, body []byte) error {
 	})
 }
 
-// Get reads a complete object; backup.ErrNotFound if it does not exist.
+// Get reads a complete object, or returns backup.ErrNotFound.
 func (b *Bucket) Get(ctx context.Context, name string) (body []byte, err error) {
 	if err := checkName(name); err != nil {
 		return nil, err

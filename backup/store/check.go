@@ -15,8 +15,8 @@ import (
 const leftoverAge = time.Hour
 
 // Check tests everything a repository needs: it writes an object, writes it again, which the store must refuse, then
-// reads, lists and deletes it. It retries only briefly. It also deletes leftovers of earlier checks, for example those
-// without permission to delete.
+// reads, lists and deletes it. It retries only briefly. It also deletes leftovers of earlier checks, such as ones that
+// lacked permission to delete.
 func (b *Bucket) Check(ctx context.Context) error {
 	quick := b.impatient()
 	name, body := backup.CheckAt+rand.Text(), []byte("roundtable was here: "+rand.Text())

@@ -17,7 +17,7 @@ var errTooBig = errors.New("larger than allowed")
 // pageSize is the number of objects per request.
 const pageSize = 1000
 
-// remote is a bucket in its provider's API: one request per call, objects by their full names.
+// remote wraps a provider's bucket API. Each call is one request, and uses full object names.
 type remote interface {
 	lifecycle
 	create(ctx context.Context, name string, body []byte) error // only if it does not exist
@@ -58,7 +58,7 @@ func (c *cloud) get(ctx context.Context, name string, limit int64) ([]byte, erro
 	if size > limit {
 		return nil, fmt.Errorf("%d bytes: %w", size, errTooBig)
 	}
-	// MinRead more than the size, so that the end is detected without growing the buffer.
+	// Allocate MinRead extra bytes, so that EOF is detected without growing the buffer.
 	body := bytes.NewBuffer(make([]byte, 0, max(size, 0)+bytes.MinRead))
 	if _, err := body.ReadFrom(io.LimitReader(r, limit+1)); err != nil {
 		return nil, err

@@ -122,8 +122,8 @@ func (e *environment) unused() (names []string) {
 	return names
 }
 
-// readNamedFile reads the file that a variable names. It does not quote a value that names none, which may be the
-// secret itself.
+// readNamedFile reads the file that a variable names. If no such file exists, the error omits the value, which may be
+// the secret itself.
 func readNamedFile(variable, path string) ([]byte, error) {
 	if err := redact.CheckPath(path); err != nil {
 		return nil, fmt.Errorf("%s must be the path of a file: %w", variable, err)

@@ -161,7 +161,7 @@ func (p *envParser) expand(quoted bool) (string, error) {
 	return "$", nil
 }
 
-// lookUp returns a variable of an earlier line or of the process, nil if it is not set.
+// lookUp returns a variable from an earlier line or the environment, or nil if unset.
 func (p *envParser) lookUp(name string) *string {
 	value, set := os.LookupEnv(name)
 	for _, pair := range p.env {

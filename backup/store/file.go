@@ -117,7 +117,7 @@ func (f *folder) write(ctx context.Context, final string, body []byte) (err erro
 			_ = os.Remove(file.Name())
 		}
 	}()
-	_ = fsutil.TryLock(file, fsutil.Exclusive) // if locks are unsupported, sweep goes by age
+	_ = fsutil.TryLock(file, fsutil.Exclusive) // if locks are unsupported, sweep uses its age
 	limiter := f.limits.upload()
 	for rest := body; len(rest) > 0; {
 		n := chunkSize(limiter, len(rest))
@@ -245,8 +245,8 @@ func (f *folder) get(ctx context.Context, name string, limit int64) ([]byte, err
 	return body, nil
 }
 
-// page lists a folder in two parts, so that a caller who needs only a few names does not wait for millions. A folder
-// has no order to continue in, so next is the names of the first part.
+// page lists a folder in two parts, so that a caller who needs only a few names does not wait for millions. Folder
+// listings are unordered, so next holds the names in the first part.
 func (f *folder) page(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error) {
 	if err := f.checkRoot(); err != nil {
 		return nil, "", err
@@ -313,7 +313,7 @@ func (f *folder) walkEntry(
 	ctx context.Context, name string, d fs.DirEntry, prefix string, visit func(string, fs.DirEntry) error,
 ) error {
 	switch {
-	case !strings.HasPrefix(name, prefix) || !validName(name): // which excludes the file system's own lost+found
+	case !strings.HasPrefix(name, prefix) || !validName(name): // also excludes the file system's own lost+found
 	case d.IsDir():
 		return f.walk(ctx, name+"/", prefix, visit)
 	case d.Type().IsRegular():

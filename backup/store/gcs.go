@@ -26,7 +26,7 @@ func openGCS(ctx context.Context, u *url.URL, prefix string, env *environment, o
 			endpoint = "http://" + endpoint
 		}
 	}
-	if err := checkEndpoint(endpoint); err != nil { // also one from the environment
+	if err := checkEndpoint(endpoint); err != nil { // it may come from the environment
 		return nil, problem(BadURL, err, "")
 	}
 	rt, err := newTransport(o, env.get("SSL_CERT_FILE"))

@@ -29,8 +29,8 @@ func googleSigned(ctx context.Context, rt *transport, env *environment) (http.Ro
 	return &oauth2.Transport{Base: rt, Source: taggedTokenSource{found.TokenSource}}, nil
 }
 
-// googleCredentials are those that the repository's own variables name, or those in the default locations of Google's
-// tools.
+// googleCredentials loads the credentials named by the repository's own variables, or else Google's default
+// credentials.
 func googleCredentials(ctx context.Context, env *environment) (*google.Credentials, error) {
 	path := env.own(googleKeyFile)
 	if path == "" {

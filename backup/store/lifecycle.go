@@ -18,10 +18,10 @@ const (
 
 var errRulesHidden = errors.New("the store's API does not show lifecycle rules")
 
-// lifecycle is what a provider's API tells about deleted objects. Names and prefixes are the bucket's full ones.
+// lifecycle queries a provider's API about deleted objects. Names and prefixes are relative to the bucket's root.
 type lifecycle interface {
 	// versioned reports whether deleted objects stay as versions. deleted is an object that was just deleted, or "".
-	// Observing that one needs no permission to read the bucket's settings.
+	// Looking at that object needs no permission to read the bucket's settings.
 	versioned(ctx context.Context, prefix, deleted string) (bool, error)
 	expiries(ctx context.Context) ([]expiry, error)
 	suggestRule(prefix string) string
@@ -35,7 +35,7 @@ type expiry struct {
 	danger string
 }
 
-// backupObjects begin the names of the objects that backups need.
+// backupObjects are the name prefixes of the objects that backups need.
 var backupObjects = []string{"format", "packs/", "tables/", "ahead/", "pending/", "manifests/", "summaries/"}
 
 // dangers describes the rules that may hit an object whose name begins with root and one of the names.

@@ -20,7 +20,7 @@ func (b *s3Bucket) versioned(ctx context.Context, _, deleted string) (bool, erro
 	switch {
 	case err == nil:
 		return out.Status == types.BucketVersioningStatusEnabled, nil
-	case deleted != "": // and it left no delete marker
+	case deleted != "": // the deletion left no delete marker
 		return false, nil
 	}
 	return false, withPermission("s3:GetBucketVersioning", err)
@@ -32,7 +32,7 @@ func (b *s3Bucket) expiries(ctx context.Context) ([]expiry, error) {
 	switch {
 	case refused && api.ErrorCode() == "NoSuchLifecycleConfiguration":
 		return nil, nil
-	case notImplemented(err), err == nil && len(out.Rules) == 0: // S3 has no empty configuration, so this is something else
+	case notImplemented(err), err == nil && len(out.Rules) == 0: // real S3 never returns an empty configuration
 		return nil, errRulesHidden
 	case err != nil:
 		return nil, withPermission("s3:GetLifecycleConfiguration", err)

@@ -28,7 +28,7 @@ func Mask(raw string) string {
 		}
 		return scheme + "://" + hidden
 	}
-	if parameters[u.Scheme] != nil && strings.Contains(u.Host, ":") { // no bucket, but a login with a / in it
+	if parameters[u.Scheme] != nil && strings.Contains(u.Host, ":") { // not a bucket, but a login containing a /
 		return u.Scheme + "://" + hidden
 	}
 	shown := *u

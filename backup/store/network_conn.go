@@ -16,7 +16,7 @@ const (
 	smallWrite = 512
 )
 
-// yieldingConn is a TCP connection that keeps the line's queue short, with a window for each direction. It allows one
+// yieldingConn is a TCP connection that keeps the link's queue short, with a window for each direction. It allows one
 // reader and one writer at a time. If the kernel does not report round trips, it is plain TCP.
 type yieldingConn struct {
 	net.Conn

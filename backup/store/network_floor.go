@@ -9,16 +9,16 @@ import (
 const (
 	// floorPeriod is how long the floor keeps a size. It evens out the bursts that follow a lost packet.
 	floorPeriod = 2 * time.Second
-	// probeGain and drainGain are the floor in relation to the last period's rate.
+	// probeGain and drainGain set the floor relative to the last period's rate.
 	probeGain = 1.35
 	drainGain = 0.8
 )
 
-// floor keeps delay that others cause from starving a transfer. While yielding does not shorten the delay, it keeps the
-// rate near that of the last period. It probes above that for as long as the rate follows. Then it stays below until the
-// rate has fallen, which shows that no queue of ours is left.
+// floor keeps delay caused by other traffic from starving a transfer. If yielding does not reduce the delay, the floor
+// holds the rate near the last period's. It probes higher as long as the rate keeps rising. Then it stays lower until
+// the rate has fallen, which shows that our own queue has drained.
 //
-// All connections to a store share one for each direction. It is safe for concurrent use.
+// All connections to a store share one floor per direction. It is safe for concurrent use.
 type floor struct {
 	// overriddenBy is the other direction's floor, or nil. While that direction yields, this floor is off: both share
 	// one round trip, so each would mistake the other's queue for foreign traffic and rise.
@@ -41,7 +41,7 @@ func (f *floor) leastSize(w *window, delivered uint64) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	maps.DeleteFunc(f.active, func(_ *window, at time.Time) bool { return now.Sub(at) > max(floorPeriod, 2*w.last.trip) })
-	if len(f.active) == 0 { // after a pause, nothing is known of the line
+	if len(f.active) == 0 { // after a pause, nothing is known about the link
 		f.active, f.began, f.bytes, f.gain, f.rate = map[*window]time.Time{}, now, 0, 0, 0
 	}
 	f.active[w] = now
@@ -86,7 +86,7 @@ func (f *floor) yielding(now time.Time) bool {
 	return now.Sub(f.yielded) < 3*floorPeriod
 }
 
-// Yielding reports whether transfers are holding back because of a lasting delay on the line.
+// Yielding reports whether transfers are holding back because of a lasting delay on the link.
 func (b *Bucket) Yielding() bool {
 	c, ok := b.driver.(*cloud)
 	return ok && (c.transport.up.yielding(time.Now()) || c.transport.down.yielding(time.Now()))

@@ -3,14 +3,15 @@ package store
 import "time"
 
 const (
-	// queueTarget is how much delay transfers may add to a line. Raft and blocks wait in the same queue, and a
-	// leader is replaced after 240 ms of silence.
+	// queueTarget is how much delay transfers may add to a link. Raft and blocks wait in the same queue, and a leader
+	// is replaced after 240 ms of silence.
 	queueTarget = 25 * time.Millisecond
-	// mostSlack bounds the extra delay that is put down to jitter or to other traffic.
+	// mostSlack bounds the extra delay that is attributed to jitter or to other traffic.
 	mostSlack = 3 * queueTarget
-	// patience is how many rounds a delay must outlast. By then our other connections have drained their share.
+	// patience is how many rounds a delay must last to count as persistent. By then our other connections have drained
+	// their share.
 	patience = 20
-	// baseAge is how long the shortest round trip is trusted, at least. A route may get longer.
+	// baseAge is the minimum time that the shortest round trip is trusted. A route may get longer.
 	baseAge = time.Minute
 
 	// Window sizes, in TCP segments.
@@ -27,14 +28,14 @@ type flow struct {
 	segment int           // bytes
 }
 
-// window limits the bytes in flight in one direction of a connection. TCP alone speeds up until the line's buffer
+// window limits the bytes in flight in one direction of a connection. TCP alone speeds up until the link's buffer
 // overflows, which can take a second to drain. A window shrinks as soon as the round trip grows instead.
 type window struct {
 	floor   *floor // nil: the window is off
 	lowest  bool   // it cannot shrink further
 	size    int    // bytes; 0: no limit
 	last    flow   // at the start of this round
-	settled bool   // a queue was seen, so the line's rate is near
+	settled bool   // a queue was seen, so the rate is near the link's capacity
 	shrunk  bool   // in the last round
 
 	rate float64 // bytes per second in the last round
@@ -64,7 +65,7 @@ func (w *window) update(f flow) {
 	}
 	base := w.base(f)
 	base = min(max(base, w.usual), base+mostSlack)
-	if elapsed > 4*w.round() { // the connection was idle, so its rate says nothing about the line
+	if elapsed > 4*w.round() { // the connection was idle, so its rate says nothing about the link
 		return
 	}
 	previous := w.rate
@@ -94,14 +95,14 @@ func (w *window) update(f flow) {
 		w.size = max(w.size, 4*bytesIn(base+queueTarget))
 	}
 	w.size = max(w.size, least)
-	// A short round trip needs no floor, since w.usual absorbs its delay. The queue alone would not tell: a connection
-	// that began behind other traffic has never seen the empty line.
+	// A short round trip needs no floor, since w.usual absorbs its delay. The queue alone is not a reliable sign: a
+	// connection that began behind other traffic has never seen the link idle.
 	if w.lowest && w.delayed > patience/2 && f.trip > mostSlack+queueTarget {
 		w.floor.noteYielding(f.at)
 	}
 }
 
-// base records a round trip, and returns that of the empty line.
+// base records a round trip, and returns the idle link's round trip.
 func (w *window) base(f flow) time.Duration {
 	if w.period.IsZero() {
 		w.shortest[0] = f.trip

@@ -82,8 +82,8 @@ const archived = "a lifecycle rule has moved the object to an archive tier: remo
 // Error returns the description.
 func (c Code) Error() string { return meanings[c].text }
 
-// Problem is an error with a hint for the operator. Every error of this package is one, except those of an ended
-// context and of an invalid name. It never contains a secret.
+// Problem is an error with a hint for the operator. Every error of this package is one, except for context errors and
+// invalid names. It never contains a secret.
 type Problem struct {
 	Code    Code
 	Message string // the operation and its object

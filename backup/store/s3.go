@@ -21,12 +21,12 @@ import (
 	"roundtable/backup"
 )
 
-// openS3 adds defaults for stores other than Amazon's: with an endpoint, buckets in the path instead of the host name,
-// no checksums that only Amazon supports, and a region if none is given.
+// openS3 adds defaults for stores other than Amazon's: with an endpoint, it uses path-style addressing, omits
+// Amazon-only checksums, and supplies a default region.
 func openS3(ctx context.Context, u *url.URL, prefix string, env *environment, o Options) (driver, error) {
 	q := u.Query()
 	endpoint := cmp.Or(q.Get("endpoint"), env.get("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"))
-	if err := checkEndpoint(endpoint); err != nil { // also one from the environment
+	if err := checkEndpoint(endpoint); err != nil { // it may come from the environment
 		return nil, problem(BadURL, err, "")
 	}
 	pathStyle := endpoint != ""

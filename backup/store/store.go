@@ -1,7 +1,7 @@
 // Package store stores the objects of a repository: in a folder, on S3 or a compatible store, on Google Storage, or on
 // Azure.
 //
-// It handles transfers: conditions, so that no object is ever replaced; bandwidth limits; detection of stalled
+// It handles transfers: conditional writes, so that no object is ever replaced; bandwidth limits; detection of stalled
 // transfers; retries of temporary errors only; and errors with hints. It does not interpret objects, and keeps only the
 // current one in memory. It deletes nothing on its own except unfinished files of dead processes. Errors never contain
 // secrets. Read bucket.go first, then one driver: file.go.
@@ -70,7 +70,7 @@ type verdict struct {
 //	gs://bucket/prefix           endpoint (of an emulator; as STORAGE_EMULATOR_HOST), anonymous
 //	azblob://container/prefix    storage_account, domain, protocol, localemu
 //
-// It sends no requests except those needed to find credentials. Close closes it.
+// It sends no requests except those needed to find credentials. Close the bucket after use.
 func Open(ctx context.Context, raw string, o Options) (*Bucket, error) {
 	if o.Stall <= 0 {
 		o.Stall = time.Minute

@@ -20,7 +20,7 @@ var errStalled = errors.New("no bytes for too long")
 // response.
 type transport struct {
 	base *http.Transport
-	// uploads has the connections for large bodies. TCP starts slowly again in a direction that was idle, so a
+	// uploads has the connections for large bodies. TCP re-enters slow start in a direction that was idle, so a
 	// connection should not alternate between uploads and downloads.
 	uploads  *http.Transport
 	up, down floor
@@ -79,7 +79,7 @@ func (t *transport) client() *http.Client {
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(req.Context())
 	watchdog := time.AfterFunc(t.stall, func() {
-		t.closeIdle() // a firewall that dropped this connection has probably dropped those too
+		t.closeIdle() // a firewall that dropped this connection has probably dropped the idle ones too
 		cancel(errStalled)
 	})
 	hold := func() { watchdog.Stop() }
