@@ -107,8 +107,8 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 	return w.do(ctx, r, j)
 }
 
-// memoryLimit returns the Go runtime's soft limit in bytes. It grows with the transfers, since a limit below what they
-// hold would keep the garbage collector running.
+// memoryLimit returns the Go runtime's soft limit in bytes. It grows with the transfers, since a limit below their
+// memory use would keep the garbage collector running.
 func (j Job) memoryLimit() int64 {
 	const (
 		least       = 200 << 20
