@@ -31,13 +31,13 @@ type simPermission struct {
 	Links []string `json:"links"`
 }
 
-// JobKeyFile has the key of our producer's permission jobs. On the stand-in's chain it is linked to claimrewards,
+// JobKeyFile is the key file of our producer's "jobs" permission. On the stand-in's chain it is linked to claimrewards,
 // voteproducer, powerup, eosio.token::transfer and delphioracle::write. The file payee.key beside it has the key of
 // alice@jobs, which is linked to transfers. For a real chain, see DeployToken.
 func (s *Sandbox) JobKeyFile() string { return filepath.Join(s.JobsDir(), "jobs.key") }
 
-// UnregisterKeyFile has the key of our producer's permission unregprod, which is linked to that action alone. It exists
-// on the stand-in's chain only.
+// UnregisterKeyFile is the key file of our producer's "unregprod" permission, which is linked to that action alone. It
+// exists on the stand-in's chain only.
 func (s *Sandbox) UnregisterKeyFile() string { return filepath.Join(s.Dir, "unregprod.key") }
 
 // withAccounts adds the accounts that jobs need to the stand-in's genesis, and writes their keys.
@@ -77,8 +77,8 @@ func (s *Sandbox) withAccounts(genesis []byte) ([]byte, error) {
 	return json.MarshalIndent(fields, "", "  ")
 }
 
-// DeployToken gives a real chain whose only producer is eosio what the stand-in has for transfers: eosio.token from a
-// folder like Options.Contracts, tokens, the account alice, and the permission of JobKeyFile. The members must run.
+// DeployToken sets up transfers, as on the stand-in, on a real chain whose only producer is eosio: eosio.token from a
+// folder like Options.Contracts, tokens, the account alice, and JobKeyFile's permission. The members must be running.
 func (s *Sandbox) DeployToken(ctx context.Context, contracts string) error {
 	ctx, cancel := context.WithTimeout(ctx, systemBootTimeout)
 	defer cancel()

@@ -21,13 +21,13 @@ import (
 // systemAccount is the privileged account. The genesis key controls it.
 const systemAccount = "eosio"
 
-// bootstrapTimeout bounds the bootstrap of a chain. Producers change with a round, which takes 6 s.
+// bootstrapTimeout bounds the bootstrap of a chain. A schedule change needs a round, which takes 6 s.
 const bootstrapTimeout = 60 * time.Second
 
 var systemAuth = []tx.Permission{{Actor: systemAccount, Name: "active"}}
 
-// bootstrap sets the chain's producers and, with instant finality, its finalizers. It talks to the node of the rest of
-// the chain, which is the only producer until then.
+// bootstrap sets the chain's producers and, with instant finality, its finalizers. It talks to the rest node, which is
+// the only producer until then.
 func (s *Sandbox) bootstrap(parent context.Context) error {
 	ctx, cancel := context.WithTimeout(parent, bootstrapTimeout)
 	defer cancel()
@@ -103,8 +103,8 @@ func (s *Sandbox) bootSteps(begin []tx.Action) ([]bootStep, error) {
 	}, err
 }
 
-// features returns the digest of PREACTIVATE_FEATURE, which allows the other protocol features to be activated, and the
-// digests of those in dependency order.
+// features returns the digest of PREACTIVATE_FEATURE, which allows the other protocol features to be activated, and
+// their digests in dependency order.
 func (s *Sandbox) features(ctx context.Context) (first string, others []byte, err error) {
 	var list []node.Feature
 	if err := Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
@@ -156,8 +156,8 @@ func (s *Sandbox) finalizers() []*Member {
 	return append([]*Member{s.outside.Member}, s.Members...)
 }
 
-// finalityActions set the system contract and the first finalizer policy, in which the first of our keys is active. The
-// others are registered, so that actfinkey can make one of them active.
+// finalityActions returns the actions that set the system contract and the first finalizer policy, in which the first
+// of our keys is active. The others are registered, so that actfinkey can make one of them active.
 func (s *Sandbox) finalityActions() ([]tx.Action, error) {
 	actions := []tx.Action{setCode(systemCode)}
 	for i, m := range s.finalizers() {

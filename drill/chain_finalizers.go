@@ -15,7 +15,7 @@ import (
 // policyFile lists the finalizers of a simulated chain (--sim-finalizers). actfinkey changes it.
 func (s *Sandbox) policyFile() string { return filepath.Join(s.Dir, "finalizers") }
 
-// writePolicy writes that file, with the first member's key as our producer's active one.
+// writePolicy writes policyFile, with the first member's key active for our producer.
 func (s *Sandbox) writePolicy() error {
 	if !s.simulated() || !s.opts.Savanna {
 		return nil
@@ -34,7 +34,7 @@ func (s *Sandbox) writePolicy() error {
 	return nil
 }
 
-// activeFinalizer is the member whose finalizer key is active on the chain.
+// activeFinalizer returns the member whose finalizer key is active on the chain.
 func (s *Sandbox) activeFinalizer(ctx context.Context) (*Member, error) {
 	policy, err := s.activePolicy(ctx)
 	if err != nil {

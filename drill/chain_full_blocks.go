@@ -16,7 +16,7 @@ const (
 	fullInterval = time.Second / 4
 	fullExpiry   = 12 * time.Second
 
-	// minAhead separates full blocks from others, which are signed less than a slot before their time.
+	// minAhead distinguishes full blocks from normal ones, which are signed less than a slot before their time.
 	minAhead = 750 * time.Millisecond
 )
 

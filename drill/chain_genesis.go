@@ -9,12 +9,12 @@ import (
 // minTransactionCPU is the minimum that a transaction is billed, in microseconds. A block has 200,000.
 const minTransactionCPU = 100
 
-// Genesis returns the file for nodeos' --genesis-json of a test chain that starts at now. One key signs every block.
+// Genesis returns the --genesis-json file for a test chain that starts at the given time. One key signs every block.
 func Genesis(key string, now time.Time) ([]byte, error) {
 	return genesisWithMinCPU(minTransactionCPU, key, now)
 }
 
-// genesisWithMinCPU is Genesis with another minimum bill for a transaction.
+// genesisWithMinCPU is Genesis with a custom minimum CPU charge per transaction.
 func genesisWithMinCPU(minCPU int, key string, now time.Time) ([]byte, error) {
 	genesis := map[string]any{
 		"initial_timestamp": slotTime(slotAt(now)).Format("2006-01-02T15:04:05.000"),

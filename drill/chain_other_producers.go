@@ -79,7 +79,7 @@ func (s *Sandbox) setUpRest() error {
 	return nil
 }
 
-// activationFile has the key of the permission to change our active finalizer key.
+// activationFile is the key file for the permission that changes our active finalizer key.
 func (s *Sandbox) activationFile() string { return filepath.Join(s.Dir, "finalizer.key") }
 
 // Rest returns the node of all other producers, as an endpoint that members can be cut off from; nil if there is none.

@@ -96,8 +96,8 @@ func (s *Sandbox) readBestChain(ctx context.Context, from uint32) ([]ChainBlock,
 	return append(list, more...), end.Irreversible, err
 }
 
-// Remember saves the irreversible part of the chain. The checker counts every block, but a node that is restored from a
-// snapshot has no older ones.
+// Remember saves the irreversible part of the chain. The checker counts every block, but a node restored from a
+// snapshot lacks the older ones.
 func (s *Sandbox) Remember(ctx context.Context) error {
 	list, end, err := s.readBestChain(ctx, s.firstBlock())
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 // On a chain with several producers, a round is one pass through the schedule, and the gap is the part of it outside
 // our window.
 
-// windowMargin is the least time between a fault and our window: 4 s, in which another member must get ready to sign.
+// windowMargin is the minimum time between a fault and our window: 4 s, in which another member must get ready to sign.
 const windowMargin = 8 // slots
 
 // isOurSlot reports whether a slot is ours.
@@ -48,13 +48,13 @@ func (d *drill) drawEventTime(now time.Time, planned bool) time.Time {
 	return slotTime(slots[d.rand.IntN(len(slots))] - 1).Add(time.Duration(d.rand.Int64N(int64(500 * time.Millisecond))))
 }
 
-// The time from creating a sandbox until it has settled, with some to spare. If it takes longer, the run waits a round.
+// The time from creating a sandbox until it has settled, plus a margin. If it takes longer, the run waits a round.
 const (
 	standInStart = 12 * time.Second
 	nodeosStart  = 45 * time.Second // with the bootstrap of its chain
 )
 
-// chooseSchedulePosition puts our producer at the position whose window is the first after the sandbox has settled.
+// chooseSchedulePosition puts our producer at the position whose window comes first after the sandbox has settled.
 func (s *Sandbox) chooseSchedulePosition() {
 	if !s.opts.windowSoon {
 		return
@@ -87,7 +87,7 @@ func (d *drill) waitForWindowEnd(ctx context.Context, from time.Time) error {
 	return clock.Sleep(ctx, time.Until(slotTime(s)))
 }
 
-// handoffsInWindow lists the handoffs that fell into a window of ours.
+// handoffsInWindow lists the handoffs that happened during our window.
 func (s *Sandbox) handoffsInWindow(epochs []replay.Epoch) (list []string) {
 	for _, e := range epochs {
 		if e.By == "lease.transfer" && s.isOurSlot(e.First) && s.isOurSlot(e.First-1) {

@@ -29,7 +29,7 @@ const (
 	systemBootTimeout = 5 * time.Minute
 )
 
-// systemAccounts are those that the system contract expects.
+// systemAccounts are the accounts that the system contract expects.
 var systemAccounts = []tx.Name{
 	tokenAccount, "eosio.bpay", "eosio.vpay", "eosio.saving", "eosio.names", "eosio.ram", "eosio.ramfee", "eosio.stake",
 	"eosio.rex", "eosio.fees", "eosio.reserv",

@@ -31,7 +31,7 @@ type traffic struct {
 	stopped  bool
 }
 
-// openTraffic starts the flow, once.
+// openTraffic starts the traffic unless it is running.
 func (s *Sandbox) openTraffic() {
 	if s.simulated() || s.traffic != nil && !s.traffic.stopped {
 		return

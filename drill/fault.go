@@ -77,13 +77,13 @@ var (
 	freezeBoth    = freeze("freeze", Both)
 )
 
-// faults are those that the scenario mix draws from.
+// faults lists the faults that the "mix" scenario draws from.
 var faults = []fault{
 	killBoth, killManager, killNode, freezeManager, freezeNode, freezeBoth, partition, oneWayPartition, packetLoss, p2pCut,
 	diskStall, clockStep, clockSkew, signerSlow, nodeHangs, nodeExits,
 }
 
-// silencesVoter reports whether the fault takes its member out of the raft group's majority.
+// silencesVoter reports whether the fault keeps its member from voting in raft.
 func (f fault) silencesVoter() bool {
 	return slices.ContainsFunc(
 		[]fault{killBoth, killManager, freezeManager, freezeBoth, partition, oneWayPartition, diskStall},

@@ -162,7 +162,7 @@ func (s *Sandbox) ResetClock(m *Member) error { return clock.Write(m.clockFile()
 // too.
 func (s *Sandbox) StallDisk(m *Member) error { return s.delayWrites(m, "") }
 
-// delayWrites delays each such write by a duration, or blocks it for "".
+// delayWrites delays each durable write, or blocks it if delay is "".
 func (s *Sandbox) delayWrites(m *Member, delay string) error {
 	if s.opts.Secure {
 		return errSandboxOnly

@@ -153,8 +153,8 @@ func (s *Sandbox) memberAt(ip net.IP) *Member {
 	return nil
 }
 
-// caller returns the member that dialled a connection. It goes by the source address, or else by the process that has
-// the other end open, because nodeos cannot be given a source address.
+// caller returns the member that dialled a connection. It uses the source address, or else the process that has the
+// other end open, because nodeos cannot be given a source address.
 func (s *Sandbox) caller(c net.Conn) *Member {
 	remote, ok1 := c.RemoteAddr().(*net.TCPAddr)
 	here, ok2 := c.LocalAddr().(*net.TCPAddr)

@@ -29,7 +29,8 @@ const libLag = 200
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
-// raftBind is where a member listens for raft, and raftAddress is what the others dial. The pairs below are alike.
+// raftBind is where a member listens for raft, and raftAddress is what the others dial. The pairs below work the same
+// way.
 func (m *Member) raftBind() string    { return hostPort(m.host, m.raft) }
 func (m *Member) raftAddress() string { return hostPort(m.front, m.raft) }
 
@@ -49,7 +50,7 @@ func (m *Member) apiBind() string {
 	return address
 }
 
-// advertise is the host that the other members dial, or "" if that is the one that the member listens on.
+// advertise is the host that the other members dial, or "" if it is the member's listen address.
 func (m *Member) advertise() string {
 	if m.front == m.host {
 		return ""
@@ -57,7 +58,7 @@ func (m *Member) advertise() string {
 	return m.front
 }
 
-// peerAddresses are the p2p addresses of all nodes but the member's own.
+// peerAddresses are the p2p addresses of all other nodes.
 func (m *Member) peerAddresses(s *Sandbox) []string {
 	var list []string
 	for _, o := range s.endpoints() {

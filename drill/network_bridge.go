@@ -23,7 +23,7 @@ var (
 		"and tc (or leave --netns out to use proxies)")
 )
 
-// bridge connects the members in the kernel: each has its own namespace, with one link to a bridge in a further
+// bridge connects the members in the kernel: each has its own namespace, with one link to a bridge in another
 // namespace. The bridge's filter drops the packets that are cut or lost, so the sender gets neither a reset nor an
 // error, and only TCP's timers detect the fault. The drill enters a member's namespace to talk to it, and never crosses
 // the bridge. The kernel needs veth, bridge, nf_tables with the bridge family, and netem for latency.

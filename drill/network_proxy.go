@@ -32,7 +32,7 @@ type wire struct {
 	mu      sync.Mutex
 	cuts    map[link]bool
 	muted   map[*Member]time.Time     // p2p connections opened before this time deliver nothing to the member
-	late    map[*Member]time.Duration // added to what the member's node sends
+	late    map[*Member]time.Duration // extra delay for what the member's node sends
 	latency time.Duration             // one way
 	loss    float64
 	changed chan struct{} // closed at the next change of the cuts

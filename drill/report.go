@@ -67,7 +67,7 @@ type Report struct {
 	eventLimits []int          // for each event of the demo and the Compose drill; nil for other drills
 	due         []uint64       // the slots that were due, in one sandbox
 	unprovoked  []replay.Epoch // the false failovers, in one sandbox
-	ahead       []int          // the sample of AheadMs
+	ahead       []int          // the samples for AheadMs
 }
 
 // Baseline is the result of the same runs on a conventional setup.
@@ -88,10 +88,10 @@ type Event struct {
 	At           time.Time     `json:"at"`
 	What         string        `json:"what"`
 	Fault        string        `json:"fault,omitempty"` // its description, with the random parameters
-	PhaseMs      int           `json:"phase_ms"`        // of At within its slot
+	PhaseMs      int           `json:"phase_ms"`        // offset of At within its slot
 	From         string        `json:"from"`
 	HolderLed    bool          `json:"holder_led,omitempty"` // From was also the raft leader
-	ReserveMs    *int64        `json:"reserve_ms,omitempty"` // of its lease before the fault; nil where it is unknown
+	ReserveMs    *int64        `json:"reserve_ms,omitempty"` // the lease's reserve before the fault; nil if unknown
 	To           string        `json:"to"`
 	Took         time.Duration `json:"took_ns"`              // until the cluster reported the end
 	Harmless     bool          `json:"harmless,omitempty"`   // it must not move production
@@ -111,8 +111,8 @@ type Event struct {
 	Timeline     *Timeline     `json:"-"`                  // for the HTML page
 	Exposure     *exposure     `json:"exposure,omitempty"` // nil if it was not measured
 
-	restless   bool // stalls of the machine kept the cluster from coming to rest before the fault
-	noMajority bool // two faults at once took the majority of the voters away
+	restless   bool // machine stalls kept the cluster from reaching a steady state before the fault
+	noMajority bool // two simultaneous faults cost the cluster its quorum
 }
 
 // distribute computes a sample's distribution, without the total. It uses nearest-rank percentiles, so each is an
@@ -170,8 +170,8 @@ func (r Report) histogram() string {
 	return strings.Join(parts, ", ")
 }
 
-// writeWithMajority prints the missed slots without the runs that took the majority away, if there were any. In those,
-// no safe system can sign.
+// writeWithMajority prints the missed slots excluding the runs that lost quorum, if there were any. In those, no safe
+// system can sign.
 func (r Report) writeWithMajority(w io.Writer) {
 	kept := map[int]bool{}
 	for _, e := range r.Events {

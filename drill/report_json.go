@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// storedReport is the JSON form of a report. It adds what is needed to reach the same verdict after reading it back. A
-// file without those fields has no excuses.
+// storedReport is the JSON form of a report. It adds what is needed to reach the same verdict after reading it back.
+// Without those fields, nothing is excused.
 type storedReport struct {
 	Report
 	Excused     int         `json:"excused"` // the number of Report.Excuses

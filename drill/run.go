@@ -23,12 +23,12 @@ type Plan struct {
 	Scenario  string
 	Runs      int
 	Only      int           // perform only this run, to repeat it; 0 for all
-	Seed      int64         // of all random choices; those of run N depend only on Seed and N
+	Seed      int64         // for all random choices; run N depends only on Seed and N
 	Parallel  int           // sandboxes at once, each with its share of the runs; default 1
 	Length    time.Duration // of every fault; 0 for a random length
 	Longest   time.Duration // caps the random length; 0 for no cap
 	Baselines bool          // also run the scenario on the conventional setups
-	InWindow  bool          // with several producers, events come within our window; otherwise faults come in the gap
+	InWindow  bool          // with several producers, put events in our window instead of in the gap
 	Sandbox   Options
 	Progress  io.Writer // a line per run; nil for none
 }
@@ -109,7 +109,7 @@ type drill struct {
 	length  func(drawn time.Duration) time.Duration // overrides a fault's random length; may be nil
 
 	inWindow       bool // Plan.InWindow
-	faultsInWindow bool // and the scenario is not planned: production may have to move within the window
+	faultsInWindow bool // inWindow with an unplanned scenario: production may move mid-window
 }
 
 // runOnce performs the scenario once and waits until the cluster has recovered.
@@ -124,7 +124,7 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 	}
 	at := d.drawEventTime(time.Now(), s.planned)
 	restless, err := d.awaitFault(ctx, s.limits, func(ctx context.Context) error {
-		for at.Before(time.Now()) { // the same place in a later round, so that the seed still decides it
+		for at.Before(time.Now()) { // the same position in a later round, so that the seed still determines it
 			at = at.Add(d.roundTime())
 		}
 		return clock.Sleep(ctx, time.Until(at))

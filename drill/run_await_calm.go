@@ -11,24 +11,23 @@ import (
 	"roundtable/internal/feature/excuse"
 )
 
-// The limits hold for a cluster at rest: its holder does not lead [L14], and has a successor, and so a reserve of one
-// slot [L12].
-// A healthy cluster on a quiet machine gets there by itself, so the drill waits for that before a fault, and fails if
-// it does not happen.
+// The limits assume a steady state: the holder is not the raft leader [L14], and has a successor and thus a one-slot
+// reserve [L12]. A healthy cluster on a quiet machine reaches that state by itself, so the drill waits for it before a
+// fault, and fails otherwise.
 
 const (
 	// restReserve is the reserve of a holder with a fit standby.
 	restReserve = 500 * time.Millisecond
-	// restTime is how long the drill waits for the roles to part and for a fit standby.
+	// restTime is how long the drill waits for the roles to separate and for a fit standby.
 	restTime = 45 * time.Second
-	// restAttempts is how often a fault is put off because the cluster is no longer at rest when the fault is due.
+	// restAttempts is how many times a fault is postponed because the cluster is no longer steady when it is due.
 	restAttempts = 3
 
 	// overloadedTime replaces restTime on an overloaded machine.
 	overloadedTime = 10 * time.Second
 )
 
-// atRest returns an error unless the cluster is known to be at rest.
+// atRest returns an error unless the cluster is known to be steady.
 func (v View) atRest() error {
 	switch {
 	case v.Holder == "" || v.Leader == "":
@@ -52,8 +51,8 @@ func (d *drill) checkRest(ctx context.Context) error {
 }
 
 // awaitFault calls awaitMoment, which waits for the next suitable moment for a fault. If the fault's limits assume a
-// cluster at rest, it also waits for that. It returns restless if stalls of the machine prevented it: the fault then
-// goes ahead, but cannot be held to its limit.
+// steady state, it also waits for that. It returns restless if stalls of the machine prevented it: the fault then goes
+// ahead, but cannot be held to its limit.
 func (d *drill) awaitFault(
 	ctx context.Context, l *limits, awaitMoment func(context.Context) error,
 ) (restless bool, err error) {
@@ -89,7 +88,7 @@ func (d *drill) awaitMomentAtRest(
 	return true, awaitMoment(ctx)
 }
 
-// awaitRest waits up to restTime until the cluster is at rest. On an overloaded machine it gives up after
+// awaitRest waits up to restTime until the cluster is steady. On an overloaded machine it gives up after
 // overloadedTime.
 func (d *drill) awaitRest(ctx context.Context) error {
 	for began := time.Now(); ; {
@@ -105,8 +104,8 @@ func (d *drill) awaitRest(ctx context.Context) error {
 	}
 }
 
-// preventsRest reports whether stalls explain why a cluster did not come to rest: the machine was overloaded during the
-// wait, or one stall was long enough to move a role.
+// preventsRest reports whether stalls explain why a cluster did not become steady: the machine was overloaded during
+// the wait, or one stall was long enough to move a role.
 func preventsRest(stalls []excuse.Stall, waited excuse.Period) bool {
 	return overloaded(stalls, waited) || slices.ContainsFunc(stalls, func(s excuse.Stall) bool {
 		return s.To.After(waited.From) && s.To.Sub(s.From) >= restReserve

@@ -28,7 +28,7 @@ func systemOf(kind string) system {
 	if kind == "" {
 		return roundtableSystem{}
 	}
-	return baseline{kind} // writeConfig refuses an unknown one
+	return baseline{kind} // writeConfig rejects an unknown kind
 }
 
 // runBaselines repeats a plan's runs on each baseline and adds the results to r. The report's note says which baselines

@@ -103,7 +103,7 @@ func (p Plan) setup() string {
 	return strings.Join(parts, ", ")
 }
 
-// longRound is the number of producers from which starting a new cluster is quicker than waiting for our next window.
+// longRound is the number of producers at which starting a new cluster is quicker than waiting for our next window.
 const longRound = 8
 
 // repeatCommand returns the command that repeats a run.
@@ -175,7 +175,7 @@ func (c campaign) runInSandbox(ctx context.Context, o Options, runs []int) (done
 	if err != nil {
 		return 0, Report{}, err
 	}
-	r.Nodeos, r.Scenario, r.Limit = s.opts.Nodeos, c.Scenario, c.limit() // so that a broken promise keeps the logs
+	r.Nodeos, r.Scenario, r.Limit = s.opts.Nodeos, c.Scenario, c.limit() // so that exceeding a limit keeps the logs
 	d := &drill{Sandbox: s, machine: c.machine, length: c.length, inWindow: c.InWindow,
 		faultsInWindow: c.InWindow && !c.scenario.planned}
 	closed := false

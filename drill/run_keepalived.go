@@ -22,10 +22,10 @@ var keepalivedTools = []struct{ program, from string }{
 
 var keepalivedBanner = regexp.MustCompile(`(?m)^Keepalived v(\S+)`)
 
-// keepalivedVersion is the version of the installed keepalived. The error says why it cannot run in a sandbox with
+// keepalivedVersion returns the version of the installed keepalived. The error says why it cannot run in a sandbox with
 // these options.
 func keepalivedVersion(ctx context.Context, o Options) (string, error) {
-	if os.Geteuid() != 0 { // checked first: another user's PATH lacks some that are installed
+	if os.Geteuid() != 0 { // checked first: a non-root PATH misses some installed tools
 		return "", errors.New("it runs in network namespaces, which need root")
 	}
 	var missing []string
@@ -73,7 +73,7 @@ func keepalivedNote(version string, p Plan) string {
 	return note
 }
 
-// vrrpPriority spreads the members' priorities as far as it can: a backup waits longer the lower its priority is, and
+// vrrpPriority spreads the members' priorities as far as it can: a backup with a lower priority waits longer, and
 // backups that wait about equally long both become masters.
 func vrrpPriority(s *Sandbox, m *Member) int {
 	return 250 - 240*slices.Index(s.Members, m)/max(1, len(s.Members)-1)

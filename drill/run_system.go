@@ -29,11 +29,11 @@ type system interface {
 	handoff(ctx context.Context, s *Sandbox, via *Member, to string) error
 }
 
-// View is what a drill needs to know of a running system.
+// View is what a drill needs to know about a running system.
 type View struct {
 	Holder  string            // the producing member; "" if there is none, or two claim to be
 	Leader  string            // of the raft group, if there is one
-	Heads   map[string]uint64 // slot of each living member's head block
+	Heads   map[string]uint64 // slot of each live member's head block
 	HeadNum uint32            // the highest block number of all
 
 	reserve apiwire.Reserve // of our lease; zero if unknown

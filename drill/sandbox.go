@@ -41,7 +41,7 @@ type Options struct {
 	Env        []string      // NAME=VALUE, added to the managers' environment
 	Baseline   string        // an alternative to run instead of Roundtable: LeaderSigns or Keepalived
 	Secure     bool          // TLS, tokens and encrypted gossip, as in production; rules out clock and disk faults
-	Producers  int           // on the chain, default 1; one is ours, and one further node signs for the others
+	Producers  int           // on the chain, default 1; one is ours, and one extra node signs for the others
 	Savanna    bool          // instant finality; always on for a real Spring with several producers or a wire
 	Outside    bool          // a non-member node, run by scripts, produces for the account; needs Secure and Producers
 
@@ -49,10 +49,10 @@ type Options struct {
 	// name. The chain then runs those contracts. It needs a real nodeos and several Producers.
 	Contracts string
 
-	// Readers is the number of further members with the role reader.
+	// Readers is the number of additional reader members.
 	Readers int
 
-	Witnesses  int  // further members that vote and have no node
+	Witnesses  int  // additional members that vote and have no node
 	FixedLease bool // the cluster keeps the fixed lease
 	FullBlocks bool // every block is full, so the nodes run ahead of the clock through their window
 
@@ -67,7 +67,7 @@ type Options struct {
 type Sandbox struct {
 	Dir         string
 	Producer    string
-	Members     []*Member // those that may sign: faults and the checker apply only to these
+	Members     []*Member // the signing members; faults and the checker apply only to these
 	Readers     []*Member
 	opts        Options
 	system      system
@@ -83,7 +83,7 @@ type Sandbox struct {
 	savedBlocks []ChainBlock   // from block 2 on; see Remember
 
 	witnesses        []*Member
-	schedulePosition int // of our producer in the schedule
+	schedulePosition int // our producer's position in the schedule
 }
 
 // Member is one manager of a sandbox.
@@ -92,7 +92,7 @@ type Member struct {
 	Home    string
 	API     string // URL
 	Program string // the manager's binary from its next start on; default: Options.Roundtable
-	host    string // listened on for raft, gossip and p2p
+	host    string // listen address for raft, gossip and p2p
 	front   string // the host that the others dial: the wire's, if there is one
 	api     int
 	raft    int

@@ -99,7 +99,7 @@ func (c *Compose) up(ctx context.Context) error {
 	return all
 }
 
-// down removes everything, volumes as well.
+// down removes everything, including volumes.
 func (c *Compose) down(ctx context.Context) error {
 	_, err := c.command(ctx, "down", "-v", "--remove-orphans", "-t", "1")
 	return err
@@ -136,7 +136,7 @@ func (c *Compose) url(ctx context.Context, service string) (string, error) {
 	return "", fmt.Errorf("drill: the API of %s is not published: its container is %s", service, v.State.Status)
 }
 
-// healthy is nil when the container's own health check succeeds.
+// healthy returns nil if the container's own health check succeeds.
 func (c *Compose) healthy(ctx context.Context, service string) error {
 	v, err := c.inspect(ctx, service)
 	if err == nil && v.State.Health.Status != "healthy" {

@@ -14,7 +14,7 @@ import (
 // but extend the lease.
 func (s *Sandbox) MeasureIdle(ctx context.Context, w io.Writer, length time.Duration) error {
 	return s.withCluster(ctx, func(d *drill) error {
-		if err := clock.Sleep(ctx, 10*time.Second); err != nil { // starting costs more
+		if err := clock.Sleep(ctx, 10*time.Second); err != nil { // skip the busier startup phase
 			return err
 		}
 		measure := func() ([]proc.Stat, error) {

@@ -17,8 +17,8 @@ func (s *Sandbox) JobsDir() string { return filepath.Join(s.Dir, jobsFolder) }
 // JobsDir returns the member's folder of job files. It starts out as a link to the sandbox's.
 func (m *Member) JobsDir() string { return filepath.Join(m.Home, jobsFolder) }
 
-// setUpJobs creates the shared folder and links each home to it. A link, unlike the setting jobs.dir, also suits a
-// member that runs a release without jobs.
+// setUpJobs creates the shared folder and links each home to it. Unlike the jobs.dir setting, a link also works with
+// releases that predate jobs.
 func (s *Sandbox) setUpJobs() error {
 	if err := os.MkdirAll(s.JobsDir(), 0o700); err != nil {
 		return fmt.Errorf("drill: %w", err)
@@ -59,7 +59,7 @@ func (s *Sandbox) exampleJobs() map[string]string {
 	return jobs
 }
 
-// suggestJob writes the file of a job without adding it, and returns the commands that add and show it.
+// suggestJob writes a job file without adding it, and returns the commands that add and show it.
 func (s *Sandbox) suggestJob() ([]string, error) {
 	name := "date"
 	if s.simulated() {

@@ -24,7 +24,7 @@ func (s *Sandbox) KillMember(ctx context.Context, m *Member) error {
 		return err
 	}
 	pids = append(pids, m.PID())
-	// Like a power loss, it leaves nobody time to react. The keeper's death would send the node SIGTERM.
+	// As in a power loss, no process gets time to react. Killing the keeper first would send the node SIGTERM.
 	err = m.process.signal(syscall.SIGSTOP)
 	for _, pid := range slices.Backward(pids) {
 		_ = syscall.Kill(pid, syscall.SIGKILL) // it may have exited

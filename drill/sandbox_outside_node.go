@@ -33,7 +33,7 @@ type outsideNode struct {
 	originalConfig []byte // the config.ini as its operator wrote it
 }
 
-// outsideNodeName is the node's agent name while its operator runs it. A member's node uses the member's id.
+// outsideNodeName is the node's agent-name while its operator runs it. A member's node uses the member's id.
 const outsideNodeName = "plain"
 
 // The operator's scripts, in the node's folder.
@@ -162,8 +162,8 @@ func (o *outsideNode) pid(name string) int {
 	return pid
 }
 
-// openOutside starts the node as its operator would, and waits until a window of its blocks is on the chain. Members
-// that had not seen it produce would produce as well.
+// openOutside starts the node as its operator would, and waits until a window of its blocks is on the chain. Otherwise
+// the members would start producing too.
 func (s *Sandbox) openOutside() error {
 	if s.outside == nil {
 		return nil
@@ -267,7 +267,7 @@ var producedLine = regexp.MustCompile(
 	`^\S+ +(\S+) .* Produced block ([0-9a-f]{16})\.\.\. #(\d+) @ (\S+) signed by (\S+) `)
 
 // signed lists the blocks that the node signed while its operator ran it. They come from its log, since a node with its
-// own key has no gate to keep a ledger. It may build a slot's block several times, which is not the cluster's doing, so
+// own key has no gate to keep a ledger. It may build a slot's block several times, which is not the cluster's fault, so
 // only the last one counts.
 func (o *outsideNode) signed(producer string) ([]Signature, error) {
 	text, err := os.ReadFile(filepath.Join(o.dir, "nodeos.log"))

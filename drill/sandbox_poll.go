@@ -10,8 +10,8 @@ import (
 // permanentError wraps an error that makes Poll return at once.
 type permanentError struct{ error }
 
-// Poll calls f until it returns nil or a permanent error, or ctx ends. When ctx ends, Poll returns f's last error from
-// before that, if there is one, since a later error may only report the cancellation.
+// Poll calls f until it returns nil or a permanent error, or ctx ends. If ctx ends, it returns f's last error before
+// the cancellation, if any, since a later one may only report that.
 func Poll(ctx context.Context, every time.Duration, f func(context.Context) error) error {
 	tick := time.NewTicker(every)
 	defer tick.Stop()

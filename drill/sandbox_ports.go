@@ -26,9 +26,9 @@ func reservePorts(list ...*int) (err error) {
 	return nil
 }
 
-// freePort finds a loopback port that is free for TCP and UDP, and that no living process has reserved: a killed member
-// does not listen, but needs its port again. It looks below the kernel's range of ephemeral ports, where an outgoing
-// connection could take the port.
+// freePort finds a loopback port that is free for TCP and UDP, and that no running process has reserved: a killed
+// member does not listen, but needs its port again. It looks below the kernel's range of ephemeral ports, where an
+// outgoing connection could take the port.
 func freePort() (int, error) {
 	ports.Lock()
 	defer ports.Unlock()

@@ -22,8 +22,8 @@ type process struct {
 	done          <-chan struct{} // closed when it has been reaped
 	stopRequested bool            // the drill killed it or asked it to stop
 
-	restarts     int // by it as a keeper, as far as they were noted
-	managerKills int // those that the drill caused, and that are not noted yet
+	restarts     int // manager restarts by this keeper that have been recorded
+	managerKills int // restarts caused by the drill and not yet recorded
 }
 
 // startProcess starts a command in a network namespace and in its own process group. It is killed if the sandbox dies.

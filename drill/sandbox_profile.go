@@ -12,7 +12,7 @@ import (
 )
 
 func (s *Sandbox) profile() profile.Profile {
-	p, _ := profile.Scaled(s.opts.Profile) // checkProfile has seen it
+	p, _ := profile.Scaled(s.opts.Profile) // checkProfile has validated it
 	return p
 }
 
@@ -36,14 +36,14 @@ func (s *Sandbox) profileArgs(m *Member) []string {
 	return args
 }
 
-// prunes reports whether the members prune their logs. That takes a node outside the cluster, which keeps the blocks
+// prunes reports whether the members prune their logs. That requires a node outside the cluster, which keeps the blocks
 // that they need after a rebuild.
 func (s *Sandbox) prunes() bool { return s.profile().Retain > 0 && s.rest != nil }
 
 // firstBlock is the number of the block after the genesis.
 func (s *Sandbox) firstBlock() uint32 { return max(1, s.profile().Head) + 1 }
 
-// slowness is what the profile adds to the drill's time limits.
+// slowness is the time that the profile adds to the drill's time limits.
 func (s *Sandbox) slowness() time.Duration {
 	p := s.profile()
 	return 2 * time.Duration(len(s.Members)) * (p.Stop + p.Load + p.Write)
@@ -52,7 +52,7 @@ func (s *Sandbox) slowness() time.Duration {
 // checkRecoverable returns nil once every node of a profile has had its first chain snapshot for a while. Like a
 // main-net node, it cannot replay its chain from the beginning.
 func (s *Sandbox) checkRecoverable() error {
-	const handBack = 15 * time.Second // for production to return to a holder that has taken one
+	const handBack = 15 * time.Second // for production to return to a holder after its snapshot
 	if s.opts.Profile == "" {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 	apiwire "roundtable/api/wire"
 )
 
-// setUpReaders adds the members with the role reader, as r1, r2 and so on.
+// setUpReaders adds the reader members, as r1, r2 and so on.
 func (s *Sandbox) setUpReaders() error {
 	switch {
 	case s.opts.Readers < 0:

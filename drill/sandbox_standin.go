@@ -49,7 +49,7 @@ func linkStandIn(dir, roundtable string) (string, error) {
 	return link, nil
 }
 
-// isQuery reports whether a process of nodeos only answers a question of its manager.
+// isQuery reports whether a nodeos process was only started to print its version or help.
 func isQuery(pid int) bool {
 	args, _ := proc.Default.Args(pid)
 	return slices.Contains(args, "--full-version") || slices.Contains(args, "--help")

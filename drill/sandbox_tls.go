@@ -54,7 +54,7 @@ func (s *Sandbox) setUpSecurity() error {
 	return manager.KeepTokens(s.Members[0].Home, first)
 }
 
-// Files locates a member's certificates in a cluster with TLS.
+// Files returns the paths of a member's certificates in a cluster with TLS.
 func (m *Member) Files() security.Files { return security.InHome(m.Home) }
 
 // CA returns the cluster's CA, or nil without TLS.

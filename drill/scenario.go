@@ -19,7 +19,7 @@ type scenario struct {
 	help   string         // in the command's help
 	needs  func(*Options) // sets the options that it requires
 	act    func(d *drill, ctx context.Context) (Event, error)
-	who    victim  // of its one fault; nil for other scenarios
+	who    victim  // the target of its single fault; nil for other scenarios
 	limits *limits // nil if it may miss any number of slots
 	// harmless means that production must not move; if it does, that is a false failover.
 	harmless     bool
@@ -139,7 +139,7 @@ func on(name, help string, f fault, who victim) scenario {
 	}}
 }
 
-// inject applies a fault to a member, waits for its length, and undoes it.
+// inject applies a fault to a member, waits for its duration, and undoes it.
 func (d *drill) inject(ctx context.Context, f fault, m *Member) (e Event, err error) {
 	injected := f.draw(d.rand)
 	length := d.logUniform(f.minLength, f.maxLength)

@@ -20,7 +20,7 @@ import (
 // attachTimeout bounds each of the commands attach and detach, apart from the rounds that they wait for the gap.
 const attachTimeout = 3 * time.Minute
 
-// withOutside sets up the scenario attach: two members, and a node of our producer that its operator runs.
+// withOutside sets up the "attach" scenario: two members, and a node of our producer that its operator runs.
 func withOutside(o *Options) {
 	o.Managers, o.Secure, o.Outside = 2, true, true
 	o.Producers = max(o.Producers, 3)
@@ -110,7 +110,7 @@ func (d *drill) invite(ctx context.Context, id string) (string, error) {
 	return invited.Join, nil
 }
 
-// roundtable builds a command of the program. It drops the drill's ROUNDTABLE_ variables, which could point at another
+// roundtable builds a roundtable command. It drops the drill's ROUNDTABLE_ variables, which could point at another
 // cluster.
 func (d *drill) roundtable(ctx context.Context, input string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, d.opts.Roundtable, args...)
@@ -119,8 +119,7 @@ func (d *drill) roundtable(ctx context.Context, input string, args ...string) *e
 	return c
 }
 
-// runLogged runs a command of the program and saves its output in the sandbox's folder. An error includes the last
-// lines.
+// runLogged runs a roundtable command and saves its output in the sandbox's folder. An error includes the last lines.
 func (d *drill) runLogged(ctx context.Context, name, input string, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, attachTimeout+3*d.roundTime())
 	defer cancel()

@@ -31,7 +31,7 @@ const (
 	slowWrite        = 250 * time.Millisecond
 	slowElectionTime = 10 * time.Second // outlasts the limit, so a cluster that never elects fails
 	blockDelay       = 3 * time.Second
-	alertTime        = 10 * time.Second // for an alert to appear, besides a round of the schedule
+	alertTime        = 10 * time.Second // for an alert to appear, on top of one round of the schedule
 )
 
 // needRivals adds other producers behind the wire.
@@ -74,7 +74,7 @@ func (d *drill) lateBlocks(ctx context.Context) (Event, error) {
 	})
 }
 
-// withholdBlocks keeps a fault on the holder for two windows of ours. It must have given way before the second one.
+// withholdBlocks keeps a fault on the holder for two of our windows. It must give up the lease before the second one.
 func (d *drill) withholdBlocks(ctx context.Context, what string, set func(m *Member, on bool) error) (Event, error) {
 	m, err := d.holder(ctx)
 	if err != nil {
@@ -119,7 +119,7 @@ func (d *drill) stuckLog(ctx context.Context) (Event, error) {
 	})
 }
 
-// provokeAlert keeps a fault until every member shows an alert, and then waits until none does.
+// provokeAlert keeps a fault active until every member shows an alert, and then waits until none does.
 func (d *drill) provokeAlert(ctx context.Context, what, code string, set func(on bool) error) (Event, error) {
 	e, err := d.degrade(ctx, what, set, func() error { return d.awaitAlert(ctx, code, true, d.roundTime()+alertTime) })
 	if err != nil {
@@ -148,7 +148,7 @@ func (d *drill) awaitAlert(ctx context.Context, code string, want bool, limit ti
 	})
 }
 
-// slowElection leaves two voters, one of which needs longer for a vote than the first election timeout.
+// slowElection leaves two voters, one of which takes longer to vote than the first election timeout.
 func (d *drill) slowElection(ctx context.Context) (Event, error) {
 	leader, noLeader := d.leader(ctx)
 	holder, noHolder := d.holder(ctx)

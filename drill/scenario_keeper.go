@@ -15,8 +15,8 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// managerOf returns the manager below a keeper, or pid itself if it has none: earlier releases and the baselines are
-// a single process.
+// managerOf returns a keeper's manager, or pid itself if it has none: earlier releases and the baselines are a single
+// process.
 func managerOf(pid int) int {
 	list, _ := children(pid)
 	for _, child := range list {
@@ -77,7 +77,7 @@ const exitPanic = 2
 
 const crashScenario = "crash-manager"
 
-// crash kills the holder's manager. The event takes until its member is fit again.
+// crash kills the holder's manager. The event lasts until its member is fit again.
 func (d *drill) crash(ctx context.Context) (Event, error) {
 	m, err := d.holder(ctx)
 	if err != nil {
@@ -110,7 +110,7 @@ func (d *drill) reload(ctx context.Context) (Event, error) {
 	})
 }
 
-// keepingNodes performs an event after which every node must have its old process.
+// keepingNodes performs an event after which every node must still be the same process.
 func (d *drill) keepingNodes(ctx context.Context, what string, do func(context.Context) error) (Event, error) {
 	before, err := d.pids()
 	if err != nil {

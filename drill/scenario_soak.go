@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// SoakPlan describes a soak.
+// SoakPlan describes a soak test.
 type SoakPlan struct {
 	Length   time.Duration
 	Every    time.Duration // between progress lines; default a minute
@@ -80,7 +80,7 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 // SoakCounts are a soak's counts other than slots.
 type SoakCounts struct {
 	Failovers  int     `json:"failovers"`   // new epochs of the lease
-	Elections  int     `json:"elections"`   // new terms of raft, also by a transfer of the leadership
+	Elections  int     `json:"elections"`   // new raft terms, including leadership transfers
 	JobsDone   int     `json:"jobs_done"`   // firings
 	CPUPercent float64 `json:"cpu_percent"` // of all cores of the machine
 }
@@ -96,7 +96,7 @@ type soakCluster struct {
 	drill
 	lease  string
 	began  time.Time
-	before SoakCounts // at that time
+	before SoakCounts // the counts at that time
 	report Report
 	closed bool
 }
@@ -151,7 +151,7 @@ func (c *soakCluster) counts(ctx context.Context) (SoakCounts, error) {
 
 // progress describes the counts so far, or why they are unknown.
 func (c *soakCluster) progress(ctx context.Context, cpu cpuTimes) string {
-	last := slotAt(time.Now()) - trailingSlots // the newest blocks may be on their way
+	last := slotAt(time.Now()) - trailingSlots // the newest blocks may be in flight
 	counts, err1 := c.counts(ctx)
 	ledger, err2 := c.signatures()
 	err3 := c.Remember(ctx)

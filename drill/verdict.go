@@ -17,12 +17,12 @@ const (
 // noLimit is the limit of an event that may miss any number of slots.
 const noLimit = -1
 
-// stallRecord is what the machine's stalls covered during a drill.
+// stallRecord records what the machine's stalls covered during a drill.
 type stallRecord struct {
 	SlotsDue        int      `json:"slots_due"`
 	MissedSlots     []uint64 `json:"missed_slots,omitempty"`
 	CostlyFailovers int      `json:"costly_failovers,omitempty"`
-	RestlessRuns    []int    `json:"restless_runs,omitempty"` // stalls kept the cluster from resting before the fault
+	RestlessRuns    []int    `json:"restless_runs,omitempty"` // stalls prevented a steady state before the fault
 	Causes          []string `json:"causes,omitempty"`        // the stalls that cover a missed slot
 }
 
@@ -89,7 +89,7 @@ type overrun struct {
 	verdict excuse.Verdict
 }
 
-// overruns judges every promise about missed slots. Safety is not judged here, so no stall can excuse a violation.
+// overruns checks every limit on missed slots. Safety is not judged here, so no stall can excuse a violation.
 func (r Report) overruns() (list []overrun) {
 	check := func(count, covered, limit int, restless bool, format string, args ...any) {
 		o := overrun{fmt.Sprintf(format, args...), excuse.Decide(count, covered, limit, r.coverage())}
@@ -122,7 +122,7 @@ func (r Report) overruns() (list []overrun) {
 		check(missed, coveredInEvents, 0, false, "it must miss nothing, and missed %d slots", missed)
 	}
 	switch {
-	case r.eventLimits != nil: // every slot is judged, also those that a false failover cost
+	case r.eventLimits != nil: // every slot counts, including those lost to a false failover
 		check(r.Elsewhere, len(r.stalls.MissedSlots)-coveredInEvents, 0, false,
 			"%d slots were missed although nothing was done to the cluster", r.Elsewhere)
 	case r.Soak == nil:
@@ -148,17 +148,16 @@ func (r Report) OK() bool {
 	return r.Doubled == 0 && r.Unrecovered == 0 && r.Forks == 0 && len(r.Outside) == 0 && len(r.Failures) == 0
 }
 
-// Broken lists the promises about missed slots that were not kept, even allowing for stalls of the machine: a planned
-// operation or a false failover that cost a slot, or a fault that cost more than its limit. A soak makes no such
-// promises.
+// Broken lists the limits on missed slots that were exceeded, even allowing for stalls of the machine: a planned
+// operation or a false failover that cost a slot, or a fault that cost more than its limit. A soak has no such limits.
 func (r Report) Broken() []string { return r.overrunsWith(excuse.Failed) }
 
 // Excuses lists the limits that were exceeded only by slots missed during stalls of the machine. They do not fail the
 // drill.
 func (r Report) Excuses() []string { return r.overrunsWith(excuse.Excused) }
 
-// Passed reports whether the drill is OK and every promise was kept or excused. A drill that is OK, has nothing Broken
-// and still did not pass could not be judged, because the machine was overloaded.
+// Passed reports whether the drill is OK and every limit was met or excused. If it is OK and nothing is Broken but it
+// did not pass, the machine was too overloaded to judge.
 func (r Report) Passed() bool { return r.verdict() == verdictPassed }
 
 func (r Report) verdict() string {
@@ -179,7 +178,7 @@ func (r Report) verdictText() string {
 	return r.verdict()
 }
 
-// stallNotes describes what the machine's stalls did to the verdict, one line at a time.
+// stallNotes describes how the machine's stalls affected the verdict, one line at a time.
 func (r Report) stallNotes() (lines []string) {
 	const shownCauses = 3
 	for _, text := range r.Excuses() {

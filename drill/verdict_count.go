@@ -85,7 +85,7 @@ func (r *Report) summarize() {
 	r.AheadMs = Spread{ms.P50, ms.P99, ms.Max}
 }
 
-// add merges another sandbox's report of the same scenario. Call sum after the last one.
+// add merges another sandbox's report of the same scenario. Call summarize after the last one.
 func (r *Report) add(part Report) {
 	if r.Nodeos == "" {
 		r.Nodeos = part.Nodeos

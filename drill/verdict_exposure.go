@@ -17,16 +17,16 @@ import (
 
 // exposure is what an event cost besides slots.
 type exposure struct {
-	// NoStandbyMs is the time in which no member was seen to have a fit standby beside the holder.
+	// NoStandbyMs is the time during which no member reported a fit standby besides the holder.
 	NoStandbyMs int64 `json:"no_standby_ms"`
-	// VotesMissed counts the blocks that the other finalizers had passed while ours had not voted for them; nil: not seen.
+	// VotesMissed counts the blocks that other finalizers voted past without our vote; nil if not measured.
 	VotesMissed   *int `json:"votes_missed"`
 	StatesRebuilt int  `json:"states_rebuilt"`
 }
 
 const exposurePoll = 250 * time.Millisecond
 
-// watchExposure measures until the function that it returns is called. That returns nil for a baseline.
+// watchExposure measures until the returned function is called, which returns nil for a baseline.
 func (s *Sandbox) watchExposure(ctx context.Context) func() *exposure {
 	if s.system != (roundtableSystem{}) {
 		return func() *exposure { return nil }
@@ -54,7 +54,7 @@ func (s *Sandbox) watchExposure(ctx context.Context) func() *exposure {
 	}
 }
 
-// stateFile identifies the file of a node's state. An inode's number alone may be used again.
+// stateFile identifies the file of a node's state. An inode number alone could be reused.
 type stateFile struct {
 	inode uint64
 	born  unix.StatxTimestamp
@@ -88,7 +88,7 @@ func (s *Sandbox) timeWithoutStandby(ctx context.Context, members []*Member) (to
 	return total
 }
 
-// countMissedVotes asks the node of the other producers.
+// countMissedVotes counts our missed votes, as seen by the rest node.
 func (s *Sandbox) countMissedVotes(ctx context.Context) (count *int) {
 	var own, counted uint32
 	for clock.Sleep(ctx, exposurePoll) == nil {

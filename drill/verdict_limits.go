@@ -2,8 +2,8 @@ package drill
 
 import "time"
 
-// limits are the most slots that one fault may cost. Which of them applies depends only on the drill's options, never
-// on the reserve or the roles that the cluster chose: a bug in that choice must not raise its own limit.
+// limits holds the maximum number of slots that one fault may cost. Which limit applies depends only on the drill's
+// options, never on the reserve or the roles that the cluster chose: a bug in that choice must not raise its own limit.
 type limits struct {
 	adaptive, fixed         int
 	adaptiveFull, fixedFull int  // with full blocks
@@ -43,7 +43,7 @@ func (l *limits) needRest(o Options) bool {
 }
 
 // tooSmall reports whether the topology rules out a quick failover. A holder without a standby takes the longest
-// reserve [L12], and one of fewer than three voters keeps the leadership [L14].
+// reserve [L12], and with fewer than three voters it stays the leader [L14].
 func (o Options) tooSmall() bool {
 	return o.Managers == 1 || o.Managers == 2 && o.Witnesses == 0
 }
