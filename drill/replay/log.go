@@ -58,7 +58,7 @@ func readRaftLog(dir string) (raftLog, error) {
 	for i := l.first; err == nil && i > 0 && i <= l.last; i++ {
 		var e raft.Log
 		if err = db.GetLog(i, &e); errors.Is(err, raft.ErrLogNotFound) {
-			err = nil // a hole: replay finds out whether it matters
+			err = nil // a gap; replay decides whether it matters
 			continue
 		}
 		l.entries[i] = e

@@ -27,7 +27,7 @@ type Epoch struct {
 	By          string    `json:"by"`    // kind of the entry that granted it; "" if it is known only from a snapshot
 	Index       uint64    `json:"index"` // of that entry
 	At          time.Time `json:"at,omitzero"`
-	Reason      string    `json:"reason,omitempty"` // the leader's, for a grant
+	Reason      string    `json:"reason,omitempty"` // the leader's reason for a grant
 	Extensions  int       `json:"extensions"`
 }
 
@@ -35,7 +35,7 @@ type Epoch struct {
 type Result struct {
 	Epochs []Epoch
 	Base   uint64   // where the replay began: 0, or the index of a snapshot
-	Last   uint64   // of the entries that more than half of the members hold
+	Last   uint64   // last entry that a majority of the members hold
 	Common uint64   // up to here every member's log was replayed
 	States []string // the folders whose states were compared, in the order given
 	// Refused counts the entries that had no effect, by the rule (fsm.Refusal) that refused them.
