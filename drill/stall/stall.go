@@ -21,13 +21,13 @@ import (
 )
 
 const (
-	// maxDelay is half of what a handoff within a window has to spare: a probe does next to no work, so a busy machine
-	// delays it less than it delays a manager.
+	// maxDelay is half the slack of a handoff within a window: a probe does almost no work, so a busy machine delays it
+	// less than it delays a manager.
 	maxDelay = 50 * time.Millisecond
 
 	probeTime = 250 * time.Millisecond // one round on an idle machine
 	minStall  = probeTime + maxDelay   // a round this long was stalled
-	maxCPUs   = 4                      // probed
+	maxCPUs   = 4                      // the most CPUs to probe
 )
 
 // Stall is a period in which a probe was delayed. It uses the wall clock, like slots: the monotonic clock may stop
@@ -40,7 +40,7 @@ type Stall struct {
 // String describes the stall in one line.
 func (s Stall) String() string { return excuse.Stall(s).String() }
 
-// Covers reports whether the stall can have cost a slot. A block is built during the slot before its time and is
+// Covers reports whether the stall could have cost a slot. A block is built during the slot before its time and is
 // useless a slot after it. After a stall, nodeos first finishes the block that it had begun, which takes up to one more
 // slot. A stall that outlasts the lease also costs a failover.
 func (s Stall) Covers(slot uint64) bool { return excuse.Stall(s).Covers(slot) }
@@ -97,7 +97,7 @@ func (m *Monitor) probeCPU(ctx context.Context, cpu int, allowed *unix.CPUSet) {
 	defer runtime.UnlockOSThread()
 	var only unix.CPUSet
 	only.Set(cpu)
-	if unix.SchedSetaffinity(0, &only) == nil { // unpinned, it only detects less
+	if unix.SchedSetaffinity(0, &only) == nil { // it still works unpinned, but detects less
 		defer func() { _ = unix.SchedSetaffinity(0, allowed) }()
 	}
 	step := unix.NsecToTimespec(int64(probeTime / steps))
