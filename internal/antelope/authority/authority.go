@@ -9,8 +9,8 @@ import (
 	"roundtable/node/k1"
 )
 
-// FinalizerKeyControlsAccount is the result of a check of [finalizer] whose key works, but can do too much. Unlike the
-// other problems that the check reports, it does not keep the member from switching the finalizer key.
+// FinalizerKeyControlsAccount is reported when the [finalizer] key works but has too much authority. Unlike the other
+// problems that the check reports, it does not keep the member from switching the finalizer key.
 const FinalizerKeyControlsAccount = "finalizer.key_file has a key of the account's owner or active permission"
 
 // Caller is the chain API of a nodeos.
@@ -18,7 +18,7 @@ type Caller interface {
 	Call(ctx context.Context, path string, in, out any) error
 }
 
-// Account holds the used fields of get_account.
+// Account holds the get_account fields that we use.
 type Account struct {
 	Name        string       `json:"account_name"`
 	Permissions []Permission `json:"permissions"`
@@ -36,7 +36,7 @@ type Permission struct {
 // Link is an action that a permission may send.
 type Link struct {
 	Account string `json:"account"`
-	Action  string `json:"action"` // "": all of the contract
+	Action  string `json:"action"` // "": every action of the contract
 }
 
 // Authority is who may act for a permission: any of its keys and accounts whose weights reach the threshold together.
@@ -56,7 +56,7 @@ type Authority struct {
 	} `json:"accounts"`
 }
 
-// Get reads an account. It returns the API's error as it is.
+// Get reads an account. API errors are returned unchanged.
 func Get(ctx context.Context, api Caller, name string) (Account, error) {
 	account := Account{Name: name}
 	request := struct {
@@ -66,7 +66,7 @@ func Get(ctx context.Context, api Caller, name string) (Account, error) {
 	return account, err
 }
 
-// controlling are the permissions that may do anything with an account.
+// controlling lists the permissions that may do anything with an account.
 var controlling = []string{"owner", "active"}
 
 // ControlsAccount reports whether a permission is owner or active.
@@ -109,8 +109,8 @@ func (a Account) hasWeight(name string, key k1.PublicKey, seen map[string]bool) 
 	return false
 }
 
-// MaySend applies the chain's rule: a link to the action precedes one to its whole contract, and the linked permission
-// or one of its ancestors may send it. It returns false for an action without a link.
+// MaySend applies the chain's rule: a link to the action overrides a link to its whole contract, and the linked
+// permission or one of its ancestors may send it. It returns false for an action without a link.
 func (a Account) MaySend(permission string, action Link) bool {
 	for _, want := range []Link{action, {Account: action.Account}} {
 		if slices.Contains(a.AnyLinks, want) {
@@ -120,7 +120,7 @@ func (a Account) MaySend(permission string, action Link) bool {
 			if !slices.Contains(p.Links, want) {
 				continue
 			}
-			for range a.Permissions { // no line of ancestors is longer
+			for range a.Permissions { // bounds the walk up the parents
 				if p.Name == permission {
 					return true
 				}
