@@ -23,7 +23,7 @@ func Append(dst, b []byte) []byte {
 	if len(b) > maxShort {
 		return appendLong(dst, b)
 	}
-	limbs := make([]uint32, 0, 24) // the lowest first; enough for a K1 signature
+	limbs := make([]uint32, 0, 24) // least significant first; enough for a K1 signature
 	for len(b) > 0 {
 		size := min(len(b), 4)
 		var carry uint64
@@ -60,7 +60,7 @@ func appendLong(dst, b []byte) []byte {
 	return dst
 }
 
-// Decode returns the bytes of text, and whether it is base58. Its time is quadratic, so callers limit the length.
+// Decode decodes text and reports whether it is valid base58. It takes quadratic time, so callers limit the length.
 func Decode(text string) ([]byte, bool) {
 	zeros := len(text) - len(strings.TrimLeft(text, digits[:1]))
 	n, radix, digit := new(big.Int), big.NewInt(58), new(big.Int)
