@@ -26,7 +26,7 @@ func Generate(r io.Reader) (Key, error) {
 		return Key{}, fmt.Errorf("finalizer key: %w", err)
 	}
 	var scalar bls12381.Scalar
-	scalar.SetBytes(b) // reduced by the order of the group
+	scalar.SetBytes(b) // reduced modulo the group order
 	return fromScalar(&scalar)
 }
 
