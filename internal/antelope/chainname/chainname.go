@@ -5,7 +5,7 @@ import "strings"
 
 const symbols = ".12345abcdefghijklmnopqrstuvwxyz"
 
-// Valid reports whether text is a name other than the empty one.
+// Valid reports whether text is a valid, non-empty name.
 func Valid(text string) bool {
 	_, ok := Parse(text)
 	return ok && text != ""
@@ -23,7 +23,7 @@ func Append(dst []byte, v uint64) []byte {
 	return dst
 }
 
-// Parse returns the value of a name, and whether text is one.
+// Parse returns the value of a name, and whether it is valid.
 func Parse(text string) (uint64, bool) {
 	if len(text) > 13 || strings.HasSuffix(text, ".") {
 		return 0, false
