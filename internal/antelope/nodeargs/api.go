@@ -16,10 +16,10 @@ func HasPlugin(settings []Setting, name string) bool {
 // Category is a part of nodeos' API, which http-category-address can put on an address of its own.
 type Category struct {
 	Name, Plugin string
-	Private      bool // it changes the node, so it is never for everybody
+	Private      bool // it changes the node, so it must never be public
 }
 
-// Categories lists them all.
+// Categories lists all API categories.
 var Categories = []Category{
 	{"chain_ro", "chain_api_plugin", false}, {"chain_rw", "chain_api_plugin", false},
 	{"db_size", "db_size_api_plugin", false},

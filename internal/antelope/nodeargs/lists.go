@@ -1,6 +1,6 @@
 package nodeargs
 
-// MissingEntries returns the lines of one config.ini that add to a list, such as actor-blacklist, and that another one
+// MissingEntries returns the list entries, such as actor-blacklist lines, that the config.ini before has and after
 // lacks. It leaves out private keys, and returns nothing for an invalid file.
 func MissingEntries(before, after string) (lines []string) {
 	had, _ := ParseINI(before)

@@ -18,7 +18,7 @@ const (
 	composingKind             // one or more values, which are added to those in config.ini
 )
 
-// kinds has every option of Spring 1.2. An abbreviation can only be judged against the whole list.
+// kinds lists every option of Spring 1.2, because resolving an abbreviation needs the whole list.
 var kinds = index(map[kind]string{
 	unknownKind: "eos-vm-oc-enable", // a switch before Leap 5
 	listKind:    "allowed-connection",
