@@ -32,11 +32,11 @@ type Dirs struct {
 	writesHistory, writesTraces bool
 }
 
-// Folder is a folder that an option places.
+// Folder is a folder whose location an option sets.
 type Folder struct {
 	Option string // such as "blocks-dir"
 	Value  string // the option's value without quotes, or its default
-	Base   string // the option of the folder that a relative Value starts at: "data-dir", "config-dir" or an earlier one
+	Base   string // what a relative Value is relative to: "data-dir", "config-dir" or an earlier one
 	Path   string
 }
 
@@ -48,8 +48,8 @@ var (
 	}
 )
 
-// Of returns the folders of a node with these settings, of which the last one counts: see [nodeargs.Merge].
-// A path that nodeos would refuse counts as the default.
+// Of returns the folders of a node with these settings. The last value of an option wins: see [nodeargs.Merge]. A path
+// that nodeos would refuse counts as the default.
 func Of(configDir, dataDir string, settings []nodeargs.Setting) Dirs {
 	d := Dirs{Data: dataDir, Config: configDir}
 	paths := map[string]string{"data-dir": dataDir, "config-dir": configDir}
@@ -97,7 +97,7 @@ func Of(configDir, dataDir string, settings []nodeargs.Setting) Dirs {
 }
 
 // Load returns the folders of a node that starts with these arguments and the config.ini in configDir, if there is one.
-// If that file cannot be read, Load returns an error and the folders that the arguments alone give.
+// If that file cannot be read, Load returns an error and the folders based on the arguments alone.
 func Load(configDir, dataDir string, args []string) (Dirs, error) {
 	file, err := readINI(filepath.Join(configDir, "config.ini"))
 	return Of(configDir, dataDir, nodeargs.Merge(file, nodeargs.Parse(args))), err
@@ -117,7 +117,7 @@ func readINI(path string) ([]nodeargs.Setting, error) {
 	return settings, nil
 }
 
-// Folders lists the folders that options place, each after its base. Data and Config are not among them.
+// Folders lists the folders set by options, each after its base. Data and Config are not among them.
 func (d Dirs) Folders() []Folder { return slices.Clone(d.placed) }
 
 // Monitored lists the folders that nodeos fills. It stops when the disk of any of them is nearly full.
@@ -132,8 +132,8 @@ func (d Dirs) Monitored() []string {
 	return dirs
 }
 
-// Real returns every folder that holds chain data, sorted and with all links resolved: Data, the folders that options
-// place, and those that links in any of them lead to. Config and ProtocolFeatures are left out.
+// Real returns every folder that holds chain data, sorted and with all links resolved: Data, the folders set by
+// options, and the targets of links in any of them. Config and ProtocolFeatures are left out.
 func (d Dirs) Real() []string {
 	dirs := []string{d.Data}
 	for _, f := range d.placed {
@@ -152,7 +152,7 @@ func (d Dirs) Real() []string {
 	return slices.Compact(all)
 }
 
-// Startup is what decides where a nodeos that somebody else started looks for its configuration and data.
+// Startup holds the inputs that determine where an externally started nodeos looks for its configuration and data.
 type Startup struct {
 	Args    nodeargs.Line
 	WorkDir string

@@ -76,8 +76,8 @@ func (all Mounts) Of(path string) (mount Mount, found bool) {
 	return mount, found
 }
 
-// PointOf returns where the file system that holds a path is mounted. Unlike Of, it ignores a folder that is bound to
-// itself, as systemd does for those that a service may write.
+// PointOf returns where the file system that holds a path is mounted. Unlike Of, it ignores a folder bind-mounted onto
+// itself, which systemd does for a service's writable paths.
 func (all Mounts) PointOf(path string) (point string, found bool) {
 	mount, found := all.Of(path)
 	for _, outer := range all {

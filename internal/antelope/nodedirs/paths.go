@@ -32,8 +32,8 @@ func Resolve(path string) string {
 	return path
 }
 
-// Linked returns the folders that the symbolic links in dir bring in: each link to a folder, and the folder of each
-// chain file that is a link, such as a blocks.log on another disk.
+// Linked returns the folders reached through symbolic links in dir: each link to a folder, and the folder of each chain
+// file that is a link, such as a blocks.log on another disk.
 func Linked(dir string) []string {
 	var all []string
 	entries, _ := os.ReadDir(dir) // it need not exist
