@@ -1,4 +1,4 @@
-// Package nodeformat tells which backups a version of nodeos can read.
+// Package nodeformat determines which backups a version of nodeos can read.
 package nodeformat
 
 import (
@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Reads reports whether a version of nodeos is known to read a backup of a kind that another version made. The state in
-// a data backup needs the same version, while later versions also read a chain snapshot.
+// Reads reports whether a version of nodeos is known to read this kind of backup made by version madeBy. The state in a
+// data backup needs the same version, while later versions also read a chain snapshot.
 func Reads(version, kind, madeBy string) bool {
 	if version != "" && version == madeBy {
 		return true
@@ -17,8 +17,8 @@ func Reads(version, kind, madeBy string) bool {
 	return kind == "snapshot" && reader != nil && writer != nil && slices.Compare(reader, writer) >= 0
 }
 
-// series orders versions by product, major and minor number; nil if the text is no version. Spring began again at 1.0
-// after Leap 3 to 5.
+// series returns a version's sort key (product, major, minor), or nil if it is invalid. Spring restarted at 1.0 after
+// Leap 3 to 5.
 func series(version string) []int {
 	var major, minor int
 	if _, err := fmt.Sscanf(strings.TrimPrefix(version, "v"), "%d.%d", &major, &minor); err != nil {
