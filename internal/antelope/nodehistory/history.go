@@ -1,8 +1,9 @@
-// Package nodehistory defines the history that a node keeps, and the chain snapshots that fit it. History is what no
-// snapshot holds and only a replay from the genesis rebuilds: state history, traces, and a relay's full block log.
-// A snapshot fits if nodeos can go on from it without losing a block of these logs or leaving a gap in them.
+// Package nodehistory defines the history that a node keeps, and the chain snapshots that fit it. History is the data
+// that is not in a snapshot and can only be rebuilt by a replay from genesis: state history, traces, and a relay's full
+// block log. A snapshot fits if nodeos can resume from it without losing a block of these logs or leaving a gap in
+// them.
 //
-// The package only reads. Begin with history.go; read.go looks at a node's files.
+// The package only reads. Begin with history.go; read.go inspects a node's files.
 package nodehistory
 
 import (
@@ -21,7 +22,7 @@ const (
 	Traces
 )
 
-// Names lists the kinds for people.
+// Names returns the kinds' display names.
 func (k Kinds) Names() (names []string) {
 	for i, name := range []string{"full block log", "state history", "traces"} {
 		if k&(1<<i) != 0 {
@@ -49,7 +50,7 @@ type Range struct {
 // everything is the Range of a log that allows any snapshot.
 var everything = Range{To: math.MaxUint32}
 
-// continuing returns the snapshots from which a log of the blocks first to last goes on without a gap.
+// continuing returns the snapshots from which a log of blocks first to last can resume without a gap.
 func continuing(first, last uint32) Range { return Range{max(first, 1) - 1, last} }
 
 // Empty reports whether the range has no block.
@@ -62,7 +63,7 @@ func (r Range) intersect(other Range) Range {
 	return Range{max(r.From, other.From), min(r.To, other.To)}
 }
 
-// String completes "a chain snapshot of".
+// String returns text to follow "a chain snapshot of".
 func (r Range) String() string { return fmt.Sprintf("a block from %d to %d", max(r.From, 1), r.To) }
 
 // History is the history that a node keeps. The zero value is a node without one. The JSON keys are short because it
@@ -86,9 +87,9 @@ func (h History) AllowsBackup(snapshot bool, head uint32) bool {
 	return !h.Kept() || snapshot && h.Fit.Has(head)
 }
 
-// Survives reports whether the history is still whole after the restore of a backup with the blocks from first to head.
-// A data backup may have a full block log, to which peers add the rest, but it has no state history or traces.
-// Automatic restores go by AllowsBackup, because they leave the logs in place.
+// Survives reports whether the history stays complete after restoring a backup of blocks first to head. A data backup
+// may have a full block log, to which peers add the rest, but it has no state history or traces. Automatic restores use
+// AllowsBackup, because they leave the logs in place.
 func (h History) Survives(snapshot bool, first, head uint32) bool {
 	return h.AllowsBackup(snapshot, head) || !snapshot && h.Kinds == BlockLog && first == 1
 }
@@ -101,7 +102,7 @@ func (h History) Needs() string {
 	return "only a chain snapshot of " + h.Fit.String() + " fits"
 }
 
-// Loss says what happens to the history if all of the node's data is replaced. It completes "the restore".
+// Loss says what happens to the history if all of the node's data is replaced. The text follows "the restore".
 func (h History) Loss() string {
 	text := "sets the node's block log aside"
 	if h.Kinds&StateHistory != 0 {
@@ -116,7 +117,7 @@ func (h History) Loss() string {
 // Report is what a member tells the others about its node's history.
 type Report struct {
 	History
-	// Folder is set while the node is down for lack of a snapshot that fits. It is where to put one.
+	// Folder is where to put a snapshot that fits. It is set while the node is down waiting for one.
 	Folder string `json:"d,omitempty"`
 	// Rejected means that nodeos has refused the block log as it is now.
 	Rejected bool `json:"x,omitempty"`

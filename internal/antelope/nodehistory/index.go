@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 )
 
-// DropBadIndexes deletes each index of the state history whose last entry is not that of its whole log, and returns
+// DropBadIndexes deletes each index of the state history whose last entry does not match its intact log, and returns
 // their paths. nodeos fails on such an index, but rebuilds a missing one (fact 77). The node must be stopped.
 func DropBadIndexes(dir string) (dropped []string, err error) {
 	for _, log := range stateHistoryLogs {
@@ -28,7 +28,7 @@ func lastPosition(path string) (uint64, bool) {
 	defer log.Close()
 	end := log.size
 	if first, _ := log.headerAt(0); first.pruned {
-		end -= 4 // the number of its blocks
+		end -= 4 // the trailing block count
 	}
 	if _, whole := log.entryBefore(end); !whole {
 		return 0, false

@@ -12,7 +12,7 @@ import (
 	"roundtable/internal/antelope/nodedirs"
 )
 
-// Node is what decides which history a node keeps.
+// Node holds the inputs that determine which history a node keeps.
 type Node struct {
 	Dirs     nodedirs.Dirs
 	Settings []nodeargs.Setting
@@ -22,7 +22,7 @@ type Node struct {
 }
 
 // Load returns the Node of a nodeos with these arguments and the config.ini in configDir. Before its first start there
-// is no config.ini; template, the file that it is made from, is then the best guess. It may be "".
+// is no config.ini; template, the file it is generated from, is then the best guess. It may be "".
 func Load(configDir, dataDir, template string, args []string) Node {
 	file, err := readINI(filepath.Join(configDir, "config.ini"))
 	if err != nil {
@@ -106,8 +106,8 @@ func (n Node) FirstBlock() (first uint32) {
 // errNoBlocks is returned for a log that is missing or empty.
 var errNoBlocks = errors.New("the log has no blocks")
 
-// mayBeFull reports whether a block log reaches back to block 1, be it only in its archive, or cannot be told from one
-// that does. A log that began at a snapshot is no history: any snapshot gives the node another one like it.
+// mayBeFull reports whether a block log reaches back to block 1, if only in its archive, or cannot be distinguished
+// from one that does. A log that began at a snapshot is not history: any snapshot gives the node another one like it.
 func (n Node) mayBeFull(b Blocks) bool {
 	switch {
 	case b.Pruned:

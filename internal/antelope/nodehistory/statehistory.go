@@ -18,7 +18,7 @@ import (
 // stateHistoryLogs are the logs of the state history plugin, and the options that turn them on.
 var stateHistoryLogs = []struct {
 	option, name string
-	restarts     bool // nodeos writes it anew if a replay begins before Savanna, so it need not reach back that far
+	restarts     bool // nodeos recreates it if a replay begins before Savanna, so it need not reach back that far
 }{
 	{"trace-history", "trace_history", false},
 	{"chain-state-history", "chain_state_history", false},
@@ -98,8 +98,8 @@ func blocksOfLog(path string) (Range, error) {
 	lastPosition, _ := wordAt(log.File, log.size-8)
 	switch {
 	case !ok:
-	case !first.pruned && lastPosition == 0 && first.end < log.size: // nodeos would take it for a log of one block
-	case first.pruned: // it ends with the number of its blocks, and nodeos does not mend it
+	case !first.pruned && lastPosition == 0 && first.end < log.size: // nodeos would read it as a one-block log
+	case first.pruned: // it ends with its block count, and nodeos does not repair it
 		count, _ := wordAt(log.File, log.size-8)
 		if last, ok := log.entryBefore(log.size - 4); ok && count>>32 > 0 && count>>32 <= uint64(last.num) {
 			return Range{last.num - uint32(count>>32) + 1, last.num}, nil
@@ -128,7 +128,7 @@ func (l logFile) lastEntry() (last entry, ok bool) {
 	return last, ok
 }
 
-// lastIndexed returns the position of the last complete entry that the index knows; without any, 0.
+// lastIndexed returns the position of the last complete entry in the index, or 0 if there is none.
 func (l logFile) lastIndexed() int64 {
 	index, err := os.Open(strings.TrimSuffix(l.Name(), ".log") + ".index")
 	if err != nil {
@@ -145,7 +145,7 @@ func (l logFile) lastIndexed() int64 {
 	}
 	torn := sort.Search(int(info.Size()/8), func(i int) bool {
 		_, ok := l.entryAt(position(i))
-		return !ok || i > 0 && position(i) == 0 // zeros are what a power loss leaves
+		return !ok || i > 0 && position(i) == 0 // a power loss leaves zeros
 	})
 	return position(torn - 1)
 }
