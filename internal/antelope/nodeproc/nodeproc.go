@@ -45,14 +45,15 @@ func isNodeos(pid int) bool {
 	})
 }
 
-// Bypass sends signals past a wrapper, during one run. The zero value is ready for use, also concurrently.
+// Bypass sends signals past a wrapper during one run of nodeos. The zero value is ready to use, and safe for concurrent
+// use.
 type Bypass struct {
 	mu       sync.Mutex
 	stopping *os.Process // it still writes files after it has closed its state
 }
 
-// Signal sends a signal to a nodeos below the child, and reports whether it did. If not, the signal is for the child:
-// that is nodeos itself, or a wrapper that has not started it yet or has outlived it.
+// Signal sends a signal to a nodeos below the child, and reports whether it did. If not, signal the child, which is
+// either nodeos itself, or a wrapper that has not started it yet or has outlived it.
 func (b *Bypass) Signal(childPID int, sig syscall.Signal) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
