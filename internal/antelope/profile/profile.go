@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// Profile is how large and slow a node is. The zero Profile is a node that does everything at once.
+// Profile describes how large and slow a node is. With the zero Profile, everything is instant.
 type Profile struct {
 	State    int64  // bytes
 	Snapshot int64  // bytes
-	Retain   uint32 // blocks in the pruned log: far fewer than pass between two snapshots
+	Retain   uint32 // blocks in the pruned log: far fewer than are produced between snapshots
 
-	Write time.Duration // a chain snapshot, with the main thread blocked
-	Load  time.Duration // a chain snapshot
+	Write time.Duration // to write a snapshot, with the main thread blocked
+	Load  time.Duration // to load a snapshot
 	Stop  time.Duration
 	Block time.Duration // to replay a block
 
@@ -37,8 +37,8 @@ var (
 // ScaledSnapshotEvery stands for the day between two snapshots. A scaled log covers the same share of it.
 const ScaledSnapshotEvery = 2 * time.Minute
 
-// Scaled returns a profile by its name, for real time: a minute becomes a second, and a gigabyte a megabyte. The time
-// of a block stays, since a sandbox has as many fewer blocks to replay.
+// Scaled returns the named profile, scaled for real-time runs: a minute becomes a second, and a gigabyte a megabyte.
+// Block is unchanged, since a sandbox has proportionally fewer blocks to replay.
 func Scaled(name string) (Profile, error) {
 	p, ok := map[string]Profile{"": {}, "mainnet": Mainnet, "bad-day": BadDay}[name]
 	if !ok {
