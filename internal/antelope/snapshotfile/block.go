@@ -19,7 +19,7 @@ const (
 )
 
 // Block returns the number and the id of the block at which a chain snapshot was made, whatever the file's name. It
-// returns 0 and "" if the file does not tell.
+// returns 0 and "" if they cannot be determined.
 func Block(path string) (num uint32, id string) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -62,8 +62,8 @@ func Version(path string) uint32 {
 	return 0
 }
 
-// section returns the beginning of the rows in a section, nil if there is no such section. Each has its size, its
-// number of rows and its name.
+// section returns the start of a section's rows, or nil if there is no such section. A section begins with its size,
+// row count and name.
 func section(f *os.File, name string) []byte {
 	head := make([]byte, 16+len(name))
 	if _, err := f.ReadAt(head, 0); err != nil || !bytes.HasPrefix(head, []byte(Magic)) {
@@ -77,7 +77,7 @@ func section(f *os.File, name string) []byte {
 		}
 		if string(head[16:]) == name {
 			length := min(max(size+8-int64(len(head)), 0), sectionHead)
-			rows, _ := io.ReadAll(io.NewSectionReader(f, at+int64(len(head)), length)) // what is missing tells nothing
+			rows, _ := io.ReadAll(io.NewSectionReader(f, at+int64(len(head)), length)) // a short read is harmless
 			return rows
 		}
 		at += 8 + size

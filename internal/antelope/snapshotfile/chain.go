@@ -9,11 +9,11 @@ import (
 
 const (
 	globalSection  = "eosio::chain::global_property_object\x00"
-	chainIDVersion = 3 // the first that has the chain's id in that section, at a place that depends on the version
+	chainIDVersion = 3 // the first with the chain id in that section; its offset varies by version
 )
 
-// OfOtherChain reports whether a chain snapshot shows that it does not belong to a chain. It returns false if the file
-// does not tell, or if chainID is "".
+// OfOtherChain reports whether a chain snapshot is known to belong to a different chain. It returns false if that
+// cannot be determined, or if chainID is "".
 func OfOtherChain(path, chainID string) bool {
 	f, err := os.Open(path)
 	if err != nil {

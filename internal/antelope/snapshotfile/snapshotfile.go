@@ -33,7 +33,7 @@ const (
 
 var errNoSnapshot = errors.New("it contains no .bin file or other chain snapshot")
 
-// File is a file without its compression.
+// File is a decompressed file.
 type File struct {
 	*inflate.Reader
 	Head []byte // its first bytes
@@ -117,8 +117,8 @@ func (f File) unwrap(layers int, use func(io.Reader) error) error {
 	return inner.unwrap(layers-1, use)
 }
 
-// onlySnapshot finds the one chain snapshot in a .tar: an entry that begins like one or, without any, is named like
-// one.
+// onlySnapshot finds the one chain snapshot in a .tar: an entry that starts with Magic or, failing that, has a
+// snapshot's name.
 func onlySnapshot(r File, use func(File) error) error {
 	var sure, named []string
 	failed := errNoSnapshot // the result for the best entry so far
@@ -184,7 +184,7 @@ func Readable(path string) bool {
 	return inflate.Format(head[:n]) == "" && inflate.Foreign(head[:n]) == ""
 }
 
-// ErrIncomplete is the error of Verify for a file that begins like a chain snapshot, such as an unfinished copy.
+// ErrIncomplete is returned by Verify for a truncated or damaged chain snapshot, such as an unfinished copy.
 var ErrIncomplete = errors.New("cut off or damaged")
 
 // Verify checks that a file is a complete chain snapshot: its sections, each preceded by its size, lead from
