@@ -1,5 +1,6 @@
-// Package statesize judges the size of nodeos' state database against the host's memory. nodeos enlarges the file
-// before it finds out that it cannot map it, and never shrinks it, so a wrong size outlasts its rollback (fact 80).
+// Package statesize checks the size of nodeos' state database against the host's memory. nodeos enlarges the file
+// before it finds out that it cannot map it, and never shrinks it, so rolling back a wrong size does not undo it (fact
+// 80).
 package statesize
 
 import (
@@ -20,7 +21,7 @@ type Setup struct {
 	Mode string // database-map-mode
 }
 
-// Of returns the setup that a node's settings give it.
+// Of returns the setup configured by a node's settings.
 func Of(settings []nodeargs.Setting) Setup {
 	s := Setup{MiB: 1024, Mode: "mapped"}
 	text, _ := nodeargs.Lookup(settings, Option)
@@ -54,7 +55,7 @@ func (s Setup) Check(root fs.FS) error {
 	return nil
 }
 
-// Next returns the size to advise for a state that is filling up: a quarter more, within a limit other than 0. It
+// Next returns the size to advise for a state that is filling up: a quarter more, capped by limit unless that is 0. It
 // returns 0 if the limit leaves too little room to be worth a restart.
 func Next(size, limit uint64) uint64 {
 	next := size + size/4
