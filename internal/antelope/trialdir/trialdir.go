@@ -1,5 +1,5 @@
-// Package trialdir chooses the folder of a nodeos that is started only to try something. A nodeos with EOS VM OC maps a
-// file of its state as code, so it does not start on a file system that is mounted noexec, as /tmp often is.
+// Package trialdir chooses the folder for a trial run of nodeos. A nodeos with EOS VM OC maps a state file as
+// executable, so it does not start on a file system that is mounted noexec, as /tmp often is.
 package trialdir
 
 import (
@@ -29,7 +29,7 @@ func Places(home string) []string {
 	return append(places, "/var/tmp", own)
 }
 
-// Choose returns the first place that this process can write to and that allows code. If none does, it returns the
+// Choose returns the first place that this process can write to and that allows execution. If none does, it returns the
 // first writable one, since a nodeos without EOS VM OC runs there.
 func Choose(places ...string) string {
 	writable := slices.DeleteFunc(slices.Clone(places), func(dir string) bool {
@@ -41,11 +41,11 @@ func Choose(places ...string) string {
 	return append(writable, os.TempDir())[0]
 }
 
-// Make creates a private folder in the chosen place, and removes those that killed processes left there. The caller
-// removes its own.
+// Make creates a private folder in the chosen place, and removes any left there by killed processes. The caller removes
+// its own.
 func Make(places ...string) (string, error) {
 	parent := Choose(places...)
-	left, _ := filepath.Glob(filepath.Join(parent, prefix+"*")) // with a bad pattern they stay
+	left, _ := filepath.Glob(filepath.Join(parent, prefix+"*")) // a bad pattern only skips the cleanup
 	for _, dir := range left {
 		var s unix.Stat_t
 		if unix.Lstat(dir, &s) == nil && int(s.Uid) == os.Geteuid() && time.Since(time.Unix(s.Mtim.Unix())) > abandoned {
