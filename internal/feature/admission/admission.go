@@ -27,7 +27,7 @@ type option struct {
 	fallback    string // nodeos' default, if the API does not show it
 }
 
-// options is part of the gossip format: add to its end only.
+// options is part of the gossip format: only append to it.
 var options = []option{
 	{name: "actor-whitelist", path: listsPath, field: "actor_whitelist"},
 	{name: "actor-blacklist", path: listsPath, field: "actor_blacklist"},
@@ -93,7 +93,7 @@ func (o option) configured(settings []nodeargs.Setting) (values []string) {
 	return values
 }
 
-// elements returns the texts of a JSON array's elements, or that of any other value.
+// elements returns the text of each element of a JSON array, or of the value itself otherwise.
 func elements(value json.RawMessage) (texts []string) {
 	var list []json.RawMessage
 	if json.Unmarshal(value, &list) != nil {
