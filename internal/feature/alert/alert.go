@@ -1,5 +1,5 @@
 // Package alert declares every alert of a manager, in alerts.toml. The status, the page, notifications, Prometheus and
-// the reference all follow from that file. A rule that raises an alert only names its code.
+// the reference are all derived from that file. A rule that raises an alert only names its code.
 package alert
 
 import (
@@ -27,21 +27,22 @@ type Type struct {
 	Severity string
 	Meaning  string
 	Grace    Duration // an alert younger than this is one level less severe
-	// Follows has the codes that explain this alert. Whatever explains an outage also explains what follows it.
+	// Follows lists the codes that explain this alert. The cause of an outage also explains its consequences.
 	Follows []string
 
 	Outage  bool // production has stopped, or is unsafe
-	Silence bool // it says that its member is not heard
+	Silence bool // it reports that its member is silent
 	Routine bool // as a note, it is part of an ordinary day
-	Past    bool // it tells of an event, and ends with time rather than by a repair
+	Past    bool // it reports an event, and expires instead of being resolved
 	// Chore is set if a step of planned work raises the warning, and a later step ends it. It waits for ChoreTime.
 	Chore bool
 	// ChoreIfYielded is set if the same holds, at any severity, while a node outside the cluster produces.
 	ChoreIfYielded bool `toml:"chore_if_yielded"`
-	// FromChain is set if any member reads it from the chain, so that the silence of its own member does not hide it.
+	// FromChain is set if any member can read it from the chain, so it stays visible while the affected member is
+	// silent.
 	FromChain bool `toml:"from_chain"`
-	// Lapses is set if the alert can end while its member is silent, because it is about a role that the member loses
-	// then, or comes from the log. Any other alert stays until the member reports again.
+	// Lapses is set if the alert can end while its member is silent, because it concerns a role that a silent member
+	// loses, or comes from the log. Any other alert stays until the member reports again.
 	Lapses bool
 
 	Hint     string    // a shell line, in which MEMBER stands for the affected member; a rule may give a better one

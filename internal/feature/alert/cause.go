@@ -8,7 +8,7 @@ import (
 	"roundtable/api/wire"
 )
 
-// Explains reports whether one alert accounts for another. A member's problem explains none of another member, and a
+// Explains reports whether one alert accounts for another. One member's problem never explains another's, and a
 // member's silence covers whatever it reported before.
 func Explains(cause, effect wire.Alert) bool {
 	switch t := Of(cause.Code); {
@@ -27,7 +27,7 @@ func follows(effect, cause string) bool {
 }
 
 // Covers reports whether an alert may be folded under another: nothing is hidden behind a note or a lesser problem, and
-// no action of its own is hidden at all.
+// an alert that needs a separate action is never hidden.
 func Covers(cause, effect wire.Alert) bool {
 	asSevere := cause.Severity == wire.Critical || cause.Severity == wire.Warning && effect.Severity != wire.Critical
 	return asSevere && Explains(cause, effect) && (!NeedsAction(effect) || effect.Hint == cause.Hint)
@@ -37,14 +37,14 @@ func Covers(cause, effect wire.Alert) bool {
 var inspection = regexp.MustCompile(`^roundtable (\w+ (show|list)|status|members|operations|history|logs|doctor)\b`)
 
 // NeedsAction reports whether an alert's rule has worked out a command that repairs it. A declared hint does not count:
-// it is general advice, which the repair of a declared cause replaces.
+// it is general advice, superseded by the fix for a declared cause.
 func NeedsAction(a wire.Alert) bool {
 	declared := strings.ReplaceAll(Of(a.Code).Hint, "MEMBER", a.Member)
 	isDeclared := declared != "" && strings.HasPrefix(a.Hint, declared) // a flag may name the cluster
 	return a.Severity != wire.Info && a.Hint != "" && !isDeclared && !inspection.MatchString(a.Hint)
 }
 
-// Roots returns for each alert the index of the one at the start of its chain of causes, which may be its own.
+// Roots returns the index of each alert's root cause, which may be the alert itself.
 func Roots(alerts []wire.Alert) []int {
 	roots := make([]int, len(alerts))
 	for i := range alerts {
@@ -53,7 +53,7 @@ func Roots(alerts []wire.Alert) []int {
 			same := func(a wire.Alert) bool { return a.Code == own.Code && a.Severity == own.Severity }
 			roots[i] = slices.IndexFunc(alerts, same)
 		}
-		for range alerts { // no chain is longer
+		for range alerts { // bounds the chain of causes
 			next := slices.IndexFunc(alerts, func(a wire.Alert) bool { return Covers(a, alerts[roots[i]]) })
 			if next < 0 {
 				break
@@ -88,7 +88,7 @@ func Fold(alerts []wire.Alert) (groups []Group) {
 	return groups
 }
 
-// AllWell reports whether the alerts are at most the notes of an ordinary day.
+// AllWell reports whether there are no alerts other than routine notes.
 func AllWell(alerts []wire.Alert) bool {
 	return !slices.ContainsFunc(alerts, func(a wire.Alert) bool { return a.Severity != wire.Info || !Of(a.Code).Routine })
 }
