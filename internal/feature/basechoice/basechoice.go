@@ -14,7 +14,7 @@ type Candidate struct {
 }
 
 // Sort puts the best bases first. The member's own newest backup leads, because its unchanged files need not be read.
-// The others follow from the newest, which has the most blocks, to the oldest. Other kinds come last.
+// The others follow newest first, since newer ones have more blocks. Other kinds come last.
 func Sort[T any](backups []T, describe func(T) Candidate) {
 	slices.SortStableFunc(backups, func(a, b T) int {
 		switch x, y := describe(a), describe(b); {
