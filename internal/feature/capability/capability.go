@@ -1,6 +1,6 @@
 // Package capability declares the methods that released interfaces lack and cannot gain. The controllers look for them
-// at run time, and do without a rule if they are missing, so that older implementations keep working. A manager must
-// never do without: package wiring requires these same interfaces.
+// at run time, and skip the rule that needs a missing one, so that older implementations keep working. A manager must
+// have them all: package wiring requires these same interfaces.
 package capability
 
 import (
@@ -14,7 +14,7 @@ import (
 	"roundtable/fsm"
 )
 
-// Insister is a control.Cluster that follows a change of the leader at once, and has a leader replaced that commits
+// Insister is a control.Cluster that follows a change of the leader at once, and forces out a leader that commits
 // nothing within patience [L15].
 type Insister interface {
 	Insist(ctx context.Context, c fsm.Command, patience time.Duration) error
@@ -35,7 +35,7 @@ type VoteReader[V any] interface {
 type Snapshotter interface {
 	// SnapshotReason returns why the switch to a staged version needs a chain snapshot, or "" if it needs none.
 	SnapshotReason(ctx context.Context, tag string) string
-	// SnapshotBefore makes that snapshot and keeps it for the way back. what is for the operator.
+	// SnapshotBefore makes that snapshot and keeps it for a rollback. what describes it for the operator.
 	SnapshotBefore(ctx context.Context, tag string) (what string, err error)
 }
 
@@ -57,7 +57,7 @@ type Snapshots struct {
 	Pending bool          // nodeos has begun one that is not finished
 	Problem string        // why none can be made
 
-	AcceptDowntime bool // an operator accepts that the node stands still although no other can cover for it
+	AcceptDowntime bool // an operator accepts halting the node although no other can cover for it
 }
 
 // Age returns the age of the newest snapshot or, without one, how long the node has run. It is 0 without either.
@@ -71,8 +71,8 @@ func Has[T any](v any) bool {
 	return ok
 }
 
-// Require returns an error that names the options of a configuration that are not present, or nil if all are. Use it
-// for options whose zero value turns a rule off.
+// Require returns an error that names a configuration's missing options, or nil if there are none. Use it for options
+// whose zero value turns a rule off.
 func Require(config string, present map[string]bool) error {
 	var missing []string
 	for name, ok := range present {

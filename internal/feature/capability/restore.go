@@ -7,7 +7,7 @@ import (
 	"roundtable/fsm"
 )
 
-// SnapshotRestore requests to restore this member's node from a chain snapshot. The other fields are those of
+// SnapshotRestore is a request to restore this member's node from a chain snapshot. The other fields are those of
 // operations.RestoreRequest.
 type SnapshotRestore struct {
 	Source string // an absolute path, or a URL, which may contain secrets
