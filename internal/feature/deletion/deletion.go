@@ -11,7 +11,7 @@ const (
 	Expires  Effect = "expires"  // a lifecycle rule removes the deleted version later
 	Keeps    Effect = "keeps"    // the deleted version stays forever
 	Destroys Effect = "destroys" // a lifecycle rule may remove or archive objects that were not deleted
-	Unknown  Effect = "unknown"  // the store did not tell
+	Unknown  Effect = "unknown"  // the store did not say
 )
 
 // Finding is an effect with its explanation. It contains no secret.
