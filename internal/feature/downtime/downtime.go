@@ -1,5 +1,5 @@
-// Package downtime carries an operator's consent to stopping a node that no other can cover for, from a request to its
-// operation.
+// Package downtime passes an operator's consent from a request to its operation: the consent to stop a node that no
+// other can cover for.
 package downtime
 
 import (
