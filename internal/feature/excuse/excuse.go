@@ -1,10 +1,10 @@
-// Package excuse decides what a stall of the machine excuses. It is the one rule for the drills, the demo and the tests
-// of real processes, and does no I/O: drill/stall measures the stalls.
+// Package excuse decides which failures a stall of the machine excuses. The rule is shared by the drills, the demo and
+// the tests of real processes, and does no I/O: drill/stall measures the stalls.
 //
 // A stall excuses only the missed slots and the events that it overlaps, or that fall into its short aftermath. If a
-// result needs an excuse although stalls covered more than half of what was watched, almost any result would have been
-// excused. It is then NotJudged, which is not a pass. A safety violation, such as a double signature, is never excused
-// and must not be passed to this package.
+// result needs an excuse although stalls covered more than half of the observed period, almost any result would have
+// been excused. It is then NotJudged, which is not a pass. A safety violation, such as a double signature, is never
+// excused and must not be passed to this package.
 package excuse
 
 import (
@@ -26,9 +26,9 @@ const (
 	// which takes up to one more slot.
 	recoverySlots = 2
 
-	// A stall includes the 250 ms that a round of the probe takes anyway. A holder that is about 200 ms late is
+	// A stall includes the 250 ms that each round of the probe normally takes. A holder that is about 200 ms late is
 	// replaced, which may cost shortSlots. After a long stall its reserve may be as long as the fixed lease, and a
-	// failover cost longSlots.
+	// failover may cost longSlots.
 	shortStall = 450 * time.Millisecond
 	shortSlots = 2
 	longStall  = time.Second
@@ -70,7 +70,7 @@ func (s Stall) aftermath() uint64 {
 	return recoverySlots
 }
 
-// Covers reports whether the stall can have cost the slot.
+// Covers reports whether the stall could have cost the slot.
 func (s Stall) Covers(slot uint64) bool {
 	return slotAt(s.From) <= slot && slot <= slotAt(s.To)+s.aftermath()
 }
@@ -82,7 +82,7 @@ func (s Stall) reach() Period {
 
 func slotAt(t time.Time) uint64 { return uint64(chain.SlotAt(t.UnixMilli())) }
 
-// Covered reports whether any of the stalls can have cost the slot.
+// Covered reports whether any of the stalls could have cost the slot.
 func Covered(slot uint64, stalls []Stall) bool {
 	return slices.ContainsFunc(stalls, func(s Stall) bool { return s.Covers(slot) })
 }
@@ -115,7 +115,7 @@ func (p Period) overlaps(q Period) bool { return !p.To.Before(q.From) && !q.To.B
 
 // CoveredTime returns how much of the period lies in a stall or its aftermath.
 func CoveredTime(p Period, stalls []Stall) (covered time.Duration) {
-	next := p.From // what lies before it has been counted
+	next := p.From // everything earlier has been counted
 	for _, s := range slices.SortedFunc(slices.Values(stalls), func(a, b Stall) int { return a.From.Compare(b.From) }) {
 		r := s.reach()
 		if r.From.Before(next) {

@@ -14,8 +14,8 @@ type Verdict int
 // The verdicts.
 const (
 	Met       Verdict = iota + 1 // within the limit, without any excuse
-	Excused                      // within the limit only without what the stalls cover
-	NotJudged                    // like Excused, but stalls covered more than half of what was watched
+	Excused                      // within the limit once stalls are discounted
+	NotJudged                    // like Excused, but stalls covered more than half of the observed period
 	Failed                       // beyond the limit, whatever the stalls excuse
 )
 
@@ -37,7 +37,7 @@ func (v Verdict) String() string {
 	return "no verdict"
 }
 
-// Coverage is how much of what was watched the stalls covered. Both numbers have the same unit.
+// Coverage is how much of the observed period the stalls covered. Both numbers have the same unit.
 type Coverage struct{ Covered, Watched int64 }
 
 // Overloaded reports whether stalls covered more than half.
@@ -46,7 +46,7 @@ func (c Coverage) Overloaded() bool { return 2*c.Covered > c.Watched }
 // Percent returns the covered share, rounded down.
 func (c Coverage) Percent() int64 { return 100 * c.Covered / max(1, c.Watched) }
 
-// Decide judges a count of missed slots or unwanted events, of which stalls cover some, against its limit.
+// Decide checks a count of missed slots or unwanted events against its limit. covered is how many of them stalls cover.
 func Decide(count, covered, limit int, c Coverage) Verdict {
 	switch {
 	case count <= limit:
@@ -67,7 +67,7 @@ type Result struct {
 	Unexcused []uint64 // the missed slots that no stall covers
 }
 
-// String returns the verdict with its reason. That of an excused result begins with LogPrefix.
+// String returns the verdict with its reason. For an excused result, it begins with LogPrefix.
 func (r Result) String() string {
 	const shown = 3
 	var causes []string
@@ -102,7 +102,7 @@ func Slots(missed []uint64, limit int, watched []uint64, stalls []Stall) Result 
 	return r
 }
 
-// Event judges something that must not have happened, such as a failover or an election, so the verdict is never Met.
+// Event judges something that should not have happened, such as a failover or an election, so the verdict is never Met.
 // event is when it happened: an instant, or the shortest period that is known to contain it. watched is the whole
 // period in which it would have been a failure.
 func Event(event, watched Period, stalls []Stall) Result {
