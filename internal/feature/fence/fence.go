@@ -7,7 +7,7 @@ import "roundtable/chain"
 // Side is one of the two raft groups that can exist after a recovery.
 type Side int
 
-// A side's value is the parity of the rounds in which it has its turn.
+// A side's value is the parity of the rounds in which it may begin.
 const (
 	Survivor Side = iota
 	OldGroup
@@ -22,8 +22,8 @@ const (
 
 // Chain is what one side's node knows.
 type Chain struct {
-	Round chain.Slot // its length
-	// Ours reports whether a slot is ours by the schedule of its time.
+	Round chain.Slot // the length of a round
+	// Ours reports whether a slot is ours under the schedule then in force.
 	Ours func(chain.Slot) bool
 	// Empty reports whether the window that begins with a slot is known to have no block.
 	Empty func(first chain.Slot) bool
@@ -32,7 +32,7 @@ type Chain struct {
 // MayBegin reports whether a side may grant its first lease now. It must have seen our latest window stay empty, and
 // that window must be its turn. The side that begins then fills the next window, so the other one never gets a turn.
 //
-// Windows that begin before the slot from are no turn of the survivor, so the old group may use them all.
+// The survivor gets no turn in windows that begin before slot from, so the old group may use them all.
 func MayBegin(side Side, c Chain, from, now chain.Slot) bool {
 	first, found := latestWindow(c, now+StartSlots)
 	switch {
