@@ -1,4 +1,4 @@
-// Package finalizerkey keeps a finalizer key with one host. It owns the file with the host's own key (file.go) and the
+// Package finalizerkey ties a finalizer key to one host. It owns the file with the host's own key (file.go) and the
 // record of which keys the node may have (standing.go), and reads from the chain whether a key is in use elsewhere
 // (watch.go) or registered (registered.go). It never starts a node, and its errors contain no private key.
 package finalizerkey
@@ -51,8 +51,8 @@ func Exists(home string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// Generate gives a new key to a home whose File is missing or has only comments, which it keeps. The File comes last,
-// so an interrupted call can be repeated.
+// Generate creates a key for a home whose File is missing or has only comments, which are kept. The File is written
+// last, so an interrupted call can be repeated.
 func Generate(home string) error {
 	path, start, write := filepath.Join(home, File), header, durable.Create
 	if Exists(home) {
@@ -82,8 +82,8 @@ func Generated(home string) (p Public, ok bool) {
 	return p, ok
 }
 
-// Dropped returns the former line of a home's generated key, if the next template would leave the node without a key.
-// Earlier releases put that key into the template.
+// Dropped returns the former template's line for a home's generated key, if the next template would leave the node
+// without a key. Earlier releases put that key into the template.
 func Dropped(home, former, next string) string {
 	generated, ok := Generated(home)
 	if !ok || generated.Separate || Exists(home) || len(Keys(next)) > 0 || IsRetired(next, generated.Key) {
@@ -214,7 +214,7 @@ func IsGivenUp(ini, key string) bool {
 	return false
 }
 
-// KeepRemoved saves the keys that the next config.ini lacks in a home's folder "replaced". The former config.ini may
+// KeepRemoved saves the keys that the next config.ini drops to the home's "replaced" folder. The former config.ini may
 // have the only copy.
 func KeepRemoved(home, former, next string) error {
 	for _, key := range Keys(Without(former, Keys(next))) {

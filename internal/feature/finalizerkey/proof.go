@@ -10,8 +10,8 @@ import (
 
 var privateKey = regexp.MustCompile(`PVT_BLS_[\w-]+`)
 
-// Proofs returns the proofs of possession of the keys in a home's File and in a template file, by public key. A proof
-// is no secret: regfinkey publishes it.
+// Proofs returns the proofs of possession of the keys in a home's File and in a template file, by public key. Proofs
+// are not secret: regfinkey publishes it.
 func Proofs(home, template string) map[string]string {
 	proofs := map[string]string{}
 	for _, path := range []string{filepath.Join(home, File), template} {

@@ -10,7 +10,7 @@ import (
 	"roundtable/node"
 )
 
-// Registered reads an account's keys from the table finkeys, or everybody's for "". It returns nil if the system
+// Registered reads an account's keys from the table finkeys, or all keys if account is "". It returns nil if the system
 // contract's ABI has no such table.
 func Registered(ctx context.Context, c *node.Client, account string) (map[string]bool, error) {
 	keys := map[string]bool{}

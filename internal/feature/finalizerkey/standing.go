@@ -16,8 +16,8 @@ type Standing string
 
 // The standings. They are stored in the home.
 const (
-	Unknown Standing = ""      // the operator brought it, and the chain has not shown whether it is in use
-	Taken   Standing = "taken" // another node has voted with it. Only an operator ends that: the node may come back
+	Unknown Standing = ""      // the operator supplied it, and the chain has not shown whether it is in use
+	Taken   Standing = "taken" // another node has voted with it. Only an operator clears this: that node may return
 	Free    Standing = "free"  // no other node votes with it, and this one gets it at its next start
 	Own     Standing = "own"   // it was generated here, or this node has run with it
 )
@@ -25,7 +25,7 @@ const (
 // Usable reports whether the node may be started with the key.
 func (s Standing) Usable() bool { return s == Free || s == Own }
 
-// TakenHint says what an operator can do about a key that is Taken. all are the keys in the member's configuration.
+// TakenHint says what an operator can do about a key that is Taken. all lists the keys in the member's configuration.
 func TakenHint(home, key string, all []string) string {
 	text := "delete its line from your " + Source(home, key)
 	if !slices.ContainsFunc(all, func(other string) bool { return other != key && StandingOf(home, other) != Taken }) {

@@ -12,8 +12,8 @@ import (
 // recentSlots is the age beyond which a block or a vote says nothing about the present.
 const recentSlots = 20
 
-// unansweredSlots is how long blocks must have gone without a vote before a halt of the chain is put down to that.
-// By default, nodeos pauses after twice that time.
+// unansweredSlots is how long blocks must have gone without a vote before a halt of the chain is blamed on that. By
+// default, nodeos pauses after twice that time.
 const unansweredSlots = 6
 
 // Sample is what a node knows of the chain's votes at one moment.
@@ -25,7 +25,7 @@ type Sample struct {
 	Syncing   bool
 }
 
-// ReadSample asks the node of a view for the votes. Those in the view may be older than its head.
+// ReadSample asks the node for its votes, since those in the view may be older than its head.
 func ReadSample(ctx context.Context, c *node.Client, v *node.View, now chain.Slot) (Sample, error) {
 	if !v.Running || !v.ScheduleKnown {
 		return Sample{}, errors.New("the node has not answered yet")
