@@ -1,5 +1,5 @@
-// Package firststart decides when a member that init --start has made is ready for the first time. Until then a file
-// marks its home, and init may make the home again. The manager removes the mark too, since nobody need wait for init.
+// Package firststart decides when a member created by init --start is ready for the first time. Until then a file marks
+// its home, and init may recreate the home. The manager also removes the mark, since init need not keep running.
 package firststart
 
 import (
@@ -52,7 +52,7 @@ const (
 	Synced // only CheckAddress and CheckAccounts are left
 )
 
-// StageOf returns the stage of the member that made an overview, and its status if it has one.
+// StageOf returns the stage of the member that produced an overview, and its status if it has one.
 func StageOf(o wire.Overview) (Stage, wire.Member) {
 	i := slices.IndexFunc(o.Members, func(m wire.Member) bool { return m.ID == o.Member })
 	if i < 0 {
@@ -62,7 +62,7 @@ func StageOf(o wire.Overview) (Stage, wire.Member) {
 	unconfirmed := slices.ContainsFunc(o.Alerts, func(a wire.Alert) bool {
 		return a.Code == wire.AlertMemberUnconfirmed && a.Member == self.ID
 	})
-	// These are never fit, however well their node is.
+	// These are never fit, however healthy their node is.
 	excluded := self.Role == wire.RoleReader || self.NoFailover || unconfirmed
 	works := self.Fit || excluded && self.Node == "running" && self.Head.Num > 0
 	switch {
@@ -81,7 +81,7 @@ func IsBehind(o wire.Overview, m wire.Member) bool {
 	return err != nil || now.Sub(time.UnixMilli(m.Head.Slot.UnixMilli())) > time.Minute
 }
 
-// CheckAddress looks up the name that a founder advertises while it is alone: no other member has tried it yet.
+// CheckAddress resolves a lone founder's advertised name, since no other member has tried it yet.
 func CheckAddress(ctx context.Context, o wire.Overview) error {
 	if len(o.Members) != 1 {
 		return nil
@@ -96,7 +96,7 @@ func CheckAddress(ctx context.Context, o wire.Overview) error {
 // ErrUnknownAccount means that a producer's account does not exist.
 var ErrUnknownAccount = errors.New("the chain has no such account")
 
-// CheckAccounts asks a node that is in sync for the producers' accounts.
+// CheckAccounts looks up the producers' accounts on a synced node.
 func CheckAccounts(ctx context.Context, api *node.Client, accounts []string) error {
 	var unknown []string
 	for _, account := range accounts {
