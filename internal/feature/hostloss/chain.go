@@ -9,7 +9,7 @@ import (
 	"roundtable/cluster/health"
 )
 
-// checkChain requires a way to an outside peer for each member that might produce. A chain that has only our producers
+// checkChain requires a path to an outside peer for each member that might produce. A chain that has only our producers
 // needs none.
 func (l *loss) checkChain() {
 	schedule := l.State.Round.Schedule
@@ -29,7 +29,7 @@ func (l *loss) checkChain() {
 		case !complete:
 			unknown = append(unknown, id)
 		default:
-			// If the holder has no way even now, that is an outage, and no reason to spare this host.
+			// If the holder already has no path, that is an outage, not a risk of losing this host.
 			if now, _ := l.outsidePeers(l.State.Lease.Holder, ""); now > 0 {
 				cutOff = append(cutOff, id)
 			}
@@ -47,8 +47,8 @@ func (l *loss) checkChain() {
 	}
 }
 
-// outsidePeers counts the outside peers that a member's blocks reach without a host, directly or through the nodes of
-// other members. complete is false if one of those may have others.
+// outsidePeers counts the outside peers that a member's blocks reach without the host "without", directly or through
+// other members' nodes. complete is false if one of those nodes may have further peers.
 func (l *loss) outsidePeers(from, without string) (count int, complete bool) {
 	outside, hosts, reached := map[uint32]bool{}, map[string]bool{}, []string{from}
 	complete = true
@@ -88,13 +88,14 @@ func (l *loss) links(id string) *health.Links {
 // waysWithout returns the outside peers of a node that still lead to the chain when another node is lost. known is
 // false if further ones might.
 //
-// A peer that a node dials was chosen for that. Any other may get its blocks only from us, as our own producers do, and
-// so cannot replace the peers that the lost node dials. If that dials none, it has nothing better to lose.
+// A peer that a node dials was chosen as a path to the chain. Any other peer may get its blocks only from us, as our
+// own producers do, so it cannot replace the peers that the lost node dials. If the lost node dials none, nothing
+// better is lost.
 func waysWithout(own health.Links, lost *health.Links) (ways health.Links, known bool) {
 	switch {
 	case dialsOut(own) || lost == nil || !dialsOut(*lost):
 		return own, true
-	case own.Misdialed != "": // the peer that it gave up may have been the only source among those that it dials
+	case own.Misdialed != "": // the peer it dropped may have been its only dialed source of blocks
 		return ways, true
 	}
 	notDialed := func(peer uint32) bool { return !slices.Contains(lost.Outside, peer) }

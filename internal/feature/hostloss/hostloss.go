@@ -15,7 +15,7 @@ import (
 	"roundtable/internal/feature/jobs/schedule"
 )
 
-// What a cluster needs: the values of wire.Risk.Need.
+// The cluster's needs: the values of wire.Risk.Need.
 const (
 	Majority  = "majority"
 	Standby   = "standby"
@@ -28,7 +28,7 @@ const (
 	Settings  = "settings"
 )
 
-// Needs lists them, the most important first.
+// Needs lists all needs, most important first.
 var Needs = []string{Majority, Standby, Chain, Finalizer, CA, Jobs, Backups, Notify, Settings}
 
 // Unknown is the severity of a risk that the reports can neither show nor rule out.
@@ -47,7 +47,7 @@ type loss struct {
 	Cluster
 	lost      string
 	survivors []string // the other members that are alive
-	producers []string // the holder or, without it, each member that a failover may choose, best first
+	producers []string // the holder or, if it is lost, the failover candidates, best first
 	risks     []wire.Risk
 }
 
@@ -73,7 +73,7 @@ func (c Cluster) Without(member string) []wire.Risk {
 	return l.risks
 }
 
-// Warning returns the text of the warning about a need among some risks, or "".
+// Warning returns the text of the warning for a need in risks, or "".
 func Warning(risks []wire.Risk, need string) string {
 	for _, r := range risks {
 		if r.Need == need && r.Severity == wire.Warning {
@@ -146,7 +146,7 @@ func (l *loss) chooseProducers() {
 	}
 }
 
-// checkFinalizer asks whether our vote would move. It is the next holder that activates another key.
+// checkFinalizer checks whether our vote would move to another node. The next holder has to activate another key.
 func (l *loss) checkFinalizer() {
 	votes, configured := false, false
 	for _, p := range l.Peers {
@@ -184,7 +184,7 @@ func (l *loss) checkFinalizer() {
 	}
 }
 
-// HasCAKey reports whether a member could sign certificates when it was last heard.
+// HasCAKey reports whether a member could sign certificates at its last report.
 func HasCAKey(p health.Peer) bool {
 	r := p.Report.Reach
 	return r != nil && r.CAKey != nil && *r.CAKey

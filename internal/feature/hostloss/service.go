@@ -5,8 +5,8 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// checkService requires another node that covers for the lost one, and has its own way to the chain, in a cluster
-// without a producer.
+// checkService checks a cluster without a producer: another node must cover for the lost one, and have its own path to
+// the chain.
 func (l *loss) checkService() {
 	if !l.serves(l.lost) {
 		return
@@ -20,11 +20,11 @@ func (l *loss) checkService() {
 		}
 	}
 	switch unique := serving.Unique(l.State, l.Peers, l.lost); {
-	case l.State.OnlyNode() != "": // which is the operator's choice
+	case l.State.OnlyNode() != "": // the operator's choice
 		l.add(Standby, wire.Info, "there is no other node")
 	case !served:
 		l.add(Standby, wire.Warning, "no other node serves")
-	case unique != "": // and so is this
+	case unique != "": // also the operator's choice
 		l.add(Standby, wire.Info, "no other node offers %s", unique)
 	case !covered:
 		l.add(Standby, wire.Warning, "no other node that offers as much serves")
@@ -41,7 +41,7 @@ func (l *loss) checkService() {
 	}
 }
 
-// serves reports whether a member serves the cluster's chain. An older program serves any.
+// serves reports whether a member serves the cluster's chain. An older release is assumed to.
 func (l *loss) serves(id string) bool {
 	return l.Peers[id].Serves() && serving.OnChain(l.State.Cluster.ChainID, l.Peers[id].Report.Chain)
 }

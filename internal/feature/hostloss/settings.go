@@ -7,7 +7,7 @@ import (
 	"roundtable/internal/feature/sharedconf"
 )
 
-// Differences compares the members' shared settings. A silent member counts with what it last reported.
+// Differences compares the members' shared settings. For a silent member, its last report is used.
 func (c Cluster) Differences() []sharedconf.Difference {
 	var members []sharedconf.Member
 	for _, id := range c.State.MemberIDs() {
@@ -18,8 +18,8 @@ func (c Cluster) Differences() []sharedconf.Difference {
 	return sharedconf.Compare(members)
 }
 
-// checkSettings asks whether the lost member's work could pass to one without its settings. Of two different values,
-// either may be the one that works.
+// checkSettings checks whether the lost member's work could move to a member without its settings. If two values
+// differ, either may be the one that works.
 func (l *loss) checkSettings() {
 	if !l.Peers[l.lost].Alive {
 		return
