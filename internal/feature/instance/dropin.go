@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// DropInDir returns the folder with the additions to the unit, by its path below /etc.
+// DropInDir returns the unit's drop-in folder, relative to /etc.
 func (n Name) DropInDir() string { return "systemd/system/" + n.Unit() + ".d" }
 
 var (

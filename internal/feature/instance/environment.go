@@ -19,7 +19,7 @@ func (n Name) EnvironmentFile() string {
 	return filepath.Join(EnvironmentDir, string(n)+".env")
 }
 
-// ErrExport means that an environment file has a shell's export. Its other lines are valid.
+// ErrExport means that an environment file has a shell-style export line. Its other lines are valid.
 var ErrExport = errors.New(`systemd ignores a line that begins with "export"`)
 
 // Environment returns the NAME=value pairs in the environment file of the service that runs a home, in the file system

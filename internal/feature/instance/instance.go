@@ -15,20 +15,20 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// The folders of the package.
+// The folders that the package installs.
 const (
 	DefaultHome    = "/var/lib/roundtable"
-	HomesDir       = "/var/lib/roundtable-instances" // has the homes of the named instances
-	EnvironmentDir = "/etc/roundtable/instances"     // has their environment files
+	HomesDir       = "/var/lib/roundtable-instances" // holds the homes of the named instances
+	EnvironmentDir = "/etc/roundtable/instances"     // holds their environment files
 )
 
 // Name identifies an instance.
 type Name string
 
-// Default is the instance of commands that name none.
+// Default is the instance used when a command names none.
 const Default Name = ""
 
-// validName keeps the user's name within systemd's 31 characters.
+// validName keeps the user name within systemd's 31 characters.
 var validName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,19}$`)
 
 // Parse validates a name. "default" stands for Default.
@@ -81,7 +81,7 @@ func (n Name) Home() string {
 	return filepath.Join(HomesDir, string(n))
 }
 
-// Flag returns what a command line needs to select a home, with a leading space.
+// Flag returns the flag that selects a home, with a leading space.
 func Flag(home string) string {
 	switch name := Of(home); {
 	case name != Default:
