@@ -20,8 +20,8 @@ import (
 const (
 	reportEvery = time.Second            // at most, while the work runs
 	retryPause  = 250 * time.Millisecond // between proposals of one report
-	// fresh is the age up to which an attempt begins at once. An older one may have been abandoned without this member
-	// knowing, so it must commit a report first.
+	// fresh is the maximum age at which an attempt starts immediately. An older one may have been abandoned without
+	// this member knowing, so it must commit a report first.
 	fresh = 2 * time.Second
 )
 
@@ -56,7 +56,8 @@ func newAttempt(cfg Config, job fsm.Job, piece fsm.Piece) *attempt {
 
 var errPanicked = errors.New("the member's jobs have stopped because of a bug: see its log")
 
-// run does the work and reports its end. manager ends when the manager stops, current when reports are of no more use.
+// run does the work and reports its end. The context manager ends when the manager stops; current ends when reports are
+// no longer useful.
 func (a *attempt) run(manager, current context.Context) {
 	work, stop := context.WithCancelCause(current)
 	defer stop(nil)
@@ -90,7 +91,7 @@ func (a *attempt) run(manager, current context.Context) {
 	a.finish(current, result)
 }
 
-// extend lets the work go on, counting from a time at or after which the leader heard of it.
+// extend postpones the deadline. The leader last heard of the work no earlier than heard.
 func (a *attempt) extend(heard time.Time) {
 	until := heard.Add(schedule.MemberPatience)
 	a.until.Store(&until)
@@ -207,7 +208,7 @@ func (a *attempt) follow(ctx context.Context, done <-chan Result, stop context.C
 	}
 }
 
-// finish commits what is left to report, and the result. If that is refused, the attempt fails with the reason.
+// finish commits the remaining reports and the result. If that is refused, the attempt fails with the reason.
 func (a *attempt) finish(ctx context.Context, result Result) {
 	var r fsm.ReportAttempt
 	var err error
@@ -254,7 +255,7 @@ func (a *attempt) commit(ctx context.Context, r fsm.ReportAttempt) error {
 			return nil
 		case !current, errors.Is(err, fsm.ErrAttempt), errors.Is(err, fsm.ErrNoJob):
 			return errGone
-		case refused && !errors.Is(err, fsm.ErrReportOrder): // which means that an earlier proposal took effect
+		case refused && !errors.Is(err, fsm.ErrReportOrder): // ErrReportOrder: an earlier proposal took effect
 			return &refusedError{refusal}
 		}
 		select {
@@ -265,7 +266,7 @@ func (a *attempt) commit(ctx context.Context, r fsm.ReportAttempt) error {
 	return errGone
 }
 
-// refusedError words a refusal as the reason of a failed attempt.
+// refusedError presents a refusal as the reason for a failed attempt.
 type refusedError struct{ refusal *fsm.Refusal }
 
 func (e *refusedError) Unwrap() error { return e.refusal }

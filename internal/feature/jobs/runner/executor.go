@@ -1,4 +1,4 @@
-// Package runner runs the attempts that the state assigns to this member's process, and reports how they go. An
+// Package runner runs the attempts that the state assigns to this member's process, and reports their progress. An
 // Executor does the work of one kind of job. The output of attempts stays on the member.
 package runner
 
@@ -13,8 +13,8 @@ import (
 
 // Executor does the work of one kind of job. The runner sends the heartbeats and enforces the time limits.
 type Executor interface {
-	// Execute returns when nothing of the work runs any more, which must be soon after ctx ends. In that case the
-	// runner replaces any result but EndFinal by its own, and adds Text to the reason of a timeout.
+	// Execute returns once all of the work has stopped, which must be soon after ctx ends. In that case the runner
+	// replaces any result but EndFinal with its own, and appends Text to the timeout's reason.
 	Execute(ctx context.Context, a Attempt) Result
 }
 

@@ -90,7 +90,7 @@ func (l Logs) create(job string, o Output) (*os.File, error) {
 	return os.OpenFile(l.path(job, o), os.O_CREATE|os.O_TRUNC|os.O_RDWR|os.O_APPEND, 0o600)
 }
 
-// attemptLog writes one attempt's output. A full disk costs the output, not the attempt.
+// attemptLog writes one attempt's output. On a full disk, the output is lost but the attempt continues.
 type attemptLog struct {
 	open func() (*os.File, error) // called at the first write
 

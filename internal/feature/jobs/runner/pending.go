@@ -11,7 +11,7 @@ import (
 
 // pending merges an executor's reports until they are proposed.
 type pending struct {
-	last uint32 // block of the piece; 0: it has none
+	last uint32 // the piece's last block; 0 if it has no blocks
 
 	mu     sync.Mutex
 	latest fsm.ReportAttempt // the newest value of each field; its Items are those not taken yet
@@ -51,8 +51,8 @@ func (p *pending) empty() bool {
 	return !p.dirty
 }
 
-// take returns the next report, and whether that is all. Items go first, so that the cursor never passes an item that
-// is not listed.
+// take returns the next report, and whether it is the last. Items go first, so that the cursor never passes an item
+// that is not listed.
 func (p *pending) take() (r fsm.ReportAttempt, all bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

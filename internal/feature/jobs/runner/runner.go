@@ -33,7 +33,7 @@ type Config struct {
 	Logs Logs   // "": output is dropped
 	Node string // the URL of this member's chain API
 
-	Started func(delay time.Duration) // is told how late each firing's first attempt begins; may be nil
+	Started func(delay time.Duration) // receives the delay of each firing's first attempt; may be nil
 	Now     func() time.Time          // nil: time.Now
 	Log     *slog.Logger              // nil: none
 }
@@ -92,7 +92,7 @@ func (r *Runner) Run(ctx context.Context) {
 				})
 			}
 		}
-		if ctx.Err() != nil { // after a last look, which hands back attempts that have only just arrived
+		if ctx.Err() != nil { // checked last, so that newly assigned attempts are handed back
 			defer time.AfterFunc(stopTime, stopReporting).Stop()
 			wg.Wait()
 			return
@@ -110,8 +110,8 @@ func (r *Runner) mine(p fsm.Piece) bool {
 	return p.Attempt != nil && p.Attempt.On == fsm.Runner{Member: r.cfg.Member, Incarnation: r.cfg.Incarnation}
 }
 
-// cancelGone cancels the attempts that the state no longer has. It returns the jobs with such work that has not stopped
-// yet: their next attempts must wait.
+// cancelGone cancels the attempts that the state no longer has. It returns the jobs whose canceled work is still
+// running: their next attempts must wait.
 func cancelGone(begun map[uint64]*running, state *fsm.State) (leaving map[string]bool) {
 	for id, a := range begun {
 		switch _, current := state.Jobs[a.job].PieceOf(id); {
