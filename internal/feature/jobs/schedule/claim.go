@@ -9,18 +9,18 @@ import (
 	"roundtable/fsm"
 )
 
-// Times of workers, in ms.
+// Worker timing, in ms.
 const (
-	workerGone = 150_000 // without a renewal, which comes about once a minute
-	turnTime   = 100     // that a worker leaves to each one whose turn comes before its own
-	mostTurns  = 500     // that it leaves to all of them: they may have gone
+	workerGone = 150_000 // a worker is gone after this long without a renewal; it renews about once a minute
+	turnTime   = 100     // a worker waits this long for each worker ahead of it
+	mostTurns  = 500     // cap on that wait, since those workers may be gone
 )
 
-// Claimable returns the attempt that a registered worker may start now. If there is none, again says when to ask next
-// although the state has not changed; 0: only after a change.
+// Claimable returns the attempt that a registered worker may start now. If there is none, again is when to ask next
+// even if the state has not changed; 0 means only after a change.
 //
-// The leader fires, and workers claim. They may wait at different members, so they take turns by time: the one that was
-// served longest ago may claim at once, and each of the others a little later.
+// The leader fires, and workers claim. They may wait at different members, so they take turns by time: the least
+// recently served may claim at once, and each of the others a little later.
 func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAttempt, again time.Duration) {
 	l := &look{state: s, at: now, attempts: s.RunningAttempts()}
 	if l.working(worker) {
@@ -44,7 +44,7 @@ func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAtte
 	return nil, again
 }
 
-// headStart returns how long a worker leaves a piece to the idle workers that come before it.
+// headStart returns how long a worker must wait for the idle workers ahead of it to claim a piece.
 func (l *look) headStart(j fsm.Job, p fsm.Piece, worker string) int64 {
 	var wait int64
 	for _, other := range l.workers(j) {

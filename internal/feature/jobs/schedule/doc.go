@@ -10,7 +10,7 @@ import "time"
 const (
 	// Heartbeat is the longest time between two reports of a member's attempt.
 	Heartbeat = 3 * time.Second
-	// MemberPatience is how long a member works on after it sent the last report that was committed.
+	// MemberPatience is how long a member keeps working after sending its last committed report.
 	MemberPatience = 10 * time.Second
 	// Silence is how long the leader waits for a member's next report.
 	Silence = 15 * time.Second

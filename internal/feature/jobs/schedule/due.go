@@ -10,11 +10,11 @@ import (
 	"roundtable/fsm"
 )
 
-// ErrNoHead means that a schedule by blocks cannot begin yet.
+// ErrNoHead means that a block-based schedule cannot begin yet.
 var ErrNoHead = errors.New("no synced node has reported its head block yet")
 
 // FirstDue returns the Due of fsm.PutJob and fsm.SetJob: a time in Unix ms, a block, or 0 if the schedule has none. An
-// interval begins now. head is from Head, and 0 if unknown. Any error but ErrNoHead is a fault of the schedule.
+// interval begins now. head is from Head, and 0 if unknown. Any error but ErrNoHead means that the schedule is invalid.
 func FirstDue(spec fsm.JobSpec, now time.Time, head uint32) (int64, error) {
 	switch when := spec.When; {
 	case when.Every != 0:
@@ -30,7 +30,7 @@ func FirstDue(spec fsm.JobSpec, now time.Time, head uint32) (int64, error) {
 	}
 }
 
-// following returns a periodic schedule's first due time or block after another. An interval keeps the rhythm of first.
+// following returns a periodic schedule's next due time or block later than after. Intervals stay aligned to first.
 func following(when fsm.JobSchedule, first, after int64) (int64, error) {
 	if when.Cron == "" {
 		return due.Step(first, max(when.Every, int64(when.Blocks)), after), nil
@@ -72,15 +72,15 @@ func firesAt(j fsm.Job) int64 {
 	return j.Due + due.Jitter(j.Spec.ID, j.Due, j.Spec.Jitter/unit(j.Spec.When))
 }
 
-// standing returns whether a due job is too late to fire, and the Due that follows. now is a time or the head block.
+// standing returns whether a due job is too late to fire, and its next Due. now is a time or the head block.
 func standing(j fsm.Job, now int64) (skip bool, next int64, err error) {
 	when, late := j.Spec.When, j.Spec.Late/unit(j.Spec.When)
-	now -= firesAt(j) - j.Due // jitter makes nothing late
+	now -= firesAt(j) - j.Due // jitter does not count as lateness
 	skip = !j.Spec.CatchUp && j.Spec.Late != 0 && now-j.Due > late
 	switch {
 	case !when.Periodic():
 		return skip, 0, nil
-	case skip: // but not a later due time that is still in time
+	case skip: // later due times that are not yet too late still fire
 		next, err = following(when, j.Due, now-late-1)
 		return true, next, err
 	case !j.Spec.CatchUp && j.Spec.Late == 0:
@@ -92,8 +92,9 @@ func standing(j fsm.Job, now int64) (skip bool, next int64, err error) {
 	return false, next, err
 }
 
-// displaced counts the due times of an action, from Job.Due to before next, that get no firing. since is the time of
-// the first. Those during a firing that went straight through do not count: that is a job's usual rate without Savanna.
+// displaced counts an action's due times, from Job.Due up to but excluding next, that get no firing. since is the time
+// of the first. Those during a firing that succeeded on its first attempt do not count: that is a job's normal rate
+// without Savanna.
 func (l *look) displaced(j fsm.Job, since, next int64, skip bool) (count uint64) {
 	const maxCronTimes = 10_000
 	when, last := j.Spec.When, lastResult(j)
@@ -116,7 +117,7 @@ func (l *look) displaced(j fsm.Job, since, next int64, skip bool) (count uint64)
 	return count
 }
 
-// dueText names a job's Due for people.
+// dueText formats a job's Due for display.
 func dueText(j fsm.Job) string {
 	if j.Spec.When.ByBlock() {
 		return fmt.Sprintf("block %d", j.Due)
@@ -135,7 +136,7 @@ const (
 // backoffHalves are the pauses after the first, second... failure, in halves of the back-off.
 var backoffHalves = [...]int64{1, 2, 2, 3, 4, 8, 8, 16, 16, 32, 32, 64}
 
-// backoff returns the pause after the nth failure in a row, give or take a quarter. ended is the time of that failure.
+// backoff returns the pause after the nth failure in a row, with ±25% jitter. ended is the time of that failure.
 func backoff(id string, unit int64, n int, ended int64) int64 {
 	pause := unit * backoffHalves[min(max(n, 1), len(backoffHalves))-1] / 2
 	return max(pause-pause/4+due.Jitter(id, ended, pause/2), leastPause)

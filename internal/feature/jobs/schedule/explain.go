@@ -9,12 +9,12 @@ import (
 
 // Outlook says what a job does next.
 type Outlook struct {
-	At    time.Time // of the next firing, with its jitter; zero if it has no time. It is in the past while the job waits.
-	Block uint32    // of the next firing, if the schedule goes by blocks
-	Retry time.Time // when the firing in progress gets its next attempt; zero unless it pauses
+	At    time.Time // of the next firing, with jitter; zero if not time-based; in the past while the job waits
+	Block uint32    // of the next firing, if the schedule is block-based
+	Retry time.Time // when the firing in progress gets its next attempt; zero unless it is backing off
 
 	Waits string    // why nothing starts now; "" if nothing is due, or nothing is in the way
-	Stuck bool      // Waits is a problem, such as that no member is fit
+	Stuck bool      // Waits is a problem, such as having no fit member
 	Since time.Time // when the work that is stuck was due; zero if unknown
 }
 
@@ -46,7 +46,7 @@ func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Tim
 	return o
 }
 
-// stuckSince goes back from a due time over the firings that were skipped without an attempt just before it.
+// stuckSince moves a due time back past the immediately preceding firings that were skipped without an attempt.
 func stuckSince(j fsm.Job, since int64) int64 {
 	if j.Firing != nil {
 		return since

@@ -35,10 +35,10 @@ const (
 	// maxApart is how far two clocks may differ if there is no third one to compare with.
 	maxApart = time.Minute
 
-	lookAgain   = time.Second            // at the latest, since the wall clock may jump
+	lookAgain   = time.Second            // the longest sleep, since the wall clock may jump
 	pollAgain   = 100 * time.Millisecond // while a job waits for the members' reports
 	proposeTime = 2 * time.Second
-	// After a failed proposal its job pauses, twice as long each time.
+	// After a failed proposal its job backs off, doubling the pause each time.
 	firstRest, mostRest = 50 * time.Millisecond, 5 * time.Second
 )
 
@@ -81,7 +81,7 @@ func Lead(ctx context.Context, c Config, since time.Time) {
 	}
 }
 
-// leader has at most one proposal under way for each job, and none waits for another job's.
+// leader has at most one proposal under way for each job, and jobs never wait for each other.
 type leader struct {
 	Config
 	since     time.Time
@@ -91,7 +91,7 @@ type leader struct {
 	answers   chan answer
 	proposals sync.WaitGroup
 
-	continuous   bool      // no outage came before this leadership, or the jobs are marked for it
+	continuous   bool      // no outage preceded this term, or it has been recorded in the jobs
 	confirmAfter time.Time // the end of the pause after a failed confirmation
 }
 
@@ -111,7 +111,7 @@ type answer struct {
 	err error
 }
 
-// reconcile proposes the next step of every job, and returns when to look again if the state does not change. Nothing
+// reconcile proposes the next step of every job, and returns when to run again if the state does not change. Nothing
 // starts while the clock is off.
 func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, off bool) time.Duration {
 	l.watch.update(s, now)
@@ -173,7 +173,8 @@ func (l *leader) propose(ctx context.Context, job string, d decision) {
 	})
 }
 
-// note handles the answer to a proposal. An unknown outcome needs no care: the job is planned anew from the state.
+// note handles the answer to a proposal. An unknown outcome needs no special handling: the job is replanned from the
+// state.
 func (l *leader) note(a answer) {
 	command := l.proposed[a.job].command
 	delete(l.proposed, a.job)

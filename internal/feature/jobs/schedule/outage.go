@@ -10,14 +10,14 @@ import (
 
 const (
 	confirmEvery = 30 * time.Second
-	// A log that was not confirmed for this long had an outage, even if no process has ended: an image may include the
-	// host's memory.
+	// A log that was not confirmed for this long had an outage, even if no process has ended: a VM snapshot may include
+	// the host's memory.
 	maxUnconfirmed = confirmEvery + maxApart
 	// hearVoters is how long a new leader waits for the reports that would rule an outage out.
 	hearVoters = 5 * time.Second
 )
 
-// confirm keeps fsm.State.Continuity current [J7]. It reports whether jobs may be planned from s, and when to look
+// confirm keeps fsm.State.Continuity current [J7]. It reports whether jobs may be planned from s, and when to check
 // again.
 func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off bool) (ready bool, again time.Duration) {
 	if len(s.Members) == 0 || s.Understood(fsm.ConfirmLog{}) != nil {
@@ -30,7 +30,7 @@ func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off b
 			return false, pollAgain / 5
 		}
 	}
-	if off { // its time would bound the mark wrongly
+	if off { // a wrong clock would put a wrong time on the outage mark
 		return l.continuous, lookAgain
 	}
 	age := now.Sub(time.UnixMilli(last.At)).Abs()
@@ -56,7 +56,8 @@ func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off b
 }
 
 // votersKeptRunning reports whether at least half of the confirmed processes have outlived this leader's election.
-// Every majority includes one of them, so no committed entry was only on disks that may have been put back.
+// Every majority includes one of them, so no committed entry was only on disks that may have been restored from VM
+// snapshots.
 func (l *leader) votersKeptRunning(last fsm.Continuity, now time.Time) (kept, decided bool) {
 	peers, running, unheard := l.Cluster.Peers(), 0, 0
 	for id, incarnation := range last.Voters {

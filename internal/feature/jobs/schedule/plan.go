@@ -13,14 +13,14 @@ import (
 	"roundtable/fsm"
 )
 
-// look is the planner's input.
+// look holds the inputs for planning.
 type look struct {
 	state *fsm.State
 	peers map[string]health.Peer
 	at    time.Time
 	since time.Time // when this leader began to lead; zero on other members
 
-	unfit     map[string]string // by member: why its node is not synced and well; "": it is
+	unfit     map[string]string // by member: why its node is unfit; "" if it is synced and healthy
 	head, lib uint32            // the highest of the fit members; 0: unknown
 	headTime  int64             // Unix ms: of head
 	attempts  int               // running or proposed
@@ -59,7 +59,7 @@ type decision struct {
 	command fsm.Command
 	starts  bool // the command starts an attempt
 
-	at    int64  // Unix ms: when the next firing or attempt is due; 0: at no time
+	at    int64  // Unix ms: when the next firing or attempt is due; 0 if there is no such time
 	block uint32 // the block at which the next firing is due
 	wait  string
 	stuck bool // wait is a problem, not just work in progress
@@ -79,7 +79,7 @@ const (
 // refused [J2].
 func (l *look) plan(j fsm.Job) decision {
 	switch {
-	case lacksBound(j) && l.isPastMark(j): // also during a firing, or its wait would put the next one in doubt
+	case lacksBound(j) && l.isPastMark(j): // even during a firing, whose wait would otherwise put the next one in doubt
 		return l.boundLostLog(j)
 	case j.Firing != nil:
 		return l.proceed(j)
@@ -144,7 +144,7 @@ func lacksBound(j fsm.Job) bool {
 	return j.Spec.When.ByBlock() && j.Lost.Until != 0 && j.Lost.Head == 0
 }
 
-// isPastMark reports whether the head is newer than any block that the lost members can have seen. Full blocks are
+// isPastMark reports whether the head is newer than any block that the lost members could have seen. Full blocks are
 // produced ahead of their time, by up to a window.
 func (l *look) isPastMark(j fsm.Job) bool {
 	return l.headTime > j.Lost.Until+chain.WindowSlots*chain.SlotMillis
@@ -162,7 +162,7 @@ func (l *look) boundLostLog(j fsm.Job) decision {
 func (l *look) fireAfterLast(j fsm.Job) decision {
 	spec, last := j.Spec, lastResult(j)
 	at := l.pauseEnd(last.Ended-last.Took, firingPause)
-	if j.Failures > 0 { // the back-off goes on where the firing's attempts left off
+	if j.Failures > 0 { // the back-off continues where the firing's attempts left off
 		pause := backoff(spec.ID, spec.Backoff, spec.Retries+j.Failures, last.Ended)
 		at = max(at, l.pauseEnd(last.Ended, min(pause, cmp.Or(spec.When.After, pause))))
 	}
@@ -233,8 +233,8 @@ func (l *look) fireWhenDue(j fsm.Job) decision {
 	return d
 }
 
-// start completes a firing that is due since a time, with its first attempt if members run the job. Their node must
-// have the irreversible block needs.
+// start fills in a firing that has been due since the given time, adding its first attempt if members run the job.
+// Block needs must be irreversible on the chosen member's node.
 func (l *look) start(j fsm.Job, fire fsm.FireJob, since int64, needs uint32) decision {
 	if j.Orphaned() {
 		return stuck(since, orphaned)

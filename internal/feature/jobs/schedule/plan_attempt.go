@@ -7,7 +7,7 @@ import (
 	"roundtable/fsm"
 )
 
-// proceed plans a firing in progress: it hands out the lowest piece that is ready, or gives the firing up.
+// proceed plans a firing in progress: it hands out the lowest piece that is ready, or gives up on the firing.
 func (l *look) proceed(j fsm.Job) decision {
 	f := j.Firing
 	if outcome, reason := l.giveUp(j); outcome != "" {
@@ -37,8 +37,8 @@ func (l *look) proceed(j fsm.Job) decision {
 	return decision{command: newStart(j, p, *on), starts: true, at: at}
 }
 
-// SkipsDoubt reports whether a job's firing in doubt is skipped once it is late, which cannot pay twice. A job that
-// cannot fire keeps the question: nothing waits behind it, and it has no alert for dropped firings.
+// SkipsDoubt reports whether a job's in-doubt firing is skipped once it is late; skipping can never pay twice. If the
+// job cannot fire, the firing stays in doubt: it blocks nothing, and the job has no alert for dropped firings.
 func SkipsDoubt(s *fsm.State, j fsm.Job) bool {
 	return j.DoubtExpires() && !j.Disabled && !j.Orphaned() && s.Understood(fsm.CancelFiring{InDoubt: true}) == nil
 }

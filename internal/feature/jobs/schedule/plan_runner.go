@@ -12,8 +12,8 @@ import (
 	"roundtable/internal/feature/sharedconf"
 )
 
-// choose returns the member for a job's next attempt, or why there is none. Its node must have the irreversible block
-// needs. Workers claim their attempts, so for their jobs it returns nil, and only checks that one of them is there.
+// choose returns the member for a job's next attempt, or why there is none. Block needs must be irreversible on its
+// node. Workers claim their attempts, so for their jobs it returns nil, and only checks that one is connected.
 func (l *look) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, string) {
 	if j.Spec.Kind == fsm.JobWorker {
 		if len(l.workers(j)) == 0 {
@@ -48,10 +48,10 @@ func (l *look) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, st
 			control.CompareBool(a == failedOn, b == failedOn),
 			control.CompareBool(MayLackFiles(j, l.peers[a]), MayLackFiles(j, l.peers[b])),
 			control.CompareBool(holds(l.state, a), holds(l.state, b)),
-			control.CompareBool(j.HasFile(b), j.HasFile(a)), // the key lies beside the file
+			control.CompareBool(j.HasFile(b), j.HasFile(a)), // the key is stored next to the file
 			control.CompareBool(l.unheard(a), l.unheard(b)),
 			cmp.Compare(runningOn(j, a), runningOn(j, b)),
-			control.CompareBool(a <= j.Runner, b <= j.Runner), // in turn
+			control.CompareBool(a <= j.Runner, b <= j.Runner), // round robin
 			cmp.Compare(a, b),
 		)
 	})
@@ -128,7 +128,7 @@ func (l *look) unable(j fsm.Job, id string, needs uint32) string {
 
 func holds(s *fsm.State, id string) bool { return s.Lease.Open() && s.Lease.Holder == id }
 
-// unheard reports whether a member's last report is older than this leadership: one that died together with the
+// unheard reports whether a member's last report is older than this leader's term: one that died together with the
 // previous leader looks alive for another second.
 func (l *look) unheard(id string) bool { return l.peers[id].Seen.Before(l.since) }
 
@@ -184,7 +184,7 @@ func inTurn(s *fsm.State) []fsm.Job {
 	return jobs
 }
 
-// lastServed returns when a job last had an attempt, as far as its record tells. Skipped firings had none.
+// lastServed returns when a job last had an attempt, according to its record. Skipped firings had none.
 func lastServed(j fsm.Job) int64 {
 	last := max(j.Succeeded, j.Swept)
 	for _, r := range j.Results {
