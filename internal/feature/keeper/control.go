@@ -29,7 +29,7 @@ type request struct {
 // Status is a keeper's answer.
 type Status struct {
 	Restarts int    `json:"restarts"` // managers that ended without being asked to
-	Exits    []Exit `json:"exits"`    // of the latest of those, oldest first
+	Exits    []Exit `json:"exits"`    // the most recent of those exits, oldest first
 	Error    string `json:"error,omitempty"`
 
 	Crashed []time.Time `json:"crashed,omitempty"` // the times of Exits; an older keeper has none
@@ -49,7 +49,7 @@ func Inspect(home string) (Status, error) {
 	return ask(ctx, home, request{})
 }
 
-// Reload replaces the manager of a home with the installed program, and returns when that is ready.
+// Reload replaces the manager of a home with the installed program, and returns when the new manager is ready.
 func Reload(ctx context.Context, home string) error {
 	_, err := ask(ctx, home, request{Reload: true})
 	return err
@@ -73,7 +73,7 @@ func ask(ctx context.Context, home string, r request) (s Status, err error) {
 
 func (k *keeper) listen() {
 	path := filepath.Join(k.Home, socketName)
-	_ = os.Remove(path) // of a keeper that was killed
+	_ = os.Remove(path) // left by a killed keeper
 	mask := syscall.Umask(0o177)
 	l, err := new(net.ListenConfig).Listen(context.Background(), "unix", path)
 	syscall.Umask(mask)

@@ -23,9 +23,9 @@ import (
 // Config configures a keeper.
 type Config struct {
 	Home string
-	// Args make this program a manager. With --check added, they make it exit with 0 if it could be one.
+	// Args start this program as a manager. With --check added, it only exits with 0 if it could start.
 	Args []string
-	// Stop delivers the signals to stop. A second one hurries the manager, but never kills the node.
+	// Stop delivers stop signals. A second one hurries the manager, but never kills the node.
 	Stop <-chan os.Signal
 	// StopLimits apply to a node that the keeper must stop itself.
 	StopLimits hang.Limits
@@ -41,17 +41,17 @@ const (
 	exitUsage = 2
 )
 
-// keeper's fields belong to the goroutine of Run, apart from those that never change.
+// keeper's mutable fields are owned by Run's goroutine.
 type keeper struct {
 	Config
 	program  string
 	watchdog time.Duration // the service manager's interval; 0: none
 	requests chan request
 
-	manager  *managerProcess // nil between two
+	manager  *managerProcess // nil between managers
 	node     *keptNode       // nil if none runs
 	listener net.Listener
-	wasReady bool // any manager
+	wasReady bool // some manager has been ready
 	crashed  bool // the last manager that was ready ended without being asked to
 	stopping bool
 	delays   backoff.Backoff
@@ -64,9 +64,10 @@ type keeper struct {
 // defaultWatchdog is how long a manager may be silent if the service manager sets no limit, as in a container.
 const defaultWatchdog = 2 * time.Minute
 
-// Run runs managers until one is stopped or gives up, and returns the exit code for this process. No node is left then.
+// Run runs managers until one is stopped or gives up, and returns the exit code for this process. The node has stopped
+// by then.
 func Run(c Config) (code int, err error) {
-	if _, err := Inspect(c.Home); err == nil { // its manager's lock is free for a moment at each restart
+	if _, err := Inspect(c.Home); err == nil { // the home's lock is not enough: each restart briefly frees it
 		return 1, hint.New(c.Home+" is in use by another manager", "stop that manager first; two cannot share a home")
 	}
 	k := &keeper{
@@ -181,7 +182,7 @@ func (k *keeper) relay(text string) {
 		k.answerReload(nil)
 	}
 	stops := slices.Contains(lines, daemon.SdNotifyStopping)
-	k.stopping = k.stopping || stops // it may have got the signal directly
+	k.stopping = k.stopping || stops // it may have received the signal directly
 	if ready || stops || slices.Contains(lines, daemon.SdNotifyWatchdog) {
 		k.expectPing()
 	}
@@ -209,7 +210,7 @@ func (k *keeper) managerEnded() (code int, final bool) {
 		}
 	}
 	code, signal := m.Exit()
-	// A start that fails is worth repeating only for the sake of a running node.
+	// A failed start is worth retrying only while a node is running.
 	cannotStart := !m.ready && (!k.wasReady || signal == 0 && (k.node == nil || code == exitUsage))
 	switch {
 	case signal == SignalStop: // before it could handle signals
@@ -258,7 +259,7 @@ func (k *keeper) nodeEnded() {
 	k.manager.send(message{Kind: kindExited, Exit: Exit{code, signal}})
 }
 
-// stopNode stops a node that the last manager has left, and waits for as long as it works.
+// stopNode stops a node left running by the last manager, and waits as long as it makes progress.
 func (k *keeper) stopNode() (err error) {
 	if k.node == nil {
 		return nil

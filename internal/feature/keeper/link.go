@@ -16,8 +16,8 @@ const linkFD = 3
 
 var errGone = errors.New("the keeper has ended")
 
-// Link is a manager's connection to its keeper. Start and Pipes are for one goroutine. Where a method says so, a nil
-// Link stands for a manager without a keeper.
+// Link is a manager's connection to its keeper. Start and Pipes must not be called concurrently. Where a method says
+// so, a nil Link stands for a manager without a keeper.
 type Link struct {
 	conn     *conn
 	hello    *message
@@ -96,13 +96,13 @@ func (l *Link) Succeeds(home string) bool {
 	return err == nil || l.Kept() != nil
 }
 
-// NodeSurvivedCrash reports whether this manager replaces one that crashed and left its node running. l may be nil.
-// It is not a method, because manager.Options makes those of Link public.
+// NodeSurvivedCrash reports whether this manager replaces one that crashed and left its node running. l may be nil. It
+// is not a method, because manager.Options would expose Link's methods.
 func NodeSurvivedCrash(l *Link) bool {
 	return l != nil && l.hello.Crashed && l.hello.Node != nil && !l.hello.Node.Stopping
 }
 
-// Start has the keeper start nodeos, with the writing ends of two pipes.
+// Start has the keeper start nodeos, with the write ends of two pipes.
 func (l *Link) Start(n Node, stdout, stderr *os.File) (*Process, error) {
 	reply, err := l.call(message{Kind: kindStart, Node: &n, fds: []int{int(stdout.Fd()), int(stderr.Fd())}})
 	if reply.Errno != 0 {
@@ -114,8 +114,8 @@ func (l *Link) Start(n Node, stdout, stderr *os.File) (*Process, error) {
 	return l.process.Load(), nil
 }
 
-// Pipes returns the non-blocking reading ends of the kept node's pipes. The keeper has stopped reading them, perhaps
-// in the middle of a line.
+// Pipes returns the non-blocking read ends of the kept node's pipes. The keeper has stopped reading them, perhaps in
+// the middle of a line.
 func (l *Link) Pipes() (stdout, stderr int, err error) {
 	reply, err := l.call(message{Kind: kindPipes})
 	if err != nil || len(reply.fds) != 2 {

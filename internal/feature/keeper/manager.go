@@ -72,7 +72,7 @@ func (k *keeper) startManager() (*managerProcess, error) {
 		for next, err := m.conn.receive(); err == nil; next, err = m.conn.receive() {
 			m.messages <- next
 		}
-		<-m.Done() // only then has its gate certainly stopped reading and signing
+		<-m.Done() // only now is its gate sure to have stopped reading and signing
 		_ = m.conn.Close()
 		close(m.messages)
 	}()

@@ -21,7 +21,7 @@ type keptNode struct {
 	Node
 	process *child.Process
 	bypass  nodeproc.Bypass
-	// pipes are reading ends of its stdout and stderr. They are plain descriptors: as files, they would wake this
+	// pipes are the read ends of its stdout and stderr. They are plain descriptors: as files, they would wake this
 	// process for every line that the manager reads.
 	pipes []int
 
@@ -29,7 +29,7 @@ type keptNode struct {
 	drained  sync.WaitGroup
 }
 
-// reopen opens a new reading end of a pipe.
+// reopen opens a new read end of a pipe.
 func reopen(fd int) (int, error) {
 	return unix.Open(fmt.Sprint("/proc/self/fd/", fd), unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 }

@@ -19,8 +19,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Protocol is the version of the messages. A keeper outlasts upgrades, so a manager must go on speaking older versions.
-// A new field that the other side may ignore needs no new version.
+// Protocol is the version of the messages. A keeper survives upgrades, so a manager must keep supporting older
+// versions. A new field that the other side may ignore needs no new version.
 const Protocol = 1
 
 // The signals by which the keeper ends a manager. Repeating one has no further effect, so it does not matter if an
@@ -31,7 +31,7 @@ const (
 	SignalReload = syscall.SIGUSR2 // hand production over and exit, leaving the node
 )
 
-// Node describes a process of nodeos.
+// Node describes a nodeos process.
 type Node struct {
 	Path string   `json:"path"`
 	Args []string `json:"args"` // including the program's name
@@ -56,8 +56,8 @@ type kind string
 
 const (
 	// From the manager. The first two get a reply.
-	kindStart  kind = "start"   // with Node, and the writing ends of stdout and stderr
-	kindPipes  kind = "pipes"   // the reply has their reading ends
+	kindStart  kind = "start"   // with Node, and the write ends of stdout and stderr
+	kindPipes  kind = "pipes"   // the reply has their read ends
 	kindSignal kind = "signal"  // with Signal, for the node
 	kindNotify kind = "notify"  // with Text, for the service manager
 	kindGiveUp kind = "give up" // another manager would fail in the same way
@@ -77,7 +77,7 @@ type message struct {
 	Errno  syscall.Errno  `json:"errno,omitempty"`
 	Text   string         `json:"text,omitempty"`
 
-	Crashed bool `json:"crashed,omitempty"` // in a hello: the last manager ended unasked; an older keeper never says so
+	Crashed bool `json:"crashed,omitempty"` // hello: the last manager crashed; never set by older keepers
 
 	fds []int // the receiver must close them
 }
@@ -106,7 +106,7 @@ func newConn(fd int) (*conn, error) {
 	if !ok {
 		return nil, errors.Join(unix.ENOTSOCK, c.Close())
 	}
-	return &conn{socket, make([]byte, 256<<10)}, nil // more than the kernel lets a packet have
+	return &conn{socket, make([]byte, 256<<10)}, nil // larger than the kernel's packet size limit
 }
 
 func (c *conn) send(m message) error {
