@@ -1,4 +1,4 @@
-// Package memberhost tells people which machine a member is.
+// Package memberhost names the machine that a member runs on.
 package memberhost
 
 import (
