@@ -1,4 +1,4 @@
-// Package offer describes what a member gives to clients and peers, and decides whether another member can stand in
+// Package offer describes what a member provides to clients and peers, and decides whether another member can stand in
 // for it. An offer travels in the members' reports, which is why its JSON keys are short.
 package offer
 
@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Offer is what a member gives to clients and peers. A nil Offer is that of an older program, which reports none.
+// Offer is what a member provides to clients and peers. It is nil for an older release, which reports none.
 type Offer struct {
 	Port     uint16   `json:"p,omitempty"` // of its public API; 0: it has none
 	Paths    []byte   `json:"x,omitempty"` // short hashes of public_api.paths
@@ -53,14 +53,14 @@ var featureNames = []string{
 const (
 	// throughAPI are the features that are of no use without an HTTP API.
 	throughAPI = Transactions | ReadOnlyTransactions | TransactionRetry | TransactionStatus | AccountQueries
-	// withHistory are those that FirstHistory applies to.
+	// withHistory are the features that FirstHistory applies to.
 	withHistory = Traces | TraceHistory | StateHistory | FinalityHistory
 )
 
-// usual is assumed of a member whose program reports no offer. Its blocks are unknown, so see HasBlocksOf.
+// usual is the offer assumed for a member that reports none. Its blocks are unknown, so see HasBlocksOf.
 var usual = Offer{Port: 1, Features: Transactions | ReadOnlyTransactions}
 
-// secondBlock is where the logs of a node begin at the latest, if it started from the genesis.
+// secondBlock is the latest block at which the logs of a node started from genesis begin.
 const secondBlock = 2
 
 // Missing names the first part of this offer that another one lacks, or returns "" if the other one covers it.
@@ -106,14 +106,14 @@ func (o *Offer) missingBlocks(other *Offer) string {
 // KeepsHistory reports whether the offer includes state history or traces.
 func (o *Offer) KeepsHistory() bool { return o.Features&withHistory != 0 }
 
-// lacksArchive reports whether one log has the whole chain and another is known not to, given their first blocks. Any
-// later beginning is only the day on which a node was set up, and promises nothing.
+// lacksArchive reports whether one log has the whole chain and another is known not to, given their first blocks. A
+// later first block only shows when a node was set up, and guarantees nothing.
 func lacksArchive(own, other uint32) bool {
 	return own != 0 && own <= secondBlock && other > secondBlock
 }
 
 // HasBlocksOf reports whether this offer is known to have every block of another one. If not, its "unknown block" may
-// be the wrong answer for the other one's client. Where traces begin is never known to the block.
+// be the wrong answer for the other one's client. The exact block at which traces begin is never known.
 func (o *Offer) HasBlocksOf(other *Offer) bool {
 	return o != nil && other != nil && other.Features&Traces == 0 &&
 		o.FirstBlock != 0 && o.FirstBlock <= max(other.FirstBlock, 1)
@@ -128,7 +128,7 @@ func (o *Offer) Answers(path string, like *Offer) bool {
 	if hash := HashPaths([]string{path}); like.hasPaths(hash) {
 		wanted.Paths = hash
 	}
-	wanted.Retains = o.Retains // HasBlocksOf is the judge of blocks
+	wanted.Retains = o.Retains // blocks are checked by HasBlocksOf
 	return wanted.Missing(o) == ""
 }
 
