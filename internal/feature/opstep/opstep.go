@@ -1,12 +1,12 @@
-// Package opstep has the properties of each step of an operation. The state machine reads them, so changing one of an
-// existing step changes the effect of entries that are already in users' logs.
+// Package opstep has the properties of each step of an operation. The state machine reads them, so changing an existing
+// step's properties changes the effect of entries that are already in users' logs.
 package opstep
 
 // Traits are the properties of a step.
 type Traits struct {
-	Leader   bool // the leader does it, and no member has a part
+	Leader   bool // the leader performs it; no member takes part
 	Waits    bool // it may last for weeks, and leaves the nodes alone
-	AllParts bool // a part that fails does not end it, so that each member's outcome is known
+	AllParts bool // it continues if one member's part fails, so that each member's outcome is known
 
 	Stops  bool // it stops nodes
 	Halts  bool // it takes a single node out of service, so its member must not hold the lease
