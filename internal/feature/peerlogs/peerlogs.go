@@ -12,7 +12,7 @@ const (
 	Blocks = 345_600
 )
 
-// Explain says why a node does not get beyond an old head, and what helps.
+// Explain says why a node is stuck at an old head, and how to fix it.
 func Explain(head uint32) string {
 	return fmt.Sprintf("its peers may no longer have block %d; if they are reachable, restore a recent snapshot, "+
 		"or add a peer with a longer block log", head+1)
