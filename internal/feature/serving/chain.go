@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// OnChain reports whether nothing shows that a node is on another chain than this one. reported is the id of the node's
-// chain, or its first digits. Either may be "" for unknown.
+// OnChain reports true unless a node is known to be on a chain other than id. reported is the node's chain id, or a
+// prefix of it. Either may be "" for unknown.
 func OnChain(id, reported string) bool { return id == "" || strings.HasPrefix(id, reported) }
 
 // OtherChain is the reason why a node that fails OnChain does not serve.

@@ -26,22 +26,22 @@ type Input struct {
 	Now  time.Time
 	Down string // why the node cannot answer; "" if it can, however slowly
 	Node Node
-	// Received is the newest block in the node's log. A busy node writes that long before its API shows the block.
+	// Received is the newest block in the node's log. A busy node logs a block long before its API shows it.
 	Received uint32
-	// Stuck is for how long its main thread has neither answered nor applied a block, and Mute for how long not even
-	// get_info or a client has had an answer.
+	// Stuck is how long the node's main thread has neither answered nor applied a block. Mute is how long the node has
+	// answered nothing, not even get_info or a client.
 	Stuck, Mute time.Duration
 
 	Offer  *offer.Offer
 	Others map[string]health.Peer // the other members that have clients
 }
 
-// Verdict is what follows for the local member.
+// Verdict is the decision for the local member.
 type Verdict struct {
-	Problem  string // why it does not serve; "": it does
+	Problem  string // why it does not serve; "" if it does
 	CaughtUp bool
 	Covered  bool // another member can stand in for it
-	Settled  bool // and load balancers have had time to notice that member
+	Settled  bool // Covered, and load balancers have had time to notice that member
 }
 
 // Judge applies the rule to the local member. The zero value is ready for use. It is not safe for concurrent use.
@@ -53,7 +53,7 @@ type Judge struct {
 	seenSince   map[string]time.Time // since when each other member has been in service
 }
 
-// Decide takes a new look.
+// Decide evaluates a new observation.
 func (j *Judge) Decide(in Input) (v Verdict) {
 	j.noteService(in)
 	own := health.Report{Offer: in.Offer, Head: in.Node.Head}

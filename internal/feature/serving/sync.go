@@ -7,30 +7,31 @@ import (
 )
 
 const (
-	// liveHead is the greatest age of a block that proves a node to have caught up.
+	// liveHead is the maximum age of a head block that proves that a node has caught up.
 	liveHead = 6 * time.Second
 	// minGain is how much a node must gain on the clock to count as catching up.
 	minGain = 2 * time.Second
-	// steadyTime is how long a node with an old head must have gained nothing, before the chain is taken for the cause.
+	// steadyTime is how long a node with an old head must have gained nothing before the chain is assumed to be the
+	// cause.
 	steadyTime = 5 * time.Second
-	// farBehind is the age of a head from which a node has to catch up anew, although it has been synced since its start.
+	// farBehind is the head age at which a node that was already synced must catch up again.
 	farBehind = 10 * time.Minute
 )
 
-// Node is one look at the local node.
+// Node is one observation of the local node.
 type Node struct {
 	Started time.Time   // of its process
 	Head    chain.Block // zero until the process has answered
 
 	PeersKnown  bool
 	PeerHead    uint32 // the highest that a p2p peer has announced
-	OutsidePeer bool   // one of its peers is no member's node
+	OutsidePeer bool   // one of its peers is not a member's node
 }
 
 // Mark records that a node was seen to be synced. It is stored, so that the next manager knows it too.
 type Mark struct {
 	At     time.Time `json:"at"`
-	Halted uint32    `json:"halted,omitempty"` // the block at which its head was last seen to stand still
+	Halted uint32    `json:"halted,omitempty"` // the block at which its head was last seen stalled
 }
 
 // Sync decides whether a node is still catching up. Once a process has caught up, an old head does not change that: the
@@ -38,9 +39,9 @@ type Mark struct {
 type Sync struct {
 	Mark Mark
 
-	started  time.Time     // of the process that the next three are about
-	since    time.Time     // the first look at its head
-	lag      time.Duration // of its head, at the most since gainedAt
+	started  time.Time     // of the process that the next three fields describe
+	since    time.Time     // when its head was first observed
+	lag      time.Duration // its head's largest lag since gainedAt
 	gainedAt time.Time     // when it last gained on the clock
 
 	head   uint32
@@ -50,7 +51,8 @@ type Sync struct {
 // Proven reports whether the process that started at this time is known to have caught up.
 func (s *Sync) Proven(started time.Time) bool { return !started.IsZero() && s.Mark.At.After(started) }
 
-// CaughtUp takes a new look at the node. others is the newest block of the members in service; 0: there are none.
+// CaughtUp evaluates a new observation of the node. others is the newest block of the members in service; 0 if there
+// are none.
 func (s *Sync) CaughtUp(n Node, others uint32, now time.Time) bool {
 	if n.Head.Slot == 0 {
 		return s.Proven(n.Started)
