@@ -11,20 +11,20 @@ import (
 type Member struct {
 	ID      string
 	Summary *Summary // nil: unknown
-	// Optional is set for a witness or a reader. It need not have what the others have, nor they what it has.
+	// Optional is set for a witness or a reader. It may lack the others' settings, and they may lack its settings.
 	Optional bool
 }
 
-// Difference is everything in which one member departs from the others.
+// Difference lists how one member differs from the others.
 type Difference struct {
 	Member  string
 	Lacks   []Topic
 	Differs []Topic
 	Refused []Topic
-	From    []string // the members that it departs from; none if nobody has working credentials
+	From    []string // the members that it differs from; none if nobody has working credentials
 }
 
-// Compare returns a Difference for each member that departs from the most common settings. Those need not be the right
+// Compare returns a Difference for each member that differs from the most common settings. Those need not be the right
 // ones: the first host of a rotation is in the minority.
 func Compare(members []Member) (list []Difference) {
 	found := make([]Difference, len(members))

@@ -13,7 +13,7 @@ type Digest uint32
 
 // The states that stand in for a hash.
 const (
-	Exempt  Digest = iota // unknown, irrelevant to the member's role, or declared its own
+	Exempt  Digest = iota // unknown, irrelevant to the member's role, or listed in own_settings
 	Missing               // not configured, or a file cannot be read
 	Refused               // the store or the chain does not accept the credentials
 	firstHash
