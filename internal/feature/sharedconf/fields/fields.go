@@ -31,7 +31,7 @@ func (f Field) IsProgram() bool { return f.secret == "program" }
 // IsSecret reports whether the value may contain a secret, and must not be shown.
 func (f Field) IsSecret() bool { return f.secret != "" }
 
-// File returns the path of the secret or program that the key names, or "".
+// File returns the path of the secret or program named by this key, or "".
 func (f Field) File() string {
 	if f.secret == "file" || f.IsProgram() {
 		return f.Value.String()
@@ -39,7 +39,8 @@ func (f Field) File() string {
 	return ""
 }
 
-// All returns every key of a configuration. Read-only repositories serve one host's first start, and are not shared.
+// All returns every key of a configuration. Read-only repositories are only for one host's first start, and are not
+// shared.
 func All(c *config.Config) []Field {
 	all := walk(reflect.ValueOf(c).Elem(), "", "")
 	for i, f := range all {
@@ -83,7 +84,7 @@ func walk(table reflect.Value, prefix, repository string) (all []Field) {
 	return all
 }
 
-// Shares reports whether a member's role has a use for a topic, and the member has not declared it its own.
+// Shares reports whether a member's role uses a topic, and the member has not listed it in own_settings.
 func Shares(c *config.Config, t sharedconf.Topic) bool {
 	switch {
 	case slices.Contains(c.Manager.OwnSettings, t.Group()):

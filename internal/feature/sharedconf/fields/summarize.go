@@ -34,7 +34,8 @@ func Summarize(c *config.Config) *sharedconf.Summary {
 	return s
 }
 
-// features has one topic for each feature, so that a member without a repository does not also lack its keys.
+// features has one topic for each feature, so that a member without a repository is not also reported as lacking its
+// keys.
 var features = []sharedconf.Topic{
 	sharedconf.Notifications, sharedconf.Repositories, sharedconf.Finalizer, sharedconf.LastResort,
 }
@@ -44,7 +45,7 @@ func KeepRules(c *config.Config, repository string) sharedconf.Digest {
 	return digest(All(c), func(f Field) bool { return f.Topic == sharedconf.Retention && f.Repository == repository })
 }
 
-// digest skips empty values, so that a release can add a key without differing from the one before.
+// digest skips empty values, so that a key added by a new release does not change the digest.
 func digest(all []Field, selected func(Field) bool) sharedconf.Digest {
 	var values []string
 	for _, f := range all {
