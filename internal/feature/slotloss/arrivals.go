@@ -11,10 +11,10 @@ import (
 // keptWindows is a little more than a round of the longest schedule, which has 125 producers: 13 minutes.
 const keptWindows = 128
 
-// Arrival tells when a block reached the node.
+// Arrival records when a block reached the node.
 type Arrival struct {
 	Slot    chain.Slot
-	Latency time.Duration // after the time of its slot; negative for a block that was made ahead of it, as most are
+	Latency time.Duration // relative to its slot's time; negative for a block produced early, as most are
 }
 
 // Received is the first and the last of a window's blocks that reached the node, in the order of their slots.
@@ -24,14 +24,14 @@ type Received struct {
 }
 
 // Arrivals remembers how late the blocks of the recent windows reached a node. It takes them from nodeos' log, in which
-// a peer can forge a line, so its size is fixed and nothing may be decided by it. The zero value is ready for use, and
+// a peer can forge a line, so its size is fixed and no decision may depend on it. The zero value is ready for use, and
 // safe for concurrent use.
 type Arrivals struct {
 	mu      sync.Mutex
 	windows [keptWindows]Received // by the window's number, as a ring
 }
 
-// Add records a block. A block that is reported again, as in a switch of forks, keeps its earlier arrival.
+// Add records a block. A block that is reported again, as in a fork switch, keeps its earlier arrival.
 func (a *Arrivals) Add(producer string, b Arrival, now chain.Slot) {
 	if !chainname.Valid(producer) || b.Slot > now+chain.WindowSlots || isStale(b.Slot, now) {
 		return
@@ -54,7 +54,7 @@ func (a *Arrivals) Add(producer string, b Arrival, now chain.Slot) {
 // isStale reports whether a slot's window may have to share its place in the ring with one that is due.
 func isStale(slot, now chain.Slot) bool { return slot.Window()+keptWindows <= now.Window()+1 }
 
-// Window returns what has arrived of the window with that slot; false if no block is known.
+// Window returns the arrivals in the slot's window; false if no block is known.
 func (a *Arrivals) Window(slot chain.Slot) (Received, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

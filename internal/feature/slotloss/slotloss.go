@@ -1,5 +1,5 @@
-// Package slotloss tells the missed slots of an ordinary day from those that need attention, and keeps what explains
-// them (arrivals.go). A window is written with one character for each slot: s signed, m missed, . not counted.
+// Package slotloss distinguishes routine missed slots from those that need attention, and keeps the evidence that
+// explains them (arrivals.go). A window is written with one character for each slot: s signed, m missed, . not counted.
 package slotloss
 
 import (
@@ -11,8 +11,8 @@ import (
 const (
 	// Tolerated is how many slots a hiccup may cost.
 	Tolerated = 3
-	// Forks with a neighbor stop being chance once they have damaged this many windows in a row, or cost more than this
-	// many slots. If they hit three rounds in ten, eight in a row happen about once a month.
+	// Forks with a neighbor no longer count as chance once they have damaged this many windows in a row, or cost more
+	// than this many slots. If they hit three rounds in ten, eight in a row happen about once a month.
 	seriesWindows = 8
 	seriesSlots   = 2 * chain.WindowSlots
 )
@@ -26,7 +26,7 @@ func AtEdges(slots string) (first, last int) {
 	return len(slots) - len(strings.TrimLeft(slots, "m")), len(slots) - len(strings.TrimRight(slots, "m"))
 }
 
-// Series is one producer's damaged windows since its last whole one.
+// Series is one producer's damaged windows since its last complete one.
 type Series struct{ windows, missed, atEdges int }
 
 // Add returns the series after the producer's next window. slots is "" if only the number of misses is known.
@@ -38,7 +38,7 @@ func (s Series) Add(slots string, missed int) Series {
 	return Series{s.windows + 1, s.missed + missed, s.atEdges + first + last}
 }
 
-// Ordinary reports whether any producer has such losses now and then.
+// Ordinary reports whether such losses are normal for any producer.
 func (s Series) Ordinary() bool {
 	return s.windows < seriesWindows && s.missed <= seriesSlots && s.missed-s.atEdges <= Tolerated
 }
