@@ -1,4 +1,4 @@
-// Package snapshotalert reports a member whose local chain snapshots are refused, put off or overdue.
+// Package snapshotalert reports a member whose local chain snapshots are refused, postponed or overdue.
 package snapshotalert
 
 import (
@@ -16,13 +16,13 @@ import (
 type Member struct {
 	ID        string
 	Snapshots capability.Snapshots
-	Waits     string // why the one that is due is put off
+	Waits     string // why the snapshot that is due is postponed
 	Backup    config.Backup
 }
 
-// Check adds a note as soon as a snapshot is put off, and a warning after two intervals without one. A member that
+// Check adds a note as soon as a snapshot is postponed, and a warning after two intervals without one. A member that
 // waits on purpose needs no warning while it can recover from a backup by itself. One that cannot take its next
-// snapshot, as for lack of space, gets a warning at once, because waiting does not cure that.
+// snapshot, for example for lack of space, gets a warning at once, because waiting will not help.
 func (m Member) Check(s *status.Snapshot, alerts *status.Alerts) {
 	age, limit := m.Snapshots.Age(s.Now), 2*m.Snapshots.Every
 	if limit > 0 && age <= limit && m.Snapshots.Problem != "" {
