@@ -35,8 +35,8 @@ type File struct {
 	Size    int64
 }
 
-// Open downloads a source if it is on a server, and compares its checksum. Without a checksum, nothing of an earlier
-// download is used, because a URL may have new content.
+// Open downloads a source if it is on a server, and compares its checksum. Without a checksum, an earlier download is
+// never reused, because a URL may have new content.
 func (s Source) Open(ctx context.Context, o Options) (*File, error) {
 	if s.url != nil {
 		f, err := s.fetch(ctx, o)
@@ -63,7 +63,7 @@ func (s Source) Open(ctx context.Context, o Options) (*File, error) {
 	return f, nil
 }
 
-// CheckFile returns why this process cannot read the source's file. It does not ask a server.
+// CheckFile returns an error if this process cannot read the source's file. It never contacts a server.
 func (s Source) CheckFile() error {
 	if s.url != nil {
 		return nil

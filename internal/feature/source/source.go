@@ -66,7 +66,7 @@ func (s Source) Unprotected() bool {
 	return host != "localhost" && !net.ParseIP(host).IsLoopback()
 }
 
-// String names the source for people. A path that names no file is hidden, since it may be a malformed URL.
+// String names the source for display. A path that names no file is hidden, since it may be a malformed URL.
 func (s Source) String() string {
 	switch {
 	case s.url != nil:
@@ -80,7 +80,7 @@ func (s Source) String() string {
 // anyURL also matches the target of a redirect, which net/http quotes if it is malformed.
 var anyURL = regexp.MustCompile(`https?://\S*[^\s:,"]|Location header ".*`)
 
-// renamed returns an error of a download, with name in place of every URL, and with its hint in the text.
+// renamed returns a download's error with name in place of every URL, and with its hint in the text.
 func renamed(err error, name string) error {
 	message, advice := hint.Split(hint.With(err, download.Hint(err)))
 	return hint.With(&maskedError{anyURL.ReplaceAllLiteralString(message, name), err}, advice)
