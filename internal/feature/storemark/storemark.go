@@ -1,6 +1,6 @@
 // Package storemark records which chain a store of blocks belongs to. Blocks do not carry their chain's id.
 //
-// The mark lies beside the three folders of block files, where Firehose's tools do not look.
+// The mark is stored next to the three folders of block files, where Firehose's tools do not look.
 package storemark
 
 import (
@@ -45,8 +45,8 @@ func Check(ctx context.Context, s backup.Store, chainID string) (marked bool, er
 	return true, nil
 }
 
-// Claim marks a store whose blocks are all known to be of this chain. It fails if another chain was faster, and does
-// nothing without the permission to write the mark.
+// Claim marks a store whose blocks are all known to be of this chain. It fails if another chain claimed it first, and
+// does nothing without the permission to write the mark.
 func Claim(ctx context.Context, s backup.Store, chainID string) error {
 	data, err := json.Marshal(mark{chainID})
 	if err == nil {
@@ -68,7 +68,7 @@ func ClaimIfEmpty(ctx context.Context, s backup.Store, chainID string) error {
 	return Claim(ctx, s, chainID)
 }
 
-// Create is Put for servers that ignore conditional writes, too: it first looks whether the object exists.
+// Create is a Put that also works on servers that ignore conditional writes: it first checks whether the object exists.
 func Create(ctx context.Context, s backup.Store, name string, body []byte) error {
 	switch _, err := s.Get(ctx, name); {
 	case errors.Is(err, backup.ErrNotFound):
