@@ -17,7 +17,7 @@ type Log struct {
 	used map[string]time.Time
 }
 
-// Note records that a client has shown a token's secret.
+// Note records that a client has presented a token's secret.
 func (l *Log) Note(id string, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
