@@ -15,10 +15,10 @@ func InSchedule(s *fsm.State) bool {
 	return s.Yielded == nil && slices.ContainsFunc(s.Round.Schedule, s.Cluster.Ours)
 }
 
-// Signed reports whether most blocks of a window are on the chain. A sound producer often loses the last one or two.
+// Signed reports whether most blocks of a window are on the chain. A healthy producer often loses the last one or two.
 func Signed(w fsm.Window) bool { return w.Signed > w.Missed }
 
-// Windows returns our whole windows that began after a time, in Unix ms.
+// Windows returns our complete windows that began after a time, in Unix ms.
 func Windows(s *fsm.State, since int64) []fsm.Window {
 	return slices.DeleteFunc(slices.Clone(s.Round.Windows), func(w fsm.Window) bool {
 		return w.Due < chain.WindowSlots || w.First.UnixMilli() < since
@@ -70,7 +70,7 @@ func Failovers(s *fsm.State, since int64) (list []Failover) {
 	return list
 }
 
-// Pending reports whether a node has yet to finish either part of its proof.
+// Pending reports whether a node has yet to finish either part of its trial.
 func Pending(own health.Stability) bool { return own.Unproven || own.Untried }
 
 // SharesHoldersRisk returns the members that would probably fail as the holder does, if its change is on trial.
