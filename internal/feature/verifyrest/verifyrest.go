@@ -10,7 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// Period is how long the verification of a data backup lasts for a plan that also verifies snapshots.
+// Period is how long the verification of a data backup stays valid for a plan that also verifies snapshots.
 const Period = 7 * 24 * time.Hour
 
 // Kinds returns the sorted kinds of good backups that a plan's task verifies.
@@ -24,9 +24,9 @@ func Kinds(s *fsm.State, t fsm.Task) (kinds []string) {
 	return slices.Compact(kinds)
 }
 
-// Until returns up to when a plan's task skips a kind of backup, in Unix ms. It skips only data backups beside
-// snapshots, and not while the newest one is suspect. Older suspects do not count: newer backups always come first, so
-// they may stay suspect until they expire.
+// Until returns the time, in Unix ms, until which a plan's task skips a kind of backup. It skips only data backups,
+// only if there are snapshots too, and not while the newest one is suspect. Older suspects do not count: newer backups
+// always come first, so they may stay suspect until they expire.
 func Until(s *fsm.State, t fsm.Task, kind string) int64 {
 	if kind != fsm.CopiesData || len(Kinds(s, t)) < 2 {
 		return 0
