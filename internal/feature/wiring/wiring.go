@@ -1,5 +1,6 @@
 // Package wiring creates the cluster and the controllers of a manager or a simulated member. Their own constructors
-// accept a missing option or method and turn its rule off, because released callers rely on that. These refuse.
+// accept a missing option or method and turn its rule off, because released callers rely on that. The constructors here
+// return an error instead.
 package wiring
 
 import (
@@ -57,7 +58,7 @@ func NewControl(c control.Config) (*control.Manager, error) {
 func NewOperations(c operations.Config) (*operations.Coordinator, error) {
 	snapshots := capability.Has[capability.Snapshotter](c.Updater)
 	err := capability.Require("operations.Config", map[string]bool{
-		"Updater.SnapshotBefore": c.Node == nil || snapshots,           // an upgrade has a way back
+		"Updater.SnapshotBefore": c.Node == nil || snapshots,           // an upgrade can be rolled back
 		"BeforeStop":             c.Node == nil || c.BeforeStop != nil, // the active finalizer key moves away first
 		"Backups.WriteSnapshot":  c.Backups == nil || capability.Has[capability.LocalSnapshotter](c.Backups),
 	})
