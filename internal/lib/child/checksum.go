@@ -9,7 +9,8 @@ import (
 	"sync"
 )
 
-// Checksums tells programs apart. It reads one again only if its file has changed. The zero value is ready for use.
+// Checksums identifies programs by their content. It rereads one only if its file has changed. The zero value is ready
+// for use.
 type Checksums struct {
 	mu     sync.Mutex
 	recent [4]fileChecksum // newest first

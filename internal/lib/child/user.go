@@ -21,11 +21,11 @@ func UserOf(ctx context.Context) *syscall.Credential {
 	return user
 }
 
-// actsAsUser reports whether root has taken another user's rights for a while. A child would inherit the right to take
-// root's back.
+// actsAsUser reports whether root has temporarily switched to another effective user. A child would inherit the ability
+// to become root again.
 func actsAsUser() bool { return os.Getuid() == 0 && os.Geteuid() != 0 }
 
-// startAsEffectiveUser starts a child that is the effective user for good. The calling thread must be locked.
+// startAsEffectiveUser starts a child that runs permanently as the effective user. The calling thread must be locked.
 func startAsEffectiveUser(attr *syscall.SysProcAttr, start func() error) error {
 	groups, err := os.Getgroups()
 	if err != nil {
