@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const maxCPUs = 1024 // that a unix.CPUSet holds
+const maxCPUs = 1024 // the capacity of a unix.CPUSet
 
-// ErrSyntax is the error of Parse.
+// ErrSyntax is returned by Parse.
 var ErrSyntax = errors.New(`must be a CPU's number, such as 1, or a list, such as "2-3,8"`)
 
 // Parse returns the CPUs of a list.
