@@ -1,4 +1,4 @@
-// Package fileaccess decides whether a file's mode is fit for a secret. It never reads a file or changes its mode.
+// Package fileaccess decides whether a file's mode is safe for a secret. It never reads a file or changes its mode.
 package fileaccess
 
 import (
