@@ -29,7 +29,7 @@ const (
 // Any other error means that it is unknown whether the lock is held.
 var ErrLocked error = unix.EWOULDBLOCK
 
-// lockPoll is the interval between the attempts of a wait that can be cancelled. A wait in the kernel cannot.
+// lockPoll is the interval between the attempts of a cancelable wait. A blocking flock cannot be canceled.
 const lockPoll = 50 * time.Millisecond
 
 // TryLock locks an open file or folder without waiting. The error is the bare errno; see ErrLocked.
@@ -90,7 +90,7 @@ func TryRecordLock(f *os.File) error {
 }
 
 // RecordLockHolder reports whether any part of a file has a record lock, without taking one. A missing file has none.
-// The pid is 0 or less if the holder is in another PID namespace, or if the lock is that of TryRecordLock.
+// The pid is 0 or less if the holder is in another PID namespace, or if TryRecordLock took the lock.
 func RecordLockHolder(path string) (pid int, held bool, err error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
