@@ -1,4 +1,4 @@
-// Package hang tells a nodeos that works silently from one that hangs, by what the kernel counts.
+// Package hang uses the kernel's counters to distinguish a nodeos that is working silently from one that hangs.
 package hang
 
 import (
@@ -48,7 +48,8 @@ func effortOf(s proc.Stat) effort {
 	}
 }
 
-// Minimum work per second. A hanging nodeos still answers HTTP and hears its peers, which takes a few pages and ticks.
+// Minimum work per second. A hanging nodeos still answers HTTP and receives from its peers, which takes a few pages and
+// ticks.
 const (
 	workPages = 32
 	workTicks = 5 // out of 100: a busy machine may grant no more

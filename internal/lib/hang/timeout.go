@@ -7,7 +7,7 @@ import (
 	"roundtable/clock"
 )
 
-// WithTimeout is context.WithTimeoutCause for a limit that begins again at each sign of progress. idle returns the time
+// WithTimeout is context.WithTimeoutCause for a limit that restarts at each sign of progress. idle returns the time
 // since the last one.
 func WithTimeout(
 	parent context.Context, limit time.Duration, cause error, idle func() time.Duration,
