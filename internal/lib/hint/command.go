@@ -19,7 +19,7 @@ func EditCommands(text string, edit func(args string) string) string {
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
-// Quote returns a text as one word of a shell line.
+// Quote quotes text as a single shell word.
 func Quote(word string) string {
 	if plainWord.MatchString(word) {
 		return word
