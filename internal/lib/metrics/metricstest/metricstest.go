@@ -15,8 +15,8 @@ import (
 	"roundtable/internal/lib/metrics"
 )
 
-// Scrape returns the samples by their names, without a prefix, and their labels' values. A summary has its count. A
-// histogram has its count, and a sample "NAME le BOUND" for each bucket.
+// Scrape returns the samples, keyed by name (without prefix) and label values. A summary yields its count. A histogram
+// yields its count, and a sample "NAME le BOUND" for each bucket.
 func Scrape(t *testing.T, c prometheus.Collector, prefix string) map[string]float64 {
 	t.Helper()
 	registry := prometheus.NewPedanticRegistry()
