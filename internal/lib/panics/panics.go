@@ -17,7 +17,7 @@ func WithHandler(ctx context.Context, h Handler) context.Context {
 	return context.WithValue(ctx, handlerKey{}, h)
 }
 
-// Recover stops a panic and passes it to ctx's handler. Without a handler the panic goes on. It must be deferred
+// Recover stops a panic and passes it to ctx's handler. Without a handler the panic continues. It must be deferred
 // directly: at the start of a goroutine, and after a deferred wait for other goroutines, which would otherwise block
 // the panic until ctx ends.
 func Recover(ctx context.Context) {
