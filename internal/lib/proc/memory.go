@@ -13,7 +13,7 @@ import (
 
 // Memory is what this process and its children may still use, in bytes.
 type Memory struct {
-	Available int64 // includes the cache of files, which the kernel gives up on demand, but not a tmpfs
+	Available int64 // includes the page cache, which the kernel frees on demand, but not a tmpfs
 	Swap      int64
 }
 
@@ -56,7 +56,7 @@ func Allocatable(root fs.FS) (int64, error) {
 	return free.Available, err
 }
 
-// Installed is a host's whole memory, in bytes. It is zero if unknown.
+// Installed is a host's total memory, in bytes. It is zero if unknown.
 type Installed struct {
 	RAM, Swap   uint64
 	Overcommits bool // the kernel may grant a private mapping that is larger than both
