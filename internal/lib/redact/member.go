@@ -24,7 +24,7 @@ type secretSource struct {
 // refreshTimeout is how long Refresh waits for a disk that hangs.
 const refreshTimeout = time.Second
 
-// Follow names the function that reads the member's secrets, and learns them.
+// Follow sets the function that reads the member's secrets, and learns them.
 func Follow(read func() []string) {
 	source.Store(&secretSource{read, make(chan struct{}, 1)})
 	Refresh()
@@ -56,11 +56,11 @@ func Refresh() {
 	}
 }
 
-// Output hides the member's secrets in what another program or a server has said.
+// Output hides the member's secrets in the output of another program or a server.
 func Output(text string) string { return member.Redact(text) }
 
-// Text hides the member's secrets in a sentence of our own, which may quote others. Unlike Output, it leaves the
-// queries of URLs, and advice such as PUBLIC=KEY:PRIVATE.
+// Text hides the member's secrets in our own messages, which may quote other programs. Unlike Output, it preserves URL
+// queries, and advice such as PUBLIC=KEY:PRIVATE.
 func Text(text string) string { return hideLogins(hideCredentials(member.hideKnown(text))) }
 
 // proseFields are the names of the fields that hold sentences rather than data. Package redacttest fails on a new

@@ -30,8 +30,8 @@ func NodeLine(s string) string {
 	})
 }
 
-// MayHoldKey reports whether s contains a capital letter without which nothing in it is masked. They are rare in a log,
-// and looking for a letter costs a fraction of looking for a word.
+// MayHoldKey reports whether s may contain anything that NodeLine masks. It first looks for certain capital letters:
+// they are rare in a log, and finding a letter is much cheaper than finding a word.
 func MayHoldKey(s string) bool {
 	has := func(letter byte, words ...string) bool {
 		if strings.IndexByte(s, letter) < 0 {

@@ -1,7 +1,7 @@
-// Package redact hides secrets in the texts that leave a member. It knows a secret by its value or by its form.
+// Package redact hides secrets in the texts that leave a member. It recognizes a secret by its value or its format.
 //
-// A process serves one member, and has one redactor: see member.go. Output is for what another program wrote, and is
-// applied before that is cut. Text is the second line of defense, at the log, the raft log, gossip and the API.
+// A process serves one member, and has one redactor: see member.go. Output is for another program's output, and is
+// applied before that is truncated. Text is the second line of defense, at the log, the raft log, gossip and the API.
 package redact
 
 import (
@@ -23,7 +23,7 @@ const (
 	MinSecret = 6
 )
 
-// The forms of secrets whose values a member cannot know. The groups of an alternative are kept.
+// Patterns for secrets whose values a member cannot know. Capture groups are preserved.
 var (
 	credentials = regexp.MustCompile(strings.Join([]string{
 		`(rti?1_[0-9A-Za-z]+_|rtj1_)[\w+/=.-]+`,
@@ -38,7 +38,7 @@ var (
 	query = regexp.MustCompile(`(://[^\s"?]*\?)[^\s"]+`)
 )
 
-// credentialMarks has a part of each alternative of credentials. Looking for these is much faster than matching.
+// credentialMarks has a substring of each alternative of credentials. Looking for these is much faster than matching.
 var credentialMarks = []string{
 	"rt1_", "rti1_", "rtj1_", "-KEY-", " KEY-", "argument ('", "option '", "PW5", "PVT_", "5H", "5J", "5K",
 }
@@ -66,7 +66,7 @@ func Trace(line string) string { return traceLine.ReplaceAllString(line, "${1}"+
 // Keys hides private keys and tokens.
 func Keys(text string) string { return hideCredentials(NodeLine(text)) }
 
-// Forms hides whatever has the form of a secret: private keys, tokens, and the logins and queries of URLs.
+// Forms hides anything that looks like a secret: private keys, tokens, and the logins and queries of URLs.
 func Forms(text string) string {
 	if text = Keys(text); strings.Contains(text, "://") {
 		text = query.ReplaceAllString(hideLogins(text), "${1}"+Hidden)
@@ -117,7 +117,7 @@ func (r *Redactor) Learn(values []string) {
 	}
 }
 
-// Redact hides the secrets that it has learned, and whatever has the form of one.
+// Redact hides the secrets that it has learned, and anything that looks like one.
 func (r *Redactor) Redact(text string) string { return Forms(r.hideKnown(text)) }
 
 func (r *Redactor) hideKnown(text string) string {
@@ -127,7 +127,7 @@ func (r *Redactor) hideKnown(text string) string {
 	return text
 }
 
-// Replacer replaces each key of a map by what with returns for it. Of two keys that begin alike, the longer one wins.
+// Replacer replaces each key of a map with the result of with(key). If two keys share a prefix, the longer one wins.
 func Replacer[V any](keys map[string]V, with func(key string) string) *strings.Replacer {
 	var pairs []string
 	longestFirst := func(a, b string) int { return cmp.Compare(len(b), len(a)) }
