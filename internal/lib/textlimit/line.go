@@ -12,7 +12,7 @@ const MaxLine = 64 << 10
 // ErrLongLine means that a line exceeds MaxLine.
 var ErrLongLine = fmt.Errorf("the line is longer than %d KiB, the limit", MaxLine>>10)
 
-// ReadLine returns the first line of r with its newline, or what there is and an error. It may read further.
+// ReadLine returns the first line of r with its newline, or the partial line and an error. It may read past the line.
 func ReadLine(r io.Reader) (string, error) {
 	line, err := bufio.NewReader(io.LimitReader(r, MaxLine+1)).ReadString('\n')
 	if len(line) > MaxLine {

@@ -7,7 +7,7 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 )
 
-// MaxNesting is how deep a TOML value may lie. Each part of a dotted key or heading counts, and so does each list.
+// MaxNesting is the maximum depth of a TOML value. Each part of a dotted key or heading counts, and so does each list.
 const MaxNesting = 128
 
 // ErrTooDeep means that a TOML document exceeds MaxNesting.
