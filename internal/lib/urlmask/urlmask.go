@@ -9,9 +9,9 @@ import (
 // Hidden replaces a URL of which no part is safe to print.
 const Hidden = "***"
 
-// Mask returns the scheme, host and path of a well-formed URL, and Hidden for anything else, where nobody can tell
-// which part is secret. That includes an @ after the host, since the host may then be the start of a login. A path with
-// an = is left out, since it may be a query that lacks its ?.
+// Mask returns the scheme, host and path of a well-formed URL, and Hidden for anything else, since any part of that
+// could be secret. That includes an @ after the host, since the host may then be the start of a login. A path with an =
+// is left out, since it may be a query that lacks its ?.
 func Mask(s string) string {
 	u, err := url.Parse(s)
 	if err != nil || u.Scheme == "" || u.Opaque != "" {
@@ -31,7 +31,7 @@ func Mask(s string) string {
 // it must never change for a valid URL. Errors use Mask.
 func Label(s string) string {
 	if u, err := url.Parse(s); strings.Contains(s, "@") && (err != nil || u.Opaque != "") {
-		return Hidden // nobody can tell where the password ends
+		return Hidden // it is unclear where the password ends
 	}
 	if i := strings.IndexAny(s, "?#"); i >= 0 {
 		s = s[:i]
@@ -48,7 +48,7 @@ func Label(s string) string {
 	return s
 }
 
-// Host names a chain API, whose path may hold a key.
+// Host returns only the host of a chain API's URL, since its path may hold a key.
 func Host(s string) string {
 	if u, err := url.Parse(s); err == nil && Mask(s) != Hidden {
 		return u.Host
