@@ -11,9 +11,9 @@ import (
 
 // Worker timing, in ms.
 const (
-	workerGone = 150_000 // a worker is gone after this long without a renewal; it renews about once a minute
-	turnTime   = 100     // a worker waits this long for each worker ahead of it
-	mostTurns  = 500     // cap on that wait, since those workers may be gone
+	workerGone  = 150_000 // a worker is gone after this long without a renewal; it renews about once a minute
+	turnTime    = 100     // a worker waits this long for each worker ahead of it
+	maxTurnWait = 500     // cap on that wait, since those workers may be gone
 )
 
 // Claimable returns the attempt that a registered worker may start now. If there is none, again is when to ask next
@@ -22,7 +22,7 @@ const (
 // The leader fires, and workers claim. They may wait at different members, so they take turns by time: the least
 // recently served may claim at once, and each of the others a little later.
 func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAttempt, again time.Duration) {
-	l := &look{state: s, at: now, attempts: s.RunningAttempts()}
+	l := &planner{state: s, at: now, attempts: s.RunningAttempts()}
 	if l.working(worker) {
 		return nil, 0
 	}
@@ -45,7 +45,7 @@ func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAtte
 }
 
 // headStart returns how long a worker must wait for the idle workers ahead of it to claim a piece.
-func (l *look) headStart(j fsm.Job, p fsm.Piece, worker string) int64 {
+func (l *planner) headStart(j fsm.Job, p fsm.Piece, worker string) int64 {
 	var wait int64
 	for _, other := range l.workers(j) {
 		before := cmp.Or(
@@ -56,16 +56,16 @@ func (l *look) headStart(j fsm.Job, p fsm.Piece, worker string) int64 {
 		switch {
 		case !before || l.working(other):
 		case worker == p.FailedOn:
-			return mostTurns
+			return maxTurnWait
 		default:
 			wait += turnTime
 		}
 	}
-	return min(wait, mostTurns)
+	return min(wait, maxTurnWait)
 }
 
 // workers returns the workers that can do a job and have been heard from lately, in no order.
-func (l *look) workers(j fsm.Job) []string {
+func (l *planner) workers(j fsm.Job) []string {
 	var names []string
 	for name, w := range l.state.Workers {
 		if slices.Contains(w.Can, j.Spec.Needs) && (l.millis()-w.Seen < workerGone || l.working(name)) {
@@ -75,7 +75,7 @@ func (l *look) workers(j fsm.Job) []string {
 	return names
 }
 
-func (l *look) working(worker string) bool {
+func (l *planner) working(worker string) bool {
 	_, _, busy := l.state.WorkOf(worker)
 	return busy
 }

@@ -72,8 +72,8 @@ func firesAt(j fsm.Job) int64 {
 	return j.Due + due.Jitter(j.Spec.ID, j.Due, j.Spec.Jitter/unit(j.Spec.When))
 }
 
-// standing returns whether a due job is too late to fire, and its next Due. now is a time or the head block.
-func standing(j fsm.Job, now int64) (skip bool, next int64, err error) {
+// lateness returns whether a due job is too late to fire, and its next Due. now is a time or the head block.
+func lateness(j fsm.Job, now int64) (skip bool, next int64, err error) {
 	when, late := j.Spec.When, j.Spec.Late/unit(j.Spec.When)
 	now -= firesAt(j) - j.Due // jitter does not count as lateness
 	skip = !j.Spec.CatchUp && j.Spec.Late != 0 && now-j.Due > late
@@ -95,10 +95,10 @@ func standing(j fsm.Job, now int64) (skip bool, next int64, err error) {
 // displaced counts an action's due times, from Job.Due up to but excluding next, that get no firing. since is the time
 // of the first. Those during a firing that succeeded on its first attempt do not count: that is a job's normal rate
 // without Savanna.
-func (l *look) displaced(j fsm.Job, since, next int64, skip bool) (count uint64) {
+func (l *planner) displaced(j fsm.Job, since, next int64, skip bool) (count uint64) {
 	const maxCronTimes = 10_000
 	when, last := j.Spec.When, lastResult(j)
-	overlap := last.Ended > since && l.millis()-last.Ended < mostLater && last.Attempts == 1 && last.Block != 0
+	overlap := last.Ended > since && l.millis()-last.Ended < maxLaterPause && last.Attempts == 1 && last.Block != 0
 	switch {
 	case j.Spec.Kind != fsm.JobAction, overlap:
 		return 0
@@ -127,10 +127,10 @@ func dueText(j fsm.Job) string {
 
 // Pauses, in ms.
 const (
-	leastPause   = 100    // between two attempts, whatever the job's back-off
-	firingPause  = 1000   // between the starts of two firings that have no due time
-	mostLater    = 30_000 // after "later", and while a transaction is unresolved
-	removalPause = 10_000 // the unit of the back-off between removals of one item
+	minPause      = 100    // between two attempts, whatever the job's back-off
+	firingPause   = 1000   // between the starts of two firings that have no due time
+	maxLaterPause = 30_000 // after "later", and while a transaction is unresolved
+	removalPause  = 10_000 // the unit of the back-off between removals of one item
 )
 
 // backoffHalves are the pauses after the first, second... failure, in halves of the back-off.
@@ -139,5 +139,5 @@ var backoffHalves = [...]int64{1, 2, 2, 3, 4, 8, 8, 16, 16, 32, 32, 64}
 // backoff returns the pause after the nth failure in a row, with ±25% jitter. ended is the time of that failure.
 func backoff(id string, unit int64, n int, ended int64) int64 {
 	pause := unit * backoffHalves[min(max(n, 1), len(backoffHalves))-1] / 2
-	return max(pause-pause/4+due.Jitter(id, ended, pause/2), leastPause)
+	return max(pause-pause/4+due.Jitter(id, ended, pause/2), minPause)
 }

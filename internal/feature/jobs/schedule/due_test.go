@@ -9,7 +9,7 @@ import (
 
 func TestAWaitDisplacesFirings(t *testing.T) {
 	const minute, due = 60_000, 1_800_000_000_000
-	l := &look{at: time.UnixMilli(due + 5*minute)}
+	l := &planner{at: time.UnixMilli(due + 5*minute)}
 	settled := fsm.JobResult{Ended: l.millis(), Attempts: 1}
 	for name, c := range map[string]struct {
 		when fsm.JobSchedule

@@ -20,7 +20,7 @@ type Outlook struct {
 
 // Explain returns a job's outlook as the leader would see it, apart from doubts about the leader's own clock.
 func Explain(s *fsm.State, j fsm.Job, peers map[string]health.Peer, now time.Time) Outlook {
-	l := newLook(s, peers, now)
+	l := newPlanner(s, peers, now)
 	var d, next decision
 	if j.Firing != nil {
 		d = l.proceed(j)
@@ -65,6 +65,6 @@ func stuckSince(j fsm.Job, since int64) int64 {
 
 // Head returns the highest head block and irreversible block of the synced members; 0 if there is no such member.
 func Head(s *fsm.State, peers map[string]health.Peer, now time.Time) (head, lib uint32) {
-	l := newLook(s, peers, now)
+	l := newPlanner(s, peers, now)
 	return l.head, l.lib
 }

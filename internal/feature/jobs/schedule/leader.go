@@ -35,11 +35,11 @@ const (
 	// maxApart is how far two clocks may differ if there is no third one to compare with.
 	maxApart = time.Minute
 
-	lookAgain   = time.Second            // the longest sleep, since the wall clock may jump
-	pollAgain   = 100 * time.Millisecond // while a job waits for the members' reports
+	maxSleep    = time.Second            // the longest sleep, since the wall clock may jump
+	pollEvery   = 100 * time.Millisecond // while a job waits for the members' reports
 	proposeTime = 2 * time.Second
 	// After a failed proposal its job backs off, doubling the pause each time.
-	firstRest, mostRest = 50 * time.Millisecond, 5 * time.Second
+	firstRetry, maxRetry = 50 * time.Millisecond, 5 * time.Second
 )
 
 // Lead fires the jobs and replaces lost attempts until ctx ends. It runs only while this member leads; since is when it
@@ -57,11 +57,11 @@ func Lead(ctx context.Context, c Config, since time.Time) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
-	l := &leader{Config: c, since: since, watch: watch{}, proposed: map[string]decision{}, rests: map[string]rest{},
+	l := &leader{Config: c, since: since, watch: watch{}, proposed: map[string]decision{}, retries: map[string]retry{},
 		answers: make(chan answer)}
 	defer l.proposals.Wait()
 	defer panics.Recover(ctx)
-	timer := time.NewTimer(lookAgain)
+	timer := time.NewTimer(maxSleep)
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		s, changed := c.Cluster.View()
@@ -87,7 +87,7 @@ type leader struct {
 	since     time.Time
 	watch     watch
 	proposed  map[string]decision // by job: under way
-	rests     map[string]rest     // by job
+	retries   map[string]retry    // by job
 	answers   chan answer
 	proposals sync.WaitGroup
 
@@ -100,8 +100,8 @@ func (l *leader) clockIsOff() bool {
 	return off || apart > maxApart
 }
 
-// rest is a job's pause after failed proposals. A refusal changes the state's index too, and so wakes the loop at once.
-type rest struct {
+// retry is a job's pause after failed proposals. A refusal changes the state's index too, so it wakes the loop at once.
+type retry struct {
 	until time.Time
 	pause time.Duration
 }
@@ -115,19 +115,19 @@ type answer struct {
 // starts while the clock is off.
 func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, off bool) time.Duration {
 	l.watch.update(s, now)
-	maps.DeleteFunc(l.rests, func(id string, _ rest) bool { return s.Jobs[id].Revision == 0 })
-	in := newLook(s, l.Cluster.Peers(), now)
+	maps.DeleteFunc(l.retries, func(id string, _ retry) bool { return s.Jobs[id].Revision == 0 })
+	in := newPlanner(s, l.Cluster.Peers(), now)
 	in.since = l.since
 	for id, d := range l.proposed {
 		in.reserve(s.Jobs[id], d)
 	}
-	again := lookAgain
+	again := maxSleep
 	for _, j := range inTurn(s) {
 		id := j.Spec.ID
 		if _, busy := l.proposed[id]; busy {
 			continue
 		}
-		if left := l.rests[id].until.Sub(now); left > 0 {
+		if left := l.retries[id].until.Sub(now); left > 0 {
 			again = min(again, left)
 			continue
 		}
@@ -141,7 +141,7 @@ func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, off
 			continue
 		}
 		if d.poll {
-			again = min(again, pollAgain)
+			again = min(again, pollEvery)
 		}
 		if d.at > in.millis() {
 			again = min(again, time.UnixMilli(d.at).Sub(now))
@@ -151,7 +151,7 @@ func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, off
 }
 
 // reserve counts a proposed attempt against the limits.
-func (l *look) reserve(j fsm.Job, d decision) {
+func (l *planner) reserve(j fsm.Job, d decision) {
 	if d.starts {
 		if l.attempts++; j.Spec.Kind == fsm.JobAction {
 			l.actions++
@@ -179,16 +179,16 @@ func (l *leader) note(a answer) {
 	command := l.proposed[a.job].command
 	delete(l.proposed, a.job)
 	if a.err == nil {
-		delete(l.rests, a.job)
+		delete(l.retries, a.job)
 		if abandon, ok := command.(fsm.AbandonAttempt); ok {
 			l.Log.Warn("a job's attempt is lost", "job", a.job, "attempt", abandon.Attempt, logkey.Reason, abandon.Reason)
 		}
 		return
 	}
-	before := l.rests[a.job].pause
-	pause := min(max(2*before, firstRest), mostRest)
-	l.rests[a.job] = rest{until: l.Now().Add(pause), pause: pause}
-	if pause == mostRest && before != mostRest { // one line per problem; a few failures are normal
+	before := l.retries[a.job].pause
+	pause := min(max(2*before, firstRetry), maxRetry)
+	l.retries[a.job] = retry{until: l.Now().Add(pause), pause: pause}
+	if pause == maxRetry && before != maxRetry { // one line per problem; a few failures are normal
 		l.Log.Warn("a job cannot proceed", "job", a.job, "entry", command.Kind(), "refused", control.Refused(a.err),
 			logkey.Err, a.err)
 	}

@@ -27,11 +27,11 @@ func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off b
 	if !l.continuous {
 		var decided bool
 		if l.continuous, decided = l.votersKeptRunning(last, now); !decided {
-			return false, pollAgain / 5
+			return false, pollEvery / 5
 		}
 	}
 	if off { // a wrong clock would put a wrong time on the outage mark
-		return l.continuous, lookAgain
+		return l.continuous, maxSleep
 	}
 	age := now.Sub(time.UnixMilli(last.At)).Abs()
 	outage := !l.continuous || last.At != 0 && age > maxUnconfirmed
@@ -39,14 +39,14 @@ func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off b
 	if !outage && age < confirmEvery && maps.Equal(next.Voters, last.Voters) {
 		return true, confirmEvery - age
 	}
-	if left := l.confirmAfter.Sub(now); left > 0 && left <= pollAgain {
+	if left := l.confirmAfter.Sub(now); left > 0 && left <= pollEvery {
 		return false, left
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposeTime)
 	defer cancel()
 	if _, err := l.Cluster.Propose(ctx, next, ""); err != nil {
-		l.confirmAfter = l.Now().Add(pollAgain)
-		return false, pollAgain
+		l.confirmAfter = l.Now().Add(pollEvery)
+		return false, pollEvery
 	}
 	l.continuous = true
 	if outage && len(s.Jobs) > 0 {

@@ -13,8 +13,8 @@ import (
 	"roundtable/fsm"
 )
 
-// look holds the inputs for planning.
-type look struct {
+// planner holds the inputs for planning.
+type planner struct {
 	state *fsm.State
 	peers map[string]health.Peer
 	at    time.Time
@@ -27,8 +27,8 @@ type look struct {
 	actions   int               // action jobs that have a transaction, or may soon
 }
 
-func newLook(s *fsm.State, peers map[string]health.Peer, at time.Time) *look {
-	l := &look{state: s, peers: peers, at: at, unfit: map[string]string{}, attempts: s.RunningAttempts()}
+func newPlanner(s *fsm.State, peers map[string]health.Peer, at time.Time) *planner {
+	l := &planner{state: s, peers: peers, at: at, unfit: map[string]string{}, attempts: s.RunningAttempts()}
 	best := control.BestHead(s, peers)
 	for id := range s.Members {
 		if l.unfit[id] = control.NodeUnfit(s, id, peers[id], best, at); l.unfit[id] == "" {
@@ -44,10 +44,10 @@ func newLook(s *fsm.State, peers map[string]health.Peer, at time.Time) *look {
 	return l
 }
 
-func (l *look) millis() int64 { return l.at.UnixMilli() }
+func (l *planner) millis() int64 { return l.at.UnixMilli() }
 
 // pauseEnd returns when a pause is over. One that begins in the future was stamped by a wrong clock, and is over.
-func (l *look) pauseEnd(began, pause int64) int64 {
+func (l *planner) pauseEnd(began, pause int64) int64 {
 	if began > l.millis()+maxApart.Milliseconds() {
 		return l.millis()
 	}
@@ -77,7 +77,7 @@ const (
 
 // plan decides a job's next step. Each command names the state that it was planned for, so a repeated or delayed one is
 // refused [J2].
-func (l *look) plan(j fsm.Job) decision {
+func (l *planner) plan(j fsm.Job) decision {
 	switch {
 	case lacksBound(j) && l.isPastMark(j): // even during a firing, whose wait would otherwise put the next one in doubt
 		return l.boundLostLog(j)
@@ -109,7 +109,7 @@ func newFire(j fsm.Job) fsm.FireJob {
 }
 
 // fire decides whether a firing begins: for the oldest request or event, or else by the schedule.
-func (l *look) fire(j fsm.Job) decision {
+func (l *planner) fire(j fsm.Job) decision {
 	when, r := j.Spec.When, j.Spec.Range
 	switch {
 	case len(j.Queue) > 0:
@@ -146,12 +146,12 @@ func lacksBound(j fsm.Job) bool {
 
 // isPastMark reports whether the head is newer than any block that the lost members could have seen. Full blocks are
 // produced ahead of their time, by up to a window.
-func (l *look) isPastMark(j fsm.Job) bool {
+func (l *planner) isPastMark(j fsm.Job) bool {
 	return l.headTime > j.Lost.Until+chain.WindowSlots*chain.SlotMillis
 }
 
 // boundLostLog waits for a block that is newer than the mark. Only later blocks are certain not to have fired [J6].
-func (l *look) boundLostLog(j fsm.Job) decision {
+func (l *planner) boundLostLog(j fsm.Job) decision {
 	if !l.isPastMark(j) {
 		return stuck(j.Lost.Until, "no synced node has reported a block since the cluster was down")
 	}
@@ -159,7 +159,7 @@ func (l *look) boundLostLog(j fsm.Job) decision {
 }
 
 // fireAfterLast plans a job that counts from its last firing: one with After, or a range that follows the chain.
-func (l *look) fireAfterLast(j fsm.Job) decision {
+func (l *planner) fireAfterLast(j fsm.Job) decision {
 	spec, last := j.Spec, lastResult(j)
 	at := l.pauseEnd(last.Ended-last.Took, firingPause)
 	if j.Failures > 0 { // the back-off continues where the firing's attempts left off
@@ -194,7 +194,7 @@ func upcoming(j fsm.Job) decision {
 }
 
 // fireWhenDue plans a job with a due time or block. It waits for a runner until it is too late, and is then skipped.
-func (l *look) fireWhenDue(j fsm.Job) decision {
+func (l *planner) fireWhenDue(j fsm.Job) decision {
 	now, fires := l.millis(), firesAt(j)
 	next, since := upcoming(j), fires
 	if j.Spec.When.ByBlock() {
@@ -208,7 +208,7 @@ func (l *look) fireWhenDue(j fsm.Job) decision {
 	if now < fires {
 		return next
 	}
-	skip, follows, err := standing(j, now)
+	skip, follows, err := lateness(j, now)
 	if err != nil {
 		return decision{at: since, wait: err.Error(), stuck: true}
 	}
@@ -235,7 +235,7 @@ func (l *look) fireWhenDue(j fsm.Job) decision {
 
 // start fills in a firing that has been due since the given time, adding its first attempt if members run the job.
 // Block needs must be irreversible on the chosen member's node.
-func (l *look) start(j fsm.Job, fire fsm.FireJob, since int64, needs uint32) decision {
+func (l *planner) start(j fsm.Job, fire fsm.FireJob, since int64, needs uint32) decision {
 	if j.Orphaned() {
 		return stuck(since, orphaned)
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // proceed plans a firing in progress: it hands out the lowest piece that is ready, or gives up on the firing.
-func (l *look) proceed(j fsm.Job) decision {
+func (l *planner) proceed(j fsm.Job) decision {
 	f := j.Firing
 	if outcome, reason := l.giveUp(j); outcome != "" {
 		return decision{command: fsm.CancelFiring{
@@ -44,7 +44,7 @@ func SkipsDoubt(s *fsm.State, j fsm.Job) bool {
 }
 
 // awaitAnswer plans a firing in doubt.
-func (l *look) awaitAnswer(j fsm.Job) decision {
+func (l *planner) awaitAnswer(j fsm.Job) decision {
 	skip := fsm.CancelFiring{
 		ID: j.Spec.ID, Firing: j.NextFiring(), Outcome: fsm.JobSkipped, InDoubt: true,
 		Reason: "it may have been sent already: " + j.Firing.Doubt,
@@ -56,7 +56,7 @@ func (l *look) awaitAnswer(j fsm.Job) decision {
 }
 
 // pastLate reports whether the job's Late has passed since its scheduled firing was due.
-func (l *look) pastLate(j fsm.Job) bool {
+func (l *planner) pastLate(j fsm.Job) bool {
 	now := l.millis()
 	if j.Due = j.Firing.Trigger.At; j.Spec.When.ByBlock() {
 		now, j.Due = int64(l.head), int64(j.Firing.Trigger.Block)
@@ -69,7 +69,7 @@ func newStart(j fsm.Job, p fsm.Piece, on fsm.Runner) fsm.StartAttempt {
 }
 
 // nextPiece returns the lowest piece that may start now, or else the one that may start first, and that time.
-func (l *look) nextPiece(j fsm.Job) (next fsm.Piece, at int64, ok bool) {
+func (l *planner) nextPiece(j fsm.Job) (next fsm.Piece, at int64, ok bool) {
 	f := j.Firing
 	if f == nil || f.Failed || j.Disabled && f.Tx == nil {
 		return next, 0, false
@@ -83,20 +83,20 @@ func (l *look) nextPiece(j fsm.Job) (next fsm.Piece, at int64, ok bool) {
 }
 
 // readyAt returns when a waiting piece may get its next attempt.
-func (l *look) readyAt(j fsm.Job, p fsm.Piece) int64 {
+func (l *planner) readyAt(j fsm.Job, p fsm.Piece) int64 {
 	if p.Failures+p.Laters == 0 {
 		return l.pauseEnd(cmp.Or(p.Ended, j.Firing.Started), 0)
 	}
 	pause := backoff(j.Spec.ID, j.Spec.Backoff, cmp.Or(p.Laters, p.Failures), p.Ended)
 	if p.Laters > 0 || j.Firing.Tx != nil {
-		pause = min(pause, mostLater)
+		pause = min(pause, maxLaterPause)
 	}
 	return l.pauseEnd(p.Ended, pause)
 }
 
 // giveUp returns how a firing without a running attempt ends, or "" if it goes on. One whose outcome is unknown is not
 // given up here [J4].
-func (l *look) giveUp(j fsm.Job) (fsm.JobOutcome, string) {
+func (l *planner) giveUp(j fsm.Job) (fsm.JobOutcome, string) {
 	f := j.Firing
 	if j.Unsettled() || f.Running() > 0 {
 		return "", ""
@@ -121,7 +121,7 @@ func (l *look) giveUp(j fsm.Job) (fsm.JobOutcome, string) {
 }
 
 // dueAgain reports whether the next periodic firing is due.
-func (l *look) dueAgain(j fsm.Job) bool {
+func (l *planner) dueAgain(j fsm.Job) bool {
 	if j.Spec.When.ByBlock() {
 		return j.Spec.When.Periodic() && int64(l.head) >= firesAt(j)
 	}
@@ -129,10 +129,10 @@ func (l *look) dueAgain(j fsm.Job) bool {
 }
 
 // unclaimedTooLong reports whether a scheduled firing is too late. The workers get the time to take their turns first.
-func (l *look) unclaimedTooLong(j fsm.Job) bool {
+func (l *planner) unclaimedTooLong(j fsm.Job) bool {
 	waited := l.millis() - j.Firing.Started
 	if j.Spec.Late != 0 {
-		return waited > max(j.Spec.Late, 2*mostTurns)
+		return waited > max(j.Spec.Late, 2*maxTurnWait)
 	}
-	return waited > 2*mostTurns && l.dueAgain(j)
+	return waited > 2*maxTurnWait && l.dueAgain(j)
 }

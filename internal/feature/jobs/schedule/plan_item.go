@@ -8,7 +8,7 @@ import (
 
 // sweep returns the command that removes or forgets an expired item, and when that became due; nil if there is none. An
 // item that cannot be removed now does not hold up the others.
-func (l *look) sweep(j fsm.Job) (command fsm.Command, since int64) {
+func (l *planner) sweep(j fsm.Job) (command fsm.Command, since int64) {
 	var elsewhere *fsm.Runner
 	chosen, reason := false, ""
 	for _, item := range j.Items {

@@ -14,7 +14,7 @@ import (
 
 // choose returns the member for a job's next attempt, or why there is none. Block needs must be irreversible on its
 // node. Workers claim their attempts, so for their jobs it returns nil, and only checks that one is connected.
-func (l *look) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, string) {
+func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, string) {
 	if j.Spec.Kind == fsm.JobWorker {
 		if len(l.workers(j)) == 0 {
 			return nil, fmt.Sprintf("no worker that can %q is connected", j.Spec.Needs)
@@ -63,7 +63,7 @@ func (l *look) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, st
 
 // searcher returns the member that looks for a job's unresolved transaction next, or "" if the usual choice applies.
 // Searching needs only the blocks, so once the usual members have failed, or if none is able, every node gets a turn.
-func (l *look) searcher(j fsm.Job, anyAble bool) string {
+func (l *planner) searcher(j fsm.Job, anyAble bool) string {
 	const usualTries = 2
 	if f := j.Firing; f == nil || f.Tx == nil || anyAble && f.Pieces[0].Failures < usualTries {
 		return ""
@@ -112,7 +112,7 @@ func barred(s *fsm.State, j fsm.Job, id string) string {
 }
 
 // unable returns why a member cannot run a job now, or "".
-func (l *look) unable(j fsm.Job, id string, needs uint32) string {
+func (l *planner) unable(j fsm.Job, id string, needs uint32) string {
 	switch report, why := l.peers[id].Report, barred(l.state, j, id); {
 	case l.unfit[id] != "":
 		return l.unfit[id]
@@ -130,10 +130,10 @@ func holds(s *fsm.State, id string) bool { return s.Lease.Open() && s.Lease.Hold
 
 // unheard reports whether a member's last report is older than this leader's term: one that died together with the
 // previous leader looks alive for another second.
-func (l *look) unheard(id string) bool { return l.peers[id].Seen.Before(l.since) }
+func (l *planner) unheard(id string) bool { return l.peers[id].Seen.Before(l.since) }
 
 // away returns why a member's manager cannot take an attempt, whatever the state of its node; "" if it can.
-func (l *look) away(id string) string {
+func (l *planner) away(id string) string {
 	p := l.peers[id]
 	if !p.Alive || l.at.Sub(p.Seen) > control.Fresh || l.unheard(id) || p.Report.Leaving ||
 		p.Report.Incarnation != l.state.Members[id].Incarnation {
@@ -143,7 +143,7 @@ func (l *look) away(id string) string {
 }
 
 // noRoom returns the limit that keeps a job from getting another attempt, or "".
-func (l *look) noRoom(j fsm.Job) string {
+func (l *planner) noRoom(j fsm.Job) string {
 	switch {
 	case l.attempts >= fsm.MaxAttempts:
 		return fmt.Sprintf("%d attempts are running, which is the limit", fsm.MaxAttempts)

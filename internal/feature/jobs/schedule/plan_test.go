@@ -70,7 +70,7 @@ func (b *bench) pass(d time.Duration) {
 func (b *bench) settle() decision {
 	b.Helper()
 	for range 10 {
-		d := newLook(b.state, b.peers, b.now).plan(b.job())
+		d := newPlanner(b.state, b.peers, b.now).plan(b.job())
 		if d.command == nil {
 			return d
 		}
