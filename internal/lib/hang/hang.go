@@ -85,26 +85,26 @@ type Detector struct {
 	Limits
 	group              int
 	began, moved, spun time.Time // moved: last progress or output; spun: last progress, output or CPU use
-	looked             time.Time
+	sampled            time.Time
 	seen               Workload
 }
 
 // NewDetector begins to watch a process group.
 func NewDetector(p Limits, group int, now time.Time) *Detector {
-	return &Detector{Limits: p, group: group, began: now, moved: now, spun: now, looked: now, seen: WorkloadOf(group)}
+	return &Detector{Limits: p, group: group, began: now, moved: now, spun: now, sampled: now, seen: WorkloadOf(group)}
 }
 
-// Check returns why the process counts as hanging, or "". spoke is the time of its last output.
-func (v *Detector) Check(spoke time.Time) string {
-	return v.look(time.Now(), spoke, WorkloadOf(v.group))
+// Check returns why the process counts as hanging, or "". lastOutput is the time of its last output.
+func (v *Detector) Check(lastOutput time.Time) string {
+	return v.check(time.Now(), lastOutput, WorkloadOf(v.group))
 }
 
 // Elapsed is how long the process has been watched.
 func (v *Detector) Elapsed() time.Duration { return time.Since(v.began) }
 
-// look is Check for a given workload.
-func (v *Detector) look(now, spoke time.Time, seen Workload) (hangs string) {
-	if d := now.Sub(v.looked); d > 0 {
+// check is Check for a given workload.
+func (v *Detector) check(now, lastOutput time.Time, seen Workload) (hangs string) {
+	if d := now.Sub(v.sampled); d > 0 {
 		advances, busy := seen.Since(v.seen, d)
 		if advances {
 			v.moved = now
@@ -112,16 +112,16 @@ func (v *Detector) look(now, spoke time.Time, seen Workload) (hangs string) {
 		if advances || busy {
 			v.spun = now
 		}
-		v.looked, v.seen = now, seen
+		v.sampled, v.seen = now, seen
 	}
-	if spoke.Before(v.began) {
-		spoke = v.began
+	if lastOutput.Before(v.began) {
+		lastOutput = v.began
 	}
-	moved, spun := later(v.moved, spoke), later(v.spun, spoke)
+	moved, spun := later(v.moved, lastOutput), later(v.spun, lastOutput)
 	switch {
 	case v.Whole > 0 && now.Sub(v.began) > v.Whole:
 		return "it takes too long"
-	case v.Silent > 0 && now.Sub(spoke) > v.Silent:
+	case v.Silent > 0 && now.Sub(lastOutput) > v.Silent:
 		return "it works but logs nothing"
 	case now.Sub(moved) > v.Still && now.Sub(spun) > v.Still:
 		return "it neither logs nor works"

@@ -36,7 +36,7 @@ func TestVigil(t *testing.T) {
 	} {
 		begun := time.Unix(1000, 0)
 		v := NewDetector(p, -1, begun)
-		total, spoke, at, why := effort{}, time.Time{}, 0, ""
+		total, lastOutput, at, why := effort{}, time.Time{}, 0, ""
 		v.seen = Workload{7: total}
 		for i, what := range c.does {
 			now := begun.Add(time.Duration(i+1) * time.Second)
@@ -47,11 +47,11 @@ func TestVigil(t *testing.T) {
 			case 'w':
 				total.pages += 1000
 			case 'l':
-				spoke = now
+				lastOutput = now
 			default:
 				total.ticks, total.pages = total.ticks+2, total.pages+3 // its other threads
 			}
-			if why = v.look(now, spoke, Workload{7: total}); why != "" {
+			if why = v.check(now, lastOutput, Workload{7: total}); why != "" {
 				at = i + 1
 				break
 			}
