@@ -22,6 +22,6 @@ func OfOtherChain(path, chainID string) bool {
 	defer f.Close()
 	id, err := hex.DecodeString(chainID)
 	header, global := section(f, headerSection), section(f, globalSection)
-	tells := len(header) >= 4 && binary.LittleEndian.Uint32(header) >= chainIDVersion && len(global) > 0
-	return err == nil && tells && !bytes.Contains(global, id)
+	hasChainID := len(header) >= 4 && binary.LittleEndian.Uint32(header) >= chainIDVersion && len(global) > 0
+	return err == nil && hasChainID && !bytes.Contains(global, id)
 }

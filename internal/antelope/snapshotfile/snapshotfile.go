@@ -25,10 +25,10 @@ const (
 	// Magic begins a chain snapshot.
 	Magic = "\x50\x05\x51\x30"
 
-	mostMemory  = 1 << 31 // for one layer: enough for zstd --long=31
-	leastMemory = 8 << 20 // enough for the default levels of zstd and xz
-	headSize    = 512     // enough to recognize every format
-	maxLayers   = 4       // of compression and tar around a snapshot
+	maxMemory = 1 << 31 // for one layer: enough for zstd --long=31
+	minMemory = 8 << 20 // enough for the default levels of zstd and xz
+	headSize  = 512     // enough to recognize every format
+	maxLayers = 4       // of compression and tar around a snapshot
 )
 
 var errNoSnapshot = errors.New("it contains no .bin file or other chain snapshot")
@@ -46,7 +46,7 @@ type File struct {
 func Decompress(r io.Reader) (File, error) {
 	free, err := proc.Allocatable(os.DirFS("/"))
 	if err != nil {
-		return decompress(r, mostMemory)
+		return decompress(r, maxMemory)
 	}
 	return decompress(r, free*2/3)
 }
@@ -58,7 +58,7 @@ func decompress(r io.Reader, memory int64) (File, error) {
 		return File{}, err
 	}
 	format := inflate.Format(start)
-	plain, err := inflate.Open(packed, uint32(min(max(memory, leastMemory), mostMemory)))
+	plain, err := inflate.Open(packed, uint32(min(max(memory, minMemory), maxMemory)))
 	if err != nil {
 		return File{}, err
 	}
@@ -68,7 +68,7 @@ func decompress(r io.Reader, memory int64) (File, error) {
 		return File{}, fmt.Errorf("it cannot be read: %w", err)
 	}
 	if format == inflate.Zstd || format == inflate.XZ { // the others need little
-		memory = max(memory-mostMemory, memory/4)
+		memory = max(memory-maxMemory, memory/4)
 	}
 	return File{plain, bytes.Clone(head), memory}, nil
 }
