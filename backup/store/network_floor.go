@@ -34,8 +34,8 @@ type floor struct {
 	yielded time.Time             // when a lasting delay last held a window down
 }
 
-// leastSize records a window's round, and returns its part of the floor.
-func (f *floor) leastSize(w *window, delivered uint64) int {
+// minSize records a window's round, and returns its part of the floor.
+func (f *floor) minSize(w *window, delivered uint64) int {
 	now := w.last.at
 	needed := f.yielding(now) && (f.overriddenBy == nil || !f.overriddenBy.yielding(now))
 	f.mu.Lock()
@@ -47,7 +47,7 @@ func (f *floor) leastSize(w *window, delivered uint64) int {
 	f.active[w] = now
 	f.bytes += delivered
 	if elapsed := now.Sub(f.began); elapsed >= max(floorPeriod, 4*w.last.trip) {
-		smallest := float64(len(f.active)*leastWindow*w.last.segment) / w.last.trip.Seconds()
+		smallest := float64(len(f.active)*minWindow*w.last.segment) / w.last.trip.Seconds()
 		f.step(needed, float64(f.bytes)/elapsed.Seconds(), smallest)
 		f.began, f.bytes, f.trip = now, 0, w.last.trip
 	}

@@ -6,8 +6,8 @@ const (
 	// queueTarget is how much delay transfers may add to a link. Raft and blocks wait in the same queue, and a leader
 	// is replaced after 240 ms of silence.
 	queueTarget = 25 * time.Millisecond
-	// mostSlack bounds the extra delay that is attributed to jitter or to other traffic.
-	mostSlack = 3 * queueTarget
+	// maxSlack bounds the extra delay that is attributed to jitter or to other traffic.
+	maxSlack = 3 * queueTarget
 	// patience is how many rounds a delay must last to count as persistent. By then our other connections have drained
 	// their share.
 	patience = 20
@@ -16,7 +16,7 @@ const (
 
 	// Window sizes, in TCP segments.
 	firstWindow = 20
-	leastWindow = 8
+	minWindow   = 8
 )
 
 // flow is the kernel's view of one direction of a connection.
@@ -64,7 +64,7 @@ func (w *window) update(f flow) {
 		w.size = firstWindow * f.segment
 	}
 	base := w.base(f)
-	base = min(max(base, w.usual), base+mostSlack)
+	base = min(max(base, w.usual), base+maxSlack)
 	if elapsed > 4*w.round() { // the connection was idle, so its rate says nothing about the link
 		return
 	}
@@ -72,9 +72,9 @@ func (w *window) update(f flow) {
 	w.rate = float64(delivered) / elapsed.Seconds()
 	bytesIn := func(d time.Duration) int { return int(w.rate * d.Seconds()) }
 	queue := f.trip - base
-	least := leastWindow * f.segment
+	least := minWindow * f.segment
 	if delivered > uint64(f.segment) { // more than a request or its answer
-		least = max(least, w.floor.leastSize(w, delivered))
+		least = max(least, w.floor.minSize(w, delivered))
 	}
 	if w.delayed++; queue <= queueTarget {
 		w.delayed = 0
@@ -97,7 +97,7 @@ func (w *window) update(f flow) {
 	w.size = max(w.size, least)
 	// A short round trip needs no floor, since w.usual absorbs its delay. The queue alone is not a reliable sign: a
 	// connection that began behind other traffic has never seen the link idle.
-	if w.lowest && w.delayed > patience/2 && f.trip > mostSlack+queueTarget {
+	if w.lowest && w.delayed > patience/2 && f.trip > maxSlack+queueTarget {
 		w.floor.noteYielding(f.at)
 	}
 }
