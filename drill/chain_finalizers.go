@@ -71,7 +71,7 @@ func (d *drill) missingVotes(ctx context.Context) (Event, error) {
 	if err != nil {
 		return Event{What: "missing votes"}, err
 	}
-	if v, err := d.look(ctx); err != nil {
+	if v, err := d.currentView(ctx); err != nil {
 		return Event{What: "missing votes"}, err
 	} else if v.Holder == m.ID {
 		if err := errors.Join(d.Handoff(ctx, m, d.other(m.ID).ID), d.settle(ctx)); err != nil {

@@ -18,7 +18,8 @@ func (d *drill) roles(ctx context.Context) (v View, err error) {
 	ctx, cancel := context.WithTimeout(ctx, handoffTime)
 	defer cancel()
 	err = Poll(ctx, settlePoll, func(ctx context.Context) error {
-		if v, err = d.look(ctx); err == nil && (v.Holder == "" || v.Leader == "" && d.system == (roundtableSystem{})) {
+		v, err = d.currentView(ctx)
+		if err == nil && (v.Holder == "" || v.Leader == "" && d.system == (roundtableSystem{})) {
 			return errors.New("drill: the holder or the leader is not known")
 		}
 		return err
@@ -82,7 +83,7 @@ func (d *drill) standby(ctx context.Context) (*Member, error) {
 const separationTimeout = 5 * time.Second
 
 // waitForSeparateLeader waits until the leader and the holder are different members, if the cluster separates them by itself. A timeout
-// is not an error here: for faults with a limit, awaitRest waits longer and then fails.
+// is not an error here: for faults with a limit, awaitSteady waits longer and then fails.
 func (d *drill) waitForSeparateLeader(parent context.Context) error {
 	if d.system != (roundtableSystem{}) || d.opts.FixedLease || len(d.voters()) < 3 {
 		return nil
@@ -90,7 +91,7 @@ func (d *drill) waitForSeparateLeader(parent context.Context) error {
 	ctx, cancel := context.WithTimeout(parent, separationTimeout)
 	defer cancel()
 	_ = Poll(ctx, settlePoll, func(ctx context.Context) error {
-		v, err := d.look(ctx)
+		v, err := d.currentView(ctx)
 		if err == nil && (v.Leader == "" || v.Leader == v.Holder) {
 			err = errors.New("no other member leads")
 		}

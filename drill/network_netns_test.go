@@ -60,7 +60,7 @@ func TestNamespaces(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), handoffTime)
 	defer cancel()
 	if err := Poll(ctx, 20*time.Millisecond, func(ctx context.Context) error {
-		v, err := d.look(ctx)
+		v, err := d.currentView(ctx)
 		if err != nil {
 			return err
 		}

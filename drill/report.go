@@ -111,7 +111,7 @@ type Event struct {
 	Timeline     *Timeline     `json:"-"`                  // for the HTML page
 	Exposure     *exposure     `json:"exposure,omitempty"` // nil if it was not measured
 
-	restless   bool // machine stalls kept the cluster from reaching a steady state before the fault
+	unsteady   bool // machine stalls kept the cluster from reaching a steady state before the fault
 	noMajority bool // two simultaneous faults cost the cluster its quorum
 }
 

@@ -123,7 +123,7 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 		}
 	}
 	at := d.drawEventTime(time.Now(), s.planned)
-	restless, err := d.awaitFault(ctx, s.limits, func(ctx context.Context) error {
+	unsteady, err := d.awaitFault(ctx, s.limits, func(ctx context.Context) error {
 		for at.Before(time.Now()) { // the same position in a later round, so that the seed still determines it
 			at = at.Add(d.roundTime())
 		}
@@ -136,7 +136,7 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 	d.revived = 0
 	exposed := d.watchExposure(ctx)
 	e, err := s.act(d, ctx)
-	e.PreparedAt, e.Harmless, e.restless = prepared, s.harmless, restless
+	e.PreparedAt, e.Harmless, e.unsteady = prepared, s.harmless, unsteady
 	if err == nil {
 		err = d.settle(ctx)
 	}
@@ -152,7 +152,7 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 		err = clock.Sleep(ctx, trailingSlots*500*time.Millisecond)
 	}
 	e.LastSlot, e.Revived, e.Exposure = slotAt(time.Now()), d.revived, exposed()
-	if v, lookErr := d.look(ctx); lookErr == nil {
+	if v, viewErr := d.currentView(ctx); viewErr == nil {
 		e.To = v.Holder
 	}
 	return e, err

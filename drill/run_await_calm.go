@@ -16,19 +16,19 @@ import (
 // fault, and fails otherwise.
 
 const (
-	// restReserve is the reserve of a holder with a fit standby.
-	restReserve = 500 * time.Millisecond
-	// restTime is how long the drill waits for the roles to separate and for a fit standby.
-	restTime = 45 * time.Second
-	// restAttempts is how many times a fault is postponed because the cluster is no longer steady when it is due.
-	restAttempts = 3
+	// steadyReserve is the reserve of a holder with a fit standby.
+	steadyReserve = 500 * time.Millisecond
+	// steadyTime is how long the drill waits for the roles to separate and for a fit standby.
+	steadyTime = 45 * time.Second
+	// steadyAttempts is how many times a fault is postponed because the cluster is no longer steady when it is due.
+	steadyAttempts = 3
 
-	// overloadedTime replaces restTime on an overloaded machine.
+	// overloadedTime replaces steadyTime on an overloaded machine.
 	overloadedTime = 10 * time.Second
 )
 
-// atRest returns an error unless the cluster is known to be steady.
-func (v View) atRest() error {
+// checkSteady returns an error unless the cluster is known to be steady.
+func (v View) checkSteady() error {
 	switch {
 	case v.Holder == "" || v.Leader == "":
 		return errors.New("the holder or the leader is unknown")
@@ -36,67 +36,67 @@ func (v View) atRest() error {
 		return fmt.Errorf("the holder %s is also the raft leader", v.Holder)
 	case v.reserve.Ms == nil:
 		return errors.New("the holder's reserve is unknown")
-	case *v.reserve.Ms > restReserve.Milliseconds():
+	case *v.reserve.Ms > steadyReserve.Milliseconds():
 		return fmt.Errorf("the holder's reserve is %d ms", *v.reserve.Ms)
 	}
 	return nil
 }
 
-func (d *drill) checkRest(ctx context.Context) error {
-	v, err := d.look(ctx)
+func (d *drill) checkSteadyNow(ctx context.Context) error {
+	v, err := d.currentView(ctx)
 	if err != nil {
 		return err
 	}
-	return v.atRest()
+	return v.checkSteady()
 }
 
 // awaitFault calls awaitMoment, which waits for the next suitable moment for a fault. If the fault's limits assume a
-// steady state, it also waits for that. It returns restless if stalls of the machine prevented it: the fault then goes
+// steady state, it also waits for that. It returns unsteady if stalls of the machine prevented it: the fault then goes
 // ahead, but cannot be held to its limit.
 func (d *drill) awaitFault(
 	ctx context.Context, l *limits, awaitMoment func(context.Context) error,
-) (restless bool, err error) {
-	if d.system != (roundtableSystem{}) || !l.needRest(d.opts) {
+) (unsteady bool, err error) {
+	if d.system != (roundtableSystem{}) || !l.needSteady(d.opts) {
 		return false, awaitMoment(ctx)
 	}
-	return d.awaitMomentAtRest(ctx, awaitMoment)
+	return d.awaitSteadyMoment(ctx, awaitMoment)
 }
 
-func (d *drill) awaitMomentAtRest(
+func (d *drill) awaitSteadyMoment(
 	ctx context.Context, awaitMoment func(context.Context) error,
-) (restless bool, err error) {
+) (unsteady bool, err error) {
 	began := time.Now()
-	var unrest error
-	for range restAttempts {
-		if unrest = d.awaitRest(ctx); unrest != nil {
+	var notSteady error
+	for range steadyAttempts {
+		if notSteady = d.awaitSteady(ctx); notSteady != nil {
 			break
 		}
 		if err := awaitMoment(ctx); err != nil {
 			return false, err
 		}
-		if unrest = d.checkRest(ctx); unrest == nil {
+		if notSteady = d.checkSteadyNow(ctx); notSteady == nil {
 			return false, nil
 		}
 	}
 	if err := ctx.Err(); err != nil {
 		return false, err
 	}
-	if waited := (excuse.Period{From: began, To: time.Now()}); !preventsRest(d.stalls(), waited) {
+	if waited := (excuse.Period{From: began, To: time.Now()}); !preventsSteady(d.stalls(), waited) {
 		return false, fmt.Errorf("the cluster did not come to rest in %s, although this machine was quiet: %w",
-			waited.To.Sub(began).Round(time.Second), unrest)
+			waited.To.Sub(began).Round(time.Second), notSteady)
 	}
 	return true, awaitMoment(ctx)
 }
 
-// awaitRest waits up to restTime until the cluster is steady. On an overloaded machine it gives up after
+// awaitSteady waits up to steadyTime until the cluster is steady. On an overloaded machine it gives up after
 // overloadedTime.
-func (d *drill) awaitRest(ctx context.Context) error {
+func (d *drill) awaitSteady(ctx context.Context) error {
 	for began := time.Now(); ; {
-		unrest := d.checkRest(ctx)
+		notSteady := d.checkSteadyNow(ctx)
 		waited := excuse.Period{From: began, To: time.Now()}
 		length := waited.To.Sub(began)
-		if unrest == nil || length >= restTime || length >= overloadedTime && overloaded(d.stalls(), waited) {
-			return unrest
+		if notSteady == nil || length >= steadyTime || length >= overloadedTime && overloaded(d.stalls(), waited) {
+			return notSteady
 		}
 		if err := clock.Sleep(ctx, settlePoll); err != nil {
 			return err
@@ -104,11 +104,11 @@ func (d *drill) awaitRest(ctx context.Context) error {
 	}
 }
 
-// preventsRest reports whether stalls explain why a cluster did not become steady: the machine was overloaded during
+// preventsSteady reports whether stalls explain why a cluster did not become steady: the machine was overloaded during
 // the wait, or one stall was long enough to move a role.
-func preventsRest(stalls []excuse.Stall, waited excuse.Period) bool {
+func preventsSteady(stalls []excuse.Stall, waited excuse.Period) bool {
 	return overloaded(stalls, waited) || slices.ContainsFunc(stalls, func(s excuse.Stall) bool {
-		return s.To.After(waited.From) && s.To.Sub(s.From) >= restReserve
+		return s.To.After(waited.From) && s.To.Sub(s.From) >= steadyReserve
 	})
 }
 
@@ -127,7 +127,7 @@ func (d *drill) stalls() []excuse.Stall {
 // noteLease records the holder's reserve and role in an event, for the report. It returns the holder, or "" if that is
 // unknown.
 func (d *drill) noteLease(ctx context.Context, e *Event) string {
-	v, err := d.look(ctx)
+	v, err := d.currentView(ctx)
 	if err != nil {
 		return ""
 	}

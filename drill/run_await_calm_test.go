@@ -17,13 +17,13 @@ func viewOf(holder, leader string, reserveMs int64) View {
 }
 
 func TestAtRest(t *testing.T) {
-	if err := viewOf("m1", "m2", 500).atRest(); err != nil {
+	if err := viewOf("m1", "m2", 500).checkSteady(); err != nil {
 		t.Error(err)
 	}
 	for _, v := range []View{
 		viewOf("m1", "m2", 501), viewOf("m1", "m1", 0), viewOf("m1", "", 0), {Holder: "m1", Leader: "m2"},
 	} {
-		if v.atRest() == nil {
+		if v.checkSteady() == nil {
 			t.Errorf("%+v counts as at rest", v)
 		}
 	}
@@ -35,7 +35,7 @@ type scripted struct {
 	status func() View
 }
 
-func (s scripted) look(context.Context, *Sandbox) (View, error) { return s.status(), nil }
+func (s scripted) currentView(context.Context, *Sandbox) (View, error) { return s.status(), nil }
 
 func TestAFaultWaitsForRest(t *testing.T) {
 	const never = time.Hour
@@ -62,15 +62,15 @@ func TestAFaultWaitsForRest(t *testing.T) {
 					}
 					return viewOf("m1", "m2", 20)
 				}}}}
-				restless, err := d.awaitMomentAtRest(t.Context(), func(ctx context.Context) error {
+				unsteady, err := d.awaitSteadyMoment(t.Context(), func(ctx context.Context) error {
 					return clock.Sleep(ctx, 6*time.Second-time.Since(began)%(6*time.Second))
 				})
 				if c.wantErr != "" {
 					if err == nil || !strings.Contains(err.Error(), c.wantErr) {
 						t.Errorf("error %v, want %q", err, c.wantErr)
 					}
-				} else if err != nil || restless || time.Since(began) != c.want {
-					t.Errorf("after %v: restless %v, %v", time.Since(began), restless, err)
+				} else if err != nil || unsteady || time.Since(began) != c.want {
+					t.Errorf("after %v: restless %v, %v", time.Since(began), unsteady, err)
 				}
 			})
 		})
@@ -96,7 +96,7 @@ func TestWhichStallsPreventRest(t *testing.T) {
 		"one long":        {[]excuse.Stall{stalled(150, time.Second)}, true},
 		"before the wait": {[]excuse.Stall{stalled(90, 2*time.Second)}, false},
 	} {
-		if got := preventsRest(c.stalls, waited); got != c.want {
+		if got := preventsSteady(c.stalls, waited); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

@@ -170,7 +170,7 @@ func (baseline) statuses(ctx context.Context, s *Sandbox) map[string]baselineSta
 	return answers
 }
 
-func (b baseline) look(ctx context.Context, s *Sandbox) (View, error) {
+func (b baseline) currentView(ctx context.Context, s *Sandbox) (View, error) {
 	answers := b.statuses(ctx, s)
 	if len(answers) == 0 {
 		return View{}, errors.New("drill: no manager answers")

@@ -21,8 +21,8 @@ type system interface {
 	writeConfig(s *Sandbox, m *Member, keyFile string) error
 	// command returns the command that runs a member, including its node.
 	command(s *Sandbox, m *Member) (program string, args []string)
-	// look returns the members' current status.
-	look(ctx context.Context, s *Sandbox) (View, error)
+	// currentView returns the members' current status.
+	currentView(ctx context.Context, s *Sandbox) (View, error)
 	// settled returns nil if the cluster is healthy: all members are alive, one produces, and its blocks arrive.
 	settled(ctx context.Context, s *Sandbox) error
 	// handoff moves production to a member as an operator would, and waits until that is done. The request goes to via.
@@ -39,15 +39,15 @@ type View struct {
 	reserve apiwire.Reserve // of our lease; zero if unknown
 }
 
-// look returns the system's current status.
-func (s *Sandbox) look(ctx context.Context) (View, error) { return s.system.look(ctx, s) }
+// currentView returns the system's current status.
+func (s *Sandbox) currentView(ctx context.Context) (View, error) { return s.system.currentView(ctx, s) }
 
 // checkLease returns an error unless the cluster has the kind of lease that it was given.
 func (s *Sandbox) checkLease(ctx context.Context) error {
 	if s.system != (roundtableSystem{}) || s.outside != nil {
 		return nil
 	}
-	v, err := s.look(ctx)
+	v, err := s.currentView(ctx)
 	if err == nil && v.reserve.Fixed != s.opts.FixedLease {
 		err = fmt.Errorf("drill: the cluster has the wrong kind of lease: %s", v.reserve.Reason)
 	}
@@ -63,7 +63,7 @@ func (roundtableSystem) command(s *Sandbox, m *Member) (string, []string) {
 	return cmp.Or(m.Program, s.opts.Roundtable), []string{"run", "--home", m.Home}
 }
 
-func (roundtableSystem) look(ctx context.Context, s *Sandbox) (View, error) {
+func (roundtableSystem) currentView(ctx context.Context, s *Sandbox) (View, error) {
 	o, err := s.Overview(ctx)
 	if err != nil {
 		return View{}, err

@@ -179,7 +179,7 @@ func (d *drill) logUniform(least, most time.Duration) time.Duration {
 
 // handoff hands production to another member.
 func (d *drill) handoff(ctx context.Context) (Event, error) {
-	v, err := d.look(ctx)
+	v, err := d.currentView(ctx)
 	if err != nil {
 		return Event{What: "handoff"}, err
 	}
@@ -212,7 +212,7 @@ func (s *Sandbox) Handoff(ctx context.Context, ask *Member, to string) error {
 
 // rolling restarts every member as an operator would: first the standbys, then the holder after a handoff.
 func (d *drill) rolling(ctx context.Context) (Event, error) {
-	v, err := d.look(ctx)
+	v, err := d.currentView(ctx)
 	if err != nil {
 		return Event{What: "rolling restart"}, err
 	}
@@ -239,7 +239,7 @@ func (d *drill) rolling(ctx context.Context) (Event, error) {
 
 // mix injects one or two random faults into random members, sometimes during a handoff, which may fail.
 func (d *drill) mix(ctx context.Context) (Event, error) {
-	v, err := d.look(ctx)
+	v, err := d.currentView(ctx)
 	if err != nil {
 		return Event{What: "mix"}, err
 	}

@@ -70,7 +70,7 @@ func (d *drill) attach(ctx context.Context) (Event, error) {
 	if err := d.pause(ctx, d.roundTime()); err != nil {
 		return e, err
 	}
-	v, err := d.look(ctx)
+	v, err := d.currentView(ctx)
 	if err != nil {
 		return e, err
 	}

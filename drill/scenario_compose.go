@@ -91,7 +91,7 @@ func (d *composeDrill) run(ctx context.Context, machine *stall.Monitor) error {
 		return err
 	}
 	d.machine = machine
-	v, err := d.look(ctx)
+	v, err := d.currentView(ctx)
 	if err != nil {
 		return err
 	}
@@ -220,7 +220,7 @@ func (d *composeDrill) disconnect(ctx context.Context) (Event, error) {
 
 // restart restarts a container as an operator does: SIGTERM, so a holder hands over first.
 func (d *composeDrill) restart(ctx context.Context, m *Member) (Event, error) {
-	v, err := d.look(ctx)
+	v, err := d.currentView(ctx)
 	if err != nil {
 		return Event{}, err
 	}
@@ -238,7 +238,7 @@ func (d *composeDrill) restart(ctx context.Context, m *Member) (Event, error) {
 // move recreates all containers in an order that gives each a new address. The members must find each other again by
 // name, including the founder, which has no join address.
 func (d *composeDrill) move(ctx context.Context) (Event, error) {
-	v, err := d.look(ctx)
+	v, err := d.currentView(ctx)
 	if err != nil {
 		return Event{}, err
 	}

@@ -58,7 +58,7 @@ func (d *drill) awaitFailover(ctx context.Context, what string, m *Member, do fu
 	taken, cancel := context.WithTimeout(ctx, handoffTime)
 	defer cancel()
 	if err := Poll(taken, 20*time.Millisecond, func(ctx context.Context) error {
-		v, err := d.look(ctx)
+		v, err := d.currentView(ctx)
 		if err != nil {
 			return err
 		}
@@ -120,13 +120,13 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		if err := d.waitForSeparateLeader(ctx); err != nil {
 			return err
 		}
-		if unrest := d.checkRest(ctx); unrest != nil && holderLost.needRest(s.opts) {
-			printf("wait for the cluster to come to rest: %v", unrest)
+		if notSteady := d.checkSteadyNow(ctx); notSteady != nil && holderLost.needSteady(s.opts) {
+			printf("wait for the cluster to come to rest: %v", notSteady)
 		}
 		if d.hasGaps() {
 			printf("wait for our turn")
 		}
-		restless, err := d.awaitFault(ctx, holderLost, func(ctx context.Context) error {
+		unsteady, err := d.awaitFault(ctx, holderLost, func(ctx context.Context) error {
 			if !d.hasGaps() {
 				return nil
 			}
@@ -141,7 +141,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 			return err
 		}
 		printf("  %s is dead; %s is the holder now", e.From, e.To)
-		e.restless = restless
+		e.unsteady = unsteady
 		r.addEvent(e, holderLost.in(s.opts))
 		killed, err := s.Member(e.From)
 		if err != nil {

@@ -82,7 +82,7 @@ func (d *drill) operation(
 	checkNode func(v View, m *Member, kept bool) error,
 ) (Event, error) {
 	e := Event{What: what}
-	v, err := d.look(ctx)
+	v, err := d.currentView(ctx)
 	if err != nil {
 		return e, err
 	}

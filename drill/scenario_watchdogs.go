@@ -113,7 +113,7 @@ func (d *drill) silence(ctx context.Context, all bool) (Event, error) {
 // beginEvent returns the event of a fault that starts now.
 func (d *drill) beginEvent(ctx context.Context, what string) (Event, error) {
 	e := Event{What: what}
-	v, err := d.look(ctx)
+	v, err := d.currentView(ctx)
 	e.From, e.At = v.Holder, time.Now()
 	e.FirstSlot = slotAt(e.At)
 	return e, err
@@ -122,7 +122,7 @@ func (d *drill) beginEvent(ctx context.Context, what string) (Event, error) {
 // standbyWithOutboundPeer returns a standby whose node has dialled a peer. Two nodes that list each other keep only one
 // connection, and only the node that dialled it can reconnect.
 func (d *drill) standbyWithOutboundPeer(ctx context.Context) (*Member, error) {
-	v, err := d.look(ctx)
+	v, err := d.currentView(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +185,7 @@ func (d *drill) fill(ctx context.Context, what string, size, free, step int) (Ev
 		stops = err != nil || now != pid
 	}
 	e.Took = time.Since(e.At)
-	if v, err := d.look(ctx); err != nil || v.Holder == m.ID {
+	if v, err := d.currentView(ctx); err != nil || v.Holder == m.ID {
 		return e, errors.Join(err, fmt.Errorf("drill: %s still holds the lease after its node stopped", m.ID))
 	}
 	e.HealedAt = time.Now()

@@ -66,7 +66,7 @@ func (r *Report) recordStalls(stalls []excuse.Stall) {
 		}
 	}
 	for _, e := range r.Events {
-		if e.restless {
+		if e.unsteady {
 			r.stalls.RestlessRuns = append(r.stalls.RestlessRuns, e.Run)
 		}
 	}
@@ -91,7 +91,7 @@ type overrun struct {
 
 // overruns checks every limit on missed slots. Safety is not judged here, so no stall can excuse a violation.
 func (r Report) overruns() (list []overrun) {
-	check := func(count, covered, limit int, restless bool, format string, args ...any) {
+	check := func(count, covered, limit int, unsteady bool, format string, args ...any) {
 		o := overrun{fmt.Sprintf(format, args...), excuse.Decide(count, covered, limit, r.coverage())}
 		if o.verdict == excuse.Met {
 			return
@@ -99,7 +99,7 @@ func (r Report) overruns() (list []overrun) {
 		if covered > 0 {
 			o.text += fmt.Sprintf("; %d of them during stalls of this machine", covered)
 		}
-		if restless && o.verdict == excuse.Failed {
+		if unsteady && o.verdict == excuse.Failed {
 			o.verdict = excuse.NotJudged
 			o.text += "; stalls kept the cluster from coming to rest before the fault"
 		}
@@ -107,14 +107,14 @@ func (r Report) overruns() (list []overrun) {
 	}
 	coveredInEvents := 0
 	for i, e := range r.Events {
-		covered, restless := r.stalls.covered(e.MissedSlots), slices.Contains(r.stalls.RestlessRuns, e.Run)
+		covered, unsteady := r.stalls.covered(e.MissedSlots), slices.Contains(r.stalls.RestlessRuns, e.Run)
 		coveredInEvents += covered
 		const format = "%s missed %d slots, more than %d"
 		switch {
 		case r.Limit != nil:
-			check(e.Missed, covered, *r.Limit, restless, format, fmt.Sprint("run ", e.Run), e.Missed, *r.Limit)
+			check(e.Missed, covered, *r.Limit, unsteady, format, fmt.Sprint("run ", e.Run), e.Missed, *r.Limit)
 		case i < len(r.eventLimits) && r.eventLimits[i] != noLimit:
-			check(e.Missed, covered, r.eventLimits[i], restless, format, "the "+e.title(), e.Missed, r.eventLimits[i])
+			check(e.Missed, covered, r.eventLimits[i], unsteady, format, "the "+e.title(), e.Missed, r.eventLimits[i])
 		}
 	}
 	if s, err := scenarioOf(r.Scenario); err == nil && s.free {

@@ -37,8 +37,8 @@ func (l *limits) in(o Options) int {
 	return l.adaptive
 }
 
-// needRest reports whether the limit in a sandbox assumes a short reserve and a holder that does not lead.
-func (l *limits) needRest(o Options) bool {
+// needSteady reports whether the limit in a sandbox assumes a short reserve and a holder that does not lead.
+func (l *limits) needSteady(o Options) bool {
 	return l != nil && !l.sparesHolder && l.adaptive < l.fixed && !o.FixedLease && o.Latency <= nearby && !o.tooSmall()
 }
 

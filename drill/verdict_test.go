@@ -102,8 +102,8 @@ func stalledReport(last uint64, missed ...uint64) Report {
 }
 
 func TestEveryFormatHasTheVerdict(t *testing.T) {
-	restless := stalledReport(140, 120, 121, 122)
-	restless.stalls.RestlessRuns = []int{1}
+	unsteady := stalledReport(140, 120, 121, 122)
+	unsteady.stalls.RestlessRuns = []int{1}
 	doubled := stalledReport(108, 100, 101, 102)
 	doubled.Doubled = 1
 	handoff := stalledReport(140, 101)
@@ -118,7 +118,7 @@ func TestEveryFormatHasTheVerdict(t *testing.T) {
 		"an excused handoff":          {handoff, verdictPassed, 1},
 		"beside the stall":            {stalledReport(140, 105, 106, 107, 108), verdictFailed, 0},
 		"overloaded":                  {stalledReport(108, 100, 101, 102), verdictNotJudged, 0},
-		"not at rest":                 {restless, verdictNotJudged, 0},
+		"not at rest":                 {unsteady, verdictNotJudged, 0},
 		"overloaded and signed twice": {doubled, verdictFailed, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
