@@ -103,7 +103,8 @@ func (c *check) count(ctx context.Context) ([]int64, error) {
 		return nil
 	})
 	if err == nil && data != c.m.Data && c.result() == nil {
-		_ = c.damaged(c.m.name, fmt.Errorf("the manifest names %d bytes of data, its tables %d", c.m.Data, data))
+		_ = c.damaged(c.m.name, fmt.Errorf("the manifest declares %d bytes of data, but its tables have %d",
+			c.m.Data, data))
 		err = c.result() // reading the packs would be pointless
 	}
 	return counts, err

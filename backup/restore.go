@@ -168,7 +168,7 @@ func prepareFolder(dir string, want mark) (again bool, err error) {
 	case err != nil:
 		return false, fmt.Errorf("%w, and its %s cannot be read: %w", ErrFolder, Marker, err)
 	case have != want:
-		return false, hint.With(fmt.Errorf("%w: it has what was restored from backup %.100s", ErrFolder, have.Backup),
+		return false, hint.With(fmt.Errorf("%w: it holds a restore of backup %.100s", ErrFolder, have.Backup),
 			"restore into a new one")
 	}
 	return true, nil
