@@ -20,17 +20,17 @@ import (
 // Suite runs all tests.
 func Suite(t *testing.T, open func(t *testing.T) backup.Store) {
 	for name, test := range map[string]func(*testing.T, backup.Store){
-		"whole objects come back":         wholeObjects,
-		"nothing is replaced":             nothingReplaced,
-		"one of many writers wins":        oneWins,
-		"what is not there":               missingObjects,
-		"delete":                          deletes,
-		"list":                            lists,
-		"a long list":                     longList,
-		"many at a time":                  concurrentUse,
-		"a context that ended":            canceledContext,
-		"names that are none":             badNames,
-		"a body is the caller's after it": bodiesAreNotShared,
+		"objects round-trip":       wholeObjects,
+		"nothing is replaced":      nothingReplaced,
+		"one of many writers wins": oneWins,
+		"missing objects":          missingObjects,
+		"delete":                   deletes,
+		"list":                     lists,
+		"a long list":              longList,
+		"concurrent use":           concurrentUse,
+		"canceled context":         canceledContext,
+		"invalid names":            badNames,
+		"bodies are not shared":    bodiesAreNotShared,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, open(t)) })
 	}
@@ -85,7 +85,7 @@ func nothingReplaced(t *testing.T, s backup.Store) {
 	put(t, s, "manifests/a", []byte("one"))
 	for _, body := range []string{"two", "one", ""} {
 		if err := s.Put(t.Context(), "manifests/a", []byte(body)); !errors.Is(err, backup.ErrExists) {
-			t.Errorf("the second time: %v", err)
+			t.Errorf("overwrite: got %v, want ErrExists", err)
 		}
 	}
 	expectBody(t, s, "manifests/a", []byte("one"))
@@ -105,7 +105,7 @@ func oneWins(t *testing.T, s backup.Store) {
 	for i, err := range errs {
 		switch {
 		case err == nil && winner >= 0:
-			t.Errorf("%d and %d wrote it", winner, i)
+			t.Errorf("writers %d and %d both succeeded", winner, i)
 		case err == nil:
 			winner = i
 		case !errors.Is(err, backup.ErrExists):
@@ -113,7 +113,7 @@ func oneWins(t *testing.T, s backup.Store) {
 		}
 	}
 	if winner < 0 {
-		t.Fatal("nobody wrote it")
+		t.Fatal("no writer succeeded")
 	}
 	expectBody(t, s, "manifests/one", noise(uint64(winner), 300_000))
 }
@@ -163,15 +163,15 @@ func lists(t *testing.T, s backup.Store) {
 			t.Fatal(err)
 		}
 		if _, twice := sizes[o.Name]; twice {
-			t.Errorf("%s is shown twice", o.Name)
+			t.Errorf("%s is listed twice", o.Name)
 		}
 		sizes[o.Name] = o.Size
 		if o.Modified.Before(before) || o.Modified.After(time.Now().Add(time.Minute)) {
-			t.Errorf("%s is of %s", o.Name, o.Modified)
+			t.Errorf("%s has the wrong modification time: %s", o.Name, o.Modified)
 		}
 	}
 	if len(sizes) != len(all) {
-		t.Errorf("shown: %v", sizes)
+		t.Errorf("listed: %v", sizes)
 	}
 	for i, name := range all {
 		if size, ok := sizes[name]; !ok || size != int64(i) {
@@ -213,7 +213,7 @@ func longList(t *testing.T, s backup.Store) {
 	}
 	group.Wait()
 	if got := names(t, s, "packs/"); len(got) != objects || len(slices.Compact(got)) != objects {
-		t.Errorf("%d shown, want %d", len(got), objects)
+		t.Errorf("listed %d objects, want %d", len(got), objects)
 	}
 }
 
@@ -263,7 +263,7 @@ func canceledContext(t *testing.T, s backup.Store) {
 		}
 	}
 	if shown != 1 {
-		t.Errorf("a list that failed shows %d", shown)
+		t.Errorf("a failed list yielded %d results, want 1", shown)
 	}
 	if got := names(t, s, ""); len(got) > 0 {
 		t.Errorf("left: %v", got)
