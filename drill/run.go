@@ -70,7 +70,7 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 		}
 		if act.name == "mix" {
 			if err := checkDelay(); errors.Is(err, errNoDelay) {
-				fmt.Fprintf(p.Progress, "packet loss comes without its latency: %v\n", err)
+				fmt.Fprintf(p.Progress, "packet loss is injected without latency: %v\n", err)
 			}
 		}
 	}
@@ -79,7 +79,7 @@ func Run(ctx context.Context, p Plan) (Report, error) {
 		return r, err
 	}
 	if act.ours != "" {
-		r.Note = "not done to the baselines: " + act.ours
+		r.Note = "not run on the baselines: " + act.ours
 		return r, nil
 	}
 	err = runBaselines(ctx, p, act, &r)

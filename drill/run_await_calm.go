@@ -82,7 +82,7 @@ func (d *drill) awaitSteadyMoment(
 		return false, err
 	}
 	if waited := (excuse.Period{From: began, To: time.Now()}); !preventsSteady(d.stalls(), waited) {
-		return false, fmt.Errorf("the cluster did not come to rest in %s, although this machine was quiet: %w",
+		return false, fmt.Errorf("the cluster did not become steady within %s, although this machine was quiet: %w",
 			waited.To.Sub(began).Round(time.Second), notSteady)
 	}
 	return true, awaitMoment(ctx)

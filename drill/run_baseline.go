@@ -82,7 +82,7 @@ type baselinePeer struct {
 // writeConfig writes a member's configuration. nodeos holds the key here: there is no gate.
 func (b baseline) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	if b.kind != LeaderSigns && b.kind != Keepalived {
-		return fmt.Errorf("drill: no baseline %q: there are %s and %s", b.kind, LeaderSigns, Keepalived)
+		return fmt.Errorf("drill: no baseline %q: choose %s or %s", b.kind, LeaderSigns, Keepalived)
 	}
 	if b.kind == Keepalived && !s.opts.Namespaces {
 		return errors.New("drill: keepalived runs only in network namespaces (Options.Namespaces)")
@@ -219,13 +219,13 @@ func (b baseline) settled(ctx context.Context, s *Sandbox) error {
 		case !v.NodeUp:
 			return fmt.Errorf("the node of %s does not answer: %s", m.ID, v.Error)
 		case b.kind == LeaderSigns && v.Leader != holder:
-			return fmt.Errorf("%s takes %q for the leader, %s produces", m.ID, v.Leader, holder)
+			return fmt.Errorf("%s reports %q as the leader, but %s produces", m.ID, v.Leader, holder)
 		case m.ID != holder && (v.Holder || !v.Paused):
 			return fmt.Errorf("%s is not paused, and %s produces", m.ID, holder)
 		case v.HeadNum < 2:
-			return fmt.Errorf("%s has nothing but the genesis", m.ID)
+			return fmt.Errorf("%s has only the genesis block", m.ID)
 		case v.HeadSlot+3 < now && !s.hasGaps():
-			return fmt.Errorf("%s has its head at slot %d, it is %d now", m.ID, v.HeadSlot, now)
+			return fmt.Errorf("the head of %s is at slot %d, but the current slot is %d", m.ID, v.HeadSlot, now)
 		}
 	}
 	return nil

@@ -64,7 +64,7 @@ func (c campaign) run(ctx context.Context) (Report, error) {
 		planned = 1
 	}
 	if r.Runs = len(r.Events); r.Runs < planned {
-		r.Failures = append(r.Failures, fmt.Sprintf("broken off after %d of %d runs: %v", r.Runs, planned, err))
+		r.Failures = append(r.Failures, fmt.Sprintf("aborted after %d of %d runs: %v", r.Runs, planned, err))
 	}
 	return r, err
 }

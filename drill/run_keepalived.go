@@ -60,9 +60,9 @@ func keepalivedVersion(ctx context.Context, o Options) (string, error) {
 func keepalivedNote(version string, p Plan) string {
 	note := "keepalived is version " + version
 	if !p.Sandbox.Namespaces {
-		note += "; it ran in network namespaces and the others did not (--netns puts all there)"
+		note += "; it ran in network namespaces and the others did not (--netns runs all in them)"
 		if p.Scenario == "mix" && checkDelay() != nil {
-			note += ", so only its packet loss came without latency"
+			note += ", so only keepalived had packet loss without latency"
 		}
 	}
 	note += "; a freeze of the manager stops keepalived and its scripts, and a kill of the manager ends nodeos too"

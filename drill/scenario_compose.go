@@ -266,7 +266,7 @@ func (d *composeDrill) move(ctx context.Context) (Event, error) {
 			return e, err
 		}
 		if d.printf("  %s is at %s, it was at %s", m.ID, now, before[m.ID]); now == before[m.ID] {
-			return e, fmt.Errorf("drill: %s has the same address as before: nothing was tried", m.ID)
+			return e, fmt.Errorf("drill: %s has the same address as before, so the move was not tested", m.ID)
 		}
 	}
 	e.Took = time.Since(e.At)
@@ -285,7 +285,7 @@ func (d *composeDrill) awaitHealthy(ctx context.Context, m *Member) error {
 // finish stops the containers gracefully and runs the checker on their files.
 func (d *composeDrill) finish(ctx context.Context, first uint64) error {
 	last := slotAt(time.Now()) - 1
-	d.printf("everything was done; reading the chains, stopping the containers, reading ledgers and raft logs")
+	d.printf("all steps are done; reading the chains, stopping the containers, reading ledgers and raft logs")
 	if err := clock.Sleep(ctx, time.Second); err != nil { // the last slots' blocks must have reached every node
 		return err
 	}

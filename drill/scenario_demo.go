@@ -121,7 +121,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 			return err
 		}
 		if notSteady := d.checkSteadyNow(ctx); notSteady != nil && holderLost.needSteady(s.opts) {
-			printf("wait for the cluster to come to rest: %v", notSteady)
+			printf("wait for the cluster to become steady: %v", notSteady)
 		}
 		if d.hasGaps() {
 			printf("wait for our turn")

@@ -70,7 +70,7 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 	err = errors.Join(err, load.stopLoad(), both(func(c *soakCluster) error { return c.finish(ctx, last, used) }))
 	for _, c := range pair {
 		if broken != nil {
-			c.report.Note = fmt.Sprintf("broken off after %s", slotTime(last).Sub(began).Round(time.Second))
+			c.report.Note = fmt.Sprintf("aborted after %s", slotTime(last).Sub(began).Round(time.Second))
 		}
 		reports = append(reports, c.report)
 	}

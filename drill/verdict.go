@@ -101,7 +101,7 @@ func (r Report) overruns() (list []overrun) {
 		}
 		if unsteady && o.verdict == excuse.Failed {
 			o.verdict = excuse.NotJudged
-			o.text += "; stalls kept the cluster from coming to rest before the fault"
+			o.text += "; stalls kept the cluster from becoming steady before the fault"
 		}
 		list = append(list, o)
 	}
@@ -119,7 +119,7 @@ func (r Report) overruns() (list []overrun) {
 	}
 	if s, err := scenarioOf(r.Scenario); err == nil && s.free {
 		missed := r.Missed.Total - r.Elsewhere
-		check(missed, coveredInEvents, 0, false, "it must miss nothing, and missed %d slots", missed)
+		check(missed, coveredInEvents, 0, false, "it must miss no slots, but missed %d", missed)
 	}
 	switch {
 	case r.eventLimits != nil: // every slot counts, including those lost to a false failover
@@ -127,7 +127,7 @@ func (r Report) overruns() (list []overrun) {
 			"%d slots were missed although nothing was done to the cluster", r.Elsewhere)
 	case r.Soak == nil:
 		check(r.CostlyFailovers, r.stalls.CostlyFailovers, 0, false,
-			"production moved %d times without need, and lost slots", r.CostlyFailovers)
+			"production moved %d times unnecessarily, and lost slots", r.CostlyFailovers)
 	}
 	return list
 }

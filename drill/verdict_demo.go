@@ -36,7 +36,7 @@ func (r Report) conclude(w io.Writer, what string) error {
 		}
 		fmt.Fprintln(w)
 	}
-	fmt.Fprintf(w, "  missed besides %d%s\n", r.Elsewhere, duringStall(coveredElsewhere))
+	fmt.Fprintf(w, "  other misses   %d%s\n", r.Elsewhere, duringStall(coveredElsewhere))
 	fmt.Fprintf(w, "  signed twice   %d\n", r.Doubled)
 	if r.FalseFailovers > 0 {
 		fmt.Fprintf(w, "  false failovers %d\n", r.FalseFailovers)
