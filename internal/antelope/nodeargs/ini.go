@@ -53,7 +53,7 @@ func lineHint(line string) string {
 }
 
 // ErrUnwritable means that nodeos would read a key or a value back differently.
-var ErrUnwritable = errors.New("cannot stand in a config.ini")
+var ErrUnwritable = errors.New("cannot be written to a config.ini")
 
 // FormatINI writes settings as lines of a config.ini. Its errors never contain a value.
 func FormatINI(all []Setting) ([]byte, error) {

@@ -8,8 +8,8 @@ import (
 // Errors of Path.
 var (
 	errEmpty = errors.New("is empty")
-	errBlank = errors.New("has a blank: put it in double quotes")
-	errQuote = errors.New("has no closing quote at its end")
+	errBlank = errors.New("contains white space: put it in double quotes")
+	errQuote = errors.New("does not end with a closing quote")
 )
 
 // Path decodes the value of a path option: the text in double quotes, where \ escapes the next character, or the
