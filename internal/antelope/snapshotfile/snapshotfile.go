@@ -105,7 +105,7 @@ func (f File) unwrap(layers int, use func(io.Reader) error) error {
 		}
 		return use(f)
 	case layers == 0:
-		return hint.New("it is packed too many times", "unpack it, and use the resulting file")
+		return hint.New("it has too many layers of compression", "unpack it, and use the resulting file")
 	case format == inflate.Tar:
 		return onlySnapshot(f, func(entry File) error { return entry.unwrap(layers-1, use) })
 	}
