@@ -41,7 +41,7 @@ func Registered(ctx context.Context, c *node.Client, account string) (map[string
 			return keys, nil
 		}
 		if page.Next == q.Lower {
-			return nil, fmt.Errorf("nodeos does not get past row %q of the table finkeys", q.Lower)
+			return nil, fmt.Errorf("nodeos keeps returning the same page of the finkeys table, at row %q", q.Lower)
 		}
 		q.Lower = page.Next
 	}
