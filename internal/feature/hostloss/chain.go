@@ -116,7 +116,7 @@ func (l *loss) uncounted() string {
 		case links.Misdialed != "":
 			return "; " + id + " gets no answer from its new peer " + links.Misdialed + ", so correct or remove it"
 		case links.Unanswered:
-			return "; those of " + id + " have all dialed in, so check its p2p-peer-address"
+			return "; all outside peers of " + id + " are inbound, so check its p2p-peer-address"
 		}
 	}
 	return ""

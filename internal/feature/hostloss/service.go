@@ -27,7 +27,7 @@ func (l *loss) checkService() {
 	case unique != "": // also the operator's choice
 		l.add(Standby, wire.Info, "no other node offers %s", unique)
 	case !covered:
-		l.add(Standby, wire.Warning, "no other node that offers as much serves")
+		l.add(Standby, wire.Warning, "no other serving node offers as much")
 	}
 	switch now, complete := l.outsidePeers(l.lost, ""); {
 	case !served, connected:
