@@ -22,7 +22,7 @@ func (l *planner) proceed(j fsm.Job) decision {
 	case !ok:
 		return decision{}
 	case l.millis() < at && p.Laters > 0:
-		return decision{at: at, wait: "the last attempt asked for a later one", poll: j.Spec.When.Periodic()}
+		return decision{at: at, wait: "the last attempt asked to be retried later", poll: j.Spec.When.Periodic()}
 	case l.millis() < at:
 		return decision{at: at, wait: "the last attempt failed on " + p.FailedOn}
 	}
