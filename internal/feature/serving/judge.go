@@ -88,11 +88,11 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 	case in.Mute >= hangTime:
 		v.Problem = "the node does not answer at all"
 	case in.Stuck >= hangTime && answering != "":
-		v.Problem = "the node hangs, and that of " + answering + " does not"
+		v.Problem = "the node hangs, but the node of " + answering + " responds"
 	case !v.CaughtUp:
 		v.Problem = catchingUp(in.Node)
 	case better != "" && (!j.serves || in.Now.Sub(j.behindSince) >= lagTime):
-		v.Problem = "the node is behind that of " + better
+		v.Problem = "the node is behind the node of " + better
 	}
 	j.serves = v.Problem == ""
 	return v

@@ -156,7 +156,7 @@ func TestANodeStepsBackOnlyForABetterMember(t *testing.T) {
 		offer   offer.Offer
 		want    string
 	}{
-		"an equal member":        {health.Serving, offer.Offer{Port: 9999}, "behind that of m2"},
+		"an equal member":        {health.Serving, offer.Offer{Port: 9999}, "behind the node of m2"},
 		"one that offers less":   {health.Serving, offer.Offer{}, ""},
 		"one that doesn't serve": {health.NotServing, offer.Offer{Port: 9999}, ""},
 	} {
