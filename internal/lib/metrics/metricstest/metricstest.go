@@ -42,7 +42,7 @@ func Scrape(t *testing.T, c prometheus.Collector, prefix string) map[string]floa
 	return samples
 }
 
-var rewrite = flag.Bool("rewrite", false, "write this package's section in the reference of the metrics anew")
+var rewrite = flag.Bool("rewrite", false, "regenerate this package's section of the metrics reference")
 
 // CheckReference compares a section of docs/reference/metrics.md with the declarations, or writes it with -rewrite.
 // pkg is the calling test's folder, relative to the module.
