@@ -11,7 +11,7 @@ import (
 	"roundtable/durable"
 )
 
-// Standing says whether a home's node may have a key.
+// Standing records whether a home's node may use a key.
 type Standing string
 
 // The standings. They are stored in the home.
