@@ -29,7 +29,7 @@ func (l *loss) checkChain() {
 		case !complete:
 			unknown = append(unknown, id)
 		default:
-			// If the holder already has no path, that is an outage, not a risk of losing this host.
+			// If the holder already has no path, that is an outage, not a risk tied to this host.
 			if now, _ := l.outsidePeers(l.State.Lease.Holder, ""); now > 0 {
 				cutOff = append(cutOff, id)
 			}
@@ -47,8 +47,8 @@ func (l *loss) checkChain() {
 	}
 }
 
-// outsidePeers counts the outside peers that a member's blocks reach without the host "without", directly or through
-// other members' nodes. complete is false if one of those nodes may have further peers.
+// outsidePeers counts the outside peers that a member's blocks reach, directly or through other members' nodes, if
+// member without is lost. complete is false if one of those nodes may have further peers.
 func (l *loss) outsidePeers(from, without string) (count int, complete bool) {
 	outside, hosts, reached := map[uint32]bool{}, map[string]bool{}, []string{from}
 	complete = true
