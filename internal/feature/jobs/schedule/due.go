@@ -30,7 +30,7 @@ func FirstDue(spec fsm.JobSpec, now time.Time, head uint32) (int64, error) {
 	}
 }
 
-// following returns a periodic schedule's next due time or block later than after. Intervals stay aligned to first.
+// following returns a periodic schedule's first due time or block past the given one. Intervals stay aligned to first.
 func following(when fsm.JobSchedule, first, after int64) (int64, error) {
 	if when.Cron == "" {
 		return due.Step(first, max(when.Every, int64(when.Blocks)), after), nil

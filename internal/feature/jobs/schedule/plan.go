@@ -234,7 +234,7 @@ func (l *planner) fireWhenDue(j fsm.Job) decision {
 }
 
 // start fills in a firing that has been due since the given time, adding its first attempt if members run the job.
-// Block needs must be irreversible on the chosen member's node.
+// needs is a block that must be irreversible on the chosen member's node.
 func (l *planner) start(j fsm.Job, fire fsm.FireJob, since int64, needs uint32) decision {
 	if j.Orphaned() {
 		return stuck(since, orphaned)

@@ -12,8 +12,8 @@ import (
 	"roundtable/internal/feature/sharedconf"
 )
 
-// choose returns the member for a job's next attempt, or why there is none. Block needs must be irreversible on its
-// node. Workers claim their attempts, so for their jobs it returns nil, and only checks that one is connected.
+// choose returns the member for a job's next attempt, or why there is none. needs is a block that must be irreversible
+// on its node. Workers claim their attempts, so for their jobs it returns nil, and only checks that one is connected.
 func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner, string) {
 	if j.Spec.Kind == fsm.JobWorker {
 		if len(l.workers(j)) == 0 {
