@@ -94,7 +94,7 @@ func NewDetector(p Limits, group int, now time.Time) *Detector {
 	return &Detector{Limits: p, group: group, began: now, moved: now, spun: now, sampled: now, seen: WorkloadOf(group)}
 }
 
-// Check returns why the process counts as hanging, or "". lastOutput is the time of its last output.
+// Check returns why the process counts as hanging, or "". lastOutput is when it last logged.
 func (v *Detector) Check(lastOutput time.Time) string {
 	return v.check(time.Now(), lastOutput, WorkloadOf(v.group))
 }
