@@ -95,7 +95,7 @@ func TestRefusedStart(t *testing.T) {
 		{"a key in the template", func(t *testing.T, _ *sandbox, m *drill.Member) {
 			files.Write(t, filepath.Join(m.Home, "template.ini"), "signature-provider = "+public+"=KEY:"+secret+"\n")
 			box.EditConfig(t, m, map[string]string{`\[node\]`: "[node]\nconfig_template = \"template.ini\""})
-		}, []string{"signature-provider", "signs blocks past the gate", "[signer]"}},
+		}, []string{"signature-provider", "would bypass the gate", "[signer]"}},
 		{"a key in the arguments", func(t *testing.T, _ *sandbox, m *drill.Member) {
 			box.EditConfig(t, m, map[string]string{`args = \[`: `args = ["--signature-provider", "` + public + "=KEY:" + secret + `", `})
 		}, []string{"node.args", "signature-provider"}},

@@ -124,7 +124,7 @@ func TestDoctorNamesMistakes(t *testing.T) {
 		"a signing key in config.ini": {failed, "nodeos config", "signature-provider", func(p *patient) {
 			p.write("nodeos.ini", "signature-provider = "+p.key.Public().String()+"=KEY:"+p.key.Export())
 		}},
-		"an API node's option": {failed, "nodeos config", "not for a producer", func(p *patient) {
+		"an API node's option": {failed, "nodeos config", "not allowed on a producer", func(p *patient) {
 			p.write("nodeos.ini", "read-only-threads = 4")
 		}},
 		"a broken logging.json": {failed, "nodeos config", "logging", func(p *patient) { p.write("logging.json", "{") }},

@@ -123,7 +123,7 @@ func TestInitJoinRefused(t *testing.T) {
 		"another's certificate": {func(d *joinServer) {
 			sign := d.answer
 			d.answer = func(r wire.JoinRequest) (int, any) { r.ID = "m5"; return sign(r) }
-		}, exit.Failed, "is of member", 1},
+		}, exit.Failed, "belongs to member", 1},
 		"a foreign CA's": {func(d *joinServer) {
 			d.answer = foreign.answer
 		}, exit.Failed, "signed by unknown authority", 1},

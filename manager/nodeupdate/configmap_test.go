@@ -113,7 +113,7 @@ func TestConfigMap(t *testing.T) {
 	alarms := len(r.Alarms())
 	const private = "5KQwrPbwdL6PhXujxW37FSSQZ1JiwsST4cqQzDeyXtP79zkvFD3"
 	api.Put(lines("signature-provider = EOS6MRyAjQq8ud7hVNYcfnVPJqcVpscN5So8BhtHuGYqET5GDW5CV=KEY:" + private + "\n"))
-	r.rings(alarms, "past the gate")
+	r.rings(alarms, "bypass the gate")
 	api.Put(nil)
 	r.rings(alarms+1, "the last known text counts: there is no ConfigMap prod/nodeos")
 	api.Stop()

@@ -236,7 +236,7 @@ func TestCutOff(t *testing.T) {
 		f.handle = func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 		h := home(t)
 		_, err := h.Stage(t.Context(), Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(body), ConnectionRetries: 2}, nil)
-		wantKind(t, err, ErrConnection, "a repeat goes on")
+		wantKind(t, err, ErrConnection, "the download will resume")
 		if n := s.count(assetPath); n != 3 {
 			t.Errorf("asked %d times", n)
 		}
@@ -409,7 +409,7 @@ func TestStall(t *testing.T) {
 		s := serve(t, false)
 		s.add(assetPath, body).stall = true
 		_, err := home(t, quick).Stage(t.Context(), Request{Tag: "v1.2.2", Source: source(s), SHA256: sumOf(body)}, nil)
-		wantKind(t, err, ErrStalled, "not a byte for 200ms")
+		wantKind(t, err, ErrStalled, "no data for 200ms")
 	})
 	t.Run("before the first byte, and it is tried again", func(t *testing.T) {
 		s := serve(t, false)
@@ -473,7 +473,7 @@ func TestRedirects(t *testing.T) {
 		http.Redirect(w, r, first.URL+assetPath, http.StatusFound)
 	}
 	_, err = home(t, trustServer(first)).Stage(t.Context(), req, nil)
-	wantKind(t, err, ErrSource, "on and on")
+	wantKind(t, err, ErrSource, "too many redirects")
 	_, err = home(t).Stage(t.Context(), req, nil)
 	wantKind(t, err, ErrSource, "is not trusted", "CA")
 }

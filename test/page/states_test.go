@@ -151,7 +151,7 @@ func TestTextStaysText(t *testing.T) {
 		b.visit(view)
 		b.awaitText("sections", evil)
 		if view == "job/"+name {
-			b.awaitText("sections", "Firing 0 on "+evil)
+			b.awaitText("sections", "Run 0 on "+evil)
 		}
 		b.expectNone("text was interpreted as HTML in "+view, injectedScript)
 	}

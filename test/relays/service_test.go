@@ -161,7 +161,7 @@ func TestARelayThatCannotCatchUpIsNotSynced(t *testing.T) {
 	c.peer = box.FreeAddress(t)
 	time.Sleep(7 * time.Second) // until the snapshot's block is no recent one
 	m := c.addRelay("m1", nil, snapshot, "")
-	m.awaitStatus("no node serves.*newest block is of")
+	m.awaitStatus("no node serves.*newest block is from")
 	stop := keepAsking(t.Context(), m.public, 100*time.Millisecond, getHealth)
 	time.Sleep(25 * time.Second) // longer than any rule waits for blocks
 	if got := countStatuses(stop()); got[http.StatusOK] > 0 {
