@@ -2,65 +2,51 @@ package cluster
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
-	"strings"
 	"time"
 
 	"roundtable/cluster/health"
 )
 
-// A member's own alerts travel by gossip, which still works when its log or its certificate does not. Each has a packet
-// of its own, so that none crowds out the report.
+// A member's own alerts travel by gossip, which still works when its log or its certificate does not.
 
 const (
-	maxSharedAlerts = 16 // per member
-	maxAlertBytes   = 1000
-	// alertLifetime is how long an alert outlives its last packet while its member is heard. Those of a silent member
-	// stay, because nothing is known to be fixed.
+	maxSharedAlerts = 64 // per member
+	// alertLifetime is how long an alert remains after its member last reported it, which bridges a reload. The alerts
+	// of a silent member stay, because nothing is known to be fixed.
 	alertLifetime = 5 * beatEvery
 )
 
-// heardAlert is another member's alert with the time of its newest packet.
+// heardAlert is another member's alert with the time at which it was last reported.
 type heardAlert struct {
 	health.Alert
 	at time.Time
 }
 
-// sendAlerts sends this member's own alerts.
-func (g *gossip) sendAlerts() {
+// ownAlerts returns the alerts that this member shares.
+func (g *gossip) ownAlerts() []health.Alert {
 	if g.cfg.Alerts == nil {
-		return
+		return nil
 	}
 	alerts := g.cfg.Alerts()
-	for _, a := range alerts[:min(len(alerts), maxSharedAlerts)] {
-		b := g.beat()
-		b.Alert = new(shortened(a))
-		g.broadcast(b)
-	}
+	return alerts[:min(len(alerts), maxSharedAlerts)]
 }
 
-// shortened cuts an alert's detail until the alert fits into one packet.
-func shortened(a health.Alert) health.Alert {
-	for detail := a.Detail; detail != ""; a.Detail = detail + "..." {
-		if encoded, err := json.Marshal(a); err != nil || len(encoded) <= maxAlertBytes {
-			break
-		}
-		detail = strings.ToValidUTF8(detail[:len(detail)*3/4], "")
+// hearAlerts records that a member has reported some alerts, and expires its old ones. The caller holds mu.
+func (g *gossip) hearAlerts(id string, alerts []health.Alert, now time.Time) {
+	list := g.alerts[id]
+	if len(list)+len(alerts) == 0 {
+		return
 	}
-	return a
-}
-
-// mergeAlert returns a member's alerts after one of its packets, which may carry an alert.
-func mergeAlert(list []heardAlert, a *health.Alert, now time.Time) []heardAlert {
 	list = slices.DeleteFunc(list, func(old heardAlert) bool {
-		return now.Sub(old.at) > alertLifetime || a != nil && old.Code == a.Code && old.Subject == a.Subject
+		same := func(a health.Alert) bool { return old.Code == a.Code && old.Subject == a.Subject }
+		return now.Sub(old.at) > alertLifetime || slices.ContainsFunc(alerts, same)
 	})
-	if a != nil && len(list) < maxSharedAlerts {
-		list = append(list, heardAlert{*a, now})
-		slices.SortFunc(list, func(a, b heardAlert) int {
-			return cmp.Or(cmp.Compare(a.Code, b.Code), cmp.Compare(a.Subject, b.Subject))
-		})
+	for _, a := range alerts[:min(len(alerts), maxSharedAlerts-len(list))] {
+		list = append(list, heardAlert{a, now})
 	}
-	return list
+	slices.SortFunc(list, func(a, b heardAlert) int {
+		return cmp.Or(cmp.Compare(a.Code, b.Code), cmp.Compare(a.Subject, b.Subject))
+	})
+	g.alerts[id], g.cached = list, nil
 }

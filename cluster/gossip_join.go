@@ -132,7 +132,7 @@ func (g *gossip) alone() bool {
 	return true
 }
 
-// forget deletes the saved data of a removed manager.
+// forget deletes what is known about a removed manager.
 func (g *gossip) forget(id string) {
 	g.mu.Lock()
 	if n := g.nodes[id]; n != nil && !n.Alive {
@@ -140,6 +140,7 @@ func (g *gossip) forget(id string) {
 	}
 	if n := g.nodes[id]; n == nil {
 		delete(g.peers, id)
+		delete(g.exchanges, id)
 		delete(g.savedAddresses, id)
 	}
 	g.mu.Unlock()

@@ -43,11 +43,13 @@ func TestAnAlertFitsAPacketAndExpires(t *testing.T) {
 	if encoded, _ := json.Marshal(a); len(encoded) > maxAlertBytes || !strings.HasPrefix(a.Detail, "<é") {
 		t.Errorf("%d bytes: %s", len(encoded), encoded)
 	}
-	list := mergeAlert(mergeAlert(nil, &a, now), &a, now)
-	if list = mergeAlert(list, nil, now.Add(alertLifetime)); len(list) != 1 {
-		t.Fatalf("%d alerts, want 1", len(list))
+	g := &gossip{alerts: map[string][]heardAlert{}}
+	g.hearAlerts("b", []health.Alert{a}, now)
+	g.hearAlerts("b", []health.Alert{a}, now)
+	if g.hearAlerts("b", nil, now.Add(alertLifetime)); len(g.alerts["b"]) != 1 {
+		t.Fatalf("got %d alerts, want 1", len(g.alerts["b"]))
 	}
-	if list = mergeAlert(list, nil, now.Add(2*alertLifetime)); len(list) != 0 {
+	if g.hearAlerts("b", nil, now.Add(2*alertLifetime)); len(g.alerts["b"]) != 0 {
 		t.Error("it outlives its cause")
 	}
 }

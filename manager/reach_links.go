@@ -18,8 +18,7 @@ import (
 // peers answer. Package hostloss draws the conclusions.
 
 const (
-	reportedPeers   = 2  // outside peers in a report
-	reportedAddress = 64 // bytes of an address in a report
+	reportedPeers = 2 // outside peers in a report
 	// manyPeers exceeds any relay's number of producers and any producer's number of relays, so some of that many peers
 	// lead to the chain.
 	manyPeers = 5
@@ -101,7 +100,7 @@ func misdialed(before, now map[string]answer) (address string) {
 	}
 	for a, who := range before {
 		if _, kept := now[a]; !kept && who == byOutsider {
-			return strings.ToValidUTF8(address[:min(len(address), reportedAddress)], "")
+			return address
 		}
 	}
 	return ""

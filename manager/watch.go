@@ -2,7 +2,6 @@ package manager
 
 import (
 	"context"
-	"strings"
 	"sync"
 	"time"
 
@@ -53,22 +52,10 @@ func withDisks(l api.Local, disks []watchdog.Space) api.Local {
 // withKept adds the node's retained history and set-aside data to the watchdog's report.
 func (m *manager) withKept(w health.Watch) health.Watch {
 	k := m.local.backup.Kept()
-	w.Kept = health.Kept{Folders: k.Folders, Dir: shortPath(k.Dir), What: k.What, MiB: (k.Bytes + 1<<20 - 1) >> 20}
+	w.Kept = health.Kept{Folders: k.Folders, Dir: k.Dir, What: k.What, MiB: (k.Bytes + 1<<20 - 1) >> 20}
 	w.History = m.local.backup.History()
-	w.History.Folder = shortPath(w.History.Folder)
 	return w
 }
-
-// shortPath cuts a path for a report. It keeps the end, which tells folders apart.
-func shortPath(path string) string {
-	if extra := len(path) - maxKeptDir; extra > 0 {
-		return "..." + strings.ToValidUTF8(path[extra+len("..."):], "")
-	}
-	return path
-}
-
-// maxKeptDir bounds a path in a report, in bytes.
-const maxKeptDir = 120
 
 // newWatchdog creates the local node's watchdog, which runs once the cluster and the operations are open.
 func (m *manager) newWatchdog() *watchdog.Watchdog {

@@ -95,7 +95,7 @@ func (f *finalizerSetup) unchecked(why error) {
 func (f *finalizerSetup) read() health.Finality {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return health.Finality{Check: f.result, Problem: cut(f.problem, 160), Unregistered: f.unregistered}
+	return health.Finality{Check: f.result, Problem: f.problem, Unregistered: f.unregistered}
 }
 
 // unregistered returns the keys that the chain refuses, according to this member or, if it cannot tell, the others.

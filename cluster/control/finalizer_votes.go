@@ -3,7 +3,6 @@ package control
 import (
 	"context"
 	"fmt"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,7 +45,7 @@ func (m *Manager) finality(n NodeView) health.Finality {
 	f.Key, f.Stopping = health.KeyStart(n.Votes.Key), b.passing.Load() > 0 || m.busy.Load()
 	f.WentBack, f.AwaitsFinal = b.wentBack.Load(), len(n.Finalizers) > 0 && !m.finalSinceStart(n)
 	if f.Check != health.CheckFailed { // otherwise Problem is the reason, and a report has no room for both
-		f.Trouble = cut(b.trouble, 120)
+		f.Trouble = b.trouble
 	}
 	if checker, ok := m.finalizer.(FinalizerChecker); ok {
 		f.Account = checker.Account()
@@ -90,14 +89,6 @@ func (b *voteTracker) setActivationError(why string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.trouble = why
-}
-
-// cut shortens a text for a report.
-func cut(text string, most int) string {
-	if len(text) <= most {
-		return text
-	}
-	return strings.ToValidUTF8(text[:most-3], "") + "..."
 }
 
 // finalityLeader raises alarms from the members' reports about finality; it runs only while this member leads.

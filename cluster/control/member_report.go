@@ -115,7 +115,7 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	if m.busy.Load() {
 		r.Fit, r.Reason = false, "its node is being restarted"
 	}
-	r.Withheld, r.Finality, r.Watch = cut(m.Withheld(), 120), m.finality(n), m.watched()
+	r.Withheld, r.Finality, r.Watch = m.Withheld(), m.finality(n), m.watched()
 	r.Policy = policyOf(s, n)
 	if m.stopping.Load() {
 		r.Leaving, r.Fit, r.Reason = true, false, "its manager is stopping"
@@ -123,23 +123,12 @@ func (m *Manager) report(s *fsm.State) health.Report {
 	return r
 }
 
-// maxRepositories bounds the total length of the repository names in a report, in bytes.
-const maxRepositories = 160
-
-// reportedRepositories returns the names of this member's repositories; nil if they would make a report too long.
+// reportedRepositories returns the names of this member's repositories. It is never nil, which would mean unknown.
 func (m *Manager) reportedRepositories() []string {
-	names := []string{}
-	if m.repositories != nil {
-		names = append(names, m.repositories()...)
+	if m.repositories == nil {
+		return []string{}
 	}
-	size := 0
-	for _, name := range names {
-		size += len(name) + 3
-	}
-	if size > maxRepositories {
-		return nil
-	}
-	return names
+	return append([]string{}, m.repositories()...)
 }
 
 // MissesPeers reports whether a node has no p2p peers although some outside the cluster are configured [L7].

@@ -5,12 +5,11 @@ import (
 	"strings"
 )
 
-// maxEncoded is the size of a report that fits into one UDP packet with gossip's own fields and encryption. Some
-// networks drop fragments, and a member whose reports are lost counts as dead just when it has much to tell.
+// maxEncoded is the size of a report that fits into an Ethernet frame, with gossip's own fields and encryption.
 const maxEncoded = 1200
 
 // Shortened returns the report with its explanations cut as far as needed to fit into one packet. No explanation is
-// removed altogether, and no other field changes.
+// removed altogether, and no other field changes. It is used only for older members, which expect a single packet.
 func (r Report) Shortened() Report {
 	texts := []*string{
 		&r.Reason, &r.Sealed, &r.Withheld, &r.Unsure, &r.Finality.Trouble, &r.Finality.Problem, &r.Signing.Problem,

@@ -14,7 +14,7 @@ type Watch struct {
 	Still     int    `json:"s,omitempty"` // how long no member's node has received a block, if that is too long
 	Stranded  bool   `json:"o,omitempty"` // its peers have probably pruned its next block
 	First     uint32 `json:"e,omitempty"` // the oldest block that the node has; 0: unknown
-	Rooms     []Room `json:"m,omitempty"` // what runs out of room, the worst first; at most MaxRooms
+	Rooms     []Room `json:"m,omitempty"` // what runs out of room, the worst first
 	Kept      Kept   `json:"k,omitzero"`
 
 	History nodehistory.Report `json:"h,omitzero"`
@@ -35,12 +35,14 @@ func (r Report) History() nodehistory.History {
 // Kept is former data of the node that may exist nowhere else, and that only an operator removes.
 type Kept struct {
 	Folders int    `json:"n"` // 0: there is none
-	Dir     string `json:"d"` // the oldest of them, at most 120 bytes
+	Dir     string `json:"d"` // the oldest of them
 	What    string `json:"w"` // the most valuable thing in any of them, such as "state history"
 	MiB     int64  `json:"s"` // of all folders
 }
 
-// MaxRooms bounds Watch.Rooms, since reports are small.
+// MaxRooms was the limit of Watch.Rooms.
+//
+// Deprecated: there is no limit.
 const MaxRooms = 2
 
 // Room is a disk with data of the node, or its state database, that is nearly full or soon will be. Sizes are in MiB.

@@ -14,10 +14,8 @@ import (
 )
 
 const (
-	// Limits of a report, which must fit into a packet.
-	reportedKeys = 5
+	reportedKeys = 5 // a keosd wallet may hold hundreds
 	keyIDLength  = 8
-	reportedText = 120
 	// refusalLasts is how long the gate's last refusal is reported: as long as the alert about missed slots lasts.
 	refusalLasts = time.Hour
 )
@@ -212,7 +210,7 @@ func (n *Node) publishKeys(wants chainKeys) {
 		}
 	}
 	if s.file != nil {
-		r.Problem = shorten(s.file.ring.Load().problem)
+		r.Problem = s.file.ring.Load().problem
 	}
 	s.report.Store(&r)
 }
@@ -223,15 +221,7 @@ func (n *Node) signingReport() (r health.Signing) {
 		r = *last
 	}
 	if last := n.Gate.LastRefusal(); n.now().Sub(last.At) < refusalLasts {
-		r.Refusal = health.Refusal{Reason: last.Reason, Detail: shorten(last.Detail), At: last.At.UnixMilli()}
+		r.Refusal = health.Refusal{Reason: last.Reason, Detail: last.Detail, At: last.At.UnixMilli()}
 	}
 	return r
-}
-
-// shorten cuts the middle out of a long text: an error begins with its subject and ends with its remedy.
-func shorten(text string) string {
-	if len(text) <= reportedText {
-		return text
-	}
-	return strings.ToValidUTF8(text[:reportedText/3]+"..."+text[len(text)-2*reportedText/3:], "")
 }

@@ -257,7 +257,7 @@ func (w *Watchdog) watchRoom(ctx context.Context) {
 	if n, ok := w.Node.(stateDescriber); ok {
 		rooms = withStateSetup(rooms, n.describeState())
 	}
-	w.note(func(seen *health.Watch) { seen.Rooms = rooms[:min(len(rooms), health.MaxRooms)] })
+	w.note(func(seen *health.Watch) { seen.Rooms = rooms })
 	if len(rooms) == 0 || !rooms[0].Tight || !w.Acts() {
 		return
 	}

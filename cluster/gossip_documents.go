@@ -1,0 +1,93 @@
+package cluster
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+	"slices"
+)
+
+// A document is a part of a member's state that may not fit into one packet, so it is sent in chunks. IP fragments
+// would not do: some networks drop them. Each heartbeat acknowledges the documents that its sender has of the
+// recipient, by their checksums. A document is sent with every heartbeat until it is acknowledged.
+
+// The kinds of document. Their values are part of the gossip format; a member ignores those that it does not know.
+const (
+	docDetails       = iota // a health.Report without the heartbeat's fields
+	docAlerts               // a list of health.Alert
+	docNotifications        // health.Report.Told
+	numDocuments
+)
+
+const (
+	// A chunk is: this mark, the kind, the checksum, its index, the number of chunks, the length of the sender's ID,
+	// that ID, and the data. Heartbeats are JSON, and never begin with the mark.
+	chunkMark   = 1
+	chunkHeader = 9
+	chunkData   = 1000
+	maxDocument = 255 * chunkData
+)
+
+// checksums has the checksum of each kind of document. That of an empty one is 0, so it need not be sent.
+type checksums [numDocuments]uint32
+
+// document is the content of a document with its checksum.
+type document struct {
+	data []byte
+	sum  uint32
+}
+
+func newDocument(data []byte) document { return document{data, crc32.ChecksumIEEE(data)} }
+
+// packets returns the chunks of a document of at most maxDocument bytes.
+func (d document) packets(sender string, kind int) [][]byte {
+	packets := make([][]byte, max(1, (len(d.data)+chunkData-1)/chunkData))
+	for i := range packets {
+		header := binary.BigEndian.AppendUint32([]byte{chunkMark, byte(kind)}, d.sum)
+		header = append(header, byte(i), byte(len(packets)), byte(len(sender)))
+		packets[i] = slices.Concat(header, []byte(sender), d.data[i*chunkData:min(len(d.data), (i+1)*chunkData)])
+	}
+	return packets
+}
+
+// chunk is one packet of a document.
+type chunk struct {
+	sender             string
+	kind, index, count int
+	sum                uint32
+	data               []byte
+}
+
+// parseChunk accepts any bytes. The result does not refer to packet.
+func parseChunk(packet []byte) (c chunk, ok bool) {
+	if len(packet) < chunkHeader || packet[0] != chunkMark {
+		return c, false
+	}
+	c.kind, c.sum = int(packet[1]), binary.BigEndian.Uint32(packet[2:])
+	c.index, c.count = int(packet[6]), int(packet[7])
+	start := chunkHeader + int(packet[8])
+	if c.kind >= numDocuments || c.index >= c.count || start > len(packet) || len(packet)-start > chunkData {
+		return c, false
+	}
+	c.sender, c.data = string(packet[chunkHeader:start]), append([]byte{}, packet[start:]...)
+	return c, true
+}
+
+// assembly collects the chunks of the document that is arriving.
+type assembly struct {
+	sum    uint32
+	chunks [][]byte
+}
+
+// add returns the document once a chunk completes it. A chunk of another version starts over.
+func (a *assembly) add(c chunk) (d document, complete bool) {
+	if a.sum != c.sum || len(a.chunks) != c.count {
+		*a = assembly{c.sum, make([][]byte, c.count)}
+	}
+	a.chunks[c.index] = c.data
+	if slices.ContainsFunc(a.chunks, func(data []byte) bool { return data == nil }) {
+		return d, false
+	}
+	d, *a = newDocument(bytes.Join(a.chunks, nil)), assembly{}
+	return d, d.sum == c.sum
+}

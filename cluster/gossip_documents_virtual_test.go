@@ -1,0 +1,74 @@
+package cluster_test
+
+import (
+	"errors"
+	"fmt"
+	"log"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"roundtable/cluster"
+	"roundtable/cluster/health"
+)
+
+// filteredNetwork loses the gossip packets that are longer than its limit.
+type filteredNetwork struct {
+	cluster.Network
+	limit *atomic.Int64
+}
+
+type filteredTransport struct {
+	memberlist.Transport
+	limit *atomic.Int64
+}
+
+func (n filteredNetwork) Gossip(bind string, l *log.Logger) (memberlist.Transport, error) {
+	t, err := n.Network.Gossip(bind, l)
+	return filteredTransport{t, n.limit}, err
+}
+
+func (t filteredTransport) WriteTo(packet []byte, to string) (time.Time, error) {
+	if int64(len(packet)) > t.limit.Load() {
+		return time.Now(), nil
+	}
+	return t.Transport.WriteTo(packet, to)
+}
+
+func TestVirtualLongExplanationsArriveWholeAndNeverDelayLiveness(t *testing.T) {
+	long := strings.Repeat("cleos set action permission ", 150)
+	virtual(t, 0, func(w *world) error {
+		var limit atomic.Int64
+		limit.Store(1280 - 48)
+		w.prepare = func(c *cluster.Config) {
+			c.Network = filteredNetwork{c.Network, &limit}
+			c.Alerts = func() []health.Alert { return []health.Alert{{Code: "long", Detail: long}} }
+		}
+		if err := errors.Join(w.grow(2), w.put("m1"), w.put("m2")); err != nil {
+			return err
+		}
+		publish := func(r health.Report) health.Peer {
+			for range 40 {
+				w.members["m2"].Publish(r)
+				time.Sleep(500 * time.Millisecond)
+			}
+			return w.members["m1"].Peers()["m2"]
+		}
+
+		w.hub.SetLoss(0.1)
+		p := publish(health.Report{Reason: long, Told: []byte(long)})
+		if p.Report.Reason != long || string(p.Report.Told) != long || len(p.Alerts) != 1 || p.Alerts[0].Detail != long {
+			return fmt.Errorf("got %.300v, want the whole reason, log and alert", p)
+		}
+
+		w.hub.SetLoss(0)
+		limit.Store(600) // heartbeats pass, and chunks do not
+		if p = publish(health.Report{Fit: true, Withheld: long}); !p.Alive || !p.Report.Fit || p.Report.Reason != "" {
+			return fmt.Errorf("got %.300v, want a live and fit member although its details are lost", p)
+		}
+		return nil
+	})
+}

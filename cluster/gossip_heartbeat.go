@@ -1,0 +1,244 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"roundtable/clock"
+	"roundtable/cluster/health"
+	"roundtable/logkey"
+)
+
+// beat is a manager's heartbeat, one packet sent to each other manager about once a second.
+type beat struct {
+	ID      string `json:"id"`
+	Group   string `json:"g"`
+	Applied uint64 `json:"x"`
+	Stalled bool   `json:"d,omitempty"`
+	Filling bool   `json:"l,omitempty"`
+	Stuck   bool   `json:"k,omitempty"`
+	Leaving bool   `json:"y,omitempty"` // memberlist's events do not distinguish a departure from a death
+
+	Liveness *health.Report `json:"p,omitempty"` // see splitReport; nil unless there is a new report
+	Has      []uint32       `json:"h,omitempty"` // the checksums of the recipient's documents that have arrived
+
+	// Report and Alert are exchanged only with older managers: see gossip_legacy.go.
+	Report *health.Report `json:"r,omitempty"`
+	Alert  *health.Alert  `json:"a,omitempty"`
+}
+
+// exchange is the state of the heartbeats and documents between this manager and another.
+type exchange struct {
+	split        bool      // it understands split reports
+	acknowledged checksums // our documents that it has
+
+	arriving      [numDocuments]assembly
+	received      checksums
+	liveness      *health.Report
+	livenessAt    time.Time
+	details       *health.Report
+	alerts        []health.Alert
+	notifications []byte
+}
+
+// recipient is a copy of what sending to a manager needs, taken under the lock.
+type recipient struct {
+	node                   memberlist.Node
+	split                  bool
+	acknowledged, received checksums
+}
+
+// exchangeWith returns the exchange with a manager, which it creates if necessary. The caller holds mu.
+func (g *gossip) exchangeWith(id string) *exchange {
+	if g.exchanges[id] == nil {
+		g.exchanges[id] = &exchange{}
+	}
+	return g.exchanges[id]
+}
+
+// sendHeartbeats sends a heartbeat for each new report, at intervals from beatPause to about beatEvery.
+func (g *gossip) sendHeartbeats(ctx context.Context) {
+	ticker := time.NewTicker(beatEvery)
+	defer ticker.Stop()
+	var alerted time.Time
+	for {
+		sent := time.Now()
+		withAlerts := sent.Sub(alerted) >= beatEvery
+		if withAlerts {
+			alerted = sent
+		}
+		g.sendBeat(withAlerts)
+		ticker.Reset(beatEvery)
+		select {
+		case <-ctx.Done():
+			return
+		case <-g.publish:
+		case <-ticker.C:
+		}
+		if rest := beatPause - time.Since(sent); rest > 0 && clock.Sleep(ctx, rest) != nil {
+			return
+		}
+	}
+}
+
+// sendBeat sends a heartbeat to every manager that is not known to be gone, after the documents that it lacks. An older
+// manager gets this member's alerts only if legacyAlerts is set.
+func (g *gossip) sendBeat(legacyAlerts bool) {
+	b, alerts := g.beat(), g.ownAlerts()
+	g.mu.Lock()
+	report, isNew, recipients := g.peers[g.id].Report, g.unsent, g.recipients()
+	b.Leaving, g.unsent = g.leaving, false
+	g.mu.Unlock()
+	if len(recipients) == 0 {
+		return
+	}
+	liveness, details := splitReport(report)
+	documents := [numDocuments]document{
+		docDetails: g.document(details), docAlerts: g.document(alerts), docNotifications: newDocument(report.Told),
+	}
+	for _, to := range recipients {
+		report.At = g.cfg.Now().UnixMilli() // peers compare their clocks with this
+		if !to.split {
+			g.sendLegacy(&to.node, b, isNew, report, legacyAlerts, alerts)
+			continue
+		}
+		g.sendDocuments(&to, documents)
+		own := b
+		if own.Has, liveness.At = to.received[:], report.At; isNew {
+			own.Liveness = &liveness
+		}
+		g.sendJSON(&to.node, own)
+	}
+}
+
+// recipients returns the live managers. The caller holds mu.
+func (g *gossip) recipients() (list []recipient) {
+	for id, n := range g.live {
+		if id != g.id && !g.banned(id) {
+			x := g.exchangeWith(id)
+			list = append(list, recipient{n, x.split, x.acknowledged, x.received})
+		}
+	}
+	return list
+}
+
+func (g *gossip) document(v any) document {
+	data, err := json.Marshal(v)
+	if err != nil {
+		g.log.Error("heartbeat not encoded", logkey.Err, err)
+	}
+	return newDocument(data)
+}
+
+func (g *gossip) sendDocuments(to *recipient, documents [numDocuments]document) {
+	for kind, d := range documents {
+		if d.sum == to.acknowledged[kind] {
+			continue
+		}
+		if len(d.data) > maxDocument {
+			g.log.Debug("gossip: document too large to send", "kind", kind, "bytes", len(d.data))
+			continue
+		}
+		for _, packet := range d.packets(g.id, kind) {
+			_ = g.list.Load().SendBestEffort(&to.node, packet) // repeated until it is acknowledged
+		}
+	}
+}
+
+func (g *gossip) sendJSON(to *memberlist.Node, b beat) {
+	_ = g.list.Load().SendBestEffort(to, g.document(b).data) // repeated within a second
+}
+
+// receive processes a packet from another manager.
+func (g *gossip) receive(packet []byte) {
+	if c, ok := parseChunk(packet); ok {
+		g.receiveChunk(c)
+		return
+	}
+	var b beat
+	if err := json.Unmarshal(packet, &b); err != nil || b.ID == "" || b.ID == g.id || g.banned(b.ID) {
+		return
+	}
+	now := g.cfg.Now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	n := g.nodes[b.ID]
+	if n == nil {
+		return // memberlist reports it soon
+	}
+	n.Seen, n.Group, n.Applied, n.Stalled, n.Filling = now, b.Group, b.Applied, b.Stalled, b.Filling
+	n.stuck, n.leaving, n.Left = b.Stuck, b.Leaving, b.Leaving && !n.Alive
+	g.noteClaim(claim{b.ID, b.Group, n.Raft})
+	if b.Has == nil {
+		g.receiveLegacy(n, b, now)
+		return
+	}
+	x := g.exchangeWith(b.ID)
+	x.split = true
+	copy(x.acknowledged[:], b.Has)
+	g.hearAlerts(b.ID, x.alerts, now)
+	if b.Liveness != nil {
+		x.liveness, x.livenessAt = b.Liveness, now
+		g.joinParts(b.ID, x)
+	}
+}
+
+func (g *gossip) receiveChunk(c chunk) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.nodes[c.sender] == nil || g.banned(c.sender) {
+		return
+	}
+	x := g.exchangeWith(c.sender)
+	if x.received[c.kind] == c.sum {
+		return
+	}
+	d, complete := x.arriving[c.kind].add(c)
+	if !complete || x.decode(c.kind, d.data) != nil {
+		return
+	}
+	x.received[c.kind] = d.sum
+	g.joinParts(c.sender, x)
+}
+
+// decode stores a document that has arrived.
+func (x *exchange) decode(kind int, data []byte) error {
+	switch kind {
+	case docDetails:
+		var details health.Report
+		if err := json.Unmarshal(data, &details); err != nil {
+			return err
+		}
+		x.details = &details
+	case docAlerts:
+		var alerts []health.Alert
+		if err := json.Unmarshal(data, &alerts); err != nil {
+			return err
+		}
+		x.alerts = alerts
+	case docNotifications:
+		x.notifications = data
+	}
+	return nil
+}
+
+// joinParts publishes a manager's report. A process has none until its first details have arrived, because their zero
+// values would say that all is well. From then on, its heartbeats alone keep it alive. The caller holds mu.
+func (g *gossip) joinParts(id string, x *exchange) {
+	if x.liveness != nil && x.details != nil && x.liveness.Incarnation == x.details.Incarnation {
+		report := joinReport(*x.liveness, *x.details)
+		report.Told = x.notifications
+		g.storeReport(id, report, x.livenessAt)
+	}
+}
+
+// storeReport records another manager's report. The caller holds mu.
+func (g *gossip) storeReport(id string, r health.Report, seen time.Time) {
+	p := g.peers[id]
+	p.Report, p.Seen = r, seen
+	p.Report.Member = id
+	g.peers[id], g.cached = p, nil
+}

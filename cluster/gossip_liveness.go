@@ -1,0 +1,51 @@
+package cluster
+
+import "roundtable/cluster/health"
+
+// A report travels in two parts. The heartbeat has the fields that the lease needs, all of bounded size, so that it
+// always fits into one packet. Everything else is in the details, a document of any size (gossip_documents.go).
+
+// textPending stands in for an explanation that the heartbeat announces, until the details with its text arrive.
+const textPending = "no details yet"
+
+// copyLiveness copies the heartbeat's fields. Add one only if a lease decision must not use an older value.
+func copyLiveness(to, from *health.Report) {
+	to.At, to.OffsetMs, to.Stalled, to.Leaving = from.At, from.OffsetMs, from.Stalled, from.Leaving
+	to.Node, to.Fit, to.Paused, to.Forked = from.Node, from.Fit, from.Paused, from.Forked
+	to.Chain, to.Head, to.LIB = from.Chain, from.Head, from.LIB
+	to.Signed, to.Confirmed, to.Foreign = from.Signed, from.Confirmed, from.Foreign
+	to.Epoch, to.LeaseEnd = from.Epoch, from.LeaseEnd
+	to.Stability.Unproven, to.Stability.Untried = from.Stability.Unproven, from.Stability.Untried
+}
+
+// decisiveTexts returns the explanations whose presence matters to the lease. The heartbeat says only which are set.
+func decisiveTexts(r *health.Report) [6]*string {
+	return [...]*string{&r.Reason, &r.Sealed, &r.Unsure, &r.LogProblem, &r.DeafAt, &r.DisagreesWith}
+}
+
+// splitReport returns the two parts of a report. Both name the process, and neither has the notification log.
+func splitReport(r health.Report) (liveness, details health.Report) {
+	liveness.Incarnation = r.Incarnation
+	copyLiveness(&liveness, &r)
+	for i, text := range decisiveTexts(&r) {
+		if *text != "" {
+			*decisiveTexts(&liveness)[i] = "1"
+		}
+	}
+	copyLiveness(&r, &health.Report{})
+	r.Told = nil
+	return liveness, r
+}
+
+// joinReport reverses splitReport. The details may be older or newer than the heartbeat, which wins.
+func joinReport(liveness, details health.Report) health.Report {
+	copyLiveness(&details, &liveness)
+	for i, text := range decisiveTexts(&details) {
+		if *decisiveTexts(&liveness)[i] == "" {
+			*text = ""
+		} else if *text == "" {
+			*text = textPending
+		}
+	}
+	return details
+}
