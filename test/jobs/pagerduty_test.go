@@ -21,7 +21,7 @@ func TestThePagerDutyExample(t *testing.T) {
 		Key     string `json:"dedup_key"`
 		Payload struct{ Summary, Source, Severity string }
 	}
-	received := make(chan request, 4)
+	received := make(chan request, 8)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var got request
 		if err := json.NewDecoder(r.Body).Decode(&got); err != nil || got.Payload.Severity == "" {
@@ -44,15 +44,20 @@ func TestThePagerDutyExample(t *testing.T) {
 		return script.Run()
 	}
 	begins := announce.Event{State: "begins", Code: "no_holder", Severity: "critical", Text: "a \"$(quote)\"\n"}
-	ended := begins
-	ended.State = "ended"
-	if err := page(begins, ended); err != nil || len(received) != 2 {
-		t.Fatalf("got %d requests and error %v, want 2 and none", len(received), err)
+	warning, ended := begins, begins
+	warning.Severity, ended.State = "warning", "ended"
+	if err := page(warning, begins, ended); err != nil || len(received) != 4 {
+		t.Fatalf("got %d requests and error %v, want 4 and none", len(received), err)
 	}
 	first, second := <-received, <-received
-	if first.Action != "trigger" || second.Action != "resolve" || first.Key != second.Key ||
+	if first.Action != "trigger" || second.Action != "trigger" || first.Key == second.Key ||
 		first.Payload.Summary != "eos: "+begins.Text {
-		t.Errorf("got %+v and %+v, want one incident with the text, opened and resolved", first, second)
+		t.Errorf("got %+v and %+v, want an incident for the warning and a new one for the critical alert", first, second)
+	}
+	for _, opened := range []request{first, second} {
+		if got := <-received; got.Action != "resolve" || got.Key != opened.Key {
+			t.Errorf("got %+v, want the incident %s resolved", got, opened.Key)
+		}
 	}
 	if err := page(announce.Event{}, begins); err == nil {
 		t.Error("got success after a refused event, want a failure, so that the message is retried")
