@@ -39,7 +39,7 @@ type Tracker struct {
 // alertKey identifies an alert across evaluations. The text is left out because the numbers in it change.
 type alertKey struct{ code, member, subject string }
 
-func keyOf(a wire.Alert) alertKey { return alertKey{a.Code, a.Member, a.Subject} }
+func keyOf(a wire.Alert) alertKey { return alertKey{a.Code, alert.KeyMember(a), a.Subject} }
 
 // alertSpan is when an alert started and when it was last raised, in Unix ms.
 type alertSpan struct{ start, last int64 }

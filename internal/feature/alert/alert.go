@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/pelletier/go-toml/v2"
+
+	"roundtable/api/wire"
 )
 
 // SettingWaits is the code of a changed setting that needs a reload. Its subject is the section of config.toml.
@@ -44,6 +46,8 @@ type Type struct {
 	// Lapses is set if the alert can end while its member is silent, because it concerns a role that a silent member
 	// loses, or comes from the log. Any other alert stays until the member reports again.
 	Lapses bool
+	// Roams is set if the alert is about the cluster, and names whichever member shows the problem at the moment.
+	Roams bool
 
 	Hint     string    // a shell line, in which MEMBER stands for the affected member; a rule may give a better one
 	OnHost   bool      `toml:"on_host"` // Hint is for the host of the affected member
@@ -56,6 +60,14 @@ type Type struct {
 
 // RuleFor returns the Prometheus alert that stands for an alert of this type with a subject, if there is one.
 func (t Type) RuleFor(subject string) string { return cmp.Or(t.RuleBySubject[subject], t.Rule) }
+
+// KeyMember returns the member that belongs to an alert's identity, which must not change while its cause lasts.
+func KeyMember(a wire.Alert) string {
+	if Of(a.Code).Roams {
+		return ""
+	}
+	return a.Member
+}
 
 // Message is a row of the reference.
 type Message struct {
