@@ -282,8 +282,11 @@ func Default() *Config {
 			StepLimit: Duration(6 * time.Hour), KeepOld: Duration(24 * time.Hour), HookTimeout: Duration(5 * time.Minute), AutoRestore: RestoreLast,
 			TrialLimit: Duration(30 * time.Minute), SnapshotTimeout: Duration(15 * time.Minute),
 		},
-		TLS:       TLS{Renew: true},
-		Notify:    Notify{HookTimeout: Duration(30 * time.Second), Format: FormatJSON, Severity: "warning", HeartbeatInterval: Duration(time.Minute)},
+		TLS: TLS{Renew: true},
+		Notify: Notify{
+			HookTimeout: Duration(30 * time.Second), Format: FormatJSON, Severity: "warning",
+			Repeat: Duration(4 * time.Hour), HeartbeatInterval: Duration(time.Minute),
+		},
 		PublicAPI: defaultPublicAPI,
 		Reader:    defaultReader,
 		set:       map[string]bool{}, origin: map[string]string{},

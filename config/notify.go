@@ -27,6 +27,8 @@ type Notify struct {
 	Format string `toml:"format" change:"live" shared:"notifications"`
 	// minimum severity: critical, warning, info
 	Severity string `toml:"severity" change:"live" shared:"notifications"`
+	// repeat a critical alert at this interval while it lasts; 0s turns repeats off
+	Repeat Duration `toml:"repeat" change:"live" shared:"notifications,loose"`
 	// kinds of cluster events to send as well, such as `lease.transferred`, or their prefixes, such as `operation`
 	History []string `toml:"history" change:"live" shared:"notifications"`
 
@@ -57,6 +59,9 @@ func (c *Config) checkNotify(found *problems) {
 	}
 	if d := n.HeartbeatInterval.D(); n.HeartbeatFile != "" && (d < 5*time.Second || d > time.Hour) {
 		found.add(c, "notify.heartbeat_interval", "the default is 1m", "must be 5s to 1h")
+	}
+	if d := n.Repeat.D(); d != 0 && d < 5*time.Second {
+		found.add(c, "notify.repeat", `the default is 4h, and "0s" turns repeats off`, "must be at least 5s")
 	}
 	c.oneOf(found, "notify.format", n.Format, FormatJSON, FormatSlack, FormatDiscord, FormatTelegram, FormatNtfy)
 	c.oneOf(found, "notify.severity", n.Severity, "critical", "warning", "info")

@@ -3,12 +3,12 @@ package announce
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"log/slog"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"roundtable/api/status"
@@ -27,7 +27,7 @@ const (
 	startupDelay  = 10 * time.Second // to learn from the peers what was already sent
 	rejoinDelay   = time.Minute      // at most, to catch up with the log after a start
 	checkInterval = 10 * time.Second
-	saveInterval  = 10 * time.Minute // the state is also saved after each notification
+	saveInterval  = 10 * time.Minute // the state is also saved whenever it changes
 )
 
 // Config holds an Announcer's dependencies. None of its functions may block.
@@ -46,17 +46,11 @@ type Config struct {
 // Announcer sends one member's notifications.
 type Announcer struct {
 	cfg    Config
-	report atomic.Pointer[peerReport]
+	report notify.Value[[]byte] // an encoded senderReport; nil without a receiver
 	counts meter.Tally
 	poster *poster
 
 	problem notify.Value[string]
-}
-
-// peerReport is the announcer's part of the member's health report.
-type peerReport struct {
-	canSend bool
-	encoded []byte // see report.go
 }
 
 // The keys of Counts.
@@ -72,18 +66,17 @@ func New(c Config) *Announcer {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	a := &Announcer{cfg: c, poster: newPoster()}
-	a.report.Store(&peerReport{})
 	for _, outcome := range []string{countSent, countFailed, countDropped} {
 		a.counts.Add(outcome, 0)
 	}
 	return a
 }
 
-// Told returns the values for this member's health report: whether it has a receiver, and for each receiver whether it
-// works and which events any member recently sent to it. It never blocks.
+// Told returns the values for this member's health report: whether it has a receiver, and each receiver's state and
+// log. It never blocks.
 func (a *Announcer) Told() (tells bool, facts []byte) {
-	r := a.report.Load()
-	return r.canSend, r.encoded
+	facts = a.report.Load()
+	return facts != nil, facts
 }
 
 // Problem returns why this member cannot deliver notifications, or "". It contains no secret, and never blocks.
@@ -119,9 +112,11 @@ type loop struct {
 	sending    sync.WaitGroup
 	started    time.Time            // since when there is a receiver
 	receivers  map[string]*receiver // by name
-	attributed map[eventID]bool     // see attribute
-	config     *config.Config       // that receivers were built from
-	savedAt    time.Time            // zero: there is something to save
+	peers      map[string]peerReport
+	config     *config.Config // that receivers were built from
+	savedAt    time.Time      // zero: there is something to save
+	unsent     int            // the number of pending lines and due events at the last tick
+	startingUp bool           // at the last tick
 }
 
 func (l *loop) tick(ctx context.Context) {
@@ -129,44 +124,54 @@ func (l *loop) tick(ctx context.Context) {
 	if !c.Notify.Active() {
 		clear(l.receivers)
 		l.config = nil
-		l.report.Store(&peerReport{})
+		l.report.Store(nil)
 		l.problem.Store("")
 		return
 	}
 	l.configure(c, now)
 	peers := l.cfg.Peers()
 	in := l.readInput(peers, now)
-	l.attributed = attribute(l.attributed, l.receivers, peers)
-	longestWait := maxRetry
-	if c.Notify.HeartbeatFile != "" && nobodyDelivers(l.cfg.State().MemberIDs(), peers) { // the heartbeat waits for us
-		longestWait = max(c.Notify.HeartbeatInterval.D(), heartbeatRetry)
-	}
+	l.peers = decodePeers(l.cfg.Self, peers, l.peers)
+	unsent := 0
 	for name, r := range l.receivers {
-		others := findSenders(name, l.cfg.Self, peers, l.attributed)
 		r.checkFile(c, now)
-		l.updateQueue(r, in, others)
-		if r.ready(now, longestWait) && (r.problem == nil || others.mayRetry(now)) {
-			l.start(ctx, r, now)
+		in.others = findSenders(name, l.cfg.Self, l.peers)
+		due := l.findDue(r, in)
+		unsent += len(due) + len(r.tracker.pending)
+		if l.maySend(r, due, in) {
+			l.start(ctx, r, due, now)
 		}
+	}
+	if unsent != l.unsent || in.startingUp != l.startingUp {
+		l.unsent, l.startingUp, l.savedAt = unsent, in.startingUp, time.Time{}
 	}
 	l.problem.Store(l.findProblem())
 	l.publish(now)
 }
 
-// updateQueue adds the events that are due for a receiver, and removes those that it no longer needs.
-func (l *loop) updateQueue(r *receiver, in input, others senders) {
-	in.sentByPeers, in.peersCanSend, in.rank = others.sent, others.count > 0, r.rank.update(others.before, in.now)
-	list := r.tracker.update(in)
-	if len(list) > 0 {
-		l.savedAt = time.Time{}
-	}
-	r.removeSent(others.sent)
-	l.counts.Add(countDropped, r.add(list)+r.dropExpired(in.now))
-	if r.problem != nil && len(r.queue) == 0 && !in.startingUp { // only a delivery can show that it works again
+// findDue returns what this member should send to a receiver now.
+func (l *loop) findDue(r *receiver, in input) []notification {
+	in.rank = r.rank.update(in.others.before, in.now)
+	dropped := r.tracker.dropped
+	due := r.tracker.update(in)
+	l.counts.Add(countDropped, r.tracker.dropped-dropped)
+	if r.problem != nil && len(due) == 0 && !in.startingUp { // only a delivery can show that it works again
 		text := "member " + l.cfg.Self + " can send notifications again"
-		probe := Event{State: Trial, Code: "trial", Severity: wire.Info, Text: text}
-		r.add([]notification{{at: in.now, event: probe}})
+		return []notification{{event: Event{State: Trial, Code: "trial", Severity: wire.Info, Text: text}}}
 	}
+	return due
+}
+
+// maySend reports whether something is due, and the receiver may be tried now.
+func (l *loop) maySend(r *receiver, due []notification, in input) bool {
+	wait := maxRetry
+	if in.heartbeatWaits {
+		wait = max(l.config.Notify.HeartbeatInterval.D(), heartbeatRetry)
+	}
+	if slices.ContainsFunc(due, func(n notification) bool { return n.event.isOutage() }) {
+		wait = min(wait, maxOutageRetry)
+	}
+	return len(due) > 0 && r.ready(in.now, wait) && (r.problem == nil || in.others.mayRetry(in.now))
 }
 
 // findProblem does not wait for a message to fail if a receiver's file is unusable.
@@ -183,7 +188,7 @@ func (l *loop) findProblem() string {
 	return strings.Join(problems, "; ")
 }
 
-// configure updates the receivers after a configuration change. Existing ones keep their queues.
+// configure updates the receivers after a configuration change. Existing ones keep their state.
 func (l *loop) configure(c *config.Config, now time.Time) {
 	if c == l.config {
 		return
@@ -205,7 +210,7 @@ func (l *loop) configure(c *config.Config, now time.Time) {
 			l.receivers[name] = load(l.cfg.File, name, now)
 		}
 		r := l.receivers[name]
-		r.send, r.tracker.filter = send, filter{c.Notify.Severity, c.Notify.History}
+		r.send, r.tracker.filter = send, filter{c.Notify.Severity, c.Notify.History, c.Notify.Repeat.D()}
 		r.resetBackoff()
 	}
 	if err := c.CheckReceivers(); err != nil {
@@ -221,6 +226,15 @@ func (l *loop) readInput(peers map[string]health.Peer, now time.Time) input {
 		noLeader: l.cfg.Leader() == "", startingUp: now.Sub(l.started) < startupDelay,
 		yielded: l.cfg.State().Yielded != nil,
 	}
+	in.heartbeatWaits = l.config.Notify.HeartbeatFile != "" && l.Problem() != "" &&
+		nobodyDelivers(l.cfg.State().MemberIDs(), peers)
+	for id := range l.cfg.State().Members {
+		in.someAbsent = in.someAbsent || !peers[id].Alive
+	}
+	critical := func(a wire.Alert) bool { return a.Severity == wire.Critical }
+	if l.cfg.Snapshot != nil && slices.ContainsFunc(in.alerts, critical) {
+		in.production = productionOf(headline(l.cfg.Snapshot(), in.alerts, false))
+	}
 	// Until this process has joined, its state may be that from before a power cut.
 	if joined := l.cfg.State().Members[l.cfg.Self].Incarnation == peers[l.cfg.Self].Report.Incarnation; !joined {
 		in.startingUp = now.Sub(l.started) < rejoinDelay
@@ -228,20 +242,22 @@ func (l *loop) readInput(peers map[string]health.Peer, now time.Time) input {
 	return in
 }
 
-// start sends a receiver's queue in the background.
-func (l *loop) start(ctx context.Context, r *receiver, now time.Time) {
+// start sends a message in the background.
+func (l *loop) start(ctx context.Context, r *receiver, due []notification, now time.Time) {
 	r.busy = true
-	res := result{to: r, sent: slices.Clone(r.queue), dropped: r.dropped}
-	events := make([]Event, len(res.sent))
-	for i, n := range res.sent {
+	res := result{to: r, sent: due, dropped: r.tracker.dropped}
+	events := make([]Event, len(due))
+	for i, n := range due {
 		events[i] = n.event
 		events[i].Host = hostOf(l.cfg.State(), n.event.Member)
 	}
-	m, send := compose(l.config.Cluster.Name, l.cfg.Self, now, events, r.dropped), r.send
+	m, send := compose(l.config.Cluster.Name, l.cfg.Self, now, events, res.dropped), r.send
 	if l.cfg.Snapshot != nil {
 		m.Production = shorten(headline(l.cfg.Snapshot(), l.alerts(), m.Severity != wire.Info), maxHeadline)
-		m.Text = m.Production + "\n" + m.Text
+		m.Text, res.says = m.Production+"\n"+m.Text, productionOf(m.Production)
 	}
+	r.tracker.log.noteAttempt(due, res.says, now)
+	l.publish(now)
 	l.sending.Go(func() {
 		defer panics.Recover(ctx)
 		res.answer, res.err = send(ctx, m)
@@ -269,11 +285,6 @@ func (l *loop) finish(res result) {
 	}
 	l.counts.Add(countSent, 1)
 	l.cfg.Log.Info("notification sent", "to", r.name, "events", len(res.sent), "answer", res.answer)
-	for _, n := range res.sent {
-		if n.event.State != Trial {
-			r.tracker.markSent(n.id, now)
-		}
-	}
 	if len(l.receivers) > 0 {
 		l.publish(now)
 	}
@@ -281,16 +292,15 @@ func (l *loop) finish(res result) {
 
 // publish puts the receivers' state into the health report, and saves it if it has changed.
 func (l *loop) publish(now time.Time) {
-	interval := saveInterval
-	for _, r := range l.receivers {
-		if len(r.queue) > 0 || len(r.tracker.pending) > 0 {
-			interval = checkInterval // the next process must know how long this member was away
-		}
+	report := senderReport{}
+	for name, r := range l.receivers {
+		report[name] = r.report()
 	}
-	next := &peerReport{true, encodeReport(l.receivers)}
-	if old := l.report.Swap(next); bytes.Equal(old.encoded, next.encoded) && now.Sub(l.savedAt) < interval {
+	encoded, _ := json.Marshal(report) // cannot fail for these types
+	if bytes.Equal(l.report.Load(), encoded) && now.Sub(l.savedAt) < saveInterval {
 		return
 	}
+	l.report.Store(encoded)
 	l.savedAt = now
 	if err := save(l.cfg.File, l.receivers, now); err != nil {
 		l.cfg.Log.Debug("cannot save the sent notifications", logkey.Err, err)

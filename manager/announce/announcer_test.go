@@ -69,7 +69,7 @@ func newWorld(t *testing.T, ids []string) *world {
 		m, c := &member{}, config.Default()
 		c.Cluster.Name, c.Notify.WebhookFile = "eos", url
 		m.settings.Store(c)
-		w.members[id] = m
+		w.change(func() { w.members[id] = m }, 0)
 		w.start(id)
 	}
 	return w
@@ -82,7 +82,11 @@ func (w *world) start(id string) {
 		State: func() *fsm.State {
 			w.mu.Lock()
 			defer w.mu.Unlock()
-			return &fsm.State{History: slices.Clone(w.history), Members: map[string]fsm.Member{id: {}}}
+			members := map[string]fsm.Member{}
+			for id := range w.members {
+				members[id] = fsm.Member{}
+			}
+			return &fsm.State{History: slices.Clone(w.history), Members: members}
 		},
 		Peers: func() map[string]health.Peer {
 			w.mu.Lock()
@@ -372,7 +376,7 @@ func TestRetentionRepeatsNothing(t *testing.T) {
 	line := func(index uint64, subject string) fsm.Event {
 		return fsm.Event{Index: index, At: now.UnixMilli(), Kind: "plan.put", Subject: subject}
 	}
-	tr.update(input{now: now, history: []fsm.Event{line(1, "a"), line(1, "b"), line(1, "c")}})
+	tr.deliver(input{now: now, history: []fsm.Event{line(1, "a"), line(1, "b"), line(1, "c")}})
 	got := tr.update(input{now: now, history: []fsm.Event{line(1, "c"), line(2, "d")}})
 	if len(got) != 1 || got[0].event.Member != "d" {
 		t.Errorf("sent %+v, want only d", got)
@@ -409,7 +413,7 @@ func TestRestarts(t *testing.T) {
 	})
 }
 
-// TestReceiverDown: the queue is bounded, retries back off, and the first delivered message counts the dropped events.
+// TestReceiverDown: the unsent history is bounded, retries back off, and the first delivered message counts the dropped events.
 func TestReceiverDown(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, w *world) {
 		c := *w.members["m1"].settings.Load()
@@ -428,11 +432,11 @@ func TestReceiverDown(t *testing.T) {
 		w.change(func() { w.chatDown = false }, 11*time.Minute)
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if len(w.got) != 1 || len(w.got[0].Events) != maxQueued || w.got[0].Dropped != 200-maxQueued ||
-			!strings.Contains(w.got[0].Text, fmt.Sprint(200-maxQueued, " earlier events were dropped")) {
+		if len(w.got) != 1 || len(w.got[0].Events) != maxPending || w.got[0].Dropped != 200-maxPending ||
+			!strings.Contains(w.got[0].Text, fmt.Sprint(200-maxPending, " earlier events were dropped")) {
 			t.Errorf("%d messages, %+v", len(w.got), w.got)
 		}
-		if n := w.members["m1"].Counts()[countDropped]; n != 200-maxQueued {
+		if n := w.members["m1"].Counts()[countDropped]; n != 200-maxPending {
 			t.Errorf("%d events counted as dropped", n)
 		}
 	})

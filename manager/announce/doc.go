@@ -1,13 +1,15 @@
 // Package announce notifies operators of failovers and alerts, through a webhook or a program of their own.
 //
-// Every member with a receiver tracks the same alerts and history. The live member with the lowest ID sends the
-// notifications. The others keep the events that they have not seen sent, and send them after a delay if that member
-// dies or cannot deliver. Hashes of the sent events travel in the members' health reports. An event may therefore be
-// sent twice if a member dies just after sending it, but it is not lost. All of this happens separately for the
-// webhook and for the program.
+// Every member keeps a log of what each receiver was told, and merges its peers' logs into it. Once a second it
+// compares the facts, which are the alerts and the history, with that log. Whatever differs is due. Nothing is queued,
+// so a failed delivery leaves the difference in place for the next attempt. When it is unknown whether a message
+// arrived, it is sent again.
 //
-// Nothing in the manager waits for this package: it polls published state once a second and sends in the background.
+// The live member with the lowest ID sends what is due. The others wait, and send it if the log still lacks it.
 //
-// Read tracker.go for what is sent and when, senders.go for which member sends, and webhook.go and format.go for how.
-// heartbeat.go is separate: it tells an outside monitor that all is well.
+// Nothing in the manager waits for this package: it polls published state and sends in the background.
+//
+// Read log.go for the log, tracker.go for the facts, due.go and repeat.go for the difference, senders.go for which
+// member sends, and webhook.go and format.go for how. heartbeat.go is separate: it tells an outside monitor that all
+// is well.
 package announce

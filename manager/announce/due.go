@@ -9,172 +9,163 @@ import (
 	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/internal/feature/alert"
-	"roundtable/internal/lib/backoff"
 )
 
-// due returns the notifications that it is this member's turn to send.
+// plan collects the difference between the facts and the log, at one moment.
+type plan struct {
+	*tracker
+	in     input
+	sorted []*trackedAlert // worst first
+	list   []notification
+}
+
+// due returns the whole difference, as soon as it is this member's turn to send any part of it.
 func (t *tracker) due(in input) []notification {
 	if in.startingUp {
 		return nil
 	}
-	delay := time.Duration(0)
-	if in.rank > 0 {
-		delay = backupDelay + time.Duration(in.rank-1)*backupDelayStep
+	p := plan{tracker: t, in: in, sorted: slices.SortedFunc(maps.Values(t.alerts), func(a, b *trackedAlert) int {
+		return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(a.key, b.key))
+	})}
+	p.addEnds(false) // first, so that what outlasts its cause goes into the same message
+	p.addHistory()
+	p.addBegins()
+	p.addRepeats()
+	delay := senderDelay(in.rank, in.noLeader)
+	if !slices.ContainsFunc(p.list, func(n notification) bool { return in.now.Sub(n.since) >= delay }) {
+		return nil
 	}
-	if in.noLeader {
-		delay += noLeaderDelay
-	}
-	list := t.dueAfter(delay, in)
-	if len(list) > 0 && delay > 0 { // put everything pending into the same message
-		list = append(list, t.dueAfter(0, in)...)
-	}
-	return list
+	p.addEnds(true)
+	p.addBegins()
+	return p.list
 }
 
-// dueAfter returns the notifications that have been pending for at least delay, and marks them as queued.
-func (t *tracker) dueAfter(delay time.Duration, in input) []notification {
-	alerts := slices.SortedFunc(maps.Values(t.alerts), func(a, b *trackedAlert) int {
-		return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(a.beginID, b.beginID))
-	})
-	ends := t.dueEnds(alerts, delay, in) // first, so that what outlasts its cause goes into the same message
-	events := t.dueHistory(delay, in.now)
-	return slices.Concat(events, t.dueBegins(alerts, delay, in), ends)
+// begin lists the start of an alert.
+func (p *plan) begin(a *trackedAlert, cause string, since time.Time) *Event {
+	a.beginListed, a.WasDue = true, true
+	sent := a.Alert
+	sent.Text, sent.Summary = sanitize(sent.Text), sanitize(sent.Summary)
+	if e := p.log[a.key]; e.isOpen() && e.Alert.Severity == wire.Critical { // or it would escalate again
+		sent.Severity = wire.Critical
+	}
+	p.list = append(p.list, notification{a.event(Begins, cause), a.key, entry{Alert: &sent, Cause: cause}, since})
+	return &p.list[len(p.list)-1].event
 }
 
-// dueHistory holds back the moves of the lease during an outage, until it is over.
-func (t *tracker) dueHistory(delay time.Duration, now time.Time) (list []notification) {
-	outage := t.inOutage(now)
-	for _, h := range t.pending {
-		switch {
-		case h.queued || now.Before(h.dueAt):
-		case h.isLoss && outage:
-			h.dueAt = now
-		case now.Sub(h.dueAt) >= delay:
-			h.queued = true
-			list = append(list, notification{event: h.event, id: h.id, at: now})
+// end lists the end of an alert, after its start if the receiver may lack that.
+func (p *plan) end(a *trackedAlert, cause string, since time.Time) {
+	if a.unsent() && p.isReturn(a) {
+		p.begin(a, codeFailover, since)
+	} else if a.unsent() {
+		p.begin(a, cause, since)
+	}
+	a.endListed = true
+	event := a.event(Ended, cause)
+	event.takeTimesFrom(p.in.history)
+	p.list = append(p.list, notification{event: event, key: a.key, since: since})
+}
+
+// addBegins lists the new causes, each with the consequences that it has so far.
+func (p *plan) addBegins() {
+	now := p.in.now
+	for _, a := range p.sorted {
+		if a.Closed || a.beginListed || a.endListed || now.Sub(a.Began) < a.minAge(p.in) {
+			continue
 		}
-	}
-	return list
-}
-
-// dueBegins returns the new causes, each with the consequences that it has so far.
-func (t *tracker) dueBegins(alerts []*trackedAlert, delay time.Duration, in input) (list []notification) {
-	now := in.now
-	begin := func(a *trackedAlert, cause string) {
-		a.beginQueued, a.Ours, a.SentUnder = true, true, cause
-		n := notification{event: a.event(Begins), id: a.beginID, at: now}
-		n.event.Cause = cause
-		list = append(list, n)
-	}
-	for _, a := range alerts {
+		since := latest(a.Began.Add(a.minAge(p.in)), a.heldAt)
 		switch {
-		case a.outlastsItsCause(alerts, in):
-			a.SentUnder = ""
-			list = append(list, notification{event: a.event(Begins), id: newEventID("outlasts", keyOf(a.Alert)), at: now})
-		case a.Closed || a.BeginSent || a.unsent() && now.Sub(a.Began) < a.minAge(in)+delay:
-		case !a.unsent() || !a.Gone.IsZero():
-		case alert.Of(a.Alert.Code).Routine && a.expires() && t.followsFailover(a): // missed slots are part of the failover's news
-			t.markSent(a.beginID, now)
-		case t.holds(a, alerts, now):
+		case a.BeginSent && p.log[a.key].Cause == "":
+		case a.BeginSent && p.isStillExplained(a):
 			a.heldAt = now
-		case now.Sub(a.heldAt) < delay:
-		case causeOf(a, alerts, now) != nil && !causeOf(a, alerts, now).expires():
-			begin(a, causeOf(a, alerts, now).Alert.Code)
+		case a.BeginSent: // it has outlasted its cause, and becomes an incident of its own
+			p.begin(a, "", since)
+		case !a.Gone.IsZero() && (!a.expires() || a.isTooBrief(p.in) && !p.log[a.key].Unsure):
+		case alert.Of(a.Alert.Code).Routine && a.expires() && p.followsFailover(a):
+			p.log.put(a.key, entry{Alert: new(a.Alert)}, now) // the failover's message covers the missed slots
+		case p.holds(a, p.sorted, now):
+			a.heldAt = now
 		default:
-			begin(a, "")
-			for _, effect := range alerts {
-				if effect.unsent() && effect.Gone.IsZero() && causeOf(effect, alerts, now) == a {
-					begin(effect, a.Alert.Code)
-				}
-			}
+			p.beginWithEffects(a, since)
 		}
 	}
-	return list
 }
 
-// outlastsItsCause reports whether a consequence is left over, and so becomes an incident of its own.
-// A cause that gets no end explains it only for a while.
-func (a *trackedAlert) outlastsItsCause(alerts []*trackedAlert, in input) bool {
-	age := in.now.Sub(a.Began)
-	return a.SentUnder != "" && a.BeginSent && a.seenAt.Equal(in.now) && age >= a.minAge(in) && !a.expires() &&
-		!slices.ContainsFunc(alerts, func(cause *trackedAlert) bool {
-			explains := cause.Alert.Code == a.SentUnder || alert.Covers(cause.Alert, a.Alert)
-			return explains && !cause.Closed && !cause.endQueued && (!cause.expires() || age < failoverWindow)
-		})
+func (p *plan) beginWithEffects(a *trackedAlert, since time.Time) {
+	if cause := causeOf(a, p.sorted, p.in.now); cause != nil && !cause.expires() {
+		p.begin(a, cause.Alert.Code, since)
+		return
+	}
+	p.begin(a, "", since)
+	for _, effect := range p.sorted {
+		if effect.unsent() && effect.Gone.IsZero() && causeOf(effect, p.sorted, p.in.now) == a {
+			p.begin(effect, a.Alert.Code, since)
+		}
+	}
+}
+
+// isStillExplained reports whether an alert that was sent as a consequence may remain one. A cause that gets no end
+// explains it only for a while.
+func (p *plan) isStillExplained(a *trackedAlert) bool {
+	observed := a.seenAt.Equal(p.in.now)
+	return !observed || a.expires() || slices.ContainsFunc(p.sorted, func(cause *trackedAlert) bool {
+		explains := cause.Alert.Code == p.log[a.key].Cause || alert.Covers(cause.Alert, a.Alert)
+		lasts := !cause.expires() || p.in.now.Sub(a.Began) < failoverWindow
+		return explains && lasts && !cause.Closed && !cause.endListed
+	})
 }
 
 // isReturn reports whether the end of an alert means that the holder of the last failover is back. That is news, even
-// if only the failover has told of its absence. The removal of that member also ends the alert, but is no return.
-func (t *tracker) isReturn(a *trackedAlert, history []fsm.Event) bool {
+// if only the failover's message reported its absence. The removal of that member also ends the alert, but is no return.
+func (p *plan) isReturn(a *trackedAlert) bool {
 	removed := func(e fsm.Event) bool {
-		return e.Kind == "member.removed" && e.Subject == a.Alert.Member && e.At >= t.failoverAt.UnixMilli()
+		return e.Kind == "member.removed" && e.Subject == a.Alert.Member && e.At >= p.failoverAt.UnixMilli()
 	}
-	return a.Alert.Code == wire.AlertMemberDown && t.followsFailover(a) && !slices.ContainsFunc(history, removed)
+	return a.Alert.Code == wire.AlertMemberDown && p.followsFailover(a) && !slices.ContainsFunc(p.in.history, removed)
 }
 
-// adoptConsequences makes the member that ends another's alert responsible for what may outlast it.
-func (a *trackedAlert) adoptConsequences(alerts []*trackedAlert) {
-	for _, effect := range alerts {
-		if !a.Ours && !effect.Ours && effect.BeginSent && effect.Gone.IsZero() && alert.Covers(a.Alert, effect.Alert) {
-			effect.SentUnder = a.Alert.Code
-		}
-	}
-}
-
-// isTurnForEnds keeps members from sending the same end in the same moment. Their waits cannot do that, since each has
-// counted its own recurrences.
-func (in input) isTurnForEnds() bool {
-	const turn, turns = 3 * time.Second, 3
-	into := in.now.Sub(in.now.Truncate(turns*turn)) - time.Duration(in.rank%turns)*turn
-	return !in.peersCanSend || into >= 0 && into < turn/2
-}
-
-// dueEnds returns the alerts that have been gone for long enough, each with its consequences that are gone too.
-func (t *tracker) dueEnds(alerts []*trackedAlert, delay time.Duration, in input) (list []notification) {
-	causes := map[*trackedAlert]*trackedAlert{}
-	gone := slices.DeleteFunc(slices.Clone(alerts), func(a *trackedAlert) bool {
-		return a.Gone.IsZero() || a.Closed || a.endQueued
+// addEnds lists the alerts that have been gone for long enough, each with its consequences that are gone too. A message
+// that is going out anyway also takes the ends that wait for their turn, and those of outages that wait because they
+// flapped: it will say that we produce.
+func (p *plan) addEnds(sending bool) {
+	now := p.in.now
+	gone := slices.DeleteFunc(slices.Clone(p.sorted), func(a *trackedAlert) bool {
+		return a.Gone.IsZero() || a.Closed || a.endListed
 	})
+	causes := map[*trackedAlert]*trackedAlert{}
 	for _, a := range gone {
-		causes[a] = causeOf(a, gone, in.now)
-	}
-	end := func(a *trackedAlert, cause string) {
-		if !a.BeginSent { // no end goes out without its start
-			start := notification{event: a.event(Begins), id: a.beginID, at: in.now, replaces: a.beginID}
-			if start.event.Cause = cause; t.isReturn(a, in.history) {
-				start.event.Cause = codeFailover
-			}
-			list = append(list, start)
-		}
-		a.beginQueued, a.endQueued = true, true
-		n := notification{event: a.event(Ended), id: a.endID, at: in.now}
-		n.event.takeTimesFrom(in.history)
-		n.event.Cause = cause
-		list = append(list, n)
+		causes[a] = causeOf(a, gone, now)
 	}
 	for _, a := range gone {
-		endDelay := backoff.Delay(resolveDelay, maxResolveDelay, a.Recurrences)
-		if a.BeginSent && !a.Ours {
-			endDelay += backupDelay + time.Duration(in.rank)*backupDelayStep
+		logged, since := p.log[a.key].Alert != nil, a.endDueAt()
+		ripe := !now.Before(since) && (sending || isTurnForEnds(p.in)) ||
+			sending && alert.Of(a.Alert.Code).Outage && now.Sub(a.Gone) >= resolveDelay
+		if !a.BeginSent { // no other member may have seen it, so the wait for them began with the alert
+			since = a.Began.Add(a.minAge(p.in))
 		}
-		partOfFailover := t.followsFailover(a) && a.Gone.Sub(t.failoverAt) < failoverWindow
+		partOfFailover := p.followsFailover(a) && a.Gone.Sub(p.failoverAt) < failoverWindow
 		switch {
-		case a.unsent() && (causes[a] != nil || (partOfFailover || !a.heldAt.IsZero()) && !t.isReturn(a, in.history)):
-			// Its cause has said it all.
-			a.Closed = true
-		case a.unsent() && in.now.Sub(a.Began) < a.minAge(in)+delay:
+		case a.endListed:
+		case !logged && (causes[a] != nil || (partOfFailover || !a.heldAt.IsZero()) && !p.isReturn(a)):
+			a.Closed = true // the message about its cause is enough
+		case !ripe || !logged && a.isTooBrief(p.in):
 		case a.expires():
-			a.Closed = a.BeginSent
-		case causes[a] == nil && in.now.Sub(a.Gone) >= endDelay && in.isTurnForEnds():
-			end(a, "")
-			a.adoptConsequences(alerts)
+			if a.BeginSent {
+				p.log.put(a.key, entry{}, now)
+			}
+		case causes[a] == nil:
+			p.end(a, "", since)
 			for _, effect := range gone {
-				// What another member began has had its own message, and that member ends it.
-				if causes[effect] == a && !effect.unsent() && !effect.expires() && (effect.Ours || !a.Ours) {
-					end(effect, a.Alert.Code)
+				if causes[effect] == a && p.log[effect.key].Alert != nil && !effect.expires() {
+					p.end(effect, a.Alert.Code, since)
 				}
 			}
 		}
 	}
-	return list
+}
+
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
 }

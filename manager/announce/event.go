@@ -32,15 +32,38 @@ type Event struct {
 	Since    string `json:"since,omitempty"`  // RFC 3339, UTC
 	Until    string `json:"until,omitempty"`
 	Text     string `json:"text"`
-	Hint     string `json:"hint,omitempty"`  // a command to run
-	Link     string `json:"link,omitempty"`  // to the manual, relative to docs/
-	Cause    string `json:"cause,omitempty"` // the code of another alert, which explains this one
-	Host     string `json:"host,omitempty"`  // of Member
-	Key      string `json:"key"`             // the same for the start and the end of an alert, whoever sends them
-	Once     bool   `json:"once,omitempty"`  // no end will follow
+	Hint     string `json:"hint,omitempty"`   // a command to run
+	Link     string `json:"link,omitempty"`   // to the manual, relative to docs/
+	Cause    string `json:"cause,omitempty"`  // the code of another alert, which explains this one
+	Host     string `json:"host,omitempty"`   // of Member
+	Key      string `json:"key"`              // the same for the start and the end of an alert, whoever sends them
+	Once     bool   `json:"once,omitempty"`   // no end will follow
+	Repeat   bool   `json:"repeat,omitempty"` // the alert was sent before, and is still open
 
 	summary string // Text without the details, for a resolved alert
 	began   string // replaces Since in the duration of a resolved alert
+}
+
+func (a *trackedAlert) event(state, cause string) Event {
+	current := a.Alert
+	e := Event{
+		State: state, Code: current.Code, Severity: current.Severity, Member: sanitize(current.Member), Since: current.Since,
+		Text: sanitize(current.Text), Hint: wholeHint(current.Hint), Link: sanitize(current.Link), Cause: cause,
+		summary: sanitize(current.Summary), Once: a.expires(),
+		Key: sanitize(strings.TrimSuffix(strings.ReplaceAll(a.key, "\x00", "/"), "/")),
+	}
+	if state == Ended {
+		e.Until = wire.FormatTime(a.Gone)
+	}
+	return e
+}
+
+// wholeHint points to status in place of a hint that sanitize would cut: half a command is not safe to paste.
+func wholeHint(hint string) string {
+	if len([]rune(hint)) > maxLine {
+		return "roundtable status"
+	}
+	return sanitize(hint)
 }
 
 // Message is what a receiver gets: all events that are due at one moment, worst first.
@@ -135,6 +158,9 @@ func worstFirst(events []Event) []Event {
 	return sorted
 }
 
+// isOutage reports whether the event says that production is out.
+func (e Event) isOutage() bool { return e.State == Begins && alert.Of(e.Code).Outage }
+
 func (e Event) isEndedBy(later Event) bool { return later.State == Ended && later.Key == e.Key }
 
 // sortKey orders events by severity. A failover comes before the alerts that it explains.
@@ -153,6 +179,9 @@ func sortKey(e Event) int {
 
 // line formats the event as one line.
 func (e Event) line() string {
+	if e.Repeat {
+		return fmt.Sprintf("%s (repeat): %s", e.Severity, e.Text)
+	}
 	if e.State != Ended {
 		return fmt.Sprintf("%s: %s", e.Severity, e.Text)
 	}

@@ -21,7 +21,6 @@ const (
 	heartbeatTurn  = 3 * time.Second  // how long a member waits for each one that ranks before it
 	heartbeatRetry = 15 * time.Second // after a failed call, while no other member succeeds
 	withheldAfter  = 10 * time.Second // a shorter delay, as in a handoff, is not logged
-	maxProblem     = 120              // characters of an error in the health report
 )
 
 // Heartbeat calls an outside monitor while the cluster is seen to produce and can deliver its notifications, so that
@@ -151,7 +150,7 @@ func (h *Heartbeat) send(ctx context.Context, n config.Notify) {
 	case ctx.Err() != nil:
 	case err != nil:
 		h.counts.Add(countFailed, 1)
-		h.own.Store(&lastCall{tried: started, accepted: before.accepted, problem: shorten(sanitize(err.Error()), maxProblem)})
+		h.own.Store(&lastCall{tried: started, accepted: before.accepted, problem: sanitize(err.Error())})
 		if before.problem == "" {
 			h.log.Warn("heartbeat not sent", logkey.Err, err)
 		}

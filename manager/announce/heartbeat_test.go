@@ -2,6 +2,7 @@ package announce
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"log/slog"
@@ -182,4 +183,13 @@ func TestTryCallsTheHeartbeatAndKeepsItsURLSecret(t *testing.T) {
 			t.Errorf("%s: %+v", path, o)
 		}
 	}
+}
+
+func encodeReport(receivers map[string]*receiver) []byte {
+	report := senderReport{}
+	for name, r := range receivers {
+		report[name] = r.report()
+	}
+	encoded, _ := json.Marshal(report) // cannot fail for these types
+	return encoded
 }

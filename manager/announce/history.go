@@ -2,6 +2,7 @@ package announce
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -20,27 +21,39 @@ const (
 
 	codeFailover = "failover"
 
-	maxPending = 64 // history events that wait for this member's turn; newer ones replace the oldest
+	maxPending = 64 // unsent lines of the history; the next message counts the older ones as dropped
 )
 
-// cursor is a position in the history, where one log entry may write several lines. Retention may later drop some of
-// an entry's lines. That only lowers the numbers of the rest, so none of them is read twice.
+// cursor is a position in the history.
 type cursor struct {
 	Index uint64 `json:"index"`
-	Line  int    `json:"line"`
+	At    int64  `json:"at,omitempty"`   // Unix ms; 0 in an older version's file
+	Line  int    `json:"line,omitempty"` // only older versions read it
 }
 
-func (c cursor) before(o cursor) bool {
-	return cmp.Or(cmp.Compare(c.Index, o.Index), cmp.Compare(c.Line, o.Line)) < 0
-}
+// before needs both numbers: the index goes back when hosts are restored from VM snapshots, the time when a clock does.
+func (c cursor) before(o cursor) bool { return c.Index < o.Index || c.At != 0 && c.At < o.At }
 
-// historyEvent is a line of the history that has not been sent yet.
+// historyEvent is a line of the history that the log does not cover yet.
 type historyEvent struct {
-	event  Event
-	id     eventID
-	dueAt  time.Time
-	isLoss bool // a member lost production
-	queued bool // handed to the receiver
+	Event  Event     `json:"event"`
+	Line   cursor    `json:"line"`
+	DueAt  time.Time `json:"due"`
+	IsLoss bool      `json:"loss,omitempty"` // a member lost production
+}
+
+// historyReader is the part of a tracker that follows the history.
+type historyReader struct {
+	cursor    cursor
+	hasCursor bool // false while a new member skips the existing history
+	pending   []*historyEvent
+	dropped   uint64 // since the last delivered message
+
+	failoverAt   time.Time // of the last failover
+	failedMember string
+	losses       []time.Time // the latest losses of production
+	batchUntil   time.Time   // further losses are held until then
+	quorumLost   *fsm.Event  // until presumeQuorumAlert has checked it
 }
 
 // lossDelay records a loss of production and returns how long after now it is due. All members batch the same losses,
@@ -56,41 +69,78 @@ func (t *tracker) lossDelay(at, now time.Time) time.Duration {
 	return max(0, t.batchUntil.Sub(now))
 }
 
-// readHistory adds the new lines that pass the filter to the pending events.
+// readHistory updates the pending events from the new lines and the log.
 func (t *tracker) readHistory(in input) {
-	var pos cursor
+	read := t.cursor
 	for _, e := range in.history {
-		if e.Index != pos.Index {
-			pos = cursor{Index: e.Index}
-		}
-		if pos.Line++; !t.cursor.before(pos) {
-			continue
-		}
-		t.cursor = pos
-		at := time.UnixMilli(e.At)
-		age := in.now.Sub(at)
-		event, lost := eventOf(e)
-		if e.Kind == "lease.released" && in.yielded { // the operator has asked for it
-			event.Severity, lost = wire.Info, ""
-		}
-		h := &historyEvent{event, newEventID("line", e.Kind, e.Subject, wire.FormatTime(at)), in.now, lost != "", false}
-		if h.isLoss {
-			soonAfter := lost != t.failedMember && at.Sub(t.failoverAt) < lossQuiet
-			if h.dueAt = in.now.Add(t.lossDelay(at, in.now)); soonAfter {
-				h.dueAt = h.dueAt.Add(lossQuiet)
-			}
-		}
-		if h.isLoss && age < failoverWindow {
-			t.failoverAt, t.failedMember = at, lost
-		}
-		if !t.hasCursor || age > maxEventAge || in.peersCanSend && age > sentRetention {
-			continue // this member is new or was down, so the others have sent it
-		}
-		if t.filter.wants(e.Kind) || h.isLoss && atLeast(event.Severity, t.filter.severity) {
-			t.pending = append(t.pending[max(0, len(t.pending)+1-maxPending):], h)
+		if line := (cursor{Index: e.Index, At: e.At}); read.before(line) {
+			t.cursor = cursor{e.Index, max(e.At, t.cursor.At), math.MaxInt32}
+			t.readLine(e, line, in)
 		}
 	}
 	t.hasCursor = t.hasCursor || !in.startingUp // until then, a new member is still receiving the old history
+	t.pending = slices.DeleteFunc(t.pending, func(h *historyEvent) bool {
+		sent, logged := t.log[historyPrefix+h.Event.Code]
+		return logged && !sent.Line.before(h.Line)
+	})
+	if extra := len(t.pending) - maxPending; extra > 0 && !in.startingUp {
+		t.pending, t.dropped = t.pending[extra:], t.dropped+uint64(extra)
+	}
+	t.presumeQuorumAlert(in)
+}
+
+func (t *tracker) readLine(e fsm.Event, line cursor, in input) {
+	at := time.UnixMilli(e.At)
+	event, lost := eventOf(e)
+	if e.Kind == "lease.released" && in.yielded { // the operator has asked for it
+		event.Severity, lost = wire.Info, ""
+	}
+	h := &historyEvent{event, line, in.now, lost != ""}
+	if h.IsLoss {
+		soonAfter := lost != t.failedMember && at.Sub(t.failoverAt) < lossQuiet
+		if h.DueAt = in.now.Add(t.lossDelay(at, in.now)); soonAfter {
+			h.DueAt = h.DueAt.Add(lossQuiet)
+		}
+		if in.now.Sub(at) < failoverWindow {
+			t.failoverAt, t.failedMember = at, lost
+		}
+	}
+	if e.Kind == fsm.QuorumLost && t.hasCursor {
+		t.quorumLost = &e
+	}
+	if t.hasCursor && (t.filter.wants(e.Kind) || h.IsLoss && atLeast(event.Severity, t.filter.severity)) {
+		t.pending = append(t.pending, h)
+	}
+}
+
+// presumeQuorumAlert covers a member that reported a lost quorum while it was alone, and died before the others were
+// back. They never got its log, so they send the alert and its end if no live member has.
+func (t *tracker) presumeQuorumAlert(in input) {
+	e := t.quorumLost
+	if e == nil || in.startingUp || in.now.Sub(time.UnixMilli(e.At)) < failoverWindow {
+		return
+	}
+	t.quorumLost = nil
+	lost := wire.Alert{Code: wire.AlertNoLeader, Severity: wire.Critical, Since: wire.FormatMillis(e.Since), Text: "quorum lost"}
+	wasDue := time.Duration(e.Until-e.Since)*time.Millisecond >= minAlertAge+noLeaderDelay
+	if key := keyOf(lost); wasDue && in.someAbsent && !in.yielded && t.log[key].Alert == nil && t.log[key].At < e.Since {
+		t.log.put(key, entry{Alert: &lost, Unsure: true}, in.now)
+	}
+}
+
+// addHistory lists the lines of the history. It holds back the moves of the lease during an outage, until that is over.
+func (p *plan) addHistory() {
+	outage := p.inOutage(p.in.now)
+	held := map[string]bool{} // the log has one position for each code, so its lines must go out in order
+	for _, h := range p.pending {
+		if h.IsLoss && outage {
+			h.DueAt = latest(h.DueAt, p.in.now)
+		}
+		code := h.Event.Code
+		if held[code] = held[code] || h.IsLoss && outage || p.in.now.Before(h.DueAt); !held[code] {
+			p.list = append(p.list, notification{h.Event, historyPrefix + code, entry{Line: h.Line}, h.DueAt})
+		}
+	}
 }
 
 // takeTimesFrom gives the end of an outage the times that the history has for it. A member that was restarted, or cut

@@ -36,7 +36,7 @@ func (t *tracker) followsFailover(a *trackedAlert) bool {
 
 // mayGoOn reports whether an alert that was sent, and has disappeared, is not known to be over.
 func mayGoOn(sent wire.Alert, in input) bool {
-	return in.startingUp || in.noLeader && !alert.Of(sent.Code).Outage || masked(sent, in.alerts)
+	return in.startingUp && in.others.count == 0 || in.noLeader && !alert.Of(sent.Code).Outage || masked(sent, in.alerts)
 }
 
 // isLowered reports whether an alert that was sent goes on with a severity below the filter's. A reload starts its grace
@@ -47,8 +47,7 @@ func (t *tracker) isLowered(current wire.Alert, in input) bool {
 	if a != nil && !a.loweredAt.IsZero() && in.now.Sub(a.loweredAt) > declared.Grace.Duration+alert.ChoreTime {
 		return false
 	}
-	open := a != nil && !a.unsent() && !a.Closed && !a.endQueued || in.peersSentStart(key)
-	return open && declared.Severity != wire.Info && !declared.Routine
+	return t.log[key].Alert != nil && declared.Severity != wire.Info && !declared.Routine
 }
 
 // masked reports whether an alert may have disappeared only because a related one hides it. It is not resolved then.
@@ -64,7 +63,7 @@ func masked(gone wire.Alert, present []wire.Alert) bool {
 // open reports whether the operator has yet to learn that an alert is over. One that flaps waits long for its
 // all-clear, and must not hold others back for all that time.
 func (a *trackedAlert) open(now time.Time) bool {
-	return !a.Closed && !a.endQueued && (a.Gone.IsZero() || now.Sub(a.Gone) < failoverWindow)
+	return !a.Closed && !a.endListed && (a.Gone.IsZero() || now.Sub(a.Gone) < failoverWindow)
 }
 
 // causeOf returns the open alert at the start of the chain that explains another one, or nil.

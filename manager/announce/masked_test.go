@@ -23,8 +23,8 @@ func TestAnAlertIsResolvedOnlyWhenItIsSeenToBeGone(t *testing.T) {
 			statesDuring := func(alerts ...wire.Alert) (states []string) {
 				for range 300 {
 					now = now.Add(time.Second)
-					for _, n := range f.update(input{now: now, alerts: alerts}) {
-						if f.markSent(n.id, now); n.event.Code == tc.alert.Code {
+					for _, n := range f.deliver(input{now: now, alerts: alerts}) {
+						if n.event.Code == tc.alert.Code {
 							states = append(states, n.event.State)
 						}
 					}

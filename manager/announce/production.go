@@ -15,8 +15,27 @@ const (
 	productionUnknown = "Production unknown."
 )
 
-// headline answers what decides whether an operator gets up: do we produce, and where? It has the words of the web
-// page. troubled means that the message reports a new problem.
+// production is what a message's first line says, without the details.
+type production string
+
+const (
+	unknown   production = ""
+	producing production = "yes"
+	stopped   production = "no"
+)
+
+func productionOf(headline string) production {
+	switch {
+	case headline == productionUnknown:
+		return unknown
+	case strings.HasPrefix(headline, "Not "):
+		return stopped
+	}
+	return producing
+}
+
+// headline says whether we produce, and where, in the words of the web page. troubled means that the message
+// reports a new problem.
 func headline(s *status.Snapshot, alerts []wire.Alert, troubled bool) string {
 	has := func(codes ...string) bool {
 		return slices.ContainsFunc(alerts, func(a wire.Alert) bool {

@@ -1,20 +1,30 @@
 package announce
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"path/filepath"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"roundtable/api/wire"
 	"roundtable/cluster/health"
-	"roundtable/fsm"
+	"roundtable/config"
 	"roundtable/internal/feature/alert"
 	"roundtable/test/seed"
+)
+
+// The rule that the model enforces: if production has been out for outageLimit, and any member could reach the receiver
+// during that time, the receiver's last message says so. After all has been well for longestWait, nothing is open.
+const (
+	outageLimit = 120                                             // seconds
+	longestWait = int((maxResolveDelay + maxRetry) / time.Second) // and the senders' delays, which outageLimit covers
+	never       = 1 << 40
 )
 
 // A fact is a problem that comes and goes, and what the receiver has been told of it.
@@ -23,45 +33,78 @@ type fact struct {
 	present   bool
 	changedAt int // the second at which it came or went
 	open      bool
-	last      delivery
-	unheard   bool     // a sender stopped before its peers heard of its message, so the incident may end twice
-	story     []string // the last things that happened to it
+	owners    []int // the members whose logs know that it may be open
 }
-
-type delivery struct{ member, second int }
 
 // A modelMember runs a tracker as the announcer does, with instant deliveries.
 type modelMember struct {
 	*receiver
-	file      string
-	startedAt int // it is down until then
+	saved     []byte
+	shared    receiverReport // what its peers hear in the next second
+	startedAt int            // it is down until then
+	cutUntil  int            // it hears no peer until then
+	failUntil int            // it cannot reach the receiver until then
+	ableSince int            // since when it runs and can reach the receiver
+	skew      time.Duration
 }
 
-// model is three members, the facts that they all see, and one receiver.
+// model is three or five members, the facts, and one receiver.
 type model struct {
 	t          *testing.T
 	seed       uint64
 	random     *rand.Rand
-	facts      map[string]*fact // by the key of their events
-	members    [3]modelMember
+	loop       *loop
+	facts      []*fact
+	outage     *fact
+	members    []*modelMember
 	second     int
 	electionTo int // there is no leader until then
+	lastSaid   production
+	story      []string // the last things that happened
+}
+
+func newModel(t *testing.T, s uint64) *model {
+	m := &model{
+		t: t, seed: s, random: rand.New(rand.NewPCG(s, 0)),
+		loop: &loop{Announcer: new(Announcer), config: config.Default()},
+	}
+	for _, key := range []string{
+		"member_down/d", "no_quorum_margin/", "no_standby/", "finalizer_silent/d", "disk_full/a", "settings_differ/b",
+		"no_holder/",
+	} {
+		code, member, _ := strings.Cut(key, "/")
+		m.outage = &fact{Alert: wire.Alert{Code: code, Member: member, Severity: alert.Of(code).Severity}}
+		m.facts = append(m.facts, m.outage)
+	}
+	for range 3 + 2*m.random.IntN(2) {
+		m.members = append(m.members, &modelMember{skew: time.Duration(m.random.IntN(1000)-500) * time.Millisecond})
+	}
+	return m
 }
 
 func (m *model) now() time.Time { return time.Unix(1e9+int64(m.second), 0) }
 
 func (m *model) oneIn(n int) bool { return m.random.IntN(n) == 0 }
 
-func (m *model) note(f *fact, format string, args ...any) {
-	f.story = append(f.story[max(0, len(f.story)-12):], fmt.Sprintf("%d s: %s;", m.second, fmt.Sprintf(format, args...)))
+func (m *model) note(format string, args ...any) {
+	m.story = append(m.story[max(0, len(m.story)-40):], fmt.Sprintf("%d s: ", m.second)+fmt.Sprintf(format, args...))
 }
 
-func (m *model) disturb() {
-	for _, key := range slices.Sorted(maps.Keys(m.facts)) {
-		f := m.facts[key]
-		if f.present && m.oneIn(250) || !f.present && m.oneIn(900) || m.second-f.changedAt < 40 && m.oneIn(100) {
-			f.present, f.changedAt, f.Since = !f.present, m.second, wire.FormatTime(m.now())
-			m.note(f, "present: %t", f.present)
+func (m *model) fail(format string, args ...any) {
+	m.t.Fatalf("seed %d, second %d: %s\n%s", m.seed, m.second, fmt.Sprintf(format, args...), strings.Join(m.story, "\n"))
+}
+
+func (m *model) set(f *fact, present bool) {
+	if f.present != present {
+		f.present, f.changedAt, f.Since = present, m.second, wire.FormatTime(m.now())
+		m.note("%s is present: %t", f.Code, present)
+	}
+}
+
+func (m *model) disturbFacts() {
+	for _, f := range m.facts {
+		if f.present && m.oneIn(250) || !f.present && m.oneIn(700) || m.second-f.changedAt < 60 && m.oneIn(60) {
+			m.set(f, !f.present)
 		}
 		if f.Code == wire.AlertDiskFull && m.oneIn(100) {
 			f.Severity = []string{wire.Warning, wire.Critical}[m.random.IntN(2)]
@@ -70,221 +113,222 @@ func (m *model) disturb() {
 	if m.oneIn(300) {
 		m.electionTo = m.second + 1 + m.random.IntN(20)
 	}
-	settled := !slices.ContainsFunc(m.members[:], func(member modelMember) bool { return m.second < member.startedAt+10 })
-	if settled && m.oneIn(150) {
-		i := m.random.IntN(3)
-		member := &m.members[i]
-		for _, f := range m.facts {
-			m.note(f, "%d reloads", i)
-			f.unheard = f.unheard || f.last == delivery{i, m.second}
+}
+
+func (m *model) disturbMembers() {
+	i := m.random.IntN(len(m.members))
+	member, until := m.members[i], m.second+1+m.random.IntN(400)
+	switch {
+	case member.receiver == nil:
+	case m.oneIn(150):
+		m.stop(i, m.second+1+m.random.IntN(20))
+	case m.oneIn(600):
+		m.stop(i, until)
+	case m.oneIn(900):
+		member.cutUntil = until
+		m.note("%d is cut off until %d", i, until)
+	case m.oneIn(900):
+		member.failUntil = max(member.failUntil, until)
+		m.note("%d cannot deliver until %d", i, until)
+	case m.oneIn(1500):
+		m.takeReceiverAway(until)
+	}
+}
+
+func (m *model) takeReceiverAway(until int) {
+	m.note("the receiver is away until %d", until)
+	for _, member := range m.members {
+		member.failUntil = max(member.failUntil, until)
+	}
+}
+
+// stop ends a manager before its peers have heard of what it did in this second.
+func (m *model) stop(i, until int) {
+	member := m.members[i]
+	var err error
+	if member.saved, err = json.Marshal(member.receiver.saved(m.now())); err != nil {
+		m.t.Fatal(err)
+	}
+	member.receiver, member.startedAt = nil, until
+	m.note("%d is down until %d", i, until)
+}
+
+// loseAMember removes a member for good. What no other member has heard of cannot be resolved.
+func (m *model) loseAMember() {
+	i := m.random.IntN(len(m.members))
+	for _, f := range m.facts {
+		if f.open && !slices.ContainsFunc(f.owners, func(owner int) bool { return owner != i }) {
+			return
 		}
-		if err := save(member.file, map[string]*receiver{webhook: member.receiver}, m.now()); err != nil {
-			m.t.Fatal(err)
-		}
-		member.receiver, member.startedAt = nil, m.second+1+m.random.IntN(20)
+	}
+	if m.members[i].receiver != nil {
+		m.stop(i, never)
 	}
 }
 
 // seenBy returns a member's alerts. After its start it first has no reports, and then counts the grace periods anew.
 func (m *model) seenBy(member *modelMember) (alerts []wire.Alert) {
-	for _, key := range slices.Sorted(maps.Keys(m.facts)) {
-		if f, up := *m.facts[key], m.second-member.startedAt; f.present && up > 3 {
+	up := m.second - member.startedAt
+	for _, f := range m.facts {
+		if a := f.Alert; f.present && up > 3 {
 			if f.Code == wire.AlertNoStandby && up < 60 {
-				f.Severity = wire.Info
+				a.Severity = wire.Info
 			}
-			alerts = append(alerts, f.Alert)
+			alerts = append(alerts, a)
 		}
+	}
+	if m.second < member.cutUntil && up > 3 {
+		alerts = append(alerts, wire.Alert{Code: wire.AlertNoLeader, Severity: wire.Critical})
 	}
 	return alerts
 }
 
 func (m *model) tick() {
-	peers := map[string]health.Peer{}
-	for i := range m.members {
-		member := &m.members[i]
-		if m.second == member.startedAt {
-			member.receiver = load(member.file, webhook, m.now())
-			member.tracker.filter.severity = wire.Warning
+	peers := map[string]peerReport{}
+	for i, member := range m.members {
+		if member.receiver == nil && m.second >= member.startedAt {
+			var s savedState
+			if err := json.Unmarshal(member.saved, &s); err != nil && member.saved != nil {
+				m.t.Fatal(err)
+			}
+			member.receiver, member.startedAt, member.ableSince = restore(webhook, s, m.now()), m.second, m.second
+			member.tracker.filter = filter{severity: wire.Warning, repeat: 4 * time.Hour}
 		}
-		if member.receiver != nil {
-			told := encodeReport(map[string]*receiver{webhook: member.receiver})
-			peers[fmt.Sprint(i)] = health.Peer{Alive: true, Report: health.Report{Tells: true, Told: told}}
+		if member.receiver != nil && m.second >= member.cutUntil {
+			peers[strconv.Itoa(i)] = peerReport{health.Peer{Alive: true}, senderReport{webhook: member.shared}}
 		}
 	}
-	for i := range m.members {
-		member := &m.members[i]
-		if member.receiver == nil {
-			continue
+	for i, member := range m.members {
+		if member.receiver != nil {
+			m.run(i, peers)
 		}
-		in := input{
-			now: m.now(), alerts: m.seenBy(member), noLeader: m.second < m.electionTo, startingUp: m.second < member.startedAt+10,
+	}
+	m.checkOutage()
+	m.second++
+}
+
+func (m *model) run(i int, peers map[string]peerReport) {
+	member := m.members[i]
+	cut, now := m.second < member.cutUntil, m.now().Add(member.skew)
+	in := input{
+		now: now, alerts: m.seenBy(member), noLeader: cut || m.second < m.electionTo,
+		startingUp: m.second < member.startedAt+10, production: producing,
+	}
+	if !cut {
+		delete(peers, strconv.Itoa(i))
+		in.others = findSenders(webhook, strconv.Itoa(i), peers)
+		peers[strconv.Itoa(i)] = peerReport{health.Peer{Alive: true}, senderReport{webhook: member.shared}}
+	}
+	if m.outage.present {
+		in.production = stopped
+	} else if cut {
+		in.production = unknown
+	}
+	if m.second < member.failUntil {
+		member.ableSince = m.second + 1
+	}
+	due := m.loop.findDue(member.receiver, in)
+	if m.loop.maySend(member.receiver, due, in) {
+		member.tracker.log.noteAttempt(due, in.production, now)
+		res := result{sent: due, says: in.production}
+		if m.second < member.failUntil {
+			res.err = os.ErrDeadlineExceeded
 		}
-		(&loop{Announcer: new(Announcer)}).updateQueue(member.receiver, in, findSenders(webhook, fmt.Sprint(i), peers, nil))
-		var events []Event
-		for _, n := range member.queue {
-			member.tracker.markSent(n.id, in.now)
-			events = append(events, n.event)
+		if res.err == nil || m.oneIn(10) { // a request that times out may still arrive
+			m.receive(i, due, in.production)
 		}
-		member.queue = nil
-		for _, e := range worstFirst(events) {
-			m.receive(i, e)
+		member.done(res, now)
+	}
+	member.shared = member.report()
+	member.shared.Log = maps.Clone(member.shared.Log)
+	for _, f := range m.facts {
+		if f.open && !slices.Contains(f.owners, i) && member.tracker.log[keyOf(f.Alert)].Alert != nil {
+			f.owners = append(f.owners, i)
 		}
 	}
 }
 
-// isAtRest reports whether all members run, and have nothing left to send.
+func (m *model) receive(from int, due []notification, says production) {
+	m.lastSaid = says
+	for _, n := range due {
+		m.note("%d sends %s %s %s, production: %s", from, n.event.State, n.event.Code, n.event.Cause, says)
+		for _, f := range m.facts {
+			if f.Code != n.event.Code {
+				continue
+			}
+			if n.event.State == Ended && f.present && m.second-m.members[from].startedAt > 3 {
+				m.fail("got an all-clear of %s, want none while it lasts", f.Code)
+			}
+			f.open, f.owners = n.event.State == Begins, nil
+		}
+	}
+}
+
+func (m *model) checkOutage() {
+	able := func(member *modelMember) bool {
+		return member.receiver != nil && m.second-member.ableSince >= outageLimit
+	}
+	lasted := m.outage.present && m.second-m.outage.changedAt >= outageLimit
+	if lasted && slices.ContainsFunc(m.members, able) && m.lastSaid != stopped {
+		m.fail("the last message says production: %q, want %q", m.lastSaid, stopped)
+	}
+}
+
+// isAtRest reports whether all remaining members run together, and none has anything left to send.
 func (m *model) isAtRest() bool {
-	isOpen := func(a *trackedAlert) bool { return !a.Closed }
-	return !slices.ContainsFunc(m.members[:], func(member modelMember) bool {
-		return member.receiver == nil || slices.ContainsFunc(slices.Collect(maps.Values(member.tracker.alerts)), isOpen)
+	return !slices.ContainsFunc(m.members, func(member *modelMember) bool {
+		if member.receiver == nil || m.second < member.cutUntil+2 || m.second < member.startedAt+2 {
+			return member.startedAt != never
+		}
+		return slices.ContainsFunc(slices.Collect(maps.Values(member.tracker.alerts)), func(a *trackedAlert) bool {
+			return !a.Closed
+		})
 	})
 }
 
-func (m *model) receive(from int, e Event) {
-	f := m.facts[e.Key]
-	m.note(f, "%d sends %s %s", from, e.State, e.Cause)
-	switch {
-	case e.State == Ended && f.present:
-		m.t.Errorf("seed %d: got an all-clear of %s, want none while it lasts: %s", m.seed, e.Key, f.story)
-	case e.State == Ended && !f.open && !f.unheard:
-		m.t.Errorf("seed %d: got an all-clear of %s, want its start first: %s", m.seed, e.Key, f.story)
+func (m *model) play() {
+	const busy, day, longestFault = 1500, 24 * 3600, 400
+	lossAt, dayAt := m.random.IntN(2*busy), m.random.IntN(4*busy)
+	for step := range busy {
+		m.tick()
+		m.disturbFacts()
+		m.disturbMembers()
+		switch step {
+		case lossAt:
+			m.loseAMember()
+		case dayAt:
+			m.takeReceiverAway(m.second + day + 400)
+		case dayAt + 200: // nothing changes for the rest of that day
+			m.second += day
+		}
 	}
-	f.unheard = f.unheard && f.open
-	f.open, f.last = e.State == Begins, delivery{from, m.second}
+	m.second = max(m.second, m.members[0].failUntil-longestFault)
+	for _, f := range m.facts {
+		m.set(f, false)
+	}
+	for end := m.second + longestFault + longestWait + outageLimit; m.second < end && !m.isAtRest(); {
+		m.tick()
+	}
+	for _, f := range m.facts {
+		if f.open {
+			m.fail("got no all-clear of %s, want one", f.Code)
+		}
+	}
+	if !m.isAtRest() {
+		m.fail("a member still has an open alert, want none")
+	}
 }
 
-func TestAllClearsFollowTheFacts(t *testing.T) {
-	const busy, quiet = 1800, 4200 // seconds; a flapping alert waits up to an hour for its all-clear
+// TestTheReceiverFollowsTheFacts plays ROUNDTABLE_SEEDS seeds, if that is set.
+func TestTheReceiverFollowsTheFacts(t *testing.T) {
 	first, runs := seed.Get(t), uint64(120)
 	if testing.Short() {
 		runs = 20
 	}
+	if n, err := strconv.ParseUint(os.Getenv("ROUNDTABLE_SEEDS"), 10, 64); err == nil {
+		runs = n
+	}
 	for s := first; s < first+runs; s++ {
-		m := &model{t: t, seed: s, random: rand.New(rand.NewPCG(s, 0)), facts: map[string]*fact{}}
-		for _, key := range []string{
-			"member_down/d", "no_quorum_margin/", "no_standby/", "finalizer_silent/d", "disk_full/a", "settings_differ/b",
-			"no_holder/",
-		} {
-			code, member, _ := strings.Cut(key, "/")
-			m.facts[key] = &fact{Alert: wire.Alert{Code: code, Member: member, Severity: alert.Of(code).Severity}}
-		}
-		for i := range m.members {
-			m.members[i].file = filepath.Join(t.TempDir(), "notified.json")
-		}
-		for ; m.second < busy; m.second++ {
-			m.tick()
-			m.disturb()
-		}
-		for _, f := range m.facts {
-			f.present = false
-		}
-		for ; m.second < busy+quiet && !m.isAtRest(); m.second++ {
-			m.tick()
-		}
-		for key, f := range m.facts {
-			if f.open {
-				t.Errorf("seed %d: got no all-clear of %s, want one: %s", s, key, f.story)
-			}
-		}
-	}
-}
-
-func TestARestartForgetsTheEndOfAnAlertThatIsBack(t *testing.T) {
-	down := wire.Alert{Code: wire.AlertMemberDown, Member: "d", Severity: wire.Warning}
-	for back, want := range map[bool]bool{false: true, true: false} {
-		r, now := &receiver{tracker: newTracker()}, time.Unix(1e9, 0)
-		r.tracker.filter.severity = wire.Warning
-		for second := range 60 {
-			now = now.Add(time.Second)
-			in := input{now: now}
-			if second < 10 || back && second == 59 {
-				in.alerts = []wire.Alert{down}
-			}
-			for _, n := range r.tracker.update(in) {
-				r.tracker.markSent(n.id, now)
-			}
-		}
-		restarted := newTracker()
-		restarted.restore(r.saved(now), now)
-		if _, got := restarted.sent[newEventID("ends", keyOf(down))]; got != want {
-			t.Errorf("the alert is back: %t; got a report of its end: %t, want %t", back, got, want)
-		}
-	}
-}
-
-// sentWithin returns what a lone member sends of one alert. severityAt is "" while the alert is absent.
-func sentWithin(seconds int, code string, severityAt func(second int) string) (sent []string) {
-	tr := newTracker()
-	tr.filter.severity = wire.Warning
-	for second := range seconds {
-		in := input{now: time.Unix(1e9+int64(second), 0)}
-		if severity := severityAt(second); severity != "" {
-			in.alerts = []wire.Alert{{Code: code, Severity: severity}}
-		}
-		for _, n := range tr.update(in) {
-			tr.markSent(n.id, in.now)
-			sent = append(sent, fmt.Sprintf("minute %d: %s %s", second/60, n.event.Severity, n.event.State))
-		}
-	}
-	return sent
-}
-
-func TestAnAlertThatStaysANoteEndsWithItsSeverity(t *testing.T) {
-	got := sentWithin(3600, wire.AlertDiskFull, func(second int) string {
-		if second < 60 {
-			return wire.Warning
-		}
-		return wire.Info
-	})
-	if want := []string{"minute 0: warning begins", "minute 21: warning ended"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestAYieldIsNoLossOfProduction(t *testing.T) {
-	now := time.Unix(1e9, 0)
-	history := []fsm.Event{{Index: 7, At: now.UnixMilli(), Kind: "lease.released", Subject: "a"}}
-	for yielded, want := range map[bool]int{false: 1, true: 0} {
-		tr := newTracker()
-		tr.filter.severity, tr.hasCursor = wire.Warning, true
-		if got := len(tr.update(input{now: now, history: history, yielded: yielded})); got != want {
-			t.Errorf("yielded %t: got %d messages, want %d", yielded, got, want)
-		}
-	}
-}
-
-func TestAChoreWithShortGapsIsReported(t *testing.T) {
-	got := sentWithin(900, wire.AlertFinalizerSetup, func(second int) string {
-		if second%200 > 190 {
-			return ""
-		}
-		return wire.Warning
-	})
-	if want := []string{"minute 10: warning begins"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestPlannedWorkIsReportedOnlyIfItIsAbandoned(t *testing.T) {
-	for _, declared := range alert.Types() {
-		if !declared.Chore && !declared.ChoreIfYielded {
-			continue
-		}
-		for lasts, want := range map[int]int{590: 0, 900: 600} {
-			tr, got := newTracker(), 0
-			tr.filter.severity = wire.Warning
-			for second := 0; second < 900 && got == 0; second++ {
-				in := input{now: time.Unix(1e9+int64(second), 0), yielded: declared.ChoreIfYielded}
-				if second < lasts {
-					in.alerts = []wire.Alert{{Code: declared.Code, Severity: declared.Severity}}
-				}
-				if len(tr.update(in)) > 0 {
-					got = second
-				}
-			}
-			if got != want {
-				t.Errorf("%s for %d s: got a message at second %d, want %d (0: none)", declared.Code, lasts, got, want)
-			}
-		}
+		newModel(t, s).play()
 	}
 }

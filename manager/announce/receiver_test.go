@@ -1,8 +1,6 @@
 package announce
 
 import (
-	"encoding/binary"
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
@@ -87,17 +85,8 @@ func TestEachReceiverGetsAnEventOnce(t *testing.T) {
 			time.Sleep(8 * time.Minute)
 			w.reloadAll()
 		},
-		"and an older member repeats what it heard": func(w *world) {
-			_, told := w.members["m1"].Told()
-			w.members["m2"].stop()
-			echo := &health.Report{Tells: true, Told: told[:len(told)-trailerSize]}
-			w.change(func() { w.members["m2"].legacy = echo }, time.Minute)
-			w.members["m1"].stop()
-			w.start("m1")
-			time.Sleep(5 * time.Minute)
-		},
 	} {
-		for _, down := range receiverNames {
+		for _, down := range []string{webhook, onEvent} {
 			t.Run(down+" fails "+name, func(t *testing.T) {
 				simulate(t, 3, func(_ *testing.T, w *world) {
 					w.addPager("m1", "m2", "m3")
@@ -120,40 +109,33 @@ func TestAReceiverThatOnlyOneMemberHas(t *testing.T) {
 	})
 }
 
-func TestWhatAnOlderMemberSentIsNotRepeated(t *testing.T) {
-	simulate(t, 3, func(t *testing.T, w *world) {
-		w.addPager("m2", "m3")
+// An older member's log cannot be read, so its messages are repeated rather than lost.
+func TestAnOlderMemberDoesNotSilenceTheOthers(t *testing.T) {
+	simulate(t, 3, func(_ *testing.T, w *world) {
 		w.members["m1"].stop()
-		old := &health.Report{Tells: true}
-		w.change(func() { w.members["m1"].legacy = old }, time.Minute)
-		w.change(func() { w.raise("gate_sealed", wire.Critical, "m3") }, 10*time.Second)
-		id := beginEventID("gate_sealed\x00m3\x00", wire.Critical)
-		w.change(func() { old.Told = binary.BigEndian.AppendUint32(nil, uint32(id)) }, 5*time.Minute)
-		w.want()
-		if got := w.read("pager.got"); len(got) > 0 {
-			t.Errorf("got the page %s, want none", got)
-		}
+		w.change(func() { w.members["m1"].legacy = &health.Report{Tells: true, Told: []byte{1, 2, 3, 4}} }, time.Minute)
+		w.change(func() { w.raise("no_holder", wire.Critical, "") }, 2*time.Minute)
+		w.want("m2, begins no_holder")
 	})
 }
 
-func TestAnOlderFileCountsForBothReceivers(t *testing.T) {
-	simulate(t, 1, func(t *testing.T, w *world) {
-		w.addPager("m1")
-		w.change(w.incident, time.Minute)
-		w.close()
-		var old savedState
-		if err := json.Unmarshal(w.read("m1"), &old); err != nil {
-			t.Fatal(err)
-		}
-		old.Sent = nil
-		text, err := json.Marshal(old)
-		if err != nil {
-			t.Fatal(err)
-		}
-		w.write("m1", string(text))
-		w.start("m1")
-		w.wantIncidentOnce()
-	})
+func TestAnOlderFileKeepsItsOpenAlertsAndUnsentLines(t *testing.T) {
+	const state = `"time":"2000-01-01T00:00:50Z","history":{"index":1,"line":1},"sent":{"77":"2000-01-01T00:00:10Z"},
+		"incidents":{"gate_sealed\u0000m3\u0000":{"began":"2000-01-01T00:00:00Z","told":true,"ours":true,
+			"alert":{"code":"gate_sealed","severity":"critical","member":"m3","text":"sealed"}}},
+		"pending":[{"id":78,"due":"2000-01-01T00:00:40Z","loss":true,"event":{"state":"happened","code":"released"}}]`
+	for _, file := range []string{"{" + state + "}", `{"receivers":{"webhook":{` + state + "}}}"} {
+		simulate(t, 1, func(_ *testing.T, w *world) {
+			w.close()
+			w.write("m1", file)
+			w.change(w.incident, 0)
+			w.start("m1")
+			time.Sleep(5 * time.Minute)
+			w.want("m1, happened released")
+			w.change(func() { w.clear("gate_sealed", "m3") }, time.Minute)
+			w.want("m1, ended gate_sealed m3")
+		})
+	}
 }
 
 func TestARepairIsNoticedWithoutANewEvent(t *testing.T) {
@@ -167,7 +149,7 @@ func TestARepairIsNoticedWithoutANewEvent(t *testing.T) {
 			}
 			w.configure("m1", func(n *config.Notify) { n.HeartbeatFile = heartbeat })
 			w.takeDown(webhook)
-			w.change(func() { w.failover("m3", "m2") }, 2*maxEventAge)
+			w.change(func() { w.failover("m3", "m2") }, 2*time.Hour)
 			w.reloadAll()
 			time.Sleep(12 * time.Minute)
 			expect("after a reload", true)
@@ -177,20 +159,22 @@ func TestARepairIsNoticedWithoutANewEvent(t *testing.T) {
 			}
 			time.Sleep(65 * time.Second)
 			expect("after the repair", false)
-			w.want("m1, trial trial")
+			w.want("m1, happened failover m3")
 		})
 	}
 }
 
-func FuzzDecodeReport(f *testing.F) {
-	for _, size := range []int{0, 2, 6, 7, 64, 70, 202} {
-		f.Add([]byte(strings.Repeat("\xff", size)))
-	}
+func FuzzPeerReport(f *testing.F) {
+	f.Add([]byte("\xff\xff\xff\xff"))
+	f.Add([]byte(`{"webhook":{"log":{"a":{"at":1,"alert":{"code":"no_holder"}},".history/x":{"at":2}},"active":["a","b"]}}`))
 	f.Fuzz(func(t *testing.T, told []byte) {
-		for name, r := range decodeReport(health.Peer{Report: health.Report{Tells: true, Told: told}}).receivers {
-			if len(r.sent) > maxReportedIDs {
-				t.Errorf("%s: got %d events, want at most %d", name, len(r.sent), maxReportedIDs)
-			}
+		peers := map[string]health.Peer{"b": {Alive: true, Report: health.Report{Tells: true, Told: told}}}
+		tr := newTracker()
+		for minute := range int64(3) {
+			tr.deliver(input{now: time.Unix(60*minute, 0), others: findSenders(webhook, "a", decodePeers("a", peers, nil))})
+		}
+		if len(tr.alerts) > maxEntries {
+			t.Errorf("got %d alerts, want at most %d", len(tr.alerts), maxEntries)
 		}
 	})
 }

@@ -28,8 +28,8 @@ func listen(t *testing.T, s *status.Snapshot, code string, rules ...status.Rule)
 		for range 130 { // longer than alert.ChoreTime
 			s.Now = s.Now.Add(5 * time.Second)
 			ofB := slices.DeleteFunc(evaluator.Alerts(), func(a wire.Alert) bool { return a.Member != "b" })
-			for _, n := range tracker.update(input{now: s.Now, alerts: ofB}) {
-				if tracker.markSent(n.id, s.Now); n.event.Code == code {
+			for _, n := range tracker.deliver(input{now: s.Now, alerts: ofB}) {
+				if n.event.Code == code {
 					states = append(states, n.event.State)
 				}
 			}

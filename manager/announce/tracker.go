@@ -2,8 +2,6 @@ package announce
 
 import (
 	"cmp"
-	"hash/fnv"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,252 +9,207 @@ import (
 	"roundtable/api/wire"
 	"roundtable/fsm"
 	"roundtable/internal/feature/alert"
+	"roundtable/internal/lib/backoff"
 )
 
 const (
 	minAlertAge     = 6 * time.Second  // before an alert is sent; some become critical after 5 s
 	resolveDelay    = 30 * time.Second // an alert must be gone this long to be resolved; doubles with each recurrence
 	maxResolveDelay = time.Hour
-	failoverWindow  = 2 * time.Minute  // how long a consequence is held back; also how close to a failover it begins
-	backupDelay     = time.Minute      // how long the second member waits for the first one to send
-	backupDelayStep = 20 * time.Second // added for each further member
-	noLeaderDelay   = 15 * time.Second // added without a leader: the other members may have one, and send
-	sentRetention   = 3 * time.Minute  // how long a sent event stays in the health report
-	maxEventAge     = time.Hour        // older events are not worth sending
+	failoverWindow  = 2 * time.Minute // how long a consequence is held back; also how close to a failover it begins
 
-	maxAlerts = 128 // tracked at a time
+	// maxCriticalResolveDelay is short, because the return of an alert that is still open is not reported.
+	maxCriticalResolveDelay = 2 * time.Minute
+
+	maxAlerts = 128 // tracked at a time, not counting outages
 )
-
-// eventID identifies an event on all members. Members of different versions compare these, so the hashed strings
-// must not change.
-type eventID uint32
-
-func newEventID(parts ...string) eventID {
-	h := fnv.New32a()
-	_, _ = h.Write([]byte(strings.Join(parts, "\x00")))
-	return eventID(h.Sum32())
-}
-
-// beginEventID identifies the start of an alert. A critical alert has its own ID, so that an escalation is sent again.
-func beginEventID(key, severity string) eventID {
-	if severity == wire.Critical {
-		return newEventID("begins", key, severity)
-	}
-	return newEventID("begins", key)
-}
 
 // trackedAlert is an alert from its first appearance to its end. The exported fields are saved across restarts.
 type trackedAlert struct {
 	Alert       wire.Alert `json:"alert"` // as last seen
 	Began       time.Time  `json:"began"`
 	Gone        time.Time  `json:"gone,omitzero"` // zero while the alert is active
-	BeginSent   bool       `json:"told"`          // by any member
-	Closed      bool       `json:"closed"`        // the end was sent too; the alert is kept to detect flapping
+	BeginSent   bool       `json:"told"`          // according to the log
+	Closed      bool       `json:"closed"`        // nothing more is to be sent; the alert is kept to detect flapping
 	Recurrences int        `json:"returns"`
-	Ours        bool       `json:"ours"`                 // this member sent the start, so it sends the end
-	Escalating  bool       `json:"escalating,omitempty"` // its start was sent, but not yet that it has become critical
-	SentUnder   string     `json:"under,omitempty"`      // the cause with which this member sent the start
-	order       int        // position in the list of alerts, worst first
-	beginQueued bool       // handed to the receiver
-	endQueued   bool
-	OldEnd      bool      `json:"old_end,omitempty"` // the peers still report the end of its previous occurrence
-	heldAt      time.Time // when its cause last kept it from being sent
-	seenAt      time.Time // when it last passed the filter
-	loweredAt   time.Time // since when it is present below the filter
-	peerStartAt time.Time // since when a peer says that it has sent the start
-	stale       bool      // saved long ago and not seen since, so its end is old news
-	beginID     eventID
-	endID       eventID
-}
+	WasDue      bool       `json:"ours"` // its start has been due, so it must survive a restart
 
-// notification is an event on its way to the receivers.
-type notification struct {
-	event    Event
-	id       eventID
-	at       time.Time
-	replaces eventID // a queued notification that this one repeats
+	key                    string
+	order                  int       // position in the list of alerts, worst first
+	beginListed, endListed bool      // in the message that is being planned
+	activeSince            time.Time // without a gap, as far as this process knows
+	heldAt                 time.Time // when a cause last explained it
+	seenAt                 time.Time // when it last passed the filter
+	loweredAt              time.Time // since when it is present below the filter
 }
 
 // input is the tracker's view of the cluster at one moment.
 type input struct {
-	now          time.Time
-	alerts       []wire.Alert
-	history      []fsm.Event
-	sentByPeers  map[eventID]bool
-	rank         int // how many senders come before this member
-	peersCanSend bool
-	noLeader     bool
-	yielded      bool // a node outside the cluster produces
-	startingUp   bool // too early to send: the peers' reports may not have arrived
-}
-
-func (in input) peersSentStart(key string) bool {
-	return in.sentByPeers[beginEventID(key, wire.Warning)] || in.sentByPeers[beginEventID(key, wire.Critical)]
+	now            time.Time
+	alerts         []wire.Alert
+	history        []fsm.Event
+	production     production // unknown unless an alert is critical
+	others         senders
+	rank           int // how many senders come before this member
+	noLeader       bool
+	heartbeatWaits bool // for a delivery by any member
+	someAbsent     bool // a member is not alive
+	yielded        bool // a node outside the cluster produces
+	startingUp     bool // too early to send: the peers' reports may not have arrived
 }
 
 // filter selects the events that the operator has configured.
 type filter struct {
 	severity string
 	history  []string
+	repeat   time.Duration // 0: never
 }
 
 // tracker decides which events this member sends to one receiver, and when. It has no clock and does no I/O.
 type tracker struct {
-	filter    filter
-	alerts    map[string]*trackedAlert
-	sent      map[eventID]time.Time // reported to the peers
-	cursor    cursor
-	hasCursor bool // false while a new member skips the existing history
-	pending   []*historyEvent
-	hasPeers  bool // another member has been able to send
+	filter filter
+	log    sentLog
+	alerts map[string]*trackedAlert
+	active []string // the sorted keys of the open alerts that this member observes itself
 
-	failoverAt   time.Time // of the last failover
-	failedMember string
-	losses       []time.Time // the latest losses of production
-	batchUntil   time.Time   // further losses are held until then
+	production      production
+	productionSince time.Time
+
+	historyReader
 }
 
-func newTracker() *tracker {
-	return &tracker{alerts: map[string]*trackedAlert{}, sent: map[eventID]time.Time{}}
-}
+func newTracker() *tracker { return &tracker{alerts: map[string]*trackedAlert{}, log: sentLog{}} }
 
 // update processes the input and returns the notifications that this member must send now.
 func (t *tracker) update(in input) []notification {
-	t.hasPeers = t.hasPeers || in.peersCanSend
+	for _, log := range in.others.logs {
+		t.log.merge(log, in.now)
+	}
+	t.log.prune()
+	if in.production != t.production {
+		t.production, t.productionSince = in.production, in.now
+	}
 	t.readHistory(in)
 	t.readAlerts(in)
-	t.readPeerReports(in)
-	maps.DeleteFunc(t.sent, func(id eventID, at time.Time) bool {
-		return in.now.Sub(at) > sentRetention && !t.isOpen(id)
-	})
 	return t.due(in)
 }
 
-func keyOf(a wire.Alert) string { return strings.Join([]string{a.Code, a.Member, a.Subject}, "\x00") }
+func keyOf(a wire.Alert) string {
+	return strings.Join([]string{a.Code, alert.KeyMember(a), a.Subject}, "\x00")
+}
 
-// readAlerts records which alerts appeared and disappeared.
+// readAlerts updates the tracked alerts from this member's own, those that its peers observe, and the log.
 func (t *tracker) readAlerts(in input) {
-	active := map[string]bool{}
-	for order, current := range in.alerts {
-		lowered := !atLeast(current.Severity, t.filter.severity)
-		if lowered && !t.isLowered(current, in) {
-			continue
+	for key, e := range t.log {
+		if e.Alert != nil && t.alerts[key] == nil { // another member sent it, and may not be there to resolve it
+			t.alerts[key] = &trackedAlert{Alert: *e.Alert, Began: in.now, key: key}
 		}
-		key := keyOf(current)
-		active[key] = true
-		a := t.alerts[key]
-		switch {
-		case a == nil && len(t.alerts) >= maxAlerts: // the status still shows it
-			continue
-		case a == nil:
-			a = &trackedAlert{Began: in.now, endID: newEventID("ends", key)}
-			t.alerts[key] = a
-		case !a.Gone.IsZero():
-			a.Recurrences++
-			if a.Closed || a.endQueued {
-				a.restart(in.now)
-				a.Alert.Since = "" // a new incident
-				a.Closed, a.endQueued = false, false
-			}
-			a.Gone = time.Time{}
-		}
-		if lowered { // its end must reach those who got its start
-			a.loweredAt, current.Severity = cmp.Or(a.loweredAt, in.now), cmp.Or(a.Alert.Severity, t.filter.severity)
-		} else {
-			a.loweredAt, a.seenAt = time.Time{}, in.now
-		}
-		beginID := beginEventID(key, current.Severity)
-		if current.Severity == wire.Critical && beginID != a.beginID { // escalated
-			a.Escalating = a.Escalating || !a.unsent()
-			a.restart(in.now)
-		}
-		if a.unsent() {
-			a.beginID = beginID
-		}
-		if earlier := a.Alert.Since; earlier != "" && (!a.unsent() || a.Escalating) {
-			current.Since = earlier
-		} else if earlier != "" { // the status forgets the start when its manager restarts
-			current.Since = min(current.Since, earlier)
-		}
-		a.Alert, a.order, a.stale = current, order, a.stale && in.startingUp
 	}
+	observed := map[string]bool{}
+	t.active = nil
+	for order, current := range in.alerts {
+		if a := t.observe(current, in); a != nil {
+			if a.order, observed[a.key] = order, true; t.log[a.key].Alert != nil {
+				t.active = append(t.active, a.key)
+			}
+		}
+	}
+	slices.Sort(t.active)
 	for key, a := range t.alerts {
-		if !active[key] && a.Escalating { // the warning still needs its end
-			a.BeginSent, a.Escalating = true, false
+		active := observed[key] || in.others.active[key] && t.log[key].Alert != nil
+		if active {
+			t.noteActive(a, in.now)
 		}
-		if active[key] || a.Gone.IsZero() && !a.unsent() && mayGoOn(a.Alert, in) {
+		a.readLog(t.log[key], observed[key], in.now)
+		if active || a.Gone.IsZero() && t.log[key].Alert != nil && mayGoOn(a.Alert, in) {
 			continue
 		}
-		if a.Gone.IsZero() {
-			a.Gone = in.now
-		}
-		tooBrief, goneFor := a.unsent() && a.Gone.Sub(a.Began) < a.minAge(in), in.now.Sub(a.Gone)
-		if tooBrief && a.minAge(in) == alert.ChoreTime && goneFor < resolveDelay { // a short gap does not finish a chore
-			continue
-		}
-		if tooBrief || a.stale && !in.startingUp || a.Closed && goneFor > maxResolveDelay || goneFor > maxEventAge+maxResolveDelay {
+		if a.Gone = cmp.Or(a.Gone, in.now); t.log[key].Alert == nil && a.mayForget(in) {
 			delete(t.alerts, key)
 		}
 	}
 }
 
-// readPeerReports marks the events that other members have sent.
-func (t *tracker) readPeerReports(in input) {
-	for key, a := range t.alerts {
-		ended := in.sentByPeers[a.endID]
-		tooEarly := a.Ours && in.now.Sub(a.Began) < resolveDelay+backupDelay // for a peer to end what this member began
-		a.OldEnd = ended && (a.OldEnd || tooEarly || !a.BeginSent && !a.Escalating && a.Gone.IsZero())
-		_, knowsEnd := t.sent[a.endID]
-		if a.peerStartAt.IsZero() || a.BeginSent || !in.peersSentStart(key) {
-			a.peerStartAt = in.now
-		}
-		switch {
-		case a.BeginSent && !a.Closed && a.Gone.IsZero() && ended && !a.OldEnd:
-			a.Gone = in.now // this member has missed the gap; if the alert goes on, it begins anew
-			t.markSent(a.endID, in.now)
-		case a.Closed:
-		case knowsEnd && a.Gone.IsZero() && in.now.Sub(a.peerStartAt) < minAlertAge:
-			// A peer that has missed the end reports the old start, until it hears from this member.
-		case !a.BeginSent && (in.sentByPeers[a.beginID] || in.sentByPeers[beginEventID(key, wire.Critical)]):
-			a.Ours = false
-			t.markSent(a.beginID, in.now)
-		case !a.Gone.IsZero() && ended && (!a.OldEnd || !a.Ours && !in.peersSentStart(key)):
-			t.markSent(a.endID, in.now)
-		}
+// observe records one of this member's alerts. It returns nil if the alert does not count.
+func (t *tracker) observe(current wire.Alert, in input) *trackedAlert {
+	lowered := !atLeast(current.Severity, t.filter.severity)
+	if lowered && !t.isLowered(current, in) {
+		return nil
 	}
-	for _, h := range slices.Clone(t.pending) {
-		if in.sentByPeers[h.id] {
-			t.markSent(h.id, in.now)
+	key := keyOf(current)
+	a := t.alerts[key]
+	if a == nil {
+		if len(t.alerts) >= maxAlerts && !alert.Of(current.Code).Outage { // the status still shows it
+			return nil
 		}
+		a = &trackedAlert{Alert: current, Began: in.now, key: key}
+		t.alerts[key] = a
 	}
+	t.noteActive(a, in.now)
+	if lowered { // its end must reach those who got its start
+		a.loweredAt, current.Severity = cmp.Or(a.loweredAt, in.now), a.Alert.Severity
+	} else {
+		a.loweredAt, a.seenAt = time.Time{}, in.now
+	}
+	if current.Severity == wire.Critical && a.Alert.Severity != wire.Critical { // an escalation must last, too
+		a.Began, a.heldAt = in.now, time.Time{}
+	}
+	if sent := t.log[key].Alert; sent != nil {
+		current.Since = sent.Since
+	} else if a.Alert.Since != "" { // the status forgets the start when its manager restarts
+		current.Since = min(current.Since, a.Alert.Since)
+	}
+	a.Alert = current
+	return a
 }
 
-// markSent records that an event was sent, by any member.
-func (t *tracker) markSent(id eventID, now time.Time) {
-	t.sent[id] = now
-	for _, a := range t.alerts {
-		switch id {
-		case a.beginID:
-			a.BeginSent, a.Escalating = true, false
-			delete(t.sent, a.endID)
-		case a.endID:
-			a.Closed = !a.Gone.IsZero() // it may have come back while its end was on the way
-			delete(t.sent, beginEventID(keyOf(a.Alert), wire.Warning))
-			delete(t.sent, beginEventID(keyOf(a.Alert), wire.Critical))
-		}
+// noteActive handles the return of an alert. If its end was due, that may have been delivered without this member
+// knowing, so the alert begins again.
+func (t *tracker) noteActive(a *trackedAlert, now time.Time) {
+	if a.Gone.IsZero() {
+		a.activeSince = cmp.Or(a.activeSince, now)
+		return
 	}
-	t.pending = slices.DeleteFunc(t.pending, func(h *historyEvent) bool { return h.id == id })
+	e, endWasDue := t.log[a.key], now.After(a.endDueAt())
+	if e.isOpen() && endWasDue && !e.when.After(a.Gone) {
+		e.Unsure = true
+		t.log.put(a.key, e, now)
+	}
+	if a.Closed || a.BeginSent && endWasDue {
+		a.restart(now)
+	}
+	a.Gone, a.activeSince = time.Time{}, now
+	a.Recurrences++
 }
 
-// isOpen reports whether id is the start of an alert whose end has not been sent.
-func (t *tracker) isOpen(id eventID) bool {
-	for _, a := range t.alerts {
-		if a.beginID == id && a.BeginSent && !a.Closed {
-			return true
-		}
+// readLog sets BeginSent and Closed from the alert's entry.
+func (a *trackedAlert) readLog(e entry, observed bool, now time.Time) {
+	switch resolved := e.Alert == nil && (a.BeginSent && !a.Closed || e.when.After(a.Began)); {
+	case resolved && observed: // this member has missed a gap
+		a.restart(now)
+	case resolved:
+		a.Closed = true
+	case e.Alert != nil && a.Closed: // this member has missed its return
+		a.restart(now)
+		a.Alert, a.Gone = *e.Alert, time.Time{}
 	}
-	return false
+	escalated := observed && a.Alert.Severity == wire.Critical && e.isOpen() && e.Alert.Severity != wire.Critical
+	a.BeginSent, a.beginListed, a.endListed = e.isOpen() && !escalated, false, false
 }
+
+// mayForget reports whether an alert that is gone, and not open at the receiver, is of no further interest.
+func (a *trackedAlert) mayForget(in input) bool {
+	goneFor := in.now.Sub(a.Gone)
+	switch {
+	case a.Closed:
+		return goneFor > maxResolveDelay
+	case a.minAge(in) == alert.ChoreTime && goneFor < resolveDelay: // a short gap does not finish a chore
+		return false
+	}
+	return a.isTooBrief(in)
+}
+
+func (a *trackedAlert) isTooBrief(in input) bool { return a.Gone.Sub(a.Began) < a.minAge(in) }
 
 // minAge is how long the alert must last to be sent.
 func (a *trackedAlert) minAge(in input) time.Duration {
@@ -266,38 +219,27 @@ func (a *trackedAlert) minAge(in input) time.Duration {
 	return minAlertAge
 }
 
-func (a *trackedAlert) unsent() bool { return !a.BeginSent && !a.beginQueued }
+// endDueAt returns when an alert that is gone counts as resolved.
+func (a *trackedAlert) endDueAt() time.Time {
+	switch {
+	case a.expires():
+		return a.Gone.Add(resolveDelay)
+	case a.Alert.Severity == wire.Critical:
+		return a.Gone.Add(backoff.Delay(resolveDelay, maxCriticalResolveDelay, a.Recurrences))
+	}
+	return a.Gone.Add(backoff.Delay(resolveDelay, maxResolveDelay, a.Recurrences))
+}
 
-// restart makes the alert's start due again.
+func (a *trackedAlert) unsent() bool { return !a.BeginSent && !a.beginListed }
+
+// restart makes the alert a new incident.
 func (a *trackedAlert) restart(now time.Time) {
-	a.Began, a.BeginSent, a.Ours, a.beginQueued = now, false, false, false
-	a.heldAt = time.Time{}
+	a.Began, a.heldAt, a.Alert.Since = now, time.Time{}, ""
+	a.BeginSent, a.Closed, a.WasDue = false, false, false
 }
 
 // expires reports whether the alert is about a past event and disappears with time, so that its end is not sent.
 func (a *trackedAlert) expires() bool {
 	lasting := a.Alert.Member != "" && a.Alert.Subject != "" // a problem that the member reports until it is fixed
 	return alert.Of(a.Alert.Code).Past && !lasting
-}
-
-// wholeHint points to status in place of a hint that sanitize would cut: half a command is not safe to paste.
-func wholeHint(hint string) string {
-	if len([]rune(hint)) > maxLine {
-		return "roundtable status"
-	}
-	return sanitize(hint)
-}
-
-func (a *trackedAlert) event(state string) Event {
-	current := a.Alert
-	e := Event{
-		State: state, Code: current.Code, Severity: current.Severity, Member: sanitize(current.Member), Since: current.Since,
-		Text: sanitize(current.Text), Hint: wholeHint(current.Hint), Link: sanitize(current.Link),
-		summary: sanitize(current.Summary), Once: a.expires(),
-		Key: sanitize(strings.TrimSuffix(current.Code+"/"+current.Member+"/"+current.Subject, "/")),
-	}
-	if state == Ended {
-		e.Until = wire.FormatTime(a.Gone)
-	}
-	return e
 }

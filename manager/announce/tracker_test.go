@@ -1,13 +1,16 @@
 package announce
 
 import (
+	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/feature/alert"
 )
 
 func TestAnAllClearCountsFromBeforeARestart(t *testing.T) {
@@ -24,8 +27,7 @@ func TestAnAllClearCountsFromBeforeARestart(t *testing.T) {
 				if now = now.Add(time.Second); second == alertSeconds {
 					alerts = nil
 				}
-				for _, n := range tr.update(input{now: now, alerts: alerts}) {
-					tr.markSent(n.id, now)
+				for _, n := range tr.deliver(input{now: now, alerts: alerts}) {
 					events = append(events, n.event)
 				}
 			}
@@ -49,8 +51,7 @@ func play(t *testing.T, at func(second int, now time.Time) ([]wire.Alert, []fsm.
 	for second := range 600 {
 		in := input{now: time.Unix(1e9+int64(second), 0)}
 		in.alerts, in.history = at(second, in.now)
-		for _, n := range tr.update(in) {
-			tr.markSent(n.id, in.now)
+		for _, n := range tr.deliver(in) {
 			sent[n.event.State+" "+n.event.Code], events = second, append(events, n.event)
 		}
 	}
@@ -125,4 +126,89 @@ func TestOnlyTheReturnOfAFailedHolderIsNews(t *testing.T) {
 			t.Errorf("after %s: got an all-clear: %t, want %t; sent: %v", kind, got, want, sent)
 		}
 	}
+}
+
+// sentWithin returns what a lone member sends of one alert. severityAt is "" while the alert is absent.
+func sentWithin(seconds int, code string, severityAt func(second int) string) (sent []string) {
+	tr := newTracker()
+	tr.filter.severity = wire.Warning
+	for second := range seconds {
+		in := input{now: time.Unix(1e9+int64(second), 0)}
+		if severity := severityAt(second); severity != "" {
+			in.alerts = []wire.Alert{{Code: code, Severity: severity}}
+		}
+		for _, n := range tr.deliver(in) {
+			sent = append(sent, fmt.Sprintf("minute %d: %s %s", second/60, n.event.Severity, n.event.State))
+		}
+	}
+	return sent
+}
+
+func TestAnAlertThatStaysANoteEndsWithItsSeverity(t *testing.T) {
+	got := sentWithin(3600, wire.AlertDiskFull, func(second int) string {
+		if second < 60 {
+			return wire.Warning
+		}
+		return wire.Info
+	})
+	if want := []string{"minute 0: warning begins", "minute 21: warning ended"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAYieldIsNoLossOfProduction(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	history := []fsm.Event{{Index: 7, At: now.UnixMilli(), Kind: "lease.released", Subject: "a"}}
+	for yielded, want := range map[bool]int{false: 1, true: 0} {
+		tr := newTracker()
+		tr.filter.severity, tr.hasCursor = wire.Warning, true
+		if got := len(tr.update(input{now: now, history: history, yielded: yielded})); got != want {
+			t.Errorf("yielded %t: got %d messages, want %d", yielded, got, want)
+		}
+	}
+}
+
+func TestAChoreWithShortGapsIsReported(t *testing.T) {
+	got := sentWithin(900, wire.AlertFinalizerSetup, func(second int) string {
+		if second%200 > 190 {
+			return ""
+		}
+		return wire.Warning
+	})
+	if want := []string{"minute 10: warning begins"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestPlannedWorkIsReportedOnlyIfItIsAbandoned(t *testing.T) {
+	for _, declared := range alert.Types() {
+		if !declared.Chore && !declared.ChoreIfYielded {
+			continue
+		}
+		for lasts, want := range map[int]int{590: 0, 900: 600} {
+			tr, got := newTracker(), 0
+			tr.filter.severity = wire.Warning
+			for second := 0; second < 900 && got == 0; second++ {
+				in := input{now: time.Unix(1e9+int64(second), 0), yielded: declared.ChoreIfYielded}
+				if second < lasts {
+					in.alerts = []wire.Alert{{Code: declared.Code, Severity: declared.Severity}}
+				}
+				if len(tr.update(in)) > 0 {
+					got = second
+				}
+			}
+			if got != want {
+				t.Errorf("%s for %d s: got a message at second %d, want %d (0: none)", declared.Code, lasts, got, want)
+			}
+		}
+	}
+}
+
+// deliver is update with a receiver that accepts every message at once.
+func (t *tracker) deliver(in input) []notification {
+	due := t.update(in)
+	if len(due) > 0 {
+		t.log.noteDelivery(due, in.production, in.now)
+	}
+	return due
 }

@@ -262,7 +262,7 @@ func TestAHintIsNeverCut(t *testing.T) {
 		"roundtable lease": "roundtable lease", "cleos push action " + strings.Repeat("k", maxLine): "roundtable status",
 	} {
 		a := trackedAlert{Alert: wire.Alert{Hint: hint}}
-		if got := a.event(Begins).Hint; got != want {
+		if got := a.event(Begins, "").Hint; got != want {
 			t.Errorf("got the hint %q, want %q", got, want)
 		}
 	}
