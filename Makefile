@@ -3,7 +3,7 @@ SHELL       := /bin/bash
 VERSION     ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 LDFLAGS     := -s -w -X main.version=$(VERSION)
 TOOLS       := $(CURDIR)/.tools/bin
-LINT_VER    := v2.15.0
+LINT_VER    := v2.16.0
 LINT        := $(TOOLS)/golangci-lint-$(LINT_VER)
 export CGO_ENABLED ?= 0
 
@@ -99,7 +99,7 @@ lint: $(LINT)
 	$(LINT) run --allow-parallel-runners ./...
 
 lint-workflows:
-	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
+	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 
 # Known vulnerabilities that the programs can reach. It asks Go's database, so the result changes without a commit.
 vulncheck:
@@ -113,7 +113,7 @@ $(LINT):
 # The servers that tests of repositories store into; each says where it is. The tests call these themselves: five minutes of one
 # core the first time.
 VERSITYGW_VER       := v1.8.0
-FAKE_GCS_SERVER_VER := v1.56.0
+FAKE_GCS_SERVER_VER := v1.56.1
 versitygw: $(TOOLS)/versitygw-$(VERSITYGW_VER)
 	@echo $<
 
