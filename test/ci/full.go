@@ -16,7 +16,7 @@ import (
 type options struct {
 	whole, again, failedOnly bool
 	sample                   int      // 0 leaves the choice to chooseSample
-	nodeos                   []string // the programs of the suite real
+	nodeos                   []string // the programs of the suites real and size
 	build                    string   // builds the programs under test; "": make build
 }
 

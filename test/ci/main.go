@@ -61,7 +61,7 @@ func parseArgs(args []string) (o options, list bool, suites []string, err error)
 	flags.BoolVar(&o.again, "again", false, "also run the tests that have passed with the same inputs")
 	flags.BoolVar(&o.failedOnly, "failed", false, "run only the tests that have not passed, whatever has changed")
 	flags.IntVar(&o.sample, "sample", 0, "use the cases and seeds of the sample whose number follows")
-	flags.Func("nodeos", "run the suite real on the nodeos whose path follows; repeat it, oldest first", o.addNodeos)
+	flags.Func("nodeos", "run real and size on the nodeos whose path follows; repeat it, oldest first", o.addNodeos)
 	for flags.Parse(args) == nil && flags.NArg() > 0 { // flags may also follow the names
 		if !slices.Contains(names(fullTier), flags.Arg(0)) {
 			return o, list, nil, fmt.Errorf("there is no suite %q in the full tier: name some of %s",
@@ -75,6 +75,8 @@ func parseArgs(args []string) (o options, list bool, suites []string, err error)
 	switch {
 	case slices.Contains(suites, realSuite) && len(o.nodeos) == 0:
 		err = cmp.Or(err, errors.New(noNodeos))
+	case slices.Contains(suites, sizeSuite) && len(o.nodeos) == 0:
+		err = cmp.Or(err, errors.New("the suite size tests nothing without a real nodeos: add --nodeos PATH"))
 	case o.again && o.failedOnly:
 		err = errors.New("--again and --failed contradict each other: give one of them")
 	case o.sample < 0:

@@ -35,3 +35,17 @@ func TestEachNodeosHasItsOwnResults(t *testing.T) {
 		t.Errorf("got the inputs %q again, want others after the upgrade's target was replaced", got)
 	}
 }
+
+func TestTheSuiteSizeNeedsANodeos(t *testing.T) {
+	t.Setenv(nodeosVariable, "")
+	if _, _, _, err := parseArgs([]string{sizeSuite}); !strings.Contains(fmt.Sprint(err), "--nodeos") {
+		t.Errorf("got the error %v, want one that asks for a nodeos", err)
+	}
+}
+
+func TestTheSuiteSizeGetsTheNewestNodeos(t *testing.T) {
+	got := forEachNodeos([]plannedStep{{suite: sizeSuite}}, []string{"/old", "/new"})
+	if want := nodeosVariable + "=/new"; len(got) != 1 || !slices.Contains(got[0].env, want) {
+		t.Errorf("got %+v, want one step with %s", got, want)
+	}
+}
