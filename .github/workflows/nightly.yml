@@ -20,6 +20,7 @@ jobs:
           - kill-points
           - crash-points
           - baseline
+          - real
           - size
           - stores
           - browser
@@ -46,10 +47,14 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: oldstable # the older of the two versions that get security fixes
           check-latest: true
           cache: false
-      - run: .ci/as-root .ci/full --whole ${{ matrix.suite }}
+      - if: matrix.suite == 'real' || matrix.suite == 'size'
+        run: |
+          .ci/get-nodeos /srv
+          echo "NODEOS=--nodeos /srv/leap/usr/bin/nodeos --nodeos /srv/spring/usr/bin/nodeos" >>"$GITHUB_ENV"
+      - run: .ci/as-root .ci/full --whole ${{ matrix.suite }} ${{ env.NODEOS }}
 
   docker: # these suites start containers themselves
     strategy:
@@ -68,7 +73,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: oldstable # the older of the two versions that get security fixes
           check-latest: true
           cache: false
       - run: .ci/as-root .ci/full --whole ${{ matrix.suite }}
@@ -83,7 +88,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: oldstable # the older of the two versions that get security fixes
           check-latest: true
           cache: false
       - run: make vulncheck

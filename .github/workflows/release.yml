@@ -12,30 +12,27 @@ jobs:
     uses: ./.github/workflows/ci.yml
 
   real:
-    runs-on: ubuntu-22.04 # what the packages of nodeos are made for
-    timeout-minutes: 75
+    runs-on: ubuntu-24.04
+    container:
+      image: debian:12
+      # Tests make namespaces and mounts, listen on ::1, keep clusters in /dev/shm, and need sparse files in /tmp.
+      options: >-
+        --init --tmpfs /dev/shm:rw,exec,size=4g --volume /tmp --sysctl net.ipv6.conf.all.disable_ipv6=0
+        --cap-add SYS_ADMIN --cap-add NET_ADMIN --device /dev/net/tun
+        --security-opt seccomp=unconfined --security-opt apparmor=unconfined --security-opt systempaths=unconfined
+    timeout-minutes: 90
     steps:
+      - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git make
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0
+          fetch-depth: 0 # for the version, and for the tests of upgrades
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: oldstable # the older of the two versions that get security fixes
           check-latest: true
           cache: false
-      - name: Install the published packages of Leap and Spring
-        working-directory: ${{ runner.temp }}
-        run: |
-          gh release download v5.0.3 --repo AntelopeIO/leap --pattern 'leap_5.0.3_amd64.deb' --output leap.deb
-          gh release download v1.2.2 --repo AntelopeIO/spring --pattern 'antelope-spring_1.2.2_amd64.deb' --output spring.deb
-          sudo apt-get update -qq
-          for name in leap spring; do # both have /usr/bin/nodeos, so each gets a folder
-            sudo apt-get satisfy -y -qq "$(dpkg-deb --field "$name.deb" Depends)"
-            sudo dpkg-deb --extract "$name.deb" "/srv/$name"
-          done
-        env:
-          GH_TOKEN: ${{ github.token }}
+      - run: .ci/get-nodeos /srv
       - run: .ci/as-root .ci/full real --nodeos /srv/leap/usr/bin/nodeos --nodeos /srv/spring/usr/bin/nodeos
 
   packages:
@@ -44,19 +41,21 @@ jobs:
       contents: write # for the release
     runs-on: ubuntu-24.04
     timeout-minutes: 30
+    env:
+      MAINTAINER: ${{ vars.MAINTAINER }}
     steps:
+      - name: Require a maintainer, or the packages would name an example address
+        run: ': "${MAINTAINER:?set the repository variable MAINTAINER to NAME <ADDRESS>}"'
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # for the version, and for the tests of upgrades
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: oldstable # the older of the two versions that get security fixes
           check-latest: true
           cache: false
       - run: make release VERSION="$GITHUB_REF_NAME"
-        env:
-          MAINTAINER: ${{ vars.MAINTAINER }}
       - name: Attach the packages and their checksums to a draft release
         run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." bin/release/*
         env:

@@ -98,15 +98,15 @@ func TestCIRunsEverySuiteOfTheFastTier(t *testing.T) {
 func TestTheNightlyWorkflowRunsEverySuiteOfTheFullTier(t *testing.T) {
 	workflow := files.Read(t, "../../.github/workflows/nightly.yml")
 	for _, name := range names(fullTier) {
-		if name != realSuite && !strings.Contains(workflow, " - "+name+"\n") {
+		if !strings.Contains(workflow, " - "+name+"\n") {
 			t.Errorf("nightly.yml lacks the suite %s", name)
 		}
 	}
 }
 
-func TestTheReleaseWorkflowRequiresTheSuiteReal(t *testing.T) {
+func TestTheReleaseWorkflowRequiresTheSuiteRealAndAMaintainer(t *testing.T) {
 	workflow := files.Read(t, "../../.github/workflows/release.yml")
-	for _, want := range []string{".ci/full real --nodeos", "needs: [fast, real]"} {
+	for _, want := range []string{".ci/get-nodeos", ".ci/full real --nodeos", "needs: [fast, real]", "${MAINTAINER:?"} {
 		if !strings.Contains(workflow, want) {
 			t.Errorf("release.yml lacks %q", want)
 		}
