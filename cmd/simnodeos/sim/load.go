@@ -72,7 +72,7 @@ func (c *controller) identify(g *genesis, o *options) error {
 	return nil
 }
 
-// reachHead does the rest of the plan (S6).
+// reachHead does the rest of the plan (N6).
 func (n *Node) reachHead() error {
 	c, p := n.chain, n.startPlan
 	n.startPlan.reversible = nil // they can be large

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 )
 
-// takeInventory reads the inputs of a start, and fails if one is unusable by itself (S3). It leaves the block log open
+// takeInventory reads the inputs of a start, and fails if one is unusable by itself (N3). It leaves the block log open
 // in n.chain.disk. Opening may prune or remove the log, so that does not happen if the state rules the start out.
 func (n *Node) takeInventory() (inventory, error) {
 	o, f := n.opts, n.dirs
@@ -76,7 +76,7 @@ func (f folders) peekState() *stateHead {
 	return &head
 }
 
-// prepareFolders discards what the options ask to discard (S7), and creates the folders that are missing.
+// prepareFolders discards what the options ask to discard (N7), and creates the folders that are missing.
 func (n *Node) prepareFolders() error {
 	o, f := n.opts, n.dirs
 	wipe, salvage := o.flag("delete-all-blocks"), o.flag("hard-replay-blockchain")

@@ -8,7 +8,7 @@ import (
 	"fmt"
 )
 
-// This file decides how a start proceeds, without any I/O. "S1" and so on refer to docs/design/standin.md.
+// This file decides how a start proceeds, without any I/O. "N1" and so on refer to docs/design/standin.md.
 
 // An inventory is what a start has to work with. Whatever is absent is nil.
 type inventory struct {
@@ -113,7 +113,7 @@ func (p *startPlan) continueFrom(head *savedHead, forks *savedForks, log *logExt
 	}
 }
 
-// source is S1.
+// source is N1.
 func (in inventory) source() stateSource {
 	switch {
 	case in.snapshot != nil:
@@ -124,7 +124,7 @@ func (in inventory) source() stateSource {
 	return fromGenesis
 }
 
-// chain returns the genesis that counts (S2).
+// chain returns the genesis that counts (N2).
 func (in inventory) chain() json.RawMessage {
 	switch {
 	case in.snapshot != nil:
@@ -141,7 +141,7 @@ func (in inventory) chain() json.RawMessage {
 
 func (in inventory) twoStates() bool { return in.snapshot != nil && in.state != nil }
 
-// conflict finds inputs that cannot be used together (S4).
+// conflict finds inputs that cannot be used together (N4).
 func (in inventory) conflict() error {
 	switch {
 	case in.twoStates():
@@ -181,7 +181,7 @@ func (in inventory) stoppedAt() *savedHead {
 	return nil
 }
 
-// stopDefect says why the node cannot go on from its last stop (S5).
+// stopDefect says why the node cannot go on from its last stop (N5).
 func (in inventory) stopDefect() error {
 	switch head := in.stoppedAt(); {
 	case head == nil && !in.leap:
