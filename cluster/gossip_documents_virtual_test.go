@@ -40,14 +40,16 @@ func (t filteredTransport) WriteTo(packet []byte, to string) (time.Time, error) 
 
 func TestVirtualLongExplanationsArriveWholeAndNeverDelayLiveness(t *testing.T) {
 	long := strings.Repeat("cleos set action permission ", 150)
-	virtual(t, 0, func(w *world) error {
-		var limit atomic.Int64
-		limit.Store(1280 - 48)
+	var limit atomic.Int64
+	limit.Store(1280 - 48)
+	prepare := func(w *world) {
 		w.prepare = func(c *cluster.Config) {
 			c.Network = filteredNetwork{c.Network, &limit}
 			c.Alerts = func() []health.Alert { return []health.Alert{{Code: "long", Detail: long}} }
 		}
-		if err := errors.Join(w.grow(2), w.put("m1"), w.put("m2")); err != nil {
+	}
+	virtualOf(t, 0, prepare, func(w *world) error {
+		if err := errors.Join(w.put("m1"), w.put("m2")); err != nil {
 			return err
 		}
 		publish := func(r health.Report) health.Peer {
