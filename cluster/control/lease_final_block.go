@@ -42,7 +42,7 @@ func behindRecord(s *fsm.State, id string, r health.Report, now chain.Slot) stri
 	switch {
 	case r.Forked:
 		problem = forkedText(s)
-	case r.Head.Slot+maxLost < lastSignedSlot(s):
+	case lackedBlocks(s, r.Head) > maxLost:
 		problem = fmt.Sprintf("its head is %d slots behind what we signed", lastSignedSlot(s)-r.Head.Slot)
 	case lacksFinal(s, r) && vacant(s, now):
 		problem = fmt.Sprintf("its head is %d slots behind our last final block", finalSlot(s)-r.Head.Slot)
@@ -52,6 +52,17 @@ func behindRecord(s *fsm.State, id string, r health.Report, now chain.Slot) stri
 	}
 	return problem + ": start a node with newer data; to give those blocks up, as in an agreed rollback: " +
 		"roundtable handoff " + id
+}
+
+// lackedBlocks returns how many blocks at most lie between a head and the last one that we signed. Slots alone would
+// count a standstill: the first block after it may never reach the chain, and only a holder could make another one.
+func lackedBlocks(s *fsm.State, head chain.Block) int64 {
+	last, b := int64(lastSignedSlot(s)), s.LastBlock
+	slots := last - int64(head.Slot)
+	if b.Num == 0 || b.Slot <= head.Slot {
+		return slots
+	}
+	return min(slots, max(int64(b.Num)-int64(head.Num), 0)+last-int64(b.Slot))
 }
 
 func forkedText(s *fsm.State) string {
