@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -16,6 +17,7 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 	"roundtable/cmd/roundtable/internal/setup"
 	"roundtable/cmd/roundtable/internal/target"
+	"roundtable/internal/feature/finalizerkey"
 	"roundtable/internal/lib/hint"
 	"roundtable/security"
 )
@@ -104,11 +106,28 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 		return nil
 	}
 	con.out.Line("The old node runs again, with its old configuration. The manager's home is kept: %s", to)
-	con.out.Line("That folder still has this member's private keys.")
+	if files := keyFilesIn(to); len(files) > 0 {
+		con.printf("That folder still has secret keys, in: %s", strings.Join(files, ", "))
+	}
 	if r.Relay {
 		con.printf("If your proxy uses a public API that you added, or checks /v1/health, point it back at nodeos.")
 	}
 	return nil
+}
+
+// keyFilesIn returns the key files with usual names in a home that are not empty. With keosd, or on a relay, the home
+// has no producer's key.
+func keyFilesIn(home string) (found []string) {
+	for _, pattern := range []string{"keys", "keys.retained-*", finalizerkey.File, "*.key", "tls/*.key", "tls/key.pem"} {
+		names, _ := fs.Glob(os.DirFS(home), pattern) // the patterns are valid
+		for _, name := range names {
+			info, err := os.Lstat(filepath.Join(home, name))
+			if err == nil && info.Mode().IsRegular() && info.Size() > 0 {
+				found = append(found, name)
+			}
+		}
+	}
+	return found
 }
 
 // othersYielded checks whether the cluster that this member left has yielded. A former member has no credentials, so it
