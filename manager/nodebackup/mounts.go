@@ -37,11 +37,19 @@ func (s *starter) chainFolders() []string {
 	})
 }
 
-// missingMount describes a file system that held the node's data and is no longer mounted, or returns "".
+// missingMount describes a file system that held the node's data and is no longer mounted, or returns "". If the record
+// is damaged, a node without any data is assumed to be in that state.
 func (s *starter) missingMount() string {
 	var record mountRecord
+	if readJSON(s.mountsPath(), &record) != nil {
+		if slices.ContainsFunc(s.chainFolders(), hasFiles) {
+			return ""
+		}
+		return "its folders are empty, and the record of their file systems cannot be read; " +
+			"if all of them are mounted, delete " + s.mountsPath()
+	}
 	mounts, err := nodedirs.ReadMounts(nodedirs.OwnMountInfo)
-	if err != nil || readJSON(s.mountsPath(), &record) != nil {
+	if err != nil {
 		return "" // unknown: the node may start, as a plain nodeos would
 	}
 	recordPath := nodedirs.Resolve(s.mountsPath())
@@ -76,6 +84,9 @@ func hasFiles(dir string) (found bool) {
 
 // checkMounts holds the node back while a file system is missing, and otherwise records where its data is.
 func (s *starter) checkMounts() error {
+	if err := readJSON(s.mountsPath(), new(mountRecord)); err != nil {
+		s.log.Warn("the record of the file systems of the node's data cannot be read", logkey.Err, err)
+	}
 	if text := s.missingMount(); text != "" {
 		return &node.HeldError{Cause: node.CauseNotMounted, Text: text, Why: s.missingMount}
 	}

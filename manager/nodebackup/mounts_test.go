@@ -1,6 +1,8 @@
 package nodebackup
 
 import (
+	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,7 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"roundtable/cluster/control/operations"
+	"roundtable/config"
 	"roundtable/internal/antelope/nodedirs"
+	"roundtable/manager/nodebackup/internal/nodedata"
 	"roundtable/node"
 )
 
@@ -90,5 +94,46 @@ func TestTheNodeWaitsForItsFileSystem(t *testing.T) {
 	r.Until("up", func() bool { return r.Supervisor.Status().State == node.StateRunning })
 	if c := r.nodeContents(); c.First != 1 || r.head(0).HeadNum < 5 {
 		t.Errorf("got the data %+v, want the blocks from before", c)
+	}
+}
+
+func TestADamagedMountRecordHoldsOnlyANodeWithoutData(t *testing.T) {
+	t.Parallel()
+	var c config.Config
+	c.Manager.Home, c.Node.ConfigDir, c.Node.DataDir = t.TempDir(), t.TempDir(), t.TempDir()
+	cfg := func() *config.Config { return &c }
+	var log strings.Builder
+	s := &starter{cfg: cfg, paths: nodedata.Paths{Config: cfg}, log: slog.New(slog.NewTextHandler(&log, nil))}
+	path := s.mountsPath()
+	put := func(file, text string) error {
+		return errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o600))
+	}
+	for _, step := range []struct {
+		name         string
+		change       func() error
+		held, logged bool
+	}{
+		{"missing", func() error { return os.Mkdir(filepath.Dir(path), 0o700) }, false, false},
+		{"cut off", func() error { return put(path, `{"`) }, true, true},
+		{"still cut off", func() error { return nil }, true, true},
+		{"unreadable", func() error { return errors.Join(os.Remove(path), os.Mkdir(path, 0o700)) }, true, true},
+		{"deleted", func() error { return os.Remove(path) }, false, false},
+		{"empty, beside data", func() error {
+			return errors.Join(put(path, ""), put(filepath.Join(s.chainFolders()[0], "blocks.log"), "blocks"))
+		}, false, true},
+		{"written anew", func() error { return nil }, false, false},
+	} {
+		if err := step.change(); err != nil {
+			t.Fatal(err)
+		}
+		log.Reset()
+		err := s.checkMounts()
+		hold, held := errors.AsType[*node.HeldError](err)
+		if held != step.held || held && !strings.Contains(hold.Why(), "delete "+path) {
+			t.Errorf("%s: got %v, want held = %t, with the way to go on", step.name, err, step.held)
+		}
+		if strings.Contains(log.String(), path) != step.logged {
+			t.Errorf("%s: got the log %q, want the record in it = %t", step.name, &log, step.logged)
+		}
 	}
 }
