@@ -117,7 +117,7 @@ func MissedSlots(round wire.Round) (missed []excuse.Period) {
 	return missed
 }
 
-var onlyMissed = regexp.MustCompile(`^! +\d+ of the last \d+ slots were missed.*\n\n`)
+var onlyMissed = regexp.MustCompile(`^[!i] +\d+ of the last \d+ slots were missed.*\n\n`)
 
 // CheckNoAlerts returns an error while the output of `roundtable status` has an alert. The one for missed slots lasts
 // longer than a test, so it is judged at once: missed returns when those slots were due.

@@ -17,7 +17,7 @@ This page explains each problem that 'roundtable status', the web page or a noti
 begin with the [runbook](../runbook.md). [Monitoring](../monitoring.md#status) shows the output of a healthy cluster, and
 [How it works](../how-it-works.md) explains the words.
 
-- Lines that begin with '!' are problems, the worst first. The consequences of a problem are indented below it.
+- Lines that begin with '!' are problems, the worst first, and those with 'i' are notes. Consequences are indented.
 - 'try:' shows a command that helps. You can paste it: it names the cluster as you did, and in the state in which it
   is shown it cannot sign twice, lose data or stop production without asking. 'takeover' is not offered while another
   node signs or votes for you.

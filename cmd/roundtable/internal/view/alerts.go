@@ -1,6 +1,8 @@
 package view
 
 import (
+	"slices"
+
 	"roundtable/api/wire"
 	"roundtable/cmd/roundtable/internal/term"
 	"roundtable/internal/feature/alert"
@@ -11,8 +13,24 @@ const (
 	longCauses      = 2 // the first ones may wrap; later ones are truncated
 	maxConsequences = 4 // below each cause, on a terminal
 
-	causeMark = "!   "
+	problemMark = "!   "
+	noteMark    = "i   "
 )
+
+func markOf(a wire.Alert) string {
+	if a.Severity == wire.Info {
+		return noteMark
+	}
+	return problemMark
+}
+
+// markOfAll returns the mark of a line that stands for several alerts.
+func markOfAll(list []wire.Alert) string {
+	if slices.ContainsFunc(list, func(a wire.Alert) bool { return a.Severity != wire.Info }) {
+		return problemMark
+	}
+	return noteMark
+}
 
 // Alerts prints the first causes, each with its hint and its consequences, and returns the alerts that it has shown.
 func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
@@ -22,18 +40,22 @@ func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
 	groups, cut := alert.Fold(list), false
 	for i, g := range groups {
 		if i == maxCauses {
-			w.Line("!   and %d more, which --output json lists", len(groups)-i)
+			var rest []wire.Alert
+			for _, hidden := range groups[i:] {
+				rest = append(append(rest, hidden.Alert), hidden.Consequences...)
+			}
+			w.Line("%sand %d more, which --output json lists", markOfAll(rest), len(groups)-i)
 			break
 		}
 		printCause(w, g.Alert, i < longCauses)
-		cut = cut || i >= longCauses && fitLine(w, causeMark, g.Text) != g.Text
+		cut = cut || i >= longCauses && fitLine(w, markOf(g.Alert), g.Text) != g.Text
 		shown = append(shown, g.Alert)
 		for j, a := range g.Consequences {
 			if j == maxConsequences && w.Width > 0 {
-				w.Line("!     - and %d more", len(g.Consequences)-j)
+				w.Line("%s  - and %d more", markOfAll(g.Consequences[j:]), len(g.Consequences)-j)
 				break
 			}
-			const mark = "!     - "
+			mark := markOf(a) + "  - "
 			w.Para("", mark, fitLine(w, mark, a.Text))
 			cut = cut || fitLine(w, mark, a.Text) != a.Text
 			shown = append(shown, a)
@@ -48,6 +70,7 @@ func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
 // printCause never wraps or cuts a hint, so that it can be pasted.
 func printCause(w *term.Printer, a wire.Alert, mayWrap bool) {
 	style, text := map[string]term.Style{wire.Critical: term.Red, wire.Warning: term.Yellow}[a.Severity], a.Text
+	causeMark := markOf(a)
 	if !mayWrap {
 		text = fitLine(w, causeMark, text)
 	}
