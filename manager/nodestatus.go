@@ -2,6 +2,7 @@ package manager
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -9,10 +10,12 @@ import (
 	"roundtable/api/status"
 	"roundtable/api/wire"
 	"roundtable/fsm"
+	"roundtable/internal/feature/deletion"
 	"roundtable/internal/feature/snapshotalert"
 )
 
 const (
+	alertBucketRule      = "bucket_rule"
 	alertCannotRecover   = "cannot_recover"
 	alertNodeWorking     = "node_working"
 	alertNodeWrapped     = "node_wrapped"
@@ -32,6 +35,7 @@ func (m *manager) checkNode(s *status.Snapshot, alerts *status.Alerts) {
 		ID: s.Self, Snapshots: m.local.backup.LocalSnapshots(), Waits: m.operations.SnapshotReason(), Backup: m.config().Backup,
 	}.Check(s, alerts)
 	m.checkRecovery(s, alerts)
+	checkBucketRules(s, alerts, m.local.backup.HarmfulRules())
 	if work := m.local.View().Work; work != "" {
 		alerts.Add(alertNodeWorking, "the node of %s is making progress", s.Self).Detail(": %s", work).
 			Member(s.Self).Shared()
@@ -42,6 +46,14 @@ func (m *manager) checkNode(s *status.Snapshot, alerts *status.Alerts) {
 			Member(s.Self).Shared()
 	}
 	m.checkProgram(s, alerts)
+}
+
+// checkBucketRules reports the lifecycle rules that destroy backups, which are given by repository.
+func checkBucketRules(s *status.Snapshot, alerts *status.Alerts, rules map[string]deletion.Finding) {
+	for _, name := range slices.Sorted(maps.Keys(rules)) {
+		alerts.Add(alertBucketRule, "the bucket of repository %s has a harmful rule", name).
+			Detail(": %s; %s", rules[name].Detail, rules[name].Hint).Member(s.Self).Subject(name).Shared()
+	}
 }
 
 // checkProgram reports a program that was replaced while the node runs.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"roundtable/backup"
+	"roundtable/internal/feature/deletion"
 	"roundtable/internal/lib/hint"
 )
 
@@ -27,6 +28,8 @@ const (
 	// Line.Damaged for each.
 	DoProve = "prove"
 	DoImage = "image" // build an image of Source in Folder (see backup.Image); needs no repository
+	// DoRules sends a Line.Deletion if the store tells whether a lifecycle rule endangers backups.
+	DoRules = "rules"
 )
 
 // Job is a worker's task, as one JSON object. It contains secrets, so it must only be passed on stdin.
@@ -68,6 +71,8 @@ type Line struct {
 	Warning  *Failure         `json:"warning,omitempty"` // for the log: an error that did not end the job
 	Swept    *backup.Swept    `json:"swept,omitempty"`
 	Failed   *Failure         `json:"failed,omitempty"`
+
+	Deletion *deletion.Finding `json:"deletion,omitempty"`
 }
 
 // Failure is an error of package backup or a store, as sent through the pipe. errors.Is still matches the original's

@@ -20,6 +20,7 @@ import (
 
 	"roundtable/backup"
 	"roundtable/backup/store"
+	"roundtable/internal/feature/deletion"
 	"roundtable/internal/lib/hint"
 )
 
@@ -96,6 +97,12 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 		return err
 	}
 	defer func() { _ = bucket.Close() }()
+	if j.Do == DoRules { // before the repository is opened: a rule may have destroyed it
+		if f := bucket.Deletion(ctx, ""); f.Effect != deletion.Unknown || f.RulesRead {
+			w.put(Line{Deletion: &f})
+		}
+		return nil
+	}
 	defer w.watchYielding(ctx, bucket.Yielding)()
 	r, err := backup.Open(ctx, bucket, backup.Options{
 		Identities: identities, Recipients: recipients, Create: j.Create, Parallel: j.Parallel, Cache: j.Cache, Reserve: j.Reserve, Manifests: j.Manifests,

@@ -31,6 +31,7 @@ func (b *backups) check(ctx context.Context, t operations.BackupTask, report pro
 	if err := b.save(j, "check"); err != nil { // Forget removes the leftovers
 		return "", err
 	}
+	b.repos.rules.request(t.Repository)
 	what, err := b.verify(ctx, t, report)
 	return what, damaged(err)
 }

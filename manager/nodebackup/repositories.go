@@ -41,6 +41,7 @@ type repositories struct {
 	runJob       jobFunc
 	step         func(op string)
 	log          *slog.Logger
+	rules        *bucketRules
 }
 
 // jobFunc runs a job, and passes each line of its output to on.
@@ -212,6 +213,7 @@ func progressText(task string, p backup.Progress) string {
 
 // ready checks that a backup could be stored, before the node is touched.
 func (r *repositories) ready(ctx context.Context, t operations.BackupTask, report progressFunc) error {
+	r.rules.request(t.Repository)
 	j, err := r.job(t.Repository, worker.DoReady, t.Backup)
 	if err != nil {
 		return err

@@ -103,6 +103,7 @@ func open(n *localnode.Node, u Updater, raise func(fsm.RaiseAlarm), log *slog.Lo
 		node: n, cfg: u.Config, clusterState: u.State, paths: paths, space: space,
 		runJob: sys.runJob, step: sys.step, log: log,
 	}
+	repos.rules = openBucketRules(repos)
 	s := &starter{
 		node: n, cfg: u.Config, clusterState: u.State, nextProgram: u.Program, identify: identifierOf(u),
 		paths: paths, data: data, space: space, repos: repos,
@@ -128,6 +129,7 @@ func (r *Runner) Run(ctx context.Context) {
 	defer panics.Recover(ctx)
 	all.Go(func() { r.data.Run(ctx) })
 	all.Go(func() { r.backups.tendSnapshots(ctx) })
+	all.Go(func() { r.backups.repos.rules.run(ctx) })
 	r.starter.run(ctx)
 }
 

@@ -1,5 +1,12 @@
 package cures
 
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+)
+
 func aMissingBackupKey(c *cluster) {
 	c.up()
 	c.write(c.last, "backup.repositories.default.encryption_key_file", `"backup.key"`)
@@ -19,6 +26,35 @@ func aMissingShare(c *cluster) {
 	c.run("mv -T ../unmounted ../backups")
 	plan.follow("plan run", "NAME", plan.Subject).ends()
 	backup.follow("backup create").ends()
+}
+
+// The bucket answers only for its rules, so its backups fail.
+func aHarmfulBucketRule(c *cluster) {
+	var removed atomic.Bool
+	bucket := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case !r.URL.Query().Has("lifecycle"):
+			http.Error(w, "<Error><Code>NoSuchBucket</Code></Error>", http.StatusNotFound)
+		case removed.Load():
+			http.Error(w, "<Error><Code>NoSuchLifecycleConfiguration</Code></Error>", http.StatusNotFound)
+		default:
+			_, _ = io.WriteString(w, "<Rules><Rule><ID>tidy</ID><Status>Enabled</Status>"+
+				"<Expiration><Days>30</Days></Expiration></Rule></Rules>")
+		}
+	}))
+	c.T.Cleanup(bucket.Close)
+	for _, m := range c.Members {
+		c.write(m, repository+".url", quote("s3://backups?region=test&anonymous=true&endpoint="+bucket.URL))
+	}
+	c.up()
+	c.expect(backUp, "failed")
+	a := c.alert("bucket_rule", `rule "tidy" expires current objects`)
+	for _, m := range c.Members {
+		c.runOn(m, "until roundtable status | grep 'only old versions'; do sleep 1; done")
+	}
+	a.says("Remove the rule")
+	removed.Store(true)
+	a.ends()
 }
 
 func aDamagedBackup(c *cluster) {

@@ -67,6 +67,7 @@ var table = map[string]row{
 	"too few members":          {codes: "one_member two_members", play: tooFewMembers},
 	"a missing backup key":     {codes: "alarm.backup", shape: single, play: aMissingBackupKey},
 	"a missing share":          {codes: "backup_failed plan_failed", shape: pair, play: aMissingShare},
+	"a harmful bucket rule":    {codes: "bucket_rule", shape: pair, play: aHarmfulBucketRule},
 	"a damaged backup":         {codes: "backup_damaged", shape: pair, play: aDamagedBackup},
 	"a corrected job":          {codes: "settings_differ job_files_differ", play: aCorrectedJob},
 	"a broken job":             {codes: "job_file_refused job_failing job_file_missing", shape: single, play: aBrokenJob},

@@ -1,0 +1,151 @@
+package nodebackup
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"roundtable/backup/store"
+	"roundtable/backup/worker"
+	"roundtable/durable"
+	"roundtable/internal/feature/deletion"
+	"roundtable/logkey"
+	"roundtable/notify"
+)
+
+const (
+	bucketRulesFile = "bucket-rules.json"
+	// rulesRecheck is how often a harmful rule is read again, so that its alert ends soon after the repair.
+	rulesRecheck = 30 * time.Second
+	rulesTimeout = time.Minute
+)
+
+// bucketRules finds the lifecycle rules that destroy backups. It reads a bucket's rules beside each backup and
+// verification, and never delays or fails those.
+type bucketRules struct {
+	repos   *repositories
+	recheck time.Duration
+	found   notify.Value[map[string]harmfulRule] // by repository; a stored map is never modified
+	wake    chan struct{}
+
+	mu  sync.Mutex
+	due []string // repositories
+}
+
+// harmfulRule is an entry of HOME/backup/bucket-rules.json, which keeps the alert through a restart.
+type harmfulRule struct {
+	URL     string           `json:"url"` // masked
+	Finding deletion.Finding `json:"finding"`
+}
+
+func openBucketRules(repos *repositories) *bucketRules {
+	b := &bucketRules{repos: repos, recheck: rulesRecheck, wake: make(chan struct{}, 1)}
+	var found map[string]harmfulRule
+	if err := readJSON(b.path(), &found); err != nil { // the next backup finds them again
+		repos.log.Warn("cannot read the record of harmful lifecycle rules", logkey.Err, err)
+	}
+	b.found.Store(found)
+	return b
+}
+
+func (b *bucketRules) path() string { return b.repos.paths.Journal(bucketRulesFile) }
+
+// bucketOf returns the masked URL of a repository, or "" for a folder and for one that is not configured.
+func (b *bucketRules) bucketOf(repository string) string {
+	conf, ok := b.repos.cfg().Backup.Repositories[repository]
+	if !ok || strings.HasPrefix(conf.URL, "file:") {
+		return ""
+	}
+	return store.Mask(conf.URL)
+}
+
+// request has a repository's rules read soon. It never blocks.
+func (b *bucketRules) request(repository string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !slices.Contains(b.due, repository) {
+		b.due = append(b.due, repository)
+	}
+	select {
+	case b.wake <- struct{}{}:
+	default:
+	}
+}
+
+// run reads the requested rules, and those that were harmful, until ctx ends.
+func (b *bucketRules) run(ctx context.Context) {
+	for {
+		b.refresh(ctx)
+		var again <-chan time.Time
+		if len(b.found.Load()) > 0 {
+			again = time.After(b.recheck)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-b.wake:
+		case <-again:
+		}
+	}
+}
+
+func (b *bucketRules) refresh(ctx context.Context) {
+	before, now := b.found.Load(), map[string]harmfulRule{}
+	b.mu.Lock()
+	names := slices.AppendSeq(b.due, maps.Keys(before))
+	b.due = nil
+	b.mu.Unlock()
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		url := b.bucketOf(name)
+		if url == "" {
+			continue
+		}
+		switch f, err := b.read(ctx, name); {
+		case f == nil: // what was known stays
+			b.repos.log.Debug("the lifecycle rules of a repository are unknown", "repository", name, logkey.Err, err)
+			if before[name].URL == url {
+				now[name] = before[name]
+			}
+		case f.Effect == deletion.Destroys:
+			now[name] = harmfulRule{URL: url, Finding: *f}
+		}
+	}
+	if maps.Equal(before, now) {
+		return
+	}
+	text, _ := json.MarshalIndent(now, "", "  ") // cannot fail
+	if err := durable.Write(b.path(), append(text, '\n')); err != nil {
+		b.repos.log.Warn("cannot record the harmful lifecycle rules", logkey.Err, err)
+	}
+	b.found.Store(now)
+}
+
+// read returns nil if the store does not tell its rules.
+func (b *bucketRules) read(ctx context.Context, repository string) (f *deletion.Finding, err error) {
+	j, err := b.repos.job(repository, worker.DoRules, "")
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, rulesTimeout)
+	defer cancel()
+	err = b.repos.runJob(ctx, j, func(l worker.Line) {
+		if l.Deletion != nil {
+			f = l.Deletion
+		}
+	})
+	return f, err
+}
+
+// HarmfulRules returns the lifecycle rules that were last seen to endanger backups, by repository. It never blocks.
+func (r *Runner) HarmfulRules() map[string]deletion.Finding {
+	rules := map[string]deletion.Finding{}
+	for name, rule := range r.backups.repos.rules.found.Load() {
+		rules[name] = rule.Finding
+	}
+	return rules
+}
