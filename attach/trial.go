@@ -60,12 +60,27 @@ func (r Rehearsal) Run(ctx context.Context) error {
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	return &Problem{
+	problem := &Problem{
 		fmt.Sprintf("nodeos does not start with it (%v): %s", err, strings.Join(strings.Fields(failureLines(output)), " ")) +
 			trialdir.Note(dir),
 		"correct node.config_template or node.args",
 	}
+	// The trial has its own values for folders and ports, so an objection to those says nothing about the node.
+	why := nodeargs.FindRejection(node.Mask(output))
+	if why == nil || !why.Unknown && namesExternalResource(why.Option) {
+		return problem
+	}
+	return rejectedError{problem, why}
 }
+
+// rejectedError is a Problem for which nodeos blames its configuration.
+type rejectedError struct {
+	problem *Problem
+	why     *nodeargs.Rejection
+}
+
+func (e rejectedError) Error() string   { return e.problem.Error() }
+func (e rejectedError) Unwrap() []error { return []error{e.problem, e.why} }
 
 // locksMemory reports whether a setting needs the service's resource limits, which the caller's shell lacks.
 func locksMemory(s node.Setting) bool { return s.Key == "database-map-mode" && s.Value == "locked" }
@@ -76,6 +91,7 @@ func isolatedArgs(args nodeargs.Line) []string {
 		"blocks-dir", "blocks-retained-dir", "blocks-archive-dir", "state-dir", "snapshots-dir", "finalizers-dir",
 		"state-history-dir", "state-history-retained-dir", "state-history-archive-dir", "trace-dir", "p2p-peer-address",
 		"p2p-auto-bp-peer", "checkpoint", "trace-rpc-abi", "chain-state-db-size-mb", "chain-state-db-guard-size-mb",
+		"protocol-features-dir", "p2p-listen-endpoint", "state-history-endpoint", "state-history-unix-socket-path",
 	}
 	return args.Without(func(o nodeargs.Option) bool {
 		return o.IsShort() || o.MayBe(risky...) || namesExternalResource(o.Name) ||

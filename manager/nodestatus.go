@@ -70,7 +70,7 @@ func (m *manager) checkProgram(s *status.Snapshot, alerts *status.Alerts) {
 		Detail(detail, cmp.Or(path, m.local.Supervisor.Status().Path)).
 		Member(s.Self).Shared()
 	if differs && m.local.update.Stability().Refusal != "" {
-		alert.Detail("; that program cannot produce, so first install the previous one")
+		alert.Detail("; that program has failed its check, so first install the previous one")
 	}
 	failed := func(id string) bool {
 		t := s.State.Homes[id].Trial

@@ -89,7 +89,7 @@ var siblings = map[string]string{
 	// The packages for updates and backups do not know each other: manager connects them.
 	"manager/localnode": "chain durable config cluster/health cluster/control node node/options node/gate node/k1 node/tx",
 	"manager/nodeupdate": "chain config durable textfile watch kube fsm cluster/health cluster/control/operations " +
-		"manager/localnode node node/versions",
+		"manager/localnode node node/versions attach",
 	"manager/nodebackup": "chain config durable download inflate fsm cluster/control/operations manager/localnode node " +
 		"backup backup/store backup/worker",
 	// The code that moves a node's data knows nothing of the cluster or of the running node.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"roundtable/clock"
@@ -15,6 +16,25 @@ import (
 	"roundtable/logkey"
 	"roundtable/node"
 )
+
+// checkStart tries a program against the gate and, at the same time, with the configuration that it would get.
+func (u *Updater) checkStart(ctx context.Context, p node.Program, v version, conf configuration) (string, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var rehearsal sync.WaitGroup
+	var note string
+	var rejected error
+	rehearsal.Go(func() { note, rejected = u.checkConfig(ctx, v, conf) })
+	warning, err := u.checkProgram(ctx, p)
+	if err != nil {
+		cancel()
+	}
+	rehearsal.Wait()
+	if warning != "" && note != "" {
+		warning += "; "
+	}
+	return warning + note, cmp.Or(err, rejected)
+}
 
 // checkProgram refuses a program for which the gate could not sign. One that does not start in the check may need the
 // node's own configuration, so it passes with a warning, and the first standby's health check decides.
@@ -63,7 +83,7 @@ func (u *Updater) CheckNextProgram(ctx context.Context, operation uint64, config
 	if next.Path == st.Path && !files.differsFrom(u.observeRun().Program) {
 		return "", nil
 	}
-	if warning, err = u.checkProgram(ctx, next); ctx.Err() == nil {
+	if warning, err = u.checkStart(ctx, next, v, conf); ctx.Err() == nil {
 		u.checked.Store(&programVerdict{operation, files, warning, err})
 	}
 	return warning, err
@@ -89,7 +109,7 @@ func (u *Updater) checkReplacements(ctx context.Context) {
 
 // reportCheck adds the verdict on a replaced program to a report.
 func (u *Updater) reportCheck(report *health.Stability, next program) {
-	report.Checks = report.Replaced && u.Config().MaySign()
+	report.Checks = report.Replaced
 	if verdict := u.checked.Load(); report.Checks && verdict != nil && verdict.files == next {
 		if report.CheckedFor = verdict.operation; verdict.err != nil {
 			report.Refusal = verdict.err.Error()

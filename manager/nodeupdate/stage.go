@@ -84,7 +84,7 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, say func(percent in
 	if err := u.checkStateSize(b, conf, present); err != nil {
 		return "", err
 	}
-	note, err := u.try(ctx, v)
+	note, err := u.try(ctx, v, conf)
 	if err != nil {
 		return "", err
 	}
@@ -94,15 +94,14 @@ func (u *Updater) Stage(ctx context.Context, up fsm.Upgrade, say func(percent in
 	return note + stagedText(s), nil
 }
 
-// try runs both trials of a version concurrently, because a hard fork's block may be near. It returns checkProgram's
-// result.
-func (u *Updater) try(ctx context.Context, v version) (note string, err error) {
+// try runs all trials of a version at once, because the block of a hard fork may be near. It returns their note.
+func (u *Updater) try(ctx context.Context, v version, conf configuration) (note string, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	u.tried.Store(nil) // the version's files may have been replaced
 	var formats sync.WaitGroup
 	formats.Go(func() { u.fitOf(ctx, v.Tag) })
-	if note, err = u.checkProgram(ctx, u.formatProgram(v)); err != nil {
+	if note, err = u.checkStart(ctx, u.formatProgram(v), v, conf); err != nil {
 		err = fmt.Errorf("%s is refused: %w", v.Tag, err)
 		cancel()
 	}

@@ -1,0 +1,46 @@
+package nodeargs
+
+import (
+	"regexp"
+	"strings"
+)
+
+// Rejection is nodeos' own statement that it does not take its configuration.
+type Rejection struct {
+	Text    string // nodeos' words
+	Option  string // without dashes; "" if a plugin objects, which may also be due to the host
+	Value   string // of the option plugin only
+	Unknown bool   // nodeos has no such option, whatever its value
+}
+
+// Error returns nodeos' words.
+func (r *Rejection) Error() string { return r.Text }
+
+var (
+	unknownOption   = regexp.MustCompile(`Unknown option '(?:--)?([\w.-]+)`)
+	unknownPlugin   = regexp.MustCompile(`unable to find plugin: (\S+)`)
+	invalidOption   = regexp.MustCompile(`what: (.*\boption '(?:--)?([\w.-]+)'.*)`)
+	pluginObjection = regexp.MustCompile(`plugin_config_exception: .*\n(.+)`)
+)
+
+// FindRejection searches the output of a nodeos that did not start. It returns nil for any other failure.
+func FindRejection(output string) *Rejection {
+	if m := unknownOption.FindStringSubmatch(output); m != nil {
+		return &Rejection{Text: "unknown option " + m[1], Option: m[1], Unknown: true}
+	}
+	if m := unknownPlugin.FindStringSubmatch(output); m != nil {
+		return &Rejection{Text: "unknown plugin " + m[1], Option: "plugin", Value: m[1]}
+	}
+	if m := invalidOption.FindStringSubmatch(output); m != nil {
+		return &Rejection{Text: m[1], Option: m[2]}
+	}
+	if m := pluginObjection.FindStringSubmatch(output); m != nil {
+		return &Rejection{Text: strings.TrimSpace(m[1])}
+	}
+	return nil
+}
+
+// IsAbout reports whether a setting is the rejected one.
+func (r *Rejection) IsAbout(s Setting) bool {
+	return s.Key == r.Option && strings.Contains(s.Value, r.Value)
+}
