@@ -91,7 +91,7 @@ func (b *backups) fetchGiven(
 	switch {
 	case err != nil:
 	case snapshotfile.Verify(path) != nil:
-		err = hint.New("it is not a chain snapshot", "use a snapshot's .bin file, which may be compressed or in a .tar")
+		err = errNotASnapshot
 	case snapshotfile.OfOtherChain(path, chain):
 		err = hint.Withf(errors.New("it belongs to another chain"), "use a snapshot of the chain %s", chain)
 	}

@@ -1,6 +1,8 @@
 package nodebackup
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -54,7 +56,7 @@ func PreviewOrigin(c *config.Config, s node.Setup) (o Origin, err error) {
 	case from == startplan.Named:
 		o.Text, o.Unseen = "the "+sourceLabel(b), true
 	case from == startplan.LocalSnapshot:
-		o.Text = fromSnapshotFile + plan.Snapshot.Path
+		o.Text, o.File = fromSnapshotFile+plan.Snapshot.Path, plan.Snapshot.Path
 	case !data.Memory && !facts.Initial.New && !facts.WritesHistory && from != startplan.Replay && v.mayRestore():
 		o.Text, o.Unseen = "the newest backup or source in the configuration", true
 	case !data.Memory && !data.Empty() && from == startplan.Nothing && v.mustWait(plan):
@@ -112,6 +114,9 @@ func (o *Origin) file(key, kind, name string, check func(*os.File) error) error 
 	return nil
 }
 
+var errNotASnapshot = hint.New("it is not a chain snapshot",
+	"use a snapshot's .bin file, which may be compressed or in a .tar")
+
 // checkSnapshotFile refuses a file whose first bytes show that it holds no chain snapshot, and an uncompressed snapshot
 // that is truncated.
 func checkSnapshotFile(f *os.File) error {
@@ -123,8 +128,8 @@ func checkSnapshotFile(f *os.File) error {
 		return err
 	}
 	defer plain.Close()
-	if inflate.Format(plain.Head) != "" {
+	if inflate.Format(plain.Head) != "" || bytes.HasPrefix(plain.Head, []byte(snapshotfile.Magic)) {
 		return nil
 	}
-	return snapshotfile.CheckFormat(plain.Head)
+	return cmp.Or(snapshotfile.CheckFormat(plain.Head), errNotASnapshot)
 }

@@ -49,6 +49,28 @@ func Block(path string) (num uint32, id string) {
 // NeedsSpring reports whether a chain snapshot is known to have a version that Leap cannot read (fact 67).
 func NeedsSpring(path string) bool { return Version(path) >= firstSpringVersion }
 
+// HoldsSpring is NeedsSpring for a file that may be packed. It reads only the beginning.
+func HoldsSpring(path string) (spring bool) {
+	const searched = 4 << 20 // bytes of the file
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	plain, err := Decompress(io.LimitReader(f, searched))
+	if err != nil {
+		return false
+	}
+	defer plain.Close()
+	_ = plain.Unwrap(func(snapshot io.Reader) error {
+		head, _ := io.ReadAll(io.LimitReader(snapshot, headSize)) // the header is the first section
+		header := section(bytes.NewReader(head), headerSection)
+		spring = len(header) >= 4 && binary.LittleEndian.Uint32(header) >= firstSpringVersion
+		return io.EOF // ends the search
+	})
+	return spring
+}
+
 // Version returns the version of a chain snapshot's content, or 0 if it is unknown.
 func Version(path string) uint32 {
 	f, err := os.Open(path)
@@ -64,7 +86,7 @@ func Version(path string) uint32 {
 
 // section returns the start of a section's rows, or nil if there is no such section. A section begins with its size,
 // row count and name.
-func section(f *os.File, name string) []byte {
+func section(f io.ReaderAt, name string) []byte {
 	head := make([]byte, 16+len(name))
 	if _, err := f.ReadAt(head, 0); err != nil || !bytes.HasPrefix(head, []byte(Magic)) {
 		return nil

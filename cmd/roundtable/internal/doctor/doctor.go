@@ -61,6 +61,8 @@ type exam struct {
 	tried     bool     // nodeos has started with that configuration
 	keys      []string // the signer's public keys
 	chain     chainView
+
+	trustsProgram bool // mayRun has accepted it
 }
 
 // Examine runs all checks that apply to the member's role. After ctx has ended, the report is meaningless.

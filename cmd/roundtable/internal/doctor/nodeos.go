@@ -10,6 +10,7 @@ import (
 	"roundtable/api/wire"
 	"roundtable/attach"
 	"roundtable/cmd/roundtable/internal/view"
+	"roundtable/internal/antelope/snapshotfile"
 	"roundtable/internal/feature/alert"
 	"roundtable/internal/feature/peerlogs"
 	"roundtable/internal/lib/hint"
@@ -55,7 +56,7 @@ func (e *exam) checkNodeos(ctx context.Context, built error) {
 	default:
 		settings.unknown("it needs a nodeos that works")
 	}
-	e.checkData()
+	e.checkData(ctx)
 	e.checkRecovery(ctx)
 }
 
@@ -73,6 +74,7 @@ func (e *exam) mayRun(l line) bool {
 		l.failWith(open, open.Hint)
 		return false
 	}
+	e.trustsProgram = true
 	return true
 }
 
@@ -192,8 +194,20 @@ func (e *exam) isStranded() bool {
 	})
 }
 
+const (
+	notForLeap      = "%s was made by Spring, and Leap cannot load it"
+	leapSnapshotFix = "use a snapshot that Leap has made (version 6), or run Spring"
+)
+
+// givesLeapASpringSnapshot reports whether the node's source is known to be too new for its program.
+func (e *exam) givesLeapASpringSnapshot(ctx context.Context) bool {
+	file := e.origin.File
+	return e.originErr == nil && file != "" && file != e.cfg.Bootstrap.Archive && snapshotfile.HoldsSpring(file) &&
+		e.trustsProgram && node.IsLeap5(ctx, e.start.Program)
+}
+
 // checkData checks that the node has chain data to start from.
-func (e *exam) checkData() {
+func (e *exam) checkData(ctx context.Context) {
 	l, o := e.about("chain data", ""), e.origin
 	if e.start == nil {
 		l.unknown("it needs a valid configuration of nodeos")
@@ -209,6 +223,8 @@ func (e *exam) checkData() {
 		if err := CheckBootstrap(e.cfg); err != nil {
 			message, advice := hint.Split(err)
 			l.warn(advice, "%s", message)
+		} else if e.origin.File == e.cfg.Bootstrap.Snapshot && e.givesLeapASpringSnapshot(ctx) {
+			l.warn(leapSnapshotFix, "bootstrap.snapshot would keep the node stopped: "+notForLeap, o.Text)
 		}
 		switch {
 		case e.isStranded():
@@ -233,6 +249,12 @@ func (e *exam) checkData() {
 		message, advice := hint.Split(e.originErr)
 		l.fail(cmp.Or(advice, "name a chain snapshot or the genesis in [bootstrap] of config.toml, or copy blocks and "+
 			"state into "+e.start.DataDir), "%s", message)
+	case e.givesLeapASpringSnapshot(ctx):
+		if o.File == e.cfg.Bootstrap.Snapshot || slices.Contains(o.OneOffs, "--snapshot") {
+			l.fail(leapSnapshotFix, notForLeap, o.Text)
+		} else {
+			l.warn(leapSnapshotFix, notForLeap+"; the manager will look for another source", o.Text)
+		}
 	case o.Dirty:
 		l.warn("if it is a copy, stop the source cleanly and copy it again; otherwise the manager tries to recover it",
 			"%s was not closed cleanly", o.Text)
