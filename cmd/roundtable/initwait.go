@@ -1,12 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
-	"slices"
-	"strings"
 	"time"
 
 	"roundtable/api/client"
@@ -25,6 +24,7 @@ const (
 	syncTimeout    = 2 * time.Minute  // for a member that shows no progress
 	failureTimeout = time.Minute      // for a failed node; one that failed before this run is retried within 30 s
 	refusalTimeout = 20 * time.Second // for a likely mistake, such as peers on another chain
+	certainTimeout = 2 * time.Second  // for a mistake that waiting does not cure
 	adviceDelay    = 10 * time.Second // time without progress before a likely cause is shown
 )
 
@@ -48,11 +48,12 @@ func awaitReady(ctx context.Context, con *console, home string) (wire.Overview, 
 	display := con.err.Progress()
 	defer display.Clear()
 	head, last := uint32(0), ""
+	var log startLog
 	for advanced, shown := con.now(), (time.Time{}); ; {
 		o, err := cl.Overview(ctx)
 		next := &obstacle{text: fmt.Sprint(err), timeout: syncTimeout}
 		if err == nil {
-			next = findObstacle(ctx, cl, c, o)
+			next = findObstacle(ctx, cl, c, o, &log)
 		}
 		if next == nil {
 			return o, firststart.Finish(home)
@@ -91,14 +92,15 @@ func (o obstacle) hint(home string) string {
 }
 
 // findObstacle returns what keeps a member from being ready, with its likely cause; nil if it is ready.
-func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wire.Overview) *obstacle {
+func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wire.Overview, log *startLog) *obstacle {
 	switch stage, self := firststart.StageOf(o); stage {
 	case firststart.Joining:
 		return unreachable("joining the cluster", c)
 	case firststart.Voting:
 		return unreachable("waiting for its vote", c)
 	case firststart.Syncing:
-		return nodeObstacle(self, firststart.IsBehind(o, self), self.Peers == 0 && peersHaveAnotherChain(ctx, cl, self))
+		log.follow(ctx, cl, self)
+		return cmp.Or(wrongSnapshot(ctx, c, o, self, log), nodeObstacle(self, firststart.IsBehind(o, self)))
 	case firststart.Synced:
 	}
 	if err := firststart.CheckAddress(ctx, o); err != nil {
@@ -130,15 +132,12 @@ func unreachable(step string, c *config.Config) *obstacle {
 		"%s (TCP and UDP), %s and %s", host, gossip, raft, api), syncTimeout}
 }
 
-func nodeObstacle(self wire.Member, behind, anotherChain bool) *obstacle {
+func nodeObstacle(self wire.Member, behind bool) *obstacle {
 	const correctFiles = "correct --snapshot, --config-template or --key-file"
 	state := fmt.Sprintf("the node is %s, at block %d", self.Node, self.Head.Num)
 	switch running := self.Node == "running"; {
 	case self.Node == "failed":
 		return &obstacle{self.Reason, correctFiles, failureTimeout}
-	case running && anotherChain:
-		return &obstacle{state + ", and its peers are on another chain",
-			"take a snapshot of your chain for --snapshot, or correct p2p-peer-address", refusalTimeout}
 	case running && behind && self.Peers == 0:
 		return &obstacle{state + ", behind the chain and without peers",
 			"check p2p-peer-address in your nodeos.ini, and that the firewall lets this host reach them", syncTimeout}
@@ -148,14 +147,4 @@ func nodeObstacle(self wire.Member, behind, anotherChain bool) *obstacle {
 		return &obstacle{text: state, timeout: syncTimeout}
 	}
 	return &obstacle{state + ": " + self.Reason, correctFiles, syncTimeout}
-}
-
-// peersHaveAnotherChain reports whether nodeos has logged a wrong-chain error since its manager started.
-func peersHaveAnotherChain(ctx context.Context, cl *client.Client, self wire.Member) bool {
-	const lines = 100
-	started, _ := time.Parse(time.RFC3339, self.Started)
-	page, _ := cl.Logs(ctx, self.ID, client.LogFilter{Last: lines, Since: started, Source: wire.SourceNodeos})
-	return slices.ContainsFunc(page.Lines, func(l wire.LogLine) bool {
-		return strings.Contains(l.Message, "wrong chain") || strings.Contains(l.Message, "on a different chain")
-	})
 }

@@ -16,6 +16,7 @@ import (
 	"roundtable/durable"
 	"roundtable/fsm"
 	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/feature/firststart"
 	"roundtable/internal/lib/backoff"
 	"roundtable/internal/lib/hint"
 	"roundtable/logkey"
@@ -210,7 +211,12 @@ func (s *starter) bootstrap(ctx context.Context) config.Bootstrap {
 		}
 		text, pause := err.Error(), pauses.Next()
 		s.blockStart("its initial data could not be installed: %s", text)
-		s.log.Error("the node is not started: what it is to begin with could not be put in place",
+		log := s.log
+		if defect, found := errors.AsType[defectError](err); found {
+			message, _ := hint.Split(defect)
+			log = log.With(firststart.DefectKey, message)
+		}
+		log.Error("the node is not started: what it is to begin with could not be put in place",
 			logkey.Text, "cannot install the node's initial data", logkey.Err, err,
 			"again", pause)
 		// A new manager does not know the chain yet.

@@ -43,6 +43,11 @@ type unpackResult struct {
 	defectAt time.Time
 }
 
+// defectError is about the content of a source that is all there.
+type defectError struct{ error }
+
+func (e defectError) Unwrap() error { return e.error }
+
 // defectPauses are the delays before a defective file is downloaded again, since its provider may have been replacing
 // it. After the last one, the download is abandoned.
 var defectPauses = []time.Duration{time.Minute, time.Hour}
@@ -93,6 +98,9 @@ func (u *unpacker) attempt(ctx context.Context, name, sha256 string, unpack unpa
 	path, err := t.run(ctx, unpack)
 	u.last.needed = t.needed
 	_, onDisk := errors.AsType[*fs.PathError](err)
+	if err != nil && t.in != nil && ctx.Err() == nil && !onDisk && !errors.Is(err, errNoRoom) {
+		err = defectError{err}
+	}
 	downloaded := t.in != nil && t.in.Fetched || errors.Is(err, download.ErrChecksum)
 	switch {
 	case err == nil:

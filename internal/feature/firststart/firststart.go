@@ -25,6 +25,10 @@ const (
 	JoinedFile = "joined.json" // the cluster's response, because an invitation works only once
 )
 
+// DefectKey is the field of a manager's log line that says why the content of its node's source is unusable. init reads
+// it, since waiting cures only the other failures of a bootstrap.
+const DefectKey = "defect"
+
 // Pending reports whether a home is known never to have been ready.
 func Pending(home string) bool {
 	_, err := os.Stat(filepath.Join(home, MarkFile))

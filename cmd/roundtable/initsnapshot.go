@@ -1,0 +1,158 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"roundtable/api/client"
+	"roundtable/api/wire"
+	"roundtable/config"
+	"roundtable/internal/antelope/nodeargs"
+	"roundtable/internal/antelope/snapshotfile"
+	"roundtable/internal/feature/firststart"
+	"roundtable/node"
+)
+
+// startLog is what a member's log has said about its snapshot since its manager started. It is read once from the
+// beginning, because nodeos does not call a peer on another chain again, and so names it only once.
+type startLog struct {
+	started    string
+	next       int64
+	defect     string       // why the manager cannot use the source
+	otherChain map[int]bool // by nodeos' number of the connection; 0 if a line has none
+}
+
+var (
+	defectField      = regexp.MustCompile(`(?:^| )` + firststart.DefectKey + `=("(?:[^"\\]|\\.)*")`)
+	connectionNumber = regexp.MustCompile(`" - (\d+) |closing connection (\d+)`)
+)
+
+// follow reads the new lines. After an error, the next call reads them.
+func (l *startLog) follow(ctx context.Context, cl *client.Client, self wire.Member) {
+	if l.started != self.Started {
+		*l = startLog{started: self.Started}
+	}
+	since, _ := time.Parse(time.RFC3339, self.Started)
+	const mostPages = 20 // a node that catches up keeps writing
+	for range mostPages {
+		page, err := cl.Logs(ctx, self.ID, client.LogFilter{After: l.next, Since: since})
+		if err != nil {
+			return
+		}
+		for _, line := range page.Lines {
+			l.note(line)
+		}
+		if l.next = page.Next; page.Next >= page.Newest {
+			return
+		}
+	}
+}
+
+func (l *startLog) note(line wire.LogLine) {
+	if line.Source != wire.SourceNodeos {
+		if m := defectField.FindStringSubmatch(line.Fields); m != nil {
+			l.defect, _ = strconv.Unquote(m[1])
+		}
+		return
+	}
+	if !strings.Contains(line.Message, "wrong chain") && !strings.Contains(line.Message, "on a different chain") {
+		return
+	}
+	number := 0
+	if m := connectionNumber.FindStringSubmatch(line.Message); m != nil {
+		number, _ = strconv.Atoi(m[1] + m[2])
+	}
+	if l.otherChain == nil {
+		l.otherChain = map[int]bool{}
+	}
+	l.otherChain[number] = true
+}
+
+// patience returns how long a node without a connection may wait for the rest of its peers; 0 if none of them is on
+// another chain. nodeos numbers its own peers first, so a higher number is a stranger's call.
+func (l *startLog) patience(peers int, alone bool) time.Duration {
+	refusing := 0
+	for number := range l.otherChain {
+		if number >= 1 && number <= peers {
+			refusing++
+		}
+	}
+	switch {
+	case refusing > 0 && refusing == peers && alone:
+		return certainTimeout
+	case refusing > 1, l.otherChain[0], len(l.otherChain) > 0 && refusing == peers:
+		return refusalTimeout
+	case refusing == 1: // that may be the peer's fault, and the others may be slow
+		return syncTimeout
+	}
+	return 0
+}
+
+// wrongSnapshot returns the signs that a node which is not in sync was given a wrong snapshot; nil without any.
+func wrongSnapshot(ctx context.Context, c *config.Config, o wire.Overview, self wire.Member, log *startLog) *obstacle {
+	const fix = "take a complete snapshot of your chain for --snapshot"
+	switch {
+	case self.Node == "stopped" && log.defect != "":
+		return &obstacle{"its snapshot cannot be used: " + log.defect, fix, 0}
+	case self.Node == "failed" && strings.Contains(self.Reason, string(node.CauseBadSnapshot)):
+		return &obstacle{self.Reason, fix + "; Leap cannot load one that Spring has made", certainTimeout}
+	case differsFromCluster(ctx, c, o, self):
+		return &obstacle{"its node is on another chain than the cluster, whose chain id is " + o.ChainID,
+			"take a snapshot of that chain for --snapshot; if yours is right, first correct the other members", 0}
+	case self.Node != "running" || self.Peers > 0:
+		return nil
+	}
+	timeout := log.patience(configuredPeers(c), len(o.Members) == 1)
+	if timeout == 0 {
+		return nil
+	}
+	who := "its peers are"
+	if timeout == syncTimeout {
+		who = "no peer has answered but one that is"
+	}
+	return &obstacle{fmt.Sprintf("the node is running, at block %d, and %s on another chain", self.Head.Num, who),
+		"take a snapshot of your chain for --snapshot, or correct p2p-peer-address", timeout}
+}
+
+// differsFromCluster reports whether a node is on another chain than a fit member, or is loading a snapshot of one.
+// Without such a member, the cluster's chain may still follow this node's.
+func differsFromCluster(ctx context.Context, c *config.Config, o wire.Overview, self wire.Member) bool {
+	settled := o.ChainID != "" && slices.ContainsFunc(o.Members, func(m wire.Member) bool {
+		return m.ID != self.ID && m.Fit && m.Node == "running"
+	})
+	switch {
+	case !settled:
+		return false
+	case self.Node == "starting":
+		return firststart.Pending(c.Manager.Home) && snapshotfile.OfOtherChain(c.Bootstrap.Snapshot, o.ChainID)
+	case self.Node != "running":
+		return false
+	}
+	api, err := node.NewClient(node.ClientConfig{Addr: c.Node.HTTP, Timeout: chainAPITimeout})
+	if err != nil {
+		return false
+	}
+	defer api.Close()
+	info, err := api.Info(ctx)
+	return err == nil && cmp.Or(info.ChainID, o.ChainID) != o.ChainID
+}
+
+// configuredPeers counts the peers that the node calls at its start; 0 if that is unknown.
+func configuredPeers(c *config.Config) (n int) {
+	text, _ := os.ReadFile(filepath.Join(c.Node.ConfigDir, "config.ini"))
+	file, _ := nodeargs.ParseINI(string(text))
+	for _, s := range nodeargs.Merge(file, nodeargs.Parse(c.Node.Args)) {
+		if s.Key == "p2p-peer-address" {
+			n++
+		}
+	}
+	return n
+}
