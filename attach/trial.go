@@ -91,7 +91,6 @@ func isolatedArgs(args nodeargs.Line) []string {
 		"blocks-dir", "blocks-retained-dir", "blocks-archive-dir", "state-dir", "snapshots-dir", "finalizers-dir",
 		"state-history-dir", "state-history-retained-dir", "state-history-archive-dir", "trace-dir", "p2p-peer-address",
 		"p2p-auto-bp-peer", "checkpoint", "trace-rpc-abi", "chain-state-db-size-mb", "chain-state-db-guard-size-mb",
-		"protocol-features-dir", "p2p-listen-endpoint", "state-history-endpoint", "state-history-unix-socket-path",
 	}
 	return args.Without(func(o nodeargs.Option) bool {
 		return o.IsShort() || o.MayBe(risky...) || namesExternalResource(o.Name) ||
