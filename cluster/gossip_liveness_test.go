@@ -14,9 +14,9 @@ import (
 )
 
 // maxPayload is what an MTU of 1,280 leaves after IPv6, UDP, and memberlist's label, encryption, checksum and type.
-const maxPayload = 1280 - 40 - 8 - (2 + maxName) - 29 - 5 - 1
+const maxPayload = 1280 - 40 - 8 - (2 + longestName) - 29 - 5 - 1
 
-const maxName = 63 // of a cluster or a member
+const longestName = 63 // of a cluster or a member
 
 // fill gives every field its longest encoding. Texts have no limit, so they are longer than a packet.
 func fill(v reflect.Value) {
@@ -59,7 +59,7 @@ func TestEveryPacketFitsTheSmallestMTU(t *testing.T) {
 	var b beat
 	fill(reflect.ValueOf(&b).Elem())
 	liveness, _ := splitReport(largestReport())
-	b.ID, b.Liveness, b.Report, b.Alert = strings.Repeat("m", maxName), &liveness, nil, nil
+	b.ID, b.Liveness, b.Report, b.Alert = strings.Repeat("m", longestName), &liveness, nil, nil
 	b.Group = recoveredGroup(drawnHex()+".998."+drawnHex()+"/m", b.ID)
 	b.Has = make([]uint32, numDocuments)
 	for i := range b.Has {
