@@ -19,6 +19,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
 	"roundtable/backup"
+	"roundtable/internal/lib/backoff"
 )
 
 func openAzure(u *url.URL, prefix string, env *environment, o Options) (driver, error) {
@@ -144,7 +145,7 @@ func (azureBucket) classify(err error) (verdict, bool) {
 		}
 		v.text = cmp.Or(answer.ErrorCode, strconv.Itoa(answer.StatusCode))
 		if answer.RawResponse != nil {
-			v.after = retryAfter(answer.RawResponse.Header)
+			v.after = backoff.RetryAfter(answer.RawResponse.Header)
 		}
 		return v, true
 	}

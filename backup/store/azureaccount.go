@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"roundtable/internal/lib/backoff"
+
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	azclouds "github.com/Azure/azure-sdk-for-go/sdk/azcore/cloud"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
@@ -163,7 +165,7 @@ func azureRefusal(err error) (verdict, bool) {
 	v := verdict{code: Credentials}
 	if s := status(failed.RawResponse.StatusCode); s.temporary {
 		v = s
-		v.after = retryAfter(failed.RawResponse.Header)
+		v.after = backoff.RetryAfter(failed.RawResponse.Header)
 	}
 	var details struct {
 		Code        string `json:"error"`

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"roundtable/backup"
+	"roundtable/internal/lib/backoff"
 )
 
 func openGCS(ctx context.Context, u *url.URL, prefix string, env *environment, o Options) (driver, error) {
@@ -169,7 +170,7 @@ func newGCSError(resp *http.Response) *gcsError {
 			Errors  []struct{ Reason string }
 		}
 	}
-	e := &gcsError{status: resp.StatusCode, after: retryAfter(resp.Header)}
+	e := &gcsError{status: resp.StatusCode, after: backoff.RetryAfter(resp.Header)}
 	if json.Unmarshal(body, &answer) != nil || answer.Error.Message == "" {
 		// errors about an object's content are plain text
 		e.message = strings.TrimSpace(string(body))

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"roundtable/internal/lib/backoff"
+
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
 )
@@ -84,7 +86,7 @@ func (e *tokenError) classify() verdict {
 		}
 		if s := status(answer.Response.StatusCode); s.temporary {
 			v = s
-			v.after = retryAfter(answer.Response.Header)
+			v.after = backoff.RetryAfter(answer.Response.Header)
 		}
 		v.text = cmp.Or(strings.TrimSpace(details.Code+" "+details.Description), answer.Response.Status)
 		if strings.Contains(details.Description, "iat") {

@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"regexp"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -87,23 +86,6 @@ func status(code int) verdict {
 		return verdict{code: Server, temporary: true}
 	}
 	return verdict{code: Refused}
-}
-
-// retryAfter returns the pause that a response asks for: seconds, or a time by the store's own clock.
-func retryAfter(h http.Header) time.Duration {
-	text := h.Get("Retry-After")
-	if seconds, err := strconv.Atoi(text); err == nil {
-		return time.Duration(min(max(seconds, 0), 1e6)) * time.Second
-	}
-	at, err := http.ParseTime(text)
-	if err != nil {
-		return 0
-	}
-	now, err := http.ParseTime(h.Get("Date"))
-	if err != nil {
-		now = time.Now()
-	}
-	return max(at.Sub(now), 0)
 }
 
 // skewed reports a clock problem instead of a refusal if the clocks differ too much for any signature to be valid.

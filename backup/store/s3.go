@@ -19,6 +19,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"roundtable/backup"
+	"roundtable/internal/lib/backoff"
 )
 
 // openS3 adds defaults for stores other than Amazon's: with an endpoint, it uses path-style addressing, omits
@@ -190,7 +191,7 @@ func (*s3Bucket) classify(err error) (verdict, bool) {
 	if !answered || answer.Response == nil {
 		return v, ok
 	}
-	v.after = retryAfter(answer.Response.Header)
+	v.after = backoff.RetryAfter(answer.Response.Header)
 	if v.code == Region {
 		region := answer.Response.Header.Get("X-Amz-Bucket-Region")
 		if named := expectedRegion.FindStringSubmatch(v.text); region == "" && named != nil {
