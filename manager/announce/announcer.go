@@ -107,16 +107,13 @@ func (a *Announcer) Run(ctx context.Context, alerts func() []wire.Alert) error {
 // loop is the state of Run. Other goroutines use only results.
 type loop struct {
 	*Announcer
-	alerts     func() []wire.Alert
-	results    chan result
-	sending    sync.WaitGroup
-	started    time.Time            // since when there is a receiver
-	receivers  map[string]*receiver // by name
-	peers      map[string]peerReport
-	config     *config.Config // that receivers were built from
-	savedAt    time.Time      // zero: there is something to save
-	unsent     int            // the number of pending lines and due events at the last tick
-	startingUp bool           // at the last tick
+	alerts    func() []wire.Alert
+	results   chan result
+	sending   sync.WaitGroup
+	started   time.Time            // since when there is a receiver
+	receivers map[string]*receiver // by name
+	config    *config.Config       // that receivers were built from
+	savedAt   time.Time            // zero: there is something to save
 }
 
 func (l *loop) tick(ctx context.Context) {
@@ -131,27 +128,23 @@ func (l *loop) tick(ctx context.Context) {
 	l.configure(c, now)
 	peers := l.cfg.Peers()
 	in := l.readInput(peers, now)
-	l.peers = decodePeers(l.cfg.Self, peers, l.peers)
-	unsent := 0
 	for name, r := range l.receivers {
 		r.checkFile(c, now)
-		in.others = findSenders(name, l.cfg.Self, l.peers)
+		in.others = findSenders(name, l.cfg.Self, peers, now)
 		due := l.findDue(r, in)
-		unsent += len(due) + len(r.tracker.pending)
 		if l.maySend(r, due, in) {
 			l.start(ctx, r, due, now)
 		}
 	}
-	if unsent != l.unsent || in.startingUp != l.startingUp {
-		l.unsent, l.startingUp, l.savedAt = unsent, in.startingUp, time.Time{}
-	}
 	l.problem.Store(l.findProblem())
 	l.publish(now)
+	if in.startingUp { // the position in the history is saved once it is known
+		l.savedAt = time.Time{}
+	}
 }
 
 // findDue returns what this member should send to a receiver now.
 func (l *loop) findDue(r *receiver, in input) []notification {
-	in.rank = r.rank.update(in.others.before, in.now)
 	dropped := r.tracker.dropped
 	due := r.tracker.update(in)
 	l.counts.Add(countDropped, r.tracker.dropped-dropped)
@@ -171,7 +164,8 @@ func (l *loop) maySend(r *receiver, due []notification, in input) bool {
 	if slices.ContainsFunc(due, func(n notification) bool { return n.event.isOutage() }) {
 		wait = min(wait, maxOutageRetry)
 	}
-	return len(due) > 0 && r.ready(in.now, wait) && (r.problem == nil || in.others.mayRetry(in.now))
+	contended := r.problem != nil && in.others.failing
+	return len(due) > 0 && r.ready(in.now, wait) && (!contended || in.others.isTurn(in.now, retryTurn))
 }
 
 // findProblem does not wait for a message to fail if a receiver's file is unusable.
@@ -211,7 +205,7 @@ func (l *loop) configure(c *config.Config, now time.Time) {
 		}
 		r := l.receivers[name]
 		r.send, r.tracker.filter = send, filter{c.Notify.Severity, c.Notify.History, c.Notify.Repeat.D()}
-		r.resetBackoff()
+		r.failures = 0
 	}
 	if err := c.CheckReceivers(); err != nil {
 		l.cfg.Log.Warn("this member cannot send notifications", logkey.Reason, config.Words(err, len(sends)),

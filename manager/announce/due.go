@@ -31,7 +31,7 @@ func (t *tracker) due(in input) []notification {
 	p.addHistory()
 	p.addBegins()
 	p.addRepeats()
-	delay := senderDelay(in.rank, in.noLeader)
+	delay := senderDelay(in.others.before, in.noLeader)
 	if !slices.ContainsFunc(p.list, func(n notification) bool { return in.now.Sub(n.since) >= delay }) {
 		return nil
 	}
@@ -137,7 +137,7 @@ func (p *plan) addEnds(sending bool) {
 	}
 	for _, a := range gone {
 		logged, since := p.log[a.key].Alert != nil, a.endDueAt()
-		ripe := !now.Before(since) && (sending || isTurnForEnds(p.in)) ||
+		ripe := !now.Before(since) && (sending || p.in.others.isTurn(now, endTurn)) ||
 			sending && alert.Of(a.Alert.Code).Outage && now.Sub(a.Gone) >= resolveDelay
 		if !a.BeginSent { // no other member may have seen it, so the wait for them began with the alert
 			since = a.Began.Add(a.minAge(p.in))

@@ -2,7 +2,6 @@ package announce
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -27,8 +26,7 @@ const (
 // cursor is a position in the history.
 type cursor struct {
 	Index uint64 `json:"index"`
-	At    int64  `json:"at,omitempty"`   // Unix ms; 0 in an older version's file
-	Line  int    `json:"line,omitempty"` // only older versions read it
+	At    int64  `json:"at,omitempty"` // Unix ms; 0 in an older version's file
 }
 
 // before needs both numbers: the index goes back when hosts are restored from VM snapshots, the time when a clock does.
@@ -74,7 +72,7 @@ func (t *tracker) readHistory(in input) {
 	read := t.cursor
 	for _, e := range in.history {
 		if line := (cursor{Index: e.Index, At: e.At}); read.before(line) {
-			t.cursor = cursor{e.Index, max(e.At, t.cursor.At), math.MaxInt32}
+			t.cursor = cursor{e.Index, max(e.At, t.cursor.At)}
 			t.readLine(e, line, in)
 		}
 	}
@@ -123,7 +121,7 @@ func (t *tracker) presumeQuorumAlert(in input) {
 	t.quorumLost = nil
 	lost := wire.Alert{Code: wire.AlertNoLeader, Severity: wire.Critical, Since: wire.FormatMillis(e.Since), Text: "quorum lost"}
 	wasDue := time.Duration(e.Until-e.Since)*time.Millisecond >= minAlertAge+noLeaderDelay
-	if key := keyOf(lost); wasDue && in.someAbsent && !in.yielded && t.log[key].Alert == nil && t.log[key].At < e.Since {
+	if key := keyOf(lost); wasDue && in.someAbsent && !in.yielded && t.log[key].Alert == nil && t.log[key].Time.UnixMilli() < e.Since {
 		t.log.put(key, entry{Alert: &lost, Unsure: true}, in.now)
 	}
 }

@@ -22,7 +22,8 @@ const (
 // entry is the last thing that a receiver was told about one subject.
 type entry struct {
 	// At orders the entries for a key, in Unix ms. It exceeds that of the entry it replaced, whatever the clocks say.
-	At int64 `json:"at"`
+	At   int64     `json:"at"`
+	Time time.Time `json:"time"` // of the message; never in this member's future
 
 	Alert *wire.Alert `json:"alert,omitempty"` // nil once it is resolved
 	Cause string      `json:"cause,omitempty"` // the code of the alert under which it was listed
@@ -31,8 +32,6 @@ type entry struct {
 
 	Line       cursor     `json:"line,omitzero"`        // the last line of the history with this code
 	Production production `json:"production,omitempty"` // what the last message said
-
-	when time.Time // At, unless that was in the future when this member learned of it
 }
 
 // isOpen reports whether the receiver is known to have the start of an alert, and not its end.
@@ -43,7 +42,7 @@ type sentLog map[string]entry
 
 // put replaces the entry for a key.
 func (l sentLog) put(key string, e entry, now time.Time) {
-	e.At, e.when = max(now.UnixMilli(), l[key].At+1), now
+	e.At, e.Time = max(now.UnixMilli(), l[key].At+1), now
 	l[key] = e
 }
 
@@ -52,8 +51,8 @@ func (l sentLog) merge(other sentLog, now time.Time) {
 	for key, e := range other {
 		own, known := l[key]
 		if e.At > own.At && (known || len(l) < maxEntries) || e.At == own.At && own.Unsure && !e.Unsure {
-			if e.when = time.UnixMilli(e.At); e.when.After(now) {
-				e.when = now
+			if e.Time.After(now) {
+				e.Time = now
 			}
 			l[key] = e
 		}
@@ -82,15 +81,18 @@ type notification struct {
 	since time.Time // when it became due
 }
 
-// noteAttempt records what a message may change even if it seems to fail, or if the manager dies while sending it.
+// noteAttempt records what a message may change even if it seems to fail, or if the manager dies while sending it. Its
+// alerts' entries become the latest, because the message may arrive after one that this member has not heard of.
 func (l sentLog) noteAttempt(list []notification, says production, now time.Time) {
 	for _, n := range list {
-		if n.entry.Alert != nil && l[n.key].Alert == nil {
-			n.entry.Unsure = true
-			l.put(n.key, n.entry, now)
+		if e := l[n.key]; e.Alert != nil {
+			e.At = max(now.UnixMilli(), e.At+1)
+			l[n.key] = e
+		} else if n.entry.Alert != nil {
+			l.put(n.key, entry{Alert: n.entry.Alert, Cause: n.entry.Cause, Unsure: true}, now)
 		}
 	}
-	if says == producing && l[productionKey].Production != producing {
+	if says == producing {
 		l.put(productionKey, entry{Production: producing}, now)
 	}
 }

@@ -39,15 +39,15 @@ func mayGoOn(sent wire.Alert, in input) bool {
 	return in.startingUp && in.others.count == 0 || in.noLeader && !alert.Of(sent.Code).Outage || masked(sent, in.alerts)
 }
 
+// mayBeOpen reports whether any member may have sent an alert's start, and not its end.
+func (t *tracker) mayBeOpen(a *trackedAlert) bool { return t.log[a.key].Alert != nil || a.WasDue && !a.Closed }
+
 // isLowered reports whether an alert that was sent goes on with a severity below the filter's. A reload starts its grace
 // period again, and planned work lowers it too. One that stays lower for longer than both is over.
 func (t *tracker) isLowered(current wire.Alert, in input) bool {
-	key, declared := keyOf(current), alert.Of(current.Code)
-	a := t.alerts[key]
-	if a != nil && !a.loweredAt.IsZero() && in.now.Sub(a.loweredAt) > declared.Grace.Duration+alert.ChoreTime {
-		return false
-	}
-	return t.log[key].Alert != nil && declared.Severity != wire.Info && !declared.Routine
+	a, declared := t.alerts[keyOf(current)], alert.Of(current.Code)
+	return a != nil && t.mayBeOpen(a) && declared.Severity != wire.Info && !declared.Routine &&
+		(a.loweredAt.IsZero() || in.now.Sub(a.loweredAt) <= declared.Grace.Duration+alert.ChoreTime)
 }
 
 // masked reports whether an alert may have disappeared only because a related one hides it. It is not resolved then.

@@ -184,7 +184,7 @@ func (m *model) seenBy(member *modelMember) (alerts []wire.Alert) {
 }
 
 func (m *model) tick() {
-	peers := map[string]peerReport{}
+	heard := map[int]receiverReport{}
 	for i, member := range m.members {
 		if member.receiver == nil && m.second >= member.startedAt {
 			var s savedState
@@ -195,29 +195,29 @@ func (m *model) tick() {
 			member.tracker.filter = filter{severity: wire.Warning, repeat: 4 * time.Hour}
 		}
 		if member.receiver != nil && m.second >= member.cutUntil {
-			peers[strconv.Itoa(i)] = peerReport{health.Peer{Alive: true}, senderReport{webhook: member.shared}}
+			heard[i] = member.shared
 		}
 	}
 	for i, member := range m.members {
 		if member.receiver != nil {
-			m.run(i, peers)
+			m.run(i, heard)
 		}
 	}
 	m.checkOutage()
 	m.second++
 }
 
-func (m *model) run(i int, peers map[string]peerReport) {
+func (m *model) run(i int, heard map[int]receiverReport) {
 	member := m.members[i]
 	cut, now := m.second < member.cutUntil, m.now().Add(member.skew)
 	in := input{
 		now: now, alerts: m.seenBy(member), noLeader: cut || m.second < m.electionTo,
 		startingUp: m.second < member.startedAt+10, production: producing,
 	}
-	if !cut {
-		delete(peers, strconv.Itoa(i))
-		in.others = findSenders(webhook, strconv.Itoa(i), peers)
-		peers[strconv.Itoa(i)] = peerReport{health.Peer{Alive: true}, senderReport{webhook: member.shared}}
+	for other := range m.members {
+		if r, alive := heard[other]; alive && other != i && !cut {
+			in.others.add(r, health.Peer{Alive: true}, other < i, now)
+		}
 	}
 	if m.outage.present {
 		in.production = stopped

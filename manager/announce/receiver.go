@@ -25,7 +25,6 @@ type receiver struct {
 	name       string
 	send       sendFunc
 	tracker    *tracker
-	rank       rank
 	failures   int
 	problem    error // of the last attempt
 	failedAt   time.Time
@@ -51,15 +50,13 @@ func (r *receiver) checkFile(c *config.Config, now time.Time) {
 	r.checkedAt, r.unusable = now, own.CheckReceivers()
 	if info, err := os.Stat(file); err == nil && !info.ModTime().Equal(r.modified) {
 		r.modified = info.ModTime()
-		r.resetBackoff()
+		r.failures = 0
 	}
 }
 
 func (r *receiver) report() receiverReport {
 	return receiverReport{r.problem != nil || r.unusable != nil, r.tracker.log, r.tracker.active}
 }
-
-func (r *receiver) resetBackoff() { r.failures = 0 }
 
 // wait returns the pause after a failure. Only the destination itself can ask for more than longest.
 func (r *receiver) wait(longest time.Duration) time.Duration {
@@ -85,7 +82,7 @@ type result struct {
 func (r *receiver) done(res result, now time.Time) {
 	r.busy, r.problem = false, res.err
 	if res.err == nil {
-		r.resetBackoff()
+		r.failures = 0
 		r.tracker.dropped -= min(r.tracker.dropped, res.dropped)
 		r.tracker.log.noteDelivery(res.sent, res.says, now)
 		return

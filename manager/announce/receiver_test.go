@@ -171,7 +171,8 @@ func FuzzPeerReport(f *testing.F) {
 		peers := map[string]health.Peer{"b": {Alive: true, Report: health.Report{Tells: true, Told: told}}}
 		tr := newTracker()
 		for minute := range int64(3) {
-			tr.deliver(input{now: time.Unix(60*minute, 0), others: findSenders(webhook, "a", decodePeers("a", peers, nil))})
+			now := time.Unix(60*minute, 0)
+			tr.deliver(input{now: now, others: findSenders(webhook, "a", peers, now)})
 		}
 		if len(tr.alerts) > maxEntries {
 			t.Errorf("got %d alerts, want at most %d", len(tr.alerts), maxEntries)

@@ -21,7 +21,7 @@ func (p *plan) addRepeats() {
 	})
 	var times []time.Time
 	for _, a := range open {
-		if at := p.log[a.key].when.Add(p.filter.repeat); p.filter.repeat > 0 && !now.Before(at) {
+		if at := p.log[a.key].Time.Add(p.filter.repeat); p.filter.repeat > 0 && !now.Before(at) {
 			times = append(times, at)
 		}
 		if at, needed := p.correctionDue(a); needed {
@@ -44,11 +44,11 @@ func (p *plan) correctionDue(a *trackedAlert) (since time.Time, needed bool) {
 	}
 	began := latest(a.activeSince, p.productionSince)
 	if last.Production == producing {
-		since = latest(began, last.when).Add(minAlertAge)
+		since = latest(began, last.Time).Add(minAlertAge)
 		return since, !p.in.now.Before(since)
 	}
 	if p.production == unknown { // losing sight of an outage is no news
 		began = a.activeSince
 	}
-	return began.Add(minAlertAge), outage && last.when.Before(began) && p.in.now.Sub(began) >= outageConfirmation
+	return began.Add(minAlertAge), outage && last.Time.Before(began) && p.in.now.Sub(began) >= outageConfirmation
 }

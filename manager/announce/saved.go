@@ -72,7 +72,7 @@ func (r *receiver) saved(now time.Time) savedState {
 	if t.hasCursor {
 		s.History = &t.cursor
 	}
-	maps.DeleteFunc(s.Alerts, func(key string, a *trackedAlert) bool { return !a.WasDue && t.log[key].Alert == nil })
+	maps.DeleteFunc(s.Alerts, func(_ string, a *trackedAlert) bool { return !a.WasDue && !t.mayBeOpen(a) })
 	return s
 }
 

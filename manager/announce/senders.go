@@ -1,7 +1,6 @@
 package announce
 
 import (
-	"bytes"
 	"encoding/json"
 	"slices"
 	"time"
@@ -13,12 +12,9 @@ const (
 	backupDelay     = time.Minute      // how long the second member waits for the first one to send
 	backupDelayStep = 10 * time.Second // added for the third member, and again for all others
 	noLeaderDelay   = 15 * time.Second // added without a leader: the other members may have one, and send
-	promotionDelay  = 3 * time.Second  // a better rank must hold this long: gossip can miss a member briefly
-
-	// Members that retry the same receiver take turns. Each may begin only at the start of its turn, which leaves time
-	// for the next one to hear of a success.
-	retryTurn      = 5 * time.Second
-	retryTurnStart = 2 * tickInterval
+	retryTurn       = 5 * time.Second  // of the members that retry the same receiver
+	endTurn         = 3 * time.Second  // for all-clears, whose waits differ since each member counts its own recurrences
+	promotionDelay  = 5 * time.Second  // a silent member keeps its rank this long, since gossip can miss it briefly
 )
 
 // The names of the receivers.
@@ -46,58 +42,40 @@ func decodeReport(p health.Peer) (report senderReport) {
 	return senderReport{webhook: {Failing: failing}, onEvent: {Failing: failing}}
 }
 
-// peerReport is another member's report, decoded.
-type peerReport struct {
-	health.Peer
-	receivers senderReport
-}
-
-// decodePeers returns the other members' reports. It reuses the unchanged ones from its previous result.
-func decodePeers(self string, peers map[string]health.Peer, previous map[string]peerReport) map[string]peerReport {
-	reports := map[string]peerReport{}
-	for id, p := range peers {
-		switch old := previous[id]; {
-		case id == self:
-		case p.Report.Tells && old.Report.Tells && bytes.HasPrefix(p.Report.Told, []byte("{")) &&
-			bytes.Equal(p.Report.Told, old.Report.Told):
-			reports[id] = peerReport{p, old.receivers}
-		default:
-			reports[id] = peerReport{p, decodeReport(p)}
-		}
-	}
-	return reports
-}
-
 // senders describes the other members that have a certain receiver.
 type senders struct {
 	logs    []sentLog
-	active  map[string]bool // the keys of the open alerts that a live one observes
-	count   int             // of the live ones
-	before  int             // how many of them rank before this member
-	failing bool            // some of them cannot deliver to it
+	active  []string // the keys of the open alerts that a live one observes
+	count   int      // of the live ones
+	before  int      // how many of them rank before this member
+	failing bool     // some of them cannot deliver to it
 }
 
 // findSenders reads the peers' reports about one receiver.
-func findSenders(name, self string, peers map[string]peerReport) senders {
-	s := senders{active: map[string]bool{}}
+func findSenders(name, self string, peers map[string]health.Peer, now time.Time) (s senders) {
 	for member, p := range peers {
-		r, has := p.receivers[name]
-		if s.logs = append(s.logs, r.Log); !has || !p.Alive {
+		if member == self {
 			continue
 		}
-		for _, key := range r.Active {
-			s.active[key] = true
-		}
-		if p.Report.Leaving {
-			continue
-		}
-		s.count++
-		s.failing = s.failing || r.Failing
-		if member < self {
-			s.before++
+		if r, has := decodeReport(p)[name]; has {
+			s.add(r, p, member < self, now)
 		}
 	}
 	return s
+}
+
+func (s *senders) add(r receiverReport, p health.Peer, ranksBefore bool, now time.Time) {
+	if s.logs = append(s.logs, r.Log); !p.Alive && now.Sub(p.Seen) > promotionDelay {
+		return
+	}
+	if s.active = append(s.active, r.Active...); p.Report.Leaving {
+		return
+	}
+	s.count++
+	s.failing = s.failing || r.Failing
+	if ranksBefore {
+		s.before++
+	}
 }
 
 // senderDelay returns how long a member leaves something that is due to the others. It is short enough for the last
@@ -112,19 +90,11 @@ func senderDelay(rank int, noLeader bool) (delay time.Duration) {
 	return delay
 }
 
-// isTurnForEnds keeps members from sending the same end at the same moment. Their delays cannot do that, since each has
-// counted its own recurrences.
-func isTurnForEnds(in input) bool {
-	const turn, turns = 3 * time.Second, 3
-	into := in.now.Sub(in.now.Truncate(turns*turn)) - time.Duration(in.rank%turns)*turn
-	return in.others.count == 0 || into >= 0 && into < turn/2
-}
-
-// mayRetry reports whether it is this member's turn to try a failed receiver again.
-func (s senders) mayRetry(now time.Time) bool {
-	round := time.Duration(s.count+1) * retryTurn
-	intoTurn := now.Sub(now.Truncate(round)) - time.Duration(s.before)*retryTurn
-	return !s.failing || intoTurn >= 0 && intoTurn < retryTurnStart
+// isTurn makes members take turns of a given length. Each may begin only at the start of its turn, which leaves time
+// for the next one to hear of a success.
+func (s senders) isTurn(now time.Time, length time.Duration) bool {
+	into := now.Sub(now.Truncate(time.Duration(s.count+1)*length)) - time.Duration(s.before)*length
+	return s.count == 0 || into >= 0 && into < length/2
 }
 
 // nobodyDelivers reports whether some member has a receiver, but no live member has one that works. A receiver counts
@@ -140,23 +110,4 @@ func nobodyDelivers(members []string, peers map[string]health.Peer) bool {
 		}
 	}
 	return configured
-}
-
-// rank is the number of members that send to a receiver before this one does.
-type rank struct {
-	current     int
-	betterSince time.Time // since when a better rank has been observed; zero if it is not
-}
-
-// update returns the rank after an observation. It worsens at once, and improves after promotionDelay.
-func (r *rank) update(observed int, now time.Time) int {
-	switch {
-	case observed >= r.current:
-		*r = rank{current: observed}
-	case r.betterSince.IsZero():
-		r.betterSince = now
-	case now.Sub(r.betterSince) >= promotionDelay:
-		*r = rank{current: observed}
-	}
-	return r.current
 }

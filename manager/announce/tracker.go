@@ -50,7 +50,6 @@ type input struct {
 	history        []fsm.Event
 	production     production // unknown unless an alert is critical
 	others         senders
-	rank           int // how many senders come before this member
 	noLeader       bool
 	heartbeatWaits bool // for a delivery by any member
 	someAbsent     bool // a member is not alive
@@ -116,12 +115,12 @@ func (t *tracker) readAlerts(in input) {
 	}
 	slices.Sort(t.active)
 	for key, a := range t.alerts {
-		active := observed[key] || in.others.active[key] && t.log[key].Alert != nil
+		active := observed[key] || slices.Contains(in.others.active, key) && t.log[key].Alert != nil
 		if active {
 			t.noteActive(a, in.now)
 		}
 		a.readLog(t.log[key], observed[key], in.now)
-		if active || a.Gone.IsZero() && t.log[key].Alert != nil && mayGoOn(a.Alert, in) {
+		if active || a.Gone.IsZero() && t.mayBeOpen(a) && mayGoOn(a.Alert, in) {
 			continue
 		}
 		if a.Gone = cmp.Or(a.Gone, in.now); t.log[key].Alert == nil && a.mayForget(in) {
@@ -171,7 +170,7 @@ func (t *tracker) noteActive(a *trackedAlert, now time.Time) {
 		return
 	}
 	e, endWasDue := t.log[a.key], now.After(a.endDueAt())
-	if e.isOpen() && endWasDue && !e.when.After(a.Gone) {
+	if e.isOpen() && endWasDue && !e.Time.After(a.Gone) {
 		e.Unsure = true
 		t.log.put(a.key, e, now)
 	}
@@ -184,7 +183,7 @@ func (t *tracker) noteActive(a *trackedAlert, now time.Time) {
 
 // readLog sets BeginSent and Closed from the alert's entry.
 func (a *trackedAlert) readLog(e entry, observed bool, now time.Time) {
-	switch resolved := e.Alert == nil && (a.BeginSent && !a.Closed || e.when.After(a.Began)); {
+	switch resolved := e.Alert == nil && (a.BeginSent && !a.Closed || e.Time.After(a.Began)); {
 	case resolved && observed: // this member has missed a gap
 		a.restart(now)
 	case resolved:

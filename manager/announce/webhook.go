@@ -9,11 +9,11 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"roundtable/config"
+	"roundtable/internal/lib/backoff"
 	"roundtable/internal/lib/hint"
 )
 
@@ -94,18 +94,7 @@ func (p *poster) do(r *http.Request, to *url.URL, key string) (string, error) {
 		message := fmt.Sprintf("%s answered %d, a redirect; it is not followed, since the URL is a secret", to.Host, code)
 		return "", hint.Withf(&postError{text: message}, "write the final URL into %s", key)
 	}
-	return "", &postError{to.Host + " answered " + status, parseRetryAfter(resp.Header.Get("Retry-After"))}
-}
-
-// parseRetryAfter reads a Retry-After header: an HTTP date, or seconds with an optional fraction.
-func parseRetryAfter(text string) time.Duration {
-	wait := time.Duration(0)
-	if at, err := http.ParseTime(text); err == nil {
-		wait = time.Until(at)
-	} else if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds > 0 {
-		wait = time.Duration(min(seconds, maxRetryAfter.Seconds()) * float64(time.Second))
-	}
-	return min(max(wait, 0), maxRetryAfter)
+	return "", &postError{to.Host + " answered " + status, min(backoff.RetryAfter(resp.Header), maxRetryAfter)}
 }
 
 // minSecret is the shortest part of a URL that may be a secret.
