@@ -36,7 +36,7 @@ func (c *controller) account(name string) (account, bool) {
 	return account{Name: name}, producer && name != "" || contracts[name] != nil
 }
 
-// permissionsJSON returns the further permissions for get_account, each after a comma.
+// permissionsJSON returns the extra permissions for get_account, each preceded by a comma.
 func (a account) permissionsJSON() string {
 	var text strings.Builder
 	for _, p := range a.Permissions {
@@ -53,7 +53,7 @@ func (a account) permissionsJSON() string {
 }
 
 // authorize checks that each declared permission is linked to its action. Except in a dry run, each must have signed,
-// and nobody else.
+// and no other signature is allowed.
 func (c *controller) authorize(t transaction, dry bool) *chainRefusal {
 	signers, used := c.signers(t), map[k1.PublicKey]bool{}
 	for _, a := range t.actions {

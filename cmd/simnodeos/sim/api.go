@@ -10,13 +10,13 @@ import (
 	"strings"
 )
 
-// chainInfo is what get_info is answered from, on any thread: it goes on answering while the main thread is stuck.
+// chainInfo caches the get_info response, so that any thread can serve it while the main thread is stuck.
 type chainInfo struct {
 	head, best, lib *node
 	body            string
 }
 
-// cacheInfo renews the get_info answer. Main thread only.
+// cacheInfo refreshes the get_info response. Main thread only.
 func (n *Node) cacheInfo() {
 	c := n.chain
 	best, root := c.forks.heads()
@@ -35,7 +35,7 @@ func ok201(body string) response { return response{status: 201, body: body} }
 
 const resultOK = `{"result":"ok"}`
 
-// endpoints are all that this node serves, by its plugins.
+// endpoints returns the handlers of the enabled plugins.
 func (n *Node) endpoints() map[string]handler {
 	onMain := func(fn func(body []byte) response) func([]byte) response {
 		return func(body []byte) (r response) {
@@ -137,8 +137,8 @@ func validJSON(s string) bool {
 	return json.Valid([]byte(s)) || !strings.ContainsAny(s, "{}[]\"")
 }
 
-// blockRef returns the block that a request names, or else the answer of the recordings 10, 12 and 84 in
-// testdata/http. line and method are those of the endpoint's error for an unknown block.
+// blockRef returns the block that a request names, or the error response of recordings 10, 12 and 84 in testdata/http.
+// line and method go into the error for an unknown block.
 func (n *Node) blockRef(body []byte, line int, method string) (*Block, *response) {
 	var request struct {
 		NumOrID *json.RawMessage `json:"block_num_or_id"`

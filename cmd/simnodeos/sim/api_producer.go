@@ -147,7 +147,7 @@ func (n *Node) getSnapshotRequests([]byte) response {
 	return ok201(`{"snapshot_requests":[` + strings.Join(parts, ",") + `]}`)
 }
 
-// metrics is a small part of what prometheus_plugin shows.
+// metrics returns a small subset of prometheus_plugin's metrics.
 func (n *Node) metrics() string {
 	var b strings.Builder
 	line := func(name, kind, help string, value any) {
@@ -167,14 +167,14 @@ func (n *Node) metrics() string {
 	return b.String()
 }
 
-// control serves the double's own switches. All take query-like bodies: plain words separated by spaces.
+// control adds the stand-in's own endpoints. Their bodies are plain words separated by spaces.
 //
-//	/sim/cut   AGENT [in|out]   interrupt the link to a peer ("*" is everybody)
+//	/sim/cut   AGENT [in|out]   interrupt the link to a peer ("*" means all peers)
 //	/sim/heal  AGENT [in|out]   restore it
 //	/sim/hang  DURATION         block the main thread, as a slow disk would
-//	/sim/mute  [all]            hear nothing of the connected peers any more (watchdogs.go)
-//	/sim/exit                   end at once without cleaning up, as SIGKILL would
-//	/sim/tear                   do the same in the middle of a line of the next block's deep mind
+//	/sim/mute  [all]            ignore messages from the connected peers (watchdogs.go)
+//	/sim/exit                   exit at once without cleaning up, as SIGKILL would
+//	/sim/tear                   do the same partway through a deep-mind line of the next block
 func (n *Node) control(all map[string]handler) {
 	cut := func(on bool) func([]byte) response {
 		return func(body []byte) response {

@@ -1,8 +1,8 @@
-// Package sim is the stand-in for nodeos behind cmd/simnodeos: a chain without WebAssembly that shows a manager the face of
-// nodeos v1.2.2. It owns everything the double does and is used by nothing in the product: only cmd/simnodeos, the tests and the
-// drills run it, as a process of its own. Read node.go first (the process and its main loop), then plan.go
-// (what production does next), production.go and the production_*.go files (how it does that), forkdb.go and peer.go.
-// Facts: docs/design/nodeos.md and docs/design/standin.md.
+// Package sim implements cmd/simnodeos, the stand-in for nodeos: a chain without WebAssembly that looks like nodeos
+// v1.2.2 to a manager. The product does not use it: only tests and drills run it, as a separate process. Read node.go
+// first (the process and its main loop), then plan.go (what production does next), production.go and the
+// production_*.go files (how it does that), forkdb.go and peer.go. See also docs/design/nodeos.md and
+// docs/design/standin.md.
 package sim
 
 import (
@@ -24,7 +24,7 @@ func (h Hash) String() string { return hex.EncodeToString(h[:]) }
 // Short is what nodeos logs of a block id: hex digits 8 to 23.
 func (h Hash) Short() string { return hex.EncodeToString(h[4:12]) }
 
-// MarshalText gives 64 hex digits.
+// MarshalText returns 64 hex digits.
 func (h Hash) MarshalText() ([]byte, error) { return []byte(h.String()), nil }
 
 // UnmarshalText reads 64 hex digits.
@@ -47,7 +47,7 @@ func (h Hash) less(o Hash) bool {
 	return false
 }
 
-// Header is a block header, packed as the chain packs it. The transaction ids stand beside it in Block.
+// Header is a block header, packed as the chain packs it. The transaction ids are in Block.
 type Header struct {
 	Slot            uint32 `json:"slot"`
 	Producer        string `json:"producer"`
@@ -58,7 +58,7 @@ type Header struct {
 	ScheduleVersion uint32 `json:"schedule_version"`
 }
 
-// Num is the block's height: one more than the previous block's, whose id begins with it.
+// Num returns the block's height. The previous block's id begins with that block's height.
 func (h *Header) Num() uint32 { return binary.BigEndian.Uint32(h.Previous[:4]) + 1 }
 
 func (h *Header) pack() []byte {
@@ -80,8 +80,8 @@ func (h *Header) ID() Hash {
 	return id
 }
 
-// Digest is what the producer signs: the hash of the header in legacy consensus (nothing of the block can be told from
-// it), the block id under Savanna (so its first four bytes are the height).
+// Digest returns what the producer signs. In legacy consensus that is the header's hash, which reveals nothing about
+// the block. Under Savanna it is the block id, which begins with the height.
 func (h *Header) Digest(savanna bool) Hash {
 	if savanna {
 		return h.ID()
@@ -94,9 +94,9 @@ type Block struct {
 	Header
 	Sigs []string `json:"signatures"`
 	Trxs []Hash   `json:"transactions"`
-	Fill []byte   `json:"fill,omitempty"` // makes it large (--sim-block-bytes)
+	Fill []byte   `json:"fill,omitempty"` // padding (--sim-block-bytes)
 
-	Sent []signedTransaction `json:"sent,omitempty"` // those of Trxs that are not made up: the last ones
+	Sent []signedTransaction `json:"sent,omitempty"` // the real transactions, which come last in Trxs
 
 	Certificate *certificate `json:"certificate,omitempty"`
 

@@ -14,28 +14,28 @@ import (
 	"strconv"
 )
 
-// blockLog is the irreversible blocks: blocks.log with blocks.index, and before it the full strides that were split off (option
-// blocks-log-stride). As in nodeos a file begins with its version and the number of its first block, in four bytes each, and ends with the
-// position of its last block; the index has 8 bytes per block. What stands between is the double's own. Used by the main
-// thread, and by network threads for reading.
+// blockLog stores the irreversible blocks: blocks.log with blocks.index, preceded by any full strides (option
+// blocks-log-stride). As in nodeos, a file begins with its version and its first block's number, four bytes each, and
+// ends with the position of its last block; the index has 8 bytes per block. The rest of the format is the stand-in's
+// own. The main thread writes it; network threads only read.
 //
-// Recorded is the plain log alone. Strides (read in Spring's source, not recorded): the log is
-// renamed to <retained>/blocks-<first>-<last>.log once a block's number is a multiple of the stride, and an empty one takes its place.
+// Only the plain log was recorded; strides follow Spring's source. When a block's number is a multiple of the stride,
+// the log is renamed to <retained>/blocks-<first>-<last>.log and an empty one replaces it.
 type blockLog struct {
 	dirs    folders
 	rule    strideRule
 	genesis json.RawMessage
-	old     []*logFile // strides, by their blocks
+	old     []*logFile // strides, oldest first
 	cur     *logFile   // blocks.log
 	failure error      // like nodeos, it appends nothing after a failed write
 }
 
-// strideRule are the options that say which blocks stay.
+// strideRule holds the options for block retention.
 type strideRule struct {
 	stride uint32 // 0: none
-	keep   int    // that many strides stay
+	keep   int    // number of strides to keep
 	noLog  bool   // block-log-retain-blocks = 0: no block is written
-	retain uint32 // any other value of it: the log is pruned to that many blocks
+	retain uint32 // its other values: prune the log to this many blocks
 }
 
 func (o *options) strides() strideRule {
@@ -54,7 +54,7 @@ type logFile struct {
 	file, index *os.File
 	first, last uint32 // last = first - 1 when empty
 	origin      uint32 // the first block of the index; before first in a pruned log
-	end         int64  // of the last block
+	end         int64  // end offset of the last block
 	pruned      bool
 }
 
@@ -76,7 +76,7 @@ func (l *blockLog) first() uint32 {
 
 func (l *blockLog) last() uint32 { return l.cur.last }
 
-// openBlockLog opens what there is, nil where there is no log.
+// openBlockLog opens the existing log. It returns nil if there is none.
 func openBlockLog(f folders, rule strideRule) (*blockLog, error) {
 	if rule.noLog {
 		return nil, errors.Join(removeIfThere(f.log()), removeIfThere(f.index()))
@@ -108,7 +108,7 @@ func openBlockLog(f folders, rule strideRule) (*blockLog, error) {
 	switch {
 	case len(l.old) == 0 && l.cur == nil:
 		return nil, nil
-	case len(l.old) > 0 && (l.cur == nil || l.cur.last < l.cur.first): // the strides alone
+	case len(l.old) > 0 && (l.cur == nil || l.cur.last < l.cur.first): // only strides
 		if l.cur != nil {
 			_ = l.cur.close()
 		}
@@ -257,7 +257,7 @@ func (l *logFile) append(b *Block) error {
 	if l.pruned {
 		buf = binary.LittleEndian.AppendUint32(buf, l.count()+1)
 	}
-	// In nodeos' order: on a full disk, the index has a block that is torn in the log.
+	// Write in nodeos' order: on a full disk, the index lists a block that is torn in the log.
 	if _, err := l.index.Write(binary.LittleEndian.AppendUint64(nil, uint64(l.end))); err != nil {
 		return err
 	}
@@ -326,7 +326,7 @@ func (l *logFile) readAt(pos int64) (*Block, error) {
 	return decodeBlock(data)
 }
 
-// read gives block num, nil where the log does not have it.
+// read returns block num, or nil if the log lacks it.
 func (l *blockLog) read(num uint32) (*Block, error) {
 	for _, f := range append(l.old[:len(l.old):len(l.old)], l.cur) {
 		if num >= f.first && num <= f.last {

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A pruned log (fact 72) has a flag in its version, a hole in place of its old blocks, and the number of the remaining
-// ones at its end. Its header and its index still count from the block at which it once began.
+// A pruned log (fact 72) has a flag in its version, a hole in place of its old blocks, and a count of the remaining
+// blocks at its end. Its header and index still start at the original first block.
 
 const (
 	logPruned = 1 << 31
@@ -31,7 +31,7 @@ func (o *options) checkRetention() error {
 	return nil
 }
 
-// convert gives blocks.log the format that the options ask for.
+// convert changes blocks.log to the format that the options require.
 func (l *blockLog) convert() error {
 	switch prunes := l.rule.retain > 0; {
 	case prunes == l.cur.pruned:
@@ -84,7 +84,7 @@ func (l *logFile) prune(retain uint32) error {
 	return unix.Fallocate(int(l.file.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, from, to-from)
 }
 
-// readCount learns from the end of a pruned log which block is its first.
+// readCount derives a pruned log's first block from the count at its end.
 func (l *logFile) readCount() error {
 	var count [countSize]byte
 	_, err := l.file.ReadAt(count[:], l.end)

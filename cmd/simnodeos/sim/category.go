@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// front is one address of the API with what it serves.
+// front is one listening address of the API and the categories that it serves.
 type front struct {
 	address    string
-	validate   bool     // the Host header
+	validate   bool     // check the Host header
 	categories []string // nil: all
 }
 
@@ -31,7 +31,7 @@ func (s *httpServer) supportedAPIs(f front) response {
 	return response{status: 200, late: true, body: `{"apis":[` + strings.Join(apis, ",") + `]}`}
 }
 
-// listenByCategory opens the addresses of http-category-address, in the order of their text.
+// listenByCategory opens the addresses of http-category-address, in lexical order.
 func (s *httpServer) listenByCategory() error {
 	by := map[string][]string{}
 	for _, v := range s.node.opts.all("http-category-address") {

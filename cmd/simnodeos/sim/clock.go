@@ -12,7 +12,7 @@ const (
 	timeLayout   = "2006-01-02T15:04:05.000"
 )
 
-// clock is the machine's clock moved by --sim-clock-offset, and by --sim-clock-file.
+// clock is the machine's clock, shifted by --sim-clock-offset and --sim-clock-file.
 type clock struct {
 	offset time.Duration
 	moved  *moved.Clock // nil without a file
@@ -20,7 +20,7 @@ type clock struct {
 
 func (c clock) now() time.Time { return time.Now().Add(c.offset + c.moved.Shift()) }
 
-// clockOf is the clock that the options ask for.
+// clockOf returns the clock that the options configure.
 func clockOf(o *options) (clock, error) {
 	c := clock{offset: o.duration("sim-clock-offset")}
 	if path := o.get("sim-clock-file"); path != "" {

@@ -13,8 +13,8 @@ import (
 	"roundtable/node/tx"
 )
 
-// The built-in contracts have just enough of the real ones for jobs: their actions' fields, and the refusals that a
-// job must expect.
+// The built-in contracts imitate just enough of the real ones to test jobs: their actions' fields, and the errors that
+// a job must expect.
 
 const (
 	tokenAccount = "eosio.token"
@@ -23,7 +23,7 @@ const (
 	reward       = 100 * tokenUnit
 )
 
-// contracts has, for each account, the structs of its ABI as "NAME FIELD:TYPE...". All but quote are actions.
+// contracts maps each account to the structs of its ABI, as "NAME FIELD:TYPE...". All but quote are actions.
 var contracts = map[string][]string{
 	"eosio": {
 		"claimrewards owner:name", "voteproducer voter:name proxy:name producers:name[]", "unregprod producer:name",
@@ -49,10 +49,10 @@ func builtInAction(a action) bool {
 		slices.ContainsFunc(contracts[a.account], func(s string) bool { return strings.Fields(s)[0] == a.name })
 }
 
-// effects is what the transactions of a branch have changed since the genesis. A value is never modified once a block
-// has it, so blocks without transactions share their parent's.
+// effects is what the transactions of a branch have changed since the genesis. It is immutable once attached to a
+// block, so blocks without transactions share their parent's.
 type effects struct {
-	Balances map[string]int64  `json:"balances,omitempty"` // by account: the change
+	Balances map[string]int64  `json:"balances,omitempty"` // balance change, by account
 	Called   map[string]uint32 `json:"called,omitempty"`   // by "ACTION ACCOUNT": the slot of the last call
 	Recent   map[Hash]int64    `json:"recent,omitempty"`   // transactions that have not expired, with their expiry
 }
@@ -95,7 +95,7 @@ func (e effects) after(b *Block) effects {
 
 // arguments are the fields of a built-in action that matter.
 type arguments struct {
-	caller string // whose authority it needs
+	caller string // the account that must authorize it
 	to     string
 	amount int64
 	symbol uint64
@@ -186,7 +186,7 @@ func (n *Node) getRawABI(body []byte) response {
 
 // actionsJSON lists a transaction's actions as get_block does. Data that no ABI describes stays hex.
 func (s signedTransaction) actionsJSON() string {
-	t, _ := s.unpack() // it is in a block
+	t, _ := s.unpack() // already validated: it is in a block
 	var actions []string
 	for _, a := range t.actions {
 		data := fmt.Appendf(nil, `"%x"`, a.data)

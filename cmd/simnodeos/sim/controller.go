@@ -15,7 +15,7 @@ import (
 )
 
 // controller is the chain: the fork database, the applied head, and the irreversible blocks on disk. Only the main
-// thread changes it; fork database and block log may be read by network threads through branchAfter and idAt.
+// thread changes it, except that network threads add to the fork database. They also read the block log.
 type controller struct {
 	clock   clock
 	log     *logger
@@ -27,7 +27,7 @@ type controller struct {
 	dirs    folders
 
 	forks *forkDB
-	head  *node  // applied; differs from forks' best head while blocks wait
+	head  *node  // last applied block; differs from forks' best head while blocks are waiting
 	limit uint32 // no block above this height is applied (pause_at_block); 0: none
 
 	arrived arrivals // only with leap
@@ -45,14 +45,14 @@ type controller struct {
 	// Called on the main thread:
 	info     func()       // head or irreversible block changed
 	lib      func(*node)  // a block became irreversible
-	accepted func(*node)  // a block was applied that this process did not make just now
+	accepted func(*node)  // a block was applied, other than one just produced here
 	voted    func([]vote) // for the new head
 }
 
 var logApplied = site{"controller.cpp", 3616, "log_applied"}
 
-// receive is what a network thread does with a block: check it and put it into the fork database. It reports whether the block
-// is new. Applying it is the main thread's.
+// receive checks a block and adds it to the fork database, on a network thread. It reports whether the block is new.
+// The main thread applies it later.
 func (c *controller) receive(b *Block) (bool, error) {
 	id := b.ID()
 	_, root := c.forks.heads()
@@ -81,7 +81,7 @@ func (c *controller) receive(b *Block) (bool, error) {
 	return err == nil, err
 }
 
-// idAt is the id of the irreversible block (or the root) of that height.
+// idAt returns the id of the irreversible block (or the root) at that height.
 func (c *controller) idAt(num uint32) (Hash, bool) {
 	_, root := c.forks.heads()
 	if root.num == num {
@@ -98,7 +98,7 @@ func (c *controller) idAt(num uint32) (Hash, bool) {
 	return Hash{}, false
 }
 
-// blockAt is the block of that height on the best branch, nil where there is none.
+// blockAt returns the block at that height on the best branch, or nil.
 func (c *controller) blockAt(num uint32) *Block {
 	best, root := c.forks.heads()
 	if num > root.num {
@@ -221,7 +221,7 @@ func (c *controller) switchForks(best *node, branch []*node) int {
 	return applied
 }
 
-// apply makes n the head, logs it, and makes irreversible what it implies.
+// apply makes n the head, logs it, and advances the irreversible block.
 func (c *controller) apply(n *node) {
 	b := n.block
 	now := c.clock.now()
@@ -252,7 +252,7 @@ func (c *controller) commit(n *node) {
 	c.head = n
 	votes := c.finalizers.applied(n)
 	if err := errors.Join(c.state.touch(n.id), c.safety.vote(n, votes)); err != nil {
-		dieOf(syscall.SIGBUS) // as nodeos does when its mapped state meets a full disk
+		dieOf(syscall.SIGBUS) // as nodeos does when writing its mapped state to a full disk
 	}
 	c.voted(votes)
 	_, root := c.forks.heads()
@@ -278,7 +278,7 @@ func (c *controller) store(b *Block) error {
 	return c.disk.append(b)
 }
 
-// close writes what a clean shutdown leaves: chain_head.dat and fork_db.dat.
+// close writes the files of a clean shutdown: chain_head.dat and fork_db.dat.
 func (c *controller) close() error {
 	best, root := c.forks.heads()
 	head := savedHead{c.head.id, c.head.num, save(c.head)}

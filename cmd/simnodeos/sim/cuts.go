@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// cuts are the links that are interrupted at present, by the agent name of the peer. A cut link loses nothing: it holds
-// everything back until it heals or the connection times out. Safe for concurrent use.
+// cuts holds the links that are currently cut, by the peer's agent name. A cut link loses nothing: it holds messages
+// back until it heals or the connection times out. Safe for concurrent use.
 type cuts struct {
 	mu      sync.Mutex
-	file    map[string]bool // "agent/in", "agent/out"; agent "*" is everybody
+	file    map[string]bool // "agent/in", "agent/out"; agent "*" means all peers
 	control map[string]bool
 	changed chan struct{}
 }
@@ -20,7 +20,7 @@ func newCuts() *cuts {
 	return &cuts{file: map[string]bool{}, control: map[string]bool{}, changed: make(chan struct{})}
 }
 
-// wait returns nil if the link is whole, else a channel that closes at the next change.
+// wait returns nil if the link is up, or else a channel that closes at the next change.
 func (c *cuts) wait(agent, direction string) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -53,7 +53,7 @@ func mark(set map[string]bool, agent, direction string, cut bool) {
 	}
 }
 
-// watch reads a partition file every 50 ms until stop closes. A file that is not there cuts nothing.
+// watch reads a partition file every 50 ms until stop closes. A missing file cuts nothing.
 func (c *cuts) watch(path string, stop <-chan struct{}) {
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()

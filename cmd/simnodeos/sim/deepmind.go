@@ -23,7 +23,7 @@ type tracer interface {
 type deepMind struct {
 	log    *logger
 	tracer tracer
-	tear   atomic.Bool // the process is to die in the middle of the next block
+	tear   atomic.Bool // kill the process in the middle of the next block
 }
 
 // initDeepMind handles the option deep-mind.
@@ -73,7 +73,7 @@ func (d *deepMind) block(n, parent *node) {
 	d.print(lines, err)
 }
 
-// print writes each line with a call of its own, as nodeos does, so that a follower sees incomplete blocks.
+// print writes each line with a separate call, as nodeos does, so that a follower sees incomplete blocks.
 func (d *deepMind) print(lines []byte, err error) {
 	if err != nil {
 		d.log.raw("sim-deep-mind: " + err.Error() + "\n")
@@ -92,7 +92,7 @@ func (n *Node) tearDeepMind([]byte) response {
 	return ok200(resultOK)
 }
 
-// appendABIDump appends the lines that follow the version line. sequence is that of the last action.
+// appendABIDump appends the lines that follow the version line. sequence is the last action's number.
 func appendABIDump(out []byte, head uint32, sequence uint64, abis map[string][]byte) []byte {
 	out = fmt.Appendf(out, "DMLOG ABIDUMP START %d %d\n", head, sequence)
 	for _, account := range slices.Sorted(maps.Keys(abis)) {

@@ -12,7 +12,7 @@ import (
 // logDeepMind is the logger of deep-mind lines. Without it, an existing logging.json silences them.
 const logDeepMind = "deep-mind"
 
-// dmlogAppender is the appender of that name in logging.json. Each load of logging.json opens its files anew, which is how they are
+// dmlogAppender is logging.json's dmlog appender. Each load of logging.json reopens its files, which is how they are
 // rotated. Main thread only.
 type dmlogAppender struct {
 	fds []int
@@ -43,7 +43,7 @@ func (a *dmlogAppender) open(names ...string) error {
 	return nil
 }
 
-// write prints a line. After a failure nodeos prints no more, commits its block all the same, and stops cleanly.
+// write prints a line. After a failure nodeos prints no more, still commits its block, and stops cleanly.
 func (a *dmlogAppender) write(line []byte) {
 	for _, fd := range a.fds {
 		for rest := line; len(rest) > 0; {

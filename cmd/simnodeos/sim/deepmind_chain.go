@@ -11,16 +11,16 @@ import (
 	"roundtable/node/tx"
 )
 
-// chainTracer describes the simulated chain in Spring's lines, with ACCEPTED_BLOCK_V2 also before Savanna. The lines
-// depend on nothing but the block, so they are the same on every node and in a replay. There are no operations on
+// chainTracer describes the simulated chain in Spring's deep-mind format, using ACCEPTED_BLOCK_V2 even before Savanna.
+// The lines depend only on the block, so they are the same on every node and in a replay. There are no operations on
 // tables, RAM or limits.
 type chainTracer struct{ chain *controller }
 
-// sequencesPerBlock is how many global sequences each block reserves. The chain does not count its actions, and this
-// way their sequences follow from the block number.
+// sequencesPerBlock is how many global sequence numbers each block reserves. The chain does not count its actions, so
+// their numbers are derived from the block number.
 const sequencesPerBlock = 1 << 16
 
-// What every receipt claims, as in get_block.
+// The usage in every receipt, as in get_block.
 const (
 	receiptCPU      = 100
 	receiptNetWords = 15
@@ -148,13 +148,13 @@ func (w *blockTrace) packActionTrace(p *tx.Packer, id Hash, ordinal int, run exe
 	digest := sha256.Sum256(run.data)
 	p.Len(ordinal)
 	p.Len(run.creator)
-	p.Len(run.creator) // also its closest ancestor that is no notification
+	p.Len(run.creator) // also its closest ancestor that is not a notification
 	p.Uint8(1)         // it has a receipt
 	p.Uint64(nameValue(run.receiver))
 	p.Raw(digest[:])
 	p.Uint64(run.sequence)
 	p.Uint64(run.sequence) // the receiver's
-	p.Raw([]byte{0, 1, 1}) // no sequences of authorizers; the first code and ABI
+	p.Raw([]byte{0, 1, 1}) // no auth sequences; code and ABI sequence 1
 	p.Uint64(nameValue(run.receiver))
 	packAction(p, run.action)
 	p.Uint8(0)   // not context-free
@@ -217,7 +217,7 @@ var signatureType = sync.OnceValue(func() abi.Type {
 	return t
 })
 
-// packSignature packs a signature, or an empty one in place of text that is none.
+// packSignature packs a signature, or an empty one if text is malformed.
 func packSignature(p *tx.Packer, text string) error {
 	packed, err := signatureType().Encode([]byte(strconv.Quote(text)))
 	if err != nil {

@@ -16,9 +16,9 @@ import (
 	"strings"
 )
 
-// recording plays a file of deep-mind lines. With block N of the simulated chain it prints the lines up to the
-// recording's (N-1)th accepted block, whatever number that has. It follows the recorded ABIs, so that it can print
-// their dump after a restart.
+// recording plays back a file of deep-mind lines. For block N of the simulated chain, it prints the lines up to the
+// recording's (N-1)th accepted block, whatever that block's number. It tracks the recorded ABIs, so that it can dump
+// them after a restart.
 type recording struct {
 	in     *bufio.Reader // its file stays open until the process ends
 	played uint32        // accepted blocks that have been read
@@ -26,7 +26,7 @@ type recording struct {
 
 	version string         // the last version line
 	head    uint32         // the number of the last accepted block, or that of the last dump
-	history []recordedStep // since the last dump, without lost forks
+	history []recordedStep // since the last dump, excluding abandoned forks
 }
 
 // recordedStep is what an ABI dump or a transaction has changed.
@@ -73,8 +73,8 @@ func (r *recording) block(n *node, _ *Block) ([]byte, error) { return r.readTo(n
 
 func (*recording) switchFork(_, _ Hash) []byte { return nil }
 
-// readTo reads the lines up to a block of the simulated chain, and returns them if keep is set. The end of the file is
-// an error once.
+// readTo reads the lines up to a block of the simulated chain, and returns them if keep is set. It reports the end of
+// the file as an error, but only once.
 func (r *recording) readTo(num uint32, keep bool) (lines []byte, err error) {
 	for !r.ended && r.played+1 < num {
 		line, err := r.in.ReadString('\n')
@@ -93,7 +93,7 @@ func (r *recording) readTo(num uint32, keep bool) (lines []byte, err error) {
 	return lines, nil
 }
 
-// follow notes what a line means for a later dump. It ignores malformed lines: a test may want them played.
+// follow updates the state needed for a later ABI dump. It ignores malformed lines: a test may want them played.
 func (r *recording) follow(line string) {
 	words := append(strings.SplitN(strings.TrimSpace(line), " ", 5), "", "", "", "")
 	if words[0] != "DMLOG" {

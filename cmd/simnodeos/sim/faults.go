@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// exitCode ends the process with a code and no more words.
+// exitCode ends the process with that code and no message.
 type exitCode int
 
 func (c exitCode) Error() string { return "exit code " + strconv.Itoa(int(c)) }
 
-// exitAtStart is the fault of a build, or a configuration, that cannot run (--sim-exit-at-start): nil, or how it ends.
+// exitAtStart simulates a build or configuration that cannot start (--sim-exit-at-start). It returns the error to exit
+// with, or nil.
 func (o *options) exitAtStart() error {
 	const name = "sim-exit-at-start"
 	if !o.set(name) {
@@ -32,7 +33,7 @@ func (o *options) exitAtStart() error {
 	}
 }
 
-// exitAfter is the fault of a build that does not last (--sim-exit-after). On the main thread.
+// exitAfter simulates a build that fails after running for d (--sim-exit-after). Main thread only.
 func (n *Node) exitAfter(d time.Duration) {
 	if d > 0 {
 		time.AfterFunc(d, func() {

@@ -22,7 +22,7 @@ type feature struct {
 	needs        []string
 }
 
-// builtins are those nodeos has, in the order of its log.
+// builtins are nodeos' built-in features, in the order that it logs them.
 var builtins = func() (all []feature) {
 	for line := range strings.Lines(featuresTable) {
 		f := strings.Split(strings.TrimRight(line, "\n"), "\t")
@@ -70,8 +70,9 @@ func (n *Node) features() error {
 	return nil
 }
 
-// activatedFeatures lists those of --sim-feature-file: none without it, as recorded. Bounds and order that a request asks for are
-// ignored. The keys and their order were read in Spring's source; no chain with an active one was recorded.
+// activatedFeatures lists the features in --sim-feature-file; without that file it lists none, as recorded. It ignores
+// the request's bounds and order. The JSON keys and their order follow Spring's source, since no recorded chain had an
+// active feature.
 func (n *Node) activatedFeatures([]byte) response {
 	var parts []string
 	for line := range strings.Lines(readSim(n.opts.get("sim-feature-file"))) {
@@ -81,7 +82,7 @@ func (n *Node) activatedFeatures([]byte) response {
 		}
 		block := uint64(2)
 		if len(words) > 1 {
-			block, _ = strconv.ParseUint(words[1], 10, 32) // what is no number is block 0
+			block, _ = strconv.ParseUint(words[1], 10, 32) // a non-number means block 0
 		}
 		if uint64(n.chain.head.num) < block {
 			continue
@@ -94,7 +95,8 @@ func (n *Node) activatedFeatures([]byte) response {
 	return ok200(`{"activated_protocol_features":[` + strings.Join(parts, ",") + `]}`)
 }
 
-// featureNamed is the one of that code name or digest; any other name is one that a later nodeos may have.
+// featureNamed finds a feature by code name or digest. For an unknown name it invents one, as a later nodeos might
+// have.
 func featureNamed(name string) feature {
 	for _, f := range builtins {
 		if f.name == name || f.digest == name {
@@ -106,11 +108,11 @@ func featureNamed(name string) feature {
 	return feature{name: name, digest: digest, description: digest}
 }
 
-// readSim is what stands in one of the double's own files now; nothing where there is none.
+// readSim returns the current content of one of the stand-in's own files.
 func readSim(path string) string {
 	if path == "" {
 		return ""
 	}
-	text, _ := os.ReadFile(path) // a file that is not there yet is as good as an empty one
+	text, _ := os.ReadFile(path) // a missing file counts as empty
 	return string(text)
 }

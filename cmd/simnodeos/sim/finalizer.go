@@ -15,9 +15,10 @@ import (
 	"strings"
 )
 
-// safetyFile is finalizers/safety.dat of a node with BLS keys, as recorded and in nodeos' format: made at the first vote, written in place at each
-// further one, and with the records of keys that the node had before. votes.go does not look at it. With the option sim-finalizer there is a
-// vote for each block. It is never in a backup, and no restore touches it: what a test finds in it shows that.
+// safetyFile is finalizers/safety.dat of a node with BLS keys, in nodeos' format. As recorded, it is created at the
+// first vote, overwritten in place at each later one, and keeps the records of the node's former keys. votes.go does
+// not read it. With sim-finalizer, every block gets a vote. Tests use its content to check that backups and restores
+// leave it alone.
 type safetyFile struct {
 	path    string
 	own     []string
@@ -77,13 +78,13 @@ func (s *safetyFile) load(data []byte) bool {
 	return true
 }
 
-// safetyKeyOf is a key as 96 bytes: a real one without its checksum, a test's short one with zeros.
+// safetyKeyOf returns a key as 96 bytes: a real key loses its checksum, and a short test key is zero-padded.
 func safetyKeyOf(key string) string {
 	b, _ := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(key, "PUB_BLS_"))
 	return string(append(b, make([]byte, safetyKey)...)[:safetyKey])
 }
 
-// vote records this node's votes for a new head, if there are any. On the main thread.
+// vote records this node's votes for a new head, if there are any. Main thread only.
 func (s *safetyFile) vote(n *node, votes []vote) error {
 	if s == nil || !s.always && len(votes) == 0 {
 		return nil

@@ -11,16 +11,16 @@ import (
 	"time"
 )
 
-// Beside the policy, the file of --sim-finalizers has what the system contract knows about finalizer keys:
+// Besides the policy, the --sim-finalizers file holds the system contract's state of finalizer keys:
 //
 //	+registered NAME KEY          a row of the table finkeys; without any, there is no table and every key is accepted
-//	+permission NAME PERM PUBKEY  a further permission of an account
+//	+permission NAME PERM PUBKEY  an extra permission of an account
 //	+unlinked NAME                no permission of the account is linked to actfinkey
 //	+threshold N                  the votes that make a certificate, instead of two thirds
 //	+delay N                      a key becomes active only when N more blocks are certified, as a real policy needs finality
 //	+proposed NAME KEY BLOCK      written by actfinkey: the key becomes active when this block is certified
 
-// contractState is that file: the words of each line.
+// contractState is that file, split into lines and words.
 type contractState [][]string
 
 func readContractState(file string) (c contractState) {
@@ -32,7 +32,7 @@ func readContractState(file string) (c contractState) {
 	return c
 }
 
-// lines returns the arguments of the lines that begin with a word and have that many.
+// lines returns the arguments of each line that begins with word and has the given number of arguments.
 func (c contractState) lines(word string, arguments int) (found [][]string) {
 	for _, words := range c {
 		if words[0] == word && len(words) == 1+arguments {
@@ -120,11 +120,11 @@ func (f *finalizers) change(edit func(contractState) contractState) error {
 	}
 	f.read = time.Time{}
 	fresh := f.file + ".new"
-	// Nodes of other users read it, whatever this one's umask is.
+	// Nodes run by other users must be able to read it, whatever our umask.
 	return errors.Join(os.WriteFile(fresh, []byte(text.String()), 0o644), os.Chmod(fresh, 0o644), os.Rename(fresh, f.file))
 }
 
-// promote activates the proposed keys that waited for a certificate. f.mu is held.
+// promote activates the proposed keys that were waiting for a certificate. f.mu is held.
 func (f *finalizers) promote(certified uint32) {
 	if slices.ContainsFunc(f.state, func(words []string) bool { return due(words, certified) }) {
 		_ = f.change(func(c contractState) contractState { return c.promoted(certified) }) // repeated at the next block
@@ -162,7 +162,7 @@ func (f *finalizers) finkeyRows() string {
 	return text.String()
 }
 
-// permissionsJSON returns the further permissions of an account for get_account, each after a comma.
+// permissionsJSON returns an account's extra permissions for get_account, each preceded by a comma.
 func (f *finalizers) permissionsJSON(account string) string {
 	var text strings.Builder
 	for _, p := range f.contract().lines("+permission", 3) {

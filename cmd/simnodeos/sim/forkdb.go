@@ -8,34 +8,34 @@ import (
 	"sync"
 )
 
-// node is a block in the fork database with what its branch implies about irreversibility.
+// node is a block in the fork database, with the finality state of its branch.
 type node struct {
 	block  *Block
 	id     Hash
 	num    uint32
 	parent *node  // nil for the root
-	lib    uint32 // irreversible block number that this branch's head would give
+	lib    uint32 // last irreversible block if this block is the head
 	own    bool   // produced by this process
 
-	certified uint32 // newest block of this branch that finalizers' votes are in it for
+	certified uint32 // newest block that a certificate on this branch covers
 
 	effects effects // of the transactions up to this block
 
-	lastProduced map[string]uint32 // producer -> its last block of this branch
+	lastProduced map[string]uint32 // producer -> its last block on this branch
 	lastImplied  map[string]uint32 // producer -> what its last block proposed as irreversible
 }
 
-// finality is how irreversibility follows from a branch.
+// finality holds the rules that derive a branch's irreversible block.
 type finality struct {
 	names   []string
 	savanna bool
-	voted   bool   // by certificates, not as if all finalizers voted
-	lag     uint32 // one producer alone: irreversible blocks are at least so far behind, as if others' votes were awaited
+	voted   bool   // use certificates, instead of assuming that all finalizers vote
+	lag     uint32 // with a single producer: minimum lag of the irreversible block, as if awaiting others' votes
 }
 
-// extend fills in what block b implies when it stands on parent. Legacy: a block is proposed irreversible once
-// 2/3+1 producers have built on it, and irreversible once 2/3+1 producers' last blocks propose that much; one producer
-// alone makes its previous block irreversible. Savanna: head - 2, as if all finalizers voted.
+// extend returns the node for block b on top of parent. Legacy: a block is proposed irreversible once 2/3+1 producers
+// have built on it, and irreversible once 2/3+1 producers' last blocks propose that much; a single producer makes its
+// previous block irreversible. Savanna: head - 2, as if all finalizers voted.
 func (f finality) extend(parent *node, b *Block) *node {
 	n := &node{block: b, id: b.ID(), num: b.Num(), parent: parent, lib: parent.lib, effects: parent.effects.after(b)}
 	if f.savanna && f.voted {
@@ -75,7 +75,7 @@ func (f finality) reached(of map[string]uint32, quorum int) uint32 {
 	return all[len(all)-quorum]
 }
 
-// errDuplicate and errUnlinkable are refusals of add.
+// Errors returned by add.
 var (
 	errDuplicate  = errors.New("duplicate block")
 	errUnlinkable = errors.New("unlinkable block")
@@ -97,7 +97,7 @@ func newForkDB(rule finality, root *node) *forkDB {
 	return &forkDB{rule: rule, root: root, nodes: map[Hash]*node{}, best: root}
 }
 
-// add puts a block in. errDuplicate where it is there (with its node), errUnlinkable where its parent is not.
+// add inserts a block. It returns errDuplicate with the existing node, or errUnlinkable if the parent is missing.
 func (f *forkDB) add(b *Block, own bool) (*node, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -121,7 +121,7 @@ func (f *forkDB) add(b *Block, own bool) (*node, error) {
 	return n, nil
 }
 
-// better is nodeos' order of fork heads: more irreversible, then longer, then the smaller id.
+// better is nodeos' order of fork heads: higher irreversible block, then longer, then smaller id.
 func better(a, b *node) bool {
 	if a.lib != b.lib {
 		return a.lib > b.lib
@@ -151,7 +151,7 @@ func (f *forkDB) heads() (best, root *node) {
 	return f.best, f.root
 }
 
-// branch is the blocks after the root up to n, oldest first.
+// branch returns the blocks after the root up to n, oldest first.
 func (f *forkDB) branch(n *node) []*node {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -194,7 +194,7 @@ func (f *forkDB) advance(n *node) {
 	}
 }
 
-// ancestor is n's ancestor of that height, nil where it is older than the root.
+// ancestor returns n's ancestor at that height, or nil if that is below the root.
 func (f *forkDB) ancestor(n *node, num uint32) *node {
 	f.mu.Lock()
 	defer f.mu.Unlock()

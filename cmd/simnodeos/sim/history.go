@@ -25,11 +25,11 @@ const (
 	offsetSize   = 8
 )
 
-// history is the logs of the state history. It has no strides, is never pruned, and serves no client. A nil one
+// history holds the state history logs. They have no strides, are never pruned, and serve no client. A nil *history
 // does nothing.
 type history struct {
 	traces, rows *historyLog // nil: not enabled
-	failure      error       // no block is taken after it
+	failure      error       // once set, no block is accepted
 	stop         func(error)
 }
 
@@ -43,7 +43,7 @@ type historyLog struct {
 // A branch is the ids of consecutive blocks.
 type branch []Hash
 
-// place returns the index that a block's number gives it, which may be out of range.
+// place returns the index for a block's number. It may be out of range.
 func (b branch) place(id Hash) int {
 	if len(b) == 0 {
 		return 0
@@ -65,7 +65,7 @@ const (
 	historyRefuse historyStep = "refuse"
 )
 
-// stepFor keeps one rule: a log has the parent of each block but its first (fact 69).
+// stepFor enforces that a log has the parent of every block except the first (fact 69).
 func (b branch) stepFor(id, parent Hash) historyStep {
 	switch {
 	case b.has(id):
@@ -97,7 +97,7 @@ func (n *Node) initHistory() (err error) {
 	return err
 }
 
-// begin gives an empty log of the chain state its first entry, which stands for the whole state at the head.
+// begin writes the first entry of an empty chain state log, which represents the whole state at the head.
 func (h *history) begin(head *node) error {
 	if h == nil || h.rows == nil || len(h.rows.ids) > 0 {
 		return nil
@@ -122,7 +122,7 @@ func (h *history) add(n *node) error {
 	return h.failure
 }
 
-// openHistoryLog reads a log, drops a torn entry from its end, and writes its index anew.
+// openHistoryLog reads a log, drops a torn entry from its end, and rebuilds its index.
 func openHistoryLog(stem string) (*historyLog, error) {
 	file, err1 := os.OpenFile(stem+".log", os.O_RDWR|os.O_CREATE, 0o644)
 	index, err2 := os.OpenFile(stem+".index", os.O_RDWR|os.O_CREATE, 0o644)
@@ -172,7 +172,7 @@ func (l *historyLog) add(n *node) error {
 	return errors.Join(l.enter(n.id, len(entry)), l.trimIndex())
 }
 
-// enter makes the entry that follows the known ones the last block of the log.
+// enter indexes the next entry in the file as the log's last block.
 func (l *historyLog) enter(id Hash, length int) error {
 	at := l.ids.place(id)
 	if at < 0 || at > len(l.ids) {
@@ -185,11 +185,11 @@ func (l *historyLog) enter(id Hash, length int) error {
 
 func (l *historyLog) trimIndex() error { return l.index.Truncate(int64(len(l.ids)) * offsetSize) }
 
-// emptyPayload is a list without elements: the form 1, its size of one byte, and that byte in zlib's format.
+// emptyPayload is an empty list: format 1, an uncompressed size of one byte, and that byte compressed with zlib.
 var emptyPayload = sync.OnceValue(func() []byte {
 	payload := bytes.NewBuffer(binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint32(nil, 1), 1))
 	w := zlib.NewWriter(payload)
-	_, _ = w.Write([]byte{0}) // a buffer takes everything
+	_, _ = w.Write([]byte{0}) // writing to a buffer cannot fail
 	_ = w.Close()
 	return payload.Bytes()
 })

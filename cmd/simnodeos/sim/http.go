@@ -17,7 +17,8 @@ import (
 )
 
 // httpServer serves the API: any method for any path, headers in nodeos' order, keep-alive. Each connection has its own
-// goroutine, as nodeos has http threads; only get_info, net and the like are answered on it, the rest by the main thread.
+// goroutine, like nodeos' http threads. It answers get_info, net and similar calls itself; the main thread answers the
+// rest.
 type httpServer struct {
 	node     *Node
 	address  string
@@ -34,12 +35,12 @@ type httpServer struct {
 	closed    bool
 }
 
-// response is an answer: JSON unless text.
+// response is an HTTP response. Its body is JSON unless text is set.
 type response struct {
 	status int
 	body   string
 	text   bool
-	late   bool // nodeos writes Content-Type before Server in answers of the server itself
+	late   bool // put Content-Type before Server, as nodeos does in the HTTP server's own responses
 }
 
 type handler struct {
@@ -52,9 +53,9 @@ type paramKind int
 
 const (
 	noParams       paramKind = iota // a body is refused
-	optionalParams                  // a body may be there
+	optionalParams                  // a body is allowed
 	requiredParams
-	anyParams // whatever comes is ignored
+	anyParams // any body is accepted
 )
 
 func newHTTPServer(n *Node) *httpServer {
@@ -64,7 +65,8 @@ func newHTTPServer(n *Node) *httpServer {
 	return s
 }
 
-// listen opens the configured TCP address and unix socket. A port that is no number is no error: nodeos then runs without HTTP.
+// listen opens the configured TCP address and unix socket. A non-numeric port is not an error: nodeos then runs without
+// HTTP.
 func (s *httpServer) listen() error {
 	served := false
 	for _, c := range []string{"node", "prometheus", "producer_ro", "net_ro", "db_size"} {
@@ -175,7 +177,7 @@ func (s *httpServer) session(c net.Conn, f front) {
 		var body []byte
 		if req.Body != nil {
 			if body, err = io.ReadAll(io.LimitReader(req.Body, s.maxBody+1)); err != nil || int64(len(body)) > s.maxBody {
-				return // nodeos resets
+				return // nodeos resets the connection
 			}
 		}
 		var answer response
@@ -185,7 +187,7 @@ func (s *httpServer) session(c net.Conn, f front) {
 		} else {
 			answer = s.answer(f, req.Method, req.URL.Path, body)
 		}
-		if answer.status == 0 { // the process ends
+		if answer.status == 0 { // the process is exiting
 			return
 		}
 		keep := req.ProtoAtLeast(1, 1) && !req.Close && truth(s.node.opts.get("http-keep-alive"))
@@ -260,7 +262,7 @@ type httpDetail struct {
 	method  string
 }
 
-// failure is an error answer in nodeos' shape (fact 27).
+// failure returns an error response in nodeos' format (fact 27).
 func failure(status int, message string, code int64, name, what string, details ...httpDetail) response {
 	parts := make([]string, len(details))
 	for i, d := range details {

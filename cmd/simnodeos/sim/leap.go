@@ -9,11 +9,11 @@ import (
 
 const (
 	leapVersion = "v5.0.3"
-	// leapSyncing is the age of its head from which Leap starts no speculative blocks.
+	// leapSyncing is the head age beyond which Leap starts no speculative blocks.
 	leapSyncing = 5 * time.Second
 )
 
-// arrivals are the received blocks that the main thread has not looked at yet.
+// arrivals are the received blocks that the main thread has not processed yet.
 type arrivals struct {
 	mu     sync.Mutex
 	blocks []*node

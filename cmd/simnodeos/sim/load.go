@@ -10,7 +10,7 @@ import (
 // This file carries out a startPlan, in two steps. Between them the node opens deep mind and the state history, which
 // receive the replayed blocks.
 
-// The product reads the progress of a start from these two lines.
+// The product reads the progress of a start from these two log lines.
 var (
 	siteSnapshotLoaded = site{"controller.cpp", 1975, "startup"}
 	siteReplayProgress = site{"controller.cpp", 1786, "replay_block_log"}
@@ -40,7 +40,7 @@ func (n *Node) claimData() error {
 	}
 	n.preload()
 	state, err := openState(n.dirs, n.opts.stateSize(), n.chain.genesis.raw)
-	if err == nil || n.startPlan.source == fromSnapshot { // the shutdown closes a snapshot's state even if half made
+	if err == nil || n.startPlan.source == fromSnapshot { // shutdown closes even a half-loaded snapshot's state
 		n.state, n.chain.state = state, state
 	}
 	if err == nil {
@@ -72,7 +72,7 @@ func (c *controller) identify(g *genesis, o *options) error {
 	return nil
 }
 
-// reachHead does the rest of the plan (N6).
+// reachHead carries out the rest of the plan (N6).
 func (n *Node) reachHead() error {
 	c, p := n.chain, n.startPlan
 	n.startPlan.reversible = nil // they can be large
@@ -144,7 +144,7 @@ func (c *controller) applyFromLog(rule finality, parent *node) (*node, error) {
 	return child, nil
 }
 
-// growForks puts the plan's reversible blocks on root, as far as they descend from it, and sets the head.
+// growForks adds those of the plan's reversible blocks that descend from root, and sets the head.
 func (c *controller) growForks(rule finality, root *node, p startPlan) error {
 	c.forks, c.head = newForkDB(rule, root), root
 	for _, b := range p.reversible {

@@ -8,7 +8,7 @@ import (
 )
 
 // takeInventory reads the inputs of a start, and fails if one is unusable by itself (N3). It leaves the block log open
-// in n.chain.disk. Opening may prune or remove the log, so that does not happen if the state rules the start out.
+// in n.chain.disk. Opening may prune or remove the log, so it is skipped if the state already prevents the start.
 func (n *Node) takeInventory() (inventory, error) {
 	o, f := n.opts, n.dirs
 	in := inventory{
@@ -62,7 +62,8 @@ func readOptional[T any](path string) *T {
 	return &v
 }
 
-// peekState returns the state's header, or nil if there is no state. A damaged header is empty: openState judges it.
+// peekState returns the state's header, or nil if there is no state. A damaged header is returned empty, for openState
+// to handle.
 func (f folders) peekState() *stateHead {
 	if !f.exists(f.memory()) {
 		return nil
@@ -102,7 +103,7 @@ func (n *Node) prepareFolders() error {
 	return salvageBlocks(f, o.strides(), f.blocks+"-"+formatTime(n.clock.now()))
 }
 
-// hasFirstBlock reports whether the block log or one of its strides was begun at block 1.
+// hasFirstBlock reports whether the block log or one of its strides begins at block 1.
 func (f folders) hasFirstBlock() bool {
 	if strides, _ := filepath.Glob(filepath.Join(f.retained, "blocks-1-*.log")); len(strides) > 0 {
 		return true
@@ -116,7 +117,7 @@ func (f folders) hasFirstBlock() bool {
 	return binary.Read(file, binary.LittleEndian, &head) == nil && head.First == 1
 }
 
-// salvageBlocks moves the blocks' folder aside, and copies its blocks into a new log as far as they can be read.
+// salvageBlocks moves the blocks folder aside, and copies its blocks into a new log, up to the first unreadable one.
 func salvageBlocks(f folders, rule strideRule, aside string) (err error) {
 	from, damage := openBlockLog(f, rule)
 	if from == nil {

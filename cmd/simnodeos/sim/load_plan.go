@@ -10,7 +10,7 @@ import (
 
 // This file decides how a start proceeds, without any I/O. "N1" and so on refer to docs/design/standin.md.
 
-// An inventory is what a start has to work with. Whatever is absent is nil.
+// An inventory holds the inputs of a start. Missing ones are nil.
 type inventory struct {
 	state    *stateHead
 	head     *savedHead  // left by a clean stop
@@ -49,11 +49,11 @@ const (
 type startPlan struct {
 	source  stateSource
 	genesis *genesis
-	// failure ends the start only after the state was opened, so that a new state stays behind (fact 56).
+	// failure ends the start only after the state was opened, so that a new state is left on disk (fact 56).
 	failure error
 
 	base       *node
-	newLogAt   uint32 // the first block of the log to create; 0 if there is one with blocks
+	newLogAt   uint32 // first block of the log to create; 0 if a non-empty log exists
 	reversible []*Block
 	head       Hash
 	headNum    uint32
@@ -113,7 +113,7 @@ func (p *startPlan) continueFrom(head *savedHead, forks *savedForks, log *logExt
 	}
 }
 
-// source is N1.
+// source chooses where the state comes from (N1).
 func (in inventory) source() stateSource {
 	switch {
 	case in.snapshot != nil:
@@ -124,7 +124,7 @@ func (in inventory) source() stateSource {
 	return fromGenesis
 }
 
-// chain returns the genesis that counts (N2).
+// chain returns the genesis that takes precedence (N2).
 func (in inventory) chain() json.RawMessage {
 	switch {
 	case in.snapshot != nil:
@@ -181,7 +181,7 @@ func (in inventory) stoppedAt() *savedHead {
 	return nil
 }
 
-// stopDefect says why the node cannot go on from its last stop (N5).
+// stopDefect returns why the node cannot resume from its last stop (N5).
 func (in inventory) stopDefect() error {
 	switch head := in.stoppedAt(); {
 	case head == nil && !in.leap:
@@ -199,7 +199,7 @@ func (in inventory) stopDefect() error {
 	return nil
 }
 
-// These are the words of nodeos by which the product tells the causes of an exit apart (exitMarks in package node).
+// The product recognizes the cause of an exit by these nodeos messages (exitMarks in package node).
 const (
 	markTwoStates       = "Snapshot can only be used to initialize an empty database"
 	markNoSnapshot      = "Cannot load snapshot"

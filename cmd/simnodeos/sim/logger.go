@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The loggers that the double writes to. All others of nodeos fall to "default" here.
+// The loggers that the stand-in writes to. nodeos' other loggers map to "default".
 const (
 	logDefault  = "default"
 	logProducer = "producer_plugin"
@@ -41,7 +41,7 @@ var levelText = map[level][2]string{
 	levelDebug: {"debug", "<7>"}, levelInfo: {"info ", "<6>"}, levelWarn: {"warn ", "<4>"}, levelError: {"error", "<3>"},
 }
 
-// site is where in nodeos' source a message stands; nodeos cuts the file to 22 and the function to 20 characters.
+// site is a message's location in nodeos' source. nodeos truncates the file to 22 characters and the function to 20.
 type site struct {
 	file string
 	line int
@@ -63,9 +63,8 @@ type sink struct {
 	files []string // of its dmlog appenders
 }
 
-// logger writes nodeos' log: one record is the text in one write(2) and the newline in a second one.
-// Writes block, as nodeos' do: a reader that stops
-// reading blocks the logging thread. A closed reader is ignored until the end of the process (fact 13).
+// logger writes nodeos' log. Each record takes two write(2) calls: the text, then the newline. As in nodeos, a reader
+// that stops reading blocks the logging thread. A closed reader is ignored until the process exits (fact 13).
 type logger struct {
 	clock    clock
 	journal  bool
@@ -219,15 +218,15 @@ func (l *logger) logFrom(thread, name string, lv level, at site, format string, 
 	}
 }
 
-// raw writes text that is no log record, such as appbase's warnings, to standard error.
+// raw writes text that is not a log record, such as appbase's warnings, to standard error.
 func (l *logger) raw(text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.write(unix.Stderr, text)
 }
 
-// write is fprintf and fflush through a stdio buffer of 4096 bytes. The text is written with bare system calls:
-// os.File would die of SIGPIPE on the first lost reader, nodeos only when it ends.
+// write imitates fprintf and fflush with a stdio buffer of 4096 bytes. It uses raw system calls, because os.File would
+// raise SIGPIPE as soon as the reader is gone, whereas nodeos gets it only on exit.
 func (l *logger) write(fd int, text string) {
 	for len(text) > 0 {
 		n := min(len(text), 4096)
@@ -247,7 +246,7 @@ func (l *logger) write(fd int, text string) {
 	}
 }
 
-// lastWords is called when the process ends: with no reader on standard error nodeos dies of SIGPIPE at this point.
+// lastWords is called on exit. If standard error has no reader, nodeos dies of SIGPIPE at this point.
 func (l *logger) lastWords() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -263,7 +262,7 @@ func cut(s string, n int) string {
 	return s
 }
 
-// chainError is an exception of nodeos with its log entries, printed as its log shows it.
+// chainError is a nodeos exception with its log entries.
 type chainError struct {
 	code    int64
 	name    string

@@ -17,9 +17,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Node is one running double. Its main loop is one goroutine, which stands for nodeos' main thread: production, applying
-// blocks, signing, and all HTTP calls but get_info and net run there, one at a time, and whatever blocks it (a slow
-// signer, an unread log) stops all of them.
+// Node is one running stand-in. Its main loop is one goroutine, which represents nodeos' main thread. Production,
+// applying blocks, signing, and all HTTP calls except get_info and net run there, one at a time. Anything that blocks
+// it (a slow signer, an unread log) stops all of them.
 type Node struct {
 	opts      *options
 	clock     clock
@@ -46,7 +46,7 @@ type Node struct {
 	failure  error         // what ended the main loop, nil for a plain quit
 }
 
-// Main runs the double as a process and returns its exit code.
+// Main runs the stand-in as a process and returns its exit code.
 func Main(args []string) int {
 	if name := os.Getenv(helperName); name != "" {
 		return runHelper(name)
@@ -137,11 +137,11 @@ func (n *Node) run(argErr error) int {
 	return n.shutdown(argErr, started)
 }
 
-// print1 writes to standard output what a command line option asked for.
+// print1 writes text to standard output.
 func print1(text string) { _, _ = os.Stdout.WriteString(text) }
 
-// signals arranges SIGTERM and SIGINT (quit), SIGHUP (logging.json again) and SIGPIPE, which nodeos takes as quit when sent by
-// hand. They act on the main thread, so a blocked one does not see them. SIGSEGV and SIGABRT from outside end the process
+// signals handles SIGTERM and SIGINT (quit) and SIGHUP (reload logging.json). nodeos also quits on a SIGPIPE sent by
+// hand. They act on the main thread, so they wait while it is blocked. An external SIGSEGV or SIGABRT kills the process
 // at once: Go would exit with 2, which is nodeos' code for a dirty state.
 func (n *Node) signals() {
 	fatal := make(chan os.Signal, 1)
@@ -185,7 +185,7 @@ func (n *Node) reloadLogging() {
 	}
 }
 
-// post hands work to the main loop, in order; dropped once that has ended.
+// post queues f for the main loop. It drops f if the loop has ended.
 func (n *Node) post(f func()) {
 	select {
 	case n.tasks <- f:
@@ -193,7 +193,7 @@ func (n *Node) post(f func()) {
 	}
 }
 
-// call runs f on the main loop and waits for it; false when the process ends first.
+// call runs f on the main loop and waits for it. It returns false if the process exits first.
 func (n *Node) call(f func()) bool {
 	done := make(chan struct{})
 	n.post(func() { f(); close(done) })
@@ -269,7 +269,7 @@ func (n *Node) startPlugins() error {
 	return nil
 }
 
-// apiPlugin is the plugin that serves a category of endpoints.
+// apiPlugin maps each category of endpoints to its plugin.
 var apiPlugin = map[string]string{
 	"node": "", "prometheus": "prometheus", "chain_ro": "chain_api", "chain_rw": "chain_api", "producer_ro": "producer_api", "producer_rw": "producer_api",
 	"snapshot": "producer_api", "net_ro": "net_api", "net_rw": "net_api", "db_size": "db_size_api",
@@ -306,7 +306,7 @@ func (n *Node) startNetwork() error {
 	}
 	nw.ctx, nw.cancel = context.WithCancel(context.Background())
 	n.net, nw.relayed = nw, n.relayed
-	var waiting atomic.Bool // the main thread is told once, however many blocks came
+	var waiting atomic.Bool // notify the main thread once, however many blocks arrive
 	nw.incoming = func() {
 		if waiting.CompareAndSwap(false, true) {
 			n.post(func() {
@@ -350,7 +350,7 @@ func (n *Node) cannotListen(endpoint string, err error) {
 	n.log.log(logDefault, levelError, site{"listener.hpp", 255, "create_listener"}, "none of the addresses resolved from %s can be listened to", endpoint)
 }
 
-// loop runs production and whatever was posted, until quit. A signal goes first, and then a block that is due (B6).
+// loop runs production and posted tasks until quit. Signals have priority, then a block that is due (B6).
 func (n *Node) loop() {
 	for !n.quitted {
 		switch wait := n.production.untilStep(); {

@@ -18,7 +18,7 @@ import (
 //go:embed embed/options.tsv
 var optionsTable string
 
-// simHelp describes the double's own options; everything else is nodeos'.
+// simHelp describes the stand-in's own options.
 const simHelp = `  --sim-ledger FILE          append one JSON line per block signed: slot, num, id, digest, node,
                              signed_at, took_us
   --sim-schedule N|A,B,...   the schedule, 1 to 21 producers: a number gives eosio (1) or prodaaaa, prodbbbb, ...;
@@ -72,7 +72,7 @@ var simOptions = map[string]string{
 type optionSpec struct {
 	name, short, def string
 	flag             bool // takes no value on the command line
-	config           bool // may stand in config.ini
+	config           bool // allowed in config.ini
 }
 
 var optionSpecs = func() map[string]optionSpec {
@@ -90,10 +90,10 @@ var optionSpecs = func() map[string]optionSpec {
 	return specs
 }()
 
-// composing options add up over the command line and config.ini.
+// composing lists the options whose values from the command line and config.ini are combined.
 var composing = []string{"plugin", "p2p-peer-address", "producer-name", "signature-provider"}
 
-// intOptions must hold whole numbers, else nodeos refuses to start. They are checked for form only.
+// intOptions must hold whole numbers, or nodeos refuses to start. Only their syntax is checked.
 var intOptions = []string{
 	"abi-serializer-max-time-ms", "chain-state-db-size-mb", "chain-state-db-guard-size-mb", "chain-threads", "vote-threads",
 	"terminate-at-block", "truncate-at-block", "max-body-size", "http-max-response-time-ms", "http-threads", "p2p-max-nodes-per-host",
@@ -104,7 +104,7 @@ var intOptions = []string{
 	"block-log-retain-blocks", "sim-block-bytes", "sim-state-mb", "sim-state-churn",
 }
 
-// optionError is a refused option; origin and thrown are what boost prints of it.
+// optionError is a rejected option. thrown and dynamic are the location and type that Boost prints.
 type optionError struct{ thrown, dynamic, message string }
 
 func (e *optionError) Error() string { return e.message }
@@ -133,7 +133,7 @@ type setting struct {
 	cli         bool
 }
 
-// options are those of the command line and config.ini; the command line wins, as in nodeos.
+// options holds the settings from the command line and config.ini. The command line wins, as in nodeos.
 type options struct {
 	settings   []setting
 	configDir  string
@@ -142,7 +142,7 @@ type options struct {
 	redundant  []string // config.ini items that only repeat a default
 }
 
-// parseArgs reads the command line alone.
+// parseArgs reads only the command line.
 func parseArgs(args []string) (*options, error) {
 	o := &options{}
 	home, _ := os.UserHomeDir()
@@ -190,7 +190,7 @@ func parseArgs(args []string) (*options, error) {
 	return o, nil
 }
 
-// readConfig adds config.ini, which is created where it does not exist.
+// readConfig adds the settings of config.ini, creating the file if it is missing.
 func (o *options) readConfig() error {
 	if _, err := os.Stat(o.configFile); errors.Is(err, os.ErrNotExist) {
 		if err := os.MkdirAll(filepath.Dir(o.configFile), 0o755); err != nil {
@@ -224,7 +224,7 @@ func (o *options) readConfig() error {
 			same[name] = true
 		}
 		if spec.flag && !truth(value) || given[name] && !slices.Contains(composing, name) {
-			continue // false flags are as good as absent; the command line overrides
+			continue // a false flag counts as absent; the command line overrides
 		}
 		o.settings = append(o.settings, setting{name, value, false})
 	}
@@ -235,7 +235,7 @@ func (o *options) readConfig() error {
 	return nil
 }
 
-// check refuses values of the wrong form.
+// check rejects malformed values.
 func (o *options) check() error {
 	for i, s := range o.settings {
 		if boost.IsPath(s.name) {
@@ -279,7 +279,7 @@ func (o *options) get(name string) string {
 	return optionSpecs[name].def
 }
 
-// all gives every value of an option that may be repeated.
+// all returns every value of an option that may be repeated.
 func (o *options) all(name string) []string {
 	var out []string
 	for _, s := range o.settings {
@@ -298,8 +298,8 @@ func (o *options) first(name string) string {
 	return ""
 }
 
-// endpoints are the addresses to listen on for peers, each once, in nodeos' order and without what may follow the port. None if the first
-// p2p-listen-endpoint is empty.
+// endpoints returns the distinct p2p listen addresses, in nodeos' order and without any suffix after the port. It
+// returns nil if the first p2p-listen-endpoint is empty.
 func (o *options) endpoints() []string {
 	all := o.all("p2p-listen-endpoint")
 	if len(all) == 0 {
@@ -326,7 +326,7 @@ func (o *options) flag(name string) bool {
 }
 
 func (o *options) num(name string) int64 {
-	n, _ := strconv.ParseInt(o.get(name), 10, 64) // check has seen it
+	n, _ := strconv.ParseInt(o.get(name), 10, 64) // validated by check
 	return n
 }
 
@@ -341,7 +341,7 @@ func (o *options) duration(name string) time.Duration {
 }
 
 func (o *options) profile() profile.Profile {
-	p, _ := profile.Scaled(o.get("sim-profile")) // check has seen it
+	p, _ := profile.Scaled(o.get("sim-profile")) // validated by check
 	return p
 }
 
@@ -381,7 +381,7 @@ func truth(s string) bool {
 	return false
 }
 
-// defaultConfig is what is written where there is no config.ini: every option commented out.
+// defaultConfig returns the default config.ini, with every option commented out.
 func defaultConfig() string {
 	var b strings.Builder
 	for line := range strings.Lines(optionsTable) {

@@ -13,20 +13,20 @@ import (
 	boost "roundtable/node/options"
 )
 
-// network is the p2p side: listening, connecting, and who is connected. Its goroutines put blocks into the fork database
-// themselves and tell the main thread afterwards, as nodeos' net threads do. Safe for concurrent use.
+// network is the p2p layer: it listens, dials and tracks connections. Like nodeos' net threads, its goroutines add
+// blocks to the fork database themselves and then notify the main thread. Safe for concurrent use.
 type network struct {
 	clock     clock
 	log       *logger
 	chain     *controller
 	agent     string
-	address   string // what our handshakes give as p2p_address, without the node id
+	address   string // p2p_address in our handshakes, without the node id
 	nodeID    Hash
-	maxNodes  int // per host, 0 is no limit
+	maxNodes  int // per host; 0 means no limit
 	clients   int // max-clients
 	latency   time.Duration
 	loss      float64
-	deaf      bool // no block from a peer is taken, nor asked for
+	deaf      bool // neither accept nor request blocks
 	cycle     time.Duration
 	cuts      *cuts
 	relayed   func(*peer, signedTransaction)
@@ -45,12 +45,12 @@ type network struct {
 	order  []string
 }
 
-// want is a peer we are to connect to.
+// want is a peer that we should be connected to.
 type want struct {
 	address string
 	id      int // of the connection object, which survives reconnects
 	conn    *peer
-	node    Hash // the node id behind it once known
+	node    Hash // its node id, once known
 	busy    bool // connecting now
 }
 
@@ -85,7 +85,7 @@ func (n *network) listen(endpoint string) error {
 	return nil
 }
 
-// accept takes a connection unless there are too many, in all or from that address.
+// accept takes a connection unless there are too many, in total or from that host.
 func (n *network) accept(c net.Conn) {
 	host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
 	n.mu.Lock()
@@ -107,7 +107,7 @@ func (n *network) accept(c net.Conn) {
 	n.start(c, nil)
 }
 
-// connect adds a peer and connects at once; false where it is known.
+// connect adds a peer and dials it at once. It returns false if the peer is already known.
 func (n *network) connect(address string) bool {
 	n.mu.Lock()
 	if _, ok := n.wanted[address]; ok {
@@ -161,9 +161,9 @@ func (n *network) isClosed() bool {
 	return n.ctx.Err() != nil
 }
 
-// run is the connection monitor: every cycle it tries lost peers again. It returns when the network is closed.
+// run starts the connection monitor, which redials lost peers every cycle until the network is closed.
 func (n *network) run() {
-	n.wg.Add(1) // closed by the main thread, which calls this
+	n.wg.Add(1) // the caller is the main thread, which also calls close
 	go func() {
 		defer n.wg.Done()
 		cycle := time.NewTicker(n.cycle)
@@ -216,7 +216,7 @@ func (n *network) peers() []*peer {
 	return out
 }
 
-// disconnect drops a peer and forgets its address; false where it is not known. Incoming connections go by their remote address.
+// disconnect drops a peer and forgets its address. It returns false unless connect has added that address.
 func (n *network) disconnect(address string) bool {
 	n.mu.Lock()
 	w, ok := n.wanted[address]
@@ -242,7 +242,7 @@ func (n *network) disconnect(address string) bool {
 	return true
 }
 
-// broadcast sends a block to everybody but the one it came from.
+// broadcast sends a block to all peers except from.
 func (n *network) broadcast(nd *node, from *peer) {
 	frame, err := encodeMessage(msgBlock, nd.block)
 	if err != nil {
@@ -259,7 +259,7 @@ func (n *network) broadcast(nd *node, from *peer) {
 	}
 }
 
-// vote sends votes to everybody but the one they came from.
+// vote sends votes to all peers except from.
 func (n *network) vote(from *peer, votes ...vote) {
 	for _, v := range votes {
 		for _, p := range n.peers() {
@@ -286,7 +286,7 @@ func (n *network) close() {
 	})
 }
 
-// errForked, errDuplicatePeer and others are why we send a peer away.
+// Reasons for sending a peer a go-away message.
 var (
 	errForked        = errors.New("chain is forked")
 	errDuplicatePeer = errors.New("duplicate")

@@ -19,7 +19,7 @@ const (
 	knownBlocks = 4096
 )
 
-// peer is one connection. A goroutine reads, another sends what is due; both end when it is closed.
+// peer is one connection. One goroutine reads and another writes; both end when it is closed.
 type peer struct {
 	net      *network
 	id       int
@@ -29,12 +29,12 @@ type peer struct {
 	port     string
 
 	mu       sync.Mutex
-	hello    Handshake // the peer's last one; zero before
+	hello    Handshake // the peer's last handshake; zero before the first
 	sent     int       // handshakes sent
 	known    map[Hash]bool
-	asked    bool // blocks were asked for and have not all come
+	asked    bool // requested blocks are still outstanding
 	from     uint32
-	sentHead Hash // the head our last handshake gave
+	sentHead Hash // the head in our last handshake
 	queue    []delivery
 	wake     chan struct{}
 	done     chan struct{}
@@ -48,7 +48,7 @@ type delivery struct {
 	frame []byte
 }
 
-// start makes a peer of an open connection.
+// start creates a peer for an open connection.
 func (n *network) start(c net.Conn, w *want) {
 	host, port, _ := net.SplitHostPort(c.RemoteAddr().String())
 	p := &peer{net: n, conn: c, outgoing: w, host: host, port: port, known: map[Hash]bool{}, wake: make(chan struct{}, 1),
@@ -73,7 +73,7 @@ func (n *network) start(c net.Conn, w *want) {
 	p.sendHandshake()
 }
 
-// String is nodeos' prefix of messages about a peer, with its own words unescaped.
+// String returns nodeos' log prefix for a peer. Text supplied by the peer is not escaped.
 func (p *peer) String() string {
 	name := p.hi().P2PAddress
 	if p.outgoing != nil {
@@ -93,7 +93,7 @@ func (p *peer) hi() Handshake {
 
 func (p *peer) ready() bool { return p.hi().NodeID != Hash{} }
 
-// learn notes that the peer has (or is being sent) a block; false where it had it.
+// learn notes that the peer has (or is being sent) a block. It returns false if that was already known.
 func (p *peer) learn(id Hash) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -123,7 +123,8 @@ func (p *peer) enqueue(frame []byte) {
 	}
 }
 
-// sender writes what is due, in order. A cut link holds everything back until it heals, as TCP would.
+// sender writes queued messages in order, as they become due. A cut link holds everything back until it heals, as TCP
+// would.
 func (p *peer) sender() {
 	defer p.net.wg.Done()
 	for {
@@ -168,7 +169,7 @@ func (p *peer) sleep(d time.Duration) bool {
 	}
 }
 
-// waitLink blocks while the link is cut in that direction; false when the connection ended.
+// waitLink blocks while the link is cut in that direction. It returns false if the connection ends.
 func (p *peer) waitLink(direction string) bool {
 	for {
 		changed := p.net.cuts.wait(p.hi().Agent, direction)
@@ -303,8 +304,8 @@ func (p *peer) sendAway(reason error) error {
 	return reason
 }
 
-// duplicate finds a second connection to the same node and returns the one to close: the one that the node with
-// the greater id opened, or the newer one. Both sides come to the same answer.
+// duplicate finds a second connection to the same node and returns the one to close: the one that the node with the
+// greater id opened, or the newer one. Both sides choose the same one.
 func (n *network) duplicate(p *peer) *peer {
 	n.mu.Lock()
 	defer n.mu.Unlock()

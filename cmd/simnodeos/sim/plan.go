@@ -10,7 +10,7 @@ import (
 // This file decides what production does next. It reads no clock and changes nothing.
 // "B7" and the like refer to docs/design/standin.md.
 
-// syncingAge is the age from which a block is history, which the node passes over in silence (B17, B29).
+// syncingAge is the age beyond which a block counts as history, and is applied without logging (B17, B29).
 const syncingAge = 5 * time.Minute
 
 // position is the place of a block in the chain and in time.
@@ -38,7 +38,7 @@ type situation struct {
 	paused       bool
 	votes        missingVotes
 
-	// These describe the producer of the slot that slot() gives.
+	// These describe the producer of the slot that slot() returns.
 	producer  string
 	ours      bool
 	authority authority
@@ -60,20 +60,20 @@ const (
 type plan struct {
 	action   plannedAction
 	slot     uint32
-	obstacle *obstacle // why a slot of ours is not signed
+	obstacle *obstacle // why our slot is not signed
 	wake     time.Time // when production acts again; zero if only a block or a request can give it work
 }
 
 func (p plan) signs() bool { return p.action == actionProduce || p.action == actionWait }
 
-// obstacle is a row of the table of B13.
+// obstacle is a reason not to sign: a row of the table in B13.
 type obstacle struct {
 	level   level
 	reason  string
 	details string // what Leap leaves out (B30)
 }
 
-// slot is the slot of a block that is begun now (B1).
+// slot returns the slot that a block started now would have (B1).
 func (s situation) slot() uint32 {
 	if !s.hasProducer {
 		return s.head.slot + 1
@@ -111,7 +111,7 @@ func (s situation) plan() plan {
 }
 
 // nextLook is when a node that has nothing to sign decides again. A producer does so at every slot, because the
-// schedule and the limit can change unannounced. That also begins its window on time (B5).
+// schedule and the limit can change unannounced. That also makes it start its window on time (B5).
 func (s situation) nextLook() time.Time {
 	if !s.hasProducer {
 		return time.Time{}
@@ -119,7 +119,7 @@ func (s situation) nextLook() time.Time {
 	return slotStart(nextSlot(s.now))
 }
 
-// obstacle returns the first reason not to sign a slot of ours, or nil (B13).
+// obstacle returns the first reason not to sign our slot, or nil (B13).
 func (s situation) obstacle() *obstacle {
 	slot := s.slot()
 	block := ", block " + slotTime(slot)
@@ -151,7 +151,7 @@ func (s situation) obstacle() *obstacle {
 }
 
 // announcesUnsigned reports whether a slot that the node will not sign gets a START line (B17, B26). prompted means
-// that more has happened than the passing of time: the node has started, was resumed, or has a new head.
+// that an event, not the timer, caused the decision: the node has started, was resumed, or has a new head.
 func (s situation) announcesUnsigned(prompted bool) bool {
 	age := s.now.Sub(slotStart(s.head.slot))
 	switch {

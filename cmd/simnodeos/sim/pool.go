@@ -7,10 +7,10 @@ import (
 	"roundtable/node/k1"
 )
 
-// A transaction of the built-in contracts travels to all nodes and waits in their pools. It stays there until it
+// A transaction for a built-in contract is relayed to all nodes and waits in their pools. It stays there until it
 // expires, so that a fork which drops its block does not lose it. Main thread only.
 
-// maxPool bounds the transactions that wait or have not expired.
+// maxPool limits the pool, which also keeps included transactions until they expire.
 const maxPool = 4096
 
 func duplicateRefusal(id Hash) *chainRefusal {
@@ -65,7 +65,7 @@ func (n *Node) admit(t transaction, from *peer, dry bool) *chainRefusal {
 	return nil
 }
 
-// refers reports whether the transaction's reference block is on this chain, as far as the node still has the block.
+// refers reports whether the transaction's reference block is on this chain, or is too old to check.
 func (c *controller) refers(t transaction) bool {
 	back := uint32(uint16(c.head.num) - t.refNum) // the reference has only the lower bits
 	if back >= c.head.num {
@@ -86,7 +86,7 @@ func (c *controller) signers(t transaction) (keys []k1.PublicKey) {
 	return keys
 }
 
-// relayed takes a transaction from a network thread.
+// relayed receives a peer's transaction, on a network thread.
 func (n *Node) relayed(from *peer, s signedTransaction) {
 	if t, err := s.unpack(); err == nil && n.opts.flag("p2p-accept-transactions") {
 		n.post(func() { n.admit(t, from, false) })

@@ -21,9 +21,9 @@ type production struct {
 	stale     bool                // B14
 	producing bool                // it "counts as producing", so received blocks wait (B19)
 	failed    bool                // the last step dropped a block
-	highest   map[string]position // by producer of ours (B16)
+	highest   map[string]position // for each of our producers (B16)
 
-	draft *draft    // the block that is begun, if any
+	draft *draft    // the block in progress, if any
 	wake  time.Time // when step is due, by the node's clock; zero for never
 }
 
@@ -62,7 +62,7 @@ func (p *production) start() {
 	p.takeUpSlot(true)
 }
 
-// untilStep is how long the main loop may do other things. It is a slot at most, because the clock can be moved.
+// untilStep returns how long the main loop may do other work: at most one slot, because the clock can be shifted.
 func (p *production) untilStep() time.Duration {
 	if p.wake.IsZero() {
 		return slotDuration
@@ -70,7 +70,7 @@ func (p *production) untilStep() time.Duration {
 	return min(p.wake.Sub(p.node.clock.now()), slotDuration)
 }
 
-// step does what is due: it finishes the block that is begun, if any, and goes on to the next slot.
+// step finishes the block in progress, if any, and moves on to the next slot.
 func (p *production) step() {
 	d := p.draft
 	p.failed = false
@@ -91,10 +91,10 @@ func (p *production) step() {
 	} else {
 		p.takeUpSlot(true)
 	}
-	p.log.returned(d.num(), err == nil) // only after what begins the next block (B7)
+	p.log.returned(d.num(), err == nil) // logged after the start of the next block (B7)
 }
 
-// takeUpSlot decides about the next slot and acts on it. For prompted, see announcesUnsigned.
+// takeUpSlot plans the next slot and acts on the plan. For prompted, see announcesUnsigned.
 func (p *production) takeUpSlot(prompted bool) {
 	s := p.situation()
 	next := s.plan()
@@ -150,20 +150,20 @@ func (p *production) situation() situation {
 	return s
 }
 
-// remember takes note of a block that was produced or applied (B16).
+// remember records a block that was produced or applied (B16).
 func (p *production) remember(n *node) {
 	if name := n.block.Producer; slices.Contains(p.node.producers, name) && n.num > p.highest[name].num {
 		p.highest[name] = n.position()
 	}
 }
 
-// pause leaves a block that is begun alone (B20).
+// pause does not affect a block in progress (B20).
 func (p *production) pause() {
 	p.paused = true
 	p.log.paused()
 }
 
-// resume lifts whatever a request can lift (B15, B21).
+// resume clears a pause, pause_at_block and the missing-votes timeout (B15, B21).
 func (p *production) resume() {
 	p.paused = false
 	p.node.chain.limit = 0

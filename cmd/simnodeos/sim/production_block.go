@@ -13,7 +13,7 @@ const (
 	savannaScheduleVersion = 1 << 31
 )
 
-// draft is a block that is begun. It keeps its slot and its parent however late it is signed (B6).
+// draft is a block in progress. It keeps its slot and its parent however late it is signed (B6).
 type draft struct {
 	parent    *node
 	slot      uint32
@@ -50,7 +50,8 @@ func (p *production) finish(d *draft) error {
 	return nil
 }
 
-// assemble fills a block (B12). That happens when it is due, so that it has what has come since it was begun.
+// assemble fills a block (B12). It runs when the block is due, to include whatever has arrived since the block was
+// started.
 func (p *production) assemble(d *draft) *Block {
 	c, o := p.node.chain, p.node.opts
 	b := &Block{

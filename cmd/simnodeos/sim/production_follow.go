@@ -1,6 +1,6 @@
 package sim
 
-// When and how production applies the blocks of others.
+// When and how production applies received blocks.
 
 // blocksArrived is called after peers have put new blocks into the fork database.
 func (p *production) blocksArrived() {
@@ -16,7 +16,8 @@ func (p *production) blocksArrived() {
 	}
 }
 
-// mustCatchUp reports whether waiting blocks go before a plan that was made for the present head (B18, B19).
+// mustCatchUp reports whether waiting blocks must be applied before acting on a plan made for the current head (B18,
+// B19).
 func (p *production) mustCatchUp(next plan) bool {
 	if next.action == actionHold || next.action == actionTerminate || p.node.quitted {
 		return false
@@ -30,7 +31,7 @@ func (c *controller) headLacksIrreversible() bool {
 	return c.forks.ancestor(c.head, best.lib) != c.forks.ancestor(best, best.lib)
 }
 
-// catchUp applies the waiting blocks, and reports whether a START line is owed for them (B17, B29).
+// catchUp applies the waiting blocks, and reports whether they require a START line (B17, B29).
 func (p *production) catchUp() bool {
 	c := p.node.chain
 	if !c.leap {
@@ -51,7 +52,7 @@ func (p *production) catchUp() bool {
 	return len(blocks) > 0
 }
 
-// moveHead goes as far towards a received block as B22 and B23 allow, and reports whether the head has moved.
+// moveHead advances the head towards target as far as B22 and B23 allow, and reports whether it moved.
 func (p *production) moveHead(target *node) bool {
 	c := p.node.chain
 	before := c.head

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// anyLine stands for the line numbers that nobody reads.
+// anyLine is a placeholder for line numbers that nothing parses.
 const anyLine = 1
 
 var (
@@ -59,7 +59,7 @@ func (l productionLog) starting(s situation) {
 	num, slot := s.head.num+1, s.slot()
 	switch l.startForm {
 	case "none":
-	case "leap5": // the gate derives the slot from the time that chose it (fact 63)
+	case "leap5": // the gate derives the slot from this timestamp (fact 63)
 		l.debug(siteStart, "Starting block #%d at %s producer %s", num, formatTime(s.now), s.producer)
 	default:
 		l.debug(siteStart, "Starting block #%d %s producer %s, deadline %s",
@@ -135,7 +135,7 @@ func (l productionLog) producedByLeap(n *node) {
 		blockTitle(n), len(n.block.Trxs), loggedLib(n), costsOf(n.block).leapText())
 }
 
-// receivedByLeap reports a block after it has had its effect on the head (B29).
+// receivedByLeap logs a received block after the head has been updated (B29).
 func (l productionLog) receivedByLeap(n, head *node) {
 	now := l.clock.now()
 	if now.Sub(slotStart(n.block.Slot)) > syncingAge && n.num%1000 != 0 {

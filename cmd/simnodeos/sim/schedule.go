@@ -15,7 +15,7 @@ import (
 	"roundtable/node/k1"
 )
 
-// genesis is genesis.json as far as the double needs it. The whole file goes into the chain id.
+// genesis holds the parts of genesis.json that the stand-in needs. The chain id covers the whole file.
 type genesis struct {
 	raw       json.RawMessage
 	timestamp time.Time
@@ -69,7 +69,7 @@ func (g *genesis) block() *Block {
 	return &Block{Header: h}
 }
 
-// authority is who may sign for a producer: any one of the keys, as the double has it.
+// authority lists a producer's signing keys. In the stand-in, any one of them suffices.
 type authority struct{ keys []k1.PublicKey }
 
 // json is [0,{"threshold":1,"keys":[...]}], as nodeos prints authorities.
@@ -88,18 +88,19 @@ type schedule struct {
 	path  string // of --sim-schedule-file
 
 	mu    sync.Mutex
-	read  time.Time // when the file was read last
+	read  time.Time // when the file was last read
 	later []change  // ascending
 }
 
-// change is a schedule that replaces the one before it from a slot on.
+// change is a schedule that takes effect at a given slot.
 type change struct {
 	from  uint32
 	names []string
 	auths map[string]authority // of the producers whose keys the line names
 }
 
-// at is the schedule of a slot, with its version. All nodes read one file, so they agree without a contract. Any goroutine may call it.
+// at returns the schedule of a slot, and its version. All nodes read one file, so they agree without a contract. Any
+// goroutine may call it.
 func (s *schedule) at(slot uint32) (names []string, version int) {
 	names = s.names
 	if s.path == "" {
@@ -149,7 +150,7 @@ func parseAuthority(list string) (auth authority, err error) {
 	return auth, nil
 }
 
-// authAt is who may sign for a producer in a slot: the keys of the change in force, if it names any.
+// authAt returns a producer's authority in a slot: the keys in the change then in force, if it names any.
 func (s *schedule) authAt(slot uint32, name string) authority {
 	_, version := s.at(slot)
 	s.mu.Lock()
@@ -172,7 +173,7 @@ func (s *schedule) pendingJSON(slot uint32) string {
 	return s.json(later)
 }
 
-// auth is who may sign for a producer before any change of its keys. One that came with a change has the genesis key, as all have without --sim-keys.
+// auth returns a producer's authority before any key change. It is the genesis key unless --sim-keys sets another.
 func (s *schedule) auth(name string) authority {
 	if a, ok := s.auths[name]; ok {
 		return a
@@ -219,13 +220,13 @@ func newSchedule(spec string, keys []string, g *genesis) (*schedule, error) {
 	return s, nil
 }
 
-// producer is whose slot it is.
+// producer returns the owner of a slot.
 func (s *schedule) producer(slot uint32) string {
 	names, _ := s.at(slot)
 	return names[int(uint64(slot)%(12*uint64(len(names)))/12)]
 }
 
-// json is the schedule of a slot as get_producer_schedule has it.
+// json formats the schedule of a slot for get_producer_schedule.
 func (s *schedule) json(slot uint32) string {
 	names, version := s.at(slot)
 	parts := make([]string, len(names))
@@ -235,7 +236,7 @@ func (s *schedule) json(slot uint32) string {
 	return fmt.Sprintf(`{"version":%d,"producers":[`, version) + strings.Join(parts, ",") + `]}`
 }
 
-// verify checks that the block is its producer's own, in its producer's slot.
+// verify checks that the block's producer owns the slot and has signed the block.
 func (s *schedule) verify(b *Block, savanna bool) error {
 	if want := s.producer(b.Slot); b.Producer != want {
 		return fmt.Errorf("slot %d belongs to %s, not %s", b.Slot, want, b.Producer)

@@ -76,8 +76,8 @@ type keosdProvider struct {
 	pub     k1.PublicKey
 	url     string
 	proto   string
-	after   string        // what stands behind ://
-	timeout time.Duration // negative: wait for ever
+	after   string        // the part after ://
+	timeout time.Duration // negative: wait forever
 
 	socket string // unix only: found at the first use
 	conn   net.Conn
@@ -117,8 +117,8 @@ func (p *keosdProvider) sign(digest Hash) (string, error) {
 	return p.read(status, body)
 }
 
-// findSocket hangs where the path is no socket, because a URL path stands behind it or the signer is not there yet:
-// 100 % CPU for ever, SIGTERM ignored (fact 47). Found once, the socket is remembered.
+// findSocket hangs, like nodeos, if the path is not a socket, because a URL path follows it or the signer has not
+// started: 100 % CPU forever, SIGTERM ignored (fact 47). Once found, the socket is remembered.
 func (p *keosdProvider) findSocket() {
 	for p.socket == "" {
 		if st, err := os.Stat(p.after); err == nil && st.Mode()&os.ModeSocket != 0 {
@@ -193,7 +193,7 @@ func (p *keosdProvider) post(network, addr, host, path, payload string) (int, st
 	return resp.StatusCode, string(body), nil
 }
 
-// asioError is what boost calls a network error.
+// asioError returns Boost's text for a network error.
 func asioError(err error) string {
 	var no unix.Errno
 	switch {
@@ -226,12 +226,12 @@ func asioError(err error) string {
 // signers are this node's signature providers by key.
 type signers map[k1.PublicKey]provider
 
-// newSigners reads all specs; of two for one key the last wins (fact 49).
+// newSigners parses all specs. If a key has several, the last wins (fact 49).
 func newSigners(specs []string, timeoutMillis int64) (signers, string, *chainError) {
 	s := signers{}
 	for _, spec := range specs {
 		if key, private, _ := strings.Cut(spec, "="); strings.HasPrefix(key, "PUB_BLS_") && strings.HasPrefix(private, "KEY:PVT_BLS_") {
-			continue // a finalizer's: votes.go
+			continue // a finalizer key; see votes.go
 		}
 		pub, p, err := parseProvider(spec, time.Duration(timeoutMillis)*time.Millisecond)
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 // This file turns a signer's answer into a signature, or into the exception that nodeos logs for that answer in the
 // recording e-signature-provider.
 
-// read ignores every status but 404 and 500.
+// read parses the response. Any status other than 404 and 500 counts as success.
 func (p *keosdProvider) read(status int, body string) (string, error) {
 	switch status {
 	case http.StatusNotFound:

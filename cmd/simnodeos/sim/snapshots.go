@@ -28,15 +28,15 @@ func (r *snapshotRequest) same(o *snapshotRequest) bool {
 	return r.Spacing == o.Spacing && r.Start == o.Start && r.End == o.End
 }
 
-// errSnapshotExists is nodeos' answer for a block that a finished snapshot is there of (from its source, not recorded).
+// errSnapshotExists is nodeos' error if the block already has a finished snapshot (from its source, not recorded).
 type errSnapshotExists string
 
 func (e errSnapshotExists) Error() string { return "snapshot named " + string(e) + " already exists" }
 
-// errForkedOut is nodeos' answer if another block of that height becomes irreversible (from its source, not recorded).
+// errForkedOut is nodeos' error if another block of that height becomes irreversible (from its source, not recorded).
 var errForkedOut = errors.New("the block was forked out")
 
-// write makes the file: under an incomplete name first, then under a pending one. Neither is ever cleaned up (fact 22).
+// write creates the file as .incomplete-*, then renames it to .pending-*. Neither is ever cleaned up (fact 22).
 func (s *snapshots) write(head *node) error {
 	temporary := s.node.snapshotPath(head.id, ".incomplete-")
 	if err := os.MkdirAll(filepath.Dir(temporary), 0o755); err != nil {

@@ -5,7 +5,7 @@ import (
 	"os"
 )
 
-// snapshotAnswer receives the outcome of a request for a snapshot, and the block that the snapshot is of.
+// snapshotAnswer receives the outcome of a snapshot request, and the snapshot's block.
 type snapshotAnswer func(block *node, err error)
 
 // pendingSnapshot is a file that waits for its block to become irreversible, and the requests that share it (B32).

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// space is what resource_monitor_plugin compares, in bytes of the file system that holds the data directory.
+// space holds the figures that resource_monitor_plugin compares for the data directory's file system, in bytes.
 type space struct{ capacity, available, threshold uint64 }
 
 func (n *Node) space() (s space, ok bool) {

@@ -79,7 +79,7 @@ func (n *Node) initialize() error {
 	return nil
 }
 
-// checkHTTP is nodeos' rule for addresses by category.
+// checkHTTP applies nodeos' rule for http-category-address.
 func (n *Node) checkHTTP() error {
 	o := n.opts
 	if !o.set("http-category-address") || o.get("http-server-address") == "http-category-address" && !o.set("unix-socket-path") {

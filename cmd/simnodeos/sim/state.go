@@ -16,28 +16,28 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// stateFile is state/shared_memory.bin: a sparse file with a dirty byte, set while a process has it open, and with data in
-// it that each block changes in place. There is no lock that another nodeos would heed: a second process on a live directory sees
-// "dirty". (The POSIX lock of nodeos is there, as recorded; it comes after the look at the flag.)
+// stateFile is state/shared_memory.bin: a sparse file whose data each block changes in place. Its dirty byte is set
+// while a process has it open, so a second process on a live directory sees "dirty" rather than a lock. (As recorded,
+// nodeos takes its POSIX lock only after checking the flag.)
 //
-// Its data stands in runs of 64 KiB, spread over the file so that there are holes between them. A clean stop writes a checksum over it,
-// and the head it belongs to, and each start checks them: a copy with a wrong page ends as a damaged state does, by SIGSEGV without a word
-// and one that does not fit its chain_head.dat by an exception.
+// The data is stored in runs of 64 KiB with holes between them. A clean stop writes their checksum and the head's id,
+// and each start verifies both. A corrupt page causes a silent SIGSEGV, as in nodeos, and a mismatch with
+// chain_head.dat causes an exception.
 type stateFile struct {
 	file  *os.File
 	head  stateHead
 	churn int // pages per block
 }
 
-// stateHead stands behind the dirty byte.
+// stateHead is the header that follows the dirty byte.
 type stateHead struct {
 	Size    int64           `json:"size"`
 	Runs    int64           `json:"runs"`
 	Sum     uint32          `json:"sum"`  // over the runs, at the last clean stop
-	Head    Hash            `json:"head"` // the same
+	Head    Hash            `json:"head"` // also at the last clean stop
 	Genesis json.RawMessage `json:"genesis"`
-	Unborn  bool            `json:"unborn,omitempty"` // no start of a chain came to its end in it
-	Build   string          `json:"build,omitempty"`  // that wrote it
+	Unborn  bool            `json:"unborn,omitempty"` // no start has completed with this state
+	Build   string          `json:"build,omitempty"`  // the build that wrote it
 }
 
 const (
@@ -55,7 +55,7 @@ var errDirty = &chainError{code: 13, name: "N5boost10wrapexceptISt12system_error
 
 var chainInitSite = site{"chain_plugin.cpp", 1130, "plugin_initialize"}
 
-// stateSize are the options for the state.
+// stateSize holds the options for the state.
 type stateSize struct {
 	mib, data, churn int64
 	build, magic     string
@@ -70,8 +70,8 @@ func (o *options) stateSize() stateSize {
 	return stateSize{o.num("chain-state-db-size-mb"), used, o.num("sim-state-churn"), o.get("sim-build"), magic}
 }
 
-// checkHeader looks at the flag of a state that is there. nodeos does before it opens the block log: a dirty one is all that is logged, also
-// where the death that left it has damaged the log as well.
+// checkHeader checks the magic and dirty flag of an existing state. nodeos does so before it opens the block log, so it
+// reports only the dirty state, even if the same crash damaged the log.
 func (f folders) checkHeader(want string) error {
 	file, err := os.Open(f.memory())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -117,7 +117,7 @@ func openState(f folders, size stateSize, genesis json.RawMessage) (*stateFile, 
 		return nil, errors.Join(newError(3060005, "bad_database_version_exception", "The state has no usable version",
 			"state database version pre-dates versioning, please restore from a compatible snapshot or replay!", "", site{"controller.cpp", 2042, "validate_db_version"}), file.Close())
 	}
-	if want := size.mib << 20; want > s.head.Size { // a smaller one than is there is no error
+	if want := size.mib << 20; want > s.head.Size { // a smaller size is not an error
 		s.head.Size = want
 		if err := errors.Join(file.Truncate(want), s.writeHead()); err != nil {
 			return nil, err
@@ -129,8 +129,8 @@ func openState(f folders, size stateSize, genesis json.RawMessage) (*stateFile, 
 	return s, s.mark(1)
 }
 
-// check reads the header and the data of a state that was closed cleanly. A file that is too short hangs nodeos for ever (fact 21), a
-// wrong page ends it.
+// check verifies the header and data of a cleanly closed state. A truncated file hangs nodeos forever (fact 21), and a
+// corrupt page crashes it.
 func (s *stateFile) check() (err error) {
 	if s.head, err = readStateHead(s.file); errors.Is(err, errStateHead) {
 		dieOf(syscall.SIGSEGV)
@@ -195,7 +195,7 @@ func (s *stateFile) writeHead() error {
 	return s.write(append(binary.LittleEndian.AppendUint32(nil, uint32(len(data))), data...), headOffset)
 }
 
-// run is where a run begins.
+// run returns the offset of run i.
 func (s *stateFile) run(i int64) int64 {
 	step := (s.head.Size - runsBegin) / max(s.head.Runs, 1) / runSize * runSize
 	return runsBegin + i*step
@@ -259,7 +259,7 @@ func next(x uint64) uint64 {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// sum reads the first runs, also into w where there is one.
+// sum returns the checksum of the first runs, and copies them to w unless w is nil.
 func (s *stateFile) sum(w io.Writer, runs int64) (uint32, error) {
 	h := crc32.New(castagnoli)
 	both := io.Writer(h)
@@ -274,7 +274,7 @@ func (s *stateFile) sum(w io.Writer, runs int64) (uint32, error) {
 	return h.Sum32(), nil
 }
 
-// close ends it cleanly at a head; the zero head leaves it as it was opened.
+// close marks the state clean at head. With a zero head, it keeps the header unchanged.
 func (s *stateFile) close(head Hash) error {
 	var err error
 	if head != (Hash{}) {
@@ -286,7 +286,7 @@ func (s *stateFile) close(head Hash) error {
 	return errors.Join(err, s.mark(0), s.file.Close())
 }
 
-// dieOf ends the process by a signal without a word, which Go's own handler would not allow: it would print, and exit with code 2.
+// dieOf kills the process silently with sig. Go's own handler would print a trace and exit with code 2.
 func dieOf(sig syscall.Signal) {
 	_ = unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{})
 	var standard struct { // kernel_sigaction: SIG_DFL, no flags

@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// folders are nodeos' places inside the data directory.
+// folders holds the paths of nodeos' data directory and its subfolders.
 type folders struct{ data, blocks, reversible, retained, archive, state, snapshots string }
 
 func newFolders(o *options) folders {
@@ -70,8 +70,9 @@ type savedHead struct {
 	Node savedNode `json:"node"`
 }
 
-// snapshotFile is the first line in the last section of a chain snapshot; the state's data follows. The header and the sections that name the block and the chain begin as
-// nodeos writes them (from Spring's source). Those of an earlier version of this program are that last section alone.
+// snapshotFile is the first line of a chain snapshot's last section; the state's data follows it. The snapshot's header
+// and its block and chain sections begin as in nodeos (from Spring's source). Snapshots from an earlier version of this
+// program consist of only the last section.
 type snapshotFile struct {
 	Magic   string          `json:"magic"`
 	Genesis json.RawMessage `json:"genesis"`
@@ -84,7 +85,8 @@ type snapshotFile struct {
 
 const snapshotMagic = "SIMSNAP1"
 
-// snapshotHead is what comes before the data of a chain snapshot: nodeos' magic and version, three of its sections, and the line in one of our own.
+// snapshotHead returns what precedes a chain snapshot's data: nodeos' magic and version, three of its sections, and our
+// own section with line.
 func snapshotHead(line []byte, chain Hash, block *Block, data int64, leap bool) []byte {
 	le := binary.LittleEndian
 	section := func(b []byte, name string, row []byte, more int64) []byte {
@@ -126,7 +128,7 @@ func skipToOwnSection(in *bufio.Reader) {
 // snapshotEnd follows the last section.
 var snapshotEnd = bytes.Repeat([]byte{0xff}, 8)
 
-// readSnapshot reads and checks all of it.
+// readSnapshot reads and verifies a whole snapshot.
 func readSnapshot(path string) (*snapshotFile, error) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -2,7 +2,7 @@ package sim
 
 import "errors"
 
-// greeted handles a handshake: refuse whom we cannot talk to, else fetch what the peer has more than we.
+// greeted handles a handshake. It rejects incompatible peers, and requests blocks from a peer that is ahead.
 func (p *peer) greeted(h Handshake) error {
 	n := p.net
 	p.mu.Lock()
@@ -51,12 +51,12 @@ func (p *peer) greeted(h Handshake) error {
 		p.ask(root.num)
 	}
 	if first && sent != best.id {
-		p.sendHandshake() // the head moved before blocks were sent this way
+		p.sendHandshake() // the head moved before this peer could receive broadcasts
 	}
 	return nil
 }
 
-// catchUp sends the peer our handshake again if it lags behind: it will then ask.
+// catchUp resends our handshake to a peer that lags, so that it requests blocks.
 func (p *peer) catchUp(h Handshake) {
 	best, _ := p.net.chain.forks.heads()
 	if h.HeadNum < best.num && h.HeadID != best.id && h.Generation > 1 {
@@ -91,7 +91,7 @@ func (p *peer) serve(r request) {
 	p.send(msgEnd, endOfBlocks{Last: num, Head: best.num})
 }
 
-// synced comes after the blocks that were asked for: ask on, or compare heads again.
+// synced handles the end of the requested blocks: it requests more, or compares heads again.
 func (p *peer) synced(e endOfBlocks) {
 	p.mu.Lock()
 	was := p.asked
@@ -108,8 +108,8 @@ func (p *peer) synced(e endOfBlocks) {
 	}
 }
 
-// gotBlock takes a block into the fork database and passes it on. A block that does not link ends the connection, unless
-// we are still fetching what is before it.
+// gotBlock adds a block to the fork database and relays it. An unlinkable block ends the connection, unless we are
+// still fetching its ancestors.
 func (p *peer) gotBlock(b *Block) error {
 	n := p.net
 	if n.deaf {

@@ -15,11 +15,11 @@ type tableRow struct {
 	Scope string          `json:"scope"`
 	Table string          `json:"table"`
 	Key   string          `json:"key"` // primary, a number or a name
-	Row   json.RawMessage `json:"row"` // null: the table is there, and has no row for this line
+	Row   json.RawMessage `json:"row"` // null: only declares the table
 }
 
-// getTableRows answers from --sim-table, read at each request. Keys of results and errors were read in Spring's source; no
-// chain with a contract was recorded. Only the primary index is there, and binary rows are the JSON's bytes.
+// getTableRows answers from --sim-table, read at each request. The fields of results and errors follow Spring's source,
+// since no chain with a contract was recorded. Only the primary index exists, and a binary row is its JSON text.
 func (n *Node) getTableRows(body []byte) response {
 	q := struct {
 		JSON    bool   `json:"json"`
@@ -40,12 +40,12 @@ func (n *Node) getTableRows(body []byte) response {
 	table := false
 	var rows []tableRow
 	lines := n.chain.producerRows()
-	if file := n.opts.get("sim-table"); file != "" { // it may have its own producers
+	if file := n.opts.get("sim-table"); file != "" { // it may define its own producers table
 		lines = readSim(file)
 	}
 	for line := range strings.Lines(n.chain.finalizers.finkeyRows() + lines) {
 		var r tableRow
-		if json.Unmarshal([]byte(line), &r) != nil || r.Code != q.Code { // half a line is being written
+		if json.Unmarshal([]byte(line), &r) != nil || r.Code != q.Code { // the line may be half written
 			continue
 		}
 		account = true

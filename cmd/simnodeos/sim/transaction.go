@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// sendTransaction answers send_transaction2. The actions of the built-in contracts go into a block. eosio::actfinkey
-// puts another key into the file of sim-finalizers, as the system contract changes the finalizer policy, without a
-// check of signatures. Any other action does nothing.
+// sendTransaction answers send_transaction2. Actions of the built-in contracts go into a block. eosio::actfinkey
+// imitates the system contract's change of the finalizer policy by writing the key to the sim-finalizers file, without
+// checking signatures. Any other action does nothing.
 func (n *Node) sendTransaction(body []byte) response {
 	if !n.opts.flag("api-accept-transactions") {
 		return failure(500, "Internal Service Error", 3110001, "missing_chain_api_plugin_exception",
@@ -22,7 +22,7 @@ func (n *Node) sendTransaction(body []byte) response {
 // computeTransaction answers compute_transaction: nothing changes, and a refusal is part of a successful answer.
 func (n *Node) computeTransaction(body []byte) response { return n.transact(body, true) }
 
-// chainRefusal is an exception of a transaction.
+// chainRefusal is the exception that rejects a transaction.
 type chainRefusal struct {
 	code                int64
 	name, what, message string

@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/antelope/chainname"
 )
 
-// signedTransaction is a transaction as clients send it, and as it travels between nodes and stands in a block.
+// signedTransaction is a transaction in the form that clients send, nodes relay and blocks store.
 type signedTransaction struct {
 	Signatures []string `json:"signatures"`
 	Packed     string   `json:"packed_trx"`

@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// What a build may set with -ldflags "-X roundtable/cmd/simnodeos/sim.Version=v1.2.3": builds that differ in nothing else are
-// what a test of upgrades wants.
+// A build may set these with -ldflags "-X roundtable/cmd/simnodeos/sim.Version=v1.2.3". Upgrade tests need builds that
+// differ in nothing else.
 var (
 	// Version is what --version, get_info and the log show.
 	Version = recordedVersion
 
-	// Args, blank-separated, come before the command line's: a build with a fault of its own ("--sim-never-sync").
+	// Args holds space-separated arguments that precede the command line's, to build in a fault ("--sim-never-sync").
 	Args = ""
 )
 
@@ -22,7 +22,7 @@ const (
 	recordedCommit  = "04bdb089edc7e3c3f954e0aab4a7f3cb48635788"
 )
 
-// commit is the recorded one for the recorded version, and a made-up one for any other.
+// commit returns the real hash for the recorded version, and a made-up one for any other.
 func commit() string {
 	if Version == recordedVersion {
 		return recordedCommit
@@ -31,7 +31,7 @@ func commit() string {
 	return hex.EncodeToString(sum[:])
 }
 
-// afterSpring12 reports whether the version is one of Spring from 1.3 on.
+// afterSpring12 reports whether the version is Spring 1.3 or later.
 func afterSpring12() bool {
 	var major, minor int
 	_, err := fmt.Sscanf(Version, "v%d.%d", &major, &minor)

@@ -9,12 +9,13 @@ import (
 	"time"
 )
 
-// Votes of finalizers (option sim-finalizers): which keys may vote stands in a file that all nodes read, lines "NAME PUB_BLS_...": actfinkey
-// (finkeys.go) puts another key there. A node with a signature-provider for such a key votes for each block that it applies, also
-// while it is paused. Votes travel by p2p; the next producer puts those of two thirds into its block as a certificate, and only
-// certificates make blocks irreversible. No vote is signed. While the file is empty everything becomes irreversible as without it.
+// Finalizer votes (option sim-finalizers). A file that all nodes read lists the keys that may vote, as lines "NAME
+// PUB_BLS_..."; actfinkey (finkeys.go) replaces a key there. A node with a signature-provider for such a key votes for
+// each block that it applies, even while paused. Votes travel by p2p and are not signed. The next producer puts two
+// thirds of them into its block as a certificate, and only certificates make blocks irreversible. While the file is
+// empty, blocks become irreversible as without the option.
 
-// vote is one finalizer's vote, as it travels.
+// vote is one finalizer's vote, as sent to peers.
 type vote struct {
 	Key  string `json:"key"`
 	Num  uint32 `json:"num"`
@@ -22,7 +23,7 @@ type vote struct {
 	ID   Hash   `json:"id"`
 }
 
-// certificate stands in a block for an earlier one. It is no part of the block's id.
+// certificate is carried by a block and certifies an earlier one. The block's id does not cover it.
 type certificate struct {
 	Num  uint32   `json:"num"`
 	Slot uint32   `json:"slot"`
@@ -32,7 +33,7 @@ type certificate struct {
 
 type finalizerKey struct{ name, key string }
 
-// finalizers holds the policy and the votes. Safe for concurrent use; nil where there are none.
+// finalizers holds the policy and the votes. Safe for concurrent use; nil if the chain has no finalizers.
 type finalizers struct {
 	file    string
 	clock   clock
@@ -46,7 +47,7 @@ type finalizers struct {
 	policy  []finalizerKey
 	votes   map[Hash]map[string]bool // of the newest blocks, by key
 	order   []Hash
-	tracked map[string]certificate // by key: the newest certificate that its vote is in
+	tracked map[string]certificate // by key: the newest certificate that includes its vote
 
 	ours, others voterGroup
 }
@@ -61,7 +62,7 @@ func (n *Node) newFinalizers() *finalizers {
 	return f
 }
 
-// active is the policy; the file is read twice a second at most. The lock is held.
+// active returns the policy, reading the file at most twice a second. The lock is held.
 func (f *finalizers) active() []finalizerKey {
 	if now := time.Now(); now.Sub(f.read) > slotDuration {
 		f.read = now
@@ -80,7 +81,7 @@ func (f *finalizers) nameOf(key string) string {
 	return ""
 }
 
-// take notes a vote; false where it is known already, or of no finalizer.
+// take records a vote. It returns false for a duplicate or an unknown key.
 func (f *finalizers) take(v vote) bool {
 	if f == nil {
 		return false
@@ -103,7 +104,7 @@ func (f *finalizers) take(v vote) bool {
 	return true
 }
 
-// applied takes a new head: its certificate, and the votes of this node for it, which are to be sent.
+// applied records a new head's certificate, and returns this node's votes for that head.
 func (f *finalizers) applied(n *node) (mine []vote) {
 	if f == nil {
 		return nil
@@ -121,7 +122,7 @@ func (f *finalizers) applied(n *node) (mine []vote) {
 	}
 	f.mu.Unlock()
 	if now.Sub(slotStart(n.block.Slot)) > 30*time.Second {
-		return nil // it syncs
+		return nil // still syncing
 	}
 	for _, k := range policy {
 		if v := (vote{k.key, n.num, n.block.Slot, n.id}); slices.Contains(f.own, k.key) && f.take(v) {
@@ -136,7 +137,7 @@ func (f *finalizers) threshold() int {
 	return cmp.Or(f.state.number("+threshold"), (2*len(f.policy)+2)/3)
 }
 
-// certify gives what a block on top of that one can certify beyond its branch; nil for nothing new.
+// certify returns the certificate for a block on top of parent, or nil if nothing new can be certified.
 func (f *finalizers) certify(parent *node) *certificate {
 	if f == nil {
 		return nil

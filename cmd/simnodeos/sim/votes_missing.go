@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// A producer stops while its own finalizers, or all the others, leave blocks unanswered (B15).
+// A producer stops while its own finalizers, or all the others, fail to vote on blocks (B15).
 
-// voteGrace is how long a vote also answers the blocks that come after it.
+// voteGrace is how long a vote also counts for later blocks.
 const voteGrace = time.Second
 
 // voterGroup is what the node has heard from a group of finalizers.
 type voterGroup struct {
 	lastVote   time.Time
-	unanswered time.Time // when the first unanswered block came; zero if there is none
+	unanswered time.Time // when the first block without a vote arrived; zero if there is none
 }
 
 func (g *voterGroup) voted(at time.Time) { *g = voterGroup{lastVote: at} }
@@ -63,7 +63,7 @@ func (f *finalizers) groupOf(name string) *voterGroup {
 	return &f.others
 }
 
-// expectVotes takes note of a new head. Only groups that have a member owe a vote. The lock is held.
+// expectVotes records a new head. Only non-empty groups are expected to vote. The lock is held.
 func (f *finalizers) expectVotes(n *node, now time.Time) {
 	came := now
 	if at := slotStart(n.block.Slot); at.Before(now) {

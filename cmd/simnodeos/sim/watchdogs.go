@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// What a watchdog has to notice: peers that fall silent, and room that runs out.
+// Faults that a watchdog must notice: silent peers, and running out of space.
 
-// mute serves /sim/mute: nothing but handshakes is heard any more of the peers that are connected now; with "all" in the body, of any peer
-// until the node's restart.
+// mute serves /sim/mute: the node ignores all but handshakes from the currently connected peers. With the body "all",
+// that applies to every peer until the node restarts.
 func (n *Node) mute(body []byte) response {
 	n.net.mute.Store(string(body) == "all")
 	for _, p := range n.net.peers() {
@@ -17,12 +17,13 @@ func (n *Node) mute(body []byte) response {
 	return ok200(resultOK)
 }
 
-// unheard reports whether a message is lost on a peer that fell silent.
+// unheard reports whether a message is dropped because the peer is muted.
 func (p *peer) unheard(kind byte) bool {
 	return kind != msgHandshake && kind != msgGoAway && (p.mute.Load() || p.net.mute.Load())
 }
 
-// pretended is the room in MiB that a line "WHAT SIZE FREE" of the file of sim-space-file gives a disk or the state database.
+// pretended returns the simulated space of the disk or state database in MiB, from a line "WHAT SIZE FREE" in
+// sim-space-file.
 func (o *options) pretended(what string) (size, free uint64, ok bool) {
 	if file := o.get("sim-space-file"); file != "" {
 		for line := range strings.Lines(readSim(file)) {
@@ -34,7 +35,8 @@ func (o *options) pretended(what string) (size, free uint64, ok bool) {
 	return 0, 0, false
 }
 
-// stateExhausted reports whether the state database has less free than its guard: nodeos then ends in order.
+// stateExhausted reports whether the state database's free space is below its guard size. nodeos then shuts down
+// cleanly.
 func (n *Node) stateExhausted() bool {
 	_, free, ok := n.opts.pretended("state")
 	if !ok || free >= uint64(n.opts.num("chain-state-db-guard-size-mb")) {

@@ -7,8 +7,8 @@ import (
 	"io"
 )
 
-// The double's own p2p protocol, which is not nodeos': each message is four bytes of length (little endian, of what
-// follows), one byte of kind, and JSON. Strings of a handshake are printed as they come, as nodeos does.
+// The stand-in's own p2p protocol, which is not nodeos'. Each message is a four-byte little-endian length of the rest,
+// one byte for the kind, and JSON. Handshake strings are logged unescaped, as in nodeos.
 const (
 	msgHandshake byte = 1
 	msgGoAway    byte = 2
@@ -43,7 +43,7 @@ type goAway struct {
 	Reason string `json:"reason"`
 }
 
-// request asks for the blocks after height From, on the peer's best branch, at most Limit.
+// request asks for the blocks after height From, on the peer's best branch, up to Limit blocks.
 type request struct {
 	From  uint32 `json:"from"`
 	Limit uint32 `json:"limit"`

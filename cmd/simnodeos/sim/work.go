@@ -9,10 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mapMode is database-map-mode. All but mapped keep what changes in memory, and write the state at the end.
+// mapMode returns database-map-mode. Every mode except "mapped" keeps changes in memory and writes the state on
+// shutdown.
 func (n *Node) mapMode() string { return n.opts.get("database-map-mode") }
 
-// preload is what the modes that read the whole state print at a start.
+// preload prints the startup lines of the modes that read the whole state.
 func (n *Node) preload() {
 	switch mode := n.mapMode(); mode {
 	case "heap", "locked":
@@ -25,8 +26,8 @@ func (n *Node) preload() {
 	}
 }
 
-// writeState takes as long as --sim-slow-stop says. It logs its progress each second, but for the mode mapped, which waits for the disk
-// without a word. No signal ends it.
+// writeState takes as long as --sim-slow-stop says, and ignores signals. It logs its progress each second, except in
+// mode "mapped", which waits for the disk silently.
 func (n *Node) writeState() {
 	takes := cmp.Or(n.opts.duration("sim-slow-stop"), n.opts.profile().Stop)
 	if n.mapMode() == "mapped" {
@@ -57,7 +58,7 @@ func (n *Node) loadRows() {
 	}
 }
 
-// work touches fresh memory for a while, as a nodeos does that builds an index or copies its state; until stop at most.
+// work touches fresh memory for d or until stop closes, as nodeos does when it builds an index or copies its state.
 func work(d time.Duration, stop <-chan struct{}) {
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		if b, err := unix.Mmap(-1, 0, 1<<20, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE); err == nil {
@@ -74,7 +75,7 @@ func work(d time.Duration, stop <-chan struct{}) {
 	}
 }
 
-// slowWriter takes a time for each mebibyte.
+// slowWriter delays writes by perMiB for each mebibyte.
 type slowWriter struct {
 	io.Writer
 	perMiB time.Duration
