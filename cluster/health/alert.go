@@ -1,6 +1,6 @@
 package health
 
-// Alert is a problem that only its own member can observe. It has the fields of wire.Alert that its code does not imply.
+// Alert is a problem that only its own member can observe. It omits the fields of wire.Alert that follow from Code.
 type Alert struct {
 	Code     string `json:"c"`
 	Severity string `json:"v"`

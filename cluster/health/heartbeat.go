@@ -1,7 +1,7 @@
 package health
 
-// Heartbeat is a member's part in calling an outside monitor (notify.heartbeat_file). It is zero if the member is not
-// configured to, or if its program is older.
+// Heartbeat describes a member's calls to an outside monitor (notify.heartbeat_file). It is zero if none is configured,
+// or if the member runs an older release.
 type Heartbeat struct {
 	On bool `json:"o,omitempty"`
 	// AgeMs is the time since the monitor last accepted a call from this member; 0: never. Unlike a timestamp, it does

@@ -9,11 +9,11 @@ type Isolation struct {
 	Absent int        `json:"a"` // producers without a block in the last round
 }
 
-// Outside is what the chain APIs outside the cluster have told a member. It is zero if none gave a usable answer.
-// Nothing but messages may depend on it.
+// Outside is what the chain APIs outside the cluster have told a member. It is zero if none gave a usable answer. It
+// may be used only in messages.
 type Outside struct {
 	Running bool `json:"r,omitempty"` // an API has a recent head
 	Halted  bool `json:"h,omitempty"` // every API that answers has an old head
-	// Confirmed is the slot of the newest block of our nodes' chain that an API has too.
+	// Confirmed is the slot of our nodes' newest block that an API also has.
 	Confirmed chain.Slot `json:"c,omitempty"`
 }

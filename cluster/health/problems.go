@@ -4,7 +4,7 @@ package health
 // when it begins; the report shows that it has not been fixed. Older members report none.
 type Problems uint8
 
-// The members of the set. Their values are part of the gossip format.
+// The possible problems. Their values are part of the gossip format.
 const (
 	ConfigInvalid       Problems = 1 << iota // config.toml was refused, and the manager would not start with it
 	BackupFileMissing                        // a file that backups need cannot be used

@@ -1,7 +1,7 @@
 package health
 
-// Reserve is how early the holder asks for each slot [L11], and why [L12]. It is zero unless the member holds the lease and
-// extends it slot by slot; then it has a cause, even if Ms is 0.
+// Reserve is how early the holder asks for each slot [L11], and why [L12]. It is zero unless the member holds the lease
+// and extends it slot by slot; in that case Cause is set, even if Ms is 0.
 type Reserve struct {
 	Ms    int64        `json:"m,omitempty"`
 	Cause ReserveCause `json:"c,omitempty"`
@@ -9,14 +9,14 @@ type Reserve struct {
 	Stalls int `json:"s,omitempty"`
 }
 
-// ReserveCause names what sets the size of a reserve. A newer program may report one that is not listed here.
+// ReserveCause names what sets the size of a reserve. A newer release may report one that is not listed here.
 type ReserveCause string
 
 // The causes of a reserve.
 const (
-	ReserveConstant ReserveCause = "constant" // one slot, or more by the setting
+	ReserveConstant ReserveCause = "constant" // one slot, or more if configured
 	ReserveCommit   ReserveCause = "commit"   // extensions have repeatedly taken this long
 	ReservePause    ReserveCause = "pause"    // this manager has repeatedly been held up
 	ReserveAlone    ReserveCause = "alone"    // no other member could take over, so the limit is used
-	ReserveUnsteady ReserveCause = "unsteady" // from an older program: a member has recently stalled
+	ReserveUnsteady ReserveCause = "unsteady" // from an older release: a member has recently stalled
 )

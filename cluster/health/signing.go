@@ -1,13 +1,14 @@
 package health
 
-// Signing is a member's report on its block signing keys and its gate. It is zero for a witness and for an older program.
+// Signing is a member's report on its block signing keys and its gate. It is zero for a witness and for an older
+// release.
 type Signing struct {
-	Keys    []SigningKey `json:"k,omitempty"` // those that its signer has, and those that the chain wants for our producers
-	More    bool         `json:"m,omitempty"` // Keys is cut short
-	Known   bool         `json:"c,omitempty"` // its node is up to date and has told which keys the chain wants
-	Unmet   Stages       `json:"u,omitempty"` // where the chain wants keys that this member cannot sign with
-	Problem string       `json:"p,omitempty"` // with its key file
-	Refusal Refusal      `json:"r,omitzero"`  // the last one of its gate, if it is recent
+	Keys    []SigningKey `json:"k,omitempty"` // its signer's keys, and those the chain requires for our producers
+	More    bool         `json:"m,omitempty"` // Keys is truncated
+	Known   bool         `json:"c,omitempty"` // its node is synced and has reported the required keys
+	Unmet   Stages       `json:"u,omitempty"` // stages that require keys this member cannot sign with
+	Problem string       `json:"p,omitempty"` // a problem with its key file
+	Refusal Refusal      `json:"r,omitzero"`  // its gate's last refusal, if recent
 
 	Unregistered []string `json:"n,omitempty"` // its producers that were unregistered, according to its node
 }
@@ -31,7 +32,7 @@ const (
 	KeyRetained                 // removed from the key file, but kept because the chain may still need it
 )
 
-// Stages is a set of the places that a signing key passes through on the chain.
+// Stages is a set of the stages that a signing key passes through on the chain.
 type Stages uint8
 
 // The stages, from the last to the first.

@@ -4,7 +4,7 @@ import "roundtable/chain"
 
 // Timeline lets members tell each other that they went back in time; package timeline explains how.
 type Timeline struct {
-	// First and Last bound the sender's present run, as far as it is saved; 0 without a finalizer key.
+	// First and Last bound the saved part of the sender's current run; 0 without a finalizer key.
 	First chain.Slot `json:"f,omitempty"`
 	Last  chain.Slot `json:"l,omitempty"`
 
