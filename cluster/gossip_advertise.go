@@ -41,10 +41,10 @@ func thisHost(ctx context.Context, n *dnsCache) hosts {
 	}
 }
 
-// advertised returns the IP address and port at which the other managers reach this one's gossip; memberlist does not
-// spread names. A name is resolved here, which has two pitfalls: Debian and Ubuntu map the machine's own name to 127.0.1.1
-// in /etc/hosts, and the resolver may be down. Then the result is the last known address, else the one listened on, else this
-// machine's only reachable one, and note gives the reason.
+// advertised returns the IP address and port at which the other managers reach this one's gossip; memberlist cannot
+// advertise names. A name is resolved here, which has two pitfalls: Debian and Ubuntu map the machine's own name to
+// 127.0.1.1 in /etc/hosts, and the resolver may be down. It then falls back to the last known address, the bind
+// address, or this machine's only reachable one, in that order; note says why.
 func (h hosts) advertised(bind, advertise string) (ip string, port int, note string, err error) {
 	host, p, err := net.SplitHostPort(advertise)
 	if err != nil {
@@ -120,7 +120,7 @@ func listed(ips []net.IP) string {
 }
 
 // Advertised returns the IP address that a manager with these gossip addresses would give to the others at its first
-// start. If that is not what its name resolves to, note says why. With an error, the manager would not start.
+// start. If that is not what its name resolves to, note says why. An error means that the manager would not start.
 func Advertised(bind, advertise string) (ip, note string, err error) {
 	ip, _, note, err = thisHost(context.Background(), nil).advertised(bind, advertise)
 	return ip, note, err
@@ -138,7 +138,8 @@ func (g *gossip) resolveOwnAddress(ctx context.Context) (ip string, port int, no
 	return ip, port, note, err
 }
 
-// followOwnName announces this manager's address if it has changed. memberlist cannot change its own, so it is replaced.
+// followOwnName announces this manager's address if it has changed. A memberlist cannot change its address, so it is
+// recreated.
 func (g *gossip) followOwnName(ctx context.Context) {
 	ip, port, _, err := g.resolveOwnAddress(ctx)
 	if err != nil || ip == "" || port == 0 || ctx.Err() != nil {

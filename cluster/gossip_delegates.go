@@ -37,7 +37,7 @@ func (d delegate) NodeMeta(limit int) []byte {
 // NotifyMsg implements memberlist.Delegate.
 func (d delegate) NotifyMsg(b []byte) { d.receive(b) }
 
-// GetBroadcasts implements memberlist.Delegate: beats go to each member directly.
+// GetBroadcasts implements memberlist.Delegate: heartbeats go directly to each member.
 func (delegate) GetBroadcasts(int, int) [][]byte { return nil }
 
 // LocalState implements memberlist.Delegate.
@@ -58,8 +58,8 @@ func (e events) NotifyUpdate(n *memberlist.Node) { e.nodeChanged(n, true) }
 // AckPayload implements memberlist.PingDelegate.
 func (pings) AckPayload() []byte { return nil }
 
-// NotifyPingComplete implements memberlist.PingDelegate. It ignores round trips longer than a probe: then a process was
-// stopped, and half of that time would appear as a lead of the other clock (health.Peer.Offset).
+// NotifyPingComplete implements memberlist.PingDelegate. It ignores round trips above the probe timeout: they mean that
+// a process was paused, and would make the peer's clock look ahead by half that time (health.Peer.Offset).
 func (p pings) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ []byte) {
 	if rtt > probeTimeout {
 		return

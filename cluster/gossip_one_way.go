@@ -14,7 +14,8 @@ const (
 	deafAfter    = 5 // checks without a fresh heartbeat
 )
 
-// watchHearing finds out whether this member is deaf. While it hears nobody, it looks its own name up again.
+// watchHearing detects whether this member is deaf. While no heartbeats arrive, it periodically resolves its own name
+// again.
 func (c *Cluster) watchHearing() {
 	unheard, led, leaderless := 0, 0, 0 // numbers of checks since the last fresh heartbeat
 	for clock.Sleep(c.ctx, hearingCheck) == nil {
@@ -23,7 +24,7 @@ func (c *Cluster) watchHearing() {
 			c.deaf.Store(false)
 			continue
 		}
-		// Only a leader shows that raft reaches the others. An election does not count against that.
+		// Having a leader proves that raft reaches the others. A brief election does not reset the count.
 		if leader, _ := c.Leader(); leader != "" && len(c.otherVoters()) > 0 {
 			led, leaderless = led+1, 0
 		} else if leaderless++; leaderless >= deafAfter {
