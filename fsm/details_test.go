@@ -130,7 +130,7 @@ func TestDetailsWaitForEveryMember(t *testing.T) {
 			t.Errorf("%+v takes version %d where all members understand %d", c, got, detailsVersion)
 		}
 		if err := mixed.Understood(mixed.Compatible(c)); err != nil {
-			t.Errorf("%+v: %v", c, err)
+			t.Errorf("%+v: got %v, want its compatible form to be understood by a mixed cluster", c, err)
 		}
 		if Needs(New().Compatible(c)) == detailsVersion {
 			t.Errorf("%+v takes version %d before any member is known", c, detailsVersion)

@@ -52,7 +52,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		twice, err := Encode(again)
 		if err != nil || !bytes.Equal(once, twice) {
-			t.Fatalf("%v\n%s\n%s", err, once, twice)
+			t.Fatalf("encoding again: got error %v and\n%s\nwant no error and\n%s", err, twice, once)
 		}
 		for i, s := range states {
 			before := befores[i]
@@ -97,7 +97,7 @@ func FuzzUnmarshal(f *testing.F) {
 			t.Fatalf("what was encoded cannot be decoded: %v\n%s", err, once)
 		}
 		if twice := bytesOf(t, again); !bytes.Equal(once, twice) {
-			t.Fatalf("\n%s\n%s", once, twice)
+			t.Fatalf("encoding again: got\n%s\nwant\n%s", twice, once)
 		}
 	})
 }

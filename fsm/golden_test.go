@@ -100,7 +100,7 @@ func golden(t *testing.T, line string, index uint64) Entry {
 		}
 	}
 	if err != nil {
-		t.Fatalf("%q: %v", line, err)
+		t.Fatalf("%q: got %v, want it to decode in some entry version", line, err)
 	}
 	e.Index = index
 	return e

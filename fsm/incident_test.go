@@ -56,7 +56,7 @@ func count(s *State, kind string) (n int) {
 func TestFailoverNamesTheLostHolder(t *testing.T) {
 	s := must(t, leased(t), grantOf(2, "b", inc("b", 0), 108, 111, Failover("a", "not heard since 12:00:00 UTC")))
 	if from, ok := history(s).Failover(); !ok || from != "a" || !strings.HasSuffix(history(s).Text, ": failover from a: not heard since 12:00:00 UTC") {
-		t.Errorf("%q, %v of %+v", from, ok, history(s))
+		t.Errorf("got %q, %v from %+v; want a failover from a, with its reason ending the text", from, ok, history(s))
 	}
 	s = must(t, s, grantOf(3, "b", inc("b", 0), 112, 115, "the holder's range was used up"))
 	if from, ok := history(s).Failover(); ok {

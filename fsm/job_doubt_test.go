@@ -74,7 +74,7 @@ func TestRecoveryPutsDueFiringsInDoubt(t *testing.T) {
 			}
 			for _, refused := range []step{startPiece(0), cancelAs(JobSkipped)} {
 				if _, err := after(t, s, refused); !errors.Is(err, ErrJobInDoubt) {
-					t.Errorf("%s: %v", refused(s).Kind(), err)
+					t.Errorf("%s: got %v, want %v", refused(s).Kind(), err, ErrJobInDoubt)
 				}
 			}
 			if done, err := after(t, s, settle(true)); err != nil || done.Jobs["j"].Counts != (JobCounts{Done: 1}) {

@@ -44,7 +44,7 @@ func (f *fullJobs) try(by string, c Command) error {
 func (f *fullJobs) do(c Command) {
 	f.t.Helper()
 	if err := f.try("a", c); err != nil {
-		f.t.Fatalf("%s: %v", c.Kind(), err)
+		f.t.Fatalf("%s: got %v, want it to be accepted", c.Kind(), err)
 	}
 }
 

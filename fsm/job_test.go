@@ -158,7 +158,7 @@ func TestTheNewestJobFileWins(t *testing.T) {
 		{"a", RemoveMember{ID: "b"}, ""},
 	} {
 		if err := apply(c.by, c.do); err != nil {
-			t.Fatal(i, err)
+			t.Fatalf("step %d: got %v, want it to be accepted", i, err)
 		}
 		if j := s.Jobs["j"]; j.Orphaned() != (c.inForce == "") || c.inForce != "" && j.File.Digest != c.inForce {
 			t.Fatalf("step %d: %+v of %v, want %q", i, j.File, j.Files, c.inForce)

@@ -111,6 +111,6 @@ func TestEntryVersionIsTheLowest(t *testing.T) {
 
 func TestMemberIDsAreSorted(t *testing.T) {
 	if got := fmt.Sprint(withoutLease(t).MemberIDs()); got != "[a b c w]" {
-		t.Fatal(got)
+		t.Fatalf("got member ids %s, want [a b c w]", got)
 	}
 }

@@ -24,7 +24,7 @@ func TestAReaderNeverGetsTheLease(t *testing.T) {
 		planHandoff("b"),
 	} {
 		if _, r := s.Apply(stamp(s, c)); !errors.Is(r.Err, ErrHolder) || !strings.Contains(r.Err.Error(), "is a reader") {
-			t.Errorf("%s: %v", c.Kind(), r.Err)
+			t.Errorf("%s: got %v, want ErrHolder saying that b is a reader", c.Kind(), r.Err)
 		}
 	}
 }
@@ -35,7 +35,7 @@ func TestAReaderHasANodeAndNoFinalizerKey(t *testing.T) {
 	witness.Witness, voter.Finalizers = true, []string{"PUB_BLS_r"}
 	for _, m := range []Member{witness, voter} {
 		if _, r := s.Apply(stamp(s, asReader(m))); !errors.Is(r.Err, ErrMemberBad) {
-			t.Errorf("%+v: %v", m, r.Err)
+			t.Errorf("%+v: got %v, want %v", m, r.Err, ErrMemberBad)
 		}
 	}
 }

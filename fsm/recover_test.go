@@ -22,10 +22,10 @@ func TestRecovered(t *testing.T) {
 		t.Errorf("members %v, index %d", s.Members, s.Index)
 	}
 	if want := (Lease{Epoch: 2, First: 108, Last: 500, Released: true}); s.Lease != want || !s.Lease.Fenced() || s.Past[len(s.Past)-1] != old.Lease {
-		t.Errorf("%+v, before it %+v", s.Lease, s.Past)
+		t.Errorf("got lease %+v after %+v, want the fenced %+v after %+v", s.Lease, s.Past, want, old.Lease)
 	}
 	if last := s.History[len(s.History)-1]; last.Kind != "cluster.recovered" || last.Subject != "c" || last.At != 99_000 || last.Text != "without a, b, w; epoch 2 signs nothing, the next one from slot 501" {
-		t.Errorf("%+v", last)
+		t.Errorf("got event %+v, want cluster.recovered of c at 99000, naming a, b, w, epoch 2 and slot 501", last)
 	}
 	// The p2p addresses of the lost members are remembered until they join again; otherwise no member would be fit [L7].
 	b := member("b", 0)
@@ -64,7 +64,7 @@ func TestRecovered(t *testing.T) {
 	} {
 		next, r := s.Apply(stamp(s, c.do))
 		if c.want == nil && r.Err != nil || c.want != nil && !errors.Is(r.Err, c.want) {
-			t.Errorf("%s: %v", name, r.Err)
+			t.Errorf("%s: got %v, want %v", name, r.Err, c.want)
 		}
 		if c.want != nil {
 			sameBut(t, s, next, "")
@@ -75,17 +75,18 @@ func TestRecovered(t *testing.T) {
 func TestRecoveredAgain(t *testing.T) {
 	once := leased(t).Recovered(lostTwo)
 	if again := once.Recovered(lostTwo); !bytes.Equal(bytesOf(t, once), bytesOf(t, again)) {
-		t.Errorf("\n%s\n%s", bytesOf(t, once), bytesOf(t, again))
+		t.Errorf("after a second recovery: got\n%s\nwant\n%s", bytesOf(t, again), bytesOf(t, once))
 	}
 	later := lostTwo
 	later.Beyond = 900
 	if again := once.Recovered(later); again.Lease.Epoch != 2 || again.Lease.Last != 900 || again.Lease.First != once.Lease.First || len(again.History) != len(once.History) {
-		t.Errorf("%+v", again.Lease)
+		t.Errorf("got lease %+v and %d events, want epoch 2 from slot %d to 900 and %d events",
+			again.Lease, len(again.History), once.Lease.First, len(once.History))
 	}
 	// A cluster that continued and lost its majority again is fenced again.
 	on := must(t, once, PutMember{member("a", 1)}, grantOf(3, "a", inc("a", 1), 501, 504, ""))
 	if s := on.Recovered(Recovery{By: "c", Lost: []string{"a"}, Beyond: 400}); s.Lease != (Lease{Epoch: 4, First: 505, Last: 505, Released: true}) {
-		t.Errorf("%+v", s.Lease)
+		t.Errorf("got lease %+v, want the released epoch 4 with only slot 505 and no holder", s.Lease)
 	}
 	if s := New().Recovered(Recovery{By: "c", Beyond: 400}); !s.Lease.Fenced() || s.Lease.Last != 400 {
 		t.Errorf("nothing was known of a lease: %+v", s.Lease)

@@ -323,10 +323,10 @@ func TestRollbackTargetIsRecordedWhenAMemberStarts(t *testing.T) {
 	s = must(t, s, putHome("c", Runs{Tag: "v1.5.0"}))
 	s = play(t, s, "switch b", "ok b", "switch c", "bad c x", "failed")
 	if got := wanted(s); got != "b=v3.0.0 c=v1.5.0" {
-		t.Fatal(got)
+		t.Fatalf("got wanted versions %q, want b=v3.0.0 c=v1.5.0", got)
 	}
 	if o := newest(t, s); o.Roll.Before["b"].Tag != "v2.0.0" {
-		t.Fatalf("%+v", o.Roll.Before)
+		t.Fatalf("got rollback targets %+v, want v2.0.0 for b", o.Roll.Before)
 	}
 }
 

@@ -12,7 +12,7 @@ func refuses(t *testing.T, s *State, commands ...Command) {
 	t.Helper()
 	for _, c := range commands {
 		if _, r := s.Apply(Entry{Index: s.Index + 1, Command: c}); !errors.Is(r.Err, ErrRound) {
-			t.Errorf("%T%+v: %v", c, c, r.Err)
+			t.Errorf("%T%+v: got %v, want %v", c, c, r.Err, ErrRound)
 		}
 	}
 }
@@ -22,7 +22,7 @@ func TestAFinalWindowReplacesTheFirstCount(t *testing.T) {
 	refuses(t, withoutLease(t), SettleWindow{missed})
 	s := must(t, must(t, withoutLease(t), PutWindow{signed}), SettleWindow{missed})
 	if h := s.Round.Hours[0]; h.Due != 12 || h.Missed != 12 || !s.Round.IsFinal(1200) {
-		t.Errorf("%+v", s.Round)
+		t.Errorf("got round %+v, want 12 slots due and missed in the hour, and window 1200 final", s.Round)
 	}
 	refuses(t, s, PutWindow{signed}, SettleWindow{missed})
 	for i := range chain.Slot(2 * maxWindows) {
@@ -43,7 +43,7 @@ func TestAGapIsFilledOnce(t *testing.T) {
 	refuses(t, s, PutWindow{Window{"alice", 1224, 12, 12, 0, ""}}, FillGap{fill.Gap, []Hour{{at + hour, 12, 0, 12}}})
 	s = must(t, s, fill)
 	if !slices.Equal(s.Round.Gaps, []Gap{{1212, 1223}, {1236, 1259}}) || s.Round.Hours[0].Missed != 12 || s.Round.Lacks(1224) {
-		t.Errorf("%+v", s.Round)
+		t.Errorf("got round %+v, want gaps 1212-1223 and 1236-1259, 12 slots missed, and 1224 counted", s.Round)
 	}
 	refuses(t, s, fill, NoteGap{Gap{1224, 1235}})
 }

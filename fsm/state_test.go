@@ -16,7 +16,7 @@ func TestAKeyHasOneEffect(t *testing.T) {
 	e.Key = "grant-1"
 	s1, r1 := s.Apply(e)
 	if r1.Err != nil || r1.Index != e.Index {
-		t.Fatal(r1)
+		t.Fatalf("got %+v, want index %d and no error", r1, e.Index)
 	}
 	again := e
 	again.Index++
@@ -31,7 +31,7 @@ func TestAKeyHasOneEffect(t *testing.T) {
 	bad.Key = "remove-a"
 	s3, r3 := s2.Apply(bad)
 	if !errors.Is(r3.Err, ErrHolds) {
-		t.Fatal(r3)
+		t.Fatalf("got %+v, want the error %v", r3, ErrHolds)
 	}
 	sameBut(t, s2, s3, bad.Key)
 	s4 := must(t, s3, Release{Epoch: 1, Incarnation: inc("a", 0), Signed: 100})
@@ -127,11 +127,11 @@ func TestLongReasonsAreCutBeforeTheLog(t *testing.T) {
 	} {
 		raw, err := Encode(Entry{Command: c})
 		if err != nil {
-			t.Errorf("%s: %v", c.Kind(), err)
+			t.Errorf("%s: got %v, want it to encode", c.Kind(), err)
 			continue
 		}
 		if _, err := Decode(raw); err != nil || !bytes.Contains(raw, []byte("ä")) {
-			t.Errorf("%s: %v: %s", c.Kind(), err, raw)
+			t.Errorf("%s: got error %v for %s, want an entry that decodes and still contains ä", c.Kind(), err, raw)
 		}
 	}
 }
@@ -142,7 +142,7 @@ func TestDecodeNeverGuesses(t *testing.T) {
 		t.Fatal(err)
 	}
 	if e, err := Decode(good); err != nil || e != (Entry{At: 7, By: "a", Key: "k", Command: extendOf(1, "x", 2)}) {
-		t.Fatalf("%+v, %v", e, err)
+		t.Fatalf("got %+v, %v; want the entry that was encoded as %s", e, err, good)
 	}
 	for name, raw := range map[string]string{
 		"nothing":               "",

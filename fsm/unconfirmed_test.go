@@ -31,7 +31,7 @@ func TestUnconfirmed(t *testing.T) {
 	}
 	for _, c := range allowed {
 		if err := s.MayPropose("x", c); err != nil {
-			t.Errorf("%s: %v", c.Kind(), err)
+			t.Errorf("%s: got %v, want it to be allowed", c.Kind(), err)
 		}
 	}
 	if err := must(t, s, Grant{Epoch: s.Lease.Epoch + 1, Holder: "x", Incarnation: member("x", 5).Incarnation, First: 100, Last: 103}).MayPropose("x", Release{}); err != nil {
@@ -40,7 +40,7 @@ func TestUnconfirmed(t *testing.T) {
 	confirmed := must(t, s, SetMember{ID: "x", Nonvoter: ptr(false)})
 	for _, c := range refused {
 		if err := s.MayPropose("x", c); !errors.Is(err, ErrUnconfirmed) {
-			t.Errorf("%s %+v: %v", c.Kind(), c, err)
+			t.Errorf("%s %+v: got %v, want %v", c.Kind(), c, err, ErrUnconfirmed)
 		}
 		if err := errors.Join(s.MayPropose("a", c), confirmed.MayPropose("x", c)); err != nil {
 			t.Errorf("%s of a member with a vote: %v", c.Kind(), err)
@@ -52,7 +52,7 @@ func TestUnconfirmed(t *testing.T) {
 func TestUnconfirmedAfterARecovery(t *testing.T) {
 	s := tokenInvited(t).Recovered(Recovery{By: "a", Lost: []string{"b", "w", "x"}, At: 9_000_000})
 	if _, result := s.Apply(stamp(s, PutMember{member("x", 6)})); !errors.Is(result.Err, ErrRemoved) {
-		t.Errorf("%v", result.Err)
+		t.Errorf("got %v, want %v", result.Err, ErrRemoved)
 	}
 	if _, result := s.Apply(stamp(s, PutMember{member("b", 6)})); result.Err != nil {
 		t.Errorf("another one: %v", result.Err)

@@ -58,11 +58,11 @@ var yieldRules = []rule{
 func TestRecoveryKeepsAYield(t *testing.T) {
 	s := yieldedAndExpired(t).Recovered(Recovery{By: "b", Lost: []string{"a", "c", "w"}, At: 9000, Beyond: 140})
 	if _, r := s.Apply(stamp(s, grantOf(s.Lease.Epoch+1, "b", inc("b", 0), 141, 144, ""))); refusal(r) == nil || !from(112)(s) {
-		t.Fatalf("%v, %+v", r.Err, s.Yielded)
+		t.Fatalf("got error %v and yield %+v, want a refusal and a yield from slot 112", r.Err, s.Yielded)
 	}
 	c := reclaimToB(s, 141)
 	c.Grant.Epoch = s.Lease.Epoch + 1
 	if s = must(t, s, c); s.Lease.First != 141 {
-		t.Fatalf("%+v", s.Lease)
+		t.Fatalf("got lease %+v, want it to begin at slot 141", s.Lease)
 	}
 }
