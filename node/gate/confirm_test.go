@@ -14,7 +14,7 @@ func TestConfirm(t *testing.T) {
 	g.Permit(Permit{1, base, base + 9})
 	n.announce(7, base+1)
 	if got := n.ask("d"); got != "" {
-		t.Fatal(got)
+		t.Fatalf("got refusal %q, want a signature", got)
 	}
 	given := g.answers[base+1]
 	if len(given) != 1 {

@@ -24,7 +24,7 @@ func TestNewRefusesBadConfig(t *testing.T) {
 		cfg := good
 		change(&cfg)
 		if _, err := New(cfg); !errors.Is(err, ErrConfig) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want %v", name, err, ErrConfig)
 		}
 	}
 	if _, err := New(good); err != nil {
@@ -233,7 +233,7 @@ func TestProduced(t *testing.T) {
 	g.Permit(Permit{1, base, base + 9})
 	n.announce(7, base+1)
 	if got := n.ask("d"); got != "" {
-		t.Fatal(got)
+		t.Fatalf("got refusal %q, want a signature", got)
 	}
 	full := "00000007b81842dd9cb39c0d8080d2cd83a5a8181250dfb6e697600e56c699b0"
 	events := g.Events()
@@ -253,7 +253,7 @@ func TestProduced(t *testing.T) {
 		"never signed":   g.Produced(8, full, base+2),
 	} {
 		if !errors.Is(err, ErrMismatch) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want %v", name, err, ErrMismatch)
 		}
 	}
 	if st := g.Status(); st.Mismatches != 3 || st.Sealed != "" {

@@ -130,7 +130,7 @@ func TestSlowKeosd(t *testing.T) {
 	}
 	k.Slow(time.Minute)
 	if _, err := s.Sign(t.Context(), digestOf("d"), devPublic); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no answer within 20ms") {
-		t.Fatalf("%v", err)
+		t.Fatalf("got %v, want a deadline error that says there was no answer within 20ms", err)
 	}
 }
 
@@ -152,6 +152,6 @@ func TestKeosdRefusesTheHost(t *testing.T) {
 	k := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadRequest) }))
 	defer k.Close()
 	if _, err := NewKeosdSigner(t.Context(), k.URL, time.Minute); err == nil || !strings.Contains(err.Error(), "http-alias") {
-		t.Error(err)
+		t.Errorf("got %v, want an error that mentions http-alias", err)
 	}
 }

@@ -17,7 +17,7 @@ func TestMetricsWaitForNobody(t *testing.T) {
 	select {
 	case m := <-read:
 		if !m.Open || m.Sealed != "" || len(m.Refused) != len(reasons) {
-			t.Errorf("%+v", m)
+			t.Errorf("got metrics %+v, want an open, unsealed gate with %d refusal reasons", m, len(reasons))
 		}
 	case <-time.After(10 * time.Second):
 		t.Fatal("the counts wait for the gate's lock")

@@ -121,7 +121,7 @@ func TestRequestInPieces(t *testing.T) {
 		}
 	}
 	if status, body := readAnswer(t, c); status != http.StatusCreated {
-		t.Fatalf("%d %s", status, body)
+		t.Fatalf("got status %d with %s, want %d", status, body, http.StatusCreated)
 	}
 }
 
@@ -226,7 +226,7 @@ func TestSlowOnLineNeverBlocksTheNode(t *testing.T) {
 	g.Permit(Permit{1, base, base + 9})
 	n.announce(7, base+1)
 	if got := n.ask("d"); got != "" {
-		t.Fatal(got)
+		t.Fatalf("got refusal %q, want a signature", got)
 	}
 	if g.Status().Dropped == 0 {
 		t.Error("nothing was dropped")
@@ -326,7 +326,7 @@ func TestCloseAgainstConcurrentRequests(t *testing.T) {
 	mu.Lock()
 	defer mu.Unlock()
 	if bad != nil {
-		t.Fatal(bad)
+		t.Fatalf("got %v, want each slot signed at most once", bad)
 	}
 	if len(given) < 25 {
 		t.Fatalf("only %d slots signed", len(given))

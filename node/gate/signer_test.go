@@ -36,7 +36,7 @@ func TestFileSigner(t *testing.T) {
 		t.Fatal(err)
 	}
 	if sig, err := k1.ParseSignature(text); err != nil || sig.String() != text {
-		t.Fatal(err)
+		t.Fatalf("got %v, %v; want the signature %s to parse and print unchanged", sig, err, text)
 	}
 	if _, err := s.Sign(context.Background(), digestOf("d"), "EOSx"); !errors.Is(err, ErrUnknownKey) {
 		t.Errorf("an unknown key: %v", err)
@@ -56,7 +56,7 @@ func TestFileSigner(t *testing.T) {
 		write(c.text, c.mode)
 		_, err := NewFileSigner(path)
 		if !errors.Is(err, ErrKeyFile) || !strings.Contains(err.Error(), c.hint) || strings.Contains(err.Error(), devPrivate) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want ErrKeyFile that mentions %q and hides the key", name, err, c.hint)
 		}
 	}
 	if _, err := NewFileSigner(filepath.Dir(path)); !errors.Is(err, ErrKeyFile) {
@@ -93,7 +93,7 @@ func TestKeyFileForms(t *testing.T) {
 		keys, err := ParseKeys([]byte(c.text))
 		switch {
 		case c.want == "" && (err != nil || keys[len(keys)-1].Public().String() != devPublic):
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %d keys and error %v, want the last key to be %s", name, len(keys), err, devPublic)
 		case c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)):
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		case err != nil && (strings.Contains(err.Error(), devPrivate[:20]) || strings.Contains(err.Error(), secondWIF)):

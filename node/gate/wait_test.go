@@ -193,7 +193,7 @@ func TestWaitOnTheSocket(t *testing.T) {
 	extended := time.Now()
 	g.Permit(Permit{1, base, base + 2})
 	if status, body := readAnswer(t, second); status != http.StatusCreated {
-		t.Errorf("%d %s", status, body)
+		t.Errorf("got status %d with %s, want %d", status, body, http.StatusCreated)
 	}
 	waiting(base + 3)
 	stop()
