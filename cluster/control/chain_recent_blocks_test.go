@@ -85,7 +85,7 @@ func TestAScheduleChangeIsNoSilence(t *testing.T) {
 		k.noteSchedule(NodeView{Schedule: c.now, Head: chain.Block{Slot: 96}})
 		in := releaseInput{state: s, ours: true, owner: k.owner, now: 97, resumed: 60, gate: GateView{Given: 83}, node: NodeView{State: "running", Healthy: true}}
 		if reason := planRelease(in); (reason != "") != c.silent {
-			t.Errorf("%s: %q", c.name, reason)
+			t.Errorf("%s: got reason %q, want a reason to release = %v", c.name, reason, c.silent)
 		}
 	}
 }

@@ -263,7 +263,7 @@ func TestPlanProduction(t *testing.T) {
 		in := base
 		c.change(&in)
 		if got, reason := planProduction(in); got != c.want {
-			t.Errorf("%s: %v (%s)", c.name, got, reason)
+			t.Errorf("%s: got %v (%s), want %v", c.name, got, reason, c.want)
 		}
 	}
 }

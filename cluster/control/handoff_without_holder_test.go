@@ -61,7 +61,8 @@ func TestHandoffWithoutAHolder(t *testing.T) {
 			o, _ := m.group.State.Operation(id)
 			moved := m.group.State.Lease.Holder == "c" && o.Current().Name == fsm.StepStart
 			if moved != (c.failure == "") || !strings.Contains(o.Reason, c.failure) {
-				t.Errorf("%+v, %+v", m.group.State.Lease, o)
+				t.Errorf("got lease %+v and operation %+v, want moved to c = %v and a reason containing %q",
+					m.group.State.Lease, o, c.failure == "", c.failure)
 			}
 		})
 	}
@@ -81,6 +82,6 @@ func TestPlannedHandoffWithoutAHolder(t *testing.T) {
 	s.Handoffs = map[string]fsm.PlannedHandoff{"h": {To: "c", When: "safe", At: testNow.UnixMilli()}}
 	fire, ok := planPlanned(s, peers, "h", testNow, testNow)
 	if !ok || fire.Start == nil || !fire.Start.Vacant || fsm.Needs(fire) != 6 {
-		t.Errorf("%+v, %v", fire, ok)
+		t.Errorf("got %+v, %v; want true and a vacant start that needs entry version 6", fire, ok)
 	}
 }

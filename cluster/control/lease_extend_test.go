@@ -201,7 +201,7 @@ func TestAStandbyMeasuresItsPauses(t *testing.T) {
 	})
 	e.at(t, 104, 100*ms)
 	if r := e.report(e.group.State).Reserve; r != (health.Reserve{Ms: 600, Cause: health.ReservePause}) {
-		t.Errorf("%+v", r)
+		t.Errorf("got reserve %+v, want 600 ms caused by a pause", r)
 	}
 }
 

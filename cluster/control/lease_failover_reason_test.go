@@ -29,7 +29,7 @@ func TestGrantDetailsSurviveAnOlderMember(t *testing.T) {
 		stored := func(g fsm.Grant) fsm.Details {
 			next, r := s.Apply(fsm.Entry{Index: s.Index + 1, Command: g})
 			if r.Err != nil {
-				t.Fatalf("%s: %v", name, r.Err)
+				t.Fatalf("%s: got %v, want the grant to be accepted", name, r.Err)
 			}
 			return leaseDetails(next, "lease.granted", g.Epoch)
 		}

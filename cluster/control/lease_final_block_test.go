@@ -47,7 +47,8 @@ func TestNoGrantWithoutTheFinalBlocks(t *testing.T) {
 		changePeer(peers, "b", func(p *health.Peer) { p.Report.Forked = c.forked })
 		g, reason := PlanGrant(s, peers, 1000, timeOf(1000))
 		if (g == nil) != (c.refusal != "") || !strings.Contains(reason, c.refusal) || g != nil && g.Rollback != c.rollback {
-			t.Errorf("%s: %+v: %s", c.name, g, reason)
+			t.Errorf("%s: got grant %+v with reason %q; want granted = %v, rollback = %v, a reason containing %q",
+				c.name, g, reason, c.refusal == "", c.rollback, c.refusal)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func TestPlanLeaderPlacement(t *testing.T) {
 			peers["b"] = b
 		}
 		if to, ok := planLeaderPlacement(s, peers, "a", testNow); to != c.to || ok != c.ok {
-			t.Errorf("%s: %q, %v", c.name, to, ok)
+			t.Errorf("%s: got %q, %v; want %q, %v", c.name, to, ok, c.to, c.ok)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func TestPlanGiveWay(t *testing.T) {
 			})
 		}
 		if why := planGiveWay(s, []string{"b", "c"}, first+c.after, nil); (why != "") != c.moves {
-			t.Errorf("%s: %q", c.name, why)
+			t.Errorf("%s: got reason %q, want a reason to move = %v", c.name, why, c.moves)
 		}
 		s.Lease.First, s.Lease.Last = first+21, first+28
 		if c.moves && planGiveWay(s, []string{"b", "c"}, first+26, nil) == "" {
@@ -111,7 +111,7 @@ func TestPlanUndelivered(t *testing.T) {
 			d.observe(s, peers, c.node.Head, timeOf(now))
 		}
 		if why := d.planUndelivered(s, peers, c.node, []string{"b", "c"}); (why != "") != c.moves {
-			t.Errorf("%s: %q", c.name, why)
+			t.Errorf("%s: got reason %q, want a reason to move = %v", c.name, why, c.moves)
 		}
 	}
 }

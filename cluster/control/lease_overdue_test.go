@@ -33,7 +33,7 @@ func TestOverdue(t *testing.T) {
 		at := timeOf(s.Lease.Last).Add(c.late)
 		in := leaseInput{state: s, at: at, ahead: c.leader, offsets: map[string]time.Duration{"a": c.holder}}
 		if got := overdue(in, at.Add(-c.unchanged)); got != c.want {
-			t.Errorf("%s: %v", c.name, got)
+			t.Errorf("%s: got overdue = %v, want %v", c.name, got, c.want)
 		}
 	}
 }
@@ -57,7 +57,7 @@ func TestAFailover(t *testing.T) {
 	m.offset = again
 	m.reconcile(t, c)
 	if want := (fsm.Lease{Epoch: 4, Holder: "c", Incarnation: incC, First: 105, Last: 106}); g.State.Lease != want {
-		t.Fatalf("%+v", g.State.Lease)
+		t.Fatalf("got lease %+v, want %+v", g.State.Lease, want)
 	}
 	if why := g.Log[0].(fsm.Grant).Reason; !strings.Contains(why, "not heard since") {
 		t.Errorf("the reason is %q", why)

@@ -39,7 +39,7 @@ func TestPlanClock(t *testing.T) {
 		{"jumped", s, at(s.Lease.First, 0), 0, false, true, true},
 	} {
 		if reason := planClock(c.state, c.now, c.ahead, c.wrong, c.jumped); (reason != "") != c.want {
-			t.Errorf("%s: %q", c.name, reason)
+			t.Errorf("%s: got reason %q, want a reason = %v", c.name, reason, c.want)
 		}
 	}
 }

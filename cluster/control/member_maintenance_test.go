@@ -25,7 +25,7 @@ func TestMaintenanceMovesNothing(t *testing.T) {
 		m.permit(t)
 		m.reconcile(t, &extendController{Manager: m.Manager})
 		if g.State.Lease.Last != 108 {
-			t.Errorf("%+v", g.State.Lease)
+			t.Errorf("got lease %+v, want it extended to slot 108", g.State.Lease)
 		}
 	})
 	t.Run("the holder dies: nobody, and it is said", func(t *testing.T) {
@@ -50,7 +50,7 @@ func TestMaintenanceMovesNothing(t *testing.T) {
 		s.Lease.Released = true
 		d := planLease(leaseInput{state: s, peers: g.Reports, now: 110, at: testNow, since: 10, offsets: map[string]time.Duration{"b": 0, "c": 0}})
 		if d.grant == nil || d.grant.Holder != "a" {
-			t.Errorf("%+v", d)
+			t.Errorf("got %+v, want a grant to a", d)
 		}
 	})
 	t.Run("the holder stops: it gives up, and hands to nobody", func(t *testing.T) {

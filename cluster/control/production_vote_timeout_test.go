@@ -166,11 +166,11 @@ func TestReleaseKnowsThePause(t *testing.T) {
 	s.Round.Schedule = []string{"bp"}
 	in := releaseInput{state: s, ours: true, owner: func(chain.Slot) (string, bool) { return "bp", true }, now: 130, resumed: 100, node: NodeView{State: "running", Healthy: true}}
 	if got := planRelease(in); !strings.HasSuffix(got, "slots of ours went by unsigned") {
-		t.Errorf("%q", got)
+		t.Errorf("got reason %q, want one that ends with the slots that went by unsigned", got)
 	}
 	in.node.Refused = Refusal{Reason: "max-reversible-blocks 3600 reached", At: time.UnixMilli(chain.Slot(129).UnixMilli())}
 	if got := planRelease(in); !strings.HasSuffix(got, "unsigned: nodeos says: max-reversible-blocks 3600 reached") {
-		t.Errorf("%q", got)
+		t.Errorf("got reason %q, want one that ends with nodeos' refusal %q", got, in.node.Refused.Reason)
 	}
 	in.node.Refused.At = time.UnixMilli(chain.Slot(100).UnixMilli())
 	if got := planRelease(in); strings.Contains(got, "nodeos says") {
@@ -182,7 +182,7 @@ func TestReleaseKnowsThePause(t *testing.T) {
 	}
 	in.final = "b"
 	if got := planRelease(in); got != "nodeos does not produce: no recent votes received from others, while b sees blocks become final" {
-		t.Errorf("%q", got)
+		t.Errorf("got reason %q, want that nodeos lacks the others' votes while b sees blocks become final", got)
 	}
 }
 
@@ -206,6 +206,6 @@ func TestFinalElsewhere(t *testing.T) {
 	}
 	told(600)
 	if got := m.finalElsewhere(s); got == "" || got == "a" {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want a member other than a", got)
 	}
 }
