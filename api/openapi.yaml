@@ -429,7 +429,7 @@ paths:
       summary: Restore a backup to a standby
       description: |
         While the node runs, the member checks free space, then downloads the backup next to the node's data and verifies it. The node then restarts
-        on the backup. If it does not become healthy, the old data is put back. `finalizers/` is never touched.
+        on the backup. If it does not become healthy, the old data is restored. `finalizers/` is never touched.
 
         Check the member's `history` first. If present, a snapshot that matches replaces only the state. Any other backup shortens the logs listed there, and is
         refused without `accept_history_loss` or `replace_history`. A snapshot that turns out to be on another fork shortens them too.
@@ -1011,7 +1011,7 @@ paths:
       x-role: operate
       summary: Say whether a run with an unknown outcome has taken effect
       description: |
-        For a run that has `doubt` or `transaction`. One that is not done goes on and signs its action anew. That
+        For a run that has `doubt` or `transaction`. If you answer that it is not done, it signs its action again. That
         answer is refused while a transaction of the run can still take effect.
       parameters:
         - {$ref: "#/components/parameters/idempotencyKey"}
@@ -1517,7 +1517,7 @@ components:
     job: {name: id, in: path, required: true, description: Name of the job, schema: {type: string}}
     wait: {name: wait, in: query, description: "Time to wait for completion, such as 30s (maximum 1h)", schema: {type: string}}
     sync: {name: sync, in: query, description: "`true` waits up to an hour for completion and returns 500 unless successful", schema: {type: string, enum: ["true", "false"]}}
-    acceptDowntime: {name: accept_downtime, in: query, description: "`true` lets it stop a node that no other can cover for; the default on a relay", schema: {type: string, enum: ["true", "false"]}}
+    acceptDowntime: {name: accept_downtime, in: query, description: "`true` allows stopping a node that no other node can cover for; the default on a relay", schema: {type: string, enum: ["true", "false"]}}
     acceptHistoryLoss: {name: accept_history_loss, in: query, description: "`true` allows a backup that shortens the node's block log or state history", schema: {type: string, enum: ["true", "false"]}}
     idempotencyKey: {name: Idempotency-Key, in: header, description: "1 to 100 printable ASCII characters, such as a UUID", schema: {type: string, maxLength: 100}}
   responses:
@@ -1628,7 +1628,7 @@ components:
         last_vote_at: {type: string, description: Time of the newest block that the key voted for; absent if the nodes have seen no vote}
     Signing:
       type: object
-      description: The block signing keys that the chain wants for your producers, and the members that have them.
+      description: The block signing keys that the chain requires for your producers, and the members that have them.
       required: [known, keys]
       properties:
         known: {type: boolean, description: "False while no node can tell which keys the chain requires; ignore an empty `wanted_by` in that case"}
@@ -1689,8 +1689,8 @@ components:
       properties:
         fixed: {type: boolean, description: The lease always reaches the limit}
         ms: {type: integer, format: int64, description: Absent if unknown}
-        limit_ms: {type: integer, format: int64, description: "The setting `slots`, and two more without a spare voter"}
-        cause: {type: string, description: "What sets the reserve. `constant`: one slot, and one more for each that `slots` has above 4; `commit` and `pause`, before entry version 9: slow raft commits or pauses of the holder's manager in the last day; `alone`: no other member could take over; `unsteady`, from an older holder: a member had a stall within the last 5 minutes; `switch`: `fixed_lease` is on; `older_member`: the lease is fixed until every member is upgraded; `unknown`: there is no holder, or it has not reported recently"}
+        limit_ms: {type: integer, format: int64, description: "The setting `slots`, plus two if there is no spare voter"}
+        cause: {type: string, description: "What sets the reserve. `constant`: one slot, plus any amount by which `slots` exceeds 4; `commit` and `pause`, before entry version 9: slow raft commits or pauses of the holder's manager in the last day; `alone`: no other member could take over; `unsteady`, from an older holder: a member had a stall within the last 5 minutes; `switch`: `fixed_lease` is on; `older_member`: the lease is fixed until every member is upgraded; `unknown`: there is no holder, or it has not reported recently"}
         reason: {type: string, description: The cause in words}
         stalls: {type: integer, description: "How often the holder was delayed by 0.7 s or more in the last day"}
     Yielded:
@@ -1785,7 +1785,7 @@ components:
         offers: {type: string, description: "The configuration on disk that is waiting for a rollout"}
         auto: {type: boolean, description: The rollout is automatic}
         refused: {type: string, description: A configuration that failed on this member}
-        trial: {type: string, description: The operation whose change the node has yet to prove}
+        trial: {type: string, description: The operation whose change is still on trial on this node}
         trial_failed: {type: boolean, description: "That change has failed, on this node or another"}
     Session:
       type: object
@@ -1866,7 +1866,7 @@ components:
         yielded: {$ref: "#/components/schemas/Yielded"}
         counted_since: {type: string, description: "When this cluster began to count, if that is less than 30 days ago"}
         unconfirmed_since: {type: string, description: "Set while the cluster has lost the chain. Later blocks may exist only on your nodes"}
-        confirmed_until: {type: string, description: "Time of the newest block of your nodes that an outside API has too"}
+        confirmed_until: {type: string, description: "Time of your nodes' newest block that an outside API also has"}
     Turn:
       type: object
       description: "`now` is the current window, absent if the schedule is unknown. `next` is your next window, absent if you are not scheduled."
@@ -1956,7 +1956,7 @@ components:
         done: {type: array, items: {type: string}, description: "Finished members, in order"}
         undone: {type: array, items: {type: string}, description: Members rolled back}
         fault: {type: string, description: Why the remaining members are skipped}
-        way_back: {type: string, description: "Of a failed upgrade: the command that takes the upgraded nodes back"}
+        way_back: {type: string, description: "After a failed upgrade: the command that rolls back the upgraded nodes"}
         canceling: {type: boolean, description: "The operation was canceled, and ends once the current member finishes or its node is back"}
     Step:
       type: object
@@ -2049,7 +2049,7 @@ components:
       type: object
       required: [id, action, repository, missed, tries, disabled, count, skipped]
       properties:
-        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for"}
+        accept_downtime: {type: boolean, description: "Allow stopping a node that no other node can cover for"}
         id: {type: string}
         action: {type: string, enum: [backup, verify, sweep, handoff]}
         kind: {type: string, enum: [data, snapshot], description: Backups only}
@@ -2173,7 +2173,7 @@ components:
         key_file: {type: string}
         data: {nullable: true, description: "Any JSON; omitted if a program supplies the data"}
         not_yet: {type: array, items: {type: string}}
-        cosigners: {type: array, items: {$ref: "#/components/schemas/JobSigner"}, description: "Further permissions that authorize the action"}
+        cosigners: {type: array, items: {$ref: "#/components/schemas/JobSigner"}, description: "Additional permissions that authorize the action"}
     JobSigner:
       type: object
       required: [permission, key_file]
@@ -2201,7 +2201,7 @@ components:
         done: {type: integer, format: int64}
         failed: {type: integer, format: int64, description: "Runs that failed or ended with an unknown outcome"}
         skipped: {type: integer, format: int64, description: "Runs that were skipped or canceled"}
-        dropped: {type: integer, format: int64, description: "Events that found the queue full"}
+        dropped: {type: integer, format: int64, description: "Events dropped because the queue was full"}
     JobFiring:
       type: object
       required: [number, trigger, started, attempts, running]
@@ -2284,7 +2284,7 @@ components:
       properties:
         index: {type: integer, format: int64}
         job: {$ref: "#/components/schemas/Job"}
-        warning: {type: string, description: "Set if the chain refuses the job's action now, for a reason that may pass"}
+        warning: {type: string, description: "Set if the chain refuses the job's action now, for a possibly temporary reason"}
     SettleRequest:
       type: object
       additionalProperties: false
@@ -2651,7 +2651,7 @@ components:
       additionalProperties: false
       description: "Set either `member` or `rolling`."
       properties:
-        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for"}
+        accept_downtime: {type: boolean, description: "Allow stopping a node that no other node can cover for"}
         member: {type: string, description: Member ID}
         rolling: {type: boolean, description: "All members that have a node, one after another"}
         limit: {type: string, description: "Time per member from stop to healthy, 1s to 1h; empty: as configured"}
@@ -2661,7 +2661,7 @@ components:
       additionalProperties: false
       required: [tag]
       properties:
-        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for"}
+        accept_downtime: {type: boolean, description: "Allow stopping a node that no other node can cover for"}
         tag: {type: string, pattern: '^[0-9A-Za-z][0-9A-Za-z._+-]{0,63}$', description: The version's directory name}
         sha256: {type: string, pattern: '^([0-9a-fA-F]{64})?$', description: "Checksum of the download; empty: from the release's checksum file"}
         at_block: {type: integer, format: int64, minimum: 0, maximum: 4294967295, description: "Start at this head block; 0: immediately"}
@@ -2677,7 +2677,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for"}
+        accept_downtime: {type: boolean, description: "Allow stopping a node that no other node can cover for"}
         limit: {type: string, description: "As for a restart"}
         queue: {type: string, description: "As for a restart"}
     BackupRequest:
@@ -2685,7 +2685,7 @@ components:
       additionalProperties: false
       required: [kind]
       properties:
-        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for"}
+        accept_downtime: {type: boolean, description: "Allow stopping a node that no other node can cover for"}
         kind: {type: string, enum: [data, snapshot]}
         member: {type: string, description: "Member ID; default: the best standby"}
         repository: {type: string, description: "Name of a repository in config.toml; empty: the default repository"}
@@ -2760,7 +2760,7 @@ components:
       additionalProperties: false
       required: [id]
       properties:
-        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for"}
+        accept_downtime: {type: boolean, description: "Allow stopping a node that no other node can cover for"}
         id: {type: string, pattern: '^[a-z0-9][a-z0-9-]{0,63}$'}
         action: {type: string, enum: ["", backup, verify, sweep], default: backup}
         kind: {type: string, enum: ["", data, snapshot], description: Required for backups}
@@ -2800,7 +2800,7 @@ components:
         late: {type: string, description: "Such as 1h; empty: until the next run is due", nullable: true}
         tries: {type: integer, minimum: 0, maximum: 16, nullable: true}
         disabled: {type: boolean, nullable: true}
-        accept_downtime: {type: boolean, description: "It may stop a node that no other can cover for", nullable: true}
+        accept_downtime: {type: boolean, description: "Allow stopping a node that no other node can cover for", nullable: true}
     Started:
       type: object
       required: [operation]
@@ -2808,7 +2808,7 @@ components:
         operation: {type: string, description: "ID of the operation; empty: it begins later"}
         details: {$ref: "#/components/schemas/Operation"}
         plan: {type: string, description: ID of the plan that begins it later}
-        warning: {type: string, description: set if it restarts a full relay}
+        warning: {type: string, description: Set if the operation restarts a full relay}
     TakeoverRequest:
       type: object
       additionalProperties: false
@@ -2848,7 +2848,7 @@ components:
         "on": {type: boolean}
         member: {type: string}
         until: {type: string, description: When it ends automatically}
-        warning: {type: string, description: "Set if stopping the member would take the majority away"}
+        warning: {type: string, description: "Set if stopping the member would lose the quorum"}
     TransferRequest:
       type: object
       additionalProperties: false
@@ -2860,7 +2860,7 @@ components:
       properties:
         leader: {type: string}
         term: {type: integer, format: int64}
-        note: {type: string, description: Why the leadership will move on}
+        note: {type: string, description: Why the leadership will move again}
     ClusterConfig:
       type: object
       required: [cluster, chain_id, producers, slots, fixed_lease, maintenance, overlay, pending, waiting, take_over]
@@ -2983,7 +2983,7 @@ components:
       additionalProperties: false
       required: [id, invite, csr]
       properties:
-        no_producer: {type: boolean, description: "The host faces the public, so a cluster that signs refuses it"}
+        no_producer: {type: boolean, description: "The host is public-facing, so a producing cluster refuses it"}
         id: {type: string}
         invite: {type: string, description: "The text of the invite"}
         csr: {type: string, description: A certificate request as PEM}
