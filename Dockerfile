@@ -1,12 +1,12 @@
-# One manager of a Roundtable cluster with its node. Made by `make image`, which builds the static programs on the host:
+# One Roundtable manager with its node. Build it with `make image`, which compiles the static programs on the host:
 # nothing is pulled, compiled or downloaded here.
 #
-# As it is, the node is simnodeos, a stand-in for trying things out. For a real one name an image that has nodeos:
+# By default, the node is simnodeos, a stand-in for trying things out. For a real one, name an image that has nodeos:
 #
 #	make image BASE=my-nodeos:1.2.2        and node.path = "/usr/bin/nodeos" in config.toml
 ARG BASE=empty
 
-# What a program needs of a system: CA certificates, a user, a folder for temporary files.
+# A minimal system: CA certificates, a user, and a folder for temporary files.
 FROM scratch AS empty
 ADD bin/image/system.tar /
 
@@ -18,8 +18,8 @@ LABEL org.opencontainers.image.title="roundtable" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"
-# The programs, the member's home /var/lib/roundtable, and /homes/m1 to m7, where `roundtable init --dir /homes` lays out the
-# homes of several: an empty volume that is mounted on one of them takes over its owner, 65532.
+# The programs, the member's home /var/lib/roundtable, and /homes/m1 to m7 for `roundtable init --dir /homes`.
+# An empty volume mounted on one of these folders inherits its owner, 65532.
 # The licences are in /usr/share/doc/roundtable.
 ADD bin/image/programs.tar /
 USER 65532:65532

@@ -1,27 +1,28 @@
-# Three managers, each with its node, as in production: TLS, tokens, users without rights, read-only roots. The node is the
-# stand-in simnodeos, and the chain is one of their own, where every slot is ours: the hardest case, for there is no gap.
+# Three managers, each with its node, as in production: TLS, tokens, unprivileged users, read-only root file systems.
+# The node is the stand-in simnodeos, on a private chain where every slot is ours: the hardest case, with no gap between
+# windows.
 #
-#	make compose-up        the image is made, the cluster started
-#	make compose-drill     proves it, in a project of its own: handoff, docker kill, network disconnect, restarts
+#	make compose-up        builds the image and starts the cluster
+#	make compose-drill     tests it in a separate project: handoff, docker kill, network disconnect, restarts
 #
-#	docker compose exec m1 roundtable status --home /var/lib/roundtable        needs no token: it asks through m1's own socket
+#	docker compose exec m1 roundtable status --home /var/lib/roundtable        needs no token: it uses m1's own socket
 #	docker compose exec m1 roundtable handoff --wait --home /var/lib/roundtable
 #
 # docs/containers.md: tokens, the APIs at https://127.0.0.1:9081 to 9083, Prometheus and Grafana, a real nodeos.
 
 x-service: &service
   image: ${ROUNDTABLE_IMAGE:-roundtable:local}
-  pull_policy: never # made here: make image
+  pull_policy: never # built locally by make image
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   logging: {driver: json-file, options: {max-size: 50m, max-file: "5"}}
   ulimits:
-    core: 0 # there are keys in memory
+    core: 0 # memory holds keys
 
 x-manager: &manager
   <<: *service
-  init: true # reaps what nodeos leaves
+  init: true # reaps nodeos' orphaned processes
   restart: unless-stopped
   # A handoff, then nodeos writes its state to the disk: node.stop_limit (1h) and a margin.
   stop_grace_period: 65m
@@ -40,7 +41,7 @@ x-manager: &manager
     start_period: 1m
 
 services:
-  # Lays out what is not there yet: CA, certificates, keys, configurations, tokens. It ends at once.
+  # Creates whatever is missing (CA, certificates, keys, configurations, tokens), then exits.
   init:
     <<: *service
     restart: "no"
@@ -63,9 +64,9 @@ services:
       - m3:/homes/m3
       - tokens:/homes/tokens
       - scraper:/homes/scraper
-      - prometheus:/homes/prometheus # for its owner alone
+      - prometheus:/homes/prometheus # mounted only to set its owner
 
-  # The published ports are for this machine; ROUNDTABLE_PORT_1= (empty) takes any that is free.
+  # The ports are published only to this machine. An empty ROUNDTABLE_PORT_1 picks a free one.
   m1:
     <<: *manager
     hostname: m1
@@ -87,7 +88,7 @@ services:
     profiles: [observability]
     image: prom/prometheus:v3.5.0@sha256:63805ebb8d2b3920190daf1cb14a60871b16fd38bed42b857a3182bc621f4996
     restart: unless-stopped
-    user: "65532:65532" # init's, so that it may read the token
+    user: "65532:65532" # the same as init, so that it can read the token
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
@@ -113,7 +114,7 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     environment:
-      GF_SECURITY_ADMIN_PASSWORD: ${GRAFANA_PASSWORD:-admin} # asked for at http://127.0.0.1:3000
+      GF_SECURITY_ADMIN_PASSWORD: ${GRAFANA_PASSWORD:-admin} # for the login at http://127.0.0.1:3000
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_ANALYTICS_REPORTING_ENABLED: "false"
       GF_ANALYTICS_CHECK_FOR_UPDATES: "false"

@@ -29,7 +29,7 @@ roundtable:
     # Set this if another nodeos produces for the account today.
     # roundtable_yield: true
 
-    # Further settings of config.toml, and the files that they name:
+    # Additional settings of config.toml, and the files that they name:
     # roundtable_config:
     #   backup:
     #     repositories:

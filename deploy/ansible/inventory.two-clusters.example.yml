@@ -1,5 +1,5 @@
 # A testnet and a main net on the same three machines. Copy this file to inventory.yml.
-# Each member is a host of its own to Ansible, and ansible_host names its machine.
+# Each member is a separate Ansible host, and ansible_host names its machine.
 roundtable:
   vars:
     ansible_user: root # or a user with sudo

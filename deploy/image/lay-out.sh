@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# Puts together in bin/image what the Dockerfile adds, as two archives: a system's few files, and the programs with
-# their licences and the folders of their user. The same commit gives the same bytes: times are the commit's, owners are
-# numbers.
-# usage: lay-out.sh [FOLDER]; FOLDER takes the place of bin
+# Builds the two archives in bin/image that the Dockerfile adds: minimal system files, and the programs with their
+# licences and their user's folders. They are reproducible: timestamps come from the commit, and owners are numeric.
+# usage: lay-out.sh [FOLDER]; FOLDER replaces bin
 set -euo pipefail
 umask 022
 root=$(realpath "$(dirname "$0")/../..")
@@ -15,7 +14,7 @@ for program in "$bin"/{roundtable,simnodeos}; do
 done
 at=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}
 
-# pack ARCHIVE OWNER FOLDER PATH...: these paths, a folder without what is in it.
+# pack ARCHIVE OWNER FOLDER PATH... appends the paths, without recursing into folders.
 pack() { tar --append --no-recursion --format=ustar --mtime="@$at" --owner="$2" --group="$2" --numeric-owner --file="$1" --directory="$3" "${@:4}"; }
 
 rm -rf "$bin/image"

@@ -1,4 +1,4 @@
-# Draining machines takes one member at a time: two of three are the majority.
+# A drain evicts one member at a time, so two of three remain as a majority.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

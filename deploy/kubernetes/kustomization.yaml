@@ -1,5 +1,5 @@
-# Three managers, each with its node. First lay out their homes into the folder seed, which is not for git: it has the keys.
-# docs/containers.md has the command, and what to change for a real nodeos.
+# Three managers, each with its node. First create their homes in the folder seed. Do not commit it: it contains the
+# keys. docs/containers.md has the command, and what to change for a real nodeos.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: roundtable
@@ -10,7 +10,7 @@ resources:
   - statefulset.yaml
   - disruption.yaml
   - network.yaml
-# components: [configmap] # nodeos' configuration from a ConfigMap: see there
+# components: [configmap] # nodeos' configuration from a ConfigMap: see that folder
 labels:
   - pairs:
       app.kubernetes.io/name: roundtable
@@ -20,7 +20,7 @@ images:
   - name: roundtable
     newTag: local
 
-# A change here restarts the members one after the other: the name of the generated map changes with its content.
+# A change here restarts the members one at a time, because the generated map's name changes with its content.
 configMapGenerator:
   - name: roundtable
     files:
@@ -28,8 +28,8 @@ configMapGenerator:
       - roundtable-1.toml=seed/roundtable-1/config.toml
       - roundtable-2.toml=seed/roundtable-2/config.toml
 
-# What a member begins with. It is copied into its volume once; from then on the manager renews its certificate there, and a
-# change here has no effect: so the names stay.
+# Each member's initial files, copied into its volume once. After that the manager renews its certificate there, and
+# changes here have no effect, so the names get no hash suffix.
 secretGenerator:
   - name: roundtable-0
     options: {disableNameSuffixHash: true}

@@ -1,5 +1,5 @@
-# Members reach each other. The API is for pods with the label roundtable-client: "true", in any namespace with the same label.
-# What leaves is not limited: the chain's peers are anywhere. Peers that are to dial in need a rule for p2p of their own.
+# Members may reach each other. The API is for pods with the label roundtable-client: "true", in any namespace with the
+# same label. Egress is unrestricted, since the chain's peers can be anywhere. Incoming p2p peers need their own rule.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-# Nothing in the pods talks to Kubernetes, and they get no token for it; the managers do with the component configmap.
+# The pods do not call the Kubernetes API and get no token, unless the configmap component is enabled.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

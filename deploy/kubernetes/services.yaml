@@ -1,5 +1,5 @@
-# The members' names: roundtable-0.roundtable.NAMESPACE.svc.cluster.local and so on. They stay when a pod moves and gets another
-# address. A member must be found before it is ready: it becomes ready by being found.
+# The members' names: roundtable-0.roundtable.NAMESPACE.svc.cluster.local and so on. They survive a change of the pod's
+# address. They must resolve early, because a member only becomes ready once the others reach it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -16,8 +16,8 @@ spec:
     - {name: p2p, port: 9876, targetPort: p2p}
     - {name: api, port: 9080, targetPort: api}
 ---
-# For operators and for Prometheus: the API of any member, which forwards what must go to another one. It includes
-# unready pods, because in an outage there may be no others.
+# For operators and for Prometheus: the API of any member, which forwards requests as needed. It includes unready pods,
+# because in an outage there may be no others.
 apiVersion: v1
 kind: Service
 metadata:

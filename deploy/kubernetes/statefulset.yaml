@@ -4,9 +4,9 @@ metadata:
   name: roundtable
 spec:
   serviceName: roundtable
-  replicas: 3 # a member more needs a home of its own in kustomization.yaml and below
-  # All at once: a member becomes ready with the others, not after them. Updates still go one by one, the next when the last is
-  # ready: the holder hands production over when its pod is asked to end.
+  replicas: 3 # an extra member needs its own home in kustomization.yaml and below
+  # Start all pods at once, since no member becomes ready alone. Updates still go one by one, waiting for each pod to be
+  # ready; the holder hands production over when its pod is terminated.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   # Longer than the readiness probe takes to fail: a node that cannot sync may pass it just after its start.
@@ -14,7 +14,7 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: roundtable
-  # A scaled-down or deleted set keeps its volumes: a member's raft log must never be used by two.
+  # A scaled-down or deleted set keeps its volumes: a member's raft log must never be used by two members.
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   template:
     metadata:
@@ -31,12 +31,12 @@ spec:
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
-        # Else every start would open the keys in the volume to the group, and the manager refuses such keys.
+        # Otherwise every start would make the keys in the volume group-readable, and the manager refuses such keys.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       affinity:
         podAntiAffinity:
-          # Never two members on one machine; in different zones where there are some.
+          # Never two members on one machine; in different zones if possible.
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
@@ -83,7 +83,7 @@ spec:
             - {name: gossip, containerPort: 9060}
             - {name: gossip-udp, containerPort: 9060, protocol: UDP}
             - {name: p2p, containerPort: 9876}
-          # A node that replays its blocks takes long to start. The manager itself answers at once.
+          # A node that replays its blocks is slow to start. The manager itself answers at once.
           startupProbe:
             httpGet: {path: /health/live, port: api, scheme: HTTPS}
             periodSeconds: 2
@@ -95,14 +95,15 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 3
-          # Only a manager that does not answer at all is ended, and not soon: its node goes down with it, and without a leader
-          # or with a node in trouble a restart fixes nothing.
+          # Kill only a manager that has been unresponsive for a while: its node goes down with it, and a restart fixes
+          # neither a missing leader nor a failing node.
           livenessProbe:
             httpGet: {path: /health/live, port: api, scheme: HTTPS}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # For a real nodeos: memory for its state, and whole processors without a limit, for a throttled node misses its slots.
+          # A real nodeos needs memory for its state, and whole CPUs without a limit, because a throttled node misses
+          # slots.
           resources:
             requests: {cpu: "1", memory: 1Gi}
             limits: {memory: 4Gi}
@@ -119,7 +120,7 @@ spec:
           emptyDir: {sizeLimit: 64Mi}
         - name: config
           configMap: {name: roundtable, defaultMode: 0444}
-        # A folder for each member; a pod sees its own alone.
+        # A folder for each member; a pod sees only its own.
         - name: seeds
           projected:
             defaultMode: 0440
@@ -134,7 +135,7 @@ spec:
                     - {key: gossip.key, path: roundtable-0/tls/gossip.key}
                     - {key: keys, path: roundtable-0/keys}
                     - {key: tokens.json, path: roundtable-0/tokens.json}
-                    - {key: found, path: roundtable-0/found} # the permission to found the cluster, once
+                    - {key: found, path: roundtable-0/found} # allows creating the cluster, once
                     - {key: genesis.json, path: roundtable-0/genesis.json}
               - secret:
                   name: roundtable-1

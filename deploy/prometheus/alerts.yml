@@ -1,14 +1,15 @@
-# Alerts on a Roundtable cluster. critical: wake somebody, production is lost or the promise is broken. warning: look at it
-# in working hours, the next failure would be felt. Each has its row in the manual, which the package installs to
-# /usr/share/doc/roundtable on every member. If you publish the folder docs somewhere, make the links clickable:
+# Alerts for a Roundtable cluster. critical: page someone; production is lost or a safety guarantee is broken. warning:
+# investigate during working hours; the next failure would hurt. Each alert has an entry in the manual, which the
+# package installs to /usr/share/doc/roundtable on every member. If you publish the docs folder, make the links
+# clickable:
 #   sed -i 's|file:///usr/share/doc/roundtable|https://wiki.example.org/roundtable|' alerts.yml
 groups:
-  # These forward the alerts of roundtable status, and judge nothing again. What follows an "or" is a rate, or something
-  # that a manager cannot report.
+  # These forward the alerts of roundtable status without re-evaluating them. What follows an "or" is a rate, or
+  # something that a manager cannot report.
   - name: roundtable-status
     rules:
-      # The warnings and critical alerts, with the id of the member that they are about. A member that is cut off thinks
-      # that all others are dead, so its view counts only if nobody has a leader.
+      # The warnings and critical alerts, with the id of the member that they are about. A member that is cut off sees
+      # all others as dead, so its view counts only if nobody has a leader.
       - record: cluster_id:roundtable_alerts:max
         expr: >-
           max by (cluster, code, severity, id) (
@@ -267,7 +268,7 @@ groups:
           description: 'It was skipped, or is more than an hour overdue. roundtable status names it and the reason.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-planmissed
       - alert: VerifyOld
-        # The same goes for verifications. Planned backups that nobody verifies are left alone.
+        # The same goes for verifications. Planned backups that nobody verifies raise no alert.
         expr: >-
           max by (cluster) (cluster_id:roundtable_alerts:max{code="verify_old"})
           or time() - max by (cluster, repository, kind) (roundtable_backup_last_verified_timestamp_seconds) > 15 * 86400
@@ -410,7 +411,7 @@ groups:
           description: 'roundtable status has the details, and what to do.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-statusalert
 
-  # What roundtable status has no rule for.
+  # Conditions that roundtable status does not cover.
   - name: roundtable-metrics
     rules:
       - alert: LeaseFlapping
@@ -429,7 +430,7 @@ groups:
           description: 'A cluster in maintenance does not replace a failed holder, and a member in maintenance does not take over. If the work is done, run roundtable maintenance off.'
           runbook_url: file:///usr/share/doc/roundtable/reference/alerts.md#alert-maintenanceforgotten
       - alert: GateSlow
-        # We sign a few dozen blocks in 5 minutes: one slow signature alone would be one in a hundred.
+        # We sign only a few dozen blocks in 5 minutes, so a single slow signature would set the 99th percentile.
         expr: >-
           instance:roundtable_gate_sign_seconds:p99_5m > 0.1
           and sum by (cluster, instance) (increase(roundtable_gate_sign_seconds_bucket{le="+Inf"}[5m]))

@@ -1,6 +1,6 @@
-# Prometheus for a Roundtable cluster. Beside this file: targets.yml (who is scraped), rules.yml, alerts.yml, and a folder
-# secrets with ca.pem (the cluster's CA, <home>/tls/ca.pem of any member) and token (a token of the role read; make one with:
-# roundtable token create prometheus --role read). Prometheus reads both again at each scrape: a new token needs no restart.
+# Prometheus for a Roundtable cluster. Next to this file, put targets.yml, rules.yml, alerts.yml, and a folder secrets
+# with ca.pem (the cluster's CA: <home>/tls/ca.pem of any member) and token (create it with: roundtable token create
+# prometheus --role read). Prometheus rereads both at each scrape, so a new token needs no restart.
 global:
   scrape_interval: 5s
   scrape_timeout: 4s
@@ -22,7 +22,7 @@ scrape_configs:
     file_sd_configs:
       - files: [targets.yml]
 
-  # Each further cluster has its own CA and token, and so its own job. Rules and dashboard expect the name roundtable@NAME.
+  # Each additional cluster has its own CA and token, and so its own job. Rules and dashboard expect the name roundtable@NAME.
   # - job_name: roundtable@testnet
   #   scheme: https
   #   authorization: {credentials_file: secrets/testnet/token}

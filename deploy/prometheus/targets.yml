@@ -1,5 +1,5 @@
-# The members' APIs, by the names that their certificates have. The label cluster is what alerts and dashboard group by: give
-# each cluster that this Prometheus watches its own name, and its own job in prometheus.yml.
+# The members' APIs, by the names in their certificates. Alerts and the dashboard group by the label cluster, so give
+# each cluster its own name, and its own job in prometheus.yml.
 - labels:
     cluster: roundtable
   targets:

@@ -1,12 +1,12 @@
 #!/bin/sh
-# A volume driver that needs no volume manager: it copies, the blocks too. On file systems with reflinks (XFS, Btrfs, bcachefs) the copy takes
-# no time and no space; elsewhere it takes both. Without any driver the manager copies the state alone: this one is for what that cannot do.
+# A volume driver that needs no volume manager: it copies the data, including the blocks. With reflinks (XFS, Btrfs,
+# bcachefs) that takes no time or space; elsewhere it takes both. Without a driver, the manager copies only the state;
+# use this one where that is not enough.
 #
 #   copy.sh take ID DIR    copy.sh release ID
 #
-# The copies go to $VOLUME_SIDE, which should be on the file system of DIR, and not in it; its default is in the home, where the systemd unit
-# lets it write. Only what a backup reads is copied: blocks/
-# and state/, never finalizers/.
+# The copies go to $VOLUME_SIDE, which should be on DIR's file system, but outside DIR. The default is in the home,
+# where the systemd unit allows writes. Only what a backup reads is copied: blocks/ and state/, never finalizers/.
 set -eu
 side=${VOLUME_SIDE:-/var/lib/roundtable/volumes}
 
@@ -20,12 +20,12 @@ take)
 	if [ ! -d "$side/$id" ]; then
 		umask 077
 		mkdir -p "$side"
-		rm -rf "$side/$id.part" # what a call before this one did not finish
+		rm -rf "$side/$id.part" # left by an interrupted call
 		mkdir "$side/$id.part"
 		for name in blocks state; do
 			[ ! -e "$dir/$name" ] || cp -aH --reflink=auto --sparse=always "$dir/$name" "$side/$id.part/"
 		done
-		mv "$side/$id.part" "$side/$id" # only what is complete has the name
+		mv "$side/$id.part" "$side/$id" # only a complete copy gets the final name
 	fi
 	echo "$side/$id"
 	;;

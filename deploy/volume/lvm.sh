@@ -1,10 +1,10 @@
 #!/bin/sh
 # A volume driver for LVM: AN EXAMPLE, not tested here. The node's data folder is the mountpoint of the logical volume
-# $VOLUME_GROUP/$VOLUME_NAME. It needs root, and under the systemd unit there is no sudo: README.md says who may call it then. Elsewhere a
-# sudo rule for this script alone does, in a wrapper that says `exec sudo -n /etc/roundtable/lvm.sh "$@"`.
+# $VOLUME_GROUP/$VOLUME_NAME. It needs root, and sudo does not work under the systemd unit: see README.md. Elsewhere,
+# add a sudo rule for just this script, and a wrapper that runs `exec sudo -n /etc/roundtable/lvm.sh "$@"`.
 #
-# A thin volume needs no size for its snapshots; a thick one needs $VOLUME_SIZE, for what nodeos writes until the release. A snapshot that
-# runs full is lost, and the backup fails then.
+# A thin volume needs no size for its snapshots; a thick one needs $VOLUME_SIZE, to hold what nodeos writes until the
+# release. If a snapshot fills up, it is lost and the backup fails.
 set -eu
 group=${VOLUME_GROUP:?} name=${VOLUME_NAME:?}
 mounts=/run/roundtable-volumes
@@ -18,7 +18,7 @@ take)
 	fi
 	lvchange --activate y --ignoreactivationskip "$group/$lv" >&2
 	mkdir -p "$mounts/$2"
-	# XFS refuses to mount two of one UUID without nouuid; ext4 does not know that option.
+	# XFS refuses to mount a duplicate UUID without nouuid; ext4 does not know that option.
 	mountpoint -q "$mounts/$2" || mount -o ro,nouuid "/dev/$group/$lv" "$mounts/$2" 2>/dev/null || mount -o ro "/dev/$group/$lv" "$mounts/$2"
 	echo "$mounts/$2"
 	;;

@@ -1,8 +1,8 @@
 #!/bin/sh
 # A volume driver for ZFS: AN EXAMPLE, not tested here. The node's data folder is the mountpoint of the dataset $VOLUME_DATASET.
-# The user of roundtable needs: zfs allow -u roundtable snapshot,destroy,mount "$VOLUME_DATASET"
+# The roundtable user needs: zfs allow -u roundtable snapshot,destroy,mount "$VOLUME_DATASET"
 #
-# Snapshots can be read below .zfs/snapshot of the mountpoint, also when that folder is hidden (snapdir=hidden), so nothing is mounted.
+# Snapshots are readable under the mountpoint's .zfs/snapshot, even with snapdir=hidden, so nothing is mounted.
 set -eu
 dataset=${VOLUME_DATASET:?the dataset that is mounted at the data folder, such as tank/nodeos}
 prefix=roundtable-

@@ -4,7 +4,7 @@ metadata:
   name: backfill
 spec:
   completionMode: Indexed
-  completions: 2 # the number of lines in ranges.jsonl; with any other, the Job fails
+  completions: 2 # must equal the number of lines in ranges.jsonl, or the Job fails
   ttlSecondsAfterFinished: 3600 # a finished pod keeps its volume until it is deleted
   parallelism: 10
   backoffLimitPerIndex: 3 # a range that keeps failing does not stop the others

@@ -1,7 +1,7 @@
-# A backfill: one pod for each range of a plan. docs/reader.md goes through it. Put two files beside this one:
+# A backfill: one pod for each range of a plan. See docs/reader.md. Put two files beside this one:
 #
 #	ranges.jsonl   from: roundtable reader plan URL... > ranges.jsonl
-#	store.env      the store's credentials, as NAME=value lines; not for git
+#	store.env      the store's credentials, as NAME=value lines; do not commit it
 #
 # Then set completions and --out in job.yaml, and the peers in nodeos.ini.
 apiVersion: kustomize.config.k8s.io/v1beta1

@@ -1,5 +1,6 @@
-# nodeos' configuration from the ConfigMap nodeos, which the managers follow through the API: add "components: [configmap]" to the
-# kustomization.yaml above. A change of config.ini here reaches the nodes with the next kubectl apply -k, member by member, without a new pod.
+# Takes nodeos' configuration from the ConfigMap nodeos, which the managers watch through the API. To enable it, add
+# "components: [configmap]" to the parent kustomization.yaml. The next kubectl apply -k rolls out a changed config.ini
+# member by member, without replacing pods.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

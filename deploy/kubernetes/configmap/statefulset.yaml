@@ -1,4 +1,4 @@
-# The manager's container alone gets the token.
+# Only the manager's container gets the token.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

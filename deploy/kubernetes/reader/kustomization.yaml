@@ -1,5 +1,5 @@
-# A reader beside the three managers: add "components: [reader]" to the kustomization.yaml above. Its home comes from
-# the same roundtable init as theirs. Give that two more arguments, and move the home into this folder:
+# Adds a reader to the three managers: put "components: [reader]" in the parent kustomization.yaml. The same roundtable
+# init creates its home. Give that command two more arguments, and move the home into this folder:
 #
 #	roundtable init ... --members ...,reader-0=reader-0.roundtable.roundtable.svc.cluster.local --readers reader-0
 #	mv seed/reader-0 reader/seed

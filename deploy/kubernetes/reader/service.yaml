@@ -1,4 +1,4 @@
-# For indexers: gRPC of any reader that is ready. Cursors are valid on all of them.
+# For indexers: the gRPC endpoint of any ready reader. Cursors are valid on all of them.
 apiVersion: v1
 kind: Service
 metadata:

@@ -24,7 +24,7 @@ spec:
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch # or each start would open the keys in the volume to the group
+        fsGroupChangePolicy: OnRootMismatch # otherwise each start would make the keys group-readable
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: home

@@ -11,7 +11,7 @@ spec:
     runAsUser: 65532
     runAsGroup: 65532
     fsGroup: 65532
-    fsGroupChangePolicy: OnRootMismatch # or the keys in the volume would be opened to the group
+    fsGroupChangePolicy: OnRootMismatch # otherwise the keys in the volume would become group-readable
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: recover

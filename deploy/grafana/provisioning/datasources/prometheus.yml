@@ -7,4 +7,4 @@ datasources:
     url: http://prometheus:9090
     isDefault: true
     jsonData:
-      timeInterval: 5s # the scrape interval: $__rate_interval rests on it
+      timeInterval: 5s # the scrape interval, which $__rate_interval depends on

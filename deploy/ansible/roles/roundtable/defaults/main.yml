@@ -51,10 +51,10 @@ roundtable_snapshot_sha256: "" # checks the download from a URL
 # If true, a new cluster signs nothing until you run `roundtable takeover`. It has no effect on an existing cluster.
 roundtable_yield: false
 
-# Further settings of config.toml, by section: {manager: {priority: 10}}. See docs/reference/config.md.
+# Additional settings of config.toml, by section: {manager: {priority: 10}}. See docs/reference/config.md.
 roundtable_config: {}
 
-# Further files in the home, as NAME: CONTENT or jobs.d/NAME: CONTENT. They are treated as secrets.
+# Additional files in the home, as NAME: CONTENT or jobs.d/NAME: CONTENT. They are treated as secrets.
 # A file that starts with #! is executable. A file that you drop from this list stays on the hosts.
 roundtable_files: {}
 

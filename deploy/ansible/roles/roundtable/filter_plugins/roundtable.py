@@ -29,7 +29,7 @@ def leaves(table, prefix=""):
 
 
 def settings(config, kind, offset):
-    """Returns what a kind of member has of roundtable_config, with the role's defaults."""
+    """Returns the part of roundtable_config that applies to a kind of member, with the role's defaults."""
     def address(port, host="0.0.0.0"):
         return f"{host}:{port + offset}"
 
@@ -64,13 +64,13 @@ def ports(config):
 
 
 def differs(config, present):
-    """Reports whether one of the present settings, which are a text, "true" or None, is to change."""
+    """Reports whether any current setting (a string, "true" or None) would change."""
     planned = {key: "true" if value is True else value for key, value in leaves(config) if value}
     return any(planned.get(key) != (value or None) for key, value in present.items())
 
 
 def text_keys(config):
-    """Returns the keys whose values are texts. An encrypted text is no str."""
+    """Returns the keys whose values are strings, including encrypted ones, which are not str."""
     return [key for key, value in leaves(config) if hasattr(value, "startswith")]
 
 
@@ -108,7 +108,7 @@ def needed_files(files, config, kind, member, nodeos_ini, wanted):
 
 
 def pick(files, names):
-    """Returns some of the files, decrypted."""
+    """Returns the named files, decrypted."""
     return {name: str(files[name]) for name in names}
 
 
@@ -118,7 +118,7 @@ def overlap(one, other):
 
 
 def collisions(me, members):
-    """Returns what a member would share with another on its machine: one of this run, or one that is installed."""
+    """Returns a member's conflicts with the other members on its machine, whether in this run or already installed."""
     planned = [m for m in members if m["machine"] == me["machine"] and m["name"] != me["name"]]
     problems = []
     for other in planned:
@@ -160,7 +160,7 @@ def update_order(members):
 
 
 def cluster_order(members):
-    """Unfit members come first, since the update may be their repair. No reader holds up the members that sign."""
+    """Unfit members come first, since the update may repair them. Readers come last, so as not to delay the signers."""
     view = next((m["cluster"] for m in members if m["cluster"]), {"unfit": [], "holder": ""})
     return sorted(members, key=lambda m: (m["kind"] == "reader", m["id"] == view["holder"], m["id"] not in view["unfit"]))
 

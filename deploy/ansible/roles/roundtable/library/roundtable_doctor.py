@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs `roundtable doctor`. It fails for what keeps the member from working, and warns of the rest."""
+"""Runs `roundtable doctor`. Problems that keep the member from working fail the task; others are warnings."""
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.roundtable import doctor
@@ -7,7 +7,7 @@ from ansible.module_utils.roundtable import doctor
 
 def main():
     module = AnsibleModule({
-        "host": {"required": True},  # for the warnings, which Ansible prints without it
+        "host": {"required": True},  # Ansible prints warnings without the host
         "home": {"required": True},
         "chain_api": {"default": "", "no_log": True},
         "only_warn": {"type": "bool", "default": False},

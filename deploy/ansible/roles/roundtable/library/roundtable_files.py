@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Writes the secret files of a home, and returns the names of those that changed. The task must have no_log.
 
-A loop over the module copy would take several round trips for each file.
+Looping over the copy module would take several round trips for each file.
 """
 
 import os
@@ -20,7 +20,7 @@ def is_current(path, content, mode, user):
 
 
 def write(path, content, mode, user):
-    """Replaces a file in one step, since the manager may read it at any moment."""
+    """Replaces a file atomically, since the manager may read it at any moment."""
     path.parent.mkdir(0o700, exist_ok=True)
     os.chown(path.parent, user.pw_uid, user.pw_gid, follow_symlinks=False)
     descriptor, draft = tempfile.mkstemp(prefix=".ansible-", dir=path.parent)

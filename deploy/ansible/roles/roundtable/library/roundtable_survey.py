@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Returns what a host has of one member, and of the others on it. It changes nothing and returns no secret."""
+"""Returns the state of one member, and of the others on its host. It changes nothing and returns no secret."""
 
 import hashlib
 import json
@@ -16,7 +16,7 @@ from ansible.module_utils.roundtable import installed_version, output
 DEFAULT_HOME = Path("/var/lib/roundtable")
 INSTANCES = Path("/var/lib/roundtable-instances")
 
-# What a member claims on its machine.
+# The settings that determine a member's ports.
 CLAIMS = {
     "manager": ["api", "raft", "gossip", "agent_check", "witness", "reader"],
     "node": ["http", "p2p"],
@@ -24,7 +24,7 @@ CLAIMS = {
     "reader": ["listen"],
 }
 
-# The node restarts for a change of these, which can take longer than systemd allows a reload.
+# Changing these restarts the node, which can exceed systemd's reload timeout.
 NODE_SETUP = [("manager", "witness"), ("manager", "reader"), ("node", "data_dir"), ("node", "config_dir"),
               ("node", "http"), ("node", "p2p"), ("reader", "console")]
 
@@ -50,7 +50,7 @@ def writable_paths(drop_in):
 
 
 def machine():
-    """Returns what tells machines apart during a run. Clones share a machine-id, and containers a boot id."""
+    """Returns an id that is unique to this machine in a run. Clones share a machine-id, and containers a boot id."""
     return text(Path("/proc/sys/kernel/random/boot_id")).strip() + " " + os.readlink("/proc/self/ns/net")
 
 
@@ -117,7 +117,7 @@ def main():
     service = service_properties(args["unit"])
     running = service["ActiveState"] in ("active", "reloading")
     service_start = time.time() - time.monotonic() + int(service["ExecMainStartTimestampMonotonic"]) / 1e6
-    socket = home / "api.sock"  # each manager creates it anew
+    socket = home / "api.sock"  # each new manager recreates it
     manager_start = socket.stat().st_mtime if socket.exists() else service_start
     module.exit_json(changed=False, host={
         "machine": machine(),

@@ -75,10 +75,10 @@ def validate(module, folder):
 
 def main():
     module = AnsibleModule({
-        "host": {"required": True},  # for the warnings, which Ansible prints without it
+        "host": {"required": True},  # Ansible prints warnings without the host
         "home": {"required": True},
         "config": {"required": True, "no_log": True},
-        "texts": {"type": "list", "required": True},  # the keys whose values are texts, as a file's name must be
+        "texts": {"type": "list", "required": True},  # the keys with string values, which may name files
         "pending": {"type": "list", "default": []},  # the keys whose files the role has yet to write
         "user": {"default": ""},  # who must be able to read the files
         "package": {"required": True},

@@ -85,7 +85,7 @@ def spare_problems(status, me, others):
     if 2 * len(remaining) <= len(voters) and not status.get("no_producer"):  # relays serve without a majority
         problems.append(f"without {me['id']}, only {len(remaining)} of {len(voters)} voters would be alive")
     if health_problems(me) and me["role"] != "holder":
-        return problems  # it contributes only its vote, and the update may be its repair
+        return problems  # it contributes only its vote, and the update may repair it
     for member in others:
         problems += health_problems(member) + rollout_problems(member)
         if member.get("returning"):

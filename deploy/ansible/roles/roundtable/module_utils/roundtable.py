@@ -1,10 +1,10 @@
-"""What the role's modules share: running the program, and judging what `roundtable doctor` says."""
+"""Shared by the role's modules: runs the program, and interprets the results of `roundtable doctor`."""
 
 import json
 import shutil
 import subprocess
 
-DOCTOR_TIMEOUT = 180  # seconds; a share that hangs would hold it for ever
+DOCTOR_TIMEOUT = 180  # seconds; a hung network share would block it forever
 
 # A member that fails one of these checks never becomes fit, however long the role waits. The other checks concern
 # optional features or other members, or may pass a moment later.
@@ -44,7 +44,7 @@ def with_hint(text, hint):
 
 
 def doctor(home, chain_api):
-    """Returns the essential checks that failed, and the other problems, as two lists of texts."""
+    """Returns the essential checks that failed, and the other problems, as two lists of strings."""
     flags = ["--chain-api", chain_api] if chain_api else []
     try:
         result = run("roundtable", "doctor", "--home", home, "--output", "json", *flags, timeout=DOCTOR_TIMEOUT)

@@ -1,7 +1,7 @@
 - name: Read the variables
   block:
-    # Ansible's own error for a variable that it cannot evaluate shows the value, in 2.19 despite no_log.
-    # There, the error is a "marker" until something uses it.
+    # If Ansible cannot evaluate a variable, its error shows the value, in 2.19 even with no_log. In that version, the
+    # error is a "marker" until something uses it.
     - name: Check the variables
       ansible.builtin.set_fact:
         rt_verdict: >-
@@ -22,7 +22,7 @@
     msg: "{{ rt_verdict[:-1] }}"
   when: rt_verdict | length > 1
 
-# A host whose cluster the inventory does not name may belong to this one.
+# A host without a cluster in the inventory may belong to this one.
 - name: Work out the member's cluster and files
   ansible.builtin.set_fact:
     rt_names: "{{ groups.roundtable | zip(clusters) | selectattr(1, 'eq', roundtable_cluster) | map('first') | list }}"

@@ -1,4 +1,4 @@
-# Each step depends only on what the hosts have, so a run that was interrupted can be repeated.
+# Each step depends only on the hosts' current state, so an interrupted run can be repeated.
 - name: Install the programs
   when: not rt_host.running
   block:

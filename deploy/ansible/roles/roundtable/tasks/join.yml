@@ -34,7 +34,7 @@
       ansible.builtin.command: roundtable yield --yes --reason roundtable_yield --home {{ rt_home }}
       when: founded_alone and rt_produces and roundtable_yield | bool and not inviter.cluster.yielded
 
-    # The join string is a secret. The next task but one shows the errors that no_log hides.
+    # The join string is a secret. A later task shows the errors that no_log hides.
     - name: Invite the member
       ansible.builtin.command: roundtable members add {{ roundtable_id }} --output json --home {{ inviter.home }}
       delegate_to: "{{ inviter.name }}"

@@ -1,4 +1,4 @@
-# Checks all hosts, then installs and starts those that do not run. Members that run are left to update.yml.
+# Checks all hosts, then installs and starts those that are not running. Running members are left to update.yml.
 - name: Check the variables and the hosts
   ansible.builtin.import_tasks: check.yml
 

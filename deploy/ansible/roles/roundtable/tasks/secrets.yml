@@ -23,7 +23,7 @@
   delegate_to: localhost
   become: false
 
-# After the rename, a rerun no longer expects the tokens, however far their deletion got.
+# After the rename, a rerun no longer expects the tokens, even if their deletion was interrupted.
 - name: Delete the tokens on the host
   ansible.builtin.shell:
     cmd: mv first-tokens saved-tokens && rm -r saved-tokens

@@ -1,4 +1,5 @@
-# Brings one running member up to date. It never finalizes an upgrade: that closes the way back, and is left to the operator.
+# Brings one running member up to date. It never finalizes an upgrade: that prevents a downgrade, so it is left to the
+# operator.
 - name: Stop unless this is the only host in its batch
   ansible.builtin.fail:
     msg: "Members must be updated one at a time. Set serial: 1 on this play."
@@ -19,7 +20,7 @@
 - name: Configure the member
   ansible.builtin.import_tasks: configure.yml
 
-# Also if nothing has changed: otherwise, each repeated run would bring a wrong key to one more member.
+# Runs even if nothing has changed; otherwise each rerun would spread a wrong key to one more member.
 - name: Examine the host
   roundtable_doctor:
     host: "{{ inventory_hostname }}"

@@ -38,7 +38,7 @@ rt_init: >-
   --http 127.0.0.1:{{ rt_host.ports['node.http'] }}{% endif %}
   {{ '' if rt_kind == 'signer' else '--' ~ rt_kind }} {{ '' if rt_produces else '--no-producer' }}
 
-# The manager follows these files by itself. A change of any other file reloads it.
+# The manager watches these files itself. Changing any other file reloads it.
 rt_followed_files: ^(keys|nodeos\.ini|jobs\.d/.*)$
 
 # The content of all files, by name. A member gets those in rt_file_names.
