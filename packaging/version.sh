@@ -1,7 +1,7 @@
 #!/bin/sh
-# The version of a package from that of the program (git describe), in an order that dpkg understands:
+# Converts the program's version (git describe) to a package version that dpkg sorts correctly:
 #   v1.2.0-rc1 < v1.2.0 < v1.2.0-5-gabc1234 < v1.2.1      a commit without any tag < every tag
-# usage: version.sh VERSION DATE, the commit's as seconds since 1970
+# usage: version.sh VERSION DATE, where DATE is the commit's Unix time
 set -eu
 version=$1 dirty=
 case $version in *-dirty) version=${version%-dirty} dirty=+dirty ;; esac
