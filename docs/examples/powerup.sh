@@ -1,5 +1,5 @@
 #!/bin/bash
-# Prints the data of eosio::powerup if an account is short of CPU time, and otherwise that there is nothing to do.
+# Prints the data of eosio::powerup if an account is short of CPU time, and otherwise skips the run.
 # Usage: powerup.sh PAYER RECEIVER MICROSECONDS CPU_FRAC MAX_PAYMENT
 set -euo pipefail
 node=$(jq -r .node)

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Prints the data of a transfer of all that an account has above a reserve, or that there is nothing to do.
+# Prints the data of a transfer of an account's balance above a reserve, or skips the run if there is none.
 # Usage: sweep.sh CONTRACT SYMBOL FROM TO RESERVE, with the reserve in whole tokens
 set -euo pipefail
 node=$(jq -r .node)

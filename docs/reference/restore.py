@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Restores a backup out of a Roundtable repository, without Roundtable: docs/reference/backup-format.md describes the format.
+"""Restores a backup from a Roundtable repository, without Roundtable: docs/reference/backup-format.md describes the format.
 
 Needs Python 3.6, the commands zstd and b3sum, and for an encrypted repository the command age.
 """
@@ -30,7 +30,7 @@ def inflate(data):
 
 
 def inflate_all(frames, sizes):
-    """Decompresses many frames at once: what they hold follows one after the other."""
+    """Decompresses many frames in one call, and splits the output by sizes."""
     plain = inflate(b"".join(frames)) if frames else b""
     if len(plain) != sum(sizes):
         sys.exit("a pack has segments of another size than it must")
@@ -80,7 +80,7 @@ class Repository:
 
 
 def segments(size, shift):
-    """Gives offset and length of each segment of a file."""
+    """Yields the offset and length of each segment of a file."""
     at, i, length = 0, 0, 1 << shift
     while at < size:
         yield at, min(length, size - at)
@@ -99,7 +99,7 @@ def safe(path):
 
 def restore(repository, backup, folder):
     manifest = repository.manifest(backup)
-    os.makedirs(folder)  # it must not be there
+    os.makedirs(folder)  # fails if it exists
     entries = b"".join(inflate(repository.object("tables", t)) for t in manifest["tables"])
     if len(entries) != manifest["entries"] * ENTRY.size:
         sys.exit("the tables have another size than they must")
@@ -124,7 +124,7 @@ def restore(repository, backup, folder):
         for at, stored, path, offset, length in wanted:
             data = next(plain) if stored < length else body[at:at + stored]
             with open(path, "r+b") as out:
-                for i in range(0, length, 4096):  # what has only zeros stays a hole
+                for i in range(0, length, 4096):  # all-zero pages stay holes
                     page = data[i:i + 4096]
                     if page.strip(b"\0"):
                         out.seek(offset + i)
