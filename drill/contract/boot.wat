@@ -1,4 +1,4 @@
-;; The first contract of a sandbox' chain. `activate` takes digests of protocol features, 32 bytes each, which take effect with the next
+;; The first contract of a sandbox's chain. `activate` takes digests of protocol features, 32 bytes each, which take effect with the next
 ;; block. It can import nothing else: the chain refuses code that needs a feature which is not active yet.
 (module
   (import "env" "read_action_data" (func $read (param i32 i32) (result i32)))

@@ -1,6 +1,6 @@
-;; The system contract of a sandbox' chain on Leap, which refuses system.wat because it has no finalizers.
+;; The system contract of a sandbox's chain on Leap, which refuses system.wat because it has no finalizers.
 ;;
-;;   setprods  the producers, as set_proposed_producers_ex wants them in its format 1
+;;   setprods  the producers, in format 1 of set_proposed_producers_ex
 (module
   (import "env" "read_action_data" (func $read (param i32 i32) (result i32)))
   (import "env" "eosio_assert" (func $assert (param i32 i32)))

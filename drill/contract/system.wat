@@ -1,8 +1,8 @@
-;; The system contract of a sandbox' chain: it hands the bytes of an action to the chain.
+;; The system contract of a sandbox's chain: it passes each action's bytes to the chain.
 ;;
-;;   setprods      the producers, as set_proposed_producers_ex wants them in its format 1
-;;   setfinalizer  a finalizer policy, as set_finalizers wants it
-;;   regfinkey     8 bytes that name a finalizer key, and the policy in which that key is the active one: kept for actfinkey
+;;   setprods      the producers, in format 1 of set_proposed_producers_ex
+;;   setfinalizer  a finalizer policy, in the format of set_finalizers
+;;   regfinkey     8 bytes that name a finalizer key, and the policy in which that key is active; stored for actfinkey
 ;;   actfinkey     an account and the text of its new finalizer key, as in the system contract of public chains
 ;;
 ;; A key is named by the first 8 characters after PUB_BLS_. The data is read to address 64: the chain refuses a pointer of 0.
