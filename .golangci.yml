@@ -73,7 +73,7 @@ linters:
         text: use internal/lib/(fsutil|child)
       - path: node/node_helpers_test\.go # a fake nodeos: it prints
         linters: [forbidigo]
-      - text: exported method \w+\.Kind should have comment # of fsm.Command: the interface describes it
+      - text: exported method \w+\.Kind should have comment # the fsm.Command interface documents it
         linters: [revive]
 formatters:
   enable: [gofmt]

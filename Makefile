@@ -1,4 +1,4 @@
-# Everything a fresh Linux machine with Go and make needs; what is missing is installed into .tools.
+# Needs only Linux, Go and make; missing tools are installed into .tools.
 SHELL       := /bin/bash
 VERSION     ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 LDFLAGS     := -s -w -X main.version=$(VERSION)
@@ -11,33 +11,33 @@ export CGO_ENABLED ?= 0
 
 all: build
 
-# Static binaries: bin/roundtable, the product; bin/simnodeos, a stand-in for nodeos for tests and demos; bin/baseline, the
-# usual ways of doing the job, for the drills to compare with.
+# Static binaries: bin/roundtable, the product; bin/simnodeos, a stand-in for nodeos in tests and demos; bin/baseline,
+# conventional failover setups for the drills to compare with.
 PROGRAMS = ./cmd/roundtable ./cmd/simnodeos ./test/baseline/cmd/baseline
 build:
 	@mkdir -p bin
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o bin/ $(PROGRAMS)
 
-# The program alone, without the package's service and user.
+# Installs only the program, without the package's service and user.
 PREFIX ?= /usr/local
 install: PROGRAMS = ./cmd/roundtable
 install: build
 	install -D -m 755 bin/roundtable '$(DESTDIR)$(PREFIX)/bin/roundtable'
 
-# What users install, in bin/release: a Debian package and a tar.gz for each of ARCHS, and SHA256SUMS.
+# The release files, in bin/release: a Debian package and a tar.gz for each of ARCHS, and SHA256SUMS.
 ARCHS ?= amd64 arm64
 release:
 	packaging/release.sh '$(VERSION)' $(ARCHS)
 
-# A container image without a registry: static programs on an empty base. BASE names one that has a real nodeos.
+# A container image without a registry: static programs on an empty base. BASE can name an image with a real nodeos.
 IMAGE ?= roundtable:local
 BASE  ?= empty
 image: build
 	deploy/image/lay-out.sh
 	docker build --quiet --build-arg BASE=$(BASE) --build-arg VERSION=$(VERSION) --build-arg REVISION=$$(git rev-parse HEAD) --tag $(IMAGE) .
 
-# The cluster of docker-compose.yml: up, down (volumes stay; `docker compose down -v` takes the homes as well), and proved in
-# real containers: a handoff, docker kill, network disconnect and restarts, in a project of its own that is removed again.
+# The cluster of docker-compose.yml. compose-down keeps the volumes; `docker compose down -v` also deletes the homes.
+# compose-drill tests a handoff, docker kill, network disconnect and restarts, in a temporary Compose project.
 COMPOSE = $(shell docker compose version >/dev/null 2>&1 && echo docker compose || echo docker-compose)
 export ROUNDTABLE_IMAGE = $(IMAGE)
 compose-up: image
@@ -52,12 +52,14 @@ compose-down:
 compose-drill: image
 	bin/roundtable drill compose --image $(IMAGE) --json bin/compose-drill.json
 
-# Programs written against a release still compile, and every new export has a reason: see test/compat/compat.go.
+# Checks that programs written for a release still compile, and that new exports are justified: see
+# test/compat/compat.go.
 compat: $(LINT) bin/ci
 	cd test/compat && $(LINT) run --allow-parallel-runners --config ../../.golangci.yml ./...
 	bin/ci compat
 
-# deploy/kubernetes held to Kubernetes' own types and checks: a module of its own, which follows this one's versions.
+# Validates deploy/kubernetes with Kubernetes' own types and checks, in a separate module that tracks this one's
+# versions.
 kubernetes: lint-kubernetes
 	cd test/kubernetes && go test -mod=mod -count=1 ./...
 
@@ -71,17 +73,17 @@ k8s-apiserver:
 	cd test/kubernetes/apiserver && go build -ldflags '-s -w' -o $(K8S)/ ./...
 	cd test/kubernetes && ROUNDTABLE_APISERVER=$(K8S) go test -mod=mod -count=1 -v -run APIServer ./...
 
-# The main job in a minute: three managers, two handoffs, a kill, and the ledgers' verdict. NODEOS=PATH runs it on a real nodeos,
-# DEMO adds flags: make demo NODEOS=/usr/bin/nodeos DEMO="--producers 3"
+# A one-minute demo: three managers, two handoffs, a kill, and a check of the ledgers. NODEOS=PATH uses a real nodeos,
+# and DEMO adds flags: make demo NODEOS=/usr/bin/nodeos DEMO="--producers 3"
 demo: PROGRAMS = ./cmd/roundtable
 demo: build
 	bin/roundtable sandbox --demo $(if $(NODEOS),--nodeos '$(NODEOS)') $(DEMO)
 
-# The program that runs a suite of tests: see test/ci/suites.go. The go command knows whether it is up to date.
+# The test suite runner: see test/ci/suites.go. go build decides whether it is up to date.
 bin/ci:
 	@go build -trimpath -ldflags '-s -w' -o $@ ./test/ci
 
-# The unit tests, which need nothing but Go. Results are cached; TEST=-count=1 runs all again.
+# The unit tests, which need nothing but Go. Results are cached; TEST=-count=1 reruns everything.
 test: bin/ci
 	GOFLAGS="$$(go env GOFLAGS) $(TEST)" bin/ci short
 
@@ -101,7 +103,8 @@ lint: $(LINT)
 lint-workflows:
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 
-# Known vulnerabilities that the programs can reach. It asks Go's database, so the result changes without a commit.
+# Known vulnerabilities that the programs can reach. It queries Go's database, so the result can change without a
+# commit.
 vulncheck:
 	go run golang.org/x/vuln/cmd/govulncheck@latest ./cmd/...
 
@@ -110,8 +113,8 @@ $(LINT):
 	GOBIN=$(TOOLS) go install -ldflags '-s -w' github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VER)
 	@mv $(TOOLS)/golangci-lint $@
 
-# The servers that tests of repositories store into; each says where it is. The tests call these themselves: five minutes of one
-# core the first time.
+# Object stores for the repository tests, which run these targets themselves. Each prints its program's path. The first
+# build takes five minutes on one core.
 VERSITYGW_VER       := v1.8.0
 FAKE_GCS_SERVER_VER := v1.56.1
 versitygw: $(TOOLS)/versitygw-$(VERSITYGW_VER)
@@ -130,7 +133,7 @@ $(TOOLS)/fake-gcs-server-$(FAKE_GCS_SERVER_VER):
 	CGO_ENABLED=0 GOBIN=$(TOOLS)/new go install -ldflags '-s -w' github.com/fsouza/fake-gcs-server@$(FAKE_GCS_SERVER_VER)
 	@mv $(TOOLS)/new/fake-gcs-server $@
 
-# The gRPC client that knows the reader only by reflection. Tests that use it are skipped until it is installed.
+# A gRPC client that uses the reader's reflection service. Tests that need it are skipped until it is installed.
 GRPCURL_VER := v1.9.4
 grpcurl: $(TOOLS)/grpcurl-$(GRPCURL_VER)
 	@echo $<
@@ -140,7 +143,7 @@ $(TOOLS)/grpcurl-$(GRPCURL_VER):
 	CGO_ENABLED=0 GOBIN=$(TOOLS)/new go install -ldflags '-s -w' github.com/fullstorydev/grpcurl/cmd/grpcurl@$(GRPCURL_VER)
 	@mv $(TOOLS)/new/grpcurl $@
 
-# Figures, not tests: an idle manager, a signature through the gate beside one without it, the raft folder.
+# Benchmarks: an idle manager, a signature with and without the gate, and the raft folder.
 bench: build bench-gate bench-raft bench-lease bench-api bench-log
 
 bench-gate:
@@ -154,47 +157,50 @@ bench-raft:
 bench-lease: build
 	bin/roundtable sandbox --bench-idle 30s
 
-# nodeos' log through the pipeline beside a bufio.Scanner with regular expressions, in megabytes for each second of processor time.
+# The log pipeline compared with a bufio.Scanner and regular expressions, in megabytes per CPU second.
 bench-log:
 	go test -run '^$$' -bench Log -benchtime 10x ./test/bench/log
 
-# 5,000 reads a second by one client while three managers and their nodes run: latencies, and whether the lease notices.
+# 5,000 reads a second by one client while three managers and their nodes run: latencies, and any effect on the lease.
 bench-api:
 	go test -run '^$$' -bench APIReads -benchtime 1x -timeout 10m -v ./test
 
-# The backup engine beside restic, borg, tar and zstd, rsync, on 2 GiB as a node has them: ten minutes and 12 GiB in /var/tmp.
-# restic, borg and zstd are installed if this is root on Debian. BENCH_BACKUP="-rounds 5 -only roundtable,rsync" changes it.
+# The backup engine compared with restic, borg, tar and zstd, and rsync, on 2 GiB of node-like data: ten minutes and 12
+# GiB in /var/tmp. As root on Debian, it installs restic, borg and zstd. Options: BENCH_BACKUP="-rounds 5 -only
+# roundtable,rsync".
 bench-backup:
 	go build -o bin/bench-backup ./test/bench/backup
 	bin/bench-backup $(BENCH_BACKUP)
 
-# Backup and restore beside restic, on a simulated line of 1 Gbit/s and 100 ms. Needs root.
+# Backup and restore compared with restic, on a simulated link of 1 Gbit/s and 100 ms. Needs root.
 bench-backup-far: $(TOOLS)/versitygw-$(VERSITYGW_VER)
 	go build -o bin/bench-backup ./test/bench/backup
 	bin/bench-backup -far $< -mib 512 $(BENCH_BACKUP)
 
-# Transfers on a line that others delay, beside another build: OLD=path/to/roundtable. Needs root.
+# Transfers on a congested link, compared with another build: OLD=path/to/roundtable. Needs root.
 bench-backup-busy: $(TOOLS)/versitygw-$(VERSITYGW_VER) build
 	go build -o bin/bench-backup ./test/bench/backup
 	bin/bench-backup -far $< -busy $(or $(OLD),$(error set OLD to the build to compare with)),bin/roundtable $(BENCH_BACKUP)
 
-# The public API beside nginx and HAProxy, before the same nodeos, or a stand-in where none is installed: two minutes. wrk, nginx and haproxy are installed if this is root
-# on Debian. BENCH_PROXY="-rounds 5 -clients 64" changes it.
+# The public API compared with nginx and HAProxy, in front of the same nodeos (or a stand-in if none is installed): two
+# minutes. As root on Debian, it installs wrk, nginx and haproxy. Options: BENCH_PROXY="-rounds 5 -clients 64".
 bench-proxy:
 	go build -o bin/bench-proxy ./test/bench/proxy
 	bin/bench-proxy $(BENCH_PROXY)
 
-# Signatures while 500 connections keep the public API busy, beside another build: OLD=path/to/roundtable. Needs wrk.
+# Signatures while 500 connections keep the public API busy, compared with another build: OLD=path/to/roundtable. Needs
+# wrk.
 bench-signing: build
 	go build -o bin/bench-signing ./test/bench/signing
 	bin/bench-signing $(OLD) bin/roundtable
 
-# Command jobs on a cluster of three: none, 10,000 firings an hour, then the limit. Ten minutes, or BENCH_JOBS="-phase 20m".
+# Command jobs on a cluster of three: none, 10,000 runs an hour, then the limit. Ten minutes, or BENCH_JOBS="-phase
+# 20m".
 bench-jobs: build
 	go build -o bin/bench-jobs ./test/bench/jobs
 	bin/bench-jobs $(BENCH_JOBS)
 
-# The reader's decoder on a recording and on ten times that, then the delay from nodeos to a client.
+# The reader's decoder on a recording and on one ten times as large, then the delay from nodeos to a client.
 # RECORDING=FILE replaces the project's own recording; it may be compressed with gzip or zstd.
 bench-reader:
 	ROUNDTABLE_BENCH_RECORDING='$(abspath $(RECORDING))' go test -run '^$$' -bench Decode -benchtime 3s ./node/reader/internal/deepmind
@@ -202,12 +208,12 @@ bench-reader:
 	go test -run '^$$' -bench ListFolder -benchtime 3x -count 5 ./node/reader/internal/archive/inspect
 	go test -p 1 -run '^$$' -bench 'MainNetStore|MemoryOf' -benchtime 1x ./node/reader/internal/archive ./node/reader/internal/child
 
-# Mutated recordings and ABIs through the decoder. A failure prints the ROUNDTABLE_SEED that repeats it.
+# Mutated recordings and ABIs through the decoder. A failure prints the ROUNDTABLE_SEED that reproduces it.
 FUZZ ?= 10m
 fuzz-reader:
 	ROUNDTABLE_FUZZ=$(FUZZ) go test -run Mutations -count 1 -timeout 0 -v ./node/reader/internal/deepmind
 
-# The long set of drills (docs/measurements.md), several hours; reports in bin/drills. RUNS, SEED and LOAD change it.
+# The long set of drills (docs/measurements.md), several hours; reports in bin/drills. Options: RUNS, SEED and LOAD.
 # NODEOS=PATH adds the failovers on a real nodeos.
 RUNS   ?= 50
 SEED   ?= 42
@@ -217,7 +223,7 @@ REPORT := bin/drills
 DRILL  := bin/roundtable drill --seed $(SEED)
 FAULTS := handoff kill-holder kill-manager kill-node kill-leader freeze-manager freeze-node freeze-holder partition partition-oneway split-brain \
 	disk-stall clock-step signer-slow rolling-restart restart upgrade backup restore silent-peers stalled-head missing-votes disk-full state-full
-# The failovers: a fault outlasts what it can cost, which with full blocks shows only when the next window begins.
+# The failovers. Each fault lasts until its full cost shows, which with full blocks is only at the next window.
 HOLDER   := kill-holder kill-manager freeze-holder freeze-manager partition
 FAILOVER := $(HOLDER) freeze-node signer-hangs signer-dead disk-stall kill-leader freeze-leader disk-stall-leader kill-standby handoff
 SOME     := kill-holder freeze-holder partition kill-leader handoff
@@ -246,8 +252,9 @@ endif
 	bin/roundtable drill soak --for $(LOAD) --json $(REPORT)/5-soak.json
 	bin/roundtable drill report $(REPORT)/*.json
 
-# The cluster in virtual time. sim: SEEDS schedules of faults, a failing one shrunk; with a Go runtime that leaves less to
-# chance, so that a seed repeats. sim-day: what a day of it costs. mutants: each guard taken away, and which test sees it.
+# The cluster in virtual time. sim runs SEEDS fault schedules and shrinks a failing one, on a more deterministic Go
+# runtime so that seeds reproduce. sim-day measures a simulated day. mutants removes each guard to see which test
+# notices.
 SEEDS ?= 5000
 PUT_BACK_SEEDS ?= 1000
 SIM   := $(CURDIR)/.tools/overlay
