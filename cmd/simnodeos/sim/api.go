@@ -114,7 +114,7 @@ func (n *Node) endpoints() map[string]handler {
 	set("/v1/db_size/get", noParams, onMain(func([]byte) response {
 		size := uint64(n.opts.num("chain-state-db-size-mb")) << 20
 		free := size - max(4364448, uint64(n.opts.profile().State))
-		if mb, left, ok := n.opts.pretended("state"); ok {
+		if mb, left, ok := n.opts.simulatedSpace("state"); ok {
 			size, free = mb<<20, left<<20
 		}
 		return ok200(fmt.Sprintf(`{"free_bytes":%s,"used_bytes":%s,"reclaimable_bytes":108152,"size":%s,"indices":[]}`,

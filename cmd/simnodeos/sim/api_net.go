@@ -19,7 +19,7 @@ func connectionJSON(address string, p *peer) string {
 	var h Handshake
 	ip, port, when := "", "", "0"
 	if p != nil {
-		h, ip, port = p.hi(), p.host, p.port
+		h, ip, port = p.lastHandshake(), p.host, p.port
 		if h.Time != 0 {
 			when = fmt.Sprintf(`"%d"`, h.Time)
 		}

@@ -77,16 +77,16 @@ func (n *Node) run(argErr error) int {
 	if argErr == nil {
 		switch {
 		case o.set("help"):
-			print1(helpText())
+			printStdout(helpText())
 			return 0
 		case o.set("version"):
-			print1(Version + "\n")
+			printStdout(Version + "\n")
 			return 0
 		case o.set("full-version"):
-			print1(fullVersion() + "\n")
+			printStdout(fullVersion() + "\n")
 			return 0
 		case o.set("print-default-config"):
-			print1(defaultConfig())
+			printStdout(defaultConfig())
 			return 0
 		}
 		argErr = o.readConfig()
@@ -137,8 +137,7 @@ func (n *Node) run(argErr error) int {
 	return n.shutdown(argErr, started)
 }
 
-// print1 writes text to standard output.
-func print1(text string) { _, _ = os.Stdout.WriteString(text) }
+func printStdout(text string) { _, _ = os.Stdout.WriteString(text) }
 
 // signals handles SIGTERM and SIGINT (quit) and SIGHUP (reload logging.json). nodeos also quits on a SIGPIPE sent by
 // hand. They act on the main thread, so they wait while it is blocked. An external SIGSEGV or SIGABRT kills the process

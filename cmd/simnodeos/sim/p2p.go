@@ -150,7 +150,7 @@ func (n *network) dial(w *want) {
 
 func (n *network) connectedLocked(node Hash) bool {
 	for _, p := range n.conns {
-		if node != (Hash{}) && p.hi().NodeID == node {
+		if node != (Hash{}) && p.lastHandshake().NodeID == node {
 			return true
 		}
 	}

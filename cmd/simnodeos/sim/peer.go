@@ -75,7 +75,7 @@ func (n *network) start(c net.Conn, w *want) {
 
 // String returns nodeos' log prefix for a peer. Text supplied by the peer is not escaped.
 func (p *peer) String() string {
-	name := p.hi().P2PAddress
+	name := p.lastHandshake().P2PAddress
 	if p.outgoing != nil {
 		name = p.outgoing.address
 	} else if name == "" {
@@ -84,14 +84,14 @@ func (p *peer) String() string {
 	return fmt.Sprintf(`["%s" - %d %s:%s]`, name, p.id, p.host, p.port)
 }
 
-// hi is the peer's last handshake, zero before the first.
-func (p *peer) hi() Handshake {
+// lastHandshake is zero before the first one arrives.
+func (p *peer) lastHandshake() Handshake {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.hello
 }
 
-func (p *peer) ready() bool { return p.hi().NodeID != Hash{} }
+func (p *peer) ready() bool { return p.lastHandshake().NodeID != Hash{} }
 
 // learn notes that the peer has (or is being sent) a block. It returns false if that was already known.
 func (p *peer) learn(id Hash) bool {
@@ -172,7 +172,7 @@ func (p *peer) sleep(d time.Duration) bool {
 // waitLink blocks while the link is cut in that direction. It returns false if the connection ends.
 func (p *peer) waitLink(direction string) bool {
 	for {
-		changed := p.net.cuts.wait(p.hi().Agent, direction)
+		changed := p.net.cuts.wait(p.lastHandshake().Agent, direction)
 		if changed == nil {
 			return true
 		}
@@ -310,14 +310,14 @@ func (n *network) duplicate(p *peer) *peer {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, q := range n.conns {
-		if q == p || q.hi().NodeID != p.hi().NodeID {
+		if q == p || q.lastHandshake().NodeID != p.lastHandshake().NodeID {
 			continue
 		}
 		if (q.outgoing == nil) == (p.outgoing == nil) {
 			return p
 		}
 		weOpenedP := p.outgoing != nil
-		if weOpenedP == n.nodeID.less(p.hi().NodeID) {
+		if weOpenedP == n.nodeID.less(p.lastHandshake().NodeID) {
 			return q
 		}
 		return p

@@ -92,9 +92,9 @@ func (s situation) plan() plan {
 	case s.terminateAt != 0 && s.head.num >= s.terminateAt:
 		p.action = actionTerminate
 	case s.limit != 0 && s.head.num >= s.limit:
-		p.action, p.wake = actionHold, s.nextLook()
+		p.action, p.wake = actionHold, s.nextWake()
 	case !s.ours:
-		p.action, p.wake = actionFollow, s.nextLook()
+		p.action, p.wake = actionFollow, s.nextWake()
 	default:
 		p.obstacle = s.obstacle()
 		windowOpens := slotStart(p.slot - 1)
@@ -110,9 +110,9 @@ func (s situation) plan() plan {
 	return p
 }
 
-// nextLook is when a node that has nothing to sign decides again. A producer does so at every slot, because the
+// nextWake returns when a node that has nothing to sign decides again. A producer does so at every slot, because the
 // schedule and the limit can change unannounced. That also makes it start its window on time (B5).
-func (s situation) nextLook() time.Time {
+func (s situation) nextWake() time.Time {
 	if !s.hasProducer {
 		return time.Time{}
 	}

@@ -59,7 +59,7 @@ func (p *production) launch() {
 // start is called once HTTP is up (B6).
 func (p *production) start() {
 	p.started = true
-	p.takeUpSlot(true)
+	p.planNextSlot(true)
 }
 
 // untilStep returns how long the main loop may do other work: at most one slot, because the clock can be shifted.
@@ -75,7 +75,7 @@ func (p *production) step() {
 	d := p.draft
 	p.failed = false
 	if d == nil {
-		p.takeUpSlot(false)
+		p.planNextSlot(false)
 		return
 	}
 	p.draft = nil
@@ -89,13 +89,13 @@ func (p *production) step() {
 		p.wake = slotStart(p.situation().slot())
 		p.log.waitingAfterFailure(p.wake)
 	} else {
-		p.takeUpSlot(true)
+		p.planNextSlot(true)
 	}
 	p.log.returned(d.num(), err == nil) // logged after the start of the next block (B7)
 }
 
-// takeUpSlot plans the next slot and acts on the plan. For prompted, see announcesUnsigned.
-func (p *production) takeUpSlot(prompted bool) {
+// planNextSlot plans the next slot and acts on the plan. For prompted, see announcesUnsigned.
+func (p *production) planNextSlot(prompted bool) {
 	s := p.situation()
 	next := s.plan()
 	if p.mustCatchUp(next) {
@@ -173,7 +173,7 @@ func (p *production) resume() {
 		return
 	}
 	p.log.resumedNow()
-	p.takeUpSlot(true)
+	p.planNextSlot(true)
 }
 
 // isPaused answers /v1/producer/paused (fact 25).

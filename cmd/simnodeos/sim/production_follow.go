@@ -8,7 +8,7 @@ func (p *production) blocksArrived() {
 	case !p.started: // start applies them
 	case !p.producing:
 		if p.catchUp() {
-			p.takeUpSlot(true)
+			p.planNextSlot(true)
 		}
 	case !p.rules.leap:
 		best, _ := p.node.chain.forks.heads()

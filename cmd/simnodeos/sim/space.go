@@ -15,7 +15,7 @@ func (n *Node) space() (s space, ok bool) {
 		return s, false
 	}
 	s.capacity, s.available = st.Blocks*uint64(st.Bsize), st.Bavail*uint64(st.Bsize)
-	if size, free, ok := n.opts.pretended("disk"); ok {
+	if size, free, ok := n.opts.simulatedSpace("disk"); ok {
 		s.capacity, s.available = size<<20, free<<20
 	}
 	percent := n.opts.num("resource-monitor-space-threshold")

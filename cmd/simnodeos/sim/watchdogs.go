@@ -22,9 +22,9 @@ func (p *peer) unheard(kind byte) bool {
 	return kind != msgHandshake && kind != msgGoAway && (p.mute.Load() || p.net.mute.Load())
 }
 
-// pretended returns the simulated space of the disk or state database in MiB, from a line "WHAT SIZE FREE" in
+// simulatedSpace returns the size and free space of the disk or state database in MiB, from a line "WHAT SIZE FREE" in
 // sim-space-file.
-func (o *options) pretended(what string) (size, free uint64, ok bool) {
+func (o *options) simulatedSpace(what string) (size, free uint64, ok bool) {
 	if file := o.get("sim-space-file"); file != "" {
 		for line := range strings.Lines(readSim(file)) {
 			if n, _ := fmt.Sscanf(line, what+" %d %d", &size, &free); n == 2 {
@@ -38,7 +38,7 @@ func (o *options) pretended(what string) (size, free uint64, ok bool) {
 // stateExhausted reports whether the state database's free space is below its guard size. nodeos then shuts down
 // cleanly.
 func (n *Node) stateExhausted() bool {
-	_, free, ok := n.opts.pretended("state")
+	_, free, ok := n.opts.simulatedSpace("state")
 	if !ok || free >= uint64(n.opts.num("chain-state-db-guard-size-mb")) {
 		return false
 	}
