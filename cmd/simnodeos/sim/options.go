@@ -25,38 +25,38 @@ const simHelp = `  --sim-ledger FILE          append one JSON line per block sig
                              must be the same on all nodes (default: eosio)
   --sim-schedule-file FILE   changes of the schedule, the same file on all nodes: lines "SLOT A,B,...", from that slot on
   --sim-keys NAME=PUB[+PUB]  block signing keys of a producer (default: the genesis key), may be repeated; any one suffices
-  --sim-lib-lag N            with one producer: irreversible is head - N, not head - 1, so that nodes can part and meet again
+  --sim-lib-lag N            with one producer: irreversible is head - N, not head - 1, so that forks can heal
   --sim-savanna              digests are block ids, irreversible is head - 2
   --sim-trx-rate N           made-up transactions per second in the blocks of this node (default 20)
   --sim-full-blocks          blocks fill in 20 ms: up to 12 slots are produced ahead of the clock inside a window
   --sim-p2p-latency D        delay of every p2p message sent, one way (default 0s)
   --sim-p2p-loss P           probability in 0..1 that a block broadcast is lost (default 0)
-  --sim-p2p-reconnect D      cycle on which lost peers are tried again (default 30s, as nodeos)
-  --sim-partition-file FILE  cut links, read every 50 ms: lines "AGENT [in|out]" ("*" is everybody)
+  --sim-p2p-reconnect D      interval for redialing lost peers (default 30s, as in nodeos)
+  --sim-partition-file FILE  cut links, read every 50 ms: lines "AGENT [in|out]" ("*" means all peers)
   --sim-control              serve /sim/... on the HTTP address: cut, heal, hang, exit, tear (see the package comment)
-  --sim-clock-offset D       move this node's clock
-  --sim-clock-file FILE      move it while it runs: package clock's file
-  --sim-slow-start D         extra time before HTTP comes up, at work and without a word
-  --sim-slow-stop D          time that writing the state takes at the end
+  --sim-clock-offset D       shift this node's clock
+  --sim-clock-file FILE      shift it at run time, through a file of package clock
+  --sim-slow-start D         extra time before HTTP comes up, spent busy and without logging
+  --sim-slow-stop D          time to write the state on shutdown
   --sim-profile NAME         mainnet or bad-day: as large and slow as a main-net node, scaled down
   --sim-feature-file FILE    protocol features that are active, read at each request: lines "CODENAME [BLOCK]", from that height on
   --sim-table FILE           rows of get_table_rows, read at each request: lines {"code","scope","table","key","row"}
-  --sim-space-file FILE      room that disk and state database pretend to have, read all the time: lines "disk|state SIZE FREE", in MiB
+  --sim-space-file FILE      simulated space, reread continually: lines "disk|state SIZE FREE", in MiB
   --sim-block-bytes N        random bytes in each block of this node, so that blocks.log grows (default 0)
   --sim-state-mb N           MiB of data in the state, spread over its file (default 1)
   --sim-state-churn N        KiB of it that each block changes in place (default 32)
-  --sim-finalizer            vote for each block, as far as finalizers/safety.dat shows it
-  --sim-finalizers FILE      under --sim-savanna: finalizers of the chain, lines "NAME PUB_BLS_...", read all the time; the same on all nodes
-  --sim-deep-mind FILE       under deep-mind: play this recording (also gzip), a block with each block of the chain
-  --sim-exit-at-start CODE   end at once; 254 as for a wrong option, 1 and 2 as for a full and a dirty state database
-  --sim-exit-after D         end D after HTTP came up, as for an exception: exit code 254, the state is written
-  --sim-never-sync           answer, but take no block from peers
+  --sim-finalizer            record a vote for each block in finalizers/safety.dat
+  --sim-finalizers FILE      under --sim-savanna: finalizers of the chain, lines "NAME PUB_BLS_...", reread continually; the same on all nodes
+  --sim-deep-mind FILE       under deep-mind: play this recording (may be gzipped), one block per block of the chain
+  --sim-exit-at-start CODE   exit at once; 254 imitates a wrong option, 1 a full state database and 2 a dirty one
+  --sim-exit-after D         exit D after HTTP came up, as after an exception: exit code 254, the state is written
+  --sim-never-sync           respond, but accept no blocks from peers
   --sim-version V            what --version, get_info and the log show (default: the build's)
   --sim-leap                 behave as Leap v5.0.3: its log, its retry after a refusal, its state files
   --sim-start-line FORM      the log line that announces a block: leap5 (without the slot) or none (default: Spring's)
   --sim-one-write            write a log line and its newline to stdout at once (default: from version v1.3 on)
   --sim-mute TEXT            leave out the log messages that begin with TEXT
-  --sim-build NAME           the compiler and Boost: the state that another build wrote is refused
+  --sim-build NAME           identifies the compiler and Boost: a state written by another build is rejected
   --sim-calibration D        the fixed CPU timer calibration at start (default 550ms, as nodeos)
 `
 
