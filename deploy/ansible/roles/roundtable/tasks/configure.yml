@@ -6,7 +6,7 @@
   when: rt_data_outside
 
 # Only once: a folder that is missing later is on a share that is not mounted, and must not reappear on the local disk.
-- name: Create the further folders that the service may write to
+- name: Create the additional folders that the service may write to
   ansible.builtin.file:
     path: "{{ item }}"
     state: directory
@@ -29,12 +29,12 @@
   register: rt_service_settings
   when: rt_host.drop_in != lookup('template', 'drop-in.conf.j2')
 
-- name: Let systemd read them
+- name: Reload systemd's configuration
   ansible.builtin.systemd:
     daemon_reload: true
   when: rt_service_settings is changed
 
-- name: Write the keys, nodeos.ini and further files
+- name: Write the keys, nodeos.ini and additional files
   roundtable_files:
     home: "{{ rt_home }}"
     user: "{{ rt_user }}"

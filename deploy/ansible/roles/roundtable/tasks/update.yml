@@ -72,7 +72,7 @@
         chain_api: "{{ roundtable_chain_api }}"
       when: not ansible_check_mode and (restart or outdated or rt_files is changed)
 
-- name: Take back the files that the member does not need
+- name: Remove the files that the member does not need
   ansible.builtin.include_tasks: withdraw.yml
   loop: "{{ rt_host.unneeded_files }}"
 

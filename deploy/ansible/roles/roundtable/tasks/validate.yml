@@ -1,4 +1,4 @@
-- name: Let the package's program judge the configuration
+- name: Validate the configuration with the package's program
   vars:
     borrowed: "{{ ansible_check_mode and rt_upload is changed }}"
     package: "{{ '/var/cache/' ~ rt_user ~ '.check.deb' if borrowed else rt_package }}"
