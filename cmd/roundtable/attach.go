@@ -164,7 +164,7 @@ func runAttach(ctx context.Context, con *console, l setup.Options, o attach.Opti
 	return err
 }
 
-// checkHomeForAttach refuses a home that is already in use. The caller has found no attach record there.
+// checkHomeForAttach rejects a home that is already in use. The caller has found no attach record there.
 func checkHomeForAttach(home string) error {
 	if !setup.IsComplete(home) {
 		return setup.CheckUnused(home)
@@ -208,7 +208,7 @@ func checkAttach(l *setup.Options, o *attach.Options) error {
 	return nil
 }
 
-// exclusively runs do while holding the lock on dirs, with signals turned into cancellation.
+// exclusively calls do() while holding the lock on dirs, with signals turned into cancellation.
 func exclusively(ctx context.Context, steps *attach.Steps, do func(context.Context) error, dirs ...string) error {
 	release, err := attach.Lock(dirs...)
 	if err != nil {

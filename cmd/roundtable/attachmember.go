@@ -18,7 +18,7 @@ import (
 	"roundtable/config"
 )
 
-// localMember implements attach.Cluster with the manager of a local home. It never falls back to other members.
+// localMember implements attach.Cluster using the manager of a local home. It never falls back to other members.
 type localMember struct {
 	cl   *client.Client
 	home string
@@ -39,7 +39,7 @@ func (m *localMember) State(ctx context.Context) (attach.State, error) {
 	return s, nil
 }
 
-// nodeAPI returns the address of the member's nodeos, which is empty if config.toml cannot be read.
+// nodeAPI returns the address of the member's nodeos. The address is empty if config.toml cannot be read.
 func (m *localMember) nodeAPI() attach.Endpoint {
 	if m.node.Address != "" {
 		return m.node
@@ -74,7 +74,7 @@ func stateOf(o wire.Overview) attach.State {
 			s.Fit, s.Lease.Fit = peer.ID, s.Lease.Fit || peer.ID == s.Lease.Holder
 		}
 		votes := peer.Suffrage == "voter"
-		if votes || peer.ID == o.Member { // a new member is about to get its vote
+		if votes || peer.ID == o.Member { // a new member is about to become a voter
 			voters++
 		}
 		if peer.ID == o.Member {
@@ -120,8 +120,8 @@ func (m *localMember) TakeOver(ctx context.Context) error {
 const removeTimeout = 5 * time.Second
 
 // Remove takes this member out of the cluster. The response may never arrive, because the others drop their connections
-// to a removed member, so Remove also polls the local state. A refusal is retried, since the end of the member's lease
-// may not be known yet.
+// to a removed member, so Remove also polls the local state. A rejected request is retried, because the cluster may not
+// know yet that the member's lease has ended.
 func (m *localMember) Remove(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, removeTimeout)
 	defer cancel()
@@ -161,7 +161,7 @@ func (m *localMember) Remove(ctx context.Context) error {
 	}
 }
 
-// HandOver moves production to another member and keeps it from returning.
+// HandOver moves production to another member and keeps it from moving back.
 func (m *localMember) HandOver(ctx context.Context) error {
 	r, err := m.cl.Do(ctx, http.MethodPost, "/v1/safely_pause_production?sync=true", nil)
 	if err == nil && r.Status != http.StatusOK {

@@ -13,14 +13,14 @@ import (
 	"roundtable/internal/lib/child"
 )
 
-// runner runs the programs of attach and detach. Each gets its own session, so that neither Ctrl-C nor a dropped SSH
-// connection reaches it or the node that it starts. Its output goes to a file, which that node may keep open.
+// runner runs external commands for attach and detach. Each gets its own session, so that neither Ctrl-C nor a dropped
+// SSH connection reaches it or the node that it starts. Its output goes to a file, which that node may keep open.
 type runner struct {
 	mu   sync.Mutex
 	open map[string]string // output files that are still in use, with their command lines
 }
 
-// run runs a program and waits for it. When ctx ends, it kills the program's whole process group.
+// run runs a program and waits for it. When ctx is done, it kills the program's whole process group.
 func (r *runner) run(ctx context.Context, program string, args ...string) (string, error) {
 	line := program + " " + strings.Join(args, " ")
 	out, err := os.CreateTemp("", "roundtable-*.log")
@@ -85,7 +85,7 @@ func surviveSignals(ctx context.Context, logf func(format string, args ...any)) 
 	ctx, cancel := context.WithCancel(ctx)
 	signals, pipes, done := make(chan os.Signal, 1), make(chan os.Signal, 1), make(chan struct{})
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGTSTP)
-	signal.Notify(pipes, syscall.SIGPIPE) // a closed output is no reason to stop
+	signal.Notify(pipes, syscall.SIGPIPE) // keep going if stdout or stderr is closed
 	go func() {
 		for {
 			select {

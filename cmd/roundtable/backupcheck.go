@@ -28,7 +28,7 @@ type repositoryCheck struct {
 	State      string `json:"state"` // whether the repository exists
 	Encrypted  bool   `json:"encrypted"`
 	Backups    int    `json:"backups"`
-	// variables of its env_file that have no effect
+	// variables in the repository's env_file that have no effect
 	Unused  []string `json:"unused,omitempty"`
 	Problem string   `json:"problem,omitempty"`
 	Hint    string   `json:"hint,omitempty"`
@@ -82,7 +82,7 @@ it may have other credentials, and systemd may deny it access to a folder.`,
 }
 
 // selectRepositories returns the repositories to check. missing reports any other nonexistent files that config.toml
-// names.
+// refers to.
 func selectRepositories(home string, from directRepository, args []string) (list []namedRepository, missing, err error) {
 	if from.url != "" {
 		if len(args) > 0 {

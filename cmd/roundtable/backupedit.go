@@ -127,8 +127,8 @@ type backupEdit struct {
 	result  func(wire.Backup) string // follows "backup ID" in the output
 }
 
-// run changes the backups in turn. A refusal does not stop the rest. JSON and YAML show one response, or a list if
-// there are several ids.
+// run changes the backups in turn. If one is rejected, it continues with the rest. JSON and YAML show one response, or
+// a list if there are several IDs.
 func (e backupEdit) run(ctx context.Context, con *console, cl *client.Client, ids []string) error {
 	known := map[string]wire.Backup{}
 	if len(ids) > 1 {

@@ -38,13 +38,13 @@ func preferFitting(con *console, list []wire.Backup, m wire.Member) []wire.Backu
 }
 
 // announceHistory prints how a restore affects the node's history, if it keeps any, even with --yes. It sets
-// req.AcceptHistoryLoss only together with that notice.
+// req.AcceptHistoryLoss only when it prints that notice.
 func announceHistory(
 	ctx context.Context, con *console, cl *client.Client, id string, req *wire.RestoreRequest,
 ) (stateOnly bool, err error) {
 	m, err := cl.Member(ctx, req.Member)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
-		return false, nil // the restore itself is refused, with a better hint
+		return false, nil // the restore itself will be rejected, with a better hint
 	}
 	if err != nil || m.History == nil {
 		return false, err

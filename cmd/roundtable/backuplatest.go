@@ -12,10 +12,10 @@ import (
 	"roundtable/internal/antelope/nodeformat"
 )
 
-// latestBackup can be given instead of a backup's id.
+// latestBackup can be given instead of a backup ID.
 const latestBackup = "latest"
 
-// resolveBackup returns id, or for latestBackup the id of the newest good backup of any kind. The command resolves it
+// resolveBackup returns id, or for latestBackup the ID of the newest good backup of any kind. The command resolves it
 // once, so that the backup that was confirmed is the one that is used. If a member is named, backups that its nodeos is
 // known to support are preferred.
 func resolveBackup(ctx context.Context, con *console, cl *client.Client, id, member string) (string, error) {
@@ -56,6 +56,6 @@ func newestReadable(con *console, list []wire.Backup, m wire.Member) wire.Backup
 	return list[max(i, 0)]
 }
 
-// errLatestWithURL refuses latestBackup for a repository that is read directly, which may hold several chains.
+// errLatestWithURL rejects latestBackup for a repository that is read directly, which may hold several chains.
 var errLatestWithURL = exit.Usagef("choose an id from: roundtable backup list --url URL",
 	"%s cannot be combined with --url", latestBackup)

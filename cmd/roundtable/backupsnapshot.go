@@ -101,7 +101,7 @@ func clientOf(ctx context.Context, cl *client.Client, member string) *client.Cli
 	return cl.Split()[0]
 }
 
-// announceSnapshotHistory is like announceHistory, for a snapshot whose block is unknown until it is fetched.
+// announceSnapshotHistory is like announceHistory, for a snapshot whose block number is unknown until it is fetched.
 func announceSnapshotHistory(con *console, m wire.Member, req wire.SnapshotRestoreRequest) {
 	h, keeps := m.History, strings.Join(m.History.Keeps, ", ")
 	switch {

@@ -16,7 +16,7 @@ import (
 // nameTimeout limits how long asking for a cluster's name may delay a change.
 const nameTimeout = time.Second
 
-// printCluster says which cluster a command is about to change.
+// printCluster prints which cluster a command is about to change.
 func printCluster(w *term.Printer, cluster, home string) {
 	if name := instance.Of(home); name != instance.Default {
 		cluster += " (" + name.Service() + ")"

@@ -26,7 +26,8 @@ func oneOf(words ...string) cobra.CompletionFunc {
 	return cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)
 }
 
-// fromCluster completes with words from a response. It prints no errors, since a shell would offer them as completions.
+// fromCluster returns a completion function that takes its candidates from an API response. It prints no errors, since
+// a shell would offer them as completions.
 func fromCluster[T any](fetch func(*client.Client, context.Context, ...client.Option) (T, error),
 	words func(T) []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
@@ -48,7 +49,7 @@ func fromCluster[T any](fetch func(*client.Client, context.Context, ...client.Op
 	}
 }
 
-// each offers one word, with its description, for each element of a list.
+// each returns a function that maps a list to completion candidates with descriptions.
 func each[T any](describe func(T) (word, description string)) func([]T) []string {
 	return func(list []T) (words []string) {
 		for _, v := range list {

@@ -90,7 +90,7 @@ func checkConfig(ctx context.Context, con *console, file string) error {
 	return cmp.Or(problems, err)
 }
 
-// checkOwnConfig refuses the config.toml of another member.
+// checkOwnConfig rejects a config.toml that belongs to another member.
 func checkOwnConfig(ctx context.Context, c *config.Config) error {
 	id := memberOfHome(ctx, c)
 	if id == "" || id == c.Manager.ID {

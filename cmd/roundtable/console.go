@@ -97,7 +97,8 @@ func interactive(cmd *cobra.Command, f localFunc) *cobra.Command {
 	return cmd
 }
 
-// atHome is like local, for a command that works in a manager's home (see homeOf). Root runs it as the home's owner.
+// atHome is like local, for a command that works in a manager's home (see homeOf). When run as root, it switches to the
+// home's owner.
 func atHome(cmd *cobra.Command, f localFunc) *cobra.Command {
 	return atHomeAsRoot(cmd, func(cmd *cobra.Command, args []string, con *console) error {
 		home, err := enterHome(homeOf(cmd))
@@ -182,7 +183,8 @@ func (con *console) confirm(what string, question func() (string, error)) error 
 	})
 }
 
-// confirmWord is like confirm, but if question returns a word, the user must type it. A habitual y is not enough.
+// confirmWord is like confirm, but if question returns a word, the user must type it. This guards against answering "y"
+// out of habit.
 func (con *console) confirmWord(what string, question func() (text, word string, err error)) error {
 	if con.yes {
 		return nil

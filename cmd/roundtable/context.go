@@ -212,7 +212,7 @@ commands still work when that server is down.`,
 	return cmd
 }
 
-// otherServers discovers the other members' URLs if the profile has a single server, provided it answers promptly.
+// otherServers discovers the other members' URLs if the profile has a single server and that server responds quickly.
 func otherServers(ctx context.Context, cl *client.Client) (more []string) {
 	if servers := cl.Servers(); len(servers) != 1 || servers[0].Local() {
 		return nil

@@ -79,7 +79,7 @@ responding. Press Ctrl-C to stop.`,
 	return cmd
 }
 
-// servePage serves the page for the cluster of servers on a free loopback port until ctx ends. It returns the page's
+// servePage serves the dashboard for the given servers on a free loopback port until ctx is done. It returns the page's
 // URL, including the key.
 func servePage(ctx context.Context, m machine, servers ...string) (address string, err error) {
 	cl, err := target.Profile{Servers: servers}.Connect(client.Config{KeepAlive: true}, m.stdin, m.now)
@@ -179,7 +179,7 @@ func writeError(w http.ResponseWriter, status int, e wire.Error) {
 	_ = json.NewEncoder(w).Encode(wire.ErrorBody{Error: &e}) // the browser may have disconnected
 }
 
-// serve runs until ctx ends.
+// serve runs until ctx is done.
 func (d *dashboard) serve(ctx context.Context, l net.Listener) error {
 	srv := &http.Server{Handler: d.handler(), ReadTimeout: readTimeout, IdleTimeout: time.Minute,
 		BaseContext: func(net.Listener) context.Context { return ctx }}
@@ -225,7 +225,7 @@ func (d *dashboard) forward(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(resp.Body)
 }
 
-// leaderless reports whether r is an overview from a member that knows no leader.
+// leaderless reports whether r is an overview from a member that has no leader.
 func leaderless(r *client.Response) bool {
 	var o struct{ Leader *string }
 	return r.Status == http.StatusOK && json.Unmarshal(r.Body, &o) == nil && o.Leader != nil && *o.Leader == ""
@@ -238,14 +238,14 @@ func (d *dashboard) send(r *http.Request, body any) (*client.Response, error) {
 		return d.cl.Do(ctx, r.Method, uri, body, client.IdempotencyKey(cmp.Or(r.Header.Get("Idempotency-Key"), rand.Text())))
 	}
 	resp, err := d.cl.Do(ctx, http.MethodGet, uri, nil)
-	// A member without a leader may be partitioned, and one that has just started knows no tokens yet.
+	// A member without a leader may be partitioned, and one that has just started does not know any tokens yet.
 	if err == nil && r.URL.Path == "/cluster" && (leaderless(resp) || resp.Status == http.StatusUnauthorized) {
 		return cmp.Or(d.betterOverview(ctx, resp.Server), resp), nil
 	}
 	return resp, err
 }
 
-// betterOverview returns the first overview from another member that knows a leader, and prefers that member from then
+// betterOverview returns the first overview from another member that has a leader, and prefers that member from then
 // on. It returns nil if there is none.
 func (d *dashboard) betterOverview(ctx context.Context, except client.Server) *client.Response {
 	ctx, cancel := context.WithTimeout(ctx, 600*time.Millisecond)
@@ -267,7 +267,7 @@ func (d *dashboard) betterOverview(ctx context.Context, except client.Server) *c
 	return nil
 }
 
-// discover refreshes the member list in the background, once a minute or until that succeeds.
+// discover refreshes the member list in the background, once a minute. After a failure, the next call retries.
 func (d *dashboard) discover(ctx context.Context) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -115,8 +115,8 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 	return nil
 }
 
-// keyFilesIn returns the key files with usual names in a home that are not empty. With keosd, or on a relay, the home
-// has no producer's key.
+// keyFilesIn returns the non-empty key files in a home, going by their default names. With keosd, or on a relay, the
+// home has no producer key.
 func keyFilesIn(home string) (found []string) {
 	for _, pattern := range []string{"keys", "keys.retained-*", finalizerkey.File, "*.key", "tls/*.key", "tls/key.pem"} {
 		names, _ := fs.Glob(os.DirFS(home), pattern) // the patterns are valid
@@ -130,8 +130,8 @@ func keyFilesIn(home string) (found []string) {
 	return found
 }
 
-// othersYielded checks whether the cluster that this member left has yielded. A former member has no credentials, so it
-// uses the health check.
+// othersYielded checks whether the cluster that this member left has yielded. A former member has no credentials, so
+// this uses the health endpoint.
 func othersYielded(ctx context.Context, r *attach.Record) bool {
 	if !r.Others || len(r.APIs) == 0 {
 		return false

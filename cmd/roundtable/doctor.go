@@ -79,7 +79,8 @@ not be made. The check "deletion", of whether a bucket frees space, never change
 	return cmd
 }
 
-// doctorOptions looks up what only root can see: the other instances, their nodes, and the service's variables.
+// doctorOptions gathers information that only root can read: the other instances, their nodes, and the service's
+// variables.
 func doctorOptions(ctx context.Context, con *console, home string) (o doctor.Options, err error) {
 	o = doctor.Options{Host: doctor.ThisHost(), Repository: diagnoseRepository}
 	if o.Home, err = filepath.Abs(home); err != nil {

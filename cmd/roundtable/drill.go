@@ -20,7 +20,7 @@ import (
 // errDrill is returned by a drill that ran and found a problem.
 var errDrill = errors.New("the drill did not pass")
 
-// stallHelp explains the verdicts on a machine that stalls.
+// stallHelp explains how machine stalls affect the verdict.
 const stallHelp = `Slots missed during a measured stall of this machine are excused, and the excuses are counted. If one
 is needed although stalls covered more than half of the slots, the missed slots cannot be judged, and
 the exit code is 5. A slot that was signed twice is never excused.`
@@ -160,7 +160,7 @@ func drillVerdict(reports []drill.Report, err error) string {
 	return "PASSED: no slot was signed twice, and no run exceeded its limit of missed slots"
 }
 
-// drillError returns the error with which a drill exits. err is the error that ended it early, if any.
+// drillError returns the error that the drill exits with. err is the error that ended it early, if any.
 func drillError(reports []drill.Report, err error) error {
 	switch {
 	case slices.ContainsFunc(reports, drillFailed):

@@ -12,7 +12,7 @@ import (
 )
 
 // adoptEnvironment loads the environment of a home's service into this process, so that it sees the same configuration,
-// credentials and proxy. Root must call it before switching to the home's owner.
+// credentials and proxy. When running as root, call it before switching to the home's owner.
 func (m machine) adoptEnvironment(home string) doctor.Environment {
 	home, err := filepath.Abs(home)
 	if err != nil {

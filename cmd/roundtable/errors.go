@@ -25,7 +25,7 @@ func explain(err error) error {
 	}
 	uncertain := errors.Is(err, client.ErrUnknownOutcome)
 	reason := func(code string) string {
-		if uncertain { // a script must not conclude from the last server's refusal that nothing was changed
+		if uncertain { // a script must not conclude from the last server's error that nothing was changed
 			return wire.CodeUnknownOutcome
 		}
 		return code
@@ -107,8 +107,8 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 	return exit.New(exit.Unreachable, e.Error(), hint)
 }
 
-// unconfirmed returns the error for a change whose context ended before a response arrived; check is the command that
-// shows whether it happened. It returns other errors unchanged.
+// unconfirmed returns the error for a change whose context was done before a response arrived; check is the command
+// that shows whether it happened. It returns other errors unchanged.
 func unconfirmed(err error, check string) error {
 	if !errors.As(err, new(*client.UnreachableError)) &&
 		(errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {

@@ -175,12 +175,12 @@ func followEvents(ctx context.Context, con *console, cl *client.Client, filter e
 		return nil
 	})
 	if ctx.Err() != nil {
-		return nil //nolint:nilerr // Ctrl-C is the normal end
+		return nil //nolint:nilerr // Ctrl-C is the normal way to exit
 	}
 	return err
 }
 
-// showEvent prints one event. The machine-readable form is the object as received, with its id prepended.
+// showEvent prints one event. The machine-readable form is the object as received, with its ID prepended.
 func showEvent(con *console, id wire.Cursor, e wire.Event, raw []byte) error {
 	if con.human() {
 		view.Event(con.out, id.String(), e)

@@ -22,7 +22,7 @@ var groups = []*cobra.Group{
 	{ID: "self", Title: "This program:"},
 }
 
-// firstCommands is the order of the first two groups. The others are alphabetical.
+// firstCommands sets the order of the commands in the first two groups. Other groups are sorted alphabetically.
 var firstCommands = []string{"init", "attach", "sandbox", "status", "handoff", "history", "logs", "doctor", "maintenance"}
 
 // commandsOf returns the subcommands that the help lists in a group.
@@ -57,8 +57,8 @@ type helpPage struct {
 	terminal bool
 }
 
-// reflow rewraps a text. Lines that were broken only for their length are joined first; indented lines hang below their
-// second column.
+// reflow rewraps text. It first joins lines that were wrapped only for length. Indented lines get a hanging indent at
+// their second column.
 func (p helpPage) reflow(text string) string {
 	const full = 80 // a shorter line was broken on purpose
 	var lines []string
@@ -144,7 +144,8 @@ func (p helpPage) usage(cmd *cobra.Command) string {
 	return b.String()
 }
 
-// example indents a command line. In a pipe, it breaks a long one before its flags, so that it can still be pasted.
+// example indents a command line. Without a terminal, it breaks long lines before a flag, so that it can still be
+// pasted.
 func (p helpPage) example(l string) string {
 	var b strings.Builder
 	b.WriteString("  ")

@@ -58,7 +58,8 @@ func clusterNameOf(cmd *cobra.Command) (n clusterName) {
 }
 
 var (
-	// managersFlag matches the flag by which a manager selects its own cluster. It is valid only on that host.
+	// managersFlag matches the flag that a manager puts in hints to select its own cluster. It is valid only on that
+	// host.
 	managersFlag = regexp.MustCompile(` --(instance|home) ('.*'|\S+)$`)
 	clusterFlag  = regexp.MustCompile(` --(instance|home|context|server|dir)\b`)
 	serviceName  = regexp.MustCompile(`\b(systemctl [a-z -]+|journalctl -u) roundtable($|[ ,;)])`)

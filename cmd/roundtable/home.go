@@ -65,7 +65,8 @@ file of that name moves to the home's folder "replaced".`,
 }
 
 // prepareInput returns an opener for a file that the operator wants copied into a home; "-" is stdin, and "" gives nil.
-// Root opens the file now. A file inside the home is opened later, with the owner's permissions.
+// The file is opened now, as root, unless it is inside the home. In that case it is opened later, with the owner's
+// permissions.
 func prepareInput(con *console, home, path string) (setup.Input, error) {
 	switch path {
 	case "":

@@ -98,7 +98,7 @@ func importSettings(cmd *cobra.Command, _ []string, con *console) error {
 		return exit.Usagef("on the other host, run: "+copySettingsLine, "the export must come from a pipe or a file")
 	}
 	before, err := enterConfig(homeOf(cmd))
-	if before == nil { // the import may fix any lesser problem
+	if before == nil { // the import may fix any less serious problem
 		return err
 	}
 	plan, err := transfer.Prepare(before, con.stdin, func(repository string) bool {
@@ -121,7 +121,7 @@ func importSettings(cmd *cobra.Command, _ []string, con *console) error {
 	return errors.Join(err, con.showValue(result, result.print))
 }
 
-// askTime limits a request to a store or to the local manager.
+// askTime is the timeout for a request to a store or to the local manager.
 const askTime = 10 * time.Second
 
 // keyMayOpen returns false only if the repository is known to be missing or to use a different key.

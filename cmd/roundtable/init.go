@@ -128,7 +128,7 @@ creates the files as the home's owner.`,
 }
 
 // listenOnIPv6 makes nodeos listen on both address families if other members may reach this host by IPv6. Unlike the
-// manager, nodeos takes 0.0.0.0 to mean IPv4 alone.
+// manager, nodeos treats 0.0.0.0 as IPv4 only.
 func listenOnIPv6(cmd *cobra.Command, o *setup.Options) {
 	if cmd.Flags().Changed("p2p") {
 		return
@@ -141,7 +141,7 @@ func listenOnIPv6(cmd *cobra.Command, o *setup.Options) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), 2*time.Second)
 	defer cancel()
 	for _, host := range hosts {
-		// A name that is not in the DNS yet counts as IPv4.
+		// A name that is not in DNS yet counts as IPv4.
 		addresses, _ := net.DefaultResolver.LookupNetIP(ctx, "ip6", host[strings.IndexByte(host, '=')+1:])
 		if slices.ContainsFunc(addresses, func(a netip.Addr) bool { return a.IsGlobalUnicast() || a.String() == host }) {
 			o.P2P = strings.Replace(o.P2P, "0.0.0.0", "[::]", 1)

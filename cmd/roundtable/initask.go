@@ -55,7 +55,7 @@ func (v interview) readHidden(prompt string) string {
 	return line
 }
 
-// repeat repeats a question until check accepts the answer. An empty answer takes the default, and is not checked.
+// repeat asks a question until check accepts the answer. An empty answer takes the default, and is not checked.
 func (v interview) repeat(read func(prompt string) string, question, byDefault string, check func(string) error) string {
 	if term.Columns(v.stdin) == 0 {
 		return byDefault
@@ -159,7 +159,7 @@ func checkJoinString(text string) error {
 	})(text)
 }
 
-// askJoin returns the input from which setup reads the string of "--join -". On a terminal it prompts first, because
+// askJoin returns the reader that supplies the join string for "--join -". On a terminal it prompts first, because
 // the operator has just copied the string and will paste it at the first prompt.
 func (v interview) askJoin(o setup.Options) io.Reader {
 	if o.Join != "-" || term.Columns(v.stdin) == 0 || setup.IsComplete(v.home) {

@@ -15,7 +15,7 @@ import (
 
 // How long init --start waits for a node to get its finalizer keys.
 const (
-	keyCheckPatience = 3 * time.Minute // for the check, which takes a round of the chain
+	keyCheckPatience = 3 * time.Minute // for the check, which takes one round of the schedule
 	keyStartPatience = time.Minute     // from then until the node restarts
 )
 

@@ -21,13 +21,13 @@ import (
 	"roundtable/node"
 )
 
-// startLog is what a member's log has said about its snapshot since its manager started. It is read once from the
-// beginning, because nodeos does not call a peer on another chain again, and so names it only once.
+// startLog collects snapshot problems from a member's log since its manager started. The log is read once from the
+// beginning, because nodeos does not reconnect to a peer on another chain, so it logs that peer only once.
 type startLog struct {
 	started    string
 	next       int64
 	defect     string       // why the manager cannot use the source
-	otherChain map[int]bool // by nodeos' number of the connection; 0 if a line has none
+	otherChain map[int]bool // keyed by nodeos connection number; 0 if a line has none
 }
 
 var (
@@ -35,13 +35,13 @@ var (
 	connectionNumber = regexp.MustCompile(`" - (\d+) |closing connection (\d+)`)
 )
 
-// follow reads the new lines. After an error, the next call reads them.
+// follow reads the new lines. After an error, the next call retries.
 func (l *startLog) follow(ctx context.Context, cl *client.Client, self wire.Member) {
 	if l.started != self.Started {
 		*l = startLog{started: self.Started}
 	}
 	since, _ := time.Parse(time.RFC3339, self.Started)
-	const mostPages = 20 // a node that catches up keeps writing
+	const mostPages = 20 // a syncing node never stops logging
 	for range mostPages {
 		page, err := cl.Logs(ctx, self.ID, client.LogFilter{After: l.next, Since: since})
 		if err != nil {
@@ -77,7 +77,7 @@ func (l *startLog) note(line wire.LogLine) {
 }
 
 // patience returns how long a node without a connection may wait for the rest of its peers; 0 if none of them is on
-// another chain. nodeos numbers its own peers first, so a higher number is a stranger's call.
+// another chain. nodeos numbers its own peers first, so a higher number is an incoming connection from some other node.
 func (l *startLog) patience(peers int, alone bool) time.Duration {
 	refusing := 0
 	for number := range l.otherChain {
@@ -96,7 +96,7 @@ func (l *startLog) patience(peers int, alone bool) time.Duration {
 	return 0
 }
 
-// wrongSnapshot returns the signs that a node which is not in sync was given a wrong snapshot; nil without any.
+// wrongSnapshot returns evidence that an unsynced node was given the wrong snapshot, or nil if there is none.
 func wrongSnapshot(ctx context.Context, c *config.Config, o wire.Overview, self wire.Member, log *startLog) *obstacle {
 	const fix = "take a complete snapshot of your chain for --snapshot"
 	switch {
@@ -122,8 +122,8 @@ func wrongSnapshot(ctx context.Context, c *config.Config, o wire.Overview, self 
 		"take a snapshot of your chain for --snapshot, or correct p2p-peer-address", timeout}
 }
 
-// differsFromCluster reports whether a node is on another chain than a fit member, or is loading a snapshot of one.
-// Without such a member, the cluster's chain may still follow this node's.
+// differsFromCluster reports whether a node is on a different chain from a fit member, or is loading a snapshot of a
+// different chain. Without a fit member, the cluster may still adopt this node's chain.
 func differsFromCluster(ctx context.Context, c *config.Config, o wire.Overview, self wire.Member) bool {
 	settled := o.ChainID != "" && slices.ContainsFunc(o.Members, func(m wire.Member) bool {
 		return m.ID != self.ID && m.Fit && m.Node == "running"
@@ -145,7 +145,7 @@ func differsFromCluster(ctx context.Context, c *config.Config, o wire.Overview, 
 	return err == nil && cmp.Or(info.ChainID, o.ChainID) != o.ChainID
 }
 
-// configuredPeers counts the peers that the node calls at its start; 0 if that is unknown.
+// configuredPeers counts the peers that the node connects to at startup; 0 if that is unknown.
 func configuredPeers(c *config.Config) (n int) {
 	text, _ := os.ReadFile(filepath.Join(c.Node.ConfigDir, "config.ini"))
 	file, _ := nodeargs.ParseINI(string(text))

@@ -112,7 +112,7 @@ func keepInstancePorts(cmd *cobra.Command, o *setup.Options) {
 	}
 }
 
-// localOverview asks the manager of a home, and no other member.
+// localOverview fetches the overview from a home's manager, without falling back to other members.
 func localOverview(ctx context.Context, home string) (wire.Overview, error) {
 	if !manager.Runs(ctx, &config.Config{Manager: config.Manager{Home: home}}) {
 		return wire.Overview{}, errors.New("its manager is not running")
@@ -153,7 +153,7 @@ func stopForCorrection(ctx context.Context, con *console, home string, stop func
 	return stop()
 }
 
-// checkNewHost runs doctor before a start. A running manager picks up corrected files by itself.
+// checkNewHost runs doctor before the service is started. A running manager picks up corrected files by itself.
 func checkNewHost(ctx context.Context, con *console, exam doctor.Options) error {
 	if _, err := keeper.Inspect(exam.Home); err == nil {
 		return nil

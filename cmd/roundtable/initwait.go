@@ -24,18 +24,19 @@ const (
 	syncTimeout    = 2 * time.Minute  // for a member that shows no progress
 	failureTimeout = time.Minute      // for a failed node; one that failed before this run is retried within 30 s
 	refusalTimeout = 20 * time.Second // for a likely mistake, such as peers on another chain
-	certainTimeout = 2 * time.Second  // for a mistake that waiting does not cure
+	certainTimeout = 2 * time.Second  // for a mistake that waiting will not fix
 	adviceDelay    = 10 * time.Second // time without progress before a likely cause is shown
 )
 
-// obstacle is what a new member still waits for.
+// obstacle describes why a new member is not ready yet.
 type obstacle struct {
 	text    string
 	fix     string        // if empty, the hint points to status
 	timeout time.Duration // how long it may last without progress
 }
 
-// awaitReady shows the progress of a home's member until it is in sync, votes, and has found its accounts.
+// awaitReady shows the progress of a home's member until it is in sync, is a voter, and has found its producer accounts
+// on chain.
 func awaitReady(ctx context.Context, con *console, home string) (wire.Overview, error) {
 	c, err := loadConfig(home)
 	if c == nil {

@@ -63,7 +63,7 @@ func selectInstance(cmd *cobra.Command) error {
 	return cmd.Flags().Set("home", home)
 }
 
-// rivalFlag returns the name of another given flag that selects a home or cluster, or "".
+// rivalFlag returns the name of another flag on the command line that selects a home or cluster, or "".
 func rivalFlag(cmd *cobra.Command) string {
 	rivals := []string{"home", "context"}
 	if cmd.Flag("ca") != nil { // elsewhere, --server is the member to ask on a home's behalf

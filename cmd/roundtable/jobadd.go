@@ -73,7 +73,7 @@ func checkJobInput(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// readJobFile returns a file as UTF-8, the only encoding that a JSON request can carry.
+// readJobFile returns a file's contents as UTF-8, the only encoding that a JSON request can carry.
 func readJobFile(file string, stdin io.Reader) (string, error) {
 	name, input := "stdin", stdin
 	if file != "-" {

@@ -97,7 +97,7 @@ func fire(cmd *cobra.Command, con *console, cl *client.Client, id string, send r
 	return con.showLine(run, "%s", view.JobEnding(id, *run.Result))
 }
 
-// firing shows a job's progress until the requested run has ended.
+// firing shows a job's progress until the requested run has finished.
 func (w waiter) firing(ctx context.Context, id string, request uint64) (result *wire.JobResult, err error) {
 	s := &subject{name: "the run of " + id, check: "check with: roundtable job show " + id}
 	unseen := 0

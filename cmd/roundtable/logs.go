@@ -62,7 +62,7 @@ operate role.`,
 		_ = cl.Discover(ctx)       // the given servers may be enough
 		err = showLog(ctx, con, &memberLog{cl: cl, member: args[0], filter: filter}, home, follow)
 		if follow && ctx.Err() != nil {
-			return nil // Ctrl-C is the normal end
+			return nil // Ctrl-C is the normal way to exit
 		}
 		return err
 	})
@@ -125,7 +125,7 @@ func isUnreachable(err error) bool {
 	return errors.As(err, new(*client.UnreachableError)) || refusedWith(err, http.StatusServiceUnavailable)
 }
 
-// printLogLine indents continuation lines, so that they cannot pass for separate messages.
+// printLogLine indents continuation lines, so that they cannot be mistaken for separate messages.
 func printLogLine(w *term.Printer, l wire.LogLine) {
 	first, rest, _ := strings.Cut(strings.TrimSpace(l.Message+"  "+l.Fields), "\n")
 	w.Raw("", fmt.Sprintf("%s %-5s %-7s %s", l.At, strings.ToUpper(l.Level), l.Source, first))
@@ -153,7 +153,7 @@ func (l *memberLog) readSaved(saved manager.Saved, show func(wire.LogPage) error
 	})
 }
 
-// pages shows the lines up to the currently newest one.
+// pages shows the lines up to the one that is newest at the time of the call.
 func (l *memberLog) pages(show func(wire.LogPage) error, fetch func() (wire.LogPage, error)) error {
 	for end := int64(-1); end < 0 || l.filter.After < end; {
 		page, err := fetch()
@@ -195,8 +195,8 @@ func askAny[T any](cl *client.Client, member string, ask func(*client.Client) (T
 	return result, failure
 }
 
-// localConfig returns the configuration of the manager whose socket the client uses, or nil. An invalid one may be
-// returned with its problems.
+// localConfig returns the configuration of the manager whose socket the client uses, or nil. It may return an invalid
+// configuration together with the error.
 func localConfig(cl *client.Client) (*config.Config, error) {
 	for _, s := range cl.Servers() {
 		if socket, local := strings.CutPrefix(s.URL, "unix://"); local {

@@ -37,7 +37,7 @@ func thisMachine() machine {
 
 type machineKey struct{}
 
-// machineOf returns the machine that run attached to the command.
+// machineOf returns the machine that run() attached to the command.
 func machineOf(cmd *cobra.Command) machine { return cmd.Context().Value(machineKey{}).(machine) }
 
 // printf writes a line to stdout without wrapping or escaping it.

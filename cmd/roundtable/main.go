@@ -1,7 +1,7 @@
 // Command roundtable runs one manager of a cluster, or sends requests to a running one.
 //
 // This package holds the commands. Most are built with local (console.go) or remote (remote.go), and none has state
-// beyond its own flags. wait.go follows operations. Below internal, target finds the cluster, view renders responses
+// beyond its own flags. wait.go follows operations. Under internal/, target finds the cluster, view renders responses
 // and term writes to the terminal. Read run.go for a manager's lifecycle.
 package main
 

@@ -144,8 +144,8 @@ role.`,
 	}), shortWait))
 }
 
-// warnOfRemoval warns of what the cluster would lose with a member. The cluster itself protects its majority and its
-// holder.
+// warnOfRemoval warns about what the cluster would lose by removing a member. The cluster itself protects its majority
+// and its holder.
 func warnOfRemoval(con *console, o wire.Overview, id string) {
 	for _, loss := range o.HostLosses {
 		for _, risk := range loss.Risks {

@@ -21,7 +21,7 @@ type document struct {
 	printed bool   // already flushed, so an error goes to stderr only
 }
 
-// finish prints the held result, with the failure if there is one. Without a result the failure is printed as one
+// finish prints the buffered result, with the failure if there is one. Without a result the failure is printed as one
 // record, which is a whole document and can also end a stream.
 func (d *document) finish(w io.Writer, format string, failure *wire.Error) error {
 	switch {
@@ -78,7 +78,7 @@ func writeRecord(w io.Writer, format string, raw []byte) error {
 }
 
 // programFormat returns json or yaml if the command line asks for one, and otherwise "". cobra stops at the first
-// mistake, so a command line that it rejected is searched again for --output alone.
+// error, so if it rejected the command line, the arguments are parsed again just for --output.
 func programFormat(cmd *cobra.Command, args []string, rejected bool) string {
 	format := stringFlag(cmd, "output")
 	if rejected {

@@ -39,7 +39,7 @@ func isOthersHome(home string) bool {
 	return ok && owner != os.Geteuid() && (owner != 0 || unix.Access(home, unix.W_OK) != nil)
 }
 
-// inHome reports whether a path passes through a home, whose owner could redirect it.
+// inHome reports whether a path passes through a home, where the home's owner could redirect it.
 func inHome(home, path string) bool {
 	dir, err := os.Stat(home)
 	found := false
@@ -94,7 +94,7 @@ func becomeOwner(home string) error {
 	}
 	err = errors.Join(os.Setenv("HOME", dir), // as in the service
 		syscall.Setgroups(groups), syscall.Setgid(gid), syscall.Setuid(int(owner.Uid)))
-	if _, closed := os.Stat("."); closed != nil { // such as /root
+	if _, closed := os.Stat("."); closed != nil { // for example, the working directory is /root
 		err = errors.Join(err, os.Chdir("/"))
 	}
 	if err != nil {

@@ -138,7 +138,7 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 
 // warnOfDefaultRetry warns that a cluster in the middle of an upgrade may not store --retries 0.
 func warnOfDefaultRetry(ctx context.Context, con *console, cl *client.Client) {
-	status, _ := cl.Overview(ctx) // adding the plan reports an unreachable cluster
+	status, _ := cl.Overview(ctx) // the request to add the plan will report an unreachable cluster
 	for _, a := range status.Alerts {
 		if a.Code == wire.AlertUpgradeUnfinalized {
 			con.err.Line("warning: finalizing the upgrade may give this plan one retry; add it again afterwards")

@@ -149,7 +149,7 @@ func (f *readerFlags) run(cmd *cobra.Command, input string, con *console) error 
 
 	ctx, stop := interruptible(cmd)
 	defer stop()
-	context.AfterFunc(ctx, stop) // so that a second signal ends the process
+	context.AfterFunc(ctx, stop) // so that a second signal kills the process
 	summary, err := reader.Convert(ctx, progress, o)
 	progress.finish(summary, f.out)
 	if failure, ok := errors.AsType[*reader.ConvertError](err); ok {
@@ -252,7 +252,7 @@ func readerWorkerCommand() *cobra.Command {
 		Long: "Reads its configuration as JSON lines from stdin, and reports its status in JSON lines on stdout. " +
 			"It is started by a manager, and ends with stdin.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_ = node.Expendable(os.Getpid()) // killing it loses nothing
+			_ = node.Expendable(os.Getpid()) // no data is lost if it is killed
 			if err := security.NoCoreDumps(); err != nil {
 				return err
 			}

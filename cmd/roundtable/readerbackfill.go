@@ -115,7 +115,7 @@ Kubernetes. Each needs the memory and the disk for a state of the chain.`,
 		}
 		ctx, stop := interruptible(cmd)
 		defer stop()
-		context.AfterFunc(ctx, stop) // so that a second signal ends the process
+		context.AfterFunc(ctx, stop) // so that a second signal kills the process
 		return runBackfill(ctx, job, fmt.Sprint("range ", index), con)
 	})
 	flags := cmd.Flags()

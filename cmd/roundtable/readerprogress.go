@@ -72,7 +72,7 @@ func (p *readerProgress) printWarnings(s reader.ConvertSummary) {
 	}
 }
 
-// finish prints the summary. out is --out.
+// finish prints the summary. out is the value of --out.
 func (p *readerProgress) finish(s reader.ConvertSummary, out string) {
 	p.display.Clear()
 	p.printWarnings(s)

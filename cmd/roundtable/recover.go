@@ -278,8 +278,8 @@ func clockProblem(m machine) string {
 	return ""
 }
 
-// confirmClock requires confirmation of an unsynchronized clock. If it is behind, slots that the lost members signed
-// could be granted again.
+// confirmClock requires confirmation of an unsynchronized clock. If the clock is behind, slots that the lost members
+// signed could be granted again.
 func confirmClock(con *console, checked bool) error {
 	why := clockProblem(con.machine)
 	if why == "" || checked {
@@ -299,7 +299,8 @@ func confirmClock(con *console, checked bool) error {
 	return nil
 }
 
-// confirmOff requires confirmation, by flag or prompt, that each lost member's node is off. A relay's node may run.
+// confirmOff requires confirmation, by flag or prompt, that each lost member's node is off. A relay's node may keep
+// running.
 func confirmOff(con *console, lost, off []string, relays bool) error {
 	what, state, risk := "nodes", "off", "If a node of a lost member still runs, slots may be signed twice."
 	if relays {

@@ -23,7 +23,7 @@ import (
 	"roundtable/manager/nodeupdate"
 )
 
-// reloadTime bounds a reload. It is below the unit's TimeoutStartSec, which also applies to ExecReload.
+// reloadTime is the timeout for a reload. It is below the unit's TimeoutStartSec, which also applies to ExecReload.
 const reloadTime = 110 * time.Second
 
 // reloadResult is the machine-readable output of reload.
@@ -54,7 +54,7 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 				"run this on the member's host, with sudo and its --home; if its manager is too old to reload, restart it")
 		}
 		var unusable error
-		if c, err := loadConfig(home); err == nil { // the keeper refuses an invalid file
+		if c, err := loadConfig(home); err == nil { // the keeper rejects an invalid file
 			if err := checkOwnConfig(ctx, c); err != nil {
 				return err
 			}
@@ -86,8 +86,8 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 	})
 }
 
-// checkFirstSource returns an error if the node has no data and cannot use [bootstrap]. The reload still goes ahead
-// before reporting it, since it stops no node and may be needed for another reason.
+// checkFirstSource returns an error if the node has no data and cannot use [bootstrap]. The caller reloads anyway and
+// reports the error afterward, since the reload stops no node and may be needed for another reason.
 func checkFirstSource(con *console, c *config.Config) error {
 	if !c.HasNode() || c.Bootstrap == (config.Bootstrap{}) {
 		return nil
@@ -170,7 +170,8 @@ func awaitCheck(ctx context.Context, con *console, cl *client.Client, check stri
 			ok, reason, _ = cl.Health(ctx, "ready")
 		}
 		last = cmp.Or(reason, last)
-		// Pause even after a pass, so that the member's report reaches the others before one is reloaded next.
+		// Pause even after the check passes, so that this member's report reaches the other members before the next one
+		// is reloaded.
 		if late := clock.Sleep(ctx, pause) != nil; ok {
 			return nil
 		} else if late {

@@ -74,7 +74,7 @@ a usage error. A crash of the keeper ends it with SIGABRT.`,
 	return c
 }
 
-// manageCommand is the keeper's child process. Keepers of earlier releases call it, so its flags must stay.
+// manageCommand is the keeper's child process. Keepers of earlier releases call it, so its flags must not change.
 func manageCommand() *cobra.Command {
 	var home string
 	var protocol int
@@ -225,7 +225,7 @@ func workerCommand() *cobra.Command {
 		Long: "Reads one job as JSON from stdin and reports progress in JSON lines on stdout. " +
 			"It is started by a manager, at low priority, and ends with it.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_ = node.Expendable(os.Getpid()) // before anything else, since a job may need much memory
+			_ = node.Expendable(os.Getpid()) // do this first, since a job may need a lot of memory
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			return worker.Run(ctx, cmd.InOrStdin(), cmd.OutOrStdout())

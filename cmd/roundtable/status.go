@@ -70,7 +70,7 @@ With --output json, --check prints the alerts: code, severity, member, since, te
 // installed one.
 func alertsOf(o wire.Overview, home string) []wire.Alert {
 	list := slices.Clone(o.Alerts)
-	if len(list) == 0 { // an older manager sends only texts
+	if len(list) == 0 { // an older manager sends only plain strings
 		for _, text := range o.Alarms {
 			list = append(list, wire.Alert{Code: "alarm", Severity: wire.Warning, Text: text})
 		}
@@ -100,8 +100,8 @@ var nagios = map[string]struct {
 	word string
 }{"": {0, "OK"}, wire.Info: {0, "OK"}, wire.Warning: {1, "WARNING"}, wire.Critical: {2, "CRITICAL"}, "unknown": {3, "UNKNOWN"}}
 
-// checkStatus implements status --check. It prints no notices: the output is one line, and an unreachable member has an
-// alert.
+// checkStatus implements status --check. It prints no notices: the output is one line, and an unreachable member
+// already raises an alert.
 func checkStatus(cmd *cobra.Command, con *console) error {
 	cl, err := connect(cmd, client.Config{})
 	if err != nil {
@@ -180,7 +180,7 @@ func watchStatus(cmd *cobra.Command, con *console) error {
 		o, err := cl.Overview(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return nil // Ctrl-C is the normal end
+			return nil // Ctrl-C is the normal way to exit
 		case err == nil:
 			last, seen = o, con.now()
 			discovered = discovered || cl.Discover(ctx) == nil

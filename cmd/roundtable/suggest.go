@@ -55,7 +55,7 @@ var equivalents = map[string]string{
 	"web":         "dashboard",
 }
 
-// onlyArgs accepts no argument or one of words, and suggests a command for anything else.
+// onlyArgs accepts no argument or one of the given words, and suggests a command for anything else.
 func onlyArgs(words ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || len(args) == 1 && slices.Contains(words, args[0]) {
@@ -89,7 +89,7 @@ func commandBeforeFlags(args []string) func(*cobra.Command, error) error {
 	}
 }
 
-// pathsOf returns the visible commands below cmd that have this name.
+// pathsOf returns the visible commands under cmd that have this name.
 func pathsOf(cmd *cobra.Command, name string) (paths []string) {
 	for _, c := range cmd.Commands() {
 		if c.Name() == name && !c.Hidden {

@@ -27,7 +27,7 @@ import (
 	"roundtable/manager"
 )
 
-// bugReport collects the files of an archive. It is safe for concurrent use.
+// bugReport collects the files for a support archive. It is safe for concurrent use.
 type bugReport struct {
 	File    string   `json:"file"`
 	Members []string `json:"members"`
@@ -83,7 +83,7 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 	for _, m := range overview.Members {
 		ids = append(ids, m.ID)
 	}
-	raft, raftErr := cl.Raft(ctx) // after a start without quorum, only raft may know the members
+	raft, raftErr := cl.Raft(ctx) // if the manager started without a quorum, only raft may know the members
 	r.miss("the members of the raft group", raftErr)
 	for _, p := range raft.Peers {
 		ids = append(ids, p.ID)

@@ -35,15 +35,15 @@ func (n notifier) stopping(bound time.Duration) {
 // extendEvery is how often the stop timeout is extended. It is well below the shortest extension.
 const extendEvery = 10 * time.Second
 
-// extendStop keeps extending the stop timeout until ctx ends, because a node may keep writing a large state as long as
-// it makes progress (node.stop_limit).
+// extendStop keeps extending the stop timeout until ctx is done, because a node may keep writing a large state as long
+// as it makes progress (node.stop_limit).
 func (n notifier) extendStop(ctx context.Context, every time.Duration, bound func() time.Duration) {
 	for clock.Sleep(ctx, every) == nil {
 		n.send("%s\nEXTEND_TIMEOUT_USEC=%d", daemon.SdNotifyWatchdog, bound().Microseconds())
 	}
 }
 
-// running reports readiness, then sends status changes and watchdog pings until ctx ends.
+// running reports readiness, then sends status changes and watchdog pings until ctx is done.
 func (n notifier) running(ctx context.Context, log *slog.Logger, s service) {
 	line := s.Line()
 	n.send("%s\nSTATUS=%s", daemon.SdNotifyReady, line)

@@ -86,7 +86,7 @@ var notTags = map[string]string{
 	"help":     "upgrade --help",
 }
 
-// oneTag accepts one version of nodeos.
+// oneTag accepts exactly one argument, a nodeos version tag.
 func oneTag(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		if meant, ok := notTags[strings.ToLower(args[0])]; ok {

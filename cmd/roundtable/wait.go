@@ -50,13 +50,13 @@ func shouldWait(cmd *cobra.Command) bool {
 type waiter struct {
 	con     *console
 	cl      *client.Client
-	timeout time.Duration // 0: none
+	timeout time.Duration // 0 means no timeout
 }
 
 // withWaitTimeout applies --timeout. Tests replace it with one that needs no clock.
 var withWaitTimeout = context.WithTimeout
 
-// newWaiter returns a waiter and its context, which ends on Ctrl-C or after the command's --timeout, if any.
+// newWaiter returns a waiter and its context, which is canceled on Ctrl-C or after the command's --timeout, if any.
 func newWaiter(cmd *cobra.Command, con *console, cl *client.Client) (waiter, context.Context, func()) {
 	ctx, stop := interruptible(cmd)
 	timeout, _ := cmd.Flags().GetDuration("timeout")
@@ -77,7 +77,7 @@ type subject struct {
 // pollFunc checks once and shows progress. pending describes what has not happened yet. An error ends the wait.
 type pollFunc func(context.Context, *term.Progress) (pending string, done bool, err error)
 
-// poll calls f until it is done or ctx ends.
+// poll calls f until f reports completion or ctx is done.
 func (w waiter) poll(ctx context.Context, s *subject, f pollFunc) error {
 	_ = w.cl.Discover(ctx) // on failure, use the configured servers
 	p := w.con.err.Progress()
@@ -129,7 +129,7 @@ func (w waiter) refresh(ctx context.Context, p *term.Progress, t *trackedOperati
 	return view.Activity(o)
 }
 
-// operation shows an operation's steps until it ends, and fails unless it succeeded.
+// operation shows an operation's steps until it finishes, and fails unless it succeeded.
 func (w waiter) operation(ctx context.Context, id string) error {
 	t := track(id)
 	s := &subject{"operation " + id, "check with: roundtable operations " + id, "roundtable operations cancel " + id}
@@ -147,7 +147,7 @@ func (w waiter) operation(ctx context.Context, id string) error {
 	return w.con.show(t.raw, func(out *term.Printer) { view.Done(out, t.Operation) })
 }
 
-// start sends a request that starts an operation, and with --wait follows the operation to its end.
+// start sends a request that starts an operation, and with --wait follows the operation until it finishes.
 func start(cmd *cobra.Command, con *console, cl *client.Client, send request[wire.Started]) error {
 	w, ctx, stop := newWaiter(cmd, con, cl)
 	defer stop()
