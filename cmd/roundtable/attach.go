@@ -41,7 +41,7 @@ it, run "roundtable detach".`,
 			"roundtable attach --instance testnet --cluster test --unit nodeos-testnet",
 		Args: cobra.NoArgs,
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
-		if err := placeInstance(cmd, &l); err != nil {
+		if err := assignInstancePorts(cmd, &l); err != nil {
 			return err
 		}
 		return explainAttach(runAttach(cmd.Context(), con, l, o, dry, sharedUser))
@@ -215,7 +215,7 @@ func exclusively(ctx context.Context, steps *attach.Steps, do func(context.Conte
 		return err
 	}
 	defer release()
-	ctx, stop := surviveSignals(ctx, steps.Say)
+	ctx, stop := trapSignals(ctx, steps.Say)
 	defer stop()
 	return do(ctx)
 }

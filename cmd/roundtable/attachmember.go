@@ -57,7 +57,7 @@ func (m *localMember) nodeAPI() attach.Endpoint {
 func stateOf(o wire.Overview) attach.State {
 	s := attach.State{
 		Members: len(o.Members), Round: attach.Round{Schedule: o.Round.Schedule, Ours: o.Producers},
-		Finalizers: map[string][]string{}, Lease: &attach.Lease{Signed: newestSigned(o.Round)},
+		Finalizers: map[string][]string{}, Lease: &attach.Lease{Signed: newestSignedSlot(o.Round)},
 	}
 	if l := o.Lease; isHeld(l) {
 		s.Lease.Holder = l.Holder
@@ -90,8 +90,8 @@ func stateOf(o wire.Overview) attach.State {
 	return s
 }
 
-// newestSigned returns the newest slot that a member is known to have signed, or 0.
-func newestSigned(r wire.Round) (newest chain.Slot) {
+// newestSignedSlot returns the newest slot that a member is known to have signed, or 0.
+func newestSignedSlot(r wire.Round) (newest chain.Slot) {
 	windows := slices.Clone(r.Windows)
 	if r.Current != nil {
 		windows = append(windows, *r.Current)

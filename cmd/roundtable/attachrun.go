@@ -79,9 +79,9 @@ func lastLines(text string) string {
 	return strings.Join(lines[max(0, len(lines)-maxLines):], "\n")
 }
 
-// surviveSignals turns terminal and hangup signals into context cancellation, so that the steps decide where to stop.
+// trapSignals turns terminal and hangup signals into context cancellation, so that the steps decide where to stop.
 // It also survives SIGPIPE. Signals are caught rather than ignored, because children inherit ignored signals.
-func surviveSignals(ctx context.Context, logf func(format string, args ...any)) (context.Context, func()) {
+func trapSignals(ctx context.Context, logf func(format string, args ...any)) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	signals, pipes, done := make(chan os.Signal, 1), make(chan os.Signal, 1), make(chan struct{})
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGTSTP)

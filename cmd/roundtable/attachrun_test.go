@@ -37,7 +37,7 @@ func TestRunnerKillsBackgroundJobs(t *testing.T) {
 // TestSignalsOnlyCancel: without the handler, each of them would end this test's process.
 func TestSignalsOnlyCancel(t *testing.T) {
 	for _, s := range []syscall.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM} {
-		ctx, stop := surviveSignals(t.Context(), func(string, ...any) {})
+		ctx, stop := trapSignals(t.Context(), func(string, ...any) {})
 		must(t, syscall.Kill(os.Getpid(), s))
 		<-ctx.Done()
 		stop()

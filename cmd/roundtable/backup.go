@@ -57,8 +57,8 @@ waits for the operation to finish.`,
 		"kind of backup: data (blocks and state) or snapshot (chain snapshot)")
 	completeFlag(cmd, "kind", oneOf(fsm.CopiesData, fsm.CopiesSnapshot))
 	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, "`ID` of the member to back up (default: the best standby)")
-	addRepository(cmd, &req.Repository)
-	addDuration(cmd, &req.Keep, "keep",
+	addRepositoryFlag(cmd, &req.Repository)
+	addDurationFlag(cmd, &req.Keep, "keep",
 		"how long to keep the backup, such as 30d (default: the repository's retention rules)")
 	return cmd
 }
@@ -114,17 +114,17 @@ func backupShowCommand() *cobra.Command {
 	})
 }
 
-const anyStandby = "`ID` of the member that does the work (default: the least needed standby)"
+const anyStandbyUsage = "`ID` of the member that does the work (default: the least needed standby)"
 
 // addTaskFlags adds the flags shared by all backup operations.
 func addTaskFlags(cmd *cobra.Command, member, limit, queue *string, memberUsage string) {
 	cmd.Flags().StringVar(member, "member", "", memberUsage)
 	completeFlag(cmd, "member", completeMembers)
-	addDuration(cmd, limit, "limit", "time limit per step, up to 7d (default: backup.step_limit)")
-	addQueue(cmd, queue)
+	addDurationFlag(cmd, limit, "limit", "time limit per step, up to 7d (default: backup.step_limit)")
+	addQueueFlag(cmd, queue)
 }
 
-func addRepository(cmd *cobra.Command, name *string) {
+func addRepositoryFlag(cmd *cobra.Command, name *string) {
 	cmd.Flags().StringVar(name, "repository", "", "`NAME` of a repository in config.toml (default: backup.repository)")
 	completeFlag(cmd, "repository", completeRepositories)
 }

@@ -25,8 +25,8 @@ func keepsHistory(h *wire.NodeHistory, b wire.Backup) bool {
 	return h.FitsTo != 0 && h.FitsFrom <= b.Head && b.Head <= h.FitsTo
 }
 
-// preferFitting returns the backups that keep the member's history intact, or all backups if none does.
-func preferFitting(con *console, list []wire.Backup, m wire.Member) []wire.Backup {
+// preferKeepingHistory returns the backups that keep the member's history intact, or all backups if none does.
+func preferKeepingHistory(con *console, list []wire.Backup, m wire.Member) []wire.Backup {
 	fitting := slices.DeleteFunc(slices.Clone(list), func(b wire.Backup) bool { return !keepsHistory(m.History, b) })
 	if len(fitting) == 0 {
 		return list
@@ -37,9 +37,9 @@ func preferFitting(con *console, list []wire.Backup, m wire.Member) []wire.Backu
 	return fitting
 }
 
-// announceHistory prints how a restore affects the node's history, if it keeps any, even with --yes. It sets
+// printHistoryImpact prints how a restore affects the node's history, if it keeps any, even with --yes. It sets
 // req.AcceptHistoryLoss only when it prints that notice.
-func announceHistory(
+func printHistoryImpact(
 	ctx context.Context, con *console, cl *client.Client, id string, req *wire.RestoreRequest,
 ) (stateOnly bool, err error) {
 	m, err := cl.Member(ctx, req.Member)

@@ -37,7 +37,7 @@ func resolveBackup(ctx context.Context, con *console, cl *client.Client, id, mem
 		if err != nil {
 			return "", err
 		}
-		b = newestReadable(con, preferFitting(con, list, m), m)
+		b = newestReadable(con, preferKeepingHistory(con, list, m), m)
 	}
 	con.err.Line("the latest good backup is %s (%s, in repository %s)", b.ID, b.Kind, b.Repository)
 	return b.ID, nil

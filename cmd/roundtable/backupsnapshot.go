@@ -58,15 +58,15 @@ func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member
 		message, advice := hint.Split(err)
 		return exit.Usagef(advice, "--snapshot: %s", message)
 	}
-	own := clientOf(cmd.Context(), cl, member)
-	overview, err := own.Overview(cmd.Context())
+	memberOnly := clientOf(cmd.Context(), cl, member)
+	overview, err := memberOnly.Overview(cmd.Context())
 	if err != nil {
 		return err
 	}
 	member = cmp.Or(member, overview.Member)
 	for _, m := range overview.Members {
 		if m.ID == member && m.History != nil {
-			announceSnapshotHistory(con, m, req)
+			printSnapshotHistoryImpact(con, m, req)
 		}
 	}
 	con.beforePrompt() // print the cluster's name; the single-member client does not
@@ -78,10 +78,10 @@ func restoreSnapshot(cmd *cobra.Command, con *console, cl *client.Client, member
 		return err
 	}
 	send := func(ctx context.Context, req wire.SnapshotRestoreRequest, opts ...client.Option) (wire.Started, error) {
-		return own.RestoreSnapshot(ctx, member, req, opts...)
+		return memberOnly.RestoreSnapshot(ctx, member, req, opts...)
 	}
 	if onHost {
-		cl = own // without a majority, no other member learns of the restore
+		cl = memberOnly // without a majority, no other member learns of the restore
 	}
 	return start(cmd, con, cl, bindWithDowntime(con, send, &req, &req.AcceptDowntime))
 }
@@ -101,8 +101,9 @@ func clientOf(ctx context.Context, cl *client.Client, member string) *client.Cli
 	return cl.Split()[0]
 }
 
-// announceSnapshotHistory is like announceHistory, for a snapshot whose block number is unknown until it is fetched.
-func announceSnapshotHistory(con *console, m wire.Member, req wire.SnapshotRestoreRequest) {
+// printSnapshotHistoryImpact is like printHistoryImpact, for a snapshot whose block number is unknown until it is
+// fetched.
+func printSnapshotHistoryImpact(con *console, m wire.Member, req wire.SnapshotRestoreRequest) {
 	h, keeps := m.History, strings.Join(m.History.Keeps, ", ")
 	switch {
 	case req.ReplaceHistory:

@@ -45,7 +45,7 @@ With --url, the command reads a repository directly, without a manager.`,
 		return start(cmd, con, cl, bind2(cl.VerifyBackup, id, req))
 	}), backupWait)
 	cmd.Flags().BoolVar(&req.Trial, "trial", false, "restore to a scratch directory and start a node there")
-	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, anyStandby)
+	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, anyStandbyUsage)
 	from.addFlags(cmd)
 	return cmd
 }
@@ -53,7 +53,7 @@ With --url, the command reads a repository directly, without a manager.`,
 func backupRestoreCommand() *cobra.Command {
 	var req wire.RestoreRequest
 	var from directRepository
-	var given wire.SnapshotRestoreRequest
+	var snapshotReq wire.SnapshotRestoreRequest
 	folder := ""
 	cmd := withYes(withWait(remote(&cobra.Command{
 		Use: "restore ID", Short: "Replace a node's data with a backup or a chain snapshot", Args: restoreArgs,
@@ -85,8 +85,8 @@ named by --to, which a node can then use as its data folder.`,
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
 		switch {
 		case len(args) == 0:
-			given.Limit, given.Queue, given.ReplaceHistory = req.Limit, req.Queue, req.ReplaceHistory
-			return restoreSnapshot(cmd, con, cl, req.Member, given)
+			snapshotReq.Limit, snapshotReq.Queue, snapshotReq.ReplaceHistory = req.Limit, req.Queue, req.ReplaceHistory
+			return restoreSnapshot(cmd, con, cl, req.Member, snapshotReq)
 		case (from.url != "") != (folder != ""):
 			return exit.Usagef("give both to read the repository directly, or neither and --member ID to restore a member",
 				"--url and --to go together")
@@ -103,7 +103,7 @@ named by --to, which a node can then use as its data folder.`,
 		if err != nil {
 			return err
 		}
-		stateOnly, err := announceHistory(cmd.Context(), con, cl, id, &req)
+		stateOnly, err := printHistoryImpact(cmd.Context(), con, cl, id, &req)
 		if err != nil {
 			return err
 		}
@@ -118,9 +118,9 @@ named by --to, which a node can then use as its data folder.`,
 	from.addFlags(cmd)
 	cmd.Flags().BoolVar(&req.ReplaceHistory, "replace-history", false,
 		"set the block log and state history aside even if the backup matches them, to leave a wrong fork")
-	cmd.Flags().StringVar(&given.Snapshot, "snapshot", "", "restore the chain snapshot at `FILE|URL` instead of a backup")
-	cmd.Flags().StringVar(&given.SHA256, "sha256", "", "with --snapshot: `CHECKSUM` of the file before it is unpacked")
-	cmd.Flags().BoolVar(&given.AcceptHistoryLoss, "accept-history-loss", false,
+	cmd.Flags().StringVar(&snapshotReq.Snapshot, "snapshot", "", "restore the chain snapshot at `FILE|URL` instead of a backup")
+	cmd.Flags().StringVar(&snapshotReq.SHA256, "sha256", "", "with --snapshot: `CHECKSUM` of the file before it is unpacked")
+	cmd.Flags().BoolVar(&snapshotReq.AcceptHistoryLoss, "accept-history-loss", false,
 		"with --snapshot: allow shortening the block log or state history")
 	cmd.Flags().StringVar(&folder, "to", "", "with --url: `DIR` to restore to, which must be new or empty")
 	return cmd
@@ -168,8 +168,8 @@ Needs the operate role, or the admin role with --unknown. Prints the operation's
 		return start(cmd, con, cl, bind(cl.SweepBackups, req))
 	}), backupWait))
 	cmd.Flags().BoolVar(&req.Unknown, "unknown", false, "also remove backups unknown to the cluster")
-	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, anyStandby)
-	addRepository(cmd, &req.Repository)
+	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, anyStandbyUsage)
+	addRepositoryFlag(cmd, &req.Repository)
 	return cmd
 }
 
@@ -189,7 +189,7 @@ operate role. Prints the operation's ID and returns; --wait waits for the operat
 
 		return start(cmd, con, cl, bind(cl.ScanBackups, req))
 	}), backupWait)
-	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, anyStandby)
-	addRepository(cmd, &req.Repository)
+	addTaskFlags(cmd, &req.Member, &req.Limit, &req.Queue, anyStandbyUsage)
+	addRepositoryFlag(cmd, &req.Repository)
 	return cmd
 }

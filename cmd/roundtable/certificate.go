@@ -77,11 +77,11 @@ func certificateShowCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		_, noKey := os.Stat(c.TLS.CAKey)
+		_, caKeyErr := os.Stat(c.TLS.CAKey)
 		v := certificateView{
 			Member: info.Member, Hosts: info.Hosts, Serial: info.Serial, NotBefore: view.Stamp(info.NotBefore),
 			NotAfter: view.Stamp(info.NotAfter),
-			RenewAt:  view.Stamp(info.RenewAt()), Issuer: info.Issuer, CAKey: noKey == nil,
+			RenewAt:  view.Stamp(info.RenewAt()), Issuer: info.Issuer, CAKey: caKeyErr == nil,
 		}
 		for _, ca := range info.CAs {
 			v.CAs = append(v.CAs, caView{ca.Name, ca.Fingerprint, view.Stamp(ca.NotAfter)})

@@ -13,8 +13,8 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// nameTimeout limits how long asking for a cluster's name may delay a change.
-const nameTimeout = time.Second
+// clusterNameTimeout limits how long asking for a cluster's name may delay a change.
+const clusterNameTimeout = time.Second
 
 // printCluster prints which cluster a command is about to change.
 func printCluster(w *term.Printer, cluster, home string) {
@@ -26,7 +26,7 @@ func printCluster(w *term.Printer, cluster, home string) {
 
 // askClusterName returns the name that the fastest server reports. It does not reorder the client's servers.
 func askClusterName(ctx context.Context, cl *client.Client) string {
-	limit := nameTimeout
+	limit := clusterNameTimeout
 	if deadline, ok := ctx.Deadline(); ok { // leave most of --timeout for the change
 		limit = min(limit, time.Until(deadline)/4)
 	}

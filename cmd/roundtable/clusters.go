@@ -46,11 +46,11 @@ The exit code is 0 whatever the states are. For monitoring, use roundtable statu
 		if err != nil {
 			return err
 		}
-		var asking sync.WaitGroup
+		var wg sync.WaitGroup
 		for _, row := range rows {
-			asking.Go(func() { row.ask(cmd.Context(), con.machine) })
+			wg.Go(func() { row.ask(cmd.Context(), con.machine) })
 		}
-		asking.Wait()
+		wg.Wait()
 		return con.showValue(rows, func(w *term.Printer) { printClusters(w, rows) })
 	})
 }
@@ -115,14 +115,14 @@ func printClusters(w *term.Printer, rows []*clusterRow) {
 			flag = "--instance " + r.Instance
 		}
 		table = append(table, []any{
-			flag, view.OrDash(r.Cluster), styles[r.State].Paint(r.State), r.onDuty(), view.OrDash(r.Problem),
+			flag, view.OrDash(r.Cluster), styles[r.State].Paint(r.State), r.holderOrRelays(), view.OrDash(r.Problem),
 		})
 	}
 	w.Table([]string{"select with", "cluster", "state", "holder", "problem"}, table)
 }
 
-// onDuty returns the holder, or the serving relays.
-func (r clusterRow) onDuty() string {
+// holderOrRelays returns the holder, or the serving relays.
+func (r clusterRow) holderOrRelays() string {
 	if len(r.Serving) > 0 {
 		return "serving: " + strings.Join(r.Serving, ",")
 	}

@@ -15,8 +15,8 @@ import (
 	"roundtable/cmd/roundtable/internal/view"
 )
 
-// completionTime is how long completion waits for the cluster. Tests raise it.
-var completionTime = time.Second
+// completionTimeout is how long completion waits for the cluster. Tests raise it.
+var completionTimeout = time.Second
 
 func completeFlag(cmd *cobra.Command, flag string, f cobra.CompletionFunc) {
 	_ = cmd.RegisterFlagCompletionFunc(flag, f) // fails only if the flag does not exist
@@ -26,9 +26,9 @@ func oneOf(words ...string) cobra.CompletionFunc {
 	return cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)
 }
 
-// fromCluster returns a completion function that takes its candidates from an API response. It prints no errors, since
-// a shell would offer them as completions.
-func fromCluster[T any](fetch func(*client.Client, context.Context, ...client.Option) (T, error),
+// completeFromCluster returns a completion function that takes its candidates from an API response. It prints no
+// errors, since a shell would offer them as completions.
+func completeFromCluster[T any](fetch func(*client.Client, context.Context, ...client.Option) (T, error),
 	words func(T) []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 		if selectInstance(cmd) != nil {
@@ -39,7 +39,7 @@ func fromCluster[T any](fetch func(*client.Client, context.Context, ...client.Op
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		defer cl.Close()
-		ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)
+		ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 		defer cancel()
 		v, err := fetch(cl, ctx)
 		if err != nil {
@@ -49,8 +49,8 @@ func fromCluster[T any](fetch func(*client.Client, context.Context, ...client.Op
 	}
 }
 
-// each returns a function that maps a list to completion candidates with descriptions.
-func each[T any](describe func(T) (word, description string)) func([]T) []string {
+// candidatesFrom returns a function that maps a list to completion candidates with descriptions.
+func candidatesFrom[T any](describe func(T) (word, description string)) func([]T) []string {
 	return func(list []T) (words []string) {
 		for _, v := range list {
 			words = append(words, cobra.CompletionWithDesc(describe(v)))
@@ -70,31 +70,31 @@ func firstArg(f cobra.CompletionFunc) cobra.CompletionFunc {
 }
 
 var (
-	completeMembers = fromCluster((*client.Client).Members, each(func(m wire.Member) (string, string) {
+	completeMembers = completeFromCluster((*client.Client).Members, candidatesFrom(func(m wire.Member) (string, string) {
 		return m.ID, m.Role
 	}))
-	completeOperations = fromCluster((*client.Client).Operations, each(func(o wire.Operation) (string, string) {
+	completeOperations = completeFromCluster((*client.Client).Operations, candidatesFrom(func(o wire.Operation) (string, string) {
 		return o.ID, o.Kind + " " + view.Purpose(o) + ", " + string(o.Outcome)
 	}))
-	completeTokens = fromCluster((*client.Client).Tokens, each(func(t wire.Token) (string, string) {
+	completeTokens = completeFromCluster((*client.Client).Tokens, candidatesFrom(func(t wire.Token) (string, string) {
 		return t.ID, t.Name + ", " + t.Role
 	}))
-	completePlans = fromCluster((*client.Client).Plans, each(func(p wire.Plan) (string, string) {
+	completePlans = completeFromCluster((*client.Client).Plans, candidatesFrom(func(p wire.Plan) (string, string) {
 		return p.ID, view.PlanSummary(p)
 	}))
-	completeJobs = fromCluster((*client.Client).Jobs, func(list wire.JobList) []string {
-		return each(func(j wire.Job) (string, string) { return j.ID, term.Printable(view.JobSummary(j)) })(list.Jobs)
+	completeJobs = completeFromCluster((*client.Client).Jobs, func(list wire.JobList) []string {
+		return candidatesFrom(func(j wire.Job) (string, string) { return j.ID, term.Printable(view.JobSummary(j)) })(list.Jobs)
 	})
-	completeBackups = fromCluster(allBackups, each(func(b wire.Backup) (string, string) {
+	completeBackups = completeFromCluster(allBackups, candidatesFrom(func(b wire.Backup) (string, string) {
 		return b.ID, fmt.Sprintf("%s, %s, block %s", b.Kind, b.State, view.HeadBlock(b))
 	}))
-	completeRepositories = fromCluster((*client.Client).Overview, func(o wire.Overview) (names []string) {
+	completeRepositories = completeFromCluster((*client.Client).Overview, func(o wire.Overview) (names []string) {
 		for _, b := range o.Backups {
 			names = append(names, b.Repository)
 		}
 		return slices.Compact(names)
 	})
-	completeVersions = fromCluster((*client.Client).Members, func(list []wire.Member) (tags []string) {
+	completeVersions = completeFromCluster((*client.Client).Members, func(list []wire.Member) (tags []string) {
 		for _, m := range list {
 			if m.Home != nil {
 				tags = append(tags, m.Home.Tag, m.Home.RunsTag)

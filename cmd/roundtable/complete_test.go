@@ -11,8 +11,8 @@ import (
 
 // TestCompletion: calls the hidden command that cobra's shell scripts use.
 func TestCompletion(t *testing.T) {
-	defer func(d time.Duration) { completionTime = d }(completionTime)
-	completionTime = time.Minute
+	defer func(d time.Duration) { completionTimeout = d }(completionTimeout)
+	completionTimeout = time.Minute
 	noLeaks(t)
 	f := newFakeAPI(t)
 	list := exampleMembers()
@@ -96,7 +96,7 @@ func TestCompletionIsQuick(t *testing.T) {
 	configHome(t)
 	begun := time.Now()
 	code, out, _ := command("__complete", "handoff", "--server", frozen(t), "")
-	if took := time.Since(begun); code != exit.OK || out != ":4\n" || took > 2*completionTime {
+	if took := time.Since(begun); code != exit.OK || out != ":4\n" || took > 2*completionTimeout {
 		t.Errorf("exit %d after %s: %q", code, took, out)
 	}
 }

@@ -18,8 +18,8 @@ import (
 	"roundtable/textfile"
 )
 
-// configVerdict is the machine-readable output of config check.
-type configVerdict struct {
+// configCheckResult is the machine-readable output of config check.
+type configCheckResult struct {
 	File     string          `json:"file"`
 	OK       bool            `json:"ok"`
 	Problems []configProblem `json:"problems"`
@@ -51,7 +51,7 @@ nodeos' own options: a rollout tries those on a standby first.`,
 		if len(args) == 1 {
 			file = args[0]
 			if con.environment.Pairs == nil {
-				con.environment = con.adoptEnvironment(filepath.Dir(file))
+				con.environment = con.loadServiceEnvironment(filepath.Dir(file))
 			}
 		}
 		dir, err := enterHome(filepath.Dir(file))
@@ -67,7 +67,7 @@ func checkConfig(ctx context.Context, con *console, file string) error {
 	if problems == nil {
 		problems = errors.Join(checkOwnConfig(ctx, c), doctor.CheckKeyFiles(c), checkLastResortKey(c))
 	}
-	verdict := configVerdict{File: file, OK: problems == nil, Problems: []configProblem{}}
+	verdict := configCheckResult{File: file, OK: problems == nil, Problems: []configProblem{}}
 	for _, p := range config.Problems(problems) {
 		verdict.Problems = append(verdict.Problems, configProblem{p.Key, p.Error(), p.Hint})
 	}
@@ -141,7 +141,7 @@ func configWarnings(c *config.Config, envErr error) (warnings []configProblem) {
 
 // skippedChecks lists the checks that this command or user cannot run. envErr is as in configWarnings.
 func skippedChecks(c *config.Config, envErr error) (checks []string) {
-	if isOthersHome(c.Manager.Home) {
+	if ownedByAnotherUser(c.Manager.Home) {
 		checks = append(checks, "whether the home's owner can read the files; for that, run this as root on a file in the home")
 	}
 	if envErr != nil && !errors.Is(envErr, instance.ErrExport) {

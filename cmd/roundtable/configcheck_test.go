@@ -34,7 +34,7 @@ func TestConfigCheck(t *testing.T) {
 			if (code == exit.OK) != valid || strings.Contains(out, "is valid") != valid || !strings.Contains(errs, tc.problem) {
 				t.Errorf("exit %d: %s%s", code, out, errs)
 			}
-			var verdict configVerdict
+			var verdict configCheckResult
 			_, out, _ = command("config", "check", file, "--output", "json")
 			if err := json.Unmarshal([]byte(out), &verdict); err != nil || verdict.OK != valid || (len(verdict.Problems) == 0) != valid {
 				t.Errorf("%v: %s", err, out)
@@ -171,7 +171,7 @@ func TestReloadReportsAnUnusableFirstSource(t *testing.T) {
 		p.edit(`genesis = "genesis.json"`, source)
 		c, err := loadConfig(p.home)
 		must(t, err)
-		if err := checkFirstSource(&console{}, c); (err != nil) != fails {
+		if err := checkBootstrapSource(&console{}, c); (err != nil) != fails {
 			t.Errorf("%s: got %v, want an error: %t", source, err, fails)
 		}
 	}

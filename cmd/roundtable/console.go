@@ -79,11 +79,11 @@ func local(cmd *cobra.Command, f localFunc) *cobra.Command {
 		if err := f(cmd, args, con); err != nil || con.out.Err == nil {
 			return err
 		}
-		return notWritten(con.out.Err)
+		return outputWriteError(con.out.Err)
 	})
 }
 
-func notWritten(err error) error { return fmt.Errorf("the output was not written: %w", err) }
+func outputWriteError(err error) error { return fmt.Errorf("the output was not written: %w", err) }
 
 // interactive is like local, for a command without machine-readable output.
 func interactive(cmd *cobra.Command, f localFunc) *cobra.Command {
@@ -116,7 +116,7 @@ func atHome(cmd *cobra.Command, f localFunc) *cobra.Command {
 func atHomeAsRoot(cmd *cobra.Command, f localFunc) *cobra.Command {
 	cmd.Flags().String("home", "", "the manager's home `DIR` (env: ROUNDTABLE_HOME)")
 	return local(cmd, func(cmd *cobra.Command, args []string, con *console) error {
-		con.environment = con.adoptEnvironment(homeOf(cmd))
+		con.environment = con.loadServiceEnvironment(homeOf(cmd))
 		return f(cmd, args, con)
 	})
 }

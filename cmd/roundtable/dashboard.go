@@ -50,7 +50,7 @@ responding. Press Ctrl-C to stop.`,
 		defer cl.Close()
 		ctx, stop := interruptible(cmd)
 		defer stop()
-		l, err := listenPage(ctx, listen)
+		l, err := listenDashboard(ctx, listen)
 		if err != nil {
 			return err
 		}
@@ -79,14 +79,14 @@ responding. Press Ctrl-C to stop.`,
 	return cmd
 }
 
-// servePage serves the dashboard for the given servers on a free loopback port until ctx is done. It returns the page's
-// URL, including the key.
-func servePage(ctx context.Context, m machine, servers ...string) (address string, err error) {
+// serveDashboard serves the dashboard for the given servers on a free loopback port until ctx is done. It returns the
+// page's URL, including the key.
+func serveDashboard(ctx context.Context, m machine, servers ...string) (address string, err error) {
 	cl, err := target.Profile{Servers: servers}.Connect(client.Config{KeepAlive: true}, m.stdin, m.now)
 	if err != nil {
 		return "", err
 	}
-	l, err := listenPage(ctx, "127.0.0.1:0")
+	l, err := listenDashboard(ctx, "127.0.0.1:0")
 	if err != nil {
 		return "", err
 	}
@@ -95,11 +95,11 @@ func servePage(ctx context.Context, m machine, servers ...string) (address strin
 	return d.address(l), nil
 }
 
-// listenPage listens on a loopback address.
-func listenPage(ctx context.Context, address string) (net.Listener, error) {
+// listenDashboard listens on a loopback address.
+func listenDashboard(ctx context.Context, address string) (net.Listener, error) {
 	wanted := cmp.Or(address, dashboardAddress)
 	host, _, err := net.SplitHostPort(wanted)
-	if err != nil || !onLoopback(host) {
+	if err != nil || !isLoopbackHost(host) {
 		return nil, exit.Usagef("such as 127.0.0.1:9085; for remote access, each manager serves the page with a login",
 			"--listen %q is not a loopback address", address)
 	}
@@ -115,7 +115,7 @@ func listenPage(ctx context.Context, address string) (net.Listener, error) {
 	return l, nil
 }
 
-func onLoopback(host string) bool {
+func isLoopbackHost(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
@@ -136,8 +136,8 @@ func (d *dashboard) address(l net.Listener) string {
 	return fmt.Sprintf("http://%s/#key=%s", l.Addr(), d.key)
 }
 
-// forwarded lists the requests that the page needs. No others reach the cluster.
-var forwarded = []string{
+// forwardedRoutes lists the requests that the page needs. No others reach the cluster.
+var forwardedRoutes = []string{
 	"GET /cluster", "GET /cluster/timeline", "GET /cluster/history", "GET /session",
 	"GET /cluster/operations", "GET /cluster/operations/{id}", "GET /cluster/backups", "GET /cluster/backups/{id}",
 	"GET /cluster/jobs", "GET /cluster/jobs/{id}/logs",
@@ -152,7 +152,7 @@ func (d *dashboard) handler() http.Handler {
 			http.NotFound(w, r)
 		}
 	})
-	for _, pattern := range forwarded {
+	for _, pattern := range forwardedRoutes {
 		mux.HandleFunc(pattern, d.forward)
 	}
 	guarded := http.NewCrossOriginProtection().Handler(mux)
@@ -161,7 +161,7 @@ func (d *dashboard) handler() http.Handler {
 		if h, _, err := net.SplitHostPort(host); err == nil {
 			host = h
 		}
-		if !onLoopback(strings.Trim(host, "[]")) { // DNS rebinding
+		if !isLoopbackHost(strings.Trim(host, "[]")) { // DNS rebinding
 			writeError(w, http.StatusForbidden, wire.Error{
 				Code: wire.CodeCrossOrigin, Message: "this page is served only as localhost or 127.0.0.1",
 				Hint: "open the address that roundtable dashboard printed",

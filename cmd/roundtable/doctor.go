@@ -67,7 +67,7 @@ not be made. The check "deletion", of whether a bucket frees space, never change
 			return exit.New(exit.Failed, "interrupted before all checks were made", "")
 		}
 		for i, c := range report.Checks {
-			report.Checks[i].Fix = clusterNameOf(cmd).inAdvice(c.Fix)
+			report.Checks[i].Fix = clusterSelectorOf(cmd).rewriteHint(c.Fix)
 		}
 		return showReport(con, report, strict, quiet)
 	})
@@ -87,8 +87,8 @@ func doctorOptions(ctx context.Context, con *console, home string) (o doctor.Opt
 		return o, err
 	}
 	o.Environment = con.environment.WithRunning(ctx, o.Host, o.Home)
-	nodes, hidden, nodesErr := o.Host.Nodes()
-	o.Host.Nodes = func() ([]running.Node, int, error) { return nodes, hidden, nodesErr }
+	nodes, hidden, findErr := o.Host.Nodes()
+	o.Host.Nodes = func() ([]running.Node, int, error) { return nodes, hidden, findErr }
 	o.Neighbors, err = neighbor.Find(con.root, o.Home)
 	return o, err
 }

@@ -11,9 +11,9 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// adoptEnvironment loads the environment of a home's service into this process, so that it sees the same configuration,
-// credentials and proxy. When running as root, call it before switching to the home's owner.
-func (m machine) adoptEnvironment(home string) doctor.Environment {
+// loadServiceEnvironment loads the environment of a home's service into this process, so that it sees the same
+// configuration, credentials and proxy. When running as root, call it before switching to the home's owner.
+func (m machine) loadServiceEnvironment(home string) doctor.Environment {
 	home, err := filepath.Abs(home)
 	if err != nil {
 		return doctor.Environment{Err: err}

@@ -48,7 +48,7 @@ func refusedWith(err error, statuses ...int) bool {
 	return ok && slices.Contains(statuses, e.Status)
 }
 
-const mayHaveApplied = "the change may still take effect; check with: roundtable status"
+const mayHaveAppliedHint = "the change may still take effect; check with: roundtable status"
 
 func refusalHint(e *client.Error, uncertain bool) string {
 	const quorum = "a majority of the members must be up and reach each other. " +
@@ -68,10 +68,10 @@ func refusalHint(e *client.Error, uncertain bool) string {
 	case e.Code == wire.CodeNoLeader:
 		return "nothing was changed: " + quorum
 	case uncertain && e.Code != wire.CodeUnknownOutcome: // that server's hint ignores the earlier attempt
-		if cure := strings.TrimPrefix(e.Hint, "nothing was changed; "); cure != "" {
-			return mayHaveApplied + "; otherwise: " + cure
+		if remedy := strings.TrimPrefix(e.Hint, "nothing was changed; "); remedy != "" {
+			return mayHaveAppliedHint + "; otherwise: " + remedy
 		}
-		return mayHaveApplied
+		return mayHaveAppliedHint
 	}
 	return e.Hint
 }
@@ -84,7 +84,7 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 		}
 		message := e.Member + "'s manager is not running, and nothing was changed"
 		if uncertain {
-			message = e.Member + "'s manager did not answer; " + mayHaveApplied
+			message = e.Member + "'s manager did not answer; " + mayHaveAppliedHint
 		}
 		return exit.New(exit.Unreachable, message,
 			"run this on the host of "+strings.Join(names, " or ")+", or name one with --server URL and give a token")
@@ -92,7 +92,7 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 	hint := "check that the manager runs, or name another member with --server URL, ROUNDTABLE_SERVER or a context (roundtable context add)"
 	switch {
 	case uncertain:
-		hint = mayHaveApplied
+		hint = mayHaveAppliedHint
 	case errors.As(e, new(x509.UnknownAuthorityError)):
 		hint = "its certificate is from an unknown CA: " + target.CAHint
 	case errors.As(e, new(x509.HostnameError)):

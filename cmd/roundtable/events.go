@@ -105,7 +105,7 @@ a failover or lost quorum, one per line.`,
 		return con.showValue(lines, func(w *term.Printer) { view.History(w, list, incidents) })
 	})
 	cmd.Flags().IntVarP(&limit, "lines", "n", limit, "show at most `N` lines")
-	addFormerName(cmd, "lines", "limit")
+	addFlagAlias(cmd, "lines", "limit")
 	addFilterFlags(cmd, &from, &kind)
 	cmd.Flags().BoolVar(&incidents, "incidents", false, "show only unplanned events, one line per incident")
 	return cmd

@@ -64,8 +64,8 @@ func finalizerAction(o wire.Overview, name string, fields ...string) string {
 	return fmt.Sprintf(`cleos push action eosio %s '["%s","%s"]' -p %[2]s@active`, name, account, strings.Join(fields, `","`))
 }
 
-// warnOfVote warns unless a member is known to cast our finality vote.
-func warnOfVote(con *console, o wire.Overview) {
+// warnAboutFinalityVote warns unless a member is known to cast our finality vote.
+func warnAboutFinalityVote(con *console, o wire.Overview) {
 	switch f := o.Finality; {
 	case o.NoProducer, f == nil, f.State == "off", f.State == "none", f.Member != "":
 		return

@@ -79,7 +79,7 @@ func (p helpPage) reflow(text string) string {
 				indent = column
 			}
 		}
-		lines[i] = p.hanging(l, indent)
+		lines[i] = p.wrapHanging(l, indent)
 	}
 	return strings.Join(lines, "\n")
 }
@@ -88,8 +88,8 @@ func lastLine(s string) string { return s[strings.LastIndexByte(s, '\n')+1:] }
 
 func length(s string) int { return len([]rune(s)) }
 
-// hanging wraps a line and indents its continuation.
-func (p helpPage) hanging(l string, indent int) string {
+// wrapHanging wraps a line and indents its continuation.
+func (p helpPage) wrapHanging(l string, indent int) string {
 	if length(l) <= p.width {
 		return l
 	}
@@ -124,7 +124,7 @@ func (p helpPage) usage(cmd *cobra.Command) string {
 			if i == 0 {
 				fmt.Fprintf(&b, "\n%s\n", title)
 			}
-			b.WriteString(p.hanging(fmt.Sprintf("  %-*s  %s", c.NamePadding(), c.Name(), c.Short), c.NamePadding()+4) + "\n")
+			b.WriteString(p.wrapHanging(fmt.Sprintf("  %-*s  %s", c.NamePadding(), c.Name(), c.Short), c.NamePadding()+4) + "\n")
 		}
 	}
 	for _, g := range cmd.Groups() {

@@ -25,7 +25,7 @@ type clusterName struct {
 	root *cobra.Command // for looking up commands; cobra never frees a tree, so status --watch must not build new ones
 }
 
-func clusterNameOf(cmd *cobra.Command) (n clusterName) {
+func clusterSelectorOf(cmd *cobra.Command) (n clusterName) {
 	n.root = cmd.Root()
 	if cmd.Flag("home") == nil {
 		return n
@@ -58,16 +58,16 @@ func clusterNameOf(cmd *cobra.Command) (n clusterName) {
 }
 
 var (
-	// managersFlag matches the flag that a manager puts in hints to select its own cluster. It is valid only on that
-	// host.
-	managersFlag = regexp.MustCompile(` --(instance|home) ('.*'|\S+)$`)
-	clusterFlag  = regexp.MustCompile(` --(instance|home|context|server|dir)\b`)
-	serviceName  = regexp.MustCompile(`\b(systemctl [a-z -]+|journalctl -u) roundtable($|[ ,;)])`)
+	// managerFlagPattern matches the flag that a manager puts in hints to select its own cluster. It is valid only on
+	// that host.
+	managerFlagPattern = regexp.MustCompile(` --(instance|home) ('.*'|\S+)$`)
+	clusterFlag        = regexp.MustCompile(` --(instance|home|context|server|dir)\b`)
+	serviceName        = regexp.MustCompile(`\b(systemctl [a-z -]+|journalctl -u) roundtable($|[ ,;)])`)
 )
 
-// inAlert replaces the manager's cluster flag with the user's in every command that accepts it. Commands to be run on a
-// member's host keep the manager's flag, since only the manager knows that member's home.
-func (n clusterName) inAlert(member, text string) string {
+// rewriteAlertText replaces the manager's cluster flag with the user's in every command that accepts it. Commands to be
+// run on a member's host keep the manager's flag, since only the manager knows that member's home.
+func (n clusterName) rewriteAlertText(member, text string) string {
 	return hint.EditCommands(text, func(args string) string {
 		cmd, _, err := n.root.Find(strings.Fields(args))
 		if err != nil || cmd.Flag(cmp.Or(n.flag, "context")) == nil {
@@ -76,22 +76,22 @@ func (n clusterName) inAlert(member, text string) string {
 		if member != "" && n.flag == "home" && hint.NeedsHost(args) {
 			return args
 		}
-		return managersFlag.ReplaceAllString(args, "") + n.words
+		return managerFlagPattern.ReplaceAllString(args, "") + n.words
 	})
 }
 
-// mentionedCommand matches a command anywhere in a sentence, up to the end of its clause.
-var mentionedCommand = regexp.MustCompile(`(^|[\s(])roundtable(?: [^\s|;&()]*[^\s|;&(),.:])+`)
+// commandMentionPattern matches a command anywhere in a sentence, up to the end of its clause.
+var commandMentionPattern = regexp.MustCompile(`(^|[\s(])roundtable(?: [^\s|;&()]*[^\s|;&(),.:])+`)
 
-// inAdvice adds the cluster flag to commands in an error's or check's hint, where text may follow the command.
-func (n clusterName) inAdvice(text string) string {
+// rewriteHint adds the cluster flag to commands in an error's or check's hint, where text may follow the command.
+func (n clusterName) rewriteHint(text string) string {
 	if n.service != "" {
 		text = serviceName.ReplaceAllString(text, "$1 "+n.service+"$2")
 	}
 	if n.flag == "" {
 		return text
 	}
-	return mentionedCommand.ReplaceAllStringFunc(text, func(clause string) string {
+	return commandMentionPattern.ReplaceAllStringFunc(text, func(clause string) string {
 		cmd, rest, err := n.root.Find(strings.Fields(clause)[1:])
 		if err != nil || cmd.Flag(n.flag) == nil || clusterFlag.MatchString(clause) || slices.Contains(rest, "--help") {
 			return clause
@@ -100,9 +100,9 @@ func (n clusterName) inAdvice(text string) string {
 	})
 }
 
-func (n clusterName) inAlerts(alerts []wire.Alert) []wire.Alert {
+func (n clusterName) rewriteAlerts(alerts []wire.Alert) []wire.Alert {
 	for i, a := range alerts {
-		alerts[i].Text, alerts[i].Hint = n.inAlert(a.Member, a.Text), n.inAlert(a.Member, a.Hint)
+		alerts[i].Text, alerts[i].Hint = n.rewriteAlertText(a.Member, a.Text), n.rewriteAlertText(a.Member, a.Hint)
 	}
 	return alerts
 }

@@ -80,7 +80,7 @@ func TestEveryHintCanBePasted(t *testing.T) {
 		}
 		status.SetContext(context.WithValue(t.Context(), machineKey{}, machine{environ: os.Getenv}))
 		for _, hint := range hints {
-			line := clusterNameOf(status).inAlert("", hint)
+			line := clusterSelectorOf(status).rewriteAlertText("", hint)
 			for _, args := range callsInShell(t, line) {
 				cmd, rest, err := rootCommand().Find(args)
 				cmd.InitDefaultHelpFlag()
@@ -112,7 +112,7 @@ func TestEditingAHintKeepsNoMemory(t *testing.T) {
 	const refreshes, limit = 500, 4 << 20
 	before := liveHeap()
 	for range refreshes {
-		clusterNameOf(status).inAlert("", "roundtable handoff")
+		clusterSelectorOf(status).rewriteAlertText("", "roundtable handoff")
 	}
 	if grown := liveHeap() - before; grown > limit {
 		t.Errorf("after %d refreshes, the heap has grown by %d bytes, want at most %d", refreshes, grown, limit)
@@ -124,7 +124,7 @@ func TestAHintForAnotherHostGetsNoHome(t *testing.T) {
 	for hint, want := range map[string]string{
 		"roundtable reload": "roundtable reload", "roundtable restart b": "roundtable restart b --home /srv/a",
 	} {
-		if got := n.inAlert("b", hint); got != want {
+		if got := n.rewriteAlertText("b", hint); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -27,7 +27,7 @@ import (
 	"roundtable/manager"
 )
 
-const copySettingsLine = "roundtable home export | ssh bp2 roundtable home import"
+const copySettingsExample = "roundtable home export | ssh bp2 roundtable home import"
 
 func homeExportCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -36,7 +36,7 @@ func homeExportCommand() *cobra.Command {
 stdout, with their files, for roundtable home import on another host. The export is encrypted with
 the cluster's gossip key, unless TLS is off. It never contains this member's identity, the CA key,
 or a block-signing or BLS key.`,
-		Example: copySettingsLine,
+		Example: copySettingsExample,
 	}
 	cmd.Flags().String("home", "", "the manager's home `DIR` (env: ROUNDTABLE_HOME)")
 	groups := cmd.Flags().StringSlice("only", nil, "export only these `GROUPS`, such as notifications")
@@ -48,9 +48,9 @@ or a block-signing or BLS key.`,
 			}
 		}
 		if term.Columns(con.stdout) > 0 {
-			return exit.Usagef("pipe it: "+copySettingsLine, "an export has secrets, and is not written to a terminal")
+			return exit.Usagef("pipe it: "+copySettingsExample, "an export has secrets, and is not written to a terminal")
 		}
-		if err := con.adoptEnvironment(homeOf(cmd)).Err; err != nil {
+		if err := con.loadServiceEnvironment(homeOf(cmd)).Err; err != nil {
 			con.err.Line("warning: settings from the service's environment may be missing: %v", err)
 		}
 		c, err := enterConfig(homeOf(cmd))
@@ -87,7 +87,7 @@ manager.own_settings stay as they are. Nothing outside the home is written.
 
 [finalizer] and [last_resort] need a reload, which keeps nodeos running. The command does that too,
 unless it could cost slots or apply an unrelated change.`,
-		Example: copySettingsLine + "\n" + copySettingsLine + " --dry-run",
+		Example: copySettingsExample + "\n" + copySettingsExample + " --dry-run",
 	}, importSettings)
 	cmd.Flags().Bool("dry-run", false, "check and list the changes, but do not make them")
 	return cmd
@@ -95,14 +95,14 @@ unless it could cost slots or apply an unrelated change.`,
 
 func importSettings(cmd *cobra.Command, _ []string, con *console) error {
 	if term.Columns(con.stdin) > 0 {
-		return exit.Usagef("on the other host, run: "+copySettingsLine, "the export must come from a pipe or a file")
+		return exit.Usagef("on the other host, run: "+copySettingsExample, "the export must come from a pipe or a file")
 	}
 	before, err := enterConfig(homeOf(cmd))
 	if before == nil { // the import may fix any less serious problem
 		return err
 	}
 	plan, err := transfer.Prepare(before, con.stdin, func(repository string) bool {
-		return keyMayOpen(cmd.Context(), before.Backup.Repositories[repository])
+		return keyMayOpenRepository(cmd.Context(), before.Backup.Repositories[repository])
 	})
 	if err != nil {
 		return fmt.Errorf("nothing was imported: %w", err)
@@ -121,12 +121,12 @@ func importSettings(cmd *cobra.Command, _ []string, con *console) error {
 	return errors.Join(err, con.showValue(result, result.print))
 }
 
-// askTime is the timeout for a request to a store or to the local manager.
-const askTime = 10 * time.Second
+// importRequestTimeout is the timeout for a request to a store or to the local manager.
+const importRequestTimeout = 10 * time.Second
 
-// keyMayOpen returns false only if the repository is known to be missing or to use a different key.
-func keyMayOpen(ctx context.Context, settings config.Repository) bool {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+// keyMayOpenRepository returns false only if the repository is known to be missing or to use a different key.
+func keyMayOpenRepository(ctx context.Context, settings config.Repository) bool {
+	ctx, cancel := context.WithTimeout(ctx, importRequestTimeout)
 	defer cancel()
 	r, err := configuredRepository("", settings).flags.repository()
 	if err == nil {
@@ -164,7 +164,7 @@ var reloadedSections = []string{"finalizer", "last_resort"}
 
 // reloadIfNeeded applies the imported settings, including any left pending by an earlier import.
 func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before *config.Config) error {
-	ctx, cancel := context.WithTimeout(ctx, reloadTime)
+	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
 	defer cancel()
 	after, err := before.Again()
 	if err != nil || !manager.Runs(ctx, after) {
@@ -175,20 +175,20 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 		return err
 	}
 	defer cl.Close()
-	brief, cancelBrief := context.WithTimeout(ctx, askTime)
-	defer cancelBrief()
-	status, statusErr := cl.Overview(brief)
-	waiting, obstacle := judgeReload(status.Alerts, after.Manager.ID, before.Changes(after, config.Live))
+	statusCtx, cancelStatus := context.WithTimeout(ctx, importRequestTimeout)
+	defer cancelStatus()
+	status, statusErr := cl.Overview(statusCtx)
+	waiting, blocker := assessReload(status.Alerts, after.Manager.ID, before.Changes(after, config.Live))
 	switch _, keeperErr := keeper.Inspect(after.Manager.Home); {
 	case !waiting && len(before.Changes(after, config.AtManager)) == 0:
 		return nil
 	case statusErr != nil || keeperErr != nil:
-		obstacle = "the manager does not answer"
+		blocker = "the manager does not answer"
 	case doctor.MayReplaceData(after):
-		obstacle = "it may apply [bootstrap]"
+		blocker = "it may apply [bootstrap]"
 	}
-	if obstacle != "" {
-		r.Notes = append(r.Notes, "some settings wait for a reload, which was not done because "+obstacle+
+	if blocker != "" {
+		r.Notes = append(r.Notes, "some settings wait for a reload, which was not done because "+blocker+
 			"; when it suits you, run: roundtable reload")
 		return nil
 	}
@@ -200,9 +200,9 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 	return awaitCheck(ctx, con, cl, check)
 }
 
-// judgeReload reports whether a member's shared settings need a reload, and any reason to leave that to the operator.
+// assessReload reports whether a member's shared settings need a reload, and any reason to leave that to the operator.
 // imported lists the live keys that the import changed; a manager may defer them along with the others.
-func judgeReload(alerts []wire.Alert, member string, imported []string) (waiting bool, obstacle string) {
+func assessReload(alerts []wire.Alert, member string, imported []string) (waiting bool, blocker string) {
 	risks := []string{wire.AlertNoQuorumMargin, wire.AlertNoStandby, wire.AlertOneMember, wire.AlertTwoMembers}
 	for _, a := range alerts {
 		inSection := func(key string) bool { return strings.HasPrefix(key, a.Subject+".") }
@@ -210,10 +210,10 @@ func judgeReload(alerts []wire.Alert, member string, imported []string) (waiting
 		case waits && (slices.Contains(reloadedSections, a.Subject) || slices.ContainsFunc(imported, inSection)):
 			waiting = true
 		case waits:
-			obstacle = "it would also apply your change of [" + a.Subject + "]"
+			blocker = "it would also apply your change of [" + a.Subject + "]"
 		case slices.Contains(risks, a.Code):
-			obstacle = "it may cost slots (" + a.Summary + ")"
+			blocker = "it may cost slots (" + a.Summary + ")"
 		}
 	}
-	return waiting, obstacle
+	return waiting, blocker
 }

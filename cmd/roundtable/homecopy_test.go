@@ -12,7 +12,7 @@ func TestAnImportsOwnChangeDoesNotPreventItsReload(t *testing.T) {
 	for imported, want := range map[string]string{
 		"notify.format": "", "backup.repository": "it would also apply your change of [notify]",
 	} {
-		if _, got := judgeReload(alerts, "m1", []string{imported}); got != want {
+		if _, got := assessReload(alerts, "m1", []string{imported}); got != want {
 			t.Errorf("after importing %s: got the obstacle %q, want %q", imported, got, want)
 		}
 	}

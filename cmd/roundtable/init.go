@@ -60,7 +60,7 @@ creates the files as the home's owner.`,
 			if start && l.Home == "" {
 				l.Home = instance.Default.Home()
 			}
-			if err := placeInstance(cmd, &l); err != nil {
+			if err := assignInstancePorts(cmd, &l); err != nil {
 				return err
 			}
 			if start {

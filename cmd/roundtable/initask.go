@@ -33,8 +33,8 @@ type interview struct {
 }
 
 // ask prompts for a non-secret value. A join string pasted by mistake is neither shown nor accepted.
-func (v interview) ask(question, byDefault string, check func(answer string) error) string {
-	return v.repeat(v.readShown, question, byDefault, func(answer string) error {
+func (v interview) ask(question, defaultValue string, check func(answer string) error) string {
+	return v.repeat(v.readShown, question, defaultValue, func(answer string) error {
 		if isJoinString(answer) {
 			return errors.New("that is a join string, which this question does not ask for")
 		}
@@ -56,17 +56,17 @@ func (v interview) readHidden(prompt string) string {
 }
 
 // repeat asks a question until check accepts the answer. An empty answer takes the default, and is not checked.
-func (v interview) repeat(read func(prompt string) string, question, byDefault string, check func(string) error) string {
+func (v interview) repeat(read func(prompt string) string, question, defaultValue string, check func(string) error) string {
 	if term.Columns(v.stdin) == 0 {
-		return byDefault
+		return defaultValue
 	}
-	if byDefault != "" {
-		question += " [" + byDefault + "]"
+	if defaultValue != "" {
+		question += " [" + defaultValue + "]"
 	}
 	for {
 		answer := strings.TrimSpace(read(question + ": "))
 		if answer == "" {
-			return byDefault
+			return defaultValue
 		}
 		err := check(answer)
 		if err == nil {

@@ -15,8 +15,8 @@ import (
 
 // How long init --start waits for a node to get its finalizer keys.
 const (
-	keyCheckPatience = 3 * time.Minute // for the check, which takes one round of the schedule
-	keyStartPatience = time.Minute     // from then until the node restarts
+	keyCheckTimeout   = 3 * time.Minute // for the check, which takes one round of the schedule
+	keyRestartTimeout = time.Minute     // from then until the node restarts
 )
 
 // awaitReadyWithKeys is like awaitReady, but also waits until the node uses the home's finalizer keys.
@@ -25,7 +25,7 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 	if err != nil {
 		return wire.Overview{}, err
 	}
-	var began, unchecked time.Time
+	var waitingSince, lastUncheckedAt time.Time
 	for {
 		o, err := awaitReady(ctx, con, home)
 		i := slices.IndexFunc(keys, func(key string) bool { return !slices.Contains(o.FinalizerKeys[o.Member], key) })
@@ -48,13 +48,13 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 				"delete that key's line from your "+finalizerkey.Source(home, keys[i])+
 					" and run this command again, which makes a new key if none is left; "+
 					"or stop the other node for good, and run: roundtable finalizer reset"+flag)
-		case began.IsZero():
-			began, unchecked = con.now(), con.now()
+		case waitingSince.IsZero():
+			waitingSince, lastUncheckedAt = con.now(), con.now()
 			con.printf("Waiting for the node to get the finalizer key %s, unless another node votes with it.", key)
 			con.printf("If finality waits for this key, and no other node has it, run: roundtable finalizer reset%s", flag)
-		case !standing.Usable() && con.now().Sub(began) < keyCheckPatience:
-			unchecked = con.now()
-		case !standing.Usable(), con.now().Sub(unchecked) > keyStartPatience:
+		case !standing.Usable() && con.now().Sub(waitingSince) < keyCheckTimeout:
+			lastUncheckedAt = con.now()
+		case !standing.Usable(), con.now().Sub(lastUncheckedAt) > keyRestartTimeout:
 			return o, exit.New(exit.Failed, "the member still runs without the finalizer key "+key,
 				"see roundtable status"+flag+", then run this command again")
 		}

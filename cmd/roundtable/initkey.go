@@ -56,20 +56,20 @@ func keysOnChain(ctx context.Context, address string, accounts []string) (keys [
 	if err != nil {
 		return nil, false, err
 	}
-	var texts []string
+	var rawKeys []string
 	for _, p := range schedules.Active.Producers {
 		if slices.Contains(accounts, p.Name) {
-			texts, scheduled = append(texts, p.Keys...), true
+			rawKeys, scheduled = append(rawKeys, p.Keys...), true
 		}
 	}
 	for _, account := range accounts {
 		if p, found, err := api.Registration(ctx, account); err != nil {
 			return nil, false, err
 		} else if found {
-			texts = append(texts, p.Keys...)
+			rawKeys = append(rawKeys, p.Keys...)
 		}
 	}
-	for _, text := range texts {
+	for _, text := range rawKeys {
 		if key, err := k1.ParsePublic(text); err == nil && !slices.Contains(keys, key.String()) {
 			keys = append(keys, key.String())
 		}

@@ -44,7 +44,7 @@ func adviseAttach(ctx context.Context, m machine, o setup.Options, nodes []runni
 	}
 	found := fmt.Sprintf("nodeos already runs on this host (pid %d)", nodes[i].PID)
 	advice := "to bring that node in with its data, run this instead: roundtable attach" + flags + instance.Flag(o.Home)
-	switch address := takenNodeAddress(ctx, o); {
+	switch address := nodeAddressInUse(ctx, o); {
 	case start && address != "":
 		return exit.New(exit.Failed,
 			found+", and "+address+" is in use: nothing was changed, and no invitation was used",
@@ -55,8 +55,8 @@ func adviseAttach(ctx context.Context, m machine, o setup.Options, nodes []runni
 	return nil
 }
 
-// takenNodeAddress returns one of the new node's addresses that is already in use, or "".
-func takenNodeAddress(ctx context.Context, o setup.Options) string {
+// nodeAddressInUse returns one of the new node's addresses that is already in use, or "".
+func nodeAddressInUse(ctx context.Context, o setup.Options) string {
 	for _, address := range []string{
 		cmp.Or(os.Getenv("ROUNDTABLE_NODE_HTTP"), o.HTTP),
 		options.HostPort(cmp.Or(os.Getenv("ROUNDTABLE_NODE_P2P"), o.P2P)),

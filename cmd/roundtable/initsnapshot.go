@@ -41,8 +41,8 @@ func (l *startLog) follow(ctx context.Context, cl *client.Client, self wire.Memb
 		*l = startLog{started: self.Started}
 	}
 	since, _ := time.Parse(time.RFC3339, self.Started)
-	const mostPages = 20 // a syncing node never stops logging
-	for range mostPages {
+	const maxPages = 20 // a syncing node never stops logging
+	for range maxPages {
 		page, err := cl.Logs(ctx, self.ID, client.LogFilter{After: l.next, Since: since})
 		if err != nil {
 			return
@@ -76,9 +76,9 @@ func (l *startLog) note(line wire.LogLine) {
 	l.otherChain[number] = true
 }
 
-// patience returns how long a node without a connection may wait for the rest of its peers; 0 if none of them is on
+// peerTimeout returns how long a node without a connection may wait for the rest of its peers; 0 if none of them is on
 // another chain. nodeos numbers its own peers first, so a higher number is an incoming connection from some other node.
-func (l *startLog) patience(peers int, alone bool) time.Duration {
+func (l *startLog) peerTimeout(peers int, alone bool) time.Duration {
 	refusing := 0
 	for number := range l.otherChain {
 		if number >= 1 && number <= peers {
@@ -87,9 +87,9 @@ func (l *startLog) patience(peers int, alone bool) time.Duration {
 	}
 	switch {
 	case refusing > 0 && refusing == peers && alone:
-		return certainTimeout
+		return certainMistakeTimeout
 	case refusing > 1, l.otherChain[0], len(l.otherChain) > 0 && refusing == peers:
-		return refusalTimeout
+		return likelyMistakeTimeout
 	case refusing == 1: // that may be the peer's fault, and the others may be slow
 		return syncTimeout
 	}
@@ -103,14 +103,14 @@ func wrongSnapshot(ctx context.Context, c *config.Config, o wire.Overview, self 
 	case self.Node == "stopped" && log.defect != "":
 		return &obstacle{"its snapshot cannot be used: " + log.defect, fix, 0}
 	case self.Node == "failed" && strings.Contains(self.Reason, string(node.CauseBadSnapshot)):
-		return &obstacle{self.Reason, fix + "; Leap cannot load one that Spring has made", certainTimeout}
-	case differsFromCluster(ctx, c, o, self):
+		return &obstacle{self.Reason, fix + "; Leap cannot load one that Spring has made", certainMistakeTimeout}
+	case onDifferentChain(ctx, c, o, self):
 		return &obstacle{"its node is on another chain than the cluster, whose chain id is " + o.ChainID,
 			"take a snapshot of that chain for --snapshot; if yours is right, first correct the other members", 0}
 	case self.Node != "running" || self.Peers > 0:
 		return nil
 	}
-	timeout := log.patience(configuredPeers(c), len(o.Members) == 1)
+	timeout := log.peerTimeout(configuredPeers(c), len(o.Members) == 1)
 	if timeout == 0 {
 		return nil
 	}
@@ -122,14 +122,14 @@ func wrongSnapshot(ctx context.Context, c *config.Config, o wire.Overview, self 
 		"take a snapshot of your chain for --snapshot, or correct p2p-peer-address", timeout}
 }
 
-// differsFromCluster reports whether a node is on a different chain from a fit member, or is loading a snapshot of a
+// onDifferentChain reports whether a node is on a different chain from a fit member, or is loading a snapshot of a
 // different chain. Without a fit member, the cluster may still adopt this node's chain.
-func differsFromCluster(ctx context.Context, c *config.Config, o wire.Overview, self wire.Member) bool {
-	settled := o.ChainID != "" && slices.ContainsFunc(o.Members, func(m wire.Member) bool {
+func onDifferentChain(ctx context.Context, c *config.Config, o wire.Overview, self wire.Member) bool {
+	chainKnown := o.ChainID != "" && slices.ContainsFunc(o.Members, func(m wire.Member) bool {
 		return m.ID != self.ID && m.Fit && m.Node == "running"
 	})
 	switch {
-	case !settled:
+	case !chainKnown:
 		return false
 	case self.Node == "starting":
 		return firststart.Pending(c.Manager.Home) && snapshotfile.OfOtherChain(c.Bootstrap.Snapshot, o.ChainID)

@@ -40,7 +40,7 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	if err != nil {
 		return err
 	}
-	con.environment = con.adoptEnvironment(o.Home)
+	con.environment = con.loadServiceEnvironment(o.Home)
 	if err := checkRunningNodeos(cmd.Context(), con.machine, o, true); err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	if err != nil {
 		return err
 	}
-	exam, err := doctorOptions(cmd.Context(), con, o.Home)
+	doctorOpts, err := doctorOptions(cmd.Context(), con, o.Home)
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	for _, step := range []func() error{
 		func() error { return becomeOwner(o.Home) },
 		func() error { return setup.Install(ctx, host, o, inputs, stop) },
-		func() error { service.ClearFailure(); return checkNewHost(ctx, con, exam) },
+		func() error { service.ClearFailure(); return checkNewHost(ctx, con, doctorOpts) },
 		service.Start,
 	} {
 		if err := step(); err != nil {
@@ -95,8 +95,8 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 	return err
 }
 
-// keepInstancePorts restores the configured ports of a named instance that has been ready before. placeInstance saw
-// them in use and chose others.
+// keepInstancePorts restores the configured ports of a named instance that has been ready before. assignInstancePorts
+// saw them in use and chose others.
 func keepInstancePorts(cmd *cobra.Command, o *setup.Options) {
 	if instance.Of(o.Home) == instance.Default || firststart.Pending(o.Home) {
 		return
@@ -154,12 +154,12 @@ func stopForCorrection(ctx context.Context, con *console, home string, stop func
 }
 
 // checkNewHost runs doctor before the service is started. A running manager picks up corrected files by itself.
-func checkNewHost(ctx context.Context, con *console, exam doctor.Options) error {
-	if _, err := keeper.Inspect(exam.Home); err == nil {
+func checkNewHost(ctx context.Context, con *console, doctorOpts doctor.Options) error {
+	if _, err := keeper.Inspect(doctorOpts.Home); err == nil {
 		return nil
 	}
 	con.printf("Checking this host.")
-	report := doctor.Examine(ctx, exam)
+	report := doctor.Examine(ctx, doctorOpts)
 	if report.PrintProblems(con.out, false); report.Failed > 0 {
 		return exit.New(exit.Failed, "the service was not started", "correct what has failed, and run this command again")
 	}

@@ -21,11 +21,11 @@ import (
 
 // How long init --start waits.
 const (
-	syncTimeout    = 2 * time.Minute  // for a member that shows no progress
-	failureTimeout = time.Minute      // for a failed node; one that failed before this run is retried within 30 s
-	refusalTimeout = 20 * time.Second // for a likely mistake, such as peers on another chain
-	certainTimeout = 2 * time.Second  // for a mistake that waiting will not fix
-	adviceDelay    = 10 * time.Second // time without progress before a likely cause is shown
+	syncTimeout           = 2 * time.Minute  // for a member that shows no progress
+	failureTimeout        = time.Minute      // for a failed node; one that failed before this run is retried within 30 s
+	likelyMistakeTimeout  = 20 * time.Second // for a likely mistake, such as peers on another chain
+	certainMistakeTimeout = 2 * time.Second  // for a mistake that waiting will not fix
+	adviceDelay           = 10 * time.Second // time without progress before a likely cause is shown
 )
 
 // obstacle describes why a new member is not ready yet.
@@ -60,15 +60,15 @@ func awaitReady(ctx context.Context, con *console, home string) (wire.Overview, 
 			return o, firststart.Finish(home)
 		}
 		_, self := firststart.StageOf(o)
-		catchesUp := self.Head.Num > head && firststart.IsBehind(o, self)
-		downloads := self.Node == "stopped" && next.text != last
-		if head, last = self.Head.Num, next.text; catchesUp || downloads || self.Node == "starting" {
+		catchingUp := self.Head.Num > head && firststart.IsBehind(o, self)
+		downloading := self.Node == "stopped" && next.text != last
+		if head, last = self.Head.Num, next.text; catchingUp || downloading || self.Node == "starting" {
 			advanced = con.now()
 		}
 		if con.now().Sub(advanced) >= next.timeout {
 			return o, exit.New(exit.Failed, "the member is not ready: "+next.text, next.hint(home))
 		}
-		if display.Live() || con.now().Sub(shown) >= progressLineEvery {
+		if display.Live() || con.now().Sub(shown) >= progressLineInterval {
 			shown = con.now()
 			display.Show(next.progress(con.now().Sub(advanced)))
 		}
@@ -105,7 +105,7 @@ func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wi
 	case firststart.Synced:
 	}
 	if err := firststart.CheckAddress(ctx, o); err != nil {
-		return &obstacle{err.Error(), "correct --advertise, or add the name to the DNS", refusalTimeout}
+		return &obstacle{err.Error(), "correct --advertise, or add the name to the DNS", likelyMistakeTimeout}
 	}
 	if !c.MaySign() {
 		return nil

@@ -79,9 +79,9 @@ func addInstance(ctx context.Context, name instance.Name) error {
 	return errors.Join(os.Chmod(instance.HomesDir, 0o755), os.Chmod(name.Home(), 0o700), os.Chown(name.Home(), uid, gid))
 }
 
-// placeInstance finds the host's other instances, and picks free ports for a named instance unless flags set them. It
-// ignores a home that has no systemd unit, since that home may be meant for another host.
-func placeInstance(cmd *cobra.Command, o *setup.Options) error {
+// assignInstancePorts finds the host's other instances, and picks free ports for a named instance unless flags set
+// them. It ignores a home that has no systemd unit, since that home may be meant for another host.
+func assignInstancePorts(cmd *cobra.Command, o *setup.Options) error {
 	home, err := filepath.Abs(o.Home)
 	name := instance.Of(home)
 	if err != nil || o.Home == "" || home != name.Home() {

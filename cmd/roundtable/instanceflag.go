@@ -37,11 +37,11 @@ func selectInstance(cmd *cobra.Command) error {
 		return nil
 	}
 	text := flag.Value.String()
-	switch rival := rivalFlag(cmd); {
-	case flag.Changed && rival != "":
-		return exit.Usagef("use only one", "--instance and --%s are both given", rival)
+	switch conflict := conflictingFlag(cmd); {
+	case flag.Changed && conflict != "":
+		return exit.Usagef("use only one", "--instance and --%s are both given", conflict)
 	case flag.Changed:
-	case rival != "" || m.environ("ROUNDTABLE_INSTANCE") == "":
+	case conflict != "" || m.environ("ROUNDTABLE_INSTANCE") == "":
 		return nil
 	default:
 		text = m.environ("ROUNDTABLE_INSTANCE")
@@ -63,16 +63,16 @@ func selectInstance(cmd *cobra.Command) error {
 	return cmd.Flags().Set("home", home)
 }
 
-// rivalFlag returns the name of another flag on the command line that selects a home or cluster, or "".
-func rivalFlag(cmd *cobra.Command) string {
-	rivals := []string{"home", "context"}
+// conflictingFlag returns the name of another flag on the command line that selects a home or cluster, or "".
+func conflictingFlag(cmd *cobra.Command) string {
+	selectors := []string{"home", "context"}
 	if cmd.Flag("ca") != nil { // elsewhere, --server is the member to ask on a home's behalf
-		rivals = append(rivals, "server")
+		selectors = append(selectors, "server")
 	}
 	if cmd.Name() == "init" {
-		rivals = append(rivals, "dir")
+		selectors = append(selectors, "dir")
 	}
-	for _, name := range rivals {
+	for _, name := range selectors {
 		if cmd.Flags().Changed(name) {
 			return name
 		}
@@ -91,10 +91,10 @@ func (m machine) instanceNames() (names []string) {
 
 // noteAfterError lists the instances if a command named no cluster and found no manager.
 func noteAfterError(cmd *cobra.Command, m machine, f *exit.Error) string {
-	if f.Code == exit.Unreachable && cmd.Flag("instance") != nil && rivalFlag(cmd) == "" {
+	if f.Code == exit.Unreachable && cmd.Flag("instance") != nil && conflictingFlag(cmd) == "" {
 		if names := strings.Join(m.instanceNames(), ", "); names != "" && names != instance.Default.String() {
 			return "note: choose one of this host's instances with --instance: " + names + "\n"
-		} else if names == "" && !namesCluster(m) {
+		} else if names == "" && !hasDefaultCluster(m) {
 			return "note: this host has no member yet. For a new node, run: roundtable init --start\n" +
 				"      for a nodeos that runs here: roundtable attach; to try it out: roundtable sandbox\n"
 		}
@@ -102,8 +102,8 @@ func noteAfterError(cmd *cobra.Command, m machine, f *exit.Error) string {
 	return ""
 }
 
-// namesCluster reports whether the environment or a saved context selects a cluster.
-func namesCluster(m machine) bool {
+// hasDefaultCluster reports whether the environment or a saved context selects a cluster.
+func hasDefaultCluster(m machine) bool {
 	contexts, err := target.LoadContexts(m.environ)
 	return err != nil || len(contexts.Contexts) > 0 || m.environ("ROUNDTABLE_SERVER")+m.environ("ROUNDTABLE_HOME") != ""
 }

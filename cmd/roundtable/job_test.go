@@ -133,7 +133,7 @@ func TestJobAdd(t *testing.T) {
 		{dir + "/missing.toml", "", "", "no such file", exit.Failed},
 		{dir + " --name a", "", "", "is a directory", exit.Failed},
 		{file("latin.toml", "# caf\xe9"), "", "", "latin.toml is not UTF-8", exit.Failed},
-		{file("big.toml", strings.Repeat("#", maxJobFile+1)), "", "", "larger than 64 KiB", exit.Failed},
+		{file("big.toml", strings.Repeat("#", maxJobFileSize+1)), "", "", "larger than 64 KiB", exit.Failed},
 	} {
 		f.bodies = nil
 		code, out, errs := commandWithInput(c.stdin, strings.Fields("job add --server "+f.URL+" "+c.args)...)
@@ -153,8 +153,8 @@ func TestJobAdd(t *testing.T) {
 func TestJobRun(t *testing.T) {
 	noLeaks(t)
 	timeOutByRequests(t)
-	defer func(n int) { lostAfter = n }(lostAfter)
-	lostAfter = 2
+	defer func(n int) { maxMissedPolls = n }(maxMissedPolls)
+	maxMissedPolls = 2
 	f := newFakeAPI(t)
 	s := &transcript{t: t, server: f}
 	f.answer("POST /cluster/jobs/claim/run", http.StatusAccepted, wire.JobRun{Job: "claim", Request: 108})

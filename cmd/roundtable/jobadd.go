@@ -20,8 +20,8 @@ import (
 	"roundtable/textfile"
 )
 
-// maxJobFile is the size of the largest definition that a manager accepts.
-const maxJobFile = 64 << 10
+// maxJobFileSize is the size of the largest definition that a manager accepts.
+const maxJobFileSize = 64 << 10
 
 func jobAddCommand() *cobra.Command {
 	cmd := remote(&cobra.Command{
@@ -84,12 +84,12 @@ func readJobFile(file string, stdin io.Reader) (string, error) {
 		defer func() { _ = f.Close() }()
 		name, input = file, f
 	}
-	text, err := io.ReadAll(io.LimitReader(input, maxJobFile+1))
+	text, err := io.ReadAll(io.LimitReader(input, maxJobFileSize+1))
 	switch {
 	case err != nil:
 		return "", exit.New(exit.Failed, err.Error(), "name the job's TOML file, or - for stdin")
-	case len(text) > maxJobFile:
-		return "", exit.New(exit.Failed, fmt.Sprintf("%s is larger than %d KiB", name, maxJobFile>>10),
+	case len(text) > maxJobFileSize:
+		return "", exit.New(exit.Failed, fmt.Sprintf("%s is larger than %d KiB", name, maxJobFileSize>>10),
 			"is it the right file?")
 	}
 	if text, err = textfile.Decode(text); err != nil || !utf8.Valid(text) {

@@ -21,9 +21,9 @@ import (
 // jobWait is the default --timeout. It exceeds an attempt's default timeout.
 const jobWait = 15 * time.Minute
 
-// lostAfter is how many consecutive polls must miss a request before it counts as lost. One is not enough, because the
-// member that answers may be behind. Tests lower it.
-var lostAfter = 30
+// maxMissedPolls is how many consecutive polls must miss a request before it counts as lost. One is not enough, because
+// the member that answers may be behind. Tests lower it.
+var maxMissedPolls = 30
 
 func jobRunCommand() *cobra.Command {
 	return withResult(remote(&cobra.Command{
@@ -34,7 +34,7 @@ it. An action is done when its block is irreversible. The exit code is 0 only if
 run succeed, or find nothing to do. Needs the operate role.`,
 		Example: "roundtable job run claim\nroundtable job run claim --no-wait",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
-		return fire(cmd, con, cl, args[0], bind2(cl.RunJob, args[0], 0))
+		return requestJobRun(cmd, con, cl, args[0], bind2(cl.RunJob, args[0], 0))
 	}))
 }
 
@@ -53,7 +53,7 @@ must be behind the job's cursor, which does not move. Needs the operate role.`,
 		case blocks.To < blocks.From:
 			return exit.Usagef(hint, "--to %d is below --from %d", blocks.To, blocks.From)
 		}
-		return fire(cmd, con, cl, args[0], func(ctx context.Context, opts ...client.Option) (wire.JobRun, error) {
+		return requestJobRun(cmd, con, cl, args[0], func(ctx context.Context, opts ...client.Option) (wire.JobRun, error) {
 			return cl.RedoJob(ctx, args[0], blocks, 0, opts...)
 		})
 	}))
@@ -70,8 +70,8 @@ func withResult(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// fire requests a run and reports its result.
-func fire(cmd *cobra.Command, con *console, cl *client.Client, id string, send request[wire.JobRun]) error {
+// requestJobRun requests a run and reports its result.
+func requestJobRun(cmd *cobra.Command, con *console, cl *client.Client, id string, send request[wire.JobRun]) error {
 	noWait, _ := cmd.Flags().GetBool("no-wait")
 	if noWait && shouldWait(cmd) {
 		return exit.Usagef("give one of them", "--wait and --no-wait contradict each other")
@@ -87,7 +87,7 @@ func fire(cmd *cobra.Command, con *console, cl *client.Client, id string, send r
 		return con.showLine(run, "a run of %s is queued; see its result with: %s", id, show)
 	}
 	if run.Result == nil {
-		if run.Result, err = w.firing(ctx, id, run.Request); err != nil {
+		if run.Result, err = w.awaitJobRun(ctx, id, run.Request); err != nil {
 			return err
 		}
 	}
@@ -97,8 +97,8 @@ func fire(cmd *cobra.Command, con *console, cl *client.Client, id string, send r
 	return con.showLine(run, "%s", view.JobEnding(id, *run.Result))
 }
 
-// firing shows a job's progress until the requested run has finished.
-func (w waiter) firing(ctx context.Context, id string, request uint64) (result *wire.JobResult, err error) {
+// awaitJobRun shows a job's progress until the requested run has finished.
+func (w waiter) awaitJobRun(ctx context.Context, id string, request uint64) (result *wire.JobResult, err error) {
 	s := &subject{name: "the run of " + id, check: "check with: roundtable job show " + id}
 	unseen := 0
 	err = w.poll(ctx, s, func(ctx context.Context, p *term.Progress) (string, bool, error) {
@@ -117,9 +117,9 @@ func (w waiter) firing(ctx context.Context, id string, request uint64) (result *
 			unseen = 0
 		}
 		switch {
-		case unseen >= lostAfter && job.Disabled:
+		case unseen >= maxMissedPolls && job.Disabled:
 			return "", false, exit.New(exit.Failed, id+" was disabled, and the request has no result", s.check)
-		case unseen >= lostAfter:
+		case unseen >= maxMissedPolls:
 			return "", false, exit.New(exit.Failed, "the result of the run is not known: "+
 				"it is neither queued nor among the last results of "+id, s.check)
 		}

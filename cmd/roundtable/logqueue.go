@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	logQueueLines = 4096
-	logQueueBytes = 4 << 20
-	logFlushTime  = 500 * time.Millisecond
+	maxQueuedLogLines = 4096
+	maxQueuedLogBytes = 4 << 20
+	logFlushTimeout   = 500 * time.Millisecond
 )
 
 // logQueue writes lines in the background, so that a slow log reader cannot block this process. It drops lines when
@@ -28,11 +28,11 @@ type queuedLine struct {
 	reached chan struct{}
 }
 
-func newLogQueue() *logQueue { return &logQueue{lines: make(chan queuedLine, logQueueLines)} }
+func newLogQueue() *logQueue { return &logQueue{lines: make(chan queuedLine, maxQueuedLogLines)} }
 
 // Write never blocks or fails.
 func (q *logQueue) Write(p []byte) (int, error) {
-	if q.size.Add(int64(len(p))) <= logQueueBytes {
+	if q.size.Add(int64(len(p))) <= maxQueuedLogBytes {
 		select {
 		case q.lines <- queuedLine{text: bytes.Clone(p)}:
 			return len(p), nil
@@ -62,9 +62,9 @@ func (q *logQueue) copyTo(w io.Writer, log *slog.Logger) {
 	}
 }
 
-// flush waits up to logFlushTime for the queued lines to be written.
+// flush waits up to logFlushTimeout for the queued lines to be written.
 func (q *logQueue) flush() {
-	marker, timeout := queuedLine{reached: make(chan struct{})}, time.After(logFlushTime)
+	marker, timeout := queuedLine{reached: make(chan struct{})}, time.After(logFlushTimeout)
 	select {
 	case q.lines <- marker:
 	case <-timeout:

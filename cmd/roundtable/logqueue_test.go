@@ -10,7 +10,7 @@ import (
 )
 
 func TestAnUnreadLogBlocksNothingAndCountsItsLosses(t *testing.T) {
-	const written = 3 * logQueueLines
+	const written = 3 * maxQueuedLogLines
 	r, w := io.Pipe()
 	q := newLogQueue()
 	defer close(q.lines)
@@ -24,7 +24,7 @@ func TestAnUnreadLogBlocksNothingAndCountsItsLosses(t *testing.T) {
 	for lines.Scan() && strings.Contains(lines.Text(), "hello") {
 		read++
 	}
-	if read < logQueueLines || !strings.HasSuffix(lines.Text(), fmt.Sprint("lines=", written-read)) {
+	if read < maxQueuedLogLines || !strings.HasSuffix(lines.Text(), fmt.Sprint("lines=", written-read)) {
 		t.Errorf("%d of %d lines, and then: %s", read, written, lines.Text())
 	}
 }

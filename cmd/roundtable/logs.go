@@ -23,10 +23,10 @@ import (
 )
 
 const (
-	followWait  = 20 * time.Second       // long-poll time for new lines
-	followPause = 250 * time.Millisecond // so that a busy log is fetched in batches
-	followRetry = 2 * time.Second
-	gapNotice   = "lines are missing here: they were discarded before they could be read"
+	followPollTimeout = 20 * time.Second       // long-poll time for new lines
+	followInterval    = 250 * time.Millisecond // so that a busy log is fetched in batches
+	followRetryDelay  = 2 * time.Second
+	gapNotice         = "lines are missing here: they were discarded before they could be read"
 )
 
 func logsCommand() *cobra.Command {
@@ -103,16 +103,16 @@ func showLog(ctx context.Context, con *console, log *memberLog, home *config.Con
 	if !follow {
 		return err
 	}
-	log.filter.Wait = followWait
-	for pause := followPause; ; err = log.read(ctx, show) {
+	log.filter.Wait = followPollTimeout
+	for pause := followInterval; ; err = log.read(ctx, show) {
 		switch {
 		case err == nil:
-			pause = followPause
+			pause = followInterval
 		case !isUnreachable(err):
 			return err
-		case pause != followRetry:
+		case pause != followRetryDelay:
 			con.err.Line("%s does not answer; waiting for it: %s", log.member, err)
-			pause = followRetry
+			pause = followRetryDelay
 		}
 		if err := clock.Sleep(ctx, pause); err != nil {
 			return err
@@ -143,7 +143,7 @@ type memberLog struct {
 
 func (l *memberLog) read(ctx context.Context, show func(wire.LogPage) error) error {
 	return l.pages(show, func() (wire.LogPage, error) {
-		return askAny(l.cl, l.member, func(c *client.Client) (wire.LogPage, error) { return c.Logs(ctx, l.member, l.filter) })
+		return tryEachServer(l.cl, l.member, func(c *client.Client) (wire.LogPage, error) { return c.Logs(ctx, l.member, l.filter) })
 	})
 }
 
@@ -171,9 +171,9 @@ func (l *memberLog) pages(show func(wire.LogPage) error, fetch func() (wire.LogP
 	return nil
 }
 
-// askAny sends a request about a member to each known server until one succeeds: a server may be too old to forward it,
-// or cut off from that member. If all fail, an error response is preferred to a connection error.
-func askAny[T any](cl *client.Client, member string, ask func(*client.Client) (T, error)) (result T, failure error) {
+// tryEachServer sends a request about a member to each known server until one succeeds: a server may be too old to
+// forward it, or cut off from that member. If all fail, an error response is preferred to a connection error.
+func tryEachServer[T any](cl *client.Client, member string, ask func(*client.Client) (T, error)) (result T, failure error) {
 	best := 0
 	for _, c := range cl.Split() {
 		v, err := ask(c)

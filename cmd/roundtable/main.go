@@ -50,12 +50,12 @@ func run(args []string, m machine) int {
 	if err != nil && !started && !errors.As(err, &f) { // cobra rejected the command line
 		err = exit.Usagef("see: "+cmd.CommandPath()+" --help", "%v", err)
 	}
-	if format := programFormat(cmd, args, !started); format != "" {
-		if failed := m.result.finish(m.stdout, format, errorForPrograms(err)); failed != nil && err == nil {
-			err = notWritten(failed)
+	if format := machineReadableFormat(cmd, args, !started); format != "" {
+		if failed := m.result.finish(m.stdout, format, machineReadableError(err)); failed != nil && err == nil {
+			err = outputWriteError(failed)
 		}
 	}
-	code := report(err, m.stderr, clusterNameOf(cmd))
+	code := report(err, m.stderr, clusterSelectorOf(cmd))
 	if err != nil {
 		fmt.Fprint(m.stderr, noteAfterError(cmd, m, failures(err)[0]))
 	}

@@ -97,7 +97,7 @@ expires after --ttl. --wait waits until the member has joined and is a voter. Ne
 			return err
 		}
 		if o, err := overview(); err == nil {
-			warnOfMissingCAKey(con.err, o, id, localHome(cl))
+			warnIfNoCAKey(con.err, o, id, localHome(cl))
 		}
 		return awaitMember(cmd, con, cl, "the joining of "+id, id+" has joined and votes", func(ctx context.Context) string {
 			switch m, err := cl.Member(ctx, id); {
@@ -109,7 +109,7 @@ expires after --ttl. --wait waits until the member has joined and is a voter. Ne
 			return suffrageMismatch(ctx, cl, id, "voter")
 		})
 	}), shortWait)
-	addDuration(cmd, &ttl, "ttl", "how long the invitation is valid, up to 7d")
+	addDurationFlag(cmd, &ttl, "ttl", "how long the invitation is valid, up to 7d")
 	return cmd
 }
 
@@ -129,7 +129,7 @@ role.`,
 			return exit.Usagef("see: roundtable members; to remove it from the raft group anyway, add --yes",
 				"%.64q is not a member of %s", id, view.OrDash(o.Cluster))
 		}
-		warnOfRemoval(con, o, id)
+		warnAboutRemoval(con, o, id)
 		if err := con.confirm("remove "+id, func() (string, error) { return removalPrompt(cmd.Context(), cl, id) }); err != nil {
 			return err
 		}
@@ -144,9 +144,9 @@ role.`,
 	}), shortWait))
 }
 
-// warnOfRemoval warns about what the cluster would lose by removing a member. The cluster itself protects its majority
-// and its holder.
-func warnOfRemoval(con *console, o wire.Overview, id string) {
+// warnAboutRemoval warns about what the cluster would lose by removing a member. The cluster itself protects its
+// majority and its holder.
+func warnAboutRemoval(con *console, o wire.Overview, id string) {
 	for _, loss := range o.HostLosses {
 		for _, risk := range loss.Risks {
 			protected := risk.Need == hostloss.Majority || risk.Need == hostloss.Standby && !o.NoProducer

@@ -9,9 +9,9 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// warnOfMissingCAKey warns if no member can currently admit the invitee. The invitation is not refused, because a
+// warnIfNoCAKey warns if no member can currently admit the invitee. The invitation is not refused, because a
 // cluster that keeps the key offline installs it only for the join.
-func warnOfMissingCAKey(w *term.Printer, o wire.Overview, invited, home string) {
+func warnIfNoCAKey(w *term.Printer, o wire.Overview, invited, home string) {
 	last := hostloss.LastWithCAKey(o)
 	var reason string
 	switch {

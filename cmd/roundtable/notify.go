@@ -41,7 +41,7 @@ responses. The heartbeat is sent even if the cluster is not producing.`,
 		if err != nil {
 			return err
 		}
-		if isOthersHome(home) { // the test must run with the manager's permissions
+		if ownedByAnotherUser(home) { // the test must run with the manager's permissions
 			return exit.New(exit.Failed, home+" belongs to another user, which the manager runs as",
 				"sudo roundtable notify test --home "+hint.Quote(home))
 		}

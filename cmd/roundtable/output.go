@@ -77,9 +77,9 @@ func writeRecord(w io.Writer, format string, raw []byte) error {
 	return writeDocument(w, format, raw)
 }
 
-// programFormat returns json or yaml if the command line asks for one, and otherwise "". cobra stops at the first
-// error, so if it rejected the command line, the arguments are parsed again just for --output.
-func programFormat(cmd *cobra.Command, args []string, rejected bool) string {
+// machineReadableFormat returns json or yaml if the command line asks for one, and otherwise "". cobra stops at the
+// first error, so if it rejected the command line, the arguments are parsed again just for --output.
+func machineReadableFormat(cmd *cobra.Command, args []string, rejected bool) string {
 	format := stringFlag(cmd, "output")
 	if rejected {
 		flags := pflag.NewFlagSet("", pflag.ContinueOnError)

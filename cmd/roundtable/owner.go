@@ -32,9 +32,9 @@ func enterHome(home string) (string, error) {
 	return home, becomeOwner(home)
 }
 
-// isOthersHome reports whether a home's manager runs as a different user than this process. The manager runs as the
-// home's owner, unless root owns the home and this user can write to it, as with a pod's volume.
-func isOthersHome(home string) bool {
+// ownedByAnotherUser reports whether a home's manager runs as a different user than this process. The manager runs as
+// the home's owner, unless root owns the home and this user can write to it, as with a pod's volume.
+func ownedByAnotherUser(home string) bool {
 	owner, ok := ownerOf(home)
 	return ok && owner != os.Geteuid() && (owner != 0 || unix.Access(home, unix.W_OK) != nil)
 }
@@ -94,7 +94,7 @@ func becomeOwner(home string) error {
 	}
 	err = errors.Join(os.Setenv("HOME", dir), // as in the service
 		syscall.Setgroups(groups), syscall.Setgid(gid), syscall.Setuid(int(owner.Uid)))
-	if _, closed := os.Stat("."); closed != nil { // for example, the working directory is /root
+	if _, cwdErr := os.Stat("."); cwdErr != nil { // for example, the working directory is /root
 		err = errors.Join(err, os.Chdir("/"))
 	}
 	if err != nil {

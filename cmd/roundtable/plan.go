@@ -85,7 +85,7 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 		if cmd.Flags().Changed("retries") || cmd.Flags().Changed("tries") {
 			create = createPlanWithRetries(cl, p)
 			if p.Tries == 0 && p.Member == "" {
-				warnOfDefaultRetry(cmd.Context(), con, cl)
+				warnAboutDefaultRetry(cmd.Context(), con, cl)
 			}
 		}
 		return change(cmd.Context(), con, create, func(w *term.Printer, v wire.PlanSet) {
@@ -105,24 +105,24 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 	f := cmd.Flags()
 	f.StringVar(&p.Action, "action", fsm.KindBackup, "what the plan does: backup, verify or sweep")
 	f.StringVar(&p.Kind, "kind", "", "backup kind: data or snapshot (default: data; for verify: every kind)")
-	addRepository(cmd, &p.Repository)
-	addDuration(cmd, &p.Every, "every", "run at this interval, such as 6h or 7d")
+	addRepositoryFlag(cmd, &p.Repository)
+	addDurationFlag(cmd, &p.Every, "every", "run at this interval, such as 6h or 7d")
 	f.StringVar(&p.Cron, "cron", "", "UTC schedule (minute, hour, day, month, weekday), such as \"30 3 * * *\"")
 	f.Uint32Var(&p.Blocks, "blocks", 0, "run every `N` blocks")
-	addDuration(cmd, &p.Keep, "keep",
+	addDurationFlag(cmd, &p.Keep, "keep",
 		"how long to keep each backup, such as 30d (default: the repository's retention rules)")
-	addDuration(cmd, &p.Jitter, "jitter", "delay each run by a random time up to this long")
-	addDuration(cmd, &p.Blackout, "blackout",
+	addDurationFlag(cmd, &p.Jitter, "jitter", "delay each run by a random time up to this long")
+	addDurationFlag(cmd, &p.Blackout, "blackout",
 		"do not start a run within this time of your producer's windows, if the schedule allows; up to 1h")
 	f.BoolVar(&catchUp, "catch-up", false, "make up for missed runs with a single run (default: skip them)")
 	f.StringVar(&p.Missed, "missed", wire.SkipLate, `the former --catch-up: skip or "catch up"`)
 	cmd.Flag("missed").Hidden = true
-	addDuration(cmd, &p.Late, "late",
+	addDurationFlag(cmd, &p.Late, "late",
 		"how late a run may start before it counts as missed (default: until the next run is due)")
 	f.IntVar(&p.Tries, "retries", 0,
 		"retries after a failure, on another member if possible (default: one, only on another member)")
-	addFormerName(cmd, "retries", "tries")
-	addDuration(cmd, &p.Limit, "limit", "time limit per step, up to 7d (default: backup.step_limit at run time)")
+	addFlagAlias(cmd, "retries", "tries")
+	addDurationFlag(cmd, &p.Limit, "limit", "time limit per step, up to 7d (default: backup.step_limit at run time)")
 	f.StringVar(&p.Member, "member", "", "`ID` of the member that does the work (default: any fit member)")
 	f.BoolVar(&p.Trial, "trial", false, "for verify: restore to a scratch directory and start a node there")
 	f.BoolVar(&p.AcceptDowntime, "accept-downtime", false,
@@ -136,8 +136,8 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 	return cmd
 }
 
-// warnOfDefaultRetry warns that a cluster in the middle of an upgrade may not store --retries 0.
-func warnOfDefaultRetry(ctx context.Context, con *console, cl *client.Client) {
+// warnAboutDefaultRetry warns that a cluster in the middle of an upgrade may not store --retries 0.
+func warnAboutDefaultRetry(ctx context.Context, con *console, cl *client.Client) {
 	status, _ := cl.Overview(ctx) // the request to add the plan will report an unreachable cluster
 	for _, a := range status.Alerts {
 		if a.Code == wire.AlertUpgradeUnfinalized {

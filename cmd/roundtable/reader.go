@@ -25,8 +25,8 @@ import (
 	"roundtable/security"
 )
 
-// pipeGrace is how long an interrupted reader waits for the last blocks of a nodeos that is stopping too.
-const pipeGrace = 3 * time.Second
+// pipeGracePeriod is how long an interrupted reader waits for the last blocks of a nodeos that is stopping too.
+const pipeGracePeriod = 3 * time.Second
 
 // readerFlags are the flags of `roundtable reader FILE`.
 type readerFlags struct {
@@ -126,7 +126,7 @@ func (f *readerFlags) run(cmd *cobra.Command, input string, con *console) error 
 		o.Name = "stdin"
 	}
 	if size == 0 {
-		o.Grace = pipeGrace
+		o.Grace = pipeGracePeriod
 	}
 	if f.json {
 		o.JSON = con.stdout
@@ -223,12 +223,12 @@ func outputStore(out, envFile string) (storeURL string, env []string, err error)
 	return storeURL, env, nil
 }
 
-func isURL(place string) bool { return strings.Contains(place, "://") }
+func isURL(location string) bool { return strings.Contains(location, "://") }
 
 // storeAccess returns the URL and the credentials of a store, which may be given as a folder.
-func storeAccess(place, envFile string) (storeURL string, env []string, err error) {
-	if storeURL = place; !isURL(place) {
-		path, err := filepath.Abs(place)
+func storeAccess(location, envFile string) (storeURL string, env []string, err error) {
+	if storeURL = location; !isURL(location) {
+		path, err := filepath.Abs(location)
 		if err != nil {
 			return "", nil, err
 		}

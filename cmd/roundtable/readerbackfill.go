@@ -136,7 +136,7 @@ func runBackfill(ctx context.Context, job backfill.Job, name string, con *consol
 	display, shown := con.err.Progress(), con.now()
 	job.Say = func(format string, args ...any) { display.Keep("%s: %s", name, fmt.Sprintf(format, args...)) }
 	job.Progress = func(s reader.ConvertSummary, first, last uint32) {
-		if !display.Live() && con.now().Sub(shown) < progressLineEvery {
+		if !display.Live() && con.now().Sub(shown) < progressLineInterval {
 			return
 		}
 		shown = con.now()

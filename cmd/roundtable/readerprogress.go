@@ -12,8 +12,8 @@ import (
 	"roundtable/node/reader"
 )
 
-// progressLineEvery is the interval between progress lines in a log.
-const progressLineEvery = 10 * time.Second
+// progressLineInterval is the interval between progress lines in a log.
+const progressLineInterval = 10 * time.Second
 
 // readerProgress shows a conversion's progress on stderr. It wraps the input to count the bytes read.
 type readerProgress struct {
@@ -49,7 +49,7 @@ func (p *readerProgress) show(s reader.ConvertSummary) {
 		p.storeError = s.StoreError.Error()
 		p.display.Keep("warning: an upload failed and is retried: %s", p.storeError)
 	}
-	if p.quiet || !p.display.Live() && p.con.now().Sub(p.last) < progressLineEvery {
+	if p.quiet || !p.display.Live() && p.con.now().Sub(p.last) < progressLineInterval {
 		return
 	}
 	p.last = p.con.now()

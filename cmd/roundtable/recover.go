@@ -104,11 +104,11 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 	}
 	for range 2 { // check again after the confirmation, which may have taken a while
 		if list := r.Answering(ctx, lost); len(list) > 0 {
-			var texts []string
+			var responders []string
 			for _, l := range list {
-				texts = append(texts, fmt.Sprintf("%s at %s (%s)", l.Member, l.Address, l.What))
+				responders = append(responders, fmt.Sprintf("%s at %s (%s)", l.Member, l.Address, l.What))
 			}
-			return exit.New(exit.Failed, "not lost: there is an answer from "+strings.Join(texts, ", "),
+			return exit.New(exit.Failed, "not lost: there is an answer from "+strings.Join(responders, ", "),
 				"if the member still works, bring the majority back instead; otherwise stop its manager and its node first")
 		}
 		if o.look {
@@ -134,12 +134,12 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 			"To abort it, replace the raft folder with the saved copy", err)
 	}
 	printRecoverySteps(con, self, conf.GossipAddr(), r, lost)
-	printJobsInDoubt(con, before, r.Found().State)
+	printUncertainJobs(con, before, r.Found().State)
 	return nil
 }
 
-// printJobsInDoubt lists the actions that the lost members may have sent.
-func printJobsInDoubt(con *console, before, after *fsm.State) {
+// printUncertainJobs lists the actions that the lost members may have sent.
+func printUncertainJobs(con *console, before, after *fsm.State) {
 	var waiting, disabled []string
 	for _, id := range slices.Sorted(maps.Keys(after.Jobs)) {
 		switch j := after.Jobs[id]; {

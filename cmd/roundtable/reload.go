@@ -23,8 +23,8 @@ import (
 	"roundtable/manager/nodeupdate"
 )
 
-// reloadTime is the timeout for a reload. It is below the unit's TimeoutStartSec, which also applies to ExecReload.
-const reloadTime = 110 * time.Second
+// reloadTimeout is the timeout for a reload. It is below the unit's TimeoutStartSec, which also applies to ExecReload.
+const reloadTimeout = 110 * time.Second
 
 // reloadResult is the machine-readable output of reload.
 type reloadResult struct {
@@ -46,19 +46,19 @@ is as healthy as it was before. A change of the service's environment needs a re
 To change nodeos' configuration on all members, use roundtable rollout.`,
 		Example: "roundtable reload --home /var/lib/roundtable",
 	}, func(cmd *cobra.Command, _ []string, con *console) error {
-		ctx, cancel := context.WithTimeout(cmd.Context(), reloadTime)
+		ctx, cancel := context.WithTimeout(cmd.Context(), reloadTimeout)
 		defer cancel()
 		home, m := homeOf(cmd), machineOf(cmd)
 		if _, err := keeper.Inspect(home); err != nil {
 			return exit.New(exit.Unreachable, err.Error(),
 				"run this on the member's host, with sudo and its --home; if its manager is too old to reload, restart it")
 		}
-		var unusable error
+		var bootstrapErr error
 		if c, err := loadConfig(home); err == nil { // the keeper rejects an invalid file
 			if err := checkOwnConfig(ctx, c); err != nil {
 				return err
 			}
-			unusable = checkFirstSource(con, c)
+			bootstrapErr = checkBootstrapSource(con, c)
 		}
 		cl, err := target.Profile{Home: home}.Connect(client.Config{}, m.stdin, m.now)
 		if err != nil {
@@ -66,15 +66,15 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 		}
 		defer cl.Close()
 		check := strictestCheck(ctx, cl)
-		warnOfReload(ctx, con, cl)
+		warnAboutReload(ctx, con, cl)
 		if err := keeper.Reload(ctx, home); err != nil {
 			return hint.With(err, "see the service's log")
 		}
 		if err := awaitCheck(ctx, con, cl, check); err != nil {
 			return err
 		}
-		if unusable != nil {
-			return unusable
+		if bootstrapErr != nil {
+			return bootstrapErr
 		}
 		result := reloadResult{check, pendingChange(ctx, cl)}
 		return con.showValue(result, func(w *term.Printer) {
@@ -86,9 +86,9 @@ To change nodeos' configuration on all members, use roundtable rollout.`,
 	})
 }
 
-// checkFirstSource returns an error if the node has no data and cannot use [bootstrap]. The caller reloads anyway and
-// reports the error afterward, since the reload stops no node and may be needed for another reason.
-func checkFirstSource(con *console, c *config.Config) error {
+// checkBootstrapSource returns an error if the node has no data and cannot use [bootstrap]. The caller reloads anyway
+// and reports the error afterward, since the reload stops no node and may be needed for another reason.
+func checkBootstrapSource(con *console, c *config.Config) error {
 	if !c.HasNode() || c.Bootstrap == (config.Bootstrap{}) {
 		return nil
 	}
@@ -146,8 +146,8 @@ func strictestCheck(ctx context.Context, cl *client.Client) string {
 	return "live"
 }
 
-// warnOfReload prints any alerts that mean a reload may cost slots.
-func warnOfReload(ctx context.Context, con *console, cl *client.Client) {
+// warnAboutReload prints any alerts that mean a reload may cost slots.
+func warnAboutReload(ctx context.Context, con *console, cl *client.Client) {
 	status, err := cl.Overview(ctx)
 	if err != nil {
 		con.err.Line("warning: cannot tell whether this reload costs slots: %v", err)
@@ -172,9 +172,9 @@ func awaitCheck(ctx context.Context, con *console, cl *client.Client, check stri
 		last = cmp.Or(reason, last)
 		// Pause even after the check passes, so that this member's report reaches the other members before the next one
 		// is reloaded.
-		if late := clock.Sleep(ctx, pause) != nil; ok {
+		if timedOut := clock.Sleep(ctx, pause) != nil; ok {
 			return nil
-		} else if late {
+		} else if timedOut {
 			return exit.New(exit.Timeout, fmt.Sprintf("the manager was replaced, but is not %s yet: %s", check, last),
 				"see: roundtable status")
 		}

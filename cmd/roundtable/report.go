@@ -26,7 +26,7 @@ func report(err error, stderr io.Writer, name clusterName) int {
 	list := failures(err)
 	for _, f := range list {
 		if f.Message != "" { // otherwise the exit code is the whole result
-			printError(stderr, f.Message, name.inAdvice(f.Hint))
+			printError(stderr, f.Message, name.rewriteHint(f.Hint))
 		}
 	}
 	return list[0].Code
@@ -62,9 +62,9 @@ func failures(err error) (list []*exit.Error) {
 	return append(list, exit.From(exit.Failed, err))
 }
 
-// errorForPrograms returns an error in the API's format, or nil if there is none or the exit code is the whole result.
-// Multiple configuration problems are joined into one message.
-func errorForPrograms(err error) *wire.Error {
+// machineReadableError returns an error in the API's format, or nil if there is none or the exit code is the whole
+// result. Multiple configuration problems are joined into one message.
+func machineReadableError(err error) *wire.Error {
 	if err == nil {
 		return nil
 	}

@@ -10,9 +10,9 @@ import (
 
 // addRollingFlags adds the flags that all rolling operations share.
 func addRollingFlags(cmd *cobra.Command, limit, queue *string) {
-	addDuration(cmd, limit, "limit",
+	addDurationFlag(cmd, limit, "limit",
 		"time limit for each node to stop and become healthy again, up to 1h (default: upgrade.step_timeout)")
-	addQueue(cmd, queue)
+	addQueueFlag(cmd, queue)
 }
 
 func restartCommand() *cobra.Command {

@@ -16,9 +16,9 @@ import (
 	"roundtable/fsm"
 )
 
-// blockedTime is how long a rollout must stay blocked before a command gives up, because members are briefly unfit
-// after a restart or a handoff.
-const blockedTime = 5 * time.Second
+// rolloutBlockedTimeout is how long a rollout must stay blocked before a command gives up, because members are briefly
+// unfit after a restart or a handoff.
+const rolloutBlockedTimeout = 5 * time.Second
 
 // rolloutWait follows a configuration change through the rollouts that it needs.
 type rolloutWait struct {
@@ -69,7 +69,7 @@ func (w *rolloutWait) check(ctx context.Context, p *term.Progress) (pending stri
 		return "", true, nil
 	case r.State == operations.RolloutFailed:
 		return "", true, rolloutFailure(ctx, w.cl, r.Operation, "")
-	case r.State == operations.RolloutBlocked && time.Since(w.blocked) >= blockedTime:
+	case r.State == operations.RolloutBlocked && time.Since(w.blocked) >= rolloutBlockedTimeout:
 		return "", true, exit.New(exit.Failed, "the configuration is stored, but not every node runs it: "+r.Reason,
 			"remove the cause, or start the rollout yourself: roundtable rollout --wait")
 	}
@@ -110,7 +110,7 @@ func followRollout(ctx context.Context, w waiter, list []wire.Operation) (follow
 	switch r := c.Rollout; {
 	case r == nil:
 		return false, nil
-	case endsWith(list, r.Discarded):
+	case isLatestOperation(list, r.Discarded):
 		return true, rolloutFailure(ctx, w.cl, r.Discarded, overlayRestored)
 	case r.State == operations.RolloutApplied:
 		return false, nil
@@ -125,9 +125,9 @@ func followRollout(ctx context.Context, w waiter, list []wire.Operation) (follow
 	return false, nil // no node needed a restart
 }
 
-// endsWith reports whether a failed rollout is the newest operation, ignoring its handoffs and the rollout that reverts
-// the members it had already updated.
-func endsWith(list []wire.Operation, id string) bool {
+// isLatestOperation reports whether a failed rollout is the newest operation, ignoring its handoffs and the rollout
+// that reverts the members it had already updated.
+func isLatestOperation(list []wire.Operation, id string) bool {
 	i := slices.IndexFunc(list, func(o wire.Operation) bool { return o.ID == id })
 	if i < 0 {
 		return false

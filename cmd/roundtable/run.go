@@ -66,7 +66,7 @@ a usage error. A crash of the keeper ends it with SIGABRT.`,
 				Args:       []string{"manage", "--home", home, "--protocol", strconv.Itoa(keeper.Protocol)},
 				StopLimits: hang.Limits{Still: conf.Node.StopTimeout.D(), Whole: conf.Node.StopLimit.D()},
 			})
-			exitThrough(queue, code, err)
+			flushAndExit(queue, code, err)
 			return nil
 		},
 	}
@@ -101,7 +101,7 @@ func manageCommand() *cobra.Command {
 			o.Level.Set(conf.Level())
 			var queue *logQueue
 			o.Log, queue = newLogger(conf, o.Level, cmd.ErrOrStderr())
-			exitThrough(queue, exit.OK, runManager(cmd.Context(), conf, o))
+			flushAndExit(queue, exit.OK, runManager(cmd.Context(), conf, o))
 			return nil
 		},
 	}
@@ -124,15 +124,15 @@ func prepareProcess(home string) (*config.Config, error) {
 		crashBySignal()
 	}
 	if conf.PublicAPI.Listen == "" || conf.MaySign() { // a public API may use all cores, except on a producer
-		oneProcessor()
+		limitToOneProcessor()
 	}
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGPIPE) // children would inherit signal.Ignore
 	return conf, nil
 }
 
-// exitThrough exits with code, or with err's code after reporting err through the queue. Returning the error would
+// flushAndExit exits with code, or with err's code after reporting err through the queue. Returning the error would
 // print it directly, and a full pipe would then keep a failed raft leader alive.
-func exitThrough(queue *logQueue, code int, err error) {
+func flushAndExit(queue *logQueue, code int, err error) {
 	code = cmp.Or(report(err, queue, clusterName{}), code)
 	queue.flush()
 	os.Exit(code)
@@ -143,11 +143,11 @@ func exitThrough(queue *logQueue, code int, err error) {
 // security.NoCoreDumps.
 func crashBySignal() { debug.SetTraceback("crash") }
 
-// oneProcessor stops the Go runtime from waking a second thread whenever a goroutine becomes ready, which is most of an
-// idle manager's cost: without this, a member that is both holder and leader uses a third more CPU, and its gate
-// answers in 0.54 ms instead of 0.40. A burst of work can delay a signature, but the runtime preempts after 10 ms and
-// nodeos waits 400. GOMAXPROCS overrides it.
-func oneProcessor() {
+// limitToOneProcessor stops the Go runtime from waking a second thread whenever a goroutine becomes ready, which is
+// most of an idle manager's cost: without this, a member that is both holder and leader uses a third more CPU, and its
+// gate answers in 0.54 ms instead of 0.40. A burst of work can delay a signature, but the runtime preempts after 10 ms
+// and nodeos waits 400. GOMAXPROCS overrides it.
+func limitToOneProcessor() {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(1)
 	}
@@ -174,7 +174,7 @@ func runManager(parent context.Context, conf *config.Config, o manager.Options) 
 	announceStop := sync.OnceFunc(func() {
 		o.Keeper.StopNodeAtExit()
 		systemd.stopping(bound())
-		go systemd.extendStop(closing, extendEvery, bound)
+		go systemd.extendStop(closing, extendStopInterval, bound)
 	})
 	go func() {
 		for s := range signals {

@@ -56,7 +56,7 @@ and the kill cost at most 2 slots (7 with --fixed-lease).
 				err = s.MeasureIdle(ctx, cmd.OutOrStdout(), idle)
 			default:
 				err = s.Show(ctx, cmd.OutOrStdout(), length, func(ctx context.Context, servers []string) (string, error) {
-					return servePage(ctx, machineOf(cmd), servers...)
+					return serveDashboard(ctx, machineOf(cmd), servers...)
 				})
 			}
 			if !keep && (err == nil || errors.Is(err, context.Canceled)) {

@@ -58,7 +58,7 @@ With --output json, --check prints the alerts: code, severity, member, since, te
 		}
 		defer cl.Close()
 		return explain(get(cmd.Context(), con, cl.Overview, func(w *term.Printer, o wire.Overview) {
-			view.Status(w, o, clusterNameOf(cmd).inAlerts(alertsOf(o, localHome(cl))))
+			view.Status(w, o, clusterSelectorOf(cmd).rewriteAlerts(alertsOf(o, localHome(cl))))
 		}))
 	})
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
@@ -112,7 +112,7 @@ func checkStatus(cmd *cobra.Command, con *console) error {
 	if err != nil {
 		return reportUnknown(con, err)
 	}
-	list := clusterNameOf(cmd).inAlerts(alertsOf(o, localHome(cl)))
+	list := clusterSelectorOf(cmd).rewriteAlerts(alertsOf(o, localHome(cl)))
 	if len(list) == 0 {
 		if o.NoProducer {
 			return reportCheck(con, "", "serving: "+view.ServingLine(o), nil)
@@ -187,7 +187,7 @@ func watchStatus(cmd *cobra.Command, con *console) error {
 		case seen.IsZero():
 			return err
 		}
-		alerts := clusterNameOf(cmd).inAlerts(alertsOf(last, localHome(cl)))
+		alerts := clusterSelectorOf(cmd).rewriteAlerts(alertsOf(last, localHome(cl)))
 		if err != nil { // an alert, so that the stale page does not report "ok"
 			text := fmt.Sprintf("this is %s old: %v", view.Age(con.now().Sub(seen)), err)
 			alerts, notice = slices.Insert(alerts, 0, wire.Alert{Severity: wire.Critical, Text: text}), ""

@@ -10,8 +10,9 @@ import (
 	"roundtable/cmd/roundtable/internal/exit"
 )
 
-// equivalents maps the commands of other tools (Patroni, Consul, kubectl, restic, Docker) to their equivalents here.
-var equivalents = map[string]string{
+// commandEquivalents maps the commands of other tools (Patroni, Consul, kubectl, restic, Docker) to their equivalents
+// here.
+var commandEquivalents = map[string]string{
 	"apply":       "config set",
 	"cordon":      "maintenance on",
 	"describe":    "members show",
@@ -102,14 +103,14 @@ func pathsOf(cmd *cobra.Command, name string) (paths []string) {
 
 // suggestions returns the commands that the user may have meant.
 func suggestions(cmd *cobra.Command, word string) (list []string) {
-	if own, ok := equivalents[strings.ToLower(word)]; ok && !cmd.HasParent() {
+	if own, ok := commandEquivalents[strings.ToLower(word)]; ok && !cmd.HasParent() {
 		return []string{cmd.CommandPath() + " " + own}
 	}
 	if elsewhere := pathsOf(cmd.Root(), word); len(elsewhere) == 1 { // a valid subcommand under the wrong parent
 		list = elsewhere
 	}
-	const typos = 2
-	cmd.SuggestionsMinimumDistance = typos
+	const maxEditDistance = 2
+	cmd.SuggestionsMinimumDistance = maxEditDistance
 	for _, name := range cmd.SuggestionsFor(word) {
 		list = append(list, cmd.CommandPath()+" "+name)
 	}

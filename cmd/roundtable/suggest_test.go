@@ -31,7 +31,7 @@ func TestSuggestions(t *testing.T) {
 			t.Errorf("%s: exit %d: %s%s, want %s", typed, code, out, errs, want)
 		}
 	}
-	for word, own := range equivalents {
+	for word, own := range commandEquivalents {
 		root := rootCommand()
 		c, rest, err := root.Find(strings.Fields(own))
 		if err != nil || c == root || c.Args != nil && c.HasSubCommands() && c.Args(c, rest) != nil {

@@ -74,7 +74,7 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 	if err != nil && home == nil {
 		return err
 	}
-	r.miss("the status of the cluster", err)
+	r.recordMissing("the status of the cluster", err)
 	if invalid != nil {
 		r.files["config-problems.txt"] = config.Words(invalid, 100) + "\n"
 	}
@@ -84,7 +84,7 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 		ids = append(ids, m.ID)
 	}
 	raft, raftErr := cl.Raft(ctx) // if the manager started without a quorum, only raft may know the members
-	r.miss("the members of the raft group", raftErr)
+	r.recordMissing("the members of the raft group", raftErr)
 	for _, p := range raft.Peers {
 		ids = append(ids, p.ID)
 	}
@@ -107,7 +107,7 @@ func (r *bugReport) collect(ctx context.Context, cl *client.Client) error {
 		r.files["status.json"] = manager.RedactJSON(status)
 		_, err := cl.History(ctx, 0, client.RawBody(&history))
 		r.files["history.json"] = manager.RedactJSON(history)
-		r.miss("the history", err)
+		r.recordMissing("the history", err)
 	}
 	slices.Sort(r.Missing)
 	return nil
@@ -125,26 +125,26 @@ func (r *bugReport) collectMember(ctx context.Context, cl *client.Client, id str
 		}
 		return nil
 	}
-	files, err := askAny(cl, id, func(c *client.Client) ([]wire.SupportFile, error) { return c.Support(ctx, id) })
+	files, err := tryEachServer(cl, id, func(c *client.Client) ([]wire.SupportFile, error) { return c.Support(ctx, id) })
 	logErr := log.read(ctx, show)
 	switch {
 	case err != nil && logErr != nil && home != nil && home.Manager.ID == id:
-		r.miss(id+": its status (its configuration and log were read from its home)", err)
+		r.recordMissing(id+": its status (its configuration and log were read from its home)", err)
 		saved, readErr := manager.ReadSaved(home)
 		files = saved.Files()
-		r.miss(id+": its log", errors.Join(readErr, log.readSaved(saved, show)))
+		r.recordMissing(id+": its log", errors.Join(readErr, log.readSaved(saved, show)))
 	case err != nil && text.Len() == 0:
-		r.miss(id+": everything", err)
+		r.recordMissing(id+": everything", err)
 	default:
-		r.miss(id+": its status and configuration", err)
-		r.miss(id+": its log", logErr)
+		r.recordMissing(id+": its status and configuration", err)
+		r.recordMissing(id+": its log", logErr)
 	}
 	if text.Len() > 0 {
 		files = append(files, wire.SupportFile{Name: "log.txt", Text: text.String()})
 	}
 	for _, f := range files {
 		if f.Problem != "" {
-			r.miss(id+": "+f.Name, errors.New(f.Problem))
+			r.recordMissing(id+": "+f.Name, errors.New(f.Problem))
 			continue
 		}
 		r.mu.Lock()
@@ -154,8 +154,8 @@ func (r *bugReport) collectMember(ctx context.Context, cl *client.Client, id str
 	return err
 }
 
-// miss records that something could not be collected, unless err is nil.
-func (r *bugReport) miss(what string, err error) {
+// recordMissing records that something could not be collected, unless err is nil.
+func (r *bugReport) recordMissing(what string, err error) {
 	if err != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()

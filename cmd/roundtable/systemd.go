@@ -17,8 +17,8 @@ type service interface {
 	Line() string
 }
 
-// statusEvery is how often the status line is checked for changes.
-const statusEvery = time.Second
+// statusInterval is how often the status line is checked for changes.
+const statusInterval = time.Second
 
 // notifier sends sd_notify(3) messages.
 type notifier func(text string)
@@ -32,8 +32,8 @@ func (n notifier) stopping(bound time.Duration) {
 		daemon.SdNotifyStopping, bound.Microseconds())
 }
 
-// extendEvery is how often the stop timeout is extended. It is well below the shortest extension.
-const extendEvery = 10 * time.Second
+// extendStopInterval is how often the stop timeout is extended. It is well below the shortest extension.
+const extendStopInterval = 10 * time.Second
 
 // extendStop keeps extending the stop timeout until ctx is done, because a node may keep writing a large state as long
 // as it makes progress (node.stop_limit).
@@ -53,7 +53,7 @@ func (n notifier) running(ctx context.Context, log *slog.Logger, s service) {
 		n.watchdog(ctx, log, s)
 	}()
 	defer func() { <-watched }()
-	for clock.Sleep(ctx, clock.NextTick(statusEvery)) == nil {
+	for clock.Sleep(ctx, clock.NextTick(statusInterval)) == nil {
 		if now := s.Line(); now != line {
 			line = now
 			n.send("STATUS=%s", line)

@@ -32,7 +32,7 @@ make sure that nobody ran "roundtable recover" on the missing member.`,
 		Example: "roundtable takeover\nroundtable takeover --yes",
 	}, func(cmd *cobra.Command, _ []string, con *console, cl *client.Client) error {
 		if o, err := cl.Overview(cmd.Context()); err == nil { // the request below reports an error
-			warnOfVote(con, o)
+			warnAboutFinalityVote(con, o)
 		}
 		err := con.confirmWord("take production over", func() (text, word string, err error) {
 			l, err := cl.Lease(cmd.Context())
@@ -91,7 +91,7 @@ sign. Your slots are missed until that node starts producing.`,
 		before, _ := cl.Overview(cmd.Context()) // on error, the vote advice uses placeholders
 		return change(cmd.Context(), con, bind(cl.Yield, wire.YieldRequest{Reason: reason}), func(w *term.Printer, v wire.YieldedTo) {
 			w.Line("the cluster signs nothing from slot %d (%s) on%s", v.From, view.Clock(v.FromAt), nextWindow(v.NextAt))
-			adviseOnVote(w, before)
+			printVoteAdvice(w, before)
 			w.Line("to take production back, stop the other node first, then: roundtable takeover")
 		})
 	}))
@@ -99,8 +99,8 @@ sign. Your slots are missed until that node starts producing.`,
 	return cmd
 }
 
-// adviseOnVote explains how to move the finality vote too. The other node often belongs to a stopped member.
-func adviseOnVote(w *term.Printer, o wire.Overview) {
+// printVoteAdvice explains how to move the finality vote too. The other node often belongs to a stopped member.
+func printVoteAdvice(w *term.Printer, o wire.Overview) {
 	if f := o.Finality; f != nil && (f.State == "off" || f.State == "none") {
 		return
 	}

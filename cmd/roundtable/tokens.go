@@ -107,7 +107,7 @@ read, operate, admin, and worker (for a job's remote worker).`,
 		})
 	})
 	cmd.Flags().StringVar(&role, "role", "", "the token's role: read, operate, admin or worker")
-	addDuration(cmd, &ttl, "ttl", "lifetime, such as 90d (default: until revoked)")
+	addDurationFlag(cmd, &ttl, "ttl", "lifetime, such as 90d (default: until revoked)")
 	completeFlag(cmd, "role", oneOf("read", "operate", "admin", "worker"))
 	return cmd
 }

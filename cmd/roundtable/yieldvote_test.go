@@ -16,7 +16,7 @@ func TestYieldNamesTheFinalizerKeyOfAStoppedMember(t *testing.T) {
 	o.Members = []wire.Member{{ID: "m1"}, {ID: "m2", Alive: true}}
 	o.FinalizerKeys = map[string][]string{"m1": {stopped}, "m2": {running}}
 	var screen strings.Builder
-	adviseOnVote(&term.Printer{Writer: &screen, Width: 80}, o)
+	printVoteAdvice(&term.Printer{Writer: &screen, Width: 80}, o)
 	want := `cleos push action eosio actfinkey '["mybp", "` + stopped + `"]' -p mybp@active` + "\n"
 	if got := screen.String(); !strings.Contains(got, want) || strings.Contains(got, running) {
 		t.Errorf("got this screen, want only the command %q:\n%s", want, got)
