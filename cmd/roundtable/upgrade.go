@@ -74,8 +74,8 @@ To finalize an upgrade of Roundtable itself, see "roundtable cluster-version".`,
 	return cmd
 }
 
-// upgradeMisnomers maps words that look like subcommands of upgrade to the real commands.
-var upgradeMisnomers = map[string]string{
+// mistakenSubcommands maps words that look like subcommands of upgrade to the real commands.
+var mistakenSubcommands = map[string]string{
 	"finalize": "cluster-version finalize",
 	"finalise": "cluster-version finalize",
 	"status":   "operations",
@@ -89,7 +89,7 @@ var upgradeMisnomers = map[string]string{
 // oneTag accepts exactly one argument, a nodeos version tag.
 func oneTag(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		if meant, ok := upgradeMisnomers[strings.ToLower(args[0])]; ok {
+		if meant, ok := mistakenSubcommands[strings.ToLower(args[0])]; ok {
 			return exit.Usagef("did you mean: roundtable "+meant+"?", "upgrade takes a version of nodeos, not %q", args[0])
 		}
 	}
