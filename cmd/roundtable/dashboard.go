@@ -161,7 +161,7 @@ func (d *dashboard) handler() http.Handler {
 		if h, _, err := net.SplitHostPort(host); err == nil {
 			host = h
 		}
-		if !isLoopbackHost(strings.Trim(host, "[]")) { // DNS rebinding
+		if !isLoopbackHost(strings.Trim(host, "[]")) { // guards against DNS rebinding
 			writeError(w, http.StatusForbidden, wire.Error{
 				Code: wire.CodeCrossOrigin, Message: "this page is served only as localhost or 127.0.0.1",
 				Hint: "open the address that roundtable dashboard printed",

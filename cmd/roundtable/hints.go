@@ -16,7 +16,7 @@ import (
 
 // A pasted hint must act on the right cluster, so its commands select the cluster the same way the user did.
 
-// clusterName is how a command line or the environment selects a cluster.
+// clusterName describes how the command line or the environment selects a cluster.
 type clusterName struct {
 	flag    string // such as "instance"; "" if nothing was named
 	words   string // the flags and their values, with a leading space

@@ -18,7 +18,7 @@ import (
 	"roundtable/fsm"
 )
 
-// Defaults of --timeout.
+// Default values for --timeout.
 const (
 	shortWait   = 5 * time.Minute
 	rollingWait = 2 * time.Hour

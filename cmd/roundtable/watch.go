@@ -114,7 +114,7 @@ func watchNode(ctx context.Context, con *console, o watchOptions) error {
 		defer stop()
 	}
 	if err := awaitFirstStatus(ctx, w); err != nil {
-		return nil // Ctrl-C is the normal end
+		return nil // Ctrl-C is the normal way to exit
 	}
 	if o.once {
 		return showOnce(con, w.Status())
@@ -225,7 +225,7 @@ func worstSeverity(s observe.Status) string {
 	return s.Alerts[0].Severity
 }
 
-// followNode shows the node until ctx ends.
+// followNode shows the node until ctx is done.
 func followNode(ctx context.Context, con *console, w *observe.Watcher) error {
 	tick := time.NewTicker(refreshInterval)
 	defer tick.Stop()
@@ -258,7 +258,8 @@ func followNode(ctx context.Context, con *console, w *observe.Watcher) error {
 	}
 }
 
-// changeKey returns a value that changes when a new line is due: when alerts change, or after one of our windows.
+// changeKey returns a value that changes whenever a new line should be printed: when alerts change, or after one of our
+// windows.
 func changeKey(s observe.Status) string {
 	var parts []string
 	for _, alert := range s.Alerts {

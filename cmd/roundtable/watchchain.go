@@ -13,13 +13,13 @@ import (
 	"roundtable/node"
 )
 
-// verdictSeverity rates the verdicts that indicate a problem. A standby producer is never in the schedule.
+// verdictSeverity maps the verdicts that indicate a problem to a severity. A standby producer is never in the schedule.
 var verdictSeverity = map[onchain.Verdict]string{
 	onchain.MissingSlots: wire.Warning, onchain.NotScheduled: wire.Warning, onchain.NotProducing: wire.Critical,
 }
 
-// watchChain implements watch --chain-api. Every failure exits as unknown, since the usage exit code would mean an
-// outage here.
+// watchChain implements watch --chain-api. Every failure exits with the UNKNOWN code, because the usage exit code (2)
+// would signal an outage here.
 func watchChain(ctx context.Context, con *console, o watchOptions) error {
 	const requestTimeout = 5 * time.Second
 	unknown := nagios["unknown"].code
