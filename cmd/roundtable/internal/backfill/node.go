@@ -153,7 +153,7 @@ func (j Job) fetch(ctx context.Context, source, dir string) (string, error) {
 	return path, err
 }
 
-// unpack returns the path of a snapshot that nodeos can read, unpacking it into to if necessary.
+// unpack returns the path of a snapshot that nodeos can read, unpacking it to the path "to" if necessary.
 func (j Job) unpack(ctx context.Context, path, to string) (string, error) {
 	if snapshotfile.Readable(path) {
 		return path, nil
@@ -192,8 +192,8 @@ func (p *process) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// awaitChainID asks the node for its chain ID; "" if the node exits first or exceeds answerPatience. A node answers
-// only while its output is drained, so the output is spooled to a file in dir, which is returned rewound.
+// awaitChainID asks the node for its chain ID; "" if the node exits first or exceeds answerPatience. A node responds
+// only while its output is being drained, so the output is spooled to a file in dir, which is returned rewound.
 func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string, printed *os.File, err error) {
 	api, err := node.NewClient(node.ClientConfig{Addr: p.http})
 	if err != nil {
@@ -245,7 +245,8 @@ func (p *process) failure() error {
 		"correct the cause, and run this range again; the whole log is "+p.log)
 }
 
-// logTail returns the end of the node's log for an error message, since a container's files vanish with it.
+// logTail returns the end of the node's log for an error message, since the log file is lost when a container is
+// removed.
 func (p *process) logTail() string {
 	const tailBytes, tailLines = 16 << 10, 12
 	log, err := os.Open(p.log)

@@ -27,9 +27,9 @@ type Range struct {
 	Genesis  string `json:"genesis,omitempty"`
 }
 
-// Plan returns contiguous ranges. Each begins with the first bundle after its snapshot. The last ends with the bundle
-// containing block stop or, if stop is 0, where the newest snapshot's range would begin. genesis may be empty. Comments
-// and non-snapshot files are skipped.
+// Plan returns contiguous ranges. Each starts with the first bundle after its snapshot. The last ends with the bundle
+// containing the stop block or, if stop is 0, where the newest snapshot's range would begin. genesis may be empty.
+// Comments and non-snapshot files are skipped.
 func Plan(genesis string, snapshots []string, stop uint32) ([]Range, error) {
 	type start struct {
 		Range
@@ -71,7 +71,7 @@ func Plan(genesis string, snapshots []string, stop uint32) ([]Range, error) {
 	return plan, nil
 }
 
-// nextBundle returns the first block of the bundle that follows block's.
+// nextBundle returns the first block of the bundle after the one containing block.
 func nextBundle(block uint32) uint32 { return (min(block, maxBlock)/bundleSize + 1) * bundleSize }
 
 func linesOf(plan []byte) []string {

@@ -19,7 +19,7 @@ import (
 // stallLimit is how long a range waits for its next block.
 const stallLimit = 15 * time.Minute
 
-// Job is the work on one range.
+// Job backfills one range.
 type Job struct {
 	Range
 	Store   string   // a URL for package store
@@ -27,7 +27,7 @@ type Job struct {
 	WorkDir string   // parent of this range's folder
 
 	Nodeos   string
-	Template string // the text of a config.ini; may be empty
+	Template string // config.ini contents; may be empty
 	Peers    []string
 	Console  bool
 
@@ -35,7 +35,8 @@ type Job struct {
 	Progress func(s reader.ConvertSummary, first, last uint32) // covers only the missing blocks
 }
 
-// Run returns nil only after it has written or read all bundles of the range. It can be retried after any failure.
+// Run backfills the range. It returns nil only after it has written or read all bundles of the range. It can be retried
+// after any failure.
 func (j Job) Run(ctx context.Context) error {
 	first, last, err := j.missing(ctx, false)
 	if err != nil {

@@ -43,14 +43,14 @@ func (j Job) missing(ctx context.Context, listOnly bool) (first, last uint32, er
 	return first, last, nil
 }
 
-// receipt names the object recording that the range's snapshot or genesis matches the store's chain.
+// receipt returns the name of the object that records that the range's snapshot or genesis matches the store's chain.
 func (j Job) receipt() string {
-	const sample = 1 << 20 // a snapshot begins with its block
+	const sample = 1 << 20 // a snapshot's block is at the start of the file
 	source, _, _ := strings.Cut(cmp.Or(j.Genesis, j.Snapshot), "?")
 	digest := sha256.New()
 	digest.Write([]byte(source))
 	if file, err := os.Open(source); err == nil {
-		_, _ = io.CopyN(digest, file, sample) // a wrong digest only costs one nodeos start
+		_, _ = io.CopyN(digest, file, sample) // at worst, a wrong digest causes an extra nodeos run
 		file.Close()
 	}
 	return fmt.Sprintf("%sranges/%010d-%x", storemark.Folder, j.First, digest.Sum(nil)[:16])
@@ -72,7 +72,8 @@ func (j Job) needsChainID(ctx context.Context, s backup.Store) (bool, error) {
 	return false, err
 }
 
-// checkChain refuses a store with another chain's mark, and marks an empty one. chainID is "" if it is unknown.
+// checkChain rejects a store that is marked for a different chain, and marks an empty store for this one. chainID is ""
+// if it is unknown.
 func (j Job) checkChain(ctx context.Context, s backup.Store, chainID string) error {
 	if chainID != "" {
 		if err := storemark.ClaimIfEmpty(ctx, s, chainID); err != nil {
