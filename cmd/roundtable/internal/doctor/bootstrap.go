@@ -13,7 +13,8 @@ import (
 )
 
 // CheckBootstrap fails if a new manager would stop a node that has data in order to install a local file that is
-// unreadable, truncated or not a snapshot. An already applied file may be missing. It also fails if it cannot tell.
+// unreadable, truncated or not a snapshot. A file that was already applied may be missing. CheckBootstrap also fails if
+// it cannot tell.
 func CheckBootstrap(c *config.Config) error {
 	setup, origin, problem := previewBootstrap(c)
 	if problem == nil {
@@ -29,8 +30,8 @@ func CheckBootstrap(c *config.Config) error {
 		"install a complete copy with roundtable home put FILE, or correct or remove bootstrap.snapshot")
 }
 
-// UncheckedBootstrap describes the part of the [bootstrap] source that only the node's next start can verify, or
-// returns "".
+// UncheckedBootstrap describes the part of the [bootstrap] source that can be verified only when the node next starts,
+// or returns "".
 func UncheckedBootstrap(c *config.Config) string {
 	_, origin, err := previewBootstrap(c)
 	switch b := c.Bootstrap; {
@@ -50,7 +51,8 @@ func UncheckedBootstrap(c *config.Config) string {
 	return ""
 }
 
-// previewBootstrap returns the node's setup and the source of its next start. Both are empty without [bootstrap].
+// previewBootstrap returns the node's setup and the data source for its next startup. Both are empty without
+// [bootstrap].
 func previewBootstrap(c *config.Config) (node.Setup, nodebackup.Origin, error) {
 	if c.Manager.Witness || c.Bootstrap == (config.Bootstrap{}) {
 		return node.Setup{}, nodebackup.Origin{}, nil

@@ -4,7 +4,7 @@ import "roundtable/config"
 
 // MayReplaceData reports whether a reload could stop the node to install a source from [bootstrap].
 func MayReplaceData(c *config.Config) bool {
-	if c.Bootstrap.Snapshot == "" && c.Bootstrap.Backup == "" { // the other sources only fill an empty node
+	if c.Bootstrap.Snapshot == "" && c.Bootstrap.Backup == "" { // the other sources apply only to a node without data
 		return false
 	}
 	_, origin, err := previewBootstrap(c)

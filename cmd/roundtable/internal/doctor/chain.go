@@ -16,7 +16,7 @@ import (
 // maxHeadAge is how old a head block may be and still count as current. It allows for a few missed windows.
 const maxHeadAge = 30 * time.Second
 
-// chainView is the API through which the checks read the chain.
+// chainView is the API that the checks use to read the chain.
 type chainView struct {
 	api   *node.Client // nil if none is available
 	own   bool         // api is this member's node
@@ -40,7 +40,7 @@ func (v chainView) unusable() string {
 // chainID is a chain ID and its source.
 type chainID struct{ source, id string }
 
-// checkChain compares the node's chain ID with the cluster's and the APIs', and selects the API for later checks.
+// checkChain compares the node's chain ID with those of the cluster and the APIs, and selects the API for later checks.
 func (e *exam) checkChain(ctx context.Context) {
 	l := e.about("chain id", "")
 	own := e.ownChain(ctx)
@@ -121,7 +121,7 @@ func (e *exam) tryGenesis(ctx context.Context) (node.Info, error) {
 	if err != nil {
 		return node.Info{}, err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // it holds only the trial's chain
+	defer func() { _ = os.RemoveAll(dir) }() // it holds only the trial run's chain data
 	program := e.start.Program
 	program.Args = []string{"--genesis-json", e.origin.Genesis}
 	return e.Host.Trial(ctx, node.TrialConfig{Program: program, Dir: dir})

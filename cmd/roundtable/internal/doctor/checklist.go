@@ -63,7 +63,8 @@ func (e *exam) checkReceivers() {
 	}
 }
 
-// checkCAKeyCopies sees only the members' copies. Keeping the key offline is a choice, so it never fails a script.
+// checkCAKeyCopies can see only the copies on members. Keeping the key offline is a valid choice, so this check never
+// affects the exit code.
 func (e *exam) checkCAKeyCopies() {
 	const fix = "see security.md#ca in the manual"
 	switch l, last := e.about("ca key", ""), hostloss.LastWithCAKey(*e.cluster); {
@@ -142,8 +143,8 @@ func (e *exam) checkPrometheus(ctx context.Context) {
 	}
 }
 
-// lossesWithGaps adds notes to the host losses for features that are not set up. Losing a host cannot break those, so
-// the table would otherwise show "ok".
+// lossesWithGaps adds notes to the host losses for features that are not set up. Losing a host cannot break such
+// features, so the table would otherwise show "ok".
 func (r Report) lossesWithGaps() []wire.HostLoss {
 	needs := map[string]string{notificationsCheck: hostloss.Notify, planCheck: hostloss.Backups}
 	losses := slices.Clone(r.HostLosses)

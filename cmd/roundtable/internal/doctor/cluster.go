@@ -25,7 +25,8 @@ type skew struct{ low, high time.Duration }
 // overviewAge is how long a manager may reuse an overview, with a margin.
 const overviewAge = 100 * time.Millisecond
 
-// askCluster gets the cluster's status from the home's manager or, if none runs, from the first member that answers.
+// askCluster gets the cluster's status from the home's manager or, if that is not running, from the first member that
+// answers.
 func (e *exam) askCluster(ctx context.Context) {
 	servers, transport := []string{"unix://" + e.cfg.APISocket()}, http.RoundTripper(nil)
 	if !e.running {
@@ -54,7 +55,7 @@ func (e *exam) askCluster(ctx context.Context) {
 	}
 }
 
-// otherAPIs returns the URLs of the other members. A member that never ran knows only their gossip addresses, and
+// otherAPIs returns the URLs of the other members. A member that has never run knows only their gossip addresses, and
 // assumes that their API has the same port as its own.
 func (e *exam) otherAPIs() (urls []string) {
 	saved := cluster.SavedAPIs(e.cfg.RaftDir())
@@ -83,7 +84,7 @@ func (e *exam) memberTransport() http.RoundTripper {
 	return own.Transport(func(string) (string, bool) { return "", true })
 }
 
-// self returns this member's status, if its manager runs and has reported it.
+// self returns this member's status, if its manager is running and has reported it.
 func (e *exam) self() (wire.Member, bool) {
 	if e.running && e.cluster != nil {
 		for _, m := range e.cluster.Members {

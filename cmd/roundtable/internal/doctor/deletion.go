@@ -5,7 +5,7 @@ import "roundtable/internal/feature/deletion"
 // deletionCheck names the check that tests whether deleting from a store frees space.
 const deletionCheck = "deletion"
 
-// reportDeletion adds a line for a store that keeps deleted objects, or may do so.
+// reportDeletion adds a report line for a store that keeps deleted objects, or may do so.
 func (e *exam) reportDeletion(subject string, f deletion.Finding) {
 	statuses := map[deletion.Effect]Status{
 		deletion.Expires: OK, deletion.Keeps: Warning, deletion.Destroys: Warning, deletion.Unknown: Unknown,

@@ -1,8 +1,8 @@
-// Package doctor checks whether a host and a manager's home are fit to run, before the first start or while a manager
-// runs. It reuses the checks of the manager, init and attach wherever they exist.
+// Package doctor checks whether a host and a manager's home are ready for use, either before the first startup or while
+// a manager is running. It reuses the checks of the manager, init and attach wherever they exist.
 //
-// It changes nothing in the home or the cluster. While the node runs, it neither binds a port nor starts a nodeos. Read
-// this file first: Examine lists the checks in order.
+// It changes nothing in the home or the cluster. While the node is running, it neither binds a port nor starts a
+// nodeos. Read this file first: Examine lists the checks in order.
 package doctor
 
 import (
@@ -33,7 +33,8 @@ type Options struct {
 	Host        Host
 	Neighbors   []neighbor.Neighbor
 	Environment Environment
-	// Repository tests a backup repository. It returns an unnamed Check, and the effect of deleting there.
+	// Repository tests a backup repository. It returns an unnamed Check, and what effect deletions have in that
+	// repository.
 	Repository func(ctx context.Context, name string, r config.Repository) (Check, deletion.Finding)
 }
 
@@ -48,7 +49,7 @@ type exam struct {
 	cfg     *config.Config
 	invalid []string // config.toml keys that have a problem
 
-	running bool           // a manager runs in the home
+	running bool           // a manager is running in the home
 	cluster *wire.Overview // as this or another member sees it; nil if none answered
 	manager *client.Client // connected to the member that answered
 	skew    skew           // relative to that member's clock
@@ -62,10 +63,10 @@ type exam struct {
 	keys      []string // the signer's public keys
 	chain     chainView
 
-	trustsProgram bool // mayRun has accepted it
+	trustsProgram bool // mayRun has accepted the nodeos binary
 }
 
-// Examine runs all checks that apply to the member's role. After ctx has ended, the report is meaningless.
+// Examine runs all checks that apply to the member's role. If ctx is canceled, the report is meaningless.
 func Examine(ctx context.Context, o Options) Report {
 	e := &exam{Options: o}
 	if e.checkConfig(); e.cfg == nil {
@@ -119,8 +120,8 @@ func Examine(ctx context.Context, o Options) Report {
 	return e.report()
 }
 
-// Validate reads a config.toml as a starting manager would, and checks the files that it names. The configuration is
-// nil if the file cannot be parsed. config.Problems unpacks the error.
+// Validate reads a config.toml as a starting manager would, and checks the files that it refers to. The configuration
+// is nil if the file cannot be parsed. config.Problems unpacks the error.
 func Validate(file string) (*config.Config, error) {
 	c, err := config.Load(file, os.Environ(), nil)
 	if err == nil {

@@ -12,7 +12,7 @@ import (
 
 // Environment holds the service's environment variables, which only root can read.
 type Environment struct {
-	Pairs   []string // NAME=value, from the environment file; this process has adopted them
+	Pairs   []string // NAME=value, from the environment file; this process has loaded them
 	Running []string // the service process's variables; nil if it is not running
 	Err     error    // why either is unknown
 }

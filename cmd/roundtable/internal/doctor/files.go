@@ -37,7 +37,7 @@ func (e *exam) writes() []string {
 	return dirs
 }
 
-// reads returns the files that config.toml names and that must be visible to the manager.
+// reads returns the files that config.toml refers to and that must be visible to the manager.
 func (e *exam) reads() []string {
 	c := e.cfg
 	files := []string{ // settings tagged secret
@@ -82,7 +82,7 @@ func userName() string {
 }
 
 // checkPermissions finds inaccessible files, such as those copied as root. Config validation covers the files that
-// config.toml names.
+// config.toml refers to.
 func (e *exam) checkPermissions() {
 	writes := e.writes()
 	inner := []string{e.cfg.RaftDir()}
@@ -134,7 +134,8 @@ func (e *exam) checkAccess(writes, reads []string) {
 	}
 }
 
-// accessFix returns a command that makes a user the owner of the denied paths. It never names a parent of our folders.
+// accessFix returns a command that makes a user the owner of the denied paths. The command never touches a parent of
+// our folders.
 func (e *exam) accessFix(who string, denied []string) string {
 	if e.cfg == nil {
 		return "run this as the manager's user, who must own " + e.Home + " and the files in it"

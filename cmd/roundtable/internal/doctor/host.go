@@ -19,7 +19,7 @@ import (
 	"roundtable/node/running"
 )
 
-// Host is how the checks measure the machine. Tests replace what they cannot control.
+// Host holds the functions that the checks use to probe the machine. Tests stub the ones they cannot control.
 type Host struct {
 	Now    func() time.Time
 	Synced func() (bool, error)
@@ -104,7 +104,7 @@ func writePages(dir string) (samples []time.Duration, err error) {
 
 const connectTimeout = 3 * time.Second
 
-// timeConnect measures one round trip, without the time to resolve a name.
+// timeConnect measures one round trip, excluding name resolution.
 func timeConnect(ctx context.Context, address string) (time.Duration, error) {
 	var began time.Time
 	dialer := net.Dialer{Timeout: connectTimeout, FallbackDelay: -1, Control: func(string, string, syscall.RawConn) error {

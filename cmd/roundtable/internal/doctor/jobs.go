@@ -42,7 +42,8 @@ func (e *exam) checkJobs(ctx context.Context) {
 	}
 }
 
-// addedActions returns the cluster's action jobs that have no file. Each member that may run one needs its key.
+// addedActions returns the cluster's action jobs that are not defined by a job file. Each member that may run one needs
+// its key.
 func (e *exam) addedActions() (specs []fsm.JobSpec) {
 	if !e.cfg.HasNode() {
 		return nil

@@ -21,7 +21,7 @@ func CheckKeyFiles(c *config.Config) (err error) {
 	return err
 }
 
-// CheckKeyFile returns a *config.Problem if the file that a setting names has no usable private keys.
+// CheckKeyFile returns a *config.Problem if the file that a setting points to has no usable private keys.
 func CheckKeyFile(c *config.Config, setting, path string) error {
 	err := redact.CheckPath(path)
 	if err == nil {

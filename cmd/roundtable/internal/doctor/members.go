@@ -17,13 +17,13 @@ import (
 	"roundtable/config"
 )
 
-// roundTripSamples is the number of connection attempts per port. The fastest counts.
+// roundTripSamples is the number of connection attempts per port. The fastest one is used.
 const roundTripSamples = 3
 
 // peer is another member and the results of probing it.
 type peer struct {
 	name   string
-	status *wire.Member // nil if only manager.join names it
+	status *wire.Member // nil if it is known only from manager.join
 	ports  []*probe
 }
 
@@ -35,7 +35,7 @@ type probe struct {
 	err          error
 }
 
-// refused reports that the host answered, but nothing listens on the port.
+// refused reports whether the host answered, but nothing listens on the port.
 func (p *probe) refused() bool { return errors.Is(p.err, syscall.ECONNREFUSED) }
 
 func (p *probe) run(ctx context.Context, h Host) {
@@ -50,7 +50,7 @@ func (p *probe) run(ctx context.Context, h Host) {
 	}
 }
 
-// peers lists the other members from the cluster's status, and those that only manager.join names. It leaves out their
+// peers lists the other members from the cluster's status, and those known only from manager.join. It omits their
 // p2p ports: nodeos logs a probe as an error, and counts it against p2p-max-nodes-per-host.
 func (e *exam) peers() (all []peer) {
 	var members []wire.Member

@@ -60,7 +60,7 @@ func (e *exam) checkNodeos(ctx context.Context, built error) {
 	e.checkRecovery(ctx)
 }
 
-// mayRun reports whether the program exists and no other user could have replaced it.
+// mayRun reports whether the nodeos binary exists and no other user could have replaced it.
 func (e *exam) mayRun(l line) bool {
 	if e.blocked(l, "node.path", "manager.home", "node.config_template") {
 		return false
@@ -199,7 +199,7 @@ const (
 	leapSnapshotFix = "use a snapshot that Leap has made (version 6), or run Spring"
 )
 
-// givesLeapASpringSnapshot reports whether the node's source is known to be too new for its program.
+// givesLeapASpringSnapshot reports whether the node's source is known to be too new for its nodeos version.
 func (e *exam) givesLeapASpringSnapshot(ctx context.Context) bool {
 	file := e.origin.File
 	return e.originErr == nil && file != "" && file != e.cfg.Bootstrap.Archive && snapshotfile.HoldsSpring(file) &&

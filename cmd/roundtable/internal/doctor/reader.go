@@ -20,7 +20,8 @@ const storeTimeout = 30 * time.Second
 // oneBlocksAt is the prefix of one-block files in a reader's store.
 const oneBlocksAt = "one-blocks/"
 
-// checkReaderStore only reads: a reader needs no delete permission, so a test file might stay in the store forever.
+// checkReaderStore does not write to the store. A reader needs no delete permission, so a test file might stay in the
+// store forever.
 func (e *exam) checkReaderStore(ctx context.Context) {
 	l, r := e.about("reader store", ""), e.cfg.Reader
 	if e.blocked(l, "reader.store", "reader.env_file") {

@@ -19,7 +19,7 @@ import (
 // Status is the result of a check.
 type Status string
 
-// The results.
+// The possible results of a check.
 const (
 	OK      Status = "ok"
 	Warning Status = "warning" // it works, but not as well as it should
@@ -31,7 +31,7 @@ const (
 // Check is one line of a report.
 type Check struct {
 	Name    string `json:"name"`
-	Subject string `json:"subject,omitempty"` // the key, member, job or repository, where a check has several
+	Subject string `json:"subject,omitempty"` // the key, member, job or repository, if the check covers several
 	Status  Status `json:"status"`
 	Detail  string `json:"detail"` // what was measured, or why nothing was
 	Fix     string `json:"fix,omitempty"`
@@ -41,7 +41,7 @@ type Check struct {
 type Report struct {
 	Home     string  `json:"home"`
 	Member   string  `json:"member,omitempty"`
-	Running  bool    `json:"running"` // a manager runs in the home
+	Running  bool    `json:"running"` // a manager is running in the home
 	Passed   int     `json:"passed"`
 	Warnings int     `json:"warnings"`
 	Failed   int     `json:"failed"`
@@ -141,7 +141,7 @@ func (c Check) print(w *term.Printer) {
 	w.Para(labels[c.Status].Style, fmt.Sprintf("%-8s %-14s ", labels[c.Status].Text, c.Name), text)
 }
 
-// line adds the results of one check to an exam.
+// line records the results of one check in the report.
 type line struct {
 	exam          *exam
 	name, subject string

@@ -86,7 +86,7 @@ func restartFix(name instance.Name) string {
 	return "systemctl restart " + name.Service() + "; that also restarts nodeos, so take one host at a time"
 }
 
-// checkUnitStarts reports a unit that fails, and the folders whose absence would make it fail.
+// checkUnitStarts reports a failing unit, and any folders that the unit cannot start without.
 func (e *exam) checkUnitStarts(l line, name instance.Name, unit attach.Unit) {
 	if unit["ActiveState"] == "failed" || strings.HasPrefix(unit["SubState"], "auto-restart") {
 		l.fail("read its log: journalctl -u "+name.Service()+" -n 20", "%s has failed (%s, status %s)",
