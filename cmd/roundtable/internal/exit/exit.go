@@ -18,14 +18,14 @@ const (
 	NotJudged   = 5 // a drill or the demo found no failure, but the machine was too busy to judge the missed slots
 )
 
-// Error ends a command with an exit code. Without a message nothing is printed.
+// Error is an error that sets the command's exit code. If Message is empty, nothing is printed.
 type Error struct {
 	Code    int
 	Message string
 	Hint    string // what the operator can do about it
 
 	Reason    string // machine-readable error code; if empty, DefaultReason applies
-	Operation string // id of the operation that failed, if any
+	Operation string // ID of the operation that failed, if any
 }
 
 // Error returns the message.
