@@ -20,7 +20,7 @@ type Neighbor struct {
 	Config *config.Config // nil if unreadable; reading usually requires root
 }
 
-// Find returns the instances of the file system at root, except the one in home.
+// Find returns the instances installed under root, except the one in home.
 func Find(root, home string) ([]Neighbor, error) {
 	installed, err := instance.List(root)
 	if err != nil {

@@ -58,8 +58,8 @@ func (n Neighbor) listensOn(address string) (key string, taken bool) {
 // maxOffset keeps the default gossip, raft and API ports, which are 10 apart, from colliding.
 const maxOffset = 9
 
-// ShiftPorts adds to all ports the lowest offset that avoids both neighbors and running programs. Offset 0 is reserved
-// for the default instance.
+// ShiftPorts shifts all ports by the lowest offset that avoids conflicts with both neighbors and running programs.
+// Offset 0 is reserved for the default instance.
 func ShiftPorts(ctx context.Context, neighbors []Neighbor, addresses []*string) error {
 	for offset := 1; offset <= maxOffset; offset++ {
 		if slices.ContainsFunc(addresses, func(a *string) bool { return !isFree(ctx, neighbors, shifted(*a, offset)) }) {
