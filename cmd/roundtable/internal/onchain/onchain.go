@@ -29,7 +29,7 @@ type API interface {
 // Verdict is what the chain says about a producer.
 type Verdict string
 
-// The verdicts.
+// The possible verdicts.
 const (
 	Producing    Verdict = "producing"
 	MissingSlots Verdict = "missing slots"
@@ -37,7 +37,7 @@ const (
 	NotScheduled Verdict = "not in the schedule"
 )
 
-// Report is one API's view.
+// Report holds the verdicts obtained from one API.
 type Report struct {
 	ChainID   string     `json:"chain_id"`
 	Head      uint32     `json:"head"`
@@ -124,7 +124,8 @@ func judge(ctx context.Context, api API, head chain.Block, schedule []string, na
 	return p, nil
 }
 
-// firstBlockFrom returns the number of the first block in or after a slot, which must not be later than the head's.
+// firstBlockFrom returns the number of the first block in or after a slot, which must not be later than the head
+// block's slot.
 func firstBlockFrom(ctx context.Context, api API, head chain.Block, slot chain.Slot) (uint32, error) {
 	low, high := head.Num-min(uint32(head.Slot-slot), head.Num-1), head.Num // a slot has at most one block
 	for low < high {
