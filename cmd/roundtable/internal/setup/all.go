@@ -71,7 +71,7 @@ func createAll(host Host, opts Options) error {
 		if printTokens, err = firstTokens(host, founder.home, opts.TokenDir, scraper...); err != nil {
 			return err
 		}
-		if err := manager.PermitFounding(founder.home); err != nil { // it first tries to join the others
+		if err := manager.PermitFounding(founder.home); err != nil { // the founder still tries to join the others first
 			return err
 		}
 	}
@@ -128,8 +128,8 @@ func (opts Options) planHomes(dir string) ([]homeSpec, error) {
 	return all, errors.Join(bad...)
 }
 
-// demoLag is how many blocks a demo chain takes to make one irreversible, as on a real chain. Without it a partitioned
-// producer would finalize its own blocks, and its node could never rejoin.
+// demoLag is how many blocks the demo chain's last irreversible block lags behind the head, as on a real chain. Without
+// it a partitioned producer would finalize its own blocks, and its node could never rejoin.
 const demoLag = "200"
 
 // demoArgs returns the nodeos arguments that start the demo chain and, for the simulator, record signed blocks in a

@@ -16,7 +16,7 @@ import (
 )
 
 // copyHome copies a home that was created elsewhere into place, once. The manager later renews its certificate and
-// removes the first tokens, which a second copy would undo. The member's key is copied last and marks the copy as
+// removes the initial tokens, and a second copy would undo both. The member's key is copied last and marks the copy as
 // complete.
 func copyHome(host Host, opts Options) error {
 	if opts.Home == "" || opts.ID != "" || opts.Join != "" || opts.Dir != "" || len(opts.Members) > 0 {

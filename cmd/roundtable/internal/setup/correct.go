@@ -23,7 +23,7 @@ import (
 	"roundtable/node"
 )
 
-// attempt is the content of a home's marker file: the last setup of a member that has never been ready.
+// attempt is the content of a home's marker file. It records the last init run for a member that has never been ready.
 type attempt struct {
 	Options  string `json:"options"`  // fingerprint of the options
 	Snapshot string `json:"snapshot"` // a checksum, or a URL
@@ -105,7 +105,7 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 	})
 }
 
-// joinString returns the join string that was given, or else the last one if "-" finds none on stdin.
+// joinString returns the join string that was given, or the previous one if the argument is "-" and stdin is empty.
 func joinString(host Host, given, last string) (string, error) {
 	text, err := ReadJoinString(host, given)
 	if text = strings.TrimSpace(text); given != "" && text == "" && last != "" {
@@ -114,7 +114,7 @@ func joinString(host Host, given, last string) (string, error) {
 	return text, err
 }
 
-// founds describes the settings that a founder's first start makes permanent; "" if the options join a cluster.
+// founds describes the settings that become permanent when a founder first starts; "" if the options join a cluster.
 func (opts Options) founds() string {
 	if opts.Join != "" {
 		return ""
@@ -179,7 +179,7 @@ func dataDir(home string, c *config.Config) string {
 	return nodedirs.Under(home, dir)
 }
 
-// snapshotOf identifies the snapshot that the node is to start from; "" if there is none.
+// snapshotOf identifies the snapshot that the node will start from; "" if there is none.
 func snapshotOf(opts Options, old *config.Config, remake bool) string {
 	source := opts.Start.Snapshot
 	if !remake && old != nil {
@@ -223,7 +223,7 @@ func setDataAside(host Host, home string, c *config.Config) error {
 }
 
 // reopenGroup resets a home so that it can join or found a cluster again. A founder that is still alone recreates its
-// cluster, because the first start made its accounts and chain permanent. The CA and the tokens stay.
+// cluster, because its accounts and chain became permanent when it first started. The CA and the tokens stay.
 func reopenGroup(home string, last attempt, sameGroup, remake bool) error {
 	group := []string{"raft", "configured.json", "timeline.json", "notified.json"}
 	switch {
@@ -234,7 +234,7 @@ func reopenGroup(home string, last attempt, sameGroup, remake bool) error {
 		return updateAttempt(home, func(a *attempt) { a.Tokens = nil })
 	case last.Join != "" || hasOtherMembers(home):
 		return nil
-	case remake: // the certificate contains the id and the address
+	case remake: // the certificate contains the ID and the address
 		group = append(group, "tls/cert.pem")
 	}
 	if err := setAside(home, group...); err != nil {

@@ -15,7 +15,7 @@ import (
 	"roundtable/security"
 )
 
-// Found creates the first member's home.
+// Found creates the home of the founder, the cluster's first member.
 func Found(host Host, opts Options) error {
 	home, err := filepath.Abs(opts.Home)
 	if err != nil {
@@ -55,7 +55,7 @@ func Found(host Host, opts Options) error {
 	return nil
 }
 
-// prepareFounding lets a home found its cluster, with new tokens unless an earlier run of init has printed some.
+// prepareFounding lets a home found its cluster, with new tokens unless an earlier run of init already printed tokens.
 func prepareFounding(host Host, home, tokenDir string) (printTokens func(), err error) {
 	last, err := readAttempt(home)
 	if err != nil {

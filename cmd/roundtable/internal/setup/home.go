@@ -53,8 +53,8 @@ func (m homeSpec) signs() bool { return !m.witness && !m.reader && !m.NoProducer
 // sans returns the hosts that the certificate must be valid for.
 func (m homeSpec) sans() []string { return append([]string{m.advertise}, m.Hosts...) }
 
-// createdLater lists the keys whose files do not exist yet when a home is checked: init or the operator creates them
-// later.
+// createdLater lists the keys whose files do not exist yet when a home is checked, because init or the operator creates
+// them later.
 var createdLater = []string{
 	"tls.ca", "tls.ca_key", "tls.cert", "tls.key", "tls.gossip_key", "signer.key_file", "node.path",
 }
@@ -257,7 +257,7 @@ func (m homeSpec) renderReader(p func(format string, args ...any)) {
 	p("# chain_name = \"eos\"")
 }
 
-// renderPublic writes the settings of an attached node's former public port.
+// renderPublic writes the settings of an attached node's original public API port.
 func renderPublic(p func(format string, args ...any), s attach.PublicSettings) {
 	p("allow_origin = %q", s.AllowOrigin)
 	p("allow_headers = %q", s.AllowHeaders)

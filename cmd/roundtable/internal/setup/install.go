@@ -35,9 +35,9 @@ const (
 // Inputs are the operator's files for a home. A nil input keeps the home's existing file.
 type Inputs struct{ Keys, Template, Snapshot Input }
 
-// Install fills and completes a home, as its owner. A rerun accepts corrected files. Until the member has been ready
-// once, it also accepts corrected options and another snapshot, calling stop to stop the manager first. After that, see
-// lateCorrection.
+// Install copies the input files into a home and finishes creating it. It runs as the home's owner. A rerun accepts
+// corrected files. Until the member has been ready once, it also accepts corrected options and a different snapshot,
+// calling stop to stop the manager first. After that, see lateCorrection.
 func Install(ctx context.Context, host Host, opts Options, in Inputs, stop func() error) error {
 	opts.Guided, opts.KeyFile, opts.Start.Template = true, "", ""
 	if in.Snapshot != nil {

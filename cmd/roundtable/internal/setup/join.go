@@ -143,11 +143,11 @@ func joinOnce(ctx context.Context, host Host, m homeSpec, join security.Join, ke
 	if err != nil {
 		return j, err
 	}
-	return j, durable.Write(file, b) // 0600: the gossip key is in it
+	return j, durable.Write(file, b) // 0600: it contains the gossip key
 }
 
-// sendJoin tries the members of the join string in turn until one gives a definite answer. The invitation is sent only
-// to a server with a certificate from the cluster's CA.
+// sendJoin tries the members listed in the join string in turn until one gives a definite answer. The invitation is
+// sent only to a server with a certificate from the cluster's CA.
 func sendJoin(ctx context.Context, host Host, join security.Join, request wire.JoinRequest) (j wire.Joined, err error) {
 	httpClient := host.Client(security.Introduction(join.CAs, host.Now))
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)

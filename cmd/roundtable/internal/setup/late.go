@@ -18,8 +18,8 @@ import (
 	"roundtable/textfile"
 )
 
-// lateCorrection fixes mistakes that show only after a founder has been ready: an unreachable address, or founding a
-// cluster instead of joining one. The member must be alone and must never have produced.
+// lateCorrection fixes mistakes that surface only after the founder has started successfully: an unreachable address,
+// or founding a cluster instead of joining one. The member must be alone and must never have produced.
 type lateCorrection struct {
 	host            Host
 	opts            Options

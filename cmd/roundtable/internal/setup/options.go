@@ -23,7 +23,7 @@ type Options struct {
 	Producers   []string
 	NoProducer  bool
 	Join        string
-	Members     []string // ID=HOST each
+	Members     []string // each is ID=HOST
 	Witnesses   []string
 	Witness     bool
 	Readers     []string
@@ -148,7 +148,7 @@ func (opts *Options) checkKeyFile() (err error) {
 	return err
 }
 
-// memberList parses --members into pairs of id and host.
+// memberList parses --members into (ID, host) pairs.
 func (opts Options) memberList() ([][2]string, error) {
 	var list [][2]string
 	for _, text := range opts.Members {

@@ -85,7 +85,7 @@ func checksum(path string) ([]byte, error) {
 	return digest.Sum(nil), err
 }
 
-// keepCopy saves a file that is about to be replaced: it may be the only copy of a key.
+// keepCopy saves a file that is about to be replaced, because it may be the only copy of a key.
 func keepCopy(home, name string) error {
 	dir := filepath.Join(home, "replaced")
 	if err := durable.MkdirAll(dir); err != nil {

@@ -12,7 +12,7 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// Service starts and stops an instance's unit, even after this process has dropped root: a root shell stays behind and
+// Service starts and stops an instance's unit, even after this process has dropped root: a root shell keeps running and
 // accepts only these few commands.
 type Service struct {
 	name    instance.Name
@@ -29,7 +29,7 @@ const serviceShell = `while read -r order; do
 	printf '\0%s\n' $?
 done`
 
-// OpenService returns the Service of an instance. It works until ctx ends.
+// OpenService returns the Service of an instance. It works until ctx is done.
 func OpenService(ctx context.Context, name instance.Name) (*Service, error) {
 	shell := exec.CommandContext(ctx, "sh", "-c", serviceShell, name.Service())
 	orders, err := shell.StdinPipe()
@@ -50,7 +50,7 @@ func (s *Service) Start() error { return s.order("start") }
 // Stop stops the unit and waits for it.
 func (s *Service) Stop() error { return s.order("stop") }
 
-// ClearFailure stops a unit that keeps failing, and forgets its failures. It leaves a running one alone.
+// ClearFailure stops a unit that keeps failing, and resets its failed state. It leaves a running unit alone.
 func (s *Service) ClearFailure() {
 	_ = s.order("clear") // fails for a unit that never ran; doctor reports one that is still failed
 }

@@ -39,7 +39,7 @@ func (h Host) printf(format string, args ...any) {
 	}
 }
 
-// Run validates the options, and creates the homes that they ask for.
+// Run validates the options, and creates the homes that they describe.
 func Run(ctx context.Context, host Host, opts Options) error {
 	if opts.From != "" {
 		return copyHome(host, opts)
@@ -60,8 +60,9 @@ func Run(ctx context.Context, host Host, opts Options) error {
 	return Found(host, opts)
 }
 
-// checkNodeos rejects a nodeos whose blocks the gate could not sign. One that is not installed yet, or whose trial run
-// is inconclusive, passes with a note; if the gate cannot follow it, its member is unfit later.
+// checkNodeos rejects a nodeos whose blocks the gate could not sign. If nodeos is not installed yet or its trial run is
+// inconclusive, the check passes with a note. If it then turns out to be incompatible with the gate, the member becomes
+// unfit.
 func checkNodeos(ctx context.Context, host Host, opts Options) error {
 	if !opts.Signs() || opts.Dir != "" && len(opts.Witnesses)+len(opts.Readers) >= len(opts.Members) {
 		return nil
