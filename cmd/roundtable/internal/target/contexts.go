@@ -30,7 +30,7 @@ type Contexts struct {
 	openErr  error // why the file is inaccessible, such as another user's HOME under sudo
 }
 
-// LoadContexts reads the user's contexts. A missing file is empty.
+// LoadContexts reads the user's contexts. A missing file is treated as empty.
 func LoadContexts(environ func(string) string) (*Contexts, error) {
 	dir := environ("XDG_CONFIG_HOME")
 	if dir == "" && environ("HOME") != "" {

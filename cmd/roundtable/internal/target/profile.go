@@ -23,7 +23,7 @@ type Profile struct {
 	TokenFile string   `toml:"token_file,omitempty" json:"token_file,omitempty"` // "-" is stdin
 }
 
-// Secret is a token that no format verb reveals.
+// Secret is a token that is redacted when formatted.
 type Secret string
 
 // String hides the token.
