@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// A command that is wrapped or cut cannot be pasted. This file finds the commands in a text, so that no caller has to
-// mark them. When in doubt, it includes an extra word, which only moves a line break.
+// A command that is wrapped or truncated cannot be pasted. This file finds the commands in a string, so that no caller
+// has to mark them. When in doubt, it includes an extra word, which only moves a line break.
 
 var (
-	// programs begin a command. So does any other word that is followed by an option.
+	// programs lists the words that start a command. So does any other word that is followed by an option.
 	programs = strings.Fields(`cleos spring-util leap-util sudo runuser ssh scp rsync curl systemctl
 		journalctl timedatectl chronyc sysctl chmod chown chgrp mkdir cp mv rm ln ls cat kill useradd usermod apt apt-get
 		docker kubectl aws gcloud roundtable`)
@@ -25,7 +25,7 @@ var (
 	plainWord = regexp.MustCompile(`^[A-Za-z]+[,;.]?$`)
 )
 
-// units splits a text at possible line breaks: between words, but not within a command.
+// units splits a string at possible line breaks: between words, but not within a command.
 func units(s string) (list []string) {
 	for words, bare := strings.Split(s, " "), bareWords(s); len(words) > 0; {
 		n := max(commandLength(bare), 1)
@@ -34,7 +34,7 @@ func units(s string) (list []string) {
 	return list
 }
 
-// bareWords splits a text at each space, and drops its styles.
+// bareWords splits a string at each space, and strips its color codes.
 func bareWords(s string) []string { return strings.Split(sgr.ReplaceAllString(s, ""), " ") }
 
 // beginsCommand reports whether words starts with a command. Anything in backticks counts as one.

@@ -36,7 +36,7 @@ func (p *Printer) Write(b []byte) (int, error) {
 // Style is the parameter of a terminal's SGR sequence.
 type Style string
 
-// The styles. Plain changes nothing.
+// The available styles. Plain leaves text unstyled.
 const (
 	Plain     Style = ""
 	Bold      Style = "1"
@@ -46,7 +46,7 @@ const (
 	Yellow    Style = "33"
 )
 
-// Styled is a text with a style.
+// Styled is a string with a style.
 type Styled struct {
 	Style Style
 	Text  string
@@ -77,7 +77,7 @@ func (p *Printer) escape(v any) string {
 func (p *Printer) Line(format string, args ...any) {
 	for i, v := range args {
 		switch k := reflect.ValueOf(v).Kind(); {
-		case k >= reflect.Bool && k <= reflect.Float64: // harmless, and may have a numeric verb
+		case k >= reflect.Bool && k <= reflect.Float64: // needs no escaping, and may use a numeric verb
 		default:
 			args[i] = p.escape(v)
 		}
@@ -114,7 +114,7 @@ func (p *Printer) Raw(indent, s string) {
 	}
 }
 
-// Para writes a label and a text. On a terminal the text is wrapped with a hanging indent.
+// Para writes a label followed by text. On a terminal the text is wrapped with a hanging indent.
 func (p *Printer) Para(style Style, label, s string) {
 	lines := []string{Printable(s)}
 	if p.Width > 0 {
@@ -136,7 +136,7 @@ func (p *Printer) Field(width int, name string, value any) {
 	}
 }
 
-// Redraw writes a page in one piece. On a terminal it replaces the screen.
+// Redraw writes a page with a single write. On a terminal it replaces the screen.
 func (p *Printer) Redraw(draw func(*Printer)) error {
 	p.Width = Columns(p.Writer) // the terminal may have been resized
 	var page strings.Builder
@@ -148,8 +148,8 @@ func (p *Printer) Redraw(draw func(*Printer)) error {
 	return err
 }
 
-// Wrap breaks s between words. The first line is at most first columns wide, the rest others. Words and commands are
-// never broken, so that they can be pasted: one that is too wide gets a line of its own.
+// Wrap breaks s between words. The first line is limited to "first" columns, and the remaining lines to "others". Words
+// and commands are never broken, so that they can be pasted: one that is too wide gets a line of its own.
 func Wrap(s string, first, others int) []string { return fill(units(s), first, others) }
 
 // WrapWords is like Wrap, but may break within a command. It is for fixed-layout text.

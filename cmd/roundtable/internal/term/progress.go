@@ -15,7 +15,7 @@ type Progress struct {
 	below int // lines to erase below the first
 }
 
-// Progress starts a display.
+// Progress starts a progress display.
 func (p *Printer) Progress() *Progress { return &Progress{w: p, began: p.Now()} }
 
 // Live reports whether the lines are redrawn in place.

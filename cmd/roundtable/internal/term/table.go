@@ -10,7 +10,7 @@ import (
 )
 
 // Table prints rows under a header. If the terminal is too narrow, it first wraps cells, then drops the columns whose
-// name ends with a question mark, last first, and finally prints each row as a list.
+// name ends with a question mark, starting from the right, and finally prints each row as a list.
 func (p *Printer) Table(header []string, rows [][]any) {
 	names, cells := dropColumns(header, rows, func(names []string, cells [][]any) bool {
 		_, fits := p.fit(measure(names, cells))
@@ -54,7 +54,7 @@ func columnNames(header []string) []string {
 	return names
 }
 
-// dropColumns drops optional columns, last first, until the rest fits or none is left.
+// dropColumns drops optional columns, starting from the right, until the rest fits or none is left.
 func dropColumns(header []string, rows [][]any, fits func([]string, [][]any) bool) (names []string, cells [][]any) {
 	names, cells = columnNames(header), rows
 	for i := len(header) - 1; i >= 0 && !fits(names, cells); i-- {
