@@ -54,7 +54,7 @@ func (p *Plan) check() error {
 	return p.withDrafts(p.validate)
 }
 
-// validate checks the new configuration, with its keys pointing to the drafts of their files.
+// validate checks the new configuration, with its keys pointing to the staged copies of their files.
 func (p *Plan) validate(drafts string) error {
 	text := p.text
 	for key, name := range p.fileOf {
@@ -80,7 +80,8 @@ func (p *Plan) validate(drafts string) error {
 	return errors.Join(errs...)
 }
 
-// withDrafts writes all new files into a temporary folder of the home, so that a full disk shows before any change.
+// withDrafts writes all new files into a temporary folder of the home, so that a full disk is detected before anything
+// changes.
 func (p *Plan) withDrafts(use func(dir string) error) error {
 	dir, err := os.MkdirTemp(p.config.Manager.Home, ".import-")
 	if err != nil {
@@ -102,7 +103,7 @@ func (p *Plan) withDrafts(use func(dir string) error) error {
 	return use(dir)
 }
 
-// Apply carries out the plan. Each file is replaced atomically, before the job file or config.toml that names it.
+// Apply carries out the plan. Each file is replaced atomically, before the job file or config.toml that refers to it.
 // Repeating an interrupted import completes it.
 func (p *Plan) Apply(now time.Time) error {
 	if text, err := textfile.Read(p.config.File()); err != nil || !bytes.Equal(text, p.original) {
@@ -166,7 +167,7 @@ func move(from, to string) error {
 	return durable.Sync(filepath.Dir(to))
 }
 
-// moveAcrossMounts atomically replaces a file with a copy that has the draft's mode and time.
+// moveAcrossMounts atomically replaces a file with a copy that has the staged file's mode and modification time.
 func moveAcrossMounts(from, to string) error {
 	info, errInfo := os.Stat(from)
 	content, errRead := os.ReadFile(from)

@@ -25,7 +25,7 @@ const (
 	blockType     = "ROUNDTABLE SETTINGS"
 	formatVersion = "1"
 	maxContent    = 32 << 20       // total for all files
-	maxExport     = 2 * maxContent // they are encoded twice
+	maxExport     = 2 * maxContent // the files are encoded twice
 )
 
 // bundle is the content of an export.
@@ -40,7 +40,7 @@ type bundle struct {
 type setting struct {
 	Key   string          `json:"key"`
 	Value json.RawMessage `json:"value"`           // a string, number or list, also valid as TOML
-	File  *file           `json:"file,omitempty"`  // the file that the value names
+	File  *file           `json:"file,omitempty"`  // the file that the value refers to
 	Named []file          `json:"named,omitempty"` // files that File refers to, such as a CA certificate
 }
 
@@ -53,7 +53,7 @@ type file struct {
 	Modified   time.Time `json:"modified"`
 }
 
-// ciphers derives a cipher from each gossip key, so that only the cluster's members can read or make an export. A
+// ciphers derives a cipher from each gossip key, so that only the cluster's members can read or create an export. A
 // cluster without TLS has no secret, so only its name identifies it.
 func ciphers(c *config.Config) (list []cipher.AEAD, err error) {
 	secrets := [][]byte{make([]byte, security.GossipKeySize)}
@@ -103,7 +103,7 @@ func (b *bundle) seal(c *config.Config) ([]byte, error) {
 	return pem.EncodeToMemory(block), nil
 }
 
-// checksum distinguishes corruption from a wrong key, which the cipher cannot.
+// checksum distinguishes corruption from a wrong key, which the cipher alone cannot do.
 func checksum(block *pem.Block) string {
 	return fmt.Sprintf("%x", sha256.Sum256(append([]byte(block.Headers["Cluster"]), block.Bytes...)))
 }

@@ -67,7 +67,7 @@ type exporter struct {
 	size     int64 // total bytes so far
 }
 
-// addFiles adds the files that a key names. A secret from outside the home gets a name inside it. A program from
+// addFiles adds the files that a key refers to. A secret from outside the home gets a name inside it. A program from
 // outside must be installed on each host.
 func (e *exporter) addFiles(s *setting, f fields.Field) error {
 	if f.File() == "" {

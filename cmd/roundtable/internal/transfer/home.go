@@ -30,7 +30,7 @@ func within(dir, path string) (string, bool) {
 	return name, err == nil && filepath.IsLocal(name)
 }
 
-// usedBy returns the user of a path in the home: the manager itself, one of the selected keys, or "".
+// usedBy returns what uses a path in the home: the manager itself, one of the selected keys, or "".
 func usedBy(c *config.Config, path string, selected func(fields.Field) bool) string {
 	if name, _ := within(c.Manager.Home, path); reserved.MatchString(name) {
 		return "the manager"
@@ -140,7 +140,7 @@ func (k hostKeys) find(content []byte) string {
 	return ""
 }
 
-// publicKeysOf returns the public key of each private key in a text.
+// publicKeysOf returns the public key of each private key found in text.
 func publicKeysOf(text []byte) (keys []k1.PublicKey) {
 	for _, word := range privateKeyPattern.FindAll(text, -1) {
 		if key, err := k1.ParsePrivate(string(word)); err == nil {

@@ -20,7 +20,7 @@ import (
 	"roundtable/textfile"
 )
 
-// Plan is a checked import. Its exported fields contain no secret.
+// Plan is a validated import that is ready to apply. Its exported fields contain no secrets.
 type Plan struct {
 	From     string   `json:"from"`
 	Changes  []Change `json:"changes"`
@@ -34,7 +34,7 @@ type Plan struct {
 	values   map[string][]byte // the expected value of each imported key
 	fileOf   map[string]string // the file that is written for a key
 	claimed  map[string][]byte // the content of each imported file, changed or not
-	files    []file            // those to write, relative to the home
+	files    []file            // the files to write, relative to the home
 	newer    []file            // job files skipped because this host's are newer
 
 	hasBackups func(repository string) bool
@@ -109,7 +109,7 @@ func (p *Plan) accepts(topic sharedconf.Topic) bool {
 
 const keptNote = "kept %s, which is not in the export; unless that is deliberate, copy it back or remove it here"
 
-// noteUnmatched names the features and repositories that only this host has.
+// noteUnmatched adds a note for the features and repositories that only this host has.
 func (p *Plan) noteUnmatched() {
 	sectionOf := func(key string) string { return "[" + key[:strings.LastIndexByte(key, '.')] + "]" }
 	matched := map[string]bool{"[backup]": true} // its repositories are listed individually
@@ -123,7 +123,7 @@ func (p *Plan) noteUnmatched() {
 	}
 }
 
-// warnOfOtherJobs names the job files that the export lacks. After a rename, both jobs would run.
+// warnOfOtherJobs warns about job files that are missing from the export. After a rename, both jobs would run.
 func (p *Plan) warnOfOtherJobs() {
 	if !fields.Shares(p.config, sharedconf.JobFiles) {
 		return

@@ -44,8 +44,8 @@ func (p *Plan) addFilesOf(s setting, current fields.Field) error {
 	return p.addFile(f)
 }
 
-// withNeededKeys appends this host's encryption keys to the replacement file if backups may depend on them. The members
-// then differ until the others have those keys too.
+// withNeededKeys appends this host's encryption keys to the replacement file if backups may depend on them. The
+// members' key files then differ until the others get those keys too.
 func (p *Plan) withNeededKeys(replacement []byte, oldFile, repository string) []byte {
 	old, _ := fields.ReadSecret(oldFile) // no keys, if it cannot be read
 	text, err := textfile.Decode(replacement)
@@ -129,7 +129,7 @@ func (p *Plan) checkWholeJobs() error {
 	return nil
 }
 
-// checkPlace refuses a path that leaves the home, or that this host uses for something else.
+// checkPlace rejects a path that leaves the home, or that this host uses for something else.
 func (p *Plan) checkPlace(f file) error {
 	path := filepath.Join(p.config.Manager.Home, f.Path)
 	switch other, claimed := p.claimed[f.Path]; {

@@ -15,7 +15,7 @@ type statement struct {
 	value      int // where the value starts
 }
 
-// statements parses a text up to the first syntax error.
+// statements parses TOML up to the first syntax error.
 func statements(text []byte) (list []statement) {
 	var parser unstable.Parser
 	parser.Reset(text)
