@@ -32,7 +32,8 @@ func markOfAll(list []wire.Alert) string {
 	return noteMark
 }
 
-// Alerts prints the first causes, each with its hint and its consequences, and returns the alerts that it has shown.
+// Alerts prints the first few root-cause alerts, each with its hint and the alerts that follow from it. It returns the
+// alerts that it printed.
 func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
 	if alert.AllWell(list) {
 		w.Para(term.ThinGreen, "", "ok: nothing is wrong")
@@ -67,7 +68,7 @@ func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
 	return shown
 }
 
-// printCause never wraps or cuts a hint, so that it can be pasted.
+// printCause prints a root-cause alert. It never wraps or truncates the hint, so that the hint can be pasted.
 func printCause(w *term.Printer, a wire.Alert, mayWrap bool) {
 	style, text := map[string]term.Style{wire.Critical: term.Red, wire.Warning: term.Yellow}[a.Severity], a.Text
 	causeMark := markOf(a)
@@ -85,7 +86,7 @@ func printCause(w *term.Printer, a wire.Alert, mayWrap bool) {
 	}
 }
 
-// fitLine truncates a text to the rest of a terminal's line after a mark.
+// fitLine truncates text to fit on a terminal line after the mark.
 func fitLine(w *term.Printer, mark, text string) string {
 	if w.Width == 0 {
 		return text

@@ -8,7 +8,7 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 )
 
-// ClusterVersion prints the state of an upgrade of Roundtable, and each member's program.
+// ClusterVersion prints the state of a Roundtable upgrade and each member's version.
 func ClusterVersion(w *term.Printer, v wire.ClusterVersion) {
 	if v.Finalized {
 		w.Line("nothing to finalize: the cluster uses entry version %d", v.InUse)

@@ -8,8 +8,8 @@ import (
 	"roundtable/cmd/roundtable/internal/term"
 )
 
-// printFinality prints who has the active finalizer key. It prints nothing if no member has a key and none of ours is
-// known to be active.
+// printFinality prints who has the active finalizer key. It prints nothing if no member has a key and none of our keys
+// is known to be active.
 func printFinality(w *term.Printer, o wire.Overview) {
 	f := o.Finality
 	if f == nil || f.State != wire.FinalizerActive && len(o.FinalizerKeys) == 0 {

@@ -17,7 +17,7 @@ func History(w *term.Printer, list []wire.Event, incidents bool) {
 		return
 	}
 	rows := [][]any{}
-	if incidents { // their text names the members
+	if incidents { // an incident's text already names the members
 		for _, e := range list {
 			rows = append(rows, []any{DateTime(e.At), details(e)})
 		}
@@ -47,7 +47,7 @@ func details(e wire.Event) string {
 	return strings.TrimPrefix(strings.TrimPrefix(text, ", "), "; ")
 }
 
-// requester formats an actor and the member that took the request. Automatic actions have no actor.
+// requester formats an actor and the member that received the request. Automatic actions have no actor.
 func requester(actor, by string) string {
 	if actor != "" && by != "" {
 		return actor + " at " + by

@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/feature/hostloss"
 )
 
-// hostLossLine says whether the cluster can lose any single host.
+// hostLossLine describes whether the cluster can survive the loss of any single host.
 func hostLossLine(losses []wire.HostLoss) string {
 	hosts, first := map[string][]string{}, map[string]wire.Risk{} // by severity
 	for _, loss := range losses {
@@ -54,7 +54,7 @@ func HostLosses(w *term.Printer, losses []wire.HostLoss) {
 	HostLossReasons(w, losses)
 }
 
-// HostLossReasons prints what the cluster would lack without each host, grouping hosts with the same reason.
+// HostLossReasons prints what the cluster would lose with each host, grouping hosts with the same reason.
 func HostLossReasons(w *term.Printer, losses []wire.HostLoss) {
 	var reasons []string
 	hosts := map[string][]string{} // by reason

@@ -44,7 +44,7 @@ func jobOutcome(o fsm.JobOutcome) term.Styled {
 	}
 }
 
-// JobActivity describes what a job is doing, for a user who awaits a run.
+// JobActivity describes what a job is doing, for a user who is waiting for a run.
 func JobActivity(j wire.Job) string {
 	f := j.Firing
 	if f == nil {
@@ -111,7 +111,8 @@ func JobFailure(id string, r wire.JobResult) error {
 	return exit.New(exit.Failed, term.Printable(JobEnding(id, r)), hint)
 }
 
-// JobLogs prints the newest output to w. Its source, and any members that did not answer, go to notes.
+// JobLogs prints the newest output to w. It prints where the output came from, and which members did not respond, to
+// the notes printer.
 func JobLogs(w, notes *term.Printer, logs []wire.JobLog) {
 	for _, l := range logs {
 		if l.Problem != "" {

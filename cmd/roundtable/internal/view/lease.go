@@ -43,7 +43,7 @@ func Lease(w *term.Printer, l wire.Lease) {
 	w.Table([]string{"epoch", "holder", "first", "last", "from", "end"}, rows)
 }
 
-// fenced reports whether a recovery revoked the lease, which leaves no holder to name.
+// fenced reports whether a recovery revoked the lease, so that it has no holder.
 func fenced(l wire.Lease) bool { return l.Released && l.Holder == "" }
 
 func leaseLine(l wire.Lease) string {

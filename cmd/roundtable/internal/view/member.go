@@ -18,7 +18,8 @@ import (
 // Members prints one line per member with its host, followed by the reason for each unfit member.
 func Members(w *term.Printer, list []wire.Member) { memberTable(w, list, nil, true) }
 
-// memberTable leaves out the reasons that an alert covers. Without the hosts, it fits into 80 columns.
+// memberTable prints the member table, omitting reasons that an alert already covers. Without the host column, it fits
+// in 80 columns.
 func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withHosts bool) {
 	rows := [][]any{}
 	var notes []string
@@ -73,7 +74,7 @@ func figures(m wire.Member) (head, lag, peers, clock any) {
 	return head, lag, peers, clock
 }
 
-// hasHead reports whether a member's node is known to run and has answered.
+// hasHead reports whether a member's node is known to be running and has responded.
 func hasHead(m wire.Member) bool { return m.Alive && m.Node == "running" && m.Head.Num > 0 }
 
 // headLine describes a node's position on the chain.

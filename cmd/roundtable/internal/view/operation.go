@@ -16,7 +16,7 @@ import (
 
 func isBackupTask(o wire.Operation) bool { return o.Repository != "" || o.Kind == fsm.KindRestore }
 
-// hasParts reports whether an operation has per-member progress, as rolling operations and backup tasks do.
+// hasParts reports whether an operation has per-member progress (parts), as rolling operations and backup tasks do.
 func hasParts(o wire.Operation) bool { return len(o.Members) > 0 || isBackupTask(o) }
 
 // Purpose describes in a few words what an operation does.
@@ -135,7 +135,7 @@ func printSteps(w *term.Printer, o wire.Operation) {
 	w.Table(header, rows)
 }
 
-// partCell shows a part's result or progress. A part of a past step may never have ended.
+// partCell shows a part's result or progress. A part of a past step may never have finished.
 func partCell(p wire.Part, current bool) any {
 	switch {
 	case p.Fault != "":
@@ -208,7 +208,7 @@ func failedAt(o wire.Operation) string {
 	return ""
 }
 
-// truncatedReason is the length in bytes from which a reason may have been truncated by the state machine.
+// truncatedReason is the length in bytes at or above which a reason may have been truncated by the state machine.
 const truncatedReason = 397
 
 // markedReason returns an operation's reason, with an ellipsis if it was truncated.

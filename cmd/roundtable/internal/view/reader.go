@@ -11,10 +11,10 @@ import (
 	"roundtable/meter"
 )
 
-// maxListed limits the gaps and conflicts in a line. The JSON output has all of them.
+// maxListed limits how many gaps or conflicts are listed on one line. The JSON output has all of them.
 const maxListed = 5
 
-// holdReasons complete "the node is held".
+// holdReasons holds the phrases that complete the sentence "the node is held ...".
 var holdReasons = map[string]string{
 	wire.HeldForBacklog:   "until the reader has caught up",
 	wire.HeldForSpool:     "until the waiting files are uploaded",

@@ -14,7 +14,7 @@ import (
 // RoundLine describes our next window and the current producer.
 func RoundLine(r wire.Round) string {
 	var parts []string
-	// Without any counted slot, a node outside the cluster may be signing.
+	// If no slot has been counted, a node outside the cluster may be signing.
 	if n := r.Now; n != nil && n.Ours && r.Current != nil && r.Current.First == n.First &&
 		r.Current.Signed+r.Current.Missed > 0 {
 		text := fmt.Sprintf("%s: %d of %d signed so far", ours(r, n.Producer), r.Current.Signed, chain.WindowSlots)
@@ -57,7 +57,7 @@ func ours(r wire.Round, producer string) string {
 
 // MissedLine summarizes recently missed slots and the periods that were not counted.
 func MissedLine(r wire.Round) string {
-	if r.Current != nil && r.Current.Missed > 0 { // the totals have only finished windows
+	if r.Current != nil && r.Current.Missed > 0 { // the totals include only finished windows
 		return fmt.Sprintf("%d in this window; earlier: %s", r.Current.Missed, missedEarlier(r))
 	}
 	return missedEarlier(r)
@@ -90,7 +90,7 @@ func missedEarlier(r wire.Round) string {
 	}
 }
 
-// UncountedText describes a period that the totals leave out.
+// UncountedText describes a period that is not included in the totals.
 func UncountedText(u wire.Uncounted) string {
 	if u.Until == "" {
 		return "not counted since " + DateTime(u.Since)
@@ -205,7 +205,7 @@ func missedHours(hours []wire.Total) string {
 func signedText(x wire.Window) string {
 	text := fmt.Sprintf("%d of %d", x.Signed, x.Due)
 	switch {
-	case x.Signed+x.Missed == 0: // a current window of which no slot is known
+	case x.Signed+x.Missed == 0: // a current window with no known slots yet
 		return fmt.Sprintf("? of %d", x.Due)
 	case x.Unconfirmed:
 		return text + " (unconfirmed)"
@@ -239,7 +239,7 @@ func missedCell(n int) any {
 	return n
 }
 
-// Totals groups the hours since from into periods, as formatted by layout, and prints their sums.
+// Totals groups the hours starting at "from" into periods, as formatted by layout, and prints their sums.
 func Totals(w *term.Printer, unit, layout string, from time.Time, hours []wire.Total) {
 	var list []wire.Total
 	for _, t := range hours {

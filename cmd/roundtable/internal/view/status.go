@@ -59,7 +59,7 @@ func Status(w *term.Printer, o wire.Overview, alerts []wire.Alert) {
 	memberTable(w, o.Members, shown, false)
 }
 
-// ServingLine names the relays that serve.
+// ServingLine lists the relays that are serving.
 func ServingLine(o wire.Overview) string { return cmp.Or(strings.Join(o.Serving, ", "), "nobody") }
 
 func printHostLosses(w *term.Printer, o wire.Overview) {
@@ -97,7 +97,7 @@ func nameWithHost(members []wire.Member, id string) string {
 	return id
 }
 
-// holder describes who may sign and since when. The alerts explain why if no member may.
+// holder describes who may sign and since when. If no member may sign, the alerts explain why.
 func holder(l wire.Lease, now string) string {
 	switch {
 	case l.Yielded != nil && l.Epoch > 0 && (l.Released || l.SlotsLeft < 0):

@@ -16,7 +16,7 @@ import (
 // ReportEvery is how often progress is printed without a terminal.
 const ReportEvery = 5 * time.Second
 
-// waitEvery is how often the reason for a wait is printed without a terminal, if only its figures change.
+// waitEvery is how often the reason for a wait is printed without a terminal, if only the numbers in it change.
 const waitEvery = 30 * time.Second
 
 // Tracker prints one operation's progress from its successive states. The zero value is ready to use.
@@ -104,7 +104,7 @@ func partLine(p wire.Part) string {
 	return p.Text
 }
 
-// assignees lists the members that carry out a step; "" for a step of the leader.
+// assignees lists the members that carry out a step; "" if the leader does.
 func assignees(s wire.Step) string {
 	var list []string
 	for _, p := range s.Parts {
