@@ -264,8 +264,8 @@ func (c *Config) checkStoreURL(found *problems, key, address string) {
 	}
 }
 
-// Missing reports backup files that are absent or unusable. These problems block neither a start nor a configuration
-// change: a node that has data needs none of the files, and an operation that needs one fails.
+// Missing reports backup files that are absent or unusable. These problems block neither startup nor a configuration
+// change, because a node that has data needs none of the files, and an operation that needs one fails.
 func (c *Config) Missing() error {
 	var found problems
 	b := c.Backup
@@ -327,7 +327,7 @@ func mixed(keys []age.Identity, recipients []string) bool {
 	return quantum > 0 && quantum < all
 }
 
-// ReadKey reads an encryption_key_file, which must be private to its owner. Errors never quote it.
+// ReadKey reads an encryption_key_file, which must be private to its owner. Errors never include the key.
 func ReadKey(file string) (string, error) {
 	info, err := os.Stat(file)
 	if err != nil {

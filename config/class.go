@@ -17,7 +17,7 @@ const (
 	AtManager Class = "manager" // when this manager next starts
 )
 
-// Changes returns the keys of a class whose values differ in to, in declaration order.
+// Changes returns the keys of a class whose values differ between the two configurations, in declaration order.
 func (c *Config) Changes(to *Config, class Class) []string {
 	var list []string
 	others := to.fields()
@@ -56,7 +56,8 @@ func (c *Config) Adopt(from *Config, classes ...Class) *Config {
 // Check validates a configuration whose defaults are already filled in.
 func (c *Config) Check() error { return c.validate() }
 
-// Words formats up to most problems and their hints on one line, for the log and the history. It includes no secrets.
+// Words formats the problems in err and their hints on one line, for the log and the history. It lists no more than
+// "most" problems. It includes no secrets.
 func Words(err error, most int) string {
 	all := Problems(err)
 	var list []string

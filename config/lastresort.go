@@ -25,7 +25,7 @@ type LastResort struct {
 	KeyFile string `toml:"key_file" change:"manager" secret:"file" shared:"last_resort,loose"`
 }
 
-// Limits of the last resort. A single missed round may be no more than a failover.
+// Limits of the last resort. A single missed round may just be a failover.
 const (
 	minMissedRounds   = 2
 	maxMissedRounds   = 100
@@ -34,7 +34,8 @@ const (
 
 var chainIDPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// checkLastResort does not open the key file: a problem with it raises an alert, but does not prevent a start.
+// checkLastResort does not open the key file, because a problem with that file only raises an alert and does not
+// prevent startup.
 func (c *Config) checkLastResort(found *problems) {
 	l := c.LastResort
 	if l.MissedRounds == 0 {

@@ -11,8 +11,8 @@ const (
 	longestMinReady = 30 * time.Minute // an operation waits for at most twice as long
 )
 
-// MinReady returns how long a node must run with a change before the last unchanged node gets it. stateSize is the used
-// size of its state in bytes; 0 if unknown.
+// MinReady returns how long a node must run with a change before the last unchanged node gets it. stateSize is the
+// amount of state in use, in bytes; 0 if unknown.
 func (c *Config) MinReady(stateSize uint64) time.Duration {
 	given := c.Upgrade.MinReady.D()
 	if c.set["upgrade.min_ready"] || given != minReadyLarge || stateSize == 0 || stateSize >= largeState {

@@ -72,8 +72,8 @@ func (c *Config) checkNotify(found *problems) {
 	}
 }
 
-// CheckReceivers checks the files named in [notify]. Problems do not prevent a start, since neither the node nor the
-// lease needs them.
+// CheckReceivers checks the files named in [notify]. Problems do not prevent startup, since neither the node nor the
+// lease needs those files.
 func (c *Config) CheckReceivers() error {
 	n := c.Notify
 	var found problems
@@ -103,10 +103,10 @@ const maxNotify = 5 * time.Minute
 // maxWebhookFile limits the URL file's size in bytes.
 const maxWebhookFile = 8 << 10
 
-// Webhook reads the webhook's URL. Errors never quote it.
+// Webhook reads the webhook's URL. Errors never include the URL.
 func (n Notify) Webhook() (*url.URL, error) { return readSecretURL(n.WebhookFile, n.Format) }
 
-// Heartbeat reads the outside monitor's URL. Errors never quote it.
+// Heartbeat reads the external monitor's URL. Errors never include the URL.
 func (n Notify) Heartbeat() (*url.URL, error) { return readSecretURL(n.HeartbeatFile, "") }
 
 // readSecretURL reads a file with one URL, and checks that it suits the webhook format, if given.

@@ -8,8 +8,8 @@ import (
 )
 
 // A table of tables, such as [backup.repositories.NAME], is a single key whose value is a map of structs. It has one
-// class, and is compared, adopted and overridden (as TOML, by the environment or a flag) only as a whole. Its content
-// is still validated key by key.
+// change class, and is compared, adopted and overridden (as TOML, by the environment or a flag) only as a whole. Its
+// content is still validated key by key.
 
 // tableOf returns the element type if t is a table of tables.
 func tableOf(t reflect.Type) (reflect.Type, bool) {

@@ -40,7 +40,7 @@ const (
 	// The manager sets keosd-provider-timeout so that the signer gets 400 ms; the gate must answer sooner.
 	maxSignerTimeout = 350 * time.Millisecond
 	maxStep          = time.Hour       // fsm.MaxStep
-	afterStop        = 5 * time.Minute // for a node to come back
+	afterStop        = 5 * time.Minute // time allowed for a stopped node to come back
 )
 
 var idPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
@@ -471,7 +471,7 @@ func (c *Config) oneOf(found *problems, key, value string, known ...string) {
 	}
 }
 
-// splitAddr parses a host:port. zero allows port 0 (any free port).
+// splitAddr parses a host:port. If zero is true, it allows port 0 (any free port).
 func splitAddr(addr string, zero bool) (host, port string, err error) {
 	host, port, err = net.SplitHostPort(addr)
 	if err != nil {
