@@ -58,7 +58,7 @@ var prepared = sync.OnceValue(func() map[string]file {
 	pages, _ := fs.Glob(docs.Pages, "*.md") // the patterns are valid
 	reference, _ := fs.Glob(docs.Pages, "reference/*.md")
 	all[pageList] = prepare(pageList, []byte(strings.Join(append(pages, reference...), "\n")))
-	// The page's ETag covers all files, so that an open page can detect an upgrade of the program.
+	// The page's ETag covers all files, so that an open page can detect a Roundtable upgrade.
 	etags := ""
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		etags += all[name].etag
@@ -92,7 +92,8 @@ func etag(text []byte) string {
 }
 
 // Serve answers GET and HEAD for one of the page's files; "" is the page itself. It returns false, and writes nothing,
-// if there is no such file. Browsers must revalidate each time, so that the page is never older than the program.
+// if there is no such file. Browsers must revalidate each time, so that the page is never older than the running
+// binary.
 func Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	if name == "" {
 		name = index
