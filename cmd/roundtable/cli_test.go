@@ -231,7 +231,7 @@ func TestReport(t *testing.T) {
 		{fmt.Errorf("handoff: %w", exit.New(exit.Timeout, "late", "wait")), exit.Timeout, "error: handoff: late\nhint: wait\n"},
 	} {
 		var b bytes.Buffer
-		if code := report(tc.err, &b, clusterName{}); code != tc.code || b.String() != tc.want {
+		if code := report(tc.err, &b, clusterSelector{}); code != tc.code || b.String() != tc.want {
 			t.Errorf("%v: exit %d, %q", tc.err, code, b.String())
 		}
 	}

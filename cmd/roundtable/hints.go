@@ -16,8 +16,8 @@ import (
 
 // A pasted hint must act on the right cluster, so its commands select the cluster the same way the user did.
 
-// clusterName describes how the command line or the environment selects a cluster.
-type clusterName struct {
+// clusterSelector describes how the command line or the environment selects a cluster.
+type clusterSelector struct {
 	flag    string // such as "instance"; "" if nothing was named
 	words   string // the flags and their values, with a leading space
 	service string // the systemd service of a named local instance, or ""
@@ -25,7 +25,7 @@ type clusterName struct {
 	root *cobra.Command // for looking up commands; cobra never frees a tree, so status --watch must not build new ones
 }
 
-func clusterSelectorOf(cmd *cobra.Command) (n clusterName) {
+func clusterSelectorOf(cmd *cobra.Command) (n clusterSelector) {
 	n.root = cmd.Root()
 	if cmd.Flag("home") == nil {
 		return n
@@ -67,7 +67,7 @@ var (
 
 // rewriteAlertText replaces the manager's cluster flag with the user's in every command that accepts it. Commands to be
 // run on a member's host keep the manager's flag, since only the manager knows that member's home.
-func (n clusterName) rewriteAlertText(member, text string) string {
+func (n clusterSelector) rewriteAlertText(member, text string) string {
 	return hint.EditCommands(text, func(args string) string {
 		cmd, _, err := n.root.Find(strings.Fields(args))
 		if err != nil || cmd.Flag(cmp.Or(n.flag, "context")) == nil {
@@ -84,7 +84,7 @@ func (n clusterName) rewriteAlertText(member, text string) string {
 var commandMentionPattern = regexp.MustCompile(`(^|[\s(])roundtable(?: [^\s|;&()]*[^\s|;&(),.:])+`)
 
 // rewriteHint adds the cluster flag to commands in an error's or check's hint, where text may follow the command.
-func (n clusterName) rewriteHint(text string) string {
+func (n clusterSelector) rewriteHint(text string) string {
 	if n.service != "" {
 		text = serviceName.ReplaceAllString(text, "$1 "+n.service+"$2")
 	}
@@ -100,7 +100,7 @@ func (n clusterName) rewriteHint(text string) string {
 	})
 }
 
-func (n clusterName) rewriteAlerts(alerts []wire.Alert) []wire.Alert {
+func (n clusterSelector) rewriteAlerts(alerts []wire.Alert) []wire.Alert {
 	for i, a := range alerts {
 		alerts[i].Text, alerts[i].Hint = n.rewriteAlertText(a.Member, a.Text), n.rewriteAlertText(a.Member, a.Hint)
 	}

@@ -120,7 +120,7 @@ func TestEditingAHintKeepsNoMemory(t *testing.T) {
 }
 
 func TestAHintForAnotherHostGetsNoHome(t *testing.T) {
-	n := clusterName{flag: "home", words: " --home /srv/a", root: rootCommand()}
+	n := clusterSelector{flag: "home", words: " --home /srv/a", root: rootCommand()}
 	for hint, want := range map[string]string{
 		"roundtable reload": "roundtable reload", "roundtable restart b": "roundtable restart b --home /srv/a",
 	} {

@@ -19,7 +19,7 @@ import (
 )
 
 // report prints an error with its hint and returns the exit code.
-func report(err error, stderr io.Writer, name clusterName) int {
+func report(err error, stderr io.Writer, name clusterSelector) int {
 	if err == nil {
 		return exit.OK
 	}

@@ -133,7 +133,7 @@ func prepareProcess(home string) (*config.Config, error) {
 // flushAndExit exits with code, or with err's code after reporting err through the queue. Returning the error would
 // print it directly, and a full pipe would then keep a failed raft leader alive.
 func flushAndExit(queue *logQueue, code int, err error) {
-	code = cmp.Or(report(err, queue, clusterName{}), code)
+	code = cmp.Or(report(err, queue, clusterSelector{}), code)
 	queue.flush()
 	os.Exit(code)
 }

@@ -82,9 +82,9 @@ type watchOptions struct {
 }
 
 const (
-	completeTimeout = 10 * time.Second // for a node to answer every query
-	silenceTimeout  = 3 * time.Second  // for its first answer
-	lineInterval    = time.Minute      // between lines if nothing changes
+	allAnswersTimeout  = 10 * time.Second // for a node to answer every query
+	firstAnswerTimeout = 3 * time.Second  // for its first answer
+	lineInterval       = time.Minute      // between lines if nothing changes
 )
 
 func watchNode(ctx context.Context, con *console, o watchOptions) error {
@@ -103,9 +103,9 @@ func watchNode(ctx context.Context, con *console, o watchOptions) error {
 	defer nodeos.Close()
 	w := observe.New(observe.Config{Node: n.address, Client: nodeos, Producers: n.producers, Now: con.now})
 	ctx, cancel := context.WithCancel(ctx)
-	ended := make(chan struct{})
-	go func() { defer close(ended); w.Run(ctx) }()
-	defer func() { cancel(); <-ended }()
+	stopped := make(chan struct{})
+	go func() { defer close(stopped); w.Run(ctx) }()
+	defer func() { cancel(); <-stopped }()
 	if o.listen != "" {
 		stop, err := serveNode(ctx, con.err, w, o.listen)
 		if err != nil {
@@ -141,8 +141,8 @@ func findNode(notes *term.Printer, o watchOptions) (f watchedNode, err error) {
 		}
 		all = slices.DeleteFunc(all, func(n running.Node) bool { return n.HTTP() != f.address })
 	}
-	if foreign := slices.DeleteFunc(slices.Clone(all), func(n running.Node) bool { return n.Managed }); len(foreign) > 0 {
-		all = foreign
+	if unmanaged := slices.DeleteFunc(slices.Clone(all), func(n running.Node) bool { return n.Managed }); len(unmanaged) > 0 {
+		all = unmanaged
 	}
 	switch {
 	case len(all) == 1 && o.node == "":
@@ -197,7 +197,7 @@ func nodeAddress(text string) (string, error) {
 func awaitFirstStatus(ctx context.Context, w *observe.Watcher) error {
 
 	for began := time.Now(); w.Complete() != nil; {
-		if waited := time.Since(began); waited > completeTimeout || waited > silenceTimeout && !w.Status().Answers {
+		if waited := time.Since(began); waited > allAnswersTimeout || waited > firstAnswerTimeout && !w.Status().Answers {
 			return nil
 		}
 		if err := clock.Sleep(ctx, 50*time.Millisecond); err != nil {

@@ -23,18 +23,18 @@ var verdictSeverity = map[onchain.Verdict]string{
 func watchChain(ctx context.Context, con *console, o watchOptions) error {
 	const requestTimeout = 5 * time.Second
 	unknown := nagios["unknown"].code
-	misused := func(message, hint string) error {
+	usageError := func(message, hint string) error {
 		return exit.New(unknown, message, hint).Because(exit.DefaultReason(exit.Usage))
 	}
 	switch {
 	case o.node != "" || o.listen != "":
-		return misused("--chain-api asks once, and watches no node", "leave out --node and --listen")
+		return usageError("--chain-api asks once, and watches no node", "leave out --node and --listen")
 	case len(o.producers) == 0:
-		return misused("--chain-api needs your account", "such as --producers mybp")
+		return usageError("--chain-api needs your account", "such as --producers mybp")
 	}
 	api, err := node.NewRemoteClient(o.chainAPI, requestTimeout)
 	if err != nil {
-		return misused("--chain-api is not a URL", "such as https://api.example.org")
+		return usageError("--chain-api is not a URL", "such as https://api.example.org")
 	}
 	defer api.Close()
 	r, err := onchain.Ask(ctx, api, o.producers, con.now())
