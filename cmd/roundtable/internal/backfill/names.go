@@ -12,8 +12,8 @@ import (
 )
 
 var (
-	numberGiven = regexp.MustCompile(`^(\d+)=(.+)$`)
-	idInName    = regexp.MustCompile(`(?:^|[^0-9a-f])([0-9a-f]{8})[0-9a-f]{56}(?:$|[^0-9a-f])`)
+	explicitNumber = regexp.MustCompile(`^(\d+)=(.+)$`)
+	idInName       = regexp.MustCompile(`(?:^|[^0-9a-f])([0-9a-f]{8})[0-9a-f]{56}(?:$|[^0-9a-f])`)
 	// numberAtEnd also captures the text before the number. Date components have fewer digits.
 	numberAtEnd = regexp.MustCompile(`^(|.*[-_])(\d{5,10})(?:\.[a-z][a-z0-9]*)*$`)
 	dateAtEnd   = regexp.MustCompile(`(?:\d{4}[-_.]?\d\d[-_.]?\d\d|\d\d[-_.]\d\d[-_.]\d{4})[-_T]+$`)
@@ -34,13 +34,13 @@ func IsSnapshot(text string) bool {
 		return false
 	}
 	ending := extension.FindString(fileName(text))
-	return numberGiven.MatchString(text) || ending == "" || snapshotExtension.MatchString(ending)
+	return explicitNumber.MatchString(text) || ending == "" || snapshotExtension.MatchString(ending)
 }
 
 // parseSnapshot returns the block number and source of a snapshot given as SOURCE or NUMBER=SOURCE.
 func parseSnapshot(text string) (block uint64, source string, err error) {
 	const remedy = "write the snapshot as NUMBER=FILE or NUMBER=URL"
-	if m := numberGiven.FindStringSubmatch(text); m != nil {
+	if m := explicitNumber.FindStringSubmatch(text); m != nil {
 		block, err = strconv.ParseUint(m[1], 10, 32)
 		return block, m[2], err
 	}

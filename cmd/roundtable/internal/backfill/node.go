@@ -29,11 +29,11 @@ import (
 const (
 	deepMindPipe = "/dev/fd/3" // the first of a command's ExtraFiles
 
-	// answerPatience limits the time from a node's first deep-mind output (the ABIs) to its first API response.
-	answerPatience = 5 * time.Minute
+	// firstResponseTimeout limits the time from a node's first deep-mind output (the ABIs) to its first API response.
+	firstResponseTimeout = 5 * time.Minute
 
-	downloadRetries = 5
-	downloadStall   = 2 * time.Minute
+	downloadRetries      = 5
+	downloadStallTimeout = 2 * time.Minute
 )
 
 // process is a throwaway nodeos. Reading from it yields its deep-mind output.
@@ -41,7 +41,7 @@ type process struct {
 	*child.Process
 	output *os.File
 	read   atomic.Int64 // bytes of output
-	ended  atomic.Bool  // output reached EOF
+	sawEOF atomic.Bool  // output reached EOF
 	log    string
 	http   string // API address
 }
@@ -144,7 +144,7 @@ func (j Job) fetch(ctx context.Context, source, dir string) (string, error) {
 		return "", err
 	}
 	j.Say("downloading %s from %s", filepath.Base(from.Path), from.Host)
-	c := download.New(download.Config{Retries: downloadRetries, Stall: downloadStall})
+	c := download.New(download.Config{Retries: downloadRetries, Stall: downloadStallTimeout})
 	defer c.Close()
 	path, _, err := c.Fetch(ctx, download.File{
 		Request: download.Request{URL: from}, Dir: dir,
@@ -187,13 +187,14 @@ func (p *process) Read(b []byte) (int, error) {
 	n, err := p.output.Read(b)
 	p.read.Add(int64(n))
 	if errors.Is(err, io.EOF) {
-		p.ended.Store(true)
+		p.sawEOF.Store(true)
 	}
 	return n, err
 }
 
-// awaitChainID asks the node for its chain ID; "" if the node exits first or exceeds answerPatience. A node responds
-// only while its output is being drained, so the output is spooled to a file in dir, which is returned rewound.
+// awaitChainID asks the node for its chain ID; "" if the node exits first or exceeds firstResponseTimeout. A node
+// responds only while its output is being drained, so the output is spooled to a file in dir, which is returned
+// rewound.
 func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string, printed *os.File, err error) {
 	api, err := node.NewClient(node.ClientConfig{Addr: p.http})
 	if err != nil {
@@ -208,7 +209,7 @@ func (p *process) awaitChainID(ctx context.Context, dir string) (chainID string,
 		_, err := io.Copy(printed, p)
 		copied <- err
 	}()
-	for silent := time.Now(); chainID == "" && len(copied) == 0 && time.Since(silent) < answerPatience; {
+	for silent := time.Now(); chainID == "" && len(copied) == 0 && time.Since(silent) < firstResponseTimeout; {
 		if p.read.Load() == 0 { // loading a snapshot has no time limit
 			silent = time.Now()
 		}

@@ -16,8 +16,8 @@ import (
 	"roundtable/node/reader"
 )
 
-// stallLimit is how long a range waits for its next block.
-const stallLimit = 15 * time.Minute
+// stallTimeout is how long a range waits for its next block.
+const stallTimeout = 15 * time.Minute
 
 // Job backfills one range.
 type Job struct {
@@ -102,7 +102,7 @@ func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, 
 	j.Say("nodeos has started, to make blocks %d to %d; its log is %s", first, last, log)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	read, grew := int64(0), time.Now()
+	read, lastProgress := int64(0), time.Now()
 	_, err = reader.Convert(ctx, io.MultiReader(input, n), reader.ConvertOptions{
 		Name: "nodeos' output", Start: first, Stop: last, Store: j.Store, Env: j.Env, WorkDir: dir, Suffix: "backfill",
 		Progress: func(s reader.ConvertSummary) {
@@ -111,8 +111,8 @@ func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, 
 					"plan again, and give its actual block as NUMBER=FILE"))
 			}
 			if now := n.read.Load(); now != read || s.Waiting > 0 {
-				read, grew = now, time.Now()
-			} else if time.Since(grew) > stallLimit {
+				read, lastProgress = now, time.Now()
+			} else if time.Since(lastProgress) > stallTimeout {
 				cancel(hint.With(errors.New("nodeos is receiving no blocks"+n.logTail()),
 					"check that its peers are on this chain, accept its connection, and have the range's blocks"))
 			}

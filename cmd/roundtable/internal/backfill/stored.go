@@ -43,14 +43,15 @@ func (j Job) missing(ctx context.Context, listOnly bool) (first, last uint32, er
 	return first, last, nil
 }
 
-// receipt returns the name of the object that records that the range's snapshot or genesis matches the store's chain.
-func (j Job) receipt() string {
-	const sample = 1 << 20 // a snapshot's block is at the start of the file
+// receiptKey returns the name of the object that records that the range's snapshot or genesis matches the store's
+// chain.
+func (j Job) receiptKey() string {
+	const sampleSize = 1 << 20 // a snapshot's block is at the start of the file
 	source, _, _ := strings.Cut(cmp.Or(j.Genesis, j.Snapshot), "?")
 	digest := sha256.New()
 	digest.Write([]byte(source))
 	if file, err := os.Open(source); err == nil {
-		_, _ = io.CopyN(digest, file, sample) // at worst, a wrong digest causes an extra nodeos run
+		_, _ = io.CopyN(digest, file, sampleSize) // at worst, a wrong digest causes an extra nodeos run
 		file.Close()
 	}
 	return fmt.Sprintf("%sranges/%010d-%x", storemark.Folder, j.First, digest.Sum(nil)[:16])
@@ -66,7 +67,7 @@ func (j Job) needsChainID(ctx context.Context, s backup.Store) (bool, error) {
 		j.Say("its bundles are intact and link up; the store does not record their chain")
 		return false, nil
 	}
-	if _, err = s.Get(ctx, j.receipt()); errors.Is(err, backup.ErrNotFound) {
+	if _, err = s.Get(ctx, j.receiptKey()); errors.Is(err, backup.ErrNotFound) {
 		return true, nil
 	}
 	return false, err
@@ -86,7 +87,7 @@ func (j Job) checkChain(ctx context.Context, s backup.Store, chainID string) err
 	case chainID == "":
 		return errNoChainID
 	}
-	if err := storemark.Create(ctx, s, j.receipt(), []byte(chainID+"\n")); !errors.Is(err, backup.ErrExists) {
+	if err := storemark.Create(ctx, s, j.receiptKey(), []byte(chainID+"\n")); !errors.Is(err, backup.ErrExists) {
 		return err
 	}
 	return nil
