@@ -42,8 +42,8 @@ type chainID struct{ source, id string }
 
 // checkChain compares the node's chain ID with those of the cluster and the APIs, and selects the API for later checks.
 func (e *exam) checkChain(ctx context.Context) {
-	l := e.about("chain id", "")
-	own := e.ownChain(ctx)
+	l := e.checkFor("chain id", "")
+	own := e.ownChainID(ctx)
 	var others []chainID
 	if e.cluster != nil && e.cluster.ChainID != "" {
 		others = append(others, chainID{"the cluster", e.cluster.ChainID})
@@ -52,7 +52,7 @@ func (e *exam) checkChain(ctx context.Context) {
 	if e.ChainAPI != nil {
 		var err error
 		if outside, err = e.ChainAPI.Info(ctx); err != nil {
-			e.about("chain API", "").fail("correct --chain-api", "%v", err)
+			e.checkFor("chain API", "").fail("correct --chain-api", "%v", err)
 		} else {
 			others = append(others, chainID{"--chain-api", outside.ChainID})
 		}
@@ -91,9 +91,9 @@ func (e *exam) checkChain(ctx context.Context) {
 	}
 }
 
-// ownChain asks the running node for its chain ID, or has nodeos compute it from the genesis. Loading a snapshot or the
-// state just for that would take too long.
-func (e *exam) ownChain(ctx context.Context) chainID {
+// ownChainID asks the running node for its chain ID, or has nodeos compute it from the genesis. Loading a snapshot or
+// the state just for that would take too long.
+func (e *exam) ownChainID(ctx context.Context) chainID {
 	if self, _ := e.self(); self.Node == "running" {
 		api, err := node.NewClient(node.ClientConfig{Addr: e.cfg.Node.HTTP, Timeout: requestTimeout})
 		if err != nil {
@@ -106,12 +106,12 @@ func (e *exam) ownChain(ctx context.Context) chainID {
 		}
 		return chainID{"the node", info.ChainID}
 	}
-	if e.origin.Genesis == "" || e.originErr != nil || !e.tried {
+	if e.origin.Genesis == "" || e.originErr != nil || !e.dryRunPassed {
 		return chainID{}
 	}
 	info, err := e.tryGenesis(ctx)
 	if errors.Is(err, node.ErrTrial) {
-		e.about("chain data", "").fail("name the genesis.json of your chain", "%s: %v", e.origin.Text, err)
+		e.checkFor("chain data", "").fail("name the genesis.json of your chain", "%s: %v", e.origin.Text, err)
 	}
 	return chainID{"the genesis", info.ChainID}
 }

@@ -28,12 +28,12 @@ func (e *exam) checkChecklist(ctx context.Context) {
 		return
 	}
 	if f := e.cluster.Finality; e.cfg.MaySign() && e.cfg.Finalizer.KeyFile == "" && f != nil && f.State == "active" {
-		e.about("finalizer", "").missing("add [finalizer] to config.toml",
+		e.checkFor("finalizer", "").missing("add [finalizer] to config.toml",
 			"this member cannot move your vote when the host with the active key fails")
 	}
 	for _, a := range e.cluster.Alerts {
 		if a.Code == "settings_differ" && a.Member == e.cfg.Manager.ID {
-			e.about("settings", "").missing("see operate.md#copy-settings-to-another-host in the manual", "%s", a.Summary)
+			e.checkFor("settings", "").missing("see operate.md#copy-settings-to-another-host in the manual", "%s", a.Summary)
 		}
 	}
 	e.checkCAKeyCopies()
@@ -49,13 +49,13 @@ func (e *exam) checkChecklist(ctx context.Context) {
 
 func (e *exam) checkReceivers() {
 	const untested = "configured; try it with roundtable notify test"
-	switch l := e.about(notificationsCheck, ""); {
+	switch l := e.checkFor(notificationsCheck, ""); {
 	case !e.cfg.Notify.Active():
 		l.missing("set notify.webhook_file or notify.on_event", "%s sends alerts to no chat or pager", e.cfg.Manager.ID)
 	case !e.blocked(l, "notify.webhook_file", "notify.on_event", "notify.format"):
 		l.ok("a receiver is " + untested)
 	}
-	switch l := e.about("heartbeat", ""); {
+	switch l := e.checkFor("heartbeat", ""); {
 	case e.cfg.Notify.HeartbeatFile == "":
 		l.missing("set notify.heartbeat_file", "this member has no outside monitor to notice if all hosts go down")
 	case !e.blocked(l, "notify.heartbeat_file"):
@@ -67,7 +67,7 @@ func (e *exam) checkReceivers() {
 // affects the exit code.
 func (e *exam) checkCAKeyCopies() {
 	const fix = "see security.md#ca in the manual"
-	switch l, last := e.about("ca key", ""), hostloss.LastWithCAKey(*e.cluster); {
+	switch l, last := e.checkFor("ca key", ""), hostloss.LastWithCAKey(*e.cluster); {
 	case hostloss.NobodyHasCAKey(*e.cluster):
 		l.missing(fix, "no member has it, so no host can join and no certificate is renewed")
 	case last != "":
@@ -76,7 +76,7 @@ func (e *exam) checkCAKeyCopies() {
 }
 
 func (e *exam) checkFirstBackup() {
-	l := e.about("backup", "")
+	l := e.checkFor("backup", "")
 	for _, b := range e.cluster.Backups {
 		if b.Good > 0 {
 			l.ok("the newest good %s backup in %s is %s", b.Kind, b.Repository, b.Last)
@@ -89,16 +89,16 @@ func (e *exam) checkFirstBackup() {
 func (e *exam) checkPlans(ctx context.Context) {
 	plans, err := e.manager.Plans(ctx)
 	if err != nil {
-		e.about(planCheck, "").unknown("the cluster's plans cannot be listed: %v", err)
+		e.checkFor(planCheck, "").unknown("the cluster's plans cannot be listed: %v", err)
 		return
 	}
 	plans = slices.DeleteFunc(plans, func(p wire.Plan) bool { return p.Disabled || p.Action != string(fsm.KindBackup) })
 	if len(plans) == 0 {
-		e.about(planCheck, "").missing("roundtable plan add snapshots --kind snapshot --every 6h",
+		e.checkFor(planCheck, "").missing("roundtable plan add snapshots --kind snapshot --every 6h",
 			"no backups are scheduled")
 	}
 	for _, p := range plans {
-		l := e.about(planCheck, p.ID)
+		l := e.checkFor(planCheck, p.ID)
 		mayRunHere := e.cfg.HasNode() && (p.Member == "" || p.Member == e.cfg.Manager.ID)
 		if _, known := e.cfg.Backup.Repositories[p.Repository]; mayRunHere && !known {
 			l.missing("see operate.md#copy-settings-to-another-host in the manual",
@@ -111,15 +111,15 @@ func (e *exam) checkPlans(ctx context.Context) {
 
 // checkClaim matches jobs by name, because the action differs between chains, and a command may send it.
 func (e *exam) checkClaim() {
-	l := e.about("claim", "")
+	l := e.checkFor("claim", "")
 	if e.jobsErr != nil {
 		l.unknown("it needs the list of the cluster's jobs")
 		return
 	}
-	claims := func(a wire.JobAction) bool { return strings.Contains(a.Name, "claim") }
+	isClaim := func(a wire.JobAction) bool { return strings.Contains(a.Name, "claim") }
 	for _, job := range e.jobs {
 		d := job.Definition
-		sends := d.Action != nil && claims(*d.Action) || slices.ContainsFunc(d.MoreActions, claims)
+		sends := d.Action != nil && isClaim(*d.Action) || slices.ContainsFunc(d.MoreActions, isClaim)
 		if !job.Disabled && (sends || strings.Contains(job.ID, "claim")) {
 			l.ok("the job %s is enabled", job.ID)
 			return
@@ -130,7 +130,7 @@ func (e *exam) checkClaim() {
 
 // checkPrometheus looks for the token that the checklist creates. A manager keeps no record of who scrapes it.
 func (e *exam) checkPrometheus(ctx context.Context) {
-	l := e.about("prometheus", "")
+	l := e.checkFor("prometheus", "")
 	tokens, err := e.manager.Tokens(ctx)
 	named := func(t wire.Token) bool { return strings.Contains(strings.ToLower(t.Name), "prometheus") }
 	switch {

@@ -22,12 +22,12 @@ import (
 // skew is how far this clock is ahead of another: at least low, at most high.
 type skew struct{ low, high time.Duration }
 
-// overviewAge is how long a manager may reuse an overview, with a margin.
-const overviewAge = 100 * time.Millisecond
+// maxOverviewAge is how long a manager may reuse an overview, with a margin.
+const maxOverviewAge = 100 * time.Millisecond
 
-// askCluster gets the cluster's status from the home's manager or, if that is not running, from the first member that
-// answers.
-func (e *exam) askCluster(ctx context.Context) {
+// fetchOverview gets the cluster's status from the home's manager or, if that is not running, from the first member
+// that answers.
+func (e *exam) fetchOverview(ctx context.Context) {
 	servers, transport := []string{"unix://" + e.cfg.APISocket()}, http.RoundTripper(nil)
 	if !e.running {
 		servers, transport = e.otherAPIs(), e.memberTransport()
@@ -49,7 +49,7 @@ func (e *exam) askCluster(ctx context.Context) {
 		}
 		e.cluster, e.manager = &o, c
 		if at, err := time.Parse(time.RFC3339, o.At); err == nil {
-			e.skew = skew{asked.Sub(at) - overviewAge, e.Host.Now().Sub(at)}
+			e.skew = skew{asked.Sub(at) - maxOverviewAge, e.Host.Now().Sub(at)}
 		}
 		return
 	}
@@ -97,7 +97,7 @@ func (e *exam) self() (wire.Member, bool) {
 }
 
 func (e *exam) checkManager() {
-	l := e.about("manager", "")
+	l := e.checkFor("manager", "")
 	switch self, known := e.self(); {
 	case known:
 		l.ok("%s runs in cluster %s, as %s", self.ID, e.cluster.Cluster, self.Role)
@@ -116,7 +116,7 @@ func (e *exam) checkManager() {
 }
 
 func (e *exam) checkCertificate() {
-	l, now := e.about("certificate", ""), e.Host.Now()
+	l, now := e.checkFor("certificate", ""), e.Host.Now()
 	if e.cfg.Plain() || e.blocked(l, "tls.ca", "tls.cert", "tls.key") {
 		return
 	}
@@ -150,7 +150,7 @@ const maxClockOffset = chain.SlotMillis * time.Millisecond
 
 func (e *exam) checkClock() {
 	const fix = "run chrony or systemd-timesyncd (timedatectl set-ntp true); in a container, on its host"
-	l := e.about("clock", "")
+	l := e.checkFor("clock", "")
 	switch synced, err := e.Host.Synced(); {
 	case err != nil:
 		l.unknown("the kernel does not say whether it is synchronized: %v", err)
@@ -160,7 +160,7 @@ func (e *exam) checkClock() {
 		l.ok("the kernel reports it as synchronized")
 	}
 
-	l = e.about("clock offset", "")
+	l = e.checkFor("clock offset", "")
 	self, known := e.self()
 	switch offset := time.Duration(self.ClockOffsetMs) * time.Millisecond; {
 	case known && e.alive() < 3:
@@ -191,7 +191,7 @@ func (e *exam) checkStalls() {
 	if e.cluster == nil || e.cluster.NoProducer || e.cluster.Lease.Reserve == nil {
 		return
 	}
-	l, r := e.about("stalls", ""), e.cluster.Lease.Reserve
+	l, r := e.checkFor("stalls", ""), e.cluster.Lease.Reserve
 	worst, stalls := e.cluster.Lease.Holder, r.Stalls // older members report stalls only while they are the holder
 	for _, m := range e.cluster.Members {
 		if m.Stalls > stalls {
@@ -236,12 +236,12 @@ func (e *exam) checkAlerts() {
 		}
 		switch a.Severity {
 		case wire.Critical:
-			e.about("cluster", "").fail(fix, "%s", a.Text)
+			e.checkFor("cluster", "").fail(fix, "%s", a.Text)
 		case wire.Warning:
-			e.about("cluster", "").warn(fix, "%s", a.Text)
+			e.checkFor("cluster", "").warn(fix, "%s", a.Text)
 		}
 	}
 	if len(e.checks) == before {
-		e.about("cluster", "").ok("%d of %d members are alive, and status has no warning", e.alive(), len(e.cluster.Members))
+		e.checkFor("cluster", "").ok("%d of %d members are alive, and status has no warning", e.alive(), len(e.cluster.Members))
 	}
 }

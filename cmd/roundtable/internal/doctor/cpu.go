@@ -15,7 +15,7 @@ func (e *exam) checkCPU() {
 	if err != nil { // node.cpu is not set
 		return
 	}
-	l := e.about("cpu", "")
+	l := e.checkFor("cpu", "")
 	all, _, _ := e.Host.Nodes()
 	i := slices.IndexFunc(all, func(n running.Node) bool { return fsutil.SameFile(n.DataDir, e.cfg.Node.DataDir) })
 	if i < 0 {

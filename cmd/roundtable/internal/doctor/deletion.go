@@ -18,5 +18,5 @@ func (e *exam) reportDeletion(subject string, f deletion.Finding) {
 	if f.Rule != "" {
 		fix += ": " + f.Rule
 	}
-	e.about(deletionCheck, subject).add(status, fix, "%s", f.Detail)
+	e.checkFor(deletionCheck, subject).add(status, fix, "%s", f.Detail)
 }

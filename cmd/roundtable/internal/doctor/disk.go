@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	homeNeeds = 64 << 20 // bytes; with less, raft soon cannot save a snapshot
-	homeWants = 1 << 30
-	maxFsync  = 10 * time.Millisecond
+	minHomeSpace         = 64 << 20 // bytes; with less, raft soon cannot save a snapshot
+	recommendedHomeSpace = 1 << 30
+	maxFsyncLatency      = 10 * time.Millisecond
 )
 
 func size(bytes uint64) string { return meter.FormatSize(int64(min(bytes, math.MaxInt64))) }
 
 func (e *exam) checkSpace() {
 	statfs := func(dir string, st *unix.Statfs_t) error { return e.Host.Statfs(fsutil.NearestExisting(dir), st) }
-	l, home := e.about("disk space", ""), e.cfg.Manager.Home
+	l, home := e.checkFor("disk space", ""), e.cfg.Manager.Home
 	var spaces []node.Space
 	if e.start != nil {
 		spaces = e.start.Spaces(statfs)
@@ -50,11 +50,11 @@ func (e *exam) checkSpace() {
 	switch free := space.Available; {
 	case err != nil:
 		l.unknown("%s: %v", home, err)
-	case free < homeNeeds:
+	case free < minHomeSpace:
 		l.fail("free some space", "%s has %s free; a manager that cannot write its raft log stops", home, size(free))
 	case onSeenDisk(home):
-	case free < homeWants:
-		l.warn("free some space", "%s has %s free; a manager should have %s", home, size(free), size(homeWants))
+	case free < recommendedHomeSpace:
+		l.warn("free some space", "%s has %s free; a manager should have %s", home, size(free), size(recommendedHomeSpace))
 	default:
 		l.ok("%s has %s free", home, size(free))
 	}
@@ -62,7 +62,7 @@ func (e *exam) checkSpace() {
 
 func (e *exam) checkNodeSpace(s node.Space) {
 	const fix = "free some space, or move node.data_dir to a larger disk"
-	l, layout := e.about("disk space", ""), e.start.Layout()
+	l, layout := e.checkFor("disk space", ""), e.start.Layout()
 	var state unix.Stat_t
 	if node.SameDisk(fsutil.NearestExisting(s.Dir), fsutil.NearestExisting(layout.Snapshots)) {
 		_ = unix.Stat(filepath.Join(layout.State, "shared_memory.bin"), &state) // without a state, the copy size is 0
@@ -80,7 +80,7 @@ func (e *exam) checkNodeSpace(s node.Space) {
 // checkFsync measures the raft log's disk. A single slow write does not fail the check.
 func (e *exam) checkFsync(ctx context.Context) {
 	const fix = "put the home on a local SSD that nothing else keeps busy"
-	l, dir := e.about("fsync", ""), fsutil.NearestExisting(e.cfg.RaftDir())
+	l, dir := e.checkFor("fsync", ""), fsutil.NearestExisting(e.cfg.RaftDir())
 	if point, volatile := e.Host.Mount(nodedirs.Resolve(dir)); volatile && !e.cfg.Sandbox {
 		l.warn("put the home on a disk", "%s is in memory, so a reboot loses the raft log", point)
 		return
@@ -96,11 +96,11 @@ func (e *exam) checkFsync(ctx context.Context) {
 	switch {
 	case median >= e.cfg.Raft.Heartbeat.D():
 		l.fail(fix, "%s in %s; that is longer than raft.heartbeat", measured, dir)
-	case median >= maxFsync:
-		l.warn(fix, "%s in %s; it should be below %s", measured, dir, maxFsync)
-	case samples[len(samples)*3/4] >= maxFsync:
-		l.warn(fix, "%s in %s; a quarter of the writes take %s or more", measured, dir, maxFsync)
+	case median >= maxFsyncLatency:
+		l.warn(fix, "%s in %s; it should be below %s", measured, dir, maxFsyncLatency)
+	case samples[len(samples)*3/4] >= maxFsyncLatency:
+		l.warn(fix, "%s in %s; a quarter of the writes take %s or more", measured, dir, maxFsyncLatency)
 	default:
-		l.ok("%s of %d writes (limit %d ms)", measured, len(samples), maxFsync.Milliseconds())
+		l.ok("%s of %d writes (limit %d ms)", measured, len(samples), maxFsyncLatency.Milliseconds())
 	}
 }

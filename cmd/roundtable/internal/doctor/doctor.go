@@ -56,14 +56,14 @@ type exam struct {
 	jobs    []wire.Job
 	jobsErr error // why the cluster's jobs are not known
 
-	start     *nodeupdate.Preview // nil if the node's configuration cannot be built
-	origin    nodebackup.Origin
-	originErr error    // why the node has no data to start from
-	tried     bool     // nodeos has started with that configuration
-	keys      []string // the signer's public keys
-	chain     chainView
+	start        *nodeupdate.Preview // nil if the node's configuration cannot be built
+	origin       nodebackup.Origin
+	originErr    error    // why the node has no data to start from
+	dryRunPassed bool     // nodeos has started with that configuration
+	keys         []string // the signer's public keys
+	chain        chainView
 
-	trustsProgram bool // mayRun has accepted the nodeos binary
+	binaryTrusted bool // mayRun has accepted the nodeos binary
 }
 
 // Examine runs all checks that apply to the member's role. If ctx is canceled, the report is meaningless.
@@ -71,16 +71,16 @@ func Examine(ctx context.Context, o Options) Report {
 	e := &exam{Options: o}
 	if e.checkConfig(); e.cfg == nil {
 		e.checkAccess([]string{o.Home}, []string{filepath.Join(o.Home, "config.toml")})
-		e.about("other checks", "").unknown("they need a config.toml that can be read")
+		e.checkFor("other checks", "").unknown("they need a config.toml that can be read")
 		return e.report()
 	}
 	manager.HideSecrets(e.cfg)
 	e.running = manager.Runs(ctx, e.cfg)
-	e.askCluster(ctx)
+	e.fetchOverview(ctx)
 	e.checkManager()
-	var built error
+	var previewErr error
 	if e.cfg.HasNode() {
-		built = e.previewStart()
+		previewErr = e.previewStart()
 	}
 
 	e.checkCertificate()
@@ -97,7 +97,7 @@ func Examine(ctx context.Context, o Options) Report {
 	e.checkMembers(ctx)
 
 	if e.cfg.HasNode() {
-		e.checkNodeos(ctx, built)
+		e.checkNodeos(ctx, previewErr)
 		e.checkOtherNodes()
 		e.checkCPU()
 		e.checkChain(ctx)
@@ -134,7 +134,7 @@ func (e *exam) checkConfig() {
 	file := filepath.Join(e.Home, "config.toml")
 	var err error
 	if e.cfg, err = Validate(file); err == nil {
-		e.about("config", "").ok("%s is valid", file)
+		e.checkFor("config", "").ok("%s is valid", file)
 	}
 	for _, p := range config.Problems(err) {
 		e.invalid = append(e.invalid, p.Key)
@@ -145,7 +145,7 @@ func (e *exam) checkConfig() {
 		if p.Value != "" && !strings.Contains(detail, strings.Trim(p.Value, `"`)) {
 			detail = fmt.Sprintf("%s (it is %s)", detail, p.Value)
 		}
-		e.about("config", p.Key).fail(p.Hint, "%s", detail)
+		e.checkFor("config", p.Key).fail(p.Hint, "%s", detail)
 	}
 }
 
@@ -163,12 +163,12 @@ func (e *exam) checkRepositories(ctx context.Context) {
 		return
 	}
 	for _, name := range e.cfg.Backup.RepositoryNames() {
-		c, deleting := e.Repository(ctx, name, e.cfg.Backup.Repositories[name])
-		e.about("repository", name).add(c.Status, c.Fix, "%s", c.Detail)
-		e.reportDeletion(name, deleting)
+		c, deletionFinding := e.Repository(ctx, name, e.cfg.Backup.Repositories[name])
+		e.checkFor("repository", name).add(c.Status, c.Fix, "%s", c.Detail)
+		e.reportDeletion(name, deletionFinding)
 	}
 	if len(e.cfg.Backup.Repositories) == 0 {
-		e.about("repository", "").missing("add [backup.repositories.default] to config.toml",
+		e.checkFor("repository", "").missing("add [backup.repositories.default] to config.toml",
 			"none is configured, so this member can neither make nor restore a backup")
 	}
 }

@@ -34,7 +34,7 @@ func (env Environment) WithRunning(ctx context.Context, host Host, home string) 
 
 // checkEnvironment compares the environment file with the running service's environment.
 func (e *exam) checkEnvironment() {
-	l, env, name := e.about("environment", ""), e.Environment, instance.Of(e.Home)
+	l, env, name := e.checkFor("environment", ""), e.Environment, instance.Of(e.Home)
 	var changed []string
 	for _, pair := range env.Pairs {
 		if variable, _, _ := strings.Cut(pair, "="); env.Running != nil && !slices.Contains(env.Running, pair) {

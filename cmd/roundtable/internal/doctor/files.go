@@ -100,13 +100,13 @@ func (e *exam) checkPermissions() {
 	}
 	e.checkAccess(writes, nil)
 	if err := e.cfg.OpenVolume(); err != nil {
-		e.about("permissions", "").warn("on a host with other users: chmod go-w "+hint.Quote(e.cfg.Manager.Home),
+		e.checkFor("permissions", "").warn("on a host with other users: chmod go-w "+hint.Quote(e.cfg.Manager.Home),
 			"%v", err)
 	}
 }
 
 func (e *exam) checkAccess(writes, reads []string) {
-	l, who := e.about("permissions", ""), userName()
+	l, who := e.checkFor("permissions", ""), userName()
 	var denied []string
 	var first string
 	try := func(verb string, mode uint32, paths []string) {

@@ -37,19 +37,19 @@ func (e *exam) checkJobs(ctx context.Context) {
 	if e.chain.unusable() == "" {
 		api = e.chain.api
 	}
-	for _, v := range manager.CheckJobs(ctx, e.cfg, api, e.keys, e.addedActions()) {
-		e.about("job", v.Subject).verdict(v)
+	for _, v := range manager.CheckJobs(ctx, e.cfg, api, e.keys, e.actionJobsWithoutFile()) {
+		e.checkFor("job", v.Subject).verdict(v)
 	}
 }
 
-// addedActions returns the cluster's action jobs that are not defined by a job file. Each member that may run one needs
-// its key.
-func (e *exam) addedActions() (specs []fsm.JobSpec) {
+// actionJobsWithoutFile returns the cluster's action jobs that are not defined by a job file. Each member that may run
+// one needs its key.
+func (e *exam) actionJobsWithoutFile() (specs []fsm.JobSpec) {
 	if !e.cfg.HasNode() {
 		return nil
 	}
 	if e.jobsErr != nil {
-		e.about("job", "").unknown("the cluster's jobs cannot be listed: %v", e.jobsErr)
+		e.checkFor("job", "").unknown("the cluster's jobs cannot be listed: %v", e.jobsErr)
 	}
 	for _, job := range e.jobs {
 		d := job.Definition
@@ -76,7 +76,7 @@ func actionSpec(a wire.JobAction) fsm.ActionSpec {
 }
 
 func (e *exam) checkLastResort(ctx context.Context) {
-	l := e.about("last resort", "")
+	l := e.checkFor("last resort", "")
 	if e.cfg.LastResort.MissedRounds == 0 ||
 		e.blocked(l, "last_resort.apis", "last_resort.chain_id", "last_resort.key_file", "last_resort.permission") {
 		return

@@ -19,7 +19,7 @@ import (
 
 // checkSigner reads the signer's public keys without requesting a signature.
 func (e *exam) checkSigner(ctx context.Context) {
-	l, s := e.about("signer", ""), e.cfg.Signer
+	l, s := e.checkFor("signer", ""), e.cfg.Signer
 	if e.blocked(l, "signer.kind", "signer.key_file", "signer.url") {
 		return
 	}
@@ -48,7 +48,7 @@ func (e *exam) checkSigner(ctx context.Context) {
 
 // checkSigningKey compares the signer's keys with each producer's keys on chain.
 func (e *exam) checkSigningKey(ctx context.Context) {
-	l, accounts := e.about("signing key", ""), e.cfg.Node.Producers
+	l, accounts := e.checkFor("signing key", ""), e.cfg.Node.Producers
 	if e.cluster != nil && len(e.cluster.Producers) > 0 && !slices.ContainsFunc(accounts, func(name string) bool {
 		return slices.Contains(e.cluster.Producers, name)
 	}) {
@@ -76,22 +76,22 @@ func (e *exam) checkSigningKey(ctx context.Context) {
 
 func (e *exam) checkAccount(ctx context.Context, account string, schedules node.Schedules) {
 	const fix = "give the signer that private key, or register the key that it has (regproducer)"
-	l := e.about("signing key", account)
+	l := e.checkFor("signing key", account)
 	var registered []node.Producer
-	registration, found, unread := e.chain.api.Registration(ctx, account)
+	registration, found, readErr := e.chain.api.Registration(ctx, account)
 	unregistered := !found && registration.Name != ""
 	if found = found && !slices.Contains(registration.Keys, ""); found { // a contract's table may have no keys
 		registered = append(registered, registration)
 	}
-	switch wrong := attach.CheckKeys(e.keys, []string{account}, &schedules, registered); {
-	case wrong != nil && e.chain.stale != "": // the node may be catching up, or the chain may have stopped for this reason
-		l.warn(fix, "%v; but %s", wrong, e.chain.stale)
-	case wrong != nil:
-		l.fail(fix, "%v", wrong)
+	switch keyErr := attach.CheckKeys(e.keys, []string{account}, &schedules, registered); {
+	case keyErr != nil && e.chain.stale != "": // the node may be catching up, or the chain may have stopped for this reason
+		l.warn(fix, "%v; but %s", keyErr, e.chain.stale)
+	case keyErr != nil:
+		l.fail(fix, "%v", keyErr)
 	case e.chain.stale != "":
 		l.unknown("%s", e.chain.stale)
-	case unread != nil:
-		l.unknown("its registration cannot be read: %v", unread)
+	case readErr != nil:
+		l.unknown("its registration cannot be read: %v", readErr)
 	case unregistered:
 		l.warn("when it can produce, send regproducer", "it is not registered, so the chain takes it out of the schedule")
 	case slices.Contains(schedules.Active.Names(), account):
@@ -112,7 +112,7 @@ func (e *exam) checkFinalizer(ctx context.Context) {
 	if len(keys) > 0 {
 		e.checkFinalizerKeys()
 	}
-	l, c := e.about("finalizer", ""), e.cfg.Finalizer
+	l, c := e.checkFor("finalizer", ""), e.cfg.Finalizer
 	if c.KeyFile == "" || e.blocked(l, "finalizer.key_file", "finalizer.account", "finalizer.permission") {
 		return
 	}
@@ -173,7 +173,7 @@ func (e *exam) registerCommand(key string) string {
 
 // checkFinalizerKeys checks that no other node votes with this node's keys.
 func (e *exam) checkFinalizerKeys() {
-	l := e.about("finalizer key", "")
+	l := e.checkFor("finalizer key", "")
 	for _, key := range e.start.BLSKeys {
 		if finalizerkey.StandingOf(e.cfg.Manager.Home, key) == finalizerkey.Taken {
 			l.fail(finalizerkey.TakenHint(e.cfg.Manager.Home, key, e.start.BLSKeys),

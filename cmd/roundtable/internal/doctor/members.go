@@ -95,7 +95,7 @@ func (e *exam) peers() (all []peer) {
 func (e *exam) checkMembers(ctx context.Context) {
 	peers := e.peers()
 	if len(peers) == 0 {
-		e.about("member", "").unknown("no other member is known yet")
+		e.checkFor("member", "").unknown("no other member is known yet")
 	}
 	var wg sync.WaitGroup
 	for _, p := range peers {
@@ -105,7 +105,7 @@ func (e *exam) checkMembers(ctx context.Context) {
 	}
 	wg.Wait()
 	for _, p := range peers {
-		l := e.about("member", p.name)
+		l := e.checkFor("member", p.name)
 		if rtt, reached := p.checkReached(l); reached && e.checkRoundTrip(l, rtt) {
 			e.checkListening(l, p, rtt)
 		}

@@ -37,13 +37,13 @@ func (e *exam) nodeIsDown() bool {
 	return !e.running || slices.Contains([]string{"stopped", "backoff", "failed"}, self.Node)
 }
 
-func (e *exam) checkNodeos(ctx context.Context, built error) {
-	program, settings := e.about("nodeos", ""), e.about("nodeos config", "")
+func (e *exam) checkNodeos(ctx context.Context, previewErr error) {
+	program, settings := e.checkFor("nodeos", ""), e.checkFor("nodeos config", "")
 	switch {
-	case errors.Is(built, nodeupdate.ErrNoPreview):
-		settings.unknown("%v", built)
-	case built != nil && !e.blocked(settings, "node.config_template", "node.args", "node.http", "node.p2p"):
-		settings.failWith(built, "correct node.config_template, or the file that is named")
+	case errors.Is(previewErr, nodeupdate.ErrNoPreview):
+		settings.unknown("%v", previewErr)
+	case previewErr != nil && !e.blocked(settings, "node.config_template", "node.args", "node.http", "node.p2p"):
+		settings.failWith(previewErr, "correct node.config_template, or the file that is named")
 	}
 	switch {
 	case !e.nodeIsDown():
@@ -52,7 +52,7 @@ func (e *exam) checkNodeos(ctx context.Context, built error) {
 	case e.start == nil:
 		program.unknown("it needs a valid configuration")
 	case e.mayRun(program) && e.checkProgram(ctx, program):
-		e.rehearse(ctx, settings)
+		e.dryRun(ctx, settings)
 	default:
 		settings.unknown("it needs a nodeos that works")
 	}
@@ -74,7 +74,7 @@ func (e *exam) mayRun(l line) bool {
 		l.failWith(open, open.Hint)
 		return false
 	}
-	e.trustsProgram = true
+	e.binaryTrusted = true
 	return true
 }
 
@@ -91,7 +91,7 @@ func (e *exam) checkNextProgram(ctx context.Context, l line) {
 	} else if err != nil && e.programIsReplaced() { // otherwise the running node shows that it starts
 		l.unknown("%v", err)
 	}
-	warnOfProgram(l, e.start.Program.Path, warnings)
+	warnAboutBinary(l, e.start.Program.Path, warnings)
 }
 
 func (e *exam) programIsReplaced() bool {
@@ -101,7 +101,7 @@ func (e *exam) programIsReplaced() bool {
 	})
 }
 
-func warnOfProgram(l line, name string, warnings []string) {
+func warnAboutBinary(l line, name string, warnings []string) {
 	for _, warning := range warnings {
 		l.warn("see reference/nodeos-versions.md in the manual", "%s: %s", name, warning)
 	}
@@ -151,7 +151,7 @@ func (e *exam) checkProgram(ctx context.Context, l line) bool {
 	}
 	switch warnings, err := e.Host.CheckProgram(ctx, p); {
 	case len(warnings) > 0:
-		warnOfProgram(l, name, warnings)
+		warnAboutBinary(l, name, warnings)
 	case err == nil:
 		l.ok("%s works with the signing gate", name)
 	case errors.Is(err, node.ErrGateUnsupported):
@@ -165,7 +165,7 @@ func (e *exam) checkProgram(ctx context.Context, l line) bool {
 	return true
 }
 
-func (e *exam) rehearse(ctx context.Context, l line) {
+func (e *exam) dryRun(ctx context.Context, l line) {
 	r := attach.Rehearsal{Program: e.start.Program, Template: e.start.Template, DataDir: e.start.DataDir}
 	r.Program.Args = e.origin.Args
 	if e.cfg.MaySign() {
@@ -175,7 +175,7 @@ func (e *exam) rehearse(ctx context.Context, l line) {
 	}
 	err := e.Host.Rehearse(r, ctx)
 	_, refused := errors.AsType[*attach.Problem](err)
-	switch e.tried = err == nil; {
+	switch e.dryRunPassed = err == nil; {
 	case refused:
 		l.failWith(err, "")
 	case err != nil:
@@ -195,27 +195,27 @@ func (e *exam) isStranded() bool {
 }
 
 const (
-	notForLeap      = "%s was made by Spring, and Leap cannot load it"
-	leapSnapshotFix = "use a snapshot that Leap has made (version 6), or run Spring"
+	springSnapshotMessage = "%s was made by Spring, and Leap cannot load it"
+	leapSnapshotFix       = "use a snapshot that Leap has made (version 6), or run Spring"
 )
 
-// givesLeapASpringSnapshot reports whether the node's source is known to be too new for its nodeos version.
-func (e *exam) givesLeapASpringSnapshot(ctx context.Context) bool {
+// isSpringSnapshotForLeap reports whether the node's source is known to be too new for its nodeos version.
+func (e *exam) isSpringSnapshotForLeap(ctx context.Context) bool {
 	file := e.origin.File
 	return e.originErr == nil && file != "" && file != e.cfg.Bootstrap.Archive && snapshotfile.HoldsSpring(file) &&
-		e.trustsProgram && node.IsLeap5(ctx, e.start.Program)
+		e.binaryTrusted && node.IsLeap5(ctx, e.start.Program)
 }
 
 // checkData checks that the node has chain data to start from.
 func (e *exam) checkData(ctx context.Context) {
-	l, o := e.about("chain data", ""), e.origin
+	l, o := e.checkFor("chain data", ""), e.origin
 	if e.start == nil {
 		l.unknown("it needs a valid configuration of nodeos")
 		return
 	}
 	once := slices.DeleteFunc(slices.Clone(o.OneOffs), func(name string) bool { return name == "--genesis-json" })
 	if len(once) > 0 {
-		e.about("nodeos config", "").warn("remove it; use [bootstrap] for a node's initial data",
+		e.checkFor("nodeos config", "").warn("remove it; use [bootstrap] for a node's initial data",
 			"node.args has %s, which is meant for a single start", strings.Join(once, " and "))
 	}
 	self, _ := e.self()
@@ -223,8 +223,8 @@ func (e *exam) checkData(ctx context.Context) {
 		if err := CheckBootstrap(e.cfg); err != nil {
 			message, advice := hint.Split(err)
 			l.warn(advice, "%s", message)
-		} else if e.origin.File == e.cfg.Bootstrap.Snapshot && e.givesLeapASpringSnapshot(ctx) {
-			l.warn(leapSnapshotFix, "bootstrap.snapshot would keep the node stopped: "+notForLeap, o.Text)
+		} else if e.origin.File == e.cfg.Bootstrap.Snapshot && e.isSpringSnapshotForLeap(ctx) {
+			l.warn(leapSnapshotFix, "bootstrap.snapshot would keep the node stopped: "+springSnapshotMessage, o.Text)
 		}
 		switch {
 		case e.isStranded():
@@ -249,11 +249,11 @@ func (e *exam) checkData(ctx context.Context) {
 		message, advice := hint.Split(e.originErr)
 		l.fail(cmp.Or(advice, "name a chain snapshot or the genesis in [bootstrap] of config.toml, or copy blocks and "+
 			"state into "+e.start.DataDir), "%s", message)
-	case e.givesLeapASpringSnapshot(ctx):
+	case e.isSpringSnapshotForLeap(ctx):
 		if o.File == e.cfg.Bootstrap.Snapshot || slices.Contains(o.OneOffs, "--snapshot") {
-			l.fail(leapSnapshotFix, notForLeap, o.Text)
+			l.fail(leapSnapshotFix, springSnapshotMessage, o.Text)
 		} else {
-			l.warn(leapSnapshotFix, notForLeap+"; the manager will look for another source", o.Text)
+			l.warn(leapSnapshotFix, springSnapshotMessage+"; the manager will look for another source", o.Text)
 		}
 	case o.Dirty:
 		l.warn("if it is a copy, stop the source cleanly and copy it again; otherwise the manager tries to recover it",
@@ -264,7 +264,7 @@ func (e *exam) checkData(ctx context.Context) {
 		l.ok("the node will start from %s", o.Text)
 	}
 	if e.running {
-		e.about("node", "").warn("roundtable members show "+self.ID, "its state is %s: %s", self.Node, self.Reason)
+		e.checkFor("node", "").warn("roundtable members show "+self.ID, "its state is %s: %s", self.Node, self.Reason)
 	}
 }
 
@@ -273,7 +273,7 @@ func (e *exam) checkOtherNodes() {
 	if e.cfg.Cluster.NoProducer {
 		return
 	}
-	l := e.about("other nodeos", "")
+	l := e.checkFor("other nodeos", "")
 	all, hidden, err := e.Host.Nodes()
 	before := len(e.checks)
 	for _, n := range all {

@@ -25,7 +25,7 @@ func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(ho
 
 // checkAddress checks whether other machines could reach this member's advertised address.
 func (e *exam) checkAddress() {
-	l, m := e.about("address", ""), e.cfg.Manager
+	l, m := e.checkFor("address", ""), e.cfg.Manager
 	if e.blocked(l, "manager.advertise", "manager.api", "manager.raft", "manager.gossip") {
 		return
 	}
@@ -56,7 +56,7 @@ func (e *exam) checkAddress() {
 func (e *exam) checkPorts(ctx context.Context) {
 	var good []string
 	for _, p := range neighbor.Listeners(e.cfg) {
-		l := e.about("ports", p.Key)
+		l := e.checkFor("ports", p.Key)
 		if e.blocked(l, p.Key) {
 			continue
 		}
@@ -64,7 +64,7 @@ func (e *exam) checkPorts(ctx context.Context) {
 			good = append(good, portOf(p.Address))
 		}
 	}
-	switch l := e.about("ports", ""); {
+	switch l := e.checkFor("ports", ""); {
 	case len(good) == 0:
 	case e.running:
 		l.ok("%s: listening on this host; whether a firewall lets others in is not tested", strings.Join(good, ", "))
@@ -89,7 +89,7 @@ func checkFree(ctx context.Context, l line, p neighbor.Listener) bool {
 	switch {
 	case err == nil:
 	case errors.Is(err, syscall.EADDRINUSE):
-		l.fail(takenFix(p), "%s is in use by another program", p.Address)
+		l.fail(portInUseFix(p), "%s is in use by another program", p.Address)
 	case errors.Is(err, syscall.EACCES):
 		l.warn("choose a port above 1023, unless the service has CAP_NET_BIND_SERVICE",
 			"user %s may not listen on %s", userName(), p.Address)
@@ -99,7 +99,7 @@ func checkFree(ctx context.Context, l line, p neighbor.Listener) bool {
 	return err == nil
 }
 
-func takenFix(p neighbor.Listener) string {
+func portInUseFix(p neighbor.Listener) string {
 	return "stop it, or choose another port; this shows it: ss -tulpn 'sport = :" + portOf(p.Address) + "'"
 }
 
@@ -112,7 +112,7 @@ func (e *exam) checkOpen(ctx context.Context, l line, p neighbor.Listener) bool 
 	_, err := e.Host.Connect(ctx, p.Address)
 	switch {
 	case p.OfNode && err == nil && e.nodeIsDown():
-		l.fail(takenFix(p), "%s is in use, although this member's node is down", p.Address)
+		l.fail(portInUseFix(p), "%s is in use, although this member's node is down", p.Address)
 	case p.OfNode && self.Node != "running":
 		l.unknown("the node is not running")
 	case err != nil:

@@ -17,13 +17,13 @@ import (
 // storeTimeout limits the check of a reader's store, including the search for credentials.
 const storeTimeout = 30 * time.Second
 
-// oneBlocksAt is the prefix of one-block files in a reader's store.
-const oneBlocksAt = "one-blocks/"
+// oneBlocksPrefix is the prefix of one-block files in a reader's store.
+const oneBlocksPrefix = "one-blocks/"
 
 // checkReaderStore does not write to the store. A reader needs no delete permission, so a test file might stay in the
 // store forever.
 func (e *exam) checkReaderStore(ctx context.Context) {
-	l, r := e.about("reader store", ""), e.cfg.Reader
+	l, r := e.checkFor("reader store", ""), e.cfg.Reader
 	if e.blocked(l, "reader.store", "reader.env_file") {
 		return
 	}
@@ -45,7 +45,7 @@ func (e *exam) checkReaderStore(ctx context.Context) {
 	}
 	l.ok("%s can be listed", store.Mask(r.Store))
 	// A reader deletes only one-block files, so without pruning there are no old versions.
-	if f := bucket.Deletion(ctx, oneBlocksAt); r.PruneOneBlocks || !f.RulesRead {
+	if f := bucket.Deletion(ctx, oneBlocksPrefix); r.PruneOneBlocks || !f.RulesRead {
 		e.reportDeletion("reader store", f)
 	}
 }

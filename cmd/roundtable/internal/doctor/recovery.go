@@ -12,12 +12,12 @@ import (
 	"roundtable/manager/nodebackup"
 )
 
-// recentBackup is the maximum age at which a backup is as good as a local chain snapshot.
-const recentBackup = 48 * time.Hour
+// maxBackupAge is the maximum age at which a backup is as good as a local chain snapshot.
+const maxBackupAge = 48 * time.Hour
 
 // checkRecovery reports how the node would recover from a crash.
 func (e *exam) checkRecovery(ctx context.Context) {
-	l := e.about("recovery", "")
+	l := e.checkFor("recovery", "")
 	text, err := nodebackup.PreviewRecovery(e.cfg, time.Now())
 	if err == nil {
 		l.ok("%s", text)
@@ -27,7 +27,7 @@ func (e *exam) checkRecovery(ctx context.Context) {
 	switch backup := e.newestBackup(ctx); {
 	case fix == "":
 		l.unknown("%v", err)
-	case backup.Created < wire.FormatTime(e.Host.Now().Add(-recentBackup)):
+	case backup.Created < wire.FormatTime(e.Host.Now().Add(-maxBackupAge)):
 		l.warn("plan daily backups; "+fix, "%s; no recent backup is known, so the quickest way back is "+
 			"roundtable backup restore --snapshot FILE, with a recent snapshot of another member or a provider", problem)
 	case e.cfg.Backup.AutoRestore == config.RestoreOff:

@@ -147,7 +147,7 @@ type line struct {
 	name, subject string
 }
 
-func (e *exam) about(name, subject string) line { return line{e, name, subject} }
+func (e *exam) checkFor(name, subject string) line { return line{e, name, subject} }
 
 func (l line) add(status Status, fix, format string, args ...any) {
 	detail := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; ") // flatten joined errors

@@ -22,7 +22,7 @@ import (
 // checkService checks that the unit starts and that its sandbox allows our paths, since doctor runs outside that
 // sandbox.
 func (e *exam) checkService(ctx context.Context) {
-	l, name := e.about("service", ""), instance.Of(e.Home)
+	l, name := e.checkFor("service", ""), instance.Of(e.Home)
 	unit, err := e.Host.Unit(ctx, name.Unit())
 	if err != nil {
 		l.unknown("systemctl show %s: %v", name.Unit(), err)
@@ -109,7 +109,7 @@ func (e *exam) checkUnitStarts(l line, name instance.Name, unit attach.Unit) {
 // checkNeighbors compares this instance with the others on the host, including those that are stopped.
 func (e *exam) checkNeighbors() {
 	for _, n := range e.Neighbors {
-		l, before := e.about("instances", n.Name.String()), len(e.checks)
+		l, before := e.checkFor("instances", n.Name.String()), len(e.checks)
 		for _, err := range n.Conflicts(e.cfg) {
 			l.failWith(err, "")
 		}
