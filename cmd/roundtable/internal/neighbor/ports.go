@@ -45,10 +45,10 @@ func (n Neighbor) listensOn(address string) (key string, taken bool) {
 	if err != nil || n.Config == nil {
 		return "", false
 	}
-	everywhere := func(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
+	isWildcard := func(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
 	for _, l := range Listeners(n.Config) {
 		otherHost, otherPort, _ := net.SplitHostPort(l.Address)
-		if port == otherPort && (host == otherHost || everywhere(host) || everywhere(otherHost)) {
+		if port == otherPort && (host == otherHost || isWildcard(host) || isWildcard(otherHost)) {
 			return l.Key, true
 		}
 	}
