@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	maxHeadAge  = 30 * time.Second // each absent producer leaves a gap of 6 s
-	settleSlots = 4                // after a window, for late blocks and short forks
+	maxHeadAge = 30 * time.Second // each absent producer leaves a gap of 6 s
+	graceSlots = 4                // after a window, for late blocks and short forks
 )
 
 // API is the part of node.Client that public APIs serve.
@@ -64,7 +64,7 @@ func (p Producer) String() string {
 
 // Ask returns a verdict for each producer. An error means that the answer is unknown.
 func Ask(ctx context.Context, api API, producers []string, now time.Time) (Report, error) {
-	api = patientAPI{api}
+	api = retryingAPI{api}
 	info, err := api.Info(ctx)
 	if err != nil {
 		return Report{}, err
@@ -86,7 +86,7 @@ func Ask(ctx context.Context, api API, producers []string, now time.Time) (Repor
 	}
 	r := Report{ChainID: info.ChainID, Head: info.HeadNum}
 	for _, name := range producers {
-		p, err := judge(ctx, api, info.Head(), schedule, name)
+		p, err := checkLastWindow(ctx, api, info.Head(), schedule, name)
 		if err != nil {
 			return Report{}, err
 		}
@@ -95,11 +95,11 @@ func Ask(ctx context.Context, api API, producers []string, now time.Time) (Repor
 	return r, nil
 }
 
-func judge(ctx context.Context, api API, head chain.Block, schedule []string, name string) (Producer, error) {
+func checkLastWindow(ctx context.Context, api API, head chain.Block, schedule []string, name string) (Producer, error) {
 	if !slices.Contains(schedule, name) {
 		return Producer{Name: name, Verdict: NotScheduled}, nil
 	}
-	first := (head.Slot - settleSlots).WindowFirst() - chain.WindowSlots
+	first := (head.Slot - graceSlots).WindowFirst() - chain.WindowSlots
 	for schedule[first.Owner(len(schedule))] != name {
 		first -= chain.WindowSlots
 	}

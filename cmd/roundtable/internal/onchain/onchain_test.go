@@ -61,7 +61,7 @@ func (f *fakeAPI) BlockInfo(_ context.Context, num uint32) (node.BlockInfo, erro
 func TestTheLastWindowIsFoundAtEverySlotOfARound(t *testing.T) {
 	for missed, verdict := range map[int]Verdict{0: Producing, 1: MissingSlots, 11: MissingSlots, 12: NotProducing} {
 		for later := range chain.Slot(round) {
-			head := window + chain.WindowSlots + settleSlots + later
+			head := window + chain.WindowSlots + graceSlots + later
 			r, err := Ask(t.Context(), newAPI(head, missed), []string{"bp0", "standby"}, at(head))
 			want := Producer{"bp0", verdict, at(window), chain.WindowSlots - missed}
 			if err != nil || r.Producers[0] != want || r.Producers[1].Verdict != NotScheduled {

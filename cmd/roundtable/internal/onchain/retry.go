@@ -11,38 +11,38 @@ import (
 	"roundtable/node"
 )
 
-// patientAPI retries requests that a public API rejects temporarily, because of its rate limit or because a backend is
+// retryingAPI retries requests that a public API rejects temporarily, because of its rate limit or because a backend is
 // down or behind.
-type patientAPI struct{ API }
+type retryingAPI struct{ API }
 
 const (
-	attempts   = 7
-	firstPause = 250 * time.Millisecond
-	lastPause  = 4 * time.Second
+	maxAttempts   = 7
+	minRetryDelay = 250 * time.Millisecond
+	maxRetryDelay = 4 * time.Second
 )
 
 func retry[T any](ctx context.Context, ask func(context.Context) (T, error)) (T, error) {
 	for attempt := 1; ; attempt++ {
 		answer, err := ask(ctx)
-		if !isTransient(err) || attempt == attempts ||
-			clock.Sleep(ctx, backoff.Delay(firstPause, lastPause, attempt-1)) != nil {
+		if !isTransient(err) || attempt == maxAttempts ||
+			clock.Sleep(ctx, backoff.Delay(minRetryDelay, maxRetryDelay, attempt-1)) != nil {
 			return answer, err
 		}
 	}
 }
 
 func isTransient(err error) bool {
-	refusal, ok := errors.AsType[*node.APIError](err)
-	busy := ok && (refusal.Status == http.StatusTooManyRequests || refusal.Status >= http.StatusBadGateway)
+	apiErr, ok := errors.AsType[*node.APIError](err)
+	busy := ok && (apiErr.Status == http.StatusTooManyRequests || apiErr.Status >= http.StatusBadGateway)
 	return busy || errors.Is(err, node.ErrUnknownBlock)
 }
 
-func (p patientAPI) Info(ctx context.Context) (node.Info, error) { return retry(ctx, p.API.Info) }
+func (p retryingAPI) Info(ctx context.Context) (node.Info, error) { return retry(ctx, p.API.Info) }
 
-func (p patientAPI) Schedule(ctx context.Context) (node.Schedules, error) {
+func (p retryingAPI) Schedule(ctx context.Context) (node.Schedules, error) {
 	return retry(ctx, p.API.Schedule)
 }
 
-func (p patientAPI) BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error) {
+func (p retryingAPI) BlockInfo(ctx context.Context, num uint32) (node.BlockInfo, error) {
 	return retry(ctx, func(ctx context.Context) (node.BlockInfo, error) { return p.API.BlockInfo(ctx, num) })
 }
