@@ -68,7 +68,7 @@ func createAll(host Host, opts Options) error {
 		if err != nil {
 			return err
 		}
-		if printTokens, err = firstTokens(host, founder.home, opts.TokenDir, scraper...); err != nil {
+		if printTokens, err = createInitialTokens(host, founder.home, opts.TokenDir, scraper...); err != nil {
 			return err
 		}
 		if err := manager.PermitFounding(founder.home); err != nil { // the founder still tries to join the others first

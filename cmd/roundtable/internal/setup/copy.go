@@ -29,7 +29,7 @@ func copyHome(host Host, opts Options) error {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	files, err := filesBelow(opts.From, "")
+	files, err := listFiles(opts.From, "")
 	if err != nil {
 		return err
 	}
@@ -51,9 +51,9 @@ func copyHome(host Host, opts Options) error {
 	return nil
 }
 
-// filesBelow lists the files of a home recursively, following links. Names that start with two dots belong to
+// listFiles lists the files of a home recursively, following links. Names that start with two dots belong to
 // Kubernetes' volume mounts.
-func filesBelow(root, dir string) ([]string, error) {
+func listFiles(root, dir string) ([]string, error) {
 	entries, err := os.ReadDir(filepath.Join(root, dir))
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func filesBelow(root, dir string) ([]string, error) {
 		case err != nil:
 			return nil, err
 		case info.IsDir():
-			below, err := filesBelow(root, name)
+			below, err := listFiles(root, name)
 			if err != nil {
 				return nil, err
 			}

@@ -66,16 +66,16 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 	}
 	old, _ := readConfig(home) // nil if there is none
 	sameGroup := !firststart.Pending(home) || !opts.hasOptions() || opts.Join == last.Join
-	remake := !IsComplete(home) || opts.hasOptions() && (string(options) != last.Options || !sameGroup)
-	if err := checkCorrection(opts, last, remake); err != nil {
+	regenerate := !IsComplete(home) || opts.hasOptions() && (string(options) != last.Options || !sameGroup)
+	if err := checkCorrection(opts, last, regenerate); err != nil {
 		return err
 	}
 	if err := putInputs(ctx, host, opts, in); err != nil {
 		return err
 	}
-	snapshot := cmp.Or(snapshotOf(opts, old, remake), last.Snapshot) // it may have been deleted to free space
+	snapshot := cmp.Or(snapshotFingerprint(opts, old, regenerate), last.Snapshot) // it may have been deleted to free space
 	newChain := last.Snapshot != "" && snapshot != last.Snapshot
-	if !remake && !newChain && filesOf(home) == last.Files {
+	if !regenerate && !newChain && fileChecksums(home) == last.Files {
 		return nil
 	}
 	if IsComplete(home) {
@@ -89,17 +89,17 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 	if newChain {
 		err = setDataAside(host, home, old)
 	}
-	if err == nil && firststart.Pending(home) && (remake || newChain) {
-		err = reopenGroup(home, last, sameGroup, remake)
+	if err == nil && firststart.Pending(home) && (regenerate || newChain) {
+		err = resetMembership(home, last, sameGroup, regenerate)
 	}
-	if err == nil && remake {
-		err = remakeConfig(ctx, host, opts, options)
+	if err == nil && regenerate {
+		err = regenerateConfig(ctx, host, opts, options)
 	}
 	if err != nil {
 		return err
 	}
 	return updateAttempt(home, func(a *attempt) {
-		if a.Snapshot, a.Files = snapshot, filesOf(home); remake {
+		if a.Snapshot, a.Files = snapshot, fileChecksums(home); regenerate {
 			a.Options = string(options)
 		}
 	})
@@ -114,8 +114,9 @@ func joinString(host Host, given, last string) (string, error) {
 	return text, err
 }
 
-// founds describes the settings that become permanent when a founder first starts; "" if the options join a cluster.
-func (opts Options) founds() string {
+// foundingIdentity describes the settings that become permanent when a founder first starts; "" if the options join a
+// cluster.
+func (opts Options) foundingIdentity() string {
 	if opts.Join != "" {
 		return ""
 	}
@@ -123,11 +124,11 @@ func (opts Options) founds() string {
 }
 
 // checkCorrection rejects invalid corrections before anything changes.
-func checkCorrection(opts Options, last attempt, remake bool) error {
-	if !remake {
+func checkCorrection(opts Options, last attempt, regenerate bool) error {
+	if !regenerate {
 		return nil
 	}
-	if err := opts.Validate(); err != nil || opts.founds() == last.Founds || !hasOtherMembers(opts.Home) {
+	if err := opts.Validate(); err != nil || opts.foundingIdentity() == last.Founds || !hasOtherMembers(opts.Home) {
 		return err
 	}
 	if last.Join != "" {
@@ -179,10 +180,10 @@ func dataDir(home string, c *config.Config) string {
 	return nodedirs.Under(home, dir)
 }
 
-// snapshotOf identifies the snapshot that the node will start from; "" if there is none.
-func snapshotOf(opts Options, old *config.Config, remake bool) string {
+// snapshotFingerprint identifies the snapshot that the node will start from; "" if there is none.
+func snapshotFingerprint(opts Options, old *config.Config, regenerate bool) string {
 	source := opts.Start.Snapshot
-	if !remake && old != nil {
+	if !regenerate && old != nil {
 		source = old.Bootstrap.Snapshot
 	}
 	if strings.Contains(source, "://") {
@@ -192,7 +193,7 @@ func snapshotOf(opts Options, old *config.Config, remake bool) string {
 	return fmt.Sprintf("%x", sum)
 }
 
-func filesOf(home string) (sums string) {
+func fileChecksums(home string) (sums string) {
 	for _, name := range []string{KeysFile, TemplateFile, "config.toml"} {
 		sum, _ := checksum(filepath.Join(home, name)) // it may be missing
 		sums += fmt.Sprintf("%x ", sum)
@@ -222,9 +223,9 @@ func setDataAside(host Host, home string, c *config.Config) error {
 	return setAside(home, slices.Concat([]string{"reader", "synced.json"}, bootstrapJournals)...)
 }
 
-// reopenGroup resets a home so that it can join or found a cluster again. A founder that is still alone recreates its
-// cluster, because its accounts and chain became permanent when it first started. The CA and the tokens stay.
-func reopenGroup(home string, last attempt, sameGroup, remake bool) error {
+// resetMembership resets a home so that it can join or found a cluster again. A founder that is still alone recreates
+// its cluster, because its accounts and chain became permanent when it first started. The CA and the tokens stay.
+func resetMembership(home string, last attempt, sameGroup, regenerate bool) error {
 	group := []string{"raft", "configured.json", "timeline.json", "notified.json"}
 	switch {
 	case !sameGroup:
@@ -234,7 +235,7 @@ func reopenGroup(home string, last attempt, sameGroup, remake bool) error {
 		return updateAttempt(home, func(a *attempt) { a.Tokens = nil })
 	case last.Join != "" || hasOtherMembers(home):
 		return nil
-	case remake: // the certificate contains the ID and the address
+	case regenerate: // the certificate contains the ID and the address
 		group = append(group, "tls/cert.pem")
 	}
 	if err := setAside(home, group...); err != nil {
@@ -243,10 +244,10 @@ func reopenGroup(home string, last attempt, sameGroup, remake bool) error {
 	return permitFounding(home, last.Tokens)
 }
 
-// remakeConfig sets an earlier config.toml aside, and completes the home.
-func remakeConfig(ctx context.Context, host Host, opts Options, options []byte) error {
+// regenerateConfig sets an earlier config.toml aside, and completes the home.
+func regenerateConfig(ctx context.Context, host Host, opts Options, options []byte) error {
 	if err := updateAttempt(opts.Home, func(a *attempt) {
-		a.Options, a.Join, a.Founds = "", opts.Join, opts.founds()
+		a.Options, a.Join, a.Founds = "", opts.Join, opts.foundingIdentity()
 	}); err != nil {
 		return err
 	}

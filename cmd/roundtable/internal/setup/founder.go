@@ -68,7 +68,7 @@ func prepareFounding(host Host, home, tokenDir string) (printTokens func(), err 
 		}
 		return printTokens, permitFounding(home, last.Tokens)
 	}
-	if printTokens, err = firstTokens(host, home, tokenDir); err != nil {
+	if printTokens, err = createInitialTokens(host, home, tokenDir); err != nil {
 		return nil, err
 	}
 	return printTokens, manager.PermitFounding(home)
@@ -81,29 +81,29 @@ func permitFounding(home string, tokens []fsm.Token) error {
 	return manager.PermitFounding(home)
 }
 
-// firstTokens creates one token per role. Their hashes stay in the founder's home until it has stored them in the
-// cluster's state. printTokens prints the tokens, or where they are.
-func firstTokens(host Host, home, dir string, more ...fsm.Token) (printTokens func(), err error) {
-	kept := slices.Clone(more)
-	var texts [][2]string
+// createInitialTokens creates one token per role. Their hashes stay in the founder's home until it has stored them in
+// the cluster's state. printTokens prints the tokens, or where they are.
+func createInitialTokens(host Host, home, dir string, more ...fsm.Token) (printTokens func(), err error) {
+	hashed := slices.Clone(more)
+	var secrets [][2]string
 	for _, role := range []string{fsm.RoleAdmin, fsm.RoleOperate, fsm.RoleRead} {
 		text, id, hash := security.NewToken()
-		kept = append(kept, fsm.Token{ID: id, Name: role, Role: role, Hash: hash})
-		texts = append(texts, [2]string{role, text})
+		hashed = append(hashed, fsm.Token{ID: id, Name: role, Role: role, Hash: hash})
+		secrets = append(secrets, [2]string{role, text})
 	}
 	if dir != "" {
-		for _, t := range texts {
+		for _, t := range secrets {
 			if err := durable.Create(filepath.Join(dir, t[0]+".token"), []byte(t[1]+"\n")); err != nil {
 				return nil, err
 			}
 		}
 	}
-	if err := manager.KeepTokens(home, kept); err != nil {
+	if err := manager.KeepTokens(home, hashed); err != nil {
 		return nil, err
 	}
 	return func() {
 		if firststart.Pending(home) { // if saving fails, a corrected run prints new tokens
-			defer func() { _ = updateAttempt(home, func(a *attempt) { a.Tokens = kept }) }()
+			defer func() { _ = updateAttempt(home, func(a *attempt) { a.Tokens = hashed }) }()
 		}
 		if dir != "" {
 			host.printf("The tokens are in %s, one file for each role.", dir)
@@ -112,7 +112,7 @@ func firstTokens(host Host, home, dir string, more ...fsm.Token) (printTokens fu
 		host.printf("")
 		host.printf("Tokens for the API, shown only once " +
 			"(the cluster keeps only their hashes; for more: roundtable token create):")
-		for _, t := range texts {
+		for _, t := range secrets {
 			host.printf("  %-8s %s", t[0], t[1])
 		}
 		host.printf("")

@@ -61,13 +61,13 @@ func Install(ctx context.Context, host Host, opts Options, in Inputs, stop func(
 	if pending {
 		return installPending(ctx, host, opts, in, record, stop)
 	}
-	switch earlier, err := os.ReadFile(filepath.Join(opts.Home, optionsFile)); {
+	switch oldFingerprint, err := os.ReadFile(filepath.Join(opts.Home, optionsFile)); {
 	case err != nil:
 		return CheckUnused(opts.Home)
-	case bytes.Equal(earlier, record), !opts.hasOptions():
+	case bytes.Equal(oldFingerprint, record), !opts.hasOptions():
 		return putInputs(ctx, host, opts, in)
 	default:
-		return lateCorrection{host, opts, in, earlier, record, stop}.apply(ctx)
+		return lateCorrection{host, opts, in, oldFingerprint, record, stop}.apply(ctx)
 	}
 }
 

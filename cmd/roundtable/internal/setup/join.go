@@ -156,16 +156,16 @@ func sendJoin(ctx context.Context, host Host, join security.Join, request wire.J
 	hint := "can this machine reach one of their API ports? If the invitation was already used, get a new one"
 	for _, url := range join.APIs {
 		err := api.AskMember(ctx, httpClient, url, "/cluster/join", request, &j)
-		var refusal *wire.Error
+		var apiErr *wire.Error
 		switch {
 		case err == nil:
 			return j, nil
-		case errors.As(err, &refusal) && refusal.Status < http.StatusInternalServerError &&
-			refusal.Status != http.StatusTooManyRequests:
-			message := fmt.Sprintf("the cluster refused: %s (%s)", refusal.Message, refusal.Code)
-			return j, exit.New(exit.Failed, message, refusal.Hint)
-		case errors.As(err, &refusal):
-			err, hint = fmt.Errorf("%s (%s)", refusal.Message, refusal.Code), cmp.Or(refusal.Hint, hint)
+		case errors.As(err, &apiErr) && apiErr.Status < http.StatusInternalServerError &&
+			apiErr.Status != http.StatusTooManyRequests:
+			message := fmt.Sprintf("the cluster refused: %s (%s)", apiErr.Message, apiErr.Code)
+			return j, exit.New(exit.Failed, message, apiErr.Hint)
+		case errors.As(err, &apiErr):
+			err, hint = fmt.Errorf("%s (%s)", apiErr.Message, apiErr.Code), cmp.Or(apiErr.Hint, hint)
 		}
 		all = append(all, fmt.Errorf("%s: %w", url, err))
 	}

@@ -21,11 +21,11 @@ import (
 // lateCorrection fixes mistakes that surface only after the founder has started successfully: an unreachable address,
 // or founding a cluster instead of joining one. The member must be alone and must never have produced.
 type lateCorrection struct {
-	host            Host
-	opts            Options
-	in              Inputs
-	earlier, record []byte // the fingerprints of the home's options, and of opts
-	stop            func() error
+	host                           Host
+	opts                           Options
+	in                             Inputs
+	oldFingerprint, newFingerprint []byte // the fingerprints of the home's options, and of opts
+	stop                           func() error
 }
 
 // Address pairs an option with its value in a config.toml.
@@ -53,7 +53,7 @@ func (l lateCorrection) apply(ctx context.Context) error {
 		return err
 	}
 	if l.host.Overview == nil || hasOtherMembers(l.opts.Home) || l.opts.Join == "" && !l.changesOnlyAddresses(old) {
-		return l.refusal("")
+		return l.rejectError("")
 	}
 	if l.opts.Join, err = joinString(l.host, l.opts.Join, ""); err != nil {
 		return err
@@ -61,7 +61,7 @@ func (l lateCorrection) apply(ctx context.Context) error {
 	if err := l.opts.Validate(); err != nil {
 		return err
 	}
-	if err := l.checkNew(ctx); err != nil {
+	if err := l.checkNeverUsed(ctx); err != nil {
 		return err
 	}
 	if l.opts.Join != "" {
@@ -70,7 +70,7 @@ func (l lateCorrection) apply(ctx context.Context) error {
 	return l.changeAddresses(ctx, old)
 }
 
-func (l lateCorrection) refusal(reason string) error {
+func (l lateCorrection) rejectError(reason string) error {
 	return exit.New(exit.Failed,
 		l.opts.Home+" is the home of a member that has started with other options"+reason+": nothing was changed",
 		"edit its config.toml, and apply that with: roundtable reload"+instance.Flag(l.opts.Home)+
@@ -82,12 +82,12 @@ func (l lateCorrection) changesOnlyAddresses(old *config.Config) bool {
 	for _, a := range before.Addresses(old) {
 		*a.Option = a.Configured
 	}
-	record, err := fingerprint(before, l.in)
-	return err == nil && bytes.Equal(record, l.earlier)
+	newFingerprint, err := fingerprint(before, l.in)
+	return err == nil && bytes.Equal(newFingerprint, l.oldFingerprint)
 }
 
-// checkNew fails unless the member is known to be alone, and never to have had a lease.
-func (l lateCorrection) checkNew(ctx context.Context) error {
+// checkNeverUsed fails unless the member is known to be alone, and never to have had a lease.
+func (l lateCorrection) checkNeverUsed(ctx context.Context) error {
 	o, err := l.host.Overview(ctx, l.opts.Home)
 	if err == nil && (len(o.Members) == 0 || o.Lease.Outdated) {
 		err = errors.New("its manager does not know the cluster's state yet")
@@ -99,9 +99,9 @@ func (l lateCorrection) checkNew(ctx context.Context) error {
 				"nothing was changed", err),
 			"run systemctl start "+instance.Of(l.opts.Home).Service()+", then this command again")
 	case len(o.Members) > 1 || o.Members[0].ID != o.Member:
-		return l.refusal(", and is not alone")
+		return l.rejectError(", and is not alone")
 	case o.Lease.Epoch > 0:
-		return l.refusal(", and has taken production over")
+		return l.rejectError(", and has taken production over")
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (l lateCorrection) changeAddresses(ctx context.Context, old *config.Config)
 		}
 		line := regexp.MustCompile(`(?m)^[ \t]*` + a.Name + `\s*=\s*` + regexp.QuoteMeta(strconv.Quote(a.Configured)))
 		if len(line.FindAll(text, -1)) != 1 {
-			return l.refusal(", and whose line for " + a.Name + " was edited")
+			return l.rejectError(", and whose line for " + a.Name + " was edited")
 		}
 		text = line.ReplaceAllLiteral(text, fmt.Appendf(nil, "%s = %q", a.Name, *a.Option))
 	}
@@ -134,7 +134,7 @@ func (l lateCorrection) changeAddresses(ctx context.Context, old *config.Config)
 	}
 	l.host.printf("Others now reach %s at %s. Earlier join strings have the old address, so invite those hosts again.",
 		old.Manager.ID, l.opts.Advertise)
-	return durable.Write(filepath.Join(home, optionsFile), l.record)
+	return durable.Write(filepath.Join(home, optionsFile), l.newFingerprint)
 }
 
 // join abandons the member's own cluster by marking the home as never ready.
@@ -149,12 +149,12 @@ func (l lateCorrection) join(ctx context.Context, old *config.Config) error {
 	if err := l.stop(); err != nil {
 		return err
 	}
-	if err := updateAttempt(home, func(a *attempt) { a.Snapshot = snapshotOf(l.opts, old, false) }); err != nil {
+	if err := updateAttempt(home, func(a *attempt) { a.Snapshot = snapshotFingerprint(l.opts, old, false) }); err != nil {
 		return err
 	}
 	l.host.printf("Leaving the cluster %s, which this host founded. Its config.toml, CA and raft log move to %s.",
 		old.Cluster.Name, filepath.Join(home, "replaced"))
-	return installPending(ctx, l.host, l.opts, l.in, l.record, func() error { return nil })
+	return installPending(ctx, l.host, l.opts, l.in, l.newFingerprint, func() error { return nil })
 }
 
 // checkOtherCluster refuses an invitation that was pasted on the host that issued it.

@@ -41,9 +41,9 @@ func Put(home, name string, open Input) error {
 	if err := durable.MkdirAll(filepath.Dir(path)); err != nil {
 		return err
 	}
-	draft := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".new")
-	defer func() { _ = os.Remove(draft) }()
-	sum, err := writeDraft(draft, source)
+	temp := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".new")
+	defer func() { _ = os.Remove(temp) }()
+	sum, err := writeTemp(temp, source)
 	if err != nil {
 		return err
 	}
@@ -52,26 +52,26 @@ func Put(home, name string, open Input) error {
 			return err
 		}
 	}
-	if err := os.Rename(draft, path); err != nil {
+	if err := os.Rename(temp, path); err != nil {
 		return err
 	}
 	return durable.Sync(filepath.Dir(path))
 }
 
-func writeDraft(path string, source io.Reader) (sum []byte, err error) {
+func writeTemp(path string, source io.Reader) (sum []byte, err error) {
 	mode := fs.FileMode(0o600)
 	if file, ok := source.(*os.File); ok {
 		if info, err := file.Stat(); err == nil {
 			mode |= info.Mode() & 0o100
 		}
 	}
-	draft, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
+	temp, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
 	if err != nil {
 		return nil, err
 	}
 	digest := sha256.New()
-	_, err = io.Copy(io.MultiWriter(draft, digest), source)
-	return digest.Sum(nil), errors.Join(err, draft.Sync(), draft.Close())
+	_, err = io.Copy(io.MultiWriter(temp, digest), source)
+	return digest.Sum(nil), errors.Join(err, temp.Sync(), temp.Close())
 }
 
 func checksum(path string) ([]byte, error) {

@@ -15,9 +15,9 @@ import (
 // Service starts and stops an instance's unit, even after this process has dropped root: a root shell keeps running and
 // accepts only these few commands.
 type Service struct {
-	name    instance.Name
-	orders  io.Writer
-	answers *bufio.Reader
+	name     instance.Name
+	commands io.Writer
+	replies  *bufio.Reader
 }
 
 const serviceShell = `while read -r order; do
@@ -32,33 +32,33 @@ done`
 // OpenService returns the Service of an instance. It works until ctx is done.
 func OpenService(ctx context.Context, name instance.Name) (*Service, error) {
 	shell := exec.CommandContext(ctx, "sh", "-c", serviceShell, name.Service())
-	orders, err := shell.StdinPipe()
+	commands, err := shell.StdinPipe()
 	if err != nil {
 		return nil, err
 	}
-	answers, err := shell.StdoutPipe()
+	replies, err := shell.StdoutPipe()
 	if err != nil {
 		return nil, err
 	}
-	shell.Cancel = orders.Close
-	return &Service{name, orders, bufio.NewReader(answers)}, shell.Start()
+	shell.Cancel = commands.Close
+	return &Service{name, commands, bufio.NewReader(replies)}, shell.Start()
 }
 
 // Start enables and starts the unit.
-func (s *Service) Start() error { return s.order("start") }
+func (s *Service) Start() error { return s.send("start") }
 
 // Stop stops the unit and waits for it.
-func (s *Service) Stop() error { return s.order("stop") }
+func (s *Service) Stop() error { return s.send("stop") }
 
 // ClearFailure stops a unit that keeps failing, and resets its failed state. It leaves a running unit alone.
 func (s *Service) ClearFailure() {
-	_ = s.order("clear") // fails for a unit that never ran; doctor reports one that is still failed
+	_ = s.send("clear") // fails for a unit that never ran; doctor reports one that is still failed
 }
 
-func (s *Service) order(verb string) error {
-	_, _ = io.WriteString(s.orders, verb+"\n") // a dead shell is detected by the reads below
-	output, _ := s.answers.ReadString(0)
-	if status, _ := s.answers.ReadString('\n'); status != "0\n" {
+func (s *Service) send(verb string) error {
+	_, _ = io.WriteString(s.commands, verb+"\n") // a dead shell is detected by the reads below
+	output, _ := s.replies.ReadString(0)
+	if status, _ := s.replies.ReadString('\n'); status != "0\n" {
 		return hint.With(fmt.Errorf("%s did not %s: %s", s.name.Unit(), verb, strings.Trim(output, "\n\x00")),
 			"see why with journalctl -u "+s.name.Service()+", then run this command again")
 	}
