@@ -34,8 +34,9 @@ func (Secret) GoString() string { return "(hidden)" }
 
 func (p Profile) hasServer() bool { return len(p.Servers) > 0 || p.Home != "" }
 
-// over fills the empty fields of p from next. Servers and home count as one setting, as do the token and its file.
-func (p Profile) over(next Profile) Profile {
+// withFallback fills the empty fields of p from next. Servers and home count as one setting, as do the token and its
+// file.
+func (p Profile) withFallback(next Profile) Profile {
 	if !p.hasServer() {
 		p.Servers, p.Home = next.Servers, next.Home
 	}
@@ -67,7 +68,7 @@ func Resolve(flags Profile, context string, environ func(string) string, socket 
 	if len(environment.Servers) > 0 {
 		environment.Home = ""
 	}
-	p := flags.over(environment)
+	p := flags.withFallback(environment)
 	name := cmp.Or(context, environ("ROUNDTABLE_CONTEXT"))
 	if name != "" || !p.hasServer() {
 		all, err := LoadContexts(environ)
@@ -78,7 +79,7 @@ func Resolve(flags Profile, context string, environ func(string) string, socket 
 		if err != nil {
 			return p, err
 		}
-		p = p.over(c)
+		p = p.withFallback(c)
 	}
 	if !p.hasServer() {
 		p.Servers = []string{"127.0.0.1:9080"}
