@@ -27,12 +27,12 @@ func changeMode(f any, change func(*unix.Termios)) (restore func()) {
 	changed := *before
 	change(&changed)
 	_ = unix.IoctlSetTermios(fd, unix.TCSETS, &changed) // TCGETS just succeeded, so fd is a terminal
-	return alsoAtSignal(func() { _ = unix.IoctlSetTermios(fd, unix.TCSETS, before) })
+	return restoreOnSignal(func() { _ = unix.IoctlSetTermios(fd, unix.TCSETS, before) })
 }
 
-// alsoAtSignal returns a function that calls restore. If a signal such as Ctrl-C comes first, restore is called before
-// the signal takes effect.
-func alsoAtSignal(restore func()) func() {
+// restoreOnSignal returns a function that calls restore. If a signal such as Ctrl-C comes first, restore is called
+// before the signal takes effect.
+func restoreOnSignal(restore func()) func() {
 	signals, done := make(chan os.Signal, 1), make(chan struct{})
 	signal.Notify(signals, unix.SIGINT, unix.SIGTERM, unix.SIGQUIT)
 	go func() {

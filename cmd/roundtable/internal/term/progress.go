@@ -21,15 +21,15 @@ func (p *Printer) Progress() *Progress { return &Progress{w: p, began: p.Now()} 
 // Live reports whether the lines are redrawn in place.
 func (p *Progress) Live() bool { return p.w.Width > 0 }
 
-// maxBelow limits the redrawn lines, because lines that scroll off the screen cannot be erased.
-const maxBelow = 16
+// maxExtraLines limits the redrawn lines, because lines that scroll off the screen cannot be erased.
+const maxExtraLines = 16
 
 // Show displays text as the current state. The lines below it appear only on a terminal.
 func (p *Progress) Show(text string, below ...string) {
 	switch {
 	case p.Live():
 		p.Clear()
-		below = below[:min(len(below), maxBelow)]
+		below = below[:min(len(below), maxExtraLines)]
 		seconds := fmt.Sprintf("  %.1f s", p.w.Now().Sub(p.began).Seconds())
 		fmt.Fprintf(p.w, "%s%s", p.w.escape(Yellow.Paint(p.cut(text, len(seconds)+1))), seconds)
 		for _, line := range below {

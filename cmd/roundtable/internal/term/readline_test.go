@@ -40,7 +40,7 @@ func TestASignalRestoresTheTerminal(t *testing.T) {
 	signal.Notify(delivered, syscall.SIGINT)
 	defer signal.Stop(delivered)
 	var restored atomic.Bool
-	defer alsoAtSignal(func() { restored.Store(true) })()
+	defer restoreOnSignal(func() { restored.Store(true) })()
 	if err := syscall.Kill(os.Getpid(), syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}

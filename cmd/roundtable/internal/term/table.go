@@ -23,8 +23,8 @@ func (p *Printer) Table(header []string, rows [][]any) {
 	p.list(columnNames(header), rows)
 }
 
-// shortestCell is the minimum useful width of a truncated cell.
-const shortestCell = 12
+// minCellWidth is the minimum useful width of a truncated cell.
+const minCellWidth = 12
 
 // Rows is like Table, with one line per row. If the terminal is too narrow, it first drops the optional columns, then
 // truncates the widest cells, and finally falls back to Table.
@@ -35,7 +35,7 @@ func (p *Printer) Rows(header []string, rows [][]any) {
 		return fits
 	})
 	natural, _ := measure(names, cells)
-	widths, fits := p.fit(natural, slices.Repeat([]int{shortestCell}, len(names)))
+	widths, fits := p.fit(natural, slices.Repeat([]int{minCellWidth}, len(names)))
 	if !fits {
 		p.Table(header, rows)
 		return
@@ -87,15 +87,15 @@ func (p *Printer) list(header []string, rows [][]any) {
 	}
 }
 
-// gap is the space between columns.
-const gap = 2
+// columnGap is the space between columns.
+const columnGap = 2
 
 // measure returns the width of each column, and that of its longest word or command. A command in the last column
 // does not count, since it can run past the edge.
-func measure(header []string, rows [][]any) (natural, least []int) {
-	natural, least = make([]int, len(header)), make([]int, len(header))
+func measure(header []string, rows [][]any) (natural, minWidths []int) {
+	natural, minWidths = make([]int, len(header)), make([]int, len(header))
 	for i, h := range header {
-		natural[i], least[i] = len(h), len(h)
+		natural[i], minWidths[i] = len(h), len(h)
 		for _, r := range rows {
 			if i >= len(r) {
 				continue
@@ -107,27 +107,27 @@ func measure(header []string, rows [][]any) (natural, least []int) {
 				words = strings.Fields(cell)
 			}
 			for _, word := range words {
-				least[i] = max(least[i], text.StringWidth(word))
+				minWidths[i] = max(minWidths[i], text.StringWidth(word))
 			}
 		}
 	}
-	return natural, least
+	return natural, minWidths
 }
 
 // fit narrows the widest columns until the table fits the terminal, but none below its minimum width.
-func (p *Printer) fit(natural, least []int) (widths []int, fits bool) {
+func (p *Printer) fit(natural, minWidths []int) (widths []int, fits bool) {
 	if p.Width == 0 {
 		return nil, true
 	}
 	widths = slices.Clone(natural)
-	over := gap*(len(widths)-1) - p.Width
+	over := columnGap*(len(widths)-1) - p.Width
 	for _, w := range widths {
 		over += w
 	}
 	for ; over > 0; over-- {
 		widest := -1
 		for i := range widths {
-			if widths[i] > least[i] && (widest < 0 || widths[i] > widths[widest]) {
+			if widths[i] > minWidths[i] && (widest < 0 || widths[i] > widths[widest]) {
 				widest = i
 			}
 		}
@@ -144,7 +144,7 @@ func (p *Printer) render(header []string, rows [][]any, widths []int, narrow fun
 	t := table.NewWriter()
 	style := table.StyleDefault
 	style.Options = table.OptionsNoBordersAndSeparators
-	style.Box.PaddingLeft, style.Box.PaddingRight = "", strings.Repeat(" ", gap)
+	style.Box.PaddingLeft, style.Box.PaddingRight = "", strings.Repeat(" ", columnGap)
 	style.Format.Header = text.FormatDefault
 	t.SetStyle(style)
 	var limits []table.ColumnConfig
