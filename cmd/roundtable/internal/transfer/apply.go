@@ -51,15 +51,15 @@ func (p *Plan) check() error {
 		}
 		p.files = append(p.files, file{Path: name, Content: p.text})
 	}
-	return p.withDrafts(p.validate)
+	return p.withStagedFiles(p.validate)
 }
 
 // validate checks the new configuration, with its keys pointing to the staged copies of their files.
-func (p *Plan) validate(drafts string) error {
+func (p *Plan) validate(stagingDir string) error {
 	text := p.text
 	for key, name := range p.fileOf {
 		if slices.ContainsFunc(p.files, func(f file) bool { return f.Path == name }) {
-			text = setKey(text, key, []byte(strconv.Quote(filepath.Join(drafts, name))))
+			text = setKey(text, key, []byte(strconv.Quote(filepath.Join(stagingDir, name))))
 		}
 	}
 	c, err := config.Parse(p.config.File(), text, os.Environ(), nil)
@@ -80,9 +80,9 @@ func (p *Plan) validate(drafts string) error {
 	return errors.Join(errs...)
 }
 
-// withDrafts writes all new files into a temporary folder of the home, so that a full disk is detected before anything
-// changes.
-func (p *Plan) withDrafts(use func(dir string) error) error {
+// withStagedFiles writes all new files into a temporary folder of the home, so that a full disk is detected before
+// anything changes.
+func (p *Plan) withStagedFiles(use func(dir string) error) error {
 	dir, err := os.MkdirTemp(p.config.Manager.Home, ".import-")
 	if err != nil {
 		return hint.With(err, "run this with sudo, or as the home's owner")
@@ -119,14 +119,14 @@ func (p *Plan) Apply(now time.Time) error {
 			plain = append(plain, f.Path)
 		}
 	}
-	return p.withDrafts(func(drafts string) error {
+	return p.withStagedFiles(func(stagingDir string) error {
 		for _, f := range p.files {
 			if err := p.keep(f.Path, kept); err != nil {
 				return fmt.Errorf("nothing was changed, because no copy of %s can be kept: %w", f.Path, err)
 			}
 		}
 		for _, name := range slices.Concat(plain, definitions) {
-			if err := move(filepath.Join(drafts, name), filepath.Join(home, name)); err != nil {
+			if err := move(filepath.Join(stagingDir, name), filepath.Join(home, name)); err != nil {
 				return hint.With(fmt.Errorf("the import is incomplete: %w", err), "correct that, and repeat the import")
 			}
 		}
@@ -174,12 +174,12 @@ func moveAcrossMounts(from, to string) error {
 	if err := cmp.Or(errInfo, errRead); err != nil {
 		return err
 	}
-	beside := filepath.Join(filepath.Dir(to), ".import-"+rand.Text())
-	defer func() { _ = os.Remove(beside) }()
-	err := cmp.Or(durable.Write(beside, content), os.Chmod(beside, info.Mode()),
-		os.Chtimes(beside, time.Time{}, info.ModTime()))
+	temp := filepath.Join(filepath.Dir(to), ".import-"+rand.Text())
+	defer func() { _ = os.Remove(temp) }()
+	err := cmp.Or(durable.Write(temp, content), os.Chmod(temp, info.Mode()),
+		os.Chtimes(temp, time.Time{}, info.ModTime()))
 	if err != nil {
 		return err
 	}
-	return os.Rename(beside, to)
+	return os.Rename(temp, to)
 }

@@ -86,7 +86,7 @@ func (e *exporter) addFiles(s *setting, f fields.Field) error {
 	if s.File = &content; err != nil || f.Topic != sharedconf.Credentials {
 		return err
 	}
-	for _, path := range namedByCredentials(f.File()) {
+	for _, path := range filesReferencedBy(f.File()) {
 		named, err := e.readIfInHome(path)
 		if err != nil {
 			return err

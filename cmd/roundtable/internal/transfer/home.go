@@ -51,7 +51,7 @@ func usedBy(c *config.Config, path string, selected func(fields.Field) bool) str
 func InUse(c *config.Config, path string) bool {
 	path, _ = filepath.Abs(path) // an empty path is unused
 	for _, r := range c.Backup.Repositories {
-		if slices.Contains(namedByCredentials(r.EnvFile), path) {
+		if slices.Contains(filesReferencedBy(r.EnvFile), path) {
 			return true
 		}
 	}
@@ -59,8 +59,8 @@ func InUse(c *config.Config, path string) bool {
 		slices.ContainsFunc(c.Node.Args, func(arg string) bool { return strings.HasSuffix(arg, path) })
 }
 
-// namedByCredentials returns the files that an env_file refers to, such as a service account's key.
-func namedByCredentials(envFile string) (paths []string) {
+// filesReferencedBy returns the files that an env_file refers to, such as a service account's key.
+func filesReferencedBy(envFile string) (paths []string) {
 	pairs, _ := store.ReadEnv(envFile) // config validation reports errors
 	for _, pair := range pairs {
 		_, value, _ := strings.Cut(pair, "=")
@@ -97,12 +97,12 @@ var (
 
 // hostKeys recognizes keys that must never leave a host. It matches by content, so file names do not matter.
 type hostKeys struct {
-	signing []k1.PublicKey
-	texts   map[string]string // key text to description
+	signing      []k1.PublicKey
+	descriptions map[string]string // key text to description
 }
 
 func readHostKeys(c *config.Config) hostKeys {
-	keys := hostKeys{texts: map[string]string{}}
+	keys := hostKeys{descriptions: map[string]string{}}
 	signer := cmp.Or(c.Signer.KeyFile, filepath.Join(c.Manager.Home, "keys"))
 	retained, _ := filepath.Glob(filepath.Join(c.Manager.Home, "keys.retained-*"))
 	for _, path := range append(retained, signer) {
@@ -113,7 +113,7 @@ func readHostKeys(c *config.Config) hostKeys {
 		c.TLS.CAKey: "the CA key", c.TLS.Key: "this member's TLS key", c.TLS.GossipKey: "the gossip key",
 	} {
 		if text, _ := textfile.Read(path); withoutSpace(text) != "" {
-			keys.texts[withoutSpace(text)] = what
+			keys.descriptions[withoutSpace(text)] = what
 		}
 	}
 	return keys
@@ -132,7 +132,7 @@ func (k hostKeys) find(content []byte) string {
 		return "a block-signing key"
 	}
 	compact := withoutSpace(content)
-	for text, what := range k.texts {
+	for text, what := range k.descriptions {
 		if strings.Contains(compact, text) {
 			return what
 		}

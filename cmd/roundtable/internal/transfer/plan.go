@@ -76,10 +76,10 @@ func Prepare(c *config.Config, export io.Reader, hasBackups func(repository stri
 		p.noteUnmatched()
 	}
 	if !b.Partial || len(b.Jobs) > 0 {
-		p.warnOfOtherJobs()
+		p.warnAboutExtraJobs()
 	}
-	p.warnOfCredentials(b)
-	if err := p.checkWholeJobs(); err != nil {
+	p.warnAboutMissingCredentials(b)
+	if err := p.checkJobsComplete(); err != nil {
 		return nil, err
 	}
 	return p, p.check()
@@ -123,8 +123,8 @@ func (p *Plan) noteUnmatched() {
 	}
 }
 
-// warnOfOtherJobs warns about job files that are missing from the export. After a rename, both jobs would run.
-func (p *Plan) warnOfOtherJobs() {
+// warnAboutExtraJobs warns about job files that are missing from the export. After a rename, both jobs would run.
+func (p *Plan) warnAboutExtraJobs() {
 	if !fields.Shares(p.config, sharedconf.JobFiles) {
 		return
 	}
@@ -141,8 +141,8 @@ func (p *Plan) warnOfOtherJobs() {
 	}
 }
 
-// warnOfCredentials warns of newly added remote repositories that come without credentials.
-func (p *Plan) warnOfCredentials(b *bundle) {
+// warnAboutMissingCredentials warns of newly added remote repositories that come without credentials.
+func (p *Plan) warnAboutMissingCredentials(b *bundle) {
 	for _, name := range b.Repositories {
 		section := "backup.repositories." + name
 		moved := slices.ContainsFunc(p.Changes, func(c Change) bool { return c.Subject == section+".url" })
@@ -171,7 +171,7 @@ func (p *Plan) addSettings(b *bundle) error {
 		if !defaults[s.Key].Shared {
 			return hint.With(fmt.Errorf("the export has %.80q, which is not a shared setting", s.Key), upgradeHint)
 		}
-		if p.accepts(defaults[s.Key].Topic) && !p.keeps(s, b) {
+		if p.accepts(defaults[s.Key].Topic) && !p.keepsLocalValue(s, b) {
 			accepted, p.values[s.Key] = append(accepted, s), s.Value
 		}
 	}
@@ -193,12 +193,12 @@ func (p *Plan) addSettings(b *bundle) error {
 	return nil
 }
 
-// keeps reports whether a setting is left as it is, because the export would turn off a receiver, credentials or
-// encryption that this host has.
-func (p *Plan) keeps(s setting, b *bundle) bool {
+// keepsLocalValue reports whether a setting is left as it is, because the export would turn off a receiver, credentials
+// or encryption that this host has.
+func (p *Plan) keepsLocalValue(s setting, b *bundle) bool {
 	if s.Key == "notify.format" { // it belongs to the webhook
 		webhook := slices.IndexFunc(b.Settings, func(s setting) bool { return s.Key == "notify.webhook_file" })
-		return webhook >= 0 && p.keeps(b.Settings[webhook], b)
+		return webhook >= 0 && p.keepsLocalValue(b.Settings[webhook], b)
 	}
 	own, exists := fields.ByKey(p.config)[s.Key]
 	isEmpty := func(value []byte) bool { return string(value) == `""` || string(value) == "[]" }
@@ -210,7 +210,7 @@ func (p *Plan) keeps(s setting, b *bundle) bool {
 }
 
 // edit writes a key's imported value into p.text.
-func (p *Plan) edit(current fields.Field, byDefault []byte) {
+func (p *Plan) edit(current fields.Field, defaultValue []byte) {
 	old, value := readable(current, literal(current)), readable(current, p.values[current.Key])
 	if bytes.Equal(old, value) {
 		return
@@ -222,7 +222,7 @@ func (p *Plan) edit(current fields.Field, byDefault []byte) {
 	if _, had := p.config.Backup.Repositories[current.Repository]; had && current.Topic == sharedconf.Retention {
 		p.note("once all members have these keep rules, the backups that they do not cover expire")
 	}
-	if bytes.Equal(value, readable(current, byDefault)) {
+	if bytes.Equal(value, readable(current, defaultValue)) {
 		change.Action, value = "unset", nil
 	}
 	p.text, p.Changes = setKey(p.text, current.Key, value), append(p.Changes, change)

@@ -34,7 +34,7 @@ func (p *Plan) addFilesOf(s setting, current fields.Field) error {
 	if current.Topic == sharedconf.Encryption {
 		f.Content = p.withNeededKeys(f.Content, old, current.Repository)
 	}
-	if p.checkPlace(f) != nil {
+	if p.checkDestination(f) != nil {
 		f.Path = importedName(s.Key)
 	}
 	p.values[s.Key], p.fileOf[s.Key] = []byte(strconv.Quote(f.Path)), f.Path
@@ -82,12 +82,12 @@ func (p *Plan) addFixedFile(f file) error {
 }
 
 func (p *Plan) addFile(f file) error {
-	if err := p.checkPlace(f); err != nil {
+	if err := p.checkDestination(f); err != nil {
 		return hint.With(err, "rename the file on one of the hosts")
 	}
 	path := filepath.Join(p.config.Manager.Home, f.Path)
-	_, again := p.claimed[f.Path]
-	if p.claimed[f.Path] = f.Content; again || hasContent(path, f) {
+	_, duplicate := p.claimed[f.Path]
+	if p.claimed[f.Path] = f.Content; duplicate || hasContent(path, f) {
 		return nil
 	}
 	change := Change{Action: "replace", Subject: f.Path}
@@ -115,8 +115,8 @@ func (p *Plan) definesAJob(path string) bool {
 	return inFolder && err != nil && filepath.Ext(path) != ".key"
 }
 
-// checkWholeJobs refuses to import a job file without its script, or vice versa.
-func (p *Plan) checkWholeJobs() error {
+// checkJobsComplete refuses to import a job file without its script, or vice versa.
+func (p *Plan) checkJobsComplete() error {
 	names := func(a, b file) bool { return bytes.Contains(a.Content, []byte("/"+filepath.Base(b.Path))) }
 	for _, kept := range p.newer {
 		for _, f := range p.files {
@@ -129,8 +129,8 @@ func (p *Plan) checkWholeJobs() error {
 	return nil
 }
 
-// checkPlace rejects a path that leaves the home, or that this host uses for something else.
-func (p *Plan) checkPlace(f file) error {
+// checkDestination rejects a path that leaves the home, or that this host uses for something else.
+func (p *Plan) checkDestination(f file) error {
 	path := filepath.Join(p.config.Manager.Home, f.Path)
 	switch other, claimed := p.claimed[f.Path]; {
 	case !filepath.IsLocal(f.Path):
