@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	maxCauses       = 6 // shown by status
-	longCauses      = 2 // the first ones may wrap; later ones are truncated
-	maxConsequences = 4 // below each cause, on a terminal
+	maxCauses        = 6 // shown by status
+	maxWrappedCauses = 2 // the first ones may wrap; later ones are truncated
+	maxConsequences  = 4 // below each cause, on a terminal
 
 	problemMark = "!   "
 	noteMark    = "i   "
@@ -48,8 +48,8 @@ func Alerts(w *term.Printer, list []wire.Alert) (shown []wire.Alert) {
 			w.Line("%sand %d more, which --output json lists", markOfAll(rest), len(groups)-i)
 			break
 		}
-		printCause(w, g.Alert, i < longCauses)
-		cut = cut || i >= longCauses && fitLine(w, markOf(g.Alert), g.Text) != g.Text
+		printCause(w, g.Alert, i < maxWrappedCauses)
+		cut = cut || i >= maxWrappedCauses && fitLine(w, markOf(g.Alert), g.Text) != g.Text
 		shown = append(shown, g.Alert)
 		for j, a := range g.Consequences {
 			if j == maxConsequences && w.Width > 0 {

@@ -12,7 +12,7 @@ import (
 	"roundtable/fsm"
 )
 
-const jobLabel = 12
+const jobLabelWidth = 12
 
 // Jobs prints a table of jobs, followed by what needs attention.
 func Jobs(w *term.Printer, list wire.JobList) {
@@ -123,7 +123,7 @@ func Job(w *term.Printer, j wire.Job) {
 }
 
 func jobState(w *term.Printer, j wire.Job) {
-	field := func(name string, value any) { w.Field(jobLabel, name, value) }
+	field := func(name string, value any) { w.Field(jobLabelWidth, name, value) }
 	status := jobStatus(j)
 	if j.Disabled && j.Status != wire.JobDisabled {
 		status.Text += ", disabled"
@@ -190,7 +190,7 @@ func firingSummary(f wire.JobFiring, now time.Time) string {
 }
 
 func jobSettings(w *term.Printer, d wire.JobDefinition) {
-	field := func(name, value string) { w.Field(jobLabel, name, value) }
+	field := func(name, value string) { w.Field(jobLabelWidth, name, value) }
 	for _, a := range jobActions(d) {
 		if len(d.MoreActions) > 0 {
 			field("action", a.Account+"::"+a.Name)
@@ -215,7 +215,7 @@ func jobSettings(w *term.Printer, d wire.JobDefinition) {
 		}
 		field("range", fmt.Sprintf("from %s, %s; pieces of %d, %d at a time", from, to, r.Piece, r.Parallel))
 	}
-	field("runs on", jobPlace(d))
+	field("runs on", jobPlacement(d))
 	field("jitter", d.Jitter)
 	field("late", d.Late)
 	if d.CatchUp {
@@ -230,7 +230,7 @@ func jobSettings(w *term.Printer, d wire.JobDefinition) {
 	field("keep", d.Keep)
 }
 
-func jobPlace(d wire.JobDefinition) string {
+func jobPlacement(d wire.JobDefinition) string {
 	switch {
 	case d.Needs != "":
 		return "workers that can do " + d.Needs
@@ -245,7 +245,7 @@ func jobPlace(d wire.JobDefinition) string {
 }
 
 func jobSource(w *term.Printer, j wire.Job) {
-	field := func(name string, value any) { w.Field(jobLabel, name, value) }
+	field := func(name string, value any) { w.Field(jobLabelWidth, name, value) }
 	switch {
 	case !j.FromFile:
 		field("added by", OrDash(j.Actor))

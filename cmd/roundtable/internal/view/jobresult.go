@@ -23,13 +23,13 @@ func jobResults(w *term.Printer, list []wire.JobResult) {
 		}
 		rows = append(rows, []any{
 			r.Firing, Relative(r.Ended, w.Now()), jobOutcome(r.Outcome), OrDash(r.Runner), block, r.Attempts,
-			jobTook(r), r.Trigger, OrDash(r.Message),
+			jobDuration(r), r.Trigger, OrDash(r.Message),
 		})
 	}
 	w.Table([]string{"run", "ended", "outcome", "on", "block?", "attempts?", "took?", "trigger?", "message"}, rows)
 }
 
-func jobTook(r wire.JobResult) string {
+func jobDuration(r wire.JobResult) string {
 	return meter.FormatDuration(time.Duration(r.Took) * time.Millisecond)
 }
 
@@ -87,7 +87,7 @@ func JobEnding(id string, r wire.JobResult) string {
 	}
 	text := fmt.Sprintf("run %d of %s %s", r.Firing, id, verb)
 	if r.Attempts > 0 {
-		text += fmt.Sprintf(" on %s after %s", r.Runner, jobTook(r))
+		text += fmt.Sprintf(" on %s after %s", r.Runner, jobDuration(r))
 	}
 	if r.Attempts > 1 {
 		text += " and " + Plural(r.Attempts, "attempt")

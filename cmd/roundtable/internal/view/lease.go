@@ -9,7 +9,7 @@ import (
 	"roundtable/meter"
 )
 
-const shownLeases = 8
+const maxPastLeases = 8
 
 // Lease prints the lease, the candidates for it and earlier leases.
 func Lease(w *term.Printer, l wire.Lease) {
@@ -31,7 +31,7 @@ func Lease(w *term.Printer, l wire.Lease) {
 	}
 	w.Line("")
 	rows = [][]any{}
-	for _, p := range l.Past[:min(len(l.Past), shownLeases)] {
+	for _, p := range l.Past[:min(len(l.Past), maxPastLeases)] {
 		end := "expired"
 		if p.Holder == "" {
 			end = "recovery"

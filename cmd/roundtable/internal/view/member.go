@@ -30,7 +30,7 @@ func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withH
 		} else if !m.Fit && m.Alive && m.Reason != "" && !hasUnfitAlert(alerts, m.ID) {
 			notes = append(notes, m.ID+" is not fit: "+m.Reason)
 		}
-		head, lag, peers, clock := figures(m)
+		head, lag, peers, clock := numericCells(m)
 		rows = append(rows, []any{memberID(m), role(m), nodeState(m), head, lag, peers, clock, fits, finalizerState(m)})
 	}
 	header := []string{"member", "role", "node", "head", "lag", "peers", "clock", "fit", "finalizer"}
@@ -59,8 +59,8 @@ func memberTable(w *term.Printer, list []wire.Member, alerts []wire.Alert, withH
 
 func neverSigns(m wire.Member) bool { return m.Role == wire.RoleWitness || m.Role == wire.RoleReader }
 
-// figures returns a member's numeric cells: "?" if unknown, and "-" if it has no node.
-func figures(m wire.Member) (head, lag, peers, clock any) {
+// numericCells returns a member's numeric cells: "?" if unknown, and "-" if it has no node.
+func numericCells(m wire.Member) (head, lag, peers, clock any) {
 	head, lag, peers, clock = "?", "?", "?", "?"
 	if m.Alive {
 		clock = fmt.Sprintf("%+d ms", m.ClockOffsetMs)

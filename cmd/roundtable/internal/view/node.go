@@ -22,14 +22,14 @@ func NodeLine(s observe.Status) string {
 	if s.Answers {
 		parts = append(parts, fmt.Sprintf("head %d, irreversible %d", s.Head.Num, s.LIB))
 		if len(s.Round.Producers) > 0 {
-			parts = append(parts, RoundLine(s.Round), "missed "+sinceWatch(s.Round))
+			parts = append(parts, RoundLine(s.Round), "missed "+missedSinceWatchStart(s.Round))
 		}
 	}
 	return Clock(s.At) + "  " + strings.Join(parts, "; ")
 }
 
-// sinceWatch describes the slots missed since the watch command started.
-func sinceWatch(r wire.Round) string {
+// missedSinceWatchStart describes the slots missed since the watch command started.
+func missedSinceWatchStart(r wire.Round) string {
 	if len(r.Uncounted) > 0 {
 		return totalText(wire.Total{Due: r.Due, Missed: r.Missed}) + " that were counted; " + UncountedText(r.Uncounted[0])
 	}
@@ -49,7 +49,7 @@ func Node(w *term.Printer, s observe.Status) {
 	}
 	w.Para("", "round     ", RoundLine(s.Round))
 	if len(s.Round.Producers) > 0 {
-		w.Para("", "missed    ", sinceWatch(s.Round))
+		w.Para("", "missed    ", missedSinceWatchStart(s.Round))
 	}
 	w.Para("", "head      ", fmt.Sprintf("block %d by %s, %.1f s old; irreversible up to %d", s.Head.Num,
 		OrDash(s.HeadProducer), max(s.LagSeconds, 0), s.LIB))

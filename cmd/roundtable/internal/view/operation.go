@@ -57,7 +57,7 @@ func Operations(w *term.Printer, list []wire.Operation) {
 		case o.Outcome == fsm.Running:
 			step = Activity(o)
 		case o.Reason != "":
-			step = shortReason(markedReason(o))
+			step = shortReason(reasonWithEllipsis(o))
 		}
 		rows = append(rows, []any{o.ID, o.Kind, Purpose(o), outcomeCell(o.Outcome), Relative(o.Started, w.Now()),
 			fmt.Sprintf("%.2f s", o.Seconds), step})
@@ -65,12 +65,12 @@ func Operations(w *term.Printer, list []wire.Operation) {
 	w.Table([]string{"id", "kind", "what", "outcome", "started", "took", "step or reason"}, rows)
 }
 
-const maxReason = 100
+const maxReasonLen = 100
 
 // shortReason truncates a reason for the list; roundtable operations ID shows all of it.
 func shortReason(reason string) string {
-	if runes := []rune(reason); len(runes) > maxReason {
-		return strings.TrimSpace(string(runes[:maxReason])) + " ..."
+	if runes := []rune(reason); len(runes) > maxReasonLen {
+		return strings.TrimSpace(string(runes[:maxReasonLen])) + " ..."
 	}
 	return reason
 }
@@ -92,7 +92,7 @@ func Operation(w *term.Printer, o wire.Operation) {
 	detail := ""
 	switch {
 	case o.Outcome != fsm.Running && o.Reason != "":
-		detail = ": " + markedReason(o)
+		detail = ": " + reasonWithEllipsis(o)
 	case o.Outcome == fsm.Running && hasParts(o):
 		detail = fmt.Sprintf(", %d %%: %s", o.Percent, Activity(o))
 	}
@@ -173,7 +173,7 @@ func Canceled(w *term.Printer, o wire.Operation) {
 // Failure returns the error for an operation that did not succeed. consequence is appended to its reason.
 func Failure(o wire.Operation, consequence string) error {
 	step, hint := "", "see: roundtable status"
-	if name := failedAt(o); name != "" {
+	if name := failedStep(o); name != "" {
 		step = fmt.Sprintf(" at step %q", name)
 	}
 	if hasParts(o) {
@@ -182,7 +182,7 @@ func Failure(o wire.Operation, consequence string) error {
 	if o.WayBack != "" {
 		hint = "to roll back the upgraded nodes: " + o.WayBack
 	}
-	message := fmt.Sprintf("%s %s %s%s: %s%s", o.Kind, o.ID, o.Outcome, step, markedReason(o), consequence)
+	message := fmt.Sprintf("%s %s %s%s: %s%s", o.Kind, o.ID, o.Outcome, step, reasonWithEllipsis(o), consequence)
 	if states := memberStates(o); states != "" {
 		message += "\n" + states
 	}
@@ -191,8 +191,8 @@ func Failure(o wire.Operation, consequence string) error {
 	}
 }
 
-// failedAt returns the step at which an operation failed, ignoring the rollback after it; "" if it has no steps.
-func failedAt(o wire.Operation) string {
+// failedStep returns the step at which an operation failed, ignoring the rollback after it; "" if it has no steps.
+func failedStep(o wire.Operation) string {
 	for i, s := range o.Steps {
 		if s.Name == fsm.StepUndo && i > 0 { // no part reported a fault, so the step timed out
 			return o.Steps[i-1].Name
@@ -208,12 +208,12 @@ func failedAt(o wire.Operation) string {
 	return ""
 }
 
-// truncatedReason is the length in bytes at or above which a reason may have been truncated by the state machine.
-const truncatedReason = 397
+// truncatedReasonLen is the length in bytes at or above which a reason may have been truncated by the state machine.
+const truncatedReasonLen = 397
 
-// markedReason returns an operation's reason, with an ellipsis if it was truncated.
-func markedReason(o wire.Operation) string {
-	if len(o.Reason) >= truncatedReason {
+// reasonWithEllipsis returns an operation's reason, with an ellipsis if it was truncated.
+func reasonWithEllipsis(o wire.Operation) string {
+	if len(o.Reason) >= truncatedReasonLen {
 		return strings.TrimSpace(o.Reason) + " ..."
 	}
 	return o.Reason

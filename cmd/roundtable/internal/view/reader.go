@@ -94,7 +94,7 @@ func printReader(w *term.Printer, r wire.Reader) {
 			Plural(s.Files, "file"), meter.FormatSize(s.Bytes), Age(time.Duration(s.AgeSeconds)*time.Second)))
 	}
 	problem("uploads", r.StoreError)
-	problem("conflicts", someOf(r.Conflicts))
+	problem("conflicts", joinTruncated(r.Conflicts))
 	field("grpc", readerService(r))
 }
 
@@ -159,10 +159,10 @@ func gapList(gaps []wire.BlockRange) string {
 		}
 		list = append(list, text)
 	}
-	return someOf(list)
+	return joinTruncated(list)
 }
 
-func someOf(list []string) string {
+func joinTruncated(list []string) string {
 	if more := len(list) - maxListed; more > 0 {
 		return fmt.Sprintf("%s and %d more", strings.Join(list[:maxListed], ", "), more)
 	}

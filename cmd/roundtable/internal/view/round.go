@@ -17,7 +17,7 @@ func RoundLine(r wire.Round) string {
 	// If no slot has been counted, a node outside the cluster may be signing.
 	if n := r.Now; n != nil && n.Ours && r.Current != nil && r.Current.First == n.First &&
 		r.Current.Signed+r.Current.Missed > 0 {
-		text := fmt.Sprintf("%s: %d of %d signed so far", ours(r, n.Producer), r.Current.Signed, chain.WindowSlots)
+		text := fmt.Sprintf("%s: %d of %d signed so far", oursLabel(r, n.Producer), r.Current.Signed, chain.WindowSlots)
 		if r.Current.Unconfirmed {
 			text += ", unconfirmed"
 		}
@@ -47,8 +47,8 @@ func RoundLine(r wire.Round) string {
 	return strings.Join(parts, "; ")
 }
 
-// ours names our producer only if the cluster has several.
-func ours(r wire.Round, producer string) string {
+// oursLabel names our producer only if the cluster has several.
+func oursLabel(r wire.Round, producer string) string {
 	if len(r.Producers) > 1 {
 		return "ours (" + producer + ")"
 	}
@@ -132,7 +132,7 @@ func totalText(t wire.Total) string {
 	return missed + " of " + withCommas(t.Due) + " slots"
 }
 
-const shownWindows = 12
+const maxShownWindows = 12
 
 // Round prints our next window, the missed slots and the latest windows slot by slot.
 func Round(w *term.Printer, r wire.Round) {
@@ -173,7 +173,7 @@ func Round(w *term.Printer, r wire.Round) {
 	if r.Current != nil && !slices.ContainsFunc(list, func(o wire.Window) bool { return o.First == r.Current.First }) {
 		list = append([]wire.Window{*r.Current}, list...)
 	}
-	for _, x := range list[:min(len(list), shownWindows)] {
+	for _, x := range list[:min(len(list), maxShownWindows)] {
 		missed := missedCell(x.Missed)
 		if x.Signed+x.Missed == 0 || x.Unconfirmed {
 			missed = "?"

@@ -16,8 +16,9 @@ import (
 // ReportEvery is how often progress is printed without a terminal.
 const ReportEvery = 5 * time.Second
 
-// waitEvery is how often the reason for a wait is printed without a terminal, if only the numbers in it change.
-const waitEvery = 30 * time.Second
+// waitReportInterval is how often the reason for a wait is printed without a terminal, if only the numbers in it
+// change.
+const waitReportInterval = 30 * time.Second
 
 // Tracker prints one operation's progress from its successive states. The zero value is ready to use.
 type Tracker struct {
@@ -56,7 +57,7 @@ func (t *Tracker) Show(p *term.Progress, o wire.Operation, now time.Time) {
 		}
 	}
 	waits := o.Outcome == fsm.Running && o.Reason != ""
-	due := now.Sub(t.wait.at) >= waitEvery || control.WithoutNumbers(o.Reason) != control.WithoutNumbers(t.wait.text)
+	due := now.Sub(t.wait.at) >= waitReportInterval || control.WithoutNumbers(o.Reason) != control.WithoutNumbers(t.wait.text)
 	if waits && !p.Live() && o.Reason != t.wait.text && due {
 		p.Keep("              %s", o.Reason)
 		t.wait = report{o.Reason, now}

@@ -60,7 +60,7 @@ func TestFailedOperation(t *testing.T) {
 	if got, want := memberStates(o), "done: b; not confirmed running: m10; unchanged: a"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
-	if got := failedAt(o); got != "switch" { // it timed out, so no part has a fault
+	if got := failedStep(o); got != "switch" { // it timed out, so no part has a fault
 		t.Errorf("failed at %q", got)
 	}
 	for current, want := range map[bool]string{false: "unfinished: stopping the node", true: "stopping the node"} {
@@ -71,8 +71,8 @@ func TestFailedOperation(t *testing.T) {
 
 	for _, size := range []int{1, 101, 396, 397, 400} {
 		o.Reason = strings.Repeat("x", size)
-		if got, want := strings.HasSuffix(markedReason(o), " ..."), size >= 397; got != want {
-			t.Errorf("a reason of %d bytes: %q", size, markedReason(o))
+		if got, want := strings.HasSuffix(reasonWithEllipsis(o), " ..."), size >= 397; got != want {
+			t.Errorf("a reason of %d bytes: %q", size, reasonWithEllipsis(o))
 		}
 		if got, want := shortReason(o.Reason), strings.Repeat("x", min(size, 100)); strings.TrimSuffix(got, " ...") != want ||
 			strings.HasSuffix(got, " ...") != (size > 100) {
