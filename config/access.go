@@ -33,11 +33,11 @@ func (c *Config) checkAccess(found *problems) {
 
 // checkNotWritable rejects (key, path) pairs that other users can modify. A shared parent folder is reported once.
 func (c *Config) checkNotWritable(found *problems, paths ...[2]string) {
-	said := map[string]bool{}
+	reported := map[string]bool{}
 	for _, p := range paths {
 		for _, open := range c.writableByOthers(p[1]) {
-			if !said[open.Path] {
-				said[open.Path] = true
+			if !reported[open.Path] {
+				reported[open.Path] = true
 				found.add(c, p[0], open.Hint, "%v", open)
 			}
 		}

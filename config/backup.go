@@ -132,7 +132,7 @@ const (
 )
 
 const (
-	maxTask         = 7 * 24 * time.Hour // fsm.MaxTask
+	maxTaskTimeout  = 7 * 24 * time.Hour // fsm.MaxTask
 	repositoriesKey = "backup.repositories"
 )
 
@@ -157,7 +157,7 @@ func (b Backup) Writable() []string {
 }
 
 // fillBackup resolves the backup and bootstrap paths.
-func (c *Config) fillBackup(under func(p *string, byDefault ...string)) {
+func (c *Config) fillBackup(under func(p *string, defaultPath ...string)) {
 	b := &c.Backup
 	under(&b.Scratch, "backup", "scratch")
 	for _, p := range []*string{&b.PreHook, &b.PostHook, &b.VolumeDriver, &c.Bootstrap.Script} {
@@ -198,11 +198,11 @@ func (c *Config) checkBackup(found *problems) {
 		least, most time.Duration
 		hint        string
 	}{
-		{"backup.step_limit", b.StepLimit, time.Minute, maxTask, "the default is 6h"},
+		{"backup.step_limit", b.StepLimit, time.Minute, maxTaskTimeout, "the default is 6h"},
 		{"backup.keep_old", b.KeepOld, 0, 365 * 24 * time.Hour, "the default is 24h"},
-		{"backup.hook_timeout", b.HookTimeout, time.Second, maxStep, "the default is 5m"},
-		{"backup.trial_limit", b.TrialLimit, time.Second, maxTask, "the default is 30m"},
-		{"backup.snapshot_timeout", b.SnapshotTimeout, time.Second, maxTask, "the default is 15m"},
+		{"backup.hook_timeout", b.HookTimeout, time.Second, maxStepTimeout, "the default is 5m"},
+		{"backup.trial_limit", b.TrialLimit, time.Second, maxTaskTimeout, "the default is 30m"},
+		{"backup.snapshot_timeout", b.SnapshotTimeout, time.Second, maxTaskTimeout, "the default is 15m"},
 	}
 	for _, l := range limits {
 		if l.d.D() < l.least || l.d.D() > l.most {
@@ -298,7 +298,7 @@ func (c *Config) Missing() error {
 		switch {
 		case err != nil:
 			found.add(c, at+"encryption_key_file", "make one with: roundtable backup keygen", "is not an age identity file")
-		case mixed(keys, r.Recipients):
+		case mixesKeyTypes(keys, r.Recipients):
 			found.add(c, at+"recipients",
 				"use only post-quantum keys (age1pq1...), or none, here and in encryption_key_file",
 				"mix post-quantum and classic keys, which age does not support")
@@ -307,8 +307,8 @@ func (c *Config) Missing() error {
 	return found.join()
 }
 
-// mixed reports whether a repository's keys mix post-quantum and classic ones.
-func mixed(keys []age.Identity, recipients []string) bool {
+// mixesKeyTypes reports whether a repository's keys mix post-quantum and classic ones.
+func mixesKeyTypes(keys []age.Identity, recipients []string) bool {
 	quantum, all := 0, len(keys)
 	for _, k := range keys {
 		if _, ok := k.(*age.HybridIdentity); ok {

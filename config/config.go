@@ -263,7 +263,7 @@ func Default() *Config {
 		Node: Node{
 			Path: "nodeos", ConfigMapKey: "config.ini", HTTP: "127.0.0.1:8888", P2P: "127.0.0.1:9876", Fence: "gate",
 			StartTimeout: Duration(time.Minute), StartLimit: Duration(6 * time.Hour), StopTimeout: Duration(2 * time.Minute), StopLimit: Duration(time.Hour),
-			SnapshotEvery: Duration(shortestSnapshotInterval), SnapshotKeep: 3,
+			SnapshotEvery: Duration(minSnapshotInterval), SnapshotKeep: 3,
 			Watchdog: true, CrashBudget: 5, CrashWindow: Duration(10 * time.Minute),
 		},
 		Signer:    Signer{Kind: "file", Timeout: Duration(300 * time.Millisecond)},
@@ -307,9 +307,9 @@ func (c *Config) fill() {
 	if len(c.Node.Producers) == 0 {
 		c.Node.Producers = slices.Clone(c.Cluster.Producers)
 	}
-	under := func(p *string, byDefault ...string) {
+	under := func(p *string, defaultPath ...string) {
 		if *p == "" {
-			*p = filepath.Join(byDefault...)
+			*p = filepath.Join(defaultPath...)
 		}
 		if *p != "" && !filepath.IsAbs(*p) {
 			*p = filepath.Join(c.Manager.Home, *p)
@@ -349,7 +349,7 @@ func (c *Config) fill() {
 		c.Node.StartLimit = max(c.Node.StartLimit, c.Node.StartTimeout)
 	}
 	if !c.set["upgrade.step_timeout"] {
-		c.Upgrade.StepTimeout = min(max(c.Upgrade.StepTimeout, c.Node.StopTimeout+Duration(afterStop)), Duration(maxStep))
+		c.Upgrade.StepTimeout = min(max(c.Upgrade.StepTimeout, c.Node.StopTimeout+Duration(restartAllowance)), Duration(maxStepTimeout))
 	}
 	if !c.Plain() {
 		under(&c.TLS.CA, "tls", "ca.pem")

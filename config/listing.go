@@ -21,17 +21,17 @@ func (c *Config) Listing() string {
 		if f.key == repositoriesKey {
 			fields = nil
 			for _, name := range slices.Sorted(maps.Keys(c.Backup.Repositories)) {
-				fields = append(fields, f.inside(name)...)
+				fields = append(fields, f.entryFields(name)...)
 			}
 		}
 		for _, f := range fields {
-			fmt.Fprintf(&b, "%s = %s\n", f.key, c.listed(f))
+			fmt.Fprintf(&b, "%s = %s\n", f.key, c.listingValue(f))
 		}
 	}
 	return b.String()
 }
 
-func (c *Config) listed(f field) string {
+func (c *Config) listingValue(f field) string {
 	switch f.value.Interface().(type) {
 	case bool, int, Duration, Size:
 		return c.show(f.key)

@@ -18,8 +18,8 @@ import (
 	"roundtable/textfile"
 )
 
-// maxFile limits config.toml's size in bytes.
-const maxFile = 1 << 20
+// maxFileSize limits config.toml's size in bytes.
+const maxFileSize = 1 << 20
 
 // Load reads a config.toml, applies environ (as from os.Environ) and then flags (such as "lease.slots": "6"), fills in
 // the defaults and validates the result. The error lists every problem found; see Problems.
@@ -34,8 +34,8 @@ func Load(file string, environ []string, flags map[string]string) (*Config, erro
 			Hint: "name the folder that holds config.toml with --home; on a new host, run roundtable init --start"}
 	case err != nil:
 		return nil, &Problem{File: file, Message: err.Error(), Hint: "the file must be readable by the user that runs roundtable"}
-	case info.Size() > maxFile:
-		return nil, &Problem{File: file, Message: fmt.Sprintf("it is larger than %d MiB", maxFile>>20),
+	case info.Size() > maxFileSize:
+		return nil, &Problem{File: file, Message: fmt.Sprintf("it is larger than %d MiB", maxFileSize>>20),
 			Hint: "check that this is the right file"}
 	}
 	text, err := textlimit.ReadFile(file)
@@ -130,7 +130,7 @@ func (c *Config) suggest(key string) string {
 }
 
 // Kubernetes injects variables like these into every container, for each service.
-var kubernetes = regexp.MustCompile(`_SERVICE_(HOST|PORT.*)$|_PORT(_\d+_(TCP|UDP|SCTP).*)?$`)
+var kubernetesVarPattern = regexp.MustCompile(`_SERVICE_(HOST|PORT.*)$|_PORT(_\d+_(TCP|UDP|SCTP).*)?$`)
 
 // overlay applies the environment and then the flags. An unknown variable with a section's prefix is an error; other
 // unknown ROUNDTABLE_ variables are ignored (ROUNDTABLE_SERVER is the client's).
@@ -149,7 +149,7 @@ func (c *Config) overlay(environ []string, flags map[string]string, found *probl
 			continue
 		}
 		ours := slices.ContainsFunc(c.sections(), func(s string) bool { return strings.HasPrefix(name, env(s)+"_") })
-		if ours && !kubernetes.MatchString(name) {
+		if ours && !kubernetesVarPattern.MatchString(name) {
 			hint := "unset it"
 			if n := Nearest(name, names); n != "" {
 				hint = "did you mean " + n + "?"
@@ -191,9 +191,9 @@ func (f field) showRaw(v any) string {
 		return ""
 	}
 	if s, ok := v.(string); ok {
-		return hideMisplaced(strconv.Quote(s))
+		return hideMisplacedSecret(strconv.Quote(s))
 	}
-	s := hideMisplaced(fmt.Sprint(v))
+	s := hideMisplacedSecret(fmt.Sprint(v))
 	return s[:min(len(s), 80)]
 }
 

@@ -54,8 +54,8 @@ var kindPattern = regexp.MustCompile(`^[a-z]+(\.[a-z_]+)?$`)
 
 func (c *Config) checkNotify(found *problems) {
 	n := c.Notify
-	if n.HookTimeout.D() < time.Second || n.HookTimeout.D() > maxNotify {
-		found.add(c, "notify.hook_timeout", "the default is 30s", "must be 1s to %s", maxNotify)
+	if n.HookTimeout.D() < time.Second || n.HookTimeout.D() > maxNotifyTimeout {
+		found.add(c, "notify.hook_timeout", "the default is 30s", "must be 1s to %s", maxNotifyTimeout)
 	}
 	if d := n.HeartbeatInterval.D(); n.HeartbeatFile != "" && (d < 5*time.Second || d > time.Hour) {
 		found.add(c, "notify.heartbeat_interval", "the default is 1m", "must be 5s to 1h")
@@ -97,11 +97,11 @@ func (c *Config) CheckReceivers() error {
 	return found.join()
 }
 
-// maxNotify limits one delivery attempt.
-const maxNotify = 5 * time.Minute
+// maxNotifyTimeout limits one delivery attempt.
+const maxNotifyTimeout = 5 * time.Minute
 
-// maxWebhookFile limits the URL file's size in bytes.
-const maxWebhookFile = 8 << 10
+// maxWebhookFileSize limits the URL file's size in bytes.
+const maxWebhookFileSize = 8 << 10
 
 // Webhook reads the webhook's URL. Errors never include the URL.
 func (n Notify) Webhook() (*url.URL, error) { return readSecretURL(n.WebhookFile, n.Format) }
@@ -115,8 +115,8 @@ func readSecretURL(file, format string) (*url.URL, error) {
 	switch {
 	case err != nil:
 		return nil, errors.Unwrap(err) // without the path, which may be the URL itself
-	case !info.Mode().IsRegular() || info.Size() > maxWebhookFile:
-		return nil, fmt.Errorf("%s is not a file with a URL, of at most %d KiB", file, maxWebhookFile>>10)
+	case !info.Mode().IsRegular() || info.Size() > maxWebhookFileSize:
+		return nil, fmt.Errorf("%s is not a file with a URL, of at most %d KiB", file, maxWebhookFileSize>>10)
 	}
 	if err := fileaccess.CheckPrivate(file, info); err != nil {
 		return nil, err

@@ -64,7 +64,7 @@ func (c *Config) ReaderTLS() bool { return c.Reader.TLS && (!c.Plain() || c.Read
 // ReaderAddr returns the advertised host:port for gRPC.
 func (c *Config) ReaderAddr() string { return c.advertisedAddr(c.Reader.Listen) }
 
-func (c *Config) fillReader(under func(p *string, byDefault ...string)) {
+func (c *Config) fillReader(under func(p *string, defaultPath ...string)) {
 	if !c.Manager.Reader {
 		return
 	}

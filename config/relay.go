@@ -50,7 +50,7 @@ func (c *Config) checkNoProducer(found *problems) {
 			found.add(c, section, "remove the ["+section+"] section, and delete its key from this host", reason)
 		}
 	}
-	if slices.ContainsFunc(c.Node.Args, secondSigner) {
+	if slices.ContainsFunc(c.Node.Args, setsBlockSigner) {
 		found.add(c, "node.args", "remove the signature-provider", reason)
 	}
 }

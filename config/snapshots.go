@@ -3,8 +3,8 @@ package config
 import "time"
 
 const (
-	shortestSnapshotInterval = 2 * time.Hour
-	longestSnapshotInterval  = 24 * time.Hour
+	minSnapshotInterval = 2 * time.Hour
+	maxSnapshotInterval = 24 * time.Hour
 )
 
 // SnapshotInterval returns the interval between local chain snapshots, given how long each one pauses the node; 0 means
@@ -13,10 +13,10 @@ func (c *Config) SnapshotInterval(takes time.Duration) time.Duration {
 	if c.SnapshotIntervalIsSet() {
 		return c.Node.SnapshotEvery.D()
 	}
-	return min(max(takes/time.Second, 1)*shortestSnapshotInterval, longestSnapshotInterval)
+	return min(max(takes/time.Second, 1)*minSnapshotInterval, maxSnapshotInterval)
 }
 
 // SnapshotIntervalIsSet reports whether an operator has chosen node.snapshot_every.
 func (c *Config) SnapshotIntervalIsSet() bool {
-	return c.set["node.snapshot_every"] || c.Node.SnapshotEvery.D() != shortestSnapshotInterval
+	return c.set["node.snapshot_every"] || c.Node.SnapshotEvery.D() != minSnapshotInterval
 }

@@ -19,8 +19,8 @@ func tableOf(t reflect.Type) (reflect.Type, bool) {
 	return t.Elem(), true
 }
 
-// inside lists the keys of one table entry. Their values are copies.
-func (f field) inside(name string) []field {
+// entryFields lists the keys of one table entry. Their values are copies.
+func (f field) entryFields(name string) []field {
 	t, ok := tableOf(f.value.Type())
 	if !ok {
 		return nil
@@ -54,7 +54,7 @@ func (c *Config) putTable(f field, v any, origin string, found *problems) {
 		inner, ok := table[name].(map[string]any)
 		if !ok {
 			hint := "write a section [" + key + "]"
-			if n := Nearest(name, names(f.inside(""))); n != "" {
+			if n := Nearest(name, names(f.entryFields(""))); n != "" {
 				hint = "write it in a section [" + f.key + ".NAME]"
 			}
 			bad(key, "must be a section", hint)

@@ -39,8 +39,8 @@ const (
 	measuredTimeout  = 300 * time.Millisecond
 	// The manager sets keosd-provider-timeout so that the signer gets 400 ms; the gate must answer sooner.
 	maxSignerTimeout = 350 * time.Millisecond
-	maxStep          = time.Hour       // fsm.MaxStep
-	afterStop        = 5 * time.Minute // time allowed for a stopped node to come back
+	maxStepTimeout   = time.Hour       // fsm.MaxStep
+	restartAllowance = 5 * time.Minute // time allowed for a stopped node to come back
 )
 
 var idPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
@@ -287,14 +287,14 @@ func (c *Config) checkNode(found *problems) {
 	if n.CrashWindow.D() < time.Second {
 		found.add(c, "node.crash_window", "the default is 10m", "must be 1s or more")
 	}
-	if err := node.CheckArgs(n.Args); err != nil && !slices.ContainsFunc(n.Args, secondSigner) {
+	if err := node.CheckArgs(n.Args); err != nil && !slices.ContainsFunc(n.Args, setsBlockSigner) {
 		found.add(c, "node.args", "roundtable sets this option: use its key in config.toml, or node.config_template",
 			"%v", err)
 	}
 	if !c.MaySign() {
 		return // it has no gate
 	}
-	if n.Fence == "gate" && slices.ContainsFunc(n.Args, secondSigner) {
+	if n.Fence == "gate" && slices.ContainsFunc(n.Args, setsBlockSigner) {
 		found.add(c, "node.args", "put the key into signer.key_file", "names a signature-provider: nodeos may sign only through the gate")
 	}
 	if s := c.Socket(); n.Fence == "gate" && len(s) > maxSocketPath {
@@ -302,9 +302,9 @@ func (c *Config) checkNode(found *problems) {
 	}
 }
 
-// secondSigner reports whether arg sets a block-signing provider. Finalizer (BLS) keys are allowed, since only nodeos
-// can hold them.
-func secondSigner(arg string) bool {
+// setsBlockSigner reports whether arg sets a block-signing provider. Finalizer (BLS) keys are allowed, since only
+// nodeos can hold them.
+func setsBlockSigner(arg string) bool {
 	return strings.Contains(arg, "signature-provider") && !strings.Contains(arg, "PUB_BLS_") || strings.Contains(arg, "=KEY:") && !strings.Contains(arg, "PUB_BLS_")
 }
 
@@ -406,16 +406,16 @@ func (c *Config) checkUpgrade(found *problems) {
 	if u.Hook != "" {
 		c.executable(found, "upgrade.hook", u.Hook)
 	}
-	if u.HookTimeout.D() < time.Second || u.HookTimeout.D() > maxStep {
-		found.add(c, "upgrade.hook_timeout", "the default is 5m", "must be 1s to %s", maxStep)
+	if u.HookTimeout.D() < time.Second || u.HookTimeout.D() > maxStepTimeout {
+		found.add(c, "upgrade.hook_timeout", "the default is 5m", "must be 1s to %s", maxStepTimeout)
 	}
-	if d := u.StepTimeout; d.D() > maxStep || d <= c.Node.StopTimeout {
+	if d := u.StepTimeout; d.D() > maxStepTimeout || d <= c.Node.StopTimeout {
 		found.add(c, "upgrade.step_timeout", "the default is 10m, or node.stop_timeout plus 5m if that is longer",
-			"must be more than node.stop_timeout (%s), and at most %s", c.Node.StopTimeout, maxStep)
+			"must be more than node.stop_timeout (%s), and at most %s", c.Node.StopTimeout, maxStepTimeout)
 	}
-	if d := u.MinReady.D(); d < 0 || d > longestMinReady {
+	if d := u.MinReady.D(); d < 0 || d > maxMinReady {
 		found.add(c, "upgrade.min_ready", "the default is 5m on a main net; 0s turns the wait off",
-			"must be 0s to %s", longestMinReady)
+			"must be 0s to %s", maxMinReady)
 	}
 	c.oneOf(found, "upgrade.rollout", u.Rollout, RolloutAuto, RolloutManual)
 }
