@@ -32,9 +32,9 @@ const imagePreamble = `Roundtable's programs contain the following modules. Thei
 from the Go module proxy by these names and versions.
 `
 
-// common lists long licenses that every Debian system has in /usr/share/common-licenses. Packages must refer to them
-// instead of repeating them. Any other text in a module's file is kept.
-var common = []struct {
+// commonLicenses lists long licenses that every Debian system has in /usr/share/common-licenses. Packages must refer to
+// them instead of repeating them. Any other text in a module's file is kept.
+var commonLicenses = []struct {
 	text       *regexp.Regexp
 	name, file string
 }{
@@ -51,7 +51,7 @@ type license struct {
 
 // writeCopyright writes the licenses of the repository at root and of all modules linked into its program.
 func writeCopyright(root string, w io.Writer) error {
-	return writeLinked(root, w, fmt.Sprintf(preamble, where(common[0].file)), shorten)
+	return writeLinked(root, w, fmt.Sprintf(preamble, debianLicenseNote(commonLicenses[0].file)), shorten)
 }
 
 // writeLicenses writes the modules' licenses in full, for the container image, which has no Debian files to refer to.
@@ -61,7 +61,7 @@ func writeLicenses(root string, w io.Writer) error {
 
 // writeLinked writes an introduction and the modules' licenses, each passed through edit.
 func writeLinked(root string, w io.Writer, intro string, edit func(string) string) error {
-	licenses, err := linked(root, edit)
+	licenses, err := linkedLicenses(root, edit)
 	if err != nil {
 		return err
 	}
@@ -72,12 +72,12 @@ func writeLinked(root string, w io.Writer, intro string, edit func(string) strin
 	return nil
 }
 
-func where(file string) string {
+func debianLicenseNote(file string) string {
 	return "On Debian systems its full text is in\n/usr/share/common-licenses/" + file + "."
 }
 
-// linked returns the licenses of the linked modules, ordered by module name.
-func linked(root string, edit func(string) string) ([]*license, error) {
+// linkedLicenses returns the licenses of the linked modules, ordered by module name.
+func linkedLicenses(root string, edit func(string) string) ([]*license, error) {
 	list := exec.Command("go", "list", "-deps", "-f", //nolint:noctx // a short command
 		"{{if .Standard}}Go\t{{context.GOROOT}}{{else if .Module.Version}}{{.Module.Path}} {{.Module.Version}}\t{{.Module.Dir}}{{end}}", program)
 	list.Dir, list.Stderr = root, os.Stderr
@@ -130,8 +130,8 @@ func licenseIn(dir string, edit func(string) string) (string, error) {
 
 // shorten replaces the common licenses with references to them.
 func shorten(text string) string {
-	for _, c := range common {
-		text = c.text.ReplaceAllLiteralString(text, c.name+". "+where(c.file))
+	for _, c := range commonLicenses {
+		text = c.text.ReplaceAllLiteralString(text, c.name+". "+debianLicenseNote(c.file))
 	}
 	return text
 }

@@ -24,9 +24,9 @@ var installed = []struct{ from, to string }{
 	{"deploy/volume", "deploy/volume"},
 }
 
-// place returns where a repository path is installed, or "" if it is not. Go files are skipped, because they build only
-// in a checkout.
-func place(file string) string {
+// installedPath returns where a repository path is installed, or "" if it is not. Go files are skipped, because they
+// build only in a checkout.
+func installedPath(file string) string {
 	if path.Ext(file) == ".go" {
 		return ""
 	}
@@ -54,7 +54,7 @@ func copyDocs(root, into string) error {
 			if err != nil {
 				return err
 			}
-			target := place(filepath.ToSlash(rel))
+			target := installedPath(filepath.ToSlash(rel))
 			if target == "" {
 				return nil
 			}
@@ -86,10 +86,10 @@ var link = regexp.MustCompile(`\[([^\]]*)\]\(([^)#: ]+)(#[^)]*)?\)`)
 
 // relink rewrites a page's links for the installed layout. Links to files that are not installed become plain text.
 func relink(text, page string) string {
-	from := path.Dir(place(page))
+	from := path.Dir(installedPath(page))
 	return link.ReplaceAllStringFunc(text, func(whole string) string {
 		m := link.FindStringSubmatch(whole)
-		to := place(path.Join(path.Dir(page), m[2]))
+		to := installedPath(path.Join(path.Dir(page), m[2]))
 		if to == "" {
 			return m[1]
 		}
