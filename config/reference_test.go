@@ -83,8 +83,8 @@ func referenceText(t *testing.T) string {
 		if of, ok := tableOf(f.value.Type()); ok {
 			tables = tableText(t, f, of, said)
 		}
-		meaning, defaultPath := meanings(t, said, owner, f)
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", name, kindWords(t, f), defaultPath, f.class, meaning)
+		meaning, byDefault := meanings(t, said, owner, f)
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", name, kindWords(t, f), byDefault, f.class, meaning)
 	}
 	return b.String() + tables + sharedText() + credentials
 }
@@ -159,26 +159,26 @@ func tableText(t *testing.T, f field, of reflect.Type, said map[string]string) s
 		"| key | value | default | meaning |\n|---|---|---|---|\n",
 		f.key, said[of.Name()], f.class, env(f.key))
 	for _, in := range f.entryFields("") {
-		meaning, defaultPath := meanings(t, said, of, in)
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", names([]field{in})[0], kindWords(t, in), defaultPath, meaning)
+		meaning, byDefault := meanings(t, said, of, in)
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", names([]field{in})[0], kindWords(t, in), byDefault, meaning)
 	}
 	return b.String()
 }
 
 // meanings are what a key's comment says: what it is, and its default.
-func meanings(t *testing.T, said map[string]string, owner reflect.Type, f field) (meaning, defaultPath string) {
+func meanings(t *testing.T, said map[string]string, owner reflect.Type, f field) (meaning, byDefault string) {
 	t.Helper()
 	if meaning = said[owner.Name()+"."+names([]field{f})[0]]; meaning == "" {
 		t.Errorf("%s has no comment: the reference is made of it", f.key)
 	}
-	meaning, defaultPath, _ = strings.Cut(strings.ReplaceAll(meaning, "|", `\|`), "; default: ")
-	if defaultPath == "" {
-		defaultPath = defaultWords(f)
+	meaning, byDefault, _ = strings.Cut(strings.ReplaceAll(meaning, "|", `\|`), "; default: ")
+	if byDefault == "" {
+		byDefault = defaultWords(f)
 		if d, ok := f.value.Interface().(Duration); ok {
-			defaultPath = strings.Replace(defaultPath, d.String(), duration.Format(d.D()), 1)
+			byDefault = strings.Replace(byDefault, d.String(), duration.Format(d.D()), 1)
 		}
 	}
-	return meaning, defaultPath
+	return meaning, byDefault
 }
 
 // sectionType is the struct of a section; that of the whole for "".

@@ -94,7 +94,7 @@ func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, 
 		return err
 	}
 	defer input.Close()
-	if err := j.checkChain(ctx, bucket, chainID); errors.Is(err, errNoChainID) && n.ended.Load() {
+	if err := j.checkChain(ctx, bucket, chainID); errors.Is(err, errNoChainID) && n.sawEOF.Load() {
 		return n.failure()
 	} else if err != nil || first == 0 {
 		return err
@@ -124,7 +124,7 @@ func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, 
 		return nil
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case n.ended.Load():
+	case n.sawEOF.Load():
 		return n.failure()
 	}
 	if failure, ok := errors.AsType[*reader.ConvertError](err); ok {

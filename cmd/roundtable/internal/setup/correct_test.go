@@ -56,7 +56,7 @@ func TestCorrections(t *testing.T) {
 	}
 	for name, tc := range map[string]struct {
 		change           func(*founder)
-		rejectError      string
+		refusal          string
 		stops            int
 		newRaft, newData bool
 	}{
@@ -65,22 +65,22 @@ func TestCorrections(t *testing.T) {
 		"the id":       {change: func(f *founder) { f.opts.ID = "bp1" }, stops: 1, newRaft: true},
 		"the snapshot": {change: func(f *founder) { f.snapshot = "main" }, stops: 1, newRaft: true, newData: true},
 		"a file":       {change: func(f *founder) { files.Write(f.t, f.path(KeysFile), "# new") }, stops: 1},
-		"a bad value":  {change: func(f *founder) { f.opts.Producers = []string{"MYBP"} }, rejectError: "MYBP"},
+		"a bad value":  {change: func(f *founder) { f.opts.Producers = []string{"MYBP"} }, refusal: "MYBP"},
 
 		"the snapshot was deleted": {change: func(f *founder) {
 			f.snapshot, f.opts.Cluster = "", ""
 			_ = os.Remove(f.path(SnapshotFile))
 		}},
 		"the account, with other members, after an interruption": {
-			change:      func(f *founder) { addMember(f); account(f); _ = os.Remove(f.path("config.toml")) },
-			rejectError: "other members",
+			change:  func(f *founder) { addMember(f); account(f); _ = os.Remove(f.path("config.toml")) },
+			refusal: "other members",
 		},
 		"the address, with other members": {
 			change: func(f *founder) { addMember(f); f.opts.Advertise = "127.0.0.1" }, stops: 1,
 		},
-		"the account, with other members": {change: func(f *founder) { addMember(f); account(f) }, rejectError: "other members"},
+		"the account, with other members": {change: func(f *founder) { addMember(f); account(f) }, refusal: "other members"},
 		"the account, after it was ready": {
-			change: func(f *founder) { _ = firststart.Finish(f.opts.Home); account(f) }, rejectError: "other options",
+			change: func(f *founder) { _ = firststart.Finish(f.opts.Home); account(f) }, refusal: "other options",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -95,8 +95,8 @@ func TestCorrections(t *testing.T) {
 			f.run()
 			tc.change(f)
 			err := f.install()
-			if (err != nil) != (tc.rejectError != "") || err != nil && !strings.Contains(err.Error(), tc.rejectError) {
-				t.Fatalf("got %v, want the refusal %q", err, tc.rejectError)
+			if (err != nil) != (tc.refusal != "") || err != nil && !strings.Contains(err.Error(), tc.refusal) {
+				t.Fatalf("got %v, want the refusal %q", err, tc.refusal)
 			}
 			home := f.opts.Home
 			got := [...]any{f.stops, !exists(home, "raft"), exists(home, "found"), !exists(home, "node/data/state")}

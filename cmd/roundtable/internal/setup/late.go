@@ -53,7 +53,7 @@ func (l lateCorrection) apply(ctx context.Context) error {
 		return err
 	}
 	if l.host.Overview == nil || hasOtherMembers(l.opts.Home) || l.opts.Join == "" && !l.changesOnlyAddresses(old) {
-		return l.rejectError("")
+		return l.optionsChangedError("")
 	}
 	if l.opts.Join, err = joinString(l.host, l.opts.Join, ""); err != nil {
 		return err
@@ -70,7 +70,7 @@ func (l lateCorrection) apply(ctx context.Context) error {
 	return l.changeAddresses(ctx, old)
 }
 
-func (l lateCorrection) rejectError(reason string) error {
+func (l lateCorrection) optionsChangedError(reason string) error {
 	return exit.New(exit.Failed,
 		l.opts.Home+" is the home of a member that has started with other options"+reason+": nothing was changed",
 		"edit its config.toml, and apply that with: roundtable reload"+instance.Flag(l.opts.Home)+
@@ -99,9 +99,9 @@ func (l lateCorrection) checkNeverUsed(ctx context.Context) error {
 				"nothing was changed", err),
 			"run systemctl start "+instance.Of(l.opts.Home).Service()+", then this command again")
 	case len(o.Members) > 1 || o.Members[0].ID != o.Member:
-		return l.rejectError(", and is not alone")
+		return l.optionsChangedError(", and is not alone")
 	case o.Lease.Epoch > 0:
-		return l.rejectError(", and has taken production over")
+		return l.optionsChangedError(", and has taken production over")
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (l lateCorrection) changeAddresses(ctx context.Context, old *config.Config)
 		}
 		line := regexp.MustCompile(`(?m)^[ \t]*` + a.Name + `\s*=\s*` + regexp.QuoteMeta(strconv.Quote(a.Configured)))
 		if len(line.FindAll(text, -1)) != 1 {
-			return l.rejectError(", and whose line for " + a.Name + " was edited")
+			return l.optionsChangedError(", and whose line for " + a.Name + " was edited")
 		}
 		text = line.ReplaceAllLiteral(text, fmt.Appendf(nil, "%s = %q", a.Name, *a.Option))
 	}
