@@ -118,8 +118,10 @@ named by --to, which a node can then use as its data folder.`,
 	from.addFlags(cmd)
 	cmd.Flags().BoolVar(&req.ReplaceHistory, "replace-history", false,
 		"set the block log and state history aside even if the backup matches them, to leave a wrong fork")
-	cmd.Flags().StringVar(&snapshotReq.Snapshot, "snapshot", "", "restore the chain snapshot at `FILE|URL` instead of a backup")
-	cmd.Flags().StringVar(&snapshotReq.SHA256, "sha256", "", "with --snapshot: `CHECKSUM` of the file before it is unpacked")
+	cmd.Flags().StringVar(&snapshotReq.Snapshot, "snapshot", "",
+		"restore the chain snapshot at `FILE|URL` instead of a backup")
+	cmd.Flags().StringVar(&snapshotReq.SHA256, "sha256", "",
+		"with --snapshot: `CHECKSUM` of the file before it is unpacked")
 	cmd.Flags().BoolVar(&snapshotReq.AcceptHistoryLoss, "accept-history-loss", false,
 		"with --snapshot: allow shortening the block log or state history")
 	cmd.Flags().StringVar(&folder, "to", "", "with --url: `DIR` to restore to, which must be new or empty")

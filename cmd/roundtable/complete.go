@@ -26,9 +26,9 @@ func oneOf(words ...string) cobra.CompletionFunc {
 	return cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)
 }
 
-// completeFromCluster returns a completion function that takes its candidates from an API response. It prints no
+// clusterCompleter returns a completion function that takes its candidates from an API response. It prints no
 // errors, since a shell would offer them as completions.
-func completeFromCluster[T any](fetch func(*client.Client, context.Context, ...client.Option) (T, error),
+func clusterCompleter[T any](fetch func(*client.Client, context.Context, ...client.Option) (T, error),
 	words func(T) []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 		if selectInstance(cmd) != nil {
@@ -49,8 +49,8 @@ func completeFromCluster[T any](fetch func(*client.Client, context.Context, ...c
 	}
 }
 
-// candidatesFrom returns a function that maps a list to completion candidates with descriptions.
-func candidatesFrom[T any](describe func(T) (word, description string)) func([]T) []string {
+// candidates returns a function that maps a list to completion candidates with descriptions.
+func candidates[T any](describe func(T) (word, description string)) func([]T) []string {
 	return func(list []T) (words []string) {
 		for _, v := range list {
 			words = append(words, cobra.CompletionWithDesc(describe(v)))
@@ -70,31 +70,33 @@ func firstArg(f cobra.CompletionFunc) cobra.CompletionFunc {
 }
 
 var (
-	completeMembers = completeFromCluster((*client.Client).Members, candidatesFrom(func(m wire.Member) (string, string) {
+	completeMembers = clusterCompleter((*client.Client).Members, candidates(func(m wire.Member) (string, string) {
 		return m.ID, m.Role
 	}))
-	completeOperations = completeFromCluster((*client.Client).Operations, candidatesFrom(func(o wire.Operation) (string, string) {
+	completeOperations = clusterCompleter((*client.Client).Operations, candidates(func(o wire.Operation) (string, string) {
 		return o.ID, o.Kind + " " + view.Purpose(o) + ", " + string(o.Outcome)
 	}))
-	completeTokens = completeFromCluster((*client.Client).Tokens, candidatesFrom(func(t wire.Token) (string, string) {
+	completeTokens = clusterCompleter((*client.Client).Tokens, candidates(func(t wire.Token) (string, string) {
 		return t.ID, t.Name + ", " + t.Role
 	}))
-	completePlans = completeFromCluster((*client.Client).Plans, candidatesFrom(func(p wire.Plan) (string, string) {
+	completePlans = clusterCompleter((*client.Client).Plans, candidates(func(p wire.Plan) (string, string) {
 		return p.ID, view.PlanSummary(p)
 	}))
-	completeJobs = completeFromCluster((*client.Client).Jobs, func(list wire.JobList) []string {
-		return candidatesFrom(func(j wire.Job) (string, string) { return j.ID, term.Printable(view.JobSummary(j)) })(list.Jobs)
+	completeJobs = clusterCompleter((*client.Client).Jobs, func(list wire.JobList) []string {
+		return candidates(func(j wire.Job) (string, string) {
+			return j.ID, term.Printable(view.JobSummary(j))
+		})(list.Jobs)
 	})
-	completeBackups = completeFromCluster(allBackups, candidatesFrom(func(b wire.Backup) (string, string) {
+	completeBackups = clusterCompleter(allBackups, candidates(func(b wire.Backup) (string, string) {
 		return b.ID, fmt.Sprintf("%s, %s, block %s", b.Kind, b.State, view.HeadBlock(b))
 	}))
-	completeRepositories = completeFromCluster((*client.Client).Overview, func(o wire.Overview) (names []string) {
+	completeRepositories = clusterCompleter((*client.Client).Overview, func(o wire.Overview) (names []string) {
 		for _, b := range o.Backups {
 			names = append(names, b.Repository)
 		}
 		return slices.Compact(names)
 	})
-	completeVersions = completeFromCluster((*client.Client).Members, func(list []wire.Member) (tags []string) {
+	completeVersions = clusterCompleter((*client.Client).Members, func(list []wire.Member) (tags []string) {
 		for _, m := range list {
 			if m.Home != nil {
 				tags = append(tags, m.Home.Tag, m.Home.RunsTag)

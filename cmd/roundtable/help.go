@@ -124,7 +124,8 @@ func (p helpPage) usage(cmd *cobra.Command) string {
 			if i == 0 {
 				fmt.Fprintf(&b, "\n%s\n", title)
 			}
-			b.WriteString(p.wrapHanging(fmt.Sprintf("  %-*s  %s", c.NamePadding(), c.Name(), c.Short), c.NamePadding()+4) + "\n")
+			b.WriteString(p.wrapHanging(fmt.Sprintf("  %-*s  %s", c.NamePadding(), c.Name(), c.Short),
+				c.NamePadding()+4) + "\n")
 		}
 	}
 	for _, g := range cmd.Groups() {

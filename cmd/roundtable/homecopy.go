@@ -48,7 +48,8 @@ or a block-signing or BLS key.`,
 			}
 		}
 		if term.Columns(con.stdout) > 0 {
-			return exit.Usagef("pipe it: "+copySettingsExample, "an export has secrets, and is not written to a terminal")
+			return exit.Usagef("pipe it: "+copySettingsExample,
+				"an export has secrets, and is not written to a terminal")
 		}
 		if err := con.loadServiceEnvironment(homeOf(cmd)).Err; err != nil {
 			con.err.Line("warning: settings from the service's environment may be missing: %v", err)

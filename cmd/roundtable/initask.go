@@ -56,7 +56,8 @@ func (v interview) readHidden(prompt string) string {
 }
 
 // repeat asks a question until check accepts the answer. An empty answer takes the default, and is not checked.
-func (v interview) repeat(read func(prompt string) string, question, defaultValue string, check func(string) error) string {
+func (v interview) repeat(read func(prompt string) string, question, defaultValue string,
+	check func(string) error) string {
 	if term.Columns(v.stdin) == 0 {
 		return defaultValue
 	}

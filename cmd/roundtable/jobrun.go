@@ -34,7 +34,7 @@ it. An action is done when its block is irreversible. The exit code is 0 only if
 run succeed, or find nothing to do. Needs the operate role.`,
 		Example: "roundtable job run claim\nroundtable job run claim --no-wait",
 	}, func(cmd *cobra.Command, args []string, con *console, cl *client.Client) error {
-		return requestJobRun(cmd, con, cl, args[0], bind2(cl.RunJob, args[0], 0))
+		return requestRun(cmd, con, cl, args[0], bind2(cl.RunJob, args[0], 0))
 	}))
 }
 
@@ -53,7 +53,7 @@ must be behind the job's cursor, which does not move. Needs the operate role.`,
 		case blocks.To < blocks.From:
 			return exit.Usagef(hint, "--to %d is below --from %d", blocks.To, blocks.From)
 		}
-		return requestJobRun(cmd, con, cl, args[0], func(ctx context.Context, opts ...client.Option) (wire.JobRun, error) {
+		return requestRun(cmd, con, cl, args[0], func(ctx context.Context, opts ...client.Option) (wire.JobRun, error) {
 			return cl.RedoJob(ctx, args[0], blocks, 0, opts...)
 		})
 	}))
@@ -70,8 +70,8 @@ func withResult(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// requestJobRun requests a run and reports its result.
-func requestJobRun(cmd *cobra.Command, con *console, cl *client.Client, id string, send request[wire.JobRun]) error {
+// requestRun requests a run and reports its result.
+func requestRun(cmd *cobra.Command, con *console, cl *client.Client, id string, send request[wire.JobRun]) error {
 	noWait, _ := cmd.Flags().GetBool("no-wait")
 	if noWait && shouldWait(cmd) {
 		return exit.Usagef("give one of them", "--wait and --no-wait contradict each other")

@@ -143,7 +143,9 @@ type memberLog struct {
 
 func (l *memberLog) read(ctx context.Context, show func(wire.LogPage) error) error {
 	return l.pages(show, func() (wire.LogPage, error) {
-		return tryEachServer(l.cl, l.member, func(c *client.Client) (wire.LogPage, error) { return c.Logs(ctx, l.member, l.filter) })
+		return tryEachServer(l.cl, l.member, func(c *client.Client) (wire.LogPage, error) {
+			return c.Logs(ctx, l.member, l.filter)
+		})
 	})
 }
 
@@ -173,7 +175,8 @@ func (l *memberLog) pages(show func(wire.LogPage) error, fetch func() (wire.LogP
 
 // tryEachServer sends a request about a member to each known server until one succeeds: a server may be too old to
 // forward it, or cut off from that member. If all fail, an error response is preferred to a connection error.
-func tryEachServer[T any](cl *client.Client, member string, ask func(*client.Client) (T, error)) (result T, failure error) {
+func tryEachServer[T any](cl *client.Client, member string,
+	ask func(*client.Client) (T, error)) (result T, failure error) {
 	best := 0
 	for _, c := range cl.Split() {
 		v, err := ask(c)

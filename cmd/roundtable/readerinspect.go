@@ -110,7 +110,8 @@ bundle or after the last one count as missing only if --start-block or --stop-bl
 		defer stop()
 		progress, shown := con.err.Progress(), con.now()
 		o.Progress = func(done, total int) {
-			if since := con.now().Sub(shown); since >= progressLineInterval || progress.Live() && since >= time.Second/5 {
+			since := con.now().Sub(shown)
+			if since >= progressLineInterval || progress.Live() && since >= time.Second/5 {
 				shown = con.now()
 				progress.Show(fmt.Sprintf("%s  %d of %s", term.Bar(100*done/max(total, 1)), done, view.Plural(total, "bundle")))
 			}

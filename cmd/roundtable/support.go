@@ -125,7 +125,9 @@ func (r *bugReport) collectMember(ctx context.Context, cl *client.Client, id str
 		}
 		return nil
 	}
-	files, err := tryEachServer(cl, id, func(c *client.Client) ([]wire.SupportFile, error) { return c.Support(ctx, id) })
+	files, err := tryEachServer(cl, id, func(c *client.Client) ([]wire.SupportFile, error) {
+		return c.Support(ctx, id)
+	})
 	logErr := log.read(ctx, show)
 	switch {
 	case err != nil && logErr != nil && home != nil && home.Manager.ID == id:

@@ -141,7 +141,8 @@ func findNode(notes *term.Printer, o watchOptions) (f watchedNode, err error) {
 		}
 		all = slices.DeleteFunc(all, func(n running.Node) bool { return n.HTTP() != f.address })
 	}
-	if unmanaged := slices.DeleteFunc(slices.Clone(all), func(n running.Node) bool { return n.Managed }); len(unmanaged) > 0 {
+	unmanaged := slices.DeleteFunc(slices.Clone(all), func(n running.Node) bool { return n.Managed })
+	if len(unmanaged) > 0 {
 		all = unmanaged
 	}
 	switch {
@@ -197,7 +198,8 @@ func nodeAddress(text string) (string, error) {
 func awaitFirstStatus(ctx context.Context, w *observe.Watcher) error {
 
 	for began := time.Now(); w.Complete() != nil; {
-		if waited := time.Since(began); waited > allAnswersTimeout || waited > firstAnswerTimeout && !w.Status().Answers {
+		waited := time.Since(began)
+		if waited > allAnswersTimeout || waited > firstAnswerTimeout && !w.Status().Answers {
 			return nil
 		}
 		if err := clock.Sleep(ctx, 50*time.Millisecond); err != nil {
