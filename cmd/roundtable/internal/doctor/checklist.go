@@ -33,7 +33,8 @@ func (e *exam) checkChecklist(ctx context.Context) {
 	}
 	for _, a := range e.cluster.Alerts {
 		if a.Code == "settings_differ" && a.Member == e.cfg.Manager.ID {
-			e.checkFor("settings", "").missing("see operate.md#copy-settings-to-another-host in the manual", "%s", a.Summary)
+			e.checkFor("settings", "").missing("see operate.md#copy-settings-to-another-host in the manual",
+				"%s", a.Summary)
 		}
 	}
 	e.checkCAKeyCopies()

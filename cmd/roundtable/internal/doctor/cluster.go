@@ -242,6 +242,7 @@ func (e *exam) checkAlerts() {
 		}
 	}
 	if len(e.checks) == before {
-		e.checkFor("cluster", "").ok("%d of %d members are alive, and status has no warning", e.alive(), len(e.cluster.Members))
+		e.checkFor("cluster", "").ok("%d of %d members are alive, and status has no warning",
+			e.alive(), len(e.cluster.Members))
 	}
 }

@@ -54,7 +54,8 @@ func (e *exam) checkSpace() {
 		l.fail("free some space", "%s has %s free; a manager that cannot write its raft log stops", home, size(free))
 	case onSeenDisk(home):
 	case free < recommendedHomeSpace:
-		l.warn("free some space", "%s has %s free; a manager should have %s", home, size(free), size(recommendedHomeSpace))
+		l.warn("free some space", "%s has %s free; a manager should have %s",
+			home, size(free), size(recommendedHomeSpace))
 	default:
 		l.ok("%s has %s free", home, size(free))
 	}

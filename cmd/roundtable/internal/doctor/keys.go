@@ -84,7 +84,8 @@ func (e *exam) checkAccount(ctx context.Context, account string, schedules node.
 		registered = append(registered, registration)
 	}
 	switch keyErr := attach.CheckKeys(e.keys, []string{account}, &schedules, registered); {
-	case keyErr != nil && e.chain.stale != "": // the node may be catching up, or the chain may have stopped for this reason
+	case keyErr != nil && e.chain.stale != "":
+		// The node may be catching up, or the chain may have stopped for this reason.
 		l.warn(fix, "%v; but %s", keyErr, e.chain.stale)
 	case keyErr != nil:
 		l.fail(fix, "%v", keyErr)
