@@ -73,7 +73,8 @@ func installPending(ctx context.Context, host Host, opts Options, in Inputs, opt
 	if err := putInputs(ctx, host, opts, in); err != nil {
 		return err
 	}
-	snapshot := cmp.Or(snapshotFingerprint(opts, old, regenerate), last.Snapshot) // it may have been deleted to free space
+	// The snapshot may have been deleted to free space.
+	snapshot := cmp.Or(snapshotFingerprint(opts, old, regenerate), last.Snapshot)
 	newChain := last.Snapshot != "" && snapshot != last.Snapshot
 	if !regenerate && !newChain && fileChecksums(home) == last.Files {
 		return nil

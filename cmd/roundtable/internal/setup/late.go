@@ -30,7 +30,7 @@ type lateCorrection struct {
 
 // Address pairs an option with its value in a config.toml.
 type Address struct {
-	Name       string // of both the flag and the key
+	Name       string // the name of both the flag and the config key
 	Option     *string
 	Configured string
 }
@@ -149,7 +149,9 @@ func (l lateCorrection) join(ctx context.Context, old *config.Config) error {
 	if err := l.stop(); err != nil {
 		return err
 	}
-	if err := updateAttempt(home, func(a *attempt) { a.Snapshot = snapshotFingerprint(l.opts, old, false) }); err != nil {
+	if err := updateAttempt(home, func(a *attempt) {
+		a.Snapshot = snapshotFingerprint(l.opts, old, false)
+	}); err != nil {
 		return err
 	}
 	l.host.printf("Leaving the cluster %s, which this host founded. Its config.toml, CA and raft log move to %s.",
