@@ -349,7 +349,8 @@ func (c *Config) fill() {
 		c.Node.StartLimit = max(c.Node.StartLimit, c.Node.StartTimeout)
 	}
 	if !c.set["upgrade.step_timeout"] {
-		c.Upgrade.StepTimeout = min(max(c.Upgrade.StepTimeout, c.Node.StopTimeout+Duration(restartAllowance)), Duration(maxStepTimeout))
+		c.Upgrade.StepTimeout = min(max(c.Upgrade.StepTimeout, c.Node.StopTimeout+Duration(restartAllowance)),
+			Duration(maxStepTimeout))
 	}
 	if !c.Plain() {
 		under(&c.TLS.CA, "tls", "ca.pem")
