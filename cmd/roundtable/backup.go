@@ -41,7 +41,7 @@ A data backup has the block log and the state, but no state history or traces. T
 node cleanly, copies its state on the local disk, restarts the node and then uploads the copy. If
 there is no room for a copy, the node stays down until the upload ends.
 
-A snapshot backup is a chain snapshot, which nodeos writes while it runs.
+A snapshot backup is a chain snapshot, which nodeos writes while it keeps running.
 
 A backup never uses the holder, or a node whose window is near. It uploads only data that the
 repository does not have yet. Needs the operate role. Prints the operation's ID and returns; --wait

@@ -429,7 +429,7 @@ func TestBackupCheck(t *testing.T) {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
 	if code, out, _ = command("backup", "check", "--url", "file://"+empty); code != exit.OK ||
-		!strings.Contains(out, "repository empty: the first backup makes the repository") {
+		!strings.Contains(out, "repository empty: the first backup creates the repository") {
 		t.Errorf("exit %d: %s", code, out)
 	}
 	if files, err := os.ReadDir(empty); err != nil || len(files) > 1 {

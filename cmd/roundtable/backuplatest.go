@@ -28,7 +28,7 @@ func resolveBackup(ctx context.Context, con *console, cl *client.Client, id, mem
 	}
 	list = slices.DeleteFunc(list, func(b wire.Backup) bool { return b.State != fsm.BackupDone || b.Suspect })
 	if len(list) == 0 {
-		return "", exit.New(exit.Failed, "the cluster knows no good backup",
+		return "", exit.New(exit.Failed, "the cluster has no record of a good backup",
 			"see: roundtable backup list; to find those in a repository: roundtable backup scan").Because(fsm.ErrNoBackup.Rule)
 	}
 	b := list[0] // the newest

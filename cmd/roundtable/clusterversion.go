@@ -43,7 +43,7 @@ the command changes nothing and succeeds. Needs the admin role.`,
 				return "", err
 			}
 			view.ClusterVersion(con.err, v)
-			return "After finalizing, no member can go back to the former version of Roundtable. Finalize?", nil
+			return "After finalizing, no member can be downgraded to the previous version of Roundtable. Finalize?", nil
 		})
 		if err == nil {
 			err = change(cmd.Context(), con, cl.FinalizeUpgrade, func(w *term.Printer, v wire.Finalized) {

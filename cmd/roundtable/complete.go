@@ -73,9 +73,10 @@ var (
 	completeMembers = clusterCompleter((*client.Client).Members, candidates(func(m wire.Member) (string, string) {
 		return m.ID, m.Role
 	}))
-	completeOperations = clusterCompleter((*client.Client).Operations, candidates(func(o wire.Operation) (string, string) {
-		return o.ID, o.Kind + " " + view.Purpose(o) + ", " + string(o.Outcome)
-	}))
+	completeOperations = clusterCompleter((*client.Client).Operations,
+		candidates(func(o wire.Operation) (string, string) {
+			return o.ID, o.Kind + " " + view.Purpose(o) + ", " + string(o.Outcome)
+		}))
 	completeTokens = clusterCompleter((*client.Client).Tokens, candidates(func(t wire.Token) (string, string) {
 		return t.ID, t.Name + ", " + t.Role
 	}))

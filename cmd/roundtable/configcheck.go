@@ -43,7 +43,7 @@ those in the service's environment file. The exit code is 0 for a valid file and
 Warnings do not change it; the JSON output lists them under "warnings", and the checks that
 could not be made under "not_checked".
 
-Under root, file permissions are checked for the owner of the file's folder. It does not check
+When run as root, it checks file permissions for the owner of the file's folder. It does not check
 nodeos' own options: a rollout tries those on a standby first.`,
 		Example: "roundtable config check\nroundtable config check /var/lib/roundtable/config.toml.new",
 	}, func(cmd *cobra.Command, args []string, con *console) error {

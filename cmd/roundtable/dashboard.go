@@ -58,7 +58,7 @@ responding. Press Ctrl-C to stop.`,
 		if _, err := cl.Overview(ctx); errors.As(err, new(*client.Error)) {
 			return explain(err)
 		} else if err != nil { // the page shows it too, and keeps trying
-			con.err.Line("the cluster does not answer yet: %v", err)
+			con.err.Line("the cluster is not responding yet: %v", err)
 		}
 		d := newDashboard(cl)
 		result := struct {

@@ -20,8 +20,8 @@ func startDashboard(t *testing.T, servers ...string) (base, key string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	t.Cleanup(cancel)
-	address, err := serveDashboard(ctx, machine{stdout: io.Discard, stderr: io.Discard, environ: os.Getenv, now: time.Now},
-		servers...)
+	address, err := serveDashboard(ctx,
+		machine{stdout: io.Discard, stderr: io.Discard, environ: os.Getenv, now: time.Now}, servers...)
 	must(t, err)
 	base, key, ok := strings.Cut(address, "/#key=")
 	if !ok || len(key) < 20 {

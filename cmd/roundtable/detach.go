@@ -105,7 +105,7 @@ func runDetach(ctx context.Context, con *console, o detachOptions) error {
 			hint.Quote(to))
 		return nil
 	}
-	con.out.Line("The old node runs again, with its old configuration. The manager's home is kept: %s", to)
+	con.out.Line("The old node is running again, with its old configuration. The manager's home is kept: %s", to)
 	if files := keyFilesIn(to); len(files) > 0 {
 		con.printf("That folder still has secret keys, in: %s", strings.Join(files, ", "))
 	}

@@ -38,7 +38,7 @@ check that could not be made is "unknown" and says why. An item of the install g
 checklist that is not set up is "missing", which never changes the exit code. A terminal shows what is
 not ok and counts the rest; a pipe or a file gets every check.
 
-Run it on every host. Under root it checks as the owner of the home. It is safe on the holder: it
+Run it on every host. When run as root, it checks as the home's owner. It is safe on the holder: it
 starts nodeos for a trial only while this member's node is down. Until the node is in sync, keys
 and permissions can only be checked through --chain-api.
 

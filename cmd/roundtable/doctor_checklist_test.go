@@ -51,7 +51,7 @@ func TestDoctorAfterTheChecklist(t *testing.T) {
 	p.expectMissing()
 
 	manager.on("GET /cluster/plans", []wire.Plan{{ID: "daily", Action: "backup", Repository: "far"}})
-	p.expect(doctor.Missing, "backup plan", "daily: m1 lacks the repository far")
+	p.expect(doctor.Missing, "backup plan", "daily: m1 does not have the repository far")
 
 	manager.on("GET /cluster/jobs", `{"jobs":[{"id":"claim","disabled":true},{"id":"feed"}]}`)
 	manager.on("GET /cluster/plans", []wire.Plan{

@@ -89,7 +89,8 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 		return exit.New(exit.Unreachable, message,
 			"run this on the host of "+strings.Join(names, " or ")+", or name one with --server URL and give a token")
 	}
-	hint := "check that the manager runs, or name another member with --server URL, ROUNDTABLE_SERVER or a context (roundtable context add)"
+	hint := "check that the manager is running, or name another member with --server URL, " +
+		"ROUNDTABLE_SERVER or a context (roundtable context add)"
 	switch {
 	case uncertain:
 		hint = mayHaveAppliedHint
@@ -102,7 +103,7 @@ func explainUnreachable(e *client.UnreachableError, uncertain bool) *exit.Error 
 	case errors.Is(e, fs.ErrPermission):
 		hint = "the socket is for the user that runs the manager: run this as that user, or name a --server and give a token"
 	case errors.Is(e, syscall.ENOENT):
-		hint = "no manager runs with that home; name any member with --server URL, or a context"
+		hint = "no manager is running with that home; name any member with --server URL, or a context"
 	}
 	return exit.New(exit.Unreachable, e.Error(), hint)
 }

@@ -189,8 +189,8 @@ func (r *importResult) reloadIfNeeded(ctx context.Context, con *console, before 
 		blocker = "it may apply [bootstrap]"
 	}
 	if blocker != "" {
-		r.Notes = append(r.Notes, "some settings wait for a reload, which was not done because "+blocker+
-			"; when it suits you, run: roundtable reload")
+		r.Notes = append(r.Notes, "some settings are waiting for a reload, which was not done because "+blocker+
+			"; when convenient, run: roundtable reload")
 		return nil
 	}
 	check := strictestCheck(ctx, cl)
@@ -211,7 +211,7 @@ func assessReload(alerts []wire.Alert, member string, imported []string) (waitin
 		case waits && (slices.Contains(reloadedSections, a.Subject) || slices.ContainsFunc(imported, inSection)):
 			waiting = true
 		case waits:
-			blocker = "it would also apply your change of [" + a.Subject + "]"
+			blocker = "it would also apply your change to [" + a.Subject + "]"
 		case slices.Contains(risks, a.Code):
 			blocker = "it may cost slots (" + a.Summary + ")"
 		}

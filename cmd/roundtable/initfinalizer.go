@@ -55,7 +55,7 @@ func awaitReadyWithKeys(ctx context.Context, con *console, home string) (wire.Ov
 		case !standing.Usable() && con.now().Sub(waitingSince) < keyCheckTimeout:
 			lastUncheckedAt = con.now()
 		case !standing.Usable(), con.now().Sub(lastUncheckedAt) > keyRestartTimeout:
-			return o, exit.New(exit.Failed, "the member still runs without the finalizer key "+key,
+			return o, exit.New(exit.Failed, "the member is still running without the finalizer key "+key,
 				"see roundtable status"+flag+", then run this command again")
 		}
 		if err := clock.Sleep(ctx, time.Second); err != nil {

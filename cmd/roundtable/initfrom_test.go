@@ -69,8 +69,8 @@ func TestInitFromBadInput(t *testing.T) {
 		code int
 		want string
 	}{
-		"no home":       {[]string{"--from", empty}, exit.Usage, "--home alone"},
-		"two things":    {[]string{"--from", empty, "--home", "x", "--id", "m1"}, exit.Usage, "--home alone"},
+		"no home":       {[]string{"--from", empty}, exit.Usage, "only with --home"},
+		"two things":    {[]string{"--from", empty, "--home", "x", "--id", "m1"}, exit.Usage, "only with --home"},
 		"nothing there": {[]string{"--from", empty, "--home", filepath.Join(empty, "home")}, exit.Failed, "no member's home"},
 		"no such folder": {[]string{"--from", filepath.Join(empty, "none"), "--home", filepath.Join(empty, "home")},
 			exit.Failed, "no such file"},

@@ -35,7 +35,7 @@ func checkInstalledKey(ctx context.Context, con *console, home string) error {
 	if len(wanted) == 0 || slices.ContainsFunc(file.Keys(), isWanted) {
 		return nil
 	}
-	text := fmt.Sprintf("the key file has the private key of %s, but the chain wants %s",
+	text := fmt.Sprintf("the key file has the private key of %s, but the chain expects %s",
 		strings.Join(file.Keys(), ", "), strings.Join(wanted, ", "))
 	const fix = "run this command again with the right --key-file; to change keys, put both into that file"
 	if scheduled {

@@ -42,7 +42,7 @@ func adviseAttach(ctx context.Context, m machine, o setup.Options, nodes []runni
 	if o.Advertise != "" {
 		flags += " --advertise " + o.Advertise
 	}
-	found := fmt.Sprintf("nodeos already runs on this host (pid %d)", nodes[i].PID)
+	found := fmt.Sprintf("nodeos is already running on this host (pid %d)", nodes[i].PID)
 	advice := "to bring that node in with its data, run this instead: roundtable attach" + flags + instance.Flag(o.Home)
 	switch address := nodeAddressInUse(ctx, o); {
 	case start && address != "":

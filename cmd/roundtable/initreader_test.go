@@ -39,7 +39,7 @@ func TestInitReaders(t *testing.T) {
 
 func TestInitBadReaders(t *testing.T) {
 	for args, want := range map[string]string{
-		"--home H --id r --reader --witness":              "exclude each other",
+		"--home H --id r --reader --witness":              "are mutually exclusive",
 		"--home H --id r --reader --key-file k":           "never signs",
 		"--home H --id r --readers r":                     "--readers goes with --dir",
 		"--dir H --members m,r --reader":                  "--reader is for one member",

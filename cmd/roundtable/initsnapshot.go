@@ -105,7 +105,7 @@ func wrongSnapshot(ctx context.Context, c *config.Config, o wire.Overview, self 
 	case self.Node == "failed" && strings.Contains(self.Reason, string(node.CauseBadSnapshot)):
 		return &obstacle{self.Reason, fix + "; Leap cannot load one that Spring has made", certainMistakeTimeout}
 	case onDifferentChain(ctx, c, o, self):
-		return &obstacle{"its node is on another chain than the cluster, whose chain id is " + o.ChainID,
+		return &obstacle{"its node is on a different chain from the cluster, whose chain id is " + o.ChainID,
 			"take a snapshot of that chain for --snapshot; if yours is right, first correct the other members", 0}
 	case self.Node != "running" || self.Peers > 0:
 		return nil

@@ -84,7 +84,7 @@ func initAndStart(cmd *cobra.Command, o setup.Options) error {
 			return err
 		}
 	}
-	con.printf("%s runs, also after a reboot. Ctrl-C leaves it running.", name.Unit())
+	con.printf("%s is running, and will start at boot. Ctrl-C leaves it running.", name.Unit())
 	overview, err := awaitReadyWithKeys(ctx, con, o.Home)
 	if err == nil {
 		err = checkInstalledKey(ctx, con, o.Home)
@@ -145,7 +145,8 @@ func stopForCorrection(ctx context.Context, con *console, home string, stop func
 				"or has a majority without it, and first run systemctl stop "+instance.Of(home).Service())
 	}
 	if s := stateOf(o); s.Needed && s.Lease.Holder != "" && s.Lease.Yielded == 0 {
-		return exit.New(exit.Failed, "the cluster produces, and has no majority without this member: it was not stopped",
+		return exit.New(exit.Failed,
+			"the cluster is producing, and has no majority without this member: it was not stopped",
 			"first take its vote away with roundtable members demote "+o.Member+instance.Flag(home)+
 				"; give it back afterwards with members promote")
 	}
@@ -181,7 +182,7 @@ func printNextStep(con *console, home string, o wire.Overview) {
 	case len(o.Members) < wanted:
 		con.printf("Next, invite another host: roundtable members add m%d%s", len(o.Members)+1, flag)
 	case o.Lease.Yielded != nil:
-		con.printf("Next, stop any other node that signs for you, and begin to produce: roundtable takeover%s", flag)
+		con.printf("Next, stop any other node that signs for you, and start producing: roundtable takeover%s", flag)
 	default:
 		con.printf("Next: roundtable status%s", flag)
 	}

@@ -82,7 +82,7 @@ func (o obstacle) progress(waited time.Duration) string {
 	if o.fix == "" || waited < adviceDelay {
 		return o.text
 	}
-	return o.text + "; if this lasts, " + o.fix
+	return o.text + "; if this persists, " + o.fix
 }
 
 func (o obstacle) hint(home string) string {
@@ -118,7 +118,7 @@ func findObstacle(ctx context.Context, cl *client.Client, c *config.Config, o wi
 	switch {
 	case errors.Is(err, firststart.ErrUnknownAccount):
 		return &obstacle{err.Error(), "correct --producers on the founder's host, which must then invite the others " +
-			"anew; or, if this is the wrong chain, correct the snapshot and the peers", 0}
+			"again; or, if this is the wrong chain, correct the snapshot and the peers", 0}
 	case err != nil:
 		return &obstacle{text: err.Error(), timeout: syncTimeout}
 	}

@@ -32,7 +32,7 @@ replaced, but keeps its cursor and results. Needs the admin role.
 
 An action's key_file must be in jobs.d on each member that may send the action. The member that
 answers first checks the key, its permission and the action's data against the chain, and has its
-node try the action. A lack of authority is an error, and any other refusal a warning.
+node try the action. Missing authority is an error; any other rejection is a warning.
 
 A job with a [command] section is refused, because no token may start a program on a member. Copy
 such a file to jobs.d instead.`,

@@ -53,6 +53,6 @@ signed and sent again, so a wrong answer makes it take effect twice. Needs the o
 		})
 	}))
 	cmd.Flags().BoolVar(&done, "done", false, "the action has taken effect")
-	cmd.Flags().BoolVar(&notDone, "not-done", false, "it has not; send it anew")
+	cmd.Flags().BoolVar(&notDone, "not-done", false, "it has not; send it again")
 	return cmd
 }

@@ -21,7 +21,7 @@ func manPagesCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "manpages DIR", Short: "Write a manual page for each command", Hidden: true, Args: cobra.ExactArgs(1),
 		Long: "Writes a manual page for each command into a folder: roundtable.1, roundtable-status.1 and so on. " +
-			"Their date is that of\n" +
+			"Their date is taken from\n" +
 			"SOURCE_DATE_EPOCH, if it is set.",
 		Example: "roundtable manpages ~/.local/share/man/man1",
 		RunE: func(cmd *cobra.Command, args []string) error {

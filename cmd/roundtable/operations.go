@@ -97,7 +97,7 @@ A handoff can be canceled until production starts to move. After that, it ends w
 anyway.
 
 Any other operation ends at once if it has no node stopped. Otherwise the member gets 30 seconds to
-bring its node back, and then goes on with that alone. A restore puts the previous data back. Members
+bring its node back, and then keeps trying on its own. A restore puts the previous data back. Members
 that are already done stay as they are, and the operation's result lists them.
 
 A hard fork cannot be canceled from 20 blocks before its block until a node has switched.`,

@@ -115,7 +115,7 @@ repository also has snapshots, a verify plan without --kind reads a data backup 
 	addDurationFlag(cmd, &p.Blackout, "blackout",
 		"do not start a run within this time of your producer's windows, if the schedule allows; up to 1h")
 	f.BoolVar(&catchUp, "catch-up", false, "make up for missed runs with a single run (default: skip them)")
-	f.StringVar(&p.Missed, "missed", wire.SkipLate, `the former --catch-up: skip or "catch up"`)
+	f.StringVar(&p.Missed, "missed", wire.SkipLate, `old form of --catch-up: skip or "catch up"`)
 	cmd.Flag("missed").Hidden = true
 	addDurationFlag(cmd, &p.Late, "late",
 		"how late a run may start before it counts as missed (default: until the next run is due)")

@@ -250,7 +250,7 @@ func readerWorkerCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: reader.Subcommand, Short: "Run the reader of a manager", Hidden: true, Args: cobra.NoArgs,
 		Long: "Reads its configuration as JSON lines from stdin, and reports its status in JSON lines on stdout. " +
-			"It is started by a manager, and ends with stdin.",
+			"It is started by a manager, and exits when stdin is closed.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_ = node.Expendable(os.Getpid()) // no data is lost if it is killed
 			if err := security.NoCoreDumps(); err != nil {

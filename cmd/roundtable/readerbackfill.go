@@ -79,7 +79,7 @@ func readerBackfillCommand() *cobra.Command {
 	var index, ranges int
 	var out, envFile, template string
 	cmd := interactive(&cobra.Command{
-		Use: "backfill PLAN", Short: "Make the bundles of one range of a plan", Args: cobra.ExactArgs(1),
+		Use: "backfill PLAN", Short: "Create the bundles for one range of a plan", Args: cobra.ExactArgs(1),
 		Long: `Starts a nodeos from the snapshot of one range in PLAN, which "reader plan" has printed. The node gets
 the blocks from its peers, and their bundles go to the store. Bundles that are already stored are
 read and checked, not made again. The command exits with 0 only when it has written or read every

@@ -96,7 +96,7 @@ func recoverCluster(ctx context.Context, con *console, conf *config.Config, r *m
 	}
 	if len(lost) > 0 && r.Done(lost) {
 		con.out.Line("")
-		con.out.Line("%s already runs without %s: there is nothing to do.", self, strings.Join(lost, ", "))
+		con.out.Line("%s is already running without %s: there is nothing to do.", self, strings.Join(lost, ", "))
 		return nil
 	}
 	if err := r.Check(lost); err != nil {
@@ -302,7 +302,7 @@ func confirmClock(con *console, checked bool) error {
 // confirmOff requires confirmation, by flag or prompt, that each lost member's node is off. A relay's node may keep
 // running.
 func confirmOff(con *console, lost, off []string, relays bool) error {
-	what, state, risk := "nodes", "off", "If a node of a lost member still runs, slots may be signed twice."
+	what, state, risk := "nodes", "off", "If a lost member's node is still running, slots may be signed twice."
 	if relays {
 		what, state = "managers", "off or without a raft log"
 		risk = "If lost members still use their raft logs, jobs and plans may run twice."

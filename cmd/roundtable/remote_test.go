@@ -176,7 +176,7 @@ func TestManagerIsDown(t *testing.T) {
 	}
 	must(t, os.Remove(filepath.Join(home, "raft", "apis.json")))
 	if code, _, errs := command("status", "--home", home); code != exit.Unreachable ||
-		!strings.Contains(errs, "no manager runs with that home") {
+		!strings.Contains(errs, "no manager is running with that home") {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 }
@@ -214,7 +214,8 @@ func TestBadTarget(t *testing.T) {
 		{"", loose, "others may read", "chmod 600", exit.Failed},
 		{"", bad, "line 2 is invalid", "token_file", exit.Failed},
 		{"", strange, "unknown key contexts.a.tokn", "token_file", exit.Failed},
-		{"--home /nowhere", "", "no manager answered: unix:///nowhere/api.sock", "no manager runs with that home", exit.Unreachable},
+		{"--home /nowhere", "", "no manager answered: unix:///nowhere/api.sock",
+			"no manager is running with that home", exit.Unreachable},
 		{"--server https://127.0.0.1:1 --ca " + empty + " --server unix:///", "", "contains no certificate", "--ca", exit.Usage},
 	} {
 		t.Run(tc.args+filepath.Base(tc.config), func(t *testing.T) {

@@ -47,7 +47,7 @@ This process stays as a small keeper, which is the parent of the manager and the
 crashes, the node keeps running and a new manager adopts it. See also: roundtable reload.
 
 The exit code is 0 after a clean stop, 1 if the manager could not start or had to give up, and 2 for
-a usage error. A crash of the keeper ends it with SIGABRT.`,
+a usage error. If the keeper crashes, it exits with SIGABRT.`,
 		Args: cobra.NoArgs, Example: "roundtable run --home /var/lib/roundtable",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			home, err := enterHome(home)
@@ -81,7 +81,7 @@ func manageCommand() *cobra.Command {
 	var check bool
 	c := &cobra.Command{
 		Use: "manage", Short: "Run the manager of a keeper", Hidden: true, Args: cobra.NoArgs,
-		Long: "Runs one incarnation of a manager. It is started by roundtable run, and ends with it.",
+		Long: "Runs one incarnation of a manager. It is started by roundtable run, and exits with it.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if protocol != keeper.Protocol {
 				return exit.Usagef("restart the service", "the keeper's protocol %d is not supported", protocol)
@@ -223,7 +223,7 @@ func workerCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "worker", Short: "Run one repository job for a manager", Hidden: true, Args: cobra.NoArgs,
 		Long: "Reads one job as JSON from stdin and reports progress in JSON lines on stdout. " +
-			"It is started by a manager, at low priority, and ends with it.",
+			"It is started by a manager, at low priority, and exits with it.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_ = node.Expendable(os.Getpid()) // do this first, since a job may need a lot of memory
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)

@@ -105,7 +105,7 @@ func TestTakeoverNeedsMoreThanAYWhileTheOtherNodeIsSeen(t *testing.T) {
 		{silent, "y", "last signed  unknown", true},
 		{silent, "n", "last voted   5 min ago", false},
 		{&wire.OtherNode{Blind: true}, "y", "cannot tell", false},
-		{&wire.OtherNode{Seen: true}, "y", "has signed beside the cluster", false},
+		{&wire.OtherNode{Seen: true}, "y", "has signed alongside the cluster", false},
 		{nil, "y", "too old to tell", false},
 		{nil, "stopped", "last voted   unknown", true},
 	} {

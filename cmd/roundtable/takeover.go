@@ -14,7 +14,7 @@ import (
 
 func takeoverCommand() *cobra.Command {
 	return withYes(remote(&cobra.Command{
-		Use: "takeover", Short: "Begin to produce, or take over from a node outside the cluster", Args: cobra.NoArgs,
+		Use: "takeover", Short: "Start producing, or take over from a node outside the cluster", Args: cobra.NoArgs,
 		Long: `Starts production in this cluster after a node outside it has been producing.
 
 No member produces while the chain has new blocks of your producer that this cluster did not sign,
@@ -61,7 +61,7 @@ func takeoverQuestion(other *wire.OtherNode) (text, word string) {
 	case other == nil, other.Blind && !other.Seen:
 		return risk + "The cluster cannot tell whether another node runs.\nIf none can sign any more,", "stopped"
 	case other.Seen && other.SignedAt == "" && other.VotedAt == "":
-		return risk + "Another node has signed beside the cluster before.\nIf you have stopped it since,", "stopped"
+		return risk + "Another node has signed alongside the cluster before.\nIf you have stopped it since,", "stopped"
 	case other.Seen:
 		return risk + "The other node was running a moment ago, and may still be.\nIf you have stopped or paused it since,",
 			"stopped"
@@ -109,7 +109,7 @@ func printVoteAdvice(w *term.Printer, o wire.Overview) {
 	for _, m := range o.Members {
 		if keys := o.FinalizerKeys[m.ID]; !m.Alive && len(keys) > 0 {
 			named = true
-			w.Line("if that is the former node of %s:", m.ID)
+			w.Line("if that is the old node of %s:", m.ID)
 			w.Line("  %s", finalizerkey.ActivateCommand(account, keys[0]))
 		}
 	}

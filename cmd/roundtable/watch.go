@@ -160,7 +160,7 @@ func findNode(notes *term.Printer, o watchOptions) (f watchedNode, err error) {
 	case f.address == "":
 		f.address = "127.0.0.1:8888"
 		if hidden == 0 {
-			notes.Line("no nodeos runs on this machine; trying %s", f.address)
+			notes.Line("no nodeos is running on this machine; trying %s", f.address)
 		}
 	}
 	f.producers = o.producers
