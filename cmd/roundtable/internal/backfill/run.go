@@ -74,7 +74,7 @@ func (j Job) Run(ctx context.Context) error {
 		return err
 	}
 	if first, _, err = j.missing(ctx, true); err == nil && first != 0 {
-		err = hint.With(fmt.Errorf("the store lacks the bundle of block %d", first), "run this range again")
+		err = hint.With(fmt.Errorf("the store is missing the bundle for block %d", first), "run this range again")
 	}
 	if err != nil {
 		return err
@@ -99,7 +99,7 @@ func (j Job) convert(ctx context.Context, bucket backup.Store, dir, log string, 
 	} else if err != nil || first == 0 {
 		return err
 	}
-	j.Say("nodeos has started, to make blocks %d to %d; its log is %s", first, last, log)
+	j.Say("nodeos has started and will replay blocks %d to %d; its log is %s", first, last, log)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	read, lastProgress := int64(0), time.Now()
