@@ -103,7 +103,7 @@ func (e *exam) checkPlans(ctx context.Context) {
 		mayRunHere := e.cfg.HasNode() && (p.Member == "" || p.Member == e.cfg.Manager.ID)
 		if _, known := e.cfg.Backup.Repositories[p.Repository]; mayRunHere && !known {
 			l.missing("see operate.md#copy-settings-to-another-host in the manual",
-				"%s lacks the repository %s", e.cfg.Manager.ID, p.Repository)
+				"%s does not have the repository %s", e.cfg.Manager.ID, p.Repository)
 			continue
 		}
 		l.ok("it schedules %s backups to %s", p.Kind, p.Repository)

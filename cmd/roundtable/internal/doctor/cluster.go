@@ -100,11 +100,11 @@ func (e *exam) checkManager() {
 	l := e.checkFor("manager", "")
 	switch self, known := e.self(); {
 	case known:
-		l.ok("%s runs in cluster %s, as %s", self.ID, e.cluster.Cluster, self.Role)
+		l.ok("%s is running in cluster %s, as %s", self.ID, e.cluster.Cluster, self.Role)
 	case e.running && e.cluster != nil:
-		l.warn("roundtable status", "%s runs, but is not a member of the cluster yet", e.cfg.Manager.ID)
+		l.warn("roundtable status", "%s is running, but is not a member of the cluster yet", e.cfg.Manager.ID)
 	case e.running:
-		l.warn("wait if it is starting or stopping; otherwise read its log", "it runs, but does not answer on %s",
+		l.warn("wait if it is starting or stopping; otherwise read its log", "it is running, but does not answer on %s",
 			e.cfg.APISocket())
 	default:
 		if err := manager.CheckRaftFolder(e.cfg); err != nil {
@@ -164,7 +164,7 @@ func (e *exam) checkClock() {
 	self, known := e.self()
 	switch offset := time.Duration(self.ClockOffsetMs) * time.Millisecond; {
 	case known && e.alive() < 3:
-		l.unknown("it takes three live members to tell which clock is wrong")
+		l.unknown("three live members are needed to tell which clock is wrong")
 	case known && offset.Abs() > maxClockOffset:
 		l.fail(fix, "%s from the members' median; the limit is %s", millis(offset), millis(maxClockOffset))
 	case known:

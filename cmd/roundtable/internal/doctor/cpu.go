@@ -19,7 +19,7 @@ func (e *exam) checkCPU() {
 	all, _, _ := e.Host.Nodes()
 	i := slices.IndexFunc(all, func(n running.Node) bool { return fsutil.SameFile(n.DataDir, e.cfg.Node.DataDir) })
 	if i < 0 {
-		l.unknown("the node does not run, or this user cannot see it")
+		l.unknown("the node is not running, or this user cannot see it")
 		return
 	}
 	list := running.Proc(proc.Default).Tuning(all[i].PID).CPUs

@@ -183,7 +183,7 @@ func (e *exam) checkFinalizerKeys() {
 		}
 	}
 	if e.cluster == nil {
-		l.unknown("no other member answered, and none may have the same BLS key")
+		l.unknown("no other member answered, so duplicate BLS keys cannot be ruled out")
 		return
 	}
 	others := map[string]string{}

@@ -168,7 +168,7 @@ func (e *exam) checkListening(l line, p peer, rtt time.Duration) {
 	case !e.running || p.status == nil:
 		l.ok("%s (UDP is checked once this manager runs)", reached)
 	case !alive || p.status.RTTMs == 0:
-		l.warn("allow its gossip port for UDP too, in both directions; after a start, wait a few seconds",
+		l.warn("allow its gossip port for UDP too, in both directions; if it just started, wait a few seconds",
 			"%s; but it has answered no gossip ping over UDP", reached)
 	default:
 		l.ok("%s; over UDP: gossip", reached)

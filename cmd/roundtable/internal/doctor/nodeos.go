@@ -126,9 +126,9 @@ func (e *exam) checkRunningNodeos(program, settings line) {
 	case self.Node != "running" || self.Home == nil:
 		settings.unknown("nodeos has not started with it yet")
 	case self.Home.Offers != "" && self.Home.Offers != self.Home.RunsConfig:
-		settings.unknown("a change waits for its rollout, which tries it on a standby first")
+		settings.unknown("a change is waiting for its rollout, which tries it on a standby first")
 	default:
-		settings.ok("the node runs with it")
+		settings.ok("the node is running with it")
 	}
 }
 
@@ -289,7 +289,7 @@ func (e *exam) checkOtherNodes() {
 	case err != nil:
 		l.unknown("%v", err)
 	case hidden > 0:
-		l.unknown("a nodeos of another user runs on this host, and may produce for the same account")
+		l.unknown("another user's nodeos is running on this host, and may produce for the same account")
 	default:
 		l.ok("none on this host is set up to produce for %s", strings.Join(e.cfg.Cluster.Producers, ", "))
 	}

@@ -68,22 +68,22 @@ func (e *exam) checkDropIns(l line, name instance.Name, unit attach.Unit) {
 	var uptime unix.Timespec
 	micros, _ := strconv.ParseInt(unit["ExecMainStartTimestampMonotonic"], 10, 64)
 	if micros == 0 || unix.ClockGettime(unix.CLOCK_MONOTONIC, &uptime) != nil {
-		l.unknown("whether the additions to the unit are in force: the service's start time is not available")
+		l.unknown("whether the unit's drop-ins are in effect: the service's start time is not available")
 		return
 	}
 	started := e.Host.Now().Add(time.Duration(micros)*time.Microsecond - time.Duration(uptime.Nano()))
 	for file := range strings.FieldsSeq(unit["DropInPaths"]) {
 		switch info, err := os.Stat(file); {
 		case err != nil:
-			l.unknown("whether an addition to the unit is in force: %v", err)
+			l.unknown("whether a drop-in is in effect: %v", err)
 		case info.ModTime().After(started):
-			l.warn(restartFix(name), "%s is newer than the running service, and not in force", file)
+			l.warn(restartFix(name), "%s is newer than the running service, and is not in effect yet", file)
 		}
 	}
 }
 
 func restartFix(name instance.Name) string {
-	return "systemctl restart " + name.Service() + "; that also restarts nodeos, so take one host at a time"
+	return "systemctl restart " + name.Service() + "; that also restarts nodeos, so do one host at a time"
 }
 
 // checkUnitStarts reports a failing unit, and any folders that the unit cannot start without.
