@@ -20,7 +20,7 @@ import (
 // complete.
 func copyHome(host Host, opts Options) error {
 	if opts.Home == "" || opts.ID != "" || opts.Join != "" || opts.Dir != "" || len(opts.Members) > 0 {
-		return exit.Usagef("such as --home /var/lib/roundtable --from /seed", "--from goes with --home alone")
+		return exit.Usagef("such as --home /var/lib/roundtable --from /seed", "--from can be combined only with --home")
 	}
 	last := security.InHome("").Key
 	if _, err := os.Stat(filepath.Join(opts.Home, last)); err == nil {

@@ -139,7 +139,7 @@ func checkCorrection(opts Options, last attempt, regenerate bool) error {
 	}
 	return exit.New(exit.Failed,
 		"other members have joined this one, so --cluster, --id and --producers cannot change: nothing was changed",
-		"remove the others with roundtable members remove ID, run this command again, and invite them anew")
+		"remove the others with roundtable members remove ID, run this command again, and invite them again")
 }
 
 // protectData keeps a snapshot from replacing chain data that the manager did not install itself.

@@ -80,7 +80,7 @@ func TestCorrections(t *testing.T) {
 		},
 		"the account, with other members": {change: func(f *founder) { addMember(f); account(f) }, refusal: "other members"},
 		"the account, after it was ready": {
-			change: func(f *founder) { _ = firststart.Finish(f.opts.Home); account(f) }, refusal: "other options",
+			change: func(f *founder) { _ = firststart.Finish(f.opts.Home); account(f) }, refusal: "different options",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -72,7 +72,8 @@ func (l lateCorrection) apply(ctx context.Context) error {
 
 func (l lateCorrection) optionsChangedError(reason string) error {
 	return exit.New(exit.Failed,
-		l.opts.Home+" is the home of a member that has started with other options"+reason+": nothing was changed",
+		l.opts.Home+" is the home of a member that was initialized with different options"+reason+
+			": nothing was changed",
 		"edit its config.toml, and apply that with: roundtable reload"+instance.Flag(l.opts.Home)+
 			"; for another cluster, stop the service, move the home's content away, and run this command again")
 }
@@ -95,13 +96,14 @@ func (l lateCorrection) checkNeverUsed(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return exit.New(exit.Failed,
-			fmt.Sprintf("this member has started with other options, and it is unknown whether it has produced (%v): "+
+			fmt.Sprintf("this member was initialized with different options, "+
+				"and it is unknown whether it has produced (%v): "+
 				"nothing was changed", err),
 			"run systemctl start "+instance.Of(l.opts.Home).Service()+", then this command again")
 	case len(o.Members) > 1 || o.Members[0].ID != o.Member:
 		return l.optionsChangedError(", and is not alone")
 	case o.Lease.Epoch > 0:
-		return l.optionsChangedError(", and has taken production over")
+		return l.optionsChangedError(", and has taken over production")
 	}
 	return nil
 }

@@ -87,10 +87,10 @@ func TestALateJoinKeepsWhatItReplaces(t *testing.T) {
 
 func TestLateCorrectionsThatAreRefused(t *testing.T) {
 	for want, change := range map[string]func(*founder, *wire.Overview){
-		"taken production over": func(_ *founder, o *wire.Overview) { o.Lease.Epoch = 1 },
+		"taken over production": func(_ *founder, o *wire.Overview) { o.Lease.Epoch = 1 },
 		"not alone":             func(_ *founder, o *wire.Overview) { o.Members = []wire.Member{{ID: "m1"}, {ID: "m2"}} },
 		"it is unknown":         func(_ *founder, o *wire.Overview) { o.Members = nil },
-		"other options:":        func(f *founder, _ *wire.Overview) { f.opts.Producers = []string{"other"} },
+		"different options:":    func(f *founder, _ *wire.Overview) { f.opts.Producers = []string{"other"} },
 		"own cluster":           func(f *founder, _ *wire.Overview) { f.invitedBy(f) },
 		"manager.raft":          func(f *founder, _ *wire.Overview) { f.opts.Raft = "no port" },
 	} {

@@ -77,7 +77,7 @@ func (opts *Options) Check() error {
 	case opts.Dir != "" && opts.Reader, opts.Dir == "" && len(opts.Readers) > 0:
 		return exit.Usagef(seeHelp, "--reader is for one member, and --readers goes with --dir")
 	case opts.Reader && opts.Witness:
-		return exit.Usagef("a reader has a node, a witness has none", "--reader and --witness exclude each other")
+		return exit.Usagef("a reader has a node, a witness has none", "--reader and --witness are mutually exclusive")
 	case opts.Reader && opts.KeyFile != "":
 		return exit.Usagef("leave --key-file out", "a reader never signs, so it must not have the producer's key")
 	case opts.NoProducer && (len(opts.Producers) > 0 || opts.KeyFile != "" || opts.DemoChain):
