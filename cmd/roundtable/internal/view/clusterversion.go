@@ -14,7 +14,8 @@ func ClusterVersion(w *term.Printer, v wire.ClusterVersion) {
 		w.Line("nothing to finalize: the cluster uses entry version %d", v.InUse)
 	} else {
 		w.Para(term.Yellow, "", fmt.Sprintf(
-			"not finalized: the cluster uses entry version %d of %d, so members can go back", v.InUse, v.Newest))
+			"not finalized: the cluster uses entry version %d of %d, so members can still be downgraded",
+			v.InUse, v.Newest))
 		w.Para("", "", "not available until then: "+strings.Join(v.Unavailable, ", "))
 	}
 	rows := [][]any{}

@@ -36,7 +36,7 @@ func readerLine(m wire.Member) string {
 	line := fmt.Sprintf("%s; head %s, final %s, uploaded %s",
 		r.State, blockOrNone(r.Head), blockOrNone(r.Final), blockOrNone(r.LastUploaded))
 	if r.Missing > 0 {
-		line += "; lacks " + Plural(int(r.Missing), "block")
+		line += "; missing " + Plural(int(r.Missing), "block")
 	}
 	if r.Unchecked {
 		line += "; store not checked yet"
@@ -118,7 +118,7 @@ func readerNode(r wire.Reader) any {
 	case r.Held != "":
 		return term.Yellow.Paint(strings.TrimSpace("held " + holdReasons[r.Held]))
 	case r.Replaying:
-		return term.Yellow.Paint("replays blocks to fill a gap")
+		return term.Yellow.Paint("replaying blocks to fill a gap")
 	case r.NeedsNodeRestart:
 		return term.Yellow.Paint("will be restarted, because lines were lost")
 	}

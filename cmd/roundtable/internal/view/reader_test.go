@@ -85,7 +85,7 @@ func TestStatusShowsReadersWithoutCallingThemUnfit(t *testing.T) {
 	text := printed(func(w *term.Printer) { Status(w, o, nil) })
 	words := strings.Join(strings.Fields(text), " ")
 	for _, want := range []string{
-		"reader r1: running; head 250, final 248, uploaded none yet; lacks 3 blocks; 1 stream at r1:10015 reader",
+		"reader r1: running; head 250, final 248, uploaded none yet; missing 3 blocks; 1 stream at r1:10015 reader",
 		"r2: unknown reader r3: finished; head 199, final 199, uploaded 199 cluster",
 		"r3 reader held ? ? ? +0 ms -",
 	} {

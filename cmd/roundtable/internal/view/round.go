@@ -80,7 +80,7 @@ func missedEarlier(r wire.Round) string {
 	}
 	switch counted := countedText(r); {
 	case counted == "" && since == "" && gaps == "":
-		return "no window of ours has been counted yet"
+		return "none of our windows has been counted yet"
 	case counted == "":
 		return strings.TrimPrefix(since+gaps, "; ")
 	case since != "":
@@ -255,7 +255,7 @@ func Totals(w *term.Printer, unit, layout string, from time.Time, hours []wire.T
 		last.Due, last.Signed, last.Missed = last.Due+t.Due, last.Signed+t.Signed, last.Missed+t.Missed
 	}
 	if len(list) == 0 {
-		w.Line("no window of ours was counted in that time")
+		w.Line("none of our windows was counted in that period")
 		return
 	}
 	rows := [][]any{}

@@ -13,8 +13,8 @@ func TestMissedLineReportsUncountedPeriods(t *testing.T) {
 	const noon, morning, lastWeek = "2026-11-21T12:00:00.000Z", "2026-11-21T08:00:00.000Z", "2026-11-14T08:00:00.000Z"
 	day := wire.Total{Due: 24, Signed: 24}
 	for want, r := range map[string]wire.Round{
-		"no window of ours has been counted yet": {},
-		"not counted since " + DateTime(morning): {Uncounted: []wire.Uncounted{{Since: morning}}},
+		"none of our windows has been counted yet": {},
+		"not counted since " + DateTime(morning):   {Uncounted: []wire.Uncounted{{Since: morning}}},
 		"not counted since " + DateTime(morning) + "; before that, none of 24 slots in the last 24 h": {
 			Day: day, Uncounted: []wire.Uncounted{{Since: morning}},
 		},
