@@ -254,9 +254,10 @@ func (c *Config) checkStoreURL(found *problems, key, address string) {
 		}
 		found.add(c, key, hint, "has an unsupported URL scheme")
 	case u.Scheme == "file" && (u.Host != "" || !path.IsAbs(u.Path)):
-		found.add(c, key, "write file:// and the full path, which begins with / : file:///var/backups", "names no folder")
+		found.add(c, key, "write file:// and the full path, which begins with / : file:///var/backups",
+			"does not name a folder")
 	case u.Scheme != "file" && u.Host == "":
-		found.add(c, key, "name the bucket after ://", "names no bucket")
+		found.add(c, key, "name the bucket after ://", "does not name a bucket")
 	default:
 		if err := store.CheckURL(address); err != nil {
 			found.add(c, key, store.Hint(err), "%v", err)

@@ -137,9 +137,9 @@ func readSecretURL(file, format string) (*url.URL, error) {
 	case u.Scheme == "http" && !isPrivateHost(u.Hostname()):
 		return nil, errors.New("the URL begins with http://, so anybody on the network path could read the secret in it")
 	case format == FormatTelegram && u.Query().Get("chat_id") == "":
-		return nil, errors.New("the URL names no chat_id")
+		return nil, errors.New("the URL has no chat_id")
 	case format == FormatNtfy && strings.Trim(u.Path, "/") == "":
-		return nil, errors.New("the URL names no topic")
+		return nil, errors.New("the URL has no topic")
 	}
 	u.Fragment = ""
 	return u, nil

@@ -18,12 +18,13 @@ func TestReceivers(t *testing.T) {
 		mode      os.FileMode
 		want      string // in the error of CheckReceivers; "": none
 	}{
-		"slack":                {`format = "slack"`, "https://hooks.slack.com/services/" + secret, 0o600, ""},
-		"telegram":             {`format = "telegram"`, "https://api.telegram.org/bot1:" + secret + "/sendMessage?chat_id=-1", 0o600, ""},
-		"a local server":       {`format = "ntfy"`, "http://127.0.0.1:8080/" + secret, 0o600, ""},
-		"a private network":    {"", "http://10.1.2.3/" + secret, 0o600, ""},
-		"without a chat":       {`format = "telegram"`, "https://api.telegram.org/bot1:" + secret + "/sendMessage", 0o600, "the URL names no chat_id"},
-		"without a topic":      {`format = "ntfy"`, "https://ntfy.sh/", 0o600, "the URL names no topic"},
+		"slack":             {`format = "slack"`, "https://hooks.slack.com/services/" + secret, 0o600, ""},
+		"telegram":          {`format = "telegram"`, "https://api.telegram.org/bot1:" + secret + "/sendMessage?chat_id=-1", 0o600, ""},
+		"a local server":    {`format = "ntfy"`, "http://127.0.0.1:8080/" + secret, 0o600, ""},
+		"a private network": {"", "http://10.1.2.3/" + secret, 0o600, ""},
+		"without a chat": {`format = "telegram"`, "https://api.telegram.org/bot1:" + secret + "/sendMessage", 0o600,
+			"the URL has no chat_id"},
+		"without a topic":      {`format = "ntfy"`, "https://ntfy.sh/", 0o600, "the URL has no topic"},
 		"readable by others":   {"", "https://example.org/" + secret, 0o644, "others may read"},
 		"without protection":   {"", "http://example.org/" + secret, 0o600, "anybody on the network path could read the secret"},
 		"two lines":            {"", "https://example.org/" + secret + "\nhttps://example.org/b", 0o600, "more than a URL"},

@@ -167,7 +167,8 @@ func (c *Config) checkReaderAccess(found *problems) {
 	r := c.Reader
 	switch {
 	case (r.Cert == "") != (r.Key == ""):
-		found.add(c, "reader.cert", "name both, or neither for this member's certificate", "goes together with reader.key")
+		found.add(c, "reader.cert", "name both, or neither for this member's certificate",
+			"must be set together with reader.key")
 	case r.Cert != "" && !r.TLS:
 		found.add(c, "reader.cert", "remove it, or set reader.tls = true", "has no effect without TLS")
 	case r.Cert != "":

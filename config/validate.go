@@ -446,7 +446,8 @@ func (c *Config) readable(found *problems, key, file string, private bool) {
 	}
 	note := ""
 	if err != nil && private && !c.isKnownPath(key, file) {
-		err, note = errors.Unwrap(err), "; this key takes a path, absolute or from the home, not the secret itself"
+		err, note = errors.Unwrap(err),
+			"; this key takes a path, absolute or relative to the home, not the secret itself"
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && strings.HasPrefix(key, "tls."):
