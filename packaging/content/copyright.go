@@ -122,7 +122,7 @@ func licenseIn(dir string, edit func(string) string) (string, error) {
 			parts = append(parts, edit(string(bytes.TrimSpace(bytes.ReplaceAll(text, []byte("\r"), nil)))))
 		}
 		if len(parts) == 0 {
-			return "", errors.New("no licence in " + dir)
+			return "", errors.New("no license in " + dir)
 		}
 	}
 	return strings.Join(parts, "\n\n"), nil
