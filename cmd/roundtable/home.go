@@ -32,7 +32,8 @@ type homePath struct {
 
 func homePutCommand() *cobra.Command {
 	return atHomeAsRoot(&cobra.Command{
-		Use: "put FILE [NAME]", Short: "Copy a file into the home, readable only by its owner", Args: cobra.RangeArgs(1, 2),
+		Use: "put FILE [NAME]", Short: "Copy a file into the home, readable only by its owner",
+		Args: cobra.RangeArgs(1, 2),
 		Long: `Copies FILE, or stdin for -, into the home. NAME is its path there, or a folder if it ends with a slash;
 by default it keeps its name. Missing folders are created, and a program stays executable. A different
 file of that name moves to the home's folder "replaced".`,
