@@ -18,8 +18,9 @@ func TestReceivers(t *testing.T) {
 		mode      os.FileMode
 		want      string // in the error of CheckReceivers; "": none
 	}{
-		"slack":             {`format = "slack"`, "https://hooks.slack.com/services/" + secret, 0o600, ""},
-		"telegram":          {`format = "telegram"`, "https://api.telegram.org/bot1:" + secret + "/sendMessage?chat_id=-1", 0o600, ""},
+		"slack": {`format = "slack"`, "https://hooks.slack.com/services/" + secret, 0o600, ""},
+		"telegram": {`format = "telegram"`, "https://api.telegram.org/bot1:" + secret + "/sendMessage?chat_id=-1",
+			0o600, ""},
 		"a local server":    {`format = "ntfy"`, "http://127.0.0.1:8080/" + secret, 0o600, ""},
 		"a private network": {"", "http://10.1.2.3/" + secret, 0o600, ""},
 		"without a chat": {`format = "telegram"`, "https://api.telegram.org/bot1:" + secret + "/sendMessage", 0o600,
