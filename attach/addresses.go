@@ -11,7 +11,7 @@ import (
 	"roundtable/node/running"
 )
 
-// apiEndpoints holds the addresses at which this host reaches the parts of a node's API.
+// apiEndpoints holds the addresses of a node's API categories, as reachable from this host.
 type apiEndpoints struct{ chain, producer, resume Endpoint }
 
 // endpoints finds the API of a node; ctr is nil outside a container.
@@ -39,7 +39,7 @@ func endpoints(n *running.Node, ctr *container) apiEndpoints {
 	return apiEndpoints{chain: find("chain_ro"), producer: find("producer_ro"), resume: find("producer_rw")}
 }
 
-// endpoints finds the API of a node, such as the old one after its restart.
+// endpoints finds a node's API, for example after the old node has restarted.
 func (s *System) endpoints(ctx context.Context, n *running.Node) (apiEndpoints, error) {
 	ctr, err := s.containerOf(ctx, n)
 	return endpoints(n, ctr), err
@@ -102,7 +102,7 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, ctr *container) (err error
 	case !isLoopback(host) && n.Has("chain_api_plugin"):
 		p.Public = address
 		p.HTTP, err = p.freeAddress(ctx, number+1)
-	case isLoopback(host) && (!grows && !p.NoProducer || !p.hasHTTP()): // a relay's own port implies it has clients
+	case isLoopback(host) && (!grows && !p.NoProducer || !p.hasHTTP()): // a relay's own port may have clients
 		p.HTTP = address
 	default:
 		p.HTTP, err = p.freeAddress(ctx, distantPort(number))

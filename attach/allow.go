@@ -17,8 +17,8 @@ import (
 	"roundtable/internal/lib/fsutil"
 )
 
-// Allow gives a folder to the owner of a home, and makes it writable in the sandbox of the home's unit, as Attach does
-// for nodeos' folders. It succeeds only after a test write from that sandbox. It needs root.
+// Allow transfers ownership of a folder to the owner of a home, and makes it writable in the sandbox of the home's
+// unit, as Attach does for nodeos' folders. It succeeds only after a test write from that sandbox. It needs root.
 //
 // Another user's folder keeps its owner. It is allowed only if files that the service creates there get that owner too,
 // as on a share that maps all hosts to one user: otherwise the hosts could not read each other's files.
@@ -92,8 +92,8 @@ func (s *System) tryWriting(ctx context.Context, name instance.Name, sandbox []d
 	return uid, nil
 }
 
-// giveFolder gives a new or empty folder to the owner of a home, unless a non-root user already owns it. It returns the
-// folder's owner.
+// giveFolder transfers ownership of a new or empty folder to the owner of a home, unless a non-root user already owns
+// it. It returns the folder's owner.
 func giveFolder(dir string, home fs.FileInfo) (owner uint32, err error) {
 	uid, gid := ownerOf(home)
 	existing, err := os.Stat(dir)
@@ -124,7 +124,7 @@ func giveFolder(dir string, home fs.FileInfo) (owner uint32, err error) {
 	return uid, os.Chown(dir, int(uid), int(gid))
 }
 
-// mkdirWorldReadable creates the missing folders of a path so that all users can enter them, whatever the umask is.
+// mkdirWorldReadable creates the missing folders of a path so that all users can enter them, regardless of the umask.
 func mkdirWorldReadable(dir string) error {
 	existing := fsutil.NearestExisting(dir)
 	if err := os.MkdirAll(dir, 0o755); err != nil {

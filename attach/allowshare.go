@@ -15,7 +15,7 @@ func (s *System) refuseForeign(ctx context.Context, f allowedFolder) *Problem {
 	name := instance.Of(f.home)
 	text := fmt.Sprintf("%s belongs to %s, but %s runs as %s; members that share a folder need the same UID",
 		f.dir, describeUID(f.owner), name.Unit(), describeUID(f.service))
-	// On an attached member the UID is fixed: it is in the unit, and owns the old nodeos' files.
+	// On an attached member the UID cannot change, because the unit specifies it and it owns the old nodeos' files.
 	_, notAttached := os.Lstat(filepath.Join(f.home, RecordName))
 	if notAttached != nil && f.service != 0 && !s.idExists(ctx, "passwd", f.owner) {
 		return &Problem{text, fmt.Sprintf("give the service that UID, and repeat this command. "+

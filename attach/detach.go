@@ -11,7 +11,7 @@ import (
 	"roundtable/node/options"
 )
 
-// Back describes what Detach will do, one item a line, for the confirmation prompt. keep is Detach's argument.
+// Back describes what Detach will do, one item per line, for the confirmation prompt. keep is Detach's argument.
 func (r *Record) Back(keep bool) string { return "- " + strings.Join(r.wayBack(keep), "\n- ") }
 
 func (r *Record) wayBack(keep bool) []string {
@@ -42,9 +42,9 @@ func (r *Record) wayBack(keep bool) []string {
 	return []string{leaves, starts, "If the chain wants its key by now and it is not paused, the cluster yields to it."}
 }
 
-// Detach restores the node as it was, and returns the home's new path. If the old node does not work, production
-// returns to the cluster. With keep, the other members continue to produce, and the old node stays stopped. It resumes
-// an interrupted run.
+// Detach restores the node's original setup, and returns the home's new path. If the old node does not work, production
+// returns to the cluster. If keep is true, the other members continue to produce, and the old node stays stopped. It
+// resumes an interrupted run.
 func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, err error) {
 	if err := s.System.vet(ctx, r); err != nil {
 		return "", err
@@ -87,7 +87,7 @@ func (m *move) undoPreparation(ctx context.Context) (string, error) {
 	return m.removeMember(ctx)
 }
 
-// detach runs the preliminary checks and moves to the old node.
+// detach runs the preliminary checks and switches to the old node.
 func (m *move) detach(ctx context.Context, oldRuns bool) (string, error) {
 	r := m.r
 	state, err := m.ensureManager(ctx, !oldRuns)
@@ -118,7 +118,7 @@ func (m *move) detach(ctx context.Context, oldRuns bool) (string, error) {
 }
 
 // ensureManager starts a stopped manager, which is the only source of the cluster's state. It returns the zero State if
-// there is no answer; then an old node that can sign will not be started.
+// the manager does not respond, in which case an old node that can sign will not be started.
 func (m *move) ensureManager(ctx context.Context, withNode bool) (State, error) {
 	if _, err := m.state(ctx); err != nil {
 		if !m.canStartManager() || m.noMemberCanSign() || m.NoSigner {
@@ -152,7 +152,7 @@ func (m *move) prepareReturn(ctx context.Context, state State) error {
 	return m.awaitGap(ctx, m.round)
 }
 
-// checkReturn decides whether the old node will sign, and refuses a return that is bound to fail.
+// checkReturn decides whether the old node will sign, and refuses to switch back if that is certain to fail.
 func (m *move) checkReturn(ctx context.Context, state State) error {
 	r := m.r
 	config, err := r.oldSettings()
@@ -223,7 +223,7 @@ func (m *move) handOverAndLeave(ctx context.Context, state State) error {
 	return err // without this member the others would have no quorum
 }
 
-// yielded reports whether the cluster has given production away, so that its quorum no longer matters.
+// yielded reports whether the cluster has yielded production, so that its quorum no longer matters.
 func (s State) yielded() bool { return s.holder() == "" && s.Lease != nil && s.Lease.Yielded != 0 }
 
 // awaitOtherMember waits until another member is seen to produce.
@@ -246,7 +246,7 @@ func (m *move) awaitOtherMember(ctx context.Context) error {
 	})
 }
 
-// keepProduction takes the member out and leaves the old node stopped.
+// keepProduction removes the member from the cluster and leaves the old node stopped.
 func (m *move) keepProduction(ctx context.Context) (string, error) {
 	r := m.r
 	state, err := m.ensureManager(ctx, false)
@@ -278,8 +278,9 @@ func (m *move) keepProduction(ctx context.Context) (string, error) {
 	return m.cleanUp(ctx, Kept)
 }
 
-// removeMember removes the member once the old node works. Until then the member was the fallback. Only its own manager
-// may remove it, so the manager is started once more. Its node does not start, because the data is in use.
+// removeMember removes the member once the old node is working and the member is no longer needed as a fallback. Only
+// its own manager may remove it, so the manager is started once more. Its node does not start, because the data is in
+// use.
 func (m *move) removeMember(ctx context.Context) (string, error) {
 	r := m.r
 	state, stateErr := m.state(ctx)
@@ -315,7 +316,8 @@ func (m *move) removeMember(ctx context.Context) (string, error) {
 	return m.cleanUp(ctx, Detached)
 }
 
-// noteFinalizerKey warns that the old node may not vote: a stopping manager makes another member's key the active one.
+// noteFinalizerKey warns that the old node might not vote, because a stopping manager makes another member's key the
+// active one.
 func (m *move) noteFinalizerKey() {
 	config, _ := m.r.oldSettings()
 	for _, provider := range values(config, "signature-provider") {

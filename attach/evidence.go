@@ -100,7 +100,7 @@ func (p *Plan) queryChain(ctx context.Context, s *System) (round time.Duration, 
 	return round, nil
 }
 
-// lastBlock looks for a block of the accounts that is not older than since.
+// lastBlock looks for a block that one of the accounts produced at or after since.
 func lastBlock(
 	ctx context.Context, c *node.Client, head uint32, accounts []string, since time.Time,
 ) (node.BlockInfo, answer) {

@@ -71,8 +71,8 @@ func (s *System) isWrapper(pid int) bool {
 // relativePath matches a word of a command line that may be a relative path, with its leading space.
 var relativePath = regexp.MustCompile(`(^|\s)([\w.][\w.+@/-]*)`)
 
-// withAbsolutePaths makes the relative paths in a command line absolute: the operator means the current folder, but the
-// line will run in the node's.
+// withAbsolutePaths makes the relative paths in a command line absolute, because the operator means the current
+// directory, but the command will run in the node's.
 func withAbsolutePaths(line string) string {
 	previous := ""
 	return relativePath.ReplaceAllStringFunc(line, func(match string) string {

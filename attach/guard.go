@@ -25,7 +25,7 @@ managed-by-roundtable = HOME
 // guardMark precedes the home's path in a guard file.
 const guardMark = "\nmanaged-by-roundtable = "
 
-// installGuard replaces the old config.ini by one that nodeos refuses.
+// installGuard replaces the old config.ini with a guard file, which nodeos rejects.
 func (r *Record) installGuard() error {
 	if r.Config == "" {
 		return nil
@@ -34,7 +34,7 @@ func (r *Record) installGuard() error {
 		if guarded, _ := r.guarded(); guarded {
 			return r.writeGuard() // it names the home, which may have moved
 		}
-		// Link instead of rename: while there is no config.ini, nodeos would start with its defaults.
+		// Link instead of renaming, because if config.ini were briefly missing, nodeos would start with its defaults.
 		if err := os.Link(r.Config, savedConfigPath(r.Config)); err != nil && !errors.Is(err, fs.ErrExist) {
 			if err := os.Rename(r.Config, savedConfigPath(r.Config)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return err
@@ -61,8 +61,8 @@ func (r *Record) guarded() (bool, error) {
 	return strings.Contains(string(text), guardMark), err
 }
 
-// restoreConfig restores the old config.ini: the same file, with its owner, mode and time.
-// One line is added if the node was paused: otherwise it would produce as soon as it started.
+// restoreConfig restores the old config.ini: the same file, with its owner, mode and mtime.
+// One line is added if the node was paused, because otherwise it would produce as soon as it started.
 func (r *Record) restoreConfig() error {
 	if r.Config == "" {
 		return nil

@@ -46,7 +46,7 @@ func (r *Record) makeHome() error {
 		return err
 	}
 	if owner, ok := info.Sys().(*syscall.Stat_t); ok && owner.Uid == 0 && info.Mode()&fs.ModeSymlink != 0 {
-		return os.Chown(r.Home, r.Manager.UID, r.Manager.GID) // another user's link could lead anywhere
+		return os.Chown(r.Home, r.Manager.UID, r.Manager.GID) // follow only root's symlinks; others could point anywhere
 	}
 	return os.Lchown(r.Home, r.Manager.UID, r.Manager.GID)
 }
@@ -80,8 +80,8 @@ func (m *move) cleanUp(ctx context.Context, last Step) (home string, err error) 
 	return r.Home, err
 }
 
-// retire renames the home. A mount point, a link, and a folder with unrelated files stay where they are; then
-// the manager's files move into a subfolder.
+// retire renames the home. If the home is a mount point or a symlink, or contains unrelated files, it stays in place
+// and the manager's files move into a subfolder.
 func (r *Record) retire() error {
 	entries, err := os.ReadDir(r.Home)
 	if err != nil {
@@ -93,7 +93,7 @@ func (r *Record) retire() error {
 			ours = append(ours, e.Name())
 		}
 	}
-	ours = append(ours, RecordName) // last: until then a repeated detach finds the home
+	ours = append(ours, RecordName) // move the record last, so that a retried detach can still find the home
 	parent := filepath.Dir(r.Home)
 	if info, err := os.Lstat(r.Home); err == nil && info.IsDir() && len(ours) == len(entries) {
 		to := filepath.Join(parent, r.Retired)
@@ -118,8 +118,8 @@ func (r *Record) retire() error {
 	})
 }
 
-// belongsToOthers reports whether an entry of the home is not the manager's: it was there before, it is an earlier
-// home, or the old node needs it.
+// belongsToOthers reports whether an entry of the home does not belong to the manager: it predates the attach, it is an
+// earlier home, or the old node needs it.
 func (r *Record) belongsToOthers(name string) bool {
 	if name == "lost+found" || strings.Contains(name, detachedMarker) || slices.Contains(r.Found, name) {
 		return true

@@ -13,9 +13,9 @@ import (
 	"roundtable/node/running"
 )
 
-// System is attach's access to the machine.
+// System gives attach access to the local machine.
 type System struct {
-	// Run runs a program. When ctx ends, it should kill the program and any processes left behind.
+	// Run runs a program. When ctx is done, it should kill the program and any processes left behind.
 	Run  func(ctx context.Context, program string, args ...string) (output string, err error)
 	Proc running.Proc
 	Etc  string // /etc
@@ -35,7 +35,7 @@ type host interface {
 	Alive(running.Process) (bool, error)
 	terminate(pid int) error
 	managerRuns(home string) (bool, error)
-	// reserve keeps a manager from starting its node on the data, until release or the end of this process.
+	// reserve keeps a manager from starting its node on the data, until release is called or this process exits.
 	reserve(dataDir string) (release func(), err error)
 	dial(Endpoint) (nodeAPI, error)
 }

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// job is a start or stop command that runs while its effect is observed. It may hang, and its result may be wrong.
+// job is a start or stop command that runs in the background while its effect is monitored. It may hang, and its exit
+// status may be misleading.
 type job struct {
 	kill  context.CancelFunc // kills the command and its children
 	done  chan struct{}
@@ -14,7 +15,8 @@ type job struct {
 	ended time.Time // valid after done
 }
 
-// launch starts a job. Only job.kill ends it, not ctx: a node must not die with the command that started it.
+// launch starts a job. It ignores ctx and is stopped only by job.kill, because a node must not die with the command
+// that started it.
 func (s *Steps) launch(ctx context.Context, run func(context.Context) error) *job {
 	ctx, kill := context.WithCancel(context.WithoutCancel(ctx))
 	j := &job{kill: kill, done: make(chan struct{})}
@@ -35,7 +37,7 @@ func (j *job) over() bool {
 	}
 }
 
-// overFor reports whether the command ended at least that long ago.
+// overFor reports whether the command exited at least d ago.
 func (j *job) overFor(d time.Duration, now time.Time) bool { return j.over() && now.Sub(j.ended) >= d }
 
 // explain adds the command's error, if it has one, to an observed failure.

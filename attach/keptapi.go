@@ -11,7 +11,7 @@ import (
 // The manager needs APIs that control the node. A proxy may forward everything on the old port or socket, even on
 // loopback, so those addresses must not gain these APIs. nodeos can limit an address to certain API categories.
 
-// managerPlugins are the plugins with an API that the manager turns on.
+// managerPlugins are the API plugins that the manager enables.
 var managerPlugins = []string{"chain_api_plugin", "producer_api_plugin", "net_api_plugin", "db_size_api_plugin"}
 
 // hasHTTP reports whether the old node has an API, or an address for one that a proxy may already point to.

@@ -33,7 +33,7 @@ func (p *Plan) ownKeys() []string {
 	return slices.Concat(p.Settings.Public, p.Settings.remote)
 }
 
-// wantedKeys are the keys that the chain has for the node's accounts.
+// wantedKeys are the on-chain keys of the node's accounts.
 func (p *Plan) wantedKeys() (keys []string) {
 	producers := slices.Clone(p.registered)
 	for _, e := range entries(p.evidence.schedules, p.evidence.accounts) {
@@ -47,7 +47,7 @@ func (p *Plan) wantedKeys() (keys []string) {
 	return keys
 }
 
-// chooseSigner decides which keys the manager will sign with: the old node's, and those of --key-file.
+// chooseSigner decides which keys the manager will sign with: the old node's keys plus any from --key-file.
 func (p *Plan) chooseSigner(ctx context.Context, keyFile string) error {
 	if p.NoProducer {
 		return nil

@@ -15,7 +15,7 @@ import (
 const (
 	// appearTimeout is how long a process may take to appear after the command that starts it has returned.
 	appearTimeout = 10 * time.Second
-	// stopTimeout is how long a node or a manager may keep working after its stop command has begun.
+	// stopTimeout is how long a node or a manager may keep serving after its stop command was started.
 	stopTimeout = 30 * time.Second
 )
 
@@ -32,7 +32,7 @@ func (m *move) startManager(ctx context.Context) error {
 		case err != nil:
 			return "", err
 		case runs: // it is starting or stopping
-		case start != nil && (start.err == nil || tries > 1): // a command that has failed gets a second try
+		case start != nil && (start.err == nil || tries > 1): // a command that has failed is retried once
 			return "", &Problem{"the manager does not run after it was started", m.r.logHint()}
 		default:
 			m.Say("starting the manager")
@@ -61,7 +61,7 @@ func (m *move) runManager(ctx context.Context) error {
 	return err
 }
 
-// liveState is state for a step that needs the manager. It restarts a manager that has exited.
+// liveState is like state, but restarts the manager if it has exited.
 func (m *move) liveState(ctx context.Context) (State, error) {
 	const maxRestarts = 2
 	state, stateErr := m.state(ctx)
@@ -86,7 +86,7 @@ func (m *move) canStartManager() bool {
 	return r.hasHome() && !r.Others && r.Step != Kept && !r.retired() && (r.installed() || m.service != nil)
 }
 
-// installed reports whether the additions to the manager's unit are in place.
+// installed reports whether the drop-ins for the manager's unit are in place.
 func (r *Record) installed() bool {
 	return len(r.Files) == 0 || slices.ContainsFunc(r.Files, func(file string) bool {
 		_, err := os.Stat(file)
@@ -167,13 +167,13 @@ func (m *move) managerRemains() (string, error) {
 	return "", nil
 }
 
-// managedRuns reports whether the manager's node uses the data.
+// managedRuns reports whether the manager's node is using the data.
 func (m *move) managedRuns() (bool, error) {
 	all, err := m.host.Using(m.r.Data)
 	return slices.ContainsFunc(all, func(n running.Node) bool { return n.Managed }), err
 }
 
-// yield waits until no member signs any more, and none will before a takeover.
+// yield waits until no member is signing, and none will sign until a takeover.
 func (m *move) yield(ctx context.Context, limit time.Duration) error {
 	return m.pollUntil(ctx, limit, "the cluster to yield", func(ctx context.Context) (string, error) {
 		state, err := m.liveState(ctx)

@@ -14,7 +14,7 @@ import (
 // Timeouts of the steps.
 const (
 	pollInterval = 100 * time.Millisecond
-	stateTimeout = 5 * time.Second  // for one answer of the manager
+	stateTimeout = 5 * time.Second  // for one response from the manager
 	startTimeout = 2 * time.Minute  // for the manager to answer, and for the cluster to agree
 	readyTimeout = 15 * time.Minute // for a node to be ready
 	exitTimeout  = 15 * time.Minute // for a node to exit after its stop command; extended while it is busy
@@ -27,15 +27,15 @@ type move struct {
 	command string // attach or detach
 	host    host
 	round   Round
-	service map[string]string // additions to the manager's unit, if they are still to be installed
+	service map[string]string // drop-ins for the manager's unit, if not yet installed
 
-	signs        bool // production is at stake: the old node signs when it runs
+	signs        bool // the old node signs when it runs, so the move affects production
 	yielded      bool // the cluster has confirmed a yield, and nothing has suggested a takeover since
-	oldWorks     bool // the old node was seen to work, and was not stopped since
+	oldWorks     bool // the old node was confirmed working and has not been stopped since
 	moving       bool // a move has begun, so giving up may leave no signer
 	urgent       bool // the cluster holds the lease, but must give it up without waiting for a gap
 	noStrays     bool // the start command has never run, so there can be no strays
-	startChecked bool // the old node's start line has passed checkOneStart
+	startChecked bool // the old node's start command has passed checkOneStart
 	early        bool // the cluster may take over while the old node writes its state
 	votesOutside bool // from the latest State
 	starts       int  // how often this run has started the manager
@@ -51,8 +51,8 @@ func (s *Steps) since(t time.Time) time.Duration { return s.Now().Sub(t) }
 
 func (s *Steps) slot() chain.Slot { return chain.SlotAt(s.Now().UnixMilli()) }
 
-// recordStep records a step. A failure is an error only before the move has begun: a full disk must not prevent a
-// rollback.
+// recordStep records a step. A failure is an error only before the move has begun, because a full disk must not prevent
+// a rollback.
 func (m *move) recordStep(step Step) error {
 	before := m.r.Step
 	err := m.r.write(step)
@@ -85,8 +85,8 @@ func (m *move) state(ctx context.Context) (State, error) {
 	return state, nil
 }
 
-// pollUntil calls check until it reports nothing missing. A Problem aborts at once; other errors are retried. A long
-// wait is explained to the operator.
+// pollUntil calls check until it reports nothing missing. A Problem aborts at once; other errors are retried. During a
+// long wait it prints what it is waiting for.
 func (s *Steps) pollUntil(
 	ctx context.Context, limit time.Duration, what string, check func(context.Context) (missing string, err error),
 ) error {

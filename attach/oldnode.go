@@ -57,7 +57,7 @@ func (m *move) oldNodes() (all []oldNode, err error) {
 }
 
 // stray reports whether a node looks like the result of the old node's start command, although it runs on other data.
-// That happens to scripts that depend on their folder or environment. It may still sign.
+// That happens with scripts that depend on their folder or environment. It may still sign.
 func (r *Record) stray(n *running.Node) bool {
 	const precision = 2 * time.Second // of a process' start time
 	if n.Managed || n.DataDir == r.Data || n.Started.Before(r.Launched.Add(-precision)) {
@@ -71,7 +71,7 @@ func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
 }
 
-// oldNodeUntouched reports whether attach has not stopped the old node, and it still runs.
+// oldNodeUntouched reports whether attach has not stopped the old node and it is still running.
 func (m *move) oldNodeUntouched() bool {
 	if m.r.Step != Preparing {
 		return false
@@ -96,7 +96,7 @@ func processList(nodes []oldNode) string {
 }
 
 // oldNodeServes reports whether the old node is still serving. nodeos closes its API as soon as it receives the stop
-// signal, long before it has written its state. head carries the head's number from one call to the next.
+// signal, long before it has written its state. head carries the head block number from one call to the next.
 func (m *move) oldNodeServes(ctx context.Context, head *uint32) bool {
 	const limit = 500 * time.Millisecond // keep it short, to notice the process's exit quickly
 	ctx, cancel := context.WithTimeout(ctx, limit)

@@ -19,7 +19,7 @@ import (
 	"roundtable/node/running"
 )
 
-// Upgrading the cluster does not upgrade the old node's program, so detach may return to a different version.
+// Upgrading the cluster does not upgrade the old node's binary, so detach may return to a different version.
 
 const (
 	formatTimeout = 2 * time.Minute // the trial takes a few seconds
@@ -40,7 +40,7 @@ func (p *Plan) recordProgram() {
 }
 
 // CheckOldProgram compares the nodeos that Detach would start with the running one, and prints how they differ. It
-// refuses a program that could not start. Nothing is stopped or changed.
+// refuses a binary that would fail to start. Nothing is stopped or changed.
 func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 	nodes, _ := s.System.machine().Using(r.Data) // without a node, there is nothing to compare with
 	i := slices.IndexFunc(nodes, func(n running.Node) bool { return n.Managed && n.Program != "" })
@@ -68,7 +68,7 @@ func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 	return r.Manager.asUser(func() error { return s.compare(ctx, r, old, now, version) })
 }
 
-// compare implements CheckOldProgram for two different files. version is the running program's.
+// compare implements CheckOldProgram for two different files. version is the version of the running binary.
 func (s *Steps) compare(ctx context.Context, r *Record, old, now node.Program, version string) error {
 	cure := fmt.Sprintf("install nodeos %s as %s", version, old.Path) + orNameIt
 	out, err := runNodeos(ctx, old, "--full-version", nil)
@@ -130,7 +130,7 @@ func (s *System) executable(n running.Node) string {
 	return exe
 }
 
-// withoutFolders strips the manager's and the chain-specific options from a running node's arguments.
+// withoutFolders strips the manager's own options and the chain-specific ones from a running node's arguments.
 func withoutFolders(args []string) []string {
 	return nodeargs.Parse(isolatedArgs(nodeargs.Parse(args))).Without(func(o nodeargs.Option) bool {
 		return o.MayBe("config-dir", "data-dir", "pause-on-startup", "enable-stale-production", "genesis-json")

@@ -68,7 +68,7 @@ func (s *System) dropIn(unit string) string {
 	return filepath.Join(s.Etc, "systemd/system", unit+".d", "roundtable-attached.conf")
 }
 
-// stop stops the old node, if it runs, and keeps its owner from starting it again.
+// stop stops the old node, if it is running, and keeps its owner from starting it again.
 func (s *System) stop(ctx context.Context, r *Record, runs bool) error {
 	o := r.Owner
 	switch {

@@ -45,7 +45,7 @@ func locateData(n *running.Node) (dataLayout, error) {
 			p.moved[f.Option] = at
 		}
 		p.writes = append(p.writes, at)
-		if f.Base != "data-dir" { // nodeos moves strides between a folder and its base
+		if f.Base != "data-dir" { // nodeos moves split log files between a folder and its base
 			p.renames = append(p.renames, [2]string{outer[f.Base], at})
 		}
 	}

@@ -28,10 +28,10 @@ import (
 type Options struct {
 	Home         string
 	Member       string // the member's id; empty to take it from the invite
-	Cluster      string // the cluster to found; empty to join one
+	Cluster      string // the cluster to create; empty to join one
 	NoProducer   bool   // for a cluster without a producer, even if the node has a key
 	Producers    []string
-	Program      string // nodeos, if the old node's cannot be used
+	Program      string // the nodeos binary, if the old node's cannot be used
 	KeyFile      string // if the old configuration has no key
 	Unit         string // the old node's unit
 	PID          int
@@ -42,7 +42,7 @@ type Options struct {
 	Role         string // "producer" or "standby" if the role cannot be observed; otherwise empty
 }
 
-// Plan is what attach will do.
+// Plan describes what attach will do.
 type Plan struct {
 	Node       running.Node
 	Settings   *Settings
@@ -115,7 +115,7 @@ func (o Options) Find(s *System) (*running.Node, error) {
 	}
 }
 
-// Look makes the plan and checks everything that can be known while the old node runs. It changes nothing: nodeos'
+// Look builds the plan and runs every check that is possible while the old node is running. It changes nothing: nodeos'
 // trial runs use a temporary folder.
 func Look(ctx context.Context, s *System, o Options) (*Plan, error) {
 	p, err := draftPlan(ctx, s, o)
@@ -133,7 +133,7 @@ func Look(ctx context.Context, s *System, o Options) (*Plan, error) {
 	return p, nil
 }
 
-// draftPlan makes the plan without the trial runs.
+// draftPlan builds the plan without the trial runs.
 func draftPlan(ctx context.Context, s *System, o Options) (*Plan, error) {
 	n, err := o.Find(s)
 	switch {
@@ -222,7 +222,7 @@ func (p *Plan) convert(ctx context.Context, layout dataLayout) error {
 	return p.readFeatures()
 }
 
-// checkTemplate refuses what the manager would refuse later, when the old node has stopped.
+// checkTemplate rejects a configuration that the manager would reject later, after the old node has stopped.
 func (p *Plan) checkTemplate(home string) error {
 	settings := node.Settings{Template: p.Settings.Template, Args: p.Settings.Args, HTTP: p.HTTP, P2P: p.P2P}
 	if !p.NoProducer {
@@ -327,7 +327,7 @@ func (p *Plan) fillRecord(s *System, o Options, nodeOwner Owner) {
 	}
 }
 
-// parseSwitch reads the value of a switch, which is empty if the option is not given.
+// parseSwitch reads a boolean option. It returns otherwise if the value is empty.
 func parseSwitch(value string, otherwise bool) bool {
 	if value == "" {
 		return otherwise
@@ -338,8 +338,8 @@ func parseSwitch(value string, otherwise bool) bool {
 
 func (p *Plan) round() Round { return Round{Schedule: p.Schedule, Ours: p.Node.All("producer-name")} }
 
-// recheck refuses a plan whose evidence no longer holds. The prompt and the wait for a gap can take any time, and a
-// failover by hand may happen in between.
+// recheck refuses a plan whose evidence no longer holds. The prompt and the wait for a gap can take arbitrarily long,
+// and a manual failover may happen in the meantime.
 func (p *Plan) recheck(ctx context.Context) error {
 	stale := func(what string) error {
 		return &Problem{what + " since the plan was made", "run the command again for a new plan"}

@@ -53,9 +53,9 @@ func (p *Plan) checkGate(ctx context.Context) error {
 	})
 }
 
-// checkProgram finds nodeos on this host, in the version that wrote the state.
+// checkProgram finds nodeos on this host, and checks that it is the version that wrote the state.
 func (p *Plan) checkProgram(ctx context.Context) error {
-	if found, err := exec.LookPath(p.Program); err == nil { // the service has another PATH and another working directory
+	if found, err := exec.LookPath(p.Program); err == nil { // the service has a different PATH and working directory
 		if p.Program, err = filepath.Abs(found); err != nil {
 			return err
 		}

@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	// farWindow is how far away our next window must be for a ready node to count as proof.
+	// farWindow is how far away our next window must be for a ready node to be accepted without a block.
 	farWindow = 30 * time.Second
-	// steadyTime is how long a node must stay ready to count as proof.
+	// steadyTime is how long a node must stay ready to be accepted without a block.
 	steadyTime = 2 * time.Second
 	// lateSlots is how long a block may take to appear.
 	lateSlots = 4
-	// firstBlockGrace is the minimum time that a ready side gets for its first block.
+	// firstBlockGrace is the minimum time that a ready side is given to produce its first block.
 	firstBlockGrace = 15 * time.Second
 )
 
@@ -30,7 +30,7 @@ type observation struct {
 	verified bool       // all prerequisites were checked, so it may count as ready without a block
 }
 
-// proof decides when a side has been seen to produce.
+// proof decides when a side (the old node or the cluster) is confirmed to be producing.
 type proof struct {
 	side  string     // for messages
 	after chain.Slot // blocks up to this slot may be the other side's
@@ -97,7 +97,7 @@ func (m *move) checkThirdNode(ctx context.Context, state State) (known bool, err
 	if block == 0 {
 		return known, nil
 	}
-	// That block may be from the old node, before it was stopped. Our next window will tell.
+	// That block may be from the old node, before it was stopped. Watch our next window to find out.
 	m.Say("a node outside of the cluster signed the block of %s: watching our next window", slotTime(block))
 	since = max(block.WindowLast(), m.slot())
 	wait := time.Duration(m.round.slots())*chain.SlotMillis*time.Millisecond + startTimeout

@@ -9,11 +9,11 @@ import (
 
 // PublicSettings are the settings of the old node's public port, for the section [public_api].
 type PublicSettings struct {
-	AllowOrigin      string // "": no CORS headers
+	AllowOrigin      string // empty disables CORS headers
 	AllowHeaders     string
 	AllowCredentials bool
 	MaxAge           time.Duration
-	MaxBody          uint64   // in bytes; 0: the default
+	MaxBody          uint64   // in bytes; 0 means the default
 	Paths            []string // besides the standard ones
 }
 

@@ -15,11 +15,11 @@ import (
 	"roundtable/node/running"
 )
 
-// RecordName is the file in the home that Detach needs.
+// RecordName is the name of the file in the home that stores the Record.
 const RecordName = "attached.json"
 
 // Step is the progress of an attach or a detach. Each step is recorded before it begins. It does not show which side
-// signs: operators also start nodes and take over production by hand.
+// signs, because operators may also start nodes or take over production manually.
 type Step string
 
 // The steps of attach, then those of detach.
@@ -29,14 +29,14 @@ const (
 	Taking    Step = "taking"    // the old node has exited, and the cluster may have taken over
 	Attached  Step = "attached"
 	Yielding  Step = "yielding"  // the cluster is yielding production
-	Leaving   Step = "leaving"   // the cluster no longer signs: the manager may stop
-	Returning Step = "returning" // the manager is stopped: the old node may start
-	Returned  Step = "returned"  // the old node was seen to work: the member may leave the cluster
+	Leaving   Step = "leaving"   // the cluster no longer signs, so the manager may stop
+	Returning Step = "returning" // the manager is stopped, so the old node may start
+	Returned  Step = "returned"  // the old node is confirmed working, so the member may leave the cluster
 	Kept      Step = "kept"      // detached, and the old node stays stopped
 	Detached  Step = "detached"
 )
 
-// Record is attached.json. It has no secrets.
+// Record is the content of attached.json: the state that Detach needs. It contains no secrets.
 type Record struct {
 	Version  int    `json:"version"`
 	Step     Step   `json:"step"`
@@ -69,7 +69,7 @@ type Record struct {
 	ResumeAPI   Endpoint        `json:"resume_api,omitzero"`   // serves resume
 	OneStart    []string        `json:"one_start,omitempty"`   // its one-time options, such as snapshot
 
-	OneStartInFiles  []string `json:"one_start_in_files,omitempty"` // those that attach found in the start line
+	OneStartInFiles  []string `json:"one_start_in_files,omitempty"` // those that attach found in the start command
 	PausedByArgument bool     `json:"paused_by_argument,omitempty"` // its command line has --pause-on-startup
 	Relayed          bool     `json:"relayed,omitempty"`            // the manager's public API takes over ChainAPI's port
 	Relay            bool     `json:"relay,omitempty"`              // its cluster has no producer
@@ -94,7 +94,7 @@ type Endpoint struct {
 	Host    string `json:"host,omitempty"` // the Host header, if it must differ from Address
 }
 
-// Manager is how this member's manager is started and stopped.
+// Manager describes how this member's manager is started and stopped.
 type Manager struct {
 	Start string `json:"start,omitempty"` // command lines; empty if systemd runs it
 	Stop  string `json:"stop,omitempty"`
@@ -103,7 +103,7 @@ type Manager struct {
 	Dir   string `json:"dir,omitempty"` // where the command lines are run
 }
 
-// ReadRecord reads the record of a home; fs.ErrNotExist if it has none.
+// ReadRecord reads a home's Record. It returns fs.ErrNotExist if there is none.
 func ReadRecord(home string) (*Record, error) {
 	path := filepath.Join(home, RecordName)
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
@@ -146,7 +146,7 @@ func (r *Record) write(step Step) error {
 	return r.Manager.asUser(func() error { return durable.Write(filepath.Join(r.Home, RecordName), text) })
 }
 
-// Lock prevents a concurrent attach or detach of the same home or data, until it is released or the process ends.
+// Lock prevents a concurrent attach or detach of the same home or data, until it is released or the process exits.
 func Lock(dirs ...string) (release func(), err error) {
 	var held []*os.File
 	release = func() {

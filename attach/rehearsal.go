@@ -22,7 +22,7 @@ import (
 	"roundtable/node"
 )
 
-// rehearsalTimeout limits a rehearsal, which takes a second or two on an idle machine.
+// rehearsalTimeout limits a trial run of nodeos, which takes a second or two on an idle machine.
 const rehearsalTimeout = 90 * time.Second
 
 // rehearse lets nodeos itself check the generated configuration. It starts on an empty chain in a temporary folder, as
@@ -66,7 +66,7 @@ func (p *Plan) rehearse(ctx context.Context, s *System) error {
 	return nil
 }
 
-// bootedBySystemd exists while systemd runs the machine.
+// bootedBySystemd exists if the machine was booted with systemd.
 const bootedBySystemd = "/run/systemd/system"
 
 // sandbox returns the directives that the manager's processes will run with; nil without systemd.
@@ -88,8 +88,8 @@ func (p *Plan) sandbox(ctx context.Context, s *System) ([]directive, error) {
 	return nil, nil
 }
 
-// executionDirectives returns the directives of a unit that shape its processes' view of the machine. Those that
-// create, clean or start something are left out.
+// executionDirectives returns the directives of a unit that affect its processes' view of the machine. Those that
+// create, clean or start something are omitted.
 func executionDirectives(name instance.Name, unit string) (all []directive) {
 	prefixes := []string{
 		"Protect", "Private", "Restrict", "SystemCall", "Limit", "Capability", "Ambient", "NoNewPrivileges", "LockPersonality",
@@ -110,7 +110,7 @@ func executionDirectives(name instance.Name, unit string) (all []directive) {
 	return all
 }
 
-// makeRehearsalDir makes the rehearsal's folder beside the home, because /tmp may be hidden from the service.
+// makeRehearsalDir creates the trial run's folder next to the home, because /tmp may be hidden from the service.
 func (p *Plan) makeRehearsalDir() (string, error) {
 	parent := filepath.Dir(p.unit.home)
 	if parent == instance.HomesDir { // the unit hides that too
@@ -146,7 +146,7 @@ func (p *Plan) prepareRehearsal(ctx context.Context, dir string) (address string
 	}
 	var paths []string
 	err = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error { paths = append(paths, path); return err })
-	for _, path := range slices.Backward(paths) { // the folder last, so the user cannot swap files meanwhile
+	for _, path := range slices.Backward(paths) { // chown the folder last, so the user cannot swap files
 		err = errors.Join(err, os.Lchown(path, p.Node.UID, p.Node.GID))
 	}
 	return address, err
@@ -192,7 +192,7 @@ func directTrial(cmd *exec.Cmd) trialCommand {
 
 // rehearsalCommand returns the command that runs the start script.
 func (p *Plan) rehearsalCommand(ctx context.Context, s *System, dir string, sandbox []directive) trialCommand {
-	ctx = context.WithoutCancel(ctx) // stop ends it
+	ctx = context.WithoutCancel(ctx) // trialCommand.stop terminates it
 	script := filepath.Join(dir, "start")
 	if sandbox == nil {
 		command := directTrial(exec.CommandContext(ctx, "/bin/sh", script))

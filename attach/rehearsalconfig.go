@@ -68,8 +68,8 @@ func isNumber(text string) bool {
 	return err == nil
 }
 
-// namesExternalResource reports whether an option names a folder, a socket, a port or a peer. It goes by the name's
-// ending, so that the options of other builds are covered too.
+// namesExternalResource reports whether an option names a folder, a socket, a port or a peer. It checks the name's
+// suffix, so that the options of other builds are covered too.
 func namesExternalResource(key string) bool {
 	endings := []string{"-dir", "-path", "-address", "-endpoint", "-peer"}
 	return slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(key, ending) })
@@ -105,7 +105,7 @@ func (r Rehearsal) isolate(s node.Setting, api string, port func() string) (isol
 	return s, true
 }
 
-// sparePorts hands out loopback addresses. They stay taken until release, so that none is handed out twice.
+// sparePorts hands out loopback addresses. They stay reserved until release, so that none is handed out twice.
 type sparePorts struct {
 	held []net.Listener
 	err  error // the first error

@@ -14,7 +14,7 @@ const (
 	roleStandby  = "standby"
 )
 
-// answer is an observation that may be missing.
+// answer is a three-valued result: yes, no or unknown.
 type answer int
 
 const (
@@ -30,19 +30,19 @@ func answerOf(is bool) answer {
 	return no
 }
 
-// evidence is what was observed of the old node.
+// evidence holds the observations about the old node.
 type evidence struct {
 	accounts      []string // its producer-name values
 	keys          []string // the public keys in its configuration
-	edited        bool     // config.ini was changed after the start, so accounts and keys may not be those in use
+	edited        bool     // config.ini was changed after startup, so accounts and keys may not be those in use
 	startsPaused  bool     // pause-on-startup
 	paused        answer
-	schedules     *node.Schedules // nil: its chain API did not answer
+	schedules     *node.Schedules // nil if its chain API did not answer
 	current       bool            // its head block is at most a round old
 	savanna       bool            // nodeos pauses itself when votes are missing
 	signed        answer          // the chain has a block of its accounts from the last round
 	signedHere    answer          // its log shows that it produced (yes) or received (no) that block
-	logsBlocks    bool            // its log has a block that it produced within the last round, for whatever account
+	logsBlocks    bool            // its log has a block that it produced within the last round, for any account
 	registered    answer          // if unscheduled: one of its keys is registered for the account
 	unknownReason string          // why the schedules or the pause flag are unknown
 }
@@ -91,7 +91,7 @@ func (e evidence) evaluate() verdict {
 	return verdict{produces: yes}
 }
 
-// outsideSchedule judges an unpaused node whose accounts have no slots: it is the producer if it would sign once
+// outsideSchedule evaluates an unpaused node whose accounts have no slots. It is the producer if it would sign once
 // elected.
 func (e evidence) outsideSchedule() verdict {
 	absent := strings.Join(e.accounts, ", ") + " is not in the schedule"
@@ -104,7 +104,7 @@ func (e evidence) outsideSchedule() verdict {
 	return verdict{produces: yes}
 }
 
-// mayHavePausedItself reports whether a paused node may be the producer, which continues when votes return.
+// mayHavePausedItself reports whether a paused node may be the producer, which resumes when votes return.
 func (e evidence) mayHavePausedItself() bool {
 	with, _ := e.scheduled()
 	return e.savanna && with > 0 && (e.signed == no || e.signedHere == yes)
@@ -122,7 +122,7 @@ func (e evidence) scheduled() (with, without int) {
 	return with, without
 }
 
-// applyRole applies --role to a verdict. The flag replaces missing evidence, but never overrules any.
+// applyRole applies --role to a verdict. The flag fills in for missing evidence, but never overrides what was observed.
 func (v verdict) applyRole(role string) (verdict, error) {
 	claimed := answerOf(role == roleProducer)
 	switch {
@@ -176,7 +176,8 @@ func entries(s *node.Schedules, accounts []string) (all []entry) {
 	return all
 }
 
-// hasKey reports whether the keys can sign for a producer. SignableWith alone would assume keys that it cannot compare.
+// hasKey reports whether the keys can sign for a producer. SignableWith alone would assume a match for keys that it
+// cannot compare.
 func hasKey(producer node.Producer, keys []string) bool {
 	listed := slices.ContainsFunc(producer.Keys, func(key string) bool { return slices.Contains(keys, canonicalKey(key)) })
 	return listed && producer.SignableWith(keys)

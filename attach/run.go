@@ -13,7 +13,7 @@ import (
 	"roundtable/internal/antelope/nodeargs"
 )
 
-// State is what this member's manager knows of the cluster.
+// State is the cluster's state as reported by this member's manager.
 type State struct {
 	Members int    // total count
 	Voter   bool   // this member votes
@@ -48,7 +48,7 @@ func (s State) holder() string {
 	return s.Lease.Holder
 }
 
-// Cluster is this member's manager.
+// Cluster is the interface to this member's manager.
 type Cluster interface {
 	State(ctx context.Context) (State, error)
 	Yield(ctx context.Context, reason string) (next string, err error) // next is the start of our next window, if known
@@ -57,17 +57,18 @@ type Cluster interface {
 	Remove(ctx context.Context) error   // removes this member from the cluster
 }
 
-// Steps carries out a plan, and undoes it. Canceling the context ends a run only while both sides are unchanged. After
-// that the run finishes, since half a move leaves no signer.
+// Steps executes or reverts a plan. Canceling the context aborts a run only while both sides are unchanged. After
+// that the run finishes, because stopping halfway would leave no signer.
 type Steps struct {
 	System  *System
 	Cluster Cluster
 	Say     func(format string, args ...any) // prints a progress message
 	Now     func() time.Time
 
-	// NoSigner confirms that no member signs or will sign. It stands in for a yield that cannot be made from here.
+	// NoSigner confirms that no member signs or will sign. It stands in when the cluster cannot be told to yield from
+	// this host.
 	NoSigner bool
-	// AllowOneStart lets the old node start although an option such as --delete-all-blocks may take effect again.
+	// AllowOneStart lets the old node start even though an option such as --delete-all-blocks may take effect again.
 	AllowOneStart bool
 }
 
@@ -86,7 +87,7 @@ func (e *Stopped) Unwrap() error { return e.Err }
 // Template is the file in the home with the lines of the old config.ini.
 const Template = "nodeos.ini"
 
-// Attach carries out a plan. createHome creates the home; it is called as the manager's user, unless the home is
+// Attach executes a plan. createHome creates the home; it is called as the manager's user, unless the home is
 // complete.
 func (s *Steps) Attach(ctx context.Context, p *Plan, createHome func() error) error {
 	m := s.newMove(p.record, "attach")
@@ -111,7 +112,7 @@ func (p *Plan) begin() error {
 	return r.write(Preparing)
 }
 
-// prepare does everything that leaves the old node running, and returns when it is time to stop it.
+// prepare runs all steps that leave the old node running, and returns when it is time to stop that node.
 func (m *move) prepare(ctx context.Context, p *Plan, createHome func() error) error {
 	r := m.r
 	if len(r.OneStart) > 0 {

@@ -38,7 +38,7 @@ type service struct {
 	groups     []int       // supplementary
 	writes     []string    // folders
 	renames    [][2]string // folders that nodeos moves files between
-	reads      []string    // further files that must be visible
+	reads      []string    // additional files that must be visible
 	privileged bool        // it listens on a port below 1024
 	tuning     []directive
 	proc       running.Proc
@@ -81,7 +81,8 @@ func (v service) outermost(dirs []string) (kept []string) {
 
 // directives are the additions to the unit's [Service] section, without its command.
 func (v service) directives() []directive {
-	// With RemoveIPC, each stop would delete the user's files in /dev/shm, where some operators keep the state.
+	// With RemoveIPC, stopping the service would delete the user's files in /dev/shm, where some operators keep the
+	// state.
 	all := []directive{{"User", strconv.Itoa(v.uid)}, {"Group", strconv.Itoa(v.gid)}, {"RemoveIPC", "no"}}
 	for _, group := range v.groups {
 		all = append(all, directive{"SupplementaryGroups", strconv.Itoa(group)})
@@ -110,7 +111,7 @@ func (v service) paths() (all []string) {
 	return all
 }
 
-// sandbox opens the unit's sandbox as far as the node's files need it.
+// sandbox returns the directives that relax the unit's sandbox enough to reach the node's files.
 func (v service) sandbox() (all []directive) {
 	uses := func(dirs ...string) bool {
 		return slices.ContainsFunc(v.paths(), func(path string) bool {
@@ -152,7 +153,7 @@ func (v service) volatile() (all []string) {
 	return all
 }
 
-// files are the unit's additions, by path below /etc.
+// files returns the drop-in and the tmpfiles configuration, by path below /etc.
 func (v service) files() map[string]string {
 	var unit, tmpfiles strings.Builder
 	unit.WriteString("# roundtable attach: nodeos' data stays where it was and keeps its owner.\n")
@@ -180,7 +181,8 @@ func (v service) files() map[string]string {
 	return map[string]string{dropInFile(v.home): escaped(unit.String()), tmpfilesFile(v.home): escaped(tmpfiles.String())}
 }
 
-// mountUnits names the mounts that hold the data. One that came up after the service would stay hidden or read-only.
+// mountUnits names the mounts that hold the data. A mount that came up after the service would stay hidden or
+// read-only.
 func (v service) mountUnits() (units []string) {
 	for _, dir := range v.writable() {
 		point, _ := v.proc.Mount(dir)
@@ -291,7 +293,7 @@ func (s *System) checkUser(ctx context.Context, uid, gid int) error {
 	return nil
 }
 
-// idExists reports whether a user or group exists. It uses getent, which also finds those of a directory service.
+// idExists reports whether a user or group exists. It uses getent, which also queries directory services.
 func (s *System) idExists(ctx context.Context, database string, id int) bool {
 	if id == 0 {
 		return true
@@ -300,7 +302,7 @@ func (s *System) idExists(ctx context.Context, database string, id int) bool {
 	return err == nil
 }
 
-// install writes the unit's additions.
+// install writes files below /etc and reloads systemd.
 func (s *System) install(ctx context.Context, files map[string]string) error {
 	for name, text := range files {
 		if err := s.writeWorldReadable(filepath.Join(s.Etc, name), text); err != nil {
@@ -319,7 +321,7 @@ func (s *System) writeWorldReadable(file, text string) error {
 	return errors.Join(durable.Write(file, []byte(text)), os.Chmod(file, 0o644))
 }
 
-// uninstall removes the unit's additions, unless they now belong to another home.
+// uninstall removes the files that install wrote, unless they now belong to another home.
 func (s *System) uninstall(ctx context.Context, r *Record) error {
 	if ours := s.checkUnitIsFree(r.Home) == nil; !ours || len(r.Files) == 0 {
 		return nil

@@ -111,7 +111,7 @@ func (s *System) shell(ctx context.Context, r *Record, c shellCommand) error {
 
 func shellQuoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
-// loginOf returns the shell command that sets a user's variables. nodeos finds its default folders through HOME.
+// loginOf returns the shell command that sets a user's login variables. nodeos finds its default folders through HOME.
 func loginOf(uid int) string {
 	account, err := user.LookupId(strconv.Itoa(uid))
 	if err != nil {

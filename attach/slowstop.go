@@ -35,8 +35,8 @@ func (m *move) probe(ctx context.Context, e Endpoint) error {
 }
 
 // takeOverEarly gives production to another member while the old node is still exiting. nodeos closes its listener only
-// after its main loop, which signs, has ended for good; a timeout proves nothing. The guard keeps a new nodeos from
-// starting.
+// after its main loop, which signs, has exited for good. A timeout proves nothing. The guard file keeps a new nodeos
+// from starting.
 func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 	if e.api.Address == "" {
 		return nil

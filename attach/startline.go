@@ -29,12 +29,12 @@ var riskyOptions = []riskyOption{
 	{"snapshot", false},
 }
 
-// optionSources maps each risky option in a start line to where it was found.
+// optionSources maps each risky option in a start command to where it was found.
 type optionSources map[string]string
 
 func (m optionSources) names() []string { return slices.Sorted(maps.Keys(m)) }
 
-// checkOneStart refuses to start the old node if an option that was meant for one start would take effect again.
+// checkOneStart refuses to start the old node if an option that was meant to be used only once would take effect again.
 func (m *move) checkOneStart(ctx context.Context) error {
 	if m.startChecked {
 		return nil
@@ -62,10 +62,10 @@ func (m *move) checkOneStart(ctx context.Context) error {
 	return nil
 }
 
-// oneStartOptions searches the old node's start line, and the scripts and environment files that it names.
+// oneStartOptions searches the old node's start command, and the scripts and environment files that it names.
 func (s *System) oneStartOptions(ctx context.Context, r *Record) optionSources {
 	line, name := r.Owner.Start, "the start command"
-	switch o := r.Owner; { // a failure finds nothing, which checkOneStart does not mistake for "none"
+	switch o := r.Owner; { // errors are ignored; checkOneStart does not treat an empty result as safe
 	case o.Unit != "":
 		line, _ = s.Run(ctx, "systemctl", "show", "--property=ExecStart,ExecStartPre,Environment,EnvironmentFiles", o.Unit)
 		name = o.Unit

@@ -20,7 +20,7 @@ type oldNodeStart struct {
 	proof         proof
 	ownerRestored bool      // the owner of an already running node has been re-enabled
 	launched      time.Time // when the start command began
-	pid           int       // the node's, at the last poll
+	pid           int       // the node's PID at the last poll
 	pidSince      time.Time
 	api           apiEndpoints
 	logRead       time.Time
@@ -76,7 +76,7 @@ func (c *oldNodeStart) step(ctx context.Context) (missing string, err error) {
 
 // startOrGiveUp runs the start command, once, and decides when to give up on it.
 func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err error) {
-	const retryGap = 2 * time.Second // a script may start nodeos a second time, such as after a failed first try
+	const retryGap = 2 * time.Second // a script may start nodeos again, for example after a failed attempt
 	if c.start == nil {
 		if err := c.checkOneStart(ctx); err != nil {
 			return "", err
@@ -98,7 +98,7 @@ func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err e
 	return "no process uses the data", nil
 }
 
-// findAPI finds the API of a node that has just appeared. It falls back on the record if the process does not reveal
+// findAPI finds the API of a node that has just appeared. It falls back to the record if the process does not reveal
 // it.
 func (c *oldNodeStart) findAPI(ctx context.Context, n *running.Node) apiEndpoints {
 	r := c.r
@@ -179,7 +179,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 	return s, nil
 }
 
-// awaitLoggedBlock is the proof for a producer without a chain API.
+// awaitLoggedBlock uses the log to confirm that a node without a chain API is producing.
 func (c *oldNodeStart) awaitLoggedBlock(ctx context.Context, n *running.Node) (missing string, err error) {
 	const missingBlock = "it has no chain API, and its log shows no block yet"
 	if c.since(c.logRead) < steadyTime {

@@ -28,7 +28,8 @@ func (m *move) stopOld(ctx context.Context) error {
 	if err := m.recordStep(Stopping); err != nil {
 		return err
 	}
-	// The manager's node must not start before the stop command is over: the command may mistake it for the old one.
+	// The manager's node must not start before the stop command has finished, because the command may mistake it for
+	// the old one.
 	if release, err := m.host.reserve(r.Data); err != nil {
 		m.Say("the manager's node may start before the stop command is over: %v", err)
 	} else {
@@ -51,7 +52,7 @@ func (m *move) stopOld(ctx context.Context) error {
 	}
 	if err := m.awaitExit(ctx, "the old node to exit", e.step); err != nil {
 		defer e.stop.kill()
-		if errors.Is(err, context.DeadlineExceeded) { // it can be neither replaced nor started
+		if errors.Is(err, context.DeadlineExceeded) { // it cannot be replaced or restarted
 			err = &noRollbackError{err}
 		}
 		return e.stop.explain(err)
@@ -60,7 +61,7 @@ func (m *move) stopOld(ctx context.Context) error {
 		m.Say("it has ended after %s", meter.FormatDuration(m.since(e.began)))
 	}
 	if m.start != nil {
-		m.start.kill() // it may be about to start another one
+		m.start.kill() // it may be about to start another nodeos
 		m.start = nil
 	}
 	m.finishStop(e.stop, m.grace(r.Owner.Stop != ""))
@@ -77,7 +78,7 @@ type oldNodeStop struct {
 	signaled bool              // the orphans were sent SIGTERM
 	head     uint32
 
-	api      Endpoint  // closes when the node's main loop ends; zero if not watched
+	api      Endpoint  // closes when the node's main loop exits; zero if not watched
 	closed   time.Time // when api began to refuse connections
 	tookOver bool
 }
@@ -118,7 +119,7 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 	return processList(old) + " still uses the data", nil
 }
 
-// endOrphans sends SIGTERM to forks that have outlived the old node. No stop script knows of them.
+// endOrphans sends SIGTERM to forks that have outlived the old node. Stop scripts do not know about them.
 func (e *oldNodeStop) endOrphans(left []oldNode) {
 	if e.orphaned = cmp.Or(e.orphaned, e.Now()); e.signaled || e.since(e.orphaned) < lingerTime {
 		return
@@ -127,7 +128,8 @@ func (e *oldNodeStop) endOrphans(left []oldNode) {
 	e.terminateOlder(left, e.began)
 }
 
-// terminateOlder sends SIGTERM to the nodeos processes that began before a time, and returns how many there were.
+// terminateOlder sends SIGTERM to the nodeos processes that started before the given time, and returns how many there
+// were.
 func (m *move) terminateOlder(nodes []oldNode, before time.Time) (count int) {
 	for _, n := range nodes {
 		if n.PID > 0 && len(n.Args) > 0 && !n.Started.After(before) {
@@ -141,8 +143,8 @@ func (m *move) terminateOlder(nodes []oldNode, before time.Time) (count int) {
 	return count
 }
 
-// oldNodesWithoutOrphans is oldNodes, but first ends the forks of an old node that an interrupted run has stopped. They
-// would be mistaken for the node itself.
+// oldNodesWithoutOrphans is like oldNodes, but first terminates the forks of an old node that an interrupted run has
+// stopped. They would be mistaken for the node itself.
 func (m *move) oldNodesWithoutOrphans(ctx context.Context) ([]oldNode, error) {
 	old, err := m.oldNodes()
 	if err != nil || len(old) == 0 || m.r.Ending.PID <= 0 {

@@ -14,14 +14,14 @@ import (
 	"roundtable/node/running"
 )
 
-// oneStartOptions are meant for a single start: repeated, they would destroy or replace data, stop the node, or be
+// oneStartOptions are meant to be used only once. If repeated, they would destroy or replace data, stop the node, or be
 // refused.
 var oneStartOptions = []string{
 	"snapshot", "genesis-json", "genesis-timestamp", "delete-all-blocks", "delete-state-history", "replay-blockchain",
 	"hard-replay-blockchain", "truncate-at-block", "terminate-at-block",
 }
 
-// oneStart returns the names of a node's options that are meant for one start.
+// oneStart returns the names of a node's one-time options.
 func oneStart(n *running.Node) (names []string) {
 	for _, s := range n.Settings {
 		if slices.Contains(oneStartOptions, s.Key) && !slices.Contains(names, s.Key) {
@@ -168,7 +168,7 @@ func (c *converter) convertSetting(s options.Setting, line string) error {
 }
 
 // file returns the path in a setting that names a socket or a file to read, the text before it, and the list that it
-// belongs in. A relative path starts at the data directory.
+// belongs in. Relative paths are resolved against the data directory.
 func (c *converter) file(s options.Setting) (prefix, path string, list *[]string) {
 	switch s.Key {
 	case "unix-socket-path", "state-history-unix-socket-path":
@@ -184,7 +184,7 @@ func (c *converter) file(s options.Setting) (prefix, path string, list *[]string
 	return "", "", nil
 }
 
-// convertProvider converts a signature-provider. Its errors never quote the value: it may be a key in the wrong place.
+// convertProvider converts a signature-provider. Its errors never quote the value, because it may be a misplaced key.
 func (c *converter) convertProvider(value, line string) error {
 	public, spec, _ := strings.Cut(value, "=")
 	kind, secret, found := strings.Cut(spec, ":")

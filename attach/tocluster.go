@@ -9,14 +9,15 @@ import (
 )
 
 const (
-	// minUptime is how long a process must use the data before it counts: a nodeos that refuses to start is gone sooner.
+	// minUptime is how long a process must use the data before it counts as running. A nodeos that fails to start exits
+	// sooner.
 	minUptime = time.Second
 	// stuckTimeout is how long a running node may be unfit for the same reason.
 	stuckTimeout = time.Minute
 )
 
-// toCluster stops the old node and, if it was the producer, lets the cluster take over. With lastResort, any member's
-// node is enough; otherwise this member's must be ready too.
+// toCluster stops the old node and, if it was the producer, lets the cluster take over. If lastResort is true, any
+// member's node is enough; otherwise this member's node must be ready too.
 func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 	m.early = m.signs && !lastResort
 	err := m.stopOld(ctx)
@@ -30,7 +31,7 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 		return err
 	}
 	t := &takeover{move: m, lastResort: lastResort}
-	// No limit is needed while the node starts: the manager aborts a hung start.
+	// No limit is needed while the node is starting, because the manager aborts a hung start.
 	starts := func() bool { state, _ := m.state(ctx); return state.Node == "starting" }
 	if err := m.pollWhile(ctx, readyTimeout, "the cluster", t.step, starts); err != nil {
 		if _, broken := errors.AsType[*Problem](err); t.result != "" && !broken { // this member's node is merely slow
@@ -97,8 +98,8 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 	if missing == "" && !state.Ready && !t.lastResort {
 		missing = "this member's node is not ready: " + state.Reason
 	}
-	// A node that is loading or replaying may take long. A running one that stays unfit for the same reason will not
-	// recover.
+	// A node that is loading or replaying may take a long time. A running one that stays unfit for the same reason will
+	// not recover.
 	if missing != t.reason || state.Node != "running" && state.Node != "failed" {
 		t.reason, t.reasonAt = missing, t.Now()
 	}
@@ -133,13 +134,13 @@ func (t *takeover) checkOld() (missing string, err error) {
 	return processList(old) + " uses the data", nil
 }
 
-// produce takes over production as soon as that is safe, and then waits for the proof.
+// produce takes over production as soon as that is safe, and then waits until the cluster is confirmed to be producing.
 func (t *takeover) produce(ctx context.Context, state State) (missing string, err error) {
 	if state.holder() == "" && (t.proof == nil || state.Lease != nil && state.Lease.Yielded != 0) {
 		if missing, err := t.mayTakeOver(state); missing != "" || err != nil {
 			return missing, err
 		}
-		t.yielded = false // even if the answer is lost
+		t.yielded = false // even if the response is lost
 		if err := t.Cluster.TakeOver(ctx); err != nil {
 			return "", err
 		}
@@ -189,7 +190,7 @@ func (m *move) observeCluster(state State) observation {
 	return s
 }
 
-// fallBack gives production to the cluster after the old node has failed to take it.
+// fallBack gives production to the cluster after the old node has failed to take over.
 func (m *move) fallBack(ctx context.Context, reason error) error {
 	if !m.signs || !m.canStartManager() {
 		return reason

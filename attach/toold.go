@@ -12,7 +12,7 @@ import (
 	"roundtable/node"
 )
 
-// toOld stops the manager, starts the old node, and waits until it is seen to work.
+// toOld stops the manager, starts the old node, and waits until it is confirmed to work.
 func (m *move) toOld(ctx context.Context) error {
 	r := m.r
 	if m.signs {
@@ -51,8 +51,8 @@ func (m *move) toOld(ctx context.Context) error {
 	return err
 }
 
-// ensureYield makes certain that the cluster will not sign alongside the old node. The record is not enough: since it
-// was written, an operator may have run roundtable takeover on any member.
+// ensureYield ensures that the cluster will not sign alongside the old node. The recorded step is not enough, because
+// an operator may since have run roundtable takeover on any member.
 func (m *move) ensureYield(ctx context.Context) error {
 	r := m.r
 	_, stateErr := m.state(ctx)

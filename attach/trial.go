@@ -14,7 +14,7 @@ import (
 	"roundtable/node"
 )
 
-// Rehearsal is a node's configuration, for nodeos itself to check.
+// Rehearsal is a trial run in which nodeos itself validates a node's configuration.
 type Rehearsal struct {
 	Program   node.Program // without one-time options
 	Template  string       // the operator's lines of config.ini
@@ -65,7 +65,7 @@ func (r Rehearsal) Run(ctx context.Context) error {
 			trialdir.Note(dir),
 		"correct node.config_template or node.args",
 	}
-	// The trial has its own values for folders and ports, so an objection to those says nothing about the node.
+	// The trial has its own values for folders and ports, so an error about those says nothing about the node.
 	why := nodeargs.FindRejection(node.Mask(output))
 	if why == nil || !why.Unknown && namesExternalResource(why.Option) {
 		return problem
@@ -82,10 +82,10 @@ type rejectedError struct {
 func (e rejectedError) Error() string   { return e.problem.Error() }
 func (e rejectedError) Unwrap() []error { return []error{e.problem, e.why} }
 
-// locksMemory reports whether a setting needs the service's resource limits, which the caller's shell lacks.
+// locksMemory reports whether a setting needs the service's resource limits, which the caller's shell does not have.
 func locksMemory(s node.Setting) bool { return s.Key == "database-map-mode" && s.Value == "locked" }
 
-// isolatedArgs leaves out the arguments that reach outside of the trial, or would allocate the live state's size.
+// isolatedArgs omits the arguments that reach outside of the trial, or would allocate as much memory as the live state.
 func isolatedArgs(args nodeargs.Line) []string {
 	risky := []string{
 		"blocks-dir", "blocks-retained-dir", "blocks-archive-dir", "state-dir", "snapshots-dir", "finalizers-dir",

@@ -37,13 +37,13 @@ func (t *tuner) carry(what string, directives ...directive) {
 }
 
 // serviceLimits are the resource limits of roundtable.service, by their names in /proc. Those with a directive are
-// carried over if the old node's is higher.
+// carried over if the old node's limit is higher.
 var serviceLimits = []struct{ name, value, directive string }{
 	{"stack size", "8388608", "LimitSTACK"},
 	{"open files", "1048576", "LimitNOFILE"},
 	{"locked memory", unlimited, "LimitMEMLOCK"},
 	{"nice priority", "0", "LimitNICE"},
-	{"core file size", "0", ""}, // a core would contain keys
+	{"core file size", "0", ""}, // a core dump would contain keys
 	{"realtime priority", "0", ""},
 	{"address space", unlimited, ""},
 	{"data size", unlimited, ""},
@@ -53,7 +53,7 @@ var serviceLimits = []struct{ name, value, directive string }{
 
 const unlimited = "unlimited"
 
-// serviceTuning is what a process of roundtable.service gets, given the tuning of PID 1.
+// serviceTuning returns the tuning that processes of roundtable.service get, given the tuning of PID 1.
 func serviceTuning(init running.Tuning) running.Tuning {
 	t := running.Tuning{CPUs: init.CPUs, Umask: "0077", Limits: map[string]string{}}
 	for _, limit := range serviceLimits {
@@ -155,8 +155,9 @@ var (
 	}
 )
 
-// environment keeps the variables that affect nodeos and lists the others, never with their values. With inherits, the
-// manager gets this process's environment. A container's variables are not kept, since they refer to its own libraries.
+// environment keeps the variables that affect nodeos and lists the others, never with their values. If inherits is
+// true, the manager gets this process's environment. A container's variables are not kept, since they refer to its own
+// libraries.
 func (p *Plan) environment(inherits bool) {
 	var inherited, lost []string
 	if inherits {
@@ -183,7 +184,7 @@ func (p *Plan) environment(inherits bool) {
 	}
 }
 
-// libraries makes the paths in a variable of the dynamic linker absolute, and notes that the service must see them.
+// libraries makes the paths in a dynamic linker variable absolute, and notes that the service must see them.
 func (p *Plan) libraries(name, value string) string {
 	if name != "LD_LIBRARY_PATH" && name != "LD_PRELOAD" {
 		return value

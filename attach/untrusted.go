@@ -18,7 +18,7 @@ import (
 	"roundtable/node"
 )
 
-// Earlier releases made the home's owner own the record, and that user can also replace a root-owned one. Root acts on
+// In earlier releases, attached.json belonged to the home's owner, who can also replace a root-owned file. Root acts on
 // such a record only as that user, or where root's own files confirm it.
 
 // distrust marks a record as untrusted, and attributes it to the owner of its file, or else of its home.
@@ -70,7 +70,8 @@ func (s *System) vet(ctx context.Context, r *Record) error {
 	}
 }
 
-// unconfirmed describes the first entry of a record that would need root's rights but that root cannot confirm, or "".
+// unconfirmed describes the first entry of a record that would need root privileges but that root cannot confirm, or
+// "".
 func (s *System) unconfirmed(ctx context.Context, r *Record) string {
 	o := r.Owner
 	for _, line := range []string{o.Start, o.Stop, r.Manager.Start, r.Manager.Stop} {

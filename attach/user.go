@@ -16,7 +16,7 @@ import (
 // asUser runs do as the manager's user, so that it owns the files, and root never writes into another user's folder.
 func (m Manager) asUser(do func() error) error { return asUser(m.UID, m.GID, do) }
 
-// asUser runs do with a user's rights, if this process is root. Programs that do starts cannot regain root.
+// asUser runs do with a user's privileges, if this process is root. Programs started by do cannot regain root.
 func asUser(uid, gid int, do func() error) error {
 	return asUserWithGroups(uid, gid, groupsOf(uid), do)
 }
@@ -75,7 +75,7 @@ func groupsOf(uid int) (groups []int) {
 	if err != nil {
 		return nil
 	}
-	names, _ := account.GroupIds() // a failure only means fewer rights
+	names, _ := account.GroupIds() // a failure only means fewer privileges
 	for _, name := range names {
 		if id, err := strconv.Atoi(name); err == nil {
 			groups = append(groups, id)
@@ -105,7 +105,7 @@ func onlyRootWrites(info fs.FileInfo) bool {
 	return uid == 0 && (!shared || mode&(fs.ModeSymlink|fs.ModeSticky) != 0)
 }
 
-// writeAsRoot replaces a file in a folder that may be another user's. It follows no link in that folder.
+// writeAsRoot replaces a file in a folder that may belong to another user. It does not follow symlinks in that folder.
 func writeAsRoot(dir, name string, text []byte) error {
 	folder, err := os.OpenRoot(dir)
 	if err != nil {
