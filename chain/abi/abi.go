@@ -13,7 +13,7 @@ type ABI struct {
 	firehose                 bool
 }
 
-// Type is the type of an action's data, of its result, or of a table's rows. The zero Type converts nothing.
+// Type is the type of an action's data, of its result, or of a table's rows. Conversions with the zero Type fail.
 type Type struct {
 	root     *node
 	firehose bool
@@ -42,7 +42,7 @@ func ParseJSON(text []byte) (*ABI, error) {
 	return compile(def)
 }
 
-// Size returns an upper estimate of the bytes of memory that the ABI occupies. It depends only on the ABI's content.
+// Size returns an upper bound on the ABI's memory use, in bytes. It depends only on the ABI's content.
 func (a *ABI) Size() int { return a.size }
 
 // Action returns the type of an action's data, and whether the ABI has that action.
@@ -81,16 +81,16 @@ func (t Type) Encode(text []byte) ([]byte, error) {
 	return e.out, nil
 }
 
-// AppendJSON appends the JSON form of data to dst. On an error it returns dst at its old length. Like a contract, it
-// ignores data after the end of the value. If dst has room, only WebAuthn values and errors allocate.
+// AppendJSON appends the JSON form of data to dst. On an error it returns dst at its original length. Like a contract,
+// it ignores data after the end of the value. If dst has room, only WebAuthn values and errors allocate.
 func (t Type) AppendJSON(dst, data []byte) ([]byte, error) {
 	out, _, err := t.AppendJSONWithin(dst, data, maxOutput)
 	return out, err
 }
 
-// AppendJSONWithin is AppendJSON for a caller that limits the work of many conversions together. It fails if it needs
+// AppendJSONWithin is AppendJSON for a caller that shares one work budget across many conversions. It fails if it needs
 // more than budget, and returns what it spent, even after an error. The unit is a byte of JSON or a step without
-// output. The last value may overdraw the budget.
+// output. The last value may exceed the budget.
 func (t Type) AppendJSONWithin(dst, data []byte, budget int) (out []byte, spent int, err error) {
 	if t.root == nil {
 		return dst, 0, errNoType

@@ -47,7 +47,7 @@ func (d definition) results() []typedName {
 	return results
 }
 
-// size returns an upper estimate of the compiled definition's memory use.
+// size returns an upper bound on the compiled definition's memory use.
 func (d definition) size() int {
 	const (
 		perEntry    = 384 // a field or a map entry, and a node with an error

@@ -24,7 +24,7 @@ func (e *encoder) spend(work int) error {
 	return nil
 }
 
-// value encodes v. last says that nothing follows it: only then may binary extensions be left out.
+// value encodes v. last is true if nothing follows it; only then may binary extensions be omitted.
 func (e *encoder) value(n *node, v *value, depth int, last bool) (err error) {
 	if depth > maxDepth {
 		return errDepth
