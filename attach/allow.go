@@ -28,7 +28,7 @@ func (s *System) Allow(ctx context.Context, home, dir string) error {
 	if err != nil {
 		return err
 	}
-	owner, err := giveFolder(dir, info)
+	owner, err := chownFolder(dir, info)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (s *System) Allow(ctx context.Context, home, dir string) error {
 		return err
 	}
 	uid, _ := ownerOf(info)
-	err = s.checkWriting(ctx, allowedFolder{dir: dir, home: home, owner: int(owner), service: int(uid)})
+	err = s.checkWritable(ctx, allowedFolder{dir: dir, home: home, owner: int(owner), service: int(uid)})
 	if err != nil && isNew {
 		removeErr := os.Remove(filepath.Join(s.Etc, dropIn))
 		_, reloadErr := s.Run(ctx, "systemctl", "daemon-reload")
@@ -59,23 +59,23 @@ type allowedFolder struct {
 	owner, service int // UIDs
 }
 
-// checkWriting checks that the service can write to a folder as the folder's owner.
-func (s *System) checkWriting(ctx context.Context, f allowedFolder) error {
+// checkWritable checks that the service can write to a folder as the folder's owner.
+func (s *System) checkWritable(ctx context.Context, f allowedFolder) error {
 	name := instance.Of(f.home)
 	unit, err := s.Run(ctx, "systemctl", "cat", name.Unit())
 	sandbox := executionDirectives(name, unit)
 	if err != nil || len(sandbox) == 0 {
 		return &Problem{"systemd does not show " + name.Unit(), "install the package, and repeat the command"}
 	}
-	writesAs, err := s.tryWriting(ctx, name, sandbox, f.dir)
+	writesAs, err := s.tryWrite(ctx, name, sandbox, f.dir)
 	if f.owner != f.service && writesAs != strconv.Itoa(f.owner) {
-		return s.refuseForeign(ctx, f)
+		return s.uidMismatchError(ctx, f)
 	}
 	return err
 }
 
-// tryWriting creates a file in a folder, as a unit's user and in its sandbox. It returns the new file's UID.
-func (s *System) tryWriting(ctx context.Context, name instance.Name, sandbox []directive, dir string) (string, error) {
+// tryWrite creates a file in a folder, as a unit's user and in its sandbox. It returns the new file's UID.
+func (s *System) tryWrite(ctx context.Context, name instance.Name, sandbox []directive, dir string) (string, error) {
 	args := append(transientUnit(sandbox), "/bin/sh", "-c", `f=$$(mktemp -p "$$0") && ls -n "$$f" && rm "$$f"`,
 		strings.ReplaceAll(dir, "$", "$$"))
 	listing, err := s.Run(ctx, "systemd-run", args...)
@@ -92,9 +92,9 @@ func (s *System) tryWriting(ctx context.Context, name instance.Name, sandbox []d
 	return uid, nil
 }
 
-// giveFolder transfers ownership of a new or empty folder to the owner of a home, unless a non-root user already owns
+// chownFolder transfers ownership of a new or empty folder to the owner of a home, unless a non-root user already owns
 // it. It returns the folder's owner.
-func giveFolder(dir string, home fs.FileInfo) (owner uint32, err error) {
+func chownFolder(dir string, home fs.FileInfo) (owner uint32, err error) {
 	uid, gid := ownerOf(home)
 	existing, err := os.Stat(dir)
 	if err == nil && existing.IsDir() {

@@ -10,8 +10,8 @@ import (
 	"roundtable/internal/feature/instance"
 )
 
-// refuseForeign explains that the service's user does not own the folder, and how to fix that.
-func (s *System) refuseForeign(ctx context.Context, f allowedFolder) *Problem {
+// uidMismatchError explains that the service's user does not own the folder, and how to fix that.
+func (s *System) uidMismatchError(ctx context.Context, f allowedFolder) *Problem {
 	name := instance.Of(f.home)
 	text := fmt.Sprintf("%s belongs to %s, but %s runs as %s; members that share a folder need the same UID",
 		f.dir, describeUID(f.owner), name.Unit(), describeUID(f.service))
@@ -23,14 +23,14 @@ func (s *System) refuseForeign(ctx context.Context, f allowedFolder) *Problem {
 			"  systemctl stop %[1]s && usermod -u %[2]d %[3]s && chown -hR --from=%[4]d %[2]d %[5]s && systemctl start %[1]s",
 			name.Service(), f.owner, name.User(), f.service, shellQuoted(f.home+"/"))}
 	}
-	cure := fmt.Sprintf("this host's service cannot take that UID. Choose another folder; or let the share map all "+
+	remedy := fmt.Sprintf("this host's service cannot take that UID. Choose another folder; or let the share map all "+
 		"hosts to that UID (NFS: all_squash,anonuid=%d), and repeat this command", f.owner)
 	if f.service != 0 {
-		cure += fmt.Sprintf(".\nOr give the folder to this host's UID. "+
+		remedy += fmt.Sprintf(".\nOr give the folder to this host's UID. "+
 			"The other hosts then cannot use it until you repeat this command there too, and follow its hint:\n"+
 			"  chown -hR --from=%d %d %s", f.owner, f.service, shellQuoted(f.dir+"/"))
 	}
-	return &Problem{text, cure}
+	return &Problem{text, remedy}
 }
 
 func describeUID(uid int) string {

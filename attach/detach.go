@@ -12,9 +12,9 @@ import (
 )
 
 // Back describes what Detach will do, one item per line, for the confirmation prompt. keep is Detach's argument.
-func (r *Record) Back(keep bool) string { return "- " + strings.Join(r.wayBack(keep), "\n- ") }
+func (r *Record) Back(keep bool) string { return "- " + strings.Join(r.detachSummary(keep), "\n- ") }
 
-func (r *Record) wayBack(keep bool) []string {
+func (r *Record) detachSummary(keep bool) []string {
 	old := r.Owner.String()
 	leaves, starts := r.Member+" leaves the cluster and is stopped.", old+" starts with its old configuration."
 	switch {
@@ -56,10 +56,10 @@ func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, 
 	case r.Step == Detached && r.retired():
 		return "", &Problem{r.Home + " was detached already", ""}
 	case r.Step == Detached, r.Step == Kept && keep:
-		m.oldWorks = true
+		m.oldWorking = true
 		home, err = m.cleanUp(ctx, r.Step)
 	case len(old) > 0 && r.Step == Preparing:
-		m.oldWorks = true
+		m.oldWorking = true
 		home, err = m.undoPreparation(ctx)
 	case keep && len(old) > 0:
 		err = &Problem{"the old node runs, so it cannot stay stopped", "leave --keep-production out, or attach it again"}
@@ -88,10 +88,10 @@ func (m *move) undoPreparation(ctx context.Context) (string, error) {
 }
 
 // detach runs the preliminary checks and switches to the old node.
-func (m *move) detach(ctx context.Context, oldRuns bool) (string, error) {
+func (m *move) detach(ctx context.Context, oldRunning bool) (string, error) {
 	r := m.r
-	state, err := m.ensureManager(ctx, !oldRuns)
-	if err == nil && !oldRuns {
+	state, err := m.ensureManager(ctx, !oldRunning)
+	if err == nil && !oldRunning {
 		err = m.prepareReturn(ctx, state)
 	}
 	if err = cmp.Or(err, ctx.Err()); err != nil {
@@ -106,7 +106,7 @@ func (m *move) detach(ctx context.Context, oldRuns bool) (string, error) {
 		}
 	}
 	if err := m.toOld(ctx); err != nil {
-		if !m.moving || errors.Is(err, errNoYield) && (oldRuns || state.Members == 0) { // nothing to undo
+		if !m.moving || errors.Is(err, errNoYield) && (oldRunning || state.Members == 0) { // nothing to undo
 			return "", err
 		}
 		return "", m.fallBack(ctx, err)
@@ -175,7 +175,7 @@ func (m *move) checkReturn(ctx context.Context, state State) error {
 		m.Say("the chain wants the old node's key by now, and it is not paused: production goes to it")
 		m.signs = true
 	}
-	return m.checkOneStart(ctx)
+	return m.checkOneTimeOptions(ctx)
 }
 
 func values(all []options.Setting, key string) (list []string) {

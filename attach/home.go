@@ -89,7 +89,7 @@ func (r *Record) retire() error {
 	}
 	var ours []string
 	for _, e := range entries {
-		if e.Name() != RecordName && !r.belongsToOthers(e.Name()) {
+		if e.Name() != RecordName && !r.isUnrelatedEntry(e.Name()) {
 			ours = append(ours, e.Name())
 		}
 	}
@@ -118,9 +118,9 @@ func (r *Record) retire() error {
 	})
 }
 
-// belongsToOthers reports whether an entry of the home does not belong to the manager: it predates the attach, it is an
-// earlier home, or the old node needs it.
-func (r *Record) belongsToOthers(name string) bool {
+// isUnrelatedEntry reports whether an entry of the home does not belong to the manager: it predates the attach, it is
+// an earlier home, or the old node needs it.
+func (r *Record) isUnrelatedEntry(name string) bool {
 	if name == "lost+found" || strings.Contains(name, detachedMarker) || slices.Contains(r.Found, name) {
 		return true
 	}

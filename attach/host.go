@@ -34,7 +34,7 @@ type host interface {
 	Using(dataDir string) ([]running.Node, error)
 	Alive(running.Process) (bool, error)
 	terminate(pid int) error
-	managerRuns(home string) (bool, error)
+	managerRunning(home string) (bool, error)
 	// reserve keeps a manager from starting its node on the data, until release is called or this process exits.
 	reserve(dataDir string) (release func(), err error)
 	dial(Endpoint) (nodeAPI, error)
@@ -66,7 +66,7 @@ func (localHost) dial(e Endpoint) (nodeAPI, error) { return e.dial() }
 // lockName is the file in a home that its manager keeps locked while it runs.
 const lockName = "manager.lock"
 
-func (localHost) managerRuns(home string) (bool, error) {
+func (localHost) managerRunning(home string) (bool, error) {
 	release, err := Lock(filepath.Join(home, lockName))
 	if _, held := errors.AsType[*Problem](err); held {
 		return true, nil

@@ -37,8 +37,10 @@ func (j *job) over() bool {
 	}
 }
 
-// overFor reports whether the command exited at least d ago.
-func (j *job) overFor(d time.Duration, now time.Time) bool { return j.over() && now.Sub(j.ended) >= d }
+// finishedFor reports whether the command exited at least d ago.
+func (j *job) finishedFor(d time.Duration, now time.Time) bool {
+	return j.over() && now.Sub(j.ended) >= d
+}
 
 // explain adds the command's error, if it has one, to an observed failure.
 func (j *job) explain(err error) error {

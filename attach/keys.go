@@ -33,8 +33,8 @@ func (p *Plan) ownKeys() []string {
 	return slices.Concat(p.Settings.Public, p.Settings.remote)
 }
 
-// wantedKeys are the on-chain keys of the node's accounts.
-func (p *Plan) wantedKeys() (keys []string) {
+// onChainKeys are the on-chain keys of the node's accounts.
+func (p *Plan) onChainKeys() (keys []string) {
 	producers := slices.Clone(p.registered)
 	for _, e := range entries(p.evidence.schedules, p.evidence.accounts) {
 		producers = append(producers, e.Producer)

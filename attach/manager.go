@@ -25,10 +25,10 @@ func (m *move) startManager(ctx context.Context) error {
 	tries := 0
 	err := m.pollUntil(ctx, startTimeout, "the manager's answer", func(ctx context.Context) (string, error) {
 		_, stateErr := m.state(ctx)
-		if stateErr == nil || start != nil && !start.overFor(appearTimeout, m.Now()) {
+		if stateErr == nil || start != nil && !start.finishedFor(appearTimeout, m.Now()) {
 			return "", stateErr
 		}
-		switch runs, err := m.host.managerRuns(m.r.Home); {
+		switch runs, err := m.host.managerRunning(m.r.Home); {
 		case err != nil:
 			return "", err
 		case runs: // it is starting or stopping
@@ -68,7 +68,7 @@ func (m *move) liveState(ctx context.Context) (State, error) {
 	if stateErr == nil {
 		return state, nil
 	}
-	if runs, err := m.host.managerRuns(m.r.Home); runs || err != nil {
+	if runs, err := m.host.managerRunning(m.r.Home); runs || err != nil {
 		return state, stateErr
 	}
 	if m.restarts++; m.restarts > maxRestarts || !m.canStartManager() {
@@ -117,7 +117,7 @@ func (m *move) awaitNode(ctx context.Context, wanted bool, limit time.Duration) 
 func (m *move) stopManager(ctx context.Context) error {
 	script := m.r.Manager.Start != ""
 	foreign := !script && m.System.checkUnitIsFree(m.r.Home) != nil
-	switch left, err := m.managerRemains(); {
+	switch left, err := m.stillRunning(); {
 	case err != nil:
 		return err
 	case m.r.retired() && left != "":
@@ -139,7 +139,7 @@ func (m *move) stopManager(ctx context.Context) error {
 		return err
 	})
 	err := m.awaitExit(ctx, "the manager to exit", func(ctx context.Context) (string, error) {
-		left, err := m.managerRemains()
+		left, err := m.stillRunning()
 		if left != "" && m.since(began) > stopTimeout {
 			if state, err := m.state(ctx); err == nil && state.Node != "stopping" && state.Node != "stopped" {
 				return "", &Problem{"the manager still works after its stop command", "check the stop command, then try again"}
@@ -156,19 +156,19 @@ func (m *move) stopManager(ctx context.Context) error {
 	return nil
 }
 
-// managerRemains describes what is still running, the manager or its node; "" if neither is.
-func (m *move) managerRemains() (string, error) {
-	if runs, err := m.host.managerRuns(m.r.Home); runs || err != nil {
+// stillRunning describes what is still running, the manager or its node; "" if neither is.
+func (m *move) stillRunning() (string, error) {
+	if runs, err := m.host.managerRunning(m.r.Home); runs || err != nil {
 		return "it still runs", err
 	}
-	if runs, err := m.managedRuns(); runs || err != nil {
+	if runs, err := m.managedNodeRunning(); runs || err != nil {
 		return "its node still runs", err
 	}
 	return "", nil
 }
 
-// managedRuns reports whether the manager's node is using the data.
-func (m *move) managedRuns() (bool, error) {
+// managedNodeRunning reports whether the manager's node is using the data.
+func (m *move) managedNodeRunning() (bool, error) {
 	all, err := m.host.Using(m.r.Data)
 	return slices.ContainsFunc(all, func(n running.Node) bool { return n.Managed }), err
 }

@@ -31,11 +31,11 @@ type move struct {
 
 	signs        bool // the old node signs when it runs, so the move affects production
 	yielded      bool // the cluster has confirmed a yield, and nothing has suggested a takeover since
-	oldWorks     bool // the old node was confirmed working and has not been stopped since
+	oldWorking   bool // the old node was confirmed working and has not been stopped since
 	moving       bool // a move has begun, so giving up may leave no signer
 	urgent       bool // the cluster holds the lease, but must give it up without waiting for a gap
 	noStrays     bool // the start command has never run, so there can be no strays
-	startChecked bool // the old node's start command has passed checkOneStart
+	startChecked bool // the old node's start command has passed checkOneTimeOptions
 	early        bool // the cluster may take over while the old node writes its state
 	votesOutside bool // from the latest State
 	starts       int  // how often this run has started the manager
@@ -129,12 +129,12 @@ func (s *noRollbackError) Unwrap() error { return s.error }
 
 // Prefixes of Stopped.Now.
 const (
-	onlyOld       = "Only the old node can sign now"
-	onlyCluster   = "Only the cluster can sign now"
-	both          = "BOTH the old node and the cluster can sign now"
-	nobody        = "NOBODY can sign now"
-	signerUnknown = "It is unknown whether anybody signs now"
-	notAtStake    = "The old node is not a producer, so production stays where it was"
+	onlyOldNodeSigns     = "Only the old node can sign now"
+	onlyClusterSigns     = "Only the cluster can sign now"
+	both                 = "BOTH the old node and the cluster can sign now"
+	nobody               = "NOBODY can sign now"
+	signerUnknown        = "It is unknown whether anybody signs now"
+	productionUnaffected = "The old node is not a producer, so production stays where it was"
 )
 
 // failed wraps an error with a description of which side can sign. A Problem's own hint overrides the given one.
@@ -158,17 +158,17 @@ func (m *move) describeSigners(ctx context.Context) string {
 	case m.r.Relay:
 		return "The old node is stopped."
 	case !m.signs && runs:
-		return fmt.Sprintf("%s. It runs as %s.", notAtStake, processList(old))
+		return fmt.Sprintf("%s. It runs as %s.", productionUnaffected, processList(old))
 	case !m.signs:
-		return notAtStake + ". It is stopped."
+		return productionUnaffected + ". It is stopped."
 	case runs && holder != "":
 		return fmt.Sprintf("%s: stop %s at once, or run roundtable yield.", both, processList(old))
-	case runs && m.oldWorks:
-		return fmt.Sprintf("%s: it runs as %s.", onlyOld, processList(old))
+	case runs && m.oldWorking:
+		return fmt.Sprintf("%s: it runs as %s.", onlyOldNodeSigns, processList(old))
 	case runs:
 		return fmt.Sprintf("%s: the old node runs as %s, but was not seen to work.", signerUnknown, processList(old))
 	case holder != "":
-		return fmt.Sprintf("%s: %s holds the lease, and the old node is stopped.", onlyCluster, holder)
+		return fmt.Sprintf("%s: %s holds the lease, and the old node is stopped.", onlyClusterSigns, holder)
 	case !m.yielded && m.r.Step == Attached && state.yielded():
 		return signerUnknown + ": the old node is stopped, and the cluster has yielded to a node outside it."
 	case m.yielded || stateErr == nil && state.Lease != nil:

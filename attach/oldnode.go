@@ -95,9 +95,9 @@ func processList(nodes []oldNode) string {
 	return strings.Join(all, ", ")
 }
 
-// oldNodeServes reports whether the old node is still serving. nodeos closes its API as soon as it receives the stop
+// oldNodeServing reports whether the old node is still serving. nodeos closes its API as soon as it receives the stop
 // signal, long before it has written its state. head carries the head block number from one call to the next.
-func (m *move) oldNodeServes(ctx context.Context, head *uint32) bool {
+func (m *move) oldNodeServing(ctx context.Context, head *uint32) bool {
 	const limit = 500 * time.Millisecond // keep it short, to notice the process's exit quickly
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

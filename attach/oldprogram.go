@@ -22,9 +22,9 @@ import (
 // Upgrading the cluster does not upgrade the old node's binary, so detach may return to a different version.
 
 const (
-	formatTimeout = 2 * time.Minute // the trial takes a few seconds
+	stateTrialTimeout = 2 * time.Minute // the trial takes a few seconds
 
-	orNameIt = "; or, if the old node starts another program by now, name that: roundtable detach --nodeos PATH"
+	nodeosFlagHint = "; or, if the old node starts another program by now, name that: roundtable detach --nodeos PATH"
 )
 
 // recordProgram records which nodeos detach will return to. A script named by the operator is assumed to be the old
@@ -47,7 +47,7 @@ func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 	if _, err := exec.LookPath(r.Program); err != nil && r.Owner.Container == "" {
 		return &Problem{
 			fmt.Sprintf("the old nodeos does not run (%v)", err),
-			"install the version that the cluster ran as " + r.Program + orNameIt,
+			"install the version that the cluster ran as " + r.Program + nodeosFlagHint,
 		}
 	}
 	if i < 0 {
@@ -70,23 +70,23 @@ func (s *Steps) CheckOldProgram(ctx context.Context, r *Record) error {
 
 // compare implements CheckOldProgram for two different files. version is the version of the running binary.
 func (s *Steps) compare(ctx context.Context, r *Record, old, now node.Program, version string) error {
-	cure := fmt.Sprintf("install nodeos %s as %s", version, old.Path) + orNameIt
+	fixHint := fmt.Sprintf("install nodeos %s as %s", version, old.Path) + nodeosFlagHint
 	out, err := runNodeos(ctx, old, "--full-version", nil)
-	its, where := release(out), old.Path
+	oldVersion, where := release(out), old.Path
 	if r.Owner.Container != "" {
-		its, where = cmp.Or(r.Image, its), "in the "+r.Owner.String()
-		cure = "a container cannot get another image, so keep it stopped: roundtable detach --keep-production; " +
+		oldVersion, where = cmp.Or(r.Image, oldVersion), "in the "+r.Owner.String()
+		fixHint = "a container cannot get another image, so keep it stopped: roundtable detach --keep-production; " +
 			"or, if you have replaced its nodeos, name a copy on this host: roundtable detach --nodeos PATH"
 	} else if cannotRun(err) {
-		return &Problem{fmt.Sprintf("the old nodeos, %s, does not run (%v)", old.Path, err), cure}
+		return &Problem{fmt.Sprintf("the old nodeos, %s, does not run (%v)", old.Path, err), fixHint}
 	}
 	difference := fmt.Sprintf("this member runs nodeos %s, and the old node would run %s (%s)",
-		version, cmp.Or(its, "an unknown version"), where)
+		version, cmp.Or(oldVersion, "an unknown version"), where)
 	reads := false
-	if err == nil && its != release(out) {
+	if err == nil && oldVersion != release(out) {
 		err = errors.New("this host has no copy of that version")
 	} else if err == nil {
-		reads, err = readsState(ctx, r.Home, old, now)
+		reads, err = canReadState(ctx, r.Home, old, now)
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -94,8 +94,8 @@ func (s *Steps) compare(ctx context.Context, r *Record, old, now node.Program, v
 	case err != nil:
 		s.Say("%s; it is unknown whether that can read the state: %v", difference, err)
 	case !reads:
-		return &Problem{difference + ", which cannot read the state", cure}
-	case its != version:
+		return &Problem{difference + ", which cannot read the state", fixHint}
+	case oldVersion != version:
 		s.Say("%s, which can read the state", difference)
 	}
 	return nil
@@ -109,14 +109,14 @@ func cannotRun(err error) bool {
 	return errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrPermission)
 }
 
-// readsState tests, on an empty chain, whether one nodeos can load the state written by another.
-func readsState(ctx context.Context, home string, reader, writer node.Program) (bool, error) {
+// canReadState tests, on an empty chain, whether one nodeos can load the state written by another.
+func canReadState(ctx context.Context, home string, reader, writer node.Program) (bool, error) {
 	dir, err := trialdir.Make(trialdir.Places(home)...)
 	if err != nil {
 		return false, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // holds only the trial's chain
-	ctx, cancel := context.WithTimeout(ctx, formatTimeout)
+	ctx, cancel := context.WithTimeout(ctx, stateTrialTimeout)
 	defer cancel()
 	return node.ReadsState(ctx, node.TrialConfig{Program: writer, Dir: dir}, reader)
 }

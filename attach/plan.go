@@ -127,7 +127,7 @@ func Look(ctx context.Context, s *System, o Options) (*Plan, error) {
 			return nil, &Problem{Text: err.Error()}
 		}
 	}
-	if err := p.rehearse(ctx, s); err != nil {
+	if err := p.trialRun(ctx, s); err != nil {
 		return nil, err
 	}
 	return p, nil
@@ -214,7 +214,7 @@ func (p *Plan) readFiles() (layout dataLayout, err error) {
 // convert turns the old configuration into the manager's.
 func (p *Plan) convert(ctx context.Context, layout dataLayout) error {
 	help, _ := p.runNodeos(ctx, "--help") // if this fails, the trial run catches misread options
-	c := converter{node: &p.Node, wanted: p.wantedKeys(), moved: layout.moved, usage: parseUsage(help), s: p.Settings}
+	c := converter{node: &p.Node, wanted: p.onChainKeys(), moved: layout.moved, usage: parseUsage(help), s: p.Settings}
 	if err := c.convert(string(p.config)); err != nil {
 		return err
 	}
@@ -308,7 +308,7 @@ func (p *Plan) fillRecord(s *System, o Options, nodeOwner Owner) {
 		Version: 1, Began: time.Now().UTC().Format(time.RFC3339), Member: o.Member, Home: o.Home, Founded: o.Cluster != "",
 		Relay: p.NoProducer, Produced: produced, Paused: paused && !e.startsPaused, Resumed: produced && e.startsPaused,
 		PID: n.PID, Process: n.Process(), Dir: n.OnHost(n.Dir), Config: n.ConfigFile, Data: n.DataDir, Owner: nodeOwner,
-		Accounts: e.accounts, Keys: e.keys, ChainID: p.info.ChainID, OneStart: oneStart(n),
+		Accounts: e.accounts, Keys: e.keys, ChainID: p.info.ChainID, OneStart: oneTimeOptionNames(n),
 		ChainAPI: p.api.chain, ProducerAPI: p.api.producer, ResumeAPI: p.api.resume,
 		Manager: Manager{Start: o.ManagerStart, Stop: o.ManagerStop, UID: n.UID, GID: n.GID},
 	}

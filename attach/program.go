@@ -34,18 +34,18 @@ func runNodeos(ctx context.Context, p node.Program, option string, user *syscall
 
 // checkGate tests nodeos with a signing gate, as its user.
 func (p *Plan) checkGate(ctx context.Context) error {
-	standIn, err := p.makeRehearsalDir() // replaces the home, which does not exist yet
+	tempHome, err := p.makeTrialDir() // replaces the home, which does not exist yet
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(standIn) }()
+	defer func() { _ = os.RemoveAll(tempHome) }()
 	if os.Geteuid() == 0 {
-		if err := os.Lchown(standIn, p.Node.UID, p.Node.GID); err != nil {
+		if err := os.Lchown(tempHome, p.Node.UID, p.Node.GID); err != nil {
 			return err
 		}
 	}
 	return asUserWithGroups(p.Node.UID, p.Node.GID, p.groups, func() error {
-		warnings, err := node.CheckProgram(ctx, node.Program{Path: p.Program, Env: p.environ(), Home: standIn})
+		warnings, err := node.CheckProgram(ctx, node.Program{Path: p.Program, Env: p.environ(), Home: tempHome})
 		for _, warning := range warnings {
 			note(&p.checked, "warning: %s: %s", p.Program, warning)
 		}

@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	// farWindow is how far away our next window must be for a ready node to be accepted without a block.
-	farWindow = 30 * time.Second
-	// steadyTime is how long a node must stay ready to be accepted without a block.
-	steadyTime = 2 * time.Second
-	// lateSlots is how long a block may take to appear.
-	lateSlots = 4
+	// minWindowDistance is how far away our next window must be for a ready node to be accepted without a block.
+	minWindowDistance = 30 * time.Second
+	// minReadyTime is how long a node must stay ready to be accepted without a block.
+	minReadyTime = 2 * time.Second
+	// maxBlockDelaySlots is how long a block may take to appear.
+	maxBlockDelaySlots = 4
 	// firstBlockGrace is the minimum time that a ready side is given to produce its first block.
 	firstBlockGrace = 15 * time.Second
 )
@@ -52,19 +52,19 @@ func (p *proof) evaluate(s observation) (result, missing string, err error) {
 		p.ready = s.now
 	}
 	now, waited := chain.SlotAt(s.now.UnixMilli()), s.now.Sub(p.ready)
-	unsigned := s.round.count(max(chain.SlotAt(p.ready.UnixMilli()), p.after)+2, now-lateSlots)
+	unsigned := s.round.count(max(chain.SlotAt(p.ready.UnixMilli()), p.after)+2, now-maxBlockDelaySlots)
 	// Require two polls in a row: on a busy host, one observation may be older than its timestamp.
 	wasLate := p.late
 	if p.late = unsigned >= chain.WindowSlots && waited >= firstBlockGrace; p.late && wasLate {
 		return "", "", &Problem{fmt.Sprintf("%s signed none of our last %d slots", p.side, unsigned), ""}
 	}
-	next, scheduled := (now - lateSlots).Next(s.round.Schedule, s.round.ours)
+	next, scheduled := (now - maxBlockDelaySlots).Next(s.round.Schedule, s.round.ours)
 	switch {
-	case waited < steadyTime:
+	case waited < minReadyTime:
 		return "", "no block of ours yet", nil
 	case !scheduled:
 		return p.side + " is ready, but has signed no block yet: no account of ours is in the active schedule", "", nil
-	case s.verified && unsigned == 0 && time.UnixMilli(next.UnixMilli()).Sub(s.now) > farWindow:
+	case s.verified && unsigned == 0 && time.UnixMilli(next.UnixMilli()).Sub(s.now) > minWindowDistance:
 		return fmt.Sprintf("%s is ready, but has signed no block yet: our next window begins at %s", p.side, slotTime(next)), "", nil
 	}
 	return "", "no block of ours yet; the next one is due at " + slotTime(max(next, now+1)), nil
@@ -102,7 +102,7 @@ func (m *move) checkThirdNode(ctx context.Context, state State) (known bool, err
 	since = max(block.WindowLast(), m.slot())
 	wait := time.Duration(m.round.slots())*chain.SlotMillis*time.Millisecond + startTimeout
 	return true, m.pollUntil(ctx, wait, "our next window", func(ctx context.Context) (string, error) {
-		over := m.round.count(since+1, m.slot()-lateSlots) >= chain.WindowSlots/2
+		over := m.round.count(since+1, m.slot()-maxBlockDelaySlots) >= chain.WindowSlots/2
 		if m.round.count(since+1, m.slot()) == 0 {
 			return "it has not begun yet", nil
 		}

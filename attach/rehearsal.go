@@ -22,29 +22,29 @@ import (
 	"roundtable/node"
 )
 
-// rehearsalTimeout limits a trial run of nodeos, which takes a second or two on an idle machine.
-const rehearsalTimeout = 90 * time.Second
+// trialTimeout limits a trial run of nodeos, which takes a second or two on an idle machine.
+const trialTimeout = 90 * time.Second
 
-// rehearse lets nodeos itself check the generated configuration. It starts on an empty chain in a temporary folder, as
+// trialRun lets nodeos itself check the generated configuration. It starts on an empty chain in a temporary folder, as
 // the user and in the sandbox that the manager will have, and is stopped as soon as its API answers. The live folders
 // are only tested for access.
-func (p *Plan) rehearse(ctx context.Context, s *System) error {
-	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
+func (p *Plan) trialRun(ctx context.Context, s *System) error {
+	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
 	sandbox, err := p.sandbox(ctx, s)
 	if err != nil {
 		return err
 	}
-	dir, err := p.makeRehearsalDir()
+	dir, err := p.makeTrialDir()
 	if err != nil {
 		return fmt.Errorf("attach: trial run of nodeos: %w", err)
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // holds only the trial's chain
-	address, err := p.prepareRehearsal(ctx, dir)
+	address, err := p.prepareTrial(ctx, dir)
 	if err != nil {
 		return fmt.Errorf("attach: trial run of nodeos: %w", err)
 	}
-	command := p.rehearsalCommand(ctx, s, dir, sandbox)
+	command := p.newTrialCommand(ctx, s, dir, sandbox)
 	where := "as user " + userName(p.Node.UID)
 	if sandbox != nil {
 		where += " in the sandbox of " + p.record.unit()
@@ -66,12 +66,12 @@ func (p *Plan) rehearse(ctx context.Context, s *System) error {
 	return nil
 }
 
-// bootedBySystemd exists if the machine was booted with systemd.
-const bootedBySystemd = "/run/systemd/system"
+// systemdRuntimeDir exists if the machine was booted with systemd.
+const systemdRuntimeDir = "/run/systemd/system"
 
 // sandbox returns the directives that the manager's processes will run with; nil without systemd.
 func (p *Plan) sandbox(ctx context.Context, s *System) ([]directive, error) {
-	if _, err := os.Stat(bootedBySystemd); p.service == nil || errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(systemdRuntimeDir); p.service == nil || errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	name := instance.Of(p.unit.home)
@@ -110,8 +110,8 @@ func executionDirectives(name instance.Name, unit string) (all []directive) {
 	return all
 }
 
-// makeRehearsalDir creates the trial run's folder next to the home, because /tmp may be hidden from the service.
-func (p *Plan) makeRehearsalDir() (string, error) {
+// makeTrialDir creates the trial run's folder next to the home, because /tmp may be hidden from the service.
+func (p *Plan) makeTrialDir() (string, error) {
 	parent := filepath.Dir(p.unit.home)
 	if parent == instance.HomesDir { // the unit hides that too
 		parent = filepath.Dir(parent)
@@ -123,13 +123,13 @@ func (p *Plan) makeRehearsalDir() (string, error) {
 	return trialdir.Make(append([]string{fsutil.NearestExisting(parent)}, others...)...)
 }
 
-// prepareRehearsal writes the configuration and the start script, and returns the address of the API.
-func (p *Plan) prepareRehearsal(ctx context.Context, dir string) (address string, err error) {
-	config, address, err := p.rehearsalConfig(ctx)
+// prepareTrial writes the configuration and the start script, and returns the address of the API.
+func (p *Plan) prepareTrial(ctx context.Context, dir string) (address string, err error) {
+	config, address, err := p.trialConfig(ctx)
 	if err != nil {
 		return "", err
 	}
-	files := map[string][]byte{"config/config.ini": config, "start": []byte(p.rehearsalScript(dir))}
+	files := map[string][]byte{"config/config.ini": config, "start": []byte(p.trialScript(dir))}
 	for name, text := range p.features {
 		files[filepath.Join("config", featuresDir, name)] = text
 	}
@@ -152,8 +152,8 @@ func (p *Plan) prepareRehearsal(ctx context.Context, dir string) (address string
 	return address, err
 }
 
-// rehearsalScript tests access to the live files and then executes nodeos.
-func (p *Plan) rehearsalScript(dir string) string {
+// trialScript tests access to the live files and then executes nodeos.
+func (p *Plan) trialScript(dir string) string {
 	var b strings.Builder
 	test := func(flag, verb string, paths []string) {
 		for _, path := range paths {
@@ -190,8 +190,8 @@ func directTrial(cmd *exec.Cmd) trialCommand {
 	return trialCommand{cmd, child.Options{DeathSignal: syscall.SIGKILL}, (*child.Process).Kill}
 }
 
-// rehearsalCommand returns the command that runs the start script.
-func (p *Plan) rehearsalCommand(ctx context.Context, s *System, dir string, sandbox []directive) trialCommand {
+// newTrialCommand returns the command that runs the start script.
+func (p *Plan) newTrialCommand(ctx context.Context, s *System, dir string, sandbox []directive) trialCommand {
 	ctx = context.WithoutCancel(ctx) // trialCommand.stop terminates it
 	script := filepath.Join(dir, "start")
 	if sandbox == nil {
@@ -202,7 +202,7 @@ func (p *Plan) rehearsalCommand(ctx context.Context, s *System, dir string, sand
 	unit := strings.TrimPrefix(filepath.Base(dir), ".") + ".service"
 	args := append(transientUnit(append(sandbox,
 		directive{"ReadWritePaths", quoted(dir)}, directive{"KillSignal", "SIGKILL"},
-		directive{"RuntimeMaxSec", fmt.Sprint(rehearsalTimeout.Seconds())}, // in case this process dies
+		directive{"RuntimeMaxSec", fmt.Sprint(trialTimeout.Seconds())}, // in case this process dies
 	)), "--unit="+unit)
 	cmd := exec.CommandContext(ctx, "systemd-run", append(args, "/bin/sh", strings.ReplaceAll(script, "$", "$$"))...)
 	return trialCommand{cmd: cmd, stop: func(c *child.Process) {

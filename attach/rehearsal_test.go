@@ -33,7 +33,7 @@ chain-state-db-size-mb = 1000000
 
 func TestRehearsalTouchesNothingLive(t *testing.T) {
 	m := newMachine(t, liveINI+"future-dir = DIR/live/future\nfuture-endpoint = 127.0.0.1:PORT\n")
-	config, _, err := m.plan().rehearsalConfig(t.Context())
+	config, _, err := m.plan().trialConfig(t.Context())
 	must(t, err)
 	m.contains(string(config)+"\n", "!live", "!:PORT\n", "!:PORT:", "!.invalid", "!SECRET", "!1000000",
 		"pause-on-startup = true", "state-history-endpoint = 127.0.0.1:", "blocks-log-stride = 1000", "future-dir", ":blk")
@@ -101,7 +101,7 @@ func TestRehearsalHasTheNodesUser(t *testing.T) {
 	m := newMachine(t, producerINI)
 	must(t, os.Chmod(filepath.Dir(m.dir), 0o755), os.Chmod(m.dir, 0o755))
 	m.options.Home, m.options.ManagerStart = filepath.Join(m.dir, "home"), "start"
-	m.contains(fmt.Sprint(m.plan().rehearse(t.Context(), m.system)), "as user 4242", "cannot write to DIR/data")
+	m.contains(fmt.Sprint(m.plan().trialRun(t.Context(), m.system)), "as user 4242", "cannot write to DIR/data")
 }
 
 func TestProgramHasTheNodesVersion(t *testing.T) {

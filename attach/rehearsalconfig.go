@@ -12,8 +12,8 @@ import (
 	"roundtable/node"
 )
 
-// rehearsalConfig returns the isolated config.ini for the plan, and the address of its API.
-func (p *Plan) rehearsalConfig(ctx context.Context) (config []byte, address string, err error) {
+// trialConfig returns the isolated config.ini for the plan, and the address of its API.
+func (p *Plan) trialConfig(ctx context.Context) (config []byte, address string, err error) {
 	producers := p.Producers
 	if len(producers) == 0 && !p.NoProducer { // the cluster that it joins will name them
 		producers = []string{"eosio"}
@@ -25,7 +25,7 @@ func (p *Plan) rehearsalConfig(ctx context.Context) (config []byte, address stri
 // config returns the config.ini that the manager would generate, with every folder, port and peer replaced, and the
 // address of its API.
 func (r Rehearsal) config(ctx context.Context, keys []string, stateHistory bool) (config []byte, address string, err error) {
-	ports := &sparePorts{}
+	ports := &portPool{}
 	defer ports.release()
 	address = ports.take(ctx)
 	template, err := node.ParseINI(r.Template)
@@ -105,13 +105,13 @@ func (r Rehearsal) isolate(s node.Setting, api string, port func() string) (isol
 	return s, true
 }
 
-// sparePorts hands out loopback addresses. They stay reserved until release, so that none is handed out twice.
-type sparePorts struct {
+// portPool hands out loopback addresses. They stay reserved until release, so that none is handed out twice.
+type portPool struct {
 	held []net.Listener
 	err  error // the first error
 }
 
-func (s *sparePorts) take(ctx context.Context) string {
+func (s *portPool) take(ctx context.Context) string {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		if s.err == nil {
@@ -123,7 +123,7 @@ func (s *sparePorts) take(ctx context.Context) string {
 	return l.Addr().String()
 }
 
-func (s *sparePorts) release() {
+func (s *portPool) release() {
 	for _, l := range s.held {
 		_ = l.Close()
 	}

@@ -49,9 +49,9 @@ type evidence struct {
 
 // verdict is the conclusion on whether the old node is the one that signs for its accounts.
 type verdict struct {
-	produces answer
-	why      string
-	harmless bool // unknown, but harmless because none of its accounts has a slot
+	produces   answer
+	why        string
+	hasNoSlots bool // unknown, but harmless because none of its accounts has a slot
 }
 
 // evaluate decides whether the old node is the producer. Both mistakes are costly: a wrong yes makes the cluster sign
@@ -97,7 +97,7 @@ func (e evidence) outsideSchedule() verdict {
 	absent := strings.Join(e.accounts, ", ") + " is not in the schedule"
 	switch {
 	case e.edited || !e.current || e.registered == unknown:
-		return verdict{why: absent + ", and its registered key could not be compared", harmless: true}
+		return verdict{why: absent + ", and its registered key could not be compared", hasNoSlots: true}
 	case e.registered == no:
 		return verdict{produces: no, why: absent + ", and is registered with another key"}
 	}
@@ -128,7 +128,7 @@ func (v verdict) applyRole(role string) (verdict, error) {
 	switch {
 	case role != "" && role != roleProducer && role != roleStandby:
 		return v, &Problem{fmt.Sprintf("--role %q is not a role", role), "pass --role producer or --role standby"}
-	case role == "" && v.produces == unknown && !v.harmless:
+	case role == "" && v.produces == unknown && !v.hasNoSlots:
 		return v, &Problem{
 			"cannot tell whether this nodeos is the one that produces: " + v.why,
 			"fix that, or pass --role producer if no other node signs for the account, or --role standby if one does",

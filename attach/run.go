@@ -91,7 +91,7 @@ const Template = "nodeos.ini"
 // complete.
 func (s *Steps) Attach(ctx context.Context, p *Plan, createHome func() error) error {
 	m := s.newMove(p.record, "attach")
-	m.round, m.service, m.oldWorks = p.round(), p.service, true
+	m.round, m.service, m.oldWorking = p.round(), p.service, true
 	if err := p.begin(); err != nil {
 		return m.failed(ctx, err, "repeat the command")
 	}
@@ -211,7 +211,7 @@ func (m *move) checkSinceInterruption(ctx context.Context) error {
 	if err := m.yield(ctx, startTimeout); err != nil {
 		return err
 	}
-	if m.oldNodeServes(ctx, new(uint32)) { // otherwise it is shutting down, and time is short
+	if m.oldNodeServing(ctx, new(uint32)) { // otherwise it is shutting down, and time is short
 		return m.awaitGap(ctx, m.round)
 	}
 	return nil
@@ -255,7 +255,7 @@ func (m *move) rollBack(ctx context.Context, reason error) error {
 // returnAfterFailure starts the old node again. If that fails too, another member may still be able to produce.
 func (m *move) returnAfterFailure(ctx context.Context, state State) error {
 	m.moving = true
-	err := m.checkOneStart(ctx)
+	err := m.checkOneTimeOptions(ctx)
 	if err == nil && !m.urgent && state.holder() != "" {
 		err = m.awaitGap(ctx, m.round)
 	}

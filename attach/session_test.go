@@ -132,7 +132,7 @@ func (s *session) run(ctx context.Context, program string, args ...string) (stri
 		return "", s.startCommand(ctx, inFolder || s.Unit || s.record.Dir == "")
 	case "manager start", "systemctl enable --now roundtable.service":
 		err := s.change(ctx, line, func() error {
-			if s.member = s.member || s.invited; !s.managerRuns() {
+			if s.member = s.member || s.invited; !s.managerRunning() {
 				s.invited = false
 				s.managerUp = time.Now().Add(time.Second)
 			}
@@ -144,7 +144,7 @@ func (s *session) run(ctx context.Context, program string, args ...string) (stri
 		return "", err
 	case "manager stop", "systemctl disable --now roundtable.service":
 		err := s.change(ctx, line, func() error {
-			if s.managerRuns() && s.managerEnd.IsZero() {
+			if s.managerRunning() && s.managerEnd.IsZero() {
 				s.managerEnd = time.Now().Add(1500 * time.Millisecond)
 			}
 			return nil
@@ -302,8 +302,8 @@ func (h modelHost) terminate(pid int) error {
 	return nil
 }
 
-func (h modelHost) managerRuns(string) (runs bool, err error) {
-	h.locked(func() { runs = h.world.managerRuns() })
+func (h modelHost) managerRunning(string) (runs bool, err error) {
+	h.locked(func() { runs = h.world.managerRunning() })
 	return runs, nil
 }
 

@@ -50,7 +50,7 @@ func (r *Record) asRoot(c shellCommand) bool {
 	if r.Manager.UID == 0 {
 		return true
 	}
-	return !r.untrusted && r.foreignFile(c) == "" && (!c.forNode || needsRoot(c.line, c.dir))
+	return !r.untrusted && r.userWritableFile(c) == "" && (!c.forNode || needsRoot(c.line, c.dir))
 }
 
 // checkCommands refuses a command line that works neither as root nor as the node's user.
@@ -67,7 +67,7 @@ func (r *Record) checkCommands() error {
 		}
 		if os.Geteuid() == 0 && !r.asRoot(c) && needsRoot(withoutSwitchTo(r.Manager.UID, c.line), c.dir) {
 			return &Problem{
-				fmt.Sprintf("`%s` needs root, but other users can change %s", c.line, r.foreignFile(c)),
+				fmt.Sprintf("`%s` needs root, but other users can change %s", c.line, r.userWritableFile(c)),
 				"name a command that works as user " + userName(r.Manager.UID) + ", or move that file to a folder that root owns",
 			}
 		}
@@ -100,7 +100,7 @@ func (r *Record) describeUser(c shellCommand) string {
 func (s *System) shell(ctx context.Context, r *Record, c shellCommand) error {
 	line, m := c.line, r.Manager
 	if as := credential(m.UID, m.GID, groupsOf(m.UID)); as != nil && !r.asRoot(c) {
-		ctx, line = child.WithUser(ctx, as), loginOf(m.UID)+withoutSwitchTo(m.UID, line)
+		ctx, line = child.WithUser(ctx, as), loginEnv(m.UID)+withoutSwitchTo(m.UID, line)
 	}
 	if c.dir != "" {
 		line = "cd " + shellQuoted(c.dir) + " || cd /; " + line
@@ -111,8 +111,8 @@ func (s *System) shell(ctx context.Context, r *Record, c shellCommand) error {
 
 func shellQuoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
-// loginOf returns the shell command that sets a user's login variables. nodeos finds its default folders through HOME.
-func loginOf(uid int) string {
+// loginEnv returns the shell command that sets a user's login variables. nodeos finds its default folders through HOME.
+func loginEnv(uid int) string {
 	account, err := user.LookupId(strconv.Itoa(uid))
 	if err != nil {
 		return ""
@@ -144,9 +144,9 @@ func needsRoot(line, dir string) bool {
 	return search(line, 0)
 }
 
-// foreignFile returns a file that a command line would run, take instructions from or overwrite with the caller's
+// userWritableFile returns a file that a command line would run, take instructions from or overwrite with the caller's
 // rights, and that a non-root user can change; "" if it finds none.
-func (r *Record) foreignFile(c shellCommand) string {
+func (r *Record) userWritableFile(c shellCommand) string {
 	dir := c.dir
 	for _, command := range commandEnd.Split(c.line, -1) {
 		command = strings.TrimSpace(command)
@@ -162,7 +162,7 @@ func (r *Record) foreignFile(c shellCommand) string {
 			}
 		}
 		if !r.switchesToUser(command) {
-			used = append(used, filesRun(words, dir, rootTool.MatchString(command))...)
+			used = append(used, executedFiles(words, dir, rootTool.MatchString(command))...)
 		}
 		for _, file := range used {
 			if path := nodedirs.Under(dir, file); !rootControls(path) {
@@ -179,9 +179,9 @@ func (r *Record) switchesToUser(command string) bool {
 	return userSwitch.MatchString(command) && regexp.MustCompile(`[\s=](`+user+`)([\s:]|$)`).MatchString(command)
 }
 
-// filesRun returns the words of a command that name a program. For a root tool, any file counts, since it may hold
+// executedFiles returns the words of a command that name a program. For a root tool, any file counts, since it may hold
 // instructions.
-func filesRun(words []string, dir string, isTool bool) (files []string) {
+func executedFiles(words []string, dir string, isTool bool) (files []string) {
 	for i, word := range words {
 		info, err := os.Stat(nodedirs.Under(dir, word))
 		switch {

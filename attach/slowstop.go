@@ -16,8 +16,8 @@ import (
 
 // A mainnet node spends minutes writing its state after it has stopped signing.
 
-// closedFor is how long the old node's API must have been closed, so that its last blocks have propagated.
-const closedFor = time.Second
+// minClosedTime is how long the old node's API must have been closed, so that its last blocks have propagated.
+const minClosedTime = time.Second
 
 // watchableAPI returns the old node's producer API, provided that it answers and an early takeover is allowed.
 func (m *move) watchableAPI(ctx context.Context) Endpoint {
@@ -60,7 +60,7 @@ func (e *oldNodeStop) takeOverEarly(ctx context.Context, old []oldNode) error {
 		e.closed = time.Time{}
 		return nil
 	}
-	if e.closed = cmp.Or(e.closed, e.Now()); e.since(e.closed) < closedFor {
+	if e.closed = cmp.Or(e.closed, e.Now()); e.since(e.closed) < minClosedTime {
 		return nil
 	}
 	state, err := e.state(ctx)
@@ -98,12 +98,12 @@ func (m *move) awaitExit(ctx context.Context, what string, check func(context.Co
 
 // isBusy samples a process briefly, and reports whether it is processing data.
 func isBusy(ctx context.Context, pid int) bool {
-	const moment = 5 * time.Second
+	const sampleTime = 5 * time.Second
 	group, err := syscall.Getpgid(pid)
 	before := hang.Workload{pid: hang.WorkloadOf(group)[pid]}
-	if err != nil || clock.Sleep(ctx, moment) != nil {
+	if err != nil || clock.Sleep(ctx, sampleTime) != nil {
 		return false
 	}
-	advances, _ := hang.WorkloadOf(group).Since(before, moment)
+	advances, _ := hang.WorkloadOf(group).Since(before, sampleTime)
 	return advances
 }

@@ -34,8 +34,9 @@ type optionSources map[string]string
 
 func (m optionSources) names() []string { return slices.Sorted(maps.Keys(m)) }
 
-// checkOneStart refuses to start the old node if an option that was meant to be used only once would take effect again.
-func (m *move) checkOneStart(ctx context.Context) error {
+// checkOneTimeOptions refuses to start the old node if an option that was meant to be used only once would take effect
+// again.
+func (m *move) checkOneTimeOptions(ctx context.Context) error {
 	if m.startChecked {
 		return nil
 	}
@@ -65,7 +66,7 @@ func (m *move) checkOneStart(ctx context.Context) error {
 // oneStartOptions searches the old node's start command, and the scripts and environment files that it names.
 func (s *System) oneStartOptions(ctx context.Context, r *Record) optionSources {
 	line, name := r.Owner.Start, "the start command"
-	switch o := r.Owner; { // errors are ignored; checkOneStart does not treat an empty result as safe
+	switch o := r.Owner; { // errors are ignored; checkOneTimeOptions does not treat an empty result as safe
 	case o.Unit != "":
 		line, _ = s.Run(ctx, "systemctl", "show", "--property=ExecStart,ExecStartPre,Environment,EnvironmentFiles", o.Unit)
 		name = o.Unit

@@ -37,11 +37,11 @@ func TestOneStartOptionsNeverRunAgain(t *testing.T) {
 			r.Process = running.Process{PID: 7}
 		}
 		s := &Steps{System: &System{}, Say: t.Logf}
-		if err := s.newMove(r, "detach").checkOneStart(t.Context()); (err != nil) != c.refused {
+		if err := s.newMove(r, "detach").checkOneTimeOptions(t.Context()); (err != nil) != c.refused {
 			t.Errorf("%s: %v", name, err)
 		}
 		s.AllowOneStart = true
-		if err := s.newMove(r, "detach").checkOneStart(t.Context()); err != nil {
+		if err := s.newMove(r, "detach").checkOneTimeOptions(t.Context()); err != nil {
 			t.Errorf("%s, although allowed: %v", name, err)
 		}
 	}

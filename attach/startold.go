@@ -76,9 +76,9 @@ func (c *oldNodeStart) step(ctx context.Context) (missing string, err error) {
 
 // startOrGiveUp runs the start command, once, and decides when to give up on it.
 func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err error) {
-	const retryGap = 2 * time.Second // a script may start nodeos again, for example after a failed attempt
+	const retryDelay = 2 * time.Second // a script may start nodeos again, for example after a failed attempt
 	if c.start == nil {
-		if err := c.checkOneStart(ctx); err != nil {
+		if err := c.checkOneTimeOptions(ctx); err != nil {
 			return "", err
 		}
 		c.Say("starting the old node")
@@ -88,9 +88,9 @@ func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err e
 	}
 	hint := "fix the cause shown in its log, then repeat the command"
 	switch now := c.Now(); {
-	case !c.seen.IsZero() && c.since(c.seen) > retryGap && (c.start.over() || c.since(c.seen) > appearTimeout):
+	case !c.seen.IsZero() && c.since(c.seen) > retryDelay && (c.start.over() || c.since(c.seen) > appearTimeout):
 		return "", &Problem{"the old node ended right after its start", hint}
-	case c.start.overFor(appearTimeout, now), c.start.overFor(retryGap, now) && c.start.err != nil, c.since(c.launched) > startTimeout:
+	case c.start.finishedFor(appearTimeout, now), c.start.finishedFor(retryDelay, now) && c.start.err != nil, c.since(c.launched) > startTimeout:
 		if c.seen.IsZero() {
 			return "", &Problem{"no nodeos runs on " + c.r.Data + " after the start command", hint}
 		}
@@ -172,7 +172,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 		c.head, c.headAt = info.HeadNum, s.now
 	}
 	fresh := info.Head().Slot+freshSlots >= c.slot()
-	if !fresh && c.since(c.headAt) < steadyTime { // a stalled head fails once it has missed a window
+	if !fresh && c.since(c.headAt) < minReadyTime { // a stalled head fails once it has missed a window
 		s.missing = fmt.Sprintf("it is catching up: its head is the block of %s", slotTime(info.Head().Slot))
 	}
 	s.verified = fresh && match.complete && err == nil && !paused
@@ -182,7 +182,7 @@ func (c *oldNodeStart) observe(ctx context.Context, n *running.Node) (observatio
 // awaitLoggedBlock uses the log to confirm that a node without a chain API is producing.
 func (c *oldNodeStart) awaitLoggedBlock(ctx context.Context, n *running.Node) (missing string, err error) {
 	const missingBlock = "it has no chain API, and its log shows no block yet"
-	if c.since(c.logRead) < steadyTime {
+	if c.since(c.logRead) < minReadyTime {
 		return missingBlock, nil
 	}
 	if c.logRead = c.Now(); c.r.Resumed && !c.resumed {
@@ -248,7 +248,7 @@ func (c *oldNodeStart) awaitStandby(ctx context.Context, n *running.Node) (missi
 		c.mustStop = true
 		return "", errCanSign
 	}
-	if c.since(c.pidSince) < steadyTime {
+	if c.since(c.pidSince) < minReadyTime {
 		return "it has only just started", nil
 	}
 	c.Say("the old node is ready: it answers with block %d, and signs nothing", info.HeadNum)

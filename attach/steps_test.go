@@ -106,7 +106,7 @@ func (w *world) checkFailure(o outcome, signedBefore bool) {
 		return
 	}
 	signers := w.signers()
-	for prefix, want := range map[string][]string{onlyOld: {oldSide}, onlyCluster: {clusterSide}, nobody: nil} {
+	for prefix, want := range map[string][]string{onlyOldNodeSigns: {oldSide}, onlyClusterSigns: {clusterSide}, nobody: nil} {
 		if strings.HasPrefix(stopped.Now, prefix) && !slices.Equal(signers, want) && !w.third {
 			w.violate("the signers are %v, but: %s", signers, stopped.Now)
 		}
@@ -222,8 +222,8 @@ func (w *world) expectAsBefore() {
 		text, _ := os.ReadFile(w.config)
 		_, record := os.Stat(filepath.Join(w.home, RecordName))
 		_, guard := os.Stat(savedConfigPath(w.config))
-		if !strings.HasPrefix(string(text), w.ini) || w.managerRuns() || w.old() == nil || record == nil || guard == nil {
-			w.violate("not as before: config.ini %q, record %v, manager %t", text, record, w.managerRuns())
+		if !strings.HasPrefix(string(text), w.ini) || w.managerRunning() || w.old() == nil || record == nil || guard == nil {
+			w.violate("not as before: config.ini %q, record %v, manager %t", text, record, w.managerRunning())
 		}
 	})
 }
@@ -314,7 +314,7 @@ func TestAttachRollsBack(t *testing.T) {
 		model(t, s, 0, func(w *world) {
 			o := w.attach(fault{})
 			w.expect(o, false, words)
-			w.expect(o, false, onlyOld)
+			w.expect(o, false, onlyOldNodeSigns)
 		})
 	}
 }
@@ -333,14 +333,14 @@ func TestDetachRollsBack(t *testing.T) {
 			w.expect(w.attach(fault{}), true, "")
 			o := w.detach(fault{})
 			w.expect(o, false, words)
-			w.expect(o, false, onlyCluster)
+			w.expect(o, false, onlyClusterSigns)
 		})
 	}
 }
 
 // TestKilledNodeLeavesProductionToAStandby: the stop script leaves a state that neither node can use.
 func TestKilledNodeLeavesProductionToAStandby(t *testing.T) {
-	model(t, setup{Stop: "kills"}, 0, func(w *world) { w.expect(w.attach(fault{}), false, onlyCluster) })
+	model(t, setup{Stop: "kills"}, 0, func(w *world) { w.expect(w.attach(fault{}), false, onlyClusterSigns) })
 	model(t, setup{Stop: "kills", Fewer: 2}, 0, func(w *world) { w.expect(w.attach(fault{}), false, nobody) })
 }
 

@@ -12,8 +12,8 @@ import (
 	"roundtable/node/running"
 )
 
-// lingerTime is how long the old node's forks may outlive it before they get SIGTERM.
-const lingerTime = 5 * time.Second
+// orphanGracePeriod is how long the old node's forks may outlive it before they get SIGTERM.
+const orphanGracePeriod = 5 * time.Second
 
 // stopOld stops the old node, waits for all its processes to exit, and keeps it from starting again.
 func (m *move) stopOld(ctx context.Context) error {
@@ -42,7 +42,7 @@ func (m *move) stopOld(ctx context.Context) error {
 	if runs {
 		m.Say("stopping %s", r.Owner)
 	}
-	m.oldWorks = false
+	m.oldWorking = false
 	watched := m.watchableAPI(ctx)
 	e := &oldNodeStop{move: m, api: watched, began: m.Now(), stop: m.launch(ctx, func(ctx context.Context) error {
 		return m.System.stop(ctx, r, runs)
@@ -104,7 +104,7 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 	if len(old) == 0 {
 		return "", nil
 	}
-	if (e.since(e.began) > stopTimeout || e.stop.overFor(appearTimeout, e.Now())) && e.oldNodeServes(ctx, &e.head) {
+	if (e.since(e.began) > stopTimeout || e.stop.finishedFor(appearTimeout, e.Now())) && e.oldNodeServing(ctx, &e.head) {
 		return "", &Problem{
 			fmt.Sprintf("%s did not stop the old node: it still works as %s", e.r.Owner, processList(old)),
 			"check how it is stopped, and that no supervisor starts it again; then repeat the command",
@@ -114,14 +114,14 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 		return "", err
 	}
 	if !alive {
-		e.endOrphans(old)
+		e.terminateOrphans(old)
 	}
 	return processList(old) + " still uses the data", nil
 }
 
-// endOrphans sends SIGTERM to forks that have outlived the old node. Stop scripts do not know about them.
-func (e *oldNodeStop) endOrphans(left []oldNode) {
-	if e.orphaned = cmp.Or(e.orphaned, e.Now()); e.signaled || e.since(e.orphaned) < lingerTime {
+// terminateOrphans sends SIGTERM to forks that have outlived the old node. Stop scripts do not know about them.
+func (e *oldNodeStop) terminateOrphans(left []oldNode) {
+	if e.orphaned = cmp.Or(e.orphaned, e.Now()); e.signaled || e.since(e.orphaned) < orphanGracePeriod {
 		return
 	}
 	e.signaled = true
@@ -153,7 +153,7 @@ func (m *move) oldNodesWithoutOrphans(ctx context.Context) ([]oldNode, error) {
 	if alive, err := m.host.Alive(m.r.Ending); alive || err != nil || m.terminateOlder(old, m.r.OldSeen) == 0 {
 		return old, err
 	}
-	_ = m.pollUntil(ctx, lingerTime, "them to exit", func(context.Context) (string, error) { // the caller sees what is left
+	_ = m.pollUntil(ctx, orphanGracePeriod, "them to exit", func(context.Context) (string, error) { // the caller sees what is left
 		old, err = m.oldNodes()
 		return processList(old), err
 	})

@@ -21,8 +21,8 @@ var oneStartOptions = []string{
 	"hard-replay-blockchain", "truncate-at-block", "terminate-at-block",
 }
 
-// oneStart returns the names of a node's one-time options.
-func oneStart(n *running.Node) (names []string) {
+// oneTimeOptionNames returns the names of a node's one-time options.
+func oneTimeOptionNames(n *running.Node) (names []string) {
 	for _, s := range n.Settings {
 		if slices.Contains(oneStartOptions, s.Key) && !slices.Contains(names, s.Key) {
 			names = append(names, s.Key)
@@ -31,8 +31,8 @@ func oneStart(n *running.Node) (names []string) {
 	return names
 }
 
-// replaced maps the options that the manager sets itself to their replacements.
-var replaced = map[string]string{
+// managedOptions maps the options that the manager sets itself to their replacements.
+var managedOptions = map[string]string{
 	"producer-name": "cluster.producers", "pause-on-startup": "set by Roundtable",
 	"keosd-provider-timeout": "set by Roundtable",
 }
@@ -145,8 +145,8 @@ func (c *converter) convertSetting(s options.Setting, line string) error {
 		return c.key(strings.Trim(f[len(f)-1], `" `))
 	case s.Key == "http-server-address", s.Key == "protocol-features-dir", c.moved[s.Key] != "": // noted elsewhere
 		return nil
-	case replaced[s.Key] != "":
-		c.s.change("%s: %s", s.Key, replaced[s.Key])
+	case managedOptions[s.Key] != "":
+		c.s.change("%s: %s", s.Key, managedOptions[s.Key])
 		return nil
 	}
 	if prefix, path, list := c.file(s); path != "" {

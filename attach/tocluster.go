@@ -155,7 +155,7 @@ func (t *takeover) produce(ctx context.Context, state State) (missing string, er
 // mayTakeOver requires that the manager's node holds the data. From then on, no old node can start on it.
 func (t *takeover) mayTakeOver(state State) (missing string, err error) {
 	if !t.lastResort && state.Node != "running" {
-		runs, err := t.managedRuns()
+		runs, err := t.managedNodeRunning()
 		if t.ownSince = cmp.Or(t.ownSince, t.Now()); !runs {
 			t.ownSince = time.Time{}
 		}

@@ -47,7 +47,7 @@ func (m *move) toOld(ctx context.Context) error {
 	if err != nil && m.start != nil {
 		return m.start.explain(err)
 	}
-	m.oldWorks = err == nil
+	m.oldWorking = err == nil
 	return err
 }
 
@@ -94,7 +94,7 @@ var errNoYield = &Problem{
 // noMemberCanSign reports whether there is no cluster that could sign: it had no other member, and this one is stopped.
 func (m *move) noMemberCanSign() bool {
 	r := m.r
-	if runs, err := m.host.managerRuns(r.Home); runs || err != nil {
+	if runs, err := m.host.managerRunning(r.Home); runs || err != nil {
 		return false
 	}
 	return !r.Peers && !r.Others && slices.Contains([]Step{Leaving, Returning, Returned, Kept}, r.Step)

@@ -26,7 +26,7 @@ type Rehearsal struct {
 // ports and peers, and stops it as soon as its API answers. A *Problem means that nodeos refuses the configuration; any
 // other error is inconclusive.
 func (r Rehearsal) Run(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
+	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
 	lines, err := node.ParseINI(r.Template)
 	if err != nil {

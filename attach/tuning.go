@@ -71,8 +71,8 @@ func (t *tuner) tune(old, base running.Tuning) {
 	} else if old.Nice > base.Nice {
 		drop("%s", what)
 	}
-	if old.OOMScore != base.OOMScore && t.systemd && old.OOMScore > -serviceOOMShield {
-		drop("OOM score adjustment %d: the service has %d", old.OOMScore, -serviceOOMShield)
+	if old.OOMScore != base.OOMScore && t.systemd && old.OOMScore > -serviceOOMProtection {
+		drop("OOM score adjustment %d: the service has %d", old.OOMScore, -serviceOOMProtection)
 	} else if score := strconv.Itoa(old.OOMScore); old.OOMScore != base.OOMScore {
 		t.carry("OOM score adjustment "+score, directive{"OOMScoreAdjust", score})
 	}
@@ -115,8 +115,8 @@ func (t *tuner) affinity(old running.Tuning, base string) {
 	}
 }
 
-// serviceOOMShield is the negated OOMScoreAdjust of roundtable.service.
-const serviceOOMShield = 500
+// serviceOOMProtection is the negated OOMScoreAdjust of roundtable.service.
+const serviceOOMProtection = 500
 
 func (t *tuner) limits(old, base map[string]string) {
 	for _, limit := range serviceLimits {
@@ -126,13 +126,13 @@ func (t *tuner) limits(old, base map[string]string) {
 		case value == "" || value == base[limit.name]:
 		case limit.directive == "":
 			t.settings.drop("%s", what)
-		case amount(value) > amount(base[limit.name]):
+		case parseLimit(value) > parseLimit(base[limit.name]):
 			t.carry(what, directive{limit.directive, strings.Replace(value, unlimited, "infinity", 1)})
 		}
 	}
 }
 
-func amount(limit string) uint64 {
+func parseLimit(limit string) uint64 {
 	if n, err := strconv.ParseUint(limit, 10, 64); err == nil {
 		return n
 	}

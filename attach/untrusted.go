@@ -55,8 +55,8 @@ func (s *System) vet(ctx context.Context, r *Record) error {
 	if r.Retired != filepath.Base(r.Retired) || !strings.Contains(r.Retired, detachedMarker) {
 		r.Retired = ""
 	}
-	doubt := s.unconfirmed(ctx, r)
-	if doubt == "" {
+	unverified := s.unconfirmed(ctx, r)
+	if unverified == "" {
 		// Detach removes the evidence, and may have to be repeated. So a record without command lines is trusted from
 		// now on.
 		r.untrusted = r.Owner.Start+r.Owner.Stop+r.Manager.Start+r.Manager.Stop != ""
@@ -64,7 +64,7 @@ func (s *System) vet(ctx context.Context, r *Record) error {
 	}
 	path := filepath.Join(r.Home, RecordName)
 	return &Problem{
-		fmt.Sprintf("user %s can change %s, and it %s: nothing was changed", userName(r.Manager.UID), path, doubt),
+		fmt.Sprintf("user %s can change %s, and it %s: nothing was changed", userName(r.Manager.UID), path, unverified),
 		fmt.Sprintf("copy it with cp %s /root/, and read the copy; if its commands, names and paths are yours, "+
 			"make root its owner with install -m 644 /root/%s %[1]s, and repeat this command", hint.Quote(path), RecordName),
 	}

@@ -216,10 +216,10 @@ func (w *world) terminate(p *fakeProcess, takes time.Duration) {
 	}
 }
 
-func (w *world) managerRuns() bool { return !w.managerUp.IsZero() }
+func (w *world) managerRunning() bool { return !w.managerUp.IsZero() }
 
 func (w *world) managerAnswers() bool {
-	return w.managerRuns() && !time.Now().Before(w.managerUp) && (w.managerEnd.IsZero() || w.Manager == "lingers")
+	return w.managerRunning() && !time.Now().Before(w.managerUp) && (w.managerEnd.IsZero() || w.Manager == "lingers")
 }
 
 func (w *world) others() int { return 2 - w.Fewer }
@@ -301,14 +301,14 @@ func (w *world) supervise(now time.Time) {
 		_ = os.Remove(w.config)
 		w.must(os.WriteFile(w.config, []byte(w.ini), 0o600))
 	}
-	if w.managerRuns() || w.yieldedAt != 0 || w.standby() {
+	if w.managerRunning() || w.yieldedAt != 0 || w.standby() {
 		w.startOld(w.data)
 	}
 }
 
 func (w *world) manage(now time.Time) {
 	switch {
-	case !w.managerRuns() || now.Before(w.managerUp):
+	case !w.managerRunning() || now.Before(w.managerUp):
 	case !w.managerEnd.IsZero():
 		if w.terminate(w.own(), time.Second); w.own() == nil && !now.Before(w.managerEnd) {
 			w.managerUp, w.managerEnd, w.attempts = time.Time{}, time.Time{}, 0
