@@ -40,17 +40,17 @@ type firehoseCompiler struct {
 	// objects holds a copy of each variant, restricted to its structs: only those can be an action, a row or a base.
 	objects compiler
 	// steps caches each alias resolved by one step. Looking up its target for each use would take quadratic time.
-	steps map[string]meaning
+	steps map[string]resolvedName
 }
 
-// meaning is what a name refers to, ignoring aliases and suffixes.
-type meaning struct {
+// resolvedName is what a name refers to, ignoring aliases and suffixes.
+type resolvedName struct {
 	name                        string
 	structure, object, standard *node // each may be nil
 }
 
 func compileFirehose(def definition) *ABI {
-	c := firehoseCompiler{compiler{}, compiler{}, compiler{}, compiler{}, map[string]meaning{}}
+	c := firehoseCompiler{compiler{}, compiler{}, compiler{}, compiler{}, map[string]resolvedName{}}
 	aliases := declare(c.aliases, def.Aliases, func(d aliasDef) string { return d.Name })
 	structs := declare(c.structs, def.Structs, func(d structDef) string { return d.Name })
 	variants := declare(c.variants, def.Variants, func(d variantDef) string { return d.Name })
@@ -58,7 +58,7 @@ func compileFirehose(def definition) *ABI {
 	for i, d := range def.Aliases {
 		aliases[i] = node{kind: kindAlias, elem: c.resolve(d.Type)}
 		if _, ok := c.steps[d.Name]; !ok {
-			c.steps[d.Name] = c.meaning(d.Type)
+			c.steps[d.Name] = c.resolvedName(d.Type)
 		}
 	}
 	for i, d := range def.Structs {
@@ -70,7 +70,7 @@ func compileFirehose(def definition) *ABI {
 	for i, d := range def.Aliases {
 		aliases[i] = *target(&aliases[i], d.Name)
 	}
-	object := func(name string) *node { return supported(c.meaning(name).object) }
+	object := func(name string) *node { return supported(c.resolvedName(name).object) }
 	return &ABI{
 		actions:  index(def.Actions, object),
 		tables:   index(def.Tables, object),
@@ -90,8 +90,8 @@ func supported(candidates ...*node) *node {
 	return unsupported
 }
 
-func (c firehoseCompiler) meaning(name string) meaning {
-	m := meaning{name: name, structure: c.structs[name], object: c.objects[name]}
+func (c firehoseCompiler) resolvedName(name string) resolvedName {
+	m := resolvedName{name: name, structure: c.structs[name], object: c.objects[name]}
 	if m.object == nil {
 		m.object = m.structure
 	}
@@ -103,11 +103,11 @@ func (c firehoseCompiler) meaning(name string) meaning {
 }
 
 // step returns the meaning of a name, or of its target if it is an alias.
-func (c firehoseCompiler) step(name string) meaning {
+func (c firehoseCompiler) step(name string) resolvedName {
 	if m, ok := c.steps[name]; ok {
 		return m
 	}
-	return c.meaning(name)
+	return c.resolvedName(name)
 }
 
 func (c firehoseCompiler) structure(d structDef) node {
@@ -161,7 +161,7 @@ func (c firehoseCompiler) resolve(typ string) *node {
 			return outermost
 		}
 		if !array {
-			m := c.meaning(typ)
+			m := c.resolvedName(typ)
 			*link = supported(c.variants[typ], m.structure, m.standard)
 			return outermost
 		}
