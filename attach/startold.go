@@ -90,7 +90,8 @@ func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err e
 	switch now := c.Now(); {
 	case !c.seen.IsZero() && c.since(c.seen) > retryDelay && (c.start.over() || c.since(c.seen) > appearTimeout):
 		return "", &Problem{"the old node ended right after its start", hint}
-	case c.start.finishedFor(appearTimeout, now), c.start.finishedFor(retryDelay, now) && c.start.err != nil, c.since(c.launched) > startTimeout:
+	case c.start.finishedFor(appearTimeout, now), c.start.finishedFor(retryDelay, now) && c.start.err != nil,
+		c.since(c.launched) > startTimeout:
 		if c.seen.IsZero() {
 			return "", &Problem{"no nodeos runs on " + c.r.Data + " after the start command", hint}
 		}

@@ -106,7 +106,9 @@ func (w *world) checkFailure(o outcome, signedBefore bool) {
 		return
 	}
 	signers := w.signers()
-	for prefix, want := range map[string][]string{onlyOldNodeSigns: {oldSide}, onlyClusterSigns: {clusterSide}, nobody: nil} {
+	for prefix, want := range map[string][]string{
+		onlyOldNodeSigns: {oldSide}, onlyClusterSigns: {clusterSide}, nobody: nil,
+	} {
 		if strings.HasPrefix(stopped.Now, prefix) && !slices.Equal(signers, want) && !w.third {
 			w.violate("the signers are %v, but: %s", signers, stopped.Now)
 		}
@@ -222,7 +224,8 @@ func (w *world) expectAsBefore() {
 		text, _ := os.ReadFile(w.config)
 		_, record := os.Stat(filepath.Join(w.home, RecordName))
 		_, guard := os.Stat(savedConfigPath(w.config))
-		if !strings.HasPrefix(string(text), w.ini) || w.managerRunning() || w.old() == nil || record == nil || guard == nil {
+		if !strings.HasPrefix(string(text), w.ini) || w.managerRunning() || w.old() == nil ||
+			record == nil || guard == nil {
 			w.violate("not as before: config.ini %q, record %v, manager %t", text, record, w.managerRunning())
 		}
 	})

@@ -104,7 +104,8 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 	if len(old) == 0 {
 		return "", nil
 	}
-	if (e.since(e.began) > stopTimeout || e.stop.finishedFor(appearTimeout, e.Now())) && e.oldNodeServing(ctx, &e.head) {
+	if (e.since(e.began) > stopTimeout || e.stop.finishedFor(appearTimeout, e.Now())) &&
+		e.oldNodeServing(ctx, &e.head) {
 		return "", &Problem{
 			fmt.Sprintf("%s did not stop the old node: it still works as %s", e.r.Owner, processList(old)),
 			"check how it is stopped, and that no supervisor starts it again; then repeat the command",
@@ -153,7 +154,8 @@ func (m *move) oldNodesWithoutOrphans(ctx context.Context) ([]oldNode, error) {
 	if alive, err := m.host.Alive(m.r.Ending); alive || err != nil || m.terminateOlder(old, m.r.OldSeen) == 0 {
 		return old, err
 	}
-	_ = m.pollUntil(ctx, orphanGracePeriod, "them to exit", func(context.Context) (string, error) { // the caller sees what is left
+	// The error is ignored, because the caller sees which processes remain.
+	_ = m.pollUntil(ctx, orphanGracePeriod, "them to exit", func(context.Context) (string, error) {
 		old, err = m.oldNodes()
 		return processList(old), err
 	})
