@@ -22,8 +22,9 @@ const (
 	agentQueryWait   = 50 * time.Millisecond  // for the client's query; by default HAProxy sends none
 )
 
-// ServeAgent serves HAProxy's agent-check until ctx ends, and closes the listener. Each connection gets one line: "up"
-// if this member passes the health check named by role, otherwise "down" and the reason. Like /health it needs no token.
+// ServeAgent serves HAProxy's agent-check until ctx is done, and closes the listener. Each connection gets one line:
+// "up" if this member passes the health check named by role, otherwise "down" and the reason. Like /health it needs no
+// token.
 //
 // It also supports the protocol of the checker that many producers run next to HAProxy: a query such as
 // `v1|http://host:8888|10` gets a bare "up" or "down". The result is always this member's; the address is ignored.

@@ -55,7 +55,7 @@ func (b *backups) restoreSelf(kind, parameter string) Handler {
 }
 
 // findOfKind finds a backup by its id, or the newest good one if id is "latest" or empty. It prefers backups that
-// preserve this node's history, and then those that its nodeos is known to read.
+// preserve this node's history, and then those that its nodeos is known to be able to read.
 func (b *backups) findOfKind(kind, id string) (fsm.Backup, error) {
 	if id != "" && id != "latest" {
 		backup, err := b.find(id)
@@ -102,7 +102,7 @@ func startCommand(r *Request, do ChangeFunc) (Response, error) {
 func (b *backups) listRestorable(r *Request) (Response, error) {
 	query := r.URL.Query()
 	offset, offsetErr := strconv.ParseUint(cmp.Or(query.Get("offset"), "0"), 10, 32)
-	limit, limitErr := strconv.ParseUint(cmp.Or(query.Get("limit"), "0"), 10, 32) // 0: all
+	limit, limitErr := strconv.ParseUint(cmp.Or(query.Get("limit"), "0"), 10, 32) // 0 means all
 	if offsetErr != nil || limitErr != nil {
 		return Response{}, badInput("such as ?offset=20&limit=10", `"offset" and "limit" must be non-negative integers`)
 	}

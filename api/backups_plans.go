@@ -218,7 +218,7 @@ func checkPlanFields(q wire.PlanRequest) error {
 	return nil
 }
 
-// parsePlan validates a request. The state checks the rest, which depends on the cluster.
+// parsePlan validates a request. The state machine checks the rest, which depends on the cluster.
 func (b *backups) parsePlan(r *Request, q wire.PlanRequest) (p fsm.Plan, err error) {
 	q.Action = cmp.Or(q.Action, fsm.KindBackup)
 	if err := checkPlanFields(q); err != nil {

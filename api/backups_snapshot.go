@@ -22,7 +22,7 @@ import (
 const majorityTimeout = 4 * time.Second
 
 // restoreSnapshot restores this member's node from a file or URL. It needs the admin role, because it makes the manager
-// read any file or URL, and gives the node a state that the cluster has not made.
+// read any file or URL, and gives the node a state that the cluster did not create.
 func (b *backups) restoreSnapshot(r *Request) (Response, error) {
 	var body wire.SnapshotRestoreRequest
 	if err := r.Decode(&body); err != nil {

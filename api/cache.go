@@ -32,7 +32,7 @@ func (s *Server) cached(view func(*status.Snapshot) any) Handler {
 	}
 }
 
-// sameMap compares two maps by identity. The state and gossip copy a map for each change.
+// sameMap compares two maps by identity. The state and gossip copy a map on every change.
 func sameMap[M map[K]V, K comparable, V any](a, b M) bool {
 	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
 }

@@ -13,7 +13,7 @@ func (s *Server) getClusterVersion(*Request) (Response, error) {
 	return Response{Body: s.source.quickSnapshot().ClusterVersion()}, nil
 }
 
-// postFinalize finalizes an upgrade of Roundtable if every member is seen to run the new program.
+// postFinalize finalizes an upgrade of Roundtable if every member is confirmed to run the new version.
 func (s *Server) postFinalize(r *Request) (Response, error) {
 	changed := true // also if Change repeats the result of an earlier request
 	_, err := r.Change(nil, func(ctx context.Context, key string) (uint64, error) {

@@ -95,7 +95,7 @@ func (s *Server) droppedBy(overlay *string) string {
 	return format.Prefixed("an overlay replaces whole lists, so these lines are dropped ", strings.Join(parts, "; "))
 }
 
-// changeConfig proposes a patch. It omits FixedLease if that is off and stays off, because older versions could not
+// changeConfig proposes a patch. It omits FixedLease if it is off and stays off, because older versions could not
 // read such a log entry.
 func (s *Server) changeConfig(ctx context.Context, key string, patch fsm.PatchCluster) (uint64, error) {
 	if patch.FixedLease != nil && !*patch.FixedLease {

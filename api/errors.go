@@ -36,7 +36,7 @@ func unknownPath(message, hint string) *wire.Error {
 	return newError(http.StatusNotFound, wire.CodeUnknownPath, message, hint)
 }
 
-// notFound is a 404 with the code and hint of the state's refusal for the same mistake.
+// notFound is a 404 with the code and hint of the fsm.Refusal for the same mistake.
 func notFound(like *fsm.Refusal, what, id string) *wire.Error {
 	return newError(http.StatusNotFound, like.Rule, fmt.Sprintf("no such %s: %.64q", what, id), like.Hint)
 }
@@ -88,7 +88,7 @@ func toError(err error) *wire.Error {
 	for _, c := range clusterErrors {
 		switch {
 		case !errors.Is(err, c.err):
-		case c.code == wire.CodeTimeout: // Go's text would mean nothing to an operator
+		case c.code == wire.CodeTimeout: // Go's message would mean nothing to an operator
 			return newError(c.status, c.code, "the cluster did not answer in time", c.hint)
 		default:
 			message, hints := hint.Split(hint.With(err, c.hint))
@@ -114,7 +114,7 @@ func (s *Server) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	e := new(*toError(err))
 	e.Message = redact.Text(e.Message)
 	status := e.Status
-	if status < http.StatusBadRequest { // a handler left it out; an error must never look like a success
+	if status < http.StatusBadRequest { // a handler did not set it; an error must never look like a success
 		status = http.StatusInternalServerError
 	}
 	rejected, ok := errors.AsType[rejection](err)

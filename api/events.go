@@ -24,8 +24,8 @@ const (
 	maxStreamsPerClient = 16
 	streamWriteTimeout  = 5 * time.Second
 	keepAliveInterval   = 15 * time.Second       // lets both ends detect a dead connection
-	alertPollInterval   = time.Second            // alerts can change without a change of the state
-	progressInterval    = 250 * time.Millisecond // between progress events of a step, and between catalogue comparisons
+	alertPollInterval   = time.Second            // alerts can change without a state change
+	progressInterval    = 250 * time.Millisecond // between progress events of a step, and between catalog comparisons
 )
 
 // endOf returns the position after all events of state.
@@ -95,7 +95,7 @@ func (s *Server) getEvents(w http.ResponseWriter, r *Request) error {
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	for _, o := range state.Operations { // those that already ended are in the history
+	for _, o := range state.Operations { // those that already finished are in the history
 		if o.Outcome != fsm.Running {
 			e.operations[o.ID] = sentProgress{progress: progress{outcome: o.Outcome}}
 		}
@@ -145,7 +145,7 @@ type eventStream struct {
 	backups    map[string]fsm.Backup // initially those at the start of the stream
 	plans      map[string]fsm.Plan
 	comparedAt time.Time  // when backups and plans were last compared
-	alerts     []alertKey // nil: not sent yet
+	alerts     []alertKey // nil until first sent
 }
 
 // The keys hold the fields whose change is worth an event. A lease extension, or a number in an alert's text, is not.
@@ -230,7 +230,7 @@ func (e *eventStream) addOperations(state *fsm.State) {
 }
 
 // addBackups sends each backup and plan that changed; removals are in the history. It is throttled because comparing
-// the catalogue is expensive, and a scan changes it hundreds of times per second.
+// the catalog is expensive, and a scan changes it hundreds of times per second.
 func (e *eventStream) addBackups(state *fsm.State) {
 	if sameMap(e.backups, state.Backups) && sameMap(e.plans, state.Plans) || e.throttled(e.comparedAt) {
 		return

@@ -39,13 +39,13 @@ type Route struct {
 	stream func(http.ResponseWriter, *Request) error // instead of Handle, for a route that writes its own response
 }
 
-// Handler serves a request. It may block, as for long polling, until the request's context ends. A *wire.Error is sent
-// as it is and an *fsm.Refusal as 409; an unknown error is logged and sent as 500, without its text.
+// Handler serves a request. It may block, as for long polling, until the request's context is done. A *wire.Error is
+// sent as it is and an *fsm.Refusal as 409; an unknown error is logged and sent as 500, without its text.
 type Handler func(*Request) (Response, error)
 
 // Response is the result of a Handler.
 type Response struct {
-	Status   int    // 0: 200
+	Status   int    // defaults to 200
 	Location string // the Location header, if any
 	Body     any    // a string is sent as a line of text, anything else as JSON; nothing with status 204
 }

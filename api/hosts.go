@@ -54,8 +54,8 @@ func isLoopback(host string) bool {
 	return ip != nil && ip.IsLoopback() || strings.EqualFold(host, "localhost")
 }
 
-// checkSandboxHost refuses a request to a sandbox under any name but a loopback one. Every client of a sandbox is an
-// admin, and with DNS rebinding another site's page would pass the cross-origin check.
+// checkSandboxHost refuses a request to a sandbox whose Host header is not a loopback name. Every client of a sandbox
+// is an admin, and with DNS rebinding another site's page would pass the cross-origin check.
 func (s *Server) checkSandboxHost(r *http.Request) error {
 	if _, local := localUser(r); local || !s.cfg.Sandbox || r.Host == "" {
 		return nil
