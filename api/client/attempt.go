@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	reportInterval    = time.Second // the cluster commits no more often
+	reportInterval    = time.Second // the cluster does not commit reports more often than this
 	heartbeatInterval = 3 * time.Second
 	defaultSilence    = 30 * time.Second
 	farewellTimeout   = 3 * time.Second // for the last reports of a worker that is stopping
@@ -33,7 +33,7 @@ var (
 	errUnheard = fmt.Errorf("%w: no member has accepted a report in time", ErrAttemptLost)
 )
 
-// Attempt is the work that Worker.Do is asked to do.
+// Attempt is the work that Worker.Do is asked to perform.
 type Attempt struct {
 	wire.Work
 
@@ -43,8 +43,8 @@ type Attempt struct {
 }
 
 // Report records the work's progress, and returns at once. The newest cursor, state, progress and message, and all
-// items, are sent about once a second and when Do returns. Final, Later and Error are ignored: Do's result decides. It
-// is safe for concurrent use.
+// items, are sent about once a second and when Do returns. Final, Later and Error are ignored, because they are derived
+// from Do's result. It is safe for concurrent use.
 func (a *Attempt) Report(r wire.WorkReport) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -56,8 +56,8 @@ func (a *Attempt) Report(r wire.WorkReport) {
 	}
 }
 
-// take returns the next report, whether it has changes, and whether more is left. The cursor and state are sent with
-// the last items, or else a failure could lose those items for good.
+// take returns the next report, whether it has changes, and whether more reports are pending. The cursor and state are
+// sent with the last items, or else a failure could lose those items for good.
 func (a *Attempt) take() (r wire.WorkReport, news, more bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -76,7 +76,7 @@ type reporter struct {
 	work     wire.Work
 	order    uint32
 	sent     time.Time     // when the last accepted report was first sent
-	patience time.Duration // silence after which the attempt counts as lost
+	patience time.Duration // the attempt is lost if no report is accepted for this long
 }
 
 // runAttempt calls do and reports on it. It returns why the cluster did not get do's result.
@@ -112,7 +112,7 @@ func (c *Client) runAttempt(ctx context.Context, work wire.Work, do func(context
 		err = r.finish(reporting, a, result)
 	}
 	if rejection, ok := errors.AsType[*Error](err); ok && rejection.Code != fsm.ErrAttempt.Rule {
-		// The attempt is still running. Without this, the job would only show that its worker fell silent.
+		// The attempt is still running. Without this, the job would only show that its worker stopped reporting.
 		_ = r.send(reporting, wire.WorkReport{Error: "a report was refused: " + rejection.Message})
 	}
 	if err != nil {
@@ -156,7 +156,7 @@ func (r *reporter) finish(ctx context.Context, a *Attempt, result error) error {
 	return r.send(ctx, last)
 }
 
-// send repeats a report until it is accepted or refused, or the attempt must be given up.
+// send retries a report until it is accepted or refused, or the attempt must be abandoned.
 func (r *reporter) send(ctx context.Context, report wire.WorkReport) error {
 	const maxText = 1000 // characters; the cluster keeps fewer, and a whole stack trace would exceed a request's size
 	report.Message = fmt.Sprintf("%.*s", maxText, report.Message)

@@ -57,7 +57,7 @@ func (c *Client) SweepBackups(ctx context.Context, req wire.SweepRequest, opts .
 	return call[wire.Started](ctx, c, http.MethodPost, "/cluster/backups/sweep", req, opts)
 }
 
-// ScanBackups starts adding the backups found in a repository to the catalogue; see Wait.
+// ScanBackups starts adding the backups found in a repository to the catalog; see Wait.
 func (c *Client) ScanBackups(ctx context.Context, req wire.ScanRequest, opts ...Option) (wire.Started, error) {
 	return call[wire.Started](ctx, c, http.MethodPost, "/cluster/backups/scan", req, opts)
 }

@@ -18,7 +18,8 @@ type Config struct {
 	// Servers are API addresses in order of preference: https://HOST:PORT, http://HOST:PORT or unix:///PATH.
 	// An address without a scheme is https if TLS has RootCAs, otherwise http.
 	Servers []string
-	// Token is sent over https and to loopback addresses. A socket needs none, and any other address is ErrCleartext.
+	// Token is sent over https and to loopback addresses. A socket needs none, and with any other address New returns
+	// ErrCleartext.
 	Token string
 	// TLS is used for https; put the cluster's CA in RootCAs. nil means TLS 1.3 with the system's roots.
 	TLS *tls.Config
@@ -28,7 +29,7 @@ type Config struct {
 	KeepAlive bool
 	// Timeout limits one attempt at one server. The default is 4 s for a read and 15 s for a change.
 	Timeout time.Duration
-	// Direct sends each request once, to the only server, and returns whatever happens: no retry, no discovery, and no
+	// Direct sends each request once, to the only server, and returns the result as is: no retry, no discovery, and no
 	// idempotency key unless the call has one. Use it to observe one member.
 	Direct bool
 	// Home, if set, lets a client of a socket read from the other members when the local manager is down.
@@ -153,7 +154,7 @@ func (c *Client) move(url string, front bool) {
 	}
 }
 
-// recordAnswer prefers e from now on. It returns the server that answered before, if that was another one.
+// recordAnswer prefers e from now on. It returns the server that answered previously, if that was a different one.
 func (c *Client) recordAnswer(e *endpoint) (previous *endpoint) {
 	c.Prefer(e.Server)
 	c.mu.Lock()

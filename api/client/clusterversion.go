@@ -12,7 +12,7 @@ func (c *Client) ClusterVersion(ctx context.Context, opts ...Option) (wire.Clust
 	return get[wire.ClusterVersion](ctx, c, "/cluster/version", opts)
 }
 
-// FinalizeUpgrade finalizes an upgrade of Roundtable. Afterwards no member can go back to the former version.
+// FinalizeUpgrade finalizes an upgrade of Roundtable. Afterwards no member can be downgraded to the previous version.
 func (c *Client) FinalizeUpgrade(ctx context.Context, opts ...Option) (wire.Finalized, error) {
 	return call[wire.Finalized](ctx, c, http.MethodPost, "/cluster/version/finalize", nil, opts)
 }

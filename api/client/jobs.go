@@ -30,8 +30,8 @@ func (c *Client) Job(ctx context.Context, id string, opts ...Option) (wire.Job, 
 	return get[wire.Job](ctx, c, jobPath(id), opts)
 }
 
-// AddJob adds a job. It replaces a job of the same name that was added this way, but keeps its record. The member that
-// answers checks an action's key against the chain, so it needs a node and the key file.
+// AddJob adds a job. It replaces a job of the same name that was added this way, but keeps its stored state. The member
+// that answers checks an action's key against the chain, so it needs a node and the key file.
 func (c *Client) AddJob(ctx context.Context, req wire.JobRequest, opts ...Option) (wire.JobSet, error) {
 	return call[wire.JobSet](ctx, c, http.MethodPost, "/cluster/jobs", req, opts)
 }
@@ -41,7 +41,8 @@ func (c *Client) UpdateJob(ctx context.Context, id string, patch wire.JobPatch, 
 	return call[wire.JobSet](ctx, c, http.MethodPatch, jobPath(id), patch, opts)
 }
 
-// RemoveJob removes a job and its record. Without force, it refuses to forget items or an unresolved transaction.
+// RemoveJob removes a job and its stored state. Without force, it refuses to discard items or an unresolved
+// transaction.
 func (c *Client) RemoveJob(ctx context.Context, id string, force bool, opts ...Option) (wire.Removed, error) {
 	path := jobPath(id)
 	if force {
@@ -50,7 +51,7 @@ func (c *Client) RemoveJob(ctx context.Context, id string, force bool, opts ...O
 	return call[wire.Removed](ctx, c, http.MethodDelete, path, nil, opts)
 }
 
-// RunJob requests a run, and waits up to wait for it to end. A failed run is not an error: see JobRun.Result.
+// RunJob requests a run, and waits up to wait for it to finish. A failed run is not an error: see JobRun.Result.
 func (c *Client) RunJob(ctx context.Context, id string, wait time.Duration, opts ...Option) (wire.JobRun, error) {
 	return call[wire.JobRun](ctx, c, http.MethodPost, withWait(jobPath(id)+"/run", wait), nil, opts)
 }

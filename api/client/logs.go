@@ -9,12 +9,12 @@ import (
 	"roundtable/api/wire"
 )
 
-// LogFilter selects lines of a member's log. The zero value selects all that are kept.
+// LogFilter selects lines of a member's log. The zero value selects all retained lines.
 type LogFilter struct {
 	After  int64         // wire.LogPage.Next of the previous page
 	Last   int           // start this many lines before the end
-	Since  time.Time     // the oldest time
-	Level  string        // the lowest level
+	Since  time.Time     // the earliest timestamp to include
+	Level  string        // the minimum level
 	Source string        // wire.SourceManager or wire.SourceNodeos
 	Wait   time.Duration // how long to wait for a new line
 }

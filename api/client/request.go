@@ -46,8 +46,8 @@ type Option func(*request)
 // caller and content once, so a program can repeat a call after ErrUnknownOutcome or after its own restart.
 func IdempotencyKey(key string) Option { return func(r *request) { r.key = key } }
 
-// RawBody stores the undecoded body of a successful response in *body. It includes the fields of a newer server that
-// the typed result lacks.
+// RawBody stores the undecoded body of a successful response in *body. It includes the fields from a newer server that
+// the typed result does not have.
 func RawBody(body *[]byte) Option { return func(r *request) { r.rawBody = body } }
 
 // request is the state of one call, across all its attempts.
@@ -249,7 +249,7 @@ func (e *endpoint) try(ctx context.Context, r *request) attempt {
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	}), r)
 	if err != nil && ctx.Err() != nil {
-		err = fmt.Errorf("no answer in %s", r.timeout) // must not match DeadlineExceeded, which is the caller's
+		err = fmt.Errorf("no answer in %s", r.timeout) // must not match DeadlineExceeded, which means the caller's deadline
 	}
 	return attempt{endpoint: e, resp: resp, err: err, unsent: connecting.Load() && !connected.Load()}
 }

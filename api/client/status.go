@@ -50,7 +50,7 @@ func (c *Client) Incidents(ctx context.Context, limit int, opts ...Option) ([]wi
 	return get[[]wire.Event](ctx, c, withLimit("/cluster/history", url.Values{"incidents": {"true"}}, limit), opts)
 }
 
-// Timeline returns the incidents together with the planned changes that concern production, newest first.
+// Timeline returns the incidents together with the planned changes that affect production, newest first.
 func (c *Client) Timeline(ctx context.Context, limit int, opts ...Option) ([]wire.TimelineEntry, error) {
 	return get[[]wire.TimelineEntry](ctx, c, withLimit("/cluster/timeline", url.Values{}, limit), opts)
 }

@@ -18,12 +18,12 @@ const (
 	rejectionGrace = 30 * time.Second
 )
 
-// Wait polls an operation until it ends and returns the last state that it saw. progress, if not nil, is called with
-// the result of every successful poll. If the outcome is not done, the error matches ErrOperationFailed.
+// Wait polls an operation until it finishes and returns the last state that it saw. progress, if not nil, is called
+// with the result of every successful poll. If the outcome is not done, the error matches ErrOperationFailed.
 //
-// An operation may restart members or move the leadership, so Wait tolerates failed polls until ctx ends, or until the
-// request has been rejected for 30 s. A direct client returns the first error. The operation continues in either case:
-// see CancelOperation.
+// An operation may restart members or move the leadership, so Wait tolerates failed polls until ctx is done, or until
+// the request has been rejected for 30 s. A direct client returns the first error. The operation continues in either
+// case: see CancelOperation.
 func (c *Client) Wait(
 	ctx context.Context, id string, progress func(wire.Operation), opts ...Option,
 ) (wire.Operation, error) {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	claimWait = 20 * time.Second // length of a long poll, and so of any delay by a frozen member
+	claimWait = 20 * time.Second // long poll duration, and thus the longest delay that a frozen member can cause
 	workRetry = time.Second
 	// A member that lags may not know a new token yet, so a 401 is only final once it has persisted this long.
 	tokenGrace = 5 * time.Second
@@ -46,21 +46,21 @@ func (c *Client) Report(ctx context.Context, req wire.ReportRequest, opts ...Opt
 // Worker describes a remote worker for Client.Work.
 type Worker struct {
 	Name string   // no other worker may use it
-	Can  []string // its abilities: it gets the work of jobs that need one of them
+	Can  []string // its capabilities; it gets work from jobs that need one of them
 
 	// Do performs one attempt. Returning nil means that all work is done, up to block To. An error that matches
 	// ErrLater retries the work without an alarm; any other fails the attempt.
 	//
-	// Do must return soon after ctx ends: when the attempt's time is up, when Work's context ends, or with the cause
-	// ErrAttemptLost. The same blocks may be handed out twice, so doing them again must be harmless.
+	// Do must return soon after ctx is done: when the attempt times out, when Work's context is done, or with the cause
+	// ErrAttemptLost. The same blocks may be handed out twice, so processing them must be idempotent.
 	Do func(ctx context.Context, a *Attempt) error
-	// OnError, if set, receives the errors that Work survives, except those that Do returns.
+	// OnError, if set, receives Work's non-fatal errors, except those that Do returns.
 	OnError func(error)
 }
 
-// Work claims work and does it, one attempt at a time, until ctx ends or the cluster rejects the token or the worker's
-// description. It sends heartbeats while Do runs, and retries at the other servers when one fails. A worker's token
-// cannot list the members, so name them all in Config.Servers.
+// Work claims work and does it, one attempt at a time, until ctx is done or the cluster rejects the token or the
+// worker's description. It sends heartbeats while Do runs, and retries at the other servers when one fails. A worker's
+// token cannot list the members, so list them all in Config.Servers.
 //
 // For several attempts at a time, call Work from several goroutines, each with its own Name.
 func (c *Client) Work(ctx context.Context, w Worker) error {
