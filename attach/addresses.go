@@ -102,7 +102,7 @@ func (p *Plan) chooseHTTPAddress(ctx context.Context, ctr *container) (err error
 	case !isLoopback(host) && n.Has("chain_api_plugin"):
 		p.Public = address
 		p.HTTP, err = p.freeAddress(ctx, number+1)
-	case isLoopback(host) && (!grows && !p.NoProducer || !p.hasHTTP()): // a relay's own port may have clients
+	case isLoopback(host) && (!grows && !p.NoProducer || !p.hasHTTP()): // assume that a relay's port has clients
 		p.HTTP = address
 	default:
 		p.HTTP, err = p.freeAddress(ctx, distantPort(number))

@@ -46,7 +46,7 @@ func (r *Record) makeHome() error {
 		return err
 	}
 	if owner, ok := info.Sys().(*syscall.Stat_t); ok && owner.Uid == 0 && info.Mode()&fs.ModeSymlink != 0 {
-		return os.Chown(r.Home, r.Manager.UID, r.Manager.GID) // follow only root's symlinks; others could point anywhere
+		return os.Chown(r.Home, r.Manager.UID, r.Manager.GID) // only root's symlinks are safe to follow
 	}
 	return os.Lchown(r.Home, r.Manager.UID, r.Manager.GID)
 }
