@@ -1,7 +1,8 @@
 // Package chain implements the arithmetic of Antelope chain time: slots, windows and rounds.
 //
-// It is a leaf: it imports only fmt, reads no clock and does no I/O, so that the pure state machine (package fsm), the node, the controllers
-// and the stand-in nodeos share the same code. The drill checker has its own implementation for its verdict.
+// It is a leaf package: it imports only fmt, reads no clock and does no I/O, so that the pure state machine (package
+// fsm), the node, the controllers and the stand-in nodeos share the same code. The drill checker has its own
+// independent implementation.
 package chain
 
 import (
@@ -47,7 +48,8 @@ func (s Slot) Owner(n int) int { return int(uint64(s) % (WindowSlots * uint64(n)
 // String returns the decimal number.
 func (s Slot) String() string { return fmt.Sprintf("%d", uint64(s)) }
 
-// Next returns the first slot at or after s that belongs to one of ours in a schedule of producers, and false if none of ours is scheduled.
+// Next returns the first slot at or after s that belongs to one of our producers, and false if none of them is in the
+// schedule.
 func (s Slot) Next(schedule []string, ours func(string) bool) (Slot, bool) {
 	n := len(schedule)
 	if n == 0 {
@@ -64,7 +66,8 @@ func (s Slot) Next(schedule []string, ours func(string) bool) (Slot, bool) {
 	return 0, false
 }
 
-// Gapless reports whether every slot of the schedule belongs to one of ours, so that there is no gap between our windows.
+// Gapless reports whether every slot of the schedule belongs to one of our producers, so that there is no gap between
+// our windows.
 func Gapless(schedule []string, ours func(string) bool) bool {
 	for _, p := range schedule {
 		if !ours(p) {
