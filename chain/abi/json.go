@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 )
 
-// value is a JSON value. Unlike the result of json.Unmarshal, it keeps every digit and notices repeated keys.
+// value is a JSON value. Unlike the result of json.Unmarshal, it keeps every digit and detects duplicate keys.
 type value struct {
 	form     form
 	text     string // for a string, number or boolean

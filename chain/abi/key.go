@@ -24,8 +24,8 @@ var (
 	errKeySize = fmt.Errorf("a key or signature has more than %d bytes", maxKeySize)
 )
 
-// keyFormat describes public keys or signatures. Their text is the prefix, the scheme, and the content with a checksum
-// in base58.
+// keyFormat describes public keys or signatures. Their string form is the prefix, the scheme, and the content with a
+// checksum in base58.
 type keyFormat struct {
 	prefix string
 	legacy string // if set, replaces prefix and scheme for K1; the checksum then omits the scheme
@@ -46,7 +46,7 @@ var (
 	}
 )
 
-// AppendPublicKey appends the text of the public key at the start of data, and returns the data after it. Unlike
+// AppendPublicKey appends the string form of the public key at the start of data, and returns the data after it. Unlike
 // AppendJSON, it accepts a WebAuthn key of any size, as a block does.
 func AppendPublicKey(dst, data []byte) (text, rest []byte, err error) {
 	r := reader{data: data}

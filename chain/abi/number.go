@@ -102,7 +102,7 @@ func packFloat(dst []byte, size uint64, text string) ([]byte, error) {
 		return nil, fmt.Errorf("must be a number in the range of a float%d", 8*size)
 	}
 	if math.IsNaN(v) {
-		v = math.Float64frombits(0x7ff8 << 48) // the C++ NaN; Go's has another bit set
+		v = math.Float64frombits(0x7ff8 << 48) // the C++ NaN; Go's NaN has an additional bit set
 	}
 	if size == 4 {
 		return binary.LittleEndian.AppendUint32(dst, math.Float32bits(float32(v))), nil
