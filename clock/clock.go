@@ -29,7 +29,8 @@ type page [words]int64
 // Clock is a wall clock shifted by a clock file. It is safe for concurrent use; a nil Clock is valid.
 type Clock struct{ page *page }
 
-// Open maps a clock's file and creates it, without a shift, if it does not exist. The mapping lasts as long as the process.
+// Open memory-maps a clock file, creating it with no shift if it does not exist. The mapping lasts as long as the
+// process.
 func Open(path string) (*Clock, error) {
 	p, err := open(path)
 	if err != nil {
@@ -38,7 +39,8 @@ func Open(path string) (*Clock, error) {
 	return &Clock{p}, nil
 }
 
-// Now returns the shifted time. Its monotonic part is unchanged, as after a real step: the difference of two results is the elapsed time.
+// Now returns the shifted time. Its monotonic part is unchanged, as after a real clock step, so the difference between
+// two results is the elapsed time.
 func (c *Clock) Now() time.Time {
 	now := time.Now()
 	if c == nil {
@@ -107,7 +109,7 @@ func open(path string) (*page, error) {
 	if info.Size() > size {
 		return nil, fmt.Errorf("clock: %s: %w", path, errors.Join(errFile, fs.ErrInvalid))
 	}
-	if info.Size() < size { // new: all zeros mean no shift
+	if info.Size() < size { // new file; all zeros means no shift
 		if err := f.Truncate(size); err != nil {
 			return nil, fmt.Errorf("clock: %w", err)
 		}

@@ -6,13 +6,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// MaxJump is how far the wall clock may move against the time since boot between two checks. Slewing moves it by at most half a millisecond
-// per second; a step by ntpd or by hand, or a machine restored from a memory snapshot, moves it at once.
+// MaxJump is how far the wall clock may shift relative to the boot clock between two checks. Slewing moves it by at
+// most half a millisecond per second; a step by ntpd or by an operator, or a machine restored from a memory snapshot,
+// moves it at once.
 const MaxJump = 250 * time.Millisecond
 
 // Jumps compares the wall clock with the boot clock, which includes suspended time [S9]. A machine restored from a live snapshot resumes
-// processes with outdated knowledge: slots they would sign or grant may have been signed and granted already by the original machine. Only
-// the clocks reveal this to a process. Jumps is not safe for concurrent use.
+// processes with stale state: slots they would sign or grant may have been signed and granted already by the original
+// machine. Only the clocks reveal this to a process. Jumps is not safe for concurrent use.
 type Jumps struct {
 	read       func() (wall, boot time.Duration)
 	wall, boot time.Duration
@@ -33,7 +34,7 @@ func NewJumps(shift func() time.Duration) *Jumps {
 // Compare returns a Jumps that reads its clocks through read, for tests.
 func Compare(read func() (wall, boot time.Duration)) *Jumps { return &Jumps{read: read} }
 
-// Look returns how far the wall clock has jumped since the last call; 0 if it did not.
+// Look returns how far the wall clock has jumped since the last call, or 0 if it has not.
 func (w *Jumps) Look() time.Duration {
 	wall, boot := w.read()
 	jump := (wall - w.wall) - (boot - w.boot)

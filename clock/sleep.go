@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Sleep waits for d. If ctx ends first, it returns ctx.Err().
+// Sleep waits for d. If ctx is done first, it returns ctx.Err().
 func Sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():

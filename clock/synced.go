@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Synchronised reports whether the kernel considers the machine's clock synchronised (by chrony, ntpd, systemd-timesyncd, a hypervisor's
-// daemon). false only means that no program has reported it to the kernel.
+// Synchronised reports whether the kernel considers the machine's clock synchronized (by chrony, ntpd,
+// systemd-timesyncd, a hypervisor's daemon). A false result only means that no program has reported it to the kernel.
 func Synchronised() (bool, error) {
 	var t unix.Timex
 	state, err := unix.Adjtimex(&t) // without modes it only reads, which needs no privileges

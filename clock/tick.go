@@ -4,7 +4,7 @@ import "time"
 
 // An idle manager's cost is dominated by wake-ups: one costs a hundred times as much as most periodic work, and ten
 // timers that fire together need only one. So periodic work waits for the next multiple of its period, and periods
-// divide a slot or are multiples of it. This only saves wake-ups: nothing may depend on the order.
+// divide a slot or are multiples of it. This only saves wake-ups: nothing may depend on the order of the timers.
 
 // slack is how early a timer may fire and still count for its tick, because timers and wall clock drift apart.
 const slack = time.Millisecond
