@@ -37,7 +37,7 @@ var cronFields = [...]cronField{
 	weekday: {0, 7, strings.Fields("sun mon tue wed thu fri sat"), func(t time.Time) int { return int(t.Weekday()) }},
 }
 
-// crontab is a parsed expression. Its times are readings of a wall clock, given as UTC.
+// crontab is a parsed expression. It works on local wall-clock times, represented as UTC.
 type crontab struct {
 	matches   [len(cronFields)]func(time.Time) bool
 	eitherDay bool // both day fields are restricted, so either may match

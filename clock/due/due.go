@@ -18,7 +18,7 @@ func Step(first, period, after int64) int64 {
 	return first + ((after-first)/period+1)*period
 }
 
-// Jitter returns a number from 0 to most, always the same for a name and a due time.
+// Jitter returns a number in [0, most] that is deterministic for a given name and due time.
 func Jitter(name string, due, most int64) int64 {
 	if most <= 0 {
 		return 0
@@ -27,7 +27,8 @@ func Jitter(name string, due, most int64) int64 {
 	return int64(binary.BigEndian.Uint64(sum[:8]) % uint64(most+1))
 }
 
-// Cron returns the first due time of a cron expression after a moment, in UTC. The expression is read in zone.
+// Cron returns the first due time of a cron expression after the given time, in UTC. The expression is interpreted in
+// zone.
 //
 // Times skipped by a clock change are due once, at the change. Repeated times are due only the first time. Neither rule
 // applies if the hour is "*": such an expression keeps its interval.
