@@ -23,12 +23,12 @@ const maxBackoff = 30 * time.Second
 
 // Config configures a Client.
 type Config struct {
-	Transport *http.Transport                                  // nil: http.DefaultTransport; a copy is used
+	Transport *http.Transport                                  // cloned before use; nil means http.DefaultTransport
 	Token     string                                           // bearer token, sent to Origin only
-	Origin    string                                           // see Origin
+	Origin    string                                           // as returned by the Origin function
 	Retries   int                                              // retries after a lost connection; reset by progress
 	Stall     time.Duration                                    // a connection that is silent this long counts as lost
-	Pause     func(ctx context.Context, d time.Duration) error // waits between two attempts; nil: see Pause
+	Pause     func(ctx context.Context, d time.Duration) error // waits between two attempts; defaults to Pause
 }
 
 // Client performs the downloads of one request.
@@ -40,7 +40,7 @@ type Client struct {
 // Request is a document or file on a server.
 type Request struct {
 	URL    *url.URL
-	Accept string // "": anything
+	Accept string // empty accepts anything
 }
 
 // Reasons not to follow a redirect.
@@ -129,7 +129,7 @@ func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.
 	return nil, err
 }
 
-// body is a response's body. Its stall timer runs only while it is read: a slow disk does not count.
+// body is a response's body. Its stall timer runs only during a Read, so a slow disk does not count as a stall.
 type body struct {
 	io.ReadCloser
 	c     *Client
@@ -206,7 +206,7 @@ func withoutAddresses(err error) string {
 	return err.Error()
 }
 
-// retry repeats after a lost connection, with growing delays. try returns its progress, in any unit; getting further
+// retry calls try again after a lost connection, with backoff. try returns its progress, in any unit; getting further
 // than any earlier attempt resets the count.
 func (c *Client) retry(ctx context.Context, try func() (reached int64, err error)) error {
 	var best int64

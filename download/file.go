@@ -18,7 +18,8 @@ import (
 	"roundtable/durable"
 )
 
-// The files of a download. The partial file survives a kill; the note next to it identifies its source.
+// The files of a download. The partial file survives if the process is killed; the metadata file ("note") next to it
+// identifies its source.
 const (
 	partName = "asset.part"
 	noteName = "asset.json"
@@ -26,18 +27,19 @@ const (
 
 const (
 	chunk           = 256 << 10 // size of a write, in bytes
-	spaceCheckBytes = 64 << 20  // bytes between free space checks: others write to the disk, too
+	spaceCheckBytes = 64 << 20  // bytes between free space checks, since other processes use the disk too
 )
 
 // File is one file to download.
 type File struct {
 	Request
-	SHA256 string // 64 lower-case hex digits; "": any content
+	SHA256 string // 64 lower-case hex digits; empty skips the check
 	By     string // source of the checksum, for messages
 	Dir    string // an existing folder dedicated to this download; other contents are deleted
-	Most   int64  // size limit in bytes; 0: limited only by the disk
+	Most   int64  // size limit in bytes; 0 means limited only by the disk
 
-	// Room returns an error if the disk has no room for the missing bytes of a file of this size. Both are 0 if unknown.
+	// Room returns an error if the disk does not have enough space for the missing bytes of a file of this size. Both
+	// are 0 if unknown.
 	Room func(missing, size int64) error
 	// Report receives the progress in bytes; size is 0 if unknown.
 	Report func(done, size int64, text string)
@@ -45,7 +47,7 @@ type File struct {
 	Step func(op string)
 }
 
-// note identifies the file of a partial download. It is written before the part's first byte.
+// note identifies the file of a partial download. It is written before the first byte of the partial file.
 type note struct {
 	Source   string `json:"source"` // in display form
 	SHA256   string `json:"sha256"`
@@ -106,14 +108,15 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 		}
 		size, err = f.verify(ctx)
 		if errors.Is(err, ErrChecksum) && f.resumed {
-			f.resumed = false // the part may be damaged by a power failure, or the file changed unnoticed: start over, once
+			f.resumed = false // start over once, in case of a power failure or an undetected change
 			continue
 		}
 		return f.part(), size, err
 	}
 }
 
-// mayKeepPart reports whether a partial download may stay until the rest fits, because others still have enough space.
+// mayKeepPart reports whether a partial download may be kept after ErrNoSpace. It may if the disk still has enough
+// space for other uses.
 func (f *fetch) mayKeepPart(err error) bool {
 	return errors.Is(err, ErrNoSpace) && !full(err) && f.Room(0, 0) == nil
 }
@@ -343,7 +346,7 @@ func Sum(ctx context.Context, file *os.File, report func(done, size int64, text 
 	}
 }
 
-// contextReader is a reader that stops when a context ends.
+// contextReader is a reader that stops when its context is done.
 type contextReader struct {
 	ctx context.Context
 	io.Reader

@@ -23,7 +23,7 @@ type Problem struct {
 	Kind    error // one of the above, or defined by the caller
 	Message string
 	Hint    string
-	Err     error // the system's error; nil if the message is complete
+	Err     error // the underlying error; nil if the message is complete
 }
 
 // Error returns the message and the cause.
@@ -42,13 +42,13 @@ func (p *Problem) Unwrap() []error {
 	return []error{p.Kind, p.Err}
 }
 
-// Because adds the system's error.
+// Because sets the underlying error.
 func (p *Problem) Because(err error) *Problem {
 	p.Err = err
 	return p
 }
 
-// NewProblem creates a problem without a system error.
+// NewProblem creates a problem without an underlying error.
 func NewProblem(kind error, hint, format string, args ...any) *Problem {
 	return &Problem{Kind: kind, Message: fmt.Sprintf(format, args...), Hint: hint}
 }

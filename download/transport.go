@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Pinged returns a copy of a transport that detects a dead HTTP/2 connection within half of patience. Cancelling an
+// Pinged returns a copy of a transport that detects a dead HTTP/2 connection within half of timeout. Canceling an
 // HTTP/2 request keeps its connection, so without pings every retry would reuse the dead one. A nil base means
 // http.DefaultTransport.
 func Pinged(base *http.Transport, patience time.Duration) *http.Transport {
