@@ -21,8 +21,8 @@ var ErrForeign = errors.New("root does not write into another user's folder")
 const maxLinks = 40
 
 // checkOwnership, when running as root, refuses a folder if another user owns or may change any part of its path.
-// Sticky folders such as /tmp are allowed. Only root can then change the path before it is used. A missing folder is
-// judged by its nearest existing ancestor.
+// Sticky folders such as /tmp are allowed. Only root can then change the path before it is used. For a missing folder,
+// its nearest existing ancestor is checked.
 func checkOwnership(dir string) error {
 	if os.Geteuid() != 0 {
 		return nil
