@@ -16,7 +16,8 @@ import (
 	"github.com/therootcompany/xz"
 )
 
-// Memory is enough for the usual tools at `zstd --ultra -22` and `xz -9`, unless they are told to use more.
+// Memory is a memory limit that is enough for the usual tools at `zstd --ultra -22` and `xz -9`, unless they are told
+// to use more.
 const Memory = 128 << 20
 
 // ErrMemory reports a file whose decompression takes more memory than allowed.
@@ -63,7 +64,8 @@ type Reader struct {
 // Close releases the memory. It does not close the compressed file.
 func (r *Reader) Close() { r.close() }
 
-// Open reads the first bytes of a file to find its format. memory limits the window or dictionary, in bytes; nothing that needs more is allocated.
+// Open reads the first bytes of a file to find its format. memory limits the window or dictionary, in bytes; a file
+// that needs more is rejected without allocating it.
 func Open(packed io.Reader, memory uint32) (*Reader, error) {
 	in := bufio.NewReaderSize(packed, 64<<10)
 	head, err := in.Peek(Head)
