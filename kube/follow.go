@@ -34,7 +34,8 @@ const (
 )
 
 // Follow calls report with the key's value, initially and whenever it may have changed, and with an error for each
-// failed read, until ctx ends. An empty namespace means the pod's own. A deleted ConfigMap is an error until recreated.
+// failed read, until ctx is done. An empty namespace means the pod's own. A deleted ConfigMap is an error until
+// recreated.
 func (p Pod) Follow(ctx context.Context, m ConfigMap, report func(text []byte, err error)) {
 	delays := backoff.Backoff{First: firstRetry, Max: maxRetry}
 	for {

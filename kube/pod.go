@@ -39,7 +39,7 @@ func Here() (Pod, error) {
 	return Pod{"https://" + net.JoinHostPort(host, port), accountFolder}, nil
 }
 
-// file reads a service account file. It is never cached: the kubelet replaces the token long before it expires.
+// file reads a service account file. It is never cached, because the kubelet replaces the token long before it expires.
 func (p Pod) file(name string) (string, error) {
 	text, err := os.ReadFile(filepath.Join(p.Folder, name))
 	if text = bytes.TrimSpace(text); err == nil && len(text) == 0 {
