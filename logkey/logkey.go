@@ -1,16 +1,16 @@
 // Package logkey defines the keys of the managers' log. Like the names of metrics they are a stable interface: operators' searches and alerts
 // depend on them. docs/reference/log.md lists them with the messages for state changes.
 //
-// It is a leaf without code.
+// It is a leaf package with only constants.
 package logkey
 
-// On every line.
+// Keys on every line.
 const (
 	Member = "member" // the member that writes the log
 	Part   = "part"   // its component: control, cluster, gossip, raft, gate, node, nodeos, api
 )
 
-// On lines from the history (control's chronicle).
+// Keys on lines from the history (control's chronicle).
 const (
 	Event   = "event"   // its kind, such as lease.granted
 	Index   = "index"   // index of its log entry
@@ -20,7 +20,7 @@ const (
 	Actor   = "actor"   // the person or token behind a request
 )
 
-// On lines about one object.
+// Keys on lines about one object.
 const (
 	Err    = "err"
 	Reason = "reason"
