@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// FormatDuration formats d for people, rounded down: "250 ms", "42 s", "5 min", "2 h 30 min", "3 d 4 h".
-// A negative duration, which differing clocks can produce, is "0 s".
+// FormatDuration formats d in human-readable form, rounded down: "250 ms", "42 s", "5 min", "2 h 30 min", "3 d 4 h".
+// A negative duration, which clock skew can produce, is "0 s".
 func FormatDuration(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
@@ -28,7 +28,8 @@ func FormatDuration(d time.Duration) string {
 	return fmt.Sprintf("%d d %d h", d/day, d%day/time.Hour)
 }
 
-// FormatSize formats a number of bytes for people, in the binary units that nodeos uses: "512 B", "1.5 MiB", "120 GiB".
+// FormatSize formats a number of bytes for display, in the binary units that nodeos uses: "512 B", "1.5 MiB", "120
+// GiB".
 func FormatSize(bytes int64) string {
 	units, value := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"}, float64(bytes)
 	for ; value >= 1023.5; value /= 1024 {

@@ -10,14 +10,14 @@ import (
 	"time"
 )
 
-// Latencies are the bounds for local work: a signature, a small write.
+// Latencies are the bucket bounds for local work, such as a signature or a small write.
 var Latencies = []time.Duration{
 	50 * time.Microsecond, 100 * time.Microsecond, 200 * time.Microsecond, 500 * time.Microsecond,
 	time.Millisecond, 2 * time.Millisecond, 5 * time.Millisecond, 10 * time.Millisecond, 20 * time.Millisecond,
 	50 * time.Millisecond, 100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond, time.Second,
 }
 
-// Commits are the bounds for raft commits; they include half a slot and a slot.
+// Commits are the bucket bounds for raft commits; they include half a slot and a slot.
 var Commits = []time.Duration{
 	500 * time.Microsecond, time.Millisecond, 2 * time.Millisecond, 5 * time.Millisecond, 10 * time.Millisecond, 20 * time.Millisecond,
 	50 * time.Millisecond, 100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond, time.Second, 2500 * time.Millisecond,
@@ -67,7 +67,7 @@ func (h *Histogram) Read() Distribution {
 // Other is the name under which a Tally counts events once it has too many names.
 const Other = "other"
 
-// mostNames limits the names in a Tally: each becomes a time series.
+// mostNames limits the names in a Tally, because each becomes a time series.
 const mostNames = 64
 
 // Tally counts events by name. The zero Tally is ready for use, and safe for concurrent use. Names should come from the program and not from
@@ -77,7 +77,7 @@ type Tally struct {
 	names  atomic.Int64
 }
 
-// Add counts n events; with n = 0 the name exists before its first event.
+// Add counts n events; n = 0 registers the name before its first event.
 func (t *Tally) Add(name string, n uint64) {
 	c, ok := t.counts.Load(name)
 	if !ok {
