@@ -1,4 +1,4 @@
-// Package notify holds values whose readers can wait for the next change. It imports nothing of this module.
+// Package notify holds values whose readers can wait for the next change. It imports no other package of this module.
 package notify
 
 import "sync/atomic"
