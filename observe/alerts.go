@@ -60,7 +60,7 @@ func warning(code, hint string) status.AlertType {
 func (w *Watcher) alerts(v *node.View, now time.Time) []wire.Alert {
 	list := w.evaluate(v, now)
 	for i, a := range list {
-		if a.Hint != "" { // hints here are advice: we cannot know the commands for an unmanaged node
+		if a.Hint != "" { // a Hint is a command, which is unknown for an unmanaged node
 			list[i].Text, list[i].Hint = a.Text+"; "+a.Hint, ""
 		}
 	}

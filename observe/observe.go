@@ -19,8 +19,8 @@ import (
 type Config struct {
 	Node      string // the node's address, for messages
 	Client    *node.Client
-	Producers []string         // accounts whose windows are counted; nil: none
-	Now       func() time.Time // nil = time.Now
+	Producers []string         // accounts whose windows are counted; may be nil
+	Now       func() time.Time // defaults to time.Now
 }
 
 // Watcher observes one node.
@@ -32,8 +32,8 @@ type Watcher struct {
 	mu      sync.Mutex
 	blocks  blocks
 	counted account
-	lacks   map[string]bool // by endpoint name: the node does not serve it
-	probed  bool            // lacks is valid
+	lacks   map[string]bool // names of the endpoints that the node does not serve
+	probed  bool            // unsupported is valid
 
 	silentSince time.Time // when our finalizer stopped voting while others vote; zero if it votes
 }
@@ -60,7 +60,7 @@ func New(cfg Config) *Watcher {
 	return w
 }
 
-// lookBack is how many blocks before the first head are read: a round of 21 producers and one window, so
+// lookBack is how many blocks are read before the head at startup: a round of 21 producers and one window, so
 // that our last window is among them.
 const lookBack = 22 * chain.WindowSlots
 
@@ -86,7 +86,7 @@ func errorOf[T any](call func(*node.Client, context.Context) (T, error)) func(co
 	}
 }
 
-// Run watches until ctx ends.
+// Run watches until ctx is done.
 func (w *Watcher) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	all.Go(func() { w.monitor.Run(ctx) })
@@ -95,7 +95,7 @@ func (w *Watcher) Run(ctx context.Context) {
 	defer tick.Stop()
 	for running := false; ; {
 		v, _ := w.monitor.View()
-		if v.Running && !running { // it may have been started with other plugins
+		if v.Running && !running { // it may have been restarted with different plugins
 			running = w.probe(ctx)
 		}
 		running = running && v.Running
@@ -198,7 +198,7 @@ func (w *Watcher) Status() Status {
 	return s
 }
 
-// Status is the state of a node, for programs. A null field is unknown.
+// Status is the machine-readable state of a node. A null field is unknown.
 type Status struct {
 	At           string       `json:"at"`
 	Node         string       `json:"node"`
@@ -216,14 +216,14 @@ type Status struct {
 	DB           *node.DBSize `json:"state_database"`
 	Round        wire.Round   `json:"round"`   // as GET /cluster/round; counted since the watch began
 	Unknown      []string     `json:"unknown"` // what is not known, and why
-	Alerts       []wire.Alert `json:"alerts"`  // what is wrong, the worst first
+	Alerts       []wire.Alert `json:"alerts"`  // what is wrong, most severe first
 }
 
 // Finalizer is our producer's finalizer.
 type Finalizer struct {
 	Key    string `json:"key"`
 	Votes  bool   `json:"votes"`
-	LastAt string `json:"last_at"` // time of the newest block that it voted for; "": none since the node started
+	LastAt string `json:"last_at"` // time of the newest block that it voted for; empty if none since the node started
 }
 
 // Metrics returns the state of the node for a scrape.

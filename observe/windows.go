@@ -39,7 +39,7 @@ func (b *blocks) newest() uint32 {
 	return b.list[len(b.list)-1].Num
 }
 
-// last is the slot of the newest block that was read; 0: none.
+// last is the slot of the newest block that was read, or 0 if there is none.
 func (b *blocks) last() chain.Slot {
 	if len(b.list) == 0 {
 		return 0
@@ -61,7 +61,7 @@ func (b *blocks) final(v *node.View) chain.Slot {
 	return b.list[i].Block().Slot
 }
 
-// marks returns a character for each slot of a window: s with a block, m without one, . unknown.
+// marks returns a character for each slot of a window: 's' if it has a block, 'm' if not, '.' if unknown.
 // A slot counts as missed only once there is a later block.
 func (b *blocks) marks(first chain.Slot) string {
 	marks := []byte(strings.Repeat(".", chain.WindowSlots))
@@ -133,7 +133,7 @@ func (a *account) count(b *blocks, v *node.View, ours []string, now chain.Slot) 
 	a.windows = a.windows[:min(len(a.windows), maxWindows)]
 }
 
-// recount counts the windows again until they are irreversible: a fork may have replaced their blocks.
+// recount counts the windows again until they are irreversible, because a fork may have replaced their blocks.
 func (a *account) recount(b *blocks, final chain.Slot) {
 	for i, w := range a.windows {
 		missed, open := a.open[w.First]
@@ -157,7 +157,7 @@ func (a *account) recount(b *blocks, final chain.Slot) {
 	}
 }
 
-// uncounted returns the periods that the totals leave out, newest first.
+// uncounted returns the periods that the totals omit, newest first.
 func (a *account) uncounted(schedule []string, ours func(string) bool, now chain.Slot) []wire.Uncounted {
 	if first, ok := a.next.Next(schedule, ours); ok && a.next != 0 && first+2*chain.WindowSlots < now {
 		return append([]wire.Uncounted{{Since: slotAt(first)}}, a.gaps...)
