@@ -33,7 +33,7 @@ var blockPaths = map[string]string{
 var blockBody = regexp.MustCompile(`^\s*\{\s*"([a-z_]+)"\s*:\s*(?:([1-9]\d*)|"([1-9]\d{0,9})"|"([0-9a-f]{64})")\s*\}\s*$`)
 
 // cacheable returns how long the response to a request may be cached, 0 for not at all, and the canonical body to send
-// to the node. Two JSON parsers may disagree on any other spelling, which would let one client poison the cache.
+// to the node. Two JSON parsers may interpret any other form differently, which would let one client poison the cache.
 func cacheable(path string, body []byte, final uint32) (canonical string, ttl time.Duration) {
 	if path == "/v1/chain/get_info" {
 		if text := strings.TrimSpace(string(body[:min(len(body), 8)])); len(body) < 8 && (text == "" || text == "{}") {
@@ -151,7 +151,7 @@ func (s *Server) fromCache(ctx context.Context, q query, canonical string, ttl t
 	q.body = []byte(canonical)
 	var own response // set only for the first client
 	found, err, _ := s.flights.Do(flight, func() (_ any, err error) {
-		own, err = s.fetch(context.WithoutCancel(ctx), q) // the first client may leave while the others still wait
+		own, err = s.fetch(context.WithoutCancel(ctx), q) // the first client may disconnect while others are waiting
 		if err != nil || own.stream != nil {
 			return nil, err
 		}

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// spareConnections is how many connections may exceed the limit, so that a health check gets in while all others are
-// busy.
+// spareConnections is how many connections may exceed the limit, so that a health check is accepted while all others
+// are busy.
 const spareConnections = 64
 
 // connections enforces the connection limit without locking out new clients. A connection is busy while its request is

@@ -7,7 +7,7 @@ import (
 
 // Condition is the known state of the local node.
 type Condition struct {
-	Down  string // why it does not serve the public; empty if it does
+	Down  string // why it is not serving public requests; empty if it is
 	Final uint32 // number of its last irreversible block
 
 	Head uint32    // Deprecated: it is ignored, since only Down closes the gate.
@@ -20,7 +20,7 @@ const notSynced = "the node is not synced yet"
 // pollInterval is how soon changed settings apply.
 const pollInterval = time.Second
 
-// watch keeps the gate and the settings up to date until ctx ends.
+// watch keeps the gate and the settings up to date until ctx is done.
 func (s *Server) watch(ctx context.Context) {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
@@ -59,8 +59,8 @@ func (s *Server) setClosed(why string) {
 	}
 }
 
-// Closed returns why the local node does not serve the public, "" if it does. A request to stop the node takes effect
-// here before the node receives it.
+// Closed returns why the local node is not serving public requests, or "" if it is. A request to stop the node takes
+// effect here before the node receives it.
 func (s *Server) Closed() string {
 	if why := s.closed.Load(); why != nil {
 		return *why
@@ -71,5 +71,5 @@ func (s *Server) Closed() string {
 	return ""
 }
 
-// Busy reports whether the local node is working on a request, or its answer is still being read.
+// Busy reports whether the local node is working on a request, or its response is still being read.
 func (s *Server) Busy() bool { return s.relay.active.Load() > 0 }

@@ -6,14 +6,15 @@ import (
 	"sync"
 )
 
-// requestsPerPoll is about how many public requests can be ahead of a signature.
+// requestsPerPoll is about how many public requests can be queued ahead of a signing request.
 const requestsPerPoll = 16
 
 // pacer keeps public requests from delaying the rest of the process, such as signatures and raft.
 //
-// Go has no priorities. It polls the network when it has nothing left to run, or else every 10 ms, and a socket that
-// has become ready then queues behind all busy connections. So the pacer admits a few requests, and parks the others
-// until the runtime has polled again. An admitted request holds nothing, so a slow client or node delays no other.
+// Go has no goroutine priorities. The runtime polls the network when it has nothing left to run, or else every 10 ms,
+// and a socket that has become ready then queues behind all busy connections. So the pacer admits a few requests, and
+// parks the others until the runtime has polled again. An admitted request holds no lock, so a slow client or node does
+// not delay other requests.
 type pacer struct {
 	next http.Handler
 	r, w *os.File // a pipe, used to detect a poll

@@ -50,13 +50,14 @@ var writes = []string{
 	retryPath,
 }
 
-// headerStatePath reads a block too, but its answers are not cached.
+// headerStatePath reads a block too, but its responses are not cached.
 const headerStatePath = "/v1/chain/get_block_header_state"
 
 // retryPath takes transactions that nodeos may answer only when their block is irreversible.
 const retryPath = "/v1/chain/send_transaction2"
 
-// private are the parts of nodeos' API that control the node or expose its internals. No configuration opens them.
+// privateAPIs are the parts of nodeos' API that control the node or expose its internals. They cannot be enabled by
+// configuration.
 var private = []string{"db_size", "login", "net", "producer", "producer_ha", "prometheus", "snapshot", "test_control", "wallet"}
 
 var pathPattern = regexp.MustCompile(`^/v1/([a-z][a-z0-9_]*)/([a-z][a-z0-9_]*)$`)
@@ -101,7 +102,7 @@ func allow(more []string) paths {
 	return all
 }
 
-// searchesHistory reports whether the answer for a path depends on how far back the node's blocks go. This is assumed
+// searchesHistory reports whether the response for a path depends on how far back the node's blocks go. This is assumed
 // for paths added by the operator.
 func searchesHistory(path string) bool {
 	return blockPaths[path] != "" || path == headerStatePath ||
@@ -109,8 +110,8 @@ func searchesHistory(path string) bool {
 }
 
 // canonical returns a request's path, if it is allowed. As in nodeos, it must match exactly: nothing is cleaned,
-// case-folded or decoded, because two programs never normalize quite alike. The query string, which nodeos would treat
-// as part of the path, is dropped.
+// case-folded or decoded, because two programs never normalize in exactly the same way. The query string, which nodeos
+// would treat as part of the path, is dropped.
 func (p paths) canonical(u *url.URL) (path string, ok bool) {
 	if u.RawPath != "" || u.Opaque != "" {
 		return "", false

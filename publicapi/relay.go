@@ -15,7 +15,7 @@ import (
 )
 
 // forwardedHeader marks a request from another member, which is never forwarded again, so that it cannot loop. In a
-// response, it distinguishes a member that declines from an error of nodeos.
+// response, it distinguishes a member that declines the request from a nodeos error.
 const forwardedHeader = "Roundtable-Forwarded"
 
 const (
@@ -99,7 +99,7 @@ func (r *relay) sendWhileClosed(ctx context.Context, q query) (response, error) 
 	return response{}, errClosed
 }
 
-// askNode returns the local node's response, or errClosed if the node does not listen.
+// askNode returns the local node's response, or errClosed if the node is not listening.
 func (r *relay) askNode(ctx context.Context, q query) (response, error) {
 	resp, err := r.sendToNode(ctx, q)
 	switch {
@@ -135,7 +135,7 @@ func (r *relay) sendToMembers(
 		case err == nil:
 			resp.close()
 			continue
-		case ctx.Err() != nil: // the client left, which must not count against the member
+		case ctx.Err() != nil: // the client disconnected, which must not count against the member
 			return response{}, true, ctx.Err()
 		}
 		r.server.cfg.Log.Debug("the public API of a member does not answer", logkey.Peer, member.Address, logkey.Err, err)

@@ -13,12 +13,12 @@ import (
 
 const (
 	jsonType = "application/json"
-	// smallResponse is the size up to which a response is buffered, so that another member can take over if it is cut
-	// short.
+	// smallResponse is the size up to which a response is buffered, so that another member can take over if it is
+	// truncated.
 	smallResponse = 256 << 10
-	// writeGrace lets a client read a response that was made at the deadline, such as a timeout.
+	// writeGrace lets a client read a response that was generated at the deadline, such as a timeout.
 	writeGrace = time.Second
-	// writeStall is how long a client may read nothing, however far away the deadline is.
+	// writeStall is how long a client may go without reading, regardless of the deadline.
 	writeStall = 10 * time.Second
 )
 
@@ -39,7 +39,7 @@ func (q query) waitsForFinality() bool {
 	return q.path == retryPath && json.Unmarshal(q.body, &options) == nil && options.Retry
 }
 
-// expired returns why the client no longer waits, or nil.
+// expired returns why the client is no longer waiting, or nil.
 func (q query) expired(ctx context.Context) error {
 	if err := ctx.Err(); err != nil || time.Now().Before(q.deadline) {
 		return err
@@ -64,7 +64,7 @@ type response struct {
 
 	// A large response, or one of unknown length, has a stream instead of a body.
 	stream   io.Reader
-	length   int64 // of the stream; -1: unknown
+	length   int64 // of the stream; -1 if unknown
 	releases []func()
 }
 

@@ -34,21 +34,21 @@ const (
 	idleTimeout   = 75 * time.Second
 )
 
-// HealthPath returns 200 while the local node serves the public, and 503 with the reason if it is closed. On a member
-// with a signing key, overload fails it too.
+// HealthPath returns 200 while the local node is serving public requests, and 503 with the reason if it is closed. On a
+// member with a signing key, overload fails it too.
 const HealthPath = "/v1/health"
 
 // Settings may change while the server runs.
 type Settings struct {
 	Paths       []string      // additional paths; those that CheckPath refuses are ignored
-	Origin      string        // the allowed CORS origin; "*": all, "": none
+	Origin      string        // the allowed CORS origin; "*" for all, "" for none
 	Headers     string        // the allowed request headers, as a CORS list
 	Credentials bool          // whether web pages may send cookies
-	MaxAge      time.Duration // how long a browser may cache a preflight; 0: the browser's default
-	MaxBody     int64         // bytes of a request's body; 0: 2 MiB
+	MaxAge      time.Duration // how long a browser may cache a preflight; 0 leaves it to the browser
+	MaxBody     int64         // request body limit in bytes; 0 means 2 MiB
 	Connections int           // how many are served at a time; new ones replace idle ones
 	Timeout     time.Duration // for the node to respond, and for the client to read the response
-	Cache       int64         // bytes of cached responses; 0: no cache
+	Cache       int64         // bytes of cached responses; 0 disables the cache
 
 	// RetryTimeout replaces a shorter Timeout for a transaction that nodeos may hold until its block is irreversible.
 	RetryTimeout time.Duration
@@ -85,22 +85,22 @@ type Config struct {
 	Self     string                              // this member's id
 	Node     string                              // host:port of nodeos' API, as in its http-server-address
 	Requests int                                 // concurrent requests to the node; others wait
-	Running  func() bool                         // whether the node runs and is not being stopped; called per request
+	Running  func() bool                         // whether the node is running and is not being stopped; called per request
 	Watch    func() (Condition, <-chan struct{}) // the channel is closed when the condition may have changed
 	Settings func() Settings                     // called about once a second
 	Log      *slog.Logger
 
-	// Substitutes returns the members that may answer a request for a path, the best first. producing is set if the
-	// node is open but should be spared. It defaults to Members.
+	// Substitutes returns the members that may answer a request for a path, best first. producing is set if the
+	// node is open but should be kept free of load. It defaults to Members.
 	Substitutes func(path string, producing bool) []offer.Substitute
-	// Members returns the host:port of the public APIs that may answer any request; nil: there are none.
+	// Members returns the host:port of the public APIs that may answer any request. It may be nil.
 	Members func() []string
 
-	// Fallback reports whether the closed node may still be asked, if no member answers; nil: never.
+	// Fallback reports whether the closed node may still be askedif no member responds. Nil means never.
 	Fallback func() bool
 
-	// Producing reports whether the node produces blocks now or soon. Other members serve the public meanwhile, if
-	// they can. It is called for each request; nil: the member has no signing key.
+	// Producing reports whether the node is producing blocks or is about to. Other members serve public requests
+	// meanwhile, if they can. It is called for each request. It is nil if the member has no signing key.
 	Producing func() bool
 
 	Now func() time.Time // Deprecated: it is ignored.
@@ -126,7 +126,7 @@ type rules struct {
 // Server serves the public API.
 type Server struct {
 	cfg         Config
-	closed      atomic.Pointer[string] // why the gate is closed; nil: it is open
+	closed      atomic.Pointer[string] // why the gate is closed; nil if it is open
 	rules       atomic.Pointer[rules]
 	relay       *relay
 	connections connections
@@ -140,7 +140,7 @@ type Server struct {
 	seconds  *meter.Histogram
 }
 
-// New returns a Server that is closed until Serve has seen that the node serves.
+// New returns a Server that is closed until Serve has seen that the node is ready.
 func New(cfg Config) *Server {
 	if cfg.Substitutes == nil {
 		cfg.Substitutes = cfg.substitutes
@@ -169,7 +169,8 @@ func (s *Server) configure(set Settings) {
 	s.rules.Store(&rules{set, allow(set.Paths), set.corsHeaders()})
 }
 
-// Serve serves a listener until ctx ends, and closes it. Requests in progress get a short grace period. Call it once.
+// Serve serves a listener until ctx is done, and closes it. Requests in progress get a short grace period. Call it
+// once.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	paced, err := newPacer(s)
 	if err != nil {
@@ -308,8 +309,8 @@ func (s *Server) health(set *rules) response {
 // signs reports whether the member has a signing key, so that its node needs time for producing blocks.
 func (s *Server) signs() bool { return s.cfg.Producing != nil }
 
-// overload returns why a load balancer should spare a node that may have to produce, or "". A relay never reports
-// overload: all relays share the load, so all would drop out together.
+// overload returns why a load balancer should avoid a node that may have to produce, or "". A relay never reports
+// overload, because all relays share the load, so all would drop out together.
 func (s *Server) overload(set *rules) string {
 	if !s.signs() {
 		return ""
@@ -323,9 +324,9 @@ func (s *Server) overload(set *rules) string {
 	return ""
 }
 
-// Metrics are counted since the start.
+// Metrics are counted since startup.
 type Metrics struct {
-	Closed      string // why the local node does not serve the public; empty if it does
+	Closed      string // why the local node is not serving public requests; empty if it is
 	Connections int64
 	Requests    map[string]uint64 // by outcome
 	Seconds     meter.Distribution

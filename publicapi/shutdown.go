@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// shutdownTimeout is how long a stop waits for a pause between requests.
+	// shutdownTimeout is how long shutDown waits for a pause between requests.
 	shutdownTimeout = 3 * time.Second
 	// lastRequestsTime is how long the requests in progress get once the port is closed. During a reload, no new
 	// request is accepted for that long.
@@ -17,7 +17,7 @@ const (
 	quietPoll        = 2 * time.Millisecond
 )
 
-// shutDown stops a server. It goes on accepting requests until none is in progress, so that the port is closed no
+// shutDown stops a server. It keeps accepting requests until none is in progress, so that the port is closed no
 // longer than the next manager needs to open it.
 func (s *Server) shutDown(ctx context.Context, server *http.Server) error {
 	server.SetKeepAlivesEnabled(false)
