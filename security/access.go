@@ -69,8 +69,8 @@ func OpenToWriters(path string) (open []*OpenError) {
 	return open
 }
 
-// ClosedToReaders returns an *OpenError if users other than its owner and root may read a file. Pipes and terminals
-// pass.
+// ClosedToReaders returns an *OpenError if users other than its owner and root may read a file. Pipes and terminals are
+// accepted.
 func ClosedToReaders(file string) error {
 	info, err := os.Stat(file)
 	if err != nil || !info.Mode().IsRegular() || !othersHave(file, info, mayRead) {
@@ -80,8 +80,8 @@ func ClosedToReaders(file string) error {
 }
 
 // othersHave reports whether a user other than root, the owner and this process's user has a permission on a file. It
-// does not see group members that only a directory service knows. A container's read-only mount, such as a Kubernetes
-// Secret, always passes, because not even its modes can be changed.
+// does not see group members that exist only in a directory service. A container's read-only mount, such as a
+// Kubernetes Secret, always passes, because not even its modes can be changed.
 func othersHave(file string, info fs.FileInfo, permission uint16) bool {
 	mode := uint16(info.Mode().Perm())
 	if mode&(permission<<3|permission) == 0 {
@@ -157,7 +157,8 @@ func (a *accounts) inGroup(gid uint32) bool {
 	return false
 }
 
-// Tags of a POSIX ACL's entries, from linux/posix_acl.h. x/sys/unix lacks them; they are the same on all architectures.
+// Tags of a POSIX ACL's entries, from linux/posix_acl.h. x/sys/unix does not define them; they are the same on all
+// architectures.
 const (
 	aclUser        = 0x02
 	aclOwningGroup = 0x04

@@ -26,7 +26,8 @@ type CA struct {
 
 const (
 	caLife = 20 * 365 * 24 * time.Hour
-	// MemberLife is the lifetime of a member's certificate. A running manager renews it when a third is left.
+	// MemberLife is the lifetime of a member's certificate. A running manager renews it when a third of that time is
+	// left.
 	MemberLife = 90 * 24 * time.Hour
 	// backdated allows for clocks that are behind the signer's.
 	backdated = 5 * time.Minute

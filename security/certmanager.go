@@ -18,9 +18,10 @@ import (
 type Config struct {
 	Files
 	Member string   // this member's id
-	Hosts  []string // this member's host names and addresses; a certificate that lacks one is renewed at once
+	Hosts  []string // this member's host names and addresses; if one is missing, the certificate is renewed at once
 	Renew  bool     // renew automatically; if false, only reload changed files
-	// Ask gets a request signed by another member if this one lacks the CA's key. It is nil if there are no other members.
+	// Ask gets a request signed by another member if this one does not have the CA's key. It is nil if there are no
+	// other members.
 	Ask func(ctx context.Context, request []byte) (Issued, error)
 	Now func() time.Time
 	Log *slog.Logger
@@ -107,7 +108,8 @@ func (k *CertManager) Client(member string) *tls.Config {
 	m := k.loaded.Load()
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, Time: k.cfg.Now,
-		// Send our certificate whichever CAs the server requests, so that a foreign server's alert says why it refuses us.
+		// Send our certificate regardless of which CAs the server requests, so that a foreign server's alert says why
+		// it refuses us.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &m.pair, nil },
 		InsecureSkipVerify:   true, // VerifyConnection checks the member's ID instead
 		VerifyConnection: func(s tls.ConnectionState) error {

@@ -142,7 +142,7 @@ const (
 )
 
 // verify checks a peer's chain, which starts with the peer's own certificate. Intermediates are ignored: our CAs sign
-// only members, and verifying a stranger's certificates could exhaust our CPU.
+// only members, and verifying an untrusted peer's certificates could exhaust our CPU.
 func verify(chain []*x509.Certificate, pool *x509.CertPool, usage x509.ExtKeyUsage, now time.Time) error {
 	if len(chain) > maxChain {
 		return fmt.Errorf("security: the chain has %d certificates, at most %d are allowed", len(chain), maxChain)
@@ -158,7 +158,7 @@ func verify(chain []*x509.Certificate, pool *x509.CertPool, usage x509.ExtKeyUsa
 // Issued is the CA's response to a member's request.
 type Issued struct {
 	Cert []byte // the chain, as PEM
-	CA   []byte // the bundle of CAs to trust, as PEM; empty: unchanged
+	CA   []byte // the bundle of CAs to trust, as PEM; empty if unchanged
 }
 
 // Check verifies that the certificate is for this member and key, and is from one of the CAs with these fingerprints.

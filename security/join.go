@@ -28,7 +28,7 @@ type Join struct {
 	Invite string   `json:"i"` // text of the invite (NewInvite)
 }
 
-// ErrJoin is returned for a text that is not a join string.
+// ErrJoin is returned for input that is not a valid join string.
 var ErrJoin = errors.New("not a join string")
 
 // Text encodes the join as one string of letters, digits, dashes and underscores.
@@ -62,7 +62,7 @@ func ParseJoin(text string) (Join, error) {
 	return j, j.check()
 }
 
-// check rejects a join that could lead anywhere but to a cluster over TLS.
+// check rejects a join that could point to anything other than a cluster over TLS.
 func (j Join) check() error {
 	if j.Member == "" || len(j.APIs) == 0 || len(j.CAs) == 0 {
 		return fmt.Errorf("%w: it names no member, no address or no CA", ErrJoin)

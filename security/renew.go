@@ -57,7 +57,7 @@ type renewal struct {
 	at       time.Time // when to try next
 }
 
-// plan schedules the next attempt after a change of the files, a renewal or a failure.
+// plan schedules the next attempt after a file change, a renewal or a failure.
 func (k *CertManager) plan(r renewal) renewal {
 	c, now := k.loaded.Load().leaf(), k.cfg.Now()
 	switch {

@@ -25,20 +25,20 @@ var tokenEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithP
 // ErrToken is returned for a malformed token or invite.
 var ErrToken = errors.New("security: not a token")
 
-// NewToken generates a bearer token, rt1_ID_SECRET. The text is shown once; only id and hash are stored.
+// NewToken generates a bearer token, rt1_ID_SECRET. The token is shown once; only id and hash are stored.
 func NewToken() (text, id, hash string) { return newText(tokenPrefix) }
 
 // NewInvite generates an invite for one member, rti1_ID_SECRET. It is passed on in a join string.
 func NewInvite() (text, id, hash string) { return newText(invitePrefix) }
 
-// ParseToken returns the ID in a token's text. Only the hash proves that the token is valid.
+// ParseToken returns the ID in a token string. Only the hash proves that the token is valid.
 func ParseToken(text string) (id string, err error) { return parseText(tokenPrefix, text) }
 
-// ParseInvite returns the ID in an invite's text.
+// ParseInvite returns the ID in an invite string.
 func ParseInvite(text string) (id string, err error) { return parseText(invitePrefix, text) }
 
-// HashToken returns the stored form of a token or an invite: the SHA-256 of its whole text in lowercase hex. The text
-// has 160 random bits, so a slow hash is not needed.
+// HashToken returns the stored form of a token or an invite: the SHA-256 of the whole string in lowercase hex. The
+// string has 160 random bits, so a slow hash is not needed.
 func HashToken(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:])

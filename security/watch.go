@@ -13,10 +13,10 @@ var errNotRenewed = errors.New("security: tls.renew is off")
 
 const (
 	reloadGrace    = 2 * time.Second // how long inconsistent files are tolerated before they are reported
-	reloadInterval = time.Minute     // interval while they are reported: a certificate may become valid later
+	reloadInterval = time.Minute     // retry interval after that, since a certificate may become valid later
 )
 
-// Run reloads the files when they change and renews the certificate when it is due, until ctx ends.
+// Run reloads the files when they change and renews the certificate when it is due, until ctx is done.
 func (k *CertManager) Run(ctx context.Context) error {
 	// The first notification comes at once, because the files may have changed since Open.
 	changes := watch.Files(ctx, k.log, k.cfg.CA, k.cfg.Cert, k.cfg.Key)
@@ -37,7 +37,7 @@ func (k *CertManager) Run(ctx context.Context) error {
 		case <-again:
 		case _, open := <-changes:
 			if !open {
-				return nil // ctx has ended
+				return nil // ctx is done
 			}
 		}
 		again = nil
@@ -62,7 +62,8 @@ func (k *CertManager) Run(ctx context.Context) error {
 	}
 }
 
-// SetHosts changes this member's host names and addresses. A certificate that lacks one of them is renewed at once.
+// SetHosts changes this member's host names and addresses. A certificate that is missing one of them is renewed at
+// once.
 func (k *CertManager) SetHosts(hosts []string) {
 	hosts = slices.Clone(hosts)
 	k.hosts.Store(&hosts)
