@@ -1,5 +1,5 @@
 // Package textfile decodes text files as saved by editors: UTF-8 with or without a byte order mark, and UTF-16 with one (Notepad's
-// "Unicode"). Use Read or Decode for every file written by people.
+// "Unicode"). Use Read or Decode for every file written by hand.
 package textfile
 
 import (
@@ -35,7 +35,7 @@ func Decode(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// Read reads and decodes a file written by a person. It refuses one of more than 16 MiB.
+// Read reads and decodes a file written by a person. It rejects files larger than 16 MiB.
 func Read(file string) ([]byte, error) {
 	text, err := textlimit.ReadFile(file)
 	if err != nil {
