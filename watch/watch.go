@@ -2,8 +2,8 @@
 // symlink (as in a Kubernetes ConfigMap), or removed and recreated. It also works on file systems without
 // notifications.
 //
-// It owns no file, keeps none open, and does not interpret a change: the receiver reads the file. It is a leaf. Read
-// this file first, then trail.go.
+// It owns no file, keeps none open, and does not interpret a change: the receiver reads the file. It is a leaf package.
+// Read this file first, then trail.go.
 package watch
 
 import (
@@ -31,9 +31,9 @@ const (
 // Files reports changed files, by the paths that it was given. The first message comes at once and names all of them,
 // because earlier changes are unknown. Each later one names the files that have changed, appeared or disappeared;
 // rewriting the same content is not a change. Changes accumulate until the message is received. A file may be seen half
-// written: then wait for the next message, or read it again a moment later.
+// written; in that case, wait for the next message, or read it again a moment later.
 //
-// The channel is closed when ctx has ended and the watch has stopped.
+// The channel is closed when ctx is done and the watch has stopped.
 func Files(ctx context.Context, log *slog.Logger, paths ...string) <-chan []string {
 	notifier, err := fsnotify.NewWatcher()
 	if err != nil {
