@@ -43,9 +43,9 @@ func (v *value) expect(f form) error {
 // integer returns the digits of a whole number, even if written as 7312.0 or 1e3. cleos reads such a number as a
 // float64; if that may lose digits, the text is returned unchanged.
 func (v *value) integer() string {
-	const exact = 1 << 53
+	const maxExact = 1 << 53
 	if v.form == formNumber && strings.ContainsAny(v.text, ".eE") {
-		if f, err := strconv.ParseFloat(v.text, 64); err == nil && f == math.Trunc(f) && math.Abs(f) < exact {
+		if f, err := strconv.ParseFloat(v.text, 64); err == nil && f == math.Trunc(f) && math.Abs(f) < maxExact {
 			return strconv.FormatInt(int64(f), 10)
 		}
 	}

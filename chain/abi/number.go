@@ -56,7 +56,7 @@ func appendInt128(dst []byte, high, low uint64, signed bool) []byte {
 }
 
 func packInteger(dst []byte, n *node, text string) ([]byte, error) {
-	const longest = 40 // a sign and the digits of 128 bits
+	const maxDigits = 40 // a sign and the digits of 128 bits
 	modulus := new(big.Int).Lsh(big.NewInt(1), uint(8*n.size))
 	lowest := new(big.Int)
 	if n.kind == kindInt || n.kind == kindVarint {
@@ -65,8 +65,8 @@ func packInteger(dst []byte, n *node, text string) ([]byte, error) {
 	highest := new(big.Int).Add(lowest, modulus)
 	highest.Sub(highest, big.NewInt(1))
 
-	v, ok := new(big.Int).SetString(text[:min(len(text), longest)], 10)
-	if !ok || len(text) > longest || v.Cmp(lowest) < 0 || v.Cmp(highest) > 0 {
+	v, ok := new(big.Int).SetString(text[:min(len(text), maxDigits)], 10)
+	if !ok || len(text) > maxDigits || v.Cmp(lowest) < 0 || v.Cmp(highest) > 0 {
 		return nil, fmt.Errorf("must be a whole number from %d to %d", lowest, highest)
 	}
 	switch n.kind {

@@ -39,15 +39,15 @@ func printable(name string) string {
 
 // listNames returns the first few field names, for a hint.
 func listNames(fields []field) string {
-	const most = 16
+	const maxNames = 16
 	if len(fields) == 0 {
 		return "none"
 	}
 	var names []string
-	for _, f := range fields[:min(len(fields), most)] {
+	for _, f := range fields[:min(len(fields), maxNames)] {
 		names = append(names, printable(f.name))
 	}
-	if len(fields) > most {
+	if len(fields) > maxNames {
 		names = append(names, "...")
 	}
 	return strings.Join(names, ", ")
