@@ -74,9 +74,9 @@ func (c *Clock) read() (offset, rate, base int64) {
 }
 
 // drift is the time gained by a clock with this rate in parts per billion; computed in two parts to avoid an overflow.
-func drift(passed, rate int64) int64 {
+func drift(elapsed, rate int64) int64 {
 	const second = int64(time.Second)
-	return passed/second*rate + passed%second*rate/second
+	return elapsed/second*rate + elapsed%second*rate/second
 }
 
 // Write shifts a file's clock: by offset now, and by ratePPB nanoseconds per second from now on. Only one process may write at a time.
@@ -107,7 +107,7 @@ func open(path string) (*page, error) {
 		return nil, fmt.Errorf("clock: %w", err)
 	}
 	if info.Size() > size {
-		return nil, fmt.Errorf("clock: %s: %w", path, errors.Join(errFile, fs.ErrInvalid))
+		return nil, fmt.Errorf("clock: %s: %w", path, errors.Join(errNotClockFile, fs.ErrInvalid))
 	}
 	if info.Size() < size { // new file; all zeros means no shift
 		if err := f.Truncate(size); err != nil {
@@ -121,4 +121,4 @@ func open(path string) (*page, error) {
 	return (*page)(unsafe.Pointer(&b[0])), nil
 }
 
-var errFile = errors.New("not a clock file")
+var errNotClockFile = errors.New("not a clock file")

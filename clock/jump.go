@@ -15,9 +15,9 @@ const MaxJump = 250 * time.Millisecond
 // processes with stale state: slots they would sign or grant may have been signed and granted already by the original
 // machine. Only the clocks reveal this to a process. Jumps is not safe for concurrent use.
 type Jumps struct {
-	read       func() (wall, boot time.Duration)
-	wall, boot time.Duration
-	begun      bool
+	read        func() (wall, boot time.Duration)
+	wall, boot  time.Duration
+	initialized bool
 }
 
 // NewJumps compares the machine's clocks, with the wall clock shifted by shift; nil means no shift.
@@ -38,8 +38,8 @@ func Compare(read func() (wall, boot time.Duration)) *Jumps { return &Jumps{read
 func (w *Jumps) Look() time.Duration {
 	wall, boot := w.read()
 	jump := (wall - w.wall) - (boot - w.boot)
-	first := !w.begun
-	w.wall, w.boot, w.begun = wall, boot, true
+	first := !w.initialized
+	w.wall, w.boot, w.initialized = wall, boot, true
 	if first || jump.Abs() <= MaxJump {
 		return 0
 	}

@@ -14,9 +14,9 @@ func Synchronised() (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("clock: adjtimex: %w", err)
 	}
-	return synchronised(state, t.Status), nil
+	return isSynchronized(state, t.Status), nil
 }
 
-func synchronised(state int, status int32) bool {
+func isSynchronized(state int, status int32) bool {
 	return state != unix.TIME_ERROR && status&unix.STA_UNSYNC == 0
 }

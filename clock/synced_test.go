@@ -18,7 +18,7 @@ func TestSynchronised(t *testing.T) {
 		{unix.TIME_ERROR, unix.STA_PLL, false},
 		{unix.TIME_OK, unix.STA_PLL | unix.STA_UNSYNC, false},
 	} {
-		if got := synchronised(c.state, c.status); got != c.want {
+		if got := isSynchronized(c.state, c.status); got != c.want {
 			t.Errorf("state %d, status %#x: %v", c.state, c.status, got)
 		}
 	}

@@ -6,14 +6,14 @@ import "time"
 // timers that fire together need only one. So periodic work waits for the next multiple of its period, and periods
 // divide a slot or are multiples of it. This only saves wake-ups: nothing may depend on the order of the timers.
 
-// slack is how early a timer may fire and still count for its tick, because timers and wall clock drift apart.
-const slack = time.Millisecond
+// tickSlack is how early a timer may fire and still count for its tick, because timers and wall clock drift apart.
+const tickSlack = time.Millisecond
 
 // UntilTick returns the time from now to the next tick, the next multiple of period since the Unix epoch, like slots. It is greater than 0
 // and at most period plus a millisecond.
 func UntilTick(now time.Time, period time.Duration) time.Duration {
 	d := period - time.Duration(now.UnixNano()%int64(period))
-	if d < slack {
+	if d < tickSlack {
 		d += period
 	}
 	return d

@@ -5,9 +5,9 @@ import (
 	"unsafe"
 )
 
-// parts mirrors the layout of time.Time. There is no other way to move the wall clock without the monotonic one, because Add moves both. A
-// test verifies the layout.
-type parts struct {
+// timeInternals mirrors the layout of time.Time. There is no other way to move the wall clock without the monotonic
+// one, because Add moves both. A test verifies the layout.
+type timeInternals struct {
 	wall uint64 // hasMonotonic, 33 bits of seconds since 1885, 30 bits of nanoseconds
 	ext  int64
 	loc  unsafe.Pointer
@@ -19,7 +19,7 @@ var year1885 = time.Date(1885, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
 
 // moveWall shifts the wall clock reading but not the monotonic one.
 func moveWall(t time.Time, by time.Duration) time.Time {
-	p := (*parts)(unsafe.Pointer(&t))
+	p := (*timeInternals)(unsafe.Pointer(&t))
 	if p.wall&hasMonotonic == 0 {
 		return t.Add(by)
 	}
