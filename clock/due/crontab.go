@@ -11,10 +11,10 @@ import (
 	"github.com/adhocore/gronx"
 )
 
-// cronYears limits the search for a due time: February 29 falls on any given weekday at least every 40 years.
-const cronYears = 41
+// maxSearchYears limits the search for a due time: February 29 falls on any given weekday at least every 40 years.
+const maxSearchYears = 41
 
-var nicknames = map[string]string{
+var cronMacros = map[string]string{
 	"@hourly": "0 * * * *", "@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@weekly": "0 0 * * 0",
 	"@monthly": "0 0 1 * *", "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *",
 }
@@ -48,26 +48,26 @@ type crontab struct {
 // month, are passed to gronx.
 func parseCron(expr string) (crontab, error) {
 	var c crontab
-	texts := strings.Fields(cmp.Or(nicknames[expr], expr))
-	if len(texts) != len(cronFields) {
+	fieldExprs := strings.Fields(cmp.Or(cronMacros[expr], expr))
+	if len(fieldExprs) != len(cronFields) {
 		return c, fmt.Errorf("cron %q must have five fields: minute, hour, day of the month, month, day of the week", expr)
 	}
-	for i, text := range texts {
+	for i, text := range fieldExprs {
 		if set, ok := cronFields[i].parse(strings.ToLower(text)); ok {
 			c.matches[i] = func(t time.Time) bool { return set&(1<<cronFields[i].of(t)) != 0 }
 			continue
 		}
-		alone := slices.Repeat([]string{"*"}, len(texts))
-		if alone[i] = text; !gronx.IsValid(strings.Join(alone, " ")) {
+		singleField := slices.Repeat([]string{"*"}, len(fieldExprs))
+		if singleField[i] = text; !gronx.IsValid(strings.Join(singleField, " ")) {
 			return c, fmt.Errorf("cron %q is not understood: %q", expr, text)
 		}
 		c.matches[i] = func(t time.Time) bool {
-			is, err := gronx.New().IsDue(strings.Join(alone, " "), t)
+			is, err := gronx.New().IsDue(strings.Join(singleField, " "), t)
 			return is && err == nil
 		}
 	}
 	restricted := func(text string) bool { return text[0] != '*' && text != "?" }
-	c.eitherDay, c.everyHour = restricted(texts[monthDay]) && restricted(texts[weekday]), texts[hour] == "*"
+	c.eitherDay, c.everyHour = restricted(fieldExprs[monthDay]) && restricted(fieldExprs[weekday]), fieldExprs[hour] == "*"
 	return c, nil
 }
 
@@ -121,7 +121,7 @@ func (f cronField) value(text string) int {
 // next returns the first whole minute that matches, at or after a time.
 func (c crontab) next(from time.Time) (time.Time, bool) {
 	const day = 24 * time.Hour
-	end := from.AddDate(cronYears, 0, 0)
+	end := from.AddDate(maxSearchYears, 0, 0)
 	for t := from.Add(time.Minute - 1).Truncate(time.Minute); t.Before(end); {
 		switch {
 		case !c.matches[month](t) || !c.onDay(t):
