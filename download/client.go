@@ -15,8 +15,8 @@ import (
 	"roundtable/internal/lib/urlmask"
 )
 
-// maxSmall limits documents that are read into memory, in bytes.
-const maxSmall = 8 << 20
+// maxDocumentSize limits documents that are read into memory, in bytes.
+const maxDocumentSize = 8 << 20
 
 // maxBackoff is the longest delay between two attempts.
 const maxBackoff = 30 * time.Second
@@ -110,7 +110,7 @@ func (c *Client) get(ctx context.Context, r Request, header http.Header) (*http.
 	timer.Stop()
 	if err != nil {
 		defer end()
-		return nil, c.lost(ctx, name, err)
+		return nil, c.connectionProblem(ctx, name, err)
 	}
 	resp.Body = &body{resp.Body, c, ctx, name, timer, end}
 	switch s := resp.StatusCode; {
@@ -145,7 +145,7 @@ func (b *body) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.timer.Stop()
 	if err != nil && !errors.Is(err, io.EOF) {
-		err = b.c.lost(b.ctx, b.name, err)
+		err = b.c.connectionProblem(b.ctx, b.name, err)
 	}
 	return n, err
 }
@@ -167,8 +167,8 @@ func (c *Client) There(ctx context.Context, r Request) error {
 	})
 }
 
-// lost returns the Problem for a request without a response, or a truncated body.
-func (c *Client) lost(ctx context.Context, name string, err error) error {
+// connectionProblem returns the Problem for a request without a response, or a truncated body.
+func (c *Client) connectionProblem(ctx context.Context, name string, err error) error {
 	if cause := context.Cause(ctx); errors.Is(cause, ErrStalled) {
 		return NewProblem(ErrStalled, "check the network and the server, then try again: the download will resume", "%s: no data for %s", name, c.Stall)
 	} else if cause != nil {
@@ -250,17 +250,17 @@ func (c *Client) Small(ctx context.Context, r Request) (text []byte, err error) 
 			return 0, err
 		}
 		defer resp.Body.Close()
-		text, err = io.ReadAll(io.LimitReader(resp.Body, maxSmall+1))
-		if err == nil && len(text) > maxSmall {
-			err = NewProblem(ErrSource, "check the URL", "%s has more than %d bytes", Shown(r.URL.String()), maxSmall)
+		text, err = io.ReadAll(io.LimitReader(resp.Body, maxDocumentSize+1))
+		if err == nil && len(text) > maxDocumentSize {
+			err = NewProblem(ErrSource, "check the URL", "%s has more than %d bytes", Shown(r.URL.String()), maxDocumentSize)
 		}
 		return int64(len(text)), err
 	})
 	return text, err
 }
 
-// rangeOf parses a Content-Range: "bytes 5-9/10" gives 5 and 10. whole is -1 if unknown.
-func rangeOf(s string) (from, whole int64, ok bool) {
+// parseContentRange parses a Content-Range: "bytes 5-9/10" gives 5 and 10. whole is -1 if unknown.
+func parseContentRange(s string) (from, whole int64, ok bool) {
 	var to int64
 	if n, err := fmt.Sscanf(s, "bytes %d-%d/%d", &from, &to, &whole); err == nil && n == 3 {
 		return from, whole, from >= 0 && to >= from && whole > to

@@ -26,7 +26,7 @@ const (
 )
 
 const (
-	chunk           = 256 << 10 // size of a write, in bytes
+	chunkSize       = 256 << 10 // size of a write, in bytes
 	spaceCheckBytes = 64 << 20  // bytes between free space checks, since other processes use the disk too
 )
 
@@ -83,7 +83,7 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 	f := &fetch{Client: c, File: file, source: Shown(file.URL.String())}
 	if f.SHA256 == "" {
 		f.discard()
-	} else if n, have := f.earlierAttempt(); have > 0 && have == n.Size { // interrupted after the download
+	} else if n, have := f.previousAttempt(); have > 0 && have == n.Size { // interrupted after the download
 		if size, err := f.verify(ctx); err == nil || ctx.Err() != nil {
 			return f.part(), size, err
 		}
@@ -118,11 +118,11 @@ func (c *Client) Fetch(ctx context.Context, file File) (path string, size int64,
 // mayKeepPart reports whether a partial download may be kept after ErrNoSpace. It may if the disk still has enough
 // space for other uses.
 func (f *fetch) mayKeepPart(err error) bool {
-	return errors.Is(err, ErrNoSpace) && !full(err) && f.Room(0, 0) == nil
+	return errors.Is(err, ErrNoSpace) && !isDiskFull(err) && f.Room(0, 0) == nil
 }
 
-// earlierAttempt reads the state of an earlier attempt at the same file; anything else is deleted.
-func (f *fetch) earlierAttempt() (n note, have int64) {
+// previousAttempt reads the state of an earlier attempt at the same file; anything else is deleted.
+func (f *fetch) previousAttempt() (n note, have int64) {
 	text, err := os.ReadFile(f.note())
 	if err == nil {
 		err = json.Unmarshal(text, &n)
@@ -171,7 +171,7 @@ func Reclaim(file *os.File) error {
 
 // try requests the file, or the rest of it, once.
 func (f *fetch) try(ctx context.Context) error {
-	n, have := f.earlierAttempt()
+	n, have := f.previousAttempt()
 	header := http.Header{}
 	if v := n.validator(); have > 0 && v != "" {
 		header.Set("Range", "bytes="+strconv.FormatInt(have, 10)+"-")
@@ -188,7 +188,7 @@ func (f *fetch) try(ctx context.Context) error {
 	case http.StatusRequestedRangeNotSatisfiable:
 		return f.inconsistent("the file is shorter than the part already downloaded")
 	case http.StatusPartialContent:
-		from, whole, ok := rangeOf(resp.Header.Get("Content-Range"))
+		from, whole, ok := parseContentRange(resp.Header.Get("Content-Range"))
 		if !ok || from != have || n.Size > 0 && whole >= 0 && whole != n.Size {
 			return f.inconsistent("the server sent a different range than was requested")
 		}
@@ -267,7 +267,7 @@ func (f *fetch) write(body io.Reader, n note, have int64) error {
 	if _, err := to.Seek(have, io.SeekStart); err != nil {
 		return Broken(f.part(), err)
 	}
-	buffer := make([]byte, chunk)
+	buffer := make([]byte, chunkSize)
 	for at := have; ; {
 		k, err := body.Read(buffer)
 		if k > 0 {
@@ -286,7 +286,7 @@ func (f *fetch) write(body io.Reader, n note, have int64) error {
 			if _, err := to.Write(buffer[:k]); err != nil {
 				return Broken(f.part(), err)
 			}
-			if at/chunk != was/chunk {
+			if at/chunkSize != was/chunkSize {
 				f.Step("write to the part")
 			}
 			f.Report(at, n.Size, "fetching")
@@ -329,7 +329,7 @@ func Sum(ctx context.Context, file *os.File, report func(done, size int64, text 
 		return "", 0, Broken(file.Name(), err)
 	}
 	hash := sha256.New()
-	buffer := make([]byte, chunk)
+	buffer := make([]byte, chunkSize)
 	for {
 		n, err := contextReader{ctx, file}.Read(buffer)
 		size += int64(n)

@@ -62,12 +62,12 @@ func Hint(err error) string {
 	return ""
 }
 
-// full reports whether a write failed for lack of space.
-func full(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
+// isDiskFull reports whether a write failed for lack of space.
+func isDiskFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
 
 // Broken returns the Problem for a local path that cannot be read or written.
 func Broken(path string, err error) error {
-	if full(err) {
+	if isDiskFull(err) {
 		return NewProblem(ErrNoSpace, "free some room on that disk", "no room at %s", path).Because(err)
 	}
 	return NewProblem(ErrFolder, "the folder must be writable, and belong to the user that runs roundtable", "%s", path).Because(err)

@@ -8,11 +8,11 @@ import (
 // Pinged returns a copy of a transport that detects a dead HTTP/2 connection within half of timeout. Canceling an
 // HTTP/2 request keeps its connection, so without pings every retry would reuse the dead one. A nil base means
 // http.DefaultTransport.
-func Pinged(base *http.Transport, patience time.Duration) *http.Transport {
+func Pinged(base *http.Transport, timeout time.Duration) *http.Transport {
 	if base == nil {
 		base = http.DefaultTransport.(*http.Transport) //nolint:forcetypeassert // nobody replaces it
 	}
 	t := base.Clone()
-	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: patience / 4, PingTimeout: patience / 4}
+	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: timeout / 4, PingTimeout: timeout / 4}
 	return t
 }
