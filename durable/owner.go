@@ -27,7 +27,7 @@ func checkOwnership(dir string) error {
 	if os.Geteuid() != 0 {
 		return nil
 	}
-	return Walk(dir, foreign)
+	return Walk(dir, requireRootOnly)
 }
 
 // Walk calls visit for each folder and symlink traversed in resolving a path, and for the target. It stops at a missing
@@ -70,8 +70,8 @@ func Walk(path string, visit func(at string, info fs.FileInfo) error) error {
 	}
 }
 
-func foreign(path string, info fs.FileInfo) error {
-	const others = 0o002
+func requireRootOnly(path string, info fs.FileInfo) error {
+	const worldWritable = 0o002
 	s, ok := info.Sys().(*syscall.Stat_t)
 	switch {
 	case ok && s.Uid != 0:
@@ -81,7 +81,7 @@ func foreign(path string, info fs.FileInfo) error {
 			name, fix = u.Username, "run it as that user: runuser -u "+u.Username+" -- roundtable ..."
 		}
 		return hint.With(fmt.Errorf("%w: %s belongs to %s", ErrForeign, path, name), fix)
-	case info.IsDir() && info.Mode().Perm()&others != 0 && info.Mode()&fs.ModeSticky == 0:
+	case info.IsDir() && info.Mode().Perm()&worldWritable != 0 && info.Mode()&fs.ModeSticky == 0:
 		return hint.Withf(fmt.Errorf("%w: everybody may write into %s", ErrForeign, path), "chmod o-w %s", hint.Quote(path))
 	}
 	return nil
