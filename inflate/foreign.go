@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// foreign lists the magic numbers of archive and compression formats that Open does not support.
-var foreign = []struct{ magic, name string }{
+// unsupportedFormats lists the magic numbers of archive and compression formats that Open does not support.
+var unsupportedFormats = []struct{ magic, name string }{
 	{"\x04\x22\x4d\x18", "lz4"},
 	{"\x02\x21\x4c\x18", "lz4"},
 	{"PK\x03\x04", "zip"},
@@ -31,7 +31,7 @@ var foreign = []struct{ magic, name string }{
 // Foreign identifies an unsupported archive or compression format by a file's first bytes. It returns "" for anything
 // else.
 func Foreign(head []byte) string {
-	for _, f := range foreign {
+	for _, f := range unsupportedFormats {
 		if bytes.HasPrefix(head, []byte(f.magic)) && Format(head) == "" {
 			return f.name
 		}
