@@ -16,9 +16,9 @@ import (
 // maxKey limits the length of a client's Idempotency-Key.
 const maxKey = 100
 
-// idempotencyKey derives the log entry's key from the client's, or returns "" if there is none. It hashes the client
-// and the whole request, so that reusing a key for another request does not skip that request, and so that no client
-// can collide with another's key or a controller's.
+// idempotencyKey derives the log entry's key from the client's Idempotency-Key, or returns "" if there is none. It
+// hashes the client and the whole request, so that reusing a key for another request does not skip that request, and so
+// that no client can collide with the key of another client or of a controller.
 func (r *Request) idempotencyKey(body any) (string, error) {
 	const hint = "send one key, such as a UUID"
 	given := r.Header.Values("Idempotency-Key")

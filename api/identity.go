@@ -34,9 +34,9 @@ type Identity struct {
 	OnHost bool   // it is on the manager's machine and owns its home; always true in a sandbox
 }
 
-// identify authenticates the client by the local socket, a token, the page's cookie or a certificate, in that order. A
-// request without credentials is anonymous, but one with a bad token is refused. A removed member no longer learns of
-// revoked tokens, so it accepts only local clients.
+// identify authenticates the client by the local socket, a token, the web page's cookie or a certificate, in that
+// order. A request without credentials is anonymous, but one with a bad token is refused. A removed member no longer
+// learns of revoked tokens, so it accepts only local clients.
 func (s *Server) identify(r *http.Request) (Identity, error) {
 	if uid, ok := localUser(r); ok {
 		return Identity{Actor: fmt.Sprintf("local:%d", uid), Role: wire.Admin, OnHost: true}, nil

@@ -62,7 +62,7 @@ func (r *Request) Decode(v any) error {
 }
 
 // fromBrowser reports whether a request has a header that browsers add. curl and wget label even an empty body as a form,
-// but an empty form from a browser may be another site's.
+// but an empty form from a browser may come from another site.
 func fromBrowser(r *http.Request) bool {
 	return slices.ContainsFunc([]string{"Origin", "Sec-Fetch-Site", "Referer", "Cookie"}, func(name string) bool {
 		return r.Header.Get(name) != ""

@@ -34,8 +34,8 @@ var errNoTLS = conflict(wire.CodeJoinPlain, "this cluster has no CA, so no membe
 	"a cluster without TLS is for one machine: create all its homes at once with roundtable init")
 
 // postJoin admits a client that has an invite. A log entry consumes the invite, so only one of two clients with the
-// same invite gets in. The certificate is signed before that and returned after it, so that a request that fails does
-// not consume the invite.
+// same invite is admitted. The certificate is signed before the entry is proposed and returned after it commits, so
+// that a failed request does not consume the invite.
 func (s *Server) postJoin(r *Request) (Response, error) {
 	var body wire.JoinRequest
 	if err := r.Decode(&body); err != nil {
@@ -82,8 +82,9 @@ func (s *Server) postJoin(r *Request) (Response, error) {
 	return Response{Body: joined}, nil
 }
 
-// checkJoin refuses, without proposing anything, what the state or the CA would refuse: unauthenticated clients must
-// not be able to fill the log. The invite is checked first, because checking the CSR's signature costs more.
+// checkJoin refuses, without proposing anything, a request that the state machine or the CA would refuse, because
+// unauthenticated clients must not be able to fill the log. The invite is checked first, because checking the CSR's
+// signature costs more.
 func (s *Server) checkJoin(body wire.JoinRequest) (fsm.UseInvite, error) {
 	use := fsm.UseInvite{Member: body.ID, Hash: security.HashToken(body.Invite)}
 	var err error
@@ -108,9 +109,9 @@ func (s *Server) checkJoin(body wire.JoinRequest) (fsm.UseInvite, error) {
 	return use, s.checkCSR(body.ID, body.CSR)
 }
 
-// joinCommands returns the commands that admit a member. One that was invited with a token is recorded as a nonvoter
-// before it gets a certificate, and its own record preserves that. A leader of any version then leaves it without a
-// vote until an operator on a member's host promotes it.
+// joinCommands returns the commands that admit a member. A member that was invited with a token is recorded as a
+// nonvoter before it gets a certificate, and its own record preserves that. A leader of any version then leaves it
+// without a vote until an operator on a member's host promotes it.
 func (s *Server) joinCommands(use fsm.UseInvite) []fsm.Command {
 	if !s.state().Invites[use.ID].ByToken() {
 		return []fsm.Command{use}

@@ -47,7 +47,7 @@ func (s *Server) postHandoff(r *Request) (Response, error) {
 		if queue == 0 {
 			return s.cfg.Control.Handoff(ctx, body.To, body.When, key)
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), queue+proposeTimeout) // ctx allows for the proposal only
+		ctx, cancel := context.WithTimeout(r.Context(), queue+proposeTimeout) // ctx only covers the proposal
 		defer cancel()
 		return s.queueHandoff(ctx, queue, body, key)
 	})
@@ -68,7 +68,7 @@ func (s *Server) queueHandoff(
 			}
 			blocker = "another handoff" // it won the race
 			if key != "" {
-				key += "+" // the state would repeat its refusal for the same key
+				key += "+" // the same key would get the cached refusal again
 			}
 		}
 		select {
@@ -101,7 +101,7 @@ func (s *Server) scheduleHandoff(r *Request, body wire.HandoffRequest) (Response
 	return Response{Status: http.StatusAccepted, Location: "/cluster/plans/" + id, Body: wire.Started{Plan: id}}, err
 }
 
-// postTakeover grants the lease although the account recently produced elsewhere.
+// postTakeover grants the lease even though the account recently produced elsewhere.
 func (s *Server) postTakeover(r *Request) (Response, error) {
 	var body struct{}
 	if err := r.Decode(&body); err != nil {
@@ -134,7 +134,7 @@ func (s *Server) postYield(r *Request) (Response, error) {
 	return Response{Body: v}, nil
 }
 
-// releaseTimeout is how long a holder may take after its last slot to release the lease. One that takes longer is
+// releaseTimeout is how long a holder may take after its last slot to release the lease. A holder that takes longer is
 // unreachable, and cannot sign either.
 const releaseTimeout = 2 * time.Second
 

@@ -15,7 +15,7 @@ import (
 )
 
 // Rates per second, and bursts, for one client. An authenticated client is limited by its identity and an anonymous one
-// by its address, so a stranger behind an operator's proxy does not use up the operator's allowance.
+// by its address, so an outsider behind an operator's proxy does not use up the operator's quota.
 const (
 	readRate, readBurst           = 10_000, 2_000
 	changeRate, changeBurst       = 20, 40
@@ -122,7 +122,7 @@ type connections struct {
 }
 
 // connState closes a connection over the limit before its TLS handshake. The local socket is exempt, so that an
-// operator can always get in.
+// operator can always connect.
 func (s *Server) connState(c net.Conn, state http.ConnState) {
 	if state == http.StateActive || state == http.StateIdle { // these occur with every request
 		return

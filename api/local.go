@@ -6,13 +6,13 @@ import (
 	"net/url"
 )
 
-// GetLocal returns this member's response to a GET of another path, with the client's own rights.
+// GetLocal returns this member's response to a GET of another path, with the client's own permissions.
 func (r *Request) GetLocal(path string) ([]byte, error) {
 	get := r.Clone(r.Context())
 	get.Method, get.URL, get.RequestURI = http.MethodGet, &url.URL{Path: path}, path
 	get.Header.Del("Accept")
 	get.Header.Del("Accept-Encoding")
-	get.Header.Set(viaHeader, "1.1 "+r.server.cfg.Self) // or the leader might answer
+	get.Header.Set(viaHeader, "1.1 "+r.server.cfg.Self) // prevents forwarding to the leader
 	w := &bufferedResponse{header: http.Header{}, status: http.StatusOK}
 	r.server.ServeHTTP(w, get)
 	if w.status != http.StatusOK {

@@ -9,7 +9,7 @@ import (
 	"roundtable/internal/feature/hostloss"
 )
 
-// Range of the duration of a maintenance that ends automatically.
+// Range of the duration of a maintenance period that ends automatically.
 const (
 	minMaintenance = time.Minute
 	maxMaintenance = 30 * day

@@ -9,8 +9,8 @@ import (
 
 // Local is the current state of this manager's node and gate.
 type Local struct {
-	Node *LocalNode // nil: a witness
-	Gate *LocalGate // nil: a witness, a reader, or a node that is fenced by pausing it
+	Node *LocalNode // nil for a witness
+	Gate *LocalGate // nil for a witness, a reader, or a node that is fenced by pausing
 }
 
 // LocalNode is the state of the node. Counts are since this manager started.
@@ -25,13 +25,13 @@ type LocalNode struct {
 	Lines    map[string]uint64 // of its log, by level
 	Unknown  uint64            // lines in no known format
 	Dropped  uint64            // lines that did not reach our log
-	DB       status.LocalDB    // zero: unknown
+	DB       status.LocalDB    // zero if unknown
 	Disks    []LocalDisk
 
-	SnapshotAge float64 // of the newest local chain snapshot, in seconds; 0: unknown
+	SnapshotAge float64 // of the newest local chain snapshot, in seconds; 0 if unknown
 }
 
-// LocalDisk is a disk with data of the node, in bytes. Left is what nodeos can use until it stops.
+// LocalDisk is a disk that holds node data. Sizes are in bytes. Left is the space that nodeos can use before it stops.
 type LocalDisk struct {
 	Dir        string
 	Size, Left uint64

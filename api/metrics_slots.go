@@ -22,7 +22,7 @@ var (
 const settledAfter = 4 * time.Minute
 
 // slotCounters sums up the windows that began after this manager started. A counter cannot decrease, so a signed slot is
-// added only when its window is final. A missed slot is added at once, since alerts wait for it.
+// added only when its window is final. A missed slot is added at once, since alerts depend on it.
 type slotCounters struct {
 	after                          chain.Slot
 	added                          map[chain.Slot]addedWindow // kept while the state or our own count has the window

@@ -13,8 +13,8 @@ import (
 	"roundtable/internal/lib/metrics"
 )
 
-// totals accumulates what the state keeps only for a while: finished windows, ended operations and history events. It
-// ignores what happened before this manager started, which a restart would otherwise count twice.
+// totals accumulates what the state keeps only temporarily: finished windows, finished operations and history events.
+// It ignores what happened before this manager started, which a restart would otherwise count twice.
 type totals struct {
 	since int64 // Unix ms
 
@@ -65,7 +65,7 @@ func (t *totals) collect(v *status.Snapshot, out metrics.Writer) {
 	out.Count(metricOldBackups, t.outcomes[[2]string{fsm.KindBackup, string(fsm.Done)}])
 }
 
-// operations counts ended operations, and reports the progress of the oldest running one of each kind.
+// operations counts finished operations, and reports the progress of the oldest running one of each kind.
 func (t *totals) operations(v *status.Snapshot, out metrics.Writer) {
 	running, percent, age, seen := map[string]int{}, map[string]int{}, map[string]float64{}, map[uint64]bool{}
 	for _, o := range v.State.Operations {

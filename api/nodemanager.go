@@ -92,12 +92,12 @@ func (s *Server) errNoNode() error {
 	return conflict(fsm.ErrAsked.Rule, s.cfg.Self+" is a witness: it has no node", "use a member that has one")
 }
 
-// pendingCommand is what remains to be awaited after a command has started.
+// pendingCommand describes what to wait for after a command has started.
 type pendingCommand struct {
-	operation uint64                         // must succeed; 0: none
+	operation uint64                         // must succeed; 0 if there is none
 	done      func(*fsm.State) (bool, error) // must then become true; may be nil
 	undo      fsm.Command                    // proposed if the operation fails; may be nil
-	timeout   time.Duration                  // 0: maxWait
+	timeout   time.Duration                  // defaults to maxWait
 }
 
 const (
@@ -144,8 +144,8 @@ func parseSync(r *Request) (time.Duration, error) {
 	return maxWait, nil
 }
 
-// acceptsDowntime reports whether a command may stop this member's node when no other can cover for it. On a relay, the
-// command itself counts as consent. A producer would miss slots, which the caller must accept explicitly.
+// acceptsDowntime reports whether a command may stop this member's node when no other node can cover for it. On a
+// relay, the command itself counts as consent. A producer would miss slots, which the caller must accept explicitly.
 func acceptsDowntime(r *Request) (bool, error) {
 	return parseSwitch(r, "accept_downtime", r.server.self().Relay, "lets it stop a node that no other can cover for")
 }

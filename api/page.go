@@ -47,7 +47,7 @@ func (s *Server) postSession(w http.ResponseWriter, r *Request) error {
 	r.Header["Authorization"] = []string{"Bearer " + token}
 	client, err := s.identify(r.Request)
 	if err == nil {
-		err = authorize(client, wire.Read) // a worker's token could see nothing
+		err = authorize(client, wire.Read) // a worker's token cannot view the page
 	}
 	if err != nil {
 		return s.throttleFailure(r.Request, err)
@@ -79,8 +79,8 @@ func sessionCookie(r *http.Request, name, token string, maxAge int) *http.Cookie
 }
 
 // cookieNames returns the name that a login sets, followed by the one that older versions set. Browsers share cookies
-// between the ports of a host, so the name has the port: another cluster may listen on the next one. With the prefix
-// __Host-, neither a sibling host nor a page without TLS can replace the cookie.
+// between the ports of a host, so the name includes the port in case another cluster runs on the same host. With the
+// prefix __Host-, neither a sibling host nor a page without TLS can replace the cookie.
 func cookieNames(r *http.Request) []string {
 	name := "roundtable"
 	if r.TLS != nil {

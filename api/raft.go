@@ -82,8 +82,8 @@ func (s *Server) postTransfer(r *Request) (Response, error) {
 	return Response{Body: moved}, err
 }
 
-// movesOn returns why a new leader will pass the leadership on [L14], or "". With fewer than three voters, the others
-// are not a majority.
+// movesOn returns why a new leader will transfer the leadership again [L14], or "". With fewer than three voters, the
+// others are not a majority.
 func movesOn(state *fsm.State, leader string, voters int) string {
 	if state.FixedLease() || !state.Lease.Open() || state.Lease.Holder != leader || voters < 3 {
 		return ""

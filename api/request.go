@@ -136,7 +136,7 @@ func (s *Server) awaitLeader(ctx context.Context) error {
 	}
 }
 
-// awaitOperation waits for an operation to end. It returns false if this member does not see that in time.
+// awaitOperation waits for an operation to finish. It returns false if this member does not see it finish in time.
 func (s *Server) awaitOperation(ctx context.Context, id uint64, wait time.Duration) (fsm.Operation, bool) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()

@@ -81,7 +81,8 @@ func (s *Server) postRollout(r *Request) (Response, error) {
 	})
 }
 
-// startRolling is Request.Start for an operation that restarts the nodes of these members, or of all if there are none.
+// startRolling is Request.Start for an operation that restarts the nodes of these members, or all nodes if members is
+// empty.
 func (s *Server) startRolling(r *Request, body any, members []string, do ChangeFunc) (Response, error) {
 	warning := s.source.snapshot().RestartRisk(members...)
 	resp, err := r.Start(body, do)

@@ -179,7 +179,7 @@ func (rt Route) checkInput(r *Request) error {
 	if rt.Body || r.ContentLength == 0 {
 		return nil
 	}
-	// A change may always be sent with {}, so that a caller need not know which routes have fields.
+	// A mutating request may always have the body {}, so that a caller need not know which routes have fields.
 	body, err := io.ReadAll(r.Body)
 	if err != nil || len(body) > 0 && (rt.Method == http.MethodGet || !noFields.Match(body)) {
 		return badInput("send it without a body", "%s %s takes no body", r.Method, rt.Path)

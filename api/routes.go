@@ -7,7 +7,7 @@ import (
 	"roundtable/api/wire"
 )
 
-// anyQuery in Route.Query accepts every parameter: load balancers and browsers add their own.
+// anyQuery in Route.Query accepts every parameter, because load balancers and browsers add their own.
 const anyQuery = "*"
 
 // builtInRoutes lists the routes that belong to no extension. Tests compare all of a manager's routes with openapi.yaml and

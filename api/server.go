@@ -131,7 +131,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.handler.S
 // It is safe for concurrent use.
 func (s *Server) Drain() { s.stopping.Store(true) }
 
-// Serve serves requests and runs the alert evaluator until ctx ends. Requests in progress then have a few seconds to
+// Serve serves requests and runs the alert evaluator until ctx is done. Requests in progress then have a few seconds to
 // finish, and those waiting for an operation get a 202 immediately. Serve closes the listeners, and returns nil after a
 // clean shutdown.
 //

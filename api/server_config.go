@@ -24,14 +24,15 @@ import (
 type Cluster interface {
 	View() (*fsm.State, <-chan struct{})
 	Peers() map[string]health.Peer // including this member
-	Leader() (id, addr string)     // empty: unknown
+	Leader() (id, addr string)     // empty if unknown
 	IsLeader() bool
 	Removed() bool // this member knows that an operator removed it
 	Metrics() cluster.Metrics
 	Raft() cluster.RaftStatus // reads raft's folder, which can be slow on a bad disk
 
 	Remove(ctx context.Context, id string) error
-	// TransferLeadership returns nil once the new leader has committed an entry. An empty to selects any member.
+	// TransferLeadership returns nil once the new leader has committed an entry. If to is empty, any member may be
+	// chosen.
 	TransferLeadership(ctx context.Context, to string) error
 }
 
@@ -75,7 +76,8 @@ type Operations interface {
 	PutPlan(ctx context.Context, p fsm.Plan) (fsm.Plan, error)
 	SetPlan(ctx context.Context, id string, disabled bool) error
 
-	// These return what blocks a running operation or a due plan; "" if nothing does, or if another member leads.
+	// These return what blocks a running operation or a due plan; "" if nothing does, or if this member is not the
+	// leader.
 	OperationReason(id uint64) string
 	PlanReason(id string) string
 }
@@ -83,31 +85,31 @@ type Operations interface {
 // Config configures a Server. Only Self, Cluster and Control are required.
 type Config struct {
 	Self    string // this member's id
-	Version string // of the program
+	Version string // of the Roundtable binary
 	Cluster Cluster
 	Control Control
 	// Operations defaults to Control if that implements it. Without it, requests that need it fail with 501.
 	Operations Operations
 	// Extensions add routes, alerts and metrics. Backups is added if it is not listed.
 	Extensions []Extension
-	// Status is the result of NewEvaluator for this Config, if the caller needs it too. nil: New creates one.
+	// Status is the result of NewEvaluator for this Config, if the caller needs it too. If nil, New creates one.
 	Status *status.Evaluator
 
 	// The next four are nil on a member without a node.
 
 	// Local returns the state of the local node and gate. It must not block.
 	Local func() Local
-	// ResetFinalizer lets the local node vote although its record of votes is lost, and returns the affected keys.
+	// ResetFinalizer lets the local node vote even though its record of votes is lost, and returns the affected keys.
 	ResetFinalizer func() (keys []string, err error)
 	// Halt stops the local node, once production no longer needs it, until the maintenance that began at index ends. It
 	// must not block.
 	Halt func(index uint64)
-	// Command returns the local node's last command line, without secrets; "" before its first start.
+	// Command returns the local node's last command line, without secrets; "" before the node first starts.
 	Command func() string
 
 	// BeforeRemove is called before a member is removed, to move the active finalizer key away from it.
 	BeforeRemove func(ctx context.Context, member string)
-	// Client sends requests to other members. nil: a default client, without the cluster's certificates.
+	// Client sends requests to other members. The default client does not have the cluster's certificates.
 	Client *http.Client
 	// MinSlots returns the shortest lease that outlasts an election with the given raft timeout.
 	MinSlots func(heartbeat time.Duration) int

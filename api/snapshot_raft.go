@@ -20,7 +20,7 @@ type raftPeerCache struct {
 	mu        sync.Mutex
 	peers     []wire.RaftPeer
 	at        time.Time     // by the real clock, because Config.Now may be frozen
-	refreshed chan struct{} // closed when the refresh in progress ends; nil: there is none
+	refreshed chan struct{} // closed when the refresh in progress finishes; nil if there is none
 }
 
 // get returns the servers, or nil if they are unknown. Callers must not modify them.

@@ -41,7 +41,8 @@ func localUser(r *http.Request) (uid uint32, ok bool) {
 	return uid, ok
 }
 
-// withLocalUser records the uid of a unix socket's client, and closes the connection unless it is root's or our own.
+// withLocalUser records the uid of a unix socket's client, and closes the connection unless the client is root or this
+// process's user.
 func withLocalUser(ctx context.Context, c net.Conn) context.Context {
 	u, ok := c.(*net.UnixConn)
 	if !ok {
