@@ -18,7 +18,7 @@ type AlertType struct {
 	Hint     string        // the default command to run
 }
 
-// unknownType applies to undeclared codes, such as that of an alarm raised by a newer version.
+// unknownType applies to undeclared codes, such as an alarm raised by a newer version.
 var unknownType = AlertType{
 	Severity: wire.Warning, Link: "reference/status.md#problems", Hint: "roundtable history --kind alarm",
 }

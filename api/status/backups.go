@@ -10,7 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// Backup returns the view of a catalogue entry. now is in Unix milliseconds.
+// Backup returns the view of a catalog entry. now is in Unix milliseconds.
 func Backup(b fsm.Backup, now int64) wire.Backup {
 	view := wire.Backup{
 		ID: b.ID, Kind: b.Copies, Repository: b.Repository, State: b.State,
@@ -38,7 +38,7 @@ func Catalogue(state *fsm.State) []fsm.Backup {
 	})
 }
 
-// BackupSummary sums up the backups of one kind in one repository.
+// BackupSummary summarizes the backups of one kind in one repository.
 type BackupSummary struct {
 	wire.BackupStanding
 	Newest     fsm.Backup              // the newest good backup; zero if there is none
@@ -85,7 +85,7 @@ func BackupSummaries(state *fsm.State, now int64) []*BackupSummary {
 			s.Verified = wire.FormatMillis(s.VerifiedAt)
 		}
 	}
-	for _, o := range slices.Backward(state.Remembered()) { // a sweep may have removed a failed backup from the catalogue
+	for _, o := range slices.Backward(state.Remembered()) { // a sweep may have removed a failed backup from the catalog
 		if o.Kind != fsm.KindBackup || !failed(o) {
 			continue
 		}

@@ -78,8 +78,9 @@ func (e *Evaluator) Types() (types []AlertType) {
 	return types
 }
 
-// NameCluster makes the commands in alerts select this cluster on a host that has several. flag does so for roundtable,
-// and has a leading space; nodeAPI is the address of the local nodeos. Call it before the first evaluation.
+// NameCluster makes the commands in alerts select this cluster on a host that has several. flag is the roundtable
+// option that selects it, with a leading space; nodeAPI is the address of the local nodeos. Call it before the first
+// evaluation.
 func (e *Evaluator) NameCluster(flag, nodeAPI string) { e.flag, e.nodeAPI = flag, nodeAPI }
 
 // SetProofs supplies the proofs of possession of the local finalizer keys, by public key, for the command that
@@ -144,7 +145,8 @@ func (e *Evaluator) CachedAlerts() []wire.Alert {
 	return e.cached
 }
 
-// Run evaluates the alerts every second until ctx ends. Without it, an alert would seem to start at the first request.
+// Run evaluates the alerts every second until ctx is done. Without it, an alert would seem to start at the first
+// request.
 func (e *Evaluator) Run(ctx context.Context) {
 	for clock.Sleep(ctx, clock.NextTick(evaluateEvery)) == nil {
 		e.CachedAlerts()

@@ -62,9 +62,9 @@ func (s *Snapshot) finalizerOf(id string) (state, lastVoteAt string) {
 	return wire.FinalizerStandby, ""
 }
 
-// policy returns the finalizer policy according to the running node with the newest head, and the start of our
-// finalizer's key in it. Among equal heads it prefers the newest vote, since a node only knows the votes since its
-// start. The result is nil if no node that follows the chain has reported a policy.
+// policy returns the finalizer policy according to the running node with the newest head, and the prefix of our
+// finalizer's key in it. Among equal heads it prefers the newest vote, since a node only knows the votes cast since it
+// started. The result is nil if no node that follows the chain has reported a policy.
 func (s *Snapshot) policy() (policy *health.Policy, keyStart string) {
 	var best health.Report
 	var newest chain.Slot

@@ -18,10 +18,10 @@ const maxSyncedLag = 2
 //	synced   its node is healthy, and its head is close to the best one
 //	holder   it may sign the current slot
 //	standby  it does not hold the lease, but is fit to
-//	leader   it leads the raft group
+//	leader   it is the raft leader
 //	yielded  it knows the leader, production was yielded to a node outside the cluster, and no member may sign
 //
-// A relay is ready while it serves, with or without a majority. For synced, see relaySyncProblem.
+// A relay is ready while it is serving, with or without a majority. For synced, see relaySyncProblem.
 func (s *Snapshot) Health(check string) (problem string, known bool) {
 	type condition struct {
 		met     bool

@@ -7,8 +7,8 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// Operators often paste a hint without reading the text next to it. So in the state in which it is shown, it must not
-// be able to sign a slot twice, lose data or stop production. These checks are here rather than in the rules, so that
+// Operators often paste a hint without reading the text next to it. So when a hint is shown, running it must not be
+// able to double-sign a slot, lose data or stop production. These checks are here rather than in the rules, so that
 // they apply to every alert.
 
 const (
@@ -34,7 +34,7 @@ func (s *Snapshot) makeHintsSafe(alerts *Alerts) {
 	}
 }
 
-// hasNodeWithoutCover reports whether there is a node that no other could ever replace.
+// hasNodeWithoutCover reports whether there is a node that no other node could ever replace.
 func (s *Snapshot) hasNodeWithoutCover() bool {
 	unique := func(id string) bool { return serving.Unique(s.State, s.Peers, id) != "" }
 	return s.State.OnlyNode() != "" || slices.ContainsFunc(s.State.MemberIDs(), unique)

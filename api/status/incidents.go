@@ -13,7 +13,7 @@ import (
 
 // Times in milliseconds.
 const (
-	missedBefore = 15_000  // a grant of the lease is blamed for slots that were missed this long before it
+	missedBefore = 15_000  // a lease grant is blamed for slots that were missed this long before it
 	missedAfter  = 2_000   // and this long after it
 	handoffLead  = 1_000   // a holder signs until about this long before its transfer is committed
 	seriesGap    = 600_000 // events closer than this can belong to one incident
@@ -80,7 +80,7 @@ func (i *incident) coverVacancy(released fsm.Event) {
 	}
 }
 
-// headline says in a few words why an incident cost slots.
+// headline briefly explains why an incident cost slots.
 func (i *incident) headline() string {
 	switch {
 	case i.Kind == fsm.QuorumLost:
@@ -171,7 +171,7 @@ func mergeMemberOutages(list []*incident) []*incident {
 	})
 }
 
-// addMissedSlots charges missed slots to the incidents that explain them. The rest become incidents of their own.
+// addMissedSlots attributes missed slots to the incidents that explain them. The rest become incidents of their own.
 func addMissedSlots(list []*incident, history []fsm.Event) []*incident {
 	var counts []fsm.Event
 	latest := map[chain.Slot]int{} // missed slots by the range's first slot; each recount is another event
@@ -225,8 +225,8 @@ func (i *incident) explains(start, end int64) int {
 	return int((end - start) / chain.SlotMillis)
 }
 
-// blame returns the incident that explains slots missed between start and end, or nil. A lost quorum comes first, since
-// the failover that follows is not the holder's fault. Routine incidents come last.
+// blame returns the incident that explains slots missed between start and end, or nil. A lost quorum takes precedence,
+// since the failover that follows is not the holder's fault. Routine incidents come last.
 func blame(list []*incident, start, end int64) (cause *incident) {
 	for _, i := range list {
 		switch {

@@ -14,7 +14,7 @@ type lastHeard struct {
 	alerts []wire.Alert
 }
 
-// note replaces the alerts of the members that are alive.
+// note updates the alerts of the members that are alive.
 func (l *lastHeard) note(s *Snapshot, current []wire.Alert) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -26,7 +26,8 @@ func (l *lastHeard) note(s *Snapshot, current []wire.Alert) {
 	}
 }
 
-// keep raises the alerts of silent members again. None is critical, since production does not depend on those members.
+// keep raises the alerts of silent members again. None of them is critical, since production does not depend on those
+// members.
 func (l *lastHeard) keep(s *Snapshot, alerts *Alerts) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -89,7 +89,7 @@ func (s *Snapshot) leaseReason() string {
 	switch {
 	case s.holderSilent():
 		return s.silenceText() + "; " + s.silenceOutlook()
-	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.outdated(): // outlasts a new leader's wait
+	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.outdated(): // still applies after a new leader's wait
 		return elsewhere
 	case s.Leading && s.LeaseCause == control.LeaseNoCandidate:
 		return reasonNoCandidate
@@ -109,7 +109,7 @@ func (s *Snapshot) leaseReason() string {
 	return s.inferredReason()
 }
 
-// grantTime is the longest that a grant takes once the lease has ended, including an election.
+// grantTime is the maximum time to grant a new lease after the old one has ended, including an election.
 const grantTime = 3 * time.Second
 
 // inferredReason explains a vacant lease without the leader's help.

@@ -52,7 +52,7 @@ func (s *Snapshot) Member(id string) wire.Member {
 			view.Fit, view.Reason = c.Fit, c.Reason
 		}
 	}
-	if _, stopped := s.State.Working(id); p.Serves() && !stopped { // a slow relay serves, though unfit for operations
+	if _, stopped := s.State.Working(id); p.Serves() && !stopped { // a slow relay still serves, but is unfit for operations
 		view.Fit, view.Reason, view.Returning = true, "", r.Service == health.Returning
 	}
 	if h, ok := s.State.Homes[id]; ok {

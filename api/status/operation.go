@@ -14,7 +14,7 @@ import (
 	"roundtable/fsm"
 )
 
-// Operation returns the view of an operation. It depends only on the state, so it lacks the leader's reason for a
+// Operation returns the view of an operation. It depends only on the state, so it omits the leader's reason for a
 // blocked operation. now is in Unix milliseconds.
 func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 	end := cmp.Or(o.Ended, now)
@@ -47,13 +47,14 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 		view.Plan, view.Trial, view.Unknown, view.Auto, view.Avoid = t.Plan, t.Trial, t.Unknown, t.Auto, t.Avoid
 		view.Limit, view.Keep, view.Canceling, view.Why = format.Length(t.Limit), format.Length(t.Keep), t.Cancel, t.Why
 		if t.Given {
-			view.Backup, view.Copies = "", fsm.CopiesSnapshot // the id is not in the catalogue
+			view.Backup, view.Copies = "", fsm.CopiesSnapshot // the id is not in the catalog
 		}
 	}
 	return view
 }
 
-// LiveOperation is like Operation, but uses the members' reports to show when it is waiting for a node to prove itself.
+// LiveOperation is like Operation, but uses the members' reports to show when it is waiting for a changed node to show
+// that it works.
 func LiveOperation(state *fsm.State, o fsm.Operation, peers map[string]health.Peer, now time.Time) wire.Operation {
 	view := Operation(state, o, now.UnixMilli())
 	if wait := operations.ProofWait(state, o, peers, now); wait != "" {

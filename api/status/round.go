@@ -124,7 +124,8 @@ func (s *Snapshot) currentWindow() *wire.Window {
 	}
 }
 
-// marks returns a window's slots according to the local node, or according to the holder if that node knows none.
+// marks returns a window's slots according to the local node, or according to the holder if the local node knows none
+// of them.
 func (s *Snapshot) marks(first chain.Slot) string {
 	marks := strings.Repeat(".", chain.WindowSlots)
 	if s.Marks != nil {

@@ -86,7 +86,7 @@ func (s *Snapshot) countedSince(hours []fsm.Hour) int64 {
 	if len(hours) == 0 {
 		return 0
 	}
-	since := hours[0].At // accurate only to the hour; used once the first lease is forgotten
+	since := hours[0].At // accurate only to the hour; used once the first lease has left the state
 	if first.Epoch == 1 {
 		since = first.First.UnixMilli()
 	}
@@ -108,7 +108,7 @@ func (s *Snapshot) firstUncounted(grace chain.Slot) (chain.Slot, bool) {
 	return first, ok && first.WindowLast()+grace < s.slot()
 }
 
-// uncounted returns the periods that the totals leave out, newest first.
+// uncounted returns the periods that the totals omit, newest first.
 func (s *Snapshot) uncounted() (list []wire.Uncounted) {
 	grace := chain.Slot(countGrace)
 	if s.Leaderless() {

@@ -57,7 +57,7 @@ func problemOf(e fsm.Event) *configProblem {
 func alarmName(e fsm.Event) (string, bool) { return strings.CutPrefix(e.Kind, "alarm.") }
 
 // nodeRuns remembers when each member's node was last seen following the chain. A stopped node reports no head, so
-// without this an old alarm about a node that could not start would return with every restart.
+// without this an old alarm about a node that could not start would reappear with every restart.
 type nodeRuns struct {
 	mu   sync.Mutex
 	head map[string]int64 // time of the latest head in Unix ms, by member
@@ -106,7 +106,7 @@ func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 		if problem != nil {
 			d.Hint("%s", problem.hint).onHost = true
 		}
-		if e.Details().Critical { // also if this version does not know the alarm
+		if e.Details().Critical { // even if this version does not know the alarm
 			d.Severity(wire.Critical)
 		}
 	}
@@ -130,8 +130,8 @@ func (s *Snapshot) alarmCause(e fsm.Event, problem *configProblem, headAt int64)
 	case !isMember:
 		return false, problem != nil // the member was removed
 	case r.At == 0:
-		// Only a report can show a fix, so an alarm from before this manager started may be long resolved. The member's
-		// silence has its own alert.
+		// Only a report can show that the problem was fixed, so an alarm from before this manager started may have been
+		// resolved long ago. The member's silence has its own alert.
 		curable := problem != nil || e.Details().Cause == fsm.CauseNodeNotStarted
 		return false, curable && s.age(e.At) > s.Uptime
 	case problem != nil && r.Problems&problem.flag != 0:

@@ -13,8 +13,8 @@ import (
 	"roundtable/internal/feature/verifyrest"
 )
 
-// checkBackupAges reports backups and verifications that a plan should have renewed. Without a plan, there is no age
-// limit.
+// checkBackupAges reports backups and verifications that a plan should have repeated by now. Without a plan, there is
+// no age limit.
 func (s *Snapshot) checkBackupAges(alerts *Alerts) {
 	for _, id := range slices.Sorted(maps.Keys(s.State.Plans)) {
 		p := s.State.Plans[id]
@@ -76,7 +76,7 @@ func (s *Snapshot) unverifiedSince(p fsm.Plan, b *BackupSummary) int64 {
 	if !removed {
 		return max(b.VerifiedAt, b.oldest)
 	}
-	// Before entry version 10, a verification is forgotten with its backup, so any run may have verified one.
+	// Before entry version 10, a verification is deleted together with its backup, so any run may have verified one.
 	return max(b.VerifiedAt, cmp.Or(b.trackedSince, p.Fired, b.oldest))
 }
 

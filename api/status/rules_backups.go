@@ -16,7 +16,7 @@ import (
 // planGrace is how late a plan may start without an alert. A blackout or another operation can delay it.
 const planGrace = time.Hour
 
-// BackupRule returns the rule for damaged, failed and old backups, a full catalogue, and plans that fail or are late.
+// BackupRule returns the rule for damaged, failed and old backups, a full catalog, and plans that fail or are late.
 func BackupRule() Rule {
 	return Rule{
 		Check: func(s *Snapshot, alerts *Alerts) {

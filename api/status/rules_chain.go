@@ -10,7 +10,7 @@ import (
 const isolationVersion = 7
 
 // lostChain reports whether no running node follows the chain, and returns the report of the last one to lose it. A
-// member without a quorum cannot judge this.
+// member without a quorum cannot determine this.
 func (s *Snapshot) lostChain() (latest health.Isolation, lost bool) {
 	if s.quorumLost() {
 		return latest, false

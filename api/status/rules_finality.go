@@ -17,7 +17,7 @@ const (
 	stuckLag              = 6   // slots; a node further behind has outdated information
 )
 
-// checkFinality reports that no block becomes final, or that our finalizer does not vote.
+// checkFinality reports that finality has stalled, or that our finalizer is not voting.
 func (s *Snapshot) checkFinality(alerts *Alerts) {
 	f := s.finality()
 	if f.Stands > 0 && !s.chainIsNew() {
@@ -30,7 +30,7 @@ func (s *Snapshot) checkFinality(alerts *Alerts) {
 	}
 	owner := s.finalizerKeyOwner(f.Key)
 	d := alerts.Add(wire.AlertFinalizerSilent, "our finalizer has not voted for %s", secondsText(f.Silent)).
-		optionalDetail(", and the cluster could not make another key active: ", f.Trouble). // first: notifications are cut
+		optionalDetail(", and the cluster could not make another key active: ", f.Trouble). // first, to survive truncation
 		Detail("; the active key %s... %s", f.Key, s.keyOwnerText(owner)).
 		Detail("; this costs no slot, but the chain lacks our vote").Member(owner).SinceAbout(s.secondsAgo(f.Silent))
 	if id, key := s.replacementFinalizer(owner); id != "" {
@@ -101,7 +101,7 @@ func (s *Snapshot) checkFinalizerSetup(alerts *Alerts) {
 			if proof := alerts.proofs[keys[0]]; proof != "" {
 				d.Hint(`cleos push action eosio regfinkey '["%[1]s","%[2]s","%[3]s"]' -p %[1]s@active`,
 					account, keys[0], proof)
-			} else { // a proof is too long for a report
+			} else { // reports have no room for a proof of possession
 				d.Detail("; doctor prints the whole command").Hint("roundtable doctor").onHost = true
 			}
 		}

@@ -11,10 +11,11 @@ import (
 	"roundtable/internal/feature/slotloss"
 )
 
-// Vitals returns whether the cluster is seen to be alive and producing, and otherwise why not. That takes a leader, a
-// fit holder, and more than half of the slots signed in the latest window of each scheduled producer: a failover
-// or a late neighbor passes, an outage does not. A producer outside the schedule has no slots, so being ready to sign
-// is enough. Whatever is unknown counts as not producing. Without a producer, a node must serve recent blocks.
+// Vitals returns whether the cluster is confirmed to be alive and producing, and otherwise why not. That requires a
+// leader, a fit holder, and more than half of the slots signed in the latest window of each scheduled producer. A
+// failover or a late block from the adjacent producer is tolerated, but an outage is not. A producer outside the
+// schedule has no slots, so being ready to sign is enough. Anything unknown counts as not producing. Without a
+// producer, a node must serve recent blocks.
 func (s *Snapshot) Vitals() (ok bool, problem string) {
 	if s.NoProducer() {
 		current := func(id string) bool { return !s.hasOldHead(s.Peers[id].Report) }

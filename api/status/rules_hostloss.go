@@ -11,12 +11,12 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// without returns what the cluster would lack if a member's host died now.
+// without returns what the cluster would lose if a member's host died now.
 func (s *Snapshot) without(member string) []wire.Risk {
 	return hostloss.Cluster{State: s.State, Peers: s.Peers, Voters: s.voters(), Candidates: s.Candidates}.Without(member)
 }
 
-// HostLosses returns the risks for each member. It is nil in an outage, or if this member cannot judge the others.
+// HostLosses returns the risks for each member. It is nil in an outage, or if this member cannot assess the others.
 func (s *Snapshot) HostLosses() (list []wire.HostLoss) {
 	if _, lost := s.lostChain(); lost || !s.Held() && len(s.Serving()) == 0 || s.outdated() || s.deaf(s.Self) {
 		return nil
@@ -44,7 +44,7 @@ func (s *Snapshot) StopRisk(member string) string {
 	return ""
 }
 
-// specificAlerts lists, for each risk, the alerts that are more specific than checkHostLosses'.
+// specificAlerts lists, for each risk, the alerts that are more specific than the one from checkHostLosses.
 var specificAlerts = map[string][]string{
 	hostloss.Majority: {
 		wire.AlertNoQuorumMargin, wire.AlertNoMajority, wire.AlertNoLeader, wire.AlertOneMember, wire.AlertTwoMembers,
@@ -86,7 +86,7 @@ func (s *Snapshot) onlyPlannedOutages() bool {
 	return len(out) > 0 && !slices.ContainsFunc(out, func(id string) bool { return !s.plannedOutage(id) })
 }
 
-// checkCAKey reports that every member is known to lack the CA key.
+// checkCAKey reports that every member is known not to have the CA key.
 func (s *Snapshot) checkCAKey(alerts *Alerts) {
 	mayHaveIt := func(id string) bool {
 		r := s.Peers[id].Report.Reach

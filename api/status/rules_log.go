@@ -8,7 +8,7 @@ import (
 	"roundtable/api/wire"
 )
 
-// logProblem returns why a live member's raft log does not advance, or "".
+// logProblem returns why a live member's raft log is not advancing, or "".
 func (s *Snapshot) logProblem(id string) string {
 	switch p := s.Peers[id]; {
 	case !p.Alive:
@@ -55,7 +55,7 @@ func (s *Snapshot) knownMembers() []string {
 	return slices.Compact(ids)
 }
 
-// disagreement returns a live member that refuses another's history, and that other member; "" if there is none.
+// disagreement returns a live member that rejects another member's history, and that other member; "" if there is none.
 func (s *Snapshot) disagreement() (id, other string) {
 	for _, id := range s.knownMembers() {
 		if p := s.Peers[id]; p.Alive && p.Report.DisagreesWith != "" {
@@ -65,7 +65,7 @@ func (s *Snapshot) disagreement() (id, other string) {
 	return "", ""
 }
 
-// checkHistories reports two conflicting histories while neither has won. A missing member may decide between them.
+// checkHistories reports two conflicting histories while neither has won. A member that is down may break the tie.
 func (s *Snapshot) checkHistories(alerts *Alerts) {
 	id, other := s.disagreement()
 	if id == "" {

@@ -22,7 +22,7 @@ const (
 	maxReaderNodeLag = 20 // slots
 )
 
-// deaf reports whether a member says that no gossip reaches it.
+// deaf reports whether a member reports that it receives no gossip.
 func (s *Snapshot) deaf(id string) bool { return s.Peers[id].Alive && s.Peers[id].Report.DeafAt != "" }
 
 func (s *Snapshot) checkHearing(alerts *Alerts) {
@@ -38,7 +38,7 @@ func (s *Snapshot) checkHearing(alerts *Alerts) {
 // checkMembers reports members that are down or unfit, and what that means for failover and the quorum.
 func (s *Snapshot) checkMembers(alerts *Alerts) {
 	if s.deaf(s.Self) {
-		return // it cannot tell, and checkHearing says so
+		return // the others' state is unknown; checkHearing reports that
 	}
 	members := slices.DeleteFunc(s.Members(), func(m wire.Member) bool {
 		return s.State.Unconfirmed(m.ID) && m.API == "" // invited, but never started
@@ -120,7 +120,7 @@ func (s *Snapshot) checkFit(alerts *Alerts, m wire.Member, planned bool) {
 	}
 }
 
-// checkReaderNode judges a reader by its own report, since it is never fit for the lease.
+// checkReaderNode evaluates a reader by its own report, since it is never fit for the lease.
 func (s *Snapshot) checkReaderNode(alerts *Alerts, m wire.Member, planned bool) {
 	var reason string
 	switch report := s.Peers[m.ID].Report; {

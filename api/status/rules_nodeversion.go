@@ -10,7 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// configuredTag is the tag of the nodeos that config.toml names. It may be the same program as another tag.
+// configuredTag is the tag of the nodeos that config.toml names. It may be the same binary as another tag.
 const configuredTag = "genesis"
 
 // checkNodeVersions reports nodes that run different versions while no operation is changing them.
@@ -68,7 +68,7 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 	}
 }
 
-// adviseUpgrade gives the command that brings all nodes to a tag, after naming the members that may not have it yet,
+// adviseUpgrade suggests the command that brings all nodes to a tag, after naming the members that may not have it yet,
 // such as a new host. No member reports which versions it has installed.
 func (s *Snapshot) adviseUpgrade(d *Draft, tag string, last fsm.Operation) {
 	d.Hint("roundtable upgrade %s --yes --wait", tag)
@@ -109,7 +109,7 @@ func shouldGoBack(s *fsm.State, o fsm.Operation) bool {
 	if o.Roll.Upgrade.HardFork || s.LeavesCrashedVersion(*o.Roll, o.Roll.Done[0]) {
 		return false
 	}
-	// A rollback counts, whatever its outcome, unless the leader gave up on the member: that says nothing about the
+	// A rollback counts, whatever its outcome, unless the leader gave up on the member, which says nothing about the
 	// version.
 	rolledBack := slices.ContainsFunc(o.Steps, func(step fsm.Step) bool { return step.Name == fsm.StepUndo }) &&
 		!o.ChangeFailedBy(fsm.CauseGivenUp)

@@ -14,7 +14,7 @@ const regrantSlots = 4
 
 func (s *Snapshot) checkProduction(alerts *Alerts) {
 	if s.logProblem(s.Self) != "" && s.signsElsewhere() {
-		return // only this member's state is old, and checkLogs says so
+		return // only this member's state is stale, which checkLogs reports
 	}
 	if s.quorumLost() { // first, since it is the cause of the others
 		s.addQuorumLost(alerts)
@@ -60,7 +60,8 @@ func (s *Snapshot) addQuorumLost(alerts *Alerts) {
 	d.Detail("; only if the majority is lost for good: roundtable recover")
 }
 
-// addYielded reports that a node outside the cluster produces. It becomes a warning if that node misses our windows.
+// addYielded reports that a node outside the cluster is producing. It becomes a warning if that node misses our
+// windows.
 func (s *Snapshot) addYielded(alerts *Alerts) {
 	const advice = "; stop that node before you take production back"
 	y := s.State.Yielded
@@ -112,7 +113,7 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 	switch end := (l.Last + 1).UnixMilli(); {
 	case l.Epoch == 0:
 		d.Detail("; there was no lease yet")
-	case l.Fenced(): // after a recovery there is no former holder to name
+	case l.Fenced(): // after a recovery there is no previous holder to name
 	case l.Released: // by a graceful stop; the leader normally grants it again within a slot or two
 		d.Detail("; %s released the lease at %s", l.Holder, timeText(end)).
 			Since(end).Planned(s.slot() < l.Last+regrantSlots && s.hasFitStandby() || s.acceptedDowntime())
@@ -121,7 +122,8 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 	}
 }
 
-// explainUnfit adds why one of the live members cannot sign, and how to repair it: one fit member ends the outage.
+// explainUnfit adds why one of the live members cannot sign, and how to repair it, since one fit member ends the
+// outage.
 func (s *Snapshot) explainUnfit(d *Draft) {
 	for _, c := range s.Candidates {
 		if !c.Fit && s.State.Members[c.ID].MaySign() && s.Peers[c.ID].Alive {

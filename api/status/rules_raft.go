@@ -12,8 +12,8 @@ import (
 // flappingElections is how many elections within a minute are too many. Replacing a lost leader takes one or two.
 const flappingElections = 4
 
-// passedOnElections is added to flappingElections unless the lease is fixed: a holder that wins an election passes the
-// leadership on [L14], which causes another.
+// passedOnElections is added to flappingElections unless the lease is fixed, because a holder that wins an election
+// transfers the leadership [L14], which causes another election.
 const passedOnElections = 2
 
 // flapping reports whether there were too many elections within the last minute that the history does not explain.

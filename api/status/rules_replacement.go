@@ -10,8 +10,8 @@ import (
 	"roundtable/internal/feature/opstep"
 )
 
-// checkReplacements reports members that would produce differently after a failover: for other accounts, or with other
-// transactions.
+// checkReplacements reports members that would produce differently after a failover: for different accounts, or with
+// different transactions.
 func (s *Snapshot) checkReplacements(alerts *Alerts) {
 	holder, want := s.State.Lease.Holder, slices.Sorted(slices.Values(s.State.Cluster.Producers))
 	rolling := slices.ContainsFunc(s.State.RunningOperations(), func(o fsm.Operation) bool {

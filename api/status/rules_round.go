@@ -17,11 +17,11 @@ import (
 
 const (
 	burstPeriod  = 10 * time.Minute
-	burstSlots   = 24               // missing more within burstPeriod is critical; a failover costs fewer
+	burstSlots   = 24               // missing more than this within burstPeriod is critical; a failover costs fewer
 	missedUrgent = 15 * time.Minute // after the last missed slot, the alert is a warning for this long
 
 	refusalOutOfRange = "out_of_range" // a gate's reason for a slot beyond its lease
-	refusalNoLease    = "no_lease"     // any holder change causes this and the next, so they explain nothing
+	refusalNoLease    = "no_lease"     // this and the next occur at every holder change, so they are ignored
 	refusalClosed     = "closed"
 )
 
@@ -128,7 +128,7 @@ func (s *Snapshot) failedDuring(w fsm.Window, history []*incident) bool {
 	return cause != nil && !cause.routine || s.refusalDuring(start) != nil
 }
 
-// refusalDuring returns the last refusal of a gate if it can explain misses in the window with that start, or nil.
+// refusalDuring returns the last refusal of a gate if it can explain misses in the window that begins at start, or nil.
 func (s *Snapshot) refusalDuring(start int64) *wire.GateRefusal {
 	from, until := start-missedAfter, start+chain.WindowSlots*chain.SlotMillis+missedAfter
 	r := s.lastRefusal()

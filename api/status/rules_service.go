@@ -15,12 +15,13 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// NoProducer reports whether the cluster only serves. A member that starts without a majority may have no state yet.
+// NoProducer reports whether the cluster only runs relays and never signs. A member that starts without a majority may
+// have no state yet.
 func (s *Snapshot) NoProducer() bool {
 	return s.State.Cluster.NoProducer || s.Peers[s.Self].Report.Service != ""
 }
 
-// Serving returns the sorted ids of the members that serve, in a cluster without a producer.
+// Serving returns the sorted ids of the members that are serving, in a cluster without a producer.
 func (s *Snapshot) Serving() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Peers)), func(id string) bool {
 		return !s.Peers[id].Serves() || !s.onOurChain(s.Peers[id].Report)
@@ -94,7 +95,8 @@ func (s *Snapshot) checkRoom(alerts *Alerts) {
 	}
 }
 
-// RestartRisk returns a warning if one of these members is a full relay, and otherwise "". No members means all.
+// RestartRisk returns a warning if one of these members is a full relay, and otherwise "". If members is empty, it
+// checks all members.
 func (s *Snapshot) RestartRisk(members ...string) string {
 	var full []string
 	for _, id := range s.State.MemberIDs() {
@@ -113,7 +115,7 @@ func (s *Snapshot) acceptedDowntime() bool {
 	return slices.ContainsFunc(s.State.RunningOperations(), s.State.MayInterrupt) && s.plannedOutage(s.State.OnlyNode())
 }
 
-// checkRelay reports a live member that does not serve.
+// checkRelay reports a live relay that is not serving.
 func (s *Snapshot) checkRelay(alerts *Alerts, m wire.Member, planned bool) {
 	if p := s.Peers[m.ID]; !p.Serves() || !s.onOurChain(p.Report) {
 		s.suggestRepair(m.ID, alerts.Add(wire.AlertMemberUnfit, "relay %s does not serve", m.ID).

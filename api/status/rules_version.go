@@ -78,8 +78,8 @@ func Obstacles(v wire.ClusterVersion) string {
 
 func (s *Snapshot) finalized() bool { return s.State.VersionInUse() >= fsm.EntryVersion }
 
-// entryVersion returns the highest entry version that a member's program understands. Until an upgrade is finalized,
-// its record has a lower one.
+// entryVersion returns the highest entry version that a member's binary supports. Until an upgrade is finalized, the
+// member's record has a lower version.
 func (s *Snapshot) entryVersion(id string) uint32 {
 	m, r := s.State.Members[id], s.Peers[id].Report
 	if r.Incarnation != m.Incarnation {

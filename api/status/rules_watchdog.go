@@ -67,7 +67,7 @@ func (s *Snapshot) addStranded(alerts *Alerts, id string) {
 	}
 }
 
-// checkStateDatabases reports only the fullest one, since all have the same content.
+// checkStateDatabases reports only the fullest state database, since all have the same content.
 func (s *Snapshot) checkStateDatabases(alerts *Alerts) {
 	if member, fullest, advise := s.fullestState(); member != "" {
 		d := alerts.Add(wire.AlertStateFull, "the state database of member %s %s", member, fullText(fullest))

@@ -32,7 +32,7 @@ func forGossip(a wire.Alert, start int64) health.Alert {
 // addSharedAlerts adds the other members' shared alerts. Gossip is not authenticated, so their hints, which are
 // commands, come from the local types.
 func (s *Snapshot) addSharedAlerts(alerts *Alerts) {
-	for _, id := range s.knownMembers() { // without a leader, a restarted member's state may list nobody
+	for _, id := range s.knownMembers() { // without a leader, a restarted member's state may have no members
 		for _, a := range s.Peers[id].Alerts {
 			if !s.Peers[id].Alive && a.Severity == wire.Info { // keep a dead member's problems, but not its activities
 				continue

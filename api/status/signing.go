@@ -15,7 +15,7 @@ var keyStateNames = map[health.KeyState]string{
 	health.KeyRetained: "retained",
 }
 
-// signing returns the block signing keys that the chain wants or a member has.
+// signing returns the block signing keys that the chain requires or a member has.
 func (s *Snapshot) signing() *wire.Signing {
 	signers := s.signers()
 	view := &wire.Signing{Keys: []wire.SigningKey{}, LastRefusal: s.lastRefusal()}

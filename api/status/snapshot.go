@@ -53,8 +53,8 @@ type Snapshot struct {
 
 func (s *Snapshot) slot() chain.Slot { return chain.SlotAt(s.Now.UnixMilli()) }
 
-// Leaderless reports whether no leader is known, ignoring the brief gap of an election. Elections are routine: a leader
-// that gets the lease passes the leadership on [L14].
+// Leaderless reports whether no leader is known, ignoring the brief gap of an election. Elections are routine, because
+// a leader that gets the lease transfers the leadership [L14].
 func (s *Snapshot) Leaderless() bool { return s.Leader == "" && !s.Led }
 
 // age returns the time since ms, in Unix milliseconds.

@@ -10,7 +10,7 @@ import (
 	"roundtable/fsm"
 )
 
-// Timeline lists the incidents together with the planned changes that concern production: handoffs, restarts,
+// Timeline lists the incidents together with the planned changes that affect production: handoffs, restarts,
 // maintenance and the like. The entry that began last comes first. now is in Unix milliseconds.
 func Timeline(state *fsm.State, now int64) []wire.TimelineEntry {
 	t := timeline{state: state, inMaintenance: map[string]bool{}, entries: []wire.TimelineEntry{}}
@@ -95,8 +95,8 @@ func (t *timeline) plannedChange(e fsm.Event) string {
 	return ""
 }
 
-// maintenanceChange describes a change of the maintenance setting. It ignores repeats, which events for other settings
-// contain.
+// maintenanceChange describes a change of the maintenance setting. It ignores unchanged values, which appear in events
+// for other settings.
 func (t *timeline) maintenanceChange(scope string, on bool) string {
 	was := t.inMaintenance[scope]
 	switch t.inMaintenance[scope] = on; {
@@ -108,8 +108,8 @@ func (t *timeline) maintenanceChange(scope string, on bool) string {
 	return "maintenance switched off for " + scope
 }
 
-// isPlannedChange reports whether an operation has ended, concerns production, and is not an incident. Backups are left
-// out, because hourly ones would crowd out everything else.
+// isPlannedChange reports whether an operation has finished, affects production, and is not an incident. Backups are
+// omitted, because hourly ones would crowd out everything else.
 func isPlannedChange(o fsm.Operation) bool {
 	switch {
 	case o.Outcome == fsm.Running:

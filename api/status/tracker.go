@@ -36,7 +36,7 @@ type Tracker struct {
 	shared []health.Alert // of the last evaluation
 }
 
-// alertKey identifies an alert across evaluations. The text is left out because the numbers in it change.
+// alertKey identifies an alert across evaluations. The text is excluded because the numbers in it change.
 type alertKey struct{ code, member, subject string }
 
 func keyOf(a wire.Alert) alertKey { return alertKey{a.Code, alert.KeyMember(a), a.Subject} }
@@ -63,7 +63,7 @@ func NewTracker(types ...AlertType) (*Tracker, error) {
 }
 
 // Evaluate calls check and returns the alerts that it added: the most severe first, causes before consequences,
-// otherwise in the order of their addition. The result is never nil. An alert keeps its start time only if Evaluate is
+// otherwise in the order they were added. The result is never nil. An alert keeps its start time only if Evaluate is
 // called every few seconds.
 func (t *Tracker) Evaluate(now time.Time, check func(*Alerts)) []wire.Alert {
 	alerts := Alerts{types: t.types}
