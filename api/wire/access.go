@@ -21,7 +21,7 @@ type Token struct {
 	Name    string `json:"name"`
 	Role    string `json:"role"`
 	Created string `json:"created"`
-	Expires string `json:"expires"` // "": never
+	Expires string `json:"expires"` // empty if it never expires
 	Actor   string `json:"actor"`   // its creator
 }
 

@@ -2,14 +2,14 @@ package wire
 
 import "roundtable/fsm"
 
-// Backup is an entry of the catalogue. Fields that are not known yet are omitted.
+// Backup is an entry in the backup catalog. Fields that are not known yet are omitted.
 type Backup struct {
 	ID          string          `json:"id"`
 	Kind        string          `json:"kind"` // data, snapshot
 	Repository  string          `json:"repository"`
 	State       fsm.BackupState `json:"state"`
 	Member      string          `json:"member,omitempty"`    // the member whose node was backed up
-	Operation   string          `json:"operation,omitempty"` // its creator; omitted if a scan found it
+	Operation   string          `json:"operation,omitempty"` // the operation that made it; omitted if a scan found it
 	Plan        string          `json:"plan,omitempty"`
 	Created     string          `json:"created"`
 	Ended       string          `json:"ended,omitempty"`
@@ -26,7 +26,7 @@ type Backup struct {
 	Data        int64           `json:"data,omitempty"`   // Size without the holes of sparse files
 	Stored      int64           `json:"stored,omitempty"` // bytes added to the repository
 	Manifest    string          `json:"manifest,omitempty"`
-	Expires     string          `json:"expires,omitempty"` // omitted: only the repository's retention applies
+	Expires     string          `json:"expires,omitempty"` // if omitted, only the repository's retention applies
 	Pinned      bool            `json:"pinned,omitempty"`
 	Verified    string          `json:"verified,omitempty"` // time of the last successful verification
 	Trial       bool            `json:"trial,omitempty"`    // that verification started a node on it
@@ -41,7 +41,7 @@ type BackupStanding struct {
 	Kind       string   `json:"kind"`                // data, snapshot
 	Last       string   `json:"last,omitempty"`      // id of the newest good backup
 	LastAt     string   `json:"last_at,omitempty"`   // when it finished
-	AgeSeconds float64  `json:"age_seconds"`         // its age; -1: there is none
+	AgeSeconds float64  `json:"age_seconds"`         // its age; -1 if there is none
 	Verified   string   `json:"verified,omitempty"`  // when a good backup was last verified
 	Good       int      `json:"good"`                // number of good backups
 	Stored     int64    `json:"stored"`              // bytes that this kind takes in the repository
@@ -52,10 +52,10 @@ type BackupStanding struct {
 	Operation  string   `json:"operation,omitempty"` // its operation
 }
 
-// BackupPatch is the body of PATCH /cluster/backups/:id. Shortening a backup's life requires the admin role.
+// BackupPatch is the body of PATCH /cluster/backups/:id. Shortening a backup's retention requires the admin role.
 type BackupPatch struct {
 	Pinned  *bool   `json:"pinned,omitempty"`
-	Expires *string `json:"expires,omitempty"` // a time or a duration from now; "": only the repository's retention
+	Expires *string `json:"expires,omitempty"` // a time, a duration from now, or "" for repository retention only
 }
 
 // BackupSet is the response to PATCH and DELETE /cluster/backups/:id.
@@ -64,7 +64,8 @@ type BackupSet struct {
 	Backup Backup `json:"backup"`
 }
 
-// BackupRequest is the body of POST /cluster/backup. Fields of the same name in the following requests mean the same.
+// BackupRequest is the body of POST /cluster/backup. Fields of the same name in the following requests have the same
+// meaning.
 type BackupRequest struct {
 	Kind       string `json:"kind"`                 // data, snapshot
 	Member     string `json:"member,omitempty"`     // default: the best standby
@@ -73,7 +74,7 @@ type BackupRequest struct {
 	Limit      string `json:"limit,omitempty"`      // time limit per step; default: as configured
 	Queue      string `json:"queue,omitempty"`      // how long to wait for another operation; default: do not wait
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other node can replace
 }
 
 // RestoreRequest is the body of POST /cluster/backups/:id/restore.
@@ -97,7 +98,7 @@ type SnapshotRestoreRequest struct {
 
 	ReplaceHistory    bool `json:"replace_history,omitempty"`
 	AcceptHistoryLoss bool `json:"accept_history_loss,omitempty"`
-	AcceptDowntime    bool `json:"accept_downtime,omitempty"` // allow stopping the only node while it produces
+	AcceptDowntime    bool `json:"accept_downtime,omitempty"` // allow stopping the only node while it is producing
 }
 
 // VerifyRequest is the body of POST /cluster/backups/:id/verify.
@@ -112,7 +113,7 @@ type VerifyRequest struct {
 type SweepRequest struct {
 	Repository string `json:"repository,omitempty"`
 	Member     string `json:"member,omitempty"`
-	Unknown    bool   `json:"unknown,omitempty"` // also remove what is not in the catalogue; requires the admin role
+	Unknown    bool   `json:"unknown,omitempty"` // also remove what is not in the catalog; requires the admin role
 	Limit      string `json:"limit,omitempty"`
 	Queue      string `json:"queue,omitempty"`
 }

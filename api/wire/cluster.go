@@ -12,7 +12,7 @@ type Overview struct {
 	Index       uint64      `json:"index"`  // of the last entry that member applied
 	Alarms      []string    `json:"alarms"` // the alerts as lines of text
 	Alerts      []Alert     `json:"alerts"` // most severe first
-	Leader      string      `json:"leader"` // "": unknown
+	Leader      string      `json:"leader"` // empty if unknown
 	Term        uint64      `json:"term"`
 	Lease       Lease       `json:"lease"`
 	Round       Round       `json:"round"`
@@ -23,7 +23,7 @@ type Overview struct {
 
 	HostLosses []HostLoss `json:"host_losses,omitempty"` // by member; omitted if this member cannot tell
 
-	NoProducer bool     `json:"no_producer,omitempty"` // then Lease and Round are empty
+	NoProducer bool     `json:"no_producer,omitempty"` // if true, Lease and Round are empty
 	Serving    []string `json:"serving,omitempty"`     // the relays that are synced and in service
 
 	Backups []BackupStanding `json:"backups"` // by repository and kind

@@ -1,12 +1,12 @@
 package wire
 
-// HostLoss is what the cluster would lack if one member's host died now.
+// HostLoss describes what the cluster would lose if one member's host died now.
 type HostLoss struct {
 	Member string `json:"member"`
 	Risks  []Risk `json:"risks"`
 }
 
-// Risk is one thing that would be missing.
+// Risk is one capability that would be lost.
 type Risk struct {
 	Need string `json:"need"` // majority, standby, chain, finalizer, ca, jobs, backups, notify or settings
 	// Severity is Warning if production or a configured failover would stop, or if the survivors have different

@@ -29,7 +29,7 @@ const (
 	JobOrphaned = "orphaned" // no member has its file any more
 )
 
-// Job is a job's definition and record.
+// Job is a job's definition and run state.
 type Job struct {
 	ID         string        `json:"id"`
 	Kind       fsm.JobKind   `json:"kind"`
@@ -89,10 +89,10 @@ type JobDefinition struct {
 
 	Program bool            `json:"program"` // its file names a program
 	Action  *JobAction      `json:"action,omitempty"`
-	Needs   string          `json:"needs,omitempty"` // the ability a worker must have
+	Needs   string          `json:"needs,omitempty"` // the capability a worker must have
 	Params  json.RawMessage `json:"params,omitempty"`
 	Range   *JobRange       `json:"range,omitempty"`
-	Keep    string          `json:"keep,omitempty"` // default lifetime of an item; omitted: forever
+	Keep    string          `json:"keep,omitempty"` // default lifetime of an item; omitted if unlimited
 	Removes bool            `json:"removes,omitempty"`
 
 	MoreActions []JobAction `json:"more_actions,omitempty"` // after Action, in the same transaction
@@ -104,26 +104,26 @@ type JobAction struct {
 	Name       string          `json:"name"`
 	Permission string          `json:"permission"` // actor@permission
 	KeyFile    string          `json:"key_file"`
-	Data       json.RawMessage `json:"data,omitempty"` // omitted: a program supplies it
+	Data       json.RawMessage `json:"data,omitempty"` // omitted if a program supplies it
 	NotYet     []string        `json:"not_yet,omitempty"`
 	Cosigners  []JobSigner     `json:"cosigners,omitempty"`
 }
 
-// JobSigner is a further permission that authorizes an action.
+// JobSigner is an additional permission that authorizes an action.
 type JobSigner struct {
 	Permission string `json:"permission"` // actor@permission
 	KeyFile    string `json:"key_file"`
 }
 
-// JobRange is the blocks that a job works through.
+// JobRange is the range of blocks that a job processes.
 type JobRange struct {
-	From     uint32 `json:"from,omitempty"` // omitted: the last irreversible block at the first run
-	To       uint32 `json:"to,omitempty"`   // omitted: it follows the chain
+	From     uint32 `json:"from,omitempty"` // default: the last irreversible block at the first run
+	To       uint32 `json:"to,omitempty"`   // if omitted, the job follows the chain
 	Piece    uint32 `json:"piece"`
 	Parallel int    `json:"parallel"`
 }
 
-// UnconfinedMember is a member whose kernel cannot keep a program from the manager's keys.
+// UnconfinedMember is a member whose kernel cannot keep a job's program from reading the manager's keys.
 type UnconfinedMember struct {
 	Member string `json:"member"`
 	Reason string `json:"reason"`
@@ -148,12 +148,12 @@ type JobFiring struct {
 	To          uint32          `json:"to,omitempty"`
 	Attempts    int             `json:"attempts"` // started so far
 	Running     []JobAttempt    `json:"running"`
-	Retry       string          `json:"retry,omitempty"`       // time of the next attempt, during a pause
+	Retry       string          `json:"retry,omitempty"`       // time of the next attempt, during backoff
 	Message     string          `json:"message,omitempty"`     // the last message or error
 	Later       bool            `json:"later,omitempty"`       // its attempts have only answered "later"
 	Transaction string          `json:"transaction,omitempty"` // id of the signed transaction, until it is irreversible
 	Expires     string          `json:"expires,omitempty"`     // when that transaction expires
-	Doubt       string          `json:"doubt,omitempty"`       // why it waits for an operator to settle it
+	Doubt       string          `json:"doubt,omitempty"`       // why an operator must declare its outcome (settle)
 	Span        JobSpan         `json:"span,omitzero"`         // where to look for its action, if its outcome is unknown
 }
 
@@ -180,7 +180,7 @@ type JobAttempt struct {
 	Started  string `json:"started"`
 	Advanced string `json:"advanced"` // the last report that showed progress, or the start
 	Progress uint64 `json:"progress,omitempty"`
-	From     uint32 `json:"from,omitempty"` // its piece
+	From     uint32 `json:"from,omitempty"` // the part of the range that it processes
 	To       uint32 `json:"to,omitempty"`
 	Cursor   uint32 `json:"cursor,omitempty"`
 }
@@ -224,7 +224,7 @@ type SettleRequest struct {
 	Done   *bool  `json:"done"` // whether its action took effect; if not, the run continues
 }
 
-// RedoRequest is the body of POST /cluster/jobs/:id/redo. Both blocks are included.
+// RedoRequest is the body of POST /cluster/jobs/:id/redo. The range is inclusive.
 type RedoRequest struct {
 	From uint32 `json:"from"`
 	To   uint32 `json:"to"`
@@ -234,18 +234,18 @@ type RedoRequest struct {
 type JobRun struct {
 	Job     string     `json:"job"`
 	Request uint64     `json:"request"`          // identifies the run: see JobResult.Request
-	Result  *JobResult `json:"result,omitempty"` // any outcome; omitted if the run was not seen to end
+	Result  *JobResult `json:"result,omitempty"` // any outcome; omitted if the run was not seen to finish
 }
 
 // JobItem is an element of GET /cluster/jobs/:id/items.
 type JobItem struct {
-	Place    string `json:"place"`            // a path in the job's folder on Member, or else any text, such as a URL
-	Member   string `json:"member,omitempty"` // omitted: it is not a file on a member
+	Place    string `json:"place"`            // a path in the job's folder on Member, or any string, such as a URL
+	Member   string `json:"member,omitempty"` // omitted if it is not a file on a member
 	Size     uint64 `json:"size"`
 	From     uint32 `json:"from,omitempty"`
 	To       uint32 `json:"to,omitempty"`
 	Created  string `json:"created"`
-	Expires  string `json:"expires,omitempty"`  // omitted: never
+	Expires  string `json:"expires,omitempty"`  // omitted if it never expires
 	Failures int    `json:"failures,omitempty"` // failed removals
 	Problem  string `json:"problem,omitempty"`
 }

@@ -4,7 +4,7 @@ import "roundtable/chain"
 
 // Lease is the slot lease. Only GET /cluster/lease includes Candidates, Past and OtherNode.
 type Lease struct {
-	Epoch      uint64      `json:"epoch"` // 0: never granted
+	Epoch      uint64      `json:"epoch"` // 0 if never granted
 	Holder     string      `json:"holder"`
 	First      chain.Slot  `json:"first"`
 	FirstAt    string      `json:"first_at"`
@@ -12,7 +12,7 @@ type Lease struct {
 	LastAt     string      `json:"last_at"`
 	Released   bool        `json:"released"`
 	Slot       chain.Slot  `json:"slot"`               // the current slot, by the responding member's clock
-	SlotsLeft  int64       `json:"slots_left"`         // after that slot; negative: it has ended, and is not just late
+	SlotsLeft  int64       `json:"slots_left"`         // after that slot; negative if it has ended and is not just late
 	Reason     string      `json:"reason"`             // why this member holds the lease, or why none does
 	Reserve    *Reserve    `json:"reserve,omitempty"`  // omitted by older managers
 	Outdated   bool        `json:"outdated,omitempty"` // the responding member is cut off; another one may be signing
@@ -37,7 +37,7 @@ type OtherNode struct {
 // Reserve is how much earlier than one slot ahead the holder extends the lease, or the length of a fixed lease.
 type Reserve struct {
 	Fixed   bool   `json:"fixed"`
-	Ms      *int64 `json:"ms,omitempty"` // nil: unknown
+	Ms      *int64 `json:"ms,omitempty"` // nil if unknown
 	LimitMs int64  `json:"limit_ms"`     // lease.slots, plus two slots without a spare voter
 	Cause   string `json:"cause"`
 	Reason  string `json:"reason"`           // the cause in words
@@ -96,7 +96,7 @@ type YieldedTo struct {
 	Index  uint64     `json:"index"`
 	From   chain.Slot `json:"from"` // the first slot that the external node may sign
 	FromAt string     `json:"from_at"`
-	NextAt string     `json:"next_at"` // our first slot from then on; "": the schedule is unknown
+	NextAt string     `json:"next_at"` // our first slot from then on; empty if the schedule is unknown
 }
 
 // Yielded records that production was given to a node outside of the cluster.

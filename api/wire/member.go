@@ -17,9 +17,9 @@ type Member struct {
 	Role          string  `json:"role"` // holder, standby, witness, reader, relay
 	Leader        bool    `json:"leader"`
 	Alive         bool    `json:"alive"`
-	SeenSeconds   float64 `json:"seen_seconds"`        // age of its latest report; -1: none received
+	SeenSeconds   float64 `json:"seen_seconds"`        // age of its latest report; -1 if none was received
 	Fit           bool    `json:"fit"`                 // eligible for the lease; for a relay, serving
-	Returning     bool    `json:"returning,omitempty"` // it serves, but its peers may not be back yet
+	Returning     bool    `json:"returning,omitempty"` // it is serving, but its peers may not be back yet
 	Reason        string  `json:"reason"`              // why it is not fit
 	Node          string  `json:"node"`                // running, starting, stopping, stopped, backoff, failed, none
 	Head          Block   `json:"head"`
@@ -79,7 +79,7 @@ type Block struct {
 
 // Home compares what a member's node should run with what it runs. Configurations are identified by their hashes.
 type Home struct {
-	Tag        string `json:"tag"` // the intended version; "": whichever is installed
+	Tag        string `json:"tag"` // the intended version; empty for whichever is installed
 	RunsTag    string `json:"runs_tag"`
 	Config     string `json:"config"` // the intended configuration
 	RunsConfig string `json:"runs_config"`
@@ -87,7 +87,7 @@ type Home struct {
 	Auto       bool   `json:"auto,omitempty"`    // that rollout starts automatically
 	Refused    string `json:"refused,omitempty"` // a configuration that failed on this member
 
-	Trial       string `json:"trial,omitempty"`        // the operation whose change the node has yet to prove
+	Trial       string `json:"trial,omitempty"`        // the operation whose change is not yet verified on this node
 	TrialFailed bool   `json:"trial_failed,omitempty"` // that change has failed, on this node or another
 }
 
@@ -125,7 +125,7 @@ type JoinRequest struct {
 	Invite string `json:"invite"` // secret
 	CSR    string `json:"csr"`    // PEM
 
-	NoProducer bool `json:"no_producer,omitempty"` // the host faces the public, so a cluster that signs refuses it
+	NoProducer bool `json:"no_producer,omitempty"` // the host is public-facing, so a cluster that signs refuses it
 }
 
 // Joined is the response to POST /cluster/join: everything needed to create the new member's home.

@@ -13,7 +13,7 @@ type Operation struct {
 	By       string      `json:"by"`              // the member that received the request
 	Actor    string      `json:"actor,omitempty"` // the requester
 	Outcome  fsm.Outcome `json:"outcome"`
-	Reason   string      `json:"reason,omitempty"` // how it ended; while it runs: why it is blocked
+	Reason   string      `json:"reason,omitempty"` // how it ended or, while running, why it is blocked
 	Step     string      `json:"step,omitempty"`   // the current step, while it runs
 	Steps    []Step      `json:"steps"`
 	Percent  int         `json:"percent"`             // overall progress, 0 to 100; a failure keeps the last value
@@ -28,7 +28,7 @@ type Operation struct {
 	Members  []string  `json:"members,omitempty"`
 	Limit    string    `json:"limit,omitempty"` // time limit per member, or per step of a backup operation
 	TakeOver bool      `json:"take_over,omitempty"`
-	Tag      string    `json:"tag,omitempty"` // this and the following: upgrades only
+	Tag      string    `json:"tag,omitempty"` // this and the following are for upgrades only
 	SHA256   string    `json:"sha256,omitempty"`
 	AtBlock  uint32    `json:"at_block,omitempty"`
 	Feature  string    `json:"feature,omitempty"`
@@ -44,7 +44,7 @@ type Operation struct {
 	Member     string   `json:"member,omitempty"`  // the assigned member, once known; restore: the target
 	Keep       string   `json:"keep,omitempty"`    // backup: retention, such as 30d
 	Trial      bool     `json:"trial,omitempty"`   // verify: start a node on the backup
-	Unknown    bool     `json:"unknown,omitempty"` // sweep: also remove what is not in the catalogue
+	Unknown    bool     `json:"unknown,omitempty"` // sweep: also remove what is not in the catalog
 	Auto       bool     `json:"auto,omitempty"`    // restore: started by the member itself
 	Plan       string   `json:"plan,omitempty"`    // the plan that started it
 	Avoid      []string `json:"avoid,omitempty"`   // members chosen last, because they failed before
@@ -67,7 +67,7 @@ const (
 // Step is a finished or current step of an operation.
 type Step struct {
 	Name     string  `json:"name"`
-	Assignee string  `json:"assignee"` // "": the leader, or the members in Parts
+	Assignee string  `json:"assignee"` // empty for the leader, or for the members in Parts
 	Since    string  `json:"since"`
 	Seconds  float64 `json:"seconds"`
 	Parts    []Part  `json:"parts,omitempty"` // by member
@@ -87,7 +87,7 @@ type TableRow struct {
 	Code  string `json:"code"`
 	Scope string `json:"scope"`
 	Table string `json:"table"`
-	Key   string `json:"key"` // "": the first row
+	Key   string `json:"key"` // empty for the first row
 	Field string `json:"field"`
 	Value string `json:"value"`
 }
@@ -95,7 +95,7 @@ type TableRow struct {
 // Started is the response to a request that starts an operation. The status is 202, or 200 if the request waited and
 // the operation succeeded.
 type Started struct {
-	Operation string     `json:"operation"` // "": scheduled for later
+	Operation string     `json:"operation"` // empty if it is scheduled for later
 	Details   *Operation `json:"details,omitempty"`
 	Plan      string     `json:"plan,omitempty"`    // the plan that will start it
 	Warning   string     `json:"warning,omitempty"` // set if it restarts a full relay

@@ -6,9 +6,9 @@ import "roundtable/fsm"
 type Plan struct {
 	ID         string `json:"id"`
 	Action     string `json:"action"`         // backup, verify, sweep, handoff
-	Kind       string `json:"kind,omitempty"` // data or snapshot; omitted for a verify plan: both
+	Kind       string `json:"kind,omitempty"` // data or snapshot; omitted if a verify plan covers both
 	Repository string `json:"repository"`
-	Member     string `json:"member,omitempty"` // omitted: any fit member
+	Member     string `json:"member,omitempty"` // default: any fit member
 	Keep       string `json:"keep,omitempty"`   // backup: retention
 	Trial      bool   `json:"trial,omitempty"`
 	Unknown    bool   `json:"unknown,omitempty"`
@@ -19,7 +19,7 @@ type Plan struct {
 	Jitter     string `json:"jitter,omitempty"`
 	Blackout   string `json:"blackout,omitempty"` // margin around our windows, if the schedule leaves room for it
 	Missed     string `json:"missed"`             // catch up, skip
-	Late       string `json:"late,omitempty"`     // delay after which a run is missed; omitted: until the next is due
+	Late       string `json:"late,omitempty"`     // delay after which a run is missed; default: until the next is due
 	Tries      int    `json:"tries"`              // retries after a failure
 	Disabled   bool   `json:"disabled"`
 
@@ -36,7 +36,7 @@ type Plan struct {
 	Waits     string      `json:"waits,omitempty"` // why a due run has not started, or when it is retried
 	Actor     string      `json:"actor,omitempty"`
 
-	To   string `json:"to,omitempty"`   // handoff; omitted: the best standby at that time
+	To   string `json:"to,omitempty"`   // handoff; default: the best standby at that time
 	When string `json:"when,omitempty"` // handoff: safe or now
 
 	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
@@ -66,7 +66,7 @@ type PlanRequest struct {
 	Blackout   string `json:"blackout,omitempty"`
 	Missed     string `json:"missed,omitempty"` // default: skip
 	Late       string `json:"late,omitempty"`
-	Tries      int    `json:"tries,omitempty"` // omitted: one, on another member; a PlanPatch can set 0
+	Tries      int    `json:"tries,omitempty"` // default: one retry, on another member; a PlanPatch can set 0
 	Disabled   bool   `json:"disabled,omitempty"`
 
 	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
@@ -98,6 +98,6 @@ type PlanPatch struct {
 type PlanSet struct {
 	Index uint64 `json:"index"`
 	Plan  Plan   `json:"plan"`
-	// MonthlyDownload is an estimate of the bytes that a verify plan reads in 30 days; omitted: unknown.
+	// MonthlyDownload is an estimate of the bytes that a verify plan reads in 30 days; omitted if unknown.
 	MonthlyDownload int64 `json:"monthly_download,omitempty"`
 }

@@ -1,6 +1,6 @@
 package wire
 
-// RaftStatus is the response to GET /cluster/raft: the state of one member's raft.
+// RaftStatus is the response to GET /cluster/raft: one member's raft state.
 type RaftStatus struct {
 	ID            string         `json:"id"`
 	State         string         `json:"state"` // "leader", "follower", "candidate", "shutdown"
@@ -10,7 +10,7 @@ type RaftStatus struct {
 	LastIndex     uint64         `json:"last_index"`
 	CommitIndex   uint64         `json:"commit_index"`
 	AppliedIndex  uint64         `json:"applied_index"`
-	LastContactMs int64          `json:"last_contact_ms"` // with the leader; 0 on the leader, -1: never
+	LastContactMs int64          `json:"last_contact_ms"` // with the leader; 0 on the leader, -1 if never
 	Peers         []RaftPeer     `json:"peers"`
 	LogBytes      int64          `json:"log_bytes"` // of the raft folder
 	Snapshots     []RaftSnapshot `json:"snapshots"`
@@ -53,5 +53,5 @@ type TransferRequest struct {
 type LeaderMoved struct {
 	Leader string `json:"leader"`
 	Term   uint64 `json:"term"`
-	Note   string `json:"note,omitempty"` // why the leadership will move on
+	Note   string `json:"note,omitempty"` // why the leadership will be transferred again
 }

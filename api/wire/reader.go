@@ -2,19 +2,19 @@ package wire
 
 // Values of Reader.State.
 const (
-	ReaderStarting = "starting" // its process has not reported yet: the numbers are unknown
+	ReaderStarting = "starting" // its process has not reported yet, so the numbers are unknown
 	ReaderRunning  = "running"
 	ReaderStopping = "stopping" // it is draining streams and awaiting uploads
 	ReaderFinished = "finished" // the stop block is final and everything is uploaded
-	ReaderStopped  = "stopped"  // its process has ended and will be started again
+	ReaderStopped  = "stopped"  // its process has exited and will be restarted
 	ReaderFailed   = "failed"   // it cannot continue until an operator acts; see Reader.Error
-	ReaderUnknown  = "unknown"  // its process or its member does not report
+	ReaderUnknown  = "unknown"  // its process or its member is not reporting
 )
 
 // Values of Reader.Held.
 const (
-	HeldForBacklog   = "backlog"    // too much deep mind is unread
-	HeldForSpool     = "spool"      // too much is waiting for the store
+	HeldForBacklog   = "backlog"    // too much deep mind output is unread
+	HeldForSpool     = "spool"      // too much data is waiting to be uploaded
 	HeldForFailure   = "failure"    // the reader has failed
 	HeldForStopBlock = "stop_block" // the reader has finished
 )
@@ -63,15 +63,15 @@ type Reader struct {
 	FirstConflict string       `json:"first_conflict,omitempty"` // the name of one file in Conflicts
 	Unchecked     []BlockRange `json:"unchecked,omitempty"`      // their bundles have not been seen in the store yet
 
-	Listen      string         `json:"listen"`                 // the gRPC address; "" while it does not listen
-	ListenError string         `json:"listen_error,omitempty"` // why not; it keeps reading, and retries
+	Listen      string         `json:"listen"`                 // the gRPC address; "" while it is not listening
+	ListenError string         `json:"listen_error,omitempty"` // why it is not listening; it keeps reading, and retries
 	TLS         bool           `json:"tls"`
 	Streams     int            `json:"streams"`             // open streams
 	TokenIDs    []string       `json:"token_ids,omitempty"` // its clients' tokens in the last 8 days
 	Counters    ReaderCounters `json:"counters"`
 }
 
-// ReaderSpool describes the files that wait for their upload.
+// ReaderSpool describes the files that are waiting to be uploaded.
 type ReaderSpool struct {
 	Files      int     `json:"files"`
 	Bytes      int64   `json:"bytes"`
@@ -88,7 +88,7 @@ type BlockRange struct {
 type ReaderCounters struct {
 	Lines          uint64 `json:"lines"`
 	Bytes          uint64 `json:"bytes"`  // of those lines
-	Blocks         uint64 `json:"blocks"` // decoded, including repeated ones and those of lost forks
+	Blocks         uint64 `json:"blocks"` // decoded, including repeated ones and those of abandoned forks
 	Uploads        uint64 `json:"uploads"`
 	UploadFailures uint64 `json:"upload_failures"`
 	Streams        uint64 `json:"streams"`         // opened
@@ -107,7 +107,7 @@ type ReaderSummary struct {
 	Head         uint32  `json:"head"`
 	Final        uint32  `json:"final"`
 	LastUploaded uint32  `json:"last_uploaded"`
-	SpoolSeconds float64 `json:"spool_seconds"`  // age of the oldest file that waits for its upload
+	SpoolSeconds float64 `json:"spool_seconds"`  // age of the oldest file that is waiting to be uploaded
 	Conflicts    int     `json:"conflicts"`      // files in the store that are damaged, or not ours
 	Missing      uint32  `json:"missing_blocks"` // in all gaps together
 	Streams      int     `json:"streams"`

@@ -8,7 +8,7 @@ import (
 // Round is the response to GET /cluster/round.
 type Round struct {
 	Version       uint32          `json:"version"`  // of the on-chain schedule
-	Schedule      []string        `json:"schedule"` // empty: not known yet
+	Schedule      []string        `json:"schedule"` // empty if not known yet
 	Window        uint64          `json:"window"`
 	WindowFirst   chain.Slot      `json:"window_first"`
 	WindowFirstAt string          `json:"window_first_at"`
@@ -18,8 +18,8 @@ type Round struct {
 	Signed        int             `json:"signed"`
 	Missed        int             `json:"missed"`
 
-	Now     *Turn   `json:"now,omitempty"`     // the current window; nil: the schedule is unknown
-	Next    *Turn   `json:"next,omitempty"`    // our next window to begin; nil: we are not scheduled
+	Now     *Turn   `json:"now,omitempty"`     // the current window; nil if the schedule is unknown
+	Next    *Turn   `json:"next,omitempty"`    // our next window to begin; nil if we are not scheduled
 	Current *Window `json:"current,omitempty"` // our window in progress
 	Day     Total   `json:"last_24h"`
 	Week    Total   `json:"last_7d"`

@@ -37,7 +37,7 @@ type WorkItem struct {
 	Size    uint64 `json:"size,omitempty"`
 	From    uint32 `json:"from,omitempty"`
 	To      uint32 `json:"to,omitempty"`
-	Expires string `json:"expires,omitempty"` // RFC 3339; default: after the job's keep time
+	Expires string `json:"expires,omitempty"` // RFC 3339; default: after the job's "keep" duration
 }
 
 // WorkReport is one line of a command's output, or one report of a worker. At most one of Final, Later and Error is

@@ -15,7 +15,7 @@ type RemoteWorker struct {
 // ClaimRequest is the body of POST /cluster/work/claim.
 type ClaimRequest struct {
 	Worker string   `json:"worker"` // its name, which no other worker may use
-	Can    []string `json:"can"`    // its abilities: it gets the work of jobs that need one of them
+	Can    []string `json:"can"`    // its capabilities; it gets work from jobs that need one of them
 }
 
 // ReportRequest is the body of POST /cluster/work/report: a WorkReport and the attempt that it belongs to.
@@ -51,7 +51,7 @@ func (q ReportRequest) Report() WorkReport {
 	}
 }
 
-// Reported is the response to a report that is in the log.
+// Reported is the response to a report that was committed to the raft log.
 type Reported struct {
 	Order uint32 `json:"order"`
 	Ended bool   `json:"ended"` // the report has ended its attempt
