@@ -1,7 +1,7 @@
 // Package meter counts latencies in buckets and events by name, without locks, so that a scrape cannot delay the lease.
-// It also formats durations and sizes for people.
+// It also formats durations and sizes for display.
 //
-// It is a leaf, shared by node, cluster and api, which therefore do not depend on a metrics library.
+// It is a leaf package, shared by node, cluster and api, which therefore do not depend on a metrics library.
 package meter
 
 import (
