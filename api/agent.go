@@ -16,10 +16,10 @@ import (
 
 // Limits of HAProxy's agent-check.
 const (
-	maxAgentConns    = 64
-	agentTimeout     = 2 * time.Second
-	agentAcceptPause = 100 * time.Millisecond // after a failed accept, such as when file descriptors run out
-	agentQueryWait   = 50 * time.Millisecond  // for the client's query; by default HAProxy sends none
+	maxAgentConns         = 64
+	agentTimeout          = 2 * time.Second
+	agentAcceptRetryDelay = 100 * time.Millisecond // after a failed accept, such as when file descriptors run out
+	agentQueryTimeout     = 50 * time.Millisecond  // for the client's query; by default HAProxy sends none
 )
 
 // ServeAgent serves HAProxy's agent-check until ctx is done, and closes the listener. Each connection gets one line:
@@ -44,7 +44,7 @@ func (s *Server) ServeAgent(ctx context.Context, l net.Listener, role string) er
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("api: agent-check: %w", err)
 		case err != nil:
-			_ = clock.Sleep(ctx, agentAcceptPause) // the next Accept notices a shutdown
+			_ = clock.Sleep(ctx, agentAcceptRetryDelay) // the next Accept notices a shutdown
 			continue
 		}
 		select {
@@ -79,7 +79,7 @@ func (s *Server) agentLine(check string) string {
 
 // isChecker reports whether the client uses the checker's protocol.
 func isChecker(conn net.Conn) bool {
-	_ = conn.SetReadDeadline(time.Now().Add(agentQueryWait))
+	_ = conn.SetReadDeadline(time.Now().Add(agentQueryTimeout))
 	defer func() { _ = conn.SetReadDeadline(time.Now().Add(agentTimeout)) }()
 	query := make([]byte, 256)
 	n, _ := conn.Read(query)

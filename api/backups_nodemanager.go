@@ -69,11 +69,11 @@ func (b *backups) findOfKind(kind, id string) (fsm.Backup, error) {
 		return backup.State != fsm.BackupDone || backup.Copies != kind || backup.Suspect
 	})
 	history := b.cfg.Cluster.Peers()[b.cfg.Self].Report.Watch.History
-	loses := func(backup fsm.Backup) bool {
+	losesHistory := func(backup fsm.Backup) bool {
 		return !history.Survives(kind == fsm.CopiesSnapshot, backup.Of.First, backup.Of.Head)
 	}
-	if fitting := slices.DeleteFunc(slices.Clone(good), loses); len(fitting) > 0 {
-		good = fitting
+	if preserving := slices.DeleteFunc(slices.Clone(good), losesHistory); len(preserving) > 0 {
+		good = preserving
 	}
 	readable := func(backup fsm.Backup) bool {
 		return nodeformat.Reads(s.Members[b.cfg.Self].Node, kind, backup.Of.Version)
@@ -106,7 +106,7 @@ func (b *backups) listRestorable(r *Request) (Response, error) {
 	if offsetErr != nil || limitErr != nil {
 		return Response{}, badInput("such as ?offset=20&limit=10", `"offset" and "limit" must be non-negative integers`)
 	}
-	list := b.catalogue(func(backup fsm.Backup) bool { return backup.State == fsm.BackupDone })
+	list := b.catalog(func(backup fsm.Backup) bool { return backup.State == fsm.BackupDone })
 	list = list[min(offset, uint64(len(list))):]
 	if limit > 0 {
 		list = list[:min(limit, uint64(len(list)))]

@@ -48,12 +48,12 @@ func monthlyDownload(state *fsm.State, p fsm.Plan, now time.Time) int64 {
 
 // runsPerMonth averages over a plan's next runs, since a cron schedule can be uneven.
 func runsPerMonth(p fsm.Plan, now time.Time) float64 {
-	const mostRuns = 2000
+	const maxRuns = 2000
 	if every := max(p.Every, int64(p.Blocks)*chain.SlotMillis); every > 0 {
 		return float64(month.Milliseconds()) / float64(every)
 	}
 	runs, last := 0, now
-	for ; runs < mostRuns && last.Sub(now) < 12*month; runs++ {
+	for ; runs < maxRuns && last.Sub(now) < 12*month; runs++ {
 		var err error
 		if last, err = operations.NextDue(p, last); err != nil {
 			return 0

@@ -220,7 +220,7 @@ func TestHealthDoesNotWaitForTheDisk(t *testing.T) {
 			t.Errorf("%s is not known", role)
 		}
 	}
-	if took := time.Since(start); took > raftPeersWait {
+	if took := time.Since(start); took > raftPeersTimeout {
 		t.Errorf("it took %s", took)
 	}
 	s.source.raftPeers.mu.Lock()

@@ -24,7 +24,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	raftPeersWait = time.Minute // a busy machine takes longer than the product waits
+	raftPeersTimeout = time.Minute // a busy machine takes longer than the product waits
 	goleak.VerifyTestMain(m)
 }
 

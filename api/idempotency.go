@@ -13,8 +13,8 @@ import (
 	"unicode"
 )
 
-// maxKey limits the length of a client's Idempotency-Key.
-const maxKey = 100
+// maxKeyLength limits the length of a client's Idempotency-Key.
+const maxKeyLength = 100
 
 // idempotencyKey derives the log entry's key from the client's Idempotency-Key, or returns "" if there is none. It
 // hashes the client and the whole request, so that reusing a key for another request does not skip that request, and so
@@ -27,8 +27,8 @@ func (r *Request) idempotencyKey(body any) (string, error) {
 		return "", nil
 	case len(given) > 1:
 		return "", badInput(hint, "there are %d Idempotency-Keys", len(given))
-	case len(given[0]) > maxKey:
-		return "", badInput(hint, "the Idempotency-Key has %d characters; the limit is %d", len(given[0]), maxKey)
+	case len(given[0]) > maxKeyLength:
+		return "", badInput(hint, "the Idempotency-Key has %d characters; the limit is %d", len(given[0]), maxKeyLength)
 	case strings.ContainsFunc(given[0], func(c rune) bool { return c > unicode.MaxASCII || !unicode.IsPrint(c) }):
 		return "", badInput(hint, "the Idempotency-Key has characters that are not printable ASCII")
 	}

@@ -89,10 +89,10 @@ func (c *collector) alerts(out metrics.Writer) { collectAlerts(c.server.status.L
 
 func collectAlerts(alerts []wire.Alert, out metrics.Writer) {
 	counts, rules := map[[2]string]uint64{}, map[[2]string]bool{}
-	ofMembers := map[[3]string]uint64{}
+	memberCounts := map[[3]string]uint64{}
 	for _, a := range alerts {
 		if a.Member != "" {
-			ofMembers[[3]string{a.Code, a.Severity, a.Member}]++
+			memberCounts[[3]string{a.Code, a.Severity, a.Member}]++
 		}
 		if rule := alert.Of(a.Code).RuleFor(a.Subject); rule != "" && !rules[[2]string{a.Code, rule}] {
 			rules[[2]string{a.Code, rule}] = true
@@ -103,7 +103,7 @@ func collectAlerts(alerts []wire.Alert, out metrics.Writer) {
 	for labels, n := range counts {
 		out.Count(metricAlerts, n, labels[:]...)
 	}
-	for labels, n := range ofMembers {
+	for labels, n := range memberCounts {
 		out.Count(metricMemberAlerts, n, labels[:]...)
 	}
 }

@@ -17,9 +17,9 @@ var (
 		"How long your slots have gone uncounted; 0 while counting keeps up. Above 0, the slot counters are incomplete.")
 )
 
-// settledAfter is the age at which a provisional count is treated as final, because finality may have stalled or a
+// assumeFinalAfter is the age at which a provisional count is treated as final, because finality may have stalled or a
 // member may be too old to record final counts. It is longer than the slowest normal finality.
-const settledAfter = 4 * time.Minute
+const assumeFinalAfter = 4 * time.Minute
 
 // slotCounters sums up the windows that began after this manager started. A counter cannot decrease, so a signed slot is
 // added only when its window is final. A missed slot is added at once, since alerts depend on it.
@@ -63,7 +63,7 @@ func (c *slotCounters) update(v *status.Snapshot) {
 		if _, stored := v.State.Round.Counted(first); !stored && !v.State.Round.Lacks(first) && a.newest.Due > 0 {
 			w = a.newest // the state had it, and may have corrected it
 		}
-		final := v.State.Round.IsFinal(first) || v.Now.UnixMilli()-first.UnixMilli() > settledAfter.Milliseconds()
+		final := v.State.Round.IsFinal(first) || v.Now.UnixMilli()-first.UnixMilli() > assumeFinalAfter.Milliseconds()
 		added[first] = c.add(a, w, final)
 	}
 	for first, a := range c.added {

@@ -75,16 +75,16 @@ func (s *Server) postTransfer(r *Request) (Response, error) {
 			leader, _ := s.cfg.Cluster.Leader() // may lag, whereas body.To has confirmed the transfer
 			leader = cmp.Or(body.To, leader)
 			raft := s.cfg.Cluster.Metrics()
-			return wire.LeaderMoved{Leader: leader, Term: raft.Term, Note: movesOn(s.state(), leader, len(raft.Voters))}, err
+			return wire.LeaderMoved{Leader: leader, Term: raft.Term, Note: retransferReason(s.state(), leader, len(raft.Voters))}, err
 		})
 		return s.state().Index, err
 	})
 	return Response{Body: moved}, err
 }
 
-// movesOn returns why a new leader will transfer the leadership again [L14], or "". With fewer than three voters, the
-// others are not a majority.
-func movesOn(state *fsm.State, leader string, voters int) string {
+// retransferReason returns why a new leader will transfer the leadership again [L14], or "". With fewer than three
+// voters, the others are not a majority.
+func retransferReason(state *fsm.State, leader string, voters int) string {
 	if state.FixedLease() || !state.Lease.Open() || state.Lease.Holder != leader || voters < 3 {
 		return ""
 	}

@@ -94,11 +94,11 @@ func (s *Server) startRolling(r *Request, body any, members []string, do ChangeF
 }
 
 // parseTimeouts parses the fields "limit" and "queue"; 0 selects the default.
-func parseTimeouts(limitText, queueText string, longestQueue time.Duration) (limit, queue time.Duration, err error) {
+func parseTimeouts(limitText, queueText string, queueLimit time.Duration) (limit, queue time.Duration, err error) {
 	if limit, err = durationField("limit", limitText, minLimit, maxLimit); err != nil {
 		return 0, 0, err
 	}
-	queue, err = durationField("queue", queueText, minLimit, longestQueue)
+	queue, err = durationField("queue", queueText, minLimit, queueLimit)
 	return limit, queue, err
 }
 

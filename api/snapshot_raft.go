@@ -9,8 +9,8 @@ import (
 
 const raftPeersTTL = 2 * time.Second
 
-// raftPeersWait is how long a response waits for a refresh. Tests raise it.
-var raftPeersWait = 50 * time.Millisecond
+// raftPeersTimeout is how long a response waits for a refresh. Tests raise it.
+var raftPeersTimeout = 50 * time.Millisecond
 
 // raftPeerCache caches the servers of the raft group. Cluster.Raft can hang on a bad disk, so a single goroutine calls
 // it, and responses use the previous value meanwhile.
@@ -35,7 +35,7 @@ func (c *raftPeerCache) get() []wire.RaftPeer {
 		c.mu.Unlock()
 		select {
 		case <-refreshed:
-		case <-time.After(raftPeersWait):
+		case <-time.After(raftPeersTimeout):
 		}
 		c.mu.Lock()
 	}

@@ -13,8 +13,8 @@ import (
 )
 
 func TestStatusDoesNotWaitForABadDisk(t *testing.T) {
-	defer func(d time.Duration) { raftPeersWait = d }(raftPeersWait)
-	raftPeersWait = 10 * time.Millisecond
+	defer func(d time.Duration) { raftPeersTimeout = d }(raftPeersTimeout)
+	raftPeersTimeout = 10 * time.Millisecond
 	w := newWorld(t)
 	stalled := make(chan struct{})
 	w.raft, w.voteless = func() { <-stalled }, []string{"c"}
