@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	reportInterval    = time.Second // the cluster does not commit reports more often than this
-	heartbeatInterval = 3 * time.Second
-	defaultSilence    = 30 * time.Second
-	farewellTimeout   = 3 * time.Second // for the last reports of a worker that is stopping
-	maxReportItems    = 20
+	reportInterval        = time.Second // the cluster does not commit reports more often than this
+	heartbeatInterval     = 3 * time.Second
+	defaultSilenceTimeout = 30 * time.Second
+	finalReportTimeout    = 3 * time.Second // for the last reports of a worker that is stopping
+	maxReportItems        = 20
 )
 
 var (
@@ -30,7 +30,7 @@ var (
 	// accepted none for so long that it may soon reassign the work.
 	ErrAttemptLost = errors.New("the attempt is lost")
 
-	errUnheard = fmt.Errorf("%w: no member has accepted a report in time", ErrAttemptLost)
+	errReportTimeout = fmt.Errorf("%w: no member has accepted a report in time", ErrAttemptLost)
 )
 
 // Attempt is the work that Worker.Do is asked to perform.
@@ -58,38 +58,38 @@ func (a *Attempt) Report(r wire.WorkReport) {
 
 // take returns the next report, whether it has changes, and whether more reports are pending. The cursor and state are
 // sent with the last items, or else a failure could lose those items for good.
-func (a *Attempt) take() (r wire.WorkReport, news, more bool) {
+func (a *Attempt) take() (r wire.WorkReport, hasChanges, more bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if items := a.pending.Items; len(items) > maxReportItems {
 		a.pending.Items = items[maxReportItems:]
 		return wire.WorkReport{Items: items[:maxReportItems]}, true, true
 	}
-	r, news = a.pending, a.changed
+	r, hasChanges = a.pending, a.changed
 	a.pending, a.changed = wire.WorkReport{Message: r.Message}, false
-	return r, news, false
+	return r, hasChanges, false
 }
 
 // reporter sends the reports of one attempt in order.
 type reporter struct {
-	client   *Client
-	work     wire.Work
-	order    uint32
-	sent     time.Time     // when the last accepted report was first sent
-	patience time.Duration // the attempt is lost if no report is accepted for this long
+	client      *Client
+	work        wire.Work
+	order       uint32
+	sent        time.Time     // when the last accepted report was first sent
+	lostTimeout time.Duration // the attempt is lost if no report is accepted for this long
 }
 
 // runAttempt calls do and reports on it. It returns why the cluster did not get do's result.
 func (c *Client) runAttempt(ctx context.Context, work wire.Work, do func(context.Context, *Attempt) error) error {
-	silence := cmp.Or(time.Duration(work.Silence)*time.Millisecond, defaultSilence)
-	a, r := &Attempt{Work: work}, &reporter{client: c, work: work, sent: time.Now(), patience: silence * 2 / 3}
+	silence := cmp.Or(time.Duration(work.Silence)*time.Millisecond, defaultSilenceTimeout)
+	a, r := &Attempt{Work: work}, &reporter{client: c, work: work, sent: time.Now(), lostTimeout: silence * 2 / 3}
 
 	reporting, stopReporting := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopReporting()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(farewellTimeout, stopReporting) })()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(finalReportTimeout, stopReporting) })()
 
-	working, lose := context.WithCancelCause(ctx)
-	defer lose(nil)
+	working, abandon := context.WithCancelCause(ctx)
+	defer abandon(nil)
 	working, cancel := context.WithTimeout(working, time.Duration(work.Timeout)*time.Millisecond)
 	defer cancel()
 
@@ -97,7 +97,7 @@ func (c *Client) runAttempt(ctx context.Context, work wire.Work, do func(context
 	go func() {
 		err := r.keepAlive(reporting, a, returned)
 		if err != nil {
-			lose(err)
+			abandon(err)
 		}
 		failed <- err
 	}()
@@ -129,7 +129,7 @@ func (r *reporter) keepAlive(ctx context.Context, a *Attempt, returned <-chan st
 			return nil
 		case <-time.After(reportInterval):
 		}
-		if report, news, _ := a.take(); news || time.Since(r.sent) >= heartbeatInterval {
+		if report, hasChanges, _ := a.take(); hasChanges || time.Since(r.sent) >= heartbeatInterval {
 			if err := r.send(ctx, report); err != nil {
 				return err
 			}
@@ -161,7 +161,7 @@ func (r *reporter) send(ctx context.Context, report wire.WorkReport) error {
 	const maxText = 1000 // characters; the cluster keeps fewer, and a whole stack trace would exceed a request's size
 	report.Message = fmt.Sprintf("%.*s", maxText, report.Message)
 	report.Error = fmt.Sprintf("%.*s", maxText, report.Error)
-	ctx, cancel := context.WithDeadline(ctx, r.sent.Add(r.patience))
+	ctx, cancel := context.WithDeadline(ctx, r.sent.Add(r.lostTimeout))
 	defer cancel()
 	for first := time.Now(); ; {
 		_, err := r.client.Report(ctx, wire.NewReportRequest(r.work, r.order+1, report))
@@ -175,8 +175,8 @@ func (r *reporter) send(ctx context.Context, report wire.WorkReport) error {
 		if _, invalid := errors.AsType[*json.MarshalerError](err); invalid {
 			return fmt.Errorf("%w: %w", ErrAttemptLost, &Error{Code: wire.CodeBadInput, Message: "the state is not JSON"})
 		}
-		if clock.Sleep(ctx, workRetry) != nil {
-			return errUnheard
+		if clock.Sleep(ctx, workRetryDelay) != nil {
+			return errReportTimeout
 		}
 	}
 }

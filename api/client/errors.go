@@ -76,11 +76,11 @@ type UnreachableError struct {
 
 // Error lists the servers and their errors.
 func (e *UnreachableError) Error() string {
-	texts := make([]string, len(e.Errs))
+	messages := make([]string, len(e.Errs))
 	for i, err := range e.Errs {
-		texts[i] = err.Error()
+		messages[i] = err.Error()
 	}
-	return "no manager answered: " + strings.Join(texts, "; ")
+	return "no manager answered: " + strings.Join(messages, "; ")
 }
 
 // Unwrap returns Errs, so that errors.Is and errors.As find causes such as an unknown CA.

@@ -28,9 +28,9 @@ const (
 	changeTimeout = 15 * time.Second // a server allows 10 s for the commit
 
 	// Without a response for this long, the request also goes to the next server.
-	readHedge   = 300 * time.Millisecond
-	changeHedge = 500 * time.Millisecond
-	yieldHedge  = 10 * time.Second // the server waits for the end of the production window
+	readHedgeDelay   = 300 * time.Millisecond
+	changeHedgeDelay = 500 * time.Millisecond
+	yieldHedgeDelay  = 10 * time.Second // the server waits for the end of the production window
 
 	yieldPath = "/cluster/yield"
 
@@ -70,7 +70,7 @@ func (c *Client) newRequest(method, path string, body any, opts []Option) (*requ
 	if err != nil || !strings.HasPrefix(path, "/") { // anything else could change the host
 		return nil, errors.New("client: the path must start with a slash and be percent-encoded")
 	}
-	r := &request{method: method, path: path, timeout: readTimeout, hedge: readHedge}
+	r := &request{method: method, path: path, timeout: readTimeout, hedge: readHedgeDelay}
 	for _, opt := range opts {
 		opt(r)
 	}
@@ -82,14 +82,14 @@ func (c *Client) newRequest(method, path string, body any, opts []Option) (*requ
 		}
 	}
 	if r.isChange() {
-		r.timeout, r.hedge = changeTimeout, changeHedge
+		r.timeout, r.hedge = changeTimeout, changeHedgeDelay
 		// A direct request gets no key because net/http silently resends a request that has one.
 		if r.key == "" && !c.cfg.Direct {
 			r.key = rand.Text()
 		}
 	}
 	if u.Path == yieldPath {
-		r.hedge = yieldHedge
+		r.hedge = yieldHedgeDelay
 	}
 	r.timeout = cmp.Or(c.cfg.Timeout, r.timeout)
 	if wait, err := duration.Parse(u.Query().Get("wait")); err == nil && wait > 0 {

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	claimWait = 20 * time.Second // long poll duration, and thus the longest delay that a frozen member can cause
-	workRetry = time.Second
+	claimWait      = 20 * time.Second // long poll duration, and thus the longest delay that a frozen member can cause
+	workRetryDelay = time.Second
 	// A member that lags may not know a new token yet, so a 401 is only final once it has persisted this long.
 	tokenGrace = 5 * time.Second
 )
@@ -106,7 +106,7 @@ func (c *Client) nextWork(ctx context.Context, w Worker) (wire.Work, error) {
 		if err != nil {
 			w.OnError(err)
 		}
-		if err := clock.Sleep(ctx, workRetry-time.Since(asked)); err != nil {
+		if err := clock.Sleep(ctx, workRetryDelay-time.Since(asked)); err != nil {
 			return wire.Work{}, err
 		}
 	}
