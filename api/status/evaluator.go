@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	evaluateEvery = time.Second
-	cacheTTL      = 250 * time.Millisecond
+	evaluateInterval = time.Second
+	cacheTTL         = 250 * time.Millisecond
 )
 
 // Rule raises alerts from a Snapshot.
@@ -148,7 +148,7 @@ func (e *Evaluator) CachedAlerts() []wire.Alert {
 // Run evaluates the alerts every second until ctx is done. Without it, an alert would seem to start at the first
 // request.
 func (e *Evaluator) Run(ctx context.Context) {
-	for clock.Sleep(ctx, clock.NextTick(evaluateEvery)) == nil {
+	for clock.Sleep(ctx, clock.NextTick(evaluateInterval)) == nil {
 		e.CachedAlerts()
 	}
 }

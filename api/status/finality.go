@@ -9,9 +9,9 @@ import (
 	"roundtable/internal/feature/serving"
 )
 
-// policyLag is how many slots a node's head may trail the best reported head while its finalizer policy still counts as
-// current. A policy change takes about as long.
-const policyLag = 6
+// maxPolicyLag is how many slots a node's head may trail the best reported head while its finalizer policy still counts
+// as current. A policy change takes about as long.
+const maxPolicyLag = 6
 
 // Finality returns the state of our finalizer.
 func (s *Snapshot) Finality() wire.Finality {
@@ -82,7 +82,7 @@ func (s *Snapshot) policy() (policy *health.Policy, keyStart string) {
 			best = r
 		}
 	}
-	if best.Head.Slot+policyLag < newest {
+	if best.Head.Slot+maxPolicyLag < newest {
 		return nil, ""
 	}
 	return best.Policy, best.Finality.Key

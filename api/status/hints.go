@@ -16,15 +16,15 @@ const (
 	hintLease    = "roundtable lease" // says what to do before a takeover
 )
 
-// opensAGate lists the commands that can let a member start signing.
-var opensAGate = []string{hintTakeover, "roundtable handoff", "roundtable reload", "roundtable maintenance off"}
+// gateOpeningCommands lists the commands that can let a member start signing.
+var gateOpeningCommands = []string{hintTakeover, "roundtable handoff", "roundtable reload", "roundtable maintenance off"}
 
 // makeHintsSafe replaces the hints that could do harm now.
 func (s *Snapshot) makeHintsSafe(alerts *Alerts) {
 	for _, d := range alerts.drafts {
 		begins := func(command string) bool { return strings.HasPrefix(d.alert.Hint, command) }
 		switch {
-		case slices.ContainsFunc(opensAGate, begins) && s.sawDoubled():
+		case slices.ContainsFunc(gateOpeningCommands, begins) && s.sawDoubled():
 			d.Hint("roundtable history --kind alarm").onHost = false
 		case begins(hintTakeover) && s.otherNode().Seen:
 			d.Hint(hintLease)

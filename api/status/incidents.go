@@ -13,10 +13,10 @@ import (
 
 // Times in milliseconds.
 const (
-	missedBefore = 15_000  // a lease grant is blamed for slots that were missed this long before it
-	missedAfter  = 2_000   // and this long after it
-	handoffLead  = 1_000   // a holder signs until about this long before its transfer is committed
-	seriesGap    = 600_000 // events closer than this can belong to one incident
+	blameBeforeMs = 15_000  // a lease grant is blamed for slots that were missed this long before it
+	blameAfterMs  = 2_000   // and this long after it
+	handoffLeadMs = 1_000   // a holder signs until about this long before its transfer is committed
+	seriesGapMs   = 600_000 // events closer than this can belong to one incident
 )
 
 // Event returns the view of a history event.
@@ -87,7 +87,7 @@ func (i *incident) headline() string {
 		return "there was no raft leader"
 	case i.Kind == fsm.ProductionWithheld:
 		return "nodeos did not produce on " + i.Subject
-	case i.blameFrom < i.At-missedBefore: // see coverVacancy
+	case i.blameFrom < i.At-blameBeforeMs: // see coverVacancy
 		return "no member could take over"
 	case i.lost != "":
 		return "the holder " + i.lost + " failed"
@@ -118,7 +118,7 @@ func incidentOf(e fsm.Event, now int64) *incident {
 	}
 	switch e.Kind {
 	case "lease.granted", "lease.transferred":
-		i.blameFrom, i.blameTo = e.At-missedBefore, e.At+missedAfter
+		i.blameFrom, i.blameTo = e.At-blameBeforeMs, e.At+blameAfterMs
 		switch d := e.Details(); {
 		case d.Cause == fsm.CauseFailover:
 			i.text, i.lost = "failover from "+d.Lost+" to "+e.Subject+format.Prefixed(": ", d.Reason), d.Lost
@@ -152,8 +152,8 @@ func mergeMemberOutages(list []*incident) []*incident {
 		switch last := open[i.Subject]; {
 		case i.lost != "":
 			open[i.lost] = i
-		case i.Kind == fsm.MemberLost && last != nil && last.lost == i.Subject && i.At-last.At < seriesGap &&
-			i.Since < last.At+missedBefore: // a holder that was merely slow keeps reporting after its failover
+		case i.Kind == fsm.MemberLost && last != nil && last.lost == i.Subject && i.At-last.At < seriesGapMs &&
+			i.Since < last.At+blameBeforeMs: // a holder that was merely slow keeps reporting after its failover
 			last.Since = i.Since
 			return true
 		case i.Kind == fsm.MemberLost:
@@ -190,14 +190,14 @@ func addMissedSlots(list []*incident, history []fsm.Event) []*incident {
 		d := e.Details()
 		missed, start, end := latest[d.First], d.First.UnixMilli(), (d.Last + 1).UnixMilli()
 		if cause := blame(list, start, end); cause != nil {
-			share := min(missed, cause.explains(start, end))
+			share := min(missed, cause.explainedSlots(start, end))
 			cause.missed += share
 			missed -= share
 		}
 		if missed == 0 {
 			continue
 		}
-		if series == nil || start-series.Until > seriesGap {
+		if series == nil || start-series.Until > seriesGapMs {
 			series = &incident{Event: e}
 			series.Since = start
 			list = append(list, series)
@@ -210,9 +210,9 @@ func addMissedSlots(list []*incident, history []fsm.Event) []*incident {
 	return list
 }
 
-// explains returns how many of the slots between start and end an incident can have cost. A grant comes after the
+// explainedSlots returns how many of the slots between start and end an incident can have cost. A grant comes after the
 // problem that it fixes, but a handoff cannot have caused earlier misses.
-func (i *incident) explains(start, end int64) int {
+func (i *incident) explainedSlots(start, end int64) int {
 	if i.blameTo == 0 || start > i.blameTo || end < i.blameFrom {
 		return 0
 	}
@@ -220,7 +220,7 @@ func (i *incident) explains(start, end int64) int {
 		if end <= i.At {
 			return 0
 		}
-		start = max(start, i.At-handoffLead)
+		start = max(start, i.At-handoffLeadMs)
 	}
 	return int((end - start) / chain.SlotMillis)
 }
@@ -230,7 +230,7 @@ func (i *incident) explains(start, end int64) int {
 func blame(list []*incident, start, end int64) (cause *incident) {
 	for _, i := range list {
 		switch {
-		case i.explains(start, end) == 0:
+		case i.explainedSlots(start, end) == 0:
 		case i.Kind == fsm.QuorumLost:
 			return i
 		case cause == nil || cause.routine && !i.routine:

@@ -109,8 +109,8 @@ func (s *Snapshot) leaseReason() string {
 	return s.inferredReason()
 }
 
-// grantTime is the maximum time to grant a new lease after the old one has ended, including an election.
-const grantTime = 3 * time.Second
+// maxGrantTime is the maximum time to grant a new lease after the old one has ended, including an election.
+const maxGrantTime = 3 * time.Second
 
 // inferredReason explains a vacant lease without the leader's help.
 func (s *Snapshot) inferredReason() string {
@@ -130,7 +130,7 @@ func (s *Snapshot) inferredReason() string {
 		return reasonNoCandidate
 	case reason != "":
 		return reason
-	case s.age(s.State.Lease.Last.UnixMilli()) <= grantTime:
+	case s.age(s.State.Lease.Last.UnixMilli()) <= maxGrantTime:
 		return "the leader is about to grant it"
 	}
 	return "a member looks fit from here, but the leader has not granted it; " +

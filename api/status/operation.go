@@ -38,7 +38,7 @@ func Operation(state *fsm.State, o fsm.Operation, now int64) wire.Operation {
 		}
 	}
 	if o.Kind == fsm.KindUpgrade && failed(o) {
-		if command, upgrade := wayBack(state); upgrade == o.ID {
+		if command, upgrade := rollbackCommand(state); upgrade == o.ID {
 			view.WayBack = command
 		}
 	}

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	month      = 30 * day
-	countGrace = chain.WindowSlots // how many slots after its end a window may remain uncounted
+	month           = 30 * day
+	countGraceSlots = chain.WindowSlots // how many slots after its end a window may remain uncounted
 )
 
 // ownWindows returns the windows that only the local member has counted, oldest first.
@@ -98,7 +98,7 @@ func (s *Snapshot) countedSince(hours []fsm.Hour) int64 {
 
 // UncountedSince returns the first slot of our oldest window whose count is overdue. It returns false while the cluster
 // or the local member keeps up with counting.
-func (s *Snapshot) UncountedSince() (chain.Slot, bool) { return s.firstUncounted(countGrace) }
+func (s *Snapshot) UncountedSince() (chain.Slot, bool) { return s.firstUncounted(countGraceSlots) }
 
 func (s *Snapshot) firstUncounted(grace chain.Slot) (chain.Slot, bool) {
 	first, ok := s.State.NextToCount(0)
@@ -110,7 +110,7 @@ func (s *Snapshot) firstUncounted(grace chain.Slot) (chain.Slot, bool) {
 
 // uncounted returns the periods that the totals omit, newest first.
 func (s *Snapshot) uncounted() (list []wire.Uncounted) {
-	grace := chain.Slot(countGrace)
+	grace := chain.Slot(countGraceSlots)
 	if s.Leaderless() {
 		grace = 0 // no count can be in flight
 	}

@@ -6,8 +6,8 @@ import (
 	"roundtable/cluster/control/operations"
 )
 
-// recent is how long a one-off event raises an alert. After that it is only in the history.
-const recent = time.Hour
+// recentPeriod is how long a one-off event raises an alert. After that it is only in the history.
+const recentPeriod = time.Hour
 
 // checkBuiltin runs the built-in rules. Their order ranks alerts of equal severity: double signing, lost production,
 // risks to production at the next failure, and the rest.
@@ -27,9 +27,9 @@ func (s *Snapshot) checkBuiltin(alerts *Alerts, runs *nodeRuns) {
 		{true, s.checkLogs},
 		{producing, s.checkFinality},
 		{producing, s.checkFinalizerSetup},
-		{producing, s.checkWentBack},
+		{producing, s.checkVMRestores},
 		{producing, s.checkSigningKeys},
-		{true, s.checkHearing},
+		{true, s.checkGossipReception},
 		{true, s.checkMembers},
 		{true, s.checkNonvoters},
 		{producing, s.checkSize},

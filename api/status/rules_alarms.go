@@ -98,7 +98,7 @@ func (s *Snapshot) checkAlarms(alerts *Alerts, heads map[string]int64) {
 			continue
 		}
 		present, known := s.alarmCause(e, problem, heads[e.Subject])
-		if applies[key] = known && present || !known && s.age(e.At) < recent; !applies[key] {
+		if applies[key] = known && present || !known && s.age(e.At) < recentPeriod; !applies[key] {
 			continue
 		}
 		d := alerts.Add(e.Kind, "%s at %s", strings.ToUpper(name), timeText(e.At)).
@@ -132,8 +132,8 @@ func (s *Snapshot) alarmCause(e fsm.Event, problem *configProblem, headAt int64)
 	case r.At == 0:
 		// Only a report can show that the problem was fixed, so an alarm from before this manager started may have been
 		// resolved long ago. The member's silence has its own alert.
-		curable := problem != nil || e.Details().Cause == fsm.CauseNodeNotStarted
-		return false, curable && s.age(e.At) > s.Uptime
+		resolvable := problem != nil || e.Details().Cause == fsm.CauseNodeNotStarted
+		return false, resolvable && s.age(e.At) > s.Uptime
 	case problem != nil && r.Problems&problem.flag != 0:
 		return true, true
 	case problem != nil && problem.flag&(health.ConfigInvalid|health.BackupFileMissing) != 0:

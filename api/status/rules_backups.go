@@ -21,7 +21,7 @@ func BackupRule() Rule {
 	return Rule{
 		Check: func(s *Snapshot, alerts *Alerts) {
 			reported := s.checkBackups(alerts)
-			s.checkCatalogue(alerts)
+			s.checkCatalog(alerts)
 			s.checkPlans(alerts, reported)
 			s.checkBackupAges(alerts)
 		},
@@ -58,7 +58,7 @@ func (s *Snapshot) checkBackups(alerts *Alerts) (reported []uint64) {
 	return reported
 }
 
-func (s *Snapshot) checkCatalogue(alerts *Alerts) {
+func (s *Snapshot) checkCatalog(alerts *Alerts) {
 	const advice = "unpin or remove some backups"
 	switch room := s.State.BackupRoom(); {
 	case room >= operations.CatalogueReserve:

@@ -13,8 +13,8 @@ import (
 
 // A certificate is normally renewed long before these limits.
 const (
-	certificateWarning  = 20 * day
-	certificateCritical = 2 * day
+	certificateWarningTime  = 20 * day
+	certificateCriticalTime = 2 * day
 )
 
 func (s *Snapshot) checkCertificate(alerts *Alerts) {
@@ -28,10 +28,10 @@ func (s *Snapshot) checkCertificate(alerts *Alerts) {
 		add(" expired at " + timeText(ends.UnixMilli())).
 			Detail(", the other members reject it; renewing it needs the CA key as tls/ca.key on its host").
 			Since(ends.UnixMilli()).Severity(wire.Critical)
-	case left < certificateWarning:
+	case left < certificateWarningTime:
 		d := add(" expires in "+meter.FormatDuration(left)).
 			Detail(": %s", cmp.Or(problem, "it was not renewed yet, see its log"))
-		if left < certificateCritical {
+		if left < certificateCriticalTime {
 			d.Severity(wire.Critical)
 		}
 	case problem != "":

@@ -14,7 +14,7 @@ import (
 const (
 	finalizerGraceSeconds = 15  // a restarted node votes again within this time
 	newChainBlocks        = 600 // without instant finality, a new chain may take this long to finalize a block
-	stuckLag              = 6   // slots; a node further behind has outdated information
+	maxFinalityLag        = 6   // slots; a node further behind has outdated information
 )
 
 // checkFinality reports that finality has stalled, or that our finalizer is not voting.
@@ -39,8 +39,8 @@ func (s *Snapshot) checkFinality(alerts *Alerts) {
 	}
 }
 
-// checkWentBack reports the members whose hosts were restored from VM snapshots, until they can vote safely.
-func (s *Snapshot) checkWentBack(alerts *Alerts) {
+// checkVMRestores reports the members whose hosts were restored from VM snapshots, until they can vote safely.
+func (s *Snapshot) checkVMRestores(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
 		if !s.Peers[id].Report.Finality.WentBack {
 			continue
@@ -113,7 +113,7 @@ func (s *Snapshot) checkFinalizerSetup(alerts *Alerts) {
 func (s *Snapshot) finality() (merged health.Finality) {
 	first := true
 	for _, id := range s.State.MemberIDs() {
-		if !s.nodeRunning(id) || s.Lag(s.Peers[id].Report.Head) > stuckLag || s.State.Members[id].Reader {
+		if !s.nodeRunning(id) || s.Lag(s.Peers[id].Report.Head) > maxFinalityLag || s.State.Members[id].Reader {
 			continue // a reader's node does not process votes
 		}
 		f := s.Peers[id].Report.Finality

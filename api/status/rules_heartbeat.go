@@ -64,17 +64,17 @@ func (s *Snapshot) lostToNeighbors(latest fsm.Window) bool {
 	var series slotloss.Series
 	for _, w := range s.windows() {
 		if w.Producer == latest.Producer {
-			series = series.Add(s.besideNeighbors(w), w.Missed)
+			series = series.Add(s.slotsIfNeighbors(w), w.Missed)
 		}
 	}
-	first, last := slotloss.AtEdges(s.besideNeighbors(latest))
+	first, last := slotloss.AtEdges(s.slotsIfNeighbors(latest))
 	return first+last > 0 && series.Ordinary() && !s.failedDuring(latest, incidents(s.State.History, s.Now.UnixMilli()))
 }
 
 // latestWindow returns a producer's last counted window, unless it is from an earlier period in the schedule. A new
 // schedule can put almost two rounds between two windows.
 func (s *Snapshot) latestWindow(producer string) (fsm.Window, bool) {
-	maxAge := chain.Slot(2*len(s.State.Round.Schedule)+1)*chain.WindowSlots + countGrace
+	maxAge := chain.Slot(2*len(s.State.Round.Schedule)+1)*chain.WindowSlots + countGraceSlots
 	for _, w := range slices.Backward(s.windows()) {
 		if w.Producer == producer && w.Due > 0 {
 			return w, w.First+maxAge >= s.slot()

@@ -23,14 +23,14 @@ func (s *Snapshot) logProblem(id string) string {
 // outdated reports whether the others may have moved on without the local member, leaving its state stale.
 func (s *Snapshot) outdated() bool { return s.quorumLost() || s.logProblem(s.Self) != "" }
 
-// fromEarlierRun reports whether the state is still the one that this manager loaded from disk.
-func (s *Snapshot) fromEarlierRun() bool {
+// stateFromPreviousRun reports whether the state is still the one that this manager loaded from disk.
+func (s *Snapshot) stateFromPreviousRun() bool {
 	recorded, own := s.State.Members[s.Self].Incarnation, s.Peers[s.Self].Report.Incarnation
 	return recorded != "" && recorded != own
 }
 
-// signsElsewhere reports whether another member says that its node is producing.
-func (s *Snapshot) signsElsewhere() bool {
+// anotherMemberProducing reports whether another member says that its node is producing.
+func (s *Snapshot) anotherMemberProducing() bool {
 	return slices.ContainsFunc(s.State.MemberIDs(), func(id string) bool {
 		return id != s.Self && s.State.Members[id].MaySign() && s.nodeRunning(id) && !s.Peers[id].Report.Paused
 	})
@@ -74,7 +74,7 @@ func (s *Snapshot) checkHistories(alerts *Alerts) {
 	d := alerts.Add(wire.AlertHistoriesDiffer, "members %s and %s disagree about the past",
 		min(id, other), max(id, other)).
 		Detail(", as happens when hosts are restored from VM snapshots; the history that has a majority wins")
-	if !s.Leaderless() || s.signsElsewhere() {
+	if !s.Leaderless() || s.anotherMemberProducing() {
 		d.Severity(wire.Warning).Detail(", once %s can reach the raft port of %s", id, other)
 		return
 	}

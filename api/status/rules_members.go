@@ -25,7 +25,7 @@ const (
 // deaf reports whether a member reports that it receives no gossip.
 func (s *Snapshot) deaf(id string) bool { return s.Peers[id].Alive && s.Peers[id].Report.DeafAt != "" }
 
-func (s *Snapshot) checkHearing(alerts *Alerts) {
+func (s *Snapshot) checkGossipReception(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
 		if s.deaf(id) {
 			alerts.Add(wire.AlertMemberDeaf, "member %s receives no gossip at %s", id, s.Peers[id].Report.DeafAt).
@@ -38,7 +38,7 @@ func (s *Snapshot) checkHearing(alerts *Alerts) {
 // checkMembers reports members that are down or unfit, and what that means for failover and the quorum.
 func (s *Snapshot) checkMembers(alerts *Alerts) {
 	if s.deaf(s.Self) {
-		return // the others' state is unknown; checkHearing reports that
+		return // the others' state is unknown; checkGossipReception reports that
 	}
 	members := slices.DeleteFunc(s.Members(), func(m wire.Member) bool {
 		return s.State.Unconfirmed(m.ID) && m.API == "" // invited, but never started
@@ -146,7 +146,7 @@ func (s *Snapshot) suggestRepair(id string, d *Draft) {
 	case !s.onOurChain(r) && s.allNodesOn(r.Chain): // as after the reset of a test chain
 		d.Detail("; all running nodes agree on that chain").Hint("roundtable config set chain_id=ID")
 	case slices.ContainsFunc(r.Watch.Rooms, func(room health.Room) bool { return room.Exhausted }): // see state_full
-	case r.Node == "failed" && crashedWithNewProgram(r.Stability):
+	case r.Node == "failed" && crashedWithNewBinary(r.Stability):
 		d.Detail("; it has crashed since its nodeos was replaced, so install the previous package first").
 			Hint("roundtable restart %s --wait", id)
 	case r.Watch.History.Waits(): // see checkNodeHistories; restoring any other backup loses history
@@ -162,8 +162,8 @@ func (s *Snapshot) suggestRepair(id string, d *Draft) {
 	}
 }
 
-func crashedWithNewProgram(s health.Stability) bool {
-	return s.Program != 0 && s.CrashedAt != 0 && (s.Early || s.CrashedAt-s.ChangedAt < recent.Milliseconds())
+func crashedWithNewBinary(s health.Stability) bool {
+	return s.Program != 0 && s.CrashedAt != 0 && (s.Early || s.CrashedAt-s.ChangedAt < recentPeriod.Milliseconds())
 }
 
 // restoreCommand returns a format string for the command that restores a member. A node stranded after a block needs a

@@ -47,7 +47,7 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 		d.Detail("; upgrade %d %s", last.ID, last.Outcome)
 	}
 	failedTrial := func(id string) bool { return s.State.Homes[id].Trial.Failed }
-	switch back, id := wayBack(s.State); {
+	switch back, id := rollbackCommand(s.State); {
 	case back != "":
 		if o, _ := s.State.Operation(id); o.Crashed() {
 			d.Detail("; %s has crashed", o.Roll.Upgrade.Tag)
@@ -58,7 +58,7 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 			Hint("roundtable restart --rolling --wait")
 	case !differ(tags):
 		d.Detail("; install the same one on every host first").Hint("roundtable restart --rolling --wait")
-	case last.ID != 0 && last.Crashed() && shouldGoBack(s.State, last): // and a member's previous version is unknown
+	case last.ID != 0 && last.Crashed() && shouldRollBack(s.State, last): // and a member's previous version is unknown
 		other := slices.IndexFunc(tags, func(tag string) bool { return tag != last.Roll.Upgrade.Tag })
 		d.Detail("; %s has crashed", last.Roll.Upgrade.Tag).Hint("roundtable upgrade %s --yes --wait", tags[other])
 	case last.ID != 0 && slices.Contains(tags, last.Roll.Upgrade.Tag):
@@ -72,29 +72,29 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 // such as a new host. No member reports which versions it has installed.
 func (s *Snapshot) adviseUpgrade(d *Draft, tag string, last fsm.Operation) {
 	d.Hint("roundtable upgrade %s --yes --wait", tag)
-	mayLack := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool {
+	maybeMissing := slices.DeleteFunc(s.State.MemberIDs(), func(id string) bool {
 		m := s.State.Members[id]
 		// An upgrade installs its version on all of its members before it changes the first.
 		staged := last.ID != 0 && last.Outcome != fsm.Done && last.Roll.Upgrade.Tag == tag && m.Joined <= last.Started &&
 			slices.Contains(last.Roll.Members, id)
 		return !m.HasNode() || s.State.Homes[id].Runs.Tag == tag || staged
 	})
-	if len(mayLack) > 0 && tag != configuredTag {
+	if len(maybeMissing) > 0 && tag != configuredTag {
 		d.Detail("; on %s, first make sure that the home has versions/%s, "+
-			"or that upgrade.source and upgrade.auto_install are set", strings.Join(mayLack, ", "), tag)
+			"or that upgrade.source and upgrade.auto_install are set", strings.Join(maybeMissing, ", "), tag)
 	}
 }
 
-// wayBack returns the command that rolls back the members that an upgrade left on a bad version, and that upgrade's id;
-// "" if there are none.
-func wayBack(s *fsm.State) (command string, upgrade uint64) {
+// rollbackCommand returns the command that rolls back the members that an upgrade left on a bad version, and that
+// upgrade's id; "" if there are none.
+func rollbackCommand(s *fsm.State) (command string, upgrade uint64) {
 	var tag string
 	var members []string
 	for _, id := range s.MemberIDs() {
 		h := s.Homes[id]
 		o, previous, _ := s.LastUpgrade(id, cmp.Or(h.Tag, h.Runs.Tag))
 		failedTrial := h.Trial.Failed && h.Trial.Operation == o.ID
-		if previous != "" && (tag == "" || tag == previous) && (shouldGoBack(s, o) || failedTrial) {
+		if previous != "" && (tag == "" || tag == previous) && (shouldRollBack(s, o) || failedTrial) {
 			tag, members, upgrade = previous, append(members, id), max(upgrade, o.ID)
 		}
 	}
@@ -104,8 +104,8 @@ func wayBack(s *fsm.State) (command string, upgrade uint64) {
 	return fmt.Sprintf("roundtable upgrade %s --members %s --yes --wait", tag, strings.Join(members, ",")), upgrade
 }
 
-// shouldGoBack reports whether an upgrade's version has failed on a node, or was to be undone after any failure.
-func shouldGoBack(s *fsm.State, o fsm.Operation) bool {
+// shouldRollBack reports whether an upgrade's version has failed on a node, or was to be undone after any failure.
+func shouldRollBack(s *fsm.State, o fsm.Operation) bool {
 	if o.Roll.Upgrade.HardFork || s.LeavesCrashedVersion(*o.Roll, o.Roll.Done[0]) {
 		return false
 	}

@@ -13,14 +13,14 @@ import (
 const regrantSlots = 4
 
 func (s *Snapshot) checkProduction(alerts *Alerts) {
-	if s.logProblem(s.Self) != "" && s.signsElsewhere() {
+	if s.logProblem(s.Self) != "" && s.anotherMemberProducing() {
 		return // only this member's state is stale, which checkLogs reports
 	}
 	if s.quorumLost() { // first, since it is the cause of the others
 		s.addQuorumLost(alerts)
 	}
 	switch {
-	case s.fromEarlierRun() && s.Leaderless() && s.State.Yielded != nil: // production may have been taken over since
+	case s.stateFromPreviousRun() && s.Leaderless() && s.State.Yielded != nil: // production may have been taken over since
 	case s.State.Yielded != nil:
 		s.addYielded(alerts)
 	case !s.Held():
@@ -104,7 +104,7 @@ func (s *Snapshot) addNoHolder(alerts *Alerts) {
 		s.explainUnfit(d)
 	}
 	_, command, _ := control.ExplainVacancy(s.State, s.Peers, s.Now)
-	if s.fromEarlierRun() { // the saved lease may be many minutes older than the last one
+	if s.stateFromPreviousRun() { // the saved lease may be many minutes older than the last one
 		return
 	}
 	if command != "" && !s.outdated() && !s.deaf(s.Self) {

@@ -12,16 +12,16 @@ import (
 // flappingElections is how many elections within a minute are too many. Replacing a lost leader takes one or two.
 const flappingElections = 4
 
-// passedOnElections is added to flappingElections unless the lease is fixed, because a holder that wins an election
+// transferElections is added to flappingElections unless the lease is fixed, because a holder that wins an election
 // transfers the leadership [L14], which causes another election.
-const passedOnElections = 2
+const transferElections = 2
 
 // flapping reports whether there were too many elections within the last minute that the history does not explain.
 func (s *Snapshot) flapping() bool {
 	const window = time.Minute + 5*time.Second // the election follows its event
-	limit, passesOn := flappingElections, 0
+	limit, extraPerTransfer := flappingElections, 0
 	if !s.State.FixedLease() {
-		limit, passesOn = limit+passedOnElections, 1
+		limit, extraPerTransfer = limit+transferElections, 1
 	}
 	for _, e := range slices.Backward(s.State.History) {
 		switch {
@@ -29,9 +29,9 @@ func (s *Snapshot) flapping() bool {
 			return false
 		case s.age(e.At) > window:
 		case e.Kind == "leader.transferred":
-			limit += 1 + passesOn
+			limit += 1 + extraPerTransfer
 		case e.Kind == "lease.transferred", e.Kind == "lease.granted" && e.By == e.Subject:
-			limit += passesOn
+			limit += extraPerTransfer
 		}
 	}
 	return s.Elections >= limit

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	burstPeriod  = 10 * time.Minute
-	burstSlots   = 24               // missing more than this within burstPeriod is critical; a failover costs fewer
-	missedUrgent = 15 * time.Minute // after the last missed slot, the alert is a warning for this long
+	burstPeriod         = 10 * time.Minute
+	burstSlots          = 24               // missing more than this within burstPeriod is critical; a failover costs fewer
+	missedWarningPeriod = 15 * time.Minute // after the last missed slot, the alert is a warning for this long
 
 	refusalOutOfRange = "out_of_range" // a gate's reason for a slot beyond its lease
 	refusalNoLease    = "no_lease"     // this and the next occur at every holder change, so they are ignored
@@ -57,16 +57,16 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	var first, last int64                  // starts of windows with missed slots
 	series := map[string]slotloss.Series{} // by producer
 	history := sync.OnceValue(func() []*incident { return incidents(s.State.History, s.Now.UnixMilli()) })
-	urgent, lasts := false, false
+	urgent, ongoing := false, false
 	for _, w := range s.windows() {
 		at := w.First.UnixMilli()
-		if s.age(at) >= recent {
+		if s.age(at) >= recentPeriod {
 			continue
 		}
 		due += w.Due
 		nobodySigns := !s.Held() && s.State.Yielded == nil
-		lasts = nobodySigns || w.Missed > 0 && !strings.HasSuffix(w.Slots, "s") && s.State.Lease.First <= w.First
-		if series[w.Producer] = series[w.Producer].Add(s.besideNeighbors(w), w.Missed); w.Missed == 0 {
+		ongoing = nobodySigns || w.Missed > 0 && !strings.HasSuffix(w.Slots, "s") && s.State.Lease.First <= w.First
+		if series[w.Producer] = series[w.Producer].Add(s.slotsIfNeighbors(w), w.Missed); w.Missed == 0 {
 			continue
 		}
 		first, last, missed = cmp.Or(first, at), at, missed+w.Missed
@@ -74,8 +74,8 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 			burst += w.Missed
 		}
 		ownFault := s.failedDuring(w, history())
-		urgent = urgent || s.age(at) <= missedUrgent && (ownFault || !series[w.Producer].Ordinary())
-		if start, end := slotloss.AtEdges(s.besideNeighbors(w)); !ownFault {
+		urgent = urgent || s.age(at) <= missedWarningPeriod && (ownFault || !series[w.Producer].Ordinary())
+		if start, end := slotloss.AtEdges(s.slotsIfNeighbors(w)); !ownFault {
 			atStart, atEnd = atStart+start, atEnd+end
 		}
 	}
@@ -103,13 +103,13 @@ func (s *Snapshot) checkMissedSlots(alerts *Alerts) {
 	switch {
 	case !urgent:
 		d.Severity(wire.Info)
-	case burst > burstSlots && lasts:
+	case burst > burstSlots && ongoing:
 		d.Severity(wire.Critical)
 	}
 }
 
-// besideNeighbors returns a window's slots, or "" if the chain has no other producer to explain a loss at its edges.
-func (s *Snapshot) besideNeighbors(w fsm.Window) string {
+// slotsIfNeighbors returns a window's slots, or "" if the chain has no other producer to explain a loss at its edges.
+func (s *Snapshot) slotsIfNeighbors(w fsm.Window) string {
 	if chain.Gapless(s.State.Round.Schedule, s.State.Cluster.Ours) {
 		return ""
 	}
@@ -130,7 +130,7 @@ func (s *Snapshot) failedDuring(w fsm.Window, history []*incident) bool {
 
 // refusalDuring returns the last refusal of a gate if it can explain misses in the window that begins at start, or nil.
 func (s *Snapshot) refusalDuring(start int64) *wire.GateRefusal {
-	from, until := start-missedAfter, start+chain.WindowSlots*chain.SlotMillis+missedAfter
+	from, until := start-blameAfterMs, start+chain.WindowSlots*chain.SlotMillis+blameAfterMs
 	r := s.lastRefusal()
 	if r == nil || r.At < wire.FormatMillis(from) || r.At > wire.FormatMillis(until) ||
 		r.Reason == refusalNoLease || r.Reason == refusalClosed {

@@ -43,7 +43,7 @@ func (s *Snapshot) checkService(alerts *Alerts) {
 			Planned(s.acceptedDowntime())
 	}
 	s.checkOldHeads(alerts)
-	s.checkRoom(alerts)
+	s.checkPeerCapacity(alerts)
 	if !s.checkElections(alerts) && s.Leaderless() {
 		alerts.Add("management_stopped", "the members have no leader").
 			Detail(": their nodes keep serving, but operations and jobs wait until a majority reach each other")
@@ -76,7 +76,7 @@ func (s *Snapshot) checkOldHeads(alerts *Alerts) {
 	}
 }
 
-const fullRisk = "after a restart, strangers may take the places of your producers; set max-clients = 0"
+const fullRelayRisk = "after a restart, strangers may take the places of your producers; set max-clients = 0"
 
 // reachedLimit returns the max-clients of a relay that has no room for another peer, and otherwise 0.
 func (s *Snapshot) reachedLimit(id string) int {
@@ -86,11 +86,11 @@ func (s *Snapshot) reachedLimit(id string) int {
 	return 0
 }
 
-func (s *Snapshot) checkRoom(alerts *Alerts) {
+func (s *Snapshot) checkPeerCapacity(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
 		if limit := s.reachedLimit(id); limit > 0 {
 			alerts.Add("relay_full", "relay %s is full", id).
-				Detail(", with %d incoming p2p peers: %s", limit, fullRisk).Member(id)
+				Detail(", with %d incoming p2p peers: %s", limit, fullRelayRisk).Member(id)
 		}
 	}
 }
@@ -107,7 +107,7 @@ func (s *Snapshot) RestartRisk(members ...string) string {
 	if len(full) == 0 {
 		return ""
 	}
-	return strings.Join(full, ", ") + ": " + fullRisk
+	return strings.Join(full, ", ") + ": " + fullRelayRisk
 }
 
 // acceptedDowntime reports whether the only node is out of service with an operator's consent.

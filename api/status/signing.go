@@ -83,7 +83,7 @@ func (s *Snapshot) keyState(member, keyID string) (state health.KeyState, known 
 
 // lastRefusal returns the latest recent refusal by any member's gate, or nil.
 func (s *Snapshot) lastRefusal() (last *wire.GateRefusal) {
-	latest := s.Now.Add(-recent).UnixMilli()
+	latest := s.Now.Add(-recentPeriod).UnixMilli()
 	for _, id := range s.signers() {
 		if r := s.Peers[id].Report.Signing.Refusal; r.At > latest {
 			latest = r.At
