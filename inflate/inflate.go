@@ -78,7 +78,7 @@ func Open(packed io.Reader, memory uint32) (*Reader, error) {
 	case Gzip:
 		var z *gzip.Reader
 		z, err = gzip.NewReader(in)
-		plain = &members{z: z, in: in}
+		plain = &gzipMembers{z: z, in: in}
 	case Bzip2:
 		plain = bzip2.NewReader(in)
 	case Zstd:
@@ -93,20 +93,20 @@ func Open(packed io.Reader, memory uint32) (*Reader, error) {
 		return r, nil
 	}
 	if err != nil {
-		return nil, bounded(err, memory)
+		return nil, wrapLimitError(err, memory)
 	}
-	r.Reader = bufio.NewReaderSize(limited{plain, memory}, 64<<10)
+	r.Reader = bufio.NewReaderSize(limitErrorReader{plain, memory}, 64<<10)
 	return r, nil
 }
 
-// members reads all members of a gzip file. Like gzip itself, it accepts trailing zeros, which tar adds as padding.
-type members struct {
+// gzipMembers reads all members of a gzip file. Like gzip itself, it accepts trailing zeros, which tar adds as padding.
+type gzipMembers struct {
 	z  *gzip.Reader
 	in *bufio.Reader
 }
 
 // Read implements io.Reader.
-func (m *members) Read(p []byte) (int, error) {
+func (m *gzipMembers) Read(p []byte) (int, error) {
 	for {
 		m.z.Multistream(false)
 		n, err := m.z.Read(p)
@@ -129,19 +129,19 @@ func (m *members) Read(p []byte) (int, error) {
 	}
 }
 
-// limited adds the memory limit to a decompressor's errors.
-type limited struct {
+// limitErrorReader adds the memory limit to a decompressor's errors.
+type limitErrorReader struct {
 	io.Reader
 	memory uint32
 }
 
 // Read implements io.Reader.
-func (l limited) Read(p []byte) (int, error) {
+func (l limitErrorReader) Read(p []byte) (int, error) {
 	n, err := l.Reader.Read(p)
-	return n, bounded(err, l.memory)
+	return n, wrapLimitError(err, l.memory)
 }
 
-func bounded(err error, memory uint32) error {
+func wrapLimitError(err error, memory uint32) error {
 	if errors.Is(err, zstd.ErrWindowSizeExceeded) || errors.Is(err, zstd.ErrDecoderSizeExceeded) || errors.Is(err, xz.ErrMemlimit) {
 		return fmt.Errorf("%w: more than %d MiB (%w)", ErrMemory, memory>>20, err)
 	}
