@@ -27,17 +27,17 @@ func (m ConfigMap) String() string {
 
 const (
 	responseTimeout = 10 * time.Second
-	watchTime       = time.Minute // the server then ends the watch; the next one resumes with a fresh token
-	firstRetry      = 200 * time.Millisecond
-	maxRetry        = 10 * time.Second
-	sizeLimit       = 8 << 20 // a ConfigMap has at most 1 MiB, in JSON a few times as much
+	watchDuration   = time.Minute // the server then ends the watch; the next one resumes with a fresh token
+	minRetryDelay   = 200 * time.Millisecond
+	maxRetryDelay   = 10 * time.Second
+	maxResponseSize = 8 << 20 // a ConfigMap has at most 1 MiB, in JSON a few times as much
 )
 
 // Follow calls report with the key's value, initially and whenever it may have changed, and with an error for each
 // failed read, until ctx is done. An empty namespace means the pod's own. A deleted ConfigMap is an error until
 // recreated.
 func (p Pod) Follow(ctx context.Context, m ConfigMap, report func(text []byte, err error)) {
-	delays := backoff.Backoff{First: firstRetry, Max: maxRetry}
+	delays := backoff.Backoff{First: minRetryDelay, Max: maxRetryDelay}
 	for {
 		begun := time.Now()
 		listed, err := p.follow(ctx, m, report)
@@ -48,7 +48,7 @@ func (p Pod) Follow(ctx context.Context, m ConfigMap, report func(text []byte, e
 		if err != nil && (!listed || !errors.As(err, &lost)) { // report a lost connection only if reconnecting fails
 			report(nil, err)
 		}
-		if time.Since(begun) > maxRetry { // it worked for a while
+		if time.Since(begun) > maxRetryDelay { // it worked for a while
 			delays.Reset()
 		}
 		select {
@@ -128,7 +128,7 @@ func (p Pod) list(ctx context.Context, c *http.Client, m ConfigMap, report func(
 	}
 	defer body.Close()
 	var all object
-	if err := json.NewDecoder(io.LimitReader(body, sizeLimit)).Decode(&all); err != nil {
+	if err := json.NewDecoder(io.LimitReader(body, maxResponseSize)).Decode(&all); err != nil {
 		return "", unreachable(err)
 	}
 	if len(all.Items) == 0 {
@@ -143,10 +143,10 @@ func (p Pod) list(ctx context.Context, c *http.Client, m ConfigMap, report func(
 // watch reports the changes after a version, and returns the last version when the server ends the watch.
 func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version string, report func([]byte, error)) (last string, err error) {
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, watchTime+responseTimeout) // for a server without pings
+	ctx, cancel := context.WithTimeout(ctx, watchDuration+responseTimeout) // for a server without pings
 	defer cancel()
 	body, err := p.request(ctx, c, m, url.Values{
-		"watch": {"true"}, "allowWatchBookmarks": {"true"}, "resourceVersion": {version}, "timeoutSeconds": {strconv.Itoa(int(watchTime / time.Second))},
+		"watch": {"true"}, "allowWatchBookmarks": {"true"}, "resourceVersion": {version}, "timeoutSeconds": {strconv.Itoa(int(watchDuration / time.Second))},
 	})
 	if err != nil {
 		return "", err
@@ -154,7 +154,7 @@ func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version str
 	defer body.Close()
 	left := &io.LimitedReader{R: body}
 	for events := json.NewDecoder(left); ; {
-		left.N = sizeLimit
+		left.N = maxResponseSize
 		var e struct {
 			Type   string `json:"type"`
 			Object object `json:"object"`
@@ -175,7 +175,7 @@ func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version str
 			if e.Object.Code == http.StatusGone {
 				return "", errGone
 			}
-			return "", m.refused(e.Object.Code, e.Object.Message)
+			return "", m.statusError(e.Object.Code, e.Object.Message)
 		}
 		version = e.Object.Metadata.ResourceVersion
 	}
@@ -213,7 +213,7 @@ func (p Pod) request(ctx context.Context, c *http.Client, m ConfigMap, query url
 	if resp.StatusCode == http.StatusGone {
 		return nil, errGone
 	}
-	return nil, m.refused(resp.StatusCode, status.Message)
+	return nil, m.statusError(resp.StatusCode, status.Message)
 }
 
 // connectionError reports a failed connection.

@@ -52,9 +52,9 @@ func (p Pod) file(name string) (string, error) {
 }
 
 const (
-	dialTime  = 5 * time.Second
-	pingAfter = 10 * time.Second // idle time before a ping
-	pingTime  = 5 * time.Second
+	dialTimeout  = 5 * time.Second
+	pingIdleTime = 10 * time.Second // idle time before a ping
+	pingTimeout  = 5 * time.Second
 )
 
 // client trusts only the cluster's CA. Pings detect a connection that died silently.
@@ -69,27 +69,27 @@ func (p Pod) client() (*http.Client, error) {
 	}
 	return &http.Client{
 		Transport: &http.Transport{
-			DialContext: (&net.Dialer{Timeout: dialTime}).DialContext, TLSHandshakeTimeout: dialTime, ResponseHeaderTimeout: responseTimeout,
+			DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, TLSHandshakeTimeout: dialTimeout, ResponseHeaderTimeout: responseTimeout,
 			TLSClientConfig: &tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS12}, ForceAttemptHTTP2: true,
 			IdleConnTimeout: time.Second, // a canceled request may give its connection back after CloseIdleConnections
-			HTTP2:           &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pingTime},
+			HTTP2:           &http.HTTP2Config{SendPingTimeout: pingIdleTime, PingTimeout: pingTimeout},
 		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("the API server redirects") }, // protects the token
 	}, nil
 }
 
-// refused returns the error for a failure status.
-func (m ConfigMap) refused(status int, said string) error {
-	said = strings.Join(strings.Fields(said), " ")
-	said = said[:min(len(said), 300)]
+// statusError returns the error for a failure status.
+func (m ConfigMap) statusError(status int, detail string) error {
+	detail = strings.Join(strings.Fields(detail), " ")
+	detail = detail[:min(len(detail), 300)]
 	switch status {
 	case http.StatusUnauthorized:
 		return &Error{"the API server refuses the service account's token (401)", "does the account still exist? A new pod gets a new token"}
 	case http.StatusForbidden:
-		return &Error{"the API server forbids it (403): " + said, fmt.Sprintf(
+		return &Error{"the API server forbids it (403): " + detail, fmt.Sprintf(
 			"the service account needs a Role in namespace %s with the rule {apiGroups: [\"\"], resources: [configmaps], resourceNames: [%s], verbs: [list, watch]}, and a RoleBinding", m.Namespace, m.Name)}
 	case http.StatusNotFound:
-		return &Error{"the API server does not serve ConfigMaps (404): " + said, "does KUBERNETES_SERVICE_HOST lead to the API server?"}
+		return &Error{"the API server does not serve ConfigMaps (404): " + detail, "does KUBERNETES_SERVICE_HOST lead to the API server?"}
 	}
-	return &Error{fmt.Sprintf("the API server answers with %d: %s", status, said), ""}
+	return &Error{fmt.Sprintf("the API server answers with %d: %s", status, detail), ""}
 }
