@@ -67,8 +67,8 @@ func (h *Histogram) Read() Distribution {
 // Other is the name under which a Tally counts events once it has too many names.
 const Other = "other"
 
-// mostNames limits the names in a Tally, because each becomes a time series.
-const mostNames = 64
+// maxNames limits the names in a Tally, because each becomes a time series.
+const maxNames = 64
 
 // Tally counts events by name. The zero Tally is ready for use, and safe for concurrent use. Names should come from the program and not from
 // requests; their number is limited in any case.
@@ -81,7 +81,7 @@ type Tally struct {
 func (t *Tally) Add(name string, n uint64) {
 	c, ok := t.counts.Load(name)
 	if !ok {
-		if t.names.Load() >= mostNames {
+		if t.names.Load() >= maxNames {
 			name = Other
 		}
 		if c, ok = t.counts.LoadOrStore(name, new(atomic.Uint64)); !ok {

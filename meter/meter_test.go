@@ -50,7 +50,7 @@ func TestTally(t *testing.T) {
 	if sum != 4000 {
 		t.Errorf("%d of 4000 were counted", sum)
 	}
-	if n := len(tally.Read()); n > mostNames+4+1 { // each worker may have been adding one
+	if n := len(tally.Read()); n > maxNames+4+1 { // each worker may have been adding one
 		t.Errorf("%d names", n)
 	}
 	if tally.Read()[Other] == 0 {
