@@ -29,11 +29,11 @@ type Watcher struct {
 	monitor *node.Monitor
 	tracker *status.Tracker
 
-	mu      sync.Mutex
-	blocks  blocks
-	counted account
-	lacks   map[string]bool // names of the endpoints that the node does not serve
-	probed  bool            // unsupported is valid
+	mu          sync.Mutex
+	blocks      blocks
+	counted     slotTally
+	unsupported map[string]bool // names of the endpoints that the node does not serve
+	probed      bool            // unsupported is valid
 
 	silentSince time.Time // when our finalizer stopped voting while others vote; zero if it votes
 }
@@ -47,10 +47,10 @@ func New(cfg Config) *Watcher {
 	if err != nil {
 		panic(err) // alertTypes is constant
 	}
-	w := &Watcher{cfg: cfg, tracker: tracker, lacks: map[string]bool{}}
+	w := &Watcher{cfg: cfg, tracker: tracker, unsupported: map[string]bool{}}
 	w.monitor = node.NewMonitor(node.MonitorConfig{
 		Client: cfg.Client, Producers: cfg.Producers, Now: cfg.Now,
-		Poll: chain.SlotMillis * time.Millisecond, Back: lookBack, MaxGap: lookBack,
+		Poll: chain.SlotMillis * time.Millisecond, Back: lookbackBlocks, MaxGap: lookbackBlocks,
 		OnBlock: func(b node.BlockInfo) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
@@ -60,9 +60,9 @@ func New(cfg Config) *Watcher {
 	return w
 }
 
-// lookBack is how many blocks are read before the head at startup: a round of 21 producers and one window, so
+// lookbackBlocks is how many blocks are read before the head at startup: a round of 21 producers and one window, so
 // that our last window is among them.
-const lookBack = 22 * chain.WindowSlots
+const lookbackBlocks = 22 * chain.WindowSlots
 
 // endpoint is a part of the node's API that may be switched off.
 type endpoint struct {
@@ -110,16 +110,16 @@ func (w *Watcher) Run(ctx context.Context) {
 
 // probe finds out which endpoints the node serves. It returns false if the node does not respond.
 func (w *Watcher) probe(ctx context.Context) bool {
-	lacks := map[string]bool{}
+	unsupported := map[string]bool{}
 	for _, c := range endpoints {
 		err := c.probe(ctx, w.cfg.Client)
-		if lacks[c.name] = errors.Is(err, node.ErrUnknownEndpoint); err != nil && !lacks[c.name] {
+		if unsupported[c.name] = errors.Is(err, node.ErrUnknownEndpoint); err != nil && !unsupported[c.name] {
 			return false
 		}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.lacks, w.probed = lacks, true
+	w.unsupported, w.probed = unsupported, true
 	return true
 }
 
@@ -143,7 +143,7 @@ func (w *Watcher) Complete() error {
 	v, _ := w.monitor.View()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	missing := func(known bool, name string) bool { return !known && !w.lacks[name] }
+	missing := func(known bool, name string) bool { return !known && !w.unsupported[name] }
 	switch {
 	case !v.Running:
 		return errors.New("it does not answer")
@@ -188,7 +188,7 @@ func (w *Watcher) Status() Status {
 		s.DB = &v.DB
 	}
 	for _, c := range endpoints {
-		if v.Running && w.lacks[c.name] {
+		if v.Running && w.unsupported[c.name] {
 			s.Unknown = append(s.Unknown, c.provides+" (its "+c.plugin+" is off)")
 		}
 	}

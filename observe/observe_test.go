@@ -21,11 +21,11 @@ import (
 
 // fake is a nodeos on a chain of three producers, which began some rounds ago and has a block in each slot but the missed ones.
 type fake struct {
-	began  chain.Slot
-	missed func(chain.Slot) bool
-	lacks  []string // paths that it does not serve
-	old    bool     // it answers as EOSIO 2
-	stands chain.Slot
+	began       chain.Slot
+	missed      func(chain.Slot) bool
+	unsupported []string // paths that it does not serve
+	old         bool     // it answers as EOSIO 2
+	stands      chain.Slot
 
 	mu    sync.Mutex
 	asked map[string]int
@@ -71,7 +71,7 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	all := f.blocks()
 	answer := func(format string, args ...any) { fmt.Fprintf(w, format, args...) }
 	path := r.URL.Path
-	if slices.Contains(f.lacks, path) || f.old && slices.Contains([]string{"/v1/chain/get_block_info", "/v1/chain/get_finalizer_info"}, path) {
+	if slices.Contains(f.unsupported, path) || f.old && slices.Contains([]string{"/v1/chain/get_block_info", "/v1/chain/get_finalizer_info"}, path) {
 		path = ""
 	}
 	switch path {
@@ -171,7 +171,7 @@ func TestMissedSlotsAreFound(t *testing.T) {
 func TestWhatIsSwitchedOffIsNotKnown(t *testing.T) {
 	t.Parallel()
 	f := newFake()
-	f.lacks = []string{"/v1/producer/paused", "/v1/net/connections", "/v1/db_size/get"}
+	f.unsupported = []string{"/v1/producer/paused", "/v1/net/connections", "/v1/db_size/get"}
 	s := watch(t, f, "mybp").Status()
 	if len(s.Alerts) > 0 || s.Peers != nil || s.Paused != nil || s.DB != nil || len(s.Unknown) != 3 || !strings.Contains(s.Unknown[0], "producer_api_plugin") {
 		t.Errorf("%+v", s)

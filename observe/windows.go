@@ -23,12 +23,12 @@ func (b *blocks) add(next node.BlockInfo) {
 	byNumber := func(x node.BlockInfo, num uint32) int { return int(x.Num) - int(num) }
 	i, _ := slices.BinarySearchFunc(b.list, next.Num, byNumber)
 	b.list = b.list[:i]
-	if b.newest()+1 != next.Num || next.Block().Slot > b.last()+lookBack {
+	if b.newest()+1 != next.Num || next.Block().Slot > b.last()+lookbackBlocks {
 		b.list = nil
 	}
 	b.list = append(b.list, next)
-	if len(b.list) > 3*lookBack { // keep two rounds, more than the slowest finality needs
-		b.list = slices.Delete(b.list, 0, len(b.list)-2*lookBack)
+	if len(b.list) > 3*lookbackBlocks { // keep two rounds, more than the slowest finality needs
+		b.list = slices.Delete(b.list, 0, len(b.list)-2*lookbackBlocks)
 	}
 }
 
@@ -82,14 +82,14 @@ func (b *blocks) marks(first chain.Slot) string {
 	return string(marks)
 }
 
-// settleSlots is how long after a window its blocks are counted, to allow for late blocks and short forks.
-const settleSlots = 4
+// countDelaySlots is how long after a window its blocks are counted, to allow for late blocks and short forks.
+const countDelaySlots = 4
 
 // maxWindows is how many finished windows are kept.
 const maxWindows = 12
 
-// account tallies our finished windows since the watch began.
-type account struct {
+// slotTally tallies our finished windows since the watch began.
+type slotTally struct {
 	next    chain.Slot // first slot of the window to count next
 	total   wire.Total
 	windows []wire.Window    // newest first
@@ -102,7 +102,7 @@ type account struct {
 }
 
 // count adds the windows that have ended and are followed by a block.
-func (a *account) count(b *blocks, v *node.View, ours []string, now chain.Slot) {
+func (a *slotTally) count(b *blocks, v *node.View, ours []string, now chain.Slot) {
 	schedule := v.Schedule.Names()
 	if len(b.list) == 0 || len(schedule) == 0 || !v.Running {
 		return
@@ -119,7 +119,7 @@ func (a *account) count(b *blocks, v *node.View, ours []string, now chain.Slot) 
 	if a.open == nil {
 		a.open = map[chain.Slot]int{}
 	}
-	for ; a.next.WindowLast()+settleSlots < now && a.next.WindowLast() < b.last(); a.next += chain.WindowSlots {
+	for ; a.next.WindowLast()+countDelaySlots < now && a.next.WindowLast() < b.last(); a.next += chain.WindowSlots {
 		name := schedule[a.next.Owner(len(schedule))]
 		if !slices.Contains(ours, name) {
 			continue
@@ -134,7 +134,7 @@ func (a *account) count(b *blocks, v *node.View, ours []string, now chain.Slot) 
 }
 
 // recount counts the windows again until they are irreversible, because a fork may have replaced their blocks.
-func (a *account) recount(b *blocks, final chain.Slot) {
+func (a *slotTally) recount(b *blocks, final chain.Slot) {
 	for i, w := range a.windows {
 		missed, open := a.open[w.First]
 		if !open {
@@ -158,7 +158,7 @@ func (a *account) recount(b *blocks, final chain.Slot) {
 }
 
 // uncounted returns the periods that the totals omit, newest first.
-func (a *account) uncounted(schedule []string, ours func(string) bool, now chain.Slot) []wire.Uncounted {
+func (a *slotTally) uncounted(schedule []string, ours func(string) bool, now chain.Slot) []wire.Uncounted {
 	if first, ok := a.next.Next(schedule, ours); ok && a.next != 0 && first+2*chain.WindowSlots < now {
 		return append([]wire.Uncounted{{Since: slotAt(first)}}, a.gaps...)
 	}
@@ -175,7 +175,7 @@ func window(producer string, first chain.Slot, marks string) wire.Window {
 }
 
 // round is the production round as a manager shows it.
-func (a *account) round(b *blocks, v *node.View, ours []string, now time.Time) wire.Round {
+func (a *slotTally) round(b *blocks, v *node.View, ours []string, now time.Time) wire.Round {
 	schedule, slot := v.Schedule.Names(), chain.SlotAt(now.UnixMilli())
 	mine := func(name string) bool { return slices.Contains(ours, name) }
 	r := wire.Round{

@@ -12,7 +12,7 @@ import (
 
 func TestAForkAndAGapShowInTheCount(t *testing.T) {
 	var b blocks
-	var a account
+	var a slotTally
 	ours := []string{"mybp"} // its windows begin at 1200, 1236 ...
 	v := &node.View{Running: true, LIB: 1}
 	for _, name := range schedule {
