@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	infoTTL  = 100 * time.Millisecond // a fifth of the block interval
-	blockTTL = 10 * time.Minute       // blocks never change, but nodeos decodes their actions with the current ABI
-	maxEntry = 1 << 20                // bytes; larger responses are not cached
-	overhead = 512                    // bytes of an entry besides the response
+	infoTTL       = 100 * time.Millisecond // a fifth of the block interval
+	blockTTL      = 10 * time.Minute       // blocks never change, but nodeos decodes their actions with the current ABI
+	maxEntrySize  = 1 << 20                // bytes; larger responses are not cached
+	entryOverhead = 512                    // bytes of an entry besides the response
 )
 
 // blockPaths maps each endpoint that reads one block to the field that identifies the block.
@@ -75,7 +75,7 @@ type entry struct {
 	until time.Time
 }
 
-func (e *entry) size() int64 { return int64(len(e.key) + len(e.body) + overhead) }
+func (e *entry) size() int64 { return int64(len(e.key) + len(e.body) + entryOverhead) }
 
 // cache is an LRU cache with a limit in bytes.
 type cache struct {
@@ -141,7 +141,7 @@ func (c *cache) drop(at *list.Element) {
 func (s *Server) fromCache(ctx context.Context, q query, canonical string, ttl time.Duration) (response, bool) {
 	key := q.path + canonical
 	if e := s.cache.get(key, time.Now()); e != nil {
-		s.outcomes.Add(byCache, 1)
+		s.outcomes.Add(outcomeCache, 1)
 		return e.response, true
 	}
 	flight := key
@@ -173,12 +173,12 @@ func (s *Server) fromCache(ctx context.Context, q query, canonical string, ttl t
 // fetch returns a node's response with its whole body, or as a stream if it is too large to cache.
 func (s *Server) fetch(ctx context.Context, q query) (response, error) {
 	resp, err := s.relay.send(ctx, q)
-	if err != nil || resp.length > maxEntry {
+	if err != nil || resp.length > maxEntrySize {
 		return resp, err
 	}
 	body := resp.body
 	if resp.stream != nil {
-		if body, err = io.ReadAll(io.LimitReader(resp.stream, maxEntry+1)); err == nil && len(body) > maxEntry {
+		if body, err = io.ReadAll(io.LimitReader(resp.stream, maxEntrySize+1)); err == nil && len(body) > maxEntrySize {
 			// Without WriteTo, which would give a slow client one deadline for all of body.
 			resp.stream = struct{ io.Reader }{io.MultiReader(bytes.NewReader(body), resp.stream)}
 			return resp, nil

@@ -47,7 +47,7 @@ func TestCacheable(t *testing.T) {
 func TestCacheIsBounded(t *testing.T) {
 	now := time.Now()
 	c := new(cache)
-	c.setLimit(10 * (1000 + overhead + 2))
+	c.setLimit(10 * (1000 + entryOverhead + 2))
 	put := func(key string) {
 		c.put(&entry{key: key, response: response{body: make([]byte, 1000)}, until: now.Add(time.Second)})
 	}
@@ -105,7 +105,7 @@ func TestOneFlight(t *testing.T) {
 	if asked := w.node.taken(); len(asked) != 2 {
 		t.Errorf("an error was kept: the node was asked %q", asked)
 	}
-	large := strings.Repeat("x", maxEntry+1)
+	large := strings.Repeat("x", maxEntrySize+1)
 	w.node.answers(func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, large) })
 	w.expect(http.StatusOK, large, http.MethodPost, "/v1/chain/get_block", `{"block_num_or_id":9}`)
 }
@@ -114,7 +114,7 @@ func TestLargeResponseIsFetchedOnce(t *testing.T) {
 	w := newWorld(t)
 	w.sync()
 	w.set(Settings{Connections: 100, Timeout: 9 * time.Second, Cache: 1 << 24})
-	large := strings.Repeat("0123456789", maxEntry/5)
+	large := strings.Repeat("0123456789", maxEntrySize/5)
 	for _, withLength := range []bool{true, false} {
 		w.node.answers(func(rw http.ResponseWriter, _ *http.Request) {
 			if withLength {

@@ -6,9 +6,9 @@ import (
 	"sync"
 )
 
-// spareConnections is how many connections may exceed the limit, so that a health check is accepted while all others
+// extraConnections is how many connections may exceed the limit, so that a health check is accepted while all others
 // are busy.
-const spareConnections = 64
+const extraConnections = 64
 
 // connections enforces the connection limit without locking out new clients. A connection is busy while its request is
 // proxied, and idle otherwise, which includes before and during its first header. At most limit connections are busy,
@@ -24,7 +24,7 @@ func (c *connections) add(conn net.Conn, limit int) (evicted []net.Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.open[conn] = c.idle.PushBack(conn)
-	for len(c.open) > limit+spareConnections && c.idle.Len() > spareConnections {
+	for len(c.open) > limit+extraConnections && c.idle.Len() > extraConnections {
 		oldest, _ := c.idle.Remove(c.idle.Front()).(net.Conn)
 		delete(c.open, oldest)
 		evicted = append(evicted, oldest)

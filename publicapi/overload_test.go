@@ -126,14 +126,14 @@ func TestIdleConnectionsDoNotLockOutOthers(t *testing.T) {
 			active := w.dial(strings.TrimSuffix(post(getAccount), "}"))
 			w.awaitBusy(1)
 			oldest := open(w)
-			for range 2 * spareConnections {
+			for range 2 * extraConnections {
 				open(w)
 			}
 			w.expectHealth(http.StatusOK, "ok")
 			if got := w.raw(post(getAccount)); got != http.StatusOK {
 				t.Errorf("a new client: %d", got)
 			}
-			if m := w.Metrics(); m.Connections > limit+spareConnections || m.Requests[tooManyConnections.outcome] == 0 {
+			if m := w.Metrics(); m.Connections > limit+extraConnections || m.Requests[tooManyConnections.outcome] == 0 {
 				t.Errorf("%d connections, outcomes %v", m.Connections, m.Requests)
 			}
 			if _, err := oldest.Read(make([]byte, 1)); err == nil || os.IsTimeout(err) {
@@ -153,7 +153,7 @@ func TestHealthFailsWhileAllConnectionsAreBusy(t *testing.T) {
 	w.set(Settings{Connections: 1, Timeout: time.Minute})
 	slow := w.dial(strings.TrimSuffix(post(getAccount), "}"))
 	w.awaitBusy(1)
-	for range 2 * spareConnections {
+	for range 2 * extraConnections {
 		w.dial("")
 	}
 	w.expectHealth(http.StatusServiceUnavailable, "all connections are busy")

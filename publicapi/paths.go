@@ -58,7 +58,7 @@ const retryPath = "/v1/chain/send_transaction2"
 
 // privateAPIs are the parts of nodeos' API that control the node or expose its internals. They cannot be enabled by
 // configuration.
-var private = []string{"db_size", "login", "net", "producer", "producer_ha", "prometheus", "snapshot", "test_control", "wallet"}
+var privateAPIs = []string{"db_size", "login", "net", "producer", "producer_ha", "prometheus", "snapshot", "test_control", "wallet"}
 
 var pathPattern = regexp.MustCompile(`^/v1/([a-z][a-z0-9_]*)/([a-z][a-z0-9_]*)$`)
 
@@ -74,7 +74,7 @@ func CheckPath(path string) error {
 	switch {
 	case parts == nil:
 		return fmt.Errorf("%q %w", path, ErrPath)
-	case slices.Contains(private, parts[1]):
+	case slices.Contains(privateAPIs, parts[1]):
 		return fmt.Errorf("%q %w: /v1/%s/ controls the node or exposes its internals", path, ErrPrivate, parts[1])
 	case parts[2] == "push_block":
 		return fmt.Errorf("%q %w: blocks come from peers", path, ErrPrivate)

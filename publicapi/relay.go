@@ -21,10 +21,10 @@ const forwardedHeader = "Roundtable-Forwarded"
 const (
 	dialTimeout     = time.Second
 	nodeIdleTimeout = 30 * time.Second
-	avoidFor        = 10 * time.Second // how long a member that failed is tried last
+	avoidDuration   = 10 * time.Second // how long a member that failed is tried last
 	maxQueueTime    = 2 * time.Second  // on a member with a signing key, a longer wait fails the health check
-	// waitingAfter is when a request releases its permit if it is only waiting for its client or for finality.
-	waitingAfter = time.Second
+	// permitReleaseDelay is when a request releases its permit if it is only waiting for its client or for finality.
+	permitReleaseDelay = time.Second
 )
 
 var errClosed = errors.New("no node is ready")
@@ -61,8 +61,8 @@ func (r *relay) send(ctx context.Context, q query) (response, error) {
 	case q.forwarded && !open:
 		return response{}, errClosed
 	case q.forwarded:
-		return r.askNode(ctx, q)
-	case open && s.signs() && s.cfg.Producing(): // public traffic must not cost the node blocks
+		return r.queryNode(ctx, q)
+	case open && s.hasSigningKey() && s.cfg.Producing(): // public traffic must not cost the node blocks
 		responsive, _ := r.split(s.cfg.Substitutes(q.path, true))
 		if resp, done, err := r.sendToMembers(ctx, q, responsive); done {
 			return resp, err
@@ -71,8 +71,8 @@ func (r *relay) send(ctx context.Context, q query) (response, error) {
 	if !open {
 		return r.sendWhileClosed(ctx, q)
 	}
-	resp, failure := r.askNode(ctx, q)
-	if failure == nil || !q.repeatable(ctx, failure) {
+	resp, failure := r.queryNode(ctx, q)
+	if failure == nil || !q.retryable(ctx, failure) {
 		return resp, failure
 	}
 	responsive, failed := r.split(s.cfg.Substitutes(q.path, false))
@@ -89,7 +89,7 @@ func (r *relay) sendWhileClosed(ctx context.Context, q query) (response, error) 
 		return resp, err
 	}
 	if r.server.cfg.Fallback() {
-		if resp, err := r.askNode(ctx, q); err == nil || !q.repeatable(ctx, err) {
+		if resp, err := r.queryNode(ctx, q); err == nil || !q.retryable(ctx, err) {
 			return resp, err
 		}
 	}
@@ -99,12 +99,12 @@ func (r *relay) sendWhileClosed(ctx context.Context, q query) (response, error) 
 	return response{}, errClosed
 }
 
-// askNode returns the local node's response, or errClosed if the node is not listening.
-func (r *relay) askNode(ctx context.Context, q query) (response, error) {
+// queryNode returns the local node's response, or errClosed if the node is not listening.
+func (r *relay) queryNode(ctx context.Context, q query) (response, error) {
 	resp, err := r.sendToNode(ctx, q)
 	switch {
 	case err == nil:
-		r.server.outcomes.Add(byNode, 1)
+		r.server.outcomes.Add(outcomeNode, 1)
 	case notConnected(err):
 		err = errClosed
 	}
@@ -116,8 +116,8 @@ func notConnected(err error) bool {
 	return ok && op.Op == "dial" || errors.Is(err, errClosed)
 }
 
-// repeatable reports whether a query that failed with err may be sent to another node.
-func (q query) repeatable(ctx context.Context, err error) bool {
+// retryable reports whether a query that failed with err may be sent to another node.
+func (q query) retryable(ctx context.Context, err error) bool {
 	return q.expired(ctx) == nil && (q.read || notConnected(err))
 }
 
@@ -130,7 +130,7 @@ func (r *relay) sendToMembers(
 		mayLackBlock := resp.status >= http.StatusBadRequest && !member.HasAllBlocks && searchesHistory(q.path)
 		switch {
 		case err == nil && !resp.declined && !mayLackBlock:
-			r.server.outcomes.Add(byMember, 1)
+			r.server.outcomes.Add(outcomeMember, 1)
 			return resp, true, nil
 		case err == nil:
 			resp.close()
@@ -139,7 +139,7 @@ func (r *relay) sendToMembers(
 			return response{}, true, ctx.Err()
 		}
 		r.server.cfg.Log.Debug("the public API of a member does not answer", logkey.Peer, member.Address, logkey.Err, err)
-		if r.avoid(member.Address); !q.repeatable(ctx, err) {
+		if r.avoid(member.Address); !q.retryable(ctx, err) {
 			return response{}, true, q.cause(ctx, err)
 		}
 	}
@@ -163,12 +163,12 @@ func (r *relay) sendToNode(ctx context.Context, q query) (response, error) {
 	r.queuedAt.Store(queuedAt.UnixNano())
 	r.active.Add(1)
 	release := sync.OnceFunc(func() { <-r.permits })
-	if q.waitsForFinality() && !r.server.signs() {
-		defer time.AfterFunc(waitingAfter, release).Stop()
+	if q.waitsForFinality() && !r.server.hasSigningKey() {
+		defer time.AfterFunc(permitReleaseDelay, release).Stop()
 	}
 	resp, err := r.post(ctx, q, r.server.cfg.Node)
-	if resp.stream != nil && !r.server.signs() {
-		time.AfterFunc(waitingAfter, release)
+	if resp.stream != nil && !r.server.hasSigningKey() {
+		time.AfterFunc(permitReleaseDelay, release)
 	}
 	resp.whenDone(func() {
 		release()
@@ -213,7 +213,7 @@ func (r *relay) split(members []offer.Substitute) (responsive, failed []offer.Su
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, member := range members {
-		if at, ok := r.failedAt[member.Address]; ok && time.Since(at) < avoidFor {
+		if at, ok := r.failedAt[member.Address]; ok && time.Since(at) < avoidDuration {
 			failed = append(failed, member)
 		} else {
 			delete(r.failedAt, member.Address)

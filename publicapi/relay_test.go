@@ -59,7 +59,7 @@ func TestTransactionsThatWaitForFinalityHoldNobodyUp(t *testing.T) {
 	}
 	w := newWorld(t, asRelay)
 	w.sync()
-	w.set(Settings{Connections: 100, Timeout: 3 * waitingAfter, RetryTimeout: time.Minute})
+	w.set(Settings{Connections: 100, Timeout: 3 * permitReleaseDelay, RetryTimeout: time.Minute})
 	final := make(chan struct{})
 	w.node.answers(func(rw http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == retryPath {
@@ -74,7 +74,7 @@ func TestTransactionsThatWaitForFinalityHoldNobodyUp(t *testing.T) {
 	}
 	w.awaitBusy(cap(w.relay.permits))
 	w.expect(http.StatusOK, "done", http.MethodPost, getAccount, "{}")
-	time.Sleep(3 * waitingAfter)
+	time.Sleep(3 * permitReleaseDelay)
 	close(final)
 	if got := w.receive(first); got.status != http.StatusOK {
 		t.Errorf("got %+v after the usual timeout, want the node's answer", got)

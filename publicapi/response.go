@@ -13,13 +13,13 @@ import (
 
 const (
 	jsonType = "application/json"
-	// smallResponse is the size up to which a response is buffered, so that another member can take over if it is
+	// maxBufferedResponse is the size up to which a response is buffered, so that another member can take over if it is
 	// truncated.
-	smallResponse = 256 << 10
+	maxBufferedResponse = 256 << 10
 	// writeGrace lets a client read a response that was generated at the deadline, such as a timeout.
 	writeGrace = time.Second
-	// writeStall is how long a client may go without reading, regardless of the deadline.
-	writeStall = 10 * time.Second
+	// writeStallTimeout is how long a client may go without reading, regardless of the deadline.
+	writeStallTimeout = 10 * time.Second
 )
 
 // query is all that is kept of a client's request. nodeos accepts any method and ignores headers.
@@ -76,7 +76,7 @@ func newResponse(from *http.Response) (response, error) {
 	}
 	r := response{status: status, contentType: from.Header.Get("Content-Type")}
 	r.declined = from.Header.Get(forwardedHeader) != ""
-	if from.ContentLength < 0 || from.ContentLength > smallResponse {
+	if from.ContentLength < 0 || from.ContentLength > maxBufferedResponse {
 		r.stream, r.length = from.Body, from.ContentLength
 		return r, nil
 	}
@@ -108,7 +108,7 @@ type clientWriter struct {
 }
 
 func (c clientWriter) Write(p []byte) (int, error) {
-	limit := time.Now().Add(min(time.Until(c.deadline), writeStall) + writeGrace)
+	limit := time.Now().Add(min(time.Until(c.deadline), writeStallTimeout) + writeGrace)
 	_ = http.NewResponseController(c.to).SetWriteDeadline(limit) // if it fails, so does the write
 	return c.to.Write(p)
 }

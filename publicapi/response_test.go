@@ -12,7 +12,7 @@ import (
 const getAccount, getRows = "/v1/chain/get_account", "/v1/chain/get_table_rows"
 
 func TestResponsesOfEverySize(t *testing.T) {
-	large := strings.Repeat("0123456789", smallResponse/4)
+	large := strings.Repeat("0123456789", maxBufferedResponse/4)
 	send := func(status, length int, body string, abort bool) func(*world) {
 		return func(w *world) {
 			w.node.answers(func(rw http.ResponseWriter, _ *http.Request) {
@@ -38,7 +38,7 @@ func TestResponsesOfEverySize(t *testing.T) {
 		"small":              {send(200, 2, "{}", false), 200, "{}", false},
 		"empty":              {send(200, 0, "", false), 200, "", false},
 		"error":              {send(500, 7, "no such", false), 500, "no such", false},
-		"several reads":      {send(200, smallResponse, large[:smallResponse], false), 200, large[:smallResponse], false},
+		"several reads":      {send(200, maxBufferedResponse, large[:maxBufferedResponse], false), 200, large[:maxBufferedResponse], false},
 		"large":              {send(200, len(large), large, false), 200, large, false},
 		"chunked":            {send(200, -1, large, false), 200, large, false},
 		"small, truncated":   {send(200, 100, "half", true), 502, "did not answer", false},

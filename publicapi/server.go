@@ -306,13 +306,13 @@ func (s *Server) health(set *rules) response {
 	return response{status: status, contentType: "text/plain; charset=utf-8", body: []byte(cmp.Or(problem, "ok") + "\n")}
 }
 
-// signs reports whether the member has a signing key, so that its node needs time for producing blocks.
-func (s *Server) signs() bool { return s.cfg.Producing != nil }
+// hasSigningKey reports whether the member has a signing key, so that its node needs time for producing blocks.
+func (s *Server) hasSigningKey() bool { return s.cfg.Producing != nil }
 
 // overload returns why a load balancer should avoid a node that may have to produce, or "". A relay never reports
 // overload, because all relays share the load, so all would drop out together.
 func (s *Server) overload(set *rules) string {
-	if !s.signs() {
+	if !s.hasSigningKey() {
 		return ""
 	}
 	if open, busy := s.connections.count(); open > 0 && busy >= set.Connections {

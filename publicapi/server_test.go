@@ -304,10 +304,10 @@ func TestAnswers(t *testing.T) {
 	if got := header.Values("Access-Control-Allow-Origin"); !slices.Equal(got, []string{"*"}) {
 		t.Errorf("allowed origins: %q", got)
 	}
-	if got := w.Metrics().Requests; got[byNode] != 2 || got[byMember] != 0 {
+	if got := w.Metrics().Requests; got[outcomeNode] != 2 || got[outcomeMember] != 0 {
 		t.Errorf("counted: %v", got)
 	}
-	large := strings.Repeat("x", 3*smallResponse)
+	large := strings.Repeat("x", 3*maxBufferedResponse)
 	w.node.answers(func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, large) })
 	if _, text, _ := w.ask(http.MethodGet, "/v1/chain/get_block", ""); text != large {
 		t.Errorf("%d bytes of %d arrived", len(text), len(large))

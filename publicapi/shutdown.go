@@ -11,10 +11,10 @@ import (
 const (
 	// shutdownTimeout is how long shutDown waits for a pause between requests.
 	shutdownTimeout = 3 * time.Second
-	// lastRequestsTime is how long the requests in progress get once the port is closed. During a reload, no new
+	// drainTimeout is how long the requests in progress get once the port is closed. During a reload, no new
 	// request is accepted for that long.
-	lastRequestsTime = 500 * time.Millisecond
-	quietPoll        = 2 * time.Millisecond
+	drainTimeout     = 500 * time.Millisecond
+	idlePollInterval = 2 * time.Millisecond
 )
 
 // shutDown stops a server. It keeps accepting requests until none is in progress, so that the port is closed no
@@ -22,11 +22,11 @@ const (
 func (s *Server) shutDown(ctx context.Context, server *http.Server) error {
 	server.SetKeepAlivesEnabled(false)
 	for began := time.Now(); time.Since(began) < shutdownTimeout; {
-		if _, busy := s.connections.count(); busy == 0 || clock.Sleep(ctx, quietPoll) != nil {
+		if _, busy := s.connections.count(); busy == 0 || clock.Sleep(ctx, idlePollInterval) != nil {
 			break
 		}
 	}
-	closing, cancel := context.WithTimeout(ctx, lastRequestsTime)
+	closing, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
 	if err := server.Shutdown(closing); err != nil {
 		return server.Close() // disconnects slow clients

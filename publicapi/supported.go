@@ -24,7 +24,7 @@ func (s *Server) supported(resp response, open paths) response {
 	if body == nil {
 		body = bytes.NewReader(resp.body)
 	}
-	if json.NewDecoder(io.LimitReader(body, smallResponse)).Decode(&list) != nil {
+	if json.NewDecoder(io.LimitReader(body, maxBufferedResponse)).Decode(&list) != nil {
 		return s.refuse(broken)
 	}
 	list.APIs = slices.DeleteFunc(list.APIs, func(path string) bool {
