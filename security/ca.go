@@ -25,12 +25,12 @@ type CA struct {
 }
 
 const (
-	caLife = 20 * 365 * 24 * time.Hour
+	caLifetime = 20 * 365 * 24 * time.Hour
 	// MemberLife is the lifetime of a member's certificate. A running manager renews it when a third of that time is
 	// left.
 	MemberLife = 90 * 24 * time.Hour
-	// backdated allows for clocks that are behind the signer's.
-	backdated = 5 * time.Minute
+	// backdateMargin allows for clocks that are behind the signer's.
+	backdateMargin = 5 * time.Minute
 	// maxClockSkew is the largest tolerated difference between the clocks of two signers.
 	maxClockSkew = time.Minute
 )
@@ -50,7 +50,7 @@ func NewCA(cluster string, now time.Time) (*CA, error) {
 func newCA(key *ecdsa.PrivateKey, cluster string, now time.Time) (*CA, error) {
 	serial := newSerial()
 	template := &x509.Certificate{
-		SerialNumber: serial, NotBefore: now.Add(-backdated), NotAfter: now.Add(caLife),
+		SerialNumber: serial, NotBefore: now.Add(-backdateMargin), NotAfter: now.Add(caLifetime),
 		// An old CA and its successor coexist for a while, so the serial number keeps their names distinct.
 		Subject: pkix.Name{CommonName: "roundtable " + cluster, SerialNumber: hex.EncodeToString(serial.Bytes()[:4])},
 		IsCA:    true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
@@ -108,7 +108,7 @@ func (c *CA) Sign(request []byte, member string, life time.Duration, now time.Ti
 	}
 	names, addresses := splitHosts(append([]string{member, "localhost", "127.0.0.1", "::1"}, r.hosts...))
 	template := &x509.Certificate{
-		SerialNumber: newSerial(), NotBefore: now.Add(-backdated), NotAfter: now.Add(life),
+		SerialNumber: newSerial(), NotBefore: now.Add(-backdateMargin), NotAfter: now.Add(life),
 		Subject: pkix.Name{CommonName: member}, DNSNames: names, IPAddresses: addresses,
 		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},

@@ -87,7 +87,7 @@ func (k *CertManager) Server() *tls.Config { return k.server(true, k.count) }
 // it must be from the cluster's CA, and Peer returns its member's ID. refused is called for each refused handshake.
 func (k *CertManager) API(refused func(reason string)) *tls.Config { return k.server(false, refused) }
 
-func (k *CertManager) server(needed bool, refused func(reason string)) *tls.Config {
+func (k *CertManager) server(certRequired bool, refused func(reason string)) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true,
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
@@ -96,7 +96,7 @@ func (k *CertManager) server(needed bool, refused func(reason string)) *tls.Conf
 				MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{m.pair}, Time: k.cfg.Now,
 				ClientAuth: tls.RequestClientCert, ClientCAs: m.pool, // VerifyConnection enforces it, to count refusals
 				SessionTicketsDisabled: true, // a resumed session would rely on the CAs trusted at its first handshake
-				VerifyConnection:       func(s tls.ConnectionState) error { return k.admit(s, needed, refused) },
+				VerifyConnection:       func(s tls.ConnectionState) error { return k.admit(s, certRequired, refused) },
 			}, nil
 		},
 	}

@@ -307,7 +307,7 @@ func TestWhoIsRefused(t *testing.T) {
 	}
 	k.Know(func(member string) int64 { // m2 was invited again after all these certificates were issued
 		if member == "m2" {
-			return time.Now().Add(2 * backdated).UnixMilli()
+			return time.Now().Add(2 * backdateMargin).UnixMilli()
 		}
 		return 0
 	})

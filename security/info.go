@@ -25,7 +25,7 @@ type Root struct {
 }
 
 // RenewAt returns the approximate time at which a running manager renews the certificate.
-func (i Info) RenewAt() time.Time { return i.NotAfter.Add(-i.NotAfter.Sub(i.NotBefore) / renewShare) }
+func (i Info) RenewAt() time.Time { return i.NotAfter.Add(-i.NotAfter.Sub(i.NotBefore) / renewDivisor) }
 
 // Inspect describes a member's files, and what is wrong with them, if anything.
 func Inspect(f Files, member string, now time.Time) (info Info, problem, err error) {

@@ -28,7 +28,7 @@ var Reasons = []string{ReasonNone, ReasonForeign, ReasonExpired, ReasonPredecess
 var errNoCertificate = errors.New("security: the peer presented no certificate")
 
 // admit verifies a client, and reports refusals.
-func (k *CertManager) admit(s tls.ConnectionState, needed bool, refused func(reason string)) error {
+func (k *CertManager) admit(s tls.ConnectionState, certRequired bool, refused func(reason string)) error {
 	var err error
 	switch {
 	case len(s.PeerCertificates) > 0:
@@ -36,7 +36,7 @@ func (k *CertManager) admit(s tls.ConnectionState, needed bool, refused func(rea
 		if err == nil && Predates(s.PeerCertificates[0], k.admitted(Peer(&s))) {
 			err = errPredecessor
 		}
-	case needed:
+	case certRequired:
 		err = errNoCertificate
 	}
 	if err != nil {
@@ -92,7 +92,7 @@ func (k *CertManager) admitted(member string) int64 {
 // Predates reports whether a certificate was issued before its member was admitted by an invite (Unix ms; 0 if it was
 // not). Such a certificate belongs to another machine, which had the member's ID before.
 func Predates(c *x509.Certificate, admitted int64) bool {
-	return admitted != 0 && c.NotBefore.Add(backdated+maxClockSkew).Before(time.UnixMilli(admitted))
+	return admitted != 0 && c.NotBefore.Add(backdateMargin+maxClockSkew).Before(time.UnixMilli(admitted))
 }
 
 // verifyServer verifies a server's chain, and that the server is the intended member. Only the common name is compared,

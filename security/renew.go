@@ -12,39 +12,39 @@ import (
 
 // A certificate is renewed when a third of its lifetime is left, or up to a further thirtieth earlier.
 const (
-	renewShare  = 3
-	spreadShare = 30
+	renewDivisor  = 3
+	spreadDivisor = 30
 )
 
 // A failed renewal is retried after a minute, doubling up to six hours, and more often close to expiry. The lower limit
 // is proportional to the certificate's lifetime, so that a short-lived one behaves the same way.
 const (
-	firstRetry     = time.Minute
-	maxRetry       = 6 * time.Hour
-	remainingShare = 10 // wait at most this fraction of the remaining lifetime
-	minRetryShare  = MemberLife / (100 * time.Millisecond)
+	initialRetryDelay = time.Minute
+	maxRetryDelay     = 6 * time.Hour
+	remainingDivisor  = 10 // wait at most this fraction of the remaining lifetime
+	minRetryDivisor   = MemberLife / (100 * time.Millisecond)
 )
 
 // renewAt returns when a certificate should be renewed. jitter is 0..1.
 func renewAt(c *x509.Certificate, jitter float64) time.Time {
 	life := c.NotAfter.Sub(c.NotBefore)
-	return c.NotAfter.Add(-life/renewShare - time.Duration(jitter*float64(life/spreadShare)))
+	return c.NotAfter.Add(-life/renewDivisor - time.Duration(jitter*float64(life/spreadDivisor)))
 }
 
 // retryAfter returns the delay after the given number of consecutive failures. jitter is 0..1.
 func retryAfter(failures int, c *x509.Certificate, now time.Time, jitter float64) time.Duration {
-	wait := backoff.Delay(firstRetry, maxRetry, failures-1)
+	wait := backoff.Delay(initialRetryDelay, maxRetryDelay, failures-1)
 	if left := c.NotAfter.Sub(now); left > 0 {
-		wait = min(wait, left/remainingShare)
+		wait = min(wait, left/remainingDivisor)
 	} else {
-		wait = min(wait, firstRetry)
+		wait = min(wait, initialRetryDelay)
 	}
-	wait = max(wait, c.NotAfter.Sub(c.NotBefore)/minRetryShare)
+	wait = max(wait, c.NotAfter.Sub(c.NotBefore)/minRetryDivisor)
 	return wait + time.Duration(jitter*float64(wait/5))
 }
 
-// lacksHost reports whether a certificate is not valid for one of the hosts.
-func lacksHost(c *x509.Certificate, hosts []string) bool {
+// missingHost reports whether a certificate is not valid for one of the hosts.
+func missingHost(c *x509.Certificate, hosts []string) bool {
 	return slices.ContainsFunc(hosts, func(h string) bool { return c.VerifyHostname(h) != nil })
 }
 
@@ -63,7 +63,7 @@ func (k *CertManager) plan(r renewal) renewal {
 	switch {
 	case r.failures > 0:
 		r.at = now.Add(retryAfter(r.failures, c, now, rand.Float64()))
-	case k.cfg.Renew && lacksHost(c, *k.hosts.Load()):
+	case k.cfg.Renew && missingHost(c, *k.hosts.Load()):
 		r.at = now
 	default:
 		r.at = renewAt(c, k.jitter)

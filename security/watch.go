@@ -24,7 +24,7 @@ func (k *CertManager) Run(ctx context.Context) error {
 	next := time.NewTimer(0)
 	defer next.Stop()
 	var again <-chan time.Time // set while the files are unusable
-	unfit := 0
+	failedReloads := 0
 	for {
 		next.Reset(max(r.at.Sub(k.cfg.Now()), 0))
 		select {
@@ -48,12 +48,12 @@ func (k *CertManager) Run(ctx context.Context) error {
 		}
 		switch {
 		case err == nil:
-			if k.loaded.Load() != before || unfit > 0 {
+			if k.loaded.Load() != before || failedReloads > 0 {
 				k.clearProblem()
 			}
-			unfit = 0
-		case unfit == 0:
-			unfit++
+			failedReloads = 0
+		case failedReloads == 0:
+			failedReloads++
 			again = time.After(reloadGrace)
 		default:
 			k.reportProblem("the files in the tls folder cannot be used", err)
