@@ -16,18 +16,18 @@ import (
 var ErrEncoding = errors.New("the file is not UTF-8 text, or was cut off: save it as UTF-8")
 
 var (
-	utf8Mark   = []byte("\xef\xbb\xbf")
-	littleMark = []byte("\xff\xfe")
-	bigMark    = []byte("\xfe\xff")
+	utf8BOM    = []byte("\xef\xbb\xbf")
+	utf16LEBOM = []byte("\xff\xfe")
+	utf16BEBOM = []byte("\xfe\xff")
 )
 
 // Decode returns the text as UTF-8 without a byte order mark. The result may share memory with b.
 func Decode(b []byte) ([]byte, error) {
-	b = bytes.TrimPrefix(b, utf8Mark)
+	b = bytes.TrimPrefix(b, utf8BOM)
 	switch {
-	case bytes.HasPrefix(b, littleMark):
+	case bytes.HasPrefix(b, utf16LEBOM):
 		return fromUTF16(b[2:], binary.LittleEndian)
-	case bytes.HasPrefix(b, bigMark):
+	case bytes.HasPrefix(b, utf16BEBOM):
 		return fromUTF16(b[2:], binary.BigEndian)
 	case bytes.IndexByte(b, 0) >= 0: // UTF-16 without a mark, or not text
 		return nil, ErrEncoding
