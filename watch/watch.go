@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	settle       = 20 * time.Millisecond // coalesces bursts of events, for one file or several
-	pollInterval = 5 * time.Second       // for network file systems and mounts without notifications
+	debounceDelay = 20 * time.Millisecond // coalesces bursts of events, for one file or several
+	pollInterval  = 5 * time.Second       // for network file systems and mounts without notifications
 )
 
 // Files reports changed files, by the paths that it was given. The first message comes at once and names all of them,
@@ -44,8 +44,8 @@ func Files(ctx context.Context, log *slog.Logger, paths ...string) <-chan []stri
 }
 
 // start is Files with its notifier, which may be nil.
-func start(ctx context.Context, log *slog.Logger, notifier *fsnotify.Watcher, every time.Duration, paths []string) <-chan []string {
-	w := &watcher{log: log, notifier: notifier, every: every, paths: paths, sums: map[string]string{}, out: make(chan []string)}
+func start(ctx context.Context, log *slog.Logger, notifier *fsnotify.Watcher, interval time.Duration, paths []string) <-chan []string {
+	w := &watcher{log: log, notifier: notifier, interval: interval, paths: paths, sums: map[string]string{}, out: make(chan []string)}
 	go w.run(ctx)
 	return w.out
 }
@@ -54,7 +54,7 @@ func start(ctx context.Context, log *slog.Logger, notifier *fsnotify.Watcher, ev
 type watcher struct {
 	log      *slog.Logger
 	notifier *fsnotify.Watcher // nil: there are no notifications
-	every    time.Duration
+	interval time.Duration
 	paths    []string
 	sums     map[string]string // last fingerprint of each path
 	names    []string          // entries on which the paths currently depend (trail.go)
@@ -70,9 +70,9 @@ func (w *watcher) run(ctx context.Context) {
 		defer func() { _ = w.notifier.Close() }()
 		events, failures = w.notifier.Events, w.notifier.Errors
 	}
-	poll := time.NewTimer(clock.NextTick(w.every))
+	poll := time.NewTimer(clock.NextTick(w.interval))
 	defer poll.Stop()
-	var settled <-chan time.Time
+	var debounced <-chan time.Time
 	w.arm()
 	w.changed()
 	waiting := slices.Clone(w.paths)
@@ -89,16 +89,16 @@ func (w *watcher) run(ctx context.Context) {
 			continue
 		case e := <-events:
 			if w.concerns(e.Name) {
-				settled = time.After(settle)
+				debounced = time.After(debounceDelay)
 			}
 			continue
 		case err := <-failures: // an event may have been lost, so rescan
 			w.log.Debug("watching files", "err", err)
-			settled = time.After(settle)
+			debounced = time.After(debounceDelay)
 			continue
-		case <-settled:
+		case <-debounced:
 		case <-poll.C:
-			poll.Reset(clock.NextTick(w.every))
+			poll.Reset(clock.NextTick(w.interval))
 		}
 		w.arm()
 		for _, path := range w.changed() {
