@@ -75,7 +75,9 @@ func (s *Server) postTransfer(r *Request) (Response, error) {
 			leader, _ := s.cfg.Cluster.Leader() // may lag, whereas body.To has confirmed the transfer
 			leader = cmp.Or(body.To, leader)
 			raft := s.cfg.Cluster.Metrics()
-			return wire.LeaderMoved{Leader: leader, Term: raft.Term, Note: retransferReason(s.state(), leader, len(raft.Voters))}, err
+			return wire.LeaderMoved{
+				Leader: leader, Term: raft.Term, Note: retransferReason(s.state(), leader, len(raft.Voters)),
+			}, err
 		})
 		return s.state().Index, err
 	})

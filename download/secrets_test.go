@@ -20,7 +20,8 @@ func TestAFailedConnectionShowsNoCredential(t *testing.T) {
 		"dial: connection refused":         dial(syscall.ECONNREFUSED),
 		"proxyconnect: dial: no such host": &net.OpError{Op: "proxyconnect", Err: lookup},
 	} {
-		err := new(Client).connectionProblem(t.Context(), urlmask.Mask("https://user:"+secret+"/rest@example.org/file"), cause)
+		err := new(Client).connectionProblem(t.Context(),
+			urlmask.Mask("https://user:"+secret+"/rest@example.org/file"), cause)
 		if !errors.Is(err, ErrConnection) || strings.Contains(err.Error(), secret) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want a connection error with %q and without the credential", err, want)
 		}

@@ -146,7 +146,8 @@ func (p Pod) watch(ctx context.Context, c *http.Client, m ConfigMap, version str
 	ctx, cancel := context.WithTimeout(ctx, watchDuration+responseTimeout) // for a server without pings
 	defer cancel()
 	body, err := p.request(ctx, c, m, url.Values{
-		"watch": {"true"}, "allowWatchBookmarks": {"true"}, "resourceVersion": {version}, "timeoutSeconds": {strconv.Itoa(int(watchDuration / time.Second))},
+		"watch": {"true"}, "allowWatchBookmarks": {"true"}, "resourceVersion": {version},
+		"timeoutSeconds": {strconv.Itoa(int(watchDuration / time.Second))},
 	})
 	if err != nil {
 		return "", err

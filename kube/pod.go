@@ -69,8 +69,9 @@ func (p Pod) client() (*http.Client, error) {
 	}
 	return &http.Client{
 		Transport: &http.Transport{
-			DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, TLSHandshakeTimeout: dialTimeout, ResponseHeaderTimeout: responseTimeout,
-			TLSClientConfig: &tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS12}, ForceAttemptHTTP2: true,
+			DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, TLSHandshakeTimeout: dialTimeout,
+			ResponseHeaderTimeout: responseTimeout,
+			TLSClientConfig:       &tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS12}, ForceAttemptHTTP2: true,
 			IdleConnTimeout: time.Second, // a canceled request may give its connection back after CloseIdleConnections
 			HTTP2:           &http.HTTP2Config{SendPingTimeout: pingIdleTime, PingTimeout: pingTimeout},
 		},
@@ -89,7 +90,8 @@ func (m ConfigMap) statusError(status int, detail string) error {
 		return &Error{"the API server forbids it (403): " + detail, fmt.Sprintf(
 			"the service account needs a Role in namespace %s with the rule {apiGroups: [\"\"], resources: [configmaps], resourceNames: [%s], verbs: [list, watch]}, and a RoleBinding", m.Namespace, m.Name)}
 	case http.StatusNotFound:
-		return &Error{"the API server does not serve ConfigMaps (404): " + detail, "does KUBERNETES_SERVICE_HOST lead to the API server?"}
+		return &Error{"the API server does not serve ConfigMaps (404): " + detail,
+			"does KUBERNETES_SERVICE_HOST lead to the API server?"}
 	}
 	return &Error{fmt.Sprintf("the API server answers with %d: %s", status, detail), ""}
 }

@@ -71,7 +71,8 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	all := f.blocks()
 	answer := func(format string, args ...any) { fmt.Fprintf(w, format, args...) }
 	path := r.URL.Path
-	if slices.Contains(f.unsupported, path) || f.old && slices.Contains([]string{"/v1/chain/get_block_info", "/v1/chain/get_finalizer_info"}, path) {
+	if slices.Contains(f.unsupported, path) ||
+		f.old && slices.Contains([]string{"/v1/chain/get_block_info", "/v1/chain/get_finalizer_info"}, path) {
 		path = ""
 	}
 	switch path {

@@ -58,7 +58,9 @@ const retryPath = "/v1/chain/send_transaction2"
 
 // privateAPIs are the parts of nodeos' API that control the node or expose its internals. They cannot be enabled by
 // configuration.
-var privateAPIs = []string{"db_size", "login", "net", "producer", "producer_ha", "prometheus", "snapshot", "test_control", "wallet"}
+var privateAPIs = []string{
+	"db_size", "login", "net", "producer", "producer_ha", "prometheus", "snapshot", "test_control", "wallet",
+}
 
 var pathPattern = regexp.MustCompile(`^/v1/([a-z][a-z0-9_]*)/([a-z][a-z0-9_]*)$`)
 

@@ -41,7 +41,8 @@ var (
 const maybeAccepted = "; a transaction may have been accepted anyway"
 
 var outcomes = []string{
-	outcomeNode, outcomeMember, outcomeCache, tooManyConnections.outcome, unknownPath.outcome, wrongMethod.outcome, tooLarge.outcome,
+	outcomeNode, outcomeMember, outcomeCache,
+	tooManyConnections.outcome, unknownPath.outcome, wrongMethod.outcome, tooLarge.outcome,
 	badBody.outcome, busy.outcome, closed.outcome, gone.outcome, timeout.outcome, broken.outcome,
 }
 

@@ -35,10 +35,12 @@ func TestResponsesOfEverySize(t *testing.T) {
 		part      string
 		truncated bool
 	}{
-		"small":              {send(200, 2, "{}", false), 200, "{}", false},
-		"empty":              {send(200, 0, "", false), 200, "", false},
-		"error":              {send(500, 7, "no such", false), 500, "no such", false},
-		"several reads":      {send(200, maxBufferedResponse, large[:maxBufferedResponse], false), 200, large[:maxBufferedResponse], false},
+		"small": {send(200, 2, "{}", false), 200, "{}", false},
+		"empty": {send(200, 0, "", false), 200, "", false},
+		"error": {send(500, 7, "no such", false), 500, "no such", false},
+		"several reads": {
+			send(200, maxBufferedResponse, large[:maxBufferedResponse], false), 200, large[:maxBufferedResponse], false,
+		},
 		"large":              {send(200, len(large), large, false), 200, large, false},
 		"chunked":            {send(200, -1, large, false), 200, large, false},
 		"small, truncated":   {send(200, 100, "half", true), 502, "did not answer", false},

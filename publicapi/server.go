@@ -85,7 +85,7 @@ type Config struct {
 	Self     string                              // this member's id
 	Node     string                              // host:port of nodeos' API, as in its http-server-address
 	Requests int                                 // concurrent requests to the node; others wait
-	Running  func() bool                         // whether the node is running and is not being stopped; called per request
+	Running  func() bool                         // whether the node is running and not stopping; called per request
 	Watch    func() (Condition, <-chan struct{}) // the channel is closed when the condition may have changed
 	Settings func() Settings                     // called about once a second
 	Log      *slog.Logger

@@ -92,11 +92,15 @@ func TestAnotherHostIsAsked(t *testing.T) {
 	ca := must(NewCA("t", time.Now()))(t)
 	f := founder(t, ca, "m1", MemberLife)
 	k := startManager(t, Config{Files: f, Member: "m1", Renew: true, Hosts: []string{"10.9.8.7", "lb.example"}})
-	poll.True(t, patience, "the hosts", func() bool { return !missingHost(k.loaded.Load().leaf(), []string{"10.9.8.7", "lb.example"}) })
+	poll.True(t, patience, "the hosts", func() bool {
+		return !missingHost(k.loaded.Load().leaf(), []string{"10.9.8.7", "lb.example"})
+	})
 	before := k.Status().Serial
 	k.SetHosts([]string{"lb.example"}) // already covered: nothing to do
 	k.SetHosts([]string{"lb.example", "bp.example"})
-	poll.True(t, patience, "the further host", func() bool { return !missingHost(k.loaded.Load().leaf(), []string{"lb.example", "bp.example"}) })
+	poll.True(t, patience, "the further host", func() bool {
+		return !missingHost(k.loaded.Load().leaf(), []string{"lb.example", "bp.example"})
+	})
 	// the counter is updated last
 	poll.True(t, patience, "the count of both", func() bool { return k.Status().Renewed >= 2 })
 	if s := k.Status(); s.Serial == before || s.Renewed != 2 {

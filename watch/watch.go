@@ -44,8 +44,13 @@ func Files(ctx context.Context, log *slog.Logger, paths ...string) <-chan []stri
 }
 
 // start is Files with its notifier, which may be nil.
-func start(ctx context.Context, log *slog.Logger, notifier *fsnotify.Watcher, interval time.Duration, paths []string) <-chan []string {
-	w := &watcher{log: log, notifier: notifier, interval: interval, paths: paths, sums: map[string]string{}, out: make(chan []string)}
+func start(
+	ctx context.Context, log *slog.Logger, notifier *fsnotify.Watcher, interval time.Duration, paths []string,
+) <-chan []string {
+	w := &watcher{
+		log: log, notifier: notifier, interval: interval, paths: paths,
+		sums: map[string]string{}, out: make(chan []string),
+	}
 	go w.run(ctx)
 	return w.out
 }

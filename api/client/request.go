@@ -249,7 +249,7 @@ func (e *endpoint) try(ctx context.Context, r *request) attempt {
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	}), r)
 	if err != nil && ctx.Err() != nil {
-		err = fmt.Errorf("no answer in %s", r.timeout) // must not match DeadlineExceeded, which means the caller's deadline
+		err = fmt.Errorf("no answer in %s", r.timeout) // must not match DeadlineExceeded, the caller's own timeout
 	}
 	return attempt{endpoint: e, resp: resp, err: err, unsent: connecting.Load() && !connected.Load()}
 }

@@ -17,7 +17,9 @@ const (
 )
 
 // gateOpeningCommands lists the commands that can let a member start signing.
-var gateOpeningCommands = []string{hintTakeover, "roundtable handoff", "roundtable reload", "roundtable maintenance off"}
+var gateOpeningCommands = []string{
+	hintTakeover, "roundtable handoff", "roundtable reload", "roundtable maintenance off",
+}
 
 // makeHintsSafe replaces the hints that could do harm now.
 func (s *Snapshot) makeHintsSafe(alerts *Alerts) {

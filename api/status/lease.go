@@ -89,7 +89,7 @@ func (s *Snapshot) leaseReason() string {
 	switch {
 	case s.holderSilent():
 		return s.silenceText() + "; " + s.silenceOutlook()
-	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.outdated(): // still applies after a new leader's wait
+	case elsewhere != "" && !s.Held() && s.State.Yielded == nil && !s.outdated(): // outlasts a new leader's wait
 		return elsewhere
 	case s.Leading && s.LeaseCause == control.LeaseNoCandidate:
 		return reasonNoCandidate

@@ -52,7 +52,8 @@ func (s *Snapshot) Member(id string) wire.Member {
 			view.Fit, view.Reason = c.Fit, c.Reason
 		}
 	}
-	if _, stopped := s.State.Working(id); p.Serves() && !stopped { // a slow relay still serves, but is unfit for operations
+	// A slow relay still serves, even though it is unfit for operations.
+	if _, stopped := s.State.Working(id); p.Serves() && !stopped {
 		view.Fit, view.Reason, view.Returning = true, "", r.Service == health.Returning
 	}
 	if h, ok := s.State.Homes[id]; ok {

@@ -29,8 +29,9 @@ func (s *Snapshot) checkFinality(alerts *Alerts) {
 		return
 	}
 	owner := s.finalizerKeyOwner(f.Key)
+	// f.Trouble comes first, because notifications are truncated.
 	d := alerts.Add(wire.AlertFinalizerSilent, "our finalizer has not voted for %s", secondsText(f.Silent)).
-		optionalDetail(", and the cluster could not make another key active: ", f.Trouble). // first, to survive truncation
+		optionalDetail(", and the cluster could not make another key active: ", f.Trouble).
 		Detail("; the active key %s... %s", f.Key, s.keyOwnerText(owner)).
 		Detail("; this costs no slot, but the chain lacks our vote").Member(owner).SinceAbout(s.secondsAgo(f.Silent))
 	if id, key := s.replacementFinalizer(owner); id != "" {

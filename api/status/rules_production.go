@@ -20,7 +20,8 @@ func (s *Snapshot) checkProduction(alerts *Alerts) {
 		s.addQuorumLost(alerts)
 	}
 	switch {
-	case s.stateFromPreviousRun() && s.Leaderless() && s.State.Yielded != nil: // production may have been taken over since
+	case s.stateFromPreviousRun() && s.Leaderless() && s.State.Yielded != nil:
+		// The cluster may have taken over production since then.
 	case s.State.Yielded != nil:
 		s.addYielded(alerts)
 	case !s.Held():

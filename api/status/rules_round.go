@@ -17,7 +17,7 @@ import (
 
 const (
 	burstPeriod         = 10 * time.Minute
-	burstSlots          = 24               // missing more than this within burstPeriod is critical; a failover costs fewer
+	burstSlots          = 24               // more misses within burstPeriod are critical; a failover costs fewer
 	missedWarningPeriod = 15 * time.Minute // after the last missed slot, the alert is a warning for this long
 
 	refusalOutOfRange = "out_of_range" // a gate's reason for a slot beyond its lease

@@ -67,7 +67,8 @@ func parseCron(expr string) (crontab, error) {
 		}
 	}
 	restricted := func(text string) bool { return text[0] != '*' && text != "?" }
-	c.eitherDay, c.everyHour = restricted(fieldExprs[monthDay]) && restricted(fieldExprs[weekday]), fieldExprs[hour] == "*"
+	c.eitherDay = restricted(fieldExprs[monthDay]) && restricted(fieldExprs[weekday])
+	c.everyHour = fieldExprs[hour] == "*"
 	return c, nil
 }
 
