@@ -62,7 +62,10 @@ func (s *Steps) Detach(ctx context.Context, r *Record, keep bool) (home string, 
 		m.oldWorking = true
 		home, err = m.undoPreparation(ctx)
 	case keep && len(old) > 0:
-		err = &Problem{"the old node runs, so it cannot stay stopped", "leave --keep-production out, or attach it again"}
+		err = &Problem{
+			"the old node is running, so it cannot stay stopped",
+			"omit --keep-production, or attach it again",
+		}
 	case keep:
 		home, err = m.keepProduction(ctx)
 	default:
@@ -82,7 +85,7 @@ func (m *move) undoPreparation(ctx context.Context) (string, error) {
 			return "", err
 		}
 	}
-	m.Say("the old node runs, and is left as it is")
+	m.Say("the old node is running, and is left as it is")
 	m.r.Peers = m.r.Peers || !m.r.Founded
 	return m.removeMember(ctx)
 }
@@ -259,7 +262,7 @@ func (m *move) keepProduction(ctx context.Context) (string, error) {
 	case r.Step == Attached && state.yielded():
 		m.Say("production is with a node outside the cluster, and stays there")
 	case state.Members == 1:
-		return "", &Problem{"there is no other member that could keep production", "leave --keep-production out"}
+		return "", &Problem{"there is no other member that could keep production", "omit --keep-production"}
 	case r.Step != Attached && m.signs && state.holder() == "" && state.Lease != nil:
 		return "", &Problem{"the cluster does not produce, so there is nothing to keep", "first finish the attach: repeat it"}
 	case state.holder() == "" && state.Lease != nil && !r.Relay:

@@ -21,7 +21,7 @@ func (s *System) owner(ctx context.Context, n *running.Node, c *container, o Opt
 	switch {
 	case err != nil:
 	case o.Unit != "" && n.Unit != o.Unit && n.Unit != o.Unit+".service":
-		err = &Problem{fmt.Sprintf("nodeos, pid %d, does not run under %s", n.PID, o.Unit), "leave --unit out"}
+		err = &Problem{fmt.Sprintf("nodeos, pid %d, does not run under %s", n.PID, o.Unit), "omit --unit"}
 	case nodeOwner.Unit != "" && o.Unit == "":
 		err = s.checkUnit(ctx, n)
 	case nodeOwner.Engine == "podman" && nodeOwner.Restart != "no":

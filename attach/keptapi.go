@@ -39,7 +39,7 @@ func (p *Plan) keepAPIsAt(address string, local bool) {
 		s.drop("%s is closed: it has no API that may stay there", address)
 		return
 	}
-	s.change("%s gains no path: http-category-address limits it to %s", address, strings.Join(kept, ", "))
+	s.change("%s exposes no new API: http-category-address limits it to %s", address, strings.Join(kept, ", "))
 }
 
 // keepSocket replaces unix-socket-path, which serves every API, with the categories that the old node has.

@@ -33,7 +33,7 @@ func (m *move) startManager(ctx context.Context) error {
 			return "", err
 		case runs: // it is starting or stopping
 		case start != nil && (start.err == nil || tries > 1): // a command that has failed is retried once
-			return "", &Problem{"the manager does not run after it was started", m.r.logHint()}
+			return "", &Problem{"the manager is not running after its start command", m.r.logHint()}
 		default:
 			m.Say("starting the manager")
 			m.starts, tries = m.starts+1, tries+1
@@ -72,7 +72,7 @@ func (m *move) liveState(ctx context.Context) (State, error) {
 		return state, stateErr
 	}
 	if m.restarts++; m.restarts > maxRestarts || !m.canStartManager() {
-		return state, &Problem{"the manager has ended", m.r.logHint()}
+		return state, &Problem{"the manager has exited", m.r.logHint()}
 	}
 	if err := m.startManager(ctx); err != nil {
 		return state, err
@@ -142,7 +142,10 @@ func (m *move) stopManager(ctx context.Context) error {
 		left, err := m.stillRunning()
 		if left != "" && m.since(began) > stopTimeout {
 			if state, err := m.state(ctx); err == nil && state.Node != "stopping" && state.Node != "stopped" {
-				return "", &Problem{"the manager still works after its stop command", "check the stop command, then try again"}
+				return "", &Problem{
+					"the manager is still running after its stop command",
+					"check the stop command, then try again",
+				}
 			}
 		}
 		return left, err
@@ -162,7 +165,7 @@ func (m *move) stillRunning() (string, error) {
 		return "it still runs", err
 	}
 	if runs, err := m.managedNodeRunning(); runs || err != nil {
-		return "its node still runs", err
+		return "its node is still running", err
 	}
 	return "", nil
 }

@@ -24,7 +24,7 @@ import (
 const (
 	stateTrialTimeout = 2 * time.Minute // the trial takes a few seconds
 
-	nodeosFlagHint = "; or, if the old node starts another program by now, name that: roundtable detach --nodeos PATH"
+	nodeosFlagHint = "; or, if the old node now starts a different binary, specify it: roundtable detach --nodeos PATH"
 )
 
 // recordProgram records which nodeos detach will return to. A script named by the operator is assumed to be the old

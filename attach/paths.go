@@ -68,7 +68,8 @@ func onHost(n *running.Node, path string) string {
 
 func notOnHost(key, path string) error {
 	return &Problem{
-		fmt.Sprintf("%s: %s exists only inside the container or the unit of nodeos, and ends with it", key, path),
+		fmt.Sprintf("%s: %s exists only inside the container or the unit of nodeos, and disappears when that stops",
+			key, path),
 		"move it to a folder of the host first",
 	}
 }

@@ -99,7 +99,10 @@ func (o Options) Find(s *System) (*running.Node, error) {
 	case len(all) == 1:
 		return &all[0], nil
 	case hidden > 0:
-		return nil, &Problem{"a nodeos of another user runs here, which this user may not inspect", "run this as root"}
+		return nil, &Problem{
+			"another user's nodeos is running here, and this user may not inspect it",
+			"run this as root",
+		}
 	case len(all) > 1:
 		var list []string
 		for _, n := range all {
@@ -107,10 +110,13 @@ func (o Options) Find(s *System) (*running.Node, error) {
 		}
 		return nil, &Problem{"several nodeos run here: " + strings.Join(list, ", "), "name one: --unit NAME, or --pid PID"}
 	case unit != "":
-		return nil, &Problem{"no nodeos runs under " + unit, "start it first; for another one name its process: --pid PID"}
+		return nil, &Problem{
+			"no nodeos is running under " + unit,
+			"start it first; for another one name its process: --pid PID",
+		}
 	}
 	return nil, &Problem{
-		"no unmanaged nodeos runs here",
+		"no unmanaged nodeos is running here",
 		"start it first, or name its process: --pid PID. For a new node, use: roundtable init",
 	}
 }

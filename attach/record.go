@@ -165,7 +165,10 @@ func Lock(dirs ...string) (release func(), err error) {
 		}
 		if errors.Is(err, fsutil.ErrLocked) {
 			release()
-			return nil, &Problem{"another roundtable attach or detach works on " + dir, "wait until it has finished"}
+			return nil, &Problem{
+				"another roundtable attach or detach is working on " + dir,
+				"wait until it has finished",
+			}
 		}
 		if err != nil {
 			release()

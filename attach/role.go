@@ -140,12 +140,12 @@ func (v verdict) applyRole(role string) (verdict, error) {
 	case v.produces == no && claimed == yes:
 		return v, &Problem{
 			"--role producer contradicts the node: " + v.why,
-			"leave --role out; once no other node signs, start production with: roundtable takeover",
+			"omit --role; once no other node signs, start production with: roundtable takeover",
 		}
 	case v.produces == yes && claimed == no:
 		return v, &Problem{
 			"--role standby contradicts the node: it has the account's key and is not paused",
-			"leave --role out, or pause the node first",
+			"omit --role, or pause the node first",
 		}
 	}
 	return v, nil
@@ -190,7 +190,10 @@ func (p *Plan) chooseKind(o Options) error {
 	signs := len(p.evidence.accounts)+len(o.Producers) > 0 || p.evidence.logsBlocks || o.KeyFile != ""
 	hasKey := len(s.Public) > 0 || s.Keosd != ""
 	if signs && o.NoProducer {
-		return &Problem{"this nodeos belongs to a producer", "leave out --no-producer, or remove its producer-name and restart it"}
+		return &Problem{
+			"this nodeos belongs to a producer",
+			"omit --no-producer, or remove its producer-name and restart it",
+		}
 	}
 	if p.NoProducer = !signs && (o.NoProducer || o.Cluster != "" || !hasKey); p.NoProducer && hasKey {
 		note(&s.dropped, "its block-signing key, which a relay must not have: delete it from the old config.ini too")

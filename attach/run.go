@@ -144,7 +144,7 @@ func (m *move) prepare(ctx context.Context, p *Plan, createHome func() error) er
 		return err
 	}
 	if r.Produced || r.Founded && !r.Relay && state.holder() == "" {
-		m.Say("the cluster leaves production to nodeos, pid %d, until it has ended", r.PID)
+		m.Say("the cluster leaves production to nodeos, pid %d, until it has exited", r.PID)
 		if err := m.yield(ctx, startTimeout); err != nil {
 			return err
 		}
@@ -231,7 +231,7 @@ func (m *move) toClusterOrRollBack(ctx context.Context) error {
 // rollBack undoes an attach that failed. The home stays, so that the command can be repeated.
 func (m *move) rollBack(ctx context.Context, reason error) error {
 	hint := "repeat the command to try again, or undo the rest: roundtable detach"
-	m.Say("that failed, going back to the old node: %v", reason)
+	m.Say("that failed, rolling back to the old node: %v", reason)
 	state, _ := m.state(ctx)
 	leaves := state.Needed && !m.yielded && (!m.signs || m.oldNodeUntouched())
 	if leaves { // stopping the manager would cost the others their quorum

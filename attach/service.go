@@ -276,7 +276,7 @@ func (s *System) checkUser(ctx context.Context, uid, gid int) error {
 	switch {
 	case uid >= firstDynamic && uid <= lastDynamic:
 		return &Problem{
-			fmt.Sprintf("nodeos runs as the dynamic user %d, which ends with its unit", uid),
+			fmt.Sprintf("nodeos runs as the dynamic user %d, which disappears when its unit stops", uid),
 			"give the unit a permanent User= and restart it first",
 		}
 	case !s.idExists(ctx, "group", gid):

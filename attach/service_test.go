@@ -193,7 +193,7 @@ func TestOptionsForOneStartAreLeftOut(t *testing.T) {
 	m := newMachine(t, producerINI, "--hard-replay", "--delete-state-history", "--delete-all", "--terminate-at-block", "9",
 		"--genesis-json=#1.json", "--chain-state-db-size", "4096", "--p2p-listen-endpoint", "", "--contracts-console",
 		"--agent-name", "BP #1")
-	p := m.planHas("--hard-replay-blockchain: it was for one start",
+	p := m.planHas("--hard-replay-blockchain: it is a one-time option",
 		"--delete-state-history", "--delete-all-blocks", "--terminate-at-block")
 	m.contains(p.Settings.Template, "!replay", "!delete", "!terminate", "!genesis",
 		"chain-state-db-size-mb = 4096\n", "p2p-listen-endpoint =\n", "contracts-console = true\n")

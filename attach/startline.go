@@ -55,7 +55,7 @@ func (m *move) checkOneTimeOptions(ctx context.Context) error {
 			m.Say("note: %s mentions --%s, which the old node did not run with", where, o.name)
 		}
 		if problem != "" && !m.AllowOneStart {
-			return &Problem{problem, "remove the option from the start line; " +
+			return &Problem{problem, "remove the option from the start command; " +
 				"if it will not be used again: roundtable detach --allow-one-start-options"}
 		}
 	}

@@ -89,14 +89,14 @@ func (c *oldNodeStart) startOrGiveUp(ctx context.Context) (missing string, err e
 	hint := "fix the cause shown in its log, then repeat the command"
 	switch now := c.Now(); {
 	case !c.seen.IsZero() && c.since(c.seen) > retryDelay && (c.start.over() || c.since(c.seen) > appearTimeout):
-		return "", &Problem{"the old node ended right after its start", hint}
+		return "", &Problem{"the old node exited right after starting", hint}
 	case c.start.finishedFor(appearTimeout, now), c.start.finishedFor(retryDelay, now) && c.start.err != nil,
 		c.since(c.launched) > startTimeout:
 		if c.seen.IsZero() {
-			return "", &Problem{"no nodeos runs on " + c.r.Data + " after the start command", hint}
+			return "", &Problem{"no nodeos is using " + c.r.Data + " after the start command", hint}
 		}
 	}
-	return "no process uses the data", nil
+	return "no process is using the data", nil
 }
 
 // findAPI finds the API of a node that has just appeared. It falls back to the record if the process does not reveal
@@ -116,7 +116,10 @@ func (c *oldNodeStart) readChain(ctx context.Context) (info node.Info, s node.Sc
 		return info, s, err
 	}
 	if want := c.r.ChainID; want != "" && info.ChainID != want {
-		return info, s, &Problem{"the old node runs on another chain: " + info.ChainID, "check its start command"}
+		return info, s, &Problem{
+			"the old node is running on a different chain: " + info.ChainID,
+			"check its start command",
+		}
 	}
 	s, err = query(ctx, c.host, c.api.chain, nodeAPI.Schedule)
 	return info, s, err

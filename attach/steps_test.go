@@ -311,7 +311,7 @@ func TestAttachRollsBack(t *testing.T) {
 		{Stop: "does nothing"}: "did not stop the old node",
 		{Stop: "hangs first"}:  "did not stop the old node",
 		{Restarts: "rewrites"}: "",
-		{Node: "fails"}:        "nodeos does not start under the manager",
+		{Node: "fails"}:        "nodeos failed to start under the manager",
 		{Node: "mute"}:         "the cluster signed none of our last",
 	} {
 		model(t, s, 0, func(w *world) {
@@ -325,9 +325,9 @@ func TestAttachRollsBack(t *testing.T) {
 // TestDetachRollsBack: a detach that cannot work fails, and the cluster signs.
 func TestDetachRollsBack(t *testing.T) {
 	for s, words := range map[setup]string{
-		{Start: "dies"}:                   "the old node ended right after its start",
-		{Start: "dies", Fewer: 2}:         "the old node ended right after its start",
-		{Start: "does nothing"}:           "no nodeos runs on",
+		{Start: "dies"}:                   "the old node exited right after starting",
+		{Start: "dies", Fewer: 2}:         "the old node exited right after starting",
+		{Start: "does nothing"}:           "no nodeos is using",
 		{Start: "other data"}:             "started a node on the wrong data",
 		{OneStart: "--delete-all-blocks"}: "would be started with --delete-all-blocks again",
 		{OneStart: "--snapshot"}:          "would be started with --snapshot again",

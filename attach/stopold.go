@@ -107,7 +107,7 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 	if (e.since(e.began) > stopTimeout || e.stop.finishedFor(appearTimeout, e.Now())) &&
 		e.oldNodeServing(ctx, &e.head) {
 		return "", &Problem{
-			fmt.Sprintf("%s did not stop the old node: it still works as %s", e.r.Owner, processList(old)),
+			fmt.Sprintf("%s did not stop the old node: it is still running as %s", e.r.Owner, processList(old)),
 			"check how it is stopped, and that no supervisor starts it again; then repeat the command",
 		}
 	}
@@ -117,7 +117,7 @@ func (e *oldNodeStop) step(ctx context.Context) (missing string, err error) {
 	if !alive {
 		e.terminateOrphans(old)
 	}
-	return processList(old) + " still uses the data", nil
+	return processList(old) + " is still using the data", nil
 }
 
 // terminateOrphans sends SIGTERM to forks that have outlived the old node. Stop scripts do not know about them.

@@ -136,7 +136,7 @@ func (c *converter) convertArgument(g options.Setting) error {
 func (c *converter) convertSetting(s options.Setting, line string) error {
 	switch {
 	case slices.Contains(oneStartOptions, s.Key):
-		c.s.drop("--%s: it was for one start", s.Key)
+		c.s.drop("--%s: it is a one-time option", s.Key)
 		return nil
 	case s.Key == "signature-provider":
 		return c.convertProvider(s.Value, line)

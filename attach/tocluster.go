@@ -43,7 +43,7 @@ func (m *move) toCluster(ctx context.Context, lastResort bool) error {
 	case m.signs:
 		m.Say("%s", t.result)
 	case m.r.Relay:
-		m.Say("the node of %s is synced, and serves", m.r.Member)
+		m.Say("the node of %s is synced and serving", m.r.Member)
 	default:
 		m.Say("the node of %s is ready to produce; it signs nothing until it gets the lease", m.r.Member)
 		if m.r.Founded && t.last.holder() == "" {
@@ -84,7 +84,7 @@ func (t *takeover) step(ctx context.Context) (missing string, err error) {
 	}
 	t.last = state
 	if state.Node == "failed" && !t.lastResort {
-		return "", &Problem{"nodeos does not start under the manager: " + state.Reason, ""}
+		return "", &Problem{"nodeos failed to start under the manager: " + state.Reason, ""}
 	}
 	if t.signs && t.result == "" {
 		if missing, err = t.produce(ctx, state); err != nil {
