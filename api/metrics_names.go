@@ -17,7 +17,7 @@ var (
 	metricMember       = coreMetrics.Gauge("member_info", "Member and cluster identity; always 1.", "id", "cluster")
 	metricAlerts       = coreMetrics.Gauge("alerts", "Current alerts; see roundtable status.", "code", "severity")
 	metricMemberAlerts = coreMetrics.Gauge("member_alerts",
-		"Those of the current alerts that are about one member.", "code", "severity", "id")
+		"Current alerts that are about one member.", "code", "severity", "id")
 	metricAlertRule = coreMetrics.Gauge("alert_rule",
 		"1 for each current alert that has a Prometheus rule of its own, so that it is not forwarded as well.",
 		"code", "alertname")

@@ -163,7 +163,8 @@ func parseSwitch(r *Request, name string, fallback bool, effect string) (bool, e
 func (s *Server) awaitCommand(r *Request, c pendingCommand, wait time.Duration) error {
 	ctx, cancel := context.WithTimeout(r.Context(), cmp.Or(c.timeout, wait))
 	defer cancel()
-	unfinished := unavailable(wire.CodeTimeout, "it has not ended yet", "it is still running: see /cluster/operations")
+	unfinished := unavailable(wire.CodeTimeout, "it has not finished yet",
+		"it is still running: see /cluster/operations")
 	if c.operation != 0 {
 		switch o, ended := s.awaitOperation(ctx, c.operation, wait); {
 		case !ended:

@@ -59,7 +59,7 @@ func (s *Snapshot) Health(check string) (problem string, known bool) {
 	case "standby":
 		conditions = []condition{joined, {!holds, "this member holds the lease"}, {m.Fit, "not fit: " + m.Reason}}
 	case "leader":
-		conditions = []condition{{s.Leading, "this member does not lead"}}
+		conditions = []condition{{s.Leading, "this member is not the raft leader"}}
 	case "yielded":
 		yielded := !s.Leaderless() && s.State.Yielded != nil && !s.Held()
 		conditions = []condition{{yielded, "the cluster is not known to have yielded"}}

@@ -67,7 +67,7 @@ func (s *Snapshot) isolationCause(isolation health.Isolation) string {
 	case !healthy && mostPeers >= nodes:
 		return "our nodes are still syncing, or none is healthy"
 	case outside.Running:
-		return "outside APIs show that it runs, so we are cut off; " + advice
+		return "outside APIs show that it is running, so we are cut off; " + advice
 	case outside.Halted:
 		return "outside APIs get no blocks either, so it has probably halted"
 	case mostPeers < nodes:

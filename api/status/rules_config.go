@@ -78,7 +78,7 @@ func (s *Snapshot) checkNodeConfigs(alerts *Alerts, rollout operations.RolloutSt
 		case s.offersFailedConfig(id):
 			d := alerts.Add(wire.AlertConfigurationFailed, "the new configuration of member %s failed and was rolled back", id)
 			const advice = "correct that member's node.config_template or the overlay, " +
-				"or if the cause lay elsewhere, try it again: roundtable rollout"
+				"or if the cause was elsewhere, try it again: roundtable rollout"
 			if o, ok := s.State.Operation(rollout.Operation); ok && failed(o) && o.Summary() != "" {
 				d.Detail(": %s; %s", o.Summary(), advice).Member(id)
 			} else {

@@ -78,7 +78,8 @@ func TestAfterACrashTheHintNamesTheWayBack(t *testing.T) {
 		Members: []string{"a", "b", "c"}, Crashed: map[string]string{"b": "sigsegv"},
 	}, Started: now.UnixMilli()}}
 	const back = "roundtable upgrade v1.2.2 --members b,c --yes --wait"
-	f.want("warning versions_differ: *; upgrade 7 failed; v1.2.3 has crashed; go back to the previous one; hint: " + back)
+	f.want("warning versions_differ: *; upgrade 7 failed; v1.2.3 has crashed; " +
+		"roll back to the previous one; hint: " + back)
 	if got := Operation(f.State, f.State.Decisions[0], 0).WayBack; got != back {
 		t.Errorf("the operation's way back: got %q, want %q", got, back)
 	}

@@ -97,7 +97,7 @@ func (s *Snapshot) checkMargin(alerts *Alerts, members []wire.Member, down []str
 		alerts.Add(wire.AlertNoQuorumMargin, "%d of %d members %s", working, voters, state).
 			Detail(": one more loss stops the cluster").Planned(planned)
 	default:
-		alerts.Add(wire.AlertNoMajority, "%d of %d members %s, which is no majority", working, voters, state).
+		alerts.Add(wire.AlertNoMajority, "%d of %d members %s, which is not a majority", working, voters, state).
 			Detail(": the cluster is about to stop")
 	}
 }
@@ -220,7 +220,7 @@ func (s *Snapshot) addNoStandby(alerts *Alerts, planned bool) {
 func (s *Snapshot) checkRemovedMembers(alerts *Alerts) {
 	for _, id := range slices.Sorted(maps.Keys(s.State.Banned)) {
 		if s.Peers[id].Alive {
-			alerts.Add(wire.AlertRemovedMemberRuns, "member %s was removed by an operator and still runs", id).
+			alerts.Add(wire.AlertRemovedMemberRuns, "member %s was removed by an operator and is still running", id).
 				Detail(": stop it").Member(id).Since(s.State.Banned[id])
 		}
 	}

@@ -52,7 +52,7 @@ func (s *Snapshot) checkNodeVersions(alerts *Alerts) {
 		if o, _ := s.State.Operation(id); o.Crashed() {
 			d.Detail("; %s has crashed", o.Roll.Upgrade.Tag)
 		}
-		d.Detail("; go back to the previous one").Hint("%s", back)
+		d.Detail("; roll back to the previous one").Hint("%s", back)
 	case !differ(tags) && slices.ContainsFunc(s.State.MemberIDs(), failedTrial):
 		d.Detail("; the new one has failed, so restart once every host has the previous one again").
 			Hint("roundtable restart --rolling --wait")

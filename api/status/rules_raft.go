@@ -61,7 +61,7 @@ func (s *Snapshot) checkElections(alerts *Alerts) bool {
 			d.Severity(wire.Warning)
 		}
 		if farthest == "" {
-			d.Detail(", and the other voters answer no ping in time: the network is slow or loses packets")
+			d.Detail(", and the other voters do not answer pings in time: the network is slow or loses packets")
 			break
 		}
 		d.Detail(": look for a member whose disk, CPU or network stalls").

@@ -20,7 +20,7 @@ func (s *Snapshot) checkReplacements(alerts *Alerts) {
 	for _, id := range s.State.MemberIDs() {
 		has := slices.Sorted(slices.Values(s.State.Members[id].Producers))
 		if len(has) > 0 && len(want) > 0 && !slices.Equal(has, want) {
-			alerts.Add(wire.AlertProducersDiffer, "member %s signs for other accounts than the cluster", id).
+			alerts.Add(wire.AlertProducersDiffer, "member %s signs for different accounts than the cluster", id).
 				Detail(": its config.toml has %s, the cluster has %s", strings.Join(has, ", "), strings.Join(want, ", ")).
 				Member(id)
 		}
@@ -30,7 +30,8 @@ func (s *Snapshot) checkReplacements(alerts *Alerts) {
 		}
 		options := admission.Differences(s.Peers[holder].Report.Admission, s.Peers[id].Report.Admission)
 		if len(options) > 0 && s.Peers[id].Alive {
-			alerts.Add(wire.AlertRulesDiffer, "standby %s would accept other transactions than the holder %s", id, holder).
+			alerts.Add(wire.AlertRulesDiffer,
+				"standby %s would accept different transactions than the holder %s", id, holder).
 				Detail(": their nodes differ in %s", strings.Join(options, ", ")).Member(id).Planned(rolling)
 		}
 	}

@@ -167,7 +167,7 @@ func (s *Snapshot) explainMisses(history []*incident, missed int, first, last in
 
 func (s *Snapshot) checkCounting(alerts *Alerts) {
 	if first, ok := s.UncountedSince(); ok {
-		alerts.Add(wire.AlertSlotsNotCounted, "our slots are not counted since %s", timeText(first.UnixMilli())).
+		alerts.Add(wire.AlertSlotsNotCounted, "our slots have not been counted since %s", timeText(first.UnixMilli())).
 			Detail(": how many were missed is unknown").Since(first.UnixMilli())
 	}
 }

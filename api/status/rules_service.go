@@ -76,7 +76,7 @@ func (s *Snapshot) checkOldHeads(alerts *Alerts) {
 	}
 }
 
-const fullRelayRisk = "after a restart, strangers may take the places of your producers; set max-clients = 0"
+const fullRelayRisk = "after a restart, other peers may take your producers' connections; set max-clients = 0"
 
 // reachedLimit returns the max-clients of a relay that has no room for another peer, and otherwise 0.
 func (s *Snapshot) reachedLimit(id string) int {

@@ -150,7 +150,7 @@ func TestMemberAlerts(t *testing.T) {
 		"two down": func(f *fixture) {
 			f.down(never, "b", "c")
 			f.Servers[2].Trouble = "no such host"
-			f.want("warning no_majority: 2 of 4 members are alive, which is no majority",
+			f.want("warning no_majority: 2 of 4 members are alive, which is not a majority",
 				"warning member_down: member b is not alive: no contact",
 				"warning member_down: member c is not alive: no contact since this manager started: no such host",
 				"info no_standby: no fit standby")
@@ -196,7 +196,7 @@ func TestMemberAlerts(t *testing.T) {
 		},
 		"removed but running": func(f *fixture) {
 			f.apply(fsm.RemoveMember{ID: "c", Ban: true})
-			f.want("info removed_member_runs: member c was removed by an operator and still runs")
+			f.want("info removed_member_runs: member c was removed by an operator and is still running")
 		},
 		"too small": func(f *fixture) {
 			f.remove("c")
@@ -254,7 +254,7 @@ func TestElectionAlerts(t *testing.T) {
 			f.keepFor(2 * time.Minute)
 			f.want(flapping + ": look for a member")
 			rtt(f, 0, "b", "c", "w")
-			f.want(flapping + ", and the other voters answer no ping in time")
+			f.want(flapping + ", and the other voters do not answer pings in time")
 		},
 		"no quorum": func(f *fixture) {
 			f.lead("")

@@ -14,8 +14,8 @@ var featuresByVersion = map[uint32][]string{
 		"changes of the chain id",
 	},
 	7: {
-		"the record of our last final block", "deadlines that move with an operation's progress",
-		"jobs with follows or several actions", "settling jobs after a recovery",
+		"the record of our last final block", "deadlines that are extended while an operation makes progress",
+		"jobs that follow another job or have several actions", "settling jobs after a recovery",
 	},
 	8: {"canceling an operation at any step", "retrying a rollout that a fault interrupted",
 		"operations that stop the only node", "a second automatic restore within an hour"},
@@ -31,7 +31,7 @@ var featuresByVersion = map[uint32][]string{
 		"backup restore --snapshot", "keeping production away from a change that has failed",
 		"a plan's default retry", "remembering the verifications of expired backups",
 	},
-	11: {"applying a changed keep to a job's existing items"},
+	11: {"applying a changed retention period to a job's existing items"},
 }
 
 // ClusterVersion returns the state of an upgrade of Roundtable.
@@ -99,6 +99,6 @@ func (s *Snapshot) checkUpgrade(alerts *Alerts) {
 		hint = "roundtable cluster-version finalize"
 	}
 	alerts.Add(wire.AlertUpgradeUnfinalized, "the upgrade of Roundtable is not finalized").
-		Detail(", so members can still go back").optionalDetail("; ", Obstacles(v)).
+		Detail(", so members can still be downgraded").optionalDetail("; ", Obstacles(v)).
 		Detail("; not available until then: %s", strings.Join(v.Unavailable, ", ")).Hint("%s", hint)
 }

@@ -58,7 +58,7 @@ func (s *Snapshot) addNodeWithoutBlocks(alerts *Alerts, id string, w health.Watc
 
 func (s *Snapshot) addStranded(alerts *Alerts, id string) {
 	r := s.Peers[id].Report
-	d := alerts.Add(alert.NodeStranded, "the node of member %s does not get past an old block", id).
+	d := alerts.Add(alert.NodeStranded, "the node of member %s is stuck at an old block", id).
 		Detail(": %s", peerlogs.Explain(r.Head.Num)).Member(id)
 	if r.Watch.History.Kept() {
 		d.Detail("; a restore %s", r.Watch.History.Loss())
