@@ -91,6 +91,6 @@ func (k *CertManager) renewIfDue(ctx context.Context, r renewal) renewal {
 	if ctx.Err() != nil {
 		return r
 	}
-	k.reportProblem("the certificate ends at "+c.NotAfter.UTC().Format(time.RFC3339)+" and was not renewed", err)
+	k.reportProblem("the certificate expires at "+c.NotAfter.UTC().Format(time.RFC3339)+" and was not renewed", err)
 	return k.plan(renewal{failures: r.failures + 1})
 }
