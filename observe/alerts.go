@@ -44,7 +44,7 @@ var alertTypes = []status.AlertType{
 	warning(wire.AlertFinalityStands,
 		"are more than a third of the finalizers or producers down, or is this node cut off from them?"),
 	warning(wire.AlertStateFull, "raise chain-state-db-size-mb and restart it: it stops when the database is full"),
-	warning(alertClockBehind, "timedatectl shows whether the clock is synchronised"),
+	warning(alertClockBehind, "timedatectl shows whether the clock is synchronized"),
 	{Code: alertProductionPaused, Severity: wire.Info},
 }
 
