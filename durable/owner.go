@@ -82,7 +82,8 @@ func requireRootOnly(path string, info fs.FileInfo) error {
 		}
 		return hint.With(fmt.Errorf("%w: %s belongs to %s", ErrForeign, path, name), fix)
 	case info.IsDir() && info.Mode().Perm()&worldWritable != 0 && info.Mode()&fs.ModeSticky == 0:
-		return hint.Withf(fmt.Errorf("%w: everybody may write into %s", ErrForeign, path), "chmod o-w %s", hint.Quote(path))
+		return hint.Withf(fmt.Errorf("%w: all users may write to %s", ErrForeign, path),
+			"chmod o-w %s", hint.Quote(path))
 	}
 	return nil
 }
