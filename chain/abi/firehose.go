@@ -58,7 +58,7 @@ func compileFirehose(def definition) *ABI {
 	for i, d := range def.Aliases {
 		aliases[i] = node{kind: kindAlias, elem: c.resolve(d.Type)}
 		if _, ok := c.steps[d.Name]; !ok {
-			c.steps[d.Name] = c.resolvedName(d.Type)
+			c.steps[d.Name] = c.lookup(d.Type)
 		}
 	}
 	for i, d := range def.Structs {
@@ -70,7 +70,7 @@ func compileFirehose(def definition) *ABI {
 	for i, d := range def.Aliases {
 		aliases[i] = *target(&aliases[i], d.Name)
 	}
-	object := func(name string) *node { return supported(c.resolvedName(name).object) }
+	object := func(name string) *node { return supported(c.lookup(name).object) }
 	return &ABI{
 		actions:  index(def.Actions, object),
 		tables:   index(def.Tables, object),
@@ -90,7 +90,7 @@ func supported(candidates ...*node) *node {
 	return unsupported
 }
 
-func (c firehoseCompiler) resolvedName(name string) resolvedName {
+func (c firehoseCompiler) lookup(name string) resolvedName {
 	m := resolvedName{name: name, structure: c.structs[name], object: c.objects[name]}
 	if m.object == nil {
 		m.object = m.structure
@@ -102,12 +102,12 @@ func (c firehoseCompiler) resolvedName(name string) resolvedName {
 	return m
 }
 
-// step returns the meaning of a name, or of its target if it is an alias.
+// step looks up a name, or its target if it is an alias.
 func (c firehoseCompiler) step(name string) resolvedName {
 	if m, ok := c.steps[name]; ok {
 		return m
 	}
-	return c.resolvedName(name)
+	return c.lookup(name)
 }
 
 func (c firehoseCompiler) structure(d structDef) node {
@@ -161,7 +161,7 @@ func (c firehoseCompiler) resolve(typ string) *node {
 			return outermost
 		}
 		if !array {
-			m := c.resolvedName(typ)
+			m := c.lookup(typ)
 			*link = supported(c.variants[typ], m.structure, m.standard)
 			return outermost
 		}
