@@ -74,7 +74,7 @@ type BackupRequest struct {
 	Limit      string `json:"limit,omitempty"`      // time limit per step; default: as configured
 	Queue      string `json:"queue,omitempty"`      // how long to wait for another operation; default: do not wait
 
-	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other node can replace
+	AcceptDowntime bool `json:"accept_downtime,omitempty"` // allow stopping a node that no other can cover for
 }
 
 // RestoreRequest is the body of POST /cluster/backups/:id/restore.
