@@ -1,5 +1,5 @@
-// Package authority reads an account's permissions from the chain, and decides what a key can do with them. Jobs, the
-// last resort and [finalizer] all check their keys here. It never sees a private key.
+// Package authority reads an account's permissions from the chain, and decides what a key can do with them. Jobs,
+// [last_resort] and [finalizer] all check their keys here. It never sees a private key.
 package authority
 
 import (
@@ -39,8 +39,8 @@ type Link struct {
 	Action  string `json:"action"` // "": every action of the contract
 }
 
-// Authority is who may act for a permission: any of its keys and accounts whose weights reach the threshold together.
-// It converts to node.Authority, so its fields are frozen.
+// Authority defines who may act for a permission: any of its keys and accounts whose weights reach the threshold
+// together. It converts to node.Authority, so its fields are frozen.
 type Authority struct {
 	Threshold int `json:"threshold"`
 	Keys      []struct {
@@ -152,15 +152,16 @@ func (a Authority) DelegatesTo(actor, permission string) bool {
 	return false
 }
 
-// maxDepth is how deep permissions may refer to other ones: the usual max_authority_depth.
+// maxDepth is how deeply permission references may nest: the usual max_authority_depth.
 const maxDepth = 6
 
-// SatisfiedBy reports whether the key alone reaches the threshold, also through the permissions of other accounts.
+// SatisfiedBy reports whether the key alone reaches the threshold, directly or through the permissions of other
+// accounts.
 func (a Authority) SatisfiedBy(ctx context.Context, api Caller, key k1.PublicKey) (bool, error) {
 	return a.satisfiedBy(ctx, api, key, maxDepth, map[level]bool{})
 }
 
-// level is a permission at a depth. On a main net, owner and active may each name dozens of accounts that name each
+// level is a permission at a depth. On a mainnet, owner and active may each list dozens of accounts that list each
 // other, so each level is looked up only once.
 type level struct {
 	actor, permission string
