@@ -11,7 +11,7 @@ import (
 
 const digits = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz"
 
-// maxShort is the size above which math/big, whose time is less than quadratic, is worth its allocations.
+// maxShort is the size above which math/big, which runs in subquadratic time, is worth its allocations.
 const maxShort = 256
 
 // Append appends b in base58. It works on four bytes and five digits at a time.
