@@ -1,4 +1,4 @@
-// Package blskey generates the keys with which nodes vote for the finality of blocks.
+// Package blskey generates the keys that nodes use to vote on block finality.
 package blskey
 
 import (

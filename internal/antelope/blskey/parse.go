@@ -10,7 +10,7 @@ import (
 	"github.com/cloudflare/circl/ecc/bls12381"
 )
 
-// Parse reads a private key, PVT_BLS_... Its error never contains the text.
+// Parse reads a private key, PVT_BLS_... Its error never contains the input.
 func Parse(text string) (Key, error) {
 	const size = bls12381.ScalarSize
 	text = strings.TrimRight(strings.TrimPrefix(text, "PVT_BLS_"), "=")
