@@ -13,7 +13,7 @@ func HasPlugin(settings []Setting, name string) bool {
 	})
 }
 
-// Category is a part of nodeos' API, which http-category-address can put on an address of its own.
+// Category is a group of nodeos API endpoints, which http-category-address can bind to a separate address.
 type Category struct {
 	Name, Plugin string
 	Private      bool // it changes the node, so it must never be public

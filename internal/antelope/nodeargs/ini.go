@@ -15,7 +15,7 @@ type Setting struct {
 // blank is the white space that Boost trims; a no-break space, for example, is not included.
 const blank = " \t\r\n"
 
-// ParseINI parses a config.ini: `#` starts a comment anywhere, also in quotes; white space around key and value is
+// ParseINI parses a config.ini: `#` starts a comment anywhere, even inside quotes; white space around key and value is
 // ignored; `[section]` adds the prefix "section." to the keys after it. Values are returned as written: see [Path].
 // An error names the line but never shows it, since it may contain a private key.
 func ParseINI(text string) ([]Setting, error) {
@@ -44,7 +44,7 @@ func ParseINI(text string) ([]Setting, error) {
 	return all, nil
 }
 
-// lineHint is the likely mistake in a line that sets nothing.
+// lineHint describes the likely mistake in a line that is not a setting.
 func lineHint(line string) string {
 	if line[0] == ';' || strings.HasPrefix(line, "//") {
 		return "; a comment begins with #"

@@ -1,8 +1,9 @@
 // Package nodeargs parses and edits the command line of nodeos, and reads and writes its config.ini, by the rules of
-// Boost's program_options. Options are known by their full names, however they were written: abbreviated or short, with
-// the value attached or in the next word.
+// Boost's program_options. Options are identified by their full names, however they were written: abbreviated or short,
+// with the value attached or in the next word.
 //
-// Parsing never fails, because only nodeos can say whether it accepts a line. Options of other builds keep their names.
+// Parsing never fails, because only nodeos can say whether it accepts a line. Options from other nodeos builds keep
+// their names.
 package nodeargs
 
 import (
@@ -25,7 +26,7 @@ type Option struct {
 // Line is a command line without the program's name.
 type Line []Option
 
-// Managed returns the arguments that every nodeos of a manager starts with.
+// Managed returns the arguments that every managed nodeos starts with.
 func Managed(configDir, dataDir string) []string {
 	return []string{"--config-dir", configDir, "--data-dir", dataDir, "-e", "--pause-on-startup"}
 }

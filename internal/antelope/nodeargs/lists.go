@@ -1,7 +1,7 @@
 package nodeargs
 
 // MissingEntries returns the list entries, such as actor-blacklist lines, that were removed between two versions of a
-// config.ini. It leaves out private keys, and returns nothing for an invalid file.
+// config.ini. It omits private keys, and returns nothing for an invalid file.
 func MissingEntries(before, after string) (lines []string) {
 	had, _ := ParseINI(before)
 	has, err := ParseINI(after)

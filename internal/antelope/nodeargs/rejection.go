@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// Rejection is nodeos' own statement that it does not take its configuration.
+// Rejection is the error that nodeos prints when it rejects its configuration.
 type Rejection struct {
-	Text    string // nodeos' words
-	Option  string // without dashes; "" if a plugin objects, which may also be due to the host
-	Value   string // of the option plugin only
+	Text    string // nodeos' message
+	Option  string // without dashes; "" if a plugin raised the error, which the host may also have caused
+	Value   string // set only for the "plugin" option
 	Unknown bool   // nodeos has no such option, whatever its value
 }
 
-// Error returns nodeos' words.
+// Error returns nodeos' message.
 func (r *Rejection) Error() string { return r.Text }
 
 var (
@@ -23,7 +23,7 @@ var (
 	pluginObjection = regexp.MustCompile(`plugin_config_exception: .*\n(.+)`)
 )
 
-// FindRejection searches the output of a nodeos that did not start. It returns nil for any other failure.
+// FindRejection searches the output of a nodeos that failed to start. It returns nil for any other failure.
 func FindRejection(output string) *Rejection {
 	if m := unknownOption.FindStringSubmatch(output); m != nil {
 		return &Rejection{Text: "unknown option " + m[1], Option: m[1], Unknown: true}
