@@ -40,7 +40,8 @@ type Folder struct {
 	Path   string
 }
 
-// The options that split a log into strides. Any one of them turns that on, and with it the default archive.
+// The options that split a log into strides (fixed-size block ranges). Any one of them enables splitting and the
+// default archive.
 var (
 	blockStrides   = []string{"blocks-log-stride", "max-retained-block-files", "blocks-retained-dir", "blocks-archive-dir"}
 	historyStrides = []string{
@@ -49,7 +50,7 @@ var (
 )
 
 // Of returns the folders of a node with these settings. The last value of an option wins: see [nodeargs.Merge]. A path
-// that nodeos would refuse counts as the default.
+// that nodeos would reject is replaced by the default.
 func Of(configDir, dataDir string, settings []nodeargs.Setting) Dirs {
 	d := Dirs{Data: dataDir, Config: configDir}
 	paths := map[string]string{"data-dir": dataDir, "config-dir": configDir}
@@ -120,7 +121,7 @@ func readINI(path string) ([]nodeargs.Setting, error) {
 // Folders lists the folders set by options, each after its base. Data and Config are not among them.
 func (d Dirs) Folders() []Folder { return slices.Clone(d.placed) }
 
-// Monitored lists the folders that nodeos fills. It stops when the disk of any of them is nearly full.
+// Monitored lists the folders that nodeos writes to. nodeos shuts down when any of their disks is nearly full.
 func (d Dirs) Monitored() []string {
 	dirs := []string{d.Data, d.Blocks, d.State, d.Snapshots}
 	if d.writesHistory {
@@ -133,7 +134,7 @@ func (d Dirs) Monitored() []string {
 }
 
 // Real returns every folder that holds chain data, sorted and with all links resolved: Data, the folders set by
-// options, and the targets of links in any of them. Config and ProtocolFeatures are left out.
+// options, and the targets of links in any of them. Config and ProtocolFeatures are omitted.
 func (d Dirs) Real() []string {
 	dirs := []string{d.Data}
 	for _, f := range d.placed {

@@ -16,7 +16,7 @@ func Under(dir, path string) string {
 	return filepath.Join(dir, path)
 }
 
-// Within reports whether a clean path is dir or lies below it. It compares names only: see [Resolve].
+// Within reports whether a clean path is dir or is below it. It compares names only: see [Resolve].
 func Within(path, dir string) bool {
 	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
 }
