@@ -3,7 +3,7 @@
 // block log. A snapshot fits if nodeos can resume from it without losing a block of these logs or leaving a gap in
 // them.
 //
-// The package only reads. Begin with history.go; read.go inspects a node's files.
+// The package only reads. Start with history.go; read.go inspects a node's files.
 package nodehistory
 
 import (
@@ -41,7 +41,7 @@ func (k Kinds) String() string {
 	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
 }
 
-// Range is the blocks from From to To. It is empty if To is 0 or less than From.
+// Range covers the blocks from From to To. It is empty if To is 0 or less than From.
 type Range struct {
 	From uint32 `json:"f,omitempty"`
 	To   uint32 `json:"t,omitempty"`
@@ -66,8 +66,8 @@ func (r Range) intersect(other Range) Range {
 // String returns text to follow "a chain snapshot of".
 func (r Range) String() string { return fmt.Sprintf("a block from %d to %d", max(r.From, 1), r.To) }
 
-// History is the history that a node keeps. The zero value is a node without one. The JSON keys are short because it
-// travels in the members' reports.
+// History is the history that a node keeps. The zero value is a node without one. The JSON keys are short because it is
+// sent in the members' reports.
 type History struct {
 	Kinds Kinds `json:"k,omitempty"`
 	Fit   Range `json:"r,omitzero"` // the blocks whose snapshots fit; empty if one of the logs cannot be read
@@ -79,7 +79,7 @@ func (h History) Kept() bool { return h.Kinds != 0 }
 // Allows reports whether the node loses no history if its state is rebuilt from the snapshot of a block.
 func (h History) Allows(num uint32) bool { return !h.Kept() || h.Fit.Has(num) }
 
-// AllowsReplay is Allows for a replay from the genesis.
+// AllowsReplay is Allows for a replay from genesis.
 func (h History) AllowsReplay() bool { return h.Allows(1) }
 
 // AllowsBackup is Allows for a backup with that head. A data backup always replaces the logs.

@@ -107,7 +107,8 @@ func (n Node) FirstBlock() (first uint32) {
 var errNoBlocks = errors.New("the log has no blocks")
 
 // mayBeFull reports whether a block log reaches back to block 1, if only in its archive, or cannot be distinguished
-// from one that does. A log that began at a snapshot is not history: any snapshot gives the node another one like it.
+// from one that does. A log that started from a snapshot is not history: any snapshot gives the node another one like
+// it.
 func (n Node) mayBeFull(b Blocks) bool {
 	switch {
 	case b.Pruned:

@@ -82,7 +82,7 @@ func openLog(path string) (logFile, error) {
 	return logFile{f, info.Size()}, nil
 }
 
-// blocksOfLog returns the blocks that a log has once nodeos has cut off a torn end.
+// blocksOfLog returns the blocks that a log has once nodeos has truncated a partially written last entry.
 func blocksOfLog(path string) (Range, error) {
 	log, err := openLog(path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -48,7 +48,7 @@ func firstTrace(dir string) uint32 {
 	return 0
 }
 
-// lastInSlice returns the highest block in the index of a slice, 0 for none. It ignores a torn end.
+// lastInSlice returns the highest block in the index of a slice, 0 for none. It ignores a partially written last entry.
 func lastInSlice(path string) (last uint32, err error) {
 	b, err := os.ReadFile(path)
 	if err != nil || len(b) < 4 {
