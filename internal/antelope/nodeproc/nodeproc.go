@@ -1,5 +1,5 @@
 // Package nodeproc finds and signals nodeos when our child is a wrapper that does not exec it. A signal to such a
-// wrapper would end only the wrapper, and nodeos would then be killed with its process group.
+// wrapper would terminate only the wrapper, and nodeos would then be killed with its process group.
 package nodeproc
 
 import (
@@ -19,7 +19,7 @@ import (
 )
 
 // Find returns the process that has the state database open: the child itself, or one that it started. It returns 0
-// early in a start, and for a nodeos that runs elsewhere, as in a container.
+// early during startup, and for a nodeos that runs elsewhere, as in a container.
 func Find(childPID int) int {
 	if isNodeos(childPID) {
 		return childPID
@@ -73,7 +73,7 @@ func (b *Bypass) Signal(childPID int, sig syscall.Signal) bool {
 }
 
 // Start starts nodeos or its wrapper, which gets SIGTERM if this process dies. A nodeos that outlives its wrapper is
-// stopped cleanly, and the child is done only after that.
+// stopped cleanly, and only then is the child reported as done.
 func Start(cmd *exec.Cmd) (*child.Process, error) {
 	return child.Start(cmd, child.Options{DeathSignal: syscall.SIGTERM, OnExit: stopOrphan})
 }
