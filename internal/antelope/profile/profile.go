@@ -1,5 +1,5 @@
-// Package profile has the figures of a main net such as WAX or Vaulta, for the stand-in, the drills and the simulation.
-// They are assumptions, not measurements.
+// Package profile holds the sizes and timings of a mainnet such as WAX or Vaulta, for the stand-in, the drills and the
+// simulation. They are assumptions, not measurements.
 package profile
 
 import (
@@ -34,7 +34,8 @@ var (
 	}
 )
 
-// ScaledSnapshotEvery stands for the day between two snapshots. A scaled log covers the same share of it.
+// ScaledSnapshotEvery is the scaled equivalent of the one-day snapshot interval. A scaled block log covers the same
+// fraction of it.
 const ScaledSnapshotEvery = 2 * time.Minute
 
 // Scaled returns the named profile, scaled for real-time runs: a minute becomes a second, and a gigabyte a megabyte.
