@@ -1,4 +1,4 @@
-// Package snapshotfile finds a chain snapshot in a file as people publish it: compressed, in a .tar, or both.
+// Package snapshotfile finds a chain snapshot in a file as it is commonly published: compressed, in a .tar, or both.
 package snapshotfile
 
 import (
@@ -22,7 +22,7 @@ import (
 // A file's format is detected from its content. Names only help to choose among the entries of a .tar.
 
 const (
-	// Magic begins a chain snapshot.
+	// Magic is the first four bytes of a chain snapshot.
 	Magic = "\x50\x05\x51\x30"
 
 	maxMemory = 1 << 31 // for one layer: enough for zstd --long=31
@@ -94,7 +94,7 @@ func CheckFormat(head []byte) error {
 	return nil
 }
 
-// Unwrap passes the chain snapshot in a file to use. It may call use again with a better candidate.
+// Unwrap calls use with the chain snapshot in a file. It may call use again if it finds a better candidate.
 func (f File) Unwrap(use func(io.Reader) error) error { return f.unwrap(maxLayers, use) }
 
 func (f File) unwrap(layers int, use func(io.Reader) error) error {
