@@ -15,7 +15,7 @@ import (
 // Option sets the size, in MiB.
 const Option = "chain-state-db-size-mb"
 
-// Setup is how a node keeps its state.
+// Setup describes how a node stores its state.
 type Setup struct {
 	MiB  uint64
 	Mode string // database-map-mode
@@ -55,8 +55,8 @@ func (s Setup) Check(root fs.FS) error {
 	return nil
 }
 
-// Next returns the size to advise for a state that is filling up: a quarter more, capped by limit unless that is 0. It
-// returns 0 if the limit leaves too little room to be worth a restart.
+// Next returns the size to recommend for a state that is filling up: 25% more, capped by limit unless that is 0.
+// It returns 0 if the limit leaves too little room to be worth a restart.
 func Next(size, limit uint64) uint64 {
 	next := size + size/4
 	if limit != 0 {
