@@ -19,7 +19,7 @@ const (
 	abandoned = 24 * time.Hour // no trial on an empty chain takes nearly as long
 )
 
-// Places returns the usual places for a trial, the best first. home may be empty, or not exist yet.
+// Places returns the usual parent folders for a trial run, best first. home may be empty, or not exist yet.
 func Places(home string) []string {
 	places := []string{os.TempDir()}
 	if home != "" {
@@ -41,8 +41,8 @@ func Choose(places ...string) string {
 	return append(writable, os.TempDir())[0]
 }
 
-// Make creates a private folder in the chosen place, and removes any left there by killed processes. The caller removes
-// its own.
+// Make creates a private folder in the chosen place, and removes any left there by killed processes. The caller must
+// remove the new folder.
 func Make(places ...string) (string, error) {
 	parent := Choose(places...)
 	left, _ := filepath.Glob(filepath.Join(parent, prefix+"*")) // a bad pattern only skips the cleanup
@@ -59,7 +59,8 @@ func Make(places ...string) (string, error) {
 	return filepath.Abs(dir)
 }
 
-// Note returns a clause for the error of a nodeos that did not start in a folder, or "" if the folder is not to blame.
+// Note returns a clause for the error of a nodeos that failed to start in a folder, or "" if the folder is not to
+// blame.
 func Note(dir string) string {
 	if !noexec(dir) {
 		return ""
