@@ -48,16 +48,17 @@ var options = []option{
 	{name: "maximum-variable-signature-length", fallback: "16384"},
 }
 
-// hashBytes is each option's share of a digest.
+// hashBytes is the number of digest bytes per option.
 const hashBytes = 2
 
 // Unreadable stands in for the digest of a healthy node whose settings cannot be read. It is shorter than any hash.
 const Unreadable = "?"
 
-// Answer has the fields of one response of the producer API.
+// Answer holds the fields of one response of the producer API.
 type Answer map[string]json.RawMessage
 
-// Digest hashes the options of a node that was started with settings. ask returns nil for a route that nodeos lacks.
+// Digest hashes the options of a node that was started with settings. ask returns nil for a route that nodeos does not
+// serve.
 func Digest(settings []nodeargs.Setting, ask func(path string) (Answer, error)) (digest []byte, err error) {
 	answers := map[string]Answer{}
 	for _, path := range []string{listsPath, greylistPath, runtimePath} {
@@ -77,7 +78,7 @@ func Digest(settings []nodeargs.Setting, ask func(path string) (Answer, error)) 
 	return digest, nil
 }
 
-// configured returns the option's values at the node's start.
+// configured returns the option's values at node startup.
 func (o option) configured(settings []nodeargs.Setting) (values []string) {
 	for _, s := range settings {
 		if s.Key != o.name {
