@@ -34,16 +34,17 @@ type Type struct {
 
 	Outage  bool // production has stopped, or is unsafe
 	Silence bool // it reports that its member is silent
-	Routine bool // as a note, it is part of an ordinary day
+	Routine bool // at info severity, it is part of normal operation
 	Past    bool // it reports an event, and expires instead of being resolved
-	// Chore is set if a step of planned work raises the warning, and a later step ends it. It waits for ChoreTime.
+	// Chore is set if a step of planned work raises the warning, and a later step clears it. Its grace period is
+	// ChoreTime.
 	Chore bool
-	// ChoreIfYielded is set if the same holds, at any severity, while a node outside the cluster produces.
+	// ChoreIfYielded is set if Chore applies, at any severity, while a node outside the cluster is producing.
 	ChoreIfYielded bool `toml:"chore_if_yielded"`
 	// FromChain is set if any member can read it from the chain, so it stays visible while the affected member is
 	// silent.
 	FromChain bool `toml:"from_chain"`
-	// Lapses is set if the alert can end while its member is silent, because it concerns a role that a silent member
+	// Lapses is set if the alert can clear while its member is silent, because it concerns a role that a silent member
 	// loses, or comes from the log. Any other alert stays until the member reports again.
 	Lapses bool
 	// Roams is set if the alert is about the cluster, and names whichever member shows the problem at the moment.
@@ -54,14 +55,15 @@ type Type struct {
 	Link     string    // to a section of the manual, relative to docs
 	Rule     string    // the Prometheus alert that forwards it; without one, StatusAlert does
 	Messages []Message `toml:"message"`
-	// RuleBySubject has the subjects for which another Prometheus alert replaces Rule.
+	// RuleBySubject has the subjects for which a different Prometheus alert replaces Rule.
 	RuleBySubject map[string]string `toml:"rule_by_subject"`
 }
 
 // RuleFor returns the Prometheus alert that stands for an alert of this type with a subject, if there is one.
 func (t Type) RuleFor(subject string) string { return cmp.Or(t.RuleBySubject[subject], t.Rule) }
 
-// KeyMember returns the member that belongs to an alert's identity, which must not change while its cause lasts.
+// KeyMember returns the member that is part of an alert's identity. The identity must not change while the cause
+// persists.
 func KeyMember(a wire.Alert) string {
 	if Of(a.Code).Roams {
 		return ""

@@ -26,18 +26,18 @@ func follows(effect, cause string) bool {
 	})
 }
 
-// Covers reports whether an alert may be folded under another: nothing is hidden behind a note or a lesser problem, and
-// an alert that needs a separate action is never hidden.
+// Covers reports whether an alert may be folded under another: nothing is hidden behind an info alert or a less severe
+// one, and an alert that needs a separate action is never hidden.
 func Covers(cause, effect wire.Alert) bool {
 	asSevere := cause.Severity == wire.Critical || cause.Severity == wire.Warning && effect.Severity != wire.Critical
 	return asSevere && Explains(cause, effect) && (!NeedsAction(effect) || effect.Hint == cause.Hint)
 }
 
-// inspection matches the commands that only show something.
+// inspection matches the commands that are read-only.
 var inspection = regexp.MustCompile(`^roundtable (\w+ (show|list)|status|members|operations|history|logs|doctor)\b`)
 
-// NeedsAction reports whether an alert's rule has worked out a command that repairs it. A declared hint does not count:
-// it is general advice, superseded by the fix for a declared cause.
+// NeedsAction reports whether an alert's rule has supplied a specific command that fixes it. A declared hint does not
+// count: it is general advice, superseded by the fix for a declared cause.
 func NeedsAction(a wire.Alert) bool {
 	declared := strings.ReplaceAll(Of(a.Code).Hint, "MEMBER", a.Member)
 	isDeclared := declared != "" && strings.HasPrefix(a.Hint, declared) // a flag may name the cluster
@@ -88,7 +88,7 @@ func Fold(alerts []wire.Alert) (groups []Group) {
 	return groups
 }
 
-// AllWell reports whether there are no alerts other than routine notes.
+// AllWell reports whether there are no alerts other than routine info alerts.
 func AllWell(alerts []wire.Alert) bool {
 	return !slices.ContainsFunc(alerts, func(a wire.Alert) bool { return a.Severity != wire.Info || !Of(a.Code).Routine })
 }
