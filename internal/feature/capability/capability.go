@@ -1,6 +1,6 @@
-// Package capability declares the methods that released interfaces lack and cannot gain. The controllers look for them
-// at run time, and skip the rule that needs a missing one, so that older implementations keep working. A manager must
-// have them all: package wiring requires these same interfaces.
+// Package capability declares the methods that cannot be added to interfaces that are already released. The controllers
+// look for them at run time, and skip the rule that needs a missing one, so that older implementations keep working. A
+// manager must have them all: package wiring requires these same interfaces.
 package capability
 
 import (
@@ -14,8 +14,8 @@ import (
 	"roundtable/fsm"
 )
 
-// Insister is a control.Cluster that follows a change of the leader at once, and forces out a leader that commits
-// nothing within patience [L15].
+// Insister is a control.Cluster that follows a leader change immediately, and deposes a leader that commits nothing
+// within the timeout [L15].
 type Insister interface {
 	Insist(ctx context.Context, c fsm.Command, patience time.Duration) error
 }
@@ -31,7 +31,7 @@ type VoteReader[V any] interface {
 	ReadVotes(context.Context) (V, error)
 }
 
-// Snapshotter is an operations.NodeUpdater that can prepare a change of versions with a chain snapshot.
+// Snapshotter is an operations.NodeUpdater that can prepare a version change with a chain snapshot.
 type Snapshotter interface {
 	// SnapshotReason returns why the switch to a staged version needs a chain snapshot, or "" if it needs none.
 	SnapshotReason(ctx context.Context, tag string) string
@@ -49,15 +49,15 @@ type LocalSnapshotter interface {
 
 // Snapshots is the state of a member's local chain snapshots.
 type Snapshots struct {
-	Every   time.Duration // 0: none are wanted
+	Every   time.Duration // 0: snapshots are disabled
 	Chosen  bool          // an operator has set Every
 	Newest  time.Time     // zero: there is none
-	Up      time.Time     // since when the node has answered; zero: it does not
+	Up      time.Time     // when the node started responding; zero if it is not responding
 	Takes   time.Duration // how long the next one is expected to halt the node
-	Pending bool          // nodeos has begun one that is not finished
+	Pending bool          // nodeos has started one and not finished it
 	Problem string        // why none can be made
 
-	AcceptDowntime bool // an operator accepts halting the node although no other can cover for it
+	AcceptDowntime bool // an operator accepts halting the node although no other node can cover for it
 }
 
 // Age returns the age of the newest snapshot or, without one, how long the node has run. It is 0 without either.

@@ -25,16 +25,16 @@ type SnapshotRestores interface {
 	StartLocal(r SnapshotRestore, actor string) (uint64, error)
 	// Local returns the last operation of StartLocal, or the zero value.
 	Local() fsm.Operation
-	// CancelLocal makes that operation end with the node's previous data.
+	// CancelLocal cancels that operation, leaving the node with its previous data.
 	CancelLocal() error
 }
 
-// SnapshotRestorer is an operations.BackupRunner that can do tasks with fsm.Task.Given.
+// SnapshotRestorer is an operations.BackupRunner that can run tasks with fsm.Task.Given.
 type SnapshotRestorer interface {
 	RestoreStore() RestoreStore
 }
 
-// RestoreStore keeps in a member's home what the raft log must not or cannot hold.
+// RestoreStore stores, in a member's home, data that the raft log must not or cannot hold.
 type RestoreStore interface {
 	// KeepSource stores the source for the task whose Backup is id, until the runner forgets that id. It refuses one
 	// that is known not to work.
