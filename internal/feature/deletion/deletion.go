@@ -1,5 +1,5 @@
-// Package deletion describes what a store does with deleted objects. Package store finds that out, and backup check and
-// doctor report it.
+// Package deletion describes what a store does with deleted objects. Package store detects the behavior, and backup
+// check and doctor report it.
 package deletion
 
 // Effect says whether deleting an object frees its space.
@@ -21,5 +21,5 @@ type Finding struct {
 	Hint   string `json:"hint,omitempty"`
 	Rule   string `json:"rule,omitempty"` // the lifecycle rule that Hint asks for, in the provider's JSON
 
-	RulesRead bool `json:"-"` // for Keeps and Unknown: the rules are known to spare current objects
+	RulesRead bool `json:"-"` // for Keeps and Unknown: the rules are known not to affect current objects
 }
