@@ -1,5 +1,5 @@
 // Package downtime passes an operator's consent from a request to its operation: the consent to stop a node that no
-// other can cover for.
+// other node can cover for.
 package downtime
 
 import (
@@ -8,15 +8,15 @@ import (
 	"roundtable/fsm"
 )
 
-// ErrUnconfirmed refuses an operation that needs that consent. Its message states the cost.
+// ErrUnconfirmed is returned for an operation that needs that consent. Its message states the cost.
 var ErrUnconfirmed = &fsm.Refusal{Rule: "operation.downtime", Message: "no other node can cover for this one"}
 
 type key struct{}
 
-// Accept returns a context that has the consent, if it was given.
+// Accept returns a context that records whether consent was given.
 func Accept(ctx context.Context, given bool) context.Context {
 	return context.WithValue(ctx, key{}, given)
 }
 
-// Accepted reports whether a request has the consent.
+// Accepted reports whether a request carries that consent.
 func Accepted(ctx context.Context) bool { return ctx.Value(key{}) == true }
