@@ -1,5 +1,5 @@
-// Package excuse decides which failures a stall of the machine excuses. The rule is shared by the drills, the demo and
-// the tests of real processes, and does no I/O: drill/stall measures the stalls.
+// Package excuse decides which failures can be blamed on a machine stall. The rule is shared by the drills, the demo
+// and the tests of real processes, and does no I/O: drill/stall measures the stalls.
 //
 // A stall excuses only the missed slots and the events that it overlaps, or that fall into its short aftermath. If a
 // result needs an excuse although stalls covered more than half of the observed period, almost any result would have
@@ -22,7 +22,7 @@ const LogPrefix = "excused: "
 const (
 	slotTime = chain.SlotMillis * time.Millisecond
 
-	// A block is useless one slot after its time. After a stall, nodeos first finishes the block that it had begun,
+	// A block is useless one slot after its time. After a stall, nodeos first finishes the block that it had started,
 	// which takes up to one more slot.
 	recoverySlots = 2
 
@@ -59,7 +59,7 @@ func (s Stall) String() string {
 		s.From.UTC().Format("15:04:05.000"))
 }
 
-// aftermath returns the number of slots after its end that the stall can still cost.
+// aftermath returns the number of slots that can still be missed after the stall ends.
 func (s Stall) aftermath() uint64 {
 	switch length := s.To.Sub(s.From); {
 	case length >= longStall:
@@ -113,7 +113,7 @@ func At(t time.Time) Period { return Period{t, t} }
 
 func (p Period) overlaps(q Period) bool { return !p.To.Before(q.From) && !q.To.Before(p.From) }
 
-// CoveredTime returns how much of the period lies in a stall or its aftermath.
+// CoveredTime returns how much of the period falls within a stall or its aftermath.
 func CoveredTime(p Period, stalls []Stall) (covered time.Duration) {
 	next := p.From // everything earlier has been counted
 	for _, s := range slices.SortedFunc(slices.Values(stalls), func(a, b Stall) int { return a.From.Compare(b.From) }) {

@@ -8,7 +8,7 @@ import (
 )
 
 // Verdict is the outcome of a check that a stall can disturb. Worse verdicts are greater, so max combines them. The
-// zero value is no verdict, and does not pass.
+// zero value means no verdict, and does not pass.
 type Verdict int
 
 // The verdicts.
@@ -114,7 +114,7 @@ func Event(event, watched Period, stalls []Stall) Result {
 	return r
 }
 
-// TimeCoverage returns how many of the watched milliseconds lie in a stall or its aftermath.
+// TimeCoverage returns how many of the watched milliseconds fall within a stall or its aftermath.
 func TimeCoverage(watched Period, stalls []Stall) Coverage {
 	return Coverage{CoveredTime(watched, stalls).Milliseconds(), watched.To.Sub(watched.From).Milliseconds()}
 }
