@@ -1,4 +1,4 @@
-// Package fence decides when each side of a recovery may begin to sign, if the two sides share nothing but the chain.
+// Package fence decides when each side of a recovery may start signing, if the two sides share nothing but the chain.
 // docs/design/cluster.md has the argument, and fsm/model explores it.
 package fence
 
@@ -7,7 +7,7 @@ import "roundtable/chain"
 // Side is one of the two raft groups that can exist after a recovery.
 type Side int
 
-// A side's value is the parity of the rounds in which it may begin.
+// A side's value is the parity of the rounds in which it may start signing.
 const (
 	Survivor Side = iota
 	OldGroup
@@ -30,7 +30,8 @@ type Chain struct {
 }
 
 // MayBegin reports whether a side may grant its first lease now. It must have seen our latest window stay empty, and
-// that window must be its turn. The side that begins then fills the next window, so the other one never gets a turn.
+// that window must be its turn. The side that starts signing then fills the next window, so the other side never gets a
+// turn.
 //
 // The survivor gets no turn in windows that begin before slot from, so the old group may use them all.
 func MayBegin(side Side, c Chain, from, now chain.Slot) bool {
