@@ -82,7 +82,7 @@ func Generated(home string) (p Public, ok bool) {
 	return p, ok
 }
 
-// Dropped returns the former template's line for a home's generated key, if the next template would leave the node
+// Dropped returns the previous template's line for a home's generated key, if the next template would leave the node
 // without a key. Earlier releases put that key into the template.
 func Dropped(home, former, next string) string {
 	generated, ok := Generated(home)
@@ -195,7 +195,7 @@ func keyOf(line string) string {
 // Short returns enough of a public key to identify it.
 func Short(key string) string { return fmt.Sprintf("%.24s", key) }
 
-// RetireLine returns the comment with which an operator confirms that a key is removed on purpose.
+// RetireLine returns the comment that an operator adds to confirm that a key is removed on purpose.
 func RetireLine(key string) string { return "# retire " + Short(key) }
 
 // IsRetired reports whether lines of config.ini contain a key's RetireLine.
@@ -214,8 +214,8 @@ func IsGivenUp(ini, key string) bool {
 	return false
 }
 
-// KeepRemoved saves the keys that the next config.ini drops to the home's "replaced" folder. The former config.ini may
-// have the only copy.
+// KeepRemoved saves the keys that the next config.ini drops to the home's "replaced" folder. The previous config.ini
+// may have the only copy.
 func KeepRemoved(home, former, next string) error {
 	for _, key := range Keys(Without(former, Keys(next))) {
 		line := []byte(Line(former, key))

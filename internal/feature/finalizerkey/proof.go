@@ -11,7 +11,7 @@ import (
 var privateKey = regexp.MustCompile(`PVT_BLS_[\w-]+`)
 
 // Proofs returns the proofs of possession of the keys in a home's File and in a template file, by public key. Proofs
-// are not secret: regfinkey publishes it.
+// are not secret: regfinkey publishes them.
 func Proofs(home, template string) map[string]string {
 	proofs := map[string]string{}
 	for _, path := range []string{filepath.Join(home, File), template} {

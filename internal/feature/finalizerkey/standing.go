@@ -18,7 +18,7 @@ type Standing string
 const (
 	Unknown Standing = ""      // the operator supplied it, and the chain has not shown whether it is in use
 	Taken   Standing = "taken" // another node has voted with it. Only an operator clears this: that node may return
-	Free    Standing = "free"  // no other node votes with it, and this one gets it at its next start
+	Free    Standing = "free"  // no other node votes with it, and this one gets it the next time it starts
 	Own     Standing = "own"   // it was generated here, or this node has run with it
 )
 

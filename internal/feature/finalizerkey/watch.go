@@ -12,8 +12,8 @@ import (
 // recentSlots is the age beyond which a block or a vote says nothing about the present.
 const recentSlots = 20
 
-// unansweredSlots is how long blocks must have gone without a vote before a halt of the chain is blamed on that. By
-// default, nodeos pauses after twice that time.
+// unansweredSlots is how long blocks must have gone without a vote before a chain halt is blamed on the missing vote.
+// By default, nodeos pauses after twice that time.
 const unansweredSlots = 6
 
 // Sample is what a node knows of the chain's votes at one moment.
@@ -39,7 +39,7 @@ func ReadSample(ctx context.Context, c *node.Client, v *node.View, now chain.Slo
 	}, err
 }
 
-// Current reports whether the node is in sync with a chain that advances.
+// Current reports whether the node is in sync with a chain that is advancing.
 func (s Sample) Current() bool { return s.isRecent(s.Head) }
 
 func (s Sample) isRecent(slot chain.Slot) bool { return slot != 0 && slot+recentSlots >= s.Now }
@@ -69,8 +69,8 @@ func (s Sample) decidesAlone(key string) bool {
 	return s.Active != nil && s.Pending == nil && weight(s.Active, key) >= s.Active.Threshold
 }
 
-// CanConfirm reports whether the node knows enough to accept an operator's word that nobody else has a key. A key that
-// was seen voting needs a current chain, unless the chain cannot go on without it.
+// CanConfirm reports whether the node knows enough to accept an operator's assurance that no other node has a key. If
+// the key was seen voting, the node must be in sync, unless the chain cannot advance without that key.
 func (s Sample) CanConfirm(key string, standing Standing) bool {
 	return s.Current() || s.Now != 0 && !s.Syncing && (standing != Taken || s.needs(key))
 }
