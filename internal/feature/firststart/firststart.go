@@ -1,5 +1,5 @@
 // Package firststart decides when a member created by init --start is ready for the first time. Until then a file marks
-// its home, and init may recreate the home. The manager also removes the mark, since init need not keep running.
+// its home, and init may recreate the home. The manager also removes the marker, since init may have exited by then.
 package firststart
 
 import (
@@ -26,7 +26,7 @@ const (
 )
 
 // DefectKey is the field of a manager's log line that says why the content of its node's source is unusable. init reads
-// it, since waiting cures only the other failures of a bootstrap.
+// it, because unlike other bootstrap failures, this one does not go away with time.
 const DefectKey = "defect"
 
 // Pending reports whether a home is known never to have been ready.
@@ -48,7 +48,7 @@ func Finish(home string) error {
 // Stage is what a new member waits for.
 type Stage int
 
-// The stages, in their order.
+// The stages, in order.
 const (
 	Joining Stage = iota
 	Syncing       // its node is not running, not fit, or behind the chain
