@@ -6,7 +6,7 @@ import (
 	"roundtable/api/wire"
 )
 
-// NobodyHasCAKey reports whether an overview shows that every member lacks the CA key.
+// NobodyHasCAKey reports whether an overview shows that no member has the CA key.
 func NobodyHasCAKey(o wire.Overview) bool {
 	return slices.ContainsFunc(o.Alerts, func(a wire.Alert) bool { return a.Code == "ca_key_missing" })
 }

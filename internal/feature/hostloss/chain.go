@@ -47,8 +47,8 @@ func (l *loss) checkChain() {
 	}
 }
 
-// outsidePeers counts the outside peers that a member's blocks reach, directly or through other members' nodes, if
-// member without is lost. complete is false if one of those nodes may have further peers.
+// outsidePeers counts the outside peers that a member's blocks reach, directly or through other members' nodes, if the
+// member named by "without" is lost. complete is false if one of those nodes may have more peers.
 func (l *loss) outsidePeers(from, without string) (count int, complete bool) {
 	outside, hosts, reached := map[uint32]bool{}, map[string]bool{}, []string{from}
 	complete = true
@@ -86,7 +86,7 @@ func (l *loss) links(id string) *health.Links {
 }
 
 // waysWithout returns the outside peers of a node that still lead to the chain when another node is lost. known is
-// false if further ones might.
+// false if others might too.
 //
 // A peer that a node dials was chosen as a path to the chain. Any other peer may get its blocks only from us, as our
 // own producers do, so it cannot replace the peers that the lost node dials. If the lost node dials none, nothing

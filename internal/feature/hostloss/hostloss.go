@@ -1,4 +1,4 @@
-// Package hostloss answers one question: what if this member's host died now? The answer never counts on that member,
+// Package hostloss answers one question: what if this member's host died now? The answer never relies on that member,
 // and depends only on the state and the members' reports.
 package hostloss
 
@@ -31,7 +31,7 @@ const (
 // Needs lists all needs, most important first.
 var Needs = []string{Majority, Standby, Chain, Finalizer, CA, Jobs, Backups, Notify, Settings}
 
-// Unknown is the severity of a risk that the reports can neither show nor rule out.
+// Unknown is the severity of a risk that the reports can neither confirm nor rule out.
 const Unknown = "unknown"
 
 // Cluster is what one member knows.
@@ -195,7 +195,7 @@ func notifies(p health.Peer) bool {
 	return p.Report.Tells && !slices.ContainsFunc(p.Alerts, failed)
 }
 
-// checkLastOne adds a note if only the lost member has some ability.
+// checkLastOne adds an info-level risk if only the lost member has some capability.
 func (l *loss) checkLastOne(need, text string, able func(health.Peer) bool) {
 	if able(l.Peers[l.lost]) && !slices.ContainsFunc(l.survivors, func(id string) bool { return able(l.Peers[id]) }) {
 		l.add(need, wire.Info, "%s", text)

@@ -41,7 +41,8 @@ func (l *loss) checkService() {
 	}
 }
 
-// serves reports whether a member serves the cluster's chain. An older release is assumed to.
+// serves reports whether a member serves the cluster's chain. A member running an older release is assumed to be on
+// that chain.
 func (l *loss) serves(id string) bool {
 	return l.Peers[id].Serves() && serving.OnChain(l.State.Cluster.ChainID, l.Peers[id].Report.Chain)
 }
