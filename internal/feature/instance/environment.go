@@ -39,7 +39,8 @@ func Environment(root, home string) ([]string, error) {
 	return parseEnvironment(string(text)), err
 }
 
-// The syntax of systemd.exec(5). A value is quoted parts, and then unquoted text in which quotes mean nothing.
+// The syntax of systemd.exec(5). A value consists of quoted parts followed by unquoted text, in which quotes are
+// literal.
 const quotedPart = `'[^']*'|"(?:[^"\\]|\\.)*"`
 
 var (

@@ -1,6 +1,6 @@
 // Package instance names the units, users and homes of the managers on one host. The default instance is
-// roundtable.service; each further one is roundtable@NAME.service and belongs to another cluster. The names must match
-// deploy/systemd.
+// roundtable.service; each additional one is roundtable@NAME.service and belongs to another cluster. The names must
+// match deploy/systemd.
 package instance
 
 import (
