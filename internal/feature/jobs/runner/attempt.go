@@ -56,8 +56,8 @@ func newAttempt(cfg Config, job fsm.Job, piece fsm.Piece) *attempt {
 
 var errPanicked = errors.New("the member's jobs have stopped because of a bug: see its log")
 
-// run does the work and reports its end. The context manager ends when the manager stops; current ends when reports are
-// no longer useful.
+// run does the work and reports its result. The "manager" context is canceled when the manager stops, and "current"
+// when reports are no longer useful.
 func (a *attempt) run(manager, current context.Context) {
 	work, stop := context.WithCancelCause(current)
 	defer stop(nil)
@@ -91,7 +91,7 @@ func (a *attempt) run(manager, current context.Context) {
 	a.finish(current, result)
 }
 
-// extend postpones the deadline. The leader last heard of the work no earlier than heard.
+// extend postpones the deadline. heard is a lower bound on when the leader last received a report.
 func (a *attempt) extend(heard time.Time) {
 	until := heard.Add(schedule.MemberPatience)
 	a.until.Store(&until)
@@ -202,7 +202,7 @@ func (a *attempt) follow(ctx context.Context, done <-chan Result, stop context.C
 		if err := a.commit(ctx, r); err != nil {
 			stop(err)
 			<-done
-			a.pending.drop() // a later cursor must not pass what was refused
+			a.pending.drop() // a later cursor must not skip past the refused report
 			return Failed(err)
 		}
 	}

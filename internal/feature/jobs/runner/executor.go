@@ -13,8 +13,8 @@ import (
 
 // Executor does the work of one kind of job. The runner sends the heartbeats and enforces the time limits.
 type Executor interface {
-	// Execute returns once all of the work has stopped, which must be soon after ctx ends. In that case the runner
-	// replaces any result but EndFinal with its own, and appends Text to the timeout's reason.
+	// Execute returns once all of the work has stopped, which must be soon after ctx is canceled. In that case the
+	// runner replaces any result but EndFinal with its own, and appends Text to the timeout's reason.
 	Execute(ctx context.Context, a Attempt) Result
 }
 
@@ -30,7 +30,8 @@ type Attempt struct {
 	// the attempt. After an error, the executor must end the work with that error.
 	Report func(wire.WorkReport) error
 	// Until returns when the work must have stopped, because the leader may soon hand it to another member. Each
-	// committed report postpones it. ctx ends then, too; Until is for work that goes on while this process is frozen.
+	// committed report postpones it. ctx is also canceled at that time; Until is for work that keeps running while this
+	// process is frozen.
 	Until func() time.Time
 }
 

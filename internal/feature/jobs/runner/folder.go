@@ -34,7 +34,7 @@ func (a *attempt) prepareFolder() error {
 	return nil
 }
 
-// observeFiles checks that the items with a path are files in dir, and sets their clean paths and true sizes.
+// observeFiles checks that the items with a path are files in dir, and sets their clean paths and actual sizes.
 func observeFiles(dir string, items []fsm.Item) error {
 	for i := range items {
 		if item := &items[i]; item.Member != "" {

@@ -35,8 +35,8 @@ type Output struct {
 
 func (o Output) fileName() string { return fmt.Sprintf("%d-%d.log", o.Firing, o.Attempt) }
 
-// Read returns the newest output of a job that matches a firing and an attempt; 0 matches any. The attempt may still
-// be running.
+// Read returns the newest output of a job that matches a firing (a run) and an attempt; 0 matches any. The attempt may
+// still be running.
 func (l Logs) Read(job string, firing, attempt uint64) (Output, error) {
 	if !fsm.JobName(job) {
 		return Output{}, ErrNoOutput
@@ -58,7 +58,7 @@ func (l Logs) Read(job string, firing, attempt uint64) (Output, error) {
 
 func (l Logs) path(job string, o Output) string { return filepath.Join(string(l), job, o.fileName()) }
 
-// list returns a job's outputs without their texts, oldest first.
+// list returns a job's outputs without their contents, oldest first.
 func (l Logs) list(job string) ([]Output, error) {
 	entries, err := os.ReadDir(filepath.Join(string(l), job))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -11,7 +11,7 @@ import (
 
 // pending merges an executor's reports until they are proposed.
 type pending struct {
-	last uint32 // the piece's last block; 0 if it has no blocks
+	last uint32 // the last block of the attempt's range; 0 if it has no blocks
 
 	mu     sync.Mutex
 	latest fsm.ReportAttempt // the newest value of each field; its Items are those not taken yet
@@ -70,7 +70,7 @@ func (p *pending) take() (r fsm.ReportAttempt, all bool) {
 	return r, true
 }
 
-// drop forgets what has not been taken.
+// drop discards whatever take has not returned yet.
 func (p *pending) drop() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

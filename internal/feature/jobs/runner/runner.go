@@ -16,7 +16,7 @@ import (
 // stopTime is how long a stopping runner tries to report that its attempts have ended.
 const stopTime = 2 * time.Second
 
-// Cluster is the runner's part of cluster.Cluster.
+// Cluster is the subset of cluster.Cluster that the runner uses.
 type Cluster interface {
 	View() (*fsm.State, <-chan struct{})
 	Propose(ctx context.Context, c fsm.Command, key string) (uint64, error)
@@ -52,7 +52,7 @@ func New(cfg Config) *Runner {
 	return &Runner{cfg}
 }
 
-// running is an attempt that the runner has begun.
+// running is an attempt that the runner has started.
 type running struct {
 	job    string
 	cancel context.CancelFunc

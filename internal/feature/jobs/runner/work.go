@@ -17,7 +17,8 @@ const maxReportItems = 20
 // maxPlace is the longest path or place of an item, in bytes of JSON. The rest of the item's 512 bytes is for numbers.
 const maxPlace = 320
 
-// Work returns the request for the running attempt of a piece. The caller sets Silence or Node.
+// Work returns the request for the running attempt of a piece (one part of a job's run). The caller sets Silence or
+// Node.
 func Work(job fsm.Job, piece fsm.Piece) wire.Work {
 	trigger := job.Firing.Trigger
 	w := wire.Work{
@@ -104,7 +105,8 @@ func Report(r wire.WorkReport, member string) (fsm.ReportAttempt, error) {
 	return c, nil
 }
 
-// Understandable returns a report, or the nearest one that the members understand until their upgrade is finalized.
+// Understandable returns a report, or the closest equivalent that all members understand while their upgrade is not
+// finalized.
 func Understandable(state *fsm.State, r fsm.ReportAttempt) fsm.ReportAttempt {
 	if state.Understood(r) == nil {
 		return r
