@@ -19,8 +19,8 @@ const (
 // Claimable returns the attempt that a registered worker may start now. If there is none, again is when to ask next
 // even if the state has not changed; 0 means only after a change.
 //
-// The leader fires, and workers claim. They may wait at different members, so they take turns by time: the least
-// recently served may claim at once, and each of the others a little later.
+// The leader starts runs, and workers claim them. Workers may be connected to different members, so they are ordered by
+// staggered delays: the least recently served may claim at once, and each of the others a little later.
 func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAttempt, again time.Duration) {
 	l := &planner{state: s, at: now, attempts: s.RunningAttempts()}
 	if l.working(worker) {

@@ -5,8 +5,8 @@ package schedule
 
 import "time"
 
-// The times that keep two attempts of a job from overlapping [J1]: a member stops its work well before the leader hands
-// it to another.
+// The timeouts that keep two attempts of a job from overlapping [J1]: a member stops its work well before the leader
+// hands it to another.
 const (
 	// Heartbeat is the longest time between two reports of a member's attempt.
 	Heartbeat = 3 * time.Second

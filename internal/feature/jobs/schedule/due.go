@@ -10,11 +10,11 @@ import (
 	"roundtable/fsm"
 )
 
-// ErrNoHead means that a block-based schedule cannot begin yet.
+// ErrNoHead means that a block-based schedule cannot start yet.
 var ErrNoHead = errors.New("no synced node has reported its head block yet")
 
 // FirstDue returns the Due of fsm.PutJob and fsm.SetJob: a time in Unix ms, a block, or 0 if the schedule has none. An
-// interval begins now. head is from Head, and 0 if unknown. Any error but ErrNoHead means that the schedule is invalid.
+// interval starts now. head is from Head, and 0 if unknown. Any error but ErrNoHead means that the schedule is invalid.
 func FirstDue(spec fsm.JobSpec, now time.Time, head uint32) (int64, error) {
 	switch when := spec.When; {
 	case when.Every != 0:
@@ -92,9 +92,9 @@ func lateness(j fsm.Job, now int64) (skip bool, next int64, err error) {
 	return false, next, err
 }
 
-// displaced counts an action's due times, from Job.Due up to but excluding next, that get no firing. since is the time
-// of the first. Those during a firing that succeeded on its first attempt do not count: that is a job's normal rate
-// without Savanna.
+// displaced counts an action's due times, from Job.Due up to but excluding next, that do not get a run. since is the
+// time of the first. Those during a firing that succeeded on its first attempt do not count: that is a job's normal
+// rate without Savanna.
 func (l *planner) displaced(j fsm.Job, since, next int64, skip bool) (count uint64) {
 	const maxCronTimes = 10_000
 	when, last := j.Spec.When, lastResult(j)

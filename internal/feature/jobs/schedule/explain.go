@@ -15,7 +15,7 @@ type Outlook struct {
 
 	Waits string    // why nothing starts now; "" if nothing is due, or nothing is in the way
 	Stuck bool      // Waits is a problem, such as having no fit member
-	Since time.Time // when the work that is stuck was due; zero if unknown
+	Since time.Time // when the stuck work was due; zero if unknown
 }
 
 // Explain returns a job's outlook as the leader would see it, apart from doubts about the leader's own clock.
@@ -57,7 +57,7 @@ func stuckSince(j fsm.Job, since int64) int64 {
 		}
 		since = min(since, j.Results[i].Ended)
 	}
-	if j.Succeeded != 0 && len(j.Results) > 0 { // the record does not reach back far enough
+	if j.Succeeded != 0 && len(j.Results) > 0 { // the result history does not go back far enough
 		return min(since, j.Succeeded)
 	}
 	return since

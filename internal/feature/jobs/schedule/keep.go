@@ -7,8 +7,8 @@ import (
 	"roundtable/fsm"
 )
 
-// KeepWarning returns how many items a change of a job's keep would expire at once, or "" if it would expire none.
-// member is the one that offers the job's file.
+// KeepWarning returns a warning about how many items a change to a job's "keep" setting would expire immediately, or ""
+// if it would expire none. member is the one that offers the job's file.
 func KeepWarning(s *fsm.State, put fsm.PutJob, member string, now time.Time) string {
 	expired := func(s *fsm.State) (n int) {
 		for _, item := range s.Jobs[put.Spec.ID].Items {

@@ -65,7 +65,7 @@ func Lead(ctx context.Context, c Config, since time.Time) {
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		s, changed := c.Cluster.View()
-		now, off := c.Now(), l.clockIsOff() // read once, so that no jump of the clock falls between the check and the plan
+		now, off := c.Now(), l.clockIsOff() // read once, so that no clock jump can fall between the check and the plan
 		ready, again := l.confirm(ctx, s, now, off)
 		if ready && len(s.Jobs) > 0 {
 			again = l.reconcile(ctx, s, now, off)
@@ -81,12 +81,12 @@ func Lead(ctx context.Context, c Config, since time.Time) {
 	}
 }
 
-// leader has at most one proposal under way for each job, and jobs never wait for each other.
+// leader has at most one proposal in flight for each job, and jobs never wait for each other.
 type leader struct {
 	Config
 	since     time.Time
 	watch     watch
-	proposed  map[string]decision // by job: under way
+	proposed  map[string]decision // in-flight proposals, by job
 	retries   map[string]retry    // by job
 	answers   chan answer
 	proposals sync.WaitGroup
@@ -100,7 +100,8 @@ func (l *leader) clockIsOff() bool {
 	return off || apart > maxApart
 }
 
-// retry is a job's pause after failed proposals. A refusal changes the state's index too, so it wakes the loop at once.
+// retry is a job's backoff after failed proposals. A refusal changes the state's index too, so it wakes the loop at
+// once.
 type retry struct {
 	until time.Time
 	pause time.Duration

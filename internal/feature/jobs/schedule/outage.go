@@ -10,10 +10,10 @@ import (
 
 const (
 	confirmEvery = 30 * time.Second
-	// A log that was not confirmed for this long had an outage, even if no process has ended: a VM snapshot may include
-	// the host's memory.
+	// A log that was not confirmed for this long had an outage, even if no process has exited: a VM snapshot may
+	// include the host's memory.
 	maxUnconfirmed = confirmEvery + maxApart
-	// hearVoters is how long a new leader waits for the reports that would rule an outage out.
+	// hearVoters is how long a new leader waits for the reports that would rule out an outage.
 	hearVoters = 5 * time.Second
 )
 
@@ -67,7 +67,7 @@ func (l *leader) votersKeptRunning(last fsm.Continuity, now time.Time) (kept, de
 		case p.Report.Incarnation != incarnation:
 		case l.FollowedBy(id):
 			running++
-		default: // it may have another history
+		default: // it may have a different log history
 			unheard++
 		}
 	}
@@ -76,7 +76,7 @@ func (l *leader) votersKeptRunning(last fsm.Continuity, now time.Time) (kept, de
 	return kept, kept || running+unheard < needed || now.Sub(l.since) >= hearVoters
 }
 
-// voters returns the incarnations of the members that may vote. A process writes its record once it has the log.
+// voters returns the incarnations of the members that may vote. A process writes its member record once it has the log.
 func voters(s *fsm.State) map[string]string {
 	incarnations := map[string]string{}
 	for id, m := range s.Members {

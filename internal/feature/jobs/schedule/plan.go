@@ -18,11 +18,11 @@ type planner struct {
 	state *fsm.State
 	peers map[string]health.Peer
 	at    time.Time
-	since time.Time // when this leader began to lead; zero on other members
+	since time.Time // when this member became the leader; zero on other members
 
 	unfit     map[string]string // by member: why its node is unfit; "" if it is synced and healthy
 	head, lib uint32            // the highest of the fit members; 0: unknown
-	headTime  int64             // Unix ms: of head
+	headTime  int64             // the time of head, in Unix ms
 	attempts  int               // running or proposed
 	actions   int               // action jobs that have a transaction, or may soon
 }
@@ -46,7 +46,8 @@ func newPlanner(s *fsm.State, peers map[string]health.Peer, at time.Time) *plann
 
 func (l *planner) millis() int64 { return l.at.UnixMilli() }
 
-// pauseEnd returns when a pause is over. One that begins in the future was stamped by a wrong clock, and is over.
+// pauseEnd returns when a pause is over. One that starts in the future was stamped by a wrong clock, and is treated as
+// over.
 func (l *planner) pauseEnd(began, pause int64) int64 {
 	if began > l.millis()+maxApart.Milliseconds() {
 		return l.millis()
@@ -150,7 +151,8 @@ func (l *planner) isPastMark(j fsm.Job) bool {
 	return l.headTime > j.Lost.Until+chain.WindowSlots*chain.SlotMillis
 }
 
-// boundLostLog waits for a block that is newer than the mark. Only later blocks are certain not to have fired [J6].
+// boundLostLog waits for a block that is newer than the outage mark. Only later blocks are certain not to have fired
+// [J6].
 func (l *planner) boundLostLog(j fsm.Job) decision {
 	if !l.isPastMark(j) {
 		return stuck(j.Lost.Until, "no synced node has reported a block since the cluster was down")
@@ -158,7 +160,8 @@ func (l *planner) boundLostLog(j fsm.Job) decision {
 	return decision{command: fsm.BoundLostLog{ID: j.Spec.ID, Lost: fsm.LostLog{Until: j.Lost.Until, Head: l.head}}}
 }
 
-// fireAfterLast plans a job that counts from its last firing: one with After, or a range that follows the chain.
+// fireAfterLast plans a job that is scheduled relative to its last firing: one with After, or a range that follows the
+// chain.
 func (l *planner) fireAfterLast(j fsm.Job) decision {
 	spec, last := j.Spec, lastResult(j)
 	at := l.pauseEnd(last.Ended-last.Took, firingPause)

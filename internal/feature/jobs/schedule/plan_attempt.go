@@ -7,7 +7,8 @@ import (
 	"roundtable/fsm"
 )
 
-// proceed plans a firing in progress: it hands out the lowest piece that is ready, or gives up on the firing.
+// proceed plans a firing in progress: it hands out the lowest piece (part of the firing) that is ready, or gives up on
+// the firing.
 func (l *planner) proceed(j fsm.Job) decision {
 	f := j.Firing
 	if outcome, reason := l.giveUp(j); outcome != "" {
@@ -43,7 +44,7 @@ func SkipsDoubt(s *fsm.State, j fsm.Job) bool {
 	return j.DoubtExpires() && !j.Disabled && !j.Orphaned() && s.Understood(fsm.CancelFiring{InDoubt: true}) == nil
 }
 
-// awaitAnswer plans a firing in doubt.
+// awaitAnswer plans a firing whose outcome is unknown.
 func (l *planner) awaitAnswer(j fsm.Job) decision {
 	skip := fsm.CancelFiring{
 		ID: j.Spec.ID, Firing: j.NextFiring(), Outcome: fsm.JobSkipped, InDoubt: true,
@@ -94,8 +95,8 @@ func (l *planner) readyAt(j fsm.Job, p fsm.Piece) int64 {
 	return l.pauseEnd(p.Ended, pause)
 }
 
-// giveUp returns how a firing without a running attempt ends, or "" if it goes on. One whose outcome is unknown is not
-// given up here [J4].
+// giveUp returns how a firing without a running attempt ends, or "" if it continues. One whose outcome is unknown is
+// not given up here [J4].
 func (l *planner) giveUp(j fsm.Job) (fsm.JobOutcome, string) {
 	f := j.Firing
 	if j.Unsettled() || f.Running() > 0 {
@@ -128,7 +129,7 @@ func (l *planner) dueAgain(j fsm.Job) bool {
 	return j.Spec.When.Periodic() && l.millis() >= firesAt(j)
 }
 
-// unclaimedTooLong reports whether a scheduled firing is too late. The workers get the time to take their turns first.
+// unclaimedTooLong reports whether a scheduled firing is too late. The workers get time to take their turns first.
 func (l *planner) unclaimedTooLong(j fsm.Job) bool {
 	waited := l.millis() - j.Firing.Started
 	if j.Spec.Late != 0 {

@@ -62,7 +62,8 @@ func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner,
 }
 
 // searcher returns the member that looks for a job's unresolved transaction next, or "" if the usual choice applies.
-// Searching needs only the blocks, so once the usual members have failed, or if none is able, every node gets a turn.
+// Searching needs only the blocks, so once the usual members have failed, or if none is able, every node is tried in
+// turn.
 func (l *planner) searcher(j fsm.Job, anyAble bool) string {
 	const usualTries = 2
 	if f := j.Firing; f == nil || f.Tx == nil || anyAble && f.Pieces[0].Failures < usualTries {
@@ -184,7 +185,7 @@ func inTurn(s *fsm.State) []fsm.Job {
 	return jobs
 }
 
-// lastServed returns when a job last had an attempt, according to its record. Skipped firings had none.
+// lastServed returns when a job last had an attempt, according to its history. Skipped firings had none.
 func lastServed(j fsm.Job) int64 {
 	last := max(j.Succeeded, j.Swept)
 	for _, r := range j.Results {
