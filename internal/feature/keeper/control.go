@@ -28,7 +28,7 @@ type request struct {
 
 // Status is a keeper's answer.
 type Status struct {
-	Restarts int    `json:"restarts"` // managers that ended without being asked to
+	Restarts int    `json:"restarts"` // managers that exited unexpectedly
 	Exits    []Exit `json:"exits"`    // the most recent of those exits, oldest first
 	Error    string `json:"error,omitempty"`
 
@@ -49,7 +49,7 @@ func Inspect(home string) (Status, error) {
 	return ask(ctx, home, request{})
 }
 
-// Reload replaces the manager of a home with the installed program, and returns when the new manager is ready.
+// Reload replaces the manager of a home with the installed binary, and returns when the new manager is ready.
 func Reload(ctx context.Context, home string) error {
 	_, err := ask(ctx, home, request{Reload: true})
 	return err
@@ -121,7 +121,7 @@ func (k *keeper) serve(r request) {
 	}
 }
 
-// answerReload ends the waiting request, if there is one.
+// answerReload responds to the pending reload request, if there is one.
 func (k *keeper) answerReload(err error) {
 	if k.reload == nil {
 		return

@@ -23,9 +23,10 @@ import (
 // Config configures a keeper.
 type Config struct {
 	Home string
-	// Args start this program as a manager. With --check added, it only exits with 0 if it could start.
+	// Args start this program as a manager. With --check added, it only checks whether it could start, and exits with 0
+	// if so.
 	Args []string
-	// Stop delivers stop signals. A second one hurries the manager, but never kills the node.
+	// Stop delivers stop signals. A second one speeds up the manager's shutdown, but never kills the node.
 	Stop <-chan os.Signal
 	// StopLimits apply to a node that the keeper must stop itself.
 	StopLimits hang.Limits
@@ -52,7 +53,7 @@ type keeper struct {
 	node     *keptNode       // nil if none runs
 	listener net.Listener
 	wasReady bool // some manager has been ready
-	crashed  bool // the last manager that was ready ended without being asked to
+	crashed  bool // the last manager that was ready exited unexpectedly
 	stopping bool
 	delays   backoff.Backoff
 	restart  <-chan time.Time
@@ -197,7 +198,7 @@ func (k *keeper) expectPing() {
 	k.silence = time.After(limit)
 }
 
-// managerEnded plans the next manager, or returns the exit code if there will be none.
+// managerEnded schedules the next manager, or returns the exit code if there will be none.
 func (k *keeper) managerEnded() (code int, final bool) {
 	m := k.manager
 	k.manager, k.silence = nil, nil
@@ -276,7 +277,7 @@ func (k *keeper) stopNode() (err error) {
 			return err
 		case <-time.After(5 * time.Second):
 		}
-		if err != nil { // not even SIGKILL ends it
+		if err != nil { // not even SIGKILL terminates it
 			return err
 		}
 		if why := wait.Check(time.Time{}); why != "" {

@@ -128,7 +128,7 @@ func (l *Link) Pipes() (stdout, stderr int, err error) {
 // Notify sends a message of sd_notify(3) through the keeper, which is the service's main process.
 func (l *Link) Notify(text string) { _ = l.conn.send(message{Kind: kindNotify, Text: text}) }
 
-// GiveUp makes the keeper stop the node and exit when this manager ends. l may be nil.
+// GiveUp makes the keeper stop the node and exit when this manager exits. l may be nil.
 func (l *Link) GiveUp() {
 	if l != nil {
 		_ = l.conn.send(message{Kind: kindGiveUp})
@@ -138,7 +138,7 @@ func (l *Link) GiveUp() {
 // StopNodeAtExit records that the whole service is stopping.
 func (l *Link) StopNodeAtExit() { l.stopNode.Store(true) }
 
-// KeepsNode reports whether this manager should leave its node running when it ends. l may be nil.
+// KeepsNode reports whether this manager should leave its node running when it exits. l may be nil.
 func (l *Link) KeepsNode() bool { return l != nil && !l.stopNode.Load() }
 
 // Process is a nodeos that the keeper has started. Its methods are those of child.Process.

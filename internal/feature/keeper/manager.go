@@ -36,7 +36,7 @@ func installedProgram() (string, error) {
 	return os.Executable()
 }
 
-// command returns the command line of a manager, with further arguments.
+// command returns the command line of a manager, with extra arguments.
 func (k *keeper) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, k.program, slices.Concat(k.Args, args)...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
@@ -79,7 +79,7 @@ func (k *keeper) startManager() (*managerProcess, error) {
 	return m, nil
 }
 
-// send ignores errors: they mean that the manager is ending, which the keeper learns anyway. m may be nil.
+// send ignores errors: they mean that the manager is exiting, which the keeper learns anyway. m may be nil.
 func (m *managerProcess) send(next message) {
 	if m != nil {
 		_ = m.conn.send(next)
@@ -94,7 +94,7 @@ func (m *managerProcess) incoming() <-chan message {
 	return m.messages
 }
 
-// checkInstalled asks the installed program whether it can take over, with this keeper and the configuration on disk.
+// checkInstalled asks the installed binary whether it can take over, with this keeper and the configuration on disk.
 func (k *keeper) checkInstalled() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

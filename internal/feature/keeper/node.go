@@ -34,7 +34,7 @@ func reopen(fd int) (int, error) {
 	return unix.Open(fmt.Sprint("/proc/self/fd/", fd), unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 }
 
-// startNode carries out a message of kindStart.
+// startNode handles a kindStart message.
 func startNode(m message) (*keptNode, error) {
 	if m.Node == nil || len(m.fds) != 2 {
 		closeAll(m.fds)

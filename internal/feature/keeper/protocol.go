@@ -1,7 +1,7 @@
 // Package keeper lets nodeos outlive its manager [L10].
 //
 // The keeper is the process of `roundtable run`. It is the parent of both the manager and nodeos, and has no key. It
-// starts nodeos when the manager asks, and keeps its pipes open. When the manager ends, the keeper empties the pipes
+// starts nodeos when the manager asks, and keeps its pipes open. When the manager exits, the keeper drains the pipes
 // until a new manager has adopted the node. It makes no decision about production, and writes no file.
 //
 // Read keeper.go for the keeper's side, and link.go for the manager's.
@@ -23,12 +23,12 @@ import (
 // versions. A new field that the other side may ignore needs no new version.
 const Protocol = 1
 
-// The signals by which the keeper ends a manager. Repeating one has no further effect, so it does not matter if an
+// The signals that the keeper uses to stop a manager. Repeating one has no further effect, so it does not matter if an
 // operator signals both processes.
 const (
-	SignalStop   = syscall.SIGTERM // hand production over, stop the node and exit
-	SignalHurry  = syscall.SIGUSR1 // cut that short
-	SignalReload = syscall.SIGUSR2 // hand production over and exit, leaving the node
+	SignalStop   = syscall.SIGTERM // hand off production, stop the node and exit
+	SignalHurry  = syscall.SIGUSR1 // abort that wait and stop sooner
+	SignalReload = syscall.SIGUSR2 // hand off production and exit, leaving the node running
 )
 
 // Node describes a nodeos process.
@@ -46,7 +46,7 @@ type Node struct {
 	Stopping bool      `json:"stopping"` // it was told to exit
 }
 
-// Exit is how a process ended: with a code, or with -1 and a signal.
+// Exit is how a process exited: with a code, or with -1 and a signal.
 type Exit struct {
 	Code   int            `json:"code"`
 	Signal syscall.Signal `json:"signal"`
