@@ -1,5 +1,5 @@
-// Package leaseanswer has the rules for the lease that a leader sends with its answer to an extension [S16]. That lease
-// is committed, so the holder need not wait for its own disk.
+// Package leaseanswer has the rules for the lease that a leader sends in its response to an extension request [S16].
+// That lease is committed, so the holder need not wait for its own disk.
 package leaseanswer
 
 import "roundtable/fsm"
