@@ -1,5 +1,5 @@
 // Package offer describes what a member provides to clients and peers, and decides whether another member can stand in
-// for it. An offer travels in the members' reports, which is why its JSON keys are short.
+// for it. An offer is sent in the members' reports, which is why its JSON keys are short.
 package offer
 
 import (
@@ -165,7 +165,7 @@ func (f Features) first() string {
 	return "a feature of a newer release"
 }
 
-// hashSize is each path's share of Offer.Paths.
+// hashSize is the number of bytes per path in Offer.Paths.
 const hashSize = 3
 
 // HashPaths returns the value of Offer.Paths.
