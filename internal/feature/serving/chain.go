@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// OnChain reports true unless a node is known to be on a chain other than id. reported is the node's chain id, or a
+// OnChain returns true unless a node is known to be on a chain other than id. reported is the node's chain id, or a
 // prefix of it. Either may be "" for unknown.
 func OnChain(id, reported string) bool { return id == "" || strings.HasPrefix(id, reported) }
 

@@ -1,5 +1,5 @@
-// Package serving has the rule for members that serve clients: a running node leaves service only in favor of a better
-// member. Requests, health checks, planned stops and the question "what if this host dies?" all use it.
+// Package serving implements the rule for members that serve clients: a running node leaves service only in favor of a
+// better member. Requests, health checks, planned stops and the question "what if this host dies?" all use it.
 //
 // cover.go says which member can stand in for which, sync.go whether a node is still catching up, and judge.go whether
 // a member serves now. Only nodes on the cluster's chain take part (chain.go).

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// MaxLag is how many blocks a node may be behind a member that covers for it, and still serve.
+	// MaxLag is how many blocks a node may lag behind a member that can stand in for it, and still serve.
 	MaxLag = 6
 	// lagTime is how long it may be further behind. Blocks can arrive in bursts, and on one node before the other.
 	lagTime = time.Second
@@ -50,7 +50,7 @@ type Judge struct {
 
 	serves      bool
 	behindSince time.Time
-	seenSince   map[string]time.Time // since when each other member has been in service
+	seenSince   map[string]time.Time // when each other member entered service
 }
 
 // Decide evaluates a new observation.

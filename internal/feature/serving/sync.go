@@ -9,10 +9,10 @@ import (
 const (
 	// liveHead is the maximum age of a head block that proves that a node has caught up.
 	liveHead = 6 * time.Second
-	// minGain is how much a node must gain on the clock to count as catching up.
+	// minGain is how much a node must reduce its lag behind the wall clock to count as catching up.
 	minGain = 2 * time.Second
-	// steadyTime is how long a node with an old head must have gained nothing before the chain is assumed to be the
-	// cause.
+	// steadyTime is how long a node with an old head must have failed to reduce its lag before the chain is assumed to
+	// be the cause.
 	steadyTime = 5 * time.Second
 	// farBehind is the head age at which a node that was already synced must catch up again.
 	farBehind = 10 * time.Minute
@@ -42,7 +42,7 @@ type Sync struct {
 	started  time.Time     // of the process that the next three fields describe
 	since    time.Time     // when its head was first observed
 	lag      time.Duration // its head's largest lag since gainedAt
-	gainedAt time.Time     // when it last gained on the clock
+	gainedAt time.Time     // when its lag last decreased
 
 	head   uint32
 	headAt time.Time // when it was first seen
@@ -81,7 +81,7 @@ func (s *Sync) CaughtUp(n Node, others uint32, now time.Time) bool {
 	return atTheEnd && others == n.Head.Num || steady && s.Mark.Halted == n.Head.Num
 }
 
-// gains reports whether the node has recently gained on the clock.
+// gains reports whether the node has recently reduced its lag.
 func (s *Sync) gains(started time.Time, lag time.Duration, now time.Time) bool {
 	switch {
 	case !started.Equal(s.started) || s.since.IsZero():
