@@ -25,7 +25,7 @@ type Difference struct {
 }
 
 // Compare returns a Difference for each member that differs from the most common settings. Those need not be the right
-// ones: the first host of a rotation is in the minority.
+// ones: the first host to get a rotated secret is in the minority.
 func Compare(members []Member) (list []Difference) {
 	found := make([]Difference, len(members))
 	for topic := range NumTopics {

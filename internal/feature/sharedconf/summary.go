@@ -32,8 +32,8 @@ func decode(b []byte) Digest { return Digest(b[0])<<16 | Digest(b[1])<<8 | Diges
 
 func (d Digest) bytes() []byte { return []byte{byte(d >> 16), byte(d >> 8), byte(d)} }
 
-// Summary is what a member tells the others about its settings. It is packed, because a report must fit into one
-// packet. A weak secret could be tested against its digest, so a Summary travels only in gossip, which is encrypted.
+// Summary is what a member reports to the others about its settings. It is packed, because a report must fit into one
+// packet. A weak secret could be tested against its digest, so a Summary is sent only over gossip, which is encrypted.
 type Summary struct {
 	Topics []byte `json:"t"` // a digest for each Topic
 	// Rules has two digests for each repository: of its name, and of its keep rules. They are compared one by one,

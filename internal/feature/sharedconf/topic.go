@@ -1,5 +1,5 @@
 // Package sharedconf compares the settings that all members should share. Each member gossips a Summary, and Compare
-// finds the differences. The configuration's keys join a Topic with the tag "shared": see package fields.
+// finds the differences. The "shared" struct tag assigns a configuration key to a Topic: see package fields.
 package sharedconf
 
 import "slices"
