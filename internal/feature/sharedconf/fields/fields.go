@@ -1,4 +1,4 @@
-// Package fields reads the tag "shared" of the configuration's fields, which declares what members compare and what
+// Package fields reads the "shared" tag on configuration fields, which declares what members compare and what
 // `roundtable home export` copies. Its value is a sharedconf.Topic's tag. With ",loose", the key is copied, but members
 // may differ in it.
 package fields

@@ -16,7 +16,7 @@ import (
 	"roundtable/textfile"
 )
 
-// Summarize returns the digests of a configuration and of the files that it names. The topics of jobs stay exempt.
+// Summarize returns the digests of a configuration and of the files that it names. The job topics are left as Exempt.
 func Summarize(c *config.Config) *sharedconf.Summary {
 	s, all := new(sharedconf.Summary), All(c)
 	for topic := range sharedconf.NumTopics {
@@ -63,7 +63,7 @@ func digest(all []Field, selected func(Field) bool) sharedconf.Digest {
 	return sharedconf.Hash(values...)
 }
 
-// canonical returns the same text for all spellings of a value.
+// canonical returns the same string for all spellings of a value.
 func (f Field) canonical() (string, error) {
 	switch list, isList := reflect.TypeAssert[[]string](f.Value); {
 	case isList:
@@ -106,7 +106,7 @@ func ReadProgram(path string) (string, error) {
 	return string(text), err
 }
 
-// readStart bounds the cost of a file that is read every few seconds.
+// readStart reads only the start of a file, because it is reread every few seconds.
 func readStart(path string) ([]byte, error) {
 	const limit = 256 << 10
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // a pipe would block
