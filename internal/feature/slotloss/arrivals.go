@@ -51,7 +51,7 @@ func (a *Arrivals) Add(producer string, b Arrival, now chain.Slot) {
 	}
 }
 
-// isStale reports whether a slot's window may have to share its place in the ring with one that is due.
+// isStale reports whether a slot's window may have to share its place in the ring with the current or next window.
 func isStale(slot, now chain.Slot) bool { return slot.Window()+keptWindows <= now.Window()+1 }
 
 // Window returns the arrivals in the slot's window; false if no block is known.

@@ -2,12 +2,13 @@ package slotloss
 
 import "roundtable/chain"
 
-// The interfaces of package control are released and cannot gain these methods. Without them, a missed slot is logged
-// with less explanation.
+// The interfaces of package control are released and cannot be extended with these methods. Without them, a missed slot
+// is logged with less explanation.
 
 // Signer is a control.Gate that remembers what it has signed.
 type Signer interface {
-	// GaveSignature reports whether this process gave a signature for a slot; known is false if it no longer remembers.
+	// GaveSignature reports whether this process issued a signature for a slot; known is false if it no longer
+	// remembers.
 	GaveSignature(chain.Slot) (gave, known bool)
 }
 

@@ -9,16 +9,17 @@ import (
 )
 
 const (
-	// Tolerated is how many slots a hiccup may cost.
+	// Tolerated is how many missed slots are accepted as a transient glitch.
 	Tolerated = 3
-	// Forks with a neighbor no longer count as chance once they have damaged this many windows in a row, or cost more
-	// than this many slots. If they hit three rounds in ten, eight in a row happen about once a month.
+	// Forks with an adjacent producer are no longer treated as random after causing misses in this many windows in a
+	// row, or costing more than this many slots. If they hit three rounds in ten, eight in a row happen about once a
+	// month.
 	seriesWindows = 8
 	seriesSlots   = 2 * chain.WindowSlots
 )
 
 // AtEdges returns how many slots are missing at the start and at the end of a window, which is where a fork with the
-// previous or the next producer costs them. A window without any block has no such excuse.
+// previous or the next producer costs them. A fork cannot explain a window with no blocks at all.
 func AtEdges(slots string) (first, last int) {
 	if !strings.Contains(slots, "s") {
 		return 0, 0
@@ -26,7 +27,7 @@ func AtEdges(slots string) (first, last int) {
 	return len(slots) - len(strings.TrimLeft(slots, "m")), len(slots) - len(strings.TrimRight(slots, "m"))
 }
 
-// Series is one producer's damaged windows since its last complete one.
+// Series tracks one producer's windows with missed slots since its last complete one.
 type Series struct{ windows, missed, atEdges int }
 
 // Add returns the series after the producer's next window. slots is "" if only the number of misses is known.
