@@ -22,7 +22,7 @@ const (
 type Options struct {
 	Dir    string // a folder for this download alone, which the caller removes
 	Name   string // what errors call a URL; by default, its masked form
-	SumBy  string // who gave the checksum, such as "configuration"
+	SumBy  string // where the checksum came from, such as "configuration"
 	Room   func(missing int64) error
 	Report func(done, size int64, text string) // size is 0 if it is unknown
 	Step   func(op string)                     // called after each change on disk
