@@ -1,6 +1,6 @@
 // Package storemark records which chain a store of blocks belongs to. Blocks do not carry their chain's id.
 //
-// The mark is stored next to the three folders of block files, where Firehose's tools do not look.
+// The marker is stored next to the three folders of block files, where Firehose's tools do not look.
 package storemark
 
 import (
@@ -16,18 +16,19 @@ import (
 const (
 	// Folder holds whatever Roundtable keeps in a store besides blocks.
 	Folder = "roundtable/"
-	// Name is the mark's object.
+	// Name is the name of the marker object.
 	Name = Folder + "chain.json"
 )
 
-// ErrOtherChain means that a store has the mark or the blocks of another chain.
+// ErrOtherChain means that a store has the marker or the blocks of a different chain.
 var ErrOtherChain = errors.New("the store holds another chain")
 
 type mark struct {
 	ChainID string `json:"chain_id"`
 }
 
-// Check reports whether a store has a mark, and fails if that names another chain. An empty chainID fits any mark.
+// Check reports whether a store has a marker, and fails if it names a different chain. An empty chainID matches any
+// marker.
 func Check(ctx context.Context, s backup.Store, chainID string) (marked bool, err error) {
 	data, err := s.Get(ctx, Name)
 	var m mark
@@ -46,7 +47,7 @@ func Check(ctx context.Context, s backup.Store, chainID string) (marked bool, er
 }
 
 // Claim marks a store whose blocks are all known to be of this chain. It fails if another chain claimed it first, and
-// does nothing without the permission to write the mark.
+// does nothing without permission to write the marker.
 func Claim(ctx context.Context, s backup.Store, chainID string) error {
 	data, err := json.Marshal(mark{chainID})
 	if err == nil {
