@@ -1,4 +1,4 @@
-// Package tokenuse remembers which tokens a server has seen lately.
+// Package tokenuse remembers which tokens a server has seen recently.
 package tokenuse
 
 import (
