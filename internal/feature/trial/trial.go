@@ -1,5 +1,5 @@
-// Package trial reads from the replicated state how a changed node has done as the holder. The member, the planner of
-// rolling operations and the choice of a holder share these rules.
+// Package trial reads from the replicated state how an upgraded or reconfigured node has performed as the holder. The
+// member, the rolling operation planner and holder selection share these rules.
 package trial
 
 import (
@@ -49,7 +49,7 @@ func Passed(s *fsm.State, id string, since int64) bool {
 	return false
 }
 
-// Failover is a change of the holder other than by a handoff.
+// Failover is a holder change that was not a handoff.
 type Failover struct {
 	Lost fsm.Lease
 	At   int64 // Unix ms
@@ -73,7 +73,8 @@ func Failovers(s *fsm.State, since int64) (list []Failover) {
 // Pending reports whether a node has yet to finish either part of its trial.
 func Pending(own health.Stability) bool { return own.Unproven || own.Untried }
 
-// SharesHoldersRisk returns the members that would probably fail as the holder does, if its change is on trial.
+// SharesHoldersRisk returns the members that would probably fail in the same way as the holder, if the holder's upgrade
+// or reconfiguration is still unproven.
 func SharesHoldersRisk(s *fsm.State, peers map[string]health.Peer) []string {
 	holder := s.Lease.Holder
 	if !Pending(peers[holder].Report.Stability) {
