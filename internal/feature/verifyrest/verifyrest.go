@@ -1,4 +1,4 @@
-// Package verifyrest keeps a frequent verify plan from downloading a whole data backup again and again. The planner,
+// Package verifyrest keeps a frequent verify plan from downloading a whole data backup repeatedly. The planner,
 // the alert about overdue verifications and the estimate of a plan's traffic share its rule.
 package verifyrest
 
