@@ -12,14 +12,14 @@ import (
 	"roundtable/internal/feature/capability"
 )
 
-// Cluster is all that the controllers need of the raft group.
+// Cluster is everything the controllers need from the raft group.
 type Cluster interface {
 	control.Cluster
 	capability.Insister
 	capability.AnswerKeeper
 }
 
-// SetCluster is control.Manager.SetCluster for a cluster that can insist [L15] and keeps answers [S16].
+// SetCluster is control.Manager.SetCluster for a cluster that implements Insister [L15] and AnswerKeeper [S16].
 func SetCluster(m *control.Manager, c Cluster) { m.SetCluster(c) }
 
 // OpenCluster is cluster.Open with all rules on.
@@ -40,7 +40,7 @@ func OpenCluster(ctx context.Context, c cluster.Config) (*cluster.Cluster, error
 func NewControl(c control.Config) (*control.Manager, error) {
 	activates := c.Finalizer != nil
 	err := capability.Require("control.Config", map[string]bool{
-		"Jumped":          c.Jumped != nil,  // no lease after a jump of the clock
+		"Jumped":          c.Jumped != nil,  // no lease after a clock jump
 		"OnFatal":         c.OnFatal != nil, // a node with another member's finalizer key stops
 		"MinSlots":        c.MinSlots > 0,   // a lease outlasts an election
 		"Node":            c.Node != nil || !c.Record.HasNode(),
