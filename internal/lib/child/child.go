@@ -67,8 +67,8 @@ func Start(cmd *exec.Cmd, o Options) (*Process, error) {
 	p := &Process{cmd: cmd, done: make(chan struct{})}
 	started := make(chan error)
 	go func() {
-		// The kernel sends the death signal when the thread that forked ends, not the process. While this goroutine
-		// holds the thread, no other one can lock it and end it [L10].
+		// The kernel sends the death signal when the thread that forked exits, not the process. While this goroutine
+		// holds the thread, no other goroutine can lock and terminate it [L10].
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		err := o.start(cmd)

@@ -15,7 +15,7 @@ func WithUser(ctx context.Context, user *syscall.Credential) context.Context {
 	return context.WithValue(ctx, userKey{}, user)
 }
 
-// UserOf returns the user that WithUser has named, or nil.
+// UserOf returns the user that WithUser set, or nil.
 func UserOf(ctx context.Context) *syscall.Credential {
 	user, _ := ctx.Value(userKey{}).(*syscall.Credential)
 	return user
