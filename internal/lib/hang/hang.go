@@ -15,7 +15,7 @@ type effort struct {
 	waits bool   // currently waiting for a disk: an msync of the whole state shows nothing else
 }
 
-// Workload is the effort of a process and its family, by pid: nodeos may run under a script and have helpers.
+// Workload is the effort of a process and its descendants, by pid: nodeos may run under a script and have helpers.
 type Workload map[int]effort
 
 // WorkloadOf reads /proc; unreadable processes count as zero.
@@ -48,7 +48,7 @@ func effortOf(s proc.Stat) effort {
 	}
 }
 
-// Minimum work per second. A hanging nodeos still answers HTTP and receives from its peers, which takes a few pages and
+// Minimum work per second. A hung nodeos still answers HTTP and receives from its peers, which takes a few pages and
 // ticks.
 const (
 	workPages = 32
@@ -72,7 +72,7 @@ func (w Workload) Since(before Workload, d time.Duration) (advances, busy bool) 
 	return float64(pages) >= workPages*d.Seconds(), float64(ticks) >= workTicks*d.Seconds()
 }
 
-// Limits are the limits after which a starting or stopping nodeos counts as hanging.
+// Limits are the timeouts after which a starting or stopping nodeos is considered hung.
 type Limits struct {
 	Still  time.Duration // neither log lines nor work
 	Busy   time.Duration // only CPU time: with a truncated state it spins forever (fact 21)
@@ -80,21 +80,21 @@ type Limits struct {
 	Whole  time.Duration // in total; 0: no limit
 }
 
-// Detector watches one process that starts or stops.
+// Detector watches one process that is starting or stopping.
 type Detector struct {
 	Limits
 	group              int
-	began, moved, spun time.Time // moved: last progress or output; spun: last progress, output or CPU use
+	began, moved, spun time.Time // a log line or progress updates both; CPU use updates only lastActive
 	sampled            time.Time
 	seen               Workload
 }
 
-// NewDetector begins to watch a process group.
+// NewDetector starts watching a process group.
 func NewDetector(p Limits, group int, now time.Time) *Detector {
 	return &Detector{Limits: p, group: group, began: now, moved: now, spun: now, sampled: now, seen: WorkloadOf(group)}
 }
 
-// Check returns why the process counts as hanging, or "". lastOutput is when it last logged.
+// Check returns why the process is considered hung, or "". lastOutput is when it last logged.
 func (v *Detector) Check(lastOutput time.Time) string {
 	return v.check(time.Now(), lastOutput, WorkloadOf(v.group))
 }
