@@ -1,7 +1,8 @@
 // Package hint attaches advice for the operator to an error, and finds it again.
 //
 // The text of a wrapped error ends in " (hint: ...)", so the hint survives when the error is flattened into a raft
-// entry, a status, a log line or a child's pipe. Code that shows the two apart, as the CLI and the API do, calls Split.
+// entry, a status, a log line or a child's pipe. Code that shows the two separately, as the CLI and the API do, calls
+// Split.
 //
 // Do not write "(hint: " into a message, and do not declare a type only to carry a hint:
 //
@@ -48,7 +49,7 @@ func Withf(err error, format string, args ...any) error {
 // New is like errors.New, with a hint.
 func New(message, hint string) error { return With(errors.New(message), hint) }
 
-// Format returns a message and its hint as one text. The hint may be empty.
+// Format returns a message and its hint as one string. The hint may be empty.
 func Format(message, hint string) string {
 	if hint == "" {
 		return message

@@ -1,4 +1,4 @@
 package hint
 
-// Runbook says where the page for an outage is. It accompanies every critical alert.
+// Runbook points to the outage runbook. It accompanies every critical alert.
 const Runbook = "runbook: /usr/share/doc/roundtable/runbook.md, or on the web page"
