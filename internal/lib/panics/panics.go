@@ -11,8 +11,8 @@ type Handler func(value any, stack []byte)
 
 type handlerKey struct{}
 
-// WithHandler returns a context for which Recover calls h. h should end that context, since the other goroutines of the
-// work may be waiting for the one that panicked.
+// WithHandler returns a context for which Recover calls h. h should cancel that context, since the other goroutines of
+// the work may be waiting for the one that panicked.
 func WithHandler(ctx context.Context, h Handler) context.Context {
 	return context.WithValue(ctx, handlerKey{}, h)
 }
