@@ -1,7 +1,7 @@
 package proc
 
-// The arguments of ioprio_get(2) and ioprio_set(2), from linux/ioprio.h. Package unix lacks them. They are the same on
-// every architecture.
+// The arguments of ioprio_get(2) and ioprio_set(2), from linux/ioprio.h. Package unix does not define them. They are
+// the same on every architecture.
 const (
 	IOPrioWhoProcess = 1
 	IOPrioWhoGroup   = 2
