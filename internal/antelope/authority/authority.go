@@ -66,11 +66,13 @@ func Get(ctx context.Context, api Caller, name string) (Account, error) {
 	return account, err
 }
 
-// controlling lists the permissions that may do anything with an account.
-var controlling = []string{"owner", "active"}
+// controllingPermissions lists the permissions that may do anything with an account.
+var controllingPermissions = []string{"owner", "active"}
 
 // ControlsAccount reports whether a permission is owner or active.
-func ControlsAccount(permission string) bool { return slices.Contains(controlling, permission) }
+func ControlsAccount(permission string) bool {
+	return slices.Contains(controllingPermissions, permission)
+}
 
 // Permission returns the permission with the given name.
 func (a Account) Permission(name string) (Permission, bool) {
@@ -84,7 +86,7 @@ func (a Account) Permission(name string) (Permission, bool) {
 // ControlledBy returns "owner" or "active" if the key has any weight in that permission, directly or through other
 // permissions of the account. Otherwise it returns "".
 func (a Account) ControlledBy(key k1.PublicKey) string {
-	for _, name := range controlling {
+	for _, name := range controllingPermissions {
 		if a.hasWeight(name, key, map[string]bool{}) {
 			return name
 		}
