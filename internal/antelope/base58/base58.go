@@ -11,8 +11,8 @@ import (
 
 const digits = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz"
 
-// maxShort is the size above which math/big, which runs in subquadratic time, is worth its allocations.
-const maxShort = 256
+// bigIntThreshold is the size above which math/big, which runs in subquadratic time, is worth its allocations.
+const bigIntThreshold = 256
 
 // Append appends b in base58. It works on four bytes and five digits at a time.
 func Append(dst, b []byte) []byte {
@@ -20,7 +20,7 @@ func Append(dst, b []byte) []byte {
 	for len(b) > 0 && b[0] == 0 {
 		dst, b = append(dst, digits[0]), b[1:]
 	}
-	if len(b) > maxShort {
+	if len(b) > bigIntThreshold {
 		return appendLong(dst, b)
 	}
 	limbs := make([]uint32, 0, 24) // least significant first; enough for a K1 signature

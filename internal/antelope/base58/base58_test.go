@@ -19,7 +19,7 @@ func TestKnownTexts(t *testing.T) {
 
 func TestRoundTripOfShortAndLongData(t *testing.T) {
 	var data []byte
-	for size := range maxShort + 10 {
+	for size := range bigIntThreshold + 10 {
 		if got, ok := Decode(string(Append(nil, data))); !ok || !bytes.Equal(got, data) {
 			t.Fatalf("%x came back as %x", data, got)
 		}
