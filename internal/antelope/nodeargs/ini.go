@@ -12,8 +12,8 @@ type Setting struct {
 	Key, Value string
 }
 
-// blank is the white space that Boost trims; a no-break space, for example, is not included.
-const blank = " \t\r\n"
+// iniWhitespace is the white space that Boost trims; a no-break space, for example, is not included.
+const iniWhitespace = " \t\r\n"
 
 // ParseINI parses a config.ini: `#` starts a comment anywhere, even inside quotes; white space around key and value is
 // ignored; `[section]` adds the prefix "section." to the keys after it. Values are returned as written: see [Path].
@@ -25,7 +25,7 @@ func ParseINI(text string) ([]Setting, error) {
 	for line := range strings.SplitSeq(text, "\n") {
 		n++
 		line, _, _ = strings.Cut(line, "#")
-		line = strings.Trim(line, blank)
+		line = strings.Trim(line, iniWhitespace)
 		if line == "" {
 			continue
 		}
@@ -36,10 +36,10 @@ func ParseINI(text string) ([]Setting, error) {
 			continue
 		}
 		key, value, ok := strings.Cut(line, "=")
-		if key = strings.Trim(key, blank); !ok || key == "" {
+		if key = strings.Trim(key, iniWhitespace); !ok || key == "" {
 			return nil, fmt.Errorf("line %d: want `key = value`%s", n, lineHint(line))
 		}
-		all = append(all, Setting{Key: section + key, Value: strings.Trim(value, blank)})
+		all = append(all, Setting{Key: section + key, Value: strings.Trim(value, iniWhitespace)})
 	}
 	return all, nil
 }
@@ -62,7 +62,7 @@ func FormatINI(all []Setting) ([]byte, error) {
 		if s.Key == "" || strings.ContainsAny(s.Key, "#=\n\r[]") || strings.TrimSpace(s.Key) != s.Key {
 			return nil, fmt.Errorf("key %q: %w", s.Key, ErrUnwritable)
 		}
-		if strings.ContainsAny(s.Value, "#\n\r\x00") || strings.Trim(s.Value, blank) != s.Value {
+		if strings.ContainsAny(s.Value, "#\n\r\x00") || strings.Trim(s.Value, iniWhitespace) != s.Value {
 			return nil, fmt.Errorf("the value of %s: %w", s.Key, ErrUnwritable)
 		}
 		b.WriteString(s.Key + " = " + s.Value + "\n")

@@ -17,10 +17,10 @@ type Rejection struct {
 func (r *Rejection) Error() string { return r.Text }
 
 var (
-	unknownOption   = regexp.MustCompile(`Unknown option '(?:--)?([\w.-]+)`)
-	unknownPlugin   = regexp.MustCompile(`unable to find plugin: (\S+)`)
-	invalidOption   = regexp.MustCompile(`what: (.*\boption '(?:--)?([\w.-]+)'.*)`)
-	pluginObjection = regexp.MustCompile(`plugin_config_exception: .*\n(.+)`)
+	unknownOption     = regexp.MustCompile(`Unknown option '(?:--)?([\w.-]+)`)
+	unknownPlugin     = regexp.MustCompile(`unable to find plugin: (\S+)`)
+	invalidOption     = regexp.MustCompile(`what: (.*\boption '(?:--)?([\w.-]+)'.*)`)
+	pluginConfigError = regexp.MustCompile(`plugin_config_exception: .*\n(.+)`)
 )
 
 // FindRejection searches the output of a nodeos that failed to start. It returns nil for any other failure.
@@ -34,7 +34,7 @@ func FindRejection(output string) *Rejection {
 	if m := invalidOption.FindStringSubmatch(output); m != nil {
 		return &Rejection{Text: m[1], Option: m[2]}
 	}
-	if m := pluginObjection.FindStringSubmatch(output); m != nil {
+	if m := pluginConfigError.FindStringSubmatch(output); m != nil {
 		return &Rejection{Text: strings.TrimSpace(m[1])}
 	}
 	return nil

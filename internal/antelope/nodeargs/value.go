@@ -7,9 +7,9 @@ import (
 
 // Errors of Path.
 var (
-	errEmpty = errors.New("is empty")
-	errBlank = errors.New("contains white space: put it in double quotes")
-	errQuote = errors.New("does not end with a closing quote")
+	errEmpty      = errors.New("is empty")
+	errWhitespace = errors.New("contains white space: put it in double quotes")
+	errQuote      = errors.New("does not end with a closing quote")
 )
 
 // Path decodes the value of a path option: the text in double quotes, where \ escapes the next character, or the
@@ -20,7 +20,7 @@ func Path(value string) (string, error) {
 	}
 	if value[0] != '"' {
 		if strings.ContainsAny(value, " \t\n\v\f\r") {
-			return "", errBlank
+			return "", errWhitespace
 		}
 		return value, nil
 	}
