@@ -28,7 +28,7 @@ type Dirs struct {
 	Traces           string
 	ProtocolFeatures string // in Config by default
 
-	placed                      []Folder
+	optionFolders               []Folder
 	writesHistory, writesTraces bool
 }
 
@@ -64,7 +64,7 @@ func Of(configDir, dataDir string, settings []nodeargs.Setting) Dirs {
 	place := func(option, base, fallback string) string {
 		f := Folder{Option: option, Value: value(option, fallback), Base: base}
 		f.Path = Under(paths[base], f.Value)
-		paths[option], d.placed = f.Path, append(d.placed, f)
+		paths[option], d.optionFolders = f.Path, append(d.optionFolders, f)
 		return f.Path
 	}
 	archive := func(option, base string) string {
@@ -119,7 +119,7 @@ func readINI(path string) ([]nodeargs.Setting, error) {
 }
 
 // Folders lists the folders set by options, each after its base. Data and Config are not among them.
-func (d Dirs) Folders() []Folder { return slices.Clone(d.placed) }
+func (d Dirs) Folders() []Folder { return slices.Clone(d.optionFolders) }
 
 // Monitored lists the folders that nodeos writes to. nodeos shuts down when any of their disks is nearly full.
 func (d Dirs) Monitored() []string {
@@ -137,7 +137,7 @@ func (d Dirs) Monitored() []string {
 // options, and the targets of links in any of them. Config and ProtocolFeatures are omitted.
 func (d Dirs) Real() []string {
 	dirs := []string{d.Data}
-	for _, f := range d.placed {
+	for _, f := range d.optionFolders {
 		if f.Base != "config-dir" {
 			dirs = append(dirs, f.Path)
 		}

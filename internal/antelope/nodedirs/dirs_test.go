@@ -39,7 +39,7 @@ func TestOptionsPlaceTheFolders(t *testing.T) {
 		want := Dirs{
 			Data: "/d", Config: "/c", Blocks: "/d/blocks", RetainedBlocks: "/d/blocks", State: "/d/state",
 			Finalizers: "/d/finalizers", Snapshots: "/d/snapshots", StateHistory: "/d/state-history", Traces: "/d/traces",
-			ProtocolFeatures: "/c/protocol_features", placed: got.placed,
+			ProtocolFeatures: "/c/protocol_features", optionFolders: got.optionFolders,
 		}
 		if change(&want); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s:\n got %+v\nwant %+v", args, got, want)
