@@ -47,11 +47,11 @@ type Range struct {
 	To   uint32 `json:"t,omitempty"`
 }
 
-// everything is the Range of a log that allows any snapshot.
-var everything = Range{To: math.MaxUint32}
+// unboundedRange is the Range of a log that allows any snapshot.
+var unboundedRange = Range{To: math.MaxUint32}
 
-// continuing returns the snapshots from which a log of blocks first to last can resume without a gap.
-func continuing(first, last uint32) Range { return Range{max(first, 1) - 1, last} }
+// resumableRange returns the snapshots from which a log of blocks first to last can resume without a gap.
+func resumableRange(first, last uint32) Range { return Range{max(first, 1) - 1, last} }
 
 // Empty reports whether the range has no block.
 func (r Range) Empty() bool { return r.To == 0 || r.To < r.From }

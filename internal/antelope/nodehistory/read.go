@@ -49,7 +49,7 @@ type Blocks struct {
 
 // Read returns the node's history. A log that cannot be read counts as one that no snapshot fits.
 func (n Node) Read(blocks Blocks) History {
-	h := History{Fit: everything}
+	h := History{Fit: unboundedRange}
 	add := func(kind Kinds, fit Range, err error) {
 		switch {
 		case errors.Is(err, errNoBlocks):
@@ -79,7 +79,7 @@ func (n Node) Read(blocks Blocks) History {
 	case !h.Kept():
 		return History{}
 	case blocks.Last != 0:
-		h.Fit = h.Fit.intersect(continuing(blocks.First, blocks.Last))
+		h.Fit = h.Fit.intersect(resumableRange(blocks.First, blocks.Last))
 	case blocks.Unknown || h.Kinds&BlockLog != 0:
 		h.Fit = Range{}
 	}

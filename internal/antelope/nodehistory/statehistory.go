@@ -45,7 +45,7 @@ func readStateHistory(dirs nodedirs.Dirs, name string) (Range, error) {
 		return Range{}, err
 	}
 	slices.SortFunc(parts, func(a, b Range) int { return cmp.Compare(a.From, b.From) })
-	return continuing(parts[0].From, parts[len(parts)-1].To), nil
+	return resumableRange(parts[0].From, parts[len(parts)-1].To), nil
 }
 
 // The format of a log (fact 69).
@@ -53,8 +53,8 @@ const (
 	entryHeader = 8 + 32 + 8 // magic, block id, size of the payload
 	entryMagic  = 0xc35d5000 // the upper half of the magic
 	prunedFlag  = 1 << 16    // in the magic of the first entry
-	// longestWalk bounds the entries that are read one by one. Stopping early only makes a log seem shorter.
-	longestWalk = 100_000
+	// maxScannedEntries bounds the entries that are read one by one. Stopping early only makes a log seem shorter.
+	maxScannedEntries = 100_000
 )
 
 // logFile is an open log of the state history.
@@ -118,7 +118,7 @@ func (l logFile) lastEntry() (last entry, ok bool) {
 		return last, true
 	}
 	at := l.lastIndexed()
-	for range longestWalk {
+	for range maxScannedEntries {
 		next, complete := l.entryAt(at)
 		if !complete {
 			break
