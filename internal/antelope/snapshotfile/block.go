@@ -14,7 +14,7 @@ const (
 	blockSection  = "eosio::chain::block_state\x00"
 
 	firstSpringVersion = 7
-	sectionHead        = 1 << 20 // bytes of a section that are searched; the block's id comes early
+	maxSectionBytes    = 1 << 20 // bytes of a section that are searched; the block's id comes early
 	previousAfterID    = 32 + 14 // the id is followed by the block's header, which names its predecessor
 )
 
@@ -98,7 +98,7 @@ func section(f io.ReaderAt, name string) []byte {
 			return nil
 		}
 		if string(head[16:]) == name {
-			length := min(max(size+8-int64(len(head)), 0), sectionHead)
+			length := min(max(size+8-int64(len(head)), 0), maxSectionBytes)
 			rows, _ := io.ReadAll(io.NewSectionReader(f, at+int64(len(head)), length)) // a short read is harmless
 			return rows
 		}

@@ -120,12 +120,12 @@ func (f File) unwrap(layers int, use func(io.Reader) error) error {
 // onlySnapshot finds the one chain snapshot in a .tar: an entry that starts with Magic or, failing that, has a
 // snapshot's name.
 func onlySnapshot(r File, use func(File) error) error {
-	var sure, named []string
+	var withMagic, named []string
 	failed := errNoSnapshot // the result for the best entry so far
 	for t := tar.NewReader(r); ; {
 		h, err := t.Next()
 		switch {
-		case errors.Is(err, io.EOF) && len(sure) == 0 && len(named) > 1:
+		case errors.Is(err, io.EOF) && len(withMagic) == 0 && len(named) > 1:
 			return severalSnapshots(named)
 		case errors.Is(err, io.EOF) && failed != nil:
 			return failed
@@ -138,26 +138,26 @@ func onlySnapshot(r File, use func(File) error) error {
 		case !Regular(h) || strings.HasPrefix(path.Base(h.Name), "."): // macOS' attributes, unfinished snapshots
 			continue
 		}
-		looksLike := strings.HasSuffix(h.Name, ".bin") || path.Ext(strings.TrimSuffix(h.Name, path.Ext(h.Name))) == ".bin"
+		hasSnapshotName := strings.HasSuffix(h.Name, ".bin") || path.Ext(strings.TrimSuffix(h.Name, path.Ext(h.Name))) == ".bin"
 		entry, err := decompress(t, r.innerMemory)
 		if err != nil {
 			return fmt.Errorf("entry %.200q: %w", h.Name, err)
 		}
 		switch {
 		case bytes.HasPrefix(entry.Head, []byte(Magic)):
-			if sure = append(sure, h.Name); len(sure) == 1 {
+			if withMagic = append(withMagic, h.Name); len(withMagic) == 1 {
 				failed = use(entry)
 			}
-		case looksLike && (strings.HasSuffix(h.Name, ".bin") || entry.Packed || inflate.Foreign(entry.Head) != ""):
-			if named = append(named, h.Name); len(sure) == 0 && len(named) == 1 {
+		case hasSnapshotName && (strings.HasSuffix(h.Name, ".bin") || entry.Packed || inflate.Foreign(entry.Head) != ""):
+			if named = append(named, h.Name); len(withMagic) == 0 && len(named) == 1 {
 				failed = use(entry)
 			}
 		}
 		entry.Close()
 		switch {
-		case len(sure) > 1:
-			return severalSnapshots(sure)
-		case len(sure) == 1 && failed != nil:
+		case len(withMagic) > 1:
+			return severalSnapshots(withMagic)
+		case len(withMagic) == 1 && failed != nil:
 			return failed
 		}
 	}
