@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	prefix    = ".roundtable-trial-"
-	abandoned = 24 * time.Hour // no trial on an empty chain takes nearly as long
+	prefix         = ".roundtable-trial-"
+	abandonedAfter = 24 * time.Hour // no trial on an empty chain takes nearly as long
 )
 
 // Places returns the usual parent folders for a trial run, best first. home may be empty, or not exist yet.
@@ -45,10 +45,10 @@ func Choose(places ...string) string {
 // remove the new folder.
 func Make(places ...string) (string, error) {
 	parent := Choose(places...)
-	left, _ := filepath.Glob(filepath.Join(parent, prefix+"*")) // a bad pattern only skips the cleanup
-	for _, dir := range left {
+	leftovers, _ := filepath.Glob(filepath.Join(parent, prefix+"*")) // a bad pattern only skips the cleanup
+	for _, dir := range leftovers {
 		var s unix.Stat_t
-		if unix.Lstat(dir, &s) == nil && int(s.Uid) == os.Geteuid() && time.Since(time.Unix(s.Mtim.Unix())) > abandoned {
+		if unix.Lstat(dir, &s) == nil && int(s.Uid) == os.Geteuid() && time.Since(time.Unix(s.Mtim.Unix())) > abandonedAfter {
 			_ = os.RemoveAll(dir)
 		}
 	}

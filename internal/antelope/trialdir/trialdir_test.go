@@ -42,7 +42,7 @@ func TestATrialAvoidsNoexec(t *testing.T) {
 }
 
 func TestOnlyAbandonedTrialsAreRemoved(t *testing.T) {
-	place, longAgo := t.TempDir(), time.Now().Add(-2*abandoned)
+	place, longAgo := t.TempDir(), time.Now().Add(-2*abandonedAfter)
 	stays := map[string]bool{prefix + "killed": false, prefix + "running": true, "other": true}
 	for name := range stays {
 		dir := filepath.Join(place, name)
