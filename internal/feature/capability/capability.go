@@ -17,7 +17,7 @@ import (
 // Insister is a control.Cluster that follows a leader change immediately, and deposes a leader that commits nothing
 // within the timeout [L15].
 type Insister interface {
-	Insist(ctx context.Context, c fsm.Command, patience time.Duration) error
+	Insist(ctx context.Context, c fsm.Command, timeout time.Duration) error
 }
 
 // AnswerKeeper is a control.Cluster that learns of committed extensions before it has applied them [S16].
