@@ -75,8 +75,8 @@ func (s Stall) Covers(slot uint64) bool {
 	return slotAt(s.From) <= slot && slot <= slotAt(s.To)+s.aftermath()
 }
 
-// reach returns the stall together with its aftermath.
-func (s Stall) reach() Period {
+// withAftermath returns the stall together with its aftermath.
+func (s Stall) withAftermath() Period {
 	return Period{s.From, s.To.Add(time.Duration(s.aftermath()) * slotTime)}
 }
 
@@ -117,7 +117,7 @@ func (p Period) overlaps(q Period) bool { return !p.To.Before(q.From) && !q.To.B
 func CoveredTime(p Period, stalls []Stall) (covered time.Duration) {
 	next := p.From // everything earlier has been counted
 	for _, s := range slices.SortedFunc(slices.Values(stalls), func(a, b Stall) int { return a.From.Compare(b.From) }) {
-		r := s.reach()
+		r := s.withAftermath()
 		if r.From.Before(next) {
 			r.From = next
 		}
