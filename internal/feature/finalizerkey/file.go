@@ -84,12 +84,12 @@ func Generated(home string) (p Public, ok bool) {
 
 // Dropped returns the previous template's line for a home's generated key, if the next template would leave the node
 // without a key. Earlier releases put that key into the template.
-func Dropped(home, former, next string) string {
+func Dropped(home, previous, next string) string {
 	generated, ok := Generated(home)
 	if !ok || generated.Separate || Exists(home) || len(Keys(next)) > 0 || IsRetired(next, generated.Key) {
 		return ""
 	}
-	return Line(former, generated.Key)
+	return Line(previous, generated.Key)
 }
 
 // Rescue puts a line that Dropped returned into the File, which earlier releases do not read.
@@ -216,9 +216,9 @@ func IsGivenUp(ini, key string) bool {
 
 // KeepRemoved saves the keys that the next config.ini drops to the home's "replaced" folder. The previous config.ini
 // may have the only copy.
-func KeepRemoved(home, former, next string) error {
-	for _, key := range Keys(Without(former, Keys(next))) {
-		line := []byte(Line(former, key))
+func KeepRemoved(home, previous, next string) error {
+	for _, key := range Keys(Without(previous, Keys(next))) {
+		line := []byte(Line(previous, key))
 		name := fmt.Sprintf("%s.%.8x", File, sha256.Sum256(line))
 		if err := durable.Write(filepath.Join(home, "replaced", name), line); err != nil {
 			return fmt.Errorf("keep a copy of the finalizer key %s...: %w", Short(key), err)

@@ -64,8 +64,8 @@ func (s Sample) lastVotes(key string) (own, all chain.Slot) {
 // InPolicy reports whether the key is in the active or the pending finalizer policy.
 func (s Sample) InPolicy(key string) bool { return weight(s.Active, key)+weight(s.Pending, key) > 0 }
 
-// decidesAlone reports whether the key's vote is enough for a quorum.
-func (s Sample) decidesAlone(key string) bool {
+// hasQuorumAlone reports whether the key's vote is enough for a quorum.
+func (s Sample) hasQuorumAlone(key string) bool {
 	return s.Active != nil && s.Pending == nil && weight(s.Active, key) >= s.Active.Threshold
 }
 
@@ -115,7 +115,7 @@ type Watch struct {
 // this key alone would make them. It must outlast a round: a distant finalizer's votes reach some producers too late.
 func (w *Watch) Observe(key string, s Sample) Standing {
 	if w.counts = false; !s.Current() {
-		if w.silent >= unansweredSlots && s.Head == w.last.Head && s.decidesAlone(key) {
+		if w.silent >= unansweredSlots && s.Head == w.last.Head && s.hasQuorumAlone(key) {
 			return Free // the producers have paused for lack of this vote, so the round will never end
 		}
 		return Unknown
@@ -124,7 +124,7 @@ func (w *Watch) Observe(key string, s Sample) Standing {
 		w.began = s.Head
 	}
 	own, all := s.lastVotes(key)
-	visible := s.isRecent(all) || s.decidesAlone(key) && s.LIB == w.last.LIB
+	visible := s.isRecent(all) || s.hasQuorumAlone(key) && s.LIB == w.last.LIB
 	last := w.last
 	w.last = s
 	switch {
