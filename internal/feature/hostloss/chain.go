@@ -39,7 +39,7 @@ func (l *loss) checkChain() {
 	case len(cutOff) > 0:
 		l.add(Chain, wire.Warning,
 			"the blocks of %s cannot reach the chain: give each node a p2p peer outside the cluster%s",
-			strings.Join(slices.Sorted(slices.Values(cutOff)), ", "), l.uncounted())
+			strings.Join(slices.Sorted(slices.Values(cutOff)), ", "), l.uncountedPeersNote())
 	case len(unknown) > 0:
 		l.add(Chain, Unknown, "the p2p peers of %s are not known to reach the chain", strings.Join(unknown, ", "))
 	case single:
@@ -58,12 +58,12 @@ func (l *loss) outsidePeers(from, without string) (count int, complete bool) {
 			complete = false
 			continue
 		}
-		ways, known := waysWithout(*links, l.links(without))
+		paths, known := pathsWithout(*links, l.links(without))
 		complete = complete && known
-		for _, peer := range ways.Outside {
+		for _, peer := range paths.Outside {
 			outside[peer] = true
 		}
-		for _, id := range ways.Hosts {
+		for _, id := range paths.Hosts {
 			hosts[id] = true
 		}
 		for _, id := range links.Members {
@@ -85,31 +85,31 @@ func (l *loss) links(id string) *health.Links {
 	return nil
 }
 
-// waysWithout returns the outside peers of a node that still lead to the chain when another node is lost. known is
+// pathsWithout returns the outside peers of a node that still lead to the chain when another node is lost. known is
 // false if others might too.
 //
 // A peer that a node dials was chosen as a path to the chain. Any other peer may get its blocks only from us, as our
 // own producers do, so it cannot replace the peers that the lost node dials. If the lost node dials none, nothing
 // better is lost.
-func waysWithout(own health.Links, lost *health.Links) (ways health.Links, known bool) {
+func pathsWithout(own health.Links, lost *health.Links) (paths health.Links, known bool) {
 	switch {
 	case dialsOut(own) || lost == nil || !dialsOut(*lost):
 		return own, true
 	case own.Misdialed != "": // the peer it dropped may have been its only dialed source of blocks
-		return ways, true
+		return paths, true
 	}
 	notDialed := func(peer uint32) bool { return !slices.Contains(lost.Outside, peer) }
-	ways.Outside = slices.DeleteFunc(slices.Clone(own.Outside), notDialed)
+	paths.Outside = slices.DeleteFunc(slices.Clone(own.Outside), notDialed)
 	onlyAccepts := own.Incoming && !own.Unanswered
-	return ways, !onlyAccepts
+	return paths, !onlyAccepts
 }
 
 func dialsOut(links health.Links) bool {
 	return len(links.Outside)+len(links.Hosts) > 0 && !links.Incoming && links.Misdialed == ""
 }
 
-// uncounted returns a clause that explains why a survivor's outside peers do not count, or "".
-func (l *loss) uncounted() string {
+// uncountedPeersNote returns a clause that explains why a survivor's outside peers do not count, or "".
+func (l *loss) uncountedPeersNote() string {
 	for _, id := range l.survivors {
 		switch links := l.links(id); {
 		case links == nil:

@@ -65,10 +65,10 @@ func (c Cluster) Without(member string) []wire.Risk {
 		l.checkChain()
 		l.checkFinalizer()
 	}
-	l.checkLastOne(CA, "no other member has the CA key", HasCAKey)
+	l.checkSoleProvider(CA, "no other member has the CA key", HasCAKey)
 	l.checkJobs()
 	l.checkBackups()
-	l.checkLastOne(Notify, "no other member sends notifications", notifies)
+	l.checkSoleProvider(Notify, "no other member sends notifications", notifies)
 	l.checkSettings()
 	return l.risks
 }
@@ -109,7 +109,7 @@ func (l *loss) checkMajority(severity, cost string) {
 		}
 	}
 	electable := func(id string) bool {
-		apart := func(other string) bool { return l.misses(id, other) || l.misses(other, id) }
+		apart := func(other string) bool { return l.cannotReach(id, other) || l.cannotReach(other, id) }
 		return len(slices.DeleteFunc(slices.Clone(working), apart)) > len(l.Voters)/2
 	}
 	switch {
@@ -121,7 +121,7 @@ func (l *loss) checkMajority(severity, cost string) {
 	}
 }
 
-func (l *loss) misses(from, to string) bool {
+func (l *loss) cannotReach(from, to string) bool {
 	r := l.Peers[from].Report.Reach
 	return r != nil && slices.Contains(r.Unreached, to)
 }
@@ -195,8 +195,8 @@ func notifies(p health.Peer) bool {
 	return p.Report.Tells && !slices.ContainsFunc(p.Alerts, failed)
 }
 
-// checkLastOne adds an info-level risk if only the lost member has some capability.
-func (l *loss) checkLastOne(need, text string, able func(health.Peer) bool) {
+// checkSoleProvider adds an info-level risk if only the lost member has some capability.
+func (l *loss) checkSoleProvider(need, text string, able func(health.Peer) bool) {
 	if able(l.Peers[l.lost]) && !slices.ContainsFunc(l.survivors, func(id string) bool { return able(l.Peers[id]) }) {
 		l.add(need, wire.Info, "%s", text)
 	}
@@ -211,8 +211,8 @@ func (l *loss) afterFailover() *fsm.State {
 	return &after
 }
 
-// strands reports whether some member can do a task now, and none could after the loss.
-func (l *loss) strands(able func(s *fsm.State, id string) bool) bool {
+// leavesNobodyAble reports whether some member can do a task now, and none could after the loss.
+func (l *loss) leavesNobodyAble(able func(s *fsm.State, id string) bool) bool {
 	anyAble := func(s *fsm.State, ids []string) bool {
 		return slices.ContainsFunc(ids, func(id string) bool { return able(s, id) })
 	}
@@ -225,7 +225,7 @@ func (l *loss) checkJobs() {
 		able := func(s *fsm.State, member string) bool {
 			return schedule.MayRun(s, j, member) && !schedule.MayLackFiles(j, l.Peers[member])
 		}
-		if !j.Disabled && j.Spec.Kind != fsm.JobWorker && l.strands(able) {
+		if !j.Disabled && j.Spec.Kind != fsm.JobWorker && l.leavesNobodyAble(able) {
 			stranded = append(stranded, id)
 		}
 	}
@@ -242,7 +242,7 @@ func (l *loss) checkBackups() {
 			return s.Members[member].HasNode() && member != s.Lease.Holder && cmp.Or(plan.Task.Member, member) == member &&
 				(known == nil || slices.Contains(known, plan.Task.Repository))
 		}
-		if !plan.Disabled && plan.Name == fsm.KindBackup && l.strands(able) {
+		if !plan.Disabled && plan.Name == fsm.KindBackup && l.leavesNobodyAble(able) {
 			stranded = append(stranded, id)
 		}
 	}

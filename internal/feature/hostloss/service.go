@@ -37,7 +37,7 @@ func (l *loss) checkService() {
 		l.add(Chain, Unknown, "no node has a p2p peer outside the cluster")
 	default:
 		l.add(Chain, wire.Warning, "no other node reaches the chain: give each a p2p peer outside the cluster%s",
-			l.uncounted())
+			l.uncountedPeersNote())
 	}
 }
 
