@@ -18,11 +18,11 @@ import (
 )
 
 const (
-	reportEvery = time.Second            // at most, while the work runs
-	retryPause  = 250 * time.Millisecond // between proposals of one report
-	// fresh is the maximum age at which an attempt starts immediately. An older one may have been abandoned without
-	// this member knowing, so it must commit a report first.
-	fresh = 2 * time.Second
+	reportInterval = time.Second            // at most, while the work runs
+	retryDelay     = 250 * time.Millisecond // between proposals of one report
+	// maxFreshAge is the maximum age at which an attempt starts immediately. An older one may have been abandoned
+	// without this member knowing, so it must commit a report first.
+	maxFreshAge = 2 * time.Second
 )
 
 var (
@@ -69,8 +69,8 @@ func (a *attempt) run(manager, current context.Context) {
 	age := a.cfg.Now().Sub(time.UnixMilli(a.piece.Attempt.Started))
 	a.cutOff = time.AfterFunc(schedule.MemberPatience, func() { stop(errCutOff) })
 	defer a.cutOff.Stop()
-	a.extend(time.Now().Add(-min(max(age, 0), fresh)))
-	if age.Abs() > fresh {
+	a.extend(time.Now().Add(-min(max(age, 0), maxFreshAge)))
+	if age.Abs() > maxFreshAge {
 		if err := a.commit(current, fsm.ReportAttempt{}); err != nil {
 			stop(err)
 		}
@@ -186,9 +186,9 @@ func (a *attempt) report(w wire.WorkReport, advanced func()) error {
 
 // follow sends reports and heartbeats until the work is done. A refused report stops the work.
 func (a *attempt) follow(ctx context.Context, done <-chan Result, stop context.CancelCauseFunc) Result {
-	tick := time.NewTimer(reportEvery)
+	tick := time.NewTimer(reportInterval)
 	defer tick.Stop()
-	for sent := time.Now(); ; tick.Reset(reportEvery) {
+	for sent := time.Now(); ; tick.Reset(reportInterval) {
 		select {
 		case result := <-done:
 			return result
@@ -260,7 +260,7 @@ func (a *attempt) commit(ctx context.Context, r fsm.ReportAttempt) error {
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(retryPause):
+		case <-time.After(retryDelay):
 		}
 	}
 	return errGone

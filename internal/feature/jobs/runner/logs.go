@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	keptLogs = 16        // attempts of one job; more than can run at a time
-	logSize  = 256 << 10 // bytes of one attempt
-	logCut   = "[earlier output was dropped]\n"
+	maxKeptLogs      = 16        // attempts of one job; more than can run at a time
+	maxLogSize       = 256 << 10 // bytes of one attempt
+	truncationNotice = "[earlier output was dropped]\n"
 )
 
 // ErrNoOutput means that this member has no output of such an attempt.
@@ -84,7 +84,7 @@ func (l Logs) create(job string, o Output) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, old := range all[:max(len(all)-keptLogs+1, 0)] {
+	for _, old := range all[:max(len(all)-maxKeptLogs+1, 0)] {
 		_ = os.Remove(l.path(job, old)) // the next attempt tries again
 	}
 	return os.OpenFile(l.path(job, o), os.O_CREATE|os.O_TRUNC|os.O_RDWR|os.O_APPEND, 0o600)
@@ -115,16 +115,16 @@ func (l *attemptLog) write(p []byte) (err error) {
 			return err
 		}
 	}
-	if l.size+len(p) > logSize {
-		p = p[max(len(p)-logSize/2, 0):]
-		kept := make([]byte, min(logSize/2-len(p), l.size))
+	if l.size+len(p) > maxLogSize {
+		p = p[max(len(p)-maxLogSize/2, 0):]
+		kept := make([]byte, min(maxLogSize/2-len(p), l.size))
 		if _, err := l.file.ReadAt(kept, int64(l.size-len(kept))); err != nil {
 			return err
 		}
 		if err := l.file.Truncate(0); err != nil {
 			return err
 		}
-		l.size, p = 0, slices.Concat([]byte(logCut), kept, p)
+		l.size, p = 0, slices.Concat([]byte(truncationNotice), kept, p)
 	}
 	l.size += len(p)
 	_, err = l.file.Write(p)

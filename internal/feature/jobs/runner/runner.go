@@ -13,8 +13,8 @@ import (
 	"roundtable/logkey"
 )
 
-// stopTime is how long a stopping runner tries to report that its attempts have ended.
-const stopTime = 2 * time.Second
+// stopReportTimeout is how long a stopping runner tries to report that its attempts have ended.
+const stopReportTimeout = 2 * time.Second
 
 // Cluster is the subset of cluster.Cluster that the runner uses.
 type Cluster interface {
@@ -62,7 +62,7 @@ type running struct {
 // Run runs attempts until ctx ends. It then ends them with "later", so that a planned stop raises no alarm.
 func (r *Runner) Run(ctx context.Context) {
 	var wg sync.WaitGroup
-	begun, ended := map[uint64]*running{}, make(chan uint64)
+	launched, ended := map[uint64]*running{}, make(chan uint64)
 	reporting, stopReporting := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopReporting()
 	var known map[string]fsm.Job
@@ -70,17 +70,17 @@ func (r *Runner) Run(ctx context.Context) {
 		state, changed := r.cfg.Cluster.View()
 		r.dropLogs(known, state.Jobs)
 		known = state.Jobs
-		leaving := cancelGone(begun, state)
+		leaving := cancelGone(launched, state)
 		for id, job := range state.Jobs {
 			if job.Firing == nil || leaving[id] {
 				continue
 			}
 			for _, piece := range job.Firing.Pieces {
-				if !r.mine(piece) || begun[piece.Attempt.ID] != nil {
+				if !r.mine(piece) || launched[piece.Attempt.ID] != nil {
 					continue
 				}
 				current, cancel := context.WithCancel(reporting)
-				begun[piece.Attempt.ID] = &running{job: id, cancel: cancel}
+				launched[piece.Attempt.ID] = &running{job: id, cancel: cancel}
 				wg.Go(func() {
 					defer panics.Recover(ctx)
 					defer cancel()
@@ -93,7 +93,7 @@ func (r *Runner) Run(ctx context.Context) {
 			}
 		}
 		if ctx.Err() != nil { // checked last, so that newly assigned attempts are handed back
-			defer time.AfterFunc(stopTime, stopReporting).Stop()
+			defer time.AfterFunc(stopReportTimeout, stopReporting).Stop()
 			wg.Wait()
 			return
 		}
@@ -101,7 +101,7 @@ func (r *Runner) Run(ctx context.Context) {
 		case <-ctx.Done():
 		case <-changed:
 		case id := <-ended:
-			begun[id].ended = true
+			launched[id].ended = true
 		}
 	}
 }
@@ -112,12 +112,12 @@ func (r *Runner) mine(p fsm.Piece) bool {
 
 // cancelGone cancels the attempts that the state no longer has. It returns the jobs whose canceled work is still
 // running: their next attempts must wait.
-func cancelGone(begun map[uint64]*running, state *fsm.State) (leaving map[string]bool) {
-	for id, a := range begun {
+func cancelGone(launched map[uint64]*running, state *fsm.State) (leaving map[string]bool) {
+	for id, a := range launched {
 		switch _, current := state.Jobs[a.job].PieceOf(id); {
 		case current:
 		case a.ended:
-			delete(begun, id)
+			delete(launched, id)
 		default:
 			a.cancel()
 			if leaving == nil {

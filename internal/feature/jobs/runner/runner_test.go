@@ -132,9 +132,9 @@ func TestAnOldAttemptBeginsOnlyAfterACommittedReport(t *testing.T) {
 }
 
 func TestTheNextAttemptWaitsForAnAbandonedOne(t *testing.T) {
-	var running, begun atomic.Int32
+	var running, launched atomic.Int32
 	work := func(ctx context.Context, _ Attempt) Result {
-		if begun.Add(1); running.Add(1) > 1 {
+		if launched.Add(1); running.Add(1) > 1 {
 			t.Error("two attempts overlap")
 		}
 		defer running.Add(-1)
@@ -146,8 +146,8 @@ func TestTheNextAttemptWaitsForAnAbandonedOne(t *testing.T) {
 		r.fire()
 		r.must(fsm.AbandonAttempt{ID: "j", Attempt: r.job().Firing.Pieces[0].Attempt.ID, Reason: "silent"})
 		r.fire()
-		if r.pass(time.Second); begun.Load() != 2 {
-			r.t.Errorf("%d attempts have begun", begun.Load())
+		if r.pass(time.Second); launched.Load() != 2 {
+			r.t.Errorf("%d attempts have begun", launched.Load())
 		}
 	})
 }
@@ -168,7 +168,7 @@ func TestAPlannedStopIsNoFailure(t *testing.T) {
 		r.fire()
 		r.locked(func() { r.cutOff = true })
 		began := time.Now()
-		if r.stop(); time.Since(began) > stopTime {
+		if r.stop(); time.Since(began) > stopReportTimeout {
 			r.t.Errorf("stopping without a quorum took %s", time.Since(began))
 		}
 	})
@@ -289,19 +289,19 @@ func TestAnItemCannotLeaveTheJobsFolder(t *testing.T) {
 
 func TestOutputIsBoundedAndGoesWithItsJob(t *testing.T) {
 	work := func(_ context.Context, a Attempt) Result {
-		for range max(int(a.Work.Firing)-keptLogs, 0) * 500 {
+		for range max(int(a.Work.Firing)-maxKeptLogs, 0) * 500 {
 			fmt.Fprintf(a.Log, "%999d\n", 0)
 		}
 		fmt.Fprint(a.Log, "firing ", a.Work.Firing)
 		return finalUnless(nil)
 	}
 	bubble(t, nil, work, func(r *rig) {
-		for range keptLogs + 1 {
+		for range maxKeptLogs + 1 {
 			r.fire()
 		}
 		logs := r.cfg.Logs
 		last, err := logs.Read("j", 0, 0)
-		if n := len(last.Text); err != nil || n > logSize || string(last.Text[:len(logCut)]) != logCut ||
+		if n := len(last.Text); err != nil || n > maxLogSize || string(last.Text[:len(truncationNotice)]) != truncationNotice ||
 			string(last.Text[n-9:]) != "firing 17" {
 			r.t.Errorf("the last output has %d bytes: %v", n, err)
 		}
