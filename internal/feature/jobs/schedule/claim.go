@@ -11,9 +11,9 @@ import (
 
 // Worker timing, in ms.
 const (
-	workerGone  = 150_000 // a worker is gone after this long without a renewal; it renews about once a minute
-	turnTime    = 100     // a worker waits this long for each worker ahead of it
-	maxTurnWait = 500     // cap on that wait, since those workers may be gone
+	workerTimeout = 150_000 // a worker is gone after this long without a renewal; it renews about once a minute
+	turnDelay     = 100     // a worker waits this long for each worker ahead of it
+	maxTurnWait   = 500     // cap on that wait, since those workers may be gone
 )
 
 // Claimable returns the attempt that a registered worker may start now. If there is none, again is when to ask next
@@ -26,12 +26,12 @@ func Claimable(s *fsm.State, worker string, now time.Time) (claim *fsm.StartAtte
 	if l.working(worker) {
 		return nil, 0
 	}
-	for _, j := range inTurn(s) {
+	for _, j := range jobsInFairOrder(s) {
 		if j.Spec.Kind != fsm.JobWorker || !slices.Contains(s.Workers[worker].Can, j.Spec.Needs) {
 			continue
 		}
 		p, at, ok := l.nextPiece(j)
-		if !ok || l.noRoom(j) != "" {
+		if !ok || l.limitReached(j) != "" {
 			continue
 		}
 		wait := time.Duration(at+l.headStart(j, p, worker)-l.millis()) * time.Millisecond
@@ -58,7 +58,7 @@ func (l *planner) headStart(j fsm.Job, p fsm.Piece, worker string) int64 {
 		case worker == p.FailedOn:
 			return maxTurnWait
 		default:
-			wait += turnTime
+			wait += turnDelay
 		}
 	}
 	return min(wait, maxTurnWait)
@@ -68,7 +68,7 @@ func (l *planner) headStart(j fsm.Job, p fsm.Piece, worker string) int64 {
 func (l *planner) workers(j fsm.Job) []string {
 	var names []string
 	for name, w := range l.state.Workers {
-		if slices.Contains(w.Can, j.Spec.Needs) && (l.millis()-w.Seen < workerGone || l.working(name)) {
+		if slices.Contains(w.Can, j.Spec.Needs) && (l.millis()-w.Seen < workerTimeout || l.working(name)) {
 			names = append(names, name)
 		}
 	}

@@ -20,7 +20,7 @@ func FirstDue(spec fsm.JobSpec, now time.Time, head uint32) (int64, error) {
 	case when.Every != 0:
 		return now.UnixMilli() + when.Every, nil
 	case when.Cron != "":
-		return following(when, 0, now.UnixMilli())
+		return nextDueAfter(when, 0, now.UnixMilli())
 	case when.Blocks != 0 && head == 0:
 		return 0, ErrNoHead
 	case when.Blocks != 0:
@@ -30,8 +30,9 @@ func FirstDue(spec fsm.JobSpec, now time.Time, head uint32) (int64, error) {
 	}
 }
 
-// following returns a periodic schedule's first due time or block past the given one. Intervals stay aligned to first.
-func following(when fsm.JobSchedule, first, after int64) (int64, error) {
+// nextDueAfter returns a periodic schedule's first due time or block past the given one. Intervals stay aligned to
+// first.
+func nextDueAfter(when fsm.JobSchedule, first, after int64) (int64, error) {
 	if when.Cron == "" {
 		return due.Step(first, max(when.Every, int64(when.Blocks)), after), nil
 	}
@@ -48,10 +49,10 @@ func latest(when fsm.JobSchedule, first, at int64) (int64, error) {
 	// Searching backwards in growing steps keeps this cheap after a long downtime.
 	for back := int64(1); ; back *= 8 {
 		last := int64(0)
-		next, err := following(when, first, max(at-back, first))
+		next, err := nextDueAfter(when, first, max(at-back, first))
 		for err == nil && next <= at {
 			last = next
-			next, err = following(when, first, next)
+			next, err = nextDueAfter(when, first, next)
 		}
 		if err != nil || last != 0 || at-back <= first {
 			return max(last, first), err
@@ -81,21 +82,21 @@ func lateness(j fsm.Job, now int64) (skip bool, next int64, err error) {
 	case !when.Periodic():
 		return skip, 0, nil
 	case skip: // later due times that are not yet too late still fire
-		next, err = following(when, j.Due, now-late-1)
+		next, err = nextDueAfter(when, j.Due, now-late-1)
 		return true, next, err
 	case !j.Spec.CatchUp && j.Spec.Late == 0:
 		if next, err = latest(when, j.Due, now); err != nil || next != j.Due {
 			return true, next, err
 		}
 	}
-	next, err = following(when, j.Due, now)
+	next, err = nextDueAfter(when, j.Due, now)
 	return false, next, err
 }
 
-// displaced counts an action's due times, from Job.Due up to but excluding next, that do not get a run. since is the
-// time of the first. Those during a firing that succeeded on its first attempt do not count: that is a job's normal
+// countDisplaced counts an action's due times, from Job.Due up to but excluding next, that do not get a run. since is
+// the time of the first. Those during a firing that succeeded on its first attempt do not count: that is a job's normal
 // rate without Savanna.
-func (l *planner) displaced(j fsm.Job, since, next int64, skip bool) (count uint64) {
+func (l *planner) countDisplaced(j fsm.Job, since, next int64, skip bool) (count uint64) {
 	const maxCronTimes = 10_000
 	when, last := j.Spec.When, lastResult(j)
 	overlap := last.Ended > since && l.millis()-last.Ended < maxLaterPause && last.Attempts == 1 && last.Block != 0
@@ -108,7 +109,7 @@ func (l *planner) displaced(j fsm.Job, since, next int64, skip bool) (count uint
 		count = uint64((next - j.Due) / max(when.Every, int64(when.Blocks)))
 	default:
 		for at, err := j.Due, error(nil); at < next && err == nil && count < maxCronTimes; count++ {
-			at, err = following(when, j.Due, at)
+			at, err = nextDueAfter(when, j.Due, at)
 		}
 	}
 	if !skip {

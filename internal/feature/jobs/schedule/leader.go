@@ -32,12 +32,12 @@ type Config struct {
 }
 
 const (
-	// maxApart is how far two clocks may differ if there is no third one to compare with.
-	maxApart = time.Minute
+	// maxClockSkew is how far two clocks may differ if there is no third one to compare with.
+	maxClockSkew = time.Minute
 
-	maxSleep    = time.Second            // the longest sleep, since the wall clock may jump
-	pollEvery   = 100 * time.Millisecond // while a job waits for the members' reports
-	proposeTime = 2 * time.Second
+	maxSleep       = time.Second            // the longest sleep, since the wall clock may jump
+	pollInterval   = 100 * time.Millisecond // while a job waits for the members' reports
+	proposeTimeout = 2 * time.Second
 	// After a failed proposal its job backs off, doubling the pause each time.
 	firstRetry, maxRetry = 50 * time.Millisecond, 5 * time.Second
 )
@@ -76,7 +76,7 @@ func Lead(ctx context.Context, c Config, since time.Time) {
 		case <-changed:
 		case <-timer.C:
 		case a := <-l.answers:
-			l.note(a)
+			l.handleAnswer(a)
 		}
 	}
 }
@@ -97,7 +97,7 @@ type leader struct {
 
 func (l *leader) clockIsOff() bool {
 	off, apart := l.Clock()
-	return off || apart > maxApart
+	return off || apart > maxClockSkew
 }
 
 // retry is a job's backoff after failed proposals. A refusal changes the state's index too, so it wakes the loop at
@@ -123,7 +123,7 @@ func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, off
 		in.reserve(s.Jobs[id], d)
 	}
 	again := maxSleep
-	for _, j := range inTurn(s) {
+	for _, j := range jobsInFairOrder(s) {
 		id := j.Spec.ID
 		if _, busy := l.proposed[id]; busy {
 			continue
@@ -142,7 +142,7 @@ func (l *leader) reconcile(ctx context.Context, s *fsm.State, now time.Time, off
 			continue
 		}
 		if d.poll {
-			again = min(again, pollEvery)
+			again = min(again, pollInterval)
 		}
 		if d.at > in.millis() {
 			again = min(again, time.UnixMilli(d.at).Sub(now))
@@ -164,7 +164,7 @@ func (l *leader) propose(ctx context.Context, job string, d decision) {
 	l.proposed[job] = d
 	l.proposals.Go(func() {
 		defer panics.Recover(ctx)
-		bounded, cancel := context.WithTimeout(ctx, proposeTime)
+		bounded, cancel := context.WithTimeout(ctx, proposeTimeout)
 		defer cancel()
 		_, err := l.Cluster.Propose(bounded, d.command, "")
 		select {
@@ -174,9 +174,9 @@ func (l *leader) propose(ctx context.Context, job string, d decision) {
 	})
 }
 
-// note handles the answer to a proposal. An unknown outcome needs no special handling: the job is replanned from the
-// state.
-func (l *leader) note(a answer) {
+// handleAnswer handles the answer to a proposal. An unknown outcome needs no special handling: the job is replanned
+// from the state.
+func (l *leader) handleAnswer(a answer) {
 	command := l.proposed[a.job].command
 	delete(l.proposed, a.job)
 	if a.err == nil {

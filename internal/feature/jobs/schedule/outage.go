@@ -9,25 +9,25 @@ import (
 )
 
 const (
-	confirmEvery = 30 * time.Second
+	confirmInterval = 30 * time.Second
 	// A log that was not confirmed for this long had an outage, even if no process has exited: a VM snapshot may
 	// include the host's memory.
-	maxUnconfirmed = confirmEvery + maxApart
-	// hearVoters is how long a new leader waits for the reports that would rule out an outage.
-	hearVoters = 5 * time.Second
+	maxUnconfirmed = confirmInterval + maxClockSkew
+	// voterReportTimeout is how long a new leader waits for the reports that would rule out an outage.
+	voterReportTimeout = 5 * time.Second
 )
 
 // confirm keeps fsm.State.Continuity current [J7]. It reports whether jobs may be planned from s, and when to check
 // again.
 func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off bool) (ready bool, again time.Duration) {
 	if len(s.Members) == 0 || s.Understood(fsm.ConfirmLog{}) != nil {
-		return true, confirmEvery
+		return true, confirmInterval
 	}
 	last := s.Continuity
 	if !l.continuous {
 		var decided bool
 		if l.continuous, decided = l.votersKeptRunning(last, now); !decided {
-			return false, pollEvery / 5
+			return false, pollInterval / 5
 		}
 	}
 	if off { // a wrong clock would put a wrong time on the outage mark
@@ -36,17 +36,17 @@ func (l *leader) confirm(ctx context.Context, s *fsm.State, now time.Time, off b
 	age := now.Sub(time.UnixMilli(last.At)).Abs()
 	outage := !l.continuous || last.At != 0 && age > maxUnconfirmed
 	next := fsm.ConfirmLog{Previous: last.At, Voters: voters(s), Outage: outage}
-	if !outage && age < confirmEvery && maps.Equal(next.Voters, last.Voters) {
-		return true, confirmEvery - age
+	if !outage && age < confirmInterval && maps.Equal(next.Voters, last.Voters) {
+		return true, confirmInterval - age
 	}
-	if left := l.confirmAfter.Sub(now); left > 0 && left <= pollEvery {
+	if left := l.confirmAfter.Sub(now); left > 0 && left <= pollInterval {
 		return false, left
 	}
-	ctx, cancel := context.WithTimeout(ctx, proposeTime)
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	if _, err := l.Cluster.Propose(ctx, next, ""); err != nil {
-		l.confirmAfter = l.Now().Add(pollEvery)
-		return false, pollEvery
+		l.confirmAfter = l.Now().Add(pollInterval)
+		return false, pollInterval
 	}
 	l.continuous = true
 	if outage && len(s.Jobs) > 0 {
@@ -73,7 +73,7 @@ func (l *leader) votersKeptRunning(last fsm.Continuity, now time.Time) (kept, de
 	}
 	needed := (len(last.Voters) + 1) / 2
 	kept = running >= needed
-	return kept, kept || running+unheard < needed || now.Sub(l.since) >= hearVoters
+	return kept, kept || running+unheard < needed || now.Sub(l.since) >= voterReportTimeout
 }
 
 // voters returns the incarnations of the members that may vote. A process writes its member record once it has the log.

@@ -49,7 +49,7 @@ func (l *planner) millis() int64 { return l.at.UnixMilli() }
 // pauseEnd returns when a pause is over. One that starts in the future was stamped by a wrong clock, and is treated as
 // over.
 func (l *planner) pauseEnd(began, pause int64) int64 {
-	if began > l.millis()+maxApart.Milliseconds() {
+	if began > l.millis()+maxClockSkew.Milliseconds() {
 		return l.millis()
 	}
 	return began + pause
@@ -72,15 +72,15 @@ func stuck(since int64, reason string) decision {
 }
 
 const (
-	orphaned = "no member has its file any more"
-	noBlocks = "no synced node has reported its blocks"
+	reasonOrphaned = "no member has its file any more"
+	reasonNoBlocks = "no synced node has reported its blocks"
 )
 
 // plan decides a job's next step. Each command names the state that it was planned for, so a repeated or delayed one is
 // refused [J2].
 func (l *planner) plan(j fsm.Job) decision {
 	switch {
-	case lacksBound(j) && l.isPastMark(j): // even during a firing, whose wait would otherwise put the next one in doubt
+	case needsLostLogBound(j) && l.isPastMark(j): // even during a firing, whose wait would otherwise put the next one in doubt
 		return l.boundLostLog(j)
 	case j.Firing != nil:
 		return l.proceed(j)
@@ -118,10 +118,10 @@ func (l *planner) fire(j fsm.Job) decision {
 		fire.Queued = j.Queue[0].Index
 		return l.start(j, fire, j.Queue[0].At, max(j.Queue[0].Last, followedBlock(j, j.Queue[0])))
 	case j.Orphaned():
-		return decision{wait: orphaned, stuck: true}
+		return decision{wait: reasonOrphaned, stuck: true}
 	case when.Follows != "" && l.state.Jobs[when.Follows].Revision == 0:
 		return decision{wait: fmt.Sprintf("there is no job %q, which it follows", when.Follows), stuck: true}
-	case lacksBound(j):
+	case needsLostLogBound(j):
 		return l.boundLostLog(j)
 	case r.To != 0 && j.Cursor >= r.To:
 		return decision{}
@@ -141,7 +141,7 @@ func followedBlock(j fsm.Job, t fsm.Trigger) uint32 {
 	return t.Block
 }
 
-func lacksBound(j fsm.Job) bool {
+func needsLostLogBound(j fsm.Job) bool {
 	return j.Spec.When.ByBlock() && j.Lost.Until != 0 && j.Lost.Head == 0
 }
 
@@ -181,7 +181,7 @@ func (l *planner) fireAfterLast(j fsm.Job) decision {
 	case !spec.HasRange():
 		return l.start(j, newFire(j), at, 0)
 	case l.lib == 0:
-		return stuck(at, noBlocks)
+		return stuck(at, reasonNoBlocks)
 	case l.lib <= j.Cursor:
 		return decision{wait: fmt.Sprintf("block %d is not irreversible yet", j.Cursor+1), poll: true}
 	}
@@ -205,7 +205,7 @@ func (l *planner) fireWhenDue(j fsm.Job) decision {
 		next.poll = fires-now <= 4
 		since = l.millis() - (now-fires)*chain.SlotMillis
 		if l.head == 0 {
-			next.wait, next.stuck = noBlocks, true
+			next.wait, next.stuck = reasonNoBlocks, true
 		}
 	}
 	if now < fires {
@@ -217,7 +217,7 @@ func (l *planner) fireWhenDue(j fsm.Job) decision {
 	}
 	fire := newFire(j)
 	fire.Due, fire.Next = j.Due, follows
-	if fire.Displaced = l.displaced(j, since, follows, skip); l.state.Understood(fire) != nil {
+	if fire.Displaced = l.countDisplaced(j, since, follows, skip); l.state.Understood(fire) != nil {
 		fire.Displaced = 0
 	}
 	d := l.start(j, fire, since, 0)
@@ -240,7 +240,7 @@ func (l *planner) fireWhenDue(j fsm.Job) decision {
 // needs is a block that must be irreversible on the chosen member's node.
 func (l *planner) start(j fsm.Job, fire fsm.FireJob, since int64, needs uint32) decision {
 	if j.Orphaned() {
-		return stuck(since, orphaned)
+		return stuck(since, reasonOrphaned)
 	}
 	if j.Spec.Kind == fsm.JobAction && fire.MayRepeat(j) { // it must not be skipped for lack of a runner
 		return decision{command: fire, at: since}
@@ -254,7 +254,7 @@ func (l *planner) start(j fsm.Job, fire fsm.FireJob, since int64, needs uint32) 
 			fire.LIB = l.peers[on.Member].Report.LIB
 		}
 		if fire.LIB == 0 {
-			return stuck(since, noBlocks)
+			return stuck(since, reasonNoBlocks)
 		}
 	}
 	fire.On = on

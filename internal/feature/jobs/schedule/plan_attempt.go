@@ -107,7 +107,7 @@ func (l *planner) giveUp(j fsm.Job) (fsm.JobOutcome, string) {
 	case j.Disabled:
 		return fsm.JobCanceled, "the job was disabled"
 	case j.Orphaned():
-		return fsm.JobCanceled, orphaned
+		return fsm.JobCanceled, reasonOrphaned
 	case f.Item() != "" && f.Attempts > 0: // it answered "later": other firings must not wait for that
 		return fsm.JobFailed, cmp.Or(f.Text, "the removal was put off")
 	case f.Item() != "" && l.millis()-f.Started > WorkerSilence.Milliseconds():

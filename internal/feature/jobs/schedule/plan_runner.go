@@ -19,7 +19,7 @@ func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner,
 		if len(l.workers(j)) == 0 {
 			return nil, fmt.Sprintf("no worker that can %q is connected", j.Spec.Needs)
 		}
-		return nil, l.noRoom(j)
+		return nil, l.limitReached(j)
 	}
 	var able, unable []string
 	for _, id := range l.state.MemberIDs() {
@@ -40,14 +40,14 @@ func (l *planner) choose(j fsm.Job, failedOn string, needs uint32) (*fsm.Runner,
 		return nil, fmt.Sprintf("there is no member %q", j.Spec.Member)
 	case len(able) == 0:
 		return nil, "no member can run it: " + cmp.Or(strings.Join(unable, "; "), "none has a node that takes transactions")
-	case l.noRoom(j) != "":
-		return nil, l.noRoom(j)
+	case l.limitReached(j) != "":
+		return nil, l.limitReached(j)
 	}
 	id := slices.MinFunc(able, func(a, b string) int {
 		return cmp.Or(
 			control.CompareBool(a == failedOn, b == failedOn),
 			control.CompareBool(MayLackFiles(j, l.peers[a]), MayLackFiles(j, l.peers[b])),
-			control.CompareBool(holds(l.state, a), holds(l.state, b)),
+			control.CompareBool(holdsLease(l.state, a), holdsLease(l.state, b)),
 			control.CompareBool(j.HasFile(b), j.HasFile(a)), // the key is stored next to the file
 			control.CompareBool(l.unheard(a), l.unheard(b)),
 			cmp.Compare(runningOn(j, a), runningOn(j, b)),
@@ -84,7 +84,7 @@ func candidate(s *fsm.State, j fsm.Job, id string) bool {
 
 // MayRun reports whether a job's definition lets a member run it. Any other member only searches for its transaction.
 func MayRun(s *fsm.State, j fsm.Job, id string) bool {
-	return candidate(s, j, id) && barred(s, j, id) == ""
+	return candidate(s, j, id) && whyBarred(s, j, id) == ""
 }
 
 // MayLackFiles reports whether a job that is not tied to a member may fail on this one, which reports a missing script
@@ -95,8 +95,8 @@ func MayLackFiles(j fsm.Job, p health.Peer) bool {
 		j.Spec.Kind == fsm.JobAction && r.Settings.Of(sharedconf.JobKeys) == sharedconf.Refused)
 }
 
-// barred returns why a job's definition keeps a member from running it, or "".
-func barred(s *fsm.State, j fsm.Job, id string) string {
+// whyBarred returns why a job's definition keeps a member from running it, or "".
+func whyBarred(s *fsm.State, j fsm.Job, id string) string {
 	switch {
 	case j.Spec.Kind == fsm.JobAction && s.Members[id].Reader:
 		return "is a reader: its node takes no transactions"
@@ -106,7 +106,7 @@ func barred(s *fsm.State, j fsm.Job, id string) string {
 		return "does not have the job's file"
 	case j.Spec.HasProgram && !j.HasFile(id):
 		return "has another version of the job's file"
-	case holds(s, id) && !j.Spec.Holder:
+	case holdsLease(s, id) && !j.Spec.Holder:
 		return "holds the lease, and the job does not have holder = true"
 	}
 	return ""
@@ -114,7 +114,7 @@ func barred(s *fsm.State, j fsm.Job, id string) string {
 
 // unable returns why a member cannot run a job now, or "".
 func (l *planner) unable(j fsm.Job, id string, needs uint32) string {
-	switch report, why := l.peers[id].Report, barred(l.state, j, id); {
+	switch report, why := l.peers[id].Report, whyBarred(l.state, j, id); {
 	case l.unfit[id] != "":
 		return l.unfit[id]
 	case report.Leaving:
@@ -127,14 +127,14 @@ func (l *planner) unable(j fsm.Job, id string, needs uint32) string {
 	return ""
 }
 
-func holds(s *fsm.State, id string) bool { return s.Lease.Open() && s.Lease.Holder == id }
+func holdsLease(s *fsm.State, id string) bool { return s.Lease.Open() && s.Lease.Holder == id }
 
 // unheard reports whether a member's last report is older than this leader's term: one that died together with the
 // previous leader looks alive for another second.
 func (l *planner) unheard(id string) bool { return l.peers[id].Seen.Before(l.since) }
 
-// away returns why a member's manager cannot take an attempt, whatever the state of its node; "" if it can.
-func (l *planner) away(id string) string {
+// whyUnavailable returns why a member's manager cannot take an attempt, whatever the state of its node; "" if it can.
+func (l *planner) whyUnavailable(id string) string {
 	p := l.peers[id]
 	if !p.Alive || l.at.Sub(p.Seen) > control.Fresh || l.unheard(id) || p.Report.Leaving ||
 		p.Report.Incarnation != l.state.Members[id].Incarnation {
@@ -143,8 +143,8 @@ func (l *planner) away(id string) string {
 	return ""
 }
 
-// noRoom returns the limit that keeps a job from getting another attempt, or "".
-func (l *planner) noRoom(j fsm.Job) string {
+// limitReached returns the limit that keeps a job from getting another attempt, or "".
+func (l *planner) limitReached(j fsm.Job) string {
 	switch {
 	case l.attempts >= fsm.MaxAttempts:
 		return fmt.Sprintf("%d attempts are running, which is the limit", fsm.MaxAttempts)
@@ -167,8 +167,8 @@ func runningOn(j fsm.Job, name string) int {
 	return n
 }
 
-// inTurn returns the jobs, the least recently fired first, so that none starves at a limit.
-func inTurn(s *fsm.State) []fsm.Job {
+// jobsInFairOrder returns the jobs, the least recently fired first, so that none starves at a limit.
+func jobsInFairOrder(s *fsm.State) []fsm.Job {
 	type turn struct {
 		id   string
 		last int64

@@ -236,7 +236,7 @@ func TestADisabledJobOnlyResolvesItsTransaction(t *testing.T) {
 func TestARangeFollowsIrreversibleBlocks(t *testing.T) {
 	b := newBench(t, fsm.JobSchedule{}, func(s *fsm.JobSpec) { s.Range = fsm.RangeSpec{From: 1, Piece: 99, Parallel: 1} })
 	b.expect(0, "")
-	b.stuck(noBlocks)
+	b.stuck(reasonNoBlocks)
 	b.report(func(_ string, p *health.Peer) { p.Report.LIB = 10 })
 	b.expect(0, "b")
 	b.end(fsm.EndFinal)

@@ -10,9 +10,9 @@ import (
 
 // watch times the running attempts, by id. It uses the leader's monotonic clock, from when this leader first saw each
 // change: the times in the state come from other clocks, and no report can be committed while there is no leader.
-type watch map[uint64]sighting
+type watch map[uint64]observedAttempt
 
-type sighting struct {
+type observedAttempt struct {
 	attempt                     fsm.Attempt
 	started, reported, advanced time.Time
 }
@@ -31,7 +31,7 @@ func (w watch) update(s *fsm.State, now time.Time) {
 			}
 		}
 	}
-	maps.DeleteFunc(w, func(id uint64, _ sighting) bool { return !running[id] })
+	maps.DeleteFunc(w, func(id uint64, _ observedAttempt) bool { return !running[id] })
 }
 
 func (w watch) see(a fsm.Attempt, now time.Time) {
@@ -66,7 +66,7 @@ func (w watch) abandon(s *fsm.State, j fsm.Job, now time.Time) fsm.Command {
 
 // lost returns why an attempt must be ended, or "". A member enforces the time limits itself: as long as it reports,
 // its work may be running, and another attempt would overlap it [J1].
-func (seen sighting) lost(s *fsm.State, spec fsm.JobSpec, now time.Time) string {
+func (seen observedAttempt) lost(s *fsm.State, spec fsm.JobSpec, now time.Time) string {
 	on := seen.attempt.On
 	member, known := s.Members[on.Member]
 	timeout, stall := time.Duration(spec.Timeout)*time.Millisecond, time.Duration(spec.Stall)*time.Millisecond
