@@ -36,8 +36,8 @@ type Config struct {
 const (
 	// stableAfter is how long a manager must have run for its successor to start without a delay.
 	stableAfter = 3 * time.Second
-	// startTime is added to the watchdog's interval while a manager starts or stops.
-	startTime = 2 * time.Minute
+	// startupGrace is added to the watchdog's interval while a manager starts or stops.
+	startupGrace = 2 * time.Minute
 	// exitUsage is the exit code of a program that does not understand Config.Args.
 	exitUsage = 2
 )
@@ -110,13 +110,13 @@ func (k *keeper) loop() (code int) {
 		case m, running := <-k.manager.incoming():
 			if running {
 				k.handle(m)
-			} else if code, final := k.managerEnded(); final {
+			} else if code, final := k.managerExited(); final {
 				return code
 			}
 		case <-k.restart:
 			k.replaceManager()
 		case <-k.node.exited():
-			k.nodeEnded()
+			k.nodeExited()
 		case r := <-k.requests:
 			k.serve(r)
 		case <-ping:
@@ -193,13 +193,13 @@ func (k *keeper) relay(text string) {
 func (k *keeper) expectPing() {
 	limit := k.watchdog
 	if !k.manager.ready || k.manager.reloading || k.stopping {
-		limit += startTime
+		limit += startupGrace
 	}
 	k.silence = time.After(limit)
 }
 
-// managerEnded schedules the next manager, or returns the exit code if there will be none.
-func (k *keeper) managerEnded() (code int, final bool) {
+// managerExited schedules the next manager, or returns the exit code if there will be none.
+func (k *keeper) managerExited() (code int, final bool) {
 	m := k.manager
 	k.manager, k.silence = nil, nil
 	if m.ready { // a reload still counts if its first manager fails to start
@@ -250,7 +250,7 @@ func (k *keeper) replaceManager() {
 	k.expectPing()
 }
 
-func (k *keeper) nodeEnded() {
+func (k *keeper) nodeExited() {
 	code, signal := k.node.process.Exit()
 	k.node.close()
 	k.node = nil
@@ -273,7 +273,7 @@ func (k *keeper) stopNode() (err error) {
 			daemon.SdNotifyWatchdog, time.Minute.Microseconds()))
 		select {
 		case <-k.node.exited():
-			k.nodeEnded()
+			k.nodeExited()
 			return err
 		case <-time.After(5 * time.Second):
 		}
