@@ -51,14 +51,14 @@ var featureNames = []string{
 }
 
 const (
-	// throughAPI are the features that are of no use without an HTTP API.
-	throughAPI = Transactions | ReadOnlyTransactions | TransactionRetry | TransactionStatus | AccountQueries
-	// withHistory are the features that FirstHistory applies to.
-	withHistory = Traces | TraceHistory | StateHistory | FinalityHistory
+	// apiFeatures are the features that are of no use without an HTTP API.
+	apiFeatures = Transactions | ReadOnlyTransactions | TransactionRetry | TransactionStatus | AccountQueries
+	// historyFeatures are the features that FirstHistory applies to.
+	historyFeatures = Traces | TraceHistory | StateHistory | FinalityHistory
 )
 
-// usual is the offer assumed for a member that reports none. Its blocks are unknown, so see HasBlocksOf.
-var usual = Offer{Port: 1, Features: Transactions | ReadOnlyTransactions}
+// defaultOffer is the offer assumed for a member that reports none. Its blocks are unknown, so see HasBlocksOf.
+var defaultOffer = Offer{Port: 1, Features: Transactions | ReadOnlyTransactions}
 
 // secondBlock is the latest block at which the logs of a node started from genesis begin.
 const secondBlock = 2
@@ -69,11 +69,11 @@ func (o *Offer) Missing(other *Offer) string {
 		return ""
 	}
 	if other == nil {
-		other = &usual
+		other = &defaultOffer
 	}
 	wanted := o.Features
 	if o.Port == 0 && wanted&DirectAPI == 0 {
-		wanted &^= throughAPI
+		wanted &^= apiFeatures
 	}
 	if other.Port != 0 { // behind a load balancer, one chain API is as good as the other
 		wanted &^= DirectAPI
@@ -104,7 +104,7 @@ func (o *Offer) missingBlocks(other *Offer) string {
 }
 
 // KeepsHistory reports whether the offer includes state history or traces.
-func (o *Offer) KeepsHistory() bool { return o.Features&withHistory != 0 }
+func (o *Offer) KeepsHistory() bool { return o.Features&historyFeatures != 0 }
 
 // lacksArchive reports whether one log has the whole chain and another is known not to, given their first blocks. A
 // later first block only shows when a node was set up, and guarantees nothing.
@@ -122,7 +122,7 @@ func (o *Offer) HasBlocksOf(other *Offer) bool {
 // Answers reports whether this offer serves one path as another one does, whatever else it lacks.
 func (o *Offer) Answers(path string, like *Offer) bool {
 	if o == nil {
-		o = &usual
+		o = &defaultOffer
 	}
 	wanted := Offer{Port: like.Port, ReadMode: like.ReadMode, Features: like.Features & featuresOf(path)}
 	if hash := HashPaths([]string{path}); like.hasPaths(hash) {

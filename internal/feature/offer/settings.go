@@ -26,7 +26,7 @@ func OfNode(settings []nodeargs.Setting, managerAPI string) Offer {
 		TraceHistory:         history && n.isOn("trace-history", false),
 		StateHistory:         history && n.isOn("chain-state-history", false),
 		FinalityHistory:      history && n.isOn("finality-data-history", false),
-		DirectAPI:            n.servesChainBeside(managerAPI),
+		DirectAPI:            n.servesChainAPIOutside(managerAPI),
 	} {
 		if has {
 			o.Features |= feature
@@ -69,7 +69,7 @@ func (n nodeSettings) retainedBlocks() uint32 {
 	return 0
 }
 
-func (n nodeSettings) servesChainBeside(managerAPI string) bool {
+func (n nodeSettings) servesChainAPIOutside(managerAPI string) bool {
 	for _, s := range n {
 		category, address, _ := strings.Cut(s.Value, ",")
 		if s.Key == "http-category-address" && category == "chain_ro" && address != managerAPI {
