@@ -13,10 +13,10 @@ import (
 const (
 	// MaxLag is how many blocks a node may lag behind a member that can stand in for it, and still serve.
 	MaxLag = 6
-	// lagTime is how long it may be further behind. Blocks can arrive in bursts, and on one node before the other.
-	lagTime = time.Second
-	// hangTime is how long a node may show no sign of life, beyond the 2 or 3 s that a request waits for it.
-	hangTime = 5 * time.Second
+	// lagTimeout is how long it may be further behind. Blocks can arrive in bursts, and on one node before the other.
+	lagTimeout = time.Second
+	// hangTimeout is how long a node may show no sign of life, beyond the 2 or 3 s that a request waits for it.
+	hangTimeout = 5 * time.Second
 	// SettleTime is how long a member must have been in service before load balancers are sure to have noticed.
 	SettleTime = 3 * time.Second
 )
@@ -85,13 +85,13 @@ func (j *Judge) Decide(in Input) (v Verdict) {
 	switch {
 	case in.Down != "":
 		v.Problem = in.Down
-	case in.Mute >= hangTime:
+	case in.Mute >= hangTimeout:
 		v.Problem = "the node does not answer at all"
-	case in.Stuck >= hangTime && answering != "":
+	case in.Stuck >= hangTimeout && answering != "":
 		v.Problem = "the node hangs, but the node of " + answering + " responds"
 	case !v.CaughtUp:
 		v.Problem = catchingUp(in.Node)
-	case better != "" && (!j.serves || in.Now.Sub(j.behindSince) >= lagTime):
+	case better != "" && (!j.serves || in.Now.Sub(j.behindSince) >= lagTimeout):
 		v.Problem = "the node is behind the node of " + better
 	}
 	j.serves = v.Problem == ""

@@ -137,7 +137,7 @@ func TestAHungNode(t *testing.T) {
 	s.expect("hangs", time.Second, 1)
 
 	delete(s.in.Others, "m2")
-	s.in.Mute = hangTime
+	s.in.Mute = hangTimeout
 	s.expect("does not answer at all", time.Second, 0)
 }
 
@@ -163,7 +163,7 @@ func TestANodeStepsBackOnlyForABetterMember(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, 0)
 			s.addMember(c.service, c.offer)
-			s.expect("", MaxLag*look+lagTime, 0)
+			s.expect("", MaxLag*look+lagTimeout, 0)
 			s.expect(c.want, time.Minute, 0)
 			delete(s.in.Others, "m2")
 			s.expect("", time.Second, 0)
@@ -175,7 +175,7 @@ func TestANodeWaitsUntilBalancersKnowTheBetterMember(t *testing.T) {
 	s := newScene(t, 0)
 	s.expect("", time.Minute, 0)
 	s.addMember(health.Returning, offer.Offer{Port: 9999})
-	s.expect("", SettleTime+lagTime, 0)
+	s.expect("", SettleTime+lagTimeout, 0)
 	s.expect("behind", time.Second, 0)
 }
 

@@ -7,15 +7,15 @@ import (
 )
 
 const (
-	// liveHead is the maximum age of a head block that proves that a node has caught up.
-	liveHead = 6 * time.Second
+	// maxLiveHeadAge is the maximum age of a head block that proves that a node has caught up.
+	maxLiveHeadAge = 6 * time.Second
 	// minGain is how much a node must reduce its lag behind the wall clock to count as catching up.
 	minGain = 2 * time.Second
 	// steadyTime is how long a node with an old head must have failed to reduce its lag before the chain is assumed to
 	// be the cause.
 	steadyTime = 5 * time.Second
-	// farBehind is the head age at which a node that was already synced must catch up again.
-	farBehind = 10 * time.Minute
+	// resyncHeadAge is the head age at which a node that was already synced must catch up again.
+	resyncHeadAge = 10 * time.Minute
 )
 
 // Node is one observation of the local node.
@@ -63,17 +63,17 @@ func (s *Sync) CaughtUp(n Node, others uint32, now time.Time) bool {
 	lag := now.Sub(time.UnixMilli(n.Head.Slot.UnixMilli()))
 	gains := s.gains(n.Started, lag, now)
 	if s.Proven(n.Started) {
-		if lag > liveHead && now.Sub(s.headAt) >= steadyTime {
+		if lag > maxLiveHeadAge && now.Sub(s.headAt) >= steadyTime {
 			s.Mark.Halted = n.Head.Num
 		}
-		if !gains || lag < farBehind {
+		if !gains || lag < resyncHeadAge {
 			return true
 		}
 		s.Mark = Mark{}
 	}
 	atTheEnd := !gains && n.PeerHead <= n.Head.Num && others <= n.Head.Num+MaxLag
 	steady := atTheEnd && n.PeersKnown && now.Sub(s.since) >= steadyTime
-	if lag <= liveHead || steady && n.OutsidePeer {
+	if lag <= maxLiveHeadAge || steady && n.OutsidePeer {
 		s.Mark = Mark{At: now}
 		return true
 	}
