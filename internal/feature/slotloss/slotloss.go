@@ -14,8 +14,8 @@ const (
 	// Forks with an adjacent producer are no longer treated as random after causing misses in this many windows in a
 	// row, or costing more than this many slots. If they hit three rounds in ten, eight in a row happen about once a
 	// month.
-	seriesWindows = 8
-	seriesSlots   = 2 * chain.WindowSlots
+	maxSeriesWindows = 8
+	maxSeriesSlots   = 2 * chain.WindowSlots
 )
 
 // AtEdges returns how many slots are missing at the start and at the end of a window, which is where a fork with the
@@ -41,5 +41,5 @@ func (s Series) Add(slots string, missed int) Series {
 
 // Ordinary reports whether such losses are normal for any producer.
 func (s Series) Ordinary() bool {
-	return s.windows < seriesWindows && s.missed <= seriesSlots && s.missed-s.atEdges <= Tolerated
+	return s.windows < maxSeriesWindows && s.missed <= maxSeriesSlots && s.missed-s.atEdges <= Tolerated
 }
