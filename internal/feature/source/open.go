@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	stall   = 2 * time.Minute // longest wait for data
-	retries = 2               // without progress
+	stallTimeout = 2 * time.Minute // longest wait for data
+	maxRetries   = 2               // without progress
 )
 
 // Options say how to open a source. Only Name is optional.
@@ -41,7 +41,7 @@ func (s Source) Open(ctx context.Context, o Options) (*File, error) {
 	if s.url != nil {
 		f, err := s.fetch(ctx, o)
 		if err != nil {
-			return nil, renamed(err, cmp.Or(o.Name, s.String()))
+			return nil, maskURLs(err, cmp.Or(o.Name, s.String()))
 		}
 		return f, nil
 	}
@@ -96,7 +96,7 @@ func (s Source) fetch(ctx context.Context, o Options) (*File, error) {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, err
 	}
-	c := download.New(download.Config{Retries: retries, Stall: stall})
+	c := download.New(download.Config{Retries: maxRetries, Stall: stallTimeout})
 	defer c.Close()
 	path, size, err := c.Fetch(ctx, download.File{
 		Request: download.Request{URL: s.url}, SHA256: s.sha256, By: o.SumBy, Dir: o.Dir, Report: o.Report, Step: o.Step,

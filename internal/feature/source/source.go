@@ -80,8 +80,8 @@ func (s Source) String() string {
 // anyURL also matches the target of a redirect, which net/http quotes if it is malformed.
 var anyURL = regexp.MustCompile(`https?://\S*[^\s:,"]|Location header ".*`)
 
-// renamed returns a download's error with name in place of every URL, and with its hint in the text.
-func renamed(err error, name string) error {
+// maskURLs returns a download's error with name in place of every URL, and with its hint in the text.
+func maskURLs(err error, name string) error {
 	message, advice := hint.Split(hint.With(err, download.Hint(err)))
 	return hint.With(&maskedError{anyURL.ReplaceAllLiteralString(message, name), err}, advice)
 }
