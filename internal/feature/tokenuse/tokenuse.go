@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// memory is long enough for a weekly script.
-const memory = 8 * 24 * time.Hour
+// retention is long enough for a weekly script.
+const retention = 8 * 24 * time.Hour
 
 // Log is safe for concurrent use. Its zero value is empty.
 type Log struct {
@@ -31,6 +31,6 @@ func (l *Log) Note(id string, now time.Time) {
 func (l *Log) Recent(now time.Time) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.used, func(_ string, at time.Time) bool { return now.Sub(at) > memory })
+	maps.DeleteFunc(l.used, func(_ string, at time.Time) bool { return now.Sub(at) > retention })
 	return slices.Sorted(maps.Keys(l.used))
 }
