@@ -51,8 +51,8 @@ func effortOf(s proc.Stat) effort {
 // Minimum work per second. A hung nodeos still answers HTTP and receives from its peers, which takes a few pages and
 // ticks.
 const (
-	workPages = 32
-	workTicks = 5 // out of 100: a busy machine may grant no more
+	minPagesPerSecond = 32
+	minTicksPerSecond = 5 // out of 100: a busy machine may grant no more
 )
 
 // Since compares with an earlier workload: advances means that data was processed, busy only that CPU time was used.
@@ -69,7 +69,7 @@ func (w Workload) Since(before Workload, d time.Duration) (advances, busy bool) 
 		ticks += now.ticks - min(was.ticks, now.ticks)
 		pages += now.pages - min(was.pages, now.pages)
 	}
-	return float64(pages) >= workPages*d.Seconds(), float64(ticks) >= workTicks*d.Seconds()
+	return float64(pages) >= minPagesPerSecond*d.Seconds(), float64(ticks) >= minTicksPerSecond*d.Seconds()
 }
 
 // Limits are the timeouts after which a starting or stopping nodeos is considered hung.
@@ -83,15 +83,15 @@ type Limits struct {
 // Detector watches one process that is starting or stopping.
 type Detector struct {
 	Limits
-	group              int
-	began, moved, spun time.Time // a log line or progress updates both; CPU use updates only lastActive
-	sampled            time.Time
-	seen               Workload
+	group                           int
+	began, lastProgress, lastActive time.Time // a log line or progress updates both; CPU use updates only lastActive
+	sampled                         time.Time
+	seen                            Workload
 }
 
 // NewDetector starts watching a process group.
 func NewDetector(p Limits, group int, now time.Time) *Detector {
-	return &Detector{Limits: p, group: group, began: now, moved: now, spun: now, sampled: now, seen: WorkloadOf(group)}
+	return &Detector{Limits: p, group: group, began: now, lastProgress: now, lastActive: now, sampled: now, seen: WorkloadOf(group)}
 }
 
 // Check returns why the process is considered hung, or "". lastOutput is when it last logged.
@@ -107,25 +107,25 @@ func (v *Detector) check(now, lastOutput time.Time, seen Workload) (hangs string
 	if d := now.Sub(v.sampled); d > 0 {
 		advances, busy := seen.Since(v.seen, d)
 		if advances {
-			v.moved = now
+			v.lastProgress = now
 		}
 		if advances || busy {
-			v.spun = now
+			v.lastActive = now
 		}
 		v.sampled, v.seen = now, seen
 	}
 	if lastOutput.Before(v.began) {
 		lastOutput = v.began
 	}
-	moved, spun := later(v.moved, lastOutput), later(v.spun, lastOutput)
+	lastProgress, lastActive := later(v.lastProgress, lastOutput), later(v.lastActive, lastOutput)
 	switch {
 	case v.Whole > 0 && now.Sub(v.began) > v.Whole:
 		return "it takes too long"
 	case v.Silent > 0 && now.Sub(lastOutput) > v.Silent:
 		return "it works but logs nothing"
-	case now.Sub(moved) > v.Still && now.Sub(spun) > v.Still:
+	case now.Sub(lastProgress) > v.Still && now.Sub(lastActive) > v.Still:
 		return "it neither logs nor works"
-	case now.Sub(moved) > max(v.Still, v.Busy):
+	case now.Sub(lastProgress) > max(v.Still, v.Busy):
 		return "it only uses the processor and logs nothing"
 	}
 	return ""
