@@ -116,5 +116,5 @@ func catchingUp(n Node) string {
 		return "the node is not synced yet"
 	}
 	made := time.UnixMilli(n.Head.Slot.UnixMilli()).UTC()
-	return fmt.Sprintf("the node is not synced yet: its newest block is of %s", made.Format("2006-01-02 15:04 MST"))
+	return fmt.Sprintf("the node is not synced yet: its newest block is from %s", made.Format("2006-01-02 15:04 MST"))
 }
