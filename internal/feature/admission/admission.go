@@ -95,15 +95,15 @@ func (o option) configured(settings []nodeargs.Setting) (values []string) {
 }
 
 // elements returns the text of each element of a JSON array, or of the value itself otherwise.
-func elements(value json.RawMessage) (values2 []string) {
+func elements(value json.RawMessage) (items []string) {
 	var list []json.RawMessage
 	if json.Unmarshal(value, &list) != nil {
 		return []string{string(value)}
 	}
 	for _, element := range list {
-		values2 = append(values2, string(element))
+		items = append(items, string(element))
 	}
-	return values2
+	return items
 }
 
 // Differences names the options in which two digests differ, among those that both have.
