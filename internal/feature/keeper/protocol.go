@@ -27,7 +27,7 @@ const Protocol = 1
 // operator signals both processes.
 const (
 	SignalStop   = syscall.SIGTERM // hand off production, stop the node and exit
-	SignalHurry  = syscall.SIGUSR1 // abort that wait and stop sooner
+	SignalHurry  = syscall.SIGUSR1 // speed up that shutdown
 	SignalReload = syscall.SIGUSR2 // hand off production and exit, leaving the node running
 )
 
