@@ -29,7 +29,7 @@ var (
 type Damage struct {
 	Backup  string
 	Objects []string // names in the store, sorted
-	Files   []string // paths in the backup, sorted; empty where the manifest itself cannot be read
+	Files   []string // paths in the backup, sorted; empty if the manifest itself cannot be read
 	Err     error    // what was wrong with the first object
 }
 
@@ -135,7 +135,7 @@ type Info struct {
 	Manifest string   `json:"manifest,omitempty"` // checksum of the manifest, in hex; empty for Source.Ahead
 }
 
-// Progress describes how far an operation has got.
+// Progress describes how far an operation has progressed.
 type Progress struct {
 	Percent int    `json:"percent"` // 0 to 100; never decreases
 	Done    int64  `json:"done"`    // bytes read, or read back; in a sweep, objects
@@ -148,7 +148,7 @@ type Progress struct {
 // unknown: its manifest is never deleted, and if it has none, its objects are deleted only once all are older than
 // Grace.
 type Keep struct {
-	Keep  []string      `json:"keep,omitempty"`  // done, damaged and running ones
+	Keep  []string      `json:"keep,omitempty"`  // finished, damaged and running backups
 	Drop  []string      `json:"drop,omitempty"`  // failed and expired ones
 	Grace time.Duration `json:"grace,omitempty"` // 0: 30 days; must be longer than any backup takes
 }

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Backup stores a folder: first packs and tables, then pending/<id>. After a failure or a kill, another call resumes
+// Backup stores a folder: first packs and tables, then pending/<id>. If it fails or is killed, another call resumes
 // with the packs already stored. If the backup is already pending or committed, it only returns its Info. With
 // Source.Ahead it writes packs, tables and ahead/<id>, for the final run with the same ID to reuse.
 //

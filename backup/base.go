@@ -13,7 +13,8 @@ import (
 	"roundtable/internal/feature/basechoice"
 )
 
-// base is an earlier backup that a new one may refer to. Of its methods, only "has" is safe for concurrent use.
+// base is an earlier backup that a new one may refer to. Of its methods, only the has method is safe for concurrent
+// use.
 type base struct {
 	entryReader
 	local    bool // it was made on this machine, so its inode numbers are comparable
@@ -175,7 +176,7 @@ func matches(bases []*base, f *sourceFile) []match {
 		}
 		of := b.byPath[f.Path]
 		if i := b.byInode[f.Inode]; i != nil && i != of && f.class == archive && (of == nil || of.Inode != f.Inode) {
-			of = i // it was renamed when the stride was closed
+			of = i // it was renamed when the log was rotated
 		}
 		if name, ok := activeLogName(path.Base(f.Path)); of == nil && ok {
 			for _, folder := range []string{path.Dir(f.Path), path.Dir(path.Dir(f.Path))} { // the base is another member's

@@ -12,7 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// piece is a segment of a file, and where it is stored.
+// piece identifies a segment of a file and where it is stored.
 type piece struct {
 	entry
 	file    uint32 // index in the manifest

@@ -11,7 +11,7 @@ type class int
 const (
 	plain      class = iota // rewritten as a whole
 	appendOnly              // append-only, except that its tail may be rewritten and pruning punches holes
-	archive                 // a closed stride of a log, which never changes
+	archive                 // a rotated part (stride) of a log, which never changes
 	state                   // modified in place through mmap, so its timestamps are unreliable
 )
 
@@ -41,7 +41,7 @@ func (c class) segmentSize() segmentSize {
 	return shiftPlain
 }
 
-// activeLogName returns the name that a stride had before it was closed.
+// activeLogName returns the name that a stride had before it was rotated.
 func activeLogName(name string) (string, bool) {
 	m := stride.FindStringSubmatch(name)
 	if m == nil {

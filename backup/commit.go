@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Readback verifies the checksums of the packs and tables that a pending or committed backup wrote itself. For objects
+// Readback verifies the checksums of the packs and tables written by a pending or committed backup. For objects
 // from other backups, or already verified by Source.ReadBack, it only checks that they exist and have the right size.
 // It returns a *Damage or ErrNoBackup.
 func (r *Repository) Readback(ctx context.Context, id string, report func(Progress)) error {
@@ -217,7 +217,7 @@ func (r *Repository) List(ctx context.Context) ([]Info, error) {
 		switch {
 		case errors.As(err, &damage):
 			damages = append(damages, damage)
-		case errors.Is(err, ErrNotFound): // deleted since
+		case errors.Is(err, ErrNotFound): // deleted since the listing
 		case err != nil:
 			return err
 		default:

@@ -8,6 +8,6 @@
 // own ID, and refers to other packs only through the manifests of finished backups. docs/reference/backup-format.md
 // specifies the format byte by byte.
 //
-// The package starts no processes and does not know where a store is; its subpackages handle both. Read backup.go
+// The package starts no processes and knows nothing about store locations; its subpackages handle both. Read backup.go
 // first, then check.go, restore.go and sweep.go.
 package backup

@@ -38,7 +38,7 @@ type candidate struct {
 	entries []entry
 }
 
-// feed plans each file in turn, and sends the readers the segments that must be read.
+// feed plans each file in turn, and queues the segments that must be read for the readers.
 func (w *writer) feed(ctx context.Context) error {
 	for _, f := range w.sources {
 		k := &fileWork{sourceFile: f, file: f.file, done: make(chan struct{})}
@@ -117,7 +117,7 @@ func (w *writer) plan(ctx context.Context, k *fileWork) error {
 	return w.sendRest(ctx, k, all, kept)
 }
 
-// sendRest sends the readers all segments starting at from, except holes.
+// sendRest queues all segments from index "from" onward, except holes.
 func (w *writer) sendRest(ctx context.Context, k *fileWork, all []match, from int64) error {
 	var first, n int64 // adjacent segments are sent together
 	err := walkExtents(k.open, k.Shift, from, int64(len(k.entries)), k.Size, func(p extentKind, at, count int64) error {
@@ -229,7 +229,7 @@ func (w *writer) commonPrefix(ctx context.Context, k *fileWork, m match) (int64,
 	return n, nil
 }
 
-// sameSegment reads a whole segment and reports whether it equals the base's.
+// sameSegment reads a whole segment and reports whether it equals the base's segment.
 func (w *writer) sameSegment(ctx context.Context, k *fileWork, m match, i int64) (bool, error) {
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)

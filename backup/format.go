@@ -14,7 +14,7 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// formatVersion is the version that this program writes, and the newest that it reads.
+// formatVersion is the version that this release writes, and the newest that it reads.
 const formatVersion = 1
 
 // format is the object that marks a store as a repository: a few lines of text, the last of which is a checksum of the

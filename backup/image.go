@@ -22,8 +22,8 @@ import (
 // other files are cloned if the file system supports it, or else copied with their holes. No process may write to the
 // source until Image returns. By then everything is synced, because the machine may crash before the image is read.
 //
-// The links are created first, so that a folder on another file system (EXDEV) fails before anything is copied. After a
-// failure or a kill, another call recreates every file. It removes nothing else: the caller owns the folder.
+// The links are created first, so that a folder on another file system (EXDEV) fails before anything is copied. If it
+// fails or is killed, another call recreates every file. It removes nothing else: the caller owns the folder.
 func Image(ctx context.Context, src Source, folder string, report func(Progress)) error {
 	all, err := walk(src, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -84,7 +84,8 @@ func Image(ctx context.Context, src Source, folder string, report func(Progress)
 	return nil
 }
 
-// link creates a hard link and syncs it: the latest writes may still be cached, and the promised size must be on disk.
+// link creates a hard link and syncs it: the latest writes may still be cached, and the size given in Source.Sizes must
+// be on disk.
 func link(from, to string) error {
 	from, err := filepath.EvalSymlinks(from) // otherwise the hard link would point to the symlink
 	if err != nil {

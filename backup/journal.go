@@ -13,8 +13,9 @@ import (
 	"time"
 )
 
-// journal is a local file that lists the packs that a backup has written and their contents, so that resuming after a
-// kill need not read them back. Packs whose records are lost or torn are read from the store instead.
+// journal is a local file that lists the packs that a backup has written and their contents, so that a backup that
+// resumes after being killed need not read them back. Packs whose records are lost or torn are read from the store
+// instead.
 //
 // A record consists of: the checksum of the rest, the record's length (4 bytes), and the pack's number (4 bytes), size
 // (8 bytes), checksum and directory. Numbers are little endian.

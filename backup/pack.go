@@ -8,7 +8,7 @@ import (
 
 // A pack consists of: packMagic, the segments, a directory with one entry per segment (whose pack field holds the
 // segment's uncompressed size), the number of segments (4 bytes, little endian), and packEnd. The directory lets a
-// writer resume after a kill from the packs alone.
+// killed writer resume using only the packs.
 const (
 	packMagic    = "RTPACK1\n"
 	packEnd      = "RTPEND1\n"

@@ -98,7 +98,7 @@ func (p *packer) add(ctx context.Context, s sum, stored []byte, n int) (entry, e
 		case <-ctx.Done():
 			return entry{}, context.Cause(ctx)
 		}
-		if p.current.body == nil { // preallocate: growing it costs 5 % of a backup's CPU time
+		if p.current.body == nil { // preallocate: growing it costs 5% of a backup's CPU time
 			p.current.body = make([]byte, 0, p.r.pack+packOverhead)
 		}
 		p.current.reset()

@@ -7,14 +7,14 @@ import (
 )
 
 // Policy selects the backups to keep. Each rule applies to each kind of backup separately, and a backup that no rule
-// keeps expires; without any rule, all are kept. The oldest then expire until the rest fit into Bytes.
+// keeps expires; without any rule, all are kept. The oldest then expire until the rest fit within Bytes.
 type Policy struct {
 	Last    int           // keep this many of the newest
 	Daily   int           // keep the newest backup of each of the last Daily days (UTC) that have one
 	Weekly  int           // likewise for ISO weeks
 	Monthly int           // likewise for months
 	Within  time.Duration // keep all backups up to this age
-	Bytes   int64         // limit of the total size of all kinds
+	Bytes   int64         // limit on the total size, across all kinds
 }
 
 // Kept is what a Policy needs to know about an intact backup.
@@ -23,7 +23,7 @@ type Kept struct {
 	Kind    string
 	Created int64 // Unix ms
 	Stored  int64 // bytes
-	Pinned  bool  // never expires, and counts only towards Bytes
+	Pinned  bool  // never expires, and counts only toward Bytes
 }
 
 // Expired returns the ids that no rule keeps, oldest first. The newest of each kind never expires, nor does a pinned

@@ -12,8 +12,8 @@ import (
 var errVanished = hint.New("the repository has disappeared from its store",
 	"check that its disk is mounted, and try again")
 
-// lookups is how many times a lookup must find nothing, since the disk may be remounted between a miss and its
-// confirmation.
+// lookups is how many lookups must miss before an object is reported missing, since the disk may be remounted between a
+// miss and its confirmation.
 const lookups = 2
 
 // presentStore is the store of an open repository. It reports an object as missing only while the repository itself is

@@ -19,7 +19,8 @@ import (
 // verifiedSuffix follows a backup's ID in the name of the journal of packs that were read back. No ID contains a plus.
 const verifiedSuffix = "+verified"
 
-// readbackGrace is how long reading may go on after the last upload. Readback does the rest, and reports its progress.
+// readbackGrace is how long reading may continue after the last upload. Readback does the rest, and reports its
+// progress.
 const readbackGrace = time.Minute
 
 // streamer is a Store that can read an object without holding it in memory.

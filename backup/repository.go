@@ -129,13 +129,13 @@ func newRepository(s Store, o Options) *Repository {
 	return r
 }
 
-// ID returns the 32 hex digits that were assigned to the repository at its creation.
+// ID returns the 32 hex digits that were assigned to the repository when it was created.
 func (r *Repository) ID() string { return r.format.id }
 
 // Encrypted reports whether the repository is encrypted.
 func (r *Repository) Encrypted() bool { return r.keys.encrypted() }
 
-// Ready checks that a backup could be stored, before a node is disturbed for it: the store must accept an object, and
+// Ready checks that a backup could be stored, before the backup interrupts a node: the store must accept an object, and
 // must hold no backup of another chain (ErrChain).
 func (r *Repository) Ready(ctx context.Context, chainID string) error {
 	name := CheckAt + rand.Text()

@@ -53,7 +53,7 @@ func Restored(dir string) (id string, done, ok bool) {
 	return m.Backup, m.Done, err == nil
 }
 
-// Settle removes the Marker, if there is one.
+// Settle finalizes a restored folder by removing the Marker, if there is one.
 func Settle(dir string) error {
 	if err := os.Remove(filepath.Join(dir, Marker)); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {

@@ -34,7 +34,7 @@ func (k keys) withRecipients() keys {
 	return k
 }
 
-// seal returns the object to store: body itself, or its encryption in buffer.
+// seal returns the object to store: body itself, or its ciphertext, which is written to buffer.
 func (k keys) seal(body []byte, buffer *bytes.Buffer) ([]byte, error) {
 	if !k.encrypted() {
 		return body, nil

@@ -19,7 +19,7 @@ type summary struct {
 	Version    int    `json:"version"`
 	Repository string `json:"repository"`
 	Size       int64  `json:"manifest_size"` // of the manifest's object
-	Info       Info   `json:"info"`          // stored without its bases, which follow from the runs
+	Info       Info   `json:"info"`          // stored without its bases, which are derived from the runs
 	Packs      []run  `json:"packs"`
 	Tables     []run  `json:"tables"`
 

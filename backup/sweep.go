@@ -51,10 +51,10 @@ func (p item) compare(o item) int {
 	return cmp.Or(cmp.Compare(p.at, o.at), cmp.Compare(p.of, o.of), cmp.Compare(p.number, o.number))
 }
 
-// Sweep deletes the backups in Keep.Drop, then the packs and tables that no manifest refers to. It spares the objects
+// Sweep deletes the backups in Keep.Drop, then the packs and tables that no manifest refers to. It keeps the objects
 // of a backup in Keep.Keep that has no manifest yet, of an unknown backup that has a manifest, and of an unknown backup
 // that is younger than Keep.Grace. If a manifest that must be kept is unreadable, its references are unknown, so Sweep
-// fails after deleting only Keep.Drop. After a kill, another call resumes the work.
+// fails after deleting only Keep.Drop. If it is killed, another call resumes the work.
 //
 // Keep.Keep must list every finished or running backup, and the bases of the running ones.
 func (r *Repository) Sweep(ctx context.Context, keep Keep, report func(Progress)) (Swept, error) {
@@ -207,7 +207,8 @@ func (s *sweep) mayCollect(id string) bool {
 // root locates one manifest of a backup.
 type root struct{ at, id string }
 
-// dropRoots deletes the manifests of dropped backups, the remains of unfinished ones, and summaries without a manifest.
+// dropRoots deletes the manifests of dropped backups, the leftovers of unfinished backups, and summaries without a
+// manifest.
 func (s *sweep) dropRoots(ctx context.Context) error {
 	var gone []root
 	for id, ats := range s.roots {
@@ -263,7 +264,7 @@ func (s *sweep) mark(ctx context.Context) error {
 		}
 	}
 	for id := range s.keep {
-		if len(s.roots[id]) == 0 && validID(id) == nil { // it is running, or the listing was cut short
+		if len(s.roots[id]) == 0 && validID(id) == nil { // it is running, or the listing was incomplete
 			all = append(all, root{manifestsAt, id})
 		}
 	}

@@ -16,7 +16,7 @@ import (
 
 // sourceFile is a file or folder of a Source, as the walk saw it.
 type sourceFile struct {
-	file            // Size is the full size; CTime is set however recent it is
+	file            // Size is the full size; CTime is set even if it is very recent
 	diskPath string // the path to read it from
 	class    class
 	blocks   int64 // bytes on disk
