@@ -39,7 +39,7 @@ type object struct {
 }
 
 // KillAfter allows n more operations; later ones fail with ErrKilled. If lost is true, the first of those still takes
-// effect, as if its response was lost. A negative n removes the limit.
+// effect, as if its response had been lost. A negative n removes the limit.
 func (m *Memory) KillAfter(n int, lost bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -111,7 +111,7 @@ func (m *Memory) set(name string, body []byte) {
 	m.objects[name] = object{slices.Clone(body), at}
 }
 
-// begin counts an operation. done reports whether it takes effect.
+// begin counts an operation. The result done reports whether it takes effect.
 func (m *Memory) begin(ctx context.Context, operation, name string) (done bool, err error) {
 	m.mu.Lock()
 	hook := m.hook
