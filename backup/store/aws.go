@@ -26,7 +26,7 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 		v, _ := strconv.ParseBool(cmp.Or(q.Get(parameter), env.own(variable)))
 		return v
 	}
-	// The Bucket retries itself, so rate_limiter_capacity, like hostname_immutable and awssdk, is accepted but has no
+	// Bucket does its own retries, so rate_limiter_capacity, like hostname_immutable and awssdk, is accepted but has no
 	// effect.
 	if v := q.Get("rate_limiter_capacity"); v != "" {
 		if _, err := strconv.ParseInt(v, 10, 32); err != nil {
@@ -118,7 +118,7 @@ func awsConfig(ctx context.Context, q url.Values, env *environment, endpoint boo
 	return cfg, nil
 }
 
-// awsCredentials are the credentials that a repository's own variables name. The zero value selects the default
+// awsCredentials are the credentials specified by a repository's own variables. The zero value selects the default
 // locations.
 type awsCredentials struct {
 	static aws.CredentialsProvider
@@ -131,7 +131,7 @@ type awsCredentials struct {
 }
 
 // awsIdentity looks for credentials in the same order as Amazon's tools. It uses the process's environment only if the
-// repository's own variables name none, because a mix of the two would not be a valid identity.
+// repository's own variables specify no credentials, because a mix of the two would not be a valid identity.
 func awsIdentity(env *environment, anonymous bool) (creds awsCredentials, err error) {
 	if anonymous {
 		return awsCredentials{static: aws.AnonymousCredentials{}}, nil

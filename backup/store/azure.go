@@ -86,8 +86,8 @@ func (b azureBucket) list(ctx context.Context, prefix, from string) (objects []b
 	return objects, value(out.NextMarker), nil
 }
 
-// isAzureDirectory recognizes the directories of a hierarchical namespace, which are listed as blobs and outlast their
-// files.
+// isAzureDirectory recognizes the directories of a hierarchical namespace, which are listed as blobs and remain after
+// their files are deleted.
 func isAzureDirectory(o *container.BlobItem) bool {
 	return strings.EqualFold(value(o.Metadata["hdi_isfolder"]), "true")
 }
@@ -122,11 +122,12 @@ var azureCodes = map[bloberror.Code]verdict{
 	bloberror.ResourceNotFound:                {code: NoBucket},
 	bloberror.BlobAlreadyExists:               {code: Exists},
 	bloberror.ConditionNotMet:                 {code: Exists},
-	bloberror.UnauthorizedBlobOverwrite:       {code: Exists}, // a signature that may create, but not write
-	bloberror.ServerBusy:                      {code: Throttled, temporary: true},
-	bloberror.OperationTimedOut:               {code: Server, temporary: true},
-	bloberror.InternalError:                   {code: Server, temporary: true},
-	bloberror.MD5Mismatch:                     {code: Lost, temporary: true},
+	// a shared access signature with create but not write permission
+	bloberror.UnauthorizedBlobOverwrite: {code: Exists},
+	bloberror.ServerBusy:                {code: Throttled, temporary: true},
+	bloberror.OperationTimedOut:         {code: Server, temporary: true},
+	bloberror.InternalError:             {code: Server, temporary: true},
+	bloberror.MD5Mismatch:               {code: Lost, temporary: true},
 	bloberror.BlobImmutableDueToPolicy: {code: Permission, hint: "remove the container's immutability policy: " +
 		"expired backups must be deleted"},
 	bloberror.BlobArchived: {code: Unreadable, hint: archived},

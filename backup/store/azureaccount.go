@@ -40,8 +40,8 @@ func (a azureAccount) url() (string, error) {
 	return protocol + "://" + a.name + "." + domain, nil
 }
 
-// azureSecrets are the variables that each grant access on their own. If the repository's variables include one, those
-// of the process are ignored.
+// azureSecrets are the variables that each grant access on their own. If the repository's variables include one, the
+// ones in the process's environment are ignored.
 var azureSecrets = []string{
 	"AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN", "AZURE_STORAGE_CONNECTION_STRING", "AZURE_STORAGEBLOB_CONNECTIONSTRING", "AZURE_CLIENT_ID",
 }
@@ -103,8 +103,8 @@ func azureContainer(u *url.URL, env *environment, o policy.ClientOptions) (*cont
 	return container.NewClient(where, identity, options)
 }
 
-// azurePrincipal signs in as the principal that the repository's own variables name, otherwise from the default sources
-// of Azure's tools.
+// azurePrincipal signs in as the principal specified by the repository's own variables, or else uses Azure's default
+// credential sources.
 func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCredential, error) {
 	client := env.own("AZURE_CLIENT_ID")
 	if client == "" {

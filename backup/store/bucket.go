@@ -17,8 +17,8 @@ import (
 	"roundtable/internal/lib/backoff"
 )
 
-// Bucket is an open store. It is safe for concurrent use. Every method returns soon after its context ends, except on a
-// file system that hangs.
+// Bucket is an open store. It is safe for concurrent use. Every method returns soon after its context is canceled,
+// except on a hung file system.
 type Bucket struct {
 	url     string // without secrets
 	driver  driver
@@ -131,7 +131,7 @@ func (b *Bucket) Delete(ctx context.Context, name string) error {
 const (
 	firstPause    = 250 * time.Millisecond
 	maxPause      = 15 * time.Second
-	maxRetryAfter = time.Minute // caps the pause that a store can request
+	maxRetryAfter = time.Minute // caps the delay that a store can request
 )
 
 // try repeats an operation until it succeeds, fails permanently, or runs out of time. The delays double, with jitter,

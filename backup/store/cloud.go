@@ -77,7 +77,7 @@ func (c *cloud) page(ctx context.Context, prefix, from string) ([]backup.Object,
 	var objects []backup.Object
 	for _, o := range all {
 		o.Name = strings.TrimPrefix(o.Name, c.prefix)
-		if validName(o.Name) { // others are folder markers, not Roundtable's
+		if validName(o.Name) { // other names are folder markers, which Roundtable did not write
 			objects = append(objects, o)
 		}
 	}

@@ -21,12 +21,12 @@ import (
 // maxEnv is the maximum size of a credentials file, in bytes.
 const maxEnv = 64 << 10
 
-// envNames are the variables that a credentials file may contain: those of the clouds' libraries.
+// envNames are the variables that a credentials file may contain: the ones that the cloud SDKs use.
 var envNames = regexp.MustCompile(`^(AWS|AZURE|GOOGLE|GCE|STORAGE_EMULATOR|SSL_CERT)_[A-Z0-9_]+$`)
 
 // ReadEnv reads a credentials file for Options.Env: assignments as a shell reads them, with comments, quotes and
 // export. The file must belong to the process's user or root and pass fileaccess.CheckPrivate. Errors never contain a
-// value, or a path that names no file.
+// value, or a nonexistent path.
 func ReadEnv(path string) ([]string, error) {
 	if err := redact.CheckPath(path); errors.Is(err, fs.ErrNotExist) {
 		return nil, &Problem{Code: BadEnv, Hint: "create the file, or correct its path", Err: err}

@@ -23,7 +23,7 @@ var (
 	variable  = regexp.MustCompile(`^\$(?:([A-Za-z_]\w*)|\{([A-Za-z_]\w*)\})`)
 )
 
-// The errors of a credentials file. None contains its text.
+// The errors of a credentials file. None quotes the file's contents.
 var (
 	errNoAssignment = errors.New("expected NAME=value")
 	errEnvName      = errors.New("the name is not a known variable of a cloud provider: " +

@@ -24,7 +24,7 @@ type guard int32
 const (
 	byCondition guard = iota // If-None-Match, as on Amazon
 	byHeader                 // Alibaba's own header, which has no effect in a versioned bucket
-	byVersion                // versioning: a writer that finds another's version deletes its own
+	byVersion                // versioning: a writer that finds another writer's version deletes its own
 	untried                  // no conditional writes; the other guards are probed before the first write
 )
 

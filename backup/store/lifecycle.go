@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	suggestedDays    = 7 // long enough to undo a deletion by mistake
+	suggestedDays    = 7 // long enough to undo an accidental deletion
 	lifecycleTimeout = 15 * time.Second
 )
 
@@ -38,7 +38,7 @@ type expiry struct {
 // backupObjects are the name prefixes of the objects that backups need.
 var backupObjects = []string{"format", "packs/", "tables/", "ahead/", "pending/", "manifests/", "summaries/"}
 
-// dangers describes the rules that may hit an object whose name begins with root and one of the names.
+// dangers describes the rules that may affect an object whose name starts with root and one of the names.
 func dangers(rules []expiry, root string, names []string) (found []string) {
 	for _, r := range rules {
 		overlaps := func(name string) bool { return r.covers(root+name) || strings.HasPrefix(r.prefix, root+name) }
@@ -51,7 +51,7 @@ func dangers(rules []expiry, root string, names []string) (found []string) {
 
 func (e expiry) covers(prefix string) bool { return strings.HasPrefix(prefix, e.prefix) }
 
-// Deletion finds out whether deleting the objects under a prefix frees their space, and whether a rule endangers
+// Deletion determines whether deleting the objects under a prefix frees their space, and whether a rule endangers
 // any of the store's objects. The prefix "" stands for a repository of backups. It only reads, and needs fewer
 // permissions after a successful Check.
 func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {

@@ -48,7 +48,7 @@ func (b *s3Bucket) expiries(ctx context.Context) ([]expiry, error) {
 	return rules, nil
 }
 
-// onlineClasses are the storage classes whose objects can be read at once.
+// onlineClasses are the storage classes whose objects can be read immediately.
 var onlineClasses = []types.TransitionStorageClass{
 	types.TransitionStorageClassStandardIa, types.TransitionStorageClassOnezoneIa,
 	types.TransitionStorageClassIntelligentTiering, types.TransitionStorageClassGlacierIr,
@@ -60,7 +60,7 @@ func s3Expiries(name string, r types.LifecycleRule) (rules []expiry) {
 	tagged := filter.Tag != nil || len(and.Tags) > 0 // our objects have no tags
 	selective := value(filter.ObjectSizeGreaterThan) > 0 || value(filter.ObjectSizeLessThan) > 0 ||
 		value(and.ObjectSizeGreaterThan) > 0 || value(and.ObjectSizeLessThan) > 0
-	// An object is written only once, so a rule that spares the newest old versions spares them all.
+	// An object is written only once, so a rule that keeps the newest noncurrent versions keeps them all.
 	spares := value(action.NewerNoncurrentVersions) > 0
 	if r.Status != types.ExpirationStatusEnabled || tagged {
 		return nil

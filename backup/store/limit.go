@@ -7,7 +7,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Limits are the bytes per second for all transfers that share them. nil means no limit.
+// Limits are bandwidth limits, in bytes per second, shared by all transfers that use them. nil means no limit.
 type Limits struct {
 	up, down *rate.Limiter
 }

@@ -57,10 +57,10 @@ func Mask(raw string) string {
 // signed matches the reusable parts of signed URLs and headers.
 var signed = regexp.MustCompile(`(?i)((?:sig|signature|x-amz-[a-z-]+|x-goog-[a-z-]+|token|accountkey|sharedaccesssignature|authorization|password)["']?[=:]\s*)[^&\s"']+|(://)[^/@\s]+@`)
 
-// maxDetail is the number of bytes kept of a store's message.
+// maxDetail is the number of bytes of a store's message that are kept.
 const maxDetail = 400
 
-// secrets are texts that must not appear in errors.
+// secrets are strings that must not appear in errors.
 type secrets []string
 
 // secretNames are suffixes of variables with secret values.
@@ -93,7 +93,7 @@ func (s secrets) mask(text string) string {
 	return text
 }
 
-// masked is an error with a masked text.
+// masked is an error with a masked message.
 type masked struct {
 	text string
 	err  error
@@ -101,5 +101,5 @@ type masked struct {
 
 func (m *masked) Error() string { return m.text }
 
-// Is matches the original error; there is no Unwrap, because its text must not be printed.
+// Is matches the original error; there is no Unwrap, because the original message must not be printed.
 func (m *masked) Is(target error) bool { return errors.Is(m.err, target) }

@@ -88,7 +88,8 @@ func status(code int) verdict {
 	return verdict{code: Refused}
 }
 
-// skewed reports a clock problem instead of a refusal if the clocks differ too much for any signature to be valid.
+// skewed reports a clock problem instead of an authentication or permission error if the clocks differ too much for any
+// signature to be valid.
 func (t *transport) skewed(v verdict) verdict {
 	skew := time.Duration(t.skew.Load())
 	if skew.Abs() < maxSkew || v.code != Credentials && v.code != Permission && v.code != Clock {

@@ -14,9 +14,9 @@ const (
 	drainGain = 0.8
 )
 
-// floor keeps delay caused by other traffic from starving a transfer. If yielding does not reduce the delay, the floor
-// holds the rate near the last period's. It probes higher as long as the rate keeps rising. Then it stays lower until
-// the rate has fallen, which shows that our own queue has drained.
+// floor is a lower bound on the window size. It keeps delay caused by other traffic from starving a transfer. If
+// yielding does not reduce the delay, the floor holds the rate near the last period's. It probes higher as long as the
+// rate keeps rising. Then it stays lower until the rate has fallen, which shows that our own queue has drained.
 //
 // All connections to a store share one floor per direction. It is safe for concurrent use.
 type floor struct {
@@ -31,7 +31,7 @@ type floor struct {
 	active  map[*window]time.Time // when each last delivered data
 	began   time.Time             // of the current period
 	bytes   uint64                // delivered in it
-	yielded time.Time             // when a lasting delay last held a window down
+	yielded time.Time             // when a persistent delay last throttled a window
 }
 
 // minSize records a window's round, and returns its part of the floor.
@@ -86,7 +86,7 @@ func (f *floor) yielding(now time.Time) bool {
 	return now.Sub(f.yielded) < 3*floorPeriod
 }
 
-// Yielding reports whether transfers are holding back because of a lasting delay on the link.
+// Yielding reports whether transfers are throttling themselves because of a persistent delay on the link.
 func (b *Bucket) Yielding() bool {
 	c, ok := b.driver.(*cloud)
 	return ok && (c.transport.up.yielding(time.Now()) || c.transport.down.yielding(time.Now()))

@@ -95,8 +95,8 @@ func (w *window) update(f flow) {
 		w.size = max(w.size, 4*bytesIn(base+queueTarget))
 	}
 	w.size = max(w.size, least)
-	// A short round trip needs no floor, since w.usual absorbs its delay. The queue alone is not a reliable sign: a
-	// connection that began behind other traffic has never seen the link idle.
+	// A short round trip needs no floor, since w.ambientRTT absorbs its delay. The queue alone is not a reliable sign:
+	// a connection that began behind other traffic has never seen the link idle.
 	if w.lowest && w.delayed > patience/2 && f.trip > maxSlack+queueTarget {
 		w.floor.noteYielding(f.at)
 	}

@@ -33,7 +33,7 @@ const (
 	TooBig      Code = "too_big"     // an object is larger than Options.MaxObject
 	Replaces    Code = "replaces"    // the store cannot prevent objects from being replaced
 	Wrong       Code = "wrong"       // the store returns something other than what was written
-	Refused     Code = "refused"     // any other refusal
+	Refused     Code = "refused"     // the request was rejected for any other reason
 )
 
 // meanings describe the codes, with a hint for each.
@@ -76,7 +76,7 @@ var meanings = map[Code]struct{ text, hint string }{
 	Refused: {"the store refused the request", "look up the error in the store's documentation"},
 }
 
-// archived is the hint for an object that its cloud keeps in an archive tier.
+// archived is the hint for an object that the provider has moved to an archive tier.
 const archived = "a lifecycle rule has moved the object to an archive tier: remove the rule, and restore the objects"
 
 // Error returns the description.

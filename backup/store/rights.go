@@ -20,8 +20,8 @@ func withPermission(permission string, err error) error {
 	return &requestError{err, permission}
 }
 
-// refusedAction matches the permission that a store names in its error. It may differ from ours, for example if the
-// bucket's encryption key needs one.
+// refusedAction matches the permission that a store names in its error. It may differ from the one we expect, for
+// example if the bucket's encryption key needs one.
 var refusedAction = regexp.MustCompile(`(?:authorized to perform:? |not have )([a-z0-9]+[.:][A-Za-z.]*[A-Za-z])`)
 
 // permissionHint returns the hint for a denied request, or "" if the required permission is unknown.

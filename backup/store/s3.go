@@ -54,7 +54,7 @@ func openS3(ctx context.Context, u *url.URL, prefix string, env *environment, o 
 		}
 		// readers have their own checksums, and the library must not write to stderr
 		s.DisableLogOutputChecksumValidationSkipped = true
-		// ask before sending a body: a server that refuses it may just close the connection
+		// send Expect: 100-continue, because a server that rejects a body may just close the connection
 		s.ContinueHeaderThresholdBytes = 64 << 10
 	})
 	bucket := &s3Bucket{client: client, name: &u.Host, encryption: types.ServerSideEncryption(q.Get("ssetype")),

@@ -54,9 +54,9 @@ type driver interface {
 type verdict struct {
 	code      Code
 	temporary bool
-	hint      string        // replaces the code's; may be ""
-	text      string        // replaces the error's; may be ""
-	after     time.Duration // the pause that the store asks for; 0: none
+	hint      string        // overrides the code's default hint; may be ""
+	text      string        // overrides the error's message; may be ""
+	after     time.Duration // the delay that the store asks for; 0: none
 }
 
 // Open opens the store in a URL:

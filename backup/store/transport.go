@@ -20,7 +20,7 @@ var errStalled = errors.New("no bytes for too long")
 // response.
 type transport struct {
 	base *http.Transport
-	// uploads has the connections for large bodies. TCP re-enters slow start in a direction that was idle, so a
+	// uploads holds the connections for large bodies. TCP re-enters slow start in a direction that was idle, so a
 	// connection should not alternate between uploads and downloads.
 	uploads  *http.Transport
 	up, down floor
