@@ -28,7 +28,7 @@ const (
 	// Line.Damaged for each.
 	DoProve = "prove"
 	DoImage = "image" // build an image of Source in Folder (see backup.Image); needs no repository
-	// DoRules sends a Line.Deletion if the store tells whether a lifecycle rule endangers backups.
+	// DoRules sends a Line.Deletion if the store reveals whether a lifecycle rule endangers backups.
 	DoRules = "rules"
 )
 
@@ -49,7 +49,7 @@ type Job struct {
 	Outage     time.Duration  `json:"outage,omitempty"` // see store.Options
 	Reserve    int64          `json:"reserve,omitempty"`
 
-	Manifests map[string]string `json:"manifests,omitempty"` // checksums from the cluster's catalogue: see backup.Options
+	Manifests map[string]string `json:"manifests,omitempty"` // checksums from the cluster's catalog: see backup.Options
 }
 
 // Repository is the location of a repository, with its credentials and keys.
@@ -68,7 +68,7 @@ type Line struct {
 	Say      string           `json:"say,omitempty"`     // for the log: a retry
 	Info     *backup.Info     `json:"info,omitempty"`    // the backup, or one element of a list
 	Damaged  *Failure         `json:"damaged,omitempty"` // in a list: a backup whose manifest cannot be read
-	Warning  *Failure         `json:"warning,omitempty"` // for the log: an error that did not end the job
+	Warning  *Failure         `json:"warning,omitempty"` // for the log: an error that did not abort the job
 	Swept    *backup.Swept    `json:"swept,omitempty"`
 	Failed   *Failure         `json:"failed,omitempty"`
 
