@@ -1,7 +1,7 @@
 // Package proc reads /proc.
 //
-// A failed read has two meanings that callers must keep apart. An error that matches ErrGone says that the process no
-// longer exists. After any other error, nothing is known about it.
+// A failed read can mean two things, which callers must distinguish. An error that matches ErrGone means that the
+// process no longer exists. After any other error, nothing is known about it.
 package proc
 
 import (
@@ -99,12 +99,12 @@ func query[T any](f FS, pid int, read func(procfs.Proc) (T, error)) (value T, er
 }
 
 // classify marks an error with ErrGone if the process is known not to exist. A missing file alone does not prove that:
-// the kernel may lack the file, /proc may not be mounted, or its hidepid option may hide other users' processes.
+// the kernel may not provide the file, /proc may not be mounted, or its hidepid option may hide other users' processes.
 func (f FS) classify(pid int, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, syscall.ESRCH): // it ended after the file was opened
+	case errors.Is(err, syscall.ESRCH): // it exited after the file was opened
 	case !errors.Is(err, fs.ErrNotExist), !missing(f.Path(pid, "")), !f.mounted():
 		return fmt.Errorf("pid %d: %w", pid, err)
 	case f == Default && pid > 0 && errors.Is(syscall.Kill(pid, 0), syscall.EPERM):

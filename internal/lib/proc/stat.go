@@ -28,7 +28,7 @@ const (
 // Stat is the content of /proc/PID/stat.
 type Stat struct {
 	PID         int
-	Name        string // at most 15 bytes of any kind, also spaces and parentheses
+	Name        string // at most 15 bytes of any value, including spaces and parentheses
 	State       State
 	Parent      int
 	Group       int
@@ -43,8 +43,8 @@ type Stat struct {
 	Resident    int64         // bytes
 }
 
-// Exited reports whether all threads have ended, so that the process only waits to be reaped. The state alone does not
-// say so: the main thread can be a zombie while other threads still write and hold the process's files.
+// Exited reports whether all threads have exited and the process is only waiting to be reaped. The state alone is not
+// enough: the main thread can be a zombie while other threads still write and hold the process's files.
 func (s Stat) Exited() bool { return (s.State == Zombie || s.State == Dead) && s.Threads <= 1 }
 
 // Stat reads the state of a process.
@@ -73,7 +73,7 @@ func (f FS) Alive(pid int) (bool, error) {
 // Table is the state of many processes, in ascending order of pids. It is not an atomic snapshot.
 type Table []Stat
 
-// All reads every process, zombies included. It leaves out those that end meanwhile or cannot be read.
+// All reads every process, zombies included. It omits processes that exit during the scan or cannot be read.
 func (f FS) All() (Table, error) {
 	pids, err := f.PIDs()
 	if err != nil {
@@ -98,7 +98,7 @@ func (t Table) Children(parent int) (pids []int) {
 	return pids
 }
 
-// Descendants returns the pids of all processes below one, parents first.
+// Descendants returns the pids of all descendants of a process, parents first.
 func (t Table) Descendants(root int) []int {
 	children := map[int][]int{}
 	for _, s := range t {

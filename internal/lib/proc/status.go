@@ -12,8 +12,8 @@ import (
 // Fields are the "name: value" lines of a file.
 type Fields map[string]string
 
-// Fields reads a process's file of "name: value" lines, such as "status" or "smaps_rollup". The types of procfs lack
-// several of these lines: SigCgt, Umask, Groups, Pss_Anon.
+// Fields reads a process's file of "name: value" lines, such as "status" or "smaps_rollup". The procfs types are
+// missing several of these lines: SigCgt, Umask, Groups, Pss_Anon.
 func (f FS) Fields(pid int, name string) (Fields, error) {
 	data, err := f.Read(pid, name)
 	if err != nil {

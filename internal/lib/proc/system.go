@@ -35,7 +35,7 @@ func (f FS) StartTime(ticks uint64) (time.Time, error) {
 
 // CPUTimes is the time that all cores together have spent since the machine started.
 type CPUTimes struct {
-	Busy time.Duration // includes time that the hypervisor took away, since the machine could not use it
+	Busy time.Duration // includes steal time, since the machine could not use it
 	Nice time.Duration // the part of Busy that went to processes with a low priority
 	Idle time.Duration // includes time spent waiting for a disk
 }

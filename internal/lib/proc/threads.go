@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// ThreadCPUs returns the list of CPUs that most threads of a process may run on, leaving out its main thread. It is ""
+// ThreadCPUs returns the list of CPUs that most threads of a process may run on, excluding its main thread. It is ""
 // if no other thread can be read.
 func (f FS) ThreadCPUs(pid int) (most string) {
 	tasks := FS(f.Path(pid, "task"))
