@@ -1,4 +1,4 @@
-// Package proctest helps tests to build a fake /proc.
+// Package proctest helps tests build a fake /proc.
 package proctest
 
 import (
@@ -10,7 +10,7 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// StatLine returns a complete /proc/PID/stat. By default, the process sleeps and has one thread.
+// StatLine returns a complete /proc/PID/stat. By default, the process is sleeping and has one thread.
 func StatLine(s proc.Stat) string {
 	const first, last = 3, 52 // the fields after the name, as numbered in proc_pid_stat(5)
 	fields := map[int]any{
