@@ -21,10 +21,10 @@ type secretSource struct {
 	busy chan struct{} // has an element while read runs
 }
 
-// refreshTimeout is how long Refresh waits for a disk that hangs.
+// refreshTimeout is how long Refresh waits for a hung disk.
 const refreshTimeout = time.Second
 
-// Follow sets the function that reads the member's secrets, and learns them.
+// Follow sets the function that reads the member's secrets, and calls it once.
 func Follow(read func() []string) {
 	source.Store(&secretSource{read, make(chan struct{}, 1)})
 	Refresh()

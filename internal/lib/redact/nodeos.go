@@ -13,8 +13,8 @@ var nodeKeys = regexp.MustCompile(`KEY:[^\s"',\]}]+|PVT_[A-Z0-9]+_[A-Za-z0-9_\-+
 // values from node.args that may be secret.
 const optionsLine = "Non-default options: "
 
-// NodeLine replaces private keys in nodeos' output, and its list of options, by ***. nodeos prints a signature-provider
-// that fails to parse or match in full (fact 6).
+// NodeLine replaces private keys in nodeos' output, and its list of options, with ***. nodeos prints the full value of
+// a signature-provider that fails to parse or match (fact 6).
 func NodeLine(s string) string {
 	if !MayHoldKey(s) {
 		return s

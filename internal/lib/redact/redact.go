@@ -1,4 +1,5 @@
-// Package redact hides secrets in the texts that leave a member. It recognizes a secret by its value or its format.
+// Package redact hides secrets in messages and output that leave a member. It recognizes a secret by its value or its
+// format.
 //
 // A process serves one member, and has one redactor: see member.go. Output is for another program's output, and is
 // applied before that is truncated. Text is the second line of defense, at the log, the raft log, gossip and the API.
@@ -38,7 +39,8 @@ var (
 	query = regexp.MustCompile(`(://[^\s"?]*\?)[^\s"]+`)
 )
 
-// credentialMarks has a substring of each alternative of credentials. Looking for these is much faster than matching.
+// credentialMarks holds a substring of each alternative in the credentials regexp. Looking for these is much faster
+// than matching.
 var credentialMarks = []string{
 	"rt1_", "rti1_", "rtj1_", "-KEY-", " KEY-", "argument ('", "option '", "PW5", "PVT_", "5H", "5J", "5K",
 }
@@ -98,7 +100,7 @@ type Redactor struct {
 	replacer atomic.Pointer[strings.Replacer]
 }
 
-// Learn adds secrets. Pass nothing else: each value is hidden wherever it occurs.
+// Learn adds secrets. Pass only real secrets, because each value is hidden wherever it occurs.
 func (r *Redactor) Learn(values []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
