@@ -13,7 +13,7 @@ import (
 // MaxSize is the limit in bytes of a text file that has no smaller one of its own.
 const MaxSize = 16 << 20
 
-// ErrTooLarge means that a text exceeds MaxSize.
+// ErrTooLarge means that the input exceeds MaxSize.
 var ErrTooLarge = hint.New(fmt.Sprintf("it is larger than %d MiB, the limit of a text file", MaxSize>>20),
 	"check that this is the right file")
 
