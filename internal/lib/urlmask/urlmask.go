@@ -11,7 +11,7 @@ const Hidden = "***"
 
 // Mask returns the scheme, host and path of a well-formed URL, and Hidden for anything else, since any part of that
 // could be secret. That includes an @ after the host, since the host may then be the start of a login. A path with an =
-// is left out, since it may be a query that lacks its ?.
+// is omitted, since it may be a query whose ? is missing.
 func Mask(s string) string {
 	u, err := url.Parse(s)
 	if err != nil || u.Scheme == "" || u.Opaque != "" {
