@@ -23,17 +23,17 @@ func (r *Repository) Backup(ctx context.Context, id string, src Source, report f
 	if err := validID(id); err != nil {
 		return Info{}, err
 	}
-	for _, at := range []string{manifestsAt, pendingAt} {
+	for _, at := range []string{manifestsPrefix, pendingPrefix} {
 		m, err := r.unconfirmed().manifest(ctx, at, id)
 		if err == nil && src.Fresh {
-			return Info{}, m.foreign()
+			return Info{}, m.foreignError()
 		}
 		if err == nil {
 			newProgress(report, "stored", 0).end("stored")
 			return m.info(), nil
 		}
-		if damage := new(Damage); at == pendingAt && errors.As(err, &damage) {
-			if err := r.store.Delete(ctx, pendingAt+id); err != nil { // it is unusable
+		if damage := new(Damage); at == pendingPrefix && errors.As(err, &damage) {
+			if err := r.store.Delete(ctx, pendingPrefix+id); err != nil { // it is unusable
 				return Info{}, fmt.Errorf("delete a damaged manifest: %w", err)
 			}
 			continue
@@ -94,7 +94,7 @@ func (r *Repository) newWriter(ctx context.Context, id string, src Source) (*wri
 	if len(src.Bases) == 0 { // the existing backups may belong to another cluster
 		chainCheck.Go(func() error { return r.sameChain(ctx, src.Meta.ChainID) })
 	}
-	present, err := r.sizes(ctx, []string{packsAt})
+	present, err := r.sizes(ctx, []string{packsPrefix})
 	if err := cmp.Or(err, chainCheck.Wait()); err != nil {
 		return nil, err
 	}
@@ -218,18 +218,18 @@ func (w *writer) finish(ctx context.Context) error {
 	}
 	m.object, m.bytes = sumOf(object), int64(len(object))
 	if m.Ahead {
-		if err := w.r.store.Delete(ctx, aheadAt+w.id); err != nil {
+		if err := w.r.store.Delete(ctx, aheadPrefix+w.id); err != nil {
 			return fmt.Errorf("delete an older manifest: %w", err)
 		}
-		err = w.r.store.Put(ctx, aheadAt+w.id, object)
+		err = w.r.store.Put(ctx, aheadPrefix+w.id, object)
 	} else {
-		err = w.r.store.Put(ctx, pendingAt+w.id, object)
+		err = w.r.store.Put(ctx, pendingPrefix+w.id, object)
 	}
 	// Another writer has finished the same backup, or our Put succeeded although it reported an error.
 	if errors.Is(err, ErrExists) {
-		at := pendingAt
+		at := pendingPrefix
 		if m.Ahead {
-			at = aheadAt
+			at = aheadPrefix
 		}
 		if w.m, err = w.r.manifest(ctx, at, w.id); err == nil && !m.Ahead {
 			err = w.r.checkSameContent(ctx, m, w.m)
@@ -241,30 +241,30 @@ func (w *writer) finish(ctx context.Context) error {
 	return nil
 }
 
-// foreign returns the error for a manifest that none of our writers created.
-func (m *manifest) foreign() error {
+// foreignError returns the error for a manifest that none of our writers created.
+func (m *manifest) foreignError() error {
 	return &Damage{Backup: m.ID, Objects: []string{m.name}, Err: ErrExchanged}
 }
 
 // checkSameContent returns ErrExchanged unless an existing manifest describes the same content as the one just built.
 // Their segments may be in different packs.
-func (r *Repository) checkSameContent(ctx context.Context, made, there *manifest) error {
-	if !slices.EqualFunc(made.Files, there.Files, func(a, b file) bool {
+func (r *Repository) checkSameContent(ctx context.Context, built, existing *manifest) error {
+	if !slices.EqualFunc(built.Files, existing.Files, func(a, b file) bool {
 		return a.Path == b.Path && a.Dir == b.Dir && a.Size == b.Size && a.Shift == b.Shift
 	}) {
-		return there.foreign()
+		return existing.foreignError()
 	}
-	for i := range made.Tables { // equal files imply an equal number of tables
-		a, err := r.table(ctx, made, i)
+	for i := range built.Tables { // equal files imply an equal number of tables
+		a, err := r.table(ctx, built, i)
 		if err != nil {
 			return err
 		}
-		b, err := r.table(ctx, there, i)
+		b, err := r.table(ctx, existing, i)
 		if err != nil {
 			return err
 		}
 		if !slices.EqualFunc(a, b, func(a, b entry) bool { return a.sum == b.sum }) {
-			return there.foreign()
+			return existing.foreignError()
 		}
 	}
 	return nil

@@ -24,10 +24,10 @@ type base struct {
 	broken   bool   // its tables cannot be read
 }
 
-// basesTried is how many of Source.Bases are examined, and basesUsed how many of those are used.
+// maxBasesTried is how many of Source.Bases are examined, and maxBasesUsed how many of those are used.
 const (
-	basesTried = 4
-	basesUsed  = 2
+	maxBasesTried = 4
+	maxBasesUsed  = 2
 )
 
 func (r *Repository) newBase(m *manifest, src Source, present map[string]int64) *base {
@@ -44,7 +44,7 @@ func (r *Repository) newBase(m *manifest, src Source, present map[string]int64) 
 		}
 	}
 	for i, p := range m.Packs {
-		b.unusable[i] = present[numbered(packsAt, p.Of, p.Number)] != p.Size
+		b.unusable[i] = present[numbered(packsPrefix, p.Of, p.Number)] != p.Size
 	}
 	return b
 }
@@ -94,18 +94,18 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 		}
 		return r.newBase(m, src, present), m.checkChain(src.Meta.ChainID)
 	}
-	b, err := load(aheadAt, id)
+	b, err := load(aheadPrefix, id)
 	if err != nil {
 		return nil, err
 	}
 	if b != nil {
 		own = append(own, b)
 	}
-	for _, of := range src.Bases[:min(len(src.Bases), basesTried)] {
+	for _, of := range src.Bases[:min(len(src.Bases), maxBasesTried)] {
 		if err := validID(of); err != nil {
 			return nil, err
 		}
-		b, err := load(manifestsAt, of)
+		b, err := load(manifestsPrefix, of)
 		if err != nil {
 			return nil, err
 		}
@@ -116,7 +116,7 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 	basechoice.Sort(others, func(b *base) basechoice.Candidate {
 		return basechoice.Candidate{SameKind: b.m.Meta.Kind == src.Meta.Kind, Own: b.local, Created: b.m.Meta.Created}
 	})
-	for _, b := range others[:min(len(others), basesUsed)] {
+	for _, b := range others[:min(len(others), maxBasesUsed)] {
 		err := b.dropSparsePacks(ctx)
 		var damage *Damage
 		switch {
@@ -134,11 +134,11 @@ func (r *Repository) bases(ctx context.Context, id string, src Source, present m
 // sameChain returns ErrChain if the repository holds another chain's backups. All its backups belong to one chain, so
 // it checks only one.
 func (r *Repository) sameChain(ctx context.Context, chainID string) error {
-	for object, err := range r.store.List(ctx, manifestsAt) {
+	for object, err := range r.store.List(ctx, manifestsPrefix) {
 		if err != nil {
 			return fmt.Errorf("list the backups: %w", err)
 		}
-		m, err := r.manifest(ctx, manifestsAt, strings.TrimPrefix(object.Name, manifestsAt))
+		m, err := r.manifest(ctx, manifestsPrefix, strings.TrimPrefix(object.Name, manifestsPrefix))
 		if damage := (*Damage)(nil); errors.Is(err, ErrNotFound) || errors.As(err, &damage) {
 			return nil
 		}
@@ -237,7 +237,7 @@ func (r *Repository) loadResumeIndex(
 	var unknown []uint32 // packs that are not in the journal
 	for name, size := range present {
 		at, of, number, ok := parseNumbered(name)
-		if !ok || at != packsAt || of != id {
+		if !ok || at != packsPrefix || of != id {
 			continue
 		}
 		highest = max(highest, number)
@@ -274,7 +274,7 @@ func (s *resumeIndex) add(id string, rec record) {
 
 // readRecord rebuilds a journal record from its pack. ok is false if the pack is missing or damaged.
 func (r *Repository) readRecord(ctx context.Context, id string, number uint32) (rec record, ok bool, err error) {
-	name := numbered(packsAt, id, number)
+	name := numbered(packsPrefix, id, number)
 	object, err := r.store.Get(ctx, name)
 	if errors.Is(err, ErrNotFound) {
 		return record{}, false, nil

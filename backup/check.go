@@ -12,8 +12,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// piece identifies a segment of a file and where it is stored.
-type piece struct {
+// segmentRef identifies a segment of a file and where it is stored.
+type segmentRef struct {
 	entry
 	file    uint32 // index in the manifest
 	segment uint32 // of the file
@@ -24,10 +24,10 @@ type piece struct {
 type check struct {
 	r        *Repository
 	m        *manifest
-	want     func(packRef) bool                              // whether to read this pack
-	need     func(piece) (bool, error)                       // selects the segments to visit, from one goroutine; nil: all
-	visit    func(h *checker, p piece, segment []byte) error // called concurrently; may be nil
-	failFast bool                                            // stop at the first damage
+	want     func(packRef) bool                                   // whether to read this pack
+	need     func(segmentRef) (bool, error)                       // selects the segments to visit, from one goroutine; nil: all
+	visit    func(h *checker, p segmentRef, segment []byte) error // called concurrently; may be nil
+	failFast bool                                                 // stop at the first damage
 	progress *progress
 	verified verifiedPacks // the backup's own packs that need not be read again
 
@@ -94,7 +94,7 @@ func (c *check) run(ctx context.Context) error {
 func (c *check) count(ctx context.Context) ([]int64, error) {
 	c.progress.total(c.packBytes())
 	counts, data := make([]int64, len(c.m.Packs)), int64(0)
-	err := c.entries(ctx, func(p piece) error {
+	err := c.entries(ctx, func(p segmentRef) error {
 		if !p.hole() {
 			_, n := c.span(p)
 			data += n
@@ -130,7 +130,7 @@ func (c *check) read(ctx context.Context, counts []int64) error {
 }
 
 // span returns the offset of a segment in its file, and its length.
-func (c *check) span(p piece) (offset, n int64) {
+func (c *check) span(p segmentRef) (offset, n int64) {
 	f := &c.m.Files[p.file]
 	return f.Shift.span(int64(p.segment), f.Size)
 }
@@ -146,7 +146,7 @@ func (c *check) packBytes() (n int64) {
 }
 
 // entries visits all segments of the backup in the order of the tables.
-func (c *check) entries(ctx context.Context, visit func(piece) error) error {
+func (c *check) entries(ctx context.Context, visit func(segmentRef) error) error {
 	keep := c.m.Entries <= int64(c.r.pass)
 	var table []entry
 	number := -1
@@ -167,12 +167,12 @@ func (c *check) entries(ctx context.Context, visit func(piece) error) error {
 			e := table[(f.First+s)%tableEntries]
 			_, n := f.Shift.span(s, f.Size)
 			if err := e.check(n, c.m.Packs); err != nil {
-				if err := c.damaged(numbered(tablesAt, c.m.Tables[at].Of, c.m.Tables[at].Number), err, uint32(i)); err != nil {
+				if err := c.damaged(numbered(tablesPrefix, c.m.Tables[at].Of, c.m.Tables[at].Number), err, uint32(i)); err != nil {
 					return err
 				}
 				continue
 			}
-			if err := visit(piece{e, uint32(i), uint32(s)}); err != nil {
+			if err := visit(segmentRef{e, uint32(i), uint32(s)}); err != nil {
 				return err
 			}
 		}
@@ -208,8 +208,8 @@ func (c *check) table(ctx context.Context, i int, keep bool) ([]entry, error) {
 
 // packs reads the packs in [from, to), and processes n of their segments after skipping the first skip.
 func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error {
-	pieces := make([]piece, 0, n)
-	err := c.entries(ctx, func(p piece) error {
+	segmentRefs := make([]segmentRef, 0, n)
+	err := c.entries(ctx, func(p segmentRef) error {
 		if p.hole() || p.pack < from || p.pack >= to || c.want != nil && !c.want(c.m.Packs[p.pack]) {
 			return nil
 		}
@@ -221,20 +221,20 @@ func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error
 				return err
 			}
 		}
-		pieces = append(pieces, p)
+		segmentRefs = append(segmentRefs, p)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(pieces, func(a, b piece) int {
+	slices.SortFunc(segmentRefs, func(a, b segmentRef) int {
 		return cmp.Or(cmp.Compare(a.pack, b.pack), cmp.Compare(a.off, b.off), cmp.Compare(a.len, b.len), cmp.Compare(a.file, b.file), cmp.Compare(a.segment, b.segment))
 	})
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	type job struct {
-		pack   uint32
-		pieces []piece
+		pack        uint32
+		segmentRefs []segmentRef
 	}
 	jobs := make(chan job)
 	var all sync.WaitGroup
@@ -245,7 +245,7 @@ func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error
 			defer h.target.close()
 			for j := range jobs {
 				if ctx.Err() == nil {
-					if err := c.pack(ctx, h, c.m.Packs[j.pack], j.pieces); err != nil {
+					if err := c.pack(ctx, h, c.m.Packs[j.pack], j.segmentRefs); err != nil {
 						cancel(err)
 					}
 				}
@@ -253,7 +253,7 @@ func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error
 		})
 	}
 	for i := from; i < to && ctx.Err() == nil; i++ {
-		n, _ := slices.BinarySearchFunc(pieces, i+1, func(p piece, i uint32) int { return cmp.Compare(p.pack, i) })
+		n, _ := slices.BinarySearchFunc(segmentRefs, i+1, func(p segmentRef, i uint32) int { return cmp.Compare(p.pack, i) })
 		switch {
 		case c.want != nil && !c.want(c.m.Packs[i]):
 			continue
@@ -262,10 +262,10 @@ func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error
 			continue
 		}
 		select {
-		case jobs <- job{i, pieces[:n]}:
+		case jobs <- job{i, segmentRefs[:n]}:
 		case <-ctx.Done():
 		}
-		pieces = pieces[n:]
+		segmentRefs = segmentRefs[n:]
 	}
 	close(jobs)
 	all.Wait()
@@ -276,24 +276,24 @@ func (c *check) packs(ctx context.Context, from, to uint32, skip, n int64) error
 }
 
 // pack reads one pack and processes the given segments, which are sorted by offset.
-func (c *check) pack(ctx context.Context, h *checker, ref packRef, pieces []piece) error {
-	if c.alreadyVerified(ref, pieces) {
+func (c *check) pack(ctx context.Context, h *checker, ref packRef, segmentRefs []segmentRef) error {
+	if c.alreadyVerified(ref, segmentRefs) {
 		c.progress.add(ref.Size, 0)
 		return nil
 	}
-	name := numbered(packsAt, ref.Of, ref.Number)
-	body, err := c.r.object(ctx, c.m, packsAt, ref)
+	name := numbered(packsPrefix, ref.Of, ref.Number)
+	body, err := c.r.object(ctx, c.m, packsPrefix, ref)
 	var damage *Damage
 	if errors.As(err, &damage) {
-		return c.damaged(name, damage.Err, filesOf(pieces)...)
+		return c.damaged(name, damage.Err, filesOf(segmentRefs)...)
 	}
 	if err != nil {
 		return err
 	}
 	var segment []byte
-	for i, p := range pieces {
+	for i, p := range segmentRefs {
 		_, n := c.span(p)
-		if i == 0 || pieces[i-1].entry != p.entry || int64(len(segment)) != n {
+		if i == 0 || segmentRefs[i-1].entry != p.entry || int64(len(segment)) != n {
 			segment, err = h.segment(body, p.entry, n)
 		}
 		if err != nil {
@@ -331,9 +331,9 @@ func (h *checker) segment(body []byte, e entry, n int64) ([]byte, error) {
 	return segment, nil
 }
 
-func filesOf(pieces []piece) []uint32 {
-	files := make([]uint32, 0, len(pieces))
-	for _, p := range pieces {
+func filesOf(segmentRefs []segmentRef) []uint32 {
+	files := make([]uint32, 0, len(segmentRefs))
+	for _, p := range segmentRefs {
 		files = append(files, p.file)
 	}
 	slices.Sort(files)

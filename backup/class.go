@@ -28,7 +28,7 @@ func classOf(p string) class {
 		return archive
 	case name == "blocks.log" || name == "blocks.index":
 		return appendOnly
-	case log && (strings.Contains(name, "_history.") || below(p, "state-history") || below(p, "state_history")):
+	case log && (strings.Contains(name, "_history.") || inFolder(p, "state-history") || inFolder(p, "state_history")):
 		return appendOnly
 	}
 	return plain
@@ -50,8 +50,8 @@ func activeLogName(name string) (string, bool) {
 	return m[1] + "." + m[2], true
 }
 
-// below reports whether a path contains a folder with this name.
-func below(p, folder string) bool { return strings.Contains("/"+p, "/"+folder+"/") }
+// inFolder reports whether a path contains a folder with this name.
+func inFolder(p, folder string) bool { return strings.Contains("/"+p, "/"+folder+"/") }
 
 // isTransient reports whether a name is that of a lock, a socket or an unfinished file, which are useless in a backup.
 func isTransient(name string) bool {

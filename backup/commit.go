@@ -16,7 +16,7 @@ import (
 // from other backups, or already verified by Source.ReadBack, it only checks that they exist and have the right size.
 // It returns a *Damage or ErrNoBackup.
 func (r *Repository) Readback(ctx context.Context, id string, report func(Progress)) error {
-	m, err := r.find(ctx, id, pendingAt, manifestsAt)
+	m, err := r.find(ctx, id, pendingPrefix, manifestsPrefix)
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func (r *Repository) Readback(ctx context.Context, id string, report func(Progre
 // Verify reads every object that a committed backup needs, and verifies every checksum. It returns a *Damage or
 // ErrNoBackup.
 func (r *Repository) Verify(ctx context.Context, id string, report func(Progress)) error {
-	m, err := r.find(ctx, id, manifestsAt)
+	m, err := r.find(ctx, id, manifestsPrefix)
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (r *Repository) Verify(ctx context.Context, id string, report func(Progress
 
 // Whole checks that all objects of a committed backup exist, without reading them. It returns a *Damage or ErrNoBackup.
 func (r *Repository) Whole(ctx context.Context, id string) error {
-	m, err := r.find(ctx, id, manifestsAt)
+	m, err := r.find(ctx, id, manifestsPrefix)
 	if err != nil {
 		return err
 	}
@@ -60,10 +60,10 @@ func (r *Repository) Whole(ctx context.Context, id string) error {
 func (r *Repository) checkPresent(ctx context.Context, m *manifest) error {
 	var folders []string
 	for _, p := range runsOf(m.Packs) {
-		folders = append(folders, packsAt+p.Of+"/")
+		folders = append(folders, packsPrefix+p.Of+"/")
 	}
 	for _, p := range runsOf(m.Tables) {
-		folders = append(folders, tablesAt+p.Of+"/")
+		folders = append(folders, tablesPrefix+p.Of+"/")
 	}
 	slices.Sort(folders)
 	folders = slices.Compact(folders)
@@ -97,7 +97,7 @@ func (r *Repository) sizes(ctx context.Context, folders []string) (map[string]in
 // checkListed returns a *Damage unless all objects that the manifest refers to are in sizes, with the right size.
 func (m *manifest) checkListed(sizes map[string]int64) error {
 	c := &check{m: m}
-	for at, refs := range map[string][]packRef{packsAt: m.Packs, tablesAt: m.Tables} {
+	for at, refs := range map[string][]packRef{packsPrefix: m.Packs, tablesPrefix: m.Tables} {
 		for _, ref := range refs {
 			name := numbered(at, ref.Of, ref.Number)
 			size, ok := sizes[name]
@@ -118,49 +118,49 @@ func (r *Repository) Commit(ctx context.Context, id string) (Info, error) {
 	if err := validID(id); err != nil {
 		return Info{}, err
 	}
-	m, err := r.unconfirmed().manifest(ctx, manifestsAt, id)
+	m, err := r.unconfirmed().manifest(ctx, manifestsPrefix, id)
 	if errors.Is(err, ErrNotFound) {
 		m, err = r.commit(ctx, id)
 	}
 	if errors.Is(err, ErrNoBackup) {
-		m, err = r.find(ctx, id, manifestsAt)
+		m, err = r.find(ctx, id, manifestsPrefix)
 	}
 	if err != nil {
 		return Info{}, err
 	}
-	var tidying sync.WaitGroup
-	tidying.Go(func() { r.writeSummary(ctx, m.summary()) })
-	for _, at := range []string{pendingAt, aheadAt} {
-		tidying.Go(func() {
+	var cleanup sync.WaitGroup
+	cleanup.Go(func() { r.writeSummary(ctx, m.summary()) })
+	for _, at := range []string{pendingPrefix, aheadPrefix} {
+		cleanup.Go(func() {
 			if err := r.store.Delete(ctx, at+id); err != nil {
 				r.log.Warn("cannot delete an object; the next sweep will retry", "object", at+id, "error", err)
 			}
 		})
 	}
-	tidying.Wait()
+	cleanup.Wait()
 	r.dropJournal(id)
 	r.dropJournal(id + verifiedSuffix)
 	return m.info(), nil
 }
 
 func (r *Repository) commit(ctx context.Context, id string) (*manifest, error) {
-	object, err := r.store.Get(ctx, pendingAt+id)
+	object, err := r.store.Get(ctx, pendingPrefix+id)
 	if errors.Is(err, ErrNotFound) {
 		return nil, fmt.Errorf("%w: %s is neither pending nor committed", ErrNoBackup, id)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the manifest of backup %s: %w", id, err)
 	}
-	m, err := r.parse(pendingAt, id, slices.Clone(object))
+	m, err := r.parse(pendingPrefix, id, slices.Clone(object))
 	if err != nil {
 		return nil, err
 	}
 	if err := r.checkPresent(ctx, m); err != nil {
 		return nil, err
 	}
-	err = r.store.Put(ctx, manifestsAt+id, object)
+	err = r.store.Put(ctx, manifestsPrefix+id, object)
 	if errors.Is(err, ErrExists) {
-		return r.manifest(ctx, manifestsAt, id)
+		return r.manifest(ctx, manifestsPrefix, id)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("write the manifest of backup %s: %w", id, err)
@@ -168,7 +168,7 @@ func (r *Repository) commit(ctx context.Context, id string) (*manifest, error) {
 	// If this process was frozen, the backup may have been abandoned and swept in the meantime.
 	var damage *Damage
 	if err := r.checkPresent(ctx, m); errors.As(err, &damage) {
-		return nil, errors.Join(err, r.store.Delete(ctx, manifestsAt+id))
+		return nil, errors.Join(err, r.store.Delete(ctx, manifestsPrefix+id))
 	} else if err != nil {
 		return nil, err
 	}
@@ -176,11 +176,11 @@ func (r *Repository) commit(ctx context.Context, id string) (*manifest, error) {
 }
 
 // find reads a backup's manifest from the first of the prefixes that has it, or returns ErrNoBackup.
-func (r *Repository) find(ctx context.Context, id string, ats ...string) (*manifest, error) {
+func (r *Repository) find(ctx context.Context, id string, prefixes ...string) (*manifest, error) {
 	if err := validID(id); err != nil {
 		return nil, err
 	}
-	for _, at := range ats {
+	for _, at := range prefixes {
 		m, err := r.manifest(ctx, at, id)
 		if !errors.Is(err, ErrNotFound) {
 			return m, err
@@ -191,7 +191,7 @@ func (r *Repository) find(ctx context.Context, id string, ats ...string) (*manif
 
 // Info describes a committed backup. It returns ErrNoBackup or a *Damage.
 func (r *Repository) Info(ctx context.Context, id string) (Info, error) {
-	m, err := r.find(ctx, id, manifestsAt)
+	m, err := r.find(ctx, id, manifestsPrefix)
 	if err != nil {
 		return Info{}, err
 	}
@@ -210,7 +210,7 @@ func (r *Repository) List(ctx context.Context) ([]Info, error) {
 	var all []Info
 	var damages []*Damage
 	if err := forEach(ctx, maxRequests, manifests, func(ctx context.Context, o Object) error {
-		s, err := r.summarize(ctx, o, summaries[strings.TrimPrefix(o.Name, manifestsAt)])
+		s, err := r.summarize(ctx, o, summaries[strings.TrimPrefix(o.Name, manifestsPrefix)])
 		mu.Lock()
 		defer mu.Unlock()
 		var damage *Damage
@@ -243,7 +243,7 @@ func (r *Repository) IDs(ctx context.Context) ([]string, error) {
 	manifests, _, err := r.committed(ctx)
 	ids := make([]string, len(manifests))
 	for i, o := range manifests {
-		ids[i] = strings.TrimPrefix(o.Name, manifestsAt)
+		ids[i] = strings.TrimPrefix(o.Name, manifestsPrefix)
 	}
 	slices.Sort(ids)
 	return ids, err

@@ -23,7 +23,7 @@ const (
 	maxWindow   = 8 << 20 // the zstd window
 )
 
-var errValue = errors.New("a JSON value is too long")
+var errValueTooLong = errors.New("a JSON value is too long")
 
 // parseManifest decodes the output of encode, and checks that it is consistent.
 func parseManifest(body []byte) (*manifest, error) {
@@ -65,7 +65,7 @@ type valueLimiter struct {
 
 func (m *valueLimiter) Read(b []byte) (int, error) {
 	if m.left <= 0 {
-		return 0, errValue
+		return 0, errValueTooLong
 	}
 	n, err := m.r.Read(b[:min(len(b), m.left)])
 	m.left -= n
@@ -147,7 +147,7 @@ func (d *manifestDecoder) internID(p *packRef) error {
 }
 
 // list reads an array of bounded length.
-func list[T any](d *manifestDecoder, what string, most int, check func(*T) error) ([]T, error) {
+func list[T any](d *manifestDecoder, what string, limit int, check func(*T) error) ([]T, error) {
 	switch t, err := d.next(); {
 	case err != nil:
 		return nil, err
@@ -158,8 +158,8 @@ func list[T any](d *manifestDecoder, what string, most int, check func(*T) error
 	}
 	all := []T{}
 	for d.more() {
-		if len(all) == most {
-			return nil, fmt.Errorf("it has more than %d %s", most, what)
+		if len(all) == limit {
+			return nil, fmt.Errorf("it has more than %d %s", limit, what)
 		}
 		var one T
 		d.in.left = maxValue

@@ -49,7 +49,7 @@ func parseFormat(object []byte) (format, error) {
 		return format{}, damaged
 	}
 	lines := strings.Split(string(rest), "\n")
-	word := func(name string) (string, bool) {
+	field := func(name string) (string, bool) {
 		if len(lines) == 0 {
 			return "", false
 		}
@@ -59,7 +59,7 @@ func parseFormat(object []byte) (format, error) {
 		}
 		return v, ok
 	}
-	v, ok := word("version")
+	v, ok := field("version")
 	if !ok {
 		return format{}, damaged
 	}
@@ -72,13 +72,13 @@ func parseFormat(object []byte) (format, error) {
 		return format{}, hint.With(fmt.Errorf("%w: it has format version %d, and this program supports up to %d",
 			ErrNewer, f.version, formatVersion), "upgrade Roundtable")
 	}
-	if f.id, ok = word("id"); !ok || len(f.id) != 32 {
+	if f.id, ok = field("id"); !ok || len(f.id) != 32 {
 		return format{}, damaged
 	}
 	if _, err := hex.DecodeString(f.id); err != nil {
 		return format{}, damaged
 	}
-	if v, ok := word("age"); ok {
+	if v, ok := field("age"); ok {
 		if f.check, err = base64.StdEncoding.DecodeString(v); err != nil || len(f.check) == 0 {
 			return format{}, damaged
 		}

@@ -26,10 +26,10 @@ type journal struct {
 }
 
 const (
-	journalHead  = 32 + 4
-	journalFixed = 4 + 8 + 32
-	journalEnd   = ".journal"
-	journalAge   = defaultGrace // an older journal belongs to an abandoned backup
+	journalHeaderSize = 32 + 4
+	journalFixedSize  = 4 + 8 + 32
+	journalSuffix     = ".journal"
+	maxJournalAge     = defaultGrace // an older journal belongs to an abandoned backup
 )
 
 // record describes one pack in a journal.
@@ -41,7 +41,7 @@ type record struct {
 }
 
 func (r *Repository) journalPath(id string) string {
-	return filepath.Join(r.cache, r.format.id+"-"+id+journalEnd)
+	return filepath.Join(r.cache, r.format.id+"-"+id+journalSuffix)
 }
 
 // openJournal opens the journal for appending, and returns an earlier run's records. If it cannot be opened, the backup
@@ -85,10 +85,10 @@ func (r *Repository) removeOldJournals() {
 		return
 	}
 	for _, d := range names {
-		if !strings.HasPrefix(d.Name(), r.format.id+"-") || !strings.HasSuffix(d.Name(), journalEnd) {
+		if !strings.HasPrefix(d.Name(), r.format.id+"-") || !strings.HasSuffix(d.Name(), journalSuffix) {
 			continue
 		}
-		if info, err := d.Info(); err == nil && info.Mode().IsRegular() && time.Since(info.ModTime()) > journalAge {
+		if info, err := d.Info(); err == nil && info.Mode().IsRegular() && time.Since(info.ModTime()) > maxJournalAge {
 			_ = os.Remove(filepath.Join(r.cache, d.Name()))
 		}
 	}
@@ -107,32 +107,32 @@ func (r *Repository) dropJournal(id string) {
 // parseJournal returns the records by pack number, and the length of the journal's valid prefix.
 func parseJournal(b []byte) (known map[uint32]record, good int) {
 	known = map[uint32]record{}
-	for rest := b; len(rest) >= journalHead; {
+	for rest := b; len(rest) >= journalHeaderSize; {
 		n := int64(binary.LittleEndian.Uint32(rest[32:]))
-		if n < journalFixed || int64(len(rest)) < journalHead+n {
+		if n < journalFixedSize || int64(len(rest)) < journalHeaderSize+n {
 			break
 		}
-		body := rest[32 : journalHead+n]
+		body := rest[32 : journalHeaderSize+n]
 		if sumOf(body) != sum(rest[:32]) {
 			break
 		}
 		body = body[4:]
 		rec := record{number: binary.LittleEndian.Uint32(body), size: int64(binary.LittleEndian.Uint64(body[4:])), sum: sum(body[12:44])}
-		directory, err := parseDirectory(body[journalFixed:], maxPackBytes)
-		if err != nil || len(directory)*entryBytes != len(body)-journalFixed {
+		directory, err := parseDirectory(body[journalFixedSize:], maxPackBytes)
+		if err != nil || len(directory)*entryBytes != len(body)-journalFixedSize {
 			break
 		}
 		rec.directory = directory
 		known[rec.number] = rec
-		good += int(journalHead + n)
-		rest = rest[journalHead+n:]
+		good += int(journalHeaderSize + n)
+		rest = rest[journalHeaderSize+n:]
 	}
 	return known, good
 }
 
 func encodeRecord(ref packRef, directory []entry) []byte {
-	n := journalFixed + len(directory)*entryBytes
-	b := make([]byte, 32, journalHead+n)
+	n := journalFixedSize + len(directory)*entryBytes
+	b := make([]byte, 32, journalHeaderSize+n)
 	b = binary.LittleEndian.AppendUint32(b, uint32(n))
 	b = binary.LittleEndian.AppendUint32(b, ref.Number)
 	b = binary.LittleEndian.AppendUint64(b, uint64(ref.Size))

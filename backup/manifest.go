@@ -178,7 +178,7 @@ func (m *manifest) info() Info {
 	return i
 }
 
-// manifest reads a manifest under manifestsAt, pendingAt or aheadAt. It returns ErrNotFound or a *Damage.
+// manifest reads a manifest under manifestsPrefix, pendingPrefix or aheadPrefix. It returns ErrNotFound or a *Damage.
 func (r *Repository) manifest(ctx context.Context, at, id string) (*manifest, error) {
 	object, err := r.manifestObject(ctx, at, id)
 	if err != nil {
@@ -187,10 +187,10 @@ func (r *Repository) manifest(ctx context.Context, at, id string) (*manifest, er
 	return r.parse(at, id, object)
 }
 
-// manifestOfMany is like manifest, for concurrent callers. Downloads are limited by their listed size, which is 0 if
+// manifestThrottled is like manifest, for concurrent callers. Downloads are limited by their listed size, which is 0 if
 // unknown, so that many small ones overlap. Parsing takes weight from r.reading, which the caller must release unless
 // there is an error.
-func (r *Repository) manifestOfMany(ctx context.Context, at, id string, size, weight int64) (*manifest, error) {
+func (r *Repository) manifestThrottled(ctx context.Context, at, id string, size, weight int64) (*manifest, error) {
 	if size <= 0 {
 		size = weight
 	}
@@ -242,7 +242,7 @@ func (r *Repository) parse(at, id string, object []byte) (*manifest, error) {
 	if err != nil {
 		return damaged(err)
 	}
-	if m.ID != id || m.Repository != r.format.id || m.Ahead != (at == aheadAt) {
+	if m.ID != id || m.Repository != r.format.id || m.Ahead != (at == aheadPrefix) {
 		return damaged(fmt.Errorf("the manifest belongs to backup %s in repository %s", m.ID, m.Repository))
 	}
 	if known := r.manifests[id]; known != "" && !m.Ahead && known != s.String() {

@@ -9,14 +9,14 @@ import (
 
 // Names and prefixes of objects. packs/ and tables/ have a subfolder for each backup, named after its ID.
 const (
-	formatName  = "format"
-	packsAt     = "packs/"
-	tablesAt    = "tables/"
-	pendingAt   = "pending/"
-	aheadAt     = "ahead/"
-	manifestsAt = "manifests/"
-	summariesAt = "summaries/"
-	clockAt     = "clock/"
+	formatName      = "format"
+	packsPrefix     = "packs/"
+	tablesPrefix    = "tables/"
+	pendingPrefix   = "pending/"
+	aheadPrefix     = "ahead/"
+	manifestsPrefix = "manifests/"
+	summariesPrefix = "summaries/"
+	clockPrefix     = "clock/"
 
 	// CheckAt is the prefix that store.Check writes under. Its leftovers in a store that forbids deletion are not part of
 	// a repository.
@@ -28,7 +28,7 @@ func numbered(at, id string, number uint32) string { return fmt.Sprintf("%s%s/%0
 // parseNumbered parses a name that numbered returned.
 func parseNumbered(name string) (at, id string, number uint32, ok bool) {
 	folder, last := path.Split(name)
-	for _, at := range []string{packsAt, tablesAt} {
+	for _, at := range []string{packsPrefix, tablesPrefix} {
 		id, under := strings.CutPrefix(strings.TrimSuffix(folder, "/"), at)
 		n, err := strconv.ParseUint(last, 10, 32)
 		if under && err == nil && validID(id) == nil && numbered(at, id, uint32(n)) == name {

@@ -160,7 +160,7 @@ func (p *packer) put(ctx context.Context, c *pack) error {
 		return err
 	}
 	ref := packRef{Of: p.id, Size: int64(len(object)), Sum: sumOf(object)}
-	if ref.Number, err = p.r.putNumbered(ctx, packsAt, p.id, &p.next, object); err != nil {
+	if ref.Number, err = p.r.putNumbered(ctx, packsPrefix, p.id, &p.next, object); err != nil {
 		return fmt.Errorf("write a pack: %w", err)
 	}
 	p.muOwn.Lock()

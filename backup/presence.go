@@ -12,9 +12,9 @@ import (
 var errVanished = hint.New("the repository has disappeared from its store",
 	"check that its disk is mounted, and try again")
 
-// lookups is how many lookups must miss before an object is reported missing, since the disk may be remounted between a
-// miss and its confirmation.
-const lookups = 2
+// lookupAttempts is how many lookups must miss before an object is reported missing, since the disk may be remounted
+// between a miss and its confirmation.
+const lookupAttempts = 2
 
 // presentStore is the store of an open repository. It reports an object as missing only while the repository itself is
 // there. A disk that gets unmounted looks like an empty store, in which every backup would seem damaged and every pack
@@ -23,7 +23,7 @@ type presentStore struct{ Store }
 
 // Get implements Store.
 func (s presentStore) Get(ctx context.Context, name string) (object []byte, err error) {
-	for range lookups {
+	for range lookupAttempts {
 		if object, err = s.Store.Get(ctx, name); !errors.Is(err, ErrNotFound) {
 			break
 		}
@@ -38,7 +38,7 @@ func (s presentStore) Get(ctx context.Context, name string) (object []byte, err 
 func (s presentStore) List(ctx context.Context, prefix string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		empty := true
-		for i := 0; i < lookups && empty; i++ {
+		for i := 0; i < lookupAttempts && empty; i++ {
 			for object, err := range s.Store.List(ctx, prefix) {
 				empty = false
 				if !yield(object, err) || err != nil {

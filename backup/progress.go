@@ -15,7 +15,7 @@ type progress struct {
 	last     bool // send the next report regardless of the interval
 }
 
-const reportEvery = 200 * time.Millisecond
+const reportInterval = 200 * time.Millisecond
 
 func newProgress(report func(Progress), text string, total int64) *progress {
 	p := &progress{report: report, p: Progress{Text: text, Total: total}, last: true}
@@ -51,7 +51,7 @@ func (p *progress) end(text string) {
 }
 
 func (p *progress) send(now time.Time) {
-	if p.report == nil || !p.last && now.Sub(p.reported) < reportEvery {
+	if p.report == nil || !p.last && now.Sub(p.reported) < reportInterval {
 		return
 	}
 	p.reported, p.last = now, false

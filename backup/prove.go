@@ -17,18 +17,18 @@ import (
 // must have a header that nodeos accepts and belong to the manifest's chain. It calls visit for each backup, one at a
 // time, with nil, ErrChain, a *Damage or ErrNoBackup. Any other error stops it.
 func (r *Repository) Prove(ctx context.Context, ids []string, visit func(id string, i Info, err error)) error {
-	sizes, err := r.sizes(ctx, []string{packsAt, tablesAt, manifestsAt})
+	sizes, err := r.sizes(ctx, []string{packsPrefix, tablesPrefix, manifestsPrefix})
 	if err != nil {
 		return err
 	}
-	var one sync.Mutex
+	var visitMu sync.Mutex
 	return forEach(ctx, r.transfers, ids, func(ctx context.Context, id string) error {
 		i, err := r.prove(ctx, id, sizes)
 		if damage := (*Damage)(nil); err != nil && !errors.As(err, &damage) && !errors.Is(err, ErrChain) && !errors.Is(err, ErrNoBackup) {
 			return err
 		}
-		one.Lock()
-		defer one.Unlock()
+		visitMu.Lock()
+		defer visitMu.Unlock()
 		visit(id, i, err)
 		return nil
 	})
@@ -42,7 +42,7 @@ func (r *Repository) prove(ctx context.Context, id string, sizes map[string]int6
 	if err := validID(id); err != nil {
 		return Info{}, err
 	}
-	m, err := r.manifestOfMany(ctx, manifestsAt, id, sizes[manifestsAt+id], manifestBytes)
+	m, err := r.manifestThrottled(ctx, manifestsPrefix, id, sizes[manifestsPrefix+id], manifestBytes)
 	if errors.Is(err, ErrNotFound) {
 		return Info{}, fmt.Errorf("%w: %s", ErrNoBackup, id)
 	}
@@ -129,14 +129,14 @@ func (f *fileReader) segmentAt(ctx context.Context, i, size int64) ([]byte, erro
 	}
 	ref := f.m.Packs[e.pack]
 	if f.pack != int(e.pack)+1 {
-		if f.body, err = f.r.object(ctx, f.m, packsAt, ref); err != nil {
+		if f.body, err = f.r.object(ctx, f.m, packsPrefix, ref); err != nil {
 			return nil, err
 		}
 		f.pack = int(e.pack) + 1
 	}
 	segment, err := f.segment(f.body, e, size)
 	if err != nil {
-		return nil, &Damage{Backup: f.m.ID, Objects: []string{numbered(packsAt, ref.Of, ref.Number)}, Files: []string{f.file.Path}, Err: err}
+		return nil, &Damage{Backup: f.m.ID, Objects: []string{numbered(packsPrefix, ref.Of, ref.Number)}, Files: []string{f.file.Path}, Err: err}
 	}
 	return segment, nil
 }

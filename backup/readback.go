@@ -77,7 +77,7 @@ func (w *writer) readBackEarly(ctx context.Context) (add func(storedPack), wait 
 
 // verifyStream downloads a pack, and verifies its checksum and that of each segment. It holds one segment at a time.
 func (r *Repository) verifyStream(ctx context.Context, checkers chan *checker, p storedPack) error {
-	object, err := r.streamer.Stream(ctx, numbered(packsAt, p.ref.Of, p.ref.Number))
+	object, err := r.streamer.Stream(ctx, numbered(packsPrefix, p.ref.Of, p.ref.Number))
 	if err != nil {
 		return err
 	}
@@ -138,13 +138,13 @@ func (r *Repository) openVerified(id string) verifiedPacks {
 		return verifiedPacks{}
 	}
 	v := verifiedPacks{file, map[uint32]fileRange{}}
-	var head [journalHead + 4]byte
+	var head [journalHeaderSize + 4]byte
 	for offset := int64(0); ; {
 		if _, err := file.ReadAt(head[:], offset); err != nil {
 			return v
 		}
-		length := journalHead + int64(binary.LittleEndian.Uint32(head[len(sum{}):]))
-		v.records[binary.LittleEndian.Uint32(head[journalHead:])] = fileRange{offset, length}
+		length := journalHeaderSize + int64(binary.LittleEndian.Uint32(head[len(sum{}):]))
+		v.records[binary.LittleEndian.Uint32(head[journalHeaderSize:])] = fileRange{offset, length}
 		offset += length
 	}
 }
@@ -169,13 +169,13 @@ func (v verifiedPacks) close() {
 }
 
 // alreadyVerified reports whether a pack was read back, and had every segment that the tables expect in it.
-func (c *check) alreadyVerified(ref packRef, pieces []piece) bool {
+func (c *check) alreadyVerified(ref packRef, segmentRefs []segmentRef) bool {
 	rec, ok := c.verified.get(ref.Number)
 	if !ok || rec.sum != ref.Sum {
 		return false
 	}
 	byOffset := func(e entry, off uint32) int { return cmp.Compare(e.off, off) }
-	for _, p := range pieces {
+	for _, p := range segmentRefs {
 		_, n := c.span(p)
 		i, found := slices.BinarySearchFunc(rec.directory, p.off, byOffset)
 		if !found || rec.directory[i] != (entry{sum: p.sum, pack: uint32(n), off: p.off, len: p.len}) {

@@ -37,7 +37,7 @@ type mark struct {
 //
 // It returns ErrNoBackup, a *Damage or ErrFolder. Other errors can be retried.
 func (r *Repository) Restore(ctx context.Context, id, dir string, report func(Progress)) (Info, error) {
-	m, err := r.find(ctx, id, manifestsAt)
+	m, err := r.find(ctx, id, manifestsPrefix)
 	if err != nil {
 		return Info{}, err
 	}
@@ -114,10 +114,10 @@ func (r *Repository) restore(ctx context.Context, m *manifest, dir string, repor
 	var have target
 	defer have.close()
 	if again {
-		if err := c.entries(ctx, func(p piece) error { return s.punchIfHole(ctx, &have, p) }); err != nil {
+		if err := c.entries(ctx, func(p segmentRef) error { return s.punchIfHole(ctx, &have, p) }); err != nil {
 			return err
 		}
-		c.need = func(p piece) (bool, error) {
+		c.need = func(p segmentRef) (bool, error) {
 			if ctx.Err() != nil {
 				return false, context.Cause(ctx)
 			}
@@ -189,12 +189,12 @@ func (s *restorer) createAll(ctx context.Context) error {
 
 func (s *restorer) create(f *file) error {
 	info, err := s.root.Lstat(f.Path)
-	there := err == nil
+	existing := err == nil
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if f.Dir {
-		if !there {
+		if !existing {
 			return s.root.Mkdir(f.Path, 0o700)
 		}
 		if !info.IsDir() {
@@ -202,7 +202,7 @@ func (s *restorer) create(f *file) error {
 		}
 		return s.root.Chmod(f.Path, 0o700)
 	}
-	if there {
+	if existing {
 		if !info.Mode().IsRegular() {
 			return fmt.Errorf("%w: %s is not a file", ErrFolder, f.Path)
 		}
@@ -215,7 +215,7 @@ func (s *restorer) create(f *file) error {
 		return err
 	}
 	defer o.Close()
-	if there && info.Size() != f.Size {
+	if existing && info.Size() != f.Size {
 		if err := o.Truncate(0); err != nil {
 			return err
 		}

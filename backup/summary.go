@@ -14,7 +14,7 @@ import (
 )
 
 // summary holds what listing and sweeping need from a manifest, since a terabyte backup's manifest takes megabytes. It
-// is stored under summariesAt and is optional: without a matching summary, the manifest is read.
+// is stored under summariesPrefix and is optional: without a matching summary, the manifest is read.
 type summary struct {
 	Version    int    `json:"version"`
 	Repository string `json:"repository"`
@@ -46,9 +46,9 @@ const (
 )
 
 // forEach calls do for every element of list with limited concurrency, and stops at the first error.
-func forEach[T any](ctx context.Context, some int, list []T, do func(context.Context, T) error) error {
+func forEach[T any](ctx context.Context, concurrency int, list []T, do func(context.Context, T) error) error {
 	all, ctx := errgroup.WithContext(ctx)
-	all.SetLimit(some)
+	all.SetLimit(concurrency)
 	for _, v := range list {
 		all.Go(func() error {
 			if ctx.Err() != nil {
@@ -96,7 +96,7 @@ func (r *Repository) summarize(ctx context.Context, o Object, stored bool) (*sum
 		r.log.Debug("a summary is not used", "backup", id, "error", err) // fall back to the manifest
 	}
 	weight := min(max(o.Size, manifestBytes/2), manifestBytes)
-	m, err := r.manifestOfMany(ctx, at+"/", id, o.Size, weight)
+	m, err := r.manifestThrottled(ctx, at+"/", id, o.Size, weight)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (r *Repository) summarize(ctx context.Context, o Object, stored bool) (*sum
 
 // readSummary reads the summary of a committed backup whose manifest has the given size.
 func (r *Repository) readSummary(ctx context.Context, id string, size int64) (*summary, error) {
-	object, err := r.store.Get(ctx, summariesAt+id)
+	object, err := r.store.Get(ctx, summariesPrefix+id)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +185,7 @@ func (r *Repository) writeSummary(ctx context.Context, s *summary) {
 		object, err = r.keys.seal(object, &sealed)
 	}
 	if err == nil {
-		err = r.store.Put(ctx, summariesAt+s.Info.ID, object)
+		err = r.store.Put(ctx, summariesPrefix+s.Info.ID, object)
 	}
 	if err != nil && !errors.Is(err, ErrExists) {
 		r.log.Warn("cannot write a backup's summary; listings and sweeps will be slower", "backup", s.Info.ID, "error", err)
@@ -195,17 +195,17 @@ func (r *Repository) writeSummary(ctx context.Context, s *summary) {
 // committed lists the manifests of all committed backups, and which of them have a summary.
 func (r *Repository) committed(ctx context.Context) (manifests []Object, summaries map[string]bool, err error) {
 	summaries = map[string]bool{}
-	for o, err := range r.store.List(ctx, summariesAt) {
+	for o, err := range r.store.List(ctx, summariesPrefix) {
 		if err != nil {
 			return nil, nil, fmt.Errorf("list the backups: %w", err)
 		}
-		summaries[strings.TrimPrefix(o.Name, summariesAt)] = o.Size <= maxSummary
+		summaries[strings.TrimPrefix(o.Name, summariesPrefix)] = o.Size <= maxSummary
 	}
-	for o, err := range r.store.List(ctx, manifestsAt) {
+	for o, err := range r.store.List(ctx, manifestsPrefix) {
 		if err != nil {
 			return nil, nil, fmt.Errorf("list the backups: %w", err)
 		}
-		if validID(strings.TrimPrefix(o.Name, manifestsAt)) == nil {
+		if validID(strings.TrimPrefix(o.Name, manifestsPrefix)) == nil {
 			manifests = append(manifests, o)
 		}
 	}

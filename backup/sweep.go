@@ -123,12 +123,12 @@ func (s *sweep) run(ctx context.Context) error {
 func (s *sweep) readStoreTime(ctx context.Context) error {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails
-	own := clockAt + hex.EncodeToString(b[:])
+	own := clockPrefix + hex.EncodeToString(b[:])
 	if err := s.r.store.Put(ctx, own, []byte("what time is it\n")); err != nil {
 		return fmt.Errorf("ask the store for its time: %w", err)
 	}
 	var others []string
-	for o, err := range s.r.store.List(ctx, clockAt) {
+	for o, err := range s.r.store.List(ctx, clockPrefix) {
 		if err != nil {
 			return fmt.Errorf("ask the store for its time: %w", err)
 		}
@@ -153,7 +153,7 @@ func (s *sweep) list(ctx context.Context) error {
 			s.newest[id] = o.Modified
 		}
 	}
-	if err := forEach(ctx, maxRequests, []string{packsAt, tablesAt}, func(ctx context.Context, at string) error {
+	if err := forEach(ctx, maxRequests, []string{packsPrefix, tablesPrefix}, func(ctx context.Context, at string) error {
 		for o, err := range s.r.store.List(ctx, at) {
 			if err != nil {
 				return fmt.Errorf("list %s: %w", at, err)
@@ -170,9 +170,9 @@ func (s *sweep) list(ctx context.Context) error {
 		return err
 	}
 	slices.SortFunc(s.items, item.compare)
-	// A manifest moves through these prefixes in this order, so none is missed. A summary is written after its manifest,
-	// so one that is listed without a manifest is a leftover.
-	for _, at := range []string{summariesAt, aheadAt, pendingAt, manifestsAt} {
+	// A manifest moves through these prefixes in this order, so none is missed. A summary is written after its
+	// manifest, so one that is listed without a manifest is a leftover.
+	for _, at := range []string{summariesPrefix, aheadPrefix, pendingPrefix, manifestsPrefix} {
 		for o, err := range s.r.store.List(ctx, at) {
 			if err != nil {
 				return fmt.Errorf("list %s: %w", at, err)
@@ -181,7 +181,7 @@ func (s *sweep) list(ctx context.Context) error {
 			switch {
 			case validID(id) != nil:
 				continue
-			case at == summariesAt:
+			case at == summariesPrefix:
 				s.summaries[id] = true
 			default:
 				s.roots[id] = append(s.roots[id], at)
@@ -196,7 +196,7 @@ func (s *sweep) list(ctx context.Context) error {
 // mayCollect reports whether a backup's unreferenced objects may be deleted.
 func (s *sweep) mayCollect(id string) bool {
 	switch {
-	case s.drop[id] || slices.Contains(s.roots[id], manifestsAt):
+	case s.drop[id] || slices.Contains(s.roots[id], manifestsPrefix):
 		return true // it is abandoned
 	case s.keep[id]:
 		return false // it is running
@@ -211,11 +211,11 @@ type root struct{ at, id string }
 // manifest.
 func (s *sweep) dropRoots(ctx context.Context) error {
 	var gone []root
-	for id, ats := range s.roots {
-		committed := slices.Contains(ats, manifestsAt)
+	for id, prefixes := range s.roots {
+		committed := slices.Contains(prefixes, manifestsPrefix)
 		var stay []string
-		for _, at := range ats {
-			if !s.drop[id] && (at == manifestsAt || !committed && !s.mayCollect(id)) {
+		for _, at := range prefixes {
+			if !s.drop[id] && (at == manifestsPrefix || !committed && !s.mayCollect(id)) {
 				stay = append(stay, at)
 			} else {
 				gone = append(gone, root{at, id})
@@ -224,8 +224,8 @@ func (s *sweep) dropRoots(ctx context.Context) error {
 		s.roots[id] = stay
 	}
 	for id := range s.summaries {
-		if _, ok := s.sizes[manifestsAt+id]; !ok {
-			gone = append(gone, root{summariesAt, id})
+		if _, ok := s.sizes[manifestsPrefix+id]; !ok {
+			gone = append(gone, root{summariesPrefix, id})
 		}
 	}
 	s.progress.add(int64(len(s.sizes)-len(gone)), 0)
@@ -233,10 +233,10 @@ func (s *sweep) dropRoots(ctx context.Context) error {
 		s.progress.add(1, 0)
 		count := &s.swept.Pending
 		switch g.at {
-		case summariesAt:
+		case summariesPrefix:
 			s.dropSummary(ctx, g.id)
 			return nil
-		case manifestsAt:
+		case manifestsPrefix:
 			count = &s.swept.Manifests
 		}
 		switch {
@@ -244,7 +244,7 @@ func (s *sweep) dropRoots(ctx context.Context) error {
 			s.mu.Lock()
 			s.roots[g.id] = append(s.roots[g.id], g.at)
 			s.mu.Unlock()
-		case g.at == manifestsAt && s.summaries[g.id]:
+		case g.at == manifestsPrefix && s.summaries[g.id]:
 			s.dropSummary(ctx, g.id)
 		}
 		return nil
@@ -252,31 +252,31 @@ func (s *sweep) dropRoots(ctx context.Context) error {
 }
 
 func (s *sweep) dropSummary(ctx context.Context, id string) {
-	s.delete(ctx, summariesAt+id, id, s.sizes[summariesAt+id], new(int))
+	s.delete(ctx, summariesPrefix+id, id, s.sizes[summariesPrefix+id], new(int))
 }
 
 // mark finds the packs and tables that are still in use.
 func (s *sweep) mark(ctx context.Context) error {
 	var all []root
-	for id, ats := range s.roots {
-		for _, at := range ats {
+	for id, prefixes := range s.roots {
+		for _, at := range prefixes {
 			all = append(all, root{at, id})
 		}
 	}
 	for id := range s.keep {
 		if len(s.roots[id]) == 0 && validID(id) == nil { // it is running, or the listing was incomplete
-			all = append(all, root{manifestsAt, id})
+			all = append(all, root{manifestsPrefix, id})
 		}
 	}
 	return forEach(ctx, maxRequests, all, func(ctx context.Context, m root) error {
 		err := s.markRoot(ctx, m)
-		if errors.Is(err, ErrNotFound) && m.at != manifestsAt { // it was committed, or failed, since the listing
-			err = s.markRoot(ctx, root{manifestsAt, m.id})
+		if errors.Is(err, ErrNotFound) && m.at != manifestsPrefix { // it was committed, or failed, since the listing
+			err = s.markRoot(ctx, root{manifestsPrefix, m.id})
 		}
 		var damage *Damage
 		switch {
 		case errors.Is(err, ErrNotFound): // nothing refers to its packs
-		case errors.As(err, &damage) && m.at == aheadAt: // it is abandoned
+		case errors.As(err, &damage) && m.at == aheadPrefix: // it is abandoned
 		case err != nil:
 			err = fmt.Errorf("cannot determine which packs are still in use: %w", err)
 			if damage != nil { // after any other error, the backup may well be intact
@@ -290,19 +290,19 @@ func (s *sweep) mark(ctx context.Context) error {
 
 // markRoot marks the objects that a manifest refers to.
 func (s *sweep) markRoot(ctx context.Context, m root) error {
-	of, err := s.r.summarize(ctx, Object{Name: m.at + m.id, Size: s.sizes[m.at+m.id]}, m.at == manifestsAt && s.summaries[m.id] && s.sizes[summariesAt+m.id] <= maxSummary)
+	of, err := s.r.summarize(ctx, Object{Name: m.at + m.id, Size: s.sizes[m.at+m.id]}, m.at == manifestsPrefix && s.summaries[m.id] && s.sizes[summariesPrefix+m.id] <= maxSummary)
 	if err != nil {
 		return err
 	}
-	if of.computed && m.at == manifestsAt {
+	if of.computed && m.at == manifestsPrefix {
 		if s.summaries[m.id] { // it is unusable, but harmless if it cannot be deleted
-			_ = s.r.store.Delete(ctx, summariesAt+m.id)
+			_ = s.r.store.Delete(ctx, summariesPrefix+m.id)
 		}
 		s.r.writeSummary(ctx, of)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for at, runs := range map[string][]run{packsAt: of.Packs, tablesAt: of.Tables} {
+	for at, runs := range map[string][]run{packsPrefix: of.Packs, tablesPrefix: of.Tables} {
 		for _, p := range runs {
 			from, _ := slices.BinarySearchFunc(s.items, item{at: at, of: p.Of, number: p.First}, item.compare)
 			to, last := slices.BinarySearchFunc(s.items, item{at: at, of: p.Of, number: p.Last}, item.compare)

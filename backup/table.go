@@ -50,7 +50,7 @@ func (t *tableWriter) flush(ctx context.Context) error {
 		return err
 	}
 	ref := packRef{Of: t.id, Size: int64(len(object)), Sum: sumOf(object)}
-	if ref.Number, err = t.r.putNumbered(ctx, tablesAt, t.id, &t.next, object); err != nil {
+	if ref.Number, err = t.r.putNumbered(ctx, tablesPrefix, t.id, &t.next, object); err != nil {
 		return fmt.Errorf("write a table: %w", err)
 	}
 	t.refs = append(t.refs, ref)
@@ -93,13 +93,13 @@ func (r *Repository) object(ctx context.Context, m *manifest, at string, ref pac
 
 // table reads the entries of table i of a manifest, and checks what can be checked without the files.
 func (r *Repository) table(ctx context.Context, m *manifest, i int) ([]entry, error) {
-	body, err := r.object(ctx, m, tablesAt, m.Tables[i])
+	body, err := r.object(ctx, m, tablesPrefix, m.Tables[i])
 	if err != nil {
 		return nil, err
 	}
 	entries, err := parseTable(body, min(tableEntries, m.Entries-int64(i)*tableEntries))
 	if err != nil {
-		return nil, &Damage{Backup: m.ID, Objects: []string{numbered(tablesAt, m.Tables[i].Of, m.Tables[i].Number)}, Err: err}
+		return nil, &Damage{Backup: m.ID, Objects: []string{numbered(tablesPrefix, m.Tables[i].Of, m.Tables[i].Number)}, Err: err}
 	}
 	return entries, nil
 }

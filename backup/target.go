@@ -51,15 +51,15 @@ type spaceGuard struct {
 	written atomic.Int64
 }
 
-// spaceCheckEvery is the number of bytes written between two checks.
-const spaceCheckEvery = 16 << 20
+// spaceCheckBytes is the number of bytes written between two checks.
+const spaceCheckBytes = 16 << 20
 
 // take returns ENOSPC if writing n more bytes would leave too little free.
 func (r *spaceGuard) take(n int64) error {
 	if r.reserve <= 0 {
 		return nil
 	}
-	if after := r.written.Add(n); after > n && after/spaceCheckEvery == (after-n)/spaceCheckEvery {
+	if after := r.written.Add(n); after > n && after/spaceCheckBytes == (after-n)/spaceCheckBytes {
 		return nil
 	}
 	free, err := fsutil.Available(r.dir)
@@ -74,7 +74,7 @@ func (r *spaceGuard) take(n int64) error {
 }
 
 // write writes a verified segment to its file.
-func (s *restorer) write(h *checker, p piece, segment []byte) error {
+func (s *restorer) write(h *checker, p segmentRef, segment []byte) error {
 	if err := s.space.take(int64(len(segment))); err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (s *restorer) write(h *checker, p piece, segment []byte) error {
 }
 
 // punchIfHole turns a segment that must be zeros into a hole, discarding any existing data.
-func (s *restorer) punchIfHole(ctx context.Context, t *target, p piece) error {
+func (s *restorer) punchIfHole(ctx context.Context, t *target, p segmentRef) error {
 	if !p.hole() {
 		return nil
 	}
@@ -136,7 +136,7 @@ func punch(f *os.File, off, n int64) error {
 }
 
 // has reports whether the file already contains the segment.
-func (t *target) has(s *restorer, p piece) (bool, error) {
+func (t *target) has(s *restorer, p segmentRef) (bool, error) {
 	f, err := t.of(s, p.file)
 	if err != nil {
 		return false, err
