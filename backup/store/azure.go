@@ -106,7 +106,7 @@ func value[T any](p *T) (v T) {
 }
 
 // azureCodes are Azure's error codes that are more specific than their HTTP status.
-var azureCodes = map[bloberror.Code]verdict{
+var azureCodes = map[bloberror.Code]diagnosis{
 	bloberror.AuthenticationFailed:            {code: Credentials},
 	bloberror.NoAuthenticationInformation:     {code: Credentials},
 	bloberror.InvalidAuthenticationInfo:       {code: Credentials},
@@ -130,7 +130,7 @@ var azureCodes = map[bloberror.Code]verdict{
 	bloberror.MD5Mismatch:               {code: Lost, temporary: true},
 	bloberror.BlobImmutableDueToPolicy: {code: Permission, hint: "remove the container's immutability policy: " +
 		"expired backups must be deleted"},
-	bloberror.BlobArchived: {code: Unreadable, hint: archived},
+	bloberror.BlobArchived: {code: Unreadable, hint: archivedHint},
 	bloberror.BlobBeingRehydrated: {code: Unreadable, hint: "wait until the blob is rehydrated, " +
 		"which takes hours, and remove the rule that archived it"},
 	bloberror.SnapshotsPresent: {code: Refused, hint: "delete the blob's snapshots, " +
@@ -138,7 +138,7 @@ var azureCodes = map[bloberror.Code]verdict{
 	bloberror.LeaseIDMissing: {code: Refused, hint: "the blob is leased: break the lease"},
 }
 
-func (azureBucket) classify(err error) (verdict, bool) {
+func (azureBucket) classify(err error) (diagnosis, bool) {
 	if answer, ok := errors.AsType[*azcore.ResponseError](err); ok {
 		v, found := azureCodes[bloberror.Code(answer.ErrorCode)]
 		if !found {
@@ -150,5 +150,5 @@ func (azureBucket) classify(err error) (verdict, bool) {
 		}
 		return v, true
 	}
-	return azureRefusal(err)
+	return classifyAzureSignIn(err)
 }

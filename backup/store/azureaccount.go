@@ -149,20 +149,20 @@ func azurePrincipal(env *environment, o policy.ClientOptions) (azcore.TokenCrede
 // azureOffline matches network errors that the library has flattened into text.
 var azureOffline = regexp.MustCompile(`dial tcp|connection re|EOF|no bytes for too long|[Tt]imeout`)
 
-// azureRefusal interprets a sign-in error.
-func azureRefusal(err error) (verdict, bool) {
+// classifyAzureSignIn interprets a sign-in error.
+func classifyAzureSignIn(err error) (diagnosis, bool) {
 	failed, ok := errors.AsType[*azidentity.AuthenticationFailedError](err)
 	switch {
 	case !ok:
-		return verdict{code: Credentials}, strings.Contains(err.Error(), "DefaultAzureCredential")
+		return diagnosis{code: Credentials}, strings.Contains(err.Error(), "DefaultAzureCredential")
 	case failed.RawResponse == nil && azureOffline.MatchString(failed.Error()):
-		return verdict{code: Unreachable, temporary: true}, true
-	case failed.RawResponse == nil && interrupted.MatchString(failed.Error()):
-		return verdict{code: Lost, temporary: true}, true
+		return diagnosis{code: Unreachable, temporary: true}, true
+	case failed.RawResponse == nil && interruptedPattern.MatchString(failed.Error()):
+		return diagnosis{code: Lost, temporary: true}, true
 	case failed.RawResponse == nil:
-		return verdict{code: Credentials}, true
+		return diagnosis{code: Credentials}, true
 	}
-	v := verdict{code: Credentials}
+	v := diagnosis{code: Credentials}
 	if s := status(failed.RawResponse.StatusCode); s.temporary {
 		v = s
 		v.after = backoff.RetryAfter(failed.RawResponse.Header)

@@ -129,16 +129,16 @@ func (b *Bucket) Delete(ctx context.Context, name string) error {
 }
 
 const (
-	firstPause    = 250 * time.Millisecond
-	maxPause      = 15 * time.Second
-	maxRetryAfter = time.Minute // caps the delay that a store can request
+	firstRetryDelay = 250 * time.Millisecond
+	maxRetryDelay   = 15 * time.Second
+	maxRetryAfter   = time.Minute // caps the delay that a store can request
 )
 
 // try repeats an operation until it succeeds, fails permanently, or runs out of time. The delays double, with jitter,
 // so that many clients do not retry together.
 func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
 	var since time.Time // time of the first failure
-	delays := backoff.Backoff{First: firstPause, Max: maxPause}
+	delays := backoff.Backoff{First: firstRetryDelay, Max: maxRetryDelay}
 	for {
 		if err := ctx.Err(); err != nil {
 			return fmt.Errorf("%s: %s: %w", b.url, what, context.Cause(ctx))
@@ -156,11 +156,11 @@ func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
 			since = time.Now()
 		}
 		pause := delays.Next()
-		wait, patience := max(pause/2, min(v.after, maxRetryAfter))+rand.N(pause/2), b.options.Patience
+		wait, retryTimeout := max(pause/2, min(v.after, maxRetryAfter))+rand.N(pause/2), b.options.Patience
 		if b.answered.Load() {
-			patience = b.options.Outage
+			retryTimeout = b.options.Outage
 		}
-		if !v.temporary || time.Since(since)+wait > patience {
+		if !v.temporary || time.Since(since)+wait > retryTimeout {
 			return p
 		}
 		if b.options.Retry != nil {
@@ -171,7 +171,7 @@ func (b *Bucket) try(ctx context.Context, what string, do func() error) error {
 }
 
 // problem interprets an error of the driver.
-func (b *Bucket) problem(what string, err error) (*Problem, verdict) {
+func (b *Bucket) problem(what string, err error) (*Problem, diagnosis) {
 	v := b.driver.diagnose(err)
 	text := v.text
 	if text == "" {

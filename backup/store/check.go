@@ -18,7 +18,7 @@ const leftoverAge = time.Hour
 // reads, lists and deletes it. It retries only briefly. It also deletes leftovers of earlier checks, such as ones that
 // lacked permission to delete.
 func (b *Bucket) Check(ctx context.Context) error {
-	quick := b.impatient()
+	quick := b.withShortRetries()
 	name, body := backup.CheckAt+rand.Text(), []byte("roundtable was here: "+rand.Text())
 	if err := quick.Put(ctx, name, body); err != nil {
 		return err
@@ -47,8 +47,8 @@ func (b *Bucket) Check(ctx context.Context) error {
 	return nil
 }
 
-// impatient returns a view of the store that retries only briefly.
-func (b *Bucket) impatient() *Bucket {
+// withShortRetries returns a view of the store that retries only briefly.
+func (b *Bucket) withShortRetries() *Bucket {
 	quick := &Bucket{url: b.url, driver: b.driver, options: b.options, secrets: b.secrets}
 	quick.options.Patience = min(b.options.Patience, 3*time.Second)
 	quick.options.Outage = quick.options.Patience

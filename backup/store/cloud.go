@@ -25,7 +25,7 @@ type remote interface {
 	// list returns some objects, starting at from; next is "" at the end.
 	list(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error)
 	erase(ctx context.Context, name string) error
-	classify(err error) (v verdict, ok bool) // interprets the API's errors
+	classify(err error) (v diagnosis, ok bool) // interprets the API's errors
 }
 
 // cloud stores objects below a prefix of a bucket.
@@ -86,9 +86,9 @@ func (c *cloud) page(ctx context.Context, prefix, from string) ([]backup.Object,
 
 func (c *cloud) remove(ctx context.Context, name string) error { return c.erase(ctx, c.prefix+name) }
 
-func (c *cloud) diagnose(err error) verdict {
+func (c *cloud) diagnose(err error) diagnosis {
 	if errors.Is(err, errTooBig) {
-		return verdict{code: TooBig}
+		return diagnosis{code: TooBig}
 	}
 	v, ok := c.classify(err)
 	if errors.Is(err, errNoBucket) {

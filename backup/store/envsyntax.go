@@ -12,10 +12,10 @@ import (
 // of them.
 
 var (
-	// skipped matches what may appear before or between assignments.
-	skipped = regexp.MustCompile(`^(?:[ \t;]+|\\\n|#[^\n]*|(?:export|readonly|declare[ \t]+-x)\b|set[ \t]+[-+][aeu]+\b)`)
-	// assigned matches a name and its =, if it has one.
-	assigned = regexp.MustCompile(`^([A-Za-z_]\w*)(?:[ \t]*(=)|[ \t;\n]|$)`)
+	// ignorable matches what may appear before or between assignments.
+	ignorable = regexp.MustCompile(`^(?:[ \t;]+|\\\n|#[^\n]*|(?:export|readonly|declare[ \t]+-x)\b|set[ \t]+[-+][aeu]+\b)`)
+	// assignmentStart matches a name and its =, if it has one.
+	assignmentStart = regexp.MustCompile(`^([A-Za-z_]\w*)(?:[ \t]*(=)|[ \t;\n]|$)`)
 	// nextStatement matches what may follow a value.
 	nextStatement = regexp.MustCompile(`^(?:$|[\n#;]|[A-Za-z_]\w*=)`)
 	// separator matches a semicolon that ends a value.
@@ -28,9 +28,9 @@ var (
 	errNoAssignment = errors.New("expected NAME=value")
 	errEnvName      = errors.New("the name is not a known variable of a cloud provider: " +
 		"AWS_..., GOOGLE_..., AZURE_..., STORAGE_EMULATOR_HOST, SSL_CERT_FILE")
-	errOpenQuote = errors.New("the closing quote is missing")
-	errBlank     = errors.New("the value continues after a space: put it in quotes, or begin a comment with #")
-	errExpansion = errors.New("only $NAME and ${NAME} are expanded, and no command is run: " +
+	errOpenQuote     = errors.New("the closing quote is missing")
+	errUnquotedSpace = errors.New("the value continues after a space: put it in quotes, or begin a comment with #")
+	errExpansion     = errors.New("only $NAME and ${NAME} are expanded, and no command is run: " +
 		"write the value itself, in single quotes")
 	errUnset = errors.New("the value names a variable that is not set: if the $ is part of it, put it in single quotes")
 )
@@ -67,10 +67,10 @@ func (p *envParser) skipBlanks() { p.rest = strings.TrimLeft(p.rest, " \t") }
 
 // statement reads one assignment, or something that has no effect.
 func (p *envParser) statement() error {
-	if skip := skipped.FindString(p.rest); p.take("\n") || skip != "" && p.take(skip) {
+	if skip := ignorable.FindString(p.rest); p.take("\n") || skip != "" && p.take(skip) {
 		return nil
 	}
-	m := assigned.FindStringSubmatch(p.rest)
+	m := assignmentStart.FindStringSubmatch(p.rest)
 	switch {
 	case m == nil, m[2] == "" && p.lookUp(m[1]) == nil:
 		return errNoAssignment
@@ -90,7 +90,7 @@ func (p *envParser) statement() error {
 		}
 	}
 	if p.skipBlanks(); !nextStatement.MatchString(p.rest) && !strings.HasPrefix(p.rest, "\\\n") {
-		return errBlank
+		return errUnquotedSpace
 	}
 	if strings.ContainsAny(value, "\x00\n") || len(value) > maxEnv {
 		return errors.New("the value is too long, or contains a zero byte or a line break")

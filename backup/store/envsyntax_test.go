@@ -29,7 +29,7 @@ func TestEnvSyntax(t *testing.T) {
 	}
 	for text, want := range map[string]error{
 		"AWS_A=$(id)": errExpansion, "AWS_A=\"`id`\"": errExpansion, "AWS_A=${AWS_B:-x}": errExpansion, "AWS_A=a$1": errExpansion,
-		"AWS_A=se$cret_part": errUnset, "AWS_A=a b": errBlank, "AWS_A='a\nAWS_B=b'": errOpenQuote,
+		"AWS_A=se$cret_part": errUnset, "AWS_A=a b": errUnquotedSpace, "AWS_A='a\nAWS_B=b'": errOpenQuote,
 		". other.env": errNoAssignment, "AWS_NOT_SET": errNoAssignment, "PATH=/x": errEnvName,
 	} {
 		if _, line, err := parseEnv([]byte("# first\n" + text)); !errors.Is(err, want) || line != 2 {

@@ -24,9 +24,9 @@ import (
 	"roundtable/internal/lib/hint"
 )
 
-// unfinished is the folder, within the store, of files being written. They are renamed once they are complete and
+// unfinishedDir is the folder, within the store, of files being written. They are renamed once they are complete and
 // synced. Each writer locks its file: an unlocked one was left by a dead process, and the next Open removes it.
-const unfinished = ".unfinished"
+const unfinishedDir = ".unfinished"
 
 // folder is a store in a local or mounted file system. Only the owner has access to its files and folders, unless
 // the URL has readable_by.
@@ -36,8 +36,8 @@ type folder struct {
 	shared fs.FileMode // read permissions for others, whatever the umask
 }
 
-// readers maps the values of readable_by to permission bits.
-var readers = map[string]fs.FileMode{"": 0, "owner": 0, "group": 0o040, "all": 0o044}
+// readerModes maps the values of readable_by to permission bits.
+var readerModes = map[string]fs.FileMode{"": 0, "owner": 0, "group": 0o040, "all": 0o044}
 
 // share gives the readers access to a new folder. It keeps the setgid bit, which gives new files the readers' group.
 func (f *folder) share(dir string) error {
@@ -57,7 +57,7 @@ func openFile(u *url.URL, o Options) (driver, error) {
 		return nil, problem(BadURL, err, "")
 	}
 	create, _ := strconv.ParseBool(u.Query().Get("create_dir"))
-	f := &folder{root: root, limits: o.Limits, shared: readers[u.Query().Get("readable_by")]}
+	f := &folder{root: root, limits: o.Limits, shared: readerModes[u.Query().Get("readable_by")]}
 	if create {
 		missing := f.checkRoot() != nil
 		err := durable.MkdirAll(f.root)
@@ -66,7 +66,7 @@ func openFile(u *url.URL, o Options) (driver, error) {
 		}
 		if err != nil {
 			v := f.diagnose(err)
-			return nil, &Problem{Code: v.code, Hint: cmp.Or(v.hint, meanings[v.code].hint), Err: err}
+			return nil, &Problem{Code: v.code, Hint: cmp.Or(v.hint, codeDescriptions[v.code].hint), Err: err}
 		}
 	}
 	f.sweep()
@@ -102,12 +102,12 @@ func (f *folder) put(ctx context.Context, name string, body []byte) (err error) 
 }
 
 func (f *folder) write(ctx context.Context, final string, body []byte) (err error) {
-	for _, dir := range []string{filepath.Join(f.root, unfinished), filepath.Dir(final)} {
+	for _, dir := range []string{filepath.Join(f.root, unfinishedDir), filepath.Dir(final)} {
 		if err := f.mkdir(dir); err != nil {
 			return err
 		}
 	}
-	file, err := os.CreateTemp(filepath.Join(f.root, unfinished), filepath.Base(final)+".*") // mode 0600
+	file, err := os.CreateTemp(filepath.Join(f.root, unfinishedDir), filepath.Base(final)+".*") // mode 0600
 	if err != nil {
 		return err
 	}
@@ -343,7 +343,7 @@ const abandonedAge = 24 * time.Hour
 
 // sweep removes leftovers of dead processes. What cannot be removed is left to the next sweep.
 func (f *folder) sweep() {
-	dir := filepath.Join(f.root, unfinished)
+	dir := filepath.Join(f.root, unfinishedDir)
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return
@@ -367,36 +367,36 @@ func (f *folder) sweep() {
 	_ = unix.Rmdir(dir) // only if empty
 }
 
-func (f *folder) diagnose(err error) verdict {
+func (f *folder) diagnose(err error) diagnosis {
 	is := func(all ...syscall.Errno) bool {
 		return slices.ContainsFunc(all, func(e syscall.Errno) bool { return errors.Is(err, e) })
 	}
 	switch {
 	case errors.Is(err, errNoRoot), is(syscall.ENOTDIR):
-		return verdict{code: NoBucket, hint: "is the disk mounted? If the folder is new: mkdir -p " + hint.Quote(f.root) +
+		return diagnosis{code: NoBucket, hint: "is the disk mounted? If the folder is new: mkdir -p " + hint.Quote(f.root) +
 			", or create_dir=true in the URL"}
 	case errors.Is(err, durable.ErrForeign):
-		return verdict{code: Permission, hint: "root must not write to another user's folder: run the command as the folder's owner"}
+		return diagnosis{code: Permission, hint: "root must not write to another user's folder: run the command as the folder's owner"}
 	case errors.Is(err, errTooBig):
-		return verdict{code: TooBig}
+		return diagnosis{code: TooBig}
 	case errors.Is(err, Unreadable):
-		return verdict{code: Unreadable}
+		return diagnosis{code: Unreadable}
 	case errors.Is(err, fs.ErrNotExist):
-		return verdict{code: NotFound}
+		return diagnosis{code: NotFound}
 	case errors.Is(err, fs.ErrExist):
-		return verdict{code: Exists}
+		return diagnosis{code: Exists}
 	case is(syscall.ENOSPC, syscall.EDQUOT, syscall.EFBIG):
-		return verdict{code: NoSpace}
+		return diagnosis{code: NoSpace}
 	case is(syscall.EROFS):
-		return verdict{code: ReadOnly}
+		return diagnosis{code: ReadOnly}
 	case errors.Is(err, fs.ErrPermission):
-		return verdict{code: Permission, hint: "the user that roundtable runs as must own the folder, or be allowed to write into it"}
+		return diagnosis{code: Permission, hint: "the user that roundtable runs as must own the folder, or be allowed to write into it"}
 	case is(syscall.ESTALE, syscall.ETIMEDOUT, syscall.EAGAIN, syscall.EINTR, syscall.EHOSTDOWN, syscall.ENOTCONN):
-		return verdict{code: Lost, temporary: true} // a network file system
+		return diagnosis{code: Lost, temporary: true} // a network file system
 	case errors.Is(err, io.ErrUnexpectedEOF), is(syscall.EIO):
-		return verdict{code: Server, hint: "the disk or its file system is faulty: check dmesg and smartctl"}
+		return diagnosis{code: Server, hint: "the disk or its file system is faulty: check dmesg and smartctl"}
 	}
-	return verdict{code: Refused}
+	return diagnosis{code: Refused}
 }
 
 func (f *folder) close() error { return nil }

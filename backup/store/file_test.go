@@ -44,7 +44,7 @@ func TestFolderSweepsWhatTheDeadLeft(t *testing.T) {
 	}
 	defer func() { _ = writer.Process.Kill(); _ = writer.Wait() }()
 	left := func() int {
-		files, _ := filepath.Glob(filepath.Join(dir, unfinished, "*"))
+		files, _ := filepath.Glob(filepath.Join(dir, unfinishedDir, "*"))
 		held := 0
 		for _, f := range files {
 			if info, err := os.Stat(f); err == nil && info.Size() > 0 {
@@ -274,7 +274,7 @@ func TestNameWithoutRenames(t *testing.T) {
 
 func TestFolderDiagnosis(t *testing.T) {
 	f := &folder{root: "/x"}
-	for err, want := range map[error]verdict{
+	for err, want := range map[error]diagnosis{
 		syscall.ENOSPC: {code: NoSpace}, syscall.EDQUOT: {code: NoSpace}, syscall.EROFS: {code: ReadOnly}, syscall.EACCES: {code: Permission},
 		syscall.EPERM: {code: Permission}, syscall.ESTALE: {code: Lost, temporary: true}, syscall.EIO: {code: Server}, syscall.ELOOP: {code: Refused},
 		fs.ErrNotExist: {code: NotFound}, fs.ErrExist: {code: Exists},

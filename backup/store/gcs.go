@@ -38,7 +38,7 @@ func openGCS(ctx context.Context, u *url.URL, prefix string, env *environment, o
 	if endpoint == "" {
 		endpoint = "https://storage." + cmp.Or(env.get("GOOGLE_CLOUD_UNIVERSE_DOMAIN"), "googleapis.com")
 		if !anonymous {
-			if client.Transport, err = googleSigned(ctx, rt, env); err != nil {
+			if client.Transport, err = googleAuthTransport(ctx, rt, env); err != nil {
 				return nil, err
 			}
 		}
@@ -187,13 +187,13 @@ func (e *gcsError) Error() string {
 	return strings.TrimSpace(fmt.Sprintf("%d %s", e.status, cmp.Or(e.message, http.StatusText(e.status))))
 }
 
-func (*gcsBucket) classify(err error) (verdict, bool) {
+func (*gcsBucket) classify(err error) (diagnosis, bool) {
 	if token, ok := errors.AsType[*tokenError](err); ok {
 		return token.classify(), true
 	}
 	answer, ok := errors.AsType[*gcsError](err)
 	if !ok {
-		return verdict{}, false
+		return diagnosis{}, false
 	}
 	v := status(answer.status)
 	v.text = answer.message
@@ -205,9 +205,9 @@ func (*gcsBucket) classify(err error) (verdict, bool) {
 			v.code = NoBucket
 		}
 	case strings.Contains(strings.ToLower(answer.reason), "ratelimit"):
-		v = verdict{code: Throttled, temporary: true, text: answer.message}
+		v = diagnosis{code: Throttled, temporary: true, text: answer.message}
 	case answer.reason == "quotaExceeded", answer.reason == "storageQuotaExceeded":
-		v = verdict{code: NoSpace, text: answer.message}
+		v = diagnosis{code: NoSpace, text: answer.message}
 	}
 	v.after = answer.after
 	return v, true

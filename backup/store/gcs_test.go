@@ -129,7 +129,7 @@ func googleBucket(t *testing.T, server string, credentials map[string]any, o Opt
 	if c.transport, err = newTransport(b.options, env.get("SSL_CERT_FILE")); err != nil {
 		t.Fatal(err)
 	}
-	signed, err := googleSigned(t.Context(), c.transport, env)
+	signed, err := googleAuthTransport(t.Context(), c.transport, env)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,8 +22,8 @@ const googleScope = "https://www.googleapis.com/auth/devstorage.read_write"
 
 const googleKeyFile = "GOOGLE_APPLICATION_CREDENTIALS"
 
-// googleSigned adds a token to each request.
-func googleSigned(ctx context.Context, rt *transport, env *environment) (http.RoundTripper, error) {
+// googleAuthTransport adds a token to each request.
+func googleAuthTransport(ctx context.Context, rt *transport, env *environment) (http.RoundTripper, error) {
 	found, err := googleCredentials(context.WithValue(context.WithoutCancel(ctx), oauth2.HTTPClient, rt.client()), env)
 	if err != nil {
 		return nil, err
@@ -74,8 +74,8 @@ func (e *tokenError) Unwrap() error { return e.error }
 // flattens network errors.
 var tokenStatus = regexp.MustCompile(`status code (\d{3})|cannot fetch token: `)
 
-func (e *tokenError) classify() verdict {
-	v := verdict{code: Credentials}
+func (e *tokenError) classify() diagnosis {
+	v := diagnosis{code: Credentials}
 	if answer, ok := errors.AsType[*oauth2.RetrieveError](e.error); ok {
 		details := struct {
 			Code        string `json:"error"`
@@ -95,13 +95,13 @@ func (e *tokenError) classify() verdict {
 		}
 		return v
 	}
-	if interrupted.MatchString(e.Error()) {
-		return verdict{code: Lost, temporary: true}
+	if interruptedPattern.MatchString(e.Error()) {
+		return diagnosis{code: Lost, temporary: true}
 	}
 	switch found := tokenStatus.FindStringSubmatch(e.Error()); {
 	case found == nil:
 	case found[1] == "":
-		return verdict{code: Unreachable, temporary: true}
+		return diagnosis{code: Unreachable, temporary: true}
 	default:
 		code, _ := strconv.Atoi(found[1])
 		if s := status(code); s.temporary {

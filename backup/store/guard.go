@@ -22,10 +22,10 @@ import (
 type guard int32
 
 const (
-	byCondition guard = iota // If-None-Match, as on Amazon
-	byHeader                 // Alibaba's own header, which has no effect in a versioned bucket
-	byVersion                // versioning: a writer that finds another writer's version deletes its own
-	untried                  // no conditional writes; the other guards are probed before the first write
+	byCondition  guard = iota // If-None-Match, as on Amazon
+	byHeader                  // Alibaba's own header, which has no effect in a versioned bucket
+	byVersion                 // versioning: a writer that finds another writer's version deletes its own
+	guardUnknown              // no conditional writes; the other guards are probed before the first write
 )
 
 var (
@@ -46,7 +46,7 @@ func (b *s3Bucket) create(ctx context.Context, name string, body []byte) error {
 		if _, err = b.put(ctx, name, body, g); g != byCondition || !notImplemented(err) {
 			return err
 		}
-		b.guard.CompareAndSwap(int32(byCondition), int32(untried))
+		b.guard.CompareAndSwap(int32(byCondition), int32(guardUnknown))
 	}
 }
 
@@ -77,16 +77,16 @@ func (b *s3Bucket) put(ctx context.Context, name string, body []byte, g guard) (
 
 // choose returns the bucket's guard, probing for it with a test object if necessary.
 func (b *s3Bucket) choose(ctx context.Context) (guard, error) {
-	if g := guard(b.guard.Load()); g != untried {
+	if g := guard(b.guard.Load()); g != guardUnknown {
 		return g, nil
 	}
 	select {
 	case b.choosing <- struct{}{}:
 		defer func() { <-b.choosing }()
 	case <-ctx.Done():
-		return untried, context.Cause(ctx)
+		return guardUnknown, context.Cause(ctx)
 	}
-	if g := guard(b.guard.Load()); g != untried {
+	if g := guard(b.guard.Load()); g != guardUnknown {
 		return g, nil
 	}
 	name := b.probePrefix + rand.Text()
@@ -108,12 +108,12 @@ func (b *s3Bucket) choose(ctx context.Context) (guard, error) {
 			b.guard.Store(int32(byHeader))
 			return byHeader, nil
 		case g == byVersion || !notImplemented(err):
-			return untried, err
+			return guardUnknown, err
 		}
 		g = byVersion
 	}
 	if versions[0] == versions[1] { // versioning is off or suspended
-		return untried, errUnguarded
+		return guardUnknown, errUnguarded
 	}
 	b.guard.Store(int32(byVersion))
 	return byVersion, nil
@@ -141,7 +141,7 @@ func (b *s3Bucket) createVersion(ctx context.Context, name string, body []byte) 
 	if err != nil {
 		return err
 	}
-	delays := backoff.Backoff{First: firstPause / 4, Max: maxPause / 4}
+	delays := backoff.Backoff{First: firstRetryDelay / 4, Max: maxRetryDelay / 4}
 	for pause := delays.Next(); pause < delays.Max; pause = delays.Next() {
 		there, err := b.versions(ctx, name)
 		if err != nil || len(there) == 1 && there[0] == own {

@@ -38,8 +38,8 @@ type expiry struct {
 // backupObjects are the name prefixes of the objects that backups need.
 var backupObjects = []string{"format", "packs/", "tables/", "ahead/", "pending/", "manifests/", "summaries/"}
 
-// dangers describes the rules that may affect an object whose name starts with root and one of the names.
-func dangers(rules []expiry, root string, names []string) (found []string) {
+// dangerousRules describes the rules that may affect an object whose name starts with root and one of the names.
+func dangerousRules(rules []expiry, root string, names []string) (found []string) {
 	for _, r := range rules {
 		overlaps := func(name string) bool { return r.covers(root+name) || strings.HasPrefix(r.prefix, root+name) }
 		if r.danger != "" && slices.ContainsFunc(names, overlaps) {
@@ -73,16 +73,16 @@ func (b *Bucket) Deletion(ctx context.Context, prefix string) deletion.Finding {
 	}
 
 	var versioned bool
-	versionsErr := b.inquire(ctx, "read the versioning state", func() (err error) {
+	versionsErr := b.optionalRequest(ctx, "read the versioning state", func() (err error) {
 		versioned, err = c.versioned(ctx, prefix, deleted)
 		return err
 	})
 	var rules []expiry
-	rulesErr := b.inquire(ctx, "read the lifecycle rules", func() (err error) {
+	rulesErr := b.optionalRequest(ctx, "read the lifecycle rules", func() (err error) {
 		rules, err = c.expiries(ctx)
 		return err
 	})
-	if found := dangers(rules, c.prefix, ours); len(found) > 0 {
+	if found := dangerousRules(rules, c.prefix, ours); len(found) > 0 {
 		return deletion.Finding{
 			Effect: deletion.Destroys, Detail: strings.Join(found, "; ") + ", which " + loss,
 			Hint: "let the bucket's rules delete or archive only old versions",
@@ -138,10 +138,10 @@ func expiresAfter(rules []expiry, prefix string) (days int, ok bool) {
 	return slices.Min(delays), true
 }
 
-// inquire sends a request that a working store may refuse. Its error is only the reason, without secrets.
-func (b *Bucket) inquire(ctx context.Context, what string, do func() error) error {
+// optionalRequest sends a request that a working store may refuse. Its error is only the reason, without secrets.
+func (b *Bucket) optionalRequest(ctx context.Context, what string, do func() error) error {
 	var last error
-	err := b.impatient().try(ctx, what, func() error {
+	err := b.withShortRetries().try(ctx, what, func() error {
 		last = do()
 		return last
 	})

@@ -12,8 +12,8 @@ type Limits struct {
 	up, down *rate.Limiter
 }
 
-// chunk is the maximum number of bytes moved at a time, between checks of the limit.
-const chunk = 256 << 10
+// maxChunk is the maximum number of bytes moved at a time, between checks of the limit.
+const maxChunk = 256 << 10
 
 // NewLimits takes bytes per second, 0 for no limit.
 func NewLimits(up, down int64) *Limits {
@@ -21,7 +21,7 @@ func NewLimits(up, down int64) *Limits {
 		if bytes <= 0 {
 			return nil
 		}
-		return rate.NewLimiter(rate.Limit(bytes), int(min(max(bytes/8, 4<<10), chunk)))
+		return rate.NewLimiter(rate.Limit(bytes), int(min(max(bytes/8, 4<<10), maxChunk)))
 	}
 	return &Limits{up: limiter(up), down: limiter(down)}
 }
@@ -43,7 +43,7 @@ func (l *Limits) download() *rate.Limiter {
 // chunkSize returns the number of bytes to transfer next.
 func chunkSize(l *rate.Limiter, left int) int {
 	if l == nil {
-		return min(left, chunk)
+		return min(left, maxChunk)
 	}
 	return min(left, l.Burst())
 }

@@ -18,35 +18,35 @@ import (
 // maxSkew is the largest tolerated clock difference. S3 and Azure reject requests at 15 min, Google at 5 to 10.
 const maxSkew = 4 * time.Minute
 
-// interrupted matches errors whose types net/http does not export: a reset HTTP/2 stream, a GOAWAY, a closed
+// interruptedPattern matches errors whose types net/http does not export: a reset HTTP/2 stream, a GOAWAY, a closed
 // connection.
-var interrupted = regexp.MustCompile(`stream error: |connection error: |http2: |server closed idle connection`)
+var interruptedPattern = regexp.MustCompile(`stream error: |connection error: |http2: |server closed idle connection`)
 
 // network interprets errors below HTTP; ok is false for others.
-func network(err error) (v verdict, ok bool) {
+func network(err error) (v diagnosis, ok bool) {
 	var dns *net.DNSError
 	var operation *net.OpError
 	var timeout net.Error
 	switch {
 	case errors.Is(err, errStalled):
-		return verdict{code: Stalled, temporary: true}, true
+		return diagnosis{code: Stalled, temporary: true}, true
 	case untrusted(err):
-		return verdict{code: TLS}, true
+		return diagnosis{code: TLS}, true
 	case errors.As(err, &dns):
-		return verdict{code: Unreachable, temporary: true}, true
+		return diagnosis{code: Unreachable, temporary: true}, true
 	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
-		return verdict{code: Unreachable, temporary: true}, true
+		return diagnosis{code: Unreachable, temporary: true}, true
 	case errors.As(err, &operation) && operation.Op == "dial":
-		return verdict{code: Unreachable, temporary: true}, true
+		return diagnosis{code: Unreachable, temporary: true}, true
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE),
 		errors.Is(err, net.ErrClosed), operation != nil:
-		return verdict{code: Lost, temporary: true}, true
+		return diagnosis{code: Lost, temporary: true}, true
 	case errors.As(err, &timeout) && timeout.Timeout(), errors.Is(err, context.DeadlineExceeded):
-		return verdict{code: Stalled, temporary: true}, true
-	case interrupted.MatchString(err.Error()):
-		return verdict{code: Lost, temporary: true}, true
+		return diagnosis{code: Stalled, temporary: true}, true
+	case interruptedPattern.MatchString(err.Error()):
+		return diagnosis{code: Lost, temporary: true}, true
 	}
-	return verdict{}, false
+	return diagnosis{}, false
 }
 
 // untrusted reports whether the server's identity or protocol is the problem.
@@ -64,33 +64,33 @@ func untrusted(err error) bool {
 }
 
 // status interprets an HTTP status without a more specific error code.
-func status(code int) verdict {
+func status(code int) diagnosis {
 	switch {
 	case code == http.StatusUnauthorized:
-		return verdict{code: Credentials}
+		return diagnosis{code: Credentials}
 	case code == http.StatusForbidden:
-		return verdict{code: Permission}
+		return diagnosis{code: Permission}
 	case code == http.StatusNotFound:
-		return verdict{code: NotFound}
+		return diagnosis{code: NotFound}
 	case code == http.StatusConflict, code == http.StatusRequestTimeout:
-		return verdict{code: Server, temporary: true}
+		return diagnosis{code: Server, temporary: true}
 	case code == http.StatusPreconditionFailed:
-		return verdict{code: Exists}
+		return diagnosis{code: Exists}
 	case code == http.StatusTooManyRequests, code == http.StatusServiceUnavailable:
-		return verdict{code: Throttled, temporary: true}
+		return diagnosis{code: Throttled, temporary: true}
 	case code == http.StatusInsufficientStorage:
-		return verdict{code: NoSpace}
+		return diagnosis{code: NoSpace}
 	case code == http.StatusNotImplemented:
-		return verdict{code: Refused}
+		return diagnosis{code: Refused}
 	case code >= 500:
-		return verdict{code: Server, temporary: true}
+		return diagnosis{code: Server, temporary: true}
 	}
-	return verdict{code: Refused}
+	return diagnosis{code: Refused}
 }
 
 // skewed reports a clock problem instead of an authentication or permission error if the clocks differ too much for any
 // signature to be valid.
-func (t *transport) skewed(v verdict) verdict {
+func (t *transport) skewed(v diagnosis) diagnosis {
 	skew := time.Duration(t.skew.Load())
 	if skew.Abs() < maxSkew || v.code != Credentials && v.code != Permission && v.code != Clock {
 		return v
@@ -99,5 +99,5 @@ func (t *transport) skewed(v verdict) verdict {
 	if skew < 0 {
 		way = "behind"
 	}
-	return verdict{code: Clock, text: fmt.Sprintf("it is %s %s the store's", skew.Abs().Round(time.Second), way)}
+	return diagnosis{code: Clock, text: fmt.Sprintf("it is %s %s the store's", skew.Abs().Round(time.Second), way)}
 }

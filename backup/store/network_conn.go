@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// ackPoll is how often a writer checks a full window. The kernel has no event for that.
-	ackPoll = 4 * time.Millisecond
+	// ackPollInterval is how often a writer checks a full window. The kernel has no event for that.
+	ackPollInterval = 4 * time.Millisecond
 	// smallWrite is the size up to which a write never waits for the window, so that TLS can close a dead connection.
 	smallWrite = 512
 )
@@ -65,7 +65,7 @@ func (c *yieldingConn) Read(b []byte) (int, error) {
 // Write waits until the window has room, or the connection is closed.
 func (c *yieldingConn) Write(b []byte) (int, error) {
 	for len(b) > smallWrite && c.full() {
-		time.Sleep(ackPoll) //nolint:forbidigo // there is no event to wait for, and Close ends the loop
+		time.Sleep(ackPollInterval) //nolint:forbidigo // there is no event to wait for, and Close ends the loop
 	}
 	c.room -= len(b)
 	return c.Conn.Write(b)
@@ -98,9 +98,9 @@ func (c *yieldingConn) inspect(f func(fd int, i *unix.TCPInfo)) {
 	})
 }
 
-func flowOf(i *unix.TCPInfo, bytes uint64, tripMicros uint32) flow {
+func flowOf(i *unix.TCPInfo, bytes uint64, rttMicros uint32) flow {
 	return flow{
 		at: time.Now(), bytes: bytes, segment: int(i.Snd_mss),
-		trip: time.Duration(tripMicros) * time.Microsecond, minTrip: time.Duration(i.Min_rtt) * time.Microsecond,
+		rtt: time.Duration(rttMicros) * time.Microsecond, minRTT: time.Duration(i.Min_rtt) * time.Microsecond,
 	}
 }

@@ -27,7 +27,7 @@ type floor struct {
 	mu      sync.Mutex
 	gain    float64               // in the current period; 0: no floor
 	rate    float64               // bytes per second, to which gain applies
-	trip    time.Duration         // at the start of the period. A later one would include the floor's own queue
+	rtt     time.Duration         // at the start of the period. A later one would include the floor's own queue
 	active  map[*window]time.Time // when each last delivered data
 	began   time.Time             // of the current period
 	bytes   uint64                // delivered in it
@@ -40,22 +40,22 @@ func (f *floor) minSize(w *window, delivered uint64) int {
 	needed := f.yielding(now) && (f.overriddenBy == nil || !f.overriddenBy.yielding(now))
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	maps.DeleteFunc(f.active, func(_ *window, at time.Time) bool { return now.Sub(at) > max(floorPeriod, 2*w.last.trip) })
+	maps.DeleteFunc(f.active, func(_ *window, at time.Time) bool { return now.Sub(at) > max(floorPeriod, 2*w.last.rtt) })
 	if len(f.active) == 0 { // after a pause, nothing is known about the link
 		f.active, f.began, f.bytes, f.gain, f.rate = map[*window]time.Time{}, now, 0, 0, 0
 	}
 	f.active[w] = now
 	f.bytes += delivered
-	if elapsed := now.Sub(f.began); elapsed >= max(floorPeriod, 4*w.last.trip) {
-		smallest := float64(len(f.active)*minWindow*w.last.segment) / w.last.trip.Seconds()
+	if elapsed := now.Sub(f.began); elapsed >= max(floorPeriod, 4*w.last.rtt) {
+		smallest := float64(len(f.active)*minWindow*w.last.segment) / w.last.rtt.Seconds()
 		f.step(needed, float64(f.bytes)/elapsed.Seconds(), smallest)
-		f.began, f.bytes, f.trip = now, 0, w.last.trip
+		f.began, f.bytes, f.rtt = now, 0, w.last.rtt
 	}
-	trip := f.trip
+	rtt := f.rtt
 	if f.gain == drainGain {
-		trip = min(trip, w.last.trip)
+		rtt = min(rtt, w.last.rtt)
 	}
-	return int(f.gain*f.rate*trip.Seconds()) / len(f.active)
+	return int(f.gain*f.rate*rtt.Seconds()) / len(f.active)
 }
 
 // step ends a period that had the given rate. smallest is the rate of the smallest windows, which cannot fall.

@@ -8,23 +8,23 @@ const (
 	queueTarget = 25 * time.Millisecond
 	// maxSlack bounds the extra delay that is attributed to jitter or to other traffic.
 	maxSlack = 3 * queueTarget
-	// patience is how many rounds a delay must last to count as persistent. By then our other connections have drained
-	// their share.
-	patience = 20
+	// persistentRounds is how many rounds a delay must last to count as persistent. By then our other connections have
+	// drained their share.
+	persistentRounds = 20
 	// baseAge is the minimum time that the shortest round trip is trusted. A route may get longer.
 	baseAge = time.Minute
 
 	// Window sizes, in TCP segments.
-	firstWindow = 20
-	minWindow   = 8
+	initialWindow = 20
+	minWindow     = 8
 )
 
 // flow is the kernel's view of one direction of a connection.
 type flow struct {
 	at      time.Time
 	bytes   uint64        // delivered so far
-	trip    time.Duration // the current round trip; 0: unknown
-	minTrip time.Duration // the shortest recent round trip of data that we sent
+	rtt     time.Duration // the current round trip; 0: unknown
+	minRTT  time.Duration // the shortest recent round trip of data that we sent
 	segment int           // bytes
 }
 
@@ -39,16 +39,17 @@ type window struct {
 	shrunk  bool   // in the last round
 
 	rate float64 // bytes per second in the last round
-	// usual is a round trip that the smallest window did not shorten. Yielding to it would only starve the transfer.
-	usual   time.Duration
-	delayed int // rounds in a row with a queue
+	// ambientRTT is a round trip that the smallest window did not shorten. Yielding to it would only starve the
+	// transfer.
+	ambientRTT time.Duration
+	delayed    int // rounds in a row with a queue
 
 	shortest [2]time.Duration // round trips in the current and the previous period of baseAge
 	period   time.Time        // when the current one began
 }
 
 // round is the time between two updates.
-func (w *window) round() time.Duration { return max(w.last.trip, queueTarget) }
+func (w *window) round() time.Duration { return max(w.last.rtt, queueTarget) }
 
 // due reports whether the round is over.
 func (w *window) due() bool { return time.Since(w.last.at) >= w.round() }
@@ -57,21 +58,21 @@ func (w *window) due() bool { return time.Since(w.last.at) >= w.round() }
 func (w *window) update(f flow) {
 	elapsed, delivered := f.at.Sub(w.last.at), f.bytes-w.last.bytes
 	w.last = f
-	if w.floor == nil || f.trip == 0 || f.minTrip == 0 {
+	if w.floor == nil || f.rtt == 0 || f.minRTT == 0 {
 		return
 	}
 	if w.size == 0 {
-		w.size = firstWindow * f.segment
+		w.size = initialWindow * f.segment
 	}
 	base := w.base(f)
-	base = min(max(base, w.usual), base+maxSlack)
+	base = min(max(base, w.ambientRTT), base+maxSlack)
 	if elapsed > 4*w.round() { // the connection was idle, so its rate says nothing about the link
 		return
 	}
 	previous := w.rate
 	w.rate = float64(delivered) / elapsed.Seconds()
 	bytesIn := func(d time.Duration) int { return int(w.rate * d.Seconds()) }
-	queue := f.trip - base
+	queue := f.rtt - base
 	least := minWindow * f.segment
 	if delivered > uint64(f.segment) { // more than a request or its answer
 		least = max(least, w.floor.minSize(w, delivered))
@@ -83,8 +84,8 @@ func (w *window) update(f flow) {
 	case w.shrunk: // the effect takes a round trip to show
 		w.shrunk = false
 	case queue > queueTarget && w.rate < previous/4: // the store has paused, as it does before an object's first byte
-	case w.delayed > patience && w.lowest:
-		w.delayed, w.usual = 0, base+queueTarget
+	case w.delayed > persistentRounds && w.lowest:
+		w.delayed, w.ambientRTT = 0, base+queueTarget
 	case queue > queueTarget: // drain the queue completely, or it would become part of the base
 		w.shrunk, w.settled = true, true
 		w.size = min(w.size, bytesIn(base))
@@ -97,7 +98,7 @@ func (w *window) update(f flow) {
 	w.size = max(w.size, least)
 	// A short round trip needs no floor, since w.ambientRTT absorbs its delay. The queue alone is not a reliable sign:
 	// a connection that began behind other traffic has never seen the link idle.
-	if w.lowest && w.delayed > patience/2 && f.trip > maxSlack+queueTarget {
+	if w.lowest && w.delayed > persistentRounds/2 && f.rtt > maxSlack+queueTarget {
 		w.floor.noteYielding(f.at)
 	}
 }
@@ -105,12 +106,12 @@ func (w *window) update(f flow) {
 // base records a round trip, and returns the idle link's round trip.
 func (w *window) base(f flow) time.Duration {
 	if w.period.IsZero() {
-		w.shortest[0] = f.trip
+		w.shortest[0] = f.rtt
 	}
 	if f.at.Sub(w.period) > baseAge {
-		w.shortest, w.period = [2]time.Duration{f.trip, w.shortest[0]}, f.at
-		w.usual = max(w.usual-queueTarget, 0)
+		w.shortest, w.period = [2]time.Duration{f.rtt, w.shortest[0]}, f.at
+		w.ambientRTT = max(w.ambientRTT-queueTarget, 0)
 	}
-	w.shortest[0] = min(w.shortest[0], f.trip)
-	return min(w.shortest[0], w.shortest[1], f.minTrip)
+	w.shortest[0] = min(w.shortest[0], f.rtt)
+	return min(w.shortest[0], w.shortest[1], f.minRTT)
 }

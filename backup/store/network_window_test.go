@@ -12,7 +12,7 @@ func TestWindowFollowsTheLine(t *testing.T) {
 	f := flow{at: time.Now(), segment: 1448}
 	for _, line := range []struct {
 		rate float64 // bytes per second
-		trip time.Duration
+		rtt  time.Duration
 	}{
 		{15e6, 100 * time.Millisecond}, {1e6, 100 * time.Millisecond}, {1e6, 300 * time.Millisecond},
 		{100e6, 20 * time.Millisecond},
@@ -20,9 +20,9 @@ func TestWindowFollowsTheLine(t *testing.T) {
 		play := func(d time.Duration) (rate float64, queue time.Duration) {
 			from := f
 			for f.at.Sub(from.at) < d {
-				f.minTrip, f.trip = line.trip, max(line.trip, time.Duration(float64(w.size)/line.rate*1e9))
-				f.at, f.bytes = f.at.Add(f.trip), f.bytes+uint64(w.size)
-				queue = max(queue, f.trip-line.trip)
+				f.minRTT, f.rtt = line.rtt, max(line.rtt, time.Duration(float64(w.size)/line.rate*1e9))
+				f.at, f.bytes = f.at.Add(f.rtt), f.bytes+uint64(w.size)
+				queue = max(queue, f.rtt-line.rtt)
 				w.update(f)
 			}
 			return float64(f.bytes-from.bytes) / d.Seconds(), queue
@@ -43,23 +43,23 @@ func TestNoWindowWithoutRoundTrips(t *testing.T) {
 
 // TestWindowIgnoresDelaysThatItDoesNotCause uses a line of 10 MB/s and 100 ms.
 func TestWindowIgnoresDelaysThatItDoesNotCause(t *testing.T) {
-	const rate, trip = 10e6, 100 * time.Millisecond
+	const rate, rtt = 10e6, 100 * time.Millisecond
 	for name, disturb := range map[string]func(round int) (delay time.Duration, paused bool){
 		"other traffic": func(int) (time.Duration, bool) { return 60 * time.Millisecond, false },
 		"a slow first byte": func(round int) (time.Duration, bool) {
 			if round%20 == 19 {
-				return 2 * trip, true
+				return 2 * rtt, true
 			}
 			return 0, false
 		},
 	} {
 		w := window{floor: new(floor)}
 		start := time.Now()
-		f := flow{at: start, segment: 1448, minTrip: trip}
+		f := flow{at: start, segment: 1448, minRTT: rtt}
 		for round := range 10_000 {
 			delay, paused := disturb(round)
-			f.trip = max(trip+delay, time.Duration(float64(w.size)/rate*1e9))
-			if f.at = f.at.Add(f.trip); !paused {
+			f.rtt = max(rtt+delay, time.Duration(float64(w.size)/rate*1e9))
+			if f.at = f.at.Add(f.rtt); !paused {
 				f.bytes += uint64(w.size)
 			}
 			w.update(f)
@@ -71,18 +71,18 @@ func TestWindowIgnoresDelaysThatItDoesNotCause(t *testing.T) {
 }
 
 func TestALongDelayDoesNotStarveATransfer(t *testing.T) {
-	const rate, trip = 10e6, 30 * time.Millisecond
+	const rate, rtt = 10e6, 30 * time.Millisecond
 	w := window{floor: new(floor)}
-	f := flow{at: time.Now(), segment: 1448, minTrip: trip}
+	f := flow{at: time.Now(), segment: 1448, minRTT: rtt}
 	for _, delay := range []time.Duration{0, 300 * time.Millisecond, 0} {
 		from := f
 		var queue time.Duration // the longest, once the window has adapted
 		for f.at.Sub(from.at) < 10*time.Minute {
-			f.trip = max(trip+delay, time.Duration(float64(w.size)/rate*1e9))
+			f.rtt = max(rtt+delay, time.Duration(float64(w.size)/rate*1e9))
 			if f.at.Sub(from.at) > 4*baseAge {
-				queue = max(queue, f.trip-trip-delay)
+				queue = max(queue, f.rtt-rtt-delay)
 			}
-			f.at, f.bytes = f.at.Add(f.trip), f.bytes+uint64(w.size)
+			f.at, f.bytes = f.at.Add(f.rtt), f.bytes+uint64(w.size)
 			w.update(f)
 		}
 		got := float64(f.bytes-from.bytes) / f.at.Sub(from.at).Seconds()
@@ -110,16 +110,16 @@ func TestALimitReplacesTheWindowInItsDirection(t *testing.T) {
 }
 
 func TestASlowerLineGetsNoLastingQueue(t *testing.T) {
-	const trip, harmful = 30 * time.Millisecond, 240 * time.Millisecond
+	const rtt, harmful = 30 * time.Millisecond, 240 * time.Millisecond
 	w := window{floor: new(floor)}
-	f := flow{at: time.Now(), segment: 1448, minTrip: trip}
+	f := flow{at: time.Now(), segment: 1448, minRTT: rtt}
 	for _, rate := range []float64{12e6, 4e6, 12e6, 2.5e6} {
 		var harmed time.Duration
 		for from := f.at; f.at.Sub(from) < time.Minute; w.update(f) {
-			if f.trip = max(trip, time.Duration(float64(w.size)/rate*1e9)); f.trip > harmful {
-				harmed += f.trip
+			if f.rtt = max(rtt, time.Duration(float64(w.size)/rate*1e9)); f.rtt > harmful {
+				harmed += f.rtt
 			}
-			f.at, f.bytes = f.at.Add(f.trip), f.bytes+uint64(w.size)
+			f.at, f.bytes = f.at.Add(f.rtt), f.bytes+uint64(w.size)
 		}
 		if harmed > time.Second {
 			t.Errorf("at %.0f B/s: got a round trip above %v for %v, want at most a second", rate, harmful, harmed)

@@ -37,7 +37,7 @@ const (
 )
 
 // meanings describe the codes, with a hint for each.
-var meanings = map[Code]struct{ text, hint string }{
+var codeDescriptions = map[Code]struct{ text, hint string }{
 	BadURL: {"the store's URL is not valid",
 		"use file:///folder, s3://bucket/prefix?region=...&endpoint=..., gs://bucket/prefix or azblob://container/prefix"},
 	BadEnv: {"the credentials file cannot be used",
@@ -76,11 +76,11 @@ var meanings = map[Code]struct{ text, hint string }{
 	Refused: {"the store refused the request", "look up the error in the store's documentation"},
 }
 
-// archived is the hint for an object that the provider has moved to an archive tier.
-const archived = "a lifecycle rule has moved the object to an archive tier: remove the rule, and restore the objects"
+// archivedHint is the hint for an object that the provider has moved to an archive tier.
+const archivedHint = "a lifecycle rule has moved the object to an archive tier: remove the rule, and restore the objects"
 
 // Error returns the description.
-func (c Code) Error() string { return meanings[c].text }
+func (c Code) Error() string { return codeDescriptions[c].text }
 
 // Problem is an error with a hint for the operator. Every error of this package is one, except for context errors and
 // invalid names. It never contains a secret.
@@ -137,5 +137,5 @@ func CodeOf(err error) Code {
 }
 
 func problem(code Code, err error, format string, args ...any) *Problem {
-	return &Problem{Code: code, Message: fmt.Sprintf(format, args...), Hint: meanings[code].hint, Err: err}
+	return &Problem{Code: code, Message: fmt.Sprintf(format, args...), Hint: codeDescriptions[code].hint, Err: err}
 }

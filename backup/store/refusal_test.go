@@ -104,12 +104,12 @@ func TestRetryAfter(t *testing.T) {
 	at := time.Now().Add(-3 * time.Hour) // by the store's clock
 	for scheme, answer := range busy {
 		for after, c := range map[string]struct{ least, most time.Duration }{
-			"":     {0, firstPause},
-			"0":    {0, firstPause},
-			"junk": {0, firstPause},
-			"7":    {7 * time.Second, 7*time.Second + firstPause},
-			"3600": {maxRetryAfter, maxRetryAfter + firstPause},
-			at.Add(9 * time.Second).UTC().Format(http.TimeFormat): {9 * time.Second, 9*time.Second + firstPause},
+			"":     {0, firstRetryDelay},
+			"0":    {0, firstRetryDelay},
+			"junk": {0, firstRetryDelay},
+			"7":    {7 * time.Second, 7*time.Second + firstRetryDelay},
+			"3600": {maxRetryAfter, maxRetryAfter + firstRetryDelay},
+			at.Add(9 * time.Second).UTC().Format(http.TimeFormat): {9 * time.Second, 9*time.Second + firstRetryDelay},
 		} {
 			t.Run(scheme+" "+after, func(t *testing.T) {
 				answer.headers = map[string]string{"Retry-After": after, "Date": at.UTC().Format(http.TimeFormat)}

@@ -36,5 +36,5 @@ func permissionHint(err error, text string) string {
 	if permission == "" {
 		return ""
 	}
-	return "allow " + permission + "; " + meanings[Permission].hint
+	return "allow " + permission + "; " + codeDescriptions[Permission].hint
 }

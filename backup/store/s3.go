@@ -60,7 +60,7 @@ func openS3(ctx context.Context, u *url.URL, prefix string, env *environment, o 
 	bucket := &s3Bucket{client: client, name: &u.Host, encryption: types.ServerSideEncryption(q.Get("ssetype")),
 		probePrefix: prefix + backup.CheckAt, choosing: make(chan struct{}, 1)}
 	if conditions, err := strconv.ParseBool(q.Get("conditional_writes")); err == nil && !conditions {
-		bucket.guard.Store(int32(untried))
+		bucket.guard.Store(int32(guardUnknown))
 	}
 	if kms := q.Get("kmskeyid"); kms != "" {
 		bucket.kms = &kms
@@ -131,7 +131,7 @@ func checkEndpoint(endpoint string) error {
 }
 
 // s3Codes are S3's error codes that are more specific than their HTTP status.
-var s3Codes = map[string]verdict{
+var s3Codes = map[string]diagnosis{
 	"InvalidAccessKeyId":                 {code: Credentials},
 	"XAdminUserNotFound":                 {code: Credentials}, // Versity, with status 404
 	"InvalidClientTokenId":               {code: Credentials},
@@ -143,7 +143,7 @@ var s3Codes = map[string]verdict{
 	"PermanentRedirect":                  {code: Region},
 	"IllegalLocationConstraintException": {code: Region},
 	"MovedPermanently":                   {code: Region},
-	"InvalidObjectState":                 {code: Unreadable, hint: archived},
+	"InvalidObjectState":                 {code: Unreadable, hint: archivedHint},
 	"AccessDenied":                       {code: Permission},
 	"AllAccessDisabled":                  {code: Permission},
 	"AccountProblem":                     {code: Permission},
@@ -176,15 +176,15 @@ var s3Codes = map[string]verdict{
 // expectedRegion matches the region that a message names.
 var expectedRegion = regexp.MustCompile(`expecting '([a-z0-9-]+)'`)
 
-func (*s3Bucket) classify(err error) (verdict, bool) {
+func (*s3Bucket) classify(err error) (diagnosis, bool) {
 	switch {
 	case errors.Is(err, errVersionExists):
-		return verdict{code: Exists}, true
+		return diagnosis{code: Exists}, true
 	case errors.Is(err, errContended):
-		return verdict{code: Server, temporary: true, hint: "if this persists, " +
+		return diagnosis{code: Server, temporary: true, hint: "if this persists, " +
 			"delete all but the oldest version of the object"}, true
 	case errors.Is(err, errUnguarded):
-		return verdict{code: Replaces, hint: "turn on the bucket's versioning, or use a store with conditional writes (If-None-Match)"}, true
+		return diagnosis{code: Replaces, hint: "turn on the bucket's versioning, or use a store with conditional writes (If-None-Match)"}, true
 	}
 	v, ok := s3Answer(err)
 	answer, answered := errors.AsType[*smithyhttp.ResponseError](err)
@@ -204,7 +204,7 @@ func (*s3Bucket) classify(err error) (verdict, bool) {
 	return v, ok
 }
 
-func s3Answer(err error) (verdict, bool) {
+func s3Answer(err error) (diagnosis, bool) {
 	text := ""
 	if api, ok := errors.AsType[smithy.APIError](err); ok {
 		text = api.ErrorCode()
@@ -221,15 +221,15 @@ func s3Answer(err error) (verdict, bool) {
 	}
 	if strings.Contains(err.Error(), "failed to refresh cached credentials") || strings.Contains(err.Error(), "get identity") ||
 		strings.Contains(err.Error(), "static credentials are empty") {
-		return verdict{code: Credentials, text: "none were found, or they cannot be refreshed: " + err.Error()}, true
+		return diagnosis{code: Credentials, text: "none were found, or they cannot be refreshed: " + err.Error()}, true
 	}
 	if answer, ok := errors.AsType[*smithyhttp.ResponseError](err); ok {
 		v := status(answer.HTTPStatusCode())
 		if answer.HTTPStatusCode() == http.StatusMovedPermanently {
-			v = verdict{code: Region}
+			v = diagnosis{code: Region}
 		}
 		v.text = text
 		return v, true
 	}
-	return verdict{}, false
+	return diagnosis{}, false
 }

@@ -46,12 +46,12 @@ type driver interface {
 	// page returns some objects, starting at from; next is "" at the end.
 	page(ctx context.Context, prefix, from string) (objects []backup.Object, next string, err error)
 	remove(ctx context.Context, name string) error
-	diagnose(err error) verdict
+	diagnose(err error) diagnosis
 	close() error
 }
 
-// verdict is the interpretation of an error.
-type verdict struct {
+// diagnosis is the interpretation of an error.
+type diagnosis struct {
 	code      Code
 	temporary bool
 	hint      string        // overrides the code's default hint; may be ""

@@ -66,7 +66,7 @@ func TestURLs(t *testing.T) {
 				"endpoint": "http://host", "awssdk": "v2", "rate_limiter_capacity": "5", "request_checksum_calculation": "when_required",
 				"response_checksum_validation": "when_required", "ssetype": "AES256", "kmskeyid": "x", "role": "arn:aws:iam::123456789012:role/x", "region": "y", "storage_account": "x", "domain": "x", "protocol": "http",
 			}[name]
-			if slices.Contains(switches, name) {
+			if slices.Contains(boolParameters, name) {
 				raw += "true"
 			}
 			raw = strings.Replace(raw, "file://b", "file://"+t.TempDir(), 1)

@@ -49,7 +49,7 @@ func TestFolder(t *testing.T) {
 	storetest.Suite(t, func(t *testing.T) backup.Store {
 		dir := t.TempDir()
 		t.Cleanup(func() { // nothing unfinished is left
-			if left, _ := filepath.Glob(filepath.Join(dir, unfinished, "*")); len(left) > 0 {
+			if left, _ := filepath.Glob(filepath.Join(dir, unfinishedDir, "*")); len(left) > 0 {
 				t.Errorf("left: %v", left)
 			}
 		})

@@ -92,7 +92,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		req.GetBody = nil // the Bucket retries
 	}
 	pool := t.base
-	if req.ContentLength > chunk {
+	if req.ContentLength > maxChunk {
 		pool = t.uploads
 	}
 	resp, err := pool.RoundTrip(req)

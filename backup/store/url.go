@@ -20,8 +20,8 @@ var parameters = map[string][]string{
 	"azblob": {"storage_account", "domain", "protocol", "localemu"},
 }
 
-// switches are the boolean parameters.
-var switches = []string{"create_dir", "s3ForcePathStyle", "use_path_style", "anonymous", "dualstack", "fips", "hostname_immutable", "localemu", "conditional_writes"}
+// boolParameters are the boolean parameters.
+var boolParameters = []string{"create_dir", "s3ForcePathStyle", "use_path_style", "anonymous", "dualstack", "fips", "hostname_immutable", "localemu", "conditional_writes"}
 
 // CheckURL checks a store's URL as far as possible without the network, a disk or credentials. Open performs the same
 // checks. The error is a *Problem, and does not quote the URL.
@@ -74,11 +74,11 @@ func parse(raw string) (u *url.URL, prefix string, err error) {
 			}
 			return wrong("%s:// has no parameter %.40q; it accepts %s", u.Scheme, name, strings.Join(known, ", "))
 		}
-		if _, err := strconv.ParseBool(values[0]); err != nil && slices.Contains(switches, name) {
+		if _, err := strconv.ParseBool(values[0]); err != nil && slices.Contains(boolParameters, name) {
 			return wrong("%s must be true or false", name)
 		}
 	}
-	if _, ok := readers[q.Get("readable_by")]; !ok {
+	if _, ok := readerModes[q.Get("readable_by")]; !ok {
 		return wrong("readable_by must be owner, group or all")
 	}
 	if err := checkEndpoint(q.Get("endpoint")); err != nil {
