@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	reportEvery  = 200 * time.Millisecond // minimum interval between progress reports
-	yieldingNote = " (yielding on a busy line)"
+	reportInterval = 200 * time.Millisecond // minimum interval between progress reports
+	yieldingNote   = " (yielding on a busy line)"
 )
 
 // progress sends progress reports at a limited rate.
 func (w *worker) progress(p backup.Progress) {
 	w.progressMu.Lock()
 	defer w.progressMu.Unlock()
-	pause := reportEvery
+	pause := reportInterval
 	if p.Percent == w.last.Percent && p.Text == w.last.Text {
 		pause *= 5
 	}

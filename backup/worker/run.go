@@ -118,12 +118,12 @@ func (w *worker) run(ctx context.Context, in io.Reader) error {
 // memory use would keep the garbage collector running.
 func (j Job) memoryLimit() int64 {
 	const (
-		least       = 200 << 20
+		minimum     = 200 << 20
 		fixed       = 64 << 20 // manifests and tables
 		perTransfer = 32 << 20 // a pack, a segment, and garbage
 		transfers   = 8        // the default of backup.Options.Parallel
 	)
-	return max(j.Memory, least, fixed+perTransfer*int64(cmp.Or(j.Parallel, transfers)))
+	return max(j.Memory, minimum, fixed+perTransfer*int64(cmp.Or(j.Parallel, transfers)))
 }
 
 // storeURL lets the first backup create its repository's folder, but not in an empty folder or below a missing one: that
