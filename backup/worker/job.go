@@ -49,7 +49,8 @@ type Job struct {
 	Outage     time.Duration  `json:"outage,omitempty"` // see store.Options
 	Reserve    int64          `json:"reserve,omitempty"`
 
-	Manifests map[string]string `json:"manifests,omitempty"` // checksums from the cluster's catalog: see backup.Options
+	// checksums from the cluster's catalogue: see backup.Options
+	Manifests map[string]string `json:"manifests,omitempty"`
 }
 
 // Repository is the location of a repository, with its credentials and keys.
