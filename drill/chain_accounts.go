@@ -32,7 +32,7 @@ type simPermission struct {
 }
 
 // JobKeyFile is the key file of our producer's "jobs" permission. On the stand-in's chain it is linked to claimrewards,
-// voteproducer, powerup, eosio.token::transfer and delphioracle::write. The file payee.key beside it has the key of
+// voteproducer, powerup, eosio.token::transfer and delphioracle::write. The file payee.key next to it holds the key of
 // alice@jobs, which is linked to transfers. For a real chain, see DeployToken.
 func (s *Sandbox) JobKeyFile() string { return filepath.Join(s.JobsDir(), "jobs.key") }
 
@@ -77,8 +77,9 @@ func (s *Sandbox) withAccounts(genesis []byte) ([]byte, error) {
 	return json.MarshalIndent(fields, "", "  ")
 }
 
-// DeployToken sets up transfers, as on the stand-in, on a real chain whose only producer is eosio: eosio.token from a
-// folder like Options.Contracts, tokens, the account alice, and JobKeyFile's permission. The members must be running.
+// DeployToken prepares a real chain whose only producer is eosio for transfers like the stand-in's. It deploys
+// eosio.token from a folder like Options.Contracts, issues tokens, and creates the account alice and JobKeyFile's
+// permission. The members must be running.
 func (s *Sandbox) DeployToken(ctx context.Context, contracts string) error {
 	ctx, cancel := context.WithTimeout(ctx, systemBootTimeout)
 	defer cancel()
@@ -105,7 +106,7 @@ func (s *Sandbox) DeployToken(ctx context.Context, contracts string) error {
 	token := new(batch).deploy(tokenAccount, contracts, "eosio.token")
 	for _, step := range []*batch{accounts, token, issueTokens(), permission} {
 		err := step.err
-		if err == nil { // on a busy machine, transactions run out of time
+		if err == nil { // on a busy machine, transactions time out
 			err = Poll(ctx, time.Second, func(ctx context.Context) error {
 				return s.push(ctx, s.Members[0], step.actions...)
 			})

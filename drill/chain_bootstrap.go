@@ -26,8 +26,8 @@ const bootstrapTimeout = 60 * time.Second
 
 var systemAuth = []tx.Permission{{Actor: systemAccount, Name: "active"}}
 
-// bootstrap sets the chain's producers and, with instant finality, its finalizers. It talks to the rest node, which is
-// the only producer until then.
+// bootstrap sets the chain's producers and, with instant finality, its finalizers. It talks to the rest node (the other
+// producers' node), which is the only producer until then.
 func (s *Sandbox) bootstrap(parent context.Context) error {
 	ctx, cancel := context.WithTimeout(parent, bootstrapTimeout)
 	defer cancel()
@@ -58,7 +58,8 @@ func (s *Sandbox) bootstrap(parent context.Context) error {
 		steps = steps[:1]
 	}
 	for _, step := range steps {
-		// At most once a block: nodeos blocks accounts whose transactions fail, and on a busy machine they time out.
+		// Retry at most once per block, because nodeos blocks accounts whose transactions fail, and on a busy machine
+		// they time out.
 		err := Poll(ctx, 500*time.Millisecond, func(ctx context.Context) error {
 			return s.push(ctx, s.rest.Member, step.actions...)
 		})
@@ -148,7 +149,7 @@ func packPolicy(finalizers []finalizer) ([]byte, error) {
 	return p.Bytes()
 }
 
-// finalizers returns the nodes that have a finalizer key of our producer. The first one's key is active at the start.
+// finalizers returns the nodes that have a finalizer key of our producer. The first one's key is active initially.
 func (s *Sandbox) finalizers() []*Member {
 	if s.outside == nil {
 		return s.Members
@@ -176,7 +177,7 @@ func (s *Sandbox) finalityActions() ([]tx.Action, error) {
 	return append(actions, permission...), err
 }
 
-// activationName is the permission of our producer that may activate another finalizer key, and do nothing else.
+// activationName names our producer's permission that may activate another finalizer key, and do nothing else.
 const activationName = "finkey"
 
 // permitActivation returns the actions that create that permission, with a key of its own.
@@ -230,7 +231,7 @@ func (s *Sandbox) producersAction(names []string) (tx.Action, error) {
 	return tx.Action{Account: systemAccount, Name: "setprods", Auth: systemAuth, Data: data}, err
 }
 
-// keyOf is the key of a producer.
+// keyOf returns a producer's key.
 func (s *Sandbox) keyOf(producer string) k1.PublicKey {
 	if producer == s.Producer {
 		return s.key.Public()
@@ -275,7 +276,7 @@ func (s *Sandbox) scheduleActive(want []string) func(context.Context) error {
 	}
 }
 
-// setCode gives the system account a contract.
+// setCode returns the action that deploys a contract to the system account.
 func setCode(code []byte) tx.Action {
 	var p tx.Packer
 	p.Name(systemAccount)

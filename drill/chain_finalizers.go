@@ -65,7 +65,8 @@ func (s *Sandbox) activePolicy(ctx context.Context) (*node.FinalizerPolicy, erro
 // voterDowntime is how long the active finalizer stays down. nodeos pauses production after 6 s without its votes.
 const voterDowntime = 20 * time.Second
 
-// missingVotes kills the member with the active finalizer key, and expects another member to vote before it is back.
+// missingVotes kills the member with the active finalizer key, and expects another member to vote before the killed
+// member restarts.
 func (d *drill) missingVotes(ctx context.Context) (Event, error) {
 	m, err := d.activeFinalizer(ctx)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A node signs a full block at once and begins the next, so it runs ahead of the clock until its window ends.
+// A node signs a full block immediately and starts the next, so it runs ahead of the clock until its window ends.
 
 const (
 	// On a real chain, each transaction is billed so much CPU that a block has room for only onblock and one more. The
@@ -16,7 +16,7 @@ const (
 	fullInterval = time.Second / 4
 	fullExpiry   = 12 * time.Second
 
-	// minAhead distinguishes full blocks from normal ones, which are signed less than a slot before their time.
+	// minAhead distinguishes full blocks from normal ones, which are signed less than a slot before their slot time.
 	minAhead = 750 * time.Millisecond
 )
 
@@ -39,7 +39,7 @@ func (s *Sandbox) minBilledCPU() int {
 	return minTransactionCPU
 }
 
-// observeAhead records how long before its time each block of the counted slots was signed.
+// observeAhead records how far ahead of its slot time each block in the counted slots was signed.
 func (r *Report) observeAhead(ledger []Signature, first, last uint64) {
 	for _, m := range chronological(ledger) {
 		if first <= m.slot && m.slot <= last {
@@ -48,7 +48,8 @@ func (r *Report) observeAhead(ledger []Signature, first, last uint64) {
 	}
 }
 
-// requireAhead fails a drill with full blocks whose nodes did not run ahead: it has measured something else.
+// requireAhead fails a drill with full blocks whose nodes did not run ahead, because it did not measure what it was
+// meant to.
 func (r *Report) requireAhead() {
 	if r.AheadMs.P50 < int(minAhead.Milliseconds()) {
 		r.Failures = append(r.Failures,

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// minTransactionCPU is the minimum that a transaction is billed, in microseconds. A block has 200,000.
+// minTransactionCPU is the minimum CPU time billed per transaction, in microseconds. A block's limit is 200,000.
 const minTransactionCPU = 100
 
 // Genesis returns the --genesis-json file for a test chain that starts at the given time. One key signs every block.

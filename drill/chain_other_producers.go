@@ -18,8 +18,8 @@ import (
 const maxProducers = 21
 
 // rest is the rest of the chain: one node that signs for all other producers, and votes with all other finalizer keys.
-// It is on the wire like a member, but has no manager. Its ledger has a different name, so that its blocks are not
-// counted as ours.
+// It is behind the proxies like a member, but has no manager. Its ledger has a different name, so that its blocks are
+// not counted as ours.
 type rest struct {
 	*Member
 	names      []string

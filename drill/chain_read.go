@@ -46,7 +46,7 @@ func readChain(ctx context.Context, client *http.Client, url string, from, head 
 	return list, nil
 }
 
-// headOf is the number of a node's head block.
+// headOf returns the number of a node's head block.
 func headOf(ctx context.Context, client *http.Client, url string) (uint32, error) {
 	t, err := chainRangeOf(ctx, client, url)
 	return t.Head, err
@@ -64,8 +64,9 @@ func chainRangeOf(ctx context.Context, client *http.Client, url string) (t chain
 	return t, err
 }
 
-// Chain reads the chain from a block number on. Blocks that Remember saved come from memory, and the others from the
-// member's node with the highest head among those that have them. If the members prune, the rest node is read.
+// Chain reads the chain starting at a block number. Blocks that Remember saved come from memory, and the others from
+// the member's node with the highest head among those that have them. If the members prune their block logs, it reads
+// from the other producers' node.
 func (s *Sandbox) Chain(ctx context.Context, from uint32) ([]ChainBlock, error) {
 	list, _, err := s.readBestChain(ctx, from)
 	return list, err
@@ -97,7 +98,7 @@ func (s *Sandbox) readBestChain(ctx context.Context, from uint32) ([]ChainBlock,
 }
 
 // Remember saves the irreversible part of the chain. The checker counts every block, but a node restored from a
-// snapshot lacks the older ones.
+// snapshot does not have the older ones.
 func (s *Sandbox) Remember(ctx context.Context) error {
 	list, end, err := s.readBestChain(ctx, s.firstBlock())
 	if err != nil {
@@ -110,8 +111,8 @@ func (s *Sandbox) Remember(ctx context.Context) error {
 	return nil
 }
 
-// chains returns whole, followed by the newest blocks of each member's chain. With requireAll, a node that does not
-// answer is an error.
+// chains returns the full chain that it is given, followed by the newest blocks of each member's chain. With
+// requireAll, a node that does not answer is an error.
 func (s *Sandbox) chains(ctx context.Context, whole []ChainBlock, requireAll bool) ([][]ChainBlock, error) {
 	const end = 100 // blocks; a fork that persists extends to the head
 	chains := [][]ChainBlock{whole}

@@ -30,9 +30,9 @@ func (s *Sandbox) roundTime() time.Duration {
 	return time.Duration(s.roundSlots()) * 500 * time.Millisecond
 }
 
-// drawEventTime draws the time of an event, uniformly over the eligible slots of the next round and within the slot. A fault
-// comes in the gap; for planned events, and on a chain without gaps, every slot is eligible. With inWindow, the event
-// comes while one of our blocks is being built.
+// drawEventTime picks a random time for an event, uniformly over the eligible slots of the next round and within the
+// slot. Faults are injected in the gap; for planned events, and on a chain without gaps, every slot is eligible. With
+// inWindow, the event occurs while one of our blocks is being built.
 func (d *drill) drawEventTime(now time.Time, planned bool) time.Time {
 	var slots []uint64
 	for s := slotAt(now) + 2; s < slotAt(now)+2+d.roundSlots(); s++ {
@@ -66,7 +66,7 @@ func (s *Sandbox) chooseSchedulePosition() {
 	s.schedulePosition = int((slotAt(time.Now().Add(start))/12 + 1) % uint64(s.opts.Producers))
 }
 
-// waitForOurWindow waits for the third slot of our next window, when a fault of the holder costs slots.
+// waitForOurWindow waits for the third slot of our next window, when a fault on the holder costs slots.
 func (d *drill) waitForOurWindow(ctx context.Context) error {
 	s := slotAt(time.Now()) + 1
 	for !d.isOurSlot(s) || s%12 != 2 {

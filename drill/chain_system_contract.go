@@ -179,7 +179,7 @@ func registerFinalizer(f finalizer) *batch {
 	})
 }
 
-// RegisterProducer sends regproducer with another signing key for our producer. It needs Options.Contracts.
+// RegisterProducer sends regproducer with a different signing key for our producer. It needs Options.Contracts.
 func (s *Sandbox) RegisterProducer(ctx context.Context, key k1.PublicKey) error {
 	register := registerProducer(new(batch), tx.Name(s.Producer), key)
 	if register.err != nil {
@@ -188,15 +188,15 @@ func (s *Sandbox) RegisterProducer(ctx context.Context, key k1.PublicKey) error 
 	return s.Transact(ctx, register.actions...)
 }
 
-// Transact sends a transaction to the rest of a real chain until it is accepted or ctx ends: on a busy machine
-// transactions run out of time. It is signed with the key that controls every account.
+// Transact sends a transaction to the rest of a real chain until it is accepted or ctx is canceled, because
+// transactions can time out on a busy machine. It is signed with the key that controls every account.
 func (s *Sandbox) Transact(ctx context.Context, actions ...tx.Action) error {
 	return Poll(ctx, 500*time.Millisecond, func(ctx context.Context) error {
 		return s.push(ctx, s.rest.Member, actions...)
 	})
 }
 
-// packABI reads an ABI in JSON and returns it as setabi takes it, without its Ricardian texts and result types.
+// packABI reads an ABI in JSON and returns it as setabi takes it, without its Ricardian contracts and result types.
 func packABI(file string) ([]byte, error) {
 	var abi struct {
 		Version string

@@ -54,7 +54,7 @@ func (s *Sandbox) openTraffic() {
 			case <-tick.C:
 			}
 			to := ends[n%uint64(len(ends))]
-			t.done.Go(func() { // one node that hangs must not hold up the others
+			t.done.Go(func() { // a hung node must not hold up the others
 				ctx, cancel := context.WithTimeout(ctx, time.Second)
 				defer cancel()
 				if s.pushWithExpiry(ctx, life, s.genesisKey(), to, nonceAction(n)) == nil {
@@ -73,7 +73,7 @@ func (s *Sandbox) closeTraffic() {
 	}
 }
 
-// nonceAction returns an action without effect: its account has no contract. n makes the transaction unique.
+// nonceAction returns a no-op action, whose account has no contract. n makes the transaction unique.
 func nonceAction(n uint64) tx.Action {
 	var p tx.Packer
 	p.Uint64(n)

@@ -10,7 +10,7 @@ import (
 // fault is a kind of failure that a drill can inject.
 type fault struct {
 	name                 string
-	minLength, maxLength time.Duration // bounds of its length
+	minLength, maxLength time.Duration // bounds on its duration
 	standInOnly          bool          // only simnodeos can simulate it
 	sandboxOnly          bool          // the manager injects it itself, only in a sandbox without TLS
 	selfHeals            bool          // the manager recovers from it without the drill
@@ -31,7 +31,7 @@ func (f injectedFault) describe(name string) string {
 	return name + " (" + f.detail + ")"
 }
 
-// fixedFault returns the draw function of a fault that has no random choices.
+// fixedFault returns the randomize function of a fault that has no random choices.
 func fixedFault(do, undo func(d *drill, ctx context.Context, m *Member) error) func(*rand.Rand) injectedFault {
 	return func(*rand.Rand) injectedFault { return injectedFault{inject: do, undo: undo} }
 }
@@ -49,7 +49,7 @@ func ifRunning(do func(*drill, context.Context, *Member) error) func(*drill, con
 const (
 	minFreeze   = 100 * time.Millisecond
 	maxFreeze   = 60 * time.Second
-	minDowntime = time.Second // between a kill and the restart
+	minDowntime = time.Second // from killing a process to restarting it
 	maxDowntime = 8 * time.Second
 )
 
@@ -60,7 +60,7 @@ func (d *drill) restartIfStopped(_ context.Context, m *Member) error {
 	return d.StartMember(m)
 }
 
-// noUndo is the undo of a fault that needs none, because the member recovers by itself.
+// noUndo is the undo function for a fault that needs none, because the member recovers by itself.
 func (*drill) noUndo(context.Context, *Member) error { return nil }
 
 var (
@@ -77,7 +77,7 @@ var (
 	freezeBoth    = freeze("freeze", Both)
 )
 
-// faults lists the faults that the "mix" scenario draws from.
+// faults lists the faults that the "mix" scenario picks from.
 var faults = []fault{
 	killBoth, killManager, killNode, freezeManager, freezeNode, freezeBoth, partition, oneWayPartition, packetLoss, p2pCut,
 	diskStall, clockStep, clockSkew, signerSlow, nodeHangs, nodeExits,

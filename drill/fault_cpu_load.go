@@ -14,7 +14,7 @@ var cpuLoad = fault{name: "load", minLength: 30 * time.Second, maxLength: 30 * t
 	func(d *drill, _ context.Context, _ *Member) error { return d.startLoad() },
 	func(d *drill, _ context.Context, _ *Member) error { return d.stopLoad() })}
 
-// startLoad starts the load.
+// startLoad starts one busy loop per CPU.
 func (d *drill) startLoad() error {
 	for range runtime.NumCPU() {
 		p, err := startProcess(nil, "/bin/sh", []string{"-c", "while :; do :; done"},
@@ -27,7 +27,7 @@ func (d *drill) startLoad() error {
 	return nil
 }
 
-// stopLoad ends the load.
+// stopLoad kills the busy loops.
 func (d *drill) stopLoad() (err error) {
 	for _, p := range d.load {
 		err = errors.Join(err, p.kill())

@@ -17,7 +17,7 @@ import (
 	"roundtable/internal/lib/proc"
 )
 
-// ErrNoTarget means that a fault found no process to hit, because an earlier fault had ended or frozen it.
+// ErrNoTarget means that a fault found no process to hit, because an earlier fault had killed or frozen it.
 var ErrNoTarget = errors.New("no target for the fault")
 
 // What selects the processes of a member that a fault hits.
@@ -104,7 +104,7 @@ func (m *Member) freeze(ctx context.Context, pids ...int) error {
 	return nil
 }
 
-// checkStopped returns nil if the process has been stopped by a signal, or has ended.
+// checkStopped returns nil if the process has been stopped by a signal, or has exited.
 func checkStopped(pid int) error {
 	switch stat, err := proc.Default.Stat(pid); {
 	case errors.Is(err, proc.ErrGone): // the fault came too late, which is allowed
@@ -137,8 +137,8 @@ func (s *Sandbox) Thaw(m *Member, what What) error {
 	return all
 }
 
-// StepClock offsets the wall clock of a member's manager and simulated node from the machine's, at once. Repeated steps
-// do not add up.
+// StepClock offsets the wall clock of a member's manager and simulated node from the machine's clock in a single step.
+// Repeated steps do not add up.
 func (s *Sandbox) StepClock(m *Member, offset time.Duration) error {
 	if s.opts.Secure {
 		return errSandboxOnly
@@ -186,11 +186,11 @@ func (s *Sandbox) HangNode(ctx context.Context, m *Member, length time.Duration)
 	return s.control(ctx, m, "hang", length.String())
 }
 
-// NodeExit makes a member's simulated node exit at once, without cleaning up. Its manager restarts it.
+// NodeExit makes a member's simulated node exit immediately, without cleaning up. Its manager restarts it.
 func (s *Sandbox) NodeExit(ctx context.Context, m *Member) error {
 	err := s.control(ctx, m, "exit", "")
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
-		return nil // it had no time to answer
+		return nil // it exited before it could respond
 	}
 	return err
 }

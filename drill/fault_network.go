@@ -15,7 +15,7 @@ const (
 
 func needWire(o *Options) { o.Wire = true }
 
-// needChain adds a node outside the cluster to the wire.
+// needChain adds a node outside the cluster to the proxied network.
 func needChain(o *Options) { o.Wire, o.needsRest = true, true }
 
 // The network faults.
@@ -85,8 +85,7 @@ func (d *drill) cutLinks(m *Member, others []*Member, out, in, p2p bool) error {
 	})
 }
 
-// setLatencyIfSupported sets the latency. If the kernel cannot delay packets, the fault is left with only its packet
-// loss.
+// setLatencyIfSupported sets the latency. If the kernel cannot delay packets, the fault causes only packet loss.
 func (d *drill) setLatencyIfSupported(latency time.Duration) error {
 	if err := d.SetLatency(latency); !errors.Is(err, errNoDelay) {
 		return err

@@ -27,7 +27,7 @@ func (d *drill) roles(ctx context.Context) (v View, err error) {
 	return v, err
 }
 
-// holder returns the member that produces.
+// holder returns the member that is producing.
 func (d *drill) holder(ctx context.Context) (*Member, error) {
 	v, err := d.roles(ctx)
 	if err != nil {
@@ -36,7 +36,7 @@ func (d *drill) holder(ctx context.Context) (*Member, error) {
 	return d.Member(v.Holder)
 }
 
-// leader returns the raft leader, after transferring the leadership if the holder has it. In a system without raft, it
+// leader returns the raft leader, after transferring leadership if the holder has it. In a system without raft, it
 // returns any member but the holder.
 func (d *drill) leader(ctx context.Context) (*Member, error) {
 	v, err := d.roles(ctx)

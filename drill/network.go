@@ -142,7 +142,7 @@ func (s *Sandbox) SetLoss(p float64) error {
 // sender returns the member that sent a datagram. Gossip sends from the socket that it listens on.
 func (s *Sandbox) sender(a *net.UDPAddr) *Member { return s.memberAt(a.IP) }
 
-// memberAt is the member that listens at an address.
+// memberAt returns the member that listens at an address.
 func (s *Sandbox) memberAt(ip net.IP) *Member {
 	host := ip.String()
 	for _, m := range s.endpoints() {
@@ -153,7 +153,7 @@ func (s *Sandbox) memberAt(ip net.IP) *Member {
 	return nil
 }
 
-// caller returns the member that dialled a connection. It uses the source address, or else the process that has the
+// caller returns the member that dialed a connection. It uses the source address, or else the process that has the
 // other end open, because nodeos cannot be given a source address.
 func (s *Sandbox) caller(c net.Conn) *Member {
 	remote, ok1 := c.RemoteAddr().(*net.TCPAddr)
@@ -203,7 +203,7 @@ func hasOpen(pid int, name string) bool {
 
 // socketInode finds the inode of the IPv4 socket with these addresses.
 func socketInode(own, peer *net.TCPAddr) (string, error) {
-	// tcp6 lists a dual-stack socket, even if it has dialled 127.0.0.1.
+	// tcp6 lists a dual-stack socket, even if it has dialed 127.0.0.1.
 	for _, file := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
 		table, err := os.ReadFile(file)
 		if err != nil {

@@ -13,16 +13,16 @@ import (
 	"roundtable/manager/localnode"
 )
 
-// Without a wire, everything uses 127.0.0.1. With one, member i listens at 127.a.b.(10+i), and the others dial
-// 127.a.b.(110+i), where the wire listens on the same ports. With namespaces, each member listens in its own namespace,
-// at the address that the others dial; so does its API.
+// Without a wire (the proxied network), everything uses 127.0.0.1. With one, member i listens at 127.a.b.(10+i), and
+// the others dial 127.a.b.(110+i), where the wire listens on the same ports. With namespaces, each member listens in
+// its own namespace, at the address that the others dial; so does its API.
 const (
 	hostBase     = 10
 	frontBase    = 110
 	maxEndpoints = 90
 )
 
-// libLag is how many blocks it takes for one to become irreversible on a simulated chain with a wire; a real chain
+// libLag is how many blocks it takes for a block to become irreversible on a simulated chain with a wire; a real chain
 // takes about 330, or the votes of most finalizers. Without the lag, a single producer would make the blocks that it
 // signed while cut off irreversible, and its node could never follow the others again.
 const libLag = 200
@@ -58,7 +58,7 @@ func (m *Member) advertise() string {
 	return m.front
 }
 
-// peerAddresses are the p2p addresses of all other nodes.
+// peerAddresses returns the p2p addresses of all other nodes.
 func (m *Member) peerAddresses(s *Sandbox) []string {
 	var list []string
 	for _, o := range s.endpoints() {
@@ -69,7 +69,7 @@ func (m *Member) peerAddresses(s *Sandbox) []string {
 	return list
 }
 
-// nodeArgs are the arguments of the member's node besides addresses, folders and its signer.
+// nodeArgs returns the arguments of the member's node other than addresses, folders and its signer.
 func (m *Member) nodeArgs(s *Sandbox) []string {
 	args := []string{"--genesis-json", filepath.Join(s.Dir, "genesis.json"), "--p2p-max-nodes-per-host", "50"}
 	if !s.simulated() {

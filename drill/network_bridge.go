@@ -36,7 +36,7 @@ type bridge struct {
 	delay     time.Duration
 }
 
-// checkBridge returns an error if this machine lacks something that a bridge needs.
+// checkBridge returns an error if this machine is missing something that a bridge needs.
 func checkBridge() error {
 	for tool, from := range map[string]string{"ip": "iproute2", "nft": "nftables"} {
 		if _, err := exec.LookPath(tool); err != nil {
@@ -128,7 +128,7 @@ func (b *bridge) connect(port string, n *namespace, host string) error {
 	return n.runTool(here, "ip", "-batch", "-")
 }
 
-// close releases the namespaces. The kernel removes each one when its last process ends.
+// close releases the namespaces. The kernel removes each one when its last process exits.
 func (b *bridge) close() {
 	_ = b.namespace.close()
 	for _, m := range b.endpoints {
@@ -183,7 +183,7 @@ func nftRules(cuts map[link]bool, loss float64) string {
 		way := fmt.Sprintf("ip saddr %s ip daddr %s", l.from.host, l.to.host)
 		switch {
 		case !cut:
-		case l.p2p: // either node may have dialled
+		case l.p2p: // either node may have dialed
 			list = append(list, fmt.Sprintf("%s tcp dport %d", way, l.to.p2p), fmt.Sprintf("%s tcp sport %d", way, l.from.p2p))
 		default:
 			list = append(list, way)

@@ -19,7 +19,7 @@ import (
 )
 
 // namespace is an unnamed network namespace. It exists only while a process, a socket or our file refers to it. So the
-// kernel removes it and its links however the drill ends, and it cannot be confused with another one. nil is the
+// kernel removes it and its links no matter how the drill exits, and it cannot be confused with another one. nil is the
 // namespace in which the drill was started.
 type namespace struct {
 	file *os.File
@@ -77,7 +77,7 @@ func onThread(f func() error) error {
 	defer before.Close()
 	err = f()
 	if back := setNamespace(before); back != nil {
-		return errors.Join(err, back) // the thread stays locked, so it ends with this goroutine
+		return errors.Join(err, back) // the thread stays locked, so it exits with this goroutine
 	}
 	runtime.UnlockOSThread()
 	return err

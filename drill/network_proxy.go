@@ -22,9 +22,9 @@ const (
 // wire is a network of proxies in the drill's own process, one in front of each of the members' listeners. It carries
 // raft, gossip, the managers' requests to each other and the nodes' p2p, and identifies the sender by its socket. Each
 // direction between two members can be cut separately: nothing arrives, connections stay open, and new ones hang. TCP
-// data that was held back arrives after the heal; a lost chunk arrives one retransmission later, in order.
+// data that was held back arrives after the link is restored; a lost chunk arrives one retransmission later, in order.
 type wire struct {
-	caller func(net.Conn) *Member // the member that dialled; nil for an outside client, which sees no faults
+	caller func(net.Conn) *Member // the member that dialed; nil for an outside client, which sees no faults
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -122,7 +122,7 @@ func (w *wire) arrivalTime(l link, now time.Time) (at time.Time, lost bool) {
 	return now.Add(w.latency), w.loss > 0 && rand.Float64() < w.loss
 }
 
-// waitForArrival waits until the time at has come and the link is not cut. It returns false if the wire or gone is
+// waitForArrival waits until the given time has come and the link is not cut. It returns false if the wire or gone is
 // closed first.
 func (w *wire) waitForArrival(l link, at time.Time, gone <-chan struct{}) bool {
 	timer := time.NewTimer(time.Until(at))

@@ -11,7 +11,7 @@ import (
 
 const (
 	packetSize       = 64 << 10
-	maxQueuedPackets = 1024 // further ones are dropped, as in any router
+	maxQueuedPackets = 1024 // any more are dropped, as in any router
 )
 
 // packet is a datagram in flight.

@@ -41,7 +41,7 @@ type Report struct {
 	Elsewhere      int            `json:"missed_elsewhere"` // slots missed outside of every event
 	Doubled        int            `json:"doubled"`
 	Lost           int            `json:"lost"`  // blocks that were signed, but orphaned
-	Forks          int            `json:"forks"` // pairs of nodes whose chains ended differently
+	Forks          int            `json:"forks"` // pairs of nodes whose final chains differ
 	Unrecovered    int            `json:"unrecovered"`
 	FalseFailovers int            `json:"false_failovers"`
 	FirstBlockMs   Spread         `json:"first_block_ms"` // from the event to the next holder's first block
@@ -57,7 +57,8 @@ type Report struct {
 	MissedSlots    []uint64       `json:"-"`                // all of them, in one sandbox
 	Dir            string         `json:"-"`                // of the sandbox
 
-	Setup           string      `json:"setup,omitempty"`            // how the cluster differed from the default, in words
+	// how the cluster differed from the default, as display text
+	Setup           string      `json:"setup,omitempty"`
 	Limit           *int        `json:"limit,omitempty"`            // slots that one event may miss; nil for no limit
 	CostlyFailovers int         `json:"costly_failovers,omitempty"` // false failovers that cost a slot
 	AheadMs         Spread      `json:"ahead_ms,omitzero"`          // how long before their time the blocks were signed
@@ -93,7 +94,7 @@ type Event struct {
 	HolderLed    bool          `json:"holder_led,omitempty"` // From was also the raft leader
 	ReserveMs    *int64        `json:"reserve_ms,omitempty"` // the lease's reserve before the fault; nil if unknown
 	To           string        `json:"to"`
-	Took         time.Duration `json:"took_ns"`              // until the cluster reported the end
+	Took         time.Duration `json:"took_ns"`              // until the cluster reported completion
 	Harmless     bool          `json:"harmless,omitempty"`   // it must not move production
 	Revived      int           `json:"revived,omitempty"`    // managers that exited on purpose and were restarted
 	PreparedAt   time.Time     `json:"prepared_at,omitzero"` // from then on the drill may have moved production itself

@@ -21,7 +21,7 @@ const (
 )
 
 // page builds HTML. It does not use templates: they look up methods by name, so the linker would keep every method that
-// the program's libraries export, a quarter of the program.
+// the program's libraries export, which would be a quarter of the binary.
 type page struct{ strings.Builder }
 
 // add appends formatted HTML, and escapes the strings among the values.
@@ -88,7 +88,7 @@ func (p *page) summary(i int, r Report) {
 	}
 }
 
-// heading begins a scenario's section with its verdict, options and findings.
+// heading starts a scenario's section with its verdict, options and findings.
 func (p *page) heading(i int, r Report) {
 	class := "bad"
 	if r.Passed() {

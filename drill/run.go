@@ -35,7 +35,7 @@ type Plan struct {
 
 const (
 	settleTime    = 60 * time.Second // for a cluster to start, or a member to come back
-	stableTime    = time.Second      // how long a cluster must stay settled
+	stableTime    = time.Second      // how long a cluster must stay healthy to count as settled
 	settlePoll    = 200 * time.Millisecond
 	handoffTime   = 15 * time.Second
 	trailingSlots = 4 // slots that are watched after an event has ended
@@ -117,7 +117,7 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 	if err := d.waitForSeparateLeader(ctx); err != nil {
 		return Event{}, err
 	}
-	if s.who != nil { // choosing the victim takes time, which must not shift the fault's moment
+	if s.who != nil { // choosing the victim takes time, which must not shift the fault's timing
 		if _, err := s.who(d, ctx); err != nil {
 			return Event{What: s.name}, err
 		}
@@ -158,7 +158,7 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 	return e, err
 }
 
-// settle waits until every running manager is fit and one of them produces. That must hold for a while, because a
+// settle waits until every running manager is fit and one of them is producing. That must hold for a while, because a
 // manager may act on a fault, such as by releasing the lease, just after the fault has ended.
 func (d *drill) settle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTime+d.slowness())
@@ -208,7 +208,7 @@ func (d *drill) watch(ctx context.Context, length time.Duration) error {
 	}
 }
 
-// pause waits for a random time of less than span.
+// pause waits for a random time shorter than span.
 func (d *drill) pause(ctx context.Context, span time.Duration) error {
 	return clock.Sleep(ctx, time.Duration(d.rand.Int64N(int64(span))))
 }

@@ -18,7 +18,8 @@ import (
 const (
 	// steadyReserve is the reserve of a holder with a fit standby.
 	steadyReserve = 500 * time.Millisecond
-	// steadyTime is how long the drill waits for the roles to separate and for a fit standby.
+	// steadyTime is how long the drill waits for the holder and the leader to be different members, and for a fit
+	// standby.
 	steadyTime = 45 * time.Second
 	// steadyAttempts is how many times a fault is postponed because the cluster is no longer steady when it is due.
 	steadyAttempts = 3
@@ -51,7 +52,7 @@ func (d *drill) checkSteadyNow(ctx context.Context) error {
 }
 
 // awaitFault calls awaitMoment, which waits for the next suitable moment for a fault. If the fault's limits assume a
-// steady state, it also waits for that. It returns unsteady if stalls of the machine prevented it: the fault then goes
+// steady state, it also waits for that. It returns unsteady if machine stalls prevented it: the fault then goes
 // ahead, but cannot be held to its limit.
 func (d *drill) awaitFault(
 	ctx context.Context, l *limits, awaitMoment func(context.Context) error,
@@ -105,7 +106,7 @@ func (d *drill) awaitSteady(ctx context.Context) error {
 }
 
 // preventsSteady reports whether stalls explain why a cluster did not become steady: the machine was overloaded during
-// the wait, or one stall was long enough to move a role.
+// the wait, or one stall was long enough to change the holder or the leader.
 func preventsSteady(stalls []excuse.Stall, waited excuse.Period) bool {
 	return overloaded(stalls, waited) || slices.ContainsFunc(stalls, func(s excuse.Stall) bool {
 		return s.To.After(waited.From) && s.To.Sub(s.From) >= steadyReserve

@@ -14,7 +14,7 @@ import (
 	"roundtable/node/k1"
 )
 
-// The baselines, as Options.Baseline names them.
+// The baselines, as values of Options.Baseline.
 const (
 	LeaderSigns = "leader"     // a raft leader resumes its node, the others pause theirs
 	Keepalived  = "keepalived" // the installed keepalived does the same; needs Options.Namespaces
@@ -79,7 +79,7 @@ type baselinePeer struct {
 	Address string `json:"address"`
 }
 
-// writeConfig writes a member's configuration. nodeos holds the key here: there is no gate.
+// writeConfig writes a member's configuration. In a baseline, nodeos holds the key because there is no gate.
 func (b baseline) writeConfig(s *Sandbox, m *Member, keyFile string) error {
 	if b.kind != LeaderSigns && b.kind != Keepalived {
 		return fmt.Errorf("drill: no baseline %q: choose %s or %s", b.kind, LeaderSigns, Keepalived)
@@ -231,7 +231,7 @@ func (b baseline) settled(ctx context.Context, s *Sandbox) error {
 	return nil
 }
 
-// handoff sends one request: the leader pauses its node, waits for its last block, and transfers the leadership.
+// handoff sends one request: the leader pauses its node, waits for its last block, and transfers leadership.
 func (baseline) handoff(ctx context.Context, s *Sandbox, ask *Member, to string) error {
 	var v baselineStatus
 	return s.post(ctx, ask.API+"/handoff", fmt.Sprintf(`{"to":%q}`, to), &v)

@@ -128,7 +128,7 @@ func (p Plan) repeatCommand(run int) string {
 	return text
 }
 
-// length returns how long a fault lasts, given its randomly drawn length.
+// length returns how long a fault lasts, given its random length.
 func (p Plan) length(drawn time.Duration) time.Duration {
 	if p.Length > 0 {
 		return p.Length

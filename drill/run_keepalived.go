@@ -73,8 +73,8 @@ func keepalivedNote(version string, p Plan) string {
 	return note
 }
 
-// vrrpPriority spreads the members' priorities as far as it can: a backup with a lower priority waits longer, and
-// backups that wait about equally long both become masters.
+// vrrpPriority spreads the members' priorities as widely as possible. A VRRP backup with a lower priority waits longer,
+// and backups that wait about equally long both become masters.
 func vrrpPriority(s *Sandbox, m *Member) int {
 	return 250 - 240*slices.Index(s.Members, m)/max(1, len(s.Members)-1)
 }
@@ -105,7 +105,7 @@ func (s *Sandbox) freezeKeepalived(ctx context.Context, m *Member, parent int) e
 			continue
 		}
 		if err := m.freeze(ctx, pid); errors.Is(err, syscall.ESRCH) {
-			continue // a script that has ended
+			continue // a script that has exited
 		} else if err != nil {
 			return err
 		}

@@ -17,13 +17,13 @@ import (
 type system interface {
 	// name is its name in the report.
 	name() string
-	// writeConfig writes whatever the member's process reads at its start.
+	// writeConfig writes whatever the member's process reads at startup.
 	writeConfig(s *Sandbox, m *Member, keyFile string) error
 	// command returns the command that runs a member, including its node.
 	command(s *Sandbox, m *Member) (program string, args []string)
 	// currentView returns the members' current status.
 	currentView(ctx context.Context, s *Sandbox) (View, error)
-	// settled returns nil if the cluster is healthy: all members are alive, one produces, and its blocks arrive.
+	// settled returns nil if the cluster is healthy: all members are alive, one is producing, and its blocks arrive.
 	settled(ctx context.Context, s *Sandbox) error
 	// handoff moves production to a member as an operator would, and waits until that is done. The request goes to via.
 	handoff(ctx context.Context, s *Sandbox, via *Member, to string) error
@@ -42,7 +42,7 @@ type View struct {
 // currentView returns the system's current status.
 func (s *Sandbox) currentView(ctx context.Context) (View, error) { return s.system.currentView(ctx, s) }
 
-// checkLease returns an error unless the cluster has the kind of lease that it was given.
+// checkLease returns an error unless the cluster has the kind of lease that was configured.
 func (s *Sandbox) checkLease(ctx context.Context) error {
 	if s.system != (roundtableSystem{}) || s.outside != nil {
 		return nil

@@ -56,11 +56,11 @@ type Options struct {
 	FixedLease bool // the cluster keeps the fixed lease
 	FullBlocks bool // every block is full, so the nodes run ahead of the clock through their window
 
-	// Profile makes the stand-in as large and slow as a main-net node, scaled down: "mainnet" or "bad-day".
+	// Profile makes the stand-in as large and slow as a mainnet node, scaled down: "mainnet" or "bad-day".
 	Profile string
 
 	needsRest  bool // a node outside of the cluster must follow the chain, even if ours is the only producer
-	windowSoon bool // our producer gets the place in the schedule whose window comes soon after the start
+	windowSoon bool // our producer gets the place in the schedule whose window comes soon after startup
 }
 
 // Sandbox is a whole cluster on this machine's loopback. Each manager is a separate process with its own node.
@@ -78,7 +78,7 @@ type Sandbox struct {
 	versions    []version      // in addition to genesis; none without Options.Versions
 	signersOpen bool           // the signers have been started
 	secure      *secure        // nil without Options.Secure
-	traffic     *traffic       // of a real chain; nil before the start
+	traffic     *traffic       // of a real chain; nil until started
 	key         *k1.PrivateKey // our producer's
 	savedBlocks []ChainBlock   // from block 2 on; see Remember
 
@@ -91,9 +91,9 @@ type Member struct {
 	ID      string
 	Home    string
 	API     string // URL
-	Program string // the manager's binary from its next start on; default: Options.Roundtable
+	Program string // the binary to use the next time the manager starts; default: Options.Roundtable
 	host    string // listen address for raft, gossip and p2p
-	front   string // the host that the others dial: the wire's, if there is one
+	front   string // the host that the others dial: the proxy's address, if there is a wire
 	api     int
 	raft    int
 	gossip  int
@@ -121,7 +121,7 @@ type Member struct {
 	orphan   *os.Process // the node of the last keeper that was killed
 }
 
-// chainEpoch is slot 0 of the chain in Unix milliseconds; the drill counts slots for itself (see doc.go).
+// chainEpoch is slot 0 of the chain in Unix milliseconds; the drill computes slots independently (see doc.go).
 const chainEpoch = 946684800000
 
 func slotAt(t time.Time) uint64 { return uint64(t.UnixMilli()-chainEpoch) / 500 }
@@ -187,7 +187,7 @@ func (s *Sandbox) chooseChain() error {
 		return errors.New("drill: the baselines need " + StandIn + ", because a real nodeos keeps no ledger")
 	}
 	// Without votes, a chain's only producer finalizes the blocks that it signs while cut off, and its node can never
-	// rejoin. With several producers, finality would lag by about 40 blocks, and a restart would go back as far.
+	// rejoin. With several producers, finality would lag by about 40 blocks, and a restart would roll back as many.
 	switch {
 	case !leap:
 		s.opts.Savanna = s.opts.Savanna || s.hasGaps() || s.opts.Wire
@@ -304,7 +304,7 @@ func (s *Sandbox) Ledgers() string { return filepath.Join(s.Dir, "*", ledgerFile
 // Repository is the folder of the members' repository, named "default".
 func (s *Sandbox) Repository() string { return filepath.Join(s.Dir, "backups") }
 
-// Start starts every manager; Settle waits until production runs.
+// Start starts every manager; Settle waits until the cluster is producing.
 func (s *Sandbox) Start() error {
 	if err := s.openOutside(); err != nil {
 		return err
@@ -339,7 +339,7 @@ func (m *Member) start(program string, args []string, log string, env []string) 
 }
 
 // Close stops every manager, cleanly if possible. It stops all at once, since no member needs to take over. Network
-// faults stay in force until the managers have ended.
+// faults stay in force until the managers have exited.
 func (s *Sandbox) Close(ctx context.Context) error {
 	defer s.closeNetwork()
 	defer s.closeSigners()
@@ -352,7 +352,7 @@ func (s *Sandbox) Close(ctx context.Context) error {
 				return
 			}
 			m.noteRestarts()
-			errs <- errors.Join(s.Thaw(m, Both), m.process.stop(ctx)) // a frozen one would not handle SIGTERM
+			errs <- errors.Join(s.Thaw(m, Both), m.process.stop(ctx)) // a frozen process would not handle SIGTERM
 		}()
 	}
 	var all error

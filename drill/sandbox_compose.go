@@ -124,7 +124,7 @@ func (c *Compose) inspect(ctx context.Context, service string) (v struct {
 	return v, err
 }
 
-// url is where a member's API is published on this machine; the port changes with each start.
+// url is where a member's API is published on this machine; the port changes each time the container starts.
 func (c *Compose) url(ctx context.Context, service string) (string, error) {
 	v, err := c.inspect(ctx, service)
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"roundtable/fsm"
 )
 
-// Show runs the sandbox for interactive use until ctx ends or, unless it is 0, length has passed. page is optional: it
-// serves the web page for the given servers and returns its address.
+// Show runs the sandbox for interactive use until ctx is canceled or, if length is not 0, until length has elapsed.
+// page is optional: it serves the web page for the given servers and returns its address.
 func (s *Sandbox) Show(ctx context.Context, w io.Writer, length time.Duration, page func(ctx context.Context, servers []string) (string, error)) error {
 	return s.withCluster(ctx, func(d *drill) error {
 		o, err := d.Overview(ctx)
@@ -92,7 +92,7 @@ func (s *Sandbox) suggestions(holder string) []string {
 	return lines
 }
 
-// invocation returns how a shell calls the program, and an alias for it if it is not on PATH.
+// invocation returns the shell command that runs the binary, and an alias for it if it is not on PATH.
 func (s *Sandbox) invocation() (program string, alias []string) {
 	found, err := exec.LookPath("roundtable")
 	if err == nil {
@@ -106,7 +106,7 @@ func (s *Sandbox) invocation() (program string, alias []string) {
 	return program, []string{"alias roundtable=" + program}
 }
 
-// reportExits prints a message whenever a manager exits, until ctx ends.
+// reportExits prints a message whenever a manager exits, until ctx is canceled.
 func (s *Sandbox) reportExits(ctx context.Context, w io.Writer, program string) {
 	ends := make(chan *Member)
 	for _, m := range s.Managers() {

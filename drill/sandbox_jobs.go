@@ -14,7 +14,7 @@ const jobsFolder = "jobs.d"
 // JobsDir returns the folder of job files that all members share.
 func (s *Sandbox) JobsDir() string { return filepath.Join(s.Dir, jobsFolder) }
 
-// JobsDir returns the member's folder of job files. It starts out as a link to the sandbox's.
+// JobsDir returns the member's folder of job files. It starts out as a link to the sandbox's folder.
 func (m *Member) JobsDir() string { return filepath.Join(m.Home, jobsFolder) }
 
 // setUpJobs creates the shared folder and links each home to it. Unlike the jobs.dir setting, a link also works with
@@ -31,8 +31,8 @@ func (s *Sandbox) setUpJobs() error {
 	return nil
 }
 
-// The jobs that the sandbox's greeting suggests and a soak runs. Only the stand-in's chain has a contract and a key for
-// an action.
+// The jobs that the sandbox's startup message suggests and that a soak test runs. Only the stand-in's chain has a
+// contract and a key for an action.
 const (
 	exampleAction = `every = "5s"
 

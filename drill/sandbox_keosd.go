@@ -104,7 +104,7 @@ func (k *keySigner) handler() http.Handler {
 	return mux
 }
 
-// waitForFault blocks for as long as the injected fault demands. It returns false if the client has gone.
+// waitForFault blocks for as long as the injected fault demands. It returns false if the client has disconnected.
 func (k *keySigner) waitForFault(ctx context.Context) bool {
 	k.mu.Lock()
 	delay, hangs, changed := k.delay, k.hangs, k.changed
@@ -124,7 +124,7 @@ func (k *keySigner) waitForFault(ctx context.Context) bool {
 
 func writeJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(v) // the client may have gone
+	_ = json.NewEncoder(w).Encode(v) // the client may have disconnected
 }
 
 // signerURL is the URL of the member's signer, or "" if it has none.
@@ -174,7 +174,7 @@ func (m *Member) setSignerFault(delay time.Duration, hangs bool) error {
 	return nil
 }
 
-// KillSigner ends a member's signer: connections are refused.
+// KillSigner shuts down a member's signer, so that connections are refused.
 func (s *Sandbox) KillSigner(m *Member) error {
 	if m.signer == nil {
 		return errNoSigner

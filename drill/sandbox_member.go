@@ -162,7 +162,7 @@ func (s *Sandbox) Kill() error {
 
 // Revive restarts every manager that exited although the drill did not stop it, as a service manager would
 // (Restart=always). It returns how many exited deliberately, including those that their keepers replaced. A manager
-// does so when it must not continue: its disk hangs, or its binary is wrong.
+// exits deliberately when it must not continue: its disk hangs, or its binary is wrong.
 func (s *Sandbox) Revive() (int, error) {
 	n := 0
 	for _, m := range s.Managers() {
@@ -207,10 +207,10 @@ func (s *Sandbox) takeCrashes() (list []string) {
 	return list
 }
 
-// Running reports whether the manager's process runs.
+// Running reports whether the manager's process is running.
 func (m *Member) Running() bool { return m.remote || m.process != nil && m.process.running() }
 
-// PID is the process id of the most recently started manager, or 0 before the first start.
+// PID is the process id of the most recently started manager, or 0 if it has never started.
 func (m *Member) PID() int {
 	if pid := int(m.pid.Load()); pid != 0 {
 		return managerOf(pid)

@@ -131,7 +131,7 @@ func startScript(name, env string, command []string) []byte {
 		env, strings.Join(words, " "), name, name)
 }
 
-// stopScript returns a script that stops that program and waits until all its threads have ended.
+// stopScript returns a script that stops that program and waits until all its threads have exited.
 func stopScript(name string) []byte {
 	return fmt.Appendf(nil, `#!/bin/sh
 cd "$(dirname "$0")" || exit 1
@@ -211,7 +211,7 @@ func (s *Sandbox) closeOutside(ctx context.Context) error {
 		return nil
 	}
 	var all error
-	for _, p := range [][2]string{{"manager", stopManager}, {"nodeos", stopNode}} { // nodeos ends with its manager
+	for _, p := range [][2]string{{"manager", stopManager}, {"nodeos", stopNode}} { // nodeos exits with its manager
 		if s.outside.pid(p[0]) != 0 {
 			all = errors.Join(all, s.outside.run(ctx, p[1]))
 		}
@@ -231,7 +231,7 @@ func (s *Sandbox) killOutside() {
 	}
 }
 
-// checkOutsideProduces returns nil if the operator's node produces, every member is fit, and none holds the lease.
+// checkOutsideProduces returns nil if the operator's node is producing, every member is fit, and none holds the lease.
 func (s *Sandbox) checkOutsideProduces(ctx context.Context) error {
 	if s.outside.pid("nodeos") == 0 {
 		return errors.New("the operator's nodeos does not run")

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// permanentError wraps an error that makes Poll return at once.
+// permanentError wraps an error that makes Poll return immediately.
 type permanentError struct{ error }
 
-// Poll calls f until it returns nil or a permanent error, or ctx ends. If ctx ends, it returns f's last error before
-// the cancellation, if any, since a later one may only report that.
+// Poll calls f until it returns nil or a permanent error, or ctx is canceled. In the last case it returns f's last
+// error before the cancellation, if any, since a later error may only report the cancellation.
 func Poll(ctx context.Context, every time.Duration, f func(context.Context) error) error {
 	tick := time.NewTicker(every)
 	defer tick.Stop()

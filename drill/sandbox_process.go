@@ -36,7 +36,7 @@ func startProcess(where *namespace, name string, args []string, dir, log string,
 	cmd := exec.Command(name, args...) //nolint:noctx // it outlives every context; stop and kill end it
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.Env = dir, out, out, append(os.Environ(), env...)
 	started := time.Now()
-	// The group is spared so that the drill does not clean up after a manager that it has killed.
+	// The process group is left running so that the drill does not clean up after a manager that it has killed.
 	c, err := child.Start(cmd, child.Options{DeathSignal: syscall.SIGKILL, SpareGroup: true, Around: where.run})
 	if err != nil {
 		return nil, fmt.Errorf("drill: start %s: %w", name, err)
@@ -55,7 +55,7 @@ func (p *process) signal(sig syscall.Signal) error {
 	return nil
 }
 
-// stop sends SIGTERM and waits for the process. It kills the process if ctx ends first.
+// stop sends SIGTERM and waits for the process. It kills the process if ctx is canceled first.
 func (p *process) stop(ctx context.Context) error {
 	if err := p.signal(syscall.SIGTERM); err != nil {
 		return err
@@ -84,7 +84,7 @@ func (p *process) kill() error {
 	return awaitExit(ctx, manager) // it dies with its keeper, and holds the home's lock until then
 }
 
-// killPid kills a process that is not our child, such as a manager's node, and waits until all its threads have ended.
+// killPid kills a process that is not our child, such as a manager's node, and waits until all its threads have exited.
 func killPid(ctx context.Context, pid int) error {
 	if pid <= 1 {
 		return fmt.Errorf("drill: no process %d to kill", pid)
@@ -95,7 +95,7 @@ func killPid(ctx context.Context, pid int) error {
 	return awaitExit(ctx, pid)
 }
 
-// awaitExit waits until all threads of a process have ended.
+// awaitExit waits until all threads of a process have exited.
 func awaitExit(ctx context.Context, pid int) error {
 	return Poll(ctx, 5*time.Millisecond, func(context.Context) error {
 		alive, err := proc.Default.Alive(pid)

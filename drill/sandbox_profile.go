@@ -40,7 +40,7 @@ func (s *Sandbox) profileArgs(m *Member) []string {
 // that they need after a rebuild.
 func (s *Sandbox) prunes() bool { return s.profile().Retain > 0 && s.rest != nil }
 
-// firstBlock is the number of the block after the genesis.
+// firstBlock is the number of the block after genesis.
 func (s *Sandbox) firstBlock() uint32 { return max(1, s.profile().Head) + 1 }
 
 // slowness is the time that the profile adds to the drill's time limits.
@@ -50,7 +50,7 @@ func (s *Sandbox) slowness() time.Duration {
 }
 
 // checkRecoverable returns nil once every node of a profile has had its first chain snapshot for a while. Like a
-// main-net node, it cannot replay its chain from the beginning.
+// mainnet node, it cannot replay its chain from the beginning.
 func (s *Sandbox) checkRecoverable() error {
 	const handBack = 15 * time.Second // for production to return to a holder after its snapshot
 	if s.opts.Profile == "" {

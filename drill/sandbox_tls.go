@@ -21,7 +21,7 @@ var errSandboxOnly = errors.New("drill: a cluster with TLS (--tls) is not a sand
 // secure holds the credentials of a cluster with TLS.
 type secure struct {
 	ca     *security.CA
-	tokens map[string]string // text by role
+	tokens map[string]string // token strings by role
 }
 
 // caAge makes the CA older than the members' certificates, as in a real cluster.
@@ -77,7 +77,7 @@ func (s *Sandbox) Token(role string) string {
 // admin token to requests that have none.
 func (m *Member) Client() *http.Client { return m.client }
 
-// APIClient returns a direct client of this member's API (see client.Config.Direct), with the credentials and the
+// APIClient returns a direct client for this member's API (see client.Config.Direct), with the credentials and the
 // timeout of Client. It panics if API has been set to an invalid URL.
 func (m *Member) APIClient() *client.Client {
 	c, err := client.New(client.Config{

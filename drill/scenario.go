@@ -23,9 +23,9 @@ type scenario struct {
 	limits *limits // nil if it may miss any number of slots
 	// harmless means that production must not move; if it does, that is a false failover.
 	harmless     bool
-	planned      bool   // it may come at any moment
+	planned      bool   // a planned operation, which may start at any moment
 	free         bool   // it must miss no slot
-	fresh        bool   // each run has a cluster of its own
+	fresh        bool   // each run gets a new cluster
 	standIn      bool   // it works only with the stand-in
 	loadsMachine bool   // it causes stalls itself
 	ours         string // why it is not run on the baselines; "" if it is
@@ -244,7 +244,7 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 		return Event{What: "mix"}, err
 	}
 	target := d.anyMember()
-	if m, err := d.Member(v.Holder); err == nil && d.rand.IntN(2) == 0 { // the holder is the one that matters
+	if m, err := d.Member(v.Holder); err == nil && d.rand.IntN(2) == 0 { // the holder is the most important target
 		target = m
 	}
 	if d.rand.IntN(4) == 0 { // a request that may be refused or lost

@@ -17,7 +17,8 @@ import (
 	apiwire "roundtable/api/wire"
 )
 
-// attachTimeout bounds each of the commands attach and detach, apart from the rounds that they wait for the gap.
+// attachTimeout bounds the attach and detach commands, not counting the rounds that they spend waiting for a gap
+// between our windows.
 const attachTimeout = 3 * time.Minute
 
 // withOutside sets up the "attach" scenario: two members, and a node of our producer that its operator runs.
@@ -26,8 +27,8 @@ func withOutside(o *Options) {
 	o.Producers = max(o.Producers, 3)
 }
 
-// yieldToOutsideNode makes the cluster leave production to the operator's node, once that node produces and before it is
-// attached.
+// yieldToOutsideNode makes the cluster leave production to the operator's node, once that node is producing and before
+// it is attached.
 func (s *Sandbox) yieldToOutsideNode(ctx context.Context) error {
 	if s.outside == nil {
 		return nil
@@ -97,7 +98,8 @@ func (d *drill) attach(ctx context.Context) (Event, error) {
 	return e, nil
 }
 
-// invite returns a join string. It runs the command on a member's own machine, so the new member gets its vote at once.
+// invite returns a join string. It runs the command on a member's own machine, so the new member becomes a voter
+// immediately.
 func (d *drill) invite(ctx context.Context, id string) (string, error) {
 	out, err := d.roundtable(ctx, "", "members", "add", id, "--home", d.Members[0].Home, "--output", "json").Output()
 	if err != nil {

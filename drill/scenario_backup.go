@@ -11,7 +11,7 @@ import (
 	"roundtable/fsm"
 )
 
-// backupTimeout bounds a backup operation, apart from the wait for the gap.
+// backupTimeout bounds a backup operation, not counting the wait for a gap between our windows.
 const backupTimeout = 2 * time.Minute
 
 // backup makes one backup of each kind, in random order. The cluster chooses the standby that makes them.

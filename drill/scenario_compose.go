@@ -133,7 +133,7 @@ type composeStep struct {
 	act        func(context.Context) (Event, error)
 }
 
-// begin starts the containers and waits until production runs.
+// begin starts the containers and waits until the cluster is producing.
 func (d *composeDrill) begin(ctx context.Context) error {
 	up, cancel := context.WithTimeout(ctx, composeUp)
 	defer cancel()
@@ -173,7 +173,7 @@ func (d *composeDrill) locate(ctx context.Context, m *Member) error {
 // handOver requests a handoff from a random member.
 func (d *composeDrill) handOver(ctx context.Context) (Event, error) { return d.handoff(ctx) }
 
-// killContainer kills the holder's container and starts it again when another one has taken over.
+// killContainer kills the holder's container and starts it again when another member has taken over.
 func (d *composeDrill) killContainer(ctx context.Context) (Event, error) {
 	m, err := d.holder(ctx)
 	if err != nil {
@@ -218,7 +218,7 @@ func (d *composeDrill) disconnect(ctx context.Context) (Event, error) {
 	return e, d.awaitHealthy(ctx, m)
 }
 
-// restart restarts a container as an operator does: SIGTERM, so a holder hands over first.
+// restart restarts a container as an operator would, with SIGTERM, so that a holder hands off first.
 func (d *composeDrill) restart(ctx context.Context, m *Member) (Event, error) {
 	v, err := d.currentView(ctx)
 	if err != nil {

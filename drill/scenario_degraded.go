@@ -74,7 +74,8 @@ func (d *drill) lateBlocks(ctx context.Context) (Event, error) {
 	})
 }
 
-// withholdBlocks keeps a fault on the holder for two of our windows. It must give up the lease before the second one.
+// withholdBlocks keeps a fault on the holder for two of our windows. The holder must give up the lease before the
+// second one.
 func (d *drill) withholdBlocks(ctx context.Context, what string, set func(m *Member, on bool) error) (Event, error) {
 	m, err := d.holder(ctx)
 	if err != nil {
@@ -100,7 +101,7 @@ func (d *drill) loseChain(ctx context.Context) (Event, error) {
 	})
 }
 
-// stuckLog makes the kernel refuse a manager's writes at once, as a full disk does.
+// stuckLog makes the kernel reject a manager's writes immediately, as a full disk does.
 func (d *drill) stuckLog(ctx context.Context) (Event, error) {
 	m, err := d.standby(ctx)
 	if err != nil {

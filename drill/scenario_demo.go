@@ -17,7 +17,7 @@ const (
 	closeTime         = 30 * time.Second
 )
 
-// withCluster starts the sandbox, calls f once the cluster produces, and closes the sandbox.
+// withCluster starts the sandbox, calls f once the cluster is producing, and closes the sandbox.
 func (s *Sandbox) withCluster(ctx context.Context, f func(d *drill) error) (err error) {
 	defer func() {
 		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
@@ -37,7 +37,7 @@ func (s *Sandbox) withCluster(ctx context.Context, f func(d *drill) error) (err 
 	return f(d)
 }
 
-// killHolder kills the holder's manager and node, and waits until another member produces.
+// killHolder kills the holder's manager and node, and waits until another member is producing.
 func (d *drill) killHolder(ctx context.Context) (Event, error) {
 	m, err := d.holder(ctx)
 	if err != nil {
@@ -46,7 +46,7 @@ func (d *drill) killHolder(ctx context.Context) (Event, error) {
 	return d.awaitFailover(ctx, "kill", m, func() error { return d.KillMember(ctx, m) })
 }
 
-// awaitFailover injects a fault into the holder, and waits until another member produces.
+// awaitFailover injects a fault into the holder, and waits until another member is producing.
 func (d *drill) awaitFailover(ctx context.Context, what string, m *Member, do func() error) (Event, error) {
 	e := Event{What: what, From: m.ID}
 	d.noteLease(ctx, &e)
@@ -113,7 +113,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 			}
 			printf("  done in %d ms: %s -> %s", e.Took.Milliseconds(), e.From, e.To)
 			r.addEvent(e, demoHandoffMisses)
-			if err := d.settle(ctx); err != nil { // after a stall of the machine, the next step would find no holder
+			if err := d.settle(ctx); err != nil { // after a machine stall, the next step would find no holder
 				return err
 			}
 		}

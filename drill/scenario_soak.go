@@ -21,7 +21,8 @@ type SoakPlan struct {
 }
 
 // Soak runs two clusters side by side, one with the adaptive lease and one with the fixed lease, while transactions and
-// jobs run and every core is kept busy. It returns a report for each. If ctx ends early, they cover the time until then.
+// jobs run and every core is kept busy. It returns a report for each. If ctx is canceled early, the reports cover the
+// time up to that point.
 func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 	if p.Length <= 0 || p.Every < 0 || p.Sandbox.Dir == "" {
 		return nil, errors.New("drill: a soak needs a length and a folder")
@@ -58,7 +59,7 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 	for end := began.Add(p.Length); time.Now().Before(end); {
 		length := min(time.Until(end), cmp.Or(p.Every, time.Minute))
 		if broken = both(func(c *soakCluster) error { return c.watch(ctx, length) }); broken != nil {
-			broken = cmp.Or(ctx.Err(), broken) // an interruption ends both, and is one error
+			broken = cmp.Or(ctx.Err(), broken) // an interruption stops both clusters, but is reported once
 			break
 		}
 		for _, c := range pair {
@@ -77,11 +78,11 @@ func Soak(ctx context.Context, p SoakPlan) (reports []Report, err error) {
 	return reports, errors.Join(broken, err)
 }
 
-// SoakCounts are a soak's counts other than slots.
+// SoakCounts holds a soak test's counters, other than the slot counts.
 type SoakCounts struct {
 	Failovers  int     `json:"failovers"`   // new epochs of the lease
 	Elections  int     `json:"elections"`   // new raft terms, including leadership transfers
-	JobsDone   int     `json:"jobs_done"`   // firings
+	JobsDone   int     `json:"jobs_done"`   // job runs
 	CPUPercent float64 `json:"cpu_percent"` // of all cores of the machine
 }
 

@@ -119,8 +119,8 @@ func (d *drill) beginEvent(ctx context.Context, what string) (Event, error) {
 	return e, err
 }
 
-// standbyWithOutboundPeer returns a standby whose node has dialled a peer. Two nodes that list each other keep only one
-// connection, and only the node that dialled it can reconnect.
+// standbyWithOutboundPeer returns a standby whose node has dialed a peer. Two nodes that list each other keep only one
+// connection, and only the node that dialed it can reconnect.
 func (d *drill) standbyWithOutboundPeer(ctx context.Context) (*Member, error) {
 	v, err := d.currentView(ctx)
 	if err != nil {
@@ -146,7 +146,7 @@ func (d *drill) standbyWithOutboundPeer(ctx context.Context) (*Member, error) {
 func (m *Member) spaceFile() string { return filepath.Join(m.Home, "space") }
 
 func (d *drill) diskFull(ctx context.Context) (Event, error) {
-	// nodeos stops at 90 % full. Sizes are in MiB: at this rate, the last percent of the 1000 GiB disk before that lasts
+	// nodeos stops at 90% full. Sizes are in MiB: at this rate, the last percent of the 1000 GiB disk before that lasts
 	// 20 s.
 	return d.fill(ctx, "disk", 1024000, 102400+11*1024, 512)
 }

@@ -72,7 +72,8 @@ func (r *Report) recordStalls(stalls []excuse.Stall) {
 	}
 }
 
-// withoutOwnLoad removes the stalls that began while the drill kept the cores busy: a fault cannot excuse itself.
+// withoutOwnLoad removes the stalls that began while the drill kept the cores busy, so that a fault cannot excuse
+// itself.
 func withoutOwnLoad(stalls []excuse.Stall, events []Event) []excuse.Stall {
 	return slices.DeleteFunc(slices.Clone(stalls), func(s excuse.Stall) bool {
 		return slices.ContainsFunc(events, func(e Event) bool { return !s.From.Before(e.At) && s.From.Before(e.HealedAt) })
@@ -148,11 +149,11 @@ func (r Report) OK() bool {
 	return r.Doubled == 0 && r.Unrecovered == 0 && r.Forks == 0 && len(r.Outside) == 0 && len(r.Failures) == 0
 }
 
-// Broken lists the limits on missed slots that were exceeded, even allowing for stalls of the machine: a planned
+// Broken lists the limits on missed slots that were exceeded, even allowing for machine stalls: a planned
 // operation or a false failover that cost a slot, or a fault that cost more than its limit. A soak has no such limits.
 func (r Report) Broken() []string { return r.overrunsWith(excuse.Failed) }
 
-// Excuses lists the limits that were exceeded only by slots missed during stalls of the machine. They do not fail the
+// Excuses lists the limits that were exceeded only by slots missed during machine stalls. They do not fail the
 // drill.
 func (r Report) Excuses() []string { return r.overrunsWith(excuse.Excused) }
 

@@ -10,7 +10,7 @@ import (
 // totals. r.Events must be in chronological order, and r.Doubles must be set. missed and lost are the results of Missed
 // and Lost.
 //
-// A slot belongs to the latest event that had begun. An event without a last slot lasts until the next one.
+// A slot belongs to the latest event that had started by then. An event without a last slot lasts until the next one.
 func (r *Report) tally(missed []uint64, lost, ledger []Signature) {
 	r.Missed.Total, r.Elsewhere, r.Lost, r.Doubled = len(missed), 0, len(lost), len(r.Doubles)
 	r.MissedSlots = missed
@@ -45,7 +45,7 @@ func (r *Report) tally(missed []uint64, lost, ledger []Signature) {
 	r.summarize()
 }
 
-// eventAt returns the latest event that had begun by the slot, or nil if that event had already ended.
+// eventAt returns the latest event that had started by the slot, or nil if that event had already ended.
 func eventAt(events []Event, slot uint64) *Event {
 	for i := len(events) - 1; i >= 0; i-- {
 		e := &events[i]
@@ -140,7 +140,7 @@ func chronological(ledger []Signature) []signing {
 // firstBlockAfter returns the milliseconds from an event to the next holder's first block: the first signature by a
 // node other than the one that signed last before the event. A signature at or after end, or for a slot beyond last,
 // belongs to a later event; either bound may be zero. The result is 0 if there is no such signature, or if the event
-// never began.
+// never started.
 func firstBlockAfter(signings []signing, at, end time.Time, last uint64) int {
 	if at.IsZero() {
 		return 0

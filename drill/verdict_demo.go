@@ -71,7 +71,7 @@ func (r Report) conclude(w io.Writer, what string) error {
 	return nil
 }
 
-// title names the event and the move of production that it caused.
+// title names the event and the holder change that it caused.
 func (e Event) title() string {
 	if e.To == e.From {
 		return e.What

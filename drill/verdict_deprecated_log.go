@@ -26,7 +26,7 @@ var (
 // empty, and ID has 16 digits. A truncated last line is ignored; any other broken one is an error, because it could
 // hide a slot that was signed twice.
 //
-// Deprecated: nodeos logs a block after signing it, so a kill can lose the line. Use ReadLedgers.
+// Deprecated: nodeos logs a block after signing it, so the line can be lost if it is killed. Use ReadLedgers.
 func ReadProduced(node string, files ...string) ([]Signature, error) {
 	var all []Signature
 	for _, name := range files {

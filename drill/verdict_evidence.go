@@ -19,7 +19,7 @@ type evidence struct {
 	first, last uint64         // the slots to count
 	chain       []ChainBlock   // of the node with the best head, without the genesis block
 	chains      [][]ChainBlock // of every node; some may be only the last blocks
-	closing     time.Time      // start of the shutdown, in which each holder hands over
+	closing     time.Time      // start of the shutdown, in which each holder hands off
 	hasRaftLogs bool           // every manager has exited, so the raft logs can be read
 }
 
@@ -123,7 +123,7 @@ func (r *Report) checkEpochs(replayed replay.Result, ledger []Signature, members
 	if len(r.Events) == 0 {
 		return
 	}
-	busy := []Interval{{From: closing}} // a holder that shuts down hands over
+	busy := []Interval{{From: closing}} // a holder that is shutting down hands off
 	for _, e := range r.Events {
 		to := e.RecoveredAt
 		if e.Harmless {

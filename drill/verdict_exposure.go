@@ -15,7 +15,7 @@ import (
 	"roundtable/node"
 )
 
-// exposure is what an event cost besides slots.
+// exposure records the costs of an event other than missed slots.
 type exposure struct {
 	// NoStandbyMs is the time during which no member reported a fit standby besides the holder.
 	NoStandbyMs int64 `json:"no_standby_ms"`

@@ -16,8 +16,8 @@ type ChainBlock = checker.ChainBlock
 // Fork is the point at which the chains of two nodes diverge.
 type Fork = checker.Fork
 
-// ReadLedgers reads every ledger that matches the pattern. It ignores a last line that a kill has truncated; any other
-// malformed line is an error.
+// ReadLedgers reads every ledger that matches the pattern. It ignores a last line that was truncated when the writer
+// was killed; any other malformed line is an error.
 func ReadLedgers(pattern string) ([]Signature, error) { return checker.ReadLedgers(pattern) }
 
 // Doubles finds the slots that were signed twice. If one node signs the same digest again, that counts once, because

@@ -3,7 +3,8 @@ package drill
 import "time"
 
 // limits holds the maximum number of slots that one fault may cost. Which limit applies depends only on the drill's
-// options, never on the reserve or the roles that the cluster chose: a bug in that choice must not raise its own limit.
+// options, never on the reserve or the roles that the cluster chose. Otherwise a bug in choosing them could loosen the
+// limit that should catch it.
 type limits struct {
 	adaptive, fixed         int
 	adaptiveFull, fixedFull int  // with full blocks
@@ -18,7 +19,7 @@ var (
 	leaderDiskHung   = &limits{adaptive: 0, fixed: 4, adaptiveFull: 0, fixedFull: 12, sparesHolder: true}
 )
 
-// nearby is the longest one-way latency for which the adaptive limits hold. Beyond it, those of the fixed lease
+// nearby is the longest one-way latency for which the adaptive limits hold. Beyond it, the fixed-lease limits
 // apply.
 const nearby = 20 * time.Millisecond
 
@@ -37,7 +38,7 @@ func (l *limits) in(o Options) int {
 	return l.adaptive
 }
 
-// needSteady reports whether the limit in a sandbox assumes a short reserve and a holder that does not lead.
+// needSteady reports whether the limit in a sandbox assumes a short reserve and a holder that is not the raft leader.
 func (l *limits) needSteady(o Options) bool {
 	return l != nil && !l.sparesHolder && l.adaptive < l.fixed && !o.FixedLease && o.Latency <= nearby && !o.tooSmall()
 }
