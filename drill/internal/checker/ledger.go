@@ -40,8 +40,8 @@ func Identify(ledger []Signature, chain []ChainBlock) {
 	}
 }
 
-// ReadLedgers reads every ledger that matches the pattern. It ignores a last line that a kill has truncated; any other
-// malformed line is an error.
+// ReadLedgers reads every ledger that matches the pattern. It ignores a last line that was truncated when the writer
+// was killed; any other malformed line is an error.
 func ReadLedgers(pattern string) ([]Signature, error) {
 	files, err := filepath.Glob(pattern)
 	if err != nil {
