@@ -120,7 +120,7 @@ func readSnapshots(dir string) ([]baseState, error) {
 	return list, nil
 }
 
-// mustMatch checks raft's log matching property: if two logs hold an entry with the same index and term, the entries
+// mustMatch verifies raft's log matching property: if two logs hold an entry with the same index and term, the entries
 // are equal, and so are all earlier ones that both hold. Logs may differ at the end, where one side's entries were
 // never committed.
 func mustMatch(a, b raftLog) error {

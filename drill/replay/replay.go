@@ -104,7 +104,7 @@ func replay(logs []raftLog) (Result, error) {
 	return r, nil
 }
 
-// oldestBase returns the earliest state from which the entries continue to last without a hole.
+// oldestBase returns the earliest state from which the entries continue to last without a gap.
 func oldestBase(logs []raftLog, entries map[uint64]raft.Log, last uint64) (baseState, error) {
 	bases := []baseState{{0, fsm.New(), nil}}
 	for _, l := range logs {
@@ -154,7 +154,7 @@ func (l raftLog) span(committed map[uint64]raft.Log, last uint64) (span, error) 
 	return s, nil
 }
 
-// compare replays one log alone and checks its states against the reference's.
+// compare replays one log alone and checks its states against those of the merged reference log.
 func (l raftLog) compare(s span, common, base uint64, reference map[uint64]string) error {
 	mine := map[uint64]string{s.last: ""}
 	if common >= s.base.index {
@@ -192,7 +192,7 @@ func firstDifference(a, b string) string {
 	return fmt.Sprintf("...%s... here, ...%s... there", around(a), around(b))
 }
 
-// run applies entries from a base on. It keeps the encoded state at each index in keep, and adds
+// run applies entries starting at a base state. It keeps the encoded state at each index in keep, and adds
 // epochs and refusals to r unless it is nil.
 func run(base baseState, entries map[uint64]raft.Log, last uint64, keep map[uint64]string, r *Result) error {
 	state := base.state
