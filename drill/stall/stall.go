@@ -27,7 +27,7 @@ const (
 
 	probeTime = 250 * time.Millisecond // one round on an idle machine
 	minStall  = probeTime + maxDelay   // a round this long was stalled
-	maxCPUs   = 4                      // the most CPUs to probe
+	maxCPUs   = 4                      // the maximum number of CPUs to probe
 )
 
 // Stall is a period in which a probe was delayed. It uses the wall clock, like slots: the monotonic clock may stop
@@ -41,8 +41,8 @@ type Stall struct {
 func (s Stall) String() string { return excuse.Stall(s).String() }
 
 // Covers reports whether the stall could have cost a slot. A block is built during the slot before its time and is
-// useless a slot after it. After a stall, nodeos first finishes the block that it had begun, which takes up to one more
-// slot. A stall that outlasts the lease also costs a failover.
+// useless a slot after it. After a stall, nodeos first finishes the block that it had started, which takes up to one
+// more slot. A stall that outlasts the lease also costs a failover.
 func (s Stall) Covers(slot uint64) bool { return excuse.Stall(s).Covers(slot) }
 
 // Monitor runs the probes. It is safe for concurrent use.
@@ -89,7 +89,7 @@ func (m *Monitor) Close() {
 }
 
 // probeCPU sleeps in many short steps, so that it detects a long run queue as well as one long pause. It is pinned
-// because a host can take away a single virtual CPU.
+// because a hypervisor can preempt a single virtual CPU.
 func (m *Monitor) probeCPU(ctx context.Context, cpu int, allowed *unix.CPUSet) {
 	const steps = 25
 	// The thread must survive this goroutine: a child process that it started earlier may have a parent-death signal.
