@@ -177,21 +177,21 @@ func (s *Sandbox) finalityActions() ([]tx.Action, error) {
 	return append(actions, permission...), err
 }
 
-// activationName names our producer's permission that may activate another finalizer key, and do nothing else.
-const activationName = "finkey"
+// activationPermission names our producer's permission that may activate another finalizer key, and do nothing else.
+const activationPermission = "finkey"
 
 // permitActivation returns the actions that create that permission, with a key of its own.
 func (s *Sandbox) permitActivation() ([]tx.Action, error) {
 	producer := tx.Name(s.Producer)
 	var update, link tx.Packer
 	update.Name(producer)
-	update.Name(activationName)
+	update.Name(activationPermission)
 	update.Name("active") // its parent
 	packAuthority(&update, s.rest.activation.Public())
 	link.Name(producer)
 	link.Name(systemAccount)
 	link.Name("actfinkey")
-	link.Name(activationName)
+	link.Name(activationPermission)
 	permission, err1 := update.Bytes()
 	linked, err2 := link.Bytes()
 	auth := []tx.Permission{{Actor: producer, Name: "active"}}

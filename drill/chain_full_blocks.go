@@ -12,29 +12,29 @@ const (
 	// On a real chain, each transaction is billed so much CPU that a block has room for only onblock and one more. The
 	// nodes get twice as many as fit, so that a window's worth is always waiting; they expire soon, which bounds the
 	// queue.
-	fullCPU      = 70_000
-	fullInterval = time.Second / 4
-	fullExpiry   = 12 * time.Second
+	fullBlockTxCPU      = 70_000
+	fullBlockTxInterval = time.Second / 4
+	fullBlockTxExpiry   = 12 * time.Second
 
 	// minAhead distinguishes full blocks from normal ones, which are signed less than a slot before their slot time.
 	minAhead = 750 * time.Millisecond
 )
 
-// fullArgs returns the arguments that make a node's blocks full, if Options.FullBlocks is set.
-func (s *Sandbox) fullArgs() []string {
+// fullBlockArgs returns the arguments that make a node's blocks full, if Options.FullBlocks is set.
+func (s *Sandbox) fullBlockArgs() []string {
 	switch {
 	case !s.opts.FullBlocks:
 		return nil
 	case s.simulated():
 		return []string{"--sim-full-blocks"}
 	}
-	return []string{"--max-block-cpu-usage-threshold-us", strconv.Itoa(fullCPU)}
+	return []string{"--max-block-cpu-usage-threshold-us", strconv.Itoa(fullBlockTxCPU)}
 }
 
 // minBilledCPU returns the minimum CPU that the sandbox's chain bills for a transaction.
 func (s *Sandbox) minBilledCPU() int {
 	if s.opts.FullBlocks && !s.simulated() {
-		return fullCPU
+		return fullBlockTxCPU
 	}
 	return minTransactionCPU
 }

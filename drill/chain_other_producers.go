@@ -25,7 +25,7 @@ type rest struct {
 	names      []string
 	key        *k1.PrivateKey // its producers' key, and the genesis key of a real chain
 	finalizers []finalizer    // of a real chain
-	activation *k1.PrivateKey // the key of our producer's permission activationName
+	activation *k1.PrivateKey // the key of our producer's permission activationPermission
 }
 
 // otherNames are the names of the chain's other producers.
@@ -124,7 +124,7 @@ func (s *Sandbox) openRest() error {
 	if err := os.WriteFile(filepath.Join(r.Home, "config", "config.ini"), []byte(r.config(s)), 0o600); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
-	args := slices.Concat(r.nodeArgs(s), s.fullArgs(), // it must leave transactions for our window
+	args := slices.Concat(r.nodeArgs(s), s.fullBlockArgs(), // it must leave transactions for our window
 		[]string{"--config-dir", filepath.Join(r.Home, "config"), "--data-dir", filepath.Join(r.Home, "data")})
 	first := r.process == nil
 	if err := r.start(s.opts.Nodeos, args, "node.log", nil); err != nil || s.simulated() || !first {

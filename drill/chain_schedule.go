@@ -30,10 +30,10 @@ func (s *Sandbox) roundTime() time.Duration {
 	return time.Duration(s.roundSlots()) * 500 * time.Millisecond
 }
 
-// drawEventTime picks a random time for an event, uniformly over the eligible slots of the next round and within the
+// randomEventTime picks a random time for an event, uniformly over the eligible slots of the next round and within the
 // slot. Faults are injected in the gap; for planned events, and on a chain without gaps, every slot is eligible. With
 // inWindow, the event occurs while one of our blocks is being built.
-func (d *drill) drawEventTime(now time.Time, planned bool) time.Time {
+func (d *drill) randomEventTime(now time.Time, planned bool) time.Time {
 	var slots []uint64
 	for s := slotAt(now) + 2; s < slotAt(now)+2+d.roundSlots(); s++ {
 		eligible := planned || !d.isOurSlot(s) && !d.isOurSlot(s+windowMargin)
@@ -50,8 +50,8 @@ func (d *drill) drawEventTime(now time.Time, planned bool) time.Time {
 
 // The time from creating a sandbox until it has settled, plus a margin. If it takes longer, the run waits a round.
 const (
-	standInStart = 12 * time.Second
-	nodeosStart  = 45 * time.Second // with the bootstrap of its chain
+	standInStartupTime = 12 * time.Second
+	nodeosStartupTime  = 45 * time.Second // with the bootstrap of its chain
 )
 
 // chooseSchedulePosition puts our producer at the position whose window comes first after the sandbox has settled.
@@ -59,9 +59,9 @@ func (s *Sandbox) chooseSchedulePosition() {
 	if !s.opts.windowSoon {
 		return
 	}
-	start := nodeosStart
+	start := nodeosStartupTime
 	if s.simulated() {
-		start = standInStart
+		start = standInStartupTime
 	}
 	s.schedulePosition = int((slotAt(time.Now().Add(start))/12 + 1) % uint64(s.opts.Producers))
 }

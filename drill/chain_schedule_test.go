@@ -18,7 +18,7 @@ func TestFaultsAreUniformInOurWindow(t *testing.T) {
 		now := slotTime(252_005).Add(130 * time.Millisecond)
 		var count [bins]int
 		for range draws {
-			at := d.drawEventTime(now, false)
+			at := d.randomEventTime(now, false)
 			building := slotAt(at) + 1
 			if at.Before(now) || !d.isOurSlot(building) {
 				t.Fatalf("%d producers: at %v it drew %v, when slot %d is being built", producers, now, at, building)
@@ -36,9 +36,9 @@ func TestFaultsAreUniformInOurWindow(t *testing.T) {
 func TestOurWindowComesSoonAfterTheStart(t *testing.T) {
 	s := sandboxWithProducers(21)
 	s.opts.windowSoon = true
-	earliest := slotAt(time.Now().Add(standInStart))
+	earliest := slotAt(time.Now().Add(standInStartupTime))
 	s.chooseSchedulePosition()
-	latest := slotAt(time.Now().Add(standInStart)) + 12
+	latest := slotAt(time.Now().Add(standInStartupTime)) + 12
 	first := slotAt(time.Now())
 	for !s.isOurSlot(first) {
 		first++

@@ -37,9 +37,9 @@ func (s *Sandbox) openTraffic() {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	every, life := trafficInterval, trafficExpiry
+	every, lifetime := trafficInterval, trafficExpiry
 	if s.opts.FullBlocks {
-		every, life = fullInterval, fullExpiry
+		every, lifetime = fullBlockTxInterval, fullBlockTxExpiry
 	}
 	t := &traffic{stop: cancel}
 	s.traffic = t
@@ -57,7 +57,7 @@ func (s *Sandbox) openTraffic() {
 			t.done.Go(func() { // a hung node must not hold up the others
 				ctx, cancel := context.WithTimeout(ctx, time.Second)
 				defer cancel()
-				if s.pushWithExpiry(ctx, life, s.genesisKey(), to, nonceAction(n)) == nil {
+				if s.pushWithExpiry(ctx, lifetime, s.genesisKey(), to, nonceAction(n)) == nil {
 					t.accepted.Add(1)
 				}
 			})
@@ -92,13 +92,13 @@ func (s *Sandbox) pushWithKey(ctx context.Context, key *k1.PrivateKey, to *Membe
 }
 
 // pushWithExpiry pushes a transaction that expires after life.
-func (s *Sandbox) pushWithExpiry(ctx context.Context, life time.Duration, key *k1.PrivateKey, to *Member,
+func (s *Sandbox) pushWithExpiry(ctx context.Context, lifetime time.Duration, key *k1.PrivateKey, to *Member,
 	actions ...tx.Action) error {
 	var info node.Info
 	if err := s.get(ctx, to.NodeHTTP()+"/v1/chain/get_info", &info); err != nil {
 		return err
 	}
-	signed, err := tx.Sign(info, life, key, actions...)
+	signed, err := tx.Sign(info, lifetime, key, actions...)
 	if err != nil {
 		return err
 	}

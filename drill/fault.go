@@ -15,7 +15,7 @@ type fault struct {
 	sandboxOnly          bool          // the manager injects it itself, only in a sandbox without TLS
 	selfHeals            bool          // the manager recovers from it without the drill
 	needs                func(*Options)
-	draw                 func(r *rand.Rand) injectedFault
+	randomize            func(r *rand.Rand) injectedFault
 }
 
 // injectedFault is a fault whose random choices have been made: how to inject it into a member, and how to undo it.
@@ -65,13 +65,13 @@ func (*drill) noUndo(context.Context, *Member) error { return nil }
 
 var (
 	killBoth = fault{name: "kill", minLength: minDowntime, maxLength: maxDowntime,
-		draw: fixedFault(ifRunning((*drill).KillMember), (*drill).restartIfStopped)}
+		randomize: fixedFault(ifRunning((*drill).KillMember), (*drill).restartIfStopped)}
 	killManager = fault{name: "kill of the manager", minLength: minDowntime, maxLength: maxDowntime,
-		draw: fixedFault(func(d *drill, _ context.Context, m *Member) error {
+		randomize: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.KillManager(m)
 		}, (*drill).restartIfStopped)}
 	killNode = fault{name: "kill of the node", selfHeals: true, minLength: minDowntime, maxLength: maxDowntime,
-		draw: fixedFault(ifRunning((*drill).KillNode), (*drill).noUndo)}
+		randomize: fixedFault(ifRunning((*drill).KillNode), (*drill).noUndo)}
 	freezeManager = freeze("freeze of the manager", Manager)
 	freezeNode    = freeze("freeze of the node", Node)
 	freezeBoth    = freeze("freeze", Both)
@@ -90,8 +90,8 @@ func (f fault) silencesVoter() bool {
 		func(o fault) bool { return o.name == f.name })
 }
 
-// needsOf combines the sandbox options that the faults need.
-func needsOf(list []fault) func(*Options) {
+// combinedNeeds combines the sandbox options that the faults need.
+func combinedNeeds(list []fault) func(*Options) {
 	return func(o *Options) {
 		for _, f := range list {
 			if f.needs != nil {
@@ -102,7 +102,7 @@ func needsOf(list []fault) func(*Options) {
 }
 
 func freeze(name string, what What) fault {
-	return fault{name: name, minLength: minFreeze, maxLength: maxFreeze, draw: fixedFault(
+	return fault{name: name, minLength: minFreeze, maxLength: maxFreeze, randomize: fixedFault(
 		func(d *drill, _ context.Context, m *Member) error {
 			if m.witness {
 				return d.Freeze(m, what&Manager)

@@ -10,7 +10,7 @@ import (
 )
 
 // cpuLoad loads every core with processes that have the same priority as the cluster's.
-var cpuLoad = fault{name: "load", minLength: 30 * time.Second, maxLength: 30 * time.Second, draw: fixedFault(
+var cpuLoad = fault{name: "load", minLength: 30 * time.Second, maxLength: 30 * time.Second, randomize: fixedFault(
 	func(d *drill, _ context.Context, _ *Member) error { return d.startLoad() },
 	func(d *drill, _ context.Context, _ *Member) error { return d.stopLoad() })}
 

@@ -9,28 +9,28 @@ import (
 
 // The faults of a member's disk, clock, signer and node.
 var (
-	diskStall = fault{name: "disk stall", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength, draw: fixedFault(
+	diskStall = fault{name: "disk stall", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength, randomize: fixedFault(
 		func(d *drill, _ context.Context, m *Member) error { return d.StallDisk(m) },
 		func(d *drill, _ context.Context, m *Member) error { return d.UnstallDisk(m) })}
 	clockStep = fault{name: "clock step", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength,
-		draw: drawClockStep}
+		randomize: randomClockStep}
 	clockSkew = fault{name: "clock skew", sandboxOnly: true, minLength: minFaultLength, maxLength: maxFaultLength,
-		draw: drawClockSkew}
+		randomize: randomClockSkew}
 	signerSlow = fault{name: "signer", minLength: minFaultLength, maxLength: maxFaultLength, needs: needSigner,
-		draw: drawSignerFault}
+		randomize: randomSignerFault}
 	signerHangs = fault{name: "hanging signer", minLength: minFaultLength, maxLength: maxFaultLength, needs: needSigner,
-		draw: fixedFault((*drill).hangSigner, (*drill).healSigner)}
+		randomize: fixedFault((*drill).hangSigner, (*drill).healSigner)}
 	signerDead = fault{name: "dead signer", minLength: minFaultLength, maxLength: maxFaultLength, needs: needSigner,
-		draw: fixedFault((*drill).killSigner, (*drill).healSigner)}
+		randomize: fixedFault((*drill).killSigner, (*drill).healSigner)}
 	nodeHangs = fault{name: "node hangs", standInOnly: true, minLength: minFaultLength, maxLength: maxFaultLength,
-		draw: fixedFault(ifRunning(func(d *drill, ctx context.Context, m *Member) error {
-			return d.HangNode(ctx, m, d.lasting)
+		randomize: fixedFault(ifRunning(func(d *drill, ctx context.Context, m *Member) error {
+			return d.HangNode(ctx, m, d.faultDuration)
 		}), (*drill).noUndo)}
 	nodeExits = fault{name: "node exits", selfHeals: true, standInOnly: true, minLength: minDowntime, maxLength: maxDowntime,
-		draw: fixedFault(ifRunning((*drill).NodeExit), (*drill).noUndo)}
+		randomize: fixedFault(ifRunning((*drill).NodeExit), (*drill).noUndo)}
 )
 
-func drawClockStep(r *rand.Rand) injectedFault {
+func randomClockStep(r *rand.Rand) injectedFault {
 	step := randomSign(r, time.Duration(300+r.IntN(20000))*time.Millisecond)
 	return injectedFault{
 		detail: fmt.Sprintf("%+.1f s", step.Seconds()),
@@ -39,7 +39,7 @@ func drawClockStep(r *rand.Rand) injectedFault {
 	}
 }
 
-func drawClockSkew(r *rand.Rand) injectedFault {
+func randomClockSkew(r *rand.Rand) injectedFault {
 	ppm := randomSign(r, 200+r.IntN(50000))
 	return injectedFault{
 		detail: fmt.Sprintf("%+d ppm", ppm),
@@ -48,7 +48,7 @@ func drawClockSkew(r *rand.Rand) injectedFault {
 	}
 }
 
-func drawSignerFault(r *rand.Rand) injectedFault {
+func randomSignerFault(r *rand.Rand) injectedFault {
 	switch delay := time.Duration(50+r.IntN(2000)) * time.Millisecond; r.IntN(4) {
 	case 0:
 		return injectedFault{detail: "dead", inject: (*drill).killSigner, undo: (*drill).healSigner}

@@ -21,24 +21,24 @@ func needChain(o *Options) { o.Wire, o.needsRest = true, true }
 // The network faults.
 var (
 	partition = fault{name: "partition", minLength: minFaultLength, maxLength: maxFaultLength, needs: needWire,
-		draw: fixedFault(func(d *drill, _ context.Context, m *Member) error {
+		randomize: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.cutOff(m, true, true)
 		}, (*drill).healAll)}
 	splitBrain = fault{name: "split brain", minLength: minFaultLength, maxLength: maxFaultLength, needs: needChain,
-		draw: fixedFault(func(d *drill, _ context.Context, m *Member) error {
+		randomize: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.cutLinks(m, d.voters(), true, true, false)
 		}, (*drill).healAll)}
 	p2pCut = fault{name: "p2p cut", minLength: minFaultLength, maxLength: maxFaultLength, needs: needWire,
-		draw: fixedFault(func(d *drill, _ context.Context, m *Member) error {
+		randomize: fixedFault(func(d *drill, _ context.Context, m *Member) error {
 			return d.cutLinks(m, d.endpoints(), true, true, true)
 		}, (*drill).healAll)}
 	oneWayPartition = fault{name: "partition one way", minLength: minFaultLength, maxLength: maxFaultLength, needs: needWire,
-		draw: drawOneWay}
+		randomize: randomOneWayPartition}
 	packetLoss = fault{name: "packet loss", minLength: minFaultLength, maxLength: maxFaultLength, needs: needWire,
-		draw: drawPacketLoss}
+		randomize: randomPacketLoss}
 )
 
-func drawOneWay(r *rand.Rand) injectedFault {
+func randomOneWayPartition(r *rand.Rand) injectedFault {
 	out, detail := r.IntN(2) == 0, "nothing gets in"
 	if out {
 		detail = "nothing gets out"
@@ -50,7 +50,7 @@ func drawOneWay(r *rand.Rand) injectedFault {
 	}
 }
 
-func drawPacketLoss(r *rand.Rand) injectedFault {
+func randomPacketLoss(r *rand.Rand) injectedFault {
 	loss, latency := 0.05+0.25*r.Float64(), time.Duration(r.IntN(80))*time.Millisecond
 	return injectedFault{
 		detail: fmt.Sprintf("%.0f %%, %s everywhere", 100*loss, latency),

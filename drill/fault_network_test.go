@@ -14,7 +14,7 @@ func TestCutsAndTheRestOfTheChain(t *testing.T) {
 			w := newWire(nil, 0, 0)
 			defer w.close()
 			d := &drill{Sandbox: &Sandbox{Members: []*Member{holder, standby}, rest: &rest{Member: other}, network: w}}
-			if err := tc.fault.draw(nil).inject(d, t.Context(), holder); err != nil {
+			if err := tc.fault.randomize(nil).inject(d, t.Context(), holder); err != nil {
 				t.Fatal(err)
 			}
 			for l, want := range map[link]bool{

@@ -15,9 +15,9 @@ type victim func(d *drill, ctx context.Context) (*Member, error)
 
 // roles waits until both the holder and the leader are known. On a busy machine, either may be changing.
 func (d *drill) roles(ctx context.Context) (v View, err error) {
-	ctx, cancel := context.WithTimeout(ctx, handoffTime)
+	ctx, cancel := context.WithTimeout(ctx, handoffTimeout)
 	defer cancel()
-	err = Poll(ctx, settlePoll, func(ctx context.Context) error {
+	err = Poll(ctx, settlePollInterval, func(ctx context.Context) error {
 		v, err = d.currentView(ctx)
 		if err == nil && (v.Holder == "" || v.Leader == "" && d.system == (roundtableSystem{})) {
 			return errors.New("drill: the holder or the leader is not known")
@@ -90,7 +90,7 @@ func (d *drill) waitForSeparateLeader(parent context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(parent, separationTimeout)
 	defer cancel()
-	_ = Poll(ctx, settlePoll, func(ctx context.Context) error {
+	_ = Poll(ctx, settlePollInterval, func(ctx context.Context) error {
 		v, err := d.currentView(ctx)
 		if err == nil && (v.Leader == "" || v.Leader == v.Holder) {
 			err = errors.New("no other member leads")

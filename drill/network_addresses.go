@@ -120,18 +120,18 @@ func (m *Member) stallFile() string { return filepath.Join(m.Home, "stall") }
 
 // setHosts gives every member its addresses.
 func (s *Sandbox) setHosts() error {
-	ends := s.endpoints()
-	for _, m := range ends {
+	members := s.endpoints()
+	for _, m := range members {
 		m.host, m.front = "127.0.0.1", "127.0.0.1"
 	}
 	if !s.opts.Wire {
 		return nil
 	}
-	if len(ends) > maxEndpoints {
-		return fmt.Errorf("drill: %d members are too many for a wire", len(ends))
+	if len(members) > maxEndpoints {
+		return fmt.Errorf("drill: %d members are too many for a wire", len(members))
 	}
 	if s.opts.Namespaces {
-		for i, m := range ends {
+		for i, m := range members {
 			m.host = bridgeHost + strconv.Itoa(hostBase+i)
 			m.front, m.API = m.host, "http://"+hostPort(m.host, m.api)
 		}
@@ -139,10 +139,10 @@ func (s *Sandbox) setHosts() error {
 	}
 	for range 100 {
 		net := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(254), rand.IntN(256))
-		for i, m := range ends {
+		for i, m := range members {
 			m.host, m.front = net+strconv.Itoa(hostBase+i), net+strconv.Itoa(frontBase+i)
 		}
-		if addressesFree(ends) {
+		if addressesFree(members) {
 			return nil
 		}
 	}
@@ -150,8 +150,8 @@ func (s *Sandbox) setHosts() error {
 }
 
 // addressesFree reports whether all addresses of the members can be listened on.
-func addressesFree(ends []*Member) bool {
-	for _, m := range ends {
+func addressesFree(members []*Member) bool {
+	for _, m := range members {
 		for _, host := range []string{m.host, m.front} {
 			for _, port := range []int{m.raft, m.gossip, m.p2p} {
 				if !canListen("tcp", host, port) || !canListen("udp", host, port) {

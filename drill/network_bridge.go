@@ -115,17 +115,17 @@ func bridgePort(i int) string { return fmt.Sprintf("port%d", i) }
 // connect links a namespace to the bridge and assigns its addresses. lo gets only 127.0.0.1, so all other loopback
 // addresses are remote.
 func (b *bridge) connect(port string, n *namespace, host string) error {
-	there := fmt.Sprintf("link add %s type veth peer name eth0 netns %s\nlink set %[1]s master bridge up\n",
+	bridgeScript := fmt.Sprintf("link add %s type veth peer name eth0 netns %s\nlink set %[1]s master bridge up\n",
 		port, n.path())
-	if err := b.namespace.runTool(there, "ip", "-batch", "-"); err != nil {
+	if err := b.namespace.runTool(bridgeScript, "ip", "-batch", "-"); err != nil {
 		return err
 	}
 	if err := n.setSysctl("ipv4/conf/eth0/route_localnet", "1"); err != nil {
 		return err
 	}
-	here := fmt.Sprintf("addr add 127.0.0.1/32 dev lo\nlink set lo up\n"+
+	memberScript := fmt.Sprintf("addr add 127.0.0.1/32 dev lo\nlink set lo up\n"+
 		"addr add %s/24 dev eth0 scope global\nlink set eth0 up\n", host)
-	return n.runTool(here, "ip", "-batch", "-")
+	return n.runTool(memberScript, "ip", "-batch", "-")
 }
 
 // close releases the namespaces. The kernel removes each one when its last process exits.
@@ -180,13 +180,13 @@ func (b *bridge) applyRules() error {
 func nftRules(cuts map[link]bool, loss float64) string {
 	var list []string
 	for l, cut := range cuts {
-		way := fmt.Sprintf("ip saddr %s ip daddr %s", l.from.host, l.to.host)
+		match := fmt.Sprintf("ip saddr %s ip daddr %s", l.from.host, l.to.host)
 		switch {
 		case !cut:
 		case l.p2p: // either node may have dialed
-			list = append(list, fmt.Sprintf("%s tcp dport %d", way, l.to.p2p), fmt.Sprintf("%s tcp sport %d", way, l.from.p2p))
+			list = append(list, fmt.Sprintf("%s tcp dport %d", match, l.to.p2p), fmt.Sprintf("%s tcp sport %d", match, l.from.p2p))
 		default:
-			list = append(list, way)
+			list = append(list, match)
 		}
 	}
 	slices.SortFunc(list, cmp.Compare[string])

@@ -76,8 +76,8 @@ func onThread(f func() error) error {
 	}
 	defer before.Close()
 	err = f()
-	if back := setNamespace(before); back != nil {
-		return errors.Join(err, back) // the thread stays locked, so it exits with this goroutine
+	if restoreErr := setNamespace(before); restoreErr != nil {
+		return errors.Join(err, restoreErr) // the thread stays locked, so it exits with this goroutine
 	}
 	runtime.UnlockOSThread()
 	return err
@@ -88,9 +88,9 @@ func setNamespace(file *os.File) error {
 	if err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
-	var set error
-	err = raw.Control(func(fd uintptr) { set = unix.Setns(int(fd), unix.CLONE_NEWNET) })
-	if err = errors.Join(err, os.NewSyscallError("setns", set)); err != nil {
+	var setErr error
+	err = raw.Control(func(fd uintptr) { setErr = unix.Setns(int(fd), unix.CLONE_NEWNET) })
+	if err = errors.Join(err, os.NewSyscallError("setns", setErr)); err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}
 	return nil

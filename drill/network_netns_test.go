@@ -15,7 +15,7 @@ import (
 
 func closeSandbox(t *testing.T, s *Sandbox) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	if err := s.Close(ctx); err != nil {
 		t.Error(err)
@@ -57,7 +57,7 @@ func TestNamespaces(t *testing.T) {
 	if err := d.cutOff(m, true, true); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), handoffTime)
+	ctx, cancel := context.WithTimeout(t.Context(), handoffTimeout)
 	defer cancel()
 	if err := Poll(ctx, 20*time.Millisecond, func(ctx context.Context) error {
 		v, err := d.currentView(ctx)

@@ -168,30 +168,30 @@ func (w *wire) tcp(to *Member, p2p bool, front, back string) error {
 // connect carries one connection.
 func (w *wire) connect(client *net.TCPConn, to *Member, p2p bool, back string) {
 	defer closeQuietly(client)
-	there := link{w.caller(client), to, p2p}
-	up := w.flow(there)
+	forward := link{w.caller(client), to, p2p}
+	up := w.flow(forward)
 	defer close(up.done)
 	defer context.AfterFunc(w.ctx, func() { closeQuietly(client) })()
 	w.wg.Go(func() { up.read(client) })
 
-	syn, _ := w.arrivalTime(there, time.Now())
-	if !w.waitForArrival(there, syn, up.senderClosed) {
+	syn, _ := w.arrivalTime(forward, time.Now())
+	if !w.waitForArrival(forward, syn, up.senderClosed) {
 		return // the client gave up first, so the server never sees the connection
 	}
 	server, err := (&net.Dialer{}).DialContext(w.ctx, "tcp", back)
-	answered, _ := w.arrivalTime(there.reverse(), time.Now())
+	answered, _ := w.arrivalTime(forward.reverse(), time.Now())
 	if err != nil {
-		if w.waitForArrival(there.reverse(), answered, up.senderClosed) {
+		if w.waitForArrival(forward.reverse(), answered, up.senderClosed) {
 			_ = client.SetLinger(0) // refused
 		}
 		return
 	}
 	defer server.Close()
 	defer context.AfterFunc(w.ctx, func() { server.Close() })()
-	down := w.flow(there.reverse())
+	down := w.flow(forward.reverse())
 	defer close(down.done)
 	w.wg.Go(func() { down.read(server.(*net.TCPConn)) })
-	up.notBefore, _ = w.arrivalTime(there, answered)
+	up.notBefore, _ = w.arrivalTime(forward, answered)
 	var both sync.WaitGroup
 	both.Go(func() { up.write(server.(*net.TCPConn)) })
 	both.Go(func() { down.write(client) })

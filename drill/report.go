@@ -64,11 +64,11 @@ type Report struct {
 	AheadMs         Spread      `json:"ahead_ms,omitzero"`          // how long before their time the blocks were signed
 	Soak            *SoakCounts `json:"soak,omitempty"`
 
-	stalls      stallRecord
-	eventLimits []int          // for each event of the demo and the Compose drill; nil for other drills
-	due         []uint64       // the slots that were due, in one sandbox
-	unprovoked  []replay.Epoch // the false failovers, in one sandbox
-	ahead       []int          // the samples for AheadMs
+	stalls              stallRecord
+	eventLimits         []int          // for each event of the demo and the Compose drill; nil for other drills
+	due                 []uint64       // the slots that were due, in one sandbox
+	falseFailoverEpochs []replay.Epoch // the false failovers, in one sandbox
+	ahead               []int          // the samples for AheadMs
 }
 
 // Baseline is the result of the same runs on a conventional setup.
@@ -116,9 +116,9 @@ type Event struct {
 	noMajority bool // two simultaneous faults cost the cluster its quorum
 }
 
-// distribute computes a sample's distribution, without the total. It uses nearest-rank percentiles, so each is an
+// distributionOf computes a sample's distribution, without the total. It uses nearest-rank percentiles, so each is an
 // observed value.
-func distribute(sample []int) Distribution {
+func distributionOf(sample []int) Distribution {
 	if len(sample) == 0 {
 		return Distribution{}
 	}
@@ -171,9 +171,9 @@ func (r Report) histogram() string {
 	return strings.Join(parts, ", ")
 }
 
-// writeWithMajority prints the missed slots excluding the runs that lost quorum, if there were any. In those, no safe
-// system can sign.
-func (r Report) writeWithMajority(w io.Writer) {
+// writeMissedWithQuorum prints the missed slots excluding the runs that lost quorum, if there were any. In those, no
+// safe system can sign.
+func (r Report) writeMissedWithQuorum(w io.Writer) {
 	kept := map[int]bool{}
 	for _, e := range r.Events {
 		if !e.noMajority {
@@ -208,9 +208,9 @@ func (r Report) writeFigures(w io.Writer) {
 	} else if r.Missed.Max > 0 && len(r.Events) > 0 {
 		fmt.Fprintf(w, "%s: runs by slots missed: %s\n", r.Scenario, r.histogram())
 	}
-	r.writeWithMajority(w)
+	r.writeMissedWithQuorum(w)
 	r.writeExposure(w)
-	r.writeComebacks(w)
+	r.writeRecoveryTimes(w)
 	if r.AheadMs.Max >= int(minAhead.Milliseconds()) {
 		fmt.Fprintf(w, "%s: blocks were signed ahead of their time: p50 %d ms, max %d ms\n", r.Scenario, r.AheadMs.P50, r.AheadMs.Max)
 	}
@@ -220,7 +220,7 @@ func (r Report) writeFigures(w io.Writer) {
 			reserves = append(reserves, int(*e.ReserveMs))
 		}
 	}
-	if ms := distribute(reserves); ms.Max > 0 {
+	if ms := distributionOf(reserves); ms.Max > 0 {
 		fmt.Fprintf(w, "%s: the reserve before the fault: p50 %d ms, max %d ms\n", r.Scenario, ms.P50, ms.Max)
 	}
 	if led := slices.DeleteFunc(slices.Clone(r.Events), func(e Event) bool { return !e.HolderLed }); len(led) > 0 {

@@ -14,10 +14,10 @@ import (
 //go:embed report.html
 var pageText string
 
-// In each list of runs, openRuns are expanded and shownRuns are visible; the rest are collapsed.
+// In each list of runs, maxExpandedRuns are expanded and maxVisibleRuns are visible; the rest are collapsed.
 const (
-	openRuns  = 2
-	shownRuns = 10
+	maxExpandedRuns = 2
+	maxVisibleRuns  = 10
 )
 
 // page builds HTML. It does not use templates: they look up methods by name, so the linker would keep every method that
@@ -127,20 +127,20 @@ func (p *page) runs(system string, events []Event, plots []*Timeline) []*Timelin
 	}
 	p.add("<h3>%s</h3>\n", system)
 	for i, e := range worstFirst(events) {
-		if i == shownRuns {
-			p.add("<details><summary class=\"soft\">%d more runs</summary>\n", len(events)-shownRuns)
+		if i == maxVisibleRuns {
+			p.add("<details><summary class=\"soft\">%d more runs</summary>\n", len(events)-maxVisibleRuns)
 		}
 		p.add("<details")
 		if e.Timeline != nil {
 			p.add(` data-plot="%d"`, len(plots))
 			plots = append(plots, e.Timeline)
 		}
-		if i < openRuns {
+		if i < maxExpandedRuns {
 			p.add(" open")
 		}
 		p.run(e)
 	}
-	if len(events) > shownRuns {
+	if len(events) > maxVisibleRuns {
 		p.add("</details>\n")
 	}
 	return plots

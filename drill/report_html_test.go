@@ -101,7 +101,7 @@ func TestHTMLNeedsNothingFromElsewhere(t *testing.T) {
 	if n := strings.Count(text, "data-plot="); n != 600 {
 		t.Errorf("%d runs have a plot", n)
 	}
-	if n := strings.Count(text, " open>"); n != 3*openRuns {
+	if n := strings.Count(text, " open>"); n != 3*maxExpandedRuns {
 		t.Errorf("%d runs are open", n)
 	}
 }

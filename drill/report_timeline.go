@@ -28,13 +28,13 @@ type Mark struct {
 	At   float64 `json:"at"`   // in slots from First
 }
 
-// maxTimeline limits a plot's slots: a longer plot is unreadable, and a page must hold 200 plots.
-const maxTimeline = 400
+// maxTimelineSlots limits a plot's slots: a longer plot is unreadable, and a page must hold 200 plots.
+const maxTimelineSlots = 400
 
 // timeline builds the plot of an event from slot first to last. Its rows are the event's members and any other node
 // that held the lease or signed. tally must have set the event's missed slots.
 func timeline(e Event, ledger []Signature, chain []ChainBlock, epochs []replay.Epoch, first, last uint64) Timeline {
-	last = min(max(last, first), first+maxTimeline-1)
+	last = min(max(last, first), first+maxTimelineSlots-1)
 	t := Timeline{First: first, Slots: int(last - first + 1)}
 	t.Members = rows(e.Members, ledger, epochs)
 	in := func(slot uint64) bool { return slot >= first && slot <= last }

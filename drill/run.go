@@ -34,11 +34,11 @@ type Plan struct {
 }
 
 const (
-	settleTime    = 60 * time.Second // for a cluster to start, or a member to come back
-	stableTime    = time.Second      // how long a cluster must stay healthy to count as settled
-	settlePoll    = 200 * time.Millisecond
-	handoffTime   = 15 * time.Second
-	trailingSlots = 4 // slots that are watched after an event has ended
+	settleTimeout      = 60 * time.Second // for a cluster to start, or a member to come back
+	stableTime         = time.Second      // how long a cluster must stay healthy to count as settled
+	settlePollInterval = 200 * time.Millisecond
+	handoffTimeout     = 15 * time.Second
+	trailingSlots      = 4 // slots that are watched after an event has ended
 )
 
 // Run runs a scenario on new sandboxes and checks the result. Failed runs are part of the report. An error means that
@@ -101,12 +101,12 @@ func (s *lockedWriter) Write(b []byte) (int, error) {
 // drill is a scenario in progress on one sandbox.
 type drill struct {
 	*Sandbox
-	machine *stall.Monitor // nil where missed slots are not judged
-	rand    *rand.Rand
-	load    []*process
-	revived int                                     // managers that exited on purpose and were restarted, in this run
-	lasting time.Duration                           // length of the current fault
-	length  func(drawn time.Duration) time.Duration // overrides a fault's random length; may be nil
+	machine       *stall.Monitor // nil where missed slots are not judged
+	rand          *rand.Rand
+	load          []*process
+	revived       int                                            // managers that exited on purpose and were restarted, in this run
+	faultDuration time.Duration                                  // length of the current fault
+	length        func(randomLength time.Duration) time.Duration // overrides a fault's random length; may be nil
 
 	inWindow       bool // Plan.InWindow
 	faultsInWindow bool // inWindow with an unplanned scenario: production may move mid-window
@@ -117,12 +117,12 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 	if err := d.waitForSeparateLeader(ctx); err != nil {
 		return Event{}, err
 	}
-	if s.who != nil { // choosing the victim takes time, which must not shift the fault's timing
-		if _, err := s.who(d, ctx); err != nil {
+	if s.pickVictim != nil { // choosing the victim takes time, which must not shift the fault's timing
+		if _, err := s.pickVictim(d, ctx); err != nil {
 			return Event{What: s.name}, err
 		}
 	}
-	at := d.drawEventTime(time.Now(), s.planned)
+	at := d.randomEventTime(time.Now(), s.planned)
 	unsteady, err := d.awaitFault(ctx, s.limits, func(ctx context.Context) error {
 		for at.Before(time.Now()) { // the same position in a later round, so that the seed still determines it
 			at = at.Add(d.roundTime())
@@ -161,10 +161,10 @@ func (d *drill) runOnce(ctx context.Context, s scenario) (Event, error) {
 // settle waits until every running manager is fit and one of them is producing. That must hold for a while, because a
 // manager may act on a fault, such as by releasing the lease, just after the fault has ended.
 func (d *drill) settle(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, settleTime+d.slowness())
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout+d.extraTimeout())
 	defer cancel()
 	var since time.Time
-	if err := Poll(ctx, settlePoll, func(ctx context.Context) error {
+	if err := Poll(ctx, settlePollInterval, func(ctx context.Context) error {
 		if err := d.revive(); err != nil {
 			return permanentError{err}
 		}

@@ -18,14 +18,14 @@ import (
 const (
 	// steadyReserve is the reserve of a holder with a fit standby.
 	steadyReserve = 500 * time.Millisecond
-	// steadyTime is how long the drill waits for the holder and the leader to be different members, and for a fit
+	// steadyTimeout is how long the drill waits for the holder and the leader to be different members, and for a fit
 	// standby.
-	steadyTime = 45 * time.Second
-	// steadyAttempts is how many times a fault is postponed because the cluster is no longer steady when it is due.
-	steadyAttempts = 3
+	steadyTimeout = 45 * time.Second
+	// maxSteadyAttempts is how many times a fault is postponed because the cluster is no longer steady when it is due.
+	maxSteadyAttempts = 3
 
-	// overloadedTime replaces steadyTime on an overloaded machine.
-	overloadedTime = 10 * time.Second
+	// overloadedTimeout replaces steadyTimeout on an overloaded machine.
+	overloadedTimeout = 10 * time.Second
 )
 
 // checkSteady returns an error unless the cluster is known to be steady.
@@ -68,7 +68,7 @@ func (d *drill) awaitSteadyMoment(
 ) (unsteady bool, err error) {
 	began := time.Now()
 	var notSteady error
-	for range steadyAttempts {
+	for range maxSteadyAttempts {
 		if notSteady = d.awaitSteady(ctx); notSteady != nil {
 			break
 		}
@@ -89,17 +89,17 @@ func (d *drill) awaitSteadyMoment(
 	return true, awaitMoment(ctx)
 }
 
-// awaitSteady waits up to steadyTime until the cluster is steady. On an overloaded machine it gives up after
-// overloadedTime.
+// awaitSteady waits up to steadyTimeout until the cluster is steady. On an overloaded machine it gives up after
+// overloadedTimeout.
 func (d *drill) awaitSteady(ctx context.Context) error {
 	for began := time.Now(); ; {
 		notSteady := d.checkSteadyNow(ctx)
 		waited := excuse.Period{From: began, To: time.Now()}
 		length := waited.To.Sub(began)
-		if notSteady == nil || length >= steadyTime || length >= overloadedTime && overloaded(d.stalls(), waited) {
+		if notSteady == nil || length >= steadyTimeout || length >= overloadedTimeout && overloaded(d.stalls(), waited) {
 			return notSteady
 		}
-		if err := clock.Sleep(ctx, settlePoll); err != nil {
+		if err := clock.Sleep(ctx, settlePollInterval); err != nil {
 			return err
 		}
 	}
@@ -138,7 +138,7 @@ func (d *drill) noteLease(ctx context.Context, e *Event) string {
 
 // restartManager stops a member gracefully, starts it again, and waits until the cluster has settled.
 func (d *drill) restartManager(ctx context.Context, m *Member) error {
-	stop, cancel := context.WithTimeout(ctx, closeTime)
+	stop, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
 	if err := d.StopManager(stop, m); err != nil {
 		return fmt.Errorf("stop %s: %w", m.ID, err)

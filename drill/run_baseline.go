@@ -42,12 +42,12 @@ func runBaselines(ctx context.Context, p Plan, act scenario, r *Report) error {
 		}
 		return nil
 	}
-	version, unfit := keepalivedVersion(ctx, p.Sandbox)
-	if unfit != nil {
-		r.Note = "keepalived was left out: " + unfit.Error()
+	version, unavailable := keepalivedVersion(ctx, p.Sandbox)
+	if unavailable != nil {
+		r.Note = "keepalived was left out: " + unavailable.Error()
 		fmt.Fprintln(p.Progress, r.Note)
 	}
-	if err := run(p, LeaderSigns); err != nil || unfit != nil {
+	if err := run(p, LeaderSigns); err != nil || unavailable != nil {
 		return err
 	}
 	r.Note = keepalivedNote(version, p)
@@ -232,7 +232,7 @@ func (b baseline) settled(ctx context.Context, s *Sandbox) error {
 }
 
 // handoff sends one request: the leader pauses its node, waits for its last block, and transfers leadership.
-func (baseline) handoff(ctx context.Context, s *Sandbox, ask *Member, to string) error {
+func (baseline) handoff(ctx context.Context, s *Sandbox, via2 *Member, to string) error {
 	var v baselineStatus
-	return s.post(ctx, ask.API+"/handoff", fmt.Sprintf(`{"to":%q}`, to), &v)
+	return s.post(ctx, via2.API+"/handoff", fmt.Sprintf(`{"to":%q}`, to), &v)
 }

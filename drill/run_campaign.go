@@ -103,8 +103,9 @@ func (p Plan) setup() string {
 	return strings.Join(parts, ", ")
 }
 
-// longRound is the number of producers at which starting a new cluster is quicker than waiting for our next window.
-const longRound = 8
+// longRoundProducers is the number of producers at which starting a new cluster is quicker than waiting for our next
+// window.
+const longRoundProducers = 8
 
 // repeatCommand returns the command that repeats a run.
 func (p Plan) repeatCommand(run int) string {
@@ -129,14 +130,14 @@ func (p Plan) repeatCommand(run int) string {
 }
 
 // length returns how long a fault lasts, given its random length.
-func (p Plan) length(drawn time.Duration) time.Duration {
+func (p Plan) length(randomLength time.Duration) time.Duration {
 	if p.Length > 0 {
 		return p.Length
 	}
 	if p.Longest > 0 {
-		return min(drawn, p.Longest)
+		return min(randomLength, p.Longest)
 	}
-	return drawn
+	return randomLength
 }
 
 // runWorker performs its runs in order, and reuses a sandbox for as long as the cluster recovers.
@@ -149,7 +150,7 @@ func (c campaign) runWorker(ctx context.Context, worker int, runs []int) (Report
 		if c.scenario.needs != nil {
 			c.scenario.needs(&o)
 		}
-		o.windowSoon = c.InWindow && o.Producers >= longRound
+		o.windowSoon = c.InWindow && o.Producers >= longRoundProducers
 		now := runs
 		if c.scenario.fresh || o.windowSoon {
 			now = runs[:1]
@@ -184,7 +185,7 @@ func (c campaign) runInSandbox(ctx context.Context, o Options, runs []int) (done
 			return nil
 		}
 		closed = true
-		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
+		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 		defer cancel()
 		return s.Close(stop)
 	}

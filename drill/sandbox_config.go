@@ -76,7 +76,7 @@ func (s *Sandbox) nodeSections(m *Member, keyFile string) (role, sections string
 	}
 	template, activation := "", ""
 	if m.finalizer.Public != "" {
-		activation = fmt.Sprintf("\n[finalizer]\npermission = %q\nkey_file = %q\n", activationName, s.activationFile())
+		activation = fmt.Sprintf("\n[finalizer]\npermission = %q\nkey_file = %q\n", activationPermission, s.activationFile())
 		file := filepath.Join(m.Home, "template.ini")
 		template = fmt.Sprintf("config_template = %q\n", file)
 		line := m.finalizer.Provider() + "\n"
@@ -98,7 +98,7 @@ crash_budget = 1000
 [backup.repositories.default]
 url = %q
 
-%s%s`, s.opts.Nodeos, tomlArray(append(m.nodeArgs(s), s.fullArgs()...)), template, m.httpBind(), m.p2pBind(),
+%s%s`, s.opts.Nodeos, tomlArray(append(m.nodeArgs(s), s.fullBlockArgs()...)), template, m.httpBind(), m.p2pBind(),
 		tomlArray(m.peerAddresses(s)), raftSection, (&url.URL{Scheme: "file", Path: s.Repository()}).String(),
 		own, activation), nil
 }

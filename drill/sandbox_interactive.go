@@ -108,13 +108,13 @@ func (s *Sandbox) invocation() (program string, alias []string) {
 
 // reportExits prints a message whenever a manager exits, until ctx is canceled.
 func (s *Sandbox) reportExits(ctx context.Context, w io.Writer, program string) {
-	ends := make(chan *Member)
+	exited := make(chan *Member)
 	for _, m := range s.Managers() {
 		go func() {
 			select {
 			case <-m.process.done:
 				select {
-				case ends <- m:
+				case exited <- m:
 				case <-ctx.Done():
 				}
 			case <-ctx.Done():
@@ -123,7 +123,7 @@ func (s *Sandbox) reportExits(ctx context.Context, w io.Writer, program string) 
 	}
 	for {
 		select {
-		case m := <-ends:
+		case m := <-exited:
 			fmt.Fprintf(w, "%s  %s ended: %s. Start it again in another terminal:\n  %s run --home %s\n",
 				time.Now().UTC().Format(time.TimeOnly), m.ID, m.process.cmd.ProcessState, program, shellWord(m.Home))
 		case <-ctx.Done():

@@ -19,7 +19,7 @@ func (s *Sandbox) KillMember(ctx context.Context, m *Member) error {
 		return m.process.kill()
 	}
 	m.noteRestarts()
-	pids, err := helpersOf(m)
+	pids, err := childProcessesOf(m)
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (s *Sandbox) childrenOf(m *Member) (nodes, others []int, err error) {
 	if m.process == nil {
 		return nil, nil, fmt.Errorf("drill: %w: %s was not started", ErrNoTarget, m.ID)
 	}
-	list, err := helpersOf(m)
+	list, err := childProcessesOf(m)
 	if err != nil {
 		return nil, nil, err
 	}

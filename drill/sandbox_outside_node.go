@@ -171,7 +171,7 @@ func (s *Sandbox) openOutside() error {
 	if err := s.openRest(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), settleTime)
+	ctx, cancel := context.WithTimeout(context.Background(), settleTimeout)
 	defer cancel()
 	if err := s.outside.run(ctx, startNode); err != nil {
 		return err

@@ -43,8 +43,8 @@ func (s *Sandbox) prunes() bool { return s.profile().Retain > 0 && s.rest != nil
 // firstBlock is the number of the block after genesis.
 func (s *Sandbox) firstBlock() uint32 { return max(1, s.profile().Head) + 1 }
 
-// slowness is the time that the profile adds to the drill's time limits.
-func (s *Sandbox) slowness() time.Duration {
+// extraTimeout is the time that the profile adds to the drill's time limits.
+func (s *Sandbox) extraTimeout() time.Duration {
 	p := s.profile()
 	return 2 * time.Duration(len(s.Members)) * (p.Stop + p.Load + p.Write)
 }
@@ -52,13 +52,13 @@ func (s *Sandbox) slowness() time.Duration {
 // checkRecoverable returns nil once every node of a profile has had its first chain snapshot for a while. Like a
 // mainnet node, it cannot replay its chain from the beginning.
 func (s *Sandbox) checkRecoverable() error {
-	const handBack = 15 * time.Second // for production to return to a holder after its snapshot
+	const handbackDelay = 15 * time.Second // for production to return to a holder after its snapshot
 	if s.opts.Profile == "" {
 		return nil
 	}
 	for _, m := range s.Members {
 		info, err := os.Stat(filepath.Join(m.Home, "node", "data", "snapshots", "local", "chain"))
-		if err != nil || time.Since(info.ModTime()) < handBack {
+		if err != nil || time.Since(info.ModTime()) < handbackDelay {
 			return fmt.Errorf("%s has not finished its first chain snapshot", m.ID)
 		}
 	}

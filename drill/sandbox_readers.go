@@ -47,7 +47,7 @@ func (m *Member) Firehose() string {
 
 // SettleReaders waits until every reader listens and has the head block that its node had a moment before.
 func (s *Sandbox) SettleReaders(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, settleTime)
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	for _, m := range s.Readers {
 		var head uint32

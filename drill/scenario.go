@@ -15,63 +15,63 @@ import (
 // scenario is a fault or an operation that a drill repeats. act performs it and undoes it; the cluster must then
 // recover by itself.
 type scenario struct {
-	name   string
-	help   string         // in the command's help
-	needs  func(*Options) // sets the options that it requires
-	act    func(d *drill, ctx context.Context) (Event, error)
-	who    victim  // the target of its single fault; nil for other scenarios
-	limits *limits // nil if it may miss any number of slots
+	name       string
+	help       string         // in the command's help
+	needs      func(*Options) // sets the options that it requires
+	act        func(d *drill, ctx context.Context) (Event, error)
+	pickVictim victim  // the target of its single fault; nil for other scenarios
+	limits     *limits // nil if it may miss any number of slots
 	// harmless means that production must not move; if it does, that is a false failover.
-	harmless     bool
-	planned      bool   // a planned operation, which may start at any moment
-	free         bool   // it must miss no slot
-	fresh        bool   // each run gets a new cluster
-	standIn      bool   // it works only with the stand-in
-	loadsMachine bool   // it causes stalls itself
-	ours         string // why it is not run on the baselines; "" if it is
+	harmless        bool
+	planned         bool   // a planned operation, which may start at any moment
+	mustMissNothing bool   // it must miss no slot
+	fresh           bool   // each run gets a new cluster
+	standIn         bool   // it works only with the stand-in
+	loadsMachine    bool   // it causes stalls itself
+	ours            string // why it is not run on the baselines; "" if it is
 }
 
 var scenarios = append([]scenario{
-	{name: "handoff", help: "hand production to another member", act: (*drill).handoff, planned: true, free: true},
-	within(holderLost, on("kill-holder", "SIGKILL the holder's manager and node", killBoth, (*drill).holder)),
-	within(holderLost, on("kill-manager", "SIGKILL the holder's manager and keeper", killManager, (*drill).holder)),
+	{name: "handoff", help: "hand production to another member", act: (*drill).handoff, planned: true, mustMissNothing: true},
+	withLimits(holderLost, on("kill-holder", "SIGKILL the holder's manager and node", killBoth, (*drill).holder)),
+	withLimits(holderLost, on("kill-manager", "SIGKILL the holder's manager and keeper", killManager, (*drill).holder)),
 	{name: crashScenario, help: "SIGKILL the holder's manager; its node must keep running", act: (*drill).crash,
-		who: (*drill).holder, limits: holderLost, ours: noKeeper},
+		pickVictim: (*drill).holder, limits: holderLost, ours: reasonNoKeeper},
 	{name: "reload", help: "replace every manager in turn; the nodes must keep running", act: (*drill).reload,
-		planned: true, free: true, ours: noKeeper},
+		planned: true, mustMissNothing: true, ours: reasonNoKeeper},
 	on("kill-node", "SIGKILL the holder's node", killNode, (*drill).holder),
 	missesNothing(harmless(on("kill-leader", "SIGKILL the raft leader, which is not the holder", killBoth, (*drill).leader))),
 	missesNothing(harmless(on("kill-standby", "SIGKILL a standby's manager and node", killBoth, (*drill).standby))),
-	within(holderLost, on("freeze-manager", "SIGSTOP the holder's manager for 0.1 to 60 s", freezeManager, (*drill).holder)),
-	within(holderCannotSign, on("freeze-node", "SIGSTOP the holder's node for 0.1 to 60 s", freezeNode, (*drill).holder)),
-	within(holderLost, on("freeze-holder",
+	withLimits(holderLost, on("freeze-manager", "SIGSTOP the holder's manager for 0.1 to 60 s", freezeManager, (*drill).holder)),
+	withLimits(holderCannotSign, on("freeze-node", "SIGSTOP the holder's node for 0.1 to 60 s", freezeNode, (*drill).holder)),
+	withLimits(holderLost, on("freeze-holder",
 		"SIGSTOP the holder's manager and node for 0.1 to 60 s", freezeBoth, (*drill).holder)),
 	missesNothing(harmless(on("freeze-leader", "SIGSTOP the raft leader, which is not the holder, for 0.1 to 60 s", freezeBoth, (*drill).leader))),
-	within(holderLost, on("partition", "cut the holder off: raft, gossip and p2p, both ways", partition, (*drill).holder)),
+	withLimits(holderLost, on("partition", "cut the holder off: raft, gossip and p2p, both ways", partition, (*drill).holder)),
 	on("partition-oneway", "cut one direction of the holder's links", oneWayPartition, (*drill).holder),
 	on("split-brain", "cut the holder off from the other members, but not from the chain", splitBrain, (*drill).holder),
-	within(holderDiskHung, notForBaselines(on("disk-stall", "the holder's disk stops accepting writes", diskStall, (*drill).holder), ourLog)),
-	within(leaderDiskHung, notForBaselines(on("disk-stall-leader", "the raft leader's disk stops accepting writes", diskStall, (*drill).leader), ourLog)),
+	withLimits(holderDiskHung, notForBaselines(on("disk-stall", "the holder's disk stops accepting writes", diskStall, (*drill).holder), reasonRaftLog)),
+	withLimits(leaderDiskHung, notForBaselines(on("disk-stall-leader", "the raft leader's disk stops accepting writes", diskStall, (*drill).leader), reasonRaftLog)),
 	on("clock-step", "the clock of the holder's manager and node jumps by up to 20 s", clockStep, (*drill).holder),
-	notForBaselines(on("signer-slow", "the holder's signer answers late, or not at all", signerSlow, (*drill).holder), ourSigner),
-	within(holderCannotSign, notForBaselines(on("signer-hangs", "the holder's signer does not answer", signerHangs, (*drill).holder), ourSigner)),
-	within(holderCannotSign, notForBaselines(on("signer-dead", "the holder's signer refuses at once", signerDead, (*drill).holder), ourSigner)),
-	{name: "rolling-restart", help: "restart every member in turn; the holder hands off first", act: (*drill).rolling, planned: true, free: true},
-	{name: "restart", help: "restart every node in one rolling operation", act: (*drill).restart, planned: true, free: true, ours: noOperations},
-	{name: "upgrade", help: "upgrade every node in one rolling operation, and downgrade in the next run", needs: versions, act: (*drill).upgrade, planned: true, free: true, ours: noOperations},
-	{name: "backup", help: "make a snapshot backup and a data backup of a standby; the latter stops its node", act: (*drill).backup, harmless: true, planned: true, free: true, ours: noOperations},
-	{name: "restore", help: "make a backup and restore it to a standby", act: (*drill).restore, harmless: true, planned: true, free: true, ours: noOperations},
-	{name: "attach", help: "attach a producing node, hand production over, and detach the node again", needs: withOutside, act: (*drill).attach, planned: true, free: true, fresh: true, ours: noOperations},
-	loading(harmless(on("load", "keep every core busy; see --length", cpuLoad, (*drill).holder))),
-	{name: "mix", help: "any fault on any member, including two at once and faults during a handoff", needs: needsOf(faults), act: (*drill).mix},
+	notForBaselines(on("signer-slow", "the holder's signer answers late, or not at all", signerSlow, (*drill).holder), reasonSigner),
+	withLimits(holderCannotSign, notForBaselines(on("signer-hangs", "the holder's signer does not answer", signerHangs, (*drill).holder), reasonSigner)),
+	withLimits(holderCannotSign, notForBaselines(on("signer-dead", "the holder's signer refuses at once", signerDead, (*drill).holder), reasonSigner)),
+	{name: "rolling-restart", help: "restart every member in turn; the holder hands off first", act: (*drill).rolling, planned: true, mustMissNothing: true},
+	{name: "restart", help: "restart every node in one rolling operation", act: (*drill).restart, planned: true, mustMissNothing: true, ours: reasonNoOperations},
+	{name: "upgrade", help: "upgrade every node in one rolling operation, and downgrade in the next run", needs: versions, act: (*drill).upgrade, planned: true, mustMissNothing: true, ours: reasonNoOperations},
+	{name: "backup", help: "make a snapshot backup and a data backup of a standby; the latter stops its node", act: (*drill).backup, harmless: true, planned: true, mustMissNothing: true, ours: reasonNoOperations},
+	{name: "restore", help: "make a backup and restore it to a standby", act: (*drill).restore, harmless: true, planned: true, mustMissNothing: true, ours: reasonNoOperations},
+	{name: "attach", help: "attach a producing node, hand production over, and detach the node again", needs: withOutside, act: (*drill).attach, planned: true, mustMissNothing: true, fresh: true, ours: reasonNoOperations},
+	withMachineLoad(harmless(on("load", "keep every core busy; see --length", cpuLoad, (*drill).holder))),
+	{name: "mix", help: "any fault on any member, including two at once and faults during a handoff", needs: combinedNeeds(faults), act: (*drill).mix},
 }, slices.Concat(watchdogs, degraded)...)
 
 // Reasons for not running a scenario on the baselines.
 const (
-	noKeeper     = "their nodeos has no keeper"
-	noOperations = "they have no such operation"
-	ourLog       = "the drill stalls only Roundtable's raft log"
-	ourSigner    = "their nodeos holds the key itself"
+	reasonNoKeeper     = "their nodeos has no keeper"
+	reasonNoOperations = "they have no such operation"
+	reasonRaftLog      = "the drill stalls only Roundtable's raft log"
+	reasonSigner       = "their nodeos holds the key itself"
 )
 
 // versions sets the option that an upgrade needs.
@@ -108,17 +108,17 @@ func harmless(s scenario) scenario {
 	return s
 }
 
-func loading(s scenario) scenario {
+func withMachineLoad(s scenario) scenario {
 	s.loadsMachine = true
 	return s
 }
 
 func missesNothing(s scenario) scenario {
-	s.free = true
+	s.mustMissNothing = true
 	return s
 }
 
-func within(l *limits, s scenario) scenario {
+func withLimits(l *limits, s scenario) scenario {
 	s.limits = l
 	return s
 }
@@ -129,9 +129,9 @@ func notForBaselines(s scenario, why string) scenario {
 }
 
 // on returns the scenario of one fault on one kind of member.
-func on(name, help string, f fault, who victim) scenario {
-	return scenario{name: name, help: help, needs: f.needs, who: who, act: func(d *drill, ctx context.Context) (Event, error) {
-		m, err := who(d, ctx)
+func on(name, help string, f fault, pickVictim victim) scenario {
+	return scenario{name: name, help: help, needs: f.needs, pickVictim: pickVictim, act: func(d *drill, ctx context.Context) (Event, error) {
+		m, err := pickVictim(d, ctx)
 		if err != nil {
 			return Event{What: name}, err
 		}
@@ -141,12 +141,12 @@ func on(name, help string, f fault, who victim) scenario {
 
 // inject applies a fault to a member, waits for its duration, and undoes it.
 func (d *drill) inject(ctx context.Context, f fault, m *Member) (e Event, err error) {
-	injected := f.draw(d.rand)
+	injected := f.randomize(d.rand)
 	length := d.logUniform(f.minLength, f.maxLength)
 	if d.length != nil {
 		length = d.length(length)
 	}
-	d.lasting = length
+	d.faultDuration = length
 	e = Event{What: injected.describe(f.name) + " of " + m.ID, From: m.ID, At: time.Now()}
 	if f.selfHeals {
 		length = 0
@@ -187,10 +187,10 @@ func (d *drill) handoff(ctx context.Context) (Event, error) {
 }
 
 // handTo hands production over and then watches a few more slots.
-func (d *drill) handTo(ctx context.Context, ask *Member, from, to string) (Event, error) {
+func (d *drill) handTo(ctx context.Context, via2 *Member, from, to string) (Event, error) {
 	e := Event{What: "handoff to " + to, From: from, To: to, At: time.Now()}
 	e.FirstSlot = slotAt(e.At)
-	err := d.Handoff(ctx, ask, to)
+	err := d.Handoff(ctx, via2, to)
 	e.Took = time.Since(e.At)
 	if err == nil {
 		err = clock.Sleep(ctx, trailingSlots*500*time.Millisecond)
@@ -200,14 +200,14 @@ func (d *drill) handTo(ctx context.Context, ask *Member, from, to string) (Event
 }
 
 // Handoff asks a member for a handoff and waits for its outcome.
-func (s *Sandbox) Handoff(ctx context.Context, ask *Member, to string) error {
-	limit := handoffTime
+func (s *Sandbox) Handoff(ctx context.Context, via2 *Member, to string) error {
+	limit := handoffTimeout
 	if s.hasGaps() {
 		limit += time.Duration(12*s.opts.Producers) * 500 * time.Millisecond // it waits for the gap
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return s.system.handoff(ctx, s, ask, to)
+	return s.system.handoff(ctx, s, via2, to)
 }
 
 // rolling restarts every member as an operator would: first the standbys, then the holder after a handoff.
@@ -248,12 +248,12 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 		target = m
 	}
 	if d.rand.IntN(4) == 0 { // a request that may be refused or lost
-		ask, to := d.anyMember(), d.other(v.Holder).ID
+		via2, to := d.anyMember(), d.other(v.Holder).ID
 		lead := time.Duration(d.rand.IntN(1200)) * time.Millisecond
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			_ = d.Handoff(ctx, ask, to)
+			_ = d.Handoff(ctx, via2, to)
 		}()
 		defer func() { <-done }()
 		if err := clock.Sleep(ctx, lead); err != nil {
@@ -270,13 +270,13 @@ func (d *drill) mix(ctx context.Context) (Event, error) {
 
 // injectTwo injects fault f while fault g is in effect.
 func (d *drill) injectTwo(ctx context.Context, f fault, m *Member, g fault, n *Member) (Event, error) {
-	injected := g.draw(d.rand)
+	injected := g.randomize(d.rand)
 	overlap := d.logUniform(100*time.Millisecond, 4*time.Second) // too short to need a cap
 	if m == n && f.name == g.name {
 		return d.inject(ctx, f, m)
 	}
 	at, slot := time.Now(), slotAt(time.Now())
-	d.lasting = overlap
+	d.faultDuration = overlap
 	if err := injected.inject(d, ctx, n); err != nil && !errors.Is(err, ErrNoTarget) {
 		return Event{What: g.name, At: at, FirstSlot: slot}, err
 	}

@@ -33,7 +33,7 @@ func (s *Sandbox) yieldToOutsideNode(ctx context.Context) error {
 	if s.outside == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, settleTime)
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	m := s.Members[0]
 	return Poll(ctx, 200*time.Millisecond, func(ctx context.Context) error {
@@ -143,8 +143,8 @@ func (d *drill) runLogged(ctx context.Context, name, input string, args ...strin
 
 // withStderr adds what a command wrote to standard error.
 func withStderr(err error) error {
-	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
-		return fmt.Errorf("%w: %s", err, bytes.TrimSpace(ended.Stderr))
+	if exitErr, ok := errors.AsType[*exec.ExitError](err); ok {
+		return fmt.Errorf("%w: %s", err, bytes.TrimSpace(exitErr.Stderr))
 	}
 	return err
 }

@@ -22,11 +22,11 @@ import (
 )
 
 const (
-	composeUp    = 2 * time.Minute
-	composeDown  = time.Minute
-	composeStop  = time.Minute
-	healthyTime  = time.Minute
-	disconnected = 8 * time.Second // long enough for the isolated member's lease to expire, and for the others to notice
+	composeUpTimeout   = 2 * time.Minute
+	composeDownTimeout = time.Minute
+	composeStopTimeout = time.Minute
+	healthyTimeout     = time.Minute
+	disconnectDuration = 8 * time.Second // long enough for the isolated member's lease to expire, and for the others to notice
 )
 
 // composeDrill is the drill on the containers of docker-compose.yml.
@@ -41,10 +41,10 @@ type composeDrill struct {
 // kill, docker network disconnect and a restart of each container, checks the ledgers, chains and raft logs, and
 // removes the project. Unless the drill passes, it returns an error and leaves the logs and ledgers in c.Dir.
 func RunCompose(ctx context.Context, c Compose, w io.Writer) (r Report, err error) {
-	begun := time.Now()
+	startedAt := time.Now()
 	d := &composeDrill{compose: &c, report: Report{Scenario: "compose", Fence: "gate", Nodeos: StandIn, Runs: 1}}
 	d.printf = func(format string, args ...any) {
-		fmt.Fprintf(w, "%5.1fs  %s\n", time.Since(begun).Seconds(), fmt.Sprintf(format, args...))
+		fmt.Fprintf(w, "%5.1fs  %s\n", time.Since(startedAt).Seconds(), fmt.Sprintf(format, args...))
 	}
 	if c.File, err = filepath.Abs(c.File); err != nil {
 		return r, fmt.Errorf("drill: %w", err)
@@ -60,7 +60,7 @@ func RunCompose(ctx context.Context, c Compose, w io.Writer) (r Report, err erro
 		return r, errors.Join(err, os.Remove(c.Dir))
 	}
 	defer func() {
-		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), composeDown)
+		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), composeDownTimeout)
 		defer cancel()
 		if err != nil {
 			err = errors.Join(err, c.logs(clean))
@@ -81,7 +81,7 @@ func RunCompose(ctx context.Context, c Compose, w io.Writer) (r Report, err erro
 		d.report.recordStalls(d.stalls())
 		err = d.report.conclude(w, "The Compose drill")
 	}
-	return d.report, noteOverload(err, machine, begun)
+	return d.report, noteOverload(err, machine, startedAt)
 }
 
 // run performs all steps and then runs the checker.
@@ -135,7 +135,7 @@ type composeStep struct {
 
 // begin starts the containers and waits until the cluster is producing.
 func (d *composeDrill) begin(ctx context.Context) error {
-	up, cancel := context.WithTimeout(ctx, composeUp)
+	up, cancel := context.WithTimeout(ctx, composeUpTimeout)
 	defer cancel()
 	if err := d.compose.up(up); err != nil {
 		return err
@@ -205,8 +205,8 @@ func (d *composeDrill) disconnect(ctx context.Context) (Event, error) {
 		return err
 	})
 	if err == nil {
-		d.printf("  %s is cut off, %s is the holder; docker network connect in %s", e.From, e.To, disconnected)
-		err = clock.Sleep(ctx, disconnected)
+		d.printf("  %s is cut off, %s is the holder; docker network connect in %s", e.From, e.To, disconnectDuration)
+		err = clock.Sleep(ctx, disconnectDuration)
 	}
 	if heal != nil { // even after an error: the checker must be able to reach the member
 		err = errors.Join(err, heal(context.WithoutCancel(ctx)))
@@ -226,7 +226,7 @@ func (d *composeDrill) restart(ctx context.Context, m *Member) (Event, error) {
 	}
 	e := Event{What: "restart of " + m.ID, From: v.Holder, At: time.Now()}
 	e.FirstSlot = slotAt(e.At)
-	stop, cancel := context.WithTimeout(ctx, composeStop)
+	stop, cancel := context.WithTimeout(ctx, composeStopTimeout)
 	defer cancel()
 	if _, err := d.compose.command(stop, "restart", m.ID); err != nil {
 		return e, err
@@ -252,7 +252,7 @@ func (d *composeDrill) move(ctx context.Context) (Event, error) {
 	order = append(order[1:], order[0])
 	e := Event{What: "move", From: v.Holder, At: time.Now()}
 	e.FirstSlot = slotAt(e.At)
-	up, cancel := context.WithTimeout(ctx, composeUp)
+	up, cancel := context.WithTimeout(ctx, composeUpTimeout)
 	defer cancel()
 	if err := d.compose.recreate(up, order); err != nil {
 		return e, err
@@ -275,7 +275,7 @@ func (d *composeDrill) move(ctx context.Context) (Event, error) {
 
 // awaitHealthy waits until the health check of a member's container succeeds.
 func (d *composeDrill) awaitHealthy(ctx context.Context, m *Member) error {
-	ctx, cancel := context.WithTimeout(ctx, healthyTime)
+	ctx, cancel := context.WithTimeout(ctx, healthyTimeout)
 	defer cancel()
 	return Poll(ctx, 200*time.Millisecond, func(ctx context.Context) error {
 		return errors.Join(d.locate(ctx, m), d.compose.healthy(ctx, m.ID))
@@ -300,7 +300,7 @@ func (d *composeDrill) finish(ctx context.Context, first uint64) error {
 		}
 	}
 	e.closing = time.Now()
-	stop, cancel := context.WithTimeout(ctx, composeStop)
+	stop, cancel := context.WithTimeout(ctx, composeStopTimeout)
 	defer cancel()
 	if _, err := d.compose.command(stop, "stop"); err != nil {
 		return err

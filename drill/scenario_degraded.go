@@ -16,26 +16,26 @@ import (
 // Scenarios in which a member is alive but useless, or all members share one fault.
 var degraded = []scenario{
 	{name: "disk-slow", help: "each write of the holder takes 250 ms, and the raft leader is killed",
-		act: (*drill).slowElection, limits: oneWindow, fresh: true, ours: ourLog},
+		act: (*drill).slowElection, limits: oneWindow, fresh: true, ours: reasonRaftLog},
 	{name: "log-stuck", help: "a standby cannot write its raft log; every member must say so",
-		act: (*drill).stuckLog, harmless: true, free: true, ours: ourLog},
+		act: (*drill).stuckLog, harmless: true, mustMissNothing: true, ours: reasonRaftLog},
 	{name: "chain-lost", help: "cut all members off from the other producers; every member must say so",
-		needs: needRivals, act: (*drill).loseChain, ours: "they have no alerts"},
+		needs: needOtherProducers, act: (*drill).loseChain, ours: "they have no alerts"},
 	{name: "blocks-late", help: "the holder's blocks arrive 3 s late, for two windows",
-		needs: needRivals, act: (*drill).lateBlocks, limits: oneWindow, fresh: true, ours: noWatchdogs},
+		needs: needOtherProducers, act: (*drill).lateBlocks, limits: oneWindow, fresh: true, ours: reasonNoWatchdogs},
 	{name: "blocks-lost", help: "the holder's blocks reach nobody, for two windows",
-		needs: needRivals, act: (*drill).lostBlocks, limits: oneWindow, fresh: true, ours: noWatchdogs},
+		needs: needOtherProducers, act: (*drill).lostBlocks, limits: oneWindow, fresh: true, ours: reasonNoWatchdogs},
 }
 
 const (
-	slowWrite        = 250 * time.Millisecond
+	slowWriteDelay   = 250 * time.Millisecond
 	slowElectionTime = 10 * time.Second // outlasts the limit, so a cluster that never elects fails
 	blockDelay       = 3 * time.Second
-	alertTime        = 10 * time.Second // for an alert to appear, on top of one round of the schedule
+	alertTimeout     = 10 * time.Second // for an alert to appear, on top of one round of the schedule
 )
 
-// needRivals adds other producers behind the wire.
-func needRivals(o *Options) { o.Wire, o.Producers = true, max(o.Producers, 3) }
+// needOtherProducers adds other producers behind the wire.
+func needOtherProducers(o *Options) { o.Wire, o.Producers = true, max(o.Producers, 3) }
 
 // degrade switches a fault on, waits for its effect, and switches it off.
 func (d *drill) degrade(ctx context.Context, what string, set func(on bool) error, wait func() error) (Event, error) {
@@ -107,12 +107,12 @@ func (d *drill) stuckLog(ctx context.Context) (Event, error) {
 	if err != nil {
 		return Event{What: "failing writes"}, err
 	}
-	var usual unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_FSIZE, &usual); err != nil {
+	var original unix.Rlimit
+	if err := unix.Getrlimit(unix.RLIMIT_FSIZE, &original); err != nil {
 		return Event{What: "failing writes"}, err
 	}
 	return d.provokeAlert(ctx, "failing writes of "+m.ID, apiwire.AlertLogStuck, func(on bool) error {
-		limit := usual
+		limit := original
 		if on {
 			limit.Cur = 0
 		}
@@ -122,18 +122,18 @@ func (d *drill) stuckLog(ctx context.Context) (Event, error) {
 
 // provokeAlert keeps a fault active until every member shows an alert, and then waits until none does.
 func (d *drill) provokeAlert(ctx context.Context, what, code string, set func(on bool) error) (Event, error) {
-	e, err := d.degrade(ctx, what, set, func() error { return d.awaitAlert(ctx, code, true, d.roundTime()+alertTime) })
+	e, err := d.degrade(ctx, what, set, func() error { return d.awaitAlert(ctx, code, true, d.roundTime()+alertTimeout) })
 	if err != nil {
 		return e, err
 	}
 	e.What += fmt.Sprintf(", reported after %.1f s", e.Took.Seconds())
-	return e, d.awaitAlert(ctx, code, false, d.roundTime()+settleTime)
+	return e, d.awaitAlert(ctx, code, false, d.roundTime()+settleTimeout)
 }
 
 func (d *drill) awaitAlert(ctx context.Context, code string, want bool, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return Poll(ctx, settlePoll, func(ctx context.Context) error {
+	return Poll(ctx, settlePollInterval, func(ctx context.Context) error {
 		for _, m := range d.Members {
 			o, err := d.overviewOf(ctx, m)
 			switch shown := slices.ContainsFunc(o.Alerts, func(a apiwire.Alert) bool { return a.Code == code }); {
@@ -160,7 +160,7 @@ func (d *drill) slowElection(ctx context.Context) (Event, error) {
 		if !on {
 			return errors.Join(d.UnstallDisk(holder), d.restartIfStopped(ctx, leader))
 		}
-		if err := d.delayWrites(holder, slowWrite.String()); err != nil {
+		if err := d.delayWrites(holder, slowWriteDelay.String()); err != nil {
 			return err
 		}
 		return d.KillMember(ctx, leader)

@@ -14,13 +14,13 @@ import (
 
 const (
 	demoHandoffMisses = 0
-	closeTime         = 30 * time.Second
+	closeTimeout      = 30 * time.Second
 )
 
 // withCluster starts the sandbox, calls f once the cluster is producing, and closes the sandbox.
 func (s *Sandbox) withCluster(ctx context.Context, f func(d *drill) error) (err error) {
 	defer func() {
-		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
+		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 		defer cancel()
 		err = errors.Join(err, s.Close(stop))
 	}()
@@ -55,7 +55,7 @@ func (d *drill) awaitFailover(ctx context.Context, what string, m *Member, do fu
 	if err := do(); err != nil {
 		return e, err
 	}
-	taken, cancel := context.WithTimeout(ctx, handoffTime)
+	taken, cancel := context.WithTimeout(ctx, handoffTimeout)
 	defer cancel()
 	if err := Poll(taken, 20*time.Millisecond, func(ctx context.Context) error {
 		v, err := d.currentView(ctx)
@@ -78,9 +78,9 @@ func (d *drill) awaitFailover(ctx context.Context, what string, m *Member, do fu
 // Demo performs two handoffs, kills and restarts the holder, and prints the verdict. It returns an error if the demo
 // failed, or if the machine was too overloaded to judge the missed slots.
 func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
-	begun := time.Now()
+	startedAt := time.Now()
 	printf := func(format string, args ...any) {
-		fmt.Fprintf(w, "%5.1fs  %s\n", time.Since(begun).Seconds(), fmt.Sprintf(format, args...))
+		fmt.Fprintf(w, "%5.1fs  %s\n", time.Since(startedAt).Seconds(), fmt.Sprintf(format, args...))
 	}
 	producers := "one producer account on every slot (two a second, no gap)"
 	if s.hasGaps() {
@@ -161,7 +161,7 @@ func (s *Sandbox) Demo(ctx context.Context, w io.Writer) error {
 		r.recordStalls(d.stalls())
 		return r.conclude(w, "The demo")
 	})
-	return noteOverload(err, machine, begun)
+	return noteOverload(err, machine, startedAt)
 }
 
 func (s *Sandbox) demoHandoff(ctx context.Context, d *drill, run int, back string) (Event, error) {

@@ -27,8 +27,8 @@ func managerOf(pid int) int {
 	return pid
 }
 
-// helpersOf returns the children of a member's keeper and manager, apart from the manager itself.
-func helpersOf(m *Member) ([]int, error) {
+// childProcessesOf returns the children of a member's keeper and manager, apart from the manager itself.
+func childProcessesOf(m *Member) ([]int, error) {
 	top, manager := m.process.child.PID(), m.PID()
 	list, err := children(top)
 	if err != nil || manager == top {
@@ -119,7 +119,7 @@ func (d *drill) keepingNodes(ctx context.Context, what string, do func(context.C
 	e := Event{What: what}
 	e.From, e.At = d.noteLease(ctx, &e), time.Now()
 	e.FirstSlot = slotAt(e.At)
-	ctx, cancel := context.WithTimeout(ctx, settleTime)
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	if err := do(ctx); err != nil {
 		return e, err
@@ -134,15 +134,15 @@ func (d *drill) keepingNodes(ctx context.Context, what string, do func(context.C
 	return e, err
 }
 
-// writeComebacks prints how soon crashed members were fit again.
-func (r Report) writeComebacks(w io.Writer) {
+// writeRecoveryTimes prints how soon crashed members were fit again.
+func (r Report) writeRecoveryTimes(w io.Writer) {
 	var took []int
 	for _, e := range r.Events {
 		if r.Scenario == crashScenario && e.Failure == "" {
 			took = append(took, int(e.Took.Milliseconds()))
 		}
 	}
-	if ms := distribute(took); len(took) > 0 {
+	if ms := distributionOf(took); len(took) > 0 {
 		fmt.Fprintf(w, "%s: fit again with the same nodeos: p50 %d ms, max %d ms\n", r.Scenario, ms.P50, ms.Max)
 	}
 }

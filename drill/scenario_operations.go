@@ -12,16 +12,17 @@ import (
 	"roundtable/fsm"
 )
 
-// turnTime limits how long a rolling operation may take per member, excluding the handoff and the wait for a gap.
-const turnTime = 60 * time.Second
+// perMemberTimeout limits how long a rolling operation may take per member, excluding the handoff and the wait for a
+// gap.
+const perMemberTimeout = 60 * time.Second
 
 // errNoOperations is returned for a baseline.
 var errNoOperations = errors.New("drill: it has no such operation")
 
 // Begin starts an operation on a member and returns its ID.
-func (s *Sandbox) Begin(ctx context.Context, ask *Member, path, body string) (string, error) {
+func (s *Sandbox) Begin(ctx context.Context, via2 *Member, path, body string) (string, error) {
 	var started apiwire.Started
-	resp, err := ask.APIClient().Do(ctx, http.MethodPost, path, []byte(body))
+	resp, err := via2.APIClient().Do(ctx, http.MethodPost, path, []byte(body))
 	if err == nil {
 		err = resp.Decode(&started)
 	}
@@ -29,8 +30,8 @@ func (s *Sandbox) Begin(ctx context.Context, ask *Member, path, body string) (st
 }
 
 // Operation fetches an operation from a member.
-func (s *Sandbox) Operation(ctx context.Context, ask *Member, id string) (apiwire.Operation, error) {
-	return ask.APIClient().Operation(ctx, id)
+func (s *Sandbox) Operation(ctx context.Context, via2 *Member, id string) (apiwire.Operation, error) {
+	return via2.APIClient().Operation(ctx, id)
 }
 
 // starter requests an operation.
@@ -64,7 +65,7 @@ func (d *drill) anyMember() *Member { return d.Members[d.rand.IntN(len(d.Members
 
 // rollingOperation runs an operation on one node after another, and checks that each node was restarted.
 func (d *drill) rollingOperation(ctx context.Context, what string, start starter) (Event, error) {
-	return d.operation(ctx, what, time.Duration(len(d.Members))*turnTime, func(ctx context.Context, _ View, _ *Event) error {
+	return d.operation(ctx, what, time.Duration(len(d.Members))*perMemberTimeout, func(ctx context.Context, _ View, _ *Event) error {
 		_, err := operate(ctx, d.anyMember(), start)
 		return err
 	}, func(_ View, m *Member, kept bool) error {
@@ -96,7 +97,7 @@ func (d *drill) operation(
 	if d.hasGaps() {
 		limit += 2 * d.roundTime()
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit+d.slowness())
+	ctx, cancel := context.WithTimeout(ctx, limit+d.extraTimeout())
 	defer cancel()
 	e.From, e.At = v.Holder, time.Now()
 	e.FirstSlot = slotAt(e.At)

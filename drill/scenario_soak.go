@@ -197,7 +197,7 @@ func (c *soakCluster) close(ctx context.Context) error {
 		return nil
 	}
 	c.closed = true
-	stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
+	stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	return errors.Join(c.stopLoad(), c.Close(stop))
 }

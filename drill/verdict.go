@@ -60,7 +60,7 @@ func (r *Report) recordStalls(stalls []excuse.Stall) {
 	for _, s := range result.Stalls {
 		r.stalls.Causes = append(r.stalls.Causes, s.String())
 	}
-	for _, e := range costly(r.unprovoked, r.MissedSlots) {
+	for _, e := range costlyFailovers(r.falseFailoverEpochs, r.MissedSlots) {
 		if excuse.Covered(slotAt(e.At), stalls) {
 			r.stalls.CostlyFailovers++
 		}
@@ -118,7 +118,7 @@ func (r Report) overruns() (list []overrun) {
 			check(e.Missed, covered, r.eventLimits[i], unsteady, format, "the "+e.title(), e.Missed, r.eventLimits[i])
 		}
 	}
-	if s, err := scenarioOf(r.Scenario); err == nil && s.free {
+	if s, err := scenarioOf(r.Scenario); err == nil && s.mustMissNothing {
 		missed := r.Missed.Total - r.Elsewhere
 		check(missed, coveredInEvents, 0, false, "it must miss no slots, but missed %d", missed)
 	}

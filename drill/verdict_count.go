@@ -77,11 +77,11 @@ func (r *Report) summarize() {
 			first = append(first, e.FirstBlockMs)
 		}
 	}
-	total, ms := r.Missed.Total, distribute(first)
-	r.Missed = distribute(missed)
+	total, ms := r.Missed.Total, distributionOf(first)
+	r.Missed = distributionOf(missed)
 	r.Missed.Total = total
 	r.FirstBlockMs = Spread{ms.P50, ms.P99, ms.Max}
-	ms = distribute(r.ahead)
+	ms = distributionOf(r.ahead)
 	r.AheadMs = Spread{ms.P50, ms.P99, ms.Max}
 }
 

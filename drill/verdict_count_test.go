@@ -74,13 +74,13 @@ func TestDistribute(t *testing.T) {
 	for i := range sample {
 		sample[i] = 199 - i
 	}
-	if d := distribute(sample); d.P50 != 99 || d.P99 != 197 || d.Max != 199 {
+	if d := distributionOf(sample); d.P50 != 99 || d.P99 != 197 || d.Max != 199 {
 		t.Errorf("%+v", d)
 	}
-	if d := distribute([]int{4}); d.P50 != 4 || d.P99 != 4 || d.Max != 4 {
+	if d := distributionOf([]int{4}); d.P50 != 4 || d.P99 != 4 || d.Max != 4 {
 		t.Errorf("%+v", d)
 	}
-	if d := distribute(nil); d != (Distribution{}) {
+	if d := distributionOf(nil); d != (Distribution{}) {
 		t.Errorf("%+v", d)
 	}
 }

@@ -131,9 +131,9 @@ func (r *Report) checkEpochs(replayed replay.Result, ledger []Signature, members
 		}
 		busy = append(busy, Interval{From: e.PreparedAt, To: to})
 	}
-	r.unprovoked = FalseFailovers(replayed.Epochs, r.Events[0].PreparedAt, busy)
-	r.FalseFailovers = len(r.unprovoked)
-	r.CostlyFailovers = len(costly(r.unprovoked, r.MissedSlots))
+	r.falseFailoverEpochs = FalseFailovers(replayed.Epochs, r.Events[0].PreparedAt, busy)
+	r.FalseFailovers = len(r.falseFailoverEpochs)
+	r.CostlyFailovers = len(costlyFailovers(r.falseFailoverEpochs, r.MissedSlots))
 }
 
 // Replay replays the members' raft logs. All managers must have exited.

@@ -24,7 +24,7 @@ type exposure struct {
 	StatesRebuilt int  `json:"states_rebuilt"`
 }
 
-const exposurePoll = 250 * time.Millisecond
+const exposurePollInterval = 250 * time.Millisecond
 
 // watchExposure measures until the returned function is called, which returns nil for a baseline.
 func (s *Sandbox) watchExposure(ctx context.Context) func() *exposure {
@@ -56,8 +56,8 @@ func (s *Sandbox) watchExposure(ctx context.Context) func() *exposure {
 
 // stateFile identifies the file of a node's state. An inode number alone could be reused.
 type stateFile struct {
-	inode uint64
-	born  unix.StatxTimestamp
+	inode    uint64
+	created2 unix.StatxTimestamp
 }
 
 func stateFileOf(m *Member) stateFile {
@@ -70,7 +70,7 @@ func stateFileOf(m *Member) stateFile {
 func (s *Sandbox) timeWithoutStandby(ctx context.Context, members []*Member) (total time.Duration) {
 	members = slices.Clone(members)
 	seesStandby := func(m *Member) bool {
-		ctx, cancel := context.WithTimeout(ctx, exposurePoll)
+		ctx, cancel := context.WithTimeout(ctx, exposurePollInterval)
 		defer cancel()
 		o, err := s.overviewOf(ctx, m)
 		return err == nil && slices.ContainsFunc(members, func(other *Member) bool {
@@ -78,7 +78,7 @@ func (s *Sandbox) timeWithoutStandby(ctx context.Context, members []*Member) (to
 			return v.Alive && v.Fit && other.ID != o.Holder() && o.Leader != ""
 		})
 	}
-	for last := time.Now(); clock.Sleep(ctx, 2*exposurePoll) == nil; last = time.Now() {
+	for last := time.Now(); clock.Sleep(ctx, 2*exposurePollInterval) == nil; last = time.Now() {
 		if i := slices.IndexFunc(members, seesStandby); i >= 0 {
 			members[0], members[i] = members[i], members[0] // it is asked first from now on
 		} else if ctx.Err() == nil {
@@ -91,7 +91,7 @@ func (s *Sandbox) timeWithoutStandby(ctx context.Context, members []*Member) (to
 // countMissedVotes counts our missed votes, as seen by the rest node.
 func (s *Sandbox) countMissedVotes(ctx context.Context) (count *int) {
 	var own, counted uint32
-	for clock.Sleep(ctx, exposurePoll) == nil {
+	for clock.Sleep(ctx, exposurePollInterval) == nil {
 		var f node.Finalizers
 		if s.get(ctx, s.rest.NodeHTTP()+"/v1/chain/get_finalizer_info", &f) != nil {
 			continue

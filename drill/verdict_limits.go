@@ -8,7 +8,7 @@ import "time"
 type limits struct {
 	adaptive, fixed         int
 	adaptiveFull, fixedFull int  // with full blocks
-	sparesHolder            bool // the fault hits another member, so no failover is needed
+	holderUnaffected        bool // the fault hits another member, so no failover is needed
 }
 
 var (
@@ -16,21 +16,21 @@ var (
 	holderCannotSign = &limits{adaptive: 3, fixed: 6, adaptiveFull: 3, fixedFull: 12} // its node or its signer fails
 	holderDiskHung   = &limits{adaptive: 0, fixed: 4, adaptiveFull: 0, fixedFull: 12}
 	oneWindow        = &limits{adaptive: 12, fixed: 12, adaptiveFull: 12, fixedFull: 12}
-	leaderDiskHung   = &limits{adaptive: 0, fixed: 4, adaptiveFull: 0, fixedFull: 12, sparesHolder: true}
+	leaderDiskHung   = &limits{adaptive: 0, fixed: 4, adaptiveFull: 0, fixedFull: 12, holderUnaffected: true}
 )
 
-// nearby is the longest one-way latency for which the adaptive limits hold. Beyond it, the fixed-lease limits
-// apply.
-const nearby = 20 * time.Millisecond
+// maxAdaptiveLatency is the longest one-way latency for which the adaptive limits hold. Beyond it, the fixed-lease
+// limits apply.
+const maxAdaptiveLatency = 20 * time.Millisecond
 
 // in returns the limit for a sandbox.
 func (l *limits) in(o Options) int {
-	switch fixed := o.FixedLease || o.Latency > nearby; {
+	switch fixed := o.FixedLease || o.Latency > maxAdaptiveLatency; {
 	case fixed && o.FullBlocks:
 		return l.fixedFull
 	case fixed:
 		return l.fixed
-	case !l.sparesHolder && o.tooSmall():
+	case !l.holderUnaffected && o.tooFewForFastFailover():
 		return max(holderLost.fixed, l.adaptive)
 	case o.FullBlocks:
 		return l.adaptiveFull
@@ -40,11 +40,11 @@ func (l *limits) in(o Options) int {
 
 // needSteady reports whether the limit in a sandbox assumes a short reserve and a holder that is not the raft leader.
 func (l *limits) needSteady(o Options) bool {
-	return l != nil && !l.sparesHolder && l.adaptive < l.fixed && !o.FixedLease && o.Latency <= nearby && !o.tooSmall()
+	return l != nil && !l.holderUnaffected && l.adaptive < l.fixed && !o.FixedLease && o.Latency <= maxAdaptiveLatency && !o.tooFewForFastFailover()
 }
 
-// tooSmall reports whether the topology rules out a quick failover. A holder without a standby takes the longest
-// reserve [L12], and with fewer than three voters it stays the leader [L14].
-func (o Options) tooSmall() bool {
+// tooFewForFastFailover reports whether the topology rules out a quick failover. A holder without a standby takes the
+// longest reserve [L12], and with fewer than three voters it stays the leader [L14].
+func (o Options) tooFewForFastFailover() bool {
 	return o.Managers == 1 || o.Managers == 2 && o.Witnesses == 0
 }

@@ -72,7 +72,7 @@ func TestVerdictWithAStall(t *testing.T) {
 			r.Events = []Event{{What: "handoff", FirstSlot: 90, LastSlot: 101}}
 			r.tally(c.missed, nil, nil)
 			if c.moved != 0 {
-				r.FalseFailovers, r.CostlyFailovers, r.unprovoked = 1, 1, []replay.Epoch{{At: slotTime(c.moved)}}
+				r.FalseFailovers, r.CostlyFailovers, r.falseFailoverEpochs = 1, 1, []replay.Epoch{{At: slotTime(c.moved)}}
 			}
 			r.eventLimits, r.SlotsDue, r.due = []int{0}, 41, excuse.Range(80, 120)
 			r.recordStalls(stalls)
@@ -169,7 +169,7 @@ func TestAnOverloadedDemoIsNotJudged(t *testing.T) {
 func TestAStallExcusesOnlyTheFailoverThatItOverlaps(t *testing.T) {
 	for granted, want := range map[uint64]string{102: verdictPassed, 110: verdictFailed} {
 		r := Report{SlotsDue: 41, due: excuse.Range(80, 120), MissedSlots: []uint64{granted}, CostlyFailovers: 1}
-		r.unprovoked = []replay.Epoch{{First: granted + 1, At: slotTime(granted)}}
+		r.falseFailoverEpochs = []replay.Epoch{{First: granted + 1, At: slotTime(granted)}}
 		r.recordStalls([]excuse.Stall{{From: slotTime(100), To: slotTime(101)}})
 		if r.verdict() != want {
 			t.Errorf("granted in slot %d: %s, want %s", granted, r.verdict(), want)
