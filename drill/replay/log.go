@@ -120,10 +120,10 @@ func readSnapshots(dir string) ([]baseState, error) {
 	return list, nil
 }
 
-// mustMatch verifies raft's log matching property: if two logs hold an entry with the same index and term, the entries
-// are equal, and so are all earlier ones that both hold. Logs may differ at the end, where one side's entries were
-// never committed.
-func mustMatch(a, b raftLog) error {
+// checkLogMatching verifies raft's log matching property: if two logs hold an entry with the same index and term, the
+// entries are equal, and so are all earlier ones that both hold. Logs may differ at the end, where one side's entries
+// were never committed.
+func checkLogMatching(a, b raftLog) error {
 	agreed := false
 	for i := min(a.last, b.last); i > 0 && i >= max(a.first, b.first); i-- {
 		x, okX := a.entries[i]

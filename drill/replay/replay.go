@@ -67,7 +67,7 @@ func Logs(dirs []string) (Result, error) {
 func replay(logs []raftLog) (Result, error) {
 	for i := range logs {
 		for j := range i {
-			if err := mustMatch(logs[j], logs[i]); err != nil {
+			if err := checkLogMatching(logs[j], logs[i]); err != nil {
 				return Result{}, err
 			}
 		}
@@ -164,7 +164,7 @@ func (l raftLog) compare(s span, common, base uint64, reference map[uint64]strin
 		return fmt.Errorf("%s: %w", l.dir, err)
 	}
 	for _, snap := range l.snapshots {
-		mine[snap.index] = withoutRefusalTexts(snap.bytes)
+		mine[snap.index] = withoutRefusalMessages(snap.bytes)
 	}
 	for _, i := range slices.Sorted(maps.Keys(mine)) {
 		// States before the reference's base, or beyond the committed entries, cannot be compared.
@@ -178,8 +178,8 @@ func (l raftLog) compare(s span, common, base uint64, reference map[uint64]strin
 
 var refusalText = regexp.MustCompile(`("refusal":\{"rule":"[^"]*")(?:,"(?:message|hint)":"(?:[^"\\]|\\.)*")+`)
 
-// withoutRefusalTexts reduces the refusals in an encoded state to their rules, since versions word them differently.
-func withoutRefusalTexts(state []byte) string {
+// withoutRefusalMessages reduces the refusals in an encoded state to their rules, since versions word them differently.
+func withoutRefusalMessages(state []byte) string {
 	return string(refusalText.ReplaceAll(state, []byte("$1")))
 }
 
@@ -217,7 +217,7 @@ func run(base baseState, entries map[uint64]raft.Log, last uint64, keep map[uint
 			if err != nil {
 				return fmt.Errorf("replay: state at %d: %w", i, err)
 			}
-			keep[i] = withoutRefusalTexts(bytes.TrimSpace(b))
+			keep[i] = withoutRefusalMessages(bytes.TrimSpace(b))
 		}
 		if i >= last {
 			return nil

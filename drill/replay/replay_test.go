@@ -249,7 +249,7 @@ func TestOnlyTheRuleOfARefusalIsCompared(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return withoutRefusalTexts(b)
+		return withoutRefusalMessages(b)
 	}
 	old := encode(fsm.Refusal{Rule: "plan.invalid", Message: `old "text"`, Hint: "old"})
 	if got := encode(*fsm.ErrPlan); got != old {
