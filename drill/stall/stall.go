@@ -25,9 +25,9 @@ const (
 	// less than it delays a manager.
 	maxDelay = 50 * time.Millisecond
 
-	probeTime = 250 * time.Millisecond // one round on an idle machine
-	minStall  = probeTime + maxDelay   // a round this long was stalled
-	maxCPUs   = 4                      // the maximum number of CPUs to probe
+	probeRoundTime = 250 * time.Millisecond    // one round on an idle machine
+	minStall       = probeRoundTime + maxDelay // a round this long was stalled
+	maxCPUs        = 4                         // the maximum number of CPUs to probe
 )
 
 // Stall is a period in which a probe was delayed. It uses the wall clock, like slots: the monotonic clock may stop
@@ -100,7 +100,7 @@ func (m *Monitor) probeCPU(ctx context.Context, cpu int, allowed *unix.CPUSet) {
 	if unix.SchedSetaffinity(0, &only) == nil { // it still works unpinned, but detects less
 		defer func() { _ = unix.SchedSetaffinity(0, allowed) }()
 	}
-	step := unix.NsecToTimespec(int64(probeTime / steps))
+	step := unix.NsecToTimespec(int64(probeRoundTime / steps))
 	m.probe(ctx, fmt.Sprint("CPU ", cpu), func() {
 		for range steps {
 			_ = unix.Nanosleep(&step, nil) // a signal only shortens the round
@@ -112,7 +112,7 @@ func (m *Monitor) probeCPU(ctx context.Context, cpu int, allowed *unix.CPUSet) {
 // sleep. The disk's fastest sync counts as normal.
 func (m *Monitor) probeDisk(ctx context.Context, file *os.File) {
 	const steps = 5
-	fastest := probeTime / steps
+	fastest := probeRoundTime / steps
 	m.probe(ctx, "the disk", func() {
 		for range steps {
 			began := time.Now()
@@ -120,7 +120,7 @@ func (m *Monitor) probeDisk(ctx context.Context, file *os.File) {
 				_ = file.Sync()
 			}
 			fastest = min(fastest, time.Since(began))
-			_ = clock.Sleep(ctx, probeTime/steps-fastest)
+			_ = clock.Sleep(ctx, probeRoundTime/steps-fastest)
 		}
 	})
 }
