@@ -112,7 +112,7 @@ func checkStopped(pid int) error {
 	case err != nil:
 		return fmt.Errorf("drill: %w", err)
 	case stat.State != proc.Stopped && !stat.Exited():
-		return fmt.Errorf("drill: pid %d does not stop, its state is %c", pid, stat.State)
+		return fmt.Errorf("drill: pid %d has not stopped; its state is %c", pid, stat.State)
 	}
 	return nil
 }

@@ -93,7 +93,7 @@ func (d *drill) waitForSeparateLeader(parent context.Context) error {
 	_ = Poll(ctx, settlePollInterval, func(ctx context.Context) error {
 		v, err := d.currentView(ctx)
 		if err == nil && (v.Leader == "" || v.Leader == v.Holder) {
-			err = errors.New("no other member leads")
+			err = errors.New("no other member is the raft leader")
 		}
 		return err
 	})

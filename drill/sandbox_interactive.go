@@ -45,12 +45,12 @@ func (s *Sandbox) Show(ctx context.Context, w io.Writer, length time.Duration, p
 		program, alias := s.invocation()
 		fmt.Fprintf(w, "  %s\n\n", strings.Join(append(alias, exports...), "\n  "))
 		fmt.Fprintf(w, "  %s\n", strings.Join(s.suggestions(o.Holder()), "\n  "))
-		fmt.Fprintln(w, "\nTry a job. It runs every 5 s on the standbys in turn, and goes on if you kill one:")
+		fmt.Fprintln(w, "\nTry a job. It runs every 5 s on the standbys in turn, and keeps running if you kill one:")
 		fmt.Fprintf(w, "  %s\n", strings.Join(job, "\n  "))
 		if len(s.Readers) > 0 {
 			fmt.Fprintf(w, "\nFollow the blocks of a reader:\n  %s\n", strings.Join(s.suggestStream(), "\n  "))
 		}
-		fmt.Fprintf(w, "\nEverything is in %s. ^C ends it.\n", s.Dir)
+		fmt.Fprintf(w, "\nEverything is in %s. Press ^C to stop.\n", s.Dir)
 		if length > 0 {
 			var done context.CancelFunc
 			ctx, done = context.WithTimeout(ctx, length)

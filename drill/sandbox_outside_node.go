@@ -237,7 +237,7 @@ func (s *Sandbox) checkOutsideProduces(ctx context.Context) error {
 		return errors.New("the operator's nodeos does not run")
 	}
 	if s.outside.pid("manager") != 0 {
-		return errors.New("the manager of the operator's node still runs")
+		return errors.New("the manager of the operator's node is still running")
 	}
 	switch n, err := s.acceptedOutsideBlocks(ctx); {
 	case err != nil:

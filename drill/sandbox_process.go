@@ -64,7 +64,7 @@ func (p *process) stop(ctx context.Context) error {
 	case <-p.done:
 		return nil
 	case <-ctx.Done():
-		return errors.Join(fmt.Errorf("drill: pid %d did not end on SIGTERM", p.child.PID()), p.kill())
+		return errors.Join(fmt.Errorf("drill: pid %d did not exit on SIGTERM", p.child.PID()), p.kill())
 	}
 }
 

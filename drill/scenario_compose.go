@@ -314,7 +314,7 @@ func (d *composeDrill) finish(ctx context.Context, first uint64) error {
 			return err
 		}
 		if v.RestartCount > 0 {
-			d.report.Failures = append(d.report.Failures, fmt.Sprintf("the manager of %s ended unexpectedly and was restarted %d times", m.ID, v.RestartCount))
+			d.report.Failures = append(d.report.Failures, fmt.Sprintf("the manager of %s exited unexpectedly and was restarted %d times", m.ID, v.RestartCount))
 		}
 	}
 	return d.count(&d.report, e, chainErr)

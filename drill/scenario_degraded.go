@@ -86,7 +86,7 @@ func (d *drill) withholdBlocks(ctx context.Context, what string, set func(m *Mem
 			return err
 		}
 		if holder, err := d.holder(ctx); err != nil || holder == m {
-			return errors.Join(err, fmt.Errorf("drill: %s did not give way before our second window", m.ID))
+			return errors.Join(err, fmt.Errorf("drill: %s did not give up the lease before our second window", m.ID))
 		}
 		return d.waitForWindowEnd(ctx, time.Now())
 	})

@@ -139,7 +139,7 @@ func (d *drill) standbyWithOutboundPeer(ctx context.Context) (*Member, error) {
 			return m, nil
 		}
 	}
-	return nil, errors.New("drill: no standby's node has dialled a peer")
+	return nil, errors.New("drill: no standby's node has dialed a peer")
 }
 
 // spaceFile holds the free space that a member's node pretends to have.
