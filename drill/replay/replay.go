@@ -144,7 +144,7 @@ func (l raftLog) span(committed map[uint64]raft.Log, last uint64) (span, error) 
 	for i := s.base.index + 1; i <= min(l.last, last); i++ {
 		e, ok := l.entries[i]
 		if !ok {
-			return s, fmt.Errorf("replay: the raft log %s lacks entry %d", l.dir, i)
+			return s, fmt.Errorf("replay: the raft log %s is missing entry %d", l.dir, i)
 		}
 		if e.Term != committed[i].Term {
 			break // the rest was never committed
